@@ -1,12 +1,11 @@
 /*
- * What serve and recover --every have in common: the configuration file, its validation, and the
- * metrics of recovery.
+ * What serve and recover --every have in common: the configuration file and its validation.
  */
 #ifndef TPC_COORD_DAEMON_COMMON_H
 #define TPC_COORD_DAEMON_COMMON_H
 
 #include "daemon/config_file.h"
-#include "engine/tpc-coord/recovery/backlog.h"
+#include "engine/tpc-coord/recovery/recovery_metrics.h"
 #include "net/tls/tls_credentials.h"
 
 /* The prefix of metric names. */
@@ -35,23 +34,5 @@ const char *common_why_expired(const char *url, struct tls_options tls, struct t
  */
 enum exit_code common_check_rest(const struct daemon_settings *settings, const char *dir,
 				 bool may_create, const char *metrics);
-
-/* The state of recovery. It starts zeroed. */
-struct recovery_metrics {
-	struct backlog backlog;
-	uint64_t recovered[TRANSACTION_UNKNOWN + 1]; /* finished transactions, by outcome */
-	uint64_t complete_passes, incomplete_passes;
-	uint64_t last_complete_ms; /* since 1970; 0: never */
-	struct metrics_histogram pass_durations;
-};
-
-/* Count a pass that began at started_us (clock_now_us) and has just ended. */
-void common_count_pass(struct recovery_metrics *m, uint64_t started_us, bool is_complete);
-
-/* Write the samples of the current metric: one for each outcome of a finished transaction. */
-void common_write_outcomes(const struct metrics_writer *w,
-			   const uint64_t counts[static TRANSACTION_UNKNOWN + 1]);
-
-void common_write_metrics(const struct recovery_metrics *m, struct metrics_writer *w);
 
 #endif

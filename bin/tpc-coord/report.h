@@ -12,9 +12,8 @@
 #ifndef TPC_COORD_REPORT_H
 #define TPC_COORD_REPORT_H
 
-#include "base/arena.h"
 #include "base/exit.h"
-#include "core/txn/request.h"
+#include "engine/tpc-coord/transaction/reply.h"
 #include "engine/tpc-coord/transaction/transaction.h"
 #include "os/out.h"
 
@@ -35,12 +34,6 @@ enum exit_code report_end(enum exit_code code, struct out *out);
  * may not have received the decision is listed as pending.
  */
 enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out *out);
-
-/* Fill in a reply for a client. Its strings point into t and `texts`. */
-void report_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts);
-
-/* Fill in a reply from a log entry. Its strings point into `names`. */
-void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
 
 /* Return the exit status for the outcome in a reply. */
 enum exit_code report_status(const struct txn_reply *reply);

@@ -369,7 +369,7 @@ static enum exit_code report_result(struct run_context *ctx, struct out *out)
 
 	if (ctx->own == NULL && ctx->is_other_plan && !is_freeing)
 		return refuse_other_plan(ctx);
-	report_collect(ctx->wait.transaction, &reply, &texts);
+	reply_collect(ctx->wait.transaction, &reply, &texts);
 	reply.is_retryable |= is_freeing; /* this call has yet to try the plan */
 	diagnostics_locate(&ctx->diagnostics, &reply.failure);
 	if (ctx->own == NULL && !reply.is_retryable)

@@ -9,12 +9,12 @@
 #include "daemon/run.h"
 #include "engine/tpc-coord/log/log_directory.h"
 #include "engine/tpc-coord/recovery/orphan_sweep.h"
+#include "engine/tpc-coord/service/service.h"
+#include "engine/tpc-coord/service/store_health.h"
 #include "os/clock.h"
-#include "daemon_common.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "service.h"
-#include "store_health.h"
+#include "daemon_common.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -91,9 +91,9 @@ static void on_swept(void *arg)
 
 	orphan_sweep_report(s->sweep);
 	orphan_sweep_each_lost(s->sweep, log_lost, s);
-	common_count_pass(&s->metrics, s->sweep_started_us,
-			  orphan_sweep_failure_count(s->sweep) == 0 &&
-				  orphan_sweep_undecided_count(s->sweep) == 0);
+	recovery_metrics_count_pass(&s->metrics, s->sweep_started_us,
+				    orphan_sweep_failure_count(s->sweep) == 0 &&
+					    orphan_sweep_undecided_count(s->sweep) == 0);
 	s->swept_ms = loop_now_ms(s->loop);
 	loop_timer_set(s->next_sweep, s->swept_ms + current_config(s)->every_ms);
 }
@@ -144,7 +144,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 		      decision_log_error(s->coordinator->log) < 0 ||
 			      decision_log_is_stale(s->coordinator->log));
 	store_health_write_metrics(s->store_health, w);
-	common_write_metrics(&m, w);
+	recovery_metrics_write(&m, w);
 	metrics_tls_expiry(w, s->expiry);
 	audit_write_metrics(s->audit, w);
 	daemon_settings_write_metrics(s->settings, w);

@@ -100,7 +100,7 @@ static void end_pass(struct recover_service *s, bool is_complete)
 
 	mem_free(s->job.store);
 	tls_options_release(&s->job.config.tls);
-	common_count_pass(&s->metrics, s->started_us, is_complete);
+	recovery_metrics_count_pass(&s->metrics, s->started_us, is_complete);
 	s->is_running = false;
 	s->ended_ms = loop_now_ms(s->loop);
 	if (s->is_stopping || s->job.has_output_failed)
@@ -178,7 +178,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 {
 	const struct recover_service *s = arg;
 
-	common_write_metrics(&s->metrics, w);
+	recovery_metrics_write(&s->metrics, w);
 	metrics_tls_expiry(w, s->expiry);
 	audit_write_metrics(s->audit, w);
 	daemon_settings_write_metrics(s->settings, w);

@@ -257,9 +257,9 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 		query_last_agent(d);
 	if (f->transaction != NULL) {
 		wait_for_transaction(f);
-		report_collect(f->transaction, &reply, &texts);
+		reply_collect(f->transaction, &reply, &texts);
 	} else if (known != NULL) {
-		report_collect_logged(known, &reply, &names);
+		reply_collect_logged(known, &reply, &names);
 	}
 	if (f->transaction != NULL || known != NULL)
 		code = report_decision(c, span_str(gid), &reply, d->is_commit, out);

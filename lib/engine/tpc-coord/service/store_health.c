@@ -1,7 +1,7 @@
 /*
  * A failure is logged when it begins, and at most once a minute while it lasts.
  */
-#include "store_health.h"
+#include "engine/tpc-coord/service/store_health.h"
 
 #include "base/mem.h"
 

@@ -3,7 +3,7 @@
  * after every change. A finished transaction is freed when no request waits for it, and later
  * requests are answered from the log.
  */
-#include "service.h"
+#include "engine/tpc-coord/service/service.h"
 
 #include <errno.h>
 #include <string.h>
@@ -18,11 +18,11 @@
 #include "daemon/control.h"
 #include "engine/tpc-coord/log/log_directory.h"
 #include "engine/tpc-coord/participant/report_queue.h"
+#include "engine/tpc-coord/recovery/recovery_metrics.h"
 #include "engine/tpc-coord/transaction/branch.h"
-#include "daemon_common.h"
 #include "engine/tpc-coord/transaction/plan_check.h"
+#include "engine/tpc-coord/transaction/reply.h"
 #include "os/clock.h"
-#include "report.h"
 
 #include "base/banned.h"
 
@@ -119,7 +119,7 @@ static void report(struct request *req)
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 
-	report_collect(transaction_of(req), &reply, &texts);
+	reply_collect(transaction_of(req), &reply, &texts);
 	reply.reports = buf_span(&req->reports);
 	reply.has_lost_warnings = req->has_lost_warnings;
 	/* The line of a failure in other work would mislead the client. */
@@ -438,7 +438,7 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 								     : TRANSACTION_ABORTED);
 		return;
 	}
-	report_collect_logged(known, &reply, &names);
+	reply_collect_logged(known, &reply, &names);
 	if (req->message.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
 		refuse_work(req);
 	else
@@ -742,7 +742,7 @@ void service_write_metrics(const struct service *s, struct metrics_writer *w)
 	metrics_gauge(w, "active_transactions", "Transactions that have begun and not finished.",
 		      s->transactions.count);
 	metrics_begin(w, "transactions_total", METRICS_COUNTER, "Finished transactions.");
-	common_write_outcomes(w, s->outcomes);
+	recovery_metrics_write_outcomes(w, s->outcomes);
 	metrics_histogram(w, "transaction_duration_seconds",
 			  "Time from the beginning of a transaction until it has finished.",
 			  &s->durations);

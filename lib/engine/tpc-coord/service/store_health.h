@@ -4,8 +4,8 @@
  * The result of the latest request decides. An idle store is probed, so that its failure and its
  * recovery are noticed even if no client begins a transaction.
  */
-#ifndef TPC_COORD_STORE_HEALTH_H
-#define TPC_COORD_STORE_HEALTH_H
+#ifndef ENGINE_TPC_COORD_SERVICE_STORE_HEALTH_H
+#define ENGINE_TPC_COORD_SERVICE_STORE_HEALTH_H
 
 #include "daemon/log.h"
 #include "daemon/metrics.h"

@@ -7,8 +7,8 @@
  *	...run the loop...
  *	service_stop(service, on_end, arg);	// aborts undecided transactions
  */
-#ifndef TPC_COORD_SERVICE_H
-#define TPC_COORD_SERVICE_H
+#ifndef ENGINE_TPC_COORD_SERVICE_SERVICE_H
+#define ENGINE_TPC_COORD_SERVICE_SERVICE_H
 
 #include "daemon/audit.h"
 #include "engine/tpc-coord/recovery/backlog.h"

@@ -1,0 +1,17 @@
+/*
+ * Describes the result of a transaction as a reply, which can be sent to a client or printed.
+ */
+#ifndef ENGINE_TPC_COORD_TRANSACTION_REPLY_H
+#define ENGINE_TPC_COORD_TRANSACTION_REPLY_H
+
+#include "base/arena.h"
+#include "core/txn/request.h"
+#include "engine/tpc-coord/transaction/transaction.h"
+
+/* Fill in a reply for a client. Its strings point into t and `texts`. */
+void reply_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts);
+
+/* Fill in a reply from a log entry. Its strings point into `names`. */
+void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
+
+#endif
