@@ -216,9 +216,11 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 	} else if (code == EXIT_YES) {
 		print(c, result, capacity, out);
 		if (result->refused + result->unknown > 0)
-			log_warning("%llu requests failed; last error: %s",
-				    (unsigned long long)(result->refused + result->unknown),
-				    result->reason);
+			log_warning_hint(
+				LOG_TEXT("%llu requests failed; last error: %s",
+					 (unsigned long long)(result->refused + result->unknown),
+					 result->reason.text),
+				"%s", result->reason.hint);
 		if (result->latency.total == 0)
 			code = c->finds_capacity ? EXIT_NO : EXIT_UNAVAILABLE;
 		if (delete_keys(cluster, load->prefix, &err) != STORE_DONE)

@@ -107,16 +107,6 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* Remove the hint that is meant for a client of one server. Return whether it was present. */
-static bool remove_majority_hint(struct err *failure)
-{
-	char *hint = strstr(failure->text, "; hint: a majority");
-
-	if (hint != NULL)
-		*hint = '\0';
-	return hint != NULL;
-}
-
 /* Probe a server, print its row and the reason for a failure, and count it. */
 static void examine(struct status_output *t, size_t position, const char *url)
 {
@@ -128,8 +118,10 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	quorum_probe(t->common->store, url, &h);
 	if (h.has_quorum)
 		t->has_quorum = true;
-	else if (remove_majority_hint(&h.failure) || h.member != 0)
+	else if (h.lacks_leader || h.member != 0)
 		t->has_isolated = true;
+	if (h.lacks_leader)
+		h.failure.hint[0] = '\0'; /* it is meant for a client of one server */
 	is_healthy = h.has_quorum && h.problem[0] == '\0';
 	is_down = !h.has_quorum && h.problem[0] == '\0';
 	if (h.cluster != 0)

@@ -52,6 +52,7 @@ struct endpoints {
 	uint64_t id; /* cluster ID; 0: any, or not reported */
 	uint64_t timeout_ms;
 	uint64_t draws; /* random state for the jitter */
+	bool has_untrusted;
 	struct user user;
 	struct buf url, request;
 };
@@ -67,16 +68,29 @@ struct attempt {
 	bool may_go_on; /* the request can be retried safely */
 	bool is_foreign; /* the server belongs to a different cluster */
 	bool is_reply_lost; /* a retry would not produce a usable response */
+	bool lacks_leader;
 	enum store_result result;
 	enum kv_error error;
-	char reason[LIMIT_ERR_BYTES];
+	struct err reason;
 };
 
-const char *endpoints_hint(const struct endpoints *c)
+void endpoints_add_hint(const struct endpoints *c, struct err *err)
 {
-	return c->is_standard ? "; hint: this is the default store; start paxosd on this host, "
-				"or specify another store with --store or HOLDFAST_STORE"
-			      : "";
+	if (c->is_standard)
+		err_hint(err, 0,
+			 "this is the default store; start paxosd on this host, or specify another "
+			 "store with --store or HOLDFAST_STORE");
+}
+
+bool endpoints_has_untrusted(const struct endpoints *c)
+{
+	return c->has_untrusted;
+}
+
+static void explain_attempt(const struct endpoints *c, const struct attempt *a, struct err *err)
+{
+	err_copy(err, 0, &a->reason);
+	err_wrap(err, 0, "%s", c->urls.all[c->current]);
 }
 
 uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds)
@@ -106,7 +120,7 @@ static void refuse_foreign(struct attempt *a)
 {
 	a->result = STORE_UNAVAILABLE;
 	a->may_go_on = a->is_foreign = true;
-	(void)snprintf(a->reason, sizeof(a->reason), "server belongs to a different cluster");
+	err_set(&a->reason, 0, "server belongs to a different cluster");
 }
 
 /*
@@ -122,7 +136,7 @@ static void read_answer(struct attempt *a, struct span body)
 		a->result = a->call->kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
 		a->is_reply_lost = true;
 		err_wrap(&err, 0, "cannot parse the response");
-		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
+		a->reason = err;
 	} else if (!endpoints_is_same_cluster(a->cluster, etcd_header(a->answer))) {
 		refuse_foreign(a); /* its effect there is not in this store */
 	} else {
@@ -138,6 +152,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	a->is_done = true;
 	a->is_connected = answer->outcome != HTTP_NOT_SENT;
 	a->is_denied = answer->is_denied;
+	a->cluster->has_untrusted |= answer->is_untrusted;
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200) {
 		read_answer(a, answer->body);
 	} else if (answer->outcome == HTTP_ANSWERED) {
@@ -148,11 +163,12 @@ static void on_done(void *arg, const struct http_answer *answer)
 		a->may_go_on = refusal.is_retryable;
 		a->is_reply_lost = refusal.is_reply_lost;
 		a->is_denied = refusal.is_tls_refused;
-		(void)snprintf(a->reason, sizeof(a->reason), "%s", refusal.text);
+		a->lacks_leader = refusal.lacks_leader;
+		a->reason = refusal.why;
 	} else {
 		a->result = a->is_connected ? STORE_UNKNOWN : STORE_UNAVAILABLE;
 		a->may_go_on = !a->is_connected;
-		(void)snprintf(a->reason, sizeof(a->reason), "%s", answer->reason);
+		http_answer_explain(answer, &a->reason);
 	}
 }
 
@@ -170,7 +186,7 @@ static void wait_for_attempt(struct endpoints *c, struct http_exchange *exchange
 	http_client_cancel(c->http, exchange);
 	a->is_woken = a->is_connected = true;
 	a->result = STORE_UNKNOWN;
-	(void)snprintf(a->reason, sizeof(a->reason), "interrupted");
+	err_set(&a->reason, 0, "interrupted");
 }
 
 static void try_one(struct endpoints *c, const struct etcd_call *call, uint64_t timeout_ms,
@@ -187,7 +203,7 @@ static void try_one(struct endpoints *c, const struct etcd_call *call, uint64_t 
 	if (buf_error(&c->request) < 0) {
 		a->result = STORE_REFUSED;
 		a->error = KV_ERR_REQUEST_TOO_LARGE;
-		(void)snprintf(a->reason, sizeof(a->reason), "the request is too large");
+		err_set(&a->reason, 0, "the request is too large");
 		return;
 	}
 	/*
@@ -236,8 +252,7 @@ static bool log_in(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 		a->result = STORE_UNAVAILABLE;
 	if (a->result == STORE_DONE && !user_save_token(&c->user, a->answer)) {
 		a->result = STORE_DENIED;
-		(void)snprintf(a->reason, sizeof(a->reason),
-			       "the server returned no authentication token");
+		err_set(&a->reason, 0, "the server returned no authentication token");
 	}
 	arena_release(&arena);
 	return a->result == STORE_DONE;
@@ -283,7 +298,7 @@ enum store_result endpoints_log_in(struct endpoints *c, struct err *err)
 		return STORE_REFUSED;
 	}
 	if (!log_in(c, c->timeout_ms, &a))
-		err_set(err, 0, "%s: %s", c->urls.all[c->current], a.reason);
+		explain_attempt(c, &a, err);
 	return a.result;
 }
 
@@ -333,7 +348,11 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 	}
 	c->is_split = result == IDENTITY_MISMATCH;
 	if (result != IDENTITY_FOUND) {
-		err_set(err, 0, "%s", who.reason[0] == '\0' ? "timed out" : who.reason);
+		c->has_untrusted |= who.is_untrusted;
+		if (who.reason.text[0] == '\0')
+			err_set(err, 0, "timed out");
+		else
+			err_copy(err, 0, &who.reason);
 		return who.is_denied ? STORE_DENIED : STORE_UNAVAILABLE;
 	}
 	c->is_identified = true;
@@ -401,7 +420,7 @@ static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attem
 /* The failed attempts of one request. */
 struct failures {
 	unsigned unconnected, denials; /* consecutive */
-	bool is_unknown, had_response, had_denial;
+	bool is_unknown, had_response, had_denial, lacks_leader;
 };
 
 /*
@@ -411,9 +430,12 @@ struct failures {
 static void add_failure(const struct endpoints *c, const struct attempt *a, struct failures *f,
 			struct err *err)
 {
-	if (a->is_connected || (!f->had_response && (a->is_denied || !f->had_denial)))
-		err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a->reason,
-			a->is_connected ? "" : endpoints_hint(c));
+	if (a->is_connected || (!f->had_response && (a->is_denied || !f->had_denial))) {
+		explain_attempt(c, a, err);
+		if (!a->is_connected)
+			endpoints_add_hint(c, err);
+		f->lacks_leader = a->lacks_leader;
+	}
 	f->unconnected = a->is_connected ? 0 : f->unconnected + 1;
 	f->denials = a->is_denied ? f->denials + 1 : 0;
 	f->is_unknown = f->is_unknown || a->result == STORE_UNKNOWN;
@@ -426,6 +448,7 @@ static enum store_result give_up(const struct failures *f, const struct etcd_cal
 {
 	if (f->is_unknown && call->kind != ETCD_READ)
 		return STORE_UNKNOWN;
+	out->lacks_leader = f->lacks_leader;
 	out->is_tls_refused = f->had_denial && !f->had_response;
 	return out->is_tls_refused ? STORE_DENIED : STORE_UNAVAILABLE;
 }
@@ -460,7 +483,7 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 	out->is_tls_refused = a.is_denied;
 	out->message = a.answer;
 	if (a.result != STORE_DONE)
-		err_set(err, 0, "%s: %s", c->urls.all[c->current], a.reason);
+		explain_attempt(c, &a, err);
 	if (a.result != STORE_UNKNOWN)
 		c->has_answered = true;
 	else if (!a.is_woken)

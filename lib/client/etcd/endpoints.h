@@ -25,6 +25,7 @@ struct endpoints_response {
 	const ProtobufCMessage *message; /* for STORE_DONE; allocated in the call's arena */
 	enum kv_error error; /* for STORE_REFUSED; see struct etcd_refusal */
 	bool is_tls_refused; /* for STORE_DENIED: a certificate was refused, not the request */
+	bool lacks_leader; /* for STORE_UNAVAILABLE: the server that err names has no leader */
 };
 
 struct endpoints_config {
@@ -131,8 +132,11 @@ size_t endpoints_current(const struct endpoints *c);
 /* Make the next server the current one. */
 void endpoints_skip(struct endpoints *c);
 
-/* Return a hint to append to a connection error, or "". */
-const char *endpoints_hint(const struct endpoints *c);
+/* Add a hint to a connection error if this is the default store. */
+void endpoints_add_hint(const struct endpoints *c, struct err *err);
+
+/* Return whether a request has failed to verify the certificate of a server. */
+bool endpoints_has_untrusted(const struct endpoints *c);
 
 /*
  * Return the backoff delay, with jitter, before the next round of attempts on all servers. rounds

@@ -77,12 +77,13 @@ struct etcd_refusal {
 	bool is_retryable; /* no effect; another server or a later attempt may succeed */
 	bool is_reply_lost; /* it may have been applied, and a retry would get no result */
 	bool is_tls_refused; /* a proxy refused the client's certificate */
+	bool lacks_leader;
 	enum kv_error error; /* KV_OK if core/kv has no corresponding error */
-	char text[LIMIT_ERR_BYTES];
+	struct err why;
 };
 
-/* Format a server's error text for users: strip its prefixes and append a hint if one applies. */
-void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text);
+/* Format a server's error text for users: strip its prefixes and add a hint if one applies. */
+void etcd_refusal_explain(struct span text, struct err *err);
 
 /* Classify an error response from its HTTP status and body. */
 void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body);

@@ -29,18 +29,17 @@ static const char *advice(struct span text)
 		const char *end, *advice;
 	} all[] = {
 		/* etcd never clears the alarm, and paxosd only well below its quota. */
-		{ "database space exceeded",
-		  "; hint: delete keys, then run `paxosctl alarm disarm`" },
+		{ "database space exceeded", "delete keys, then run `paxosctl alarm disarm`" },
 		{ "user name is empty",
-		  "; hint: set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a "
+		  "set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a "
 		  "nested call needs --pass-credentials on the outer command" },
 		{ "permission denied",
-		  "; hint: check the user's roles with `paxosctl user get NAME`; the audit log of "
+		  "check the user's roles with `paxosctl user get NAME`; the audit log of "
 		  "paxosd names the missing permission" },
 		{ "invalid user ID or password",
-		  "; hint: check HOLDFAST_USER, or `user` in the configuration file" },
+		  "check HOLDFAST_USER, or `user` in the configuration file" },
 		{ "etcdserver: no leader",
-		  "; hint: a majority of the members must be running; check them with "
+		  "a majority of the members must be running; check them with "
 		  "`paxosctl status`" },
 	};
 
@@ -119,7 +118,7 @@ bool etcd_is_denied(struct span text)
 	return false;
 }
 
-void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
+void etcd_refusal_explain(struct span text, struct err *err)
 {
 	static const char *const starts[] = { "rpc error: code = InvalidArgument desc = ",
 					      "etcdserver: ", "auth: " };
@@ -128,15 +127,16 @@ void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
 	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
 		if (span_starts(shown, span_str(starts[i])) && shown.len > strlen(starts[i]))
 			shown = span_from(shown, strlen(starts[i]));
-	(void)snprintf(out, LIMIT_ERR_BYTES, "%.*s%s", (int)shown.len, shown.data, advice(text));
+	err_set(err, 0, "%.*s", (int)shown.len, shown.data);
+	err_hint(err, 0, "%s", advice(text));
 }
 
 /*
  * Parse the code and text of an error in either the plain or the stream format. Return 0 and leave
- * *text_out unchanged if body is neither. Set *reason_out if paxosd explains the error.
+ * *text_out unchanged if body is neither. Set *reason_out and *hint_out if paxosd supplies them.
  */
 static uint32_t read_failure(struct span body, struct arena *arena, struct span *text_out,
-			     const char **reason_out)
+			     const char **reason_out, const char **hint_out)
 {
 	const ProtobufCMessage *message =
 		message_read_answer(&api__stream_failure__descriptor, body, arena, NULL);
@@ -153,6 +153,7 @@ static uint32_t read_failure(struct span body, struct arena *arena, struct span 
 	failure = (const Api__Failure *)message;
 	*text_out = span_str(failure->message[0] != '\0' ? failure->message : failure->error);
 	*reason_out = failure->reason;
+	*hint_out = failure->hint;
 	return failure->code;
 }
 
@@ -162,17 +163,16 @@ static uint32_t read_failure(struct span body, struct arena *arena, struct span 
  */
 static void read_tls_page(struct etcd_refusal *out, struct span body)
 {
-	static const char plain[] = "the server requires TLS; hint: use https://";
+	static const char plain[] = "the server requires TLS";
 	static const struct {
-		const char *part, *text;
+		const char *part, *text, *hint;
 		enum store_result result;
 	} pages[] = {
-		{ "HTTPS", plain, STORE_UNAVAILABLE },
-		{ "https://", plain, STORE_UNAVAILABLE },
-		{ "No required SSL certificate",
-		  "the server requires a client certificate; hint: specify --tls-cert",
-		  STORE_DENIED },
-		{ "SSL certificate error", "the server refused the client certificate",
+		{ "HTTPS", plain, "use https://", STORE_UNAVAILABLE },
+		{ "https://", plain, "use https://", STORE_UNAVAILABLE },
+		{ "No required SSL certificate", "the server requires a client certificate",
+		  "specify --tls-cert", STORE_DENIED },
+		{ "SSL certificate error", "the server refused the client certificate", "",
 		  STORE_DENIED },
 	};
 
@@ -180,7 +180,8 @@ static void read_tls_page(struct etcd_refusal *out, struct span body)
 		if (memmem(body.data, body.len, pages[i].part, strlen(pages[i].part)) != NULL) {
 			out->result = pages[i].result;
 			out->is_tls_refused = out->result == STORE_DENIED;
-			(void)snprintf(out->text, sizeof(out->text), "%s", pages[i].text);
+			err_set(&out->why, 0, "%s", pages[i].text);
+			err_hint(&out->why, 0, "%s", pages[i].hint);
 		}
 }
 
@@ -189,12 +190,13 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 	struct arena arena = ARENA_INIT;
 	struct span text = { .data = "", .len = 0 };
 	struct span line = span_trim(span_of(body.data, span_find(body, '\n')));
-	const char *reason = "";
-	uint32_t code = read_failure(body, &arena, &text, &reason);
+	const char *reason = "", *hint = "";
+	uint32_t code = read_failure(body, &arena, &text, &reason, &hint);
 
 	if (text.len == 0 && status == 413) /* rejected before reaching the API */
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
 	out->is_tls_refused = false;
+	out->lacks_leader = span_ends(text, SPAN_LITERAL("etcdserver: no leader"));
 	out->is_retryable = is_retryable(text);
 	/* nginx sends 404 for a forwarded request if its page for status 502 is missing. */
 	out->is_reply_lost = is_reply_lost(text) || (code == 0 && status == 404);
@@ -212,16 +214,17 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 	if (etcd_is_denied(text))
 		out->result = STORE_DENIED;
 	if (reason[0] != '\0' && span_ends(text, SPAN_LITERAL("permission denied")))
-		(void)snprintf(out->text, sizeof(out->text), "permission denied: %s", reason);
+		err_set(&out->why, 0, "permission denied: %s", reason);
 	else if (text.len > 0)
-		etcd_refusal_text(out->text, text);
+		etcd_refusal_explain(text, &out->why);
 	else if (status == 403 && line.len > 0 && span_find(line, '<') == line.len) /* not HTML */
-		(void)snprintf(out->text, sizeof(out->text), "HTTP status 403: %.*s", (int)line.len,
-			       line.data);
+		err_set(&out->why, 0, "HTTP status 403: %.*s", (int)line.len, line.data);
 	else
-		(void)snprintf(out->text, sizeof(out->text), "%sHTTP status %u",
-			       status == 404 ? "not a store, or the request is unsupported: " : "",
-			       status);
+		err_set(&out->why, 0, "%sHTTP status %u",
+			status == 404 ? "not a store, or the request is unsupported: " : "",
+			status);
+	if (hint[0] != '\0')
+		err_hint(&out->why, 0, "%s", hint);
 	if (text.len == 0 && status == 400)
 		read_tls_page(out, body);
 	arena_release(&arena);

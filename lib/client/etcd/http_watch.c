@@ -47,7 +47,7 @@ struct http_watch {
 	bool is_denied; /* the last stream was denied */
 	unsigned logins; /* since a stream was last accepted */
 	enum store_result ended; /* STORE_DONE while the watch is active */
-	char reason[LIMIT_ERR_BYTES];
+	struct err reason;
 	struct buf input; /* received stream data, of which `taken` bytes are consumed */
 	size_t taken;
 	struct buf url, request, probe_url, probe_request;
@@ -64,7 +64,7 @@ static struct http_client *client_of(const struct http_watch *w)
 
 static void set_reason(struct http_watch *w, const char *reason)
 {
-	(void)snprintf(w->reason, sizeof(w->reason), "%s", reason);
+	err_set(&w->reason, 0, "%s", reason);
 }
 
 /* Schedule the next stream on the next server, after a backoff delay. */
@@ -108,16 +108,15 @@ static bool on_piece(void *arg, struct span piece)
 static void count_unconnected(struct http_watch *w, const struct http_answer *answer)
 {
 	struct endpoints *c = w->store->cluster;
-	struct err err;
 
 	w->unconnected++;
 	w->denials += answer->is_denied;
 	if (answer->is_denied) {
-		err_set(&err, 0, "%s: %s", endpoints_url(c, w->server), answer->reason);
-		set_reason(w, err.text);
+		http_answer_explain(answer, &w->reason);
+		err_wrap(&w->reason, 0, "%s", endpoints_url(c, w->server));
 	} else if (w->denials == 0) {
-		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
-			       endpoints_hint(c));
+		http_answer_explain(answer, &w->reason);
+		endpoints_add_hint(c, &w->reason);
 	}
 	if (w->denials > 0 && w->unconnected >= ENDPOINTS_ROUNDS_ALONE * endpoints_count(c))
 		w->ended = STORE_DENIED;
@@ -134,14 +133,15 @@ static void on_end(void *arg, const struct http_answer *answer)
 	plan_next(w);
 	if (answer->outcome == HTTP_ANSWERED && answer->status != 200) {
 		etcd_refusal_of(&refusal, answer->status, buf_span(&w->input));
-		set_reason(w, refusal.text);
+		w->reason = refusal.why;
 		refuse(w, refusal.result);
 		w->taken = w->input.size;
 	} else if (answer->outcome == HTTP_NOT_SENT) {
 		count_unconnected(w, answer);
+	} else if (answer->reason != NULL) {
+		http_answer_explain(answer, &w->reason);
 	} else {
-		set_reason(w,
-			   answer->reason == NULL ? "the server closed the watch" : answer->reason);
+		set_reason(w, "the server closed the watch");
 	}
 }
 
@@ -195,7 +195,7 @@ static void on_login(void *arg, const struct http_answer *answer)
 		return;
 	}
 	if (refusal.result == STORE_DENIED)
-		set_reason(w, refusal.text);
+		w->reason = refusal.why;
 	if (refusal.result == STORE_DENIED || refusal.result == STORE_REFUSED)
 		w->ended = STORE_DENIED; /* if refused, keep the stream's reason */
 	plan_next(w);
@@ -297,12 +297,12 @@ static void read_end(struct http_watch *w, const Api__WatchResponse *message)
 	struct span why = span_str(message->cancel_reason);
 
 	if (message->compact_revision > 0)
-		(void)snprintf(w->reason, sizeof(w->reason),
-			       "changes before revision %lld are no longer available "
-			       "(compacted or restored)",
-			       (long long)message->compact_revision);
+		err_set(&w->reason, 0,
+			"changes before revision %lld are no longer available "
+			"(compacted or restored)",
+			(long long)message->compact_revision);
 	else
-		etcd_refusal_text(w->reason, why);
+		etcd_refusal_explain(why, &w->reason);
 	refuse(w, etcd_is_denied(why) ? STORE_DENIED : STORE_REFUSED);
 }
 
@@ -325,10 +325,10 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 	}
 	w->fragment_bytes += line.len;
 	if (w->fragment_bytes > LIMIT_REPLY_BYTES) {
-		(void)snprintf(w->reason, sizeof(w->reason),
-			       "the changes of one revision exceed %d MB (watch fewer keys, or "
-			       "omit the previous values)",
-			       LIMIT_REPLY_BYTES >> 20);
+		err_set(&w->reason, 0,
+			"the changes of one revision exceed %d MB (watch fewer keys, or "
+			"omit the previous values)",
+			LIMIT_REPLY_BYTES >> 20);
 		refuse(w, STORE_REFUSED);
 		abandon_stream(w);
 		return;
@@ -337,7 +337,7 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 								  line, &w->arena, NULL);
 	if (message == NULL) {
 		etcd_refusal_of(&refusal, 200, line);
-		set_reason(w, refusal.text);
+		w->reason = refusal.why;
 		refuse(w, refusal.result);
 		abandon_stream(w);
 		return;
@@ -437,7 +437,7 @@ static enum store_result wait_for(struct http_watch *w, uint64_t timeout_ms, boo
 			if (out->count > 0 || (is_opening && w->is_created))
 				return STORE_DONE;
 		if (w->ended != STORE_DONE || (is_opening && w->unconnected >= unconnected_max)) {
-			err_set(err, 0, "%s", w->reason);
+			err_copy(err, 0, &w->reason);
 			return w->ended != STORE_DONE ? w->ended : STORE_UNAVAILABLE;
 		}
 		if (passed >= timeout_ms)
@@ -486,7 +486,10 @@ enum store_result http_watch_open(struct store *s, const struct store_watch_opti
 	if (result == STORE_DONE)
 		result = wait_for(w, endpoints_timeout_ms(w->store->cluster), true, &events, err);
 	if (result == STORE_DONE && !w->is_created) {
-		err_set(err, 0, "%s", w->reason[0] == '\0' ? "timed out" : w->reason);
+		if (w->reason.text[0] == '\0')
+			err_set(err, 0, "timed out");
+		else
+			err_copy(err, 0, &w->reason);
 		result = STORE_UNAVAILABLE;
 	}
 	if (result != STORE_DONE)

@@ -21,7 +21,8 @@ struct server_probe {
 	struct http_exchange *exchange; /* NULL: finished */
 	bool has_answered, is_connected, is_denied, is_leader;
 	uint64_t cluster; /* 0: not reported */
-	char reason[LIMIT_ERR_BYTES]; /* why the server did not respond */
+	bool is_untrusted;
+	struct err reason; /* why the server did not respond */
 };
 
 struct discovery {
@@ -39,9 +40,10 @@ static void on_done(void *arg, const struct http_answer *answer)
 	s->exchange = NULL;
 	s->is_connected = answer->outcome != HTTP_NOT_SENT;
 	s->is_denied = answer->is_denied;
+	s->is_untrusted = answer->is_untrusted;
 	s->has_answered = answer->outcome == HTTP_ANSWERED;
 	if (!s->has_answered)
-		(void)snprintf(s->reason, sizeof(s->reason), "%s", answer->reason);
+		http_answer_explain(answer, &s->reason);
 	else if (answer->status == 200)
 		message = message_read_answer(&api__status_response__descriptor, answer->body,
 					      &arena, NULL);
@@ -143,14 +145,16 @@ static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
 
 	while (a->servers[i].cluster == cluster || a->servers[i].cluster == 0)
 		i++;
-	(void)snprintf(out->reason, sizeof(out->reason),
-		       a->question->cluster != 0
-			       ? "%s belongs to cluster %016llx, but cluster %016llx is "
-				 "required"
-			       : "%s belongs to cluster %016llx, but other servers belong to "
-				 "%016llx; hint: run `paxosctl health`",
-		       a->question->urls[i], (unsigned long long)a->servers[i].cluster,
-		       (unsigned long long)cluster);
+	err_set(&out->reason, 0,
+		a->question->cluster != 0
+			? "%s belongs to cluster %016llx, but cluster %016llx is "
+			  "required"
+			: "%s belongs to cluster %016llx, but other servers belong to "
+			  "%016llx",
+		a->question->urls[i], (unsigned long long)a->servers[i].cluster,
+		(unsigned long long)cluster);
+	if (a->question->cluster == 0)
+		err_hint(&out->reason, 0, "run `paxosctl health`");
 	return IDENTITY_MISMATCH;
 }
 
@@ -159,7 +163,6 @@ static enum identity_result report_no_response(const struct discovery *a, struct
 {
 	const struct server_probe *s = &a->servers[0];
 	size_t denials = 0;
-	struct err err;
 
 	for (size_t i = 0; i < a->question->count; i++) {
 		const struct server_probe *other = &a->servers[i];
@@ -171,9 +174,11 @@ static enum identity_result report_no_response(const struct discovery *a, struct
 	out->is_connected = s->is_connected;
 	out->is_denied = s->is_denied;
 	out->is_denied_by_all = denials == a->question->count;
-	err_set(&err, 0, "%s: %s", a->question->urls[s - a->servers],
-		s->reason[0] == '\0' ? "no response" : s->reason);
-	memcpy(out->reason, err.text, sizeof(out->reason));
+	out->is_untrusted = s->is_untrusted;
+	out->reason = s->reason;
+	if (s->reason.text[0] == '\0')
+		err_set(&out->reason, 0, "no response");
+	err_wrap(&out->reason, 0, "%s", a->question->urls[s - a->servers]);
 	return IDENTITY_NO_RESPONSE;
 }
 
@@ -195,9 +200,8 @@ static enum identity_result evaluate_responses(const struct discovery *a, struct
 	if (others > 0 && !is_decided(a))
 		return refuse(a, cluster, out);
 	if (wanted != 0 && count_of(a, wanted) == 0) {
-		(void)snprintf(out->reason, sizeof(out->reason),
-			       "no server reports the required cluster ID %016llx",
-			       (unsigned long long)wanted);
+		err_set(&out->reason, 0, "no server reports the required cluster ID %016llx",
+			(unsigned long long)wanted);
 		return IDENTITY_MISMATCH;
 	}
 	out->is_majority = cluster != 0 && count_of(a, cluster) > a->question->count / 2;
@@ -230,6 +234,6 @@ enum identity_result identity_discover(const struct identity_query *question, st
 			http_client_cancel(question->http, a.servers[i].exchange);
 	if (is_over)
 		return evaluate_responses(&a, out);
-	*out = (struct identity){ .is_connected = true, .reason = "interrupted" };
+	*out = (struct identity){ .is_connected = true, .reason.text = "interrupted" };
 	return IDENTITY_INTERRUPTED;
 }

@@ -39,7 +39,8 @@ struct identity {
 	bool is_connected; /* a server has accepted a connection */
 	bool is_denied; /* a certificate was refused, and no server has accepted a connection */
 	bool is_denied_by_all; /* that happened with every server */
-	char reason[LIMIT_ERR_BYTES]; /* error text unless the result is IDENTITY_FOUND */
+	bool is_untrusted; /* the certificate of the server in reason failed verification */
+	struct err reason; /* unless the result is IDENTITY_FOUND */
 };
 
 /*

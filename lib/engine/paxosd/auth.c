@@ -247,12 +247,10 @@ static void refuse_certificate(struct api_call *call)
 {
 	char reason[LIMIT_NAME_BYTES + 128];
 
-	(void)snprintf(reason, sizeof(reason),
-		       "the certificate's common name %.*s is not a user; hint: "
-		       "create it with `paxosctl user add NAME --no-password`",
+	(void)snprintf(reason, sizeof(reason), "the certificate's common name %.*s is not a user",
 		       (int)call->caller.user.len, call->caller.user.data);
 	api_fail_with_reason(call, API_PERMISSION_DENIED, kv_error_text(KV_ERR_PERMISSION_DENIED),
-			     reason);
+			     reason, "create it with `paxosctl user add NAME --no-password`");
 }
 
 void api_refuse(struct api_call *call, enum kv_error error)

@@ -202,13 +202,13 @@ void api_drop(struct api_call *call)
 
 void api_fail(struct api_call *call, enum api_code code, const char *text)
 {
-	api_fail_with_reason(call, code, text, "");
+	api_fail_with_reason(call, code, text, "", "");
 }
 
 void api_fail_with_reason(struct api_call *call, enum api_code code, const char *text,
-			  const char *reason)
+			  const char *reason, const char *hint)
 {
-	struct api_error error = { .code = code, .text = text, .reason = reason };
+	struct api_error error = { .code = code, .text = text, .reason = reason, .hint = hint };
 
 	api_log_outcome(call, text);
 	call->request->transport->fail(call->request, &error);
@@ -344,15 +344,20 @@ void api_write_and_answer(struct api_call *call, const ProtobufCMessageDescripto
 	api_write(call, on_written, call);
 }
 
-/* etcd's clients retry a snapshot forever after API_UNAVAILABLE, and would never show the hint. */
+#define SNAPSHOT_REFUSAL \
+	"holdfast: this member has no quorum or is behind, so a snapshot could lack acknowledged " \
+	"writes"
+#define SNAPSHOT_HINT \
+	"if a majority's data is permanently lost, stop all members and run 'paxosctl restore " \
+	"DATA-DIR NEW-DIR'"
+
+/* etcd's clients show only the text, and retry a snapshot forever after API_UNAVAILABLE. */
 static void fail_snapshot(struct api_call *call)
 {
-	bool is_for_etcd = call->request->snapshot_format == API_SNAPSHOT_ETCD;
-
-	api_fail(call, is_for_etcd ? API_FAILED_PRECONDITION : API_UNAVAILABLE,
-		 "holdfast: this member has no quorum or is behind, so a snapshot could lack "
-		 "acknowledged writes; hint: if a majority's data is permanently lost, stop all "
-		 "members and run 'paxosctl restore DATA-DIR NEW-DIR'");
+	if (call->request->snapshot_format == API_SNAPSHOT_ETCD)
+		api_fail(call, API_FAILED_PRECONDITION, SNAPSHOT_REFUSAL "; " SNAPSHOT_HINT);
+	else
+		api_fail_with_reason(call, API_UNAVAILABLE, SNAPSHOT_REFUSAL, "", SNAPSHOT_HINT);
 }
 
 static void on_readable(void *arg, enum replica_result result, const struct kv_reply *reply)

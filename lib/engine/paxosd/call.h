@@ -226,7 +226,7 @@ void api_fail_result(struct api_call *call, enum replica_result result);
 
 /* Like api_fail, but add the extension field "reason", which a stream that has started omits. */
 void api_fail_with_reason(struct api_call *call, enum api_code code, const char *text,
-			  const char *reason);
+			  const char *reason, const char *hint);
 
 /* Fail a call of the lock or election service, for which etcd reports every error as unknown. */
 void api_fail_service(struct api_call *call, enum kv_error error);

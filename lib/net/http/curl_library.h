@@ -78,8 +78,7 @@ const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code);
 
 /* Set an option without which the transfer must not be started. */
 #define CURL_REQUIRE(t, option, value) \
-	((t)->refusal = CURL_TRY(t, option, value) ? (t)->refusal \
-						   : "libcurl rejects " #option \
-						     "; hint: install libcurl4 (Fedora: libcurl)")
+	((t)->refusal = CURL_TRY(t, option, value) ? (t)->refusal : "libcurl rejects " #option)
+#define CURL_REFUSAL_HINT "install libcurl4 (Fedora: libcurl)"
 
 #endif

@@ -102,6 +102,8 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 		tls_client_explain(t->client, reason, err);
 	else if (r < 0)
 		err_set(err, r, "%s", reason);
+	if (r < 0 && r == t->error)
+		err_hint(err, r, "%s", t->err.hint);
 	return r;
 }
 

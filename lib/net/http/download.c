@@ -146,7 +146,8 @@ static CURLcode request_remainder(struct download *d)
 	CURL_REQUIRE(&d->t, CURLOPT_HTTPHEADER, headers);
 	CURL_REQUIRE(&d->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
 	if (d->t.refusal != NULL)
-		d->error = err_set(&d->err, -ELIBACC, "%s", d->t.refusal);
+		d->error = err_hint(&d->err, err_set(&d->err, -ELIBACC, "%s", d->t.refusal),
+				    CURL_REFUSAL_HINT);
 	else
 		code = d->t.curl->curl_easy_perform(d->t.easy);
 	d->t.curl->curl_slist_free_all(headers);

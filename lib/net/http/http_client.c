@@ -68,7 +68,7 @@ static void free_wire(struct http_client *client, struct http_wire *w)
 	http_wire_close(w);
 	buf_release(&w->head);
 	mem_free(w->server);
-	mem_free(w->owned_reason);
+	mem_free(w->failure);
 	buf_release(&w->x.body);
 	mem_free(w);
 }
@@ -219,6 +219,8 @@ static void report_done(struct http_client *client, struct http_wire *w)
 
 	answer.body = buf_span(&body);
 	answer.reason = is_answered ? NULL : http_wire_reason(w, &err);
+	answer.hint = is_answered ? NULL : err.hint;
+	answer.is_untrusted = !is_answered && w->is_untrusted;
 	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
 	if (is_answered && w->response.is_kept && client->kept_count < KEPT_MAX)
 		keep_alive(client, w);
@@ -330,4 +332,10 @@ void http_client_free(struct http_client *client)
 	tls_client_free(client->tls);
 	(void)fd_close(client->epoll_fd); /* it holds no data */
 	mem_free(client);
+}
+
+void http_answer_explain(const struct http_answer *answer, struct err *err)
+{
+	err_set(err, 0, "%s", answer->reason);
+	err_hint(err, 0, "%s", answer->hint);
 }

@@ -46,6 +46,8 @@ struct http_answer {
 	bool is_denied;
 	struct span body; /* valid during the callback; empty if on_body is set */
 	const char *reason; /* error message, unless the outcome is HTTP_ANSWERED */
+	const char *hint; /* the remedy, if there is a reason; may be empty */
+	bool is_untrusted; /* the server's certificate failed verification; not set by http_loop */
 	/* Only for a request with a struct http_service: */
 	uint64_t retry_after_s; /* Retry-After; 0 if it is absent */
 	struct span location; /* the last Location header; valid during the callback */
@@ -55,6 +57,9 @@ struct http_answer {
 	uint64_t overdue_expiry_s; /* likewise, of the certificates that are overdue for renewal */
 	uint64_t certificate_start_s; /* with a pin, which checks no dates; 0 if unknown */
 };
+
+/* Set err to the reason and hint of a request that was not answered. */
+void http_answer_explain(const struct http_answer *answer, struct err *err);
 
 /* Receive the result, once per request that was not cancelled. It may start new requests. */
 typedef void http_done_fn(void *arg, const struct http_answer *answer);

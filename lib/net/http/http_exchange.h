@@ -11,7 +11,7 @@
 #define HTTP_CLOSED_REASON "the connection closed before a response arrived"
 
 /* Many TLS servers close a connection silently when they receive plain text. */
-#define HTTP_CLOSED_PLAIN_REASON HTTP_CLOSED_REASON "; hint: if the server uses TLS, use https://"
+#define HTTP_CLOSED_PLAIN_HINT "if the server uses TLS, use https://"
 
 struct http_exchange {
 	struct http_exchange *next, **prev_next;

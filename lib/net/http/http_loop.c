@@ -438,12 +438,13 @@ static bool may_have_connected(const struct request *r)
 	       after_us > 0;
 }
 
-/* Return why a request has failed. The message may be stored in err. */
+/* Return why a request has failed, and store the hint in err. The message may be there too. */
 static const char *reason_of(const struct request *r, CURLcode result, struct err *err)
 {
 	char peer[ADDRESS_TEXT_BYTES];
 	long error = 0;
 
+	err_hint(err, 0, "%s", r->t.refusal != NULL ? CURL_REFUSAL_HINT : "");
 	if (r->t.refusal != NULL)
 		return r->t.refusal;
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_OS_ERRNO, &error);
@@ -462,8 +463,10 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 	if (buf_error(&r->x.body) < 0 || r->head_size > RESPONSE_HEAD_BYTES)
 		return "the response is too large";
 	if (!r->is_https && r->head_size == 0 &&
-	    (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR))
-		return HTTP_CLOSED_PLAIN_REASON;
+	    (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR)) {
+		err_hint(err, 0, HTTP_CLOSED_PLAIN_HINT);
+		return HTTP_CLOSED_REASON;
+	}
 	if (result == CURLE_ABORTED_BY_CALLBACK || result == CURLE_GOT_NOTHING)
 		return HTTP_CLOSED_REASON;
 	if (result == CURLE_USE_SSL_FAILED)
@@ -501,6 +504,7 @@ static void finish(struct request *r, CURLcode result)
 		answer.reason = reason_of(r, result, &detail);
 		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
 		answer.reason = error < 0 ? err.text : answer.reason;
+		answer.hint = error < 0 ? err.hint : detail.hint;
 		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
 					result == CURLE_USE_SSL_FAILED;
 		answer.is_denied = error == -EKEYREJECTED && (r->head_size == 0 || r->is_handshake);
@@ -602,11 +606,11 @@ const char *http_loop_validate_url(const char *text)
 	if (!url_scheme_is_http(url.scheme) || url.authority.len == 0)
 		return "expected http://HOST/PATH or https://HOST/PATH";
 	if (strchr(text, ' ') != NULL)
-		return "the URL contains a space; hint: write it as %20";
+		return "the URL contains a space; write it as %20";
 	/* What looks like a host or a port may be part of a password with an unescaped slash. */
 	if (strchr(url.authority.data, '@') != NULL &&
 	    (url.user.data != NULL || span_find(url.authority, ':') < url.authority.len))
-		return "the URL is ambiguous; hint: percent-encode the password, and write @ as "
+		return "the URL is ambiguous; percent-encode the password, and write @ as "
 		       "%40 after the host";
 	return url_parse(span_str(text), &url);
 }

@@ -42,8 +42,10 @@ static void fail(struct http_wire *w, int error)
 
 void http_wire_fail(struct http_wire *w, int error, const char *reason)
 {
-	mem_free(w->owned_reason);
-	w->reason = w->owned_reason = mem_copy(reason, strlen(reason));
+	if (w->failure == NULL)
+		w->failure = mem_zalloc(1, sizeof(*w->failure));
+	err_set(w->failure, 0, "%s", reason);
+	w->reason = w->failure->text;
 	w->error = error;
 	w->is_over = true;
 }
@@ -62,6 +64,8 @@ static void fail_tls(struct http_wire *w, int error, const char *reason)
 
 	tls_client_explain(w->tls, reason, &err);
 	http_wire_fail(w, error, err.text);
+	*w->failure = err;
+	w->is_untrusted = w->session != NULL && tls_session_is_untrusted(w->session);
 	if (error == -EKEYREJECTED && !w->is_resent)
 		w->outcome = HTTP_NOT_SENT;
 }
@@ -75,6 +79,7 @@ static void start_session(struct http_wire *w)
 
 	if (r < 0) {
 		fail_tls(w, r, err.text);
+		err_hint(w->failure, 0, "%s", err.hint);
 		return;
 	}
 	host = mem_copy(w->server, (size_t)(strrchr(w->server, ':') - w->server));
@@ -343,8 +348,11 @@ void http_wire_close(struct http_wire *w)
 
 const char *http_wire_reason(struct http_wire *w, struct err *err)
 {
+	err->hint[0] = '\0';
 	if (w->reason != NULL) {
 		err_set(err, 0, "%s", w->reason); /* the wire may be freed first */
+		if (w->failure != NULL && w->reason == w->failure->text)
+			*err = *w->failure;
 		return err->text;
 	}
 	if (w->phase == HTTP_WIRE_RESOLVING && w->is_late)
@@ -354,7 +362,7 @@ const char *http_wire_reason(struct http_wire *w, struct err *err)
 	if (w->sent > 0 && w->is_late)
 		return "timed out waiting for a response";
 	if (w->sent > 0 && w->tls == NULL && !w->is_used && !w->has_received)
-		return HTTP_CLOSED_PLAIN_REASON;
+		err_hint(err, 0, HTTP_CLOSED_PLAIN_HINT);
 	if (w->sent > 0)
 		return HTTP_CLOSED_REASON;
 	dial_failed(&w->dial, w->error);

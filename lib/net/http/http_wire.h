@@ -42,7 +42,8 @@ struct http_wire {
 	struct http_response response;
 	int error; /* the first error of the socket or of TLS, as a negative errno */
 	const char *reason; /* message for any other failure, or NULL */
-	char *owned_reason; /* storage for reason, or NULL */
+	struct err *failure; /* storage for reason and its hint, or NULL */
+	bool is_untrusted; /* see struct http_answer */
 	/* set by net/http/http_client */
 	struct address timed_out; /* tried last among the addresses of a name */
 	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
@@ -71,7 +72,7 @@ void http_wire_fail(struct http_wire *w, int error, const char *reason);
 bool http_wire_is_alive(const struct http_wire *w);
 void http_wire_close(struct http_wire *w);
 
-/* Return the error message of a failed request. err provides storage for the text. */
+/* Return the error message of a failed request. err receives the hint, and may store the text. */
 const char *http_wire_reason(struct http_wire *w, struct err *err);
 
 #endif

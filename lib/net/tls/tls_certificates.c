@@ -158,8 +158,9 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 		return err_hint(err, err_set(err, -EBADMSG, "the private key is encrypted"),
 				"decrypt it with openssl pkey");
 	if (key == NULL)
-		return err_set(err, -EBADMSG, "contains no private key in PEM format%s",
-			       files->key == NULL ? "; hint: specify it with --tls-key" : "");
+		return err_hint(err,
+				err_set(err, -EBADMSG, "contains no private key in PEM format"),
+				"%s", files->key == NULL ? "specify it with --tls-key" : "");
 	r = trust_check_secret(l->mode, files->key != NULL ? files->key : files->cert, err);
 	if (r == 0 && (l->lib->SSL_CTX_use_PrivateKey(l->context, key) != 1 ||
 		       l->lib->SSL_CTX_check_private_key(l->context) != 1))

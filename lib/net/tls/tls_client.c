@@ -90,7 +90,7 @@ int tls_client_set(struct tls_client *c, const struct tls_options *options, stru
 			return r;
 	}
 	c->files = tls_options_copy(*options);
-	c->stale.text[0] = '\0';
+	c->stale.text[0] = c->stale.hint[0] = '\0';
 	tls_options_release(&old);
 	return 0;
 }
@@ -105,7 +105,7 @@ int tls_client_credentials(struct tls_client *c, struct tls_credentials **out, s
 	uint64_t hash = hash_files(&c->files);
 	int r = 0;
 
-	c->stale.text[0] = '\0';
+	c->stale.text[0] = c->stale.hint[0] = '\0';
 	if (c->credentials == NULL)
 		r = load(c, &c->files, hash, err);
 	else if (hash != c->hash)
@@ -121,4 +121,5 @@ void tls_client_explain(const struct tls_client *c, const char *reason, struct e
 		err_set(err, 0, "%s", reason);
 	else
 		err_set(err, 0, "%s; cannot reload the TLS files: %s", reason, c->stale.text);
+	err_hint(err, 0, "%s", c->stale.hint);
 }

@@ -179,6 +179,11 @@ static int fail_in_library(struct tls_session *s)
 	return s->error = s->has_received ? -EPROTO : error;
 }
 
+bool tls_session_is_untrusted(const struct tls_session *s)
+{
+	return s->binding.lib->SSL_get_verify_result(s->binding.ssl) != X509_V_OK;
+}
+
 /* Return the error that has ended the session, or 0. */
 static int check(struct tls_session *s)
 {

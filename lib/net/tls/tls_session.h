@@ -101,6 +101,9 @@ int tls_session_status(const struct tls_session *s);
  */
 const char *tls_session_error(const struct tls_session *s);
 
+/* Return whether the peer has presented a certificate that failed verification. */
+bool tls_session_is_untrusted(const struct tls_session *s);
+
 /* Return whether the handshake has verified the peer, by a key or a certificate. */
 bool tls_session_is_authenticated(const struct tls_session *s);
 

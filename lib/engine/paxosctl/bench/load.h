@@ -42,7 +42,7 @@ struct load_result {
 	uint64_t refused, unknown; /* failed requests without effect, and with unknown outcome */
 	uint64_t failed_twice; /* failures that directly followed another of the same client */
 	uint64_t took_us;
-	char reason[LIMIT_ERR_BYTES]; /* of the last failure */
+	struct err reason; /* of the last failure */
 };
 
 /*

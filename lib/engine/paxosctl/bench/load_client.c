@@ -245,11 +245,12 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 
 	if (answer->outcome == HTTP_ANSWERED && answer->status != 200)
 		etcd_refusal_of(&refusal, answer->status, answer->body);
+	else if (answer->reason != NULL)
+		http_answer_explain(answer, &refusal.why);
 	else
-		(void)snprintf(refusal.text, sizeof(refusal.text), "%s",
-			       answer->reason == NULL ? "malformed response" : answer->reason);
+		err_set(&refusal.why, 0, "malformed response");
 	is_unknown = answer->outcome != HTTP_NOT_SENT && refusal.result == STORE_UNKNOWN;
-	(void)snprintf(result->reason, sizeof(result->reason), "%s", refusal.text);
+	result->reason = refusal.why;
 	if (is_unknown)
 		result->unknown++;
 	else

@@ -76,8 +76,10 @@ static void on_end(void *arg, const struct http_answer *answer)
 	s->exchange = NULL;
 	s->watch->ended++;
 	result->refused++;
-	(void)snprintf(result->reason, sizeof(result->reason), "a watch ended: %s",
-		       answer->reason == NULL ? "closed by the server" : answer->reason);
+	err_set(&result->reason, 0, "a watch ended: %s",
+		answer->reason == NULL ? "closed by the server" : answer->reason);
+	if (answer->reason != NULL)
+		err_hint(&result->reason, 0, "%s", answer->hint);
 }
 
 int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *err)
@@ -125,7 +127,7 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 	if (w->begun < count)
 		return err_set(err, -ETIMEDOUT, "only %llu of %llu watches started%s%s",
 			       (unsigned long long)w->begun, (unsigned long long)count,
-			       w->ended > 0 ? ": " : "", l->result->reason);
+			       w->ended > 0 ? ": " : "", l->result->reason.text);
 	return 0;
 }
 

@@ -43,7 +43,7 @@ static bool read_message(struct snapshot *s, struct span line)
 		&api__snapshot_response__descriptor, line, &s->arena, NULL);
 	if (piece == NULL) {
 		etcd_refusal_of(&refusal, 200, line);
-		err_set(&s->err, 0, "%s", refusal.text);
+		s->err = refusal.why;
 		return false;
 	}
 	s->error = fd_write(s->fd, message_span(piece->blob));
@@ -75,14 +75,14 @@ static void on_done(void *arg, const struct http_answer *answer)
 	s->result = STORE_UNAVAILABLE;
 	if (answer->status != 0 && answer->status != 200) {
 		etcd_refusal_of(&refusal, answer->status, buf_span(&s->input));
-		err_set(&s->err, 0, "%s", refusal.text);
+		s->err = refusal.why;
 		s->is_busy = s->is_busy || refusal.is_retryable;
 		if (refusal.result != STORE_UNKNOWN) /* a read has no unknown outcome */
 			s->result = refusal.result;
 	} else if (s->err.text[0] != '\0' || s->error < 0) {
 		return; /* on_piece has recorded the error */
 	} else if (answer->outcome != HTTP_ANSWERED) {
-		err_set(&s->err, 0, "%s", answer->reason);
+		http_answer_explain(answer, &s->err);
 	} else if (s->bytes == 0 || s->remaining != 0) {
 		err_set(&s->err, 0, "the snapshot is truncated");
 	} else {
@@ -118,7 +118,7 @@ static void fetch_here(struct endpoints *c, struct snapshot *s)
 	struct http_exchange *exchange;
 
 	s->is_done = false;
-	s->err.text[0] = '\0';
+	s->err.text[0] = s->err.hint[0] = '\0';
 	buf_reset(&s->input);
 	buf_addf(&url, "%s/v3/maintenance/snapshot", endpoints_url(c, endpoints_current(c)));
 	exchange = http_client_start(

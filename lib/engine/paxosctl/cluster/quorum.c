@@ -24,6 +24,7 @@ static void read_quorum(void *arg, const struct server_response *responses)
 	struct server_health *h = arg;
 
 	h->is_tls_refused = responses->is_tls_refused;
+	h->lacks_leader = responses->lacks_leader;
 	h->has_quorum = responses->answer != NULL ||
 			(responses->result == STORE_DENIED && !responses->is_tls_refused);
 	h->took_ms = responses->took_ms;
@@ -137,7 +138,7 @@ static bool await_links(struct stop_plan *r, struct endpoints *cluster)
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
 
 	for (;;) {
-		r->missing_link.text[0] = '\0';
+		r->missing_link.text[0] = r->missing_link.hint[0] = '\0';
 		for (size_t i = 0; i < endpoints_count(cluster); i++)
 			if (remains(r, r->healthy_ids[i]))
 				(void)request_one(r->options, endpoints_url(cluster, i), ask_status,
@@ -165,7 +166,7 @@ static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, cons
 			  "has only %zu besides it",
 			  name, voters / 2 + 1, remaining);
 	else if (!await_links(r, cluster))
-		log_error("do not stop %s: %s", name, r->missing_link.text);
+		log_error_cause(&r->missing_link, "do not stop %s", name);
 	else
 		return true;
 	return false;

@@ -17,6 +17,7 @@ struct server_health {
 	bool has_quorum; /* it completed or denied a linearizable request */
 	bool needs_read; /* the member list did not show whether the server has a quorum */
 	bool is_tls_refused;
+	bool lacks_leader;
 	uint64_t cluster, member; /* 0: unknown */
 	uint64_t took_ms;
 	struct err failure; /* of the linearizable request */

@@ -36,6 +36,7 @@ bool request_one(const struct store_options *options, const char *url, struct et
 					     .result = result,
 					     .is_tls_refused = result == STORE_DENIED &&
 							       answer.is_tls_refused,
+					     .lacks_leader = answer.lacks_leader,
 					     .answer = result == STORE_DONE ? answer.message : NULL,
 					     .took_ms = clock_now_ms() - start,
 					     .err = &err });

@@ -16,6 +16,7 @@ struct server_response {
 	const char *url;
 	enum store_result result;
 	bool is_tls_refused; /* STORE_DENIED came from the handshake, and not from the store */
+	bool lacks_leader; /* the server has said so */
 	const ProtobufCMessage *answer; /* has a header; NULL on failure, see err */
 	uint64_t took_ms;
 	const struct err *err;

@@ -105,7 +105,7 @@ static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bo
 	*is_lower = size.revision < revision;
 	if (code != EXIT_YES || !*is_lower || allows_lower)
 		return code;
-	log_error("cannot raise the revision of the destination: %s", reason.text);
+	log_error_cause(&reason, "cannot raise the revision of the destination");
 	return store_exit(result);
 }
 

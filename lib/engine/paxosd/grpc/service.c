@@ -31,7 +31,7 @@ static void forget(struct api_request *request)
 
 static void fail_health(struct api_request *request, enum api_code code, const char *text)
 {
-	request->transport->fail(request, &(struct api_error){ code, text, "" });
+	request->transport->fail(request, &(struct api_error){ code, text, "", "" });
 }
 
 /* Fill in the status of the requested service. On a bad request, end it and return false. */

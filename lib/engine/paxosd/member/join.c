@@ -189,17 +189,9 @@ static bool presents_server_certificate(const struct paxosd_config *c)
 /* Replace the hint of an error that a client certificate would avoid, and return error. */
 static int suggest_join_cert(const struct paxosd_config *c, int error, struct err *err)
 {
-	const struct err cause = *err;
-	const char *hint = strstr(cause.text, "; hint: ");
-
 	if (c->join_cert != NULL || !credentials_has_certificate(c))
 		return error;
-	return err_hint(
-		err,
-		err_set(err, error, "%.*s",
-			(int)(hint == NULL ? strlen(cause.text) : (size_t)(hint - cause.text)),
-			cause.text),
-		"specify a client certificate with --join-cert and --join-key");
+	return err_hint(err, error, "specify a client certificate with --join-cert and --join-key");
 }
 
 /* Write the comma-separated client URLs of the other members of --cluster. */
@@ -267,9 +259,9 @@ int join_query(struct join *out, const struct settings *settings, struct err *er
 	if (r < 0)
 		return r;
 	r = query_members(out, settings, cluster, err);
-	endpoints_free(cluster);
 	/* The server refused or required a certificate, as opposed to presenting a bad one. */
-	if (r == -EACCES && strstr(err->text, "the server's") == NULL)
+	if (r == -EACCES && !endpoints_has_untrusted(cluster))
 		r = suggest_join_cert(settings->config, r, err);
+	endpoints_free(cluster);
 	return r;
 }

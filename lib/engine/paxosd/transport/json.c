@@ -210,6 +210,7 @@ static void fail(struct api_request *request, const struct api_error *error)
 	failure.error = failure.message = message_text(error->text);
 	failure.code = (uint32_t)error->code;
 	failure.reason = message_text(error->reason);
+	failure.hint = message_text(error->hint);
 	buf_reset(body);
 	message_write(body, &failure.base);
 	http_reply(http_of(request), statuses[error->code].number, content_type, buf_span(body));

@@ -48,6 +48,7 @@ struct api_error {
 	enum api_code code;
 	const char *text;
 	const char *reason; /* an extension that a transport may omit; "" if there is none */
+	const char *hint; /* the remedy; likewise */
 };
 
 enum {

@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		for (size_t i = 0; i < reply.item_count; i++)
 			assert(reply.items[i].key.len + reply.items[i].value.len <= body.len);
 	etcd_refusal_of(&refusal, 400 + data[0], body);
-	assert(refusal.text[0] != '\0');
+	assert(refusal.why.text[0] != '\0');
 	kv_reply_release(&reply);
 	arena_release(&arena);
 	return 0;

@@ -192,7 +192,7 @@ static void test_client_api__errors_are_classified_by_whether_the_write_may_appl
 		assert_int_equal(refusal.result, cases[i].result);
 		assert_int_equal(refusal.is_retryable, cases[i].is_retryable);
 		assert_int_equal(refusal.error, cases[i].error);
-		assert_true(refusal.text[0] != '\0');
+		assert_true(refusal.why.text[0] != '\0');
 	}
 }
 
@@ -200,26 +200,26 @@ static void test_client_api__errors_are_classified_by_whether_the_write_may_appl
 static void test_client_api__error_messages_include_a_remedy(void **state)
 {
 	static const struct {
-		const char *text, *shown;
+		const char *text, *shown, *hint;
 	} cases[] = {
-		{ "etcdserver: user name is empty",
-		  "user name is empty; hint: set HOLDFAST_USER=" },
-		{ "auth: user name is empty", "user name is empty; hint: set HOLDFAST_USER=" },
+		{ "etcdserver: user name is empty", "user name is empty", "set HOLDFAST_USER=" },
+		{ "auth: user name is empty", "user name is empty", "set HOLDFAST_USER=" },
 		{ "rpc error: code = InvalidArgument desc = etcdserver: user name is empty",
-		  "user name is empty; hint: set HOLDFAST_USER=" },
+		  "user name is empty", "set HOLDFAST_USER=" },
 		{ "etcdserver: authentication failed, invalid user ID or password",
-		  "authentication failed, invalid user ID or password; hint: check HOLDFAST_USER" },
-		{ "etcdserver: no leader", "no leader; hint: a majority of the members must" },
-		{ "etcdserver: mvcc: database space exceeded",
-		  "mvcc: database space exceeded; hint: delete keys" },
-		{ "etcdserver: permission denied", "permission denied" },
+		  "authentication failed, invalid user ID or password", "check HOLDFAST_USER" },
+		{ "etcdserver: no leader", "no leader", "a majority of the members must" },
+		{ "etcdserver: mvcc: database space exceeded", "mvcc: database space exceeded",
+		  "delete keys" },
+		{ "etcdserver: permission denied", "permission denied", "check the user's roles" },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		char text[LIMIT_ERR_BYTES];
+		struct err err;
 
-		etcd_refusal_text(text, span_str(cases[i].text));
-		assert_true(span_starts(span_str(text), span_str(cases[i].shown)));
+		etcd_refusal_explain(span_str(cases[i].text), &err);
+		assert_string_equal(err.text, cases[i].shown);
+		assert_true(span_starts(span_str(err.hint), span_str(cases[i].hint)));
 	}
 }

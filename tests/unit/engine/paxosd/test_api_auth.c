@@ -799,7 +799,8 @@ static void test_api_auth__the_certificate_of_a_deleted_user_is_refused(void **s
 	ask_as(root_token, "/v3/auth/user/delete", "{\"name\":\"u\"}", 200, "{" HEADER("2") "}");
 	ask("/v3/lease/grant", "{\"ID\":5}", 403,
 	    "{\"error\":\"etcdserver: permission denied\",\"message\":\"etcdserver: permission "
-	    "denied\",\"code\":7,\"reason\":\"the certificate's common name u is not a user; hint: "
+	    "denied\",\"code\":7,\"reason\":\"the certificate's common name u is not a "
+	    "user\",\"hint\":\""
 	    "create it with `paxosctl user add NAME --no-password`\"}");
 	assert_string_equal(host.audited, "failure|certificate of an unknown user|u|");
 	close_api();
