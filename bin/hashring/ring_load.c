@@ -62,10 +62,9 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 	if (path != NULL)
 		return load_file(path, layout, spec);
 	if (ring_spec_list(spec, span_str(nodes), layout, &err) < 0) {
-		log_error("-N: %s%s", err.text,
-			  layout >= 0 && ring_is_kafka((enum ring_layout)layout)
-				  ? "; hint: give the number of partitions, as in -N 12"
-				  : "");
+		if (layout >= 0 && ring_is_kafka((enum ring_layout)layout))
+			err_hint(&err, 0, "give the number of partitions, as in -N 12");
+		log_error_cause(&err, "-N");
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;

@@ -64,8 +64,9 @@ static void write_line(const struct display *d, struct label label, const char *
 
 static void write_message(const void *arg, const struct log_message *m)
 {
-	write_line(arg, (struct label){ .text = m->is_error ? "once:" : "once: warning:" },
-		   m->text);
+	if (m->text[0] != '\0')
+		write_line(arg, (struct label){ .text = m->is_error ? "once:" : "once: warning:" },
+			   m->text);
 	if (m->hint != NULL)
 		write_line(arg, labels[DISPLAY_HINT], m->hint);
 }
@@ -291,16 +292,18 @@ static const char *place_of_stop(const struct display *d)
 static void show_stop(struct display *d, const struct run_progress *p)
 {
 	const struct once_run *run = &d->call->run;
-	const char *advice = d->misused != NULL ? "; hint: correct the script first; to resume, "
-						: "; hint: to resume, ";
+	const char *advice =
+		d->misused != NULL ? "correct the script first; to resume, " : "to resume, ";
 
 	/* A refusal has kept the script from the undo commands, and has been explained. */
 	if (!run->rules.only_rolls_back || !(d->has_hint || d->misused != NULL))
 		show_refusal(d, p);
-	log_error("%s: %sstopped %s; %zu done%s%s", run->key,
-		  run->rules.state == RUNBOOK_UNDOING ? "the rollback " : "", place_of_stop(d),
-		  count_done(&run->rules), d->has_hint ? "" : advice,
-		  d->has_hint ? "" : hint_for_call(d->call, explain_next_request(d->call), NULL));
+	log_error_hint(LOG_TEXT("%s: %sstopped %s; %zu done", run->key,
+				run->rules.state == RUNBOOK_UNDOING ? "the rollback " : "",
+				place_of_stop(d), count_done(&run->rules)),
+		       "%s%s", d->has_hint ? "" : advice,
+		       d->has_hint ? ""
+				   : hint_for_call(d->call, explain_next_request(d->call), NULL));
 }
 
 static void on_progress(void *arg, const struct run_progress *p)

@@ -189,11 +189,12 @@ static void sibling_stopped(const struct refusal *r)
 
 	if (r->run->rules.only_rolls_back)
 		return;
-	log_error("%s: %s %s%s has not succeeded%s", r->name,
-		  r->is_end ? "the script went on, although" : "not run, because",
-		  r->subject == RUNBOOK_SCRIPT ? "another step" : "step ", r->path,
-		  has_failed ? "; hint: if a failure of that step is acceptable, give it --may-fail"
-			     : "");
+	log_error_hint(LOG_TEXT("%s: %s %s%s has not succeeded", r->name,
+				r->is_end ? "the script went on, although" : "not run, because",
+				r->subject == RUNBOOK_SCRIPT ? "another step" : "step ", r->path),
+		       "%s",
+		       has_failed ? "if a failure of that step is acceptable, give it --may-fail"
+				  : "");
 }
 
 static void script_exited(const struct refusal *r)

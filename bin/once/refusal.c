@@ -4,6 +4,7 @@
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "refusal.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -77,9 +78,9 @@ static void add_options(const struct step_line *line, struct buf *out)
 	}
 }
 
-/* Log the problem, and suggest -c with a text that surrounds the command. */
-static bool refuse(const struct step_line *line, const char *problem, const char *before,
-		   const char *after)
+/* Log the problem. The hint is the advice, and then -c with a text that surrounds the command. */
+static bool refuse(const struct step_line *line, const char *problem, const char *advice,
+		   const char *before, const char *after)
 {
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), hint = BUF_INIT(LIMIT_RECORD_BYTES);
 	const char *old = line->config->text;
@@ -100,10 +101,11 @@ static bool refuse(const struct step_line *line, const char *problem, const char
 		shell_quote_all(&hint, line->args);
 	}
 	if (hint_fits(&hint))
-		log_error("step %s: %s%s", line->name, problem, hint.data);
+		log_error_hint(LOG_TEXT("step %s: %s", line->name, problem), "%s%s", advice,
+			       hint.data);
 	else
-		log_error("step %s: %sonce step NAME -c '%sCOMMAND%s'", line->name, problem, before,
-			  after);
+		log_error_hint(LOG_TEXT("step %s: %s", line->name, problem),
+			       "%sonce step NAME -c '%sCOMMAND%s'", advice, before, after);
 	if (line->config->may_fail)
 		log_error("-c takes no --may-fail, so handle the failure inside the text");
 	log_error("in that line, keep the script's variables and patterns, not their values; if a "
@@ -128,7 +130,7 @@ static bool refuse_file(const struct step_line *line, int fd)
 	buf_add_str(&redirection, fd == STDOUT_FILENO ? " >" : " 2>");
 	shell_quote(&redirection, file);
 	buf_add_str(&redirection, has_one_output() ? " 2>&1" : "");
-	refuse(line, "its output goes to a file that a resumption would empty; hint: ", "",
+	refuse(line, "its output goes to a file that a resumption would empty", "", "",
 	       redirection.data);
 	buf_release(&redirection);
 	return false;
@@ -136,29 +138,41 @@ static bool refuse_file(const struct step_line *line, int fd)
 
 /* --- The rules. */
 
-static const char *usage_problem(const struct step_line *line)
+static int check_usage(const struct step_line *line, struct err *err)
 {
 	const struct step_config *c = line->config;
 
 	if (!step_name_is_valid(span_str(line->name)))
-		return "invalid step name: it must not be empty, or contain a slash or a control "
-		       "character";
+		return err_set(
+			err, -EINVAL,
+			"invalid step name: it must not be empty, or contain a slash or a control "
+			"character");
 	if (c->is_manual && line->args[0] != NULL)
-		return "a --manual step has no command";
+		return err_set(err, -EINVAL, "a --manual step has no command");
 	if (!c->is_manual && (c->text == NULL ? line->args[0] == NULL : c->text[0] == '\0'))
-		return "missing command; hint: add -- COMMAND, -c TEXT or --manual";
+		return err_hint(err, err_set(err, -EINVAL, "missing command"),
+				"add -- COMMAND, -c TEXT or --manual");
 	if (c->wants_value && c->command.output_max == 0)
-		return "a value must be stored, which --max-out 0 forbids; hint: read a secret "
-		       "outside the steps, or in the step that uses it";
+		return err_hint(
+			err,
+			err_set(err, -EINVAL, "a value must be stored, which --max-out 0 forbids"),
+			"read a secret "
+			"outside the steps, or in the step that uses it");
 	if (c->undo != NULL && c->undo[0] == '\0')
-		return "--undo is empty; hint: if there is nothing to undo, use --undo :";
+		return err_hint(err, err_set(err, -EINVAL, "--undo is empty"),
+				"if there is nothing to undo, use --undo :");
 	if (c->group != NULL && c->group[0] == '\0')
-		return "--parallel is empty; hint: give the steps that overlap a common name";
+		return err_hint(err, err_set(err, -EINVAL, "--parallel is empty"),
+				"give the steps that overlap a common name");
 	if (c->may_fail && c->text != NULL)
-		return "--may-fail cannot be combined with -c, because an error of the shell would "
-		       "count as the answer; hint: put the test after --; for a pipeline, store "
-		       "its input with --value, and test that";
-	return command_validate_text(c->text, line->args);
+		return err_hint(err,
+				err_set(err, -EINVAL,
+					"--may-fail cannot be combined with -c, because an error "
+					"of the shell would "
+					"count as the answer"),
+				"put the test after --; for a pipeline, store "
+				"its input with --value, and test that");
+	return command_check_text(c->text, line->args, err);
 }
 
 bool refusal_merges_errors(const struct step_line *line)
@@ -191,9 +205,8 @@ static bool check_output(const struct step_line *line, int fd)
 	if (kind == STREAM_FILE)
 		return refuse_file(line, fd);
 	return refuse(
-		line,
-		"its output goes to a pipe, which would get nothing when the step is skipped; "
-		"hint: for $(...), add --value; to log the whole run, redirect the run instead; "
+		line, "its output goes to a pipe, which would get nothing when the step is skipped",
+		"for $(...), add --value; to log the whole run, redirect the run instead; "
 		"for a pipeline: ",
 		"", fd == STDERR_FILENO || has_one_output() ? " 2>&1 | CONSUMER" : " | CONSUMER");
 }
@@ -215,11 +228,10 @@ static bool check_input(const struct step_line *line)
 	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE &&
 	    (o->retries == 0 || command_examine_input(0) != COMMAND_INPUT_HAS_DATA))
 		return true;
-	return refuse(
-		line,
-		"its input comes from a pipe, which may be incomplete and cannot be repeated; "
-		"hint: for a text, add --stdin; in a loop, add </dev/null; for a pipeline: ",
-		"PRODUCER | ", "");
+	return refuse(line,
+		      "its input comes from a pipe, which may be incomplete and cannot be repeated",
+		      "for a text, add --stdin; in a loop, add </dev/null; for a pipeline: ",
+		      "PRODUCER | ", "");
 }
 
 /* bash and zsh replace <(...) and >(...) with such a path. */
@@ -268,10 +280,10 @@ static bool check_words(const struct step_line *line)
 
 bool refusal_check(const struct step_line *line)
 {
-	const char *problem = usage_problem(line);
+	struct err err;
 
-	if (problem != NULL) {
-		log_error("step %s: %s", line->name, problem);
+	if (check_usage(line, &err) < 0) {
+		log_error_cause(&err, "step %s", line->name);
 		return false;
 	}
 	return check_words(line) && check_output(line, STDOUT_FILENO) &&

@@ -18,7 +18,7 @@
 #include "base/banned.h"
 
 static const char lost_output_hint[] =
-	"hint: for data, put the whole pipeline inside -c 'COMMAND >FILE'; for a log, add >&2";
+	"for data, put the whole pipeline inside -c 'COMMAND >FILE'; for a log, add >&2";
 
 /* --- Replaying. */
 
@@ -69,8 +69,10 @@ static bool is_truncated(const struct once_call *call)
 
 static enum exit_code report_lost_data(const struct once_call *call)
 {
-	log_error("%s: the command has already run, and the stored output is %s; %s", call->run.key,
-		  call->run.record.out.size == 0 ? "missing" : "truncated", lost_output_hint);
+	log_error_hint(LOG_TEXT("%s: the command has already run, and the stored output is %s",
+				call->run.key,
+				call->run.record.out.size == 0 ? "missing" : "truncated"),
+		       "%s", lost_output_hint);
 	return call->code == 0 ? EXIT_IO : (enum exit_code)call->code;
 }
 
@@ -142,9 +144,10 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 		if (call->is_confirmed && lacks_data(r))
 			return code == EXIT_YES ? report_lost_data(call) : code;
 		if (!r->has_steps && lacks_data(r))
-			log_warning("%s: standard output exceeds --max-out, so a replay cannot "
-				    "deliver it; %s",
-				    run->key, lost_output_hint);
+			log_warning_hint(LOG_TEXT("%s: standard output exceeds --max-out, so a "
+						  "replay cannot deliver it",
+						  run->key),
+					 "%s", lost_output_hint);
 		break;
 	case ONCE_UNDECIDED:
 	case ONCE_CUT_SHORT:

@@ -38,12 +38,12 @@ struct run_config {
 static enum exit_code prepare_input(const struct run_config *c, struct once_call *call)
 {
 	char *const *args = call->argv;
-	const char *problem = command_validate_text(c->text, args);
 	struct buf input;
 	enum exit_code code;
+	struct err err;
 
-	if (problem != NULL) {
-		log_error("%s", problem);
+	if (command_check_text(c->text, args, &err) < 0) {
+		log_failure(&err);
 		return EXIT_USAGE;
 	}
 	code = command_read_input(&c->command, c->is_quiet, &input);

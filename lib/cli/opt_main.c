@@ -157,10 +157,12 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 		return EXIT_USAGE;
 	code = opt_parse(verb, argc, argv, &operands, &err);
 	if (code != EXIT_YES) {
-		log_error("%s%s%s (see %s%s%s --help)", err.text,
-			  suggestion == NULL ? "" : "; did you mean the verb ",
-			  suggestion == NULL ? "" : suggestion, tool->name,
-			  suggestion == NULL ? " " : "", suggestion == NULL ? verb->name : "");
+		log_error_hint(LOG_TEXT("%s%s%s (see %s%s%s --help)", err.text,
+					suggestion == NULL ? "" : "; did you mean the verb ",
+					suggestion == NULL ? "" : suggestion, tool->name,
+					suggestion == NULL ? " " : "",
+					suggestion == NULL ? verb->name : ""),
+			       "%s", err.hint);
 		return code;
 	}
 	asked = opt_question(verb);

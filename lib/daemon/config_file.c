@@ -232,7 +232,8 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 	s->failure = err;
 	if (r < 0) {
 		config_merge_release(&reload.merge);
-		DAEMON_LOG(log, ERROR, "config", "reload failed", "error", err.text);
+		DAEMON_LOG(log, ERROR, "config", "reload failed", "error", err.text, "hint",
+			   err.hint);
 		return r;
 	}
 	adopt(s, &reload, log);

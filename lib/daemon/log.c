@@ -70,7 +70,8 @@ static bool is_stderr_journal(void)
 
 static void log_library_message(const void *log, const struct log_message *m)
 {
-	const char *words[] = { m->tool, m->text, m->hint == NULL ? NULL : "hint", m->hint, NULL };
+	const char *text = m->text[0] == '\0' ? "advice" : m->text; /* every event has a name */
+	const char *words[] = { m->tool, text, "hint", m->hint == NULL ? "" : m->hint, NULL };
 
 	daemon_log_line(log, m->is_error ? DAEMON_LOG_ERROR : DAEMON_LOG_WARNING, words);
 }
@@ -156,7 +157,8 @@ static void add_event(struct buf *line, const struct daemon_log *log, enum daemo
 	add_text(line, is_json, span_str(words[1]));
 	for (const char *const *at = words + 2; *at != NULL; at += 2) {
 		assert(at[1] != NULL);
-		add_field(line, is_json, at[0], at[1]);
+		if (at[1][0] != '\0' || strcmp(at[0], "hint") != 0)
+			add_field(line, is_json, at[0], at[1]);
 	}
 	buf_add_str(line, is_json ? "}\n" : "\n");
 }

@@ -52,8 +52,8 @@ void daemon_log_open(struct daemon_log *log, enum daemon_log_format format);
 
 /*
  * Log one event. words holds the area, the text, alternating keys and values, and NULL. A value
- * must not be NULL. A pair that would make the line exceed LIMIT_LOG_LINE_BYTES is omitted. Write
- * errors are ignored.
+ * must not be NULL. An empty "hint" is omitted, as is a pair that would make the line exceed
+ * LIMIT_LOG_LINE_BYTES. Write errors are ignored.
  */
 void daemon_log_line(const struct daemon_log *log, enum daemon_log_level level,
 		     const char *const *words);

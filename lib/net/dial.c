@@ -16,7 +16,7 @@ void dial_begin(struct dial *d, const struct address_list *list)
 	d->list = *list;
 	d->at = list->count == 0 ? 0 : d->at % list->count;
 	d->left = list->count;
-	d->why.text[0] = '\0';
+	d->why.text[0] = d->why.hint[0] = '\0';
 }
 
 int dial_next(struct dial *d)

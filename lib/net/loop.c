@@ -323,7 +323,7 @@ static void end_work(uv_work_t *request, int status)
 static void on_no_threads(int number)
 {
 	(void)number;
-	abort_report("%s: cannot create threads; hint: check the limit on processes, "
+	abort_report("%s: cannot create threads\nhint: check the limit on processes, "
 		     "and that no sandbox forbids clone3\n",
 		     program_invocation_short_name);
 	_exit(EXIT_IO);

@@ -280,7 +280,7 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 };
 
 /* Return the reason why the target format cannot express the node, or NULL if it can. */
-static const char *node_validate(enum ring_layout layout, const struct ring_node *n)
+static int check_node(enum ring_layout layout, const struct ring_node *n, struct err *err)
 {
 	write_fn *writer = writers[layout];
 	bool has_states =
@@ -289,14 +289,16 @@ static const char *node_validate(enum ring_layout layout, const struct ring_node
 			  (writer == write_twemproxy && n->address[0] != '/');
 
 	if (!is_plain(n->address, ";{}#'$,@") || !is_plain(n->label, "#"))
-		return "the target format does not allow this name";
+		return err_set(err, -EINVAL, "the target format does not allow this name");
 	if (n->weight == 0 && writer != write_haproxy)
-		return "the target format does not support weight=0; hint: remove the node";
+		return err_hint(
+			err, err_set(err, -EINVAL, "the target format does not support weight=0"),
+			"remove the node");
 	if (n->state != RING_STATE_UP && !has_states)
-		return "the target format does not support state=";
+		return err_set(err, -EINVAL, "the target format does not support state=");
 	if (needs_port && port_of(n->address) == 0)
-		return "the target format requires HOST:PORT";
-	return NULL;
+		return err_set(err, -EINVAL, "the target format requires HOST:PORT");
+	return 0;
 }
 
 /* Check that --hash-key is compatible with the ring. If not, log an error and return false. */
@@ -332,9 +334,10 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 	bool has_tags = ring_is_twemproxy(s->layout) || s->layout == RING_LAYOUT_REDIS;
 
 	if (writers[s->layout] == NULL) {
-		log_error("cannot export %s: layout %s has no export format%s", path, layout,
-			  s->is_bare && c->layout < 0 ? "; hint: select the target's layout with -l"
-						      : "");
+		log_error_hint(
+			LOG_TEXT("cannot export %s: layout %s has no export format", path, layout),
+			"%s",
+			s->is_bare && c->layout < 0 ? "select the target's layout with -l" : "");
 		return false;
 	}
 	if (tag[0] != '\0' && (!has_tags || !is_plain(tag, ""))) {
@@ -344,11 +347,11 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 		return false;
 	}
 	for (uint32_t i = 0; i < s->node_count; i++) {
-		const char *problem = node_validate(s->layout, &s->nodes[i]);
+		struct err err;
 
-		if (problem != NULL) {
-			log_error("cannot export %s: node %s: %s", path, s->nodes[i].address,
-				  problem);
+		if (check_node(s->layout, &s->nodes[i], &err) < 0) {
+			log_error_cause(&err, "cannot export %s: node %s", path,
+					s->nodes[i].address);
 			return false;
 		}
 	}

@@ -50,7 +50,7 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 					  (int)section.key.len, section.key.data),
 				 "give hashring that value as the key");
 	for (size_t i = 0; r == 0 && i < section.warning_count; i++)
-		log_warning("%s: %s", path, section.warnings[i].text);
+		log_warning_cause(&section.warnings[i], "%s", path);
 	if (r == 0 && section.layout == RING_LAYOUT_HAPROXY)
 		log_warning_hint(LOG_TEXT("%s: this ring is for haproxy 2", path),
 				 "for haproxy 3.0, add the line \"version 3\" after the layout");

@@ -227,7 +227,8 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 }
 
 /* Return the reason why operand i cannot be written to a ring file safely, or NULL if it can. */
-static const char *operand_validate(const struct action *a, struct span word, size_t i)
+static const char *operand_validate(const struct action *a, struct span word, size_t i,
+				    const char **hint_out)
 {
 	if (word.len == 0)
 		return "cannot be empty";
@@ -240,20 +241,27 @@ static const char *operand_validate(const struct action *a, struct span word, si
 		return "cannot begin with #";
 	if (i > 1)
 		return span_find(word, '=') == word.len - 1 ? "needs text after =" : NULL;
-	if (span_find(word, '=') < word.len)
-		return "cannot contain =; hint: write NODE weight=2";
-	return span_find(word, ',') < word.len
-		       ? "cannot contain a comma; hint: add one node at a time"
-		       : NULL;
+	if (span_find(word, '=') < word.len) {
+		*hint_out = "write NODE weight=2";
+		return "cannot contain =";
+	}
+	if (span_find(word, ',') < word.len) {
+		*hint_out = "add one node at a time";
+		return "cannot contain a comma";
+	}
+	return NULL;
 }
 
 static bool check_operands(const struct action *a, struct opt_operands operands)
 {
 	for (size_t i = 1; i < operands.count; i++) {
-		const char *problem = operand_validate(a, span_str(operands.items[i]), i);
+		const char *hint = "";
+		const char *problem = operand_validate(a, span_str(operands.items[i]), i, &hint);
 
 		if (problem != NULL) {
-			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", problem);
+			log_error_hint(LOG_TEXT("node %s: a %s %s", a->name,
+						i == 1 ? "node" : "value", problem),
+				       "%s", hint);
 			return false;
 		}
 	}

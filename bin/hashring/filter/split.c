@@ -61,10 +61,10 @@ static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 		part->path = output_path(s->config->output, spec->nodes[i].address);
 		r = file_replace_open(&part->file, part->path, &err);
 		if (r < 0) {
-			log_error("%s: %s%s", part->path, err.text,
-				  r == -EMFILE ? "; hint: each node needs an open file, so "
-						 "raise ulimit -n"
-					       : "");
+			if (r == -EMFILE)
+				err_hint(&err, r,
+					 "each node needs an open file, so raise ulimit -n");
+			log_error_cause(&err, "%s", part->path);
 			return exit_not_written(r);
 		}
 		out_open(&part->out, part->file.fd);
@@ -90,9 +90,9 @@ static enum exit_code distribute_records(void *arg, struct span *records, size_t
 	return batch.code;
 }
 
-static enum exit_code report(const struct part *part, const char *text)
+static enum exit_code report(const struct part *part, const struct err *err)
 {
-	log_error("%s: %s", part->path, text);
+	log_error_cause(err, "%s", part->path);
 	return EXIT_IO;
 }
 
@@ -106,14 +106,14 @@ static enum exit_code commit_parts(struct split *s)
 
 		if (r < 0) {
 			err_set_errno(&err, r);
-			return report(&s->parts[i], err.text);
+			return report(&s->parts[i], &err);
 		}
 	}
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		int r = file_replace_commit(&s->parts[i].file, &err);
 
 		if (r < 0)
-			return report(&s->parts[i], err.text);
+			return report(&s->parts[i], &err);
 	}
 	return EXIT_YES;
 }

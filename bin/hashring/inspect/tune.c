@@ -124,10 +124,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		bool is_even =
 			!ring_has_points(loaded.ring) || loaded.spec.layout == RING_LAYOUT_BALANCED;
 
-		log_error(is_even ? "layout %s is already even and needs no tuning"
-				  : "layout %s cannot have more points; hint: layout balanced "
-				    "is even without them",
-			  ring_layout_names[loaded.spec.layout]);
+		log_error_hint(LOG_TEXT(is_even ? "layout %s is already even and needs no tuning"
+						: "layout %s cannot have more points",
+					ring_layout_names[loaded.spec.layout]),
+			       "%s", is_even ? "" : "layout balanced is even without them");
 		code = EXIT_USAGE;
 	}
 	loaded_ring_release(&loaded);

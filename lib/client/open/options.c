@@ -239,10 +239,12 @@ static int open_own(const struct store_choice *choice, struct err *err)
 	if (r < 0) /* typically a service user without a home directory */
 		return err_wrap(err, r, "cannot create the default store (see --store)");
 	if (choice->named_by == NULL)
-		log_warning("no store specified; using %s, which other users and hosts cannot "
-			    "see; hint: set 'store = URL' in /etc/holdfast.conf, or pass "
-			    "--store " STORE_DEFAULT_LOCAL " if one user on one host is enough",
-			    choice->url);
+		log_warning_hint(LOG_TEXT("no store specified; using %s, which other users and "
+					  "hosts cannot see",
+					  choice->url),
+				 "set 'store = URL' in /etc/holdfast.conf, or pass "
+				 "--store " STORE_DEFAULT_LOCAL
+				 " if one user on one host is enough");
 	return 0;
 }
 

@@ -64,7 +64,7 @@ const char *store_url_validate(const char *url)
 	    store_url_is_redis(url) || store_url_is_local(url))
 		return namespace_validate_url(url);
 	if (strchr(url, '=') != NULL && url_scheme(url) == URL_NO_SCHEME)
-		return "not a URL; hint: instead of libpq's keywords, use postgres://USER@HOST/DB";
+		return "not a URL; instead of libpq's keywords, use postgres://USER@HOST/DB";
 	return "not a store such as " URL_EXAMPLES;
 }
 

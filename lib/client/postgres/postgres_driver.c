@@ -194,10 +194,15 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 		err_set(err, 0, "the commit was not confirmed by a synchronous standby");
 		return DATABASE_INTERRUPTED;
 	}
-	if (sqlstate[0] != '\0')
-		return postgres_error_of_statement(sqlstate,
-						   error_field(p->result, PG_DIAG_MESSAGE_PRIMARY),
-						   r < 0 || strcmp(severity, "ERROR") != 0, err);
+	if (sqlstate[0] != '\0') {
+		enum database_outcome outcome = postgres_error_of_statement(
+			sqlstate, error_field(p->result, PG_DIAG_MESSAGE_PRIMARY),
+			r < 0 || strcmp(severity, "ERROR") != 0, err);
+
+		if (strcmp(sqlstate, "HF101") == 0) /* raised by postgres_trust_sql */
+			err_hint(err, 0, "%s", error_field(p->result, PG_DIAG_MESSAGE_HINT));
+		return outcome;
+	}
 	if (r == -EIO || is_error(p->result))
 		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
 						   err);
@@ -206,7 +211,8 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 	if (r == -EINTR)
 		err_set(err, 0, "interrupted");
 	else
-		err_set(err, 0, "timed out waiting for the reply; hint: " POSTGRES_HINT_STALLED);
+		err_hint(err, err_set(err, 0, "timed out waiting for the reply"),
+			 POSTGRES_HINT_STALLED);
 	return DATABASE_INTERRUPTED;
 }
 

@@ -43,7 +43,7 @@ static const struct rule rules[] = {
 	{ "28", NULL, DATABASE_DENIED, "check the role's name and the server's pg_hba.conf" },
 	{ "42501", NULL, DATABASE_DENIED,
 	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
-	{ "HF101", NULL, DATABASE_DENIED, NULL }, /* the message has a hint */
+	{ "HF101", NULL, DATABASE_DENIED, NULL }, /* the server supplies the hint */
 	{ "HF102", NULL, DATABASE_DENIED, "drop or rename the schema, or use another database" },
 	{ "HF103", NULL, DATABASE_DENIED, HINT_PUBLICATION },
 	{ "3F000", NULL, DATABASE_MISSING, NULL },
@@ -92,8 +92,10 @@ static void describe(struct span message, const struct rule *rule, struct err *e
 	size_t excess = message.len > MESSAGE_BYTES ? message.len - MESSAGE_BYTES : 0;
 	const char *hint = rule == NULL ? NULL : rule->hint;
 
-	err_set(err, 0, "%s%.*s%s%s", excess > 0 ? "..." : "", (int)(message.len - excess),
-		message.data + excess, hint == NULL ? "" : "; hint: ", hint == NULL ? "" : hint);
+	err_set(err, 0, "%s%.*s", excess > 0 ? "..." : "", (int)(message.len - excess),
+		message.data + excess);
+	if (hint != NULL)
+		err_hint(err, 0, "%s", hint);
 }
 
 /* Return the offset of the SQLSTATE in a line with "FATAL:  28P01: ", or 0 if there is none. */

@@ -172,11 +172,11 @@ static enum store_result find_failure(const struct lock_attempt *a, bool *is_hal
 
 		*is_halted = entry->has_failed;
 		if (entry->has_failed)
-			err_set(err, 0,
-				"halted by the failure of process %" PRIu64
-				" on %.*s" LOCK_HALTED_HINT,
-				entry->pid, (int)entry->host.len, entry->host.data, entry->token,
-				name);
+			err_hint(err,
+				 err_set(err, 0,
+					 "halted by the failure of process %" PRIu64 " on %.*s",
+					 entry->pid, (int)entry->host.len, entry->host.data),
+				 LOCK_HALTED_HINT, entry->token, name);
 	}
 	mem_free(entries);
 	kv_reply_release(&reply);

@@ -23,7 +23,7 @@
 #include "client/store.h"
 
 /* The end of a message about a halted lock. Its arguments are the failed token and the name. */
-#define LOCK_HALTED_HINT "; hint: repair the host, then run: dlock break --if-token %" PRIu64 " %s"
+#define LOCK_HALTED_HINT "repair the host, then run: dlock break --if-token %" PRIu64 " %s"
 
 enum lock_attempt_outcome {
 	LOCK_ATTEMPT_PENDING,

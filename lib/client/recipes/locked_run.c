@@ -371,7 +371,8 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 			follow_ending(h, left_ms);
 			continue;
 		}
-		h->result->err.text[0] = '\0'; /* clear any earlier, recovered error */
+		h->result->err =
+			(struct err){ .text = "" }; /* clear any earlier, recovered error */
 		if (!h->is_unprotected)
 			lock_wait(&h->lock, left_ms, &h->result->err);
 		if (h->lock.state == LOCK_ENDED && h->options->keeps_running && !reclaim(h))
@@ -520,13 +521,16 @@ static enum exit_code report_end(const struct locked_run_options *options,
 		log_error_cause(&err, "%s: cannot run %s", options->lock.name, options->argv[0]);
 		return exit_not_run(result->error);
 	case LOCKED_RUN_LOST:
-		log_error("%s: the %s was lost, and the command %s%s%s", name,
-			  options->lock.is_election ? "leadership" : "lock",
-			  result->token == 0      ? "was not run"
-			  : result->had_survivors ? "could not be terminated, but has ended now"
-						  : "was terminated",
-			  result->token == 0 || result->err.text[0] == '\0' ? "" : ": ",
-			  result->token == 0 ? "" : result->err.text);
+		log_error_hint(
+			LOG_TEXT("%s: the %s was lost, and the command %s%s%s", name,
+				 options->lock.is_election ? "leadership" : "lock",
+				 result->token == 0 ? "was not run"
+				 : result->had_survivors
+					 ? "could not be terminated, but has ended now"
+					 : "was terminated",
+				 result->token == 0 || result->err.text[0] == '\0' ? "" : ": ",
+				 result->token == 0 ? "" : result->err.text),
+			"%s", result->token == 0 ? "" : result->err.hint);
 		return EXIT_LOST;
 	}
 	return EXIT_INTERNAL;
@@ -544,7 +548,8 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 				  (result->expires_ms + 999) / 1000);
 	code = report_end(options, result);
 	if (result->has_halted)
-		log_error("%s: halted, as the command failed or was interrupted" LOCK_HALTED_HINT,
-			  name, result->token, name);
+		log_error_hint(
+			LOG_TEXT("%s: halted, as the command failed or was interrupted", name),
+			LOCK_HALTED_HINT, result->token, name);
 	return code;
 }

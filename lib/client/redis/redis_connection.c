@@ -215,8 +215,8 @@ static int explain(const struct redis_connection *c, int error, struct err *err)
 	}
 	if (error != 0 && error != -ECONNRESET && error != -EPIPE)
 		return err_set_errno(err, error);
-	return err_set(err, -ECONNRESET, "the server closed the connection%s",
-		       may_need_tls ? "; hint: if it requires TLS, use rediss://" : "");
+	return err_hint(err, err_set(err, -ECONNRESET, "the server closed the connection"), "%s",
+			may_need_tls ? "if it requires TLS, use rediss://" : "");
 }
 
 /* A failed write is not reported: the next read gives the server's reason, or fails too. */
@@ -311,19 +311,20 @@ int redis_poll(struct pollfd *fds, size_t count, uint64_t until_ms)
 	return ready == 1 && fds[count - 1].revents != 0 ? -EINTR : 0;
 }
 
-static const char *describe_timeout(const struct redis_connection *c)
+static int explain_timeout(const struct redis_connection *c, struct err *err)
 {
 	switch (c->phase) {
 	case RESOLVING:
-		return "the name lookup timed out";
+		return err_set(err, -ETIMEDOUT, "the name lookup timed out");
 	case CONNECTING:
-		return "cannot connect: timed out";
+		return err_set(err, -ETIMEDOUT, "cannot connect: timed out");
 	case HANDSHAKING:
-		return "the TLS handshake timed out; hint: is this the server's TLS port?";
+		err_set(err, 0, "the TLS handshake timed out");
+		return err_hint(err, -ETIMEDOUT, "is this the server's TLS port?");
 	case OPEN:
 		break;
 	}
-	return "timed out waiting for a reply";
+	return err_set(err, -ETIMEDOUT, "timed out waiting for a reply");
 }
 
 int redis_connection_wait(struct redis_connection *c, const struct database_call *call,
@@ -339,7 +340,7 @@ int redis_connection_wait(struct redis_connection *c, const struct database_call
 		if (r != -EAGAIN)
 			return r;
 		if (is_late)
-			return err_set(err, -ETIMEDOUT, "%s", describe_timeout(c));
+			return explain_timeout(c, err);
 		fds[0] = redis_connection_events(c, &until_ms);
 		if (redis_poll(fds, 2, until_ms) < 0)
 			return err_set(err, -EINTR, "interrupted");

@@ -106,7 +106,7 @@ static enum database_outcome check_server(struct span info, struct err *err)
 		(void)err_hint(err, err_set(err, 0, "the server is a sentinel"),
 			       "add ?sentinel=NAME");
 	else if (info_has(info, "cluster_enabled", "1"))
-		(void)err_set(err, 0, REDIS_CLUSTER_MESSAGE);
+		(void)err_hint(err, err_set(err, 0, REDIS_CLUSTER_MESSAGE), REDIS_CLUSTER_HINT);
 	else
 		return DATABASE_ANSWERED;
 	return DATABASE_UNUSABLE;
@@ -118,9 +118,11 @@ static enum database_outcome check_role(const struct redis_driver *d, struct spa
 	if (info_has(info, "role", "master"))
 		return DATABASE_ANSWERED;
 	(void)err_set(err, 0, "%s",
-		      d->url.sentinel == NULL ? REDIS_REPLICA_MESSAGE
-					      : "the sentinels name this server, but it is a "
-						"read-only replica; hint: wait for the failover");
+		      d->url.sentinel == NULL
+			      ? REDIS_REPLICA_MESSAGE
+			      : "the sentinels name this server, but it is a read-only replica");
+	(void)err_hint(err, 0, "%s",
+		       d->url.sentinel == NULL ? REDIS_REPLICA_HINT : "wait for the failover");
 	return DATABASE_UNREACHABLE;
 }
 

@@ -9,70 +9,66 @@
 
 #include "base/banned.h"
 
-#define PERMISSION_MESSAGE \
-	"permission denied; hint: give the user the ACL rule in holdfast-stores(7)"
-#define PASSWORD_HINT "hint: check the user in the URL, and REDISCLI_AUTH or the password file"
+#define PERMISSION_MESSAGE "permission denied"
+#define PERMISSION_HINT "give the user the ACL rule in holdfast-stores(7)"
+#define PASSWORD_HINT "check the user in the URL, and REDISCLI_AUTH or the password file"
 
 struct known_error {
 	const char *start;
-	const char *message;
+	const char *message, *hint;
 	enum database_outcome outcome;
 	bool is_quoted; /* the server's text has details */
 };
 
 static const struct known_error known_errors[] = {
-	{ "NOAUTH ",
-	  "the server requires a password; hint: set REDISCLI_AUTH, or add ?password_file=FILE",
+	{ "NOAUTH ", "the server requires a password",
+	  "set REDISCLI_AUTH, or add ?password_file=FILE", DATABASE_DENIED, false },
+	{ "WRONGPASS ", "wrong password, or the user is unknown or disabled", PASSWORD_HINT,
 	  DATABASE_DENIED, false },
-	{ "WRONGPASS ", "wrong password, or the user is unknown or disabled; " PASSWORD_HINT,
-	  DATABASE_DENIED, false },
-	{ "ERR invalid password", "wrong password; " PASSWORD_HINT, DATABASE_DENIED, false },
+	{ "ERR invalid password", "wrong password", PASSWORD_HINT, DATABASE_DENIED, false },
 	{ "ERR AUTH <password> called without any password",
-	  "a password was given, but the default user has none; " PASSWORD_HINT, DATABASE_DENIED,
+	  "a password was given, but the default user has none", PASSWORD_HINT, DATABASE_DENIED,
 	  false },
-	{ "NOPERM ", PERMISSION_MESSAGE, DATABASE_DENIED, true },
-	{ "ERR The user executing the script ", PERMISSION_MESSAGE, DATABASE_DENIED, true },
-	{ "ERR ACL failure in script", PERMISSION_MESSAGE, DATABASE_DENIED, true },
-	{ "DENIED ",
-	  "the server is in protected mode and accepts only local clients; hint: set a password on "
+	{ "NOPERM ", PERMISSION_MESSAGE, PERMISSION_HINT, DATABASE_DENIED, true },
+	{ "ERR The user executing the script ", PERMISSION_MESSAGE, PERMISSION_HINT,
+	  DATABASE_DENIED, true },
+	{ "ERR ACL failure in script", PERMISSION_MESSAGE, PERMISSION_HINT, DATABASE_DENIED, true },
+	{ "DENIED ", "the server is in protected mode and accepts only local clients",
+	  "set a password on "
 	  "the server",
 	  DATABASE_DENIED, false },
-	{ "READONLY ", REDIS_REPLICA_MESSAGE, DATABASE_UNREACHABLE, false },
-	{ "MASTERDOWN ", REDIS_REPLICA_MESSAGE, DATABASE_UNREACHABLE, false },
-	{ "LOADING ", "the server is still loading its data; hint: try again later", DATABASE_BUSY,
+	{ "READONLY ", REDIS_REPLICA_MESSAGE, REDIS_REPLICA_HINT, DATABASE_UNREACHABLE, false },
+	{ "MASTERDOWN ", REDIS_REPLICA_MESSAGE, REDIS_REPLICA_HINT, DATABASE_UNREACHABLE, false },
+	{ "LOADING ", "the server is still loading its data", "try again later", DATABASE_BUSY,
 	  false },
-	{ "BUSY ",
-	  "the server is busy with a long-running script; hint: wait, or stop it with SCRIPT KILL",
-	  DATABASE_BUSY, false },
-	{ "NOREPLICAS ",
-	  "the server has too few replicas to accept writes; hint: check its replicas and "
+	{ "BUSY ", "the server is busy with a long-running script",
+	  "wait, or stop it with SCRIPT KILL", DATABASE_BUSY, false },
+	{ "NOREPLICAS ", "the server has too few replicas to accept writes",
+	  "check its replicas and "
 	  "min-replicas-to-write",
 	  DATABASE_BUSY, false },
-	{ "ERR max number of clients",
-	  "the server has too many clients; hint: raise its maxclients setting", DATABASE_BUSY,
-	  false },
-	{ "TRYAGAIN ", "the server asks the client to try again", DATABASE_BUSY, true },
-	{ "OOM ", "the server is out of memory; hint: delete keys, or raise its maxmemory setting",
+	{ "ERR max number of clients", "the server has too many clients",
+	  "raise its maxclients setting", DATABASE_BUSY, false },
+	{ "TRYAGAIN ", "the server asks the client to try again", "", DATABASE_BUSY, true },
+	{ "OOM ", "the server is out of memory", "delete keys, or raise its maxmemory setting",
 	  DATABASE_FULL, false },
-	{ "MISCONF ",
-	  "the server cannot write to its disk; hint: free space on it, and see the server's log",
-	  DATABASE_FULL, true },
-	{ "MOVED ", REDIS_CLUSTER_MESSAGE, DATABASE_UNUSABLE, false },
-	{ "ASK ", REDIS_CLUSTER_MESSAGE, DATABASE_UNUSABLE, false },
-	{ "CLUSTERDOWN ", REDIS_CLUSTER_MESSAGE, DATABASE_UNUSABLE, false },
-	{ "ERR SELECT is not allowed in cluster mode", REDIS_CLUSTER_MESSAGE, DATABASE_UNUSABLE,
-	  false },
-	{ "ERR DB index is out of range",
-	  "the database does not exist; hint: check the number after the / in the URL",
+	{ "MISCONF ", "the server cannot write to its disk",
+	  "free space on it, and see the server's log", DATABASE_FULL, true },
+	{ "MOVED ", REDIS_CLUSTER_MESSAGE, REDIS_CLUSTER_HINT, DATABASE_UNUSABLE, false },
+	{ "ASK ", REDIS_CLUSTER_MESSAGE, REDIS_CLUSTER_HINT, DATABASE_UNUSABLE, false },
+	{ "CLUSTERDOWN ", REDIS_CLUSTER_MESSAGE, REDIS_CLUSTER_HINT, DATABASE_UNUSABLE, false },
+	{ "ERR SELECT is not allowed in cluster mode", REDIS_CLUSTER_MESSAGE, REDIS_CLUSTER_HINT,
 	  DATABASE_UNUSABLE, false },
-	{ "NOSTORE ",
-	  "the store does not exist, and the URL has must_exist=yes; hint: check the number of the "
+	{ "ERR DB index is out of range", "the database does not exist",
+	  "check the number after the / in the URL", DATABASE_UNUSABLE, false },
+	{ "NOSTORE ", "the store does not exist, and the URL has must_exist=yes",
+	  "check the number of the "
 	  "database, or restore it; to start with an empty store, make one call without must_exist",
 	  DATABASE_UNUSABLE, false },
-	{ "ERR the store has format ", "the store was created by another version of holdfast",
+	{ "ERR the store has format ", "the store was created by another version of holdfast", "",
 	  DATABASE_UNUSABLE, true },
-	{ "ERR unknown command", "the server lacks a command that a store needs", DATABASE_UNUSABLE,
-	  true },
+	{ "ERR unknown command", "the server lacks a command that a store needs", "",
+	  DATABASE_UNUSABLE, true },
 };
 
 static const struct known_error *find_error(const char *text)
@@ -96,18 +92,16 @@ enum database_outcome redis_error_explain(const char *text, enum database_outcom
 					  struct err *err)
 {
 	const struct known_error *known = find_error(text);
-	const char *hint;
 
 	if (known == NULL) {
 		(void)err_set(err, 0, "the server replied: %.*s", quoted_length(text), text);
 		return otherwise;
 	}
-	hint = strchrnul(known->message, ';');
 	if (known->is_quoted)
-		(void)err_set(err, 0, "%.*s (%.*s)%s", (int)(hint - known->message), known->message,
-			      quoted_length(text), text, hint);
+		(void)err_set(err, 0, "%s (%.*s)", known->message, quoted_length(text), text);
 	else
 		(void)err_set(err, 0, "%s", known->message);
+	(void)err_hint(err, 0, "%s", known->hint);
 	return known->outcome;
 }
 
@@ -117,7 +111,8 @@ enum database_outcome redis_error_explain_login(const char *text, struct err *er
 
 	if (known != NULL && !known->is_quoted)
 		return redis_error_explain(text, DATABASE_DENIED, err);
-	(void)err_set(err, 0, "the server refused to authenticate the client; " PASSWORD_HINT);
+	(void)err_set(err, 0, "the server refused to authenticate the client");
+	(void)err_hint(err, 0, PASSWORD_HINT);
 	return DATABASE_DENIED;
 }
 

@@ -21,10 +21,9 @@ enum database_outcome redis_error_explain_login(const char *text, struct err *er
 enum database_outcome redis_error_outcome(int error);
 
 /* The same conditions are also found in the output of INFO. */
-#define REDIS_REPLICA_MESSAGE \
-	"the server is a read-only replica; hint: use the primary, or list the sentinels and add " \
-	"?sentinel=NAME"
-#define REDIS_CLUSTER_MESSAGE \
-	"Redis Cluster is not supported; hint: use a single server, or Sentinel for failover"
+#define REDIS_REPLICA_MESSAGE "the server is a read-only replica"
+#define REDIS_REPLICA_HINT "use the primary, or list the sentinels and add ?sentinel=NAME"
+#define REDIS_CLUSTER_MESSAGE "Redis Cluster is not supported"
+#define REDIS_CLUSTER_HINT "use a single server, or Sentinel for failover"
 
 #endif

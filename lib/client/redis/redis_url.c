@@ -17,7 +17,7 @@
 #include "base/banned.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
-#define ENCODING_HINT "hint: percent-encode special characters, such as @ as %40 and / as %2F"
+#define ENCODING_HINT "percent-encode special characters, such as @ as %40 and / as %2F"
 
 enum {
 	SERVER_PORT = 6379,
@@ -29,6 +29,11 @@ static int invalid(struct err *err, const char *reason)
 	return err_set(err, -EINVAL, "invalid Redis URL: %s", reason);
 }
 
+static int invalid_hint(struct err *err, const char *reason, const char *hint)
+{
+	return err_hint(err, invalid(err, reason), "%s", hint);
+}
+
 /* Set *out to the percent-decoded text, which the caller frees even after an error. */
 static int decode(char **out, struct span text, struct err *err)
 {
@@ -38,8 +43,8 @@ static int decode(char **out, struct span text, struct err *err)
 
 	*out = buf_detach(&decoded, &size);
 	if (!is_valid)
-		return invalid(err, "a % is not followed by two hexadecimal digits; "
-				    "hint: write % as %25");
+		return invalid_hint(err, "a % is not followed by two hexadecimal digits",
+				    "write % as %25");
 	return strlen(*out) < size ? invalid(err, "%00 is not allowed") : 0;
 }
 
@@ -101,7 +106,7 @@ static int parse_host(struct redis_url *url, struct span text, struct err *err)
 	out = &url->hosts[url->host_count++];
 	if (span_starts(text, SPAN_LITERAL("%")))
 		return url->is_tls
-			       ? invalid(err, "a Unix socket cannot use TLS; hint: use redis://")
+			       ? invalid_hint(err, "a Unix socket cannot use TLS", "use redis://")
 			       : parse_socket_path(out, text, err);
 	if (url_parse_host(text, &host) != NULL ||
 	    !set_endpoint(out, host.name, host.port != 0 ? host.port : default_port))
@@ -197,10 +202,10 @@ static int check_characters(struct span text, struct err *err)
 		unsigned char c = (unsigned char)text.data[i];
 
 		if (c <= ' ' || c == 0x7f || c == '#')
-			return invalid(err, "it contains a space, a control character or "
-					    "a #; " ENCODING_HINT);
+			return invalid_hint(err, "it contains a space, a control character or a #",
+					    ENCODING_HINT);
 		if (c == '@' && !may_have_login)
-			return invalid(err, "an @ is misplaced; " ENCODING_HINT);
+			return invalid_hint(err, "an @ is misplaced", ENCODING_HINT);
 		if (c == '@' || c == '/' || c == '?')
 			may_have_login = false;
 	}
@@ -212,8 +217,8 @@ static int check_combination(const struct redis_url *url, struct err *err)
 	const struct redis_login *sentinel_login = &url->sentinel_login;
 
 	if (url->sentinel == NULL && url->host_count > 1)
-		return invalid(err, "only sentinels can be listed together; hint: add "
-				    "?sentinel=NAME");
+		return invalid_hint(err, "only sentinels can be listed together",
+				    "add ?sentinel=NAME");
 	if (url->sentinel == NULL && sentinel_login->password_file != NULL)
 		return invalid(err, "sentinel_password_file requires sentinel=NAME");
 	if (sentinel_login->user != NULL && sentinel_login->password_file == NULL)
@@ -237,7 +242,7 @@ static int parse(struct redis_url *url, struct span text, struct err *err)
 			       REDIS_URL_BYTES);
 	r = check_characters(url_after_scheme(text), err);
 	if (r == 0 && parts.authority.len == 0)
-		r = invalid(err, "there is no host; hint: use redis://HOST[:PORT][/DATABASE]");
+		r = invalid_hint(err, "there is no host", "use redis://HOST[:PORT][/DATABASE]");
 	if (r == 0)
 		r = parse_query(url, parts.query, err); /* first, as it selects the default port */
 	if (r == 0)

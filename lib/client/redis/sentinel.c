@@ -20,7 +20,7 @@ enum {
 	TIE_WAIT_MS = 250 /* for a majority, once exactly half of the sentinels have answered */
 };
 
-#define LOGIN_HINT "hint: check sentinel_password_file and sentinel_user in the URL"
+#define LOGIN_HINT "check sentinel_password_file and sentinel_user in the URL"
 
 enum stage {
 	AWAITS_LOGIN,
@@ -77,10 +77,11 @@ static void accept_error(struct query *q, struct span text)
 	if (q->stage == AWAITS_LOGIN) {
 		fail(q, redis_error_explain_login(text.data, &q->err));
 		if (q->outcome == DATABASE_DENIED)
-			(void)err_set(&q->err, 0, "the password was refused; " LOGIN_HINT);
+			(void)err_hint(&q->err, err_set(&q->err, 0, "the password was refused"),
+				       LOGIN_HINT);
 	} else if (span_starts(text, SPAN_LITERAL("NOAUTH "))) {
 		fail(q, DATABASE_DENIED);
-		(void)err_set(&q->err, 0, "a password is required; " LOGIN_HINT);
+		(void)err_hint(&q->err, err_set(&q->err, 0, "a password is required"), LOGIN_HINT);
 	} else if (span_starts(text, SPAN_LITERAL("ERR No such master"))) {
 		fail(q, DATABASE_UNUSABLE);
 		(void)err_hint(&q->err, err_set(&q->err, 0, "it monitors no primary of that name"),
@@ -227,6 +228,8 @@ static enum database_outcome explain_failure(const struct round *round, struct e
 	q = &round->queries[shown];
 	(void)err_set(err, 0, "sentinel %s: %s", round->url->hosts[shown].text,
 		      q->stage == FAILED ? q->err.text : "no reply");
+	if (q->stage == FAILED)
+		(void)err_hint(err, 0, "%s", q->err.hint);
 	if (total > 1)
 		(void)err_wrap(err, 0, "%zu of %zu sentinels named the primary, but %zu must",
 			       round->answered, total, (total + 1) / 2);

@@ -26,16 +26,14 @@ static void say_to_run(const void *arg, const struct log_message *message)
 {
 	struct step_message m = { .type = STEP_SAY,
 				  .flags = message->is_error ? 0U : STEP_IS_WARNING };
-	char text[LIMIT_LOG_LINE_BYTES];
+	const char *hint = message->hint == NULL ? "" : message->hint;
 
-	(void)snprintf(text, sizeof(text), "%s%s%s", message->text,
-		       message->hint == NULL ? "" : "; hint: ",
-		       message->hint == NULL ? "" : message->hint);
-	m.text = span_str(text);
+	m.text = span_str(message->text);
+	m.value = span_str(hint);
 	if (step_link_send(arg, &m))
 		return;
 	log_redirect(NULL, NULL);
-	log_error("%s", text);
+	log_error_hint(message->text, "%s", hint);
 }
 
 /* Return a connection on which both ends have authenticated, or -1. */

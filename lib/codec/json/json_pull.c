@@ -20,7 +20,7 @@ void json_pull_init(struct json_pull *p, struct span text)
 {
 	p->rest = text;
 	p->error = 0;
-	p->reason.text[0] = '\0';
+	p->reason.text[0] = p->reason.hint[0] = '\0';
 	p->depth = 0;
 	p->wants_comma = false;
 }

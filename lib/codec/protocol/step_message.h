@@ -35,7 +35,7 @@ enum step_message_type {
 	STEP_END, /* code, flags, value, log, text (the error) */
 	STEP_GIVE_UP,
 	STEP_LEAVE, /* name, code, flags */
-	STEP_SAY, /* text, flags */
+	STEP_SAY, /* text, value (the hint), flags */
 	STEP_BIND, /* token, key, value (the place), text (its description), time_ms */
 	STEP_UNBIND, /* token, key */
 	STEP_START, /* key (for ONCE_KEY), text (the ID), attempt, token, grace_ms */

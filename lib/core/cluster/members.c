@@ -121,20 +121,19 @@ static int parse_member(struct cluster_members *out, struct span item, struct er
 
 	if (!is_named || !has_port(span_of(address.data, slash)) ||
 	    (slash < address.len && !has_port(span_from(address, slash + 1))))
-		return err_set(err, -EINVAL,
-			       "--cluster: %.*s is not NAME=HOST:PORT, such as a=10.0.0.1:2380",
+		return err_set(err, -EINVAL, "%.*s is not NAME=HOST:PORT, such as a=10.0.0.1:2380",
 			       (int)item.len, item.data);
 	if (name.len > CORE_ADDRESS_BYTES_MAX || address.len > CORE_ADDRESS_BYTES_MAX / 2)
-		return err_set(err, -EINVAL, "--cluster: %.20s... is too long", item.data);
+		return err_set(err, -EINVAL, "%.20s... is too long", item.data);
 	m.id = cluster_member_id(name);
 	memcpy(m.name, name.data, name.len);
 	cluster_member_set_url(m.peer_urls, span_of(address.data, slash));
 	if (slash < address.len)
 		cluster_member_set_url(m.client_urls, span_from(address, slash + 1));
 	if (cluster_members_find(out, m.id) != NULL)
-		return err_set(err, -EINVAL, "--cluster: two members are named %s", m.name);
+		return err_set(err, -EINVAL, "two members are named %s", m.name);
 	if (!cluster_members_put(out, &m))
-		return err_set(err, -EINVAL, "--cluster: more than %d members", CORE_MEMBERS_MAX);
+		return err_set(err, -EINVAL, "more than %d members", CORE_MEMBERS_MAX);
 	return 0;
 }
 

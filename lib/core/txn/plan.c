@@ -90,7 +90,8 @@ static int set_file(struct plan_parser *r, struct span name, const char **file_o
 	if (name.len > TXN_PLAN_ADDRESS_BYTES)
 		return syntax_error(r, "the file name is too long");
 	if (span_equal(name, SPAN_LITERAL("-")))
-		return syntax_error(r, "'-' is not a file name; hint: use /dev/stdin");
+		return err_hint(r->err, syntax_error(r, "'-' is not a file name"),
+				"use /dev/stdin");
 	*file_out = arena_copy(r->arena, name);
 	return 0;
 }

@@ -64,18 +64,21 @@ static size_t extract_fields(struct key_reader *reader, const struct span *recor
 	const struct key_choice *choice = reader->choice;
 
 	for (size_t i = 0; i < count; i++) {
-		const char *problem = NULL;
+		const char *problem = NULL, *hint = "";
 
 		/* Adjacent spaces are padding; taking them for a key would select a single node. */
-		if (!cut_field(choice, records[i], &reader->keys[i]))
+		if (!cut_field(choice, records[i], &reader->keys[i])) {
 			problem = "missing";
-		else if (reader->keys[i].len == 0 && choice->separator == ' ')
-			problem = "empty, because every space ends a field; hint: use --manifest "
-				  "for a checksum manifest, or tr -s ' ' for aligned columns";
+		} else if (reader->keys[i].len == 0 && choice->separator == ' ') {
+			problem = "empty, because every space ends a field";
+			hint = "use --manifest for a checksum manifest, or tr -s ' ' for aligned "
+			       "columns";
+		}
 		if (problem != NULL) {
-			log_error("input line %llu: field %llu is %s",
-				  (unsigned long long)(number + i),
-				  (unsigned long long)choice->field, problem);
+			log_error_hint(LOG_TEXT("input line %llu: field %llu is %s",
+						(unsigned long long)(number + i),
+						(unsigned long long)choice->field, problem),
+				       "%s", hint);
 			return i;
 		}
 	}

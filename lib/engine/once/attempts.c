@@ -61,7 +61,8 @@ static enum exit_code report_claim(struct attempts *a, enum store_result result,
 	if (result != STORE_UNAVAILABLE || store_recovery_ms(a->run->store) == 0)
 		return store_report(result, err);
 	log_error_hint(LOG_TEXT("%s: not run: %s", a->run->key, err->text),
-		       "try again later, or use %s--wait", a->call->wait_ms > 0 ? "a longer " : "");
+		       "%s%stry again later, or use %s--wait", err->hint,
+		       err->hint[0] == '\0' ? "" : "; ", a->call->wait_ms > 0 ? "a longer " : "");
 	return EXIT_UNAVAILABLE;
 }
 
@@ -135,9 +136,10 @@ static uint64_t renew_lease(struct attempts *a)
 	if (result != STORE_REFUSED)
 		return lease_due_ms(&a->lease) + 1;
 	a->is_claim_lost = true;
-	log_warning("%s: the claim on this run was lost: %s; the command continues, but another "
-		    "call may run it at the same time",
-		    a->run->key, err.text);
+	log_warning_hint(LOG_TEXT("%s: the claim on this run was lost: %s; the command continues, "
+				  "but another call may run it at the same time",
+				  a->run->key, err.text),
+			 "%s", err.hint);
 	return UINT64_MAX;
 }
 

@@ -144,12 +144,12 @@ uint64_t command_fingerprint(char *const *argv, const char *match, struct span i
 	return print == 0 ? 1 : print;
 }
 
-const char *command_validate_text(const char *text, char *const *args)
+int command_check_text(const char *text, char *const *args, struct err *err)
 {
 	if (text == NULL || args[0] == NULL || strchr(text, '$') != NULL)
-		return NULL;
-	return "the text of -c would ignore the words after it; hint: put the whole command in the "
-	       "text, or use \"$@\" there";
+		return 0;
+	err_set(err, 0, "the text of -c would ignore the words after it");
+	return err_hint(err, -EINVAL, "put the whole command in the text, or use \"$@\" there");
 }
 
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args)

@@ -69,8 +69,9 @@ enum command_input command_examine_input(int wait_ms);
 /* Return the fingerprint of a command, which is never 0. match may be NULL. */
 uint64_t command_fingerprint(char *const *argv, const char *match, struct span input);
 
-/* Return why -c TEXT, which may be NULL, cannot have these arguments; or NULL. */
-const char *command_validate_text(const char *text, char *const *args);
+/* Return -EINVAL if the text of -c, which may be NULL, would ignore its arguments; otherwise 0. */
+int command_check_text(const char *text, char *const *args, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Return the words that run text in a strict bash, with name as $0 and args from $1 on. */
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args);

@@ -139,9 +139,11 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 		return leave(c, m);
 	case STEP_SAY:
 		if ((m->flags & STEP_IS_WARNING) != 0)
-			log_warning("%.*s", (int)m->text.len, m->text.data);
+			log_warning_hint(LOG_TEXT("%.*s", (int)m->text.len, m->text.data), "%.*s",
+					 (int)m->value.len, m->value.data);
 		else
-			log_error("%.*s", (int)m->text.len, m->text.data);
+			log_error_hint(LOG_TEXT("%.*s", (int)m->text.len, m->text.data), "%.*s",
+				       (int)m->value.len, m->value.data);
 		return true;
 	case STEP_START:
 	case STEP_PROBE:

@@ -88,7 +88,7 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 	s->line = 0;
 	s->has_left_transaction = false;
 	if (!s->is_finished) {
-		s->why.text[0] = '\0';
+		s->why.text[0] = s->why.hint[0] = '\0';
 		s->is_outage = false;
 		return true;
 	}

@@ -30,7 +30,7 @@ has_ended()
 	run_tool paxosd --dev 3 --protocol none
 	assert_status 64
 	assert_stderr_has '--protocol none: unknown protocol'
-	assert_stderr_has 'hint: use paxos, raft or zab'
+	assert_stderr_has 'use paxos, raft or zab'
 }
 
 # begins ARG...: start paxosd on a free port. Set status to 0 if it becomes ready, or else to its

@@ -17,6 +17,7 @@
 #include "daemon/hangup.h"
 #include "daemon/run.h"
 #include "unit/demo_daemon.h"
+#include "unit/errors.h"
 #include "unit/unit.h"
 
 static struct unit_dir root;
@@ -94,7 +95,7 @@ static const struct demo_config *load(const char *words)
 static void refused(const char *words, int result, const char *message)
 {
 	assert_int_equal(load_with(words, false), result);
-	assert_string_equal(error.text, message);
+	assert_string_equal(error_lines(&error), message);
 }
 
 /* Count the calls in *arg, and refuse 13 slots. */
@@ -204,7 +205,7 @@ static void test_config_file__files_that_others_can_write_are_refused(void **sta
 	put(paths[2], "");
 	for (size_t i = 0; i < 3; i++) {
 		(void)snprintf(message, sizeof(message),
-			       "cannot load %s: other users can write to %s; hint: chmod go-w %s",
+			       "cannot load %s: other users can write to %s\nhint: chmod go-w %s",
 			       paths[i], paths[i], paths[i]);
 		assert_int_equal(chmod(paths[i], 0775), 0);
 		refused("", -EACCES, message);
@@ -221,7 +222,7 @@ static void load_unprivileged(void *arg)
 	if (geteuid() == 0 && seteuid(65534) < 0)
 		_exit(1);
 	if (load_with("", false) == -EACCES)
-		fputs(error.text, stderr);
+		fputs(error_lines(&error), stderr);
 }
 
 static void test_config_file__an_unreadable_default_file_is_an_error(void **state)
@@ -235,7 +236,7 @@ static void test_config_file__an_unreadable_default_file_is_an_error(void **stat
 	unit_fork(&child, load_unprivileged, NULL);
 	if (unit_exit_code(&child) == 1)
 		skip();
-	assert_string_equal(child.said, "cannot load ./demo.conf: permission denied; hint: to run "
+	assert_string_equal(child.said, "cannot load ./demo.conf: permission denied\nhint: to run "
 					"without it, use --config /dev/null");
 }
 

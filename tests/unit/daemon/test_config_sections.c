@@ -10,6 +10,7 @@
 
 #include "unit/demo_daemon.h"
 #include "unit/sections.h"
+#include "unit/errors.h"
 #include "unit/unit.h"
 
 static int load(struct config_merge *merge, const char *file, const char *fragment, struct err *err)
@@ -83,11 +84,11 @@ static void test_config_sections__patterns_apply_in_order_before_the_own_keys(vo
 	assert_null(config_sections_find(merge.sections, &demo_task_section, span_str("w3")));
 	s = config_sections_find(merge.sections, &demo_task_section, span_str("w1"));
 	assert_int_equal(config_section_error(s, "every", &err, "no %d", 1), -EINVAL);
-	assert_string_equal(err.text, "f:7: [task w1]: no 1");
+	assert_string_equal(error_lines(&err), "f:7: [task w1]: no 1");
 	(void)config_section_error(s, "slots", &err, "%s", "no");
-	assert_string_equal(err.text, "g:2: [task w1]: no");
+	assert_string_equal(error_lines(&err), "g:2: [task w1]: no");
 	(void)config_section_error(s, "loud", &err, "%s", err.text);
-	assert_string_equal(err.text, "f:5: [task w1]: g:2: [task w1]: no");
+	assert_string_equal(error_lines(&err), "f:5: [task w1]: g:2: [task w1]: no");
 	config_merge_release(&merge);
 }
 
@@ -101,7 +102,7 @@ static void test_config_sections__an_error_names_its_file_and_line(void **state)
 		{ "\n[task a]", "g:2: [task a] is already defined at f:1" },
 		{ "[task b]\nslot = 1", "g:2: unknown key slot in [task b]: did you mean slots" },
 		{ "[task b]\nlisten = x",
-		  "g:2: listen is not a key of [task b]; hint: move it above the first section" },
+		  "g:2: listen is not a key of [task b]\nhint: move it above the first section" },
 		{ "[task b]\nslots = 0", "g:2: slots = 0: must be 1 to 100" },
 		{ "[task b]\nloud = 1", "g:2: loud = 1: must be yes or no" },
 		{ "[task b]\ntoken = secret", "g:2: token: expected NAME=COMMAND" },
@@ -118,7 +119,7 @@ static void test_config_sections__an_error_names_its_file_and_line(void **state)
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		assert_int_equal(load(&merge, "[task a]\nmethod = c=\n", rows[i][0], &err),
 				 -EINVAL);
-		assert_string_equal(err.text, rows[i][1]);
+		assert_string_equal(error_lines(&err), rows[i][1]);
 		config_merge_release(&merge);
 	}
 }

@@ -109,7 +109,8 @@ static void log_to_journal(void *arg)
 	DAEMON_LOG(&log, INFO, "disk", "fine");
 	log_warning("two\n<0>lines");
 	log_progress("discarded");
-	log_error("cannot read x; hint: run y");
+	log_error_hint("cannot read x", "run y");
+	log_hint("run z");
 	daemon_log_open(&log, DAEMON_LOG_JSON);
 	log_error("a \"b\"");
 }
@@ -125,6 +126,7 @@ static void test_daemon_log__journald_gets_priorities_also_for_library_messages(
 		"<6>info disk: fine\n"
 		"<4>warning tool: two\\n<0>lines\n"
 		"<3>error tool: cannot read x hint=\"run y\"\n"
+		"<3>error tool: advice hint=\"run z\"\n"
 		"<3>{\"level\":\"error\",\"area\":\"tool\",\"text\":\"a \\\"b\\\"\"}\n");
 }
 

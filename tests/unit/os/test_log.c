@@ -30,12 +30,23 @@ static void test_log__a_line_starts_with_the_tool(void **state)
 	expect_said(say_error, text, "tool: cannot read x: no such file\n");
 }
 
+static void say_cause(void *name)
+{
+	struct err err;
+
+	log_open("tool");
+	err_hint(&err, err_set(&err, 0, "locked"), "run y");
+	err_wrap(&err, 0, "cannot read %s", (const char *)name);
+	log_failure(&err);
+}
+
 static void test_log__a_hint_has_a_line_of_its_own(void **state)
 {
-	char text[] = "cannot read x: locked; hint: run y";
+	char name[] = "x", forged[] = "x; hint: run z";
 
 	(void)state;
-	expect_said(say_error, text, "tool: cannot read x: locked\nhint: run y\n");
+	expect_said(say_cause, name, "tool: cannot read x: locked\nhint: run y\n");
+	expect_said(say_cause, forged, "tool: cannot read x; hint: run z: locked\nhint: run y\n");
 }
 
 static void test_log__control_characters_are_escaped(void **state)

@@ -224,9 +224,11 @@ static void add_server(struct haproxy_parser *r, struct span keyword, struct spa
 	s.is_disabled = starts_disabled(r, &s);
 	if (!s.is_disabled && keywords_have_any("none", s.init_addr) &&
 	    ring_is_host_name(s.address))
-		sections_warn(m, s.address,
-			      "with init-addr none, this server gets no keys if its name does not "
-			      "resolve; hint: in that case, give its node state=down");
+		sections_warn_hint(
+			m, s.address,
+			"with init-addr none, this server gets no keys if its name does not "
+			"resolve",
+			"in that case, give its node state=down");
 	r->servers = mem_room(r->servers, r->server_count, &r->server_cap, sizeof(r->servers[0]));
 	r->servers[r->server_count++] = s;
 }
@@ -430,17 +432,19 @@ static void warn_key_changes(const struct haproxy_parser *r)
 	struct sections *m = r->sections;
 
 	if (m->taken_balance.method == BALANCE_SOURCE && r->dual_stack.data != NULL)
-		sections_warn(m, r->dual_stack,
-			      "haproxy hashes an IPv4 client of a dual-stack bind line as "
-			      "::ffff:A.B.C.D; hint: give hashring such addresses in that form");
+		sections_warn_hint(m, r->dual_stack,
+				   "haproxy hashes an IPv4 client of a dual-stack bind line as "
+				   "::ffff:A.B.C.D",
+				   "give hashring such addresses in that form");
 	if (m->taken_balance.method == BALANCE_SOURCE && r->source_rewrite.data != NULL)
-		sections_warn(m, r->source_rewrite,
-			      "haproxy hashes a client address after this rule has replaced it; "
-			      "hint: give hashring the new address");
+		sections_warn_hint(
+			m, r->source_rewrite,
+			"haproxy hashes a client address after this rule has replaced it",
+			"give hashring the new address");
 	if (m->taken_balance.method == BALANCE_URI && r->uri_rewrite.data != NULL)
-		sections_warn(m, r->uri_rewrite,
-			      "haproxy hashes a URI after this rule has rewritten it; "
-			      "hint: give hashring the rewritten URI");
+		sections_warn_hint(m, r->uri_rewrite,
+				   "haproxy hashes a URI after this rule has rewritten it",
+				   "give hashring the rewritten URI");
 }
 
 /* Report the settings of a backend that a ring cannot express. */

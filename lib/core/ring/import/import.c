@@ -184,10 +184,11 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 	};
 	int len = (int)(m->wanted.len > 200 ? 200 : m->wanted.len);
 
-	return err_set(err, -EBADMSG, "%s %s%s%.*s%s%s", m->found == 0 ? "no" : "more than one",
-		       kinds[format][0], len > 0 ? " " : "", len, len > 0 ? m->wanted.data : "",
-		       kinds[format][1],
-		       m->found > 0 && len == 0 ? "; hint: select one with --section" : "");
+	err_set(err, 0, "%s %s%s%.*s%s", m->found == 0 ? "no" : "more than one", kinds[format][0],
+		len > 0 ? " " : "", len, len > 0 ? m->wanted.data : "", kinds[format][1]);
+	if (m->found > 0 && len == 0)
+		err_hint(err, 0, "select one with --section");
+	return -EBADMSG;
 }
 
 /* Return the line of text that contains `at`, shortened for a message. */
@@ -211,11 +212,10 @@ static int refuse_line(struct sections *m, struct sections_error fault, struct e
 		       (int)line.len, line.data);
 }
 
-/* Format a warning as "line N: WHY: TEXT (also line N, N); hint: ...". */
+/* Format a warning as "line N: WHY: TEXT (also line N, N)". */
 static void format_warning(struct sections *m, const struct sections_warning *w, struct err *to)
 {
 	struct span line = quote_line(m->text, w->at[0]);
-	const char *hint = w->why + span_find(span_str(w->why), ';');
 	struct buf others = BUF_INIT(LIMIT_ERR_BYTES);
 	uint32_t first = sections_line_of(m, w->at[0]), last = first;
 
@@ -228,8 +228,9 @@ static void format_warning(struct sections *m, const struct sections_warning *w,
 	}
 	if (others.size > 0)
 		buf_add_str(&others, w->has_more ? ", ...)" : ")");
-	(void)err_set(to, 0, "line %u: %.*s: %.*s%s%s", first, (int)(hint - w->why), w->why,
-		      (int)line.len, line.data, others.size > 0 ? others.data : "", hint);
+	(void)err_set(to, 0, "line %u: %s: %.*s%s", first, w->why, (int)line.len, line.data,
+		      others.size > 0 ? others.data : "");
+	(void)err_hint(to, 0, "%s", w->hint);
 	buf_release(&others);
 }
 

@@ -69,9 +69,11 @@ static void write_server(struct sections *m, const struct nginx_server *s, bool 
 	bool is_consistent = keywords_have("nginx-consistent", m->layout);
 
 	if (ring_is_host_name(s->address))
-		sections_warn(m, s->address,
-			      "if this name has several addresses, nginx places keys differently "
-			      "from this ring; hint: list the addresses instead");
+		sections_warn_hint(
+			m, s->address,
+			"if this name has several addresses, nginx places keys differently "
+			"from this ring",
+			"list the addresses instead");
 	if (has_twin && is_consistent)
 		sections_warn(m, s->address,
 			      "this server is also listed with :80, and is two nodes in the ring "

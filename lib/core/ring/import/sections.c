@@ -76,6 +76,11 @@ void sections_reject(struct sections *m, struct span from, const char *why)
 
 void sections_warn(struct sections *m, struct span from, const char *why)
 {
+	sections_warn_hint(m, from, why, "");
+}
+
+void sections_warn_hint(struct sections *m, struct span from, const char *why, const char *hint)
+{
 	struct sections_warnings *all = m->section.data != NULL ? &m->warnings : &m->taken_warnings;
 	struct sections_warning *w;
 	size_t i = 0;
@@ -85,7 +90,7 @@ void sections_warn(struct sections *m, struct span from, const char *why)
 	assert(i < LIMIT_IMPORT_WARNINGS); /* no format has that many kinds */
 	w = &all->items[i];
 	if (i == all->count) {
-		*w = (struct sections_warning){ .why = why };
+		*w = (struct sections_warning){ .why = why, .hint = hint };
 		all->count++;
 	}
 	for (size_t k = 0; k < w->count; k++)

@@ -27,7 +27,7 @@ struct sections_error {
 
 /* One kind of warning, and the lines that it applies to. */
 struct sections_warning {
-	const char *why; /* static message, which may end in "; hint: ..." */
+	const char *why, *hint; /* static; the hint may be empty */
 	const char *at[LIMIT_WARNING_LINES]; /* each points into a line */
 	size_t count;
 	bool has_more; /* further lines were dropped */
@@ -100,6 +100,7 @@ void sections_reject(struct sections *m, struct span from, const char *why);
  * other is open. why must be a static string. Warnings with the same text are combined.
  */
 void sections_warn(struct sections *m, struct span from, const char *why);
+void sections_warn_hint(struct sections *m, struct span from, const char *why, const char *hint);
 
 /* Warn that the line at `from` makes some requests bypass the hash. */
 void sections_warn_persistence(struct sections *m, struct span from);

@@ -140,6 +140,8 @@ static int read_members(const struct new_cluster *c, struct cluster_members *mem
 		return 0;
 	}
 	r = cluster_members_parse(members, span_str(c->cluster), err);
+	if (r < 0)
+		return err_wrap(err, r, "--cluster");
 	for (uint32_t i = 0; i < members->count && r == 0; i++)
 		if (strchr(members->all[i].name, '/') != NULL || members->all[i].name[0] == '.')
 			r = err_set(err, -EINVAL,

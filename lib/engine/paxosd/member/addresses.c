@@ -162,7 +162,8 @@ int addresses_listen(const struct settings *settings, struct cluster_member *sel
 		r = listen_at(settings, listed->peer_urls, peers, &bound, err);
 		if (r < 0)
 			DAEMON_LOG(log, WARNING, "cluster",
-				   "cannot use the configured peer address", "why", err->text);
+				   "cannot use the configured peer address", "why", err->text,
+				   "hint", err->hint);
 		/* A former address is usually gone, and another member on this host may need it. */
 		else if (!is_reassigned(settings, self))
 			(void)listen_at(settings, self->peer_urls, peers, &bound, NULL);

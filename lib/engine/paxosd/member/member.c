@@ -198,7 +198,7 @@ static void on_snapshot_failure(void *arg, int error)
 	m->next_snapshot_error_ms = loop_now_ms(m->loop) + SNAPSHOT_ERROR_MS;
 	(void)err_set_errno(&err, error);
 	DAEMON_LOG(m->log, ERROR, "disk", "cannot write a snapshot; will retry", "data",
-		   m->settings->data, "why", err.text);
+		   m->settings->data, "why", err.text, "hint", err.hint);
 }
 
 /* Exit immediately and permanently, because this member must neither vote nor respond. */
@@ -210,7 +210,8 @@ static void quarantine(struct member_context *m, const char *why, const char *re
 	DAEMON_LOG(m->log, ERROR, "cluster", why, "reported_by", reported_by);
 	hints_replace_member(&m->members, m->settings, m->log);
 	if (quarantine_mark(m->settings->data, why, &err) < 0)
-		DAEMON_LOG(m->log, ERROR, "disk", "do not restart this member", "why", err.text);
+		DAEMON_LOG(m->log, ERROR, "disk", "do not restart this member", "why", err.text,
+			   "hint", err.hint);
 	log_queue_flush();
 	_exit((int)code);
 }
@@ -293,7 +294,7 @@ static void on_generations_saved(void *arg, const struct incarnations *saved, co
 	if (err != NULL && !m->has_unsaved_generations)
 		DAEMON_LOG(m->log, WARNING, "disk",
 			   "cannot save the records that detect a rollback; will retry", "why",
-			   err->text);
+			   err->text, "hint", err->hint);
 	m->has_unsaved_generations = err != NULL;
 	for (uint32_t i = 0; i < saved->count && err == NULL; i++) {
 		uint64_t peer = saved->all[i].peer;
@@ -783,7 +784,8 @@ enum exit_code member_run(struct settings *settings, struct daemon_settings *sou
 	m.drain = loop_timer_new(m.loop, on_drain, &m);
 	r = open_all(&m, &err);
 	if (r < 0) {
-		DAEMON_LOG(m.log, ERROR, "daemon", "cannot start", "why", err.text);
+		DAEMON_LOG(m.log, ERROR, "daemon", "cannot start", "why", err.text, "hint",
+			   err.hint);
 		hints_start_failed(r, &m.data, settings, log);
 		m.code = daemon_exit_status(r);
 	} else {

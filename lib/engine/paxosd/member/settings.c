@@ -46,10 +46,9 @@ const char *settings_check_origin(const char *text)
 const char *settings_check_cluster(const char *text)
 {
 	static struct err err; /* the caller uses the reason before it validates another value */
-	const size_t prefix = strlen("--cluster: ");
 	struct cluster_members members;
 
-	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text + prefix : NULL;
+	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text : NULL;
 }
 
 const char *settings_check_protocol(const char *text)
@@ -57,7 +56,7 @@ const char *settings_check_protocol(const char *text)
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		if (strcmp(core_protocols[i]->name, text) == 0)
 			return NULL;
-	return "unknown protocol; hint: use paxos, raft or zab";
+	return "unknown protocol; use paxos, raft or zab";
 }
 
 int settings_validate_timeouts(const struct paxosd_config *config, struct err *err)
@@ -156,6 +155,8 @@ static int resolve_identity(struct settings *p, struct err *err)
 	int r = c->cluster == NULL ? 0
 				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
 
+	if (r < 0)
+		err_wrap(err, r, "--cluster");
 	p->listed = p->members;
 	p->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
 	if (r == 0)

@@ -3,6 +3,7 @@
  */
 #include "core/history/event.h"
 
+#include "unit/errors.h"
 #include "unit/unit.h"
 
 /* Events point into the reader, so it must live until the next line is read. */
@@ -34,7 +35,7 @@ static void refuse(enum history_event_format format, const char *line, const cha
 	struct err err;
 
 	assert_int_equal(read_as(format, line, &event, &err), HISTORY_EVENT_MALFORMED);
-	assert_string_equal(err.text, wanted);
+	assert_string_equal(error_lines(&err), wanted);
 }
 
 static void pass_over(enum history_event_format format, const char *line)
@@ -326,7 +327,7 @@ static void test_event__spaces_separate_fields_in_a_line_without_tabs(void **sta
 	assert_span(e.key.text, "x");
 	assert_span(e.value.text, "1");
 	refuse(HISTORY_EVENT_AUTO, "0       invoke  add             5",
-	       "ambiguous spaces may hide an empty field; hint: use tabs");
+	       "ambiguous spaces may hide an empty field\nhint: use tabs");
 	e = accept(HISTORY_EVENT_JEPSEN, "INFO  jepsen.util - 3 :ok :cas [1 2]");
 	assert_span(e.process, "3");
 	assert_span(e.second.text, "2");

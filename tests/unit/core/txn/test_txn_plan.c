@@ -4,6 +4,7 @@
 #include "core/txn/plan.h"
 
 #include "core/txn/file_changes.h"
+#include "unit/errors.h"
 #include "unit/unit.h"
 
 static void test_plan__work_is_indented_below_its_participant(void **state)
@@ -50,7 +51,7 @@ static void test_plan__errors_report_the_line_number(void **state)
 		{ "a@l exec:x\n",
 		  "line 1: the address needs {} in place of each line of the list" },
 		{ "a pg: < f\n\n\t/* x\n",
-		  "line 3: the comment is not closed; hint: pass the value with -v NAME=VALUE "
+		  "line 3: the comment is not closed\nhint: pass the value with -v NAME=VALUE "
 		  "and write :NAME, or read the work from a file with < FILE" },
 		{ "a/b exec:x\n",
 		  "line 1: invalid participant name: expected up to 64 letters, digits or .-_:" },
@@ -63,7 +64,7 @@ static void test_plan__errors_report_the_line_number(void **state)
 		struct err err;
 
 		assert_int_equal(txn_plan_read(&p, span_str(cases[i].text), &arena, &err), -74);
-		assert_string_equal(err.text, cases[i].why);
+		assert_string_equal(error_lines(&err), cases[i].why);
 	}
 	arena_release(&arena);
 }

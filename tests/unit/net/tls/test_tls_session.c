@@ -321,7 +321,7 @@ static void assert_invalid(struct tls_options files, int error, const char *text
 	struct err err;
 
 	assert_int_equal(tls_credentials_open(&c, &config, &err), error);
-	if (strstr(err.text, text) == NULL)
+	if (strstr(err.text, text) == NULL && strcmp(err.hint, text) != 0)
 		fail_msg("have \"%s\", want \"%s\"", err.text, text);
 }
 
@@ -345,7 +345,7 @@ static void test_tls_session__unusable_files_are_refused_with_their_name(void **
 		       "bob.key: the private key does not match");
 	assert_invalid(OWN("alice.pem", "locked.key"), -EBADMSG, "is encrypted");
 	assert_invalid(OWN("alice.pem", "public.key"), -EPERM, "--tls-key public.key");
-	assert_invalid(OWN("alice.pem", NULL), -EBADMSG, "hint: specify it with --tls-key");
+	assert_invalid(OWN("alice.pem", NULL), -EBADMSG, "specify it with --tls-key");
 	assert_invalid(OWN("missing.pem", NULL), -ENOENT, "--tls-cert missing.pem");
 	assert_invalid(OWN(NULL, "alice.key"), -EINVAL, "requires --tls-cert");
 	assert_invalid(ALICE("/dev/null", NULL), -EBADMSG, "contains no certificate");

@@ -7,6 +7,7 @@
 
 #include "base/limit.h"
 
+#include "unit/errors.h"
 #include "unit/unit.h"
 
 static int import(enum ring_import_format format, const char *text, const char *name,
@@ -24,7 +25,7 @@ static void expect_ring(enum ring_import_format format, const char *text, const 
 	struct err err = { .text = "" };
 	int r = import(format, text, name, &to, &err);
 
-	assert_string_equal(err.text, "");
+	assert_string_equal(error_lines(&err), "");
 	assert_int_equal(r, 0);
 	assert_string_equal(to.data, wanted);
 	buf_release(&to);
@@ -36,7 +37,7 @@ static void expect_refused(enum ring_import_format format, const char *text, con
 	struct err err = { .text = "" };
 
 	assert_int_equal(import(format, text, "", &to, &err), -EBADMSG);
-	assert_string_equal(err.text, why);
+	assert_string_equal(error_lines(&err), why);
 	buf_release(&to);
 }
 
@@ -58,7 +59,7 @@ static void test_ring_import__imports_an_nginx_upstream(void **state)
 	expect_ring(RING_IMPORT_NGINX, text, "two", "hashring 1\nlayout nginx\nnode c\n");
 	expect_refused(
 		RING_IMPORT_NGINX, text,
-		"more than one upstream with hash or ip_hash; hint: select one with --section");
+		"more than one upstream with hash or ip_hash\nhint: select one with --section");
 	expect_refused(RING_IMPORT_NGINX, "upstream a { server b; }",
 		       "no upstream with hash or ip_hash");
 }
@@ -259,7 +260,7 @@ static void test_ring_import__imports_the_tokens_of_a_cassandra_datacenter(void 
 		    "node 10.0.0.1 zone=r1 tokens=-9223372036854775808,9000\n"
 		    "node 10.0.0.2 zone=r2 tokens=-5\n");
 	expect_refused(RING_IMPORT_CASSANDRA, text,
-		       "more than one datacenter with tokens as 'nodetool ring' prints them; "
+		       "more than one datacenter with tokens as 'nodetool ring' prints them\n"
 		       "hint: select one with --section");
 }
 
@@ -373,11 +374,11 @@ static void test_ring_import__a_missing_section_is_reported(void **state)
 	(void)state;
 	assert_int_equal(import(RING_IMPORT_CASSANDRA, "Datacenter: DC1\n", "DC3", &to, &err),
 			 -EBADMSG);
-	assert_string_equal(err.text,
+	assert_string_equal(error_lines(&err),
 			    "no datacenter DC3 with tokens as 'nodetool ring' prints them");
 	assert_int_equal(import(RING_IMPORT_NGINX, "upstream a { server b; }", "a", &to, &err),
 			 -EBADMSG);
-	assert_string_equal(err.text, "no upstream a with hash or ip_hash");
+	assert_string_equal(error_lines(&err), "no upstream a with hash or ip_hash");
 	buf_release(&to);
 }
 
@@ -494,7 +495,7 @@ static void test_ring_import__lines_that_may_change_the_placement_cause_a_warnin
 		struct err err = { .text = "" };
 		int r = ring_import(cases[i].format, span_str(cases[i].text), &section, &to, &err);
 
-		assert_string_equal(err.text, "");
+		assert_string_equal(error_lines(&err), "");
 		assert_int_equal(r, 0);
 		assert_int_equal(section.warning_count, cases[i].wanted != NULL);
 		if (cases[i].wanted != NULL)
