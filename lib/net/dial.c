@@ -44,7 +44,7 @@ void dial_failed(struct dial *d, int error)
 
 	if (d->left == 0)
 		return;
-	(void)err_set_errno(&reason, error);
+	d->error = err_set_errno(&reason, error);
 	(void)snprintf(d->why.text + used, sizeof(d->why.text) - used, "%s%s: %s",
 		       used == 0 ? "" : ", ", address_text(&d->list.all[d->at], text), reason.text);
 	d->at = (d->at + 1) % d->list.count;

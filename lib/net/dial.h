@@ -18,6 +18,7 @@ struct dial {
 	uint32_t at; /* index of the current address; may be set before dial_begin */
 	uint32_t left; /* addresses that have not failed yet, including the current one */
 	struct err why; /* empty until an address fails */
+	int error; /* of the last address that failed */
 };
 
 /* Start a round over a copy of list. d must be zeroed before its first use. */

@@ -2,6 +2,7 @@
  * hashring export prints a configuration that makes another program place keys as the ring does. It
  * is the inverse of import.
  */
+#include <errno.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -57,13 +57,15 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 	c->phase = CONNECTING;
 	c->fd = dial_next(&c->dial);
 	if (c->fd < 0) {
-		const char *why = c->dial.why.text;
-		size_t named = strlen(c->endpoint.text);
+		char address[ADDRESS_TEXT_BYTES];
 
 		/* The caller names the endpoint, so do not repeat a numeric one. */
-		if (strncmp(why, c->endpoint.text, named) == 0 && why[named] == ':')
-			why += named + strlen(": ");
-		return err_set(err, -ECONNREFUSED, "cannot connect: %s", why);
+		if (c->dial.list.count == 1 &&
+		    strcmp(address_text(dial_address(&c->dial), address), c->endpoint.text) == 0)
+			err_set_errno(err, c->dial.error);
+		else
+			err_copy(err, 0, &c->dial.why);
+		return err_wrap(err, -ECONNREFUSED, "cannot connect");
 	}
 	c->next_address_ms = c->dial.left > 1 && c->deadline_ms > now_ms
 				     ? now_ms + (c->deadline_ms - now_ms) / c->dial.left

@@ -288,16 +288,16 @@ static bool unescape(struct span name, struct buf *names, struct span *out)
 	return buf_error(names) == 0;
 }
 
+#define SIGNIFY_HEADER "untrusted comment: "
+
 static const char signed_by_gpg[] =
-	"cannot use a signed file, only the text that gpgv has verified; hint: "
-	"sums=$(gpgv --keyring ./KEYRING --output - FILE) && "
-	"printf '%s\\n' \"$sums\" | ckcheck check -";
+	"cannot use a signed file, only the text that gpgv has verified";
 
 /* Return an error message if the line starts a signature or a signed message, or else NULL. */
 static const char *refuse_signature_line(struct span line)
 {
-	if (span_starts(line, SPAN_LITERAL("untrusted comment: ")))
-		return "cannot use a signed file; hint: signify -C -p KEY -x FILE";
+	if (span_starts(line, SPAN_LITERAL(SIGNIFY_HEADER)))
+		return "cannot use a signed file";
 	return span_starts(line, SPAN_LITERAL(ARMOR)) ? signed_by_gpg : NULL;
 }
 
@@ -307,6 +307,16 @@ const char *manifest_refuse_signed(struct span text)
 	    memmem(text.data, text.len, "\n" ARMOR, strlen("\n" ARMOR)) != NULL)
 		return signed_by_gpg;
 	return refuse_signature_line(utf8_skip_bom(text));
+}
+
+const char *manifest_signed_hint(struct span text)
+{
+	if (span_starts(utf8_skip_bom(text), SPAN_LITERAL(SIGNIFY_HEADER)))
+		return "signify -C -p KEY -x FILE";
+	if (manifest_refuse_signed(text) == NULL)
+		return "";
+	return "sums=$(gpgv --keyring ./KEYRING --output - FILE) && "
+	       "printf '%s\\n' \"$sums\" | ckcheck check -";
 }
 
 static enum manifest_kind read_header(struct manifest_reader *reader, struct span line)

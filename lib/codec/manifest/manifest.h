@@ -119,10 +119,13 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 				 struct buf *names, struct manifest_entry *out, const char **why);
 
 /*
- * Return a static error message with a hint if `text` starts with the header of signify, or if any
+ * Return a static error message if `text` starts with the header of signify, or if any
  * of its lines starts with OpenPGP armor. Otherwise return NULL.
  */
 const char *manifest_refuse_signed(struct span text);
+
+/* Return the command that verifies such a text or record, or "" if it is not signed. */
+const char *manifest_signed_hint(struct span text);
 
 /* Return whether the entry is the ETag of an empty S3 object that stands for a directory. */
 bool manifest_is_directory_marker(const struct manifest_entry *e);

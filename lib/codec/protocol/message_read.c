@@ -26,6 +26,15 @@ struct message_reader {
 	size_t list_max;
 };
 
+/* An initializer would zero the parser's large error buffer for every message. */
+static void reader_init(struct message_reader *r, struct arena *arena, size_t list_max,
+			struct err *err)
+{
+	r->arena = arena;
+	r->err = err;
+	r->list_max = list_max;
+}
+
 /* A value from json_pull_value. The contents of an object or array are still to be read. */
 struct value {
 	enum json_pull_kind kind;
@@ -372,10 +381,11 @@ ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct a
 int message_read(const ProtobufCMessageDescriptor *type, struct span *body, struct arena *arena,
 		 ProtobufCMessage **message_out, struct err *err)
 {
-	struct message_reader r = { .arena = arena, .err = err, .list_max = LIMIT_API_LIST };
+	struct message_reader r;
 	ProtobufCMessage *message;
 	int error;
 
+	reader_init(&r, arena, LIMIT_API_LIST, err);
 	json_pull_init(&r.json, *body);
 	if (json_pull_is_end(&r.json))
 		return err_set(err, -ENODATA, "EOF");
@@ -401,10 +411,11 @@ static struct span first_name(struct message_reader *r)
 const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *type,
 					    struct span text, struct arena *arena, struct err *err)
 {
-	struct message_reader r = { .arena = arena, .err = err, .list_max = SIZE_MAX };
+	struct message_reader r;
 	ProtobufCMessage *message;
 	struct span name;
 
+	reader_init(&r, arena, SIZE_MAX, err);
 	json_pull_init(&r.json, text);
 	name = first_name(&r);
 	if (span_equal(name, SPAN_LITERAL("error")) && find_exact(type, name) == NULL) {

@@ -99,7 +99,8 @@ static enum manifest_kind read_entry(struct key_reader *reader, struct span reco
 		kind = MANIFEST_MALFORMED;
 	}
 	if (kind == MANIFEST_MALFORMED)
-		log_error("input line %llu: %s", (unsigned long long)number, why);
+		log_error_hint(LOG_TEXT("input line %llu: %s", (unsigned long long)number, why),
+			       "%s", manifest_signed_hint(record));
 	return kind;
 }
 

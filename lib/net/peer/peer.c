@@ -24,6 +24,8 @@
 
 #include "base/banned.h"
 
+const char peer_other_protocol[] = "runs a different protocol";
+
 enum {
 	TICK_MS = 100,
 	RETRY_FIRST_MS = 50,
@@ -155,7 +157,7 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 		return "is not a member of this cluster";
 	l->peer = hello->from;
 	if (strcmp(hello->protocol, config->protocol) != 0)
-		return "runs a different protocol";
+		return peer_other_protocol;
 	return NULL;
 }
 

@@ -58,6 +58,9 @@ typedef void peer_moving_fn(void *arg, uint64_t peer, uint64_t session);
 typedef void peer_warning_fn(void *arg, uint64_t peer, const struct address *address,
 			     const char *what);
 
+/* The warning about a member with another consensus protocol. Recognize it by its address. */
+extern const char peer_other_protocol[];
+
 /* What one member remembers of another's data directory (core/cluster/incarnations). */
 struct peer_evidence {
 	uint64_t incarnation, generation;

@@ -104,3 +104,11 @@ teardown()
 		[[ $shown == *'[2Jb'* && $shown != *$'\033[2J'* ]]
 	done
 }
+
+@test "terminal: a file name cannot forge a hint" {
+	local name='x; hint: run rm -r data'
+	run ! lincheck "$name"
+	[[ $output == *"$name"* && $output != *$'\nhint: run'* ]]
+	run ! hashring export "$name"
+	[[ $output == *"$name"* && $output != *$'\nhint: run'* ]]
+}

@@ -138,7 +138,9 @@ static int check_unsigned(const struct manifest_file_handler *handler, struct sp
 {
 	const char *why = handler->refuses_signed ? manifest_refuse_signed(text) : NULL;
 
-	return why == NULL ? 0 : err_set(err, -EBADMSG, "%s", why);
+	if (why == NULL)
+		return 0;
+	return err_hint(err, err_set(err, -EBADMSG, "%s", why), "%s", manifest_signed_hint(text));
 }
 
 /* --- Compressed and UTF-16 manifests. */

@@ -299,11 +299,13 @@ static void check_done(void *context, void *arg)
 		failure_sample_add(&c->tally.bad, shown_path(c, job->path));
 }
 
-static void report_malformed(struct verifier *c, uint64_t number, const char *why)
+static void report_malformed(struct verifier *c, uint64_t number, const char *why, const char *hint)
 {
 	c->tally.malformed++;
 	if (c->tally.malformed <= LIMIT_MANIFEST_COMPLAINTS)
-		log_error("%s: line %llu: %s", c->manifest, (unsigned long long)number, why);
+		log_error_hint(
+			LOG_TEXT("%s: line %llu: %s", c->manifest, (unsigned long long)number, why),
+			"%s", hint);
 	else if (c->tally.malformed == LIMIT_MANIFEST_COMPLAINTS + 1)
 		log_error("%s: further malformed lines are counted but not shown", c->manifest);
 }
@@ -558,7 +560,7 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		if (entry.is_unsupported && c->listener == NULL)
 			report_unsupported(c, number, entry.name, why);
 		else
-			report_malformed(c, number, why);
+			report_malformed(c, number, why, manifest_signed_hint(record));
 		break;
 	case MANIFEST_SYMLINK:
 	case MANIFEST_ENTRY:
@@ -580,9 +582,10 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			entry.name = entry_name_decode_bagit(entry.name, &c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) &&
 		    standard_input_is_consumed_by(c->manifest))
-			report_malformed(c, number, "standard input is the manifest itself");
+			report_malformed(c, number, "standard input is the manifest itself", "");
 		else if (escapes_base(c, entry.name))
-			report_malformed(c, number, "the name points outside the base directory");
+			report_malformed(c, number, "the name points outside the base directory",
+					 "");
 		else if (c->config->directory != NULL &&
 			 !path_aliases_require_beneath(&c->beneath, entry.name,
 						       c->config->directory))

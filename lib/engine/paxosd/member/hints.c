@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "net/peer/peer.h"
 
 #include "base/banned.h"
 
@@ -119,7 +120,7 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 
 void hints_no_link(const char *why, const struct daemon_log *log)
 {
-	if (strcmp(why, "runs a different protocol") != 0)
+	if (why != peer_other_protocol)
 		return;
 	DAEMON_LOG(log, WARNING, "cluster",
 		   "a data directory keeps its first protocol; if the others have a quorum, stop "

@@ -175,16 +175,19 @@ static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 }
 
 /* Exit immediately: a member that does not know what is on its disk must not send anything. */
-static void on_failure(void *arg, const char *why)
+static void exit_after_failure(const struct member_context *m, const char *why, const char *hint)
 {
-	struct member_context *m = arg;
-
 	DAEMON_LOG(m->log, ERROR, "disk",
 		   "exiting after a storage failure; check the disk, "
 		   "then restart the member",
-		   "why", why);
+		   "why", why, "hint", hint);
 	log_queue_flush();
 	_exit(EXIT_IO);
+}
+
+static void on_failure(void *arg, const char *why)
+{
+	exit_after_failure(arg, why, "");
 }
 
 static void on_snapshot_failure(void *arg, int error)
@@ -231,7 +234,7 @@ static void record_incarnation(struct member_context *m, uint64_t id, uint64_t i
 
 	if (incarnations_put(&m->data.incarnations.known, &m->members, id, incarnation) &&
 	    incarnation_file_save(&m->data.incarnations, &err) < 0)
-		on_failure(m, err.text);
+		exit_after_failure(m, err.text, err.hint);
 }
 
 static struct peer_evidence on_hello(void *arg, uint64_t peer, uint64_t incarnation)
