@@ -76,3 +76,10 @@ void printable_add(struct buf *out, struct span text, bool keeps_lines)
 		buf_add(out, span_of(piece, size));
 	}
 }
+
+const char *printable_format_err(char line[static PRINTABLE_ERR_BYTES], const struct err *err)
+{
+	(void)snprintf(line, PRINTABLE_ERR_BYTES, "%s%s%s", err->text,
+		       err->hint[0] == '\0' ? "" : "; hint: ", err->hint);
+	return line;
+}

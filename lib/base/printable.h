@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/err.h"
 #include "base/buf.h"
 #include "base/span.h"
 
@@ -25,5 +26,16 @@ size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines
 
 /* Append all of text to out, escaped as printable_copy does. */
 void printable_add(struct buf *out, struct span text, bool keeps_lines);
+
+enum {
+	PRINTABLE_ERR_BYTES = 2 * LIMIT_ERR_BYTES + 8
+};
+
+/*
+ * Render an error with its hint, for a record that has only one line of text, such as an event. No
+ * code may split it again. This is a macro so that the result lasts until the end of the block.
+ */
+#define PRINTABLE_ERR(err) printable_format_err((char[PRINTABLE_ERR_BYTES]){ 0 }, err)
+const char *printable_format_err(char line[static PRINTABLE_ERR_BYTES], const struct err *err);
 
 #endif

@@ -475,3 +475,13 @@ int config_section_error(const struct config_section *s, const char *key, struct
 	return err_set(err, -EINVAL, "%s:%u: [%s %s]: %s", line == 0 ? own->path : source->path,
 		       line == 0 ? own->line : line, s->type->name, s->name, message);
 }
+
+int config_section_wrap(const struct config_section *s, const char *key, const char *context,
+			struct err *err)
+{
+	struct err cause = *err;
+
+	if (context != NULL)
+		(void)err_wrap(&cause, 0, "%s", context);
+	return err_hint(err, config_section_error(s, key, err, "%s", cause.text), "%s", cause.hint);
+}

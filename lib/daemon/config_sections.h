@@ -97,11 +97,14 @@ const char *config_section_find_key(const struct config_section *s,
 
 /*
  * Set err to "FILE:LINE: [job backup]: MESSAGE", and return -EINVAL. The line is the one that sets
- * key, possibly in a pattern, or that of the header if key is NULL or not set. The arguments may
- * include err->text.
+ * key, possibly in a pattern, or that of the header if key is NULL or not set.
  */
 int config_section_error(const struct config_section *s, const char *key, struct err *err,
 			 const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* Likewise for an existing error, whose hint is kept. context precedes it, and may be NULL. */
+int config_section_wrap(const struct config_section *s, const char *key, const char *context,
+			struct err *err);
 
 /* Free the sections and their values. all may be NULL. */
 void config_sections_free(struct config_sections *all);
