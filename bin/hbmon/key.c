@@ -65,12 +65,13 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r;
 
-	if (c->key_file == NULL || !heartbeat_name_is_valid(name)) {
-		log_error("%s", c->key_file == NULL
-					? "--key-file is required; hint: specify the file that "
-					  "contains the monitor's key"
-					: "NAME: must be 1 to 64 letters, digits and "
-					  "punctuation characters");
+	if (c->key_file == NULL) {
+		log_error_hint("--key-file is required",
+			       "specify the file that contains the monitor's key");
+		return EXIT_USAGE;
+	}
+	if (!heartbeat_name_is_valid(name)) {
+		log_error("NAME: must be 1 to 64 letters, digits and punctuation characters");
 		return EXIT_USAGE;
 	}
 	r = key_files_open_monitor(c->key_file, &hmac, &err);

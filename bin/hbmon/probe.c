@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/printable.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/redact.h"
@@ -94,7 +95,7 @@ static void print_plugin(struct probe_context *p, const struct probe_result *r)
 	out_add(p->out, SPAN_LITERAL(" - "));
 	add_text(p->out, p->shown);
 	out_add(p->out, SPAN_LITERAL(": "));
-	add_text(p->out, r->detail.text);
+	add_text(p->out, PRINTABLE_ERR(&r->detail));
 	out_add(p->out, SPAN_LITERAL(" | time="));
 	out_add(p->out, span_str(took));
 	out_add(p->out, SPAN_LITERAL("s;;;0\n"));
@@ -221,7 +222,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r < 0 && p.config->is_once) {
 		print_plugin(&p, &failure);
 	} else if (r < 0) {
-		log_error("%s: %s", p.shown, failure.detail.text);
+		log_error_cause(&failure.detail, "%s", p.shown);
 		p.code = tls_options_exit(r);
 	} else {
 		loop_signal(p.loop, SIGTERM, on_signal, &p);

@@ -394,13 +394,13 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	struct err err;
 	int error;
 
-	if (c->state == NULL || c->until_ms >= c->since_ms) {
-		log_error(c->state == NULL
-				  ? "--state DIR is required; hint: specify the state directory of "
-				    "hbmon watch"
-				  : "--before must be less than "
-				    "--since; hint: both count back "
-				    "from now");
+	if (c->state == NULL) {
+		log_error_hint("--state DIR is required",
+			       "specify the state directory of hbmon watch");
+		return EXIT_USAGE;
+	}
+	if (c->until_ms >= c->since_ms) {
+		log_error_hint("--before must be less than --since", "both count back from now");
 		return EXIT_USAGE;
 	}
 	map_init(&r.keys, 0); /* no seed: the names are trusted */

@@ -562,9 +562,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	r = mem_zalloc(1, sizeof(*r));
 	r->config = given;
 	if (prepare_sender(r, &key, &err) < 0)
-		log_warning("%s%s",
-			    r->sender.monitor_count == 0 ? "the job is not monitored: " : "",
-			    err.text);
+		log_warning_hint(
+			LOG_TEXT("%s%s",
+				 r->sender.monitor_count == 0 ? "the job is not monitored: " : "",
+				 err.text),
+			"%s", err.hint);
 	if (r->sender.monitor_count == 0)
 		r->code = run_unmonitored(argv);
 	else

@@ -260,9 +260,12 @@ static enum exit_code prepare(struct send_context *s, struct opt_operands operan
 		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
 	if (r < 0)
-		log_warning("%s%s",
-			    s->sender.monitor_count == 0 ? "the command is not monitored: " : "",
-			    err.text);
+		log_warning_hint(LOG_TEXT("%s%s",
+					  s->sender.monitor_count == 0
+						  ? "the command is not monitored: "
+						  : "",
+					  err.text),
+				 "%s", err.hint);
 	if (s->notify == NULL)
 		open_targets(s);
 	return EXIT_YES;

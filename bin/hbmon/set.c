@@ -104,10 +104,11 @@ static void wait_until_spread(const struct set_config *c)
 
 /*
  * Send a request and print the affected names. wanted describes the state that the request
- * requires, for the error message if nothing matches.
+ * requires, for the error message if nothing matches; hint accompanies that message.
  */
 static enum exit_code send_request(const struct set_config *c, const char *request,
-				   const char *name, const char *wanted, struct out *out)
+				   const char *name, const char *wanted, const char *hint,
+				   struct out *out)
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct err err;
@@ -121,7 +122,8 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 	r = control_ask(&c->monitor, request, &text, &err);
 	code = r < 0 ? control_exit(r) : EXIT_YES;
 	if (code == EXIT_NO_INPUT)
-		log_error("%s: no sender or job of that name is %s", name, wanted);
+		log_error_hint(LOG_TEXT("%s: no sender or job of that name is %s", name, wanted),
+			       "%s", hint);
 	else if (r < 0)
 		log_error_cause(&err, "%s", control_target_name(&c->monitor));
 	else if (text.size == 1)
@@ -160,7 +162,7 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 		buf_addf(&request, "maintain\t%llu", (unsigned long long)(w.is_on ? w.for_ms : 0));
 	buf_addf(&request, "\t%s", operands.items[0]);
 	code = send_request(given, request.data, operands.items[0],
-			    w.is_maintenance ? "known" : "up", out);
+			    w.is_maintenance ? "known" : "up", "", out);
 	buf_release(&request);
 	if (code != EXIT_YES || !w.is_maintenance)
 		return code;
@@ -173,7 +175,8 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 
 /* Send one request per name, and return the worst exit status. */
 static enum exit_code send_requests(const struct set_config *c, const char *word,
-				    const char *wanted, struct opt_operands names, struct out *out)
+				    const char *wanted, const char *hint, struct opt_operands names,
+				    struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
 	enum exit_code code = EXIT_YES;
@@ -184,7 +187,7 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 
 		buf_reset(&request);
 		buf_addf(&request, "%s\t%s", word, names.items[i]);
-		result = send_request(c, request.data, names.items[i], wanted, out);
+		result = send_request(c, request.data, names.items[i], wanted, hint, out);
 		has_changed = has_changed || result == EXIT_YES;
 		code = exit_worse(code, result);
 	}
@@ -196,15 +199,15 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 
 static enum exit_code run_ack(const void *given, struct opt_operands names, struct out *out)
 {
-	return send_requests(given, "acknowledge", "down or has a warning", names, out);
+	return send_requests(given, "acknowledge", "down or has a warning", "", names, out);
 }
 
 static enum exit_code run_forget(const void *given, struct opt_operands names, struct out *out)
 {
-	return send_requests(given, "forget",
-			     "down or has left, or it is declared; hint: if it is declared, "
-			     "remove its section and reload, or use ack or maintenance",
-			     names, out);
+	return send_requests(
+		given, "forget", "down or has left, or it is declared",
+		"if it is declared, remove its section and reload, or use ack or maintenance",
+		names, out);
 }
 
 const struct opt_verb set_verb = {

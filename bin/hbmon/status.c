@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/printable.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/num.h"
@@ -238,7 +239,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 	if (r < 0 && c->is_plugin) {
 		out_add(out, SPAN_LITERAL("HBMON UNKNOWN - "));
-		out_add(out, span_str(err.text));
+		out_add(out, span_str(PRINTABLE_ERR(&err)));
 		out_char(out, '\n');
 		code = (enum exit_code)NAGIOS_UNKNOWN;
 	} else if (r < 0) {

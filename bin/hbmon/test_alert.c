@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/printable.h"
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -201,13 +202,26 @@ static enum exit_code select_receivers(struct test_run *t, struct opt_operands n
 
 /* --- Sending. */
 
+/* Parse a response with the tab-separated fields "failed", the reason, and its hint. */
+static void read_failure(struct span response, struct err *err)
+{
+	struct span rest = span_of(response.data, span_find(response, '\n')), field;
+
+	if (!span_cut(&rest, '\t', &field) || !span_cut(&rest, '\t', &field) || field.len == 0) {
+		(void)err_set(err, 0, "invalid response from the monitor");
+		return;
+	}
+	(void)err_set(err, 0, "%.*s", (int)field.len, field.data);
+	if (rest.len > 0)
+		(void)err_hint(err, 0, "%.*s", (int)rest.len, rest.data);
+}
+
 static void send_through_monitor(struct test_run *t, const struct candidate *c,
 				 const struct test_alert *test)
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct control_target target = t->target;
 	char request[REQUEST_BYTES];
-	struct span reason;
 	struct err err;
 
 	(void)snprintf(request, sizeof(request), "test-alert\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s",
@@ -218,22 +232,18 @@ static void send_through_monitor(struct test_run *t, const struct candidate *c,
 		(void)err_wrap(&t->error, err_copy(&t->error, 0, &err),
 			       "no result from the monitor");
 	} else if (!span_equal(buf_span(&text), SPAN_LITERAL("ok\n"))) {
-		reason = span_from(buf_span(&text), span_find(buf_span(&text), '\t') + 1);
-		(void)err_set(&t->error, 0, "%.*s", (int)span_find(reason, '\n'),
-			      reason.len > 0 ? reason.data : "");
-		if (t->error.text[0] == '\0')
-			(void)err_set(&t->error, 0, "invalid response from the monitor");
+		read_failure(buf_span(&text), &t->error);
 	}
 	buf_release(&text);
 }
 
-static void on_done(void *arg, const char *error, bool is_rejected)
+static void on_done(void *arg, const struct err *error, bool is_rejected)
 {
 	struct test_run *t = arg;
 
 	(void)is_rejected;
 	if (error != NULL)
-		(void)err_set(&t->error, 0, "%s", error);
+		t->error = *error;
 	loop_stop(t->context.loop);
 }
 
@@ -242,7 +252,7 @@ static void test_receiver(struct test_run *t, struct candidate *c, const struct 
 {
 	struct row row;
 
-	t->error.text[0] = '\0';
+	t->error = (struct err){ .text = "" };
 	if (c->receiver == NULL) {
 		send_through_monitor(t, c, test);
 	} else {
@@ -255,7 +265,7 @@ static void test_receiver(struct test_run *t, struct candidate *c, const struct 
 	row_text(&row, "status", span_str(test->is_resolved ? "resolved" : "firing"));
 	row_text(&row, "via", span_str(c->receiver == NULL ? "monitor" : "direct"));
 	row_text(&row, "result", span_str(c->has_failed ? "failed" : "ok"));
-	row_optional(&row, "error", span_str(t->error.text));
+	row_optional(&row, "error", span_str(PRINTABLE_ERR(&t->error)));
 	row_close(&row);
 	(void)row_flush(out); /* opt_main reports a write error */
 }

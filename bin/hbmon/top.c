@@ -12,6 +12,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/printable.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -201,7 +202,7 @@ static void refresh(void *arg)
 
 	if (r < 0) {
 		buf_addf(&out, "\x1b[H%s: %s\x1b[K\n\x1b[J",
-			 control_target_name(&t->config->monitor), err.text);
+			 control_target_name(&t->config->monitor), PRINTABLE_ERR(&err));
 	} else {
 		while (status_line_read(&rest, &line)) {
 			rows = mem_room(rows, count, &cap, sizeof(rows[0]));

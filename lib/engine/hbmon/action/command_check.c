@@ -54,7 +54,7 @@ static bool shell_fails(const char *const *words, char message[static MESSAGE_BY
 	return has_failed;
 }
 
-int command_check(const char *option, struct span command, struct err *err)
+int command_check(const char *option, const char *owner, struct span command, struct err *err)
 {
 	char *text = mem_copy(command.data, command.len), message[MESSAGE_BYTES];
 	struct span word = trust_first_word(text);
@@ -68,7 +68,7 @@ int command_check(const char *option, struct span command, struct err *err)
 	else if (trust_check_command(text, NULL, err) < 0)
 		r = err_wrap(err, -EACCES, "%s", option);
 	else if (word.len > 0 && shell_fails(look_up, message))
-		log_warning("%s: cannot find the program %s, or it is not executable", option,
+		log_warning("%s: cannot find the program %s, or it is not executable", owner,
 			    program);
 	mem_free(program);
 	mem_free(text);

@@ -11,9 +11,9 @@
 /*
  * Return 0, -EINVAL if /bin/sh finds a syntax error in the command, or -EACCES if its program is
  * not trusted (os/trust.h). Warn if that program cannot be executed; it may be installed later.
- * Messages begin with option. This blocks while the shell runs.
+ * An error begins with option, and the warning with owner. This blocks while the shell runs.
  */
-int command_check(const char *option, struct span command, struct err *err)
+int command_check(const char *option, const char *owner, struct span command, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -213,7 +213,7 @@ static void skip_subject(void *arg, struct subject *s)
 
 const char *hook_runner_validate_command(const char *command)
 {
-	return command[0] == '\0' ? "the command is empty; hint: check for an unset shell "
+	return command[0] == '\0' ? "the command is empty; check for an unset shell "
 				    "variable"
 				  : NULL;
 }
@@ -221,7 +221,7 @@ const char *hook_runner_validate_command(const char *command)
 int hook_runner_check(const struct hook_runner_config *c, struct err *err)
 {
 	if (c->hook != NULL)
-		return command_check("--hook", span_str(c->hook), err);
+		return command_check("--hook", "--hook", span_str(c->hook), err);
 	if (c->hook_timeout_ms != 0)
 		return err_set(err, -EINVAL, "--hook-timeout requires --hook");
 	return c->is_newest_only ? err_set(err, -EINVAL, "--hook-newest requires --hook") : 0;

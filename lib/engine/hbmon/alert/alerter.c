@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/printable.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
@@ -192,22 +193,23 @@ static void warn_unrouted(void *arg, struct span details)
 		    severity_names[i.severity]);
 }
 
-static void on_sent(void *arg, const char *error, bool is_rejected)
+static void on_sent(void *arg, const struct err *error, bool is_rejected)
 {
 	struct destination *d = arg;
 	const struct alerter *a = d->owner;
 	enum alert_result result = error == NULL ? ALERT_DELIVERED
 				   : is_rejected ? ALERT_REJECTED
 						 : ALERT_FAILED;
-	bool is_news = error != NULL && strncmp(d->error, error, ERROR_BYTES - 1) != 0;
+	const char *line = error == NULL ? "" : PRINTABLE_ERR(error);
+	bool is_news = error != NULL && strncmp(d->error, line, ERROR_BYTES - 1) != 0;
 
 	if (result == ALERT_REJECTED && is_news)
-		log_error("receiver %s has rejected a message: %s", receiver_name(d->receiver),
-			  error);
+		log_error_cause(error, "receiver %s has rejected a message",
+				receiver_name(d->receiver));
 	else if (is_news)
-		log_warning("cannot deliver to receiver %s, retrying: %s",
-			    receiver_name(d->receiver), error);
-	(void)snprintf(d->error, sizeof(d->error), "%s", error == NULL ? "" : error);
+		log_warning_cause(error, "cannot deliver to receiver %s, retrying",
+				  receiver_name(d->receiver));
+	(void)snprintf(d->error, sizeof(d->error), "%s", line);
 	d->results[result]++;
 	d->has_rejected |= result == ALERT_REJECTED;
 	if (result == ALERT_DELIVERED)

@@ -66,14 +66,14 @@ static void free_request(struct test_alert_request *request)
 	mem_free(request);
 }
 
-static void on_done(void *arg, const char *error, bool is_rejected)
+static void on_done(void *arg, const struct err *error, bool is_rejected)
 {
 	struct test_alert_request *request = arg;
-	char reply[LIMIT_ERR_BYTES + sizeof("failed\t\n")] = "ok\n";
+	char reply[sizeof(*error) + sizeof("failed\t\t\n")] = "ok\n";
 
 	(void)is_rejected;
 	if (error != NULL)
-		(void)snprintf(reply, sizeof(reply), "failed\t%s\n", error);
+		(void)snprintf(reply, sizeof(reply), "failed\t%s\t%s\n", error->text, error->hint);
 	else
 		alerter_confirm(request->alerter, request->receiver);
 	if (request->connection != NULL)

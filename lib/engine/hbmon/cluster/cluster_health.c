@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/printable.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "os/clock.h"
@@ -170,36 +171,37 @@ static void post_monitor(const struct cluster_health *h, struct watched *m, enum
 static void report_overdue(const struct cluster_health *h, struct watched *m, uint64_t now_ms)
 {
 	bool was_isolated = now_ms < h->isolated_ms + CONFIRM_DETECTS * h->sync->detect_ms;
-	char duplicate[OUTPUT_BYTES];
-	const char *output = "it does not respond";
+	struct err why = { .text = "it does not respond" };
 
 	m->cause = CAUSE_SILENT;
 	if (m->link->role == SHARED_LINK_DUPLICATE) {
 		m->cause = CAUSE_MISCONFIGURED;
-		(void)snprintf(duplicate, sizeof(duplicate),
-			       "it is not counted, because its name %s is already in use; hint: "
-			       "give each monitor its own --name, and list it only once",
-			       m->link->name);
-		output = duplicate;
+		(void)err_set(&why, 0, "it is not counted, because its name %s is already in use",
+			      m->link->name);
+		(void)err_hint(&why, 0, "give each monitor its own --name, and list it only once");
 	} else if (shared_sync_is_heard(h->sync, m->link, now_ms)) {
 		m->cause = CAUSE_MISCONFIGURED;
-		output = "it responds, but does not send its state; hint: check that its "
-			 "--observers list all monitors";
+		(void)err_set(&why, 0, "it responds, but does not send its state");
+		(void)err_hint(&why, 0,
+			       "check that its "
+			       "--observers list all monitors");
 	} else if (m->link->left_ms != 0) {
 		m->cause = CAUSE_LEAVE;
-		output = "it was stopped and has not returned";
+		(void)err_set(&why, 0, "it was stopped and has not returned");
 	} else if (m->link->name[0] == '\0') {
-		output = "it has not responded since its observer started; hint: check that it "
-			 "runs with the same --key-file and --observers";
+		(void)err_set(&why, 0, "it has not responded since its observer started");
+		(void)err_hint(&why, 0,
+			       "check that it "
+			       "runs with the same --key-file and --observers");
 	}
 	if (!was_isolated || m->cause == CAUSE_MISCONFIGURED) {
 		m->verdict = VERDICT_DOWN;
-		post_monitor(h, m, PEER_DOWN, output);
+		post_monitor(h, m, PEER_DOWN, PRINTABLE_ERR(&why));
 		return;
 	}
 	m->cause = CAUSE_ISOLATED;
 	if (m->verdict == NO_VERDICT)
-		post_monitor(h, m, PEER_SUSPECT, output);
+		post_monitor(h, m, PEER_SUSPECT, PRINTABLE_ERR(&why));
 	m->verdict = VERDICT_UNKNOWN;
 }
 
@@ -232,7 +234,7 @@ static void check_roster(const struct cluster_health *h, struct watched *m, stru
 {
 	struct subject *s = subject_of(h, m);
 	bool is_degraded = s != NULL && s->suppression.is_degraded;
-	char output[OUTPUT_BYTES];
+	struct err why;
 
 	if (!v.is_settled || m->link->roster.count == 0)
 		return;
@@ -246,15 +248,16 @@ static void check_roster(const struct cluster_health *h, struct watched *m, stru
 		m->mismatch_due_ms = now_ms + CONFIRM_DETECTS * h->sync->detect_ms;
 	if (now_ms < m->mismatch_due_ms || is_degraded)
 		return;
-	(void)snprintf(output, sizeof(output),
-		       "its monitors differ from those of %s: it has %u with a quorum of %u, "
-		       "against %u and %u; hint: use the same --observers and --quorum everywhere",
-		       shared_state_name(h->config.shared), m->link->roster.count,
-		       m->link->roster.quorum, v.count, v.quorum);
+	(void)err_set(&why, 0,
+		      "its monitors differ from those of %s: it has %u with a quorum of %u, "
+		      "against %u and %u",
+		      shared_state_name(h->config.shared), m->link->roster.count,
+		      m->link->roster.quorum, v.count, v.quorum);
+	(void)err_hint(&why, 0, "use the same --observers and --quorum everywhere");
 	if (s == NULL)
 		post_monitor(h, m, PEER_UP, "");
 	(void)subject_degrade(subject_of(h, m), (struct event_cause){ .kind = CAUSE_MISCONFIGURED },
-			      span_str(output));
+			      span_str(PRINTABLE_ERR(&why)));
 }
 
 static void check_monitor(const struct cluster_health *h, struct watched *m, struct shared_view v,

@@ -56,10 +56,10 @@ int inventory_check(const struct config_sections *sections, struct err *err)
 
 	while ((s = config_sections_next(sections, &sender_section, s)) != NULL)
 		if (!s->is_pattern && config_section_has_key(s, "expire"))
-			return config_section_error(s, "expire", err,
-						    "a declared sender never expires; hint: set "
-						    "expire in a pattern, such as [sender %s*]",
-						    s->name);
+			return err_hint(err,
+					config_section_error(s, "expire", err,
+							     "a declared sender never expires"),
+					"set expire in a pattern, such as [sender %s*]", s->name);
 	return 0;
 }
 

@@ -41,17 +41,18 @@ static int read_section(struct job_declaration *out, const struct config_section
 	int r = 0;
 
 	if (s->schedule == NULL && s->every_ms == 0)
-		return config_section_error(section, NULL, err,
-					    "schedule or every is required; hint: add a line such "
-					    "as: schedule = 30 2 * * *");
+		return err_hint(
+			err,
+			config_section_error(section, NULL, err, "schedule or every is required"),
+			"add a line such as: schedule = 30 2 * * *");
 	if (s->schedule == NULL && config_section_has_key(section, "time-zone"))
 		return config_section_error(section, "time-zone", err,
 					    "time-zone requires schedule");
 	if (s->schedule != NULL)
 		r = schedule_open(&schedule, s->schedule, s->time_zone, err);
 	if (r < 0)
-		return config_section_error(section, r == -ENOENT ? "time-zone" : "schedule", err,
-					    "%s", err->text);
+		return config_section_wrap(section, r == -ENOENT ? "time-zone" : "schedule", NULL,
+					   err);
 	*out = (struct job_declaration){ .name = mem_copy(section->name, strlen(section->name)),
 					 .rule = { .schedule = schedule,
 						   .every_ms = s->every_ms,

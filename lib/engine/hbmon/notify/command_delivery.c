@@ -64,8 +64,7 @@ static void on_end(void *arg, const struct child_result *result)
 	else
 		(void)err_set(&err, 0, "exit status %u%s%.*s", result->code, colon, (int)output.len,
 			      text);
-	d->config.on_done(d->config.arg, result->is_late || result->code != 0 ? err.text : NULL,
-			  false);
+	d->config.on_done(d->config.arg, result->is_late || result->code != 0 ? &err : NULL, false);
 	buf_release(&d->output);
 	mem_free(d);
 }

@@ -140,8 +140,7 @@ static int read_lines(struct http_delivery *d, const struct config_section *sect
 
 	for (size_t i = 0; i < source->values->count; i++)
 		if (source->add(d, span_str(source->values->items[i]), err) < 0)
-			return config_section_error(section, source->key, err, "%s: %s",
-						    source->key, err->text);
+			return config_section_wrap(section, source->key, source->key, err);
 	if (source->path == NULL)
 		return 0;
 	r = key_file_check_exists(source->path, err);
@@ -152,8 +151,7 @@ static int read_lines(struct http_delivery *d, const struct config_section *sect
 			r = source->add(d, span_trim(line), err);
 	buf_release(&text);
 	if (r < 0)
-		return config_section_error(section, source->file_key, err, "%s: %s",
-					    source->file_key, err->text);
+		return config_section_wrap(section, source->file_key, source->file_key, err);
 	return 0;
 }
 
@@ -169,14 +167,17 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 	if (d->urls.count == 0)
 		return config_section_error(section, NULL, err, "url or url-file is missing");
 	if (d->urls.count > 1 && s->type == RECEIVER_WEBHOOK)
-		return config_section_error(section, s->url_file != NULL ? "url-file" : "url", err,
-					    "a webhook has one URL; hint: add another receiver");
+		return err_hint(err,
+				config_section_error(section,
+						     s->url_file != NULL ? "url-file" : "url", err,
+						     "a webhook has one URL"),
+				"add another receiver");
 	d->timeout_ms = s->route.timeout_ms;
 	if (s->proxy != NULL)
 		d->proxy = arena_copy(&d->arena, span_str(s->proxy));
 	d->tls = tls_client_new(NULL, "http/1.1");
 	if (http_loop_load(err) < 0 || tls_client_set(d->tls, &s->tls, err) < 0)
-		return config_section_error(section, NULL, err, "%s", err->text);
+		return config_section_wrap(section, NULL, NULL, err);
 	return 0;
 }
 
@@ -266,7 +267,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	struct request *r = arg;
 	unsigned status = answer->status;
 	struct err err;
-	const char *error = status / 100 == 2 ? NULL : err.text;
+	const struct err *error = status / 100 == 2 ? NULL : &err;
 
 	LIST_UNLINK(r);
 	r->owner->status = status;
@@ -352,7 +353,7 @@ int http_delivery_open(struct http_delivery **out, const struct config_section *
 	int r = configure(d, section, err);
 
 	if (r == 0 && loop != NULL && http_loop_open(&d->client, loop, err) < 0)
-		r = config_section_error(section, NULL, err, "%s", err->text);
+		r = config_section_wrap(section, NULL, NULL, err);
 	if (r < 0) {
 		http_delivery_free(d);
 		return r;

@@ -23,7 +23,7 @@ struct http_delivery_request {
 	size_t response_bytes; /* how much of the response to read; at least 16 KiB are read */
 	receiver_done_fn *on_done; /* any status other than 2xx is an error */
 	/* If set, this is called instead, with the start of the body. It may start a request. */
-	void (*on_response)(void *arg, const char *error, struct span body);
+	void (*on_response)(void *arg, const struct err *error, struct span body);
 	void *arg;
 };
 

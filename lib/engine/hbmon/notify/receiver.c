@@ -97,15 +97,12 @@ static const char *copy(struct receiver *r, const char *text)
 static int set_command(struct receiver *r, const struct config_section *section, const char *key,
 		       const char *command, struct err *err)
 {
-	struct err label;
 	int error;
 
 	r->command = copy(r, command);
-	(void)err_set(&label, 0, "[receiver %s]", r->name);
-	error = command_check(label.text, span_str(command), err);
+	error = command_check(key, LOG_TEXT("[receiver %s]", r->name), span_str(command), err);
 	if (error < 0)
-		(void)config_section_error(section, key, err, "%s%s", key,
-					   err->text + strlen(label.text));
+		(void)config_section_wrap(section, key, NULL, err);
 	return error;
 }
 
@@ -151,7 +148,7 @@ int receiver_open(struct receiver **out, const struct config_section *section,
 		result = configure(r, section, &reason);
 	if (result < 0) {
 		receiver_release(r);
-		return err_set(err, result, "%s", reason.text);
+		return err_copy(err, result, &reason);
 	}
 	*out = r;
 	return 0;
@@ -216,7 +213,7 @@ static void settle(void *arg)
 		return;
 	a->on_done = NULL;
 	if (on_done != NULL)
-		on_done(a->arg, is_success ? NULL : a->error.text,
+		on_done(a->arg, is_success ? NULL : &a->error,
 			a->accepted == 0 && a->rejected == a->failed);
 	if (a->running == 0) {
 		note_partial_failure(a);
@@ -227,16 +224,16 @@ static void settle(void *arg)
 }
 
 /* The usual sendmail is a set-ID program, which systemd's NoNewPrivileges disables. */
-static const char *hint_for(const struct receiver *r)
+static const char *hint_for(const struct receiver *r, const struct err *error)
 {
 	if (r->type != RECEIVER_MAIL || strcmp(r->command, MAIL_SENDMAIL) != 0 ||
 	    prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) != 1)
-		return "";
-	return "; hint: sendmail cannot gain privileges in this sandbox; see MAIL in "
+		return error->hint;
+	return "sendmail cannot gain privileges in this sandbox; see MAIL in "
 	       "hbmon-receivers(5)";
 }
 
-static void on_part_done(void *arg, const char *error, bool is_rejected)
+static void on_part_done(void *arg, const struct err *error, bool is_rejected)
 {
 	struct attempt *a = arg;
 
@@ -246,7 +243,8 @@ static void on_part_done(void *arg, const char *error, bool is_rejected)
 	if (error == NULL)
 		a->accepted++;
 	else if (a->failed++ == 0)
-		(void)err_set(&a->error, 0, "%s%s", error, hint_for(a->owner));
+		(void)err_hint(&a->error, err_copy(&a->error, 0, error), "%s",
+			       hint_for(a->owner, error));
 	loop_timer_set(a->timer, loop_now_ms(a->owner->context.loop));
 }
 
@@ -263,7 +261,7 @@ static void start_command(struct attempt *a, const struct message *m)
 	struct err err;
 
 	if (command_delivery_start(&a->command, &config, &err) < 0)
-		on_part_done(a, err.text, false);
+		on_part_done(a, &err, false);
 }
 
 static void start_alertmanager(struct attempt *a, const struct notification *n,

@@ -79,7 +79,7 @@ bool receiver_matches(const struct receiver *r, const struct incident *i);
  * this message will never be accepted (HTTP status 400, 413 or 422). The callback may start another
  * attempt and release the receiver.
  */
-typedef void receiver_done_fn(void *arg, const char *error, bool is_rejected);
+typedef void receiver_done_fn(void *arg, const struct err *error, bool is_rejected);
 
 /*
  * Start an attempt. n is not needed after the call. on_done is called once, from the loop, within

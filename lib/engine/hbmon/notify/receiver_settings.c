@@ -163,9 +163,8 @@ int receiver_settings_check(const struct config_section *section, struct err *er
 	const struct receiver_settings *s = section->values;
 
 	if (s->type == RECEIVER_NO_TYPE)
-		return config_section_error(section, NULL, err,
-					    "type is missing; hint: add type = alertmanager, "
-					    "command, mail or webhook");
+		return err_hint(err, config_section_error(section, NULL, err, "type is missing"),
+				"add type = alertmanager, command, mail or webhook");
 	for (const struct opt *o = options; o->name != NULL; o++)
 		if (!applies(o->offset, s->type) && is_set(s, o))
 			return config_section_error(section, o->name, err,
@@ -174,8 +173,8 @@ int receiver_settings_check(const struct config_section *section, struct err *er
 	if (s->type == RECEIVER_COMMAND && s->command == NULL)
 		return config_section_error(section, NULL, err, "command is missing");
 	if (s->type == RECEIVER_MAIL && s->to == NULL)
-		return config_section_error(section, NULL, err,
-					    "to is missing; hint: add to = ADDRESS");
+		return err_hint(err, config_section_error(section, NULL, err, "to is missing"),
+				"add to = ADDRESS");
 	return 0;
 }
 

@@ -52,7 +52,7 @@ struct span silence_read_id(struct span response)
 
 static void update_member(struct member *m);
 
-static void on_response(void *arg, const char *error, struct span response)
+static void on_response(void *arg, const struct err *error, struct span response)
 {
 	struct member *m = arg;
 	struct span id = error == NULL ? silence_read_id(response) : SPAN_LITERAL("");
@@ -60,7 +60,8 @@ static void on_response(void *arg, const char *error, struct span response)
 	/* Alertmanager may have lost the silence, so try once more without its ID. */
 	m->is_outdated |= error != NULL && m->id[0] != '\0';
 	if (error != NULL && !m->is_failing)
-		log_warning("[receiver %s]: cannot silence alerts: %s", m->owner->receiver, error);
+		log_warning_cause(error, "[receiver %s]: cannot silence alerts",
+				  m->owner->receiver);
 	m->is_failing = error != NULL;
 	if (!span_equal(id, span_str(m->id)))
 		m->start_ms = m->sent_ms;

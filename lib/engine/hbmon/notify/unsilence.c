@@ -110,7 +110,7 @@ static bool drop_resolved(const struct unsilence *u, struct span ids, struct buf
 	return has_dropped;
 }
 
-static void on_changed(void *arg, const char *error, struct span response);
+static void on_changed(void *arg, const struct err *error, struct span response);
 
 /* Start to replace or delete a silence. Return false if it needs no change. */
 static bool change(struct unsilence *u, struct span silence)
@@ -144,13 +144,14 @@ static bool change(struct unsilence *u, struct span silence)
 	return is_affected;
 }
 
-static void warn(const struct unsilence *u, const char *error)
+static void warn(const struct unsilence *u, const struct err *error)
 {
-	log_warning("[receiver %s]: cannot end silences before a recovery: %s", u->receiver, error);
+	log_warning_cause(error, "[receiver %s]: cannot end silences before a recovery",
+			  u->receiver);
 }
 
 /* Report the error of a request, if any, and return whether to go on. */
-static bool may_continue(const struct unsilence *u, const char *error)
+static bool may_continue(const struct unsilence *u, const struct err *error)
 {
 	if (error != NULL && http_delivery_is_transient(u->http)) {
 		u->recovery.on_done(u->recovery.arg, error, false);
@@ -167,18 +168,18 @@ static void change_next(struct unsilence *u)
 		if (change(u, next_value(&u->unread)))
 			return;
 	if (u->unread.error != 0)
-		warn(u, "their list is malformed or too long");
+		warn(u, &(struct err){ .text = "their list is malformed or too long" });
 	http_delivery_start(u->http, &u->recovery);
 }
 
-static void on_changed(void *arg, const char *error, struct span response)
+static void on_changed(void *arg, const struct err *error, struct span response)
 {
 	(void)response;
 	if (may_continue(arg, error))
 		change_next(arg);
 }
 
-static void on_list(void *arg, const char *error, struct span response)
+static void on_list(void *arg, const struct err *error, struct span response)
 {
 	struct unsilence *u = arg;
 	struct span raw;
@@ -192,7 +193,7 @@ static void on_list(void *arg, const char *error, struct span response)
 		return;
 	}
 	if (error == NULL)
-		warn(u, "the response is not a list");
+		warn(u, &(struct err){ .text = "the response is not a list" });
 	http_delivery_start(u->http, &u->recovery);
 }
 

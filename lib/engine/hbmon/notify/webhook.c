@@ -86,19 +86,20 @@ static int configure(struct webhook *w, const struct config_section *section, st
 	w->content_type = s->content_type != NULL ? arena_copy(&w->arena, span_str(s->content_type))
 						  : w->built_in->content_type;
 	if (!template_syntax_of(w->content_type, &w->syntax))
-		return config_section_error(section, "content-type", err,
-					    "cannot escape placeholders for %s; hint: use JSON, "
-					    "XML, text/html, text/plain or "
-					    "application/x-www-form-urlencoded",
-					    w->content_type);
+		return err_hint(err,
+				config_section_error(section, "content-type", err,
+						     "cannot escape placeholders for %s",
+						     w->content_type),
+				"use JSON, XML, text/html, text/plain or "
+				"application/x-www-form-urlencoded");
 	if (read_body(w, s, err) < 0)
-		return config_section_error(section, body_key, err, "%s: %s", body_key, err->text);
+		return config_section_wrap(section, body_key, body_key, err);
 	if (w->body.data == NULL && w->syntax != TEMPLATE_JSON)
 		return config_section_error(section, "content-type", err,
 					    "this content-type requires body or body-file");
 	if (s->key_file != NULL && (key_file_check_exists(s->key_file, err) < 0 ||
 				    key_files_open_monitor(s->key_file, &w->key, err) < 0))
-		return config_section_error(section, "key-file", err, "key-file: %s", err->text);
+		return config_section_wrap(section, "key-file", "key-file", err);
 	return 0;
 }
 

@@ -57,10 +57,10 @@ static int add_id(struct ping_ids *ids, const struct config_section *job, struct
 	uint8_t sum[HMAC_BYTES] = { 0 };
 
 	if (owner != NULL && strcmp(owner, job->name) != 0)
-		return config_section_error(job, "ping-id", err,
-					    "job %s has the same ping ID; hint: give each job its "
-					    "own ping-id",
-					    owner);
+		return err_hint(err,
+				config_section_error(job, "ping-id", err,
+						     "job %s has the same ping ID", owner),
+				"give each job its own ping-id");
 	map_add(&ids->names, span_str(job->name), settings->ping_needs_post);
 	map_add(&ids->jobs, hash_id(ids, id, sum), ids->names.count - 1);
 	return 0;
@@ -74,10 +74,12 @@ static int add_job(struct ping_ids *ids, const struct config_section *job,
 	int r = 0;
 
 	if (id != NULL && (strlen(id) < PING_IDS_BYTES_MIN || !ping_url_is_token(span_str(id))))
-		return config_section_error(job, "ping-id", err,
-					    "ping-id must have %d to %d letters, digits, - and _; "
-					    "hint: create one with: openssl rand -hex 16",
-					    PING_IDS_BYTES_MIN, PING_URL_TOKEN_BYTES);
+		return err_hint(
+			err,
+			config_section_error(job, "ping-id", err,
+					     "ping-id must have %d to %d letters, digits, - and _",
+					     PING_IDS_BYTES_MIN, PING_URL_TOKEN_BYTES),
+			"create one with: openssl rand -hex 16");
 	if (id != NULL)
 		return add_id(ids, job, span_str(id), err);
 	for (size_t i = 0; r == 0 && i < 2 && keys[i] != NULL; i++) {

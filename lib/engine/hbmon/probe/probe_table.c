@@ -422,7 +422,7 @@ static int add_entry(struct probe_set *set, const struct config_section *section
 	r = probe_spec_open(&spec, &settings, pool, &key, &why);
 	if (r < 0) {
 		(void)config_section_error(section, key, err, "%s: %s", key, why.text);
-		return r;
+		return err_hint(err, r, "%s", why.hint);
 	}
 	e = mem_zalloc(1, sizeof(*e) + name.len + 1);
 	memcpy(e->name, name.data, name.len);

@@ -180,7 +180,7 @@ static void greet(struct job_reporter *d)
 		return;
 	}
 	d->state = REPORTER_GREETING;
-	d->delivery.why.text[0] = '\0';
+	d->delivery.why = (struct err){ .text = "" };
 	loop_timer_set(d->timer, UINT64_MAX);
 	loop_poll_set(d->poll, LOOP_READABLE);
 	socket_watch_host(d->stream.fd); /* notices if the monitor has given up on this host */

@@ -216,7 +216,7 @@ static void on_link(void *arg, unsigned events)
 		return;
 	if (!t->is_asked)
 		report_failure(t, "the monitor closed the connection, possibly because the keys "
-			       "do not match");
+				  "do not match");
 	schedule_retry(t, AGAIN_MS);
 }
 
@@ -381,19 +381,19 @@ int target_parse_monitors(struct local_sender *s, const char *list, struct err *
 	int r = 0;
 
 	while (span_cut(&rest, ',', &each)) {
-		const char *problem = NULL;
-
-		if (!address_is_valid(each))
-			problem = "invalid address; expected HOST:PORT";
-		else if (address_parse(each, &to) && !target_is_allowed(s, &to))
-			problem = "a non-loopback monitor requires --key-file or --insecure; hint: "
-				  "derive a key with: hbmon key -k MONITOR-KEY NAME";
-		else if (s->monitor_count == TARGETS_MAX)
-			problem = "more than 16 monitors";
-		else
+		if (!address_is_valid(each)) {
+			(void)err_set(err, 0, "invalid address; expected HOST:PORT");
+		} else if (address_parse(each, &to) && !target_is_allowed(s, &to)) {
+			(void)err_set(err, 0,
+				      "a non-loopback monitor requires --key-file or --insecure");
+			(void)err_hint(err, 0, "derive a key with: hbmon key -k MONITOR-KEY NAME");
+		} else if (s->monitor_count == TARGETS_MAX) {
+			(void)err_set(err, 0, "more than 16 monitors");
+		} else {
 			s->monitors[s->monitor_count++] = each;
-		if (problem != NULL)
-			r = err_set(err, -EINVAL, "%.*s: %s", (int)each.len, each.data, problem);
+			continue;
+		}
+		r = err_wrap(err, -EINVAL, "%.*s", (int)each.len, each.data);
 	}
 	return r;
 }
