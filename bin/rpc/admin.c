@@ -92,7 +92,7 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 			  LIMIT_RECORD_BYTES);
 	}
 	if (a.result.why[0] != '\0')
-		log_error("%s", a.result.why);
+		log_error_hint(a.result.why, "%s", a.result.hint);
 	if (answer != NULL)
 		buf_move(answer, &a.text);
 	buf_release(&a.text);

@@ -113,7 +113,7 @@ static void on_idle(void *arg)
 
 	if (c->input == NULL || retry_room(c->retry) == 0)
 		return;
-	log_warning(STDIN_WAIT_NOTICE "; hint: if it needs no input, use --no-input");
+	log_warning_hint(STDIN_WAIT_NOTICE, "if it needs no input, use --no-input");
 	c->reports_wait = false;
 }
 
@@ -198,7 +198,7 @@ static void on_end(void *arg, const struct retry_result *result)
 			       "look for the job with: rpc jobs %s",
 			       targets_name(&c->targets, result->target));
 	else if (result->why[0] != '\0')
-		log_error("%s: %s", c->method, result->why);
+		log_error_hint(LOG_TEXT("%s: %s", c->method, result->why), "%s", result->hint);
 	else if (result->is_replayed && !c->config->is_quiet)
 		log_warning("%s: already ran; replaying the stored result", c->config->key);
 }

@@ -260,11 +260,13 @@ static enum exit_code report_failure(const struct jobs_context *c,
 		return EXIT_RETRY;
 	}
 	if (c->id[0] == '\0')
-		log_error("cannot list the jobs: %s", failure_text(result));
+		log_error_hint(LOG_TEXT("cannot list the jobs: %s", failure_text(result)), "%s",
+			       result->hint);
 	else if (result->code == EXIT_NO_INPUT)
 		log_error_hint(LOG_TEXT("job %s: %s", c->id, result->why), "rpc jobs %s", c->host);
 	else
-		log_error("job %s: %s", c->id, failure_text(result));
+		log_error_hint(LOG_TEXT("job %s: %s", c->id, failure_text(result)), "%s",
+			       result->hint);
 	if (result->code == EXIT_DEADLINE || result->code == EXIT_YES)
 		return EXIT_UNAVAILABLE;
 	return result->code;
@@ -341,17 +343,17 @@ static enum exit_code jobs_run(const void *given, struct opt_operands operands, 
 
 /* --- rpc attach. */
 
-static const char limits_hint[] =
-	"hint: check the server's job-output-max, job-disk-max and free space";
+static const char limits_hint[] = "check the server's job-output-max, job-disk-max and free space";
 
 static void on_attached_job(void *arg, const struct call_job *job)
 {
 	const struct jobs_context *c = arg;
 
 	if (!job_state_is_final(job->state) && job->end.is_cut && !c->job.end.is_cut)
-		log_warning("job %s: the output is truncated, and its end is shown only "
-			    "when the job ends; %s",
-			    c->id, limits_hint);
+		log_warning_hint(LOG_TEXT("job %s: the output is truncated, and its end is shown "
+					  "only when the job ends",
+					  c->id),
+				 "%s", limits_hint);
 	remember_job(arg, job);
 }
 
@@ -374,10 +376,11 @@ static enum exit_code report_end(const struct jobs_context *c)
 			       "the output is truncated: %" PRIu64 " bytes were not kept",
 			       c->job.dropped_bytes);
 	if (code == EXIT_YES && c->config->tail_bytes == WHOLE_OUTPUT) {
-		log_error("job %s succeeded, but %s; %s", c->id, text, limits_hint);
+		log_error_hint(LOG_TEXT("job %s succeeded, but %s", c->id, text), "%s",
+			       limits_hint);
 		return EXIT_IO;
 	}
-	log_warning("job %s: %s; %s", c->id, text, limits_hint);
+	log_warning_hint(LOG_TEXT("job %s: %s", c->id, text), "%s", limits_hint);
 	return code;
 }
 

@@ -32,7 +32,7 @@ static size_t payload_max(enum call_type type)
 	case CALL_ERRORS:
 		return CALL_DATA_BYTES_MAX;
 	case CALL_REFUSED:
-		return CALL_REASON_BYTES_MAX + CALL_HEAD_BYTES;
+		return 2 * CALL_REASON_BYTES_MAX + 4 + CALL_HEAD_BYTES;
 	case CALL_HELLO:
 		return HELLO_BYTES_MAX;
 	case CALL_INPUT_END:
@@ -284,6 +284,8 @@ void call_explain_refusal(const struct call_refused *refused, struct err *out)
 	(void)err_set(out, 0, "%s%s%.*s%s", text_of(refused->why),
 		      refused->text.len > 0 ? ": " : "", (int)refused->text.len, refused->text.data,
 		      again);
+	if (refused->hint.len > 0)
+		(void)err_hint(out, 0, "%.*s", (int)refused->hint.len, refused->hint.data);
 }
 
 void call_write_hello(struct buf *out, const struct call_hello *hello)
@@ -319,14 +321,18 @@ int call_read_hello(struct span payload, struct call_hello *out)
 void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused)
 {
 	struct wire_writer w = wire_buf(out);
-	struct span text = refused->text;
+	struct span text = refused->text, hint = refused->hint;
 
 	if (text.len > CALL_REASON_BYTES_MAX)
 		text.len = CALL_REASON_BYTES_MAX;
-	put_head(&w, CALL_REFUSED, call, 1 + 4 + 4 + text.len);
+	if (hint.len > CALL_REASON_BYTES_MAX)
+		hint.len = CALL_REASON_BYTES_MAX;
+	put_head(&w, CALL_REFUSED, call, 1 + 4 + 4 + text.len + (hint.len > 0 ? 4 + hint.len : 0));
 	wire_put_u8(&w, (uint8_t)refused->why);
 	wire_put_u32(&w, refused->retry_ms);
 	wire_put_bytes(&w, text);
+	if (hint.len > 0)
+		wire_put_bytes(&w, hint);
 	finish_frame(&w);
 }
 
@@ -337,6 +343,8 @@ int call_read_refused(struct span payload, struct call_refused *out)
 	out->why = wire_u8(&w);
 	out->retry_ms = wire_u32(&w);
 	out->text = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	out->hint = payload.len > 1 + 4 + 4 + out->text.len ? wire_bytes(&w, CALL_REASON_BYTES_MAX)
+							    : SPAN_LITERAL("");
 	return wire_done(&w);
 }
 

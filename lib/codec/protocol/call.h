@@ -193,6 +193,7 @@ struct call_refused {
 	enum call_refusal why;
 	uint32_t retry_ms; /* suggested delay before a retry; 0 if there is none */
 	struct span text; /* additional detail; may be empty */
+	struct span hint; /* the remedy; a frame omits it if it is empty */
 };
 
 /*
@@ -201,7 +202,7 @@ struct call_refused {
  */
 void call_explain_refusal(const struct call_refused *refused, struct err *out);
 
-/* Encode or decode a REFUSED frame. Encoding truncates the text to CALL_REASON_BYTES_MAX. */
+/* Encode or decode a REFUSED frame. Encoding truncates each text to CALL_REASON_BYTES_MAX. */
 void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused);
 int call_read_refused(struct span payload, struct call_refused *out)
 	__attribute__((warn_unused_result));

@@ -39,3 +39,11 @@ bool refusal_set(struct call_refused *why, enum call_refusal kind, const char *t
 	*why = (struct call_refused){ .why = kind, .text = span_str(text) };
 	return false;
 }
+
+bool refusal_set_error(struct call_refused *why, enum call_refusal kind, const struct err *err)
+{
+	*why = (struct call_refused){ .why = kind,
+				      .text = span_str(err->text),
+				      .hint = span_str(err->hint) };
+	return false;
+}

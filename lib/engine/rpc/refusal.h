@@ -20,4 +20,7 @@ struct refusal_meaning refusal_meaning_of(enum call_refusal why);
 /* Fill in *why, which borrows text. Return false, so that a check can end with this call. */
 bool refusal_set(struct call_refused *why, enum call_refusal kind, const char *text);
 
+/* Like refusal_set, with the text and the hint of an error. */
+bool refusal_set_error(struct call_refused *why, enum call_refusal kind, const struct err *err);
+
 #endif

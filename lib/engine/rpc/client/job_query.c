@@ -47,7 +47,8 @@ static void finish(struct job_query *q, enum exit_code code)
 			 &(struct job_query_result){ .code = code,
 						     .was_sent = q->was_sent,
 						     .was_lost = q->was_lost,
-						     .why = q->failures > 0 ? q->why.text : "" });
+						     .why = q->failures > 0 ? q->why.text : "",
+						     .hint = q->failures > 0 ? q->why.hint : "" });
 }
 
 static void set_id(struct job_query *q, struct span id)

@@ -26,6 +26,7 @@ struct job_query_result {
 	bool was_sent; /* the server may have received the request */
 	bool was_lost; /* a connection failed after that, so a later refusal proves nothing */
 	const char *why; /* the failure; for a deadline, why there is no connection, or "" */
+	const char *hint; /* its remedy, or "" */
 };
 
 struct job_query_events {

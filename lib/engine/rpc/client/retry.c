@@ -81,6 +81,12 @@ static void fail(struct retry *a, enum exit_code code, const char *why)
 	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
 }
 
+static void fail_with_error(struct retry *a, enum exit_code code, const struct err *err)
+{
+	fail(a, code, err->text);
+	(void)snprintf(a->result.hint, sizeof(a->result.hint), "%s", err->hint);
+}
+
 /* A status from EXIT_UNKNOWN upwards may stand for an unknown outcome or a signal. */
 static bool is_repeatable(const struct retry *a)
 {
@@ -111,7 +117,8 @@ static void give_up(struct retry *a)
 	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN) {
 		(void)err_set(&err, 0, "the command may have run, and the retry failed: %s",
 			      a->result.why);
-		fail(a, EXIT_UNKNOWN, err.text);
+		(void)err_hint(&err, 0, "%s", a->result.hint);
+		fail_with_error(a, EXIT_UNKNOWN, &err);
 	}
 	finish(a);
 }
@@ -225,7 +232,7 @@ static bool record_refusal(struct retry *a, const struct call_refused *refused)
 	struct err err;
 
 	call_explain_refusal(refused, &err);
-	fail(a, meaning.code, err.text);
+	fail_with_error(a, meaning.code, &err);
 	a->result.refusal = refused->why;
 	if (refused->why == CALL_KEY_CRASHED && job_id_is_valid(refused->text))
 		(void)snprintf(a->result.unknown_job, sizeof(a->result.unknown_job), "%.*s",

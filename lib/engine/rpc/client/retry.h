@@ -45,6 +45,7 @@ struct retry_result {
 	char unknown_job[CALL_JOB_ID_BYTES_MAX + 1]; /* the crashed job that has the key, or "" */
 	size_t target; /* index of the server of the last attempt */
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
+	char hint[LIMIT_ERR_BYTES]; /* its remedy, or "" */
 };
 
 struct retry_events {

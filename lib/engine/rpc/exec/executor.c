@@ -112,9 +112,8 @@ static struct call_record record_of(const struct command *c)
 				     .began_us = c->began_us };
 }
 
-static void refuse(struct command *c, enum call_refusal why, const char *text)
+static void send_refusal(struct command *c, struct call_refused refused)
 {
-	struct call_refused refused = { .why = why, .text = span_str(text) };
 	struct call_record record = record_of(c);
 
 	call_log_refusal(c->owner->config.log, &record, &refused);
@@ -122,6 +121,11 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 	if (!c->is_detached)
 		c->calls.on_refused(c->calls.arg, &refused);
 	remove_command(c);
+}
+
+static void refuse(struct command *c, enum call_refusal why, const char *text)
+{
+	send_refusal(c, (struct call_refused){ .why = why, .text = span_str(text) });
 }
 
 /* --- Command exit. */
@@ -143,7 +147,7 @@ static void finish(struct command *c)
 		return;
 	}
 	if (c->refusal.why != 0) {
-		refuse(c, c->refusal.why, c->refusal.text.data);
+		send_refusal(c, c->refusal);
 		return;
 	}
 	c->end.is_flooded = c->is_flooded;
@@ -184,7 +188,8 @@ void command_settle(struct command *c, const struct call_end *end, const struct 
 	else
 		c->refusal =
 			(struct call_refused){ .why = why->why,
-					       .text = span_str(arena_copy(&c->texts, why->text)) };
+					       .text = span_str(arena_copy(&c->texts, why->text)),
+					       .hint = span_str(arena_copy(&c->texts, why->hint)) };
 	if (c->task == NULL)
 		finish(c);
 }

@@ -40,10 +40,11 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 	h->is_key_reused = result->refusal == CALL_KEY_REUSED;
 	h->code = h->has_exited ? (enum exit_code)end->code : result->code;
 	memcpy(h->unknown_job, result->unknown_job, sizeof(h->unknown_job));
-	h->reason.text[0] = '\0';
+	h->reason = (struct err){ .text = "" };
 	if (!h->has_exited) {
 		h->state = state_of_error(result);
 		(void)err_set(&h->reason, 0, "%s", result->why);
+		(void)err_hint(&h->reason, 0, "%s", result->hint);
 	} else if (h->code != EXIT_YES) {
 		h->state = FLEET_FAILED;
 		(void)err_set(&h->reason, 0, "exit status %u%s", h->code,

@@ -319,7 +319,7 @@ void fleet_output_end(struct fleet_output *o, size_t index)
 		log_warning_hint(LOG_TEXT("%s: output truncated at 1 MiB", h->name),
 				 "use --output-dir");
 	if (h->reason.text[0] != '\0' && !(h->has_exited && c->group != 0))
-		log_error("%s: %s", h->name, h->reason.text);
+		log_error_cause(&h->reason, "%s", h->name);
 }
 
 bool fleet_output_has_failed(const struct fleet_output *o)

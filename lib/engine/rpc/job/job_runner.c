@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/printable.h"
 #include "base/assert.h"
 #include "base/exit.h"
 #include "base/mem.h"
@@ -437,7 +438,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 					       .grace_ms = EXECUTOR_GRACE_MS });
 	if (error < 0) {
 		(void)err_set_errno(&err, error);
-		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, err.text);
+		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, PRINTABLE_ERR(&err));
 		return;
 	}
 	r->pid = watched->pid;

@@ -267,7 +267,8 @@ static void retry_lock(struct job_table *t)
 	if (r == -EBUSY)
 		job_table_wake(t, loop_now_ms(t->config.loop) + LOCK_RETRY_MS);
 	else if (r < 0 && r != -ENOENT)
-		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", err.text);
+		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", err.text, "hint",
+			   err.hint);
 }
 
 void job_table_advance(void *table)
@@ -355,7 +356,7 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why)
 
 	if (r == 0 || r == -ENOENT)
 		return true;
-	return refusal_set(why, CALL_BUSY, t->refusal.text);
+	return refusal_set_error(why, CALL_BUSY, &t->refusal);
 }
 
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
@@ -664,11 +665,12 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 	if (r == 0)
 		return true;
 	if (!t->has_warned)
-		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", t->refusal.text);
+		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", t->refusal.text,
+			   "hint", t->refusal.hint);
 	t->has_warned = true;
 	job_table_wake(t, 0);
-	return refusal_set(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
-			   t->refusal.text);
+	return refusal_set_error(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
+				 &t->refusal);
 }
 
 static bool may_rerun(const struct job_info *info, struct call_refused *why)
@@ -855,7 +857,7 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 			   "directory", t->dir);
 		job_table_wake(t, 0);
 	} else if (r < 0 && (r != -ENOENT || config->is_required)) {
-		(void)err_set(err, r, "%s", t->refusal.text);
+		(void)err_copy(err, r, &t->refusal);
 		job_table_free(t);
 		return r;
 	}

@@ -31,7 +31,7 @@ bool admit_call(const struct method *method, const struct call_start *start,
 	r = trust_check_program_path(method->words[0], method->uid, reason);
 	if (r != -EACCES)
 		return r == 0 || refusal_set(why, CALL_NOT_RUNNABLE, reason->text);
-	log_warning("not running method %s: %s", method->name, reason->text);
+	log_warning_cause(reason, "not running method %s", method->name);
 	return refusal_set(why, CALL_NOT_RUNNABLE,
 			   "an untrusted user can modify the program; see the server's log");
 }

@@ -75,7 +75,7 @@ static const char *copy(struct arena *a, const char *text)
 /* Prepend the place of a key to the message, and return r. */
 static int fail_at(const struct config_section *s, const char *key, int r, struct err *err)
 {
-	(void)config_section_error(s, key, err, "%s", err->text);
+	(void)config_section_wrap(s, key, NULL, err);
 	return r;
 }
 

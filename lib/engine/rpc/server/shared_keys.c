@@ -58,9 +58,8 @@ static int add_section(struct shared_keys *keys, const struct config_section *s,
 					    "a key's name may contain only letters, digits and "
 					    "the characters ._-@");
 	if (values->files.count == 0)
-		return config_section_error(s, NULL, err,
-					    "file is missing; hint: create a key with (umask 077; "
-					    "openssl rand -hex 32 >FILE)");
+		return err_hint(err, config_section_error(s, NULL, err, "file is missing"),
+				"create a key with (umask 077; openssl rand -hex 32 >FILE)");
 	if (keys->count + values->files.count > SHARED_KEYS_FILES_MAX)
 		return config_section_error(s, NULL, err, "there are more than %d key files",
 					    SHARED_KEYS_FILES_MAX);

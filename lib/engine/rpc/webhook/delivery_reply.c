@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "base/printable.h"
 #include "base/mem.h"
 
 #include "base/banned.h"
@@ -193,11 +194,11 @@ static void send_state(struct reply *r, const struct job_info *job)
 	unsigned status = describe_job(job, &state);
 	bool has_failed = r->is_duplicate && job->state == CALL_JOB_EXITED && status != 200;
 
-	(void)err_set(&text, 0, "%s: %s%s", r->is_duplicate ? "duplicate" : "accepted", state.text,
-		      has_failed ? "; hint: to run it again, use rpc call with the same arguments"
-				 : "");
+	(void)err_set(&text, 0, "%s: %s", r->is_duplicate ? "duplicate" : "accepted", state.text);
+	if (has_failed)
+		(void)err_hint(&text, 0, "to run it again, use rpc call with the same arguments");
 	set_headers(r, job);
-	delivery_reply_line(r->request, status, text.text);
+	delivery_reply_line(r->request, status, PRINTABLE_ERR(&text));
 }
 
 /* Send the rest of the output, followed by the reason if it is incomplete or the command failed. */

@@ -64,17 +64,16 @@ static int add_route(struct hook_routes *all, const struct method *m,
 	struct hook_route *route = arena_zalloc(&all->memory, 1, sizeof(*route));
 
 	if (check_fields(m->matches, err) < 0)
-		return config_section_error(section, "match", err, "%s", err->text);
+		return config_section_wrap(section, "match", NULL, err);
 	if (check_fields(m->arguments, err) < 0)
-		return config_section_error(section, "argument", err, "%s", err->text);
+		return config_section_wrap(section, "argument", NULL, err);
 	route->method = arena_copy(&all->memory, span_str(m->name));
 	route->secrets = arena_zalloc(&all->memory, m->webhook_count, sizeof(route->secrets[0]));
 	for (size_t i = 0; i < m->webhook_count; i++) {
 		int r = add_secret(route, m->webhooks[i], &all->memory, err);
 
 		if (r < 0) {
-			(void)config_section_error(section, "webhook", err, "webhook: %s",
-						   err->text);
+			(void)config_section_wrap(section, "webhook", "webhook", err);
 			return r;
 		}
 	}
