@@ -99,8 +99,10 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 	if (fd < 0) {
 		bool is_denied = fd == -EACCES || fd == -EPERM;
 
-		buf_addf(bytes, "%s%s", err.text, is_denied ? "" : "; hint: start tpc-coord serve");
+		buf_add_str(bytes, err.text);
 		*reply = (struct txn_reply){ .why = buf_span(bytes) };
+		if (!is_denied)
+			reply->failure.hint = SPAN_LITERAL("start tpc-coord serve");
 		return is_denied ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	}
 	r = exchange(fd, request, bytes, reply, &err);
@@ -121,6 +123,13 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 	return (enum exit_code)reply->status;
 }
 
+void client_log_refusal(struct span gid, const struct txn_reply *reply)
+{
+	diagnostics_log_error(LOG_TEXT("%.*s: %.*s", (int)gid.len, gid.data, (int)reply->why.len,
+				       reply->why.data),
+			      reply->failure.hint);
+}
+
 /* Call client_request, and log the reason for a failure. */
 static enum exit_code send_request(const struct client_config *c, const struct txn_request *request,
 				   struct buf *bytes, struct txn_reply *reply)
@@ -128,8 +137,7 @@ static enum exit_code send_request(const struct client_config *c, const struct t
 	enum exit_code code = client_request(c->log, request, bytes, reply);
 
 	if (code != EXIT_YES && reply->why.len > 0)
-		log_error("%.*s: %.*s", (int)request->gid.len, request->gid.data,
-			  (int)reply->why.len, reply->why.data);
+		client_log_refusal(request->gid, reply);
 	return code;
 }
 

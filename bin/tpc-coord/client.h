@@ -19,4 +19,7 @@
 enum exit_code client_request(const char *log, const struct txn_request *request, struct buf *bytes,
 			      struct txn_reply *reply);
 
+/* Log reply->why with its hint. */
+void client_log_refusal(struct span gid, const struct txn_reply *reply);
+
 #endif

@@ -17,6 +17,7 @@ struct diagnostics_warning {
 	struct diagnostics_warning *next;
 	const char *first; /* the participant that reported it first */
 	const char *text; /* without the participant */
+	const char *hint;
 	size_t count;
 };
 
@@ -35,7 +36,16 @@ void diagnostics_format(const struct txn_failure *f, struct buf *text)
 	add_part(text, "", f->message, "");
 	add_part(text, " (SQLSTATE ", f->sqlstate, ")");
 	add_part(text, "; detail: ", f->detail, "");
-	add_part(text, "; hint: ", f->hint, "");
+}
+
+void diagnostics_log_error(const char *text, struct span hint)
+{
+	log_error_hint(text, "%.*s", (int)hint.len, hint.len > 0 ? hint.data : "");
+}
+
+void diagnostics_log_warning(const char *text, struct span hint)
+{
+	log_warning_hint(text, "%.*s", (int)hint.len, hint.len > 0 ? hint.data : "");
 }
 
 void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f)
@@ -51,12 +61,17 @@ void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f)
 	}
 }
 
-static void add_text(struct diagnostics *d, const char *name, struct span text)
+static bool is_same(const struct diagnostics_warning *w, struct span text, struct span hint)
+{
+	return span_equal(span_str(w->text), text) && span_equal(span_str(w->hint), hint);
+}
+
+static void add_text(struct diagnostics *d, const char *name, struct span text, struct span hint)
 {
 	struct diagnostics_warning **at = &d->warnings;
 	size_t count = 0;
 
-	for (; *at != NULL && !span_equal(span_str((*at)->text), text); at = &(*at)->next)
+	for (; *at != NULL && !is_same(*at, text, hint); at = &(*at)->next)
 		count++;
 	if (*at != NULL) {
 		(*at)->count++;
@@ -66,6 +81,7 @@ static void add_text(struct diagnostics *d, const char *name, struct span text)
 		*at = arena_alloc(&d->arena, 1, sizeof(**at));
 		**at = (struct diagnostics_warning){ .first = arena_copy(&d->arena, span_str(name)),
 						     .text = arena_copy(&d->arena, text),
+						     .hint = arena_copy(&d->arena, hint),
 						     .count = 1 };
 	}
 }
@@ -80,7 +96,7 @@ void diagnostics_add_warning(struct diagnostics *d, const char *name,
 	diagnostics_locate(d, &f);
 	f.participant.len = 0;
 	diagnostics_format(&f, &text);
-	add_text(d, name, buf_span(&text));
+	add_text(d, name, buf_span(&text), f.hint);
 	buf_release(&text);
 	arena_release(&texts);
 }
@@ -94,7 +110,7 @@ void diagnostics_log_failure(const struct diagnostics *d, const char *name,
 
 	diagnostics_locate(d, &f);
 	diagnostics_format(&f, &text);
-	log_error("%s", text.data);
+	diagnostics_log_error(text.data, f.hint);
 	buf_release(&text);
 	arena_release(&texts);
 }
@@ -103,9 +119,11 @@ void diagnostics_flush(struct diagnostics *d)
 {
 	for (const struct diagnostics_warning *w = d->warnings; w != NULL; w = w->next) {
 		if (w->count == 1)
-			log_warning("%s: %s", w->first, w->text);
+			log_warning_hint(LOG_TEXT("%s: %s", w->first, w->text), "%s", w->hint);
 		else
-			log_warning("%zu times, first from %s: %s", w->count, w->first, w->text);
+			log_warning_hint(LOG_TEXT("%zu times, first from %s: %s", w->count,
+						  w->first, w->text),
+					 "%s", w->hint);
 	}
 	if (d->omitted_count > 0)
 		log_warning("%zu more warnings are not shown", d->omitted_count);

@@ -27,8 +27,12 @@ struct diagnostics {
 	size_t omitted_count;
 };
 
-/* Append a failure in the format above. The hint follows "; hint: ", as os/log expects. */
+/* Append a failure in the format above, without its hint. */
 void diagnostics_format(const struct txn_failure *f, struct buf *text);
+
+/* Log a message with the hint of a failure, which may be empty. */
+void diagnostics_log_error(const char *text, struct span hint);
+void diagnostics_log_warning(const char *text, struct span hint);
 
 /* Convert f->line from a line of the participant's work to a file and a line in that file. */
 void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f);

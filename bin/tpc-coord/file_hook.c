@@ -4,6 +4,7 @@
  * The caller controls VERB, ID and standard input. Option parsing ends at DIR, so that the caller
  * cannot add an option such as --validate.
  */
+#include "engine/tpc-coord/participant/hook/hook.h"
 #include "engine/tpc-coord/participant/file/file_hook.h"
 
 #include <errno.h>
@@ -69,16 +70,31 @@ static enum exit_code print_word(struct out *out, const char *word)
 	return EXIT_YES;
 }
 
+/* Print a line, and break up any marker in it, which may come from a name or from a validator. */
+static void print_escaped(struct out *out, const char *text)
+{
+	for (struct span rest = span_str(text); rest.len > 0;) {
+		bool is_marker = span_starts(rest, SPAN_LITERAL("tpc-answer:")) ||
+				 span_starts(rest, SPAN_LITERAL(HOOK_HINT_MARKER));
+		struct span piece = is_marker ? SPAN_LITERAL("tpc ") : span_of(rest.data, 1);
+
+		out_add(out, piece);
+		rest = span_from(rest, piece.len);
+	}
+	out_char(out, '\n');
+}
+
 /* The reason goes to standard output, so that the coordinator can report it with the branch. */
-static enum exit_code print_answer(struct out *out, enum txn_answer answer, struct err *why)
+static enum exit_code print_answer(struct out *out, enum txn_answer answer, const struct err *why)
 {
 	if (answer == TXN_DONE)
 		return EXIT_YES;
 	if (answer != TXN_READ_ONLY) {
-		/* The marker may be in a name, or in the output of a validator. */
-		for (char *at = why->text; (at = strstr(at, "tpc-answer:")) != NULL;)
-			at[strlen("tpc")] = ' ';
-		print_line(out, span_str(why->text));
+		print_escaped(out, why->text);
+		if (why->hint[0] != '\0') {
+			out_add(out, SPAN_LITERAL(HOOK_HINT_MARKER));
+			print_escaped(out, why->hint);
+		}
 	}
 	return answer == TXN_UNKNOWN ? EXIT_RETRY : print_word(out, txn_answer_names[answer]);
 }

@@ -121,15 +121,19 @@ static void suggest_repair(const struct transaction *t, const char *problem)
 void report_reason(struct span gid, const struct txn_reply *r)
 {
 	struct buf text = BUF_INIT(TXN_REPLY_BYTES + DIAGNOSTICS_TEXT_BYTES);
+	struct span hint = r->failure.hint;
 
 	if (r->failure.participant.len > 0)
 		diagnostics_format(&r->failure, &text);
 	else
 		buf_add(&text, r->why);
-	if (r->is_late && text.size > 0 && strstr(text.data, "; hint: ") == NULL)
-		buf_add_str(&text, "; hint: allow more time with --timeout (default: 30s)");
-	log_error("%.*s: %s%s%s", (int)gid.len, gid.data, transaction_outcome_names[outcome_in(r)],
-		  text.size > 0 ? ": " : " earlier", text.size > 0 ? text.data : "");
+	if (r->is_late && text.size > 0 && hint.len == 0)
+		hint = SPAN_LITERAL("allow more time with --timeout (default: 30s)");
+	diagnostics_log_error(LOG_TEXT("%.*s: %s%s%s", (int)gid.len, gid.data,
+				       transaction_outcome_names[outcome_in(r)],
+				       text.size > 0 ? ": " : " earlier",
+				       text.size > 0 ? text.data : ""),
+			      hint);
 	buf_release(&text);
 }
 

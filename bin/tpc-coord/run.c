@@ -338,9 +338,10 @@ static bool plan_next_attempt(struct run_context *ctx, const struct txn_reply *r
 	ctx->retry_count++;
 	ctx->has_recovered = false;
 	diagnostics_format(&reply->failure, &text);
-	log_warning("%s: retry %" PRIu64 " of %" PRIu64 "%s%s", ctx->gid, ctx->retry_count,
-		    ctx->config->retries, text.size > 0 ? ": " : "",
-		    text.size > 0 ? text.data : "");
+	diagnostics_log_warning(LOG_TEXT("%s: retry %" PRIu64 " of %" PRIu64 "%s%s", ctx->gid,
+					 ctx->retry_count, ctx->config->retries,
+					 text.size > 0 ? ": " : "", text.size > 0 ? text.data : ""),
+				reply->failure.hint);
 	buf_release(&text);
 	return true;
 }

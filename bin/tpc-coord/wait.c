@@ -61,7 +61,8 @@ static void on_signal(void *arg)
 
 	w->is_interrupted = true;
 	if (w->may_abort)
-		(void)transaction_abort(w->transaction, "interrupted"); /* unless it is decided */
+		(void)transaction_abort(w->transaction, "interrupted",
+					""); /* unless it is decided */
 	loop_timer_set(w->end, loop_now_ms(w->loop));
 }
 

@@ -1,6 +1,7 @@
 /*
  * tpc-coord orphans: a Nagios plugin that reports stuck transactions and orphaned branches.
  */
+#include "base/printable.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -230,7 +231,7 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 	int r = inspect_logs(&s, c->log, addresses.items, c->timeout_ms, &err);
 
 	if (r < 0)
-		return report_unknown(err.text, out);
+		return report_unknown(PRINTABLE_ERR(&err), out);
 	count_transactions(&s, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
 	code = c->is_plain ? list_status(s.unreachable.count) : summarize(&counts, out);
@@ -344,7 +345,7 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 					     c->is_plain ? out : NULL);
 	}
 	if (code != EXIT_YES)
-		code = report_unknown(view.err.text, out);
+		code = report_unknown(PRINTABLE_ERR(&view.err), out);
 	else
 		code = c->is_plain ? list_status(counts.unreachable) : summarize(&counts, out);
 	warn_foreign(&counts);

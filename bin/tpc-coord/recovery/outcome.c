@@ -41,7 +41,9 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
 	else
-		log_error("%s%s", view.err.text, code == EXIT_NO_INPUT ? "; the name is free" : "");
+		log_error_hint(LOG_TEXT("%s%s", view.err.text,
+					code == EXIT_NO_INPUT ? "; the name is free" : ""),
+			       "%s", view.err.hint);
 	store_view_release(&view);
 	return code;
 }

@@ -101,8 +101,7 @@ static bool forward_to_server(const struct resolve_config *c, const struct txn_r
 				       span_equal(request->name, SPAN_LITERAL("commit")), out);
 	else if (code != EXIT_YES && code != EXIT_UNKNOWN && code != EXIT_UNAVAILABLE &&
 		 code != EXIT_NO_INPUT)
-		log_error("%.*s: %.*s", (int)request->gid.len, request->gid.data,
-			  (int)reply.why.len, reply.why.data);
+		client_log_refusal(request->gid, &reply);
 	*code_out = code;
 	buf_release(&bytes);
 	return code != EXIT_UNAVAILABLE && code != EXIT_NO_INPUT;
@@ -498,10 +497,12 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 		send_forget(c, decision_log_coordinator(log), t);
 		return EXIT_YES;
 	}
-	log_error("%s: %s", gid,
-		  t->is_ended ? "the transaction finished normally; there is nothing to forget"
-			      : "the transaction is unfinished; hint: run tpc-coord recover, "
-				"or add --unfinished if a participant is permanently lost");
+	if (t->is_ended)
+		log_error("%s: the transaction finished normally; there is nothing to forget", gid);
+	else
+		log_error_hint(LOG_TEXT("%s: the transaction is unfinished", gid),
+			       "run tpc-coord recover, or add --unfinished if a participant is "
+			       "permanently lost");
 	return EXIT_NO;
 }
 

@@ -60,7 +60,8 @@ struct txn_reply {
 	/* Participants that have not finished yet, and those that contradict the decision. */
 	struct span pending, mixed; /* comma-separated participant names */
 	struct span why;
-	struct txn_failure failure; /* the details of `why`, if a participant has reported any */
+	/* The details of `why`. Without a participant, only the hint may be set. */
+	struct txn_failure failure;
 	struct span failures; /* why participants are pending or mixed; may be empty */
 	struct span reports; /* rows and warnings; see participant/report_queue.h */
 	bool has_lost_warnings; /* some did not fit into `reports` */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/printable.h"
 #include "base/mem.h"
 #include "base/redact.h"
 #include "client/open/store_open.h"
@@ -148,7 +149,7 @@ const char *decision_store_url_validate(const char *url)
 		return "the URL is too long";
 	if (redact_has_password(url))
 		return "the URL is recorded with each transaction, so it cannot contain a "
-		       "password; hint: see SECRETS in holdfast(7)";
+		       "password; see SECRETS in holdfast(7)";
 	return store_url_validate(url);
 }
 
@@ -259,17 +260,19 @@ static void on_done(void *arg)
 	struct queued_request *w = s->first;
 	const struct decision_reply reply = { .answer = w->answer,
 					      .why = w->why.text,
+					      .hint = w->has_failed ? w->why.hint : "",
 					      .description = buf_span(&w->record.description) };
 
 	if (w->is_at_risk) {
-		log_warning("recovering although %s", w->why.text);
+		log_warning_hint(LOG_TEXT("recovering although %s", w->why.text), "%s",
+				 w->why.hint);
 		s->has_warned = true;
 	}
 	s->first = w->next;
 	if (s->first != NULL)
 		start_request(s);
 	if (s->observer != NULL)
-		s->observer(s->observer_arg, w->has_failed ? w->why.text : NULL);
+		s->observer(s->observer_arg, w->has_failed ? PRINTABLE_ERR(&w->why) : NULL);
 	if (w->request.on_answer != NULL)
 		w->request.on_answer(w->request.arg, &reply);
 	free_request(w);

@@ -245,7 +245,8 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 		decision_log_close(l);
 	}
 	if (has_damage && !is_held)
-		log_warning("%s: %s", gid, LOG_DIRECTORY_DAMAGE_WARNING);
+		log_warning_hint(LOG_TEXT("%s: %s", gid, LOG_DIRECTORY_DAMAGE_WARNING),
+				 LOG_DIRECTORY_DAMAGE_HINT);
 	return is_held ? 0 : failure;
 }
 

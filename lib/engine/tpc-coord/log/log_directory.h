@@ -106,8 +106,8 @@ uint64_t log_directory_next_recovery(const struct log_directory *d);
 
 /* The warning that log_directory_find logs if a name is free and a log has corrupt records. */
 #define LOG_DIRECTORY_DAMAGE_WARNING \
-	"a log has corrupt records, which may hide an earlier use of this name; hint: see " \
-	"DAMAGED LOGS in tpc-coord-recover(1)"
+	"a log has corrupt records, which may hide an earlier use of this name"
+#define LOG_DIRECTORY_DAMAGE_HINT "see DAMAGED LOGS in tpc-coord-recover(1)"
 
 /* The transaction that answers for a name; see txn_entry_rank. */
 struct log_match {

@@ -118,6 +118,12 @@ void participant_send_report(const struct participant_call *call,
 		call->on_report(call->arg, report);
 }
 
+void participant_send_hint(const struct participant_call *call, const char *hint)
+{
+	if (call->on_hint != NULL && hint[0] != '\0')
+		call->on_hint(call->arg, hint);
+}
+
 void participant_send_outage(const struct participant_call *call, const char *why)
 {
 	const struct participant_report report = { .kind = PARTICIPANT_FAILURE,

@@ -75,8 +75,13 @@ struct participant_call {
 	void (*on_answer)(void *arg, enum txn_answer answer, const char *why);
 	/* Receives rows, warnings and details before the answer. Use participant_send_report. */
 	void (*on_report)(void *arg, const struct participant_report *report);
+	/* Receives the hint for `why` just before the answer. Use participant_send_hint. */
+	void (*on_hint)(void *arg, const char *hint);
 	void *arg;
 };
+
+/* Pass a hint to the caller, if it wants hints and this one is not empty. */
+void participant_send_hint(const struct participant_call *call, const char *hint);
 
 /* Pass a report to the caller, if it wants reports. */
 void participant_send_report(const struct participant_call *call,

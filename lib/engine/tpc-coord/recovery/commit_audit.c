@@ -71,10 +71,12 @@ static void end(struct commit_audit *a, enum exit_code code)
 	a->options.on_end(a->options.arg, code);
 }
 
-static void fail(struct commit_audit *a, enum exit_code code, const char *why)
+static void fail(struct commit_audit *a, enum exit_code code, const char *why, const char *hint)
 {
-	log_error("%s: cannot check whether a failover has lost committed transactions: %s",
-		  pooled_participant_redacted(a->participant), why);
+	log_error_hint(
+		LOG_TEXT("%s: cannot check whether a failover has lost committed transactions: %s",
+			 pooled_participant_redacted(a->participant), why),
+		"%s", hint);
 	end(a, code);
 }
 
@@ -219,13 +221,13 @@ static void on_answer(void *arg, const struct sql_answer *answer)
 
 	a->is_querying = false;
 	if (answer->outcome == SQL_REFUSED && strcmp(answer->state, PG_AUDIT_DENIED) == 0) {
-		fail(a, EXIT_DENIED,
-		     "the role may not read the timeline history; hint: as a superuser in that "
-		     "database, run GRANT EXECUTE ON FUNCTION pg_read_file(text) TO ROLE");
+		fail(a, EXIT_DENIED, "the role may not read the timeline history",
+		     "as a superuser in that database, run GRANT EXECUTE ON FUNCTION "
+		     "pg_read_file(text) TO ROLE");
 	} else if (answer->outcome != SQL_DONE) {
-		fail(a, EXIT_RETRY, answer->text);
+		fail(a, EXIT_RETRY, answer->text, "");
 	} else if (!a->is_same_timeline) {
-		fail(a, EXIT_RETRY, "the timeline has changed again");
+		fail(a, EXIT_RETRY, "the timeline has changed again", "");
 	} else {
 		for (size_t i = 0; i < a->batch_count; i++)
 			if (a->batch[i].is_lost)
@@ -275,10 +277,11 @@ static bool is_to_publish(const struct commit_audit *a, const struct txn_entry *
 	return false;
 }
 
-static void fail_in_store(struct commit_audit *a, const char *why)
+static void fail_in_store(struct commit_audit *a, const char *why, const char *hint)
 {
-	log_error("%s: cannot record the lost transactions in the store: %s",
-		  pooled_participant_redacted(a->participant), why);
+	log_error_hint(LOG_TEXT("%s: cannot record the lost transactions in the store: %s",
+				pooled_participant_redacted(a->participant), why),
+		       "%s", hint);
 	end(a, EXIT_RETRY);
 }
 
@@ -289,7 +292,7 @@ static void on_published(void *arg, const struct decision_reply *reply)
 	if (reply->answer == DECISION_DONE)
 		loop_timer_set(a->timer, loop_now_ms(a->loop));
 	else
-		fail_in_store(a, reply->why);
+		fail_in_store(a, reply->why, reply->hint);
 }
 
 static void publish(struct commit_audit *a, const struct txn_entry *t)
@@ -336,7 +339,7 @@ static bool publish_next(struct commit_audit *a)
 	a->store = decision_stores_open(a->stores, url, &err);
 	mem_free(url);
 	if (a->store == NULL)
-		fail_in_store(a, err.text);
+		fail_in_store(a, err.text, err.hint);
 	else
 		publish(a, t);
 	return true;
@@ -357,7 +360,7 @@ static void on_durable(void *arg, enum decision_log_result result)
 	if (result == DECISION_LOG_DURABLE)
 		end(arg, EXIT_YES);
 	else
-		fail(arg, EXIT_IO, "cannot write the log");
+		fail(arg, EXIT_IO, "cannot write the log", "");
 }
 
 /*
@@ -370,14 +373,14 @@ static void finish(struct commit_audit *a)
 	const struct txn_log_record record = timelines_record(address_of(a), a->timeline, room);
 
 	if (a->is_damaged)
-		fail(a, EXIT_MALFORMED,
-		     "the archive is damaged; hint: see DAMAGED LOGS in tpc-coord-recover(1)");
+		fail(a, EXIT_MALFORMED, "the archive is damaged",
+		     "see DAMAGED LOGS in tpc-coord-recover(1)");
 	else if (!timelines_is_audit_outdated(decision_log_timelines(a->log), address_of(a)))
 		decision_log_write(a->log, &record, on_durable, a);
 	else if (a->repeats++ < REPEATS_MAX)
 		begin(a);
 	else
-		fail(a, EXIT_RETRY, "transactions are still finishing on another timeline");
+		fail(a, EXIT_RETRY, "transactions are still finishing on another timeline", "");
 }
 
 static void on_timer(void *arg)
@@ -385,7 +388,7 @@ static void on_timer(void *arg)
 	struct commit_audit *a = arg;
 
 	if (a->is_querying) {
-		fail(a, EXIT_RETRY, "timed out");
+		fail(a, EXIT_RETRY, "timed out", "");
 		return;
 	}
 	read_batch(a);

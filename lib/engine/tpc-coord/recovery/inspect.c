@@ -29,12 +29,15 @@ struct list_query {
 	size_t *pending; /* shared count of unanswered requests */
 };
 
-static void mark_unreachable(struct inspection *s, struct span address, const char *why)
+static void mark_unreachable(struct inspection *s, struct span address, const char *why,
+			     const char *hint)
 {
 	struct tree_node *node = tree_add(&s->unreachable, address);
 
-	if (node->value == NULL)
-		node->value = mem_copy(why, strlen(why));
+	if (node->value != NULL)
+		return;
+	node->value = mem_alloc(sizeof(struct err));
+	(void)err_hint(node->value, err_set(node->value, 0, "%s", why), "%s", hint);
 }
 
 static void on_branch(void *arg, struct span id)
@@ -61,7 +64,8 @@ static void on_end(void *arg, enum txn_answer answer, const char *why)
 		mark_unreachable(q->inspection, tree_key(q->address),
 				 answer == TXN_REFUSED ? "the participant does not support listing "
 							 "prepared branches"
-						       : why);
+						       : why,
+				 "");
 	if (--*q->pending == 0)
 		loop_stop(q->loop);
 }
@@ -74,14 +78,15 @@ static void query_participant(struct list_query *q, const struct participant_hos
 
 	q->type = participant_type_find(address, &rest);
 	if (q->type == NULL) {
-		mark_unreachable(q->inspection, tree_key(q->address), "unknown participant type");
+		mark_unreachable(q->inspection, tree_key(q->address), "unknown participant type",
+				 "");
 		return;
 	}
 	if (q->type->list == NULL)
 		return; /* this type never has prepared branches */
 	q->participant = q->type->create(host, rest, &err);
 	if (q->participant == NULL) {
-		mark_unreachable(q->inspection, tree_key(q->address), err.text);
+		mark_unreachable(q->inspection, tree_key(q->address), err.text, err.hint);
 		return;
 	}
 	q->list = (struct participant_list){ .prefix = SPAN_LITERAL("tpc."),
@@ -203,7 +208,7 @@ void inspect_participants(struct inspection *s, const struct tree *addresses,
 		if (allow_list_check(allowed, tree_key(n), &err) == 0) {
 			add_address(s, tree_key(n));
 		} else {
-			mark_unreachable(s, tree_key(n), err.text);
+			mark_unreachable(s, tree_key(n), err.text, err.hint);
 			s->unlisted++;
 		}
 	}
@@ -269,7 +274,7 @@ void inspection_warn_unreachable(const struct inspection *s)
 		struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
 		txn_plan_redact_address(tree_key(n), &shown);
-		log_warning("%s: %s", shown.data, (const char *)n->value);
+		log_warning_cause(n->value, "%s", shown.data);
 		buf_release(&shown);
 	}
 }

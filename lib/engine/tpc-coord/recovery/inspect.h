@@ -26,7 +26,7 @@ struct inspection {
 	uint64_t next_ms; /* see log_directory_next_recovery */
 	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
 	struct tree branches; /* maps the ID of each prepared branch to its address */
-	struct tree unreachable; /* maps each address that did not answer to the reason */
+	struct tree unreachable; /* maps each address that did not answer to a struct err */
 	struct tree addresses, timelines; /* private */
 	char *dir; /* private */
 };

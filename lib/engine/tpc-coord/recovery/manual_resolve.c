@@ -36,6 +36,7 @@ static void call_branch(const struct participant_host *host, const char *address
 
 	if (participant == NULL) {
 		on_answer(end, TXN_UNKNOWN, err.text);
+		end->why = err;
 		child_loop_free(host->children);
 		return;
 	}
@@ -76,8 +77,10 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 	if (end.answer == TXN_DONE)
 		return EXIT_YES;
 	txn_plan_redact_address(span_str(address), &shown);
-	log_error("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "", txn_verb_names[verb], id,
-		  txn_answer_names[end.answer], end.why.text);
+	log_error_hint(LOG_TEXT("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "",
+				txn_verb_names[verb], id, txn_answer_names[end.answer],
+				end.why.text),
+		       "%s", end.why.hint);
 	buf_release(&shown);
 	return EXIT_UNKNOWN;
 }

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/printable.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/shell_quote.h"
@@ -228,7 +229,7 @@ static void list_all(struct orphan_sweep *s)
 			struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
 			txn_plan_redact_address(key, &shown);
-			fail_list(s, shown.data, err.text);
+			fail_list(s, shown.data, PRINTABLE_ERR(&err));
 			buf_release(&shown);
 		} else {
 			s->pending++;

@@ -11,9 +11,10 @@
 #include "base/banned.h"
 
 static enum exit_code refuse(struct store_view *v, const struct stored_transaction *t,
-			     const char *why)
+			     const char *why, const char *hint)
 {
 	(void)err_set(&v->err, 0, "%.*s: %s", (int)t->branch.gid.len, t->branch.gid.data, why);
+	(void)err_hint(&v->err, 0, "%s", hint);
 	return EXIT_NO;
 }
 
@@ -21,14 +22,14 @@ static enum exit_code refuse_decided(struct store_view *v, const struct stored_t
 {
 	return refuse(v, t,
 		      t->record.outcome.is_commit ? "the transaction is already committed"
-						  : "the transaction is already aborted");
+						  : "the transaction is already aborted",
+		      "");
 }
 
 static enum exit_code refuse_undecided(struct store_view *v, const struct stored_transaction *t)
 {
-	return refuse(
-		v, t,
-		"the transaction is undecided; hint: abort it with tpc-coord resolve --store");
+	return refuse(v, t, "the transaction is undecided",
+		      "abort it with tpc-coord resolve --store");
 }
 
 static enum exit_code abort_undecided(struct store_view *v, struct stored_transaction *t,
@@ -56,7 +57,7 @@ enum exit_code store_repair_decide(struct store_view *v, struct stored_transacti
 	if (!t->record.is_decided && is_commit)
 		return refuse(v, t,
 			      "cannot commit: its coordinator has not confirmed that all "
-			      "participants have prepared, and may have reported an abort; hint: "
+			      "participants have prepared, and may have reported an abort",
 			      "abort the transaction, and run it again");
 	if (!t->record.is_decided)
 		code = abort_undecided(v, t, reason);
@@ -79,9 +80,8 @@ enum exit_code store_repair_check_branch(struct store_view *v, const char *id, b
 	if (!t->record.is_decided && t->record.is_unfinished)
 		return refuse_undecided(v, t);
 	if (!t->record.is_decided && branch.expires_s >= clock_wall_ms() / 1000)
-		return refuse(v, t,
-			      "the transaction belongs to another store or namespace; hint: check "
-			      "the URL, or omit --store if its decision is lost");
+		return refuse(v, t, "the transaction belongs to another store or namespace",
+			      "check the URL, or omit --store if its decision is lost");
 	if (!t->record.is_decided)
 		return EXIT_YES; /* the decision has expired */
 	/* The data of a mixed transaction may have been repaired in either direction. */
@@ -101,14 +101,14 @@ enum exit_code store_repair_forget(struct store_view *v, const struct stored_tra
 	if (outcome.is_forgotten)
 		return EXIT_YES;
 	if (!stored_transaction_is_pending(t))
-		return refuse(v, t,
-			      "the transaction finished normally; there is nothing to forget");
+		return refuse(v, t, "the transaction finished normally; there is nothing to forget",
+			      "");
 	if (!t->record.is_decided)
 		return refuse_undecided(v, t);
 	if (!outcome.is_mixed && !allows_unfinished)
-		return refuse(v, t,
-			      "the transaction is unfinished; hint: run tpc-coord recover --store, "
-			      "or add --unfinished if a participant is permanently lost");
+		return refuse(v, t, "the transaction is unfinished",
+			      "run tpc-coord recover --store, or add --unfinished if a participant "
+			      "is permanently lost");
 	/* A branch of an abandoned commit that returns is left to the operator. */
 	outcome.is_mixed = outcome.is_mixed || outcome.is_commit;
 	outcome.is_forgotten = true;

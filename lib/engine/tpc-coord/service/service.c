@@ -32,7 +32,8 @@ enum {
 	FINISH_MS = 2000 /* time allowed for the second phase after the decision or the deadline */
 };
 
-static const char too_many_rows[] = "the result rows exceed 64 MiB; hint: use LIMIT";
+static const char too_many_rows[] = "the result rows exceed 64 MiB";
+static const char too_many_rows_hint[] = "use LIMIT";
 
 struct served_transaction {
 	struct service *owner;
@@ -102,11 +103,19 @@ static void send_reply(struct request *req, const struct txn_reply *reply)
 	free_request(req);
 }
 
-static void refuse(struct request *req, enum exit_code status, const char *why)
+static void refuse_with_hint(struct request *req, enum exit_code status, const char *why,
+			     const char *hint)
 {
-	const struct txn_reply reply = { .status = (uint8_t)status, .why = span_str(why) };
+	const struct txn_reply reply = { .status = (uint8_t)status,
+					 .why = span_str(why),
+					 .failure.hint = span_str(hint) };
 
 	send_reply(req, &reply);
+}
+
+static void refuse(struct request *req, enum exit_code status, const char *why)
+{
+	refuse_with_hint(req, status, why, "");
 }
 
 static struct transaction *transaction_of(const struct request *req)
@@ -226,7 +235,8 @@ static bool submit_work(struct request *req, struct transaction *t)
 		r = transaction_work(t, req->message.name, &work, &err);
 	arena_release(&arena);
 	if (r < 0 && r != -EBUSY)
-		refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED, err.text);
+		refuse_with_hint(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED, err.text,
+				 err.hint);
 	if (r < 0)
 		return false;
 	for (struct request *other = req->owner->requests; other != NULL; other = other->next)
@@ -252,8 +262,8 @@ static void advance_request(struct request *req)
 	if (req->message.kind == TXN_REQUEST_EXEC && !req->has_worked && !is_decided &&
 	    !transaction_is_aborting(t) && !submit_work(req, t))
 		return;
-	if (req->has_lost_rows && !transaction_abort(t, too_many_rows)) {
-		refuse(req, EXIT_IO, too_many_rows);
+	if (req->has_lost_rows && !transaction_abort(t, too_many_rows, too_many_rows_hint)) {
+		refuse_with_hint(req, EXIT_IO, too_many_rows, too_many_rows_hint);
 		return;
 	}
 	if (awaits_end ? is_finished : is_decided || transaction_work_is_done(t))
@@ -394,7 +404,8 @@ static void begin(struct request *req)
 		arena_release(&t->arena);
 		mem_free(t->gid);
 		mem_free(t);
-		refuse(req, r < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text);
+		refuse_with_hint(req, r < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text,
+				 err.hint);
 		return;
 	}
 	tree_add(&s->transactions, span_str(t->gid))->value = t;
@@ -415,7 +426,7 @@ static void refuse_decided(struct request *req, enum transaction_outcome outcome
 	struct err err;
 
 	(void)err_set(&err, 0, "the transaction is already %s", transaction_outcome_names[outcome]);
-	refuse(req, EXIT_NO, err.text);
+	refuse_with_hint(req, EXIT_NO, err.text, err.hint);
 }
 
 static void refuse_work(struct request *req)
@@ -473,15 +484,15 @@ static void answer_from_other_log(struct request *req, const char *gid,
 	else if (r == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
 		refuse_work(req);
 	else
-		refuse(req, EXIT_UNKNOWN, err.text); /* it may be committed */
+		refuse_with_hint(req, EXIT_UNKNOWN, err.text, err.hint); /* it may be committed */
 	decision_log_close(log);
 }
 
 static void warn_if_damaged(struct request *req, const char *gid)
 {
 	static const struct participant_report warning = { .kind = PARTICIPANT_WARNING,
-							   .message =
-								   LOG_DIRECTORY_DAMAGE_WARNING };
+							   .message = LOG_DIRECTORY_DAMAGE_WARNING,
+							   .hint = LOG_DIRECTORY_DAMAGE_HINT };
 	struct decision_log_health health;
 
 	decision_log_health(session_coordinator(req->owner->session)->log, &health);
@@ -519,10 +530,10 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 		claim = session_lock_gid(s->session, gid, &err);
 	}
 	if (is_used || claim == -EEXIST)
-		refuse(req, EXIT_KEY_REUSED,
-		       "the name is already in use; hint: run tpc-coord list --all");
+		refuse_with_hint(req, EXIT_KEY_REUSED, "the name is already in use",
+				 "run tpc-coord list --all");
 	else if (claim < 0)
-		refuse(req, log_directory_exit_code(claim), err.text);
+		refuse_with_hint(req, log_directory_exit_code(claim), err.text, err.hint);
 	else
 		begin(req);
 }
@@ -561,9 +572,8 @@ static bool resolve(struct request *req, struct transaction *t)
 		return true;
 	}
 	if (outcome == TRANSACTION_OPEN)
-		refuse(req, EXIT_NO,
-		       "the transaction is not in doubt; hint: run tpc-coord commit or "
-		       "tpc-coord abort");
+		refuse_with_hint(req, EXIT_NO, "the transaction is not in doubt",
+				 "run tpc-coord commit or tpc-coord abort");
 	else
 		refuse_decided(req, outcome);
 	return false;
@@ -585,9 +595,8 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 				 : !known->is_ended && known->last < TXN_RECORD_COMMIT;
 
 	if (is_open) {
-		refuse(req, EXIT_NO,
-		       "the transaction is undecided; hint: abort or resolve it "
-		       "first");
+		refuse_with_hint(req, EXIT_NO, "the transaction is undecided",
+				 "abort or resolve it first");
 		return;
 	}
 	audit_forget(req);
@@ -614,7 +623,7 @@ static void join_served(struct request *req, struct served_transaction *t)
 	    participant_make_absolute(transaction_address(t->transaction, req->message.name),
 				      req->message.directory, &req->message.text, &req->arena,
 				      &err) < 0) {
-		refuse(req, EXIT_MALFORMED, err.text);
+		refuse_with_hint(req, EXIT_MALFORMED, err.text, err.hint);
 		return;
 	}
 	if (req->message.kind == TXN_REQUEST_RESOLVE && !resolve(req, t->transaction))
@@ -626,7 +635,7 @@ static void join_served(struct request *req, struct served_transaction *t)
 	if (req->message.kind == TXN_REQUEST_COMMIT)
 		transaction_commit(t->transaction);
 	else if (req->message.kind == TXN_REQUEST_ABORT)
-		(void)transaction_abort(t->transaction, "requested by the client");
+		(void)transaction_abort(t->transaction, "requested by the client", "");
 	advance_request(req);
 	drop_if_finished(t);
 }
@@ -658,8 +667,9 @@ static void start(struct request *req)
 	    decision_log_find(session_coordinator(s->session)->log, req->message.gid, &known,
 			      &err) < 0) {
 		err_wrap(&err, 0, "cannot search the log");
-		refuse(req, req->message.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
-		       err.text);
+		refuse_with_hint(
+			req, req->message.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
+			err.text, err.hint);
 		return;
 	}
 	memcpy(gid, req->message.gid.data, req->message.gid.len);
@@ -762,7 +772,7 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 		struct served_transaction *t = n->value;
 
 		next = tree_next(n);
-		(void)transaction_abort(t->transaction, "the coordinator was stopped");
+		(void)transaction_abort(t->transaction, "the coordinator was stopped", "");
 	}
 	end_if_empty(s);
 }

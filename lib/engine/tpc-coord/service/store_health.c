@@ -3,6 +3,7 @@
  */
 #include "engine/tpc-coord/service/store_health.h"
 
+#include "base/printable.h"
 #include "base/mem.h"
 
 #include "base/banned.h"
@@ -50,7 +51,7 @@ static void probe(void *arg)
 
 	h->store = decision_stores_open(h->coordinator->stores, h->coordinator->store, &err);
 	if (h->store == NULL) {
-		on_result(h, err.text);
+		on_result(h, PRINTABLE_ERR(&err));
 		return;
 	}
 	decision_store_observe(h->store, on_result, h);

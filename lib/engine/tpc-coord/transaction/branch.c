@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/printable.h"
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/mem.h"
@@ -23,6 +24,7 @@ struct branch_pending_call {
 	struct participant_call call;
 	struct branch *branch;
 	struct branch_pending_call *next, **prev_next;
+	char *hint; /* for the coming answer, or NULL */
 };
 
 static void on_retry(void *arg)
@@ -47,6 +49,7 @@ void branch_init(struct branch *b, const struct branch_config *config, const str
 static void free_call(struct branch_pending_call *c)
 {
 	LIST_UNLINK(c);
+	mem_free(c->hint);
 	mem_free(c);
 }
 
@@ -134,19 +137,23 @@ static const char *server_of(const struct branch *b)
 
 /* Record why a call after the vote did not finish the branch. Return whether the text changed. */
 static bool update_failure(struct branch *b, enum txn_verb verb, enum txn_answer answer,
-			   const char *why)
+			   const char *why, const char *hint)
 {
 	struct err text = { .text = "" };
+	const char *line;
 
 	if (answer == TXN_UNKNOWN)
 		(void)err_set(&text, 0, "%s failed: %s", txn_verb_names[verb], why);
 	else if (answer > TXN_UNKNOWN)
 		(void)err_set(&text, 0, "%s%s%s", txn_answer_names[answer],
 			      why[0] == '\0' ? "" : ": ", why);
-	if (strcmp(text.text, b->failure == NULL ? "" : b->failure) == 0)
+	if (answer >= TXN_UNKNOWN)
+		(void)err_hint(&text, 0, "%s", hint);
+	line = PRINTABLE_ERR(&text);
+	if (strcmp(line, b->failure == NULL ? "" : b->failure) == 0)
 		return false;
 	mem_free(b->failure);
-	b->failure = text.text[0] == '\0' ? NULL : mem_copy(text.text, strlen(text.text));
+	b->failure = line[0] == '\0' ? NULL : mem_copy(line, strlen(line));
 	return true;
 }
 
@@ -154,15 +161,20 @@ static void finish_call(void *arg, enum txn_answer answer, const char *why)
 {
 	struct branch_pending_call *c = arg;
 	struct branch *b = c->branch;
-	struct branch_answer a = { .verb = c->call.verb, .answer = answer, .why = why };
+	char *hint = c->hint;
+	struct branch_answer a = {
+		.verb = c->call.verb, .answer = answer, .why = why, .hint = hint == NULL ? "" : hint
+	};
 
+	c->hint = NULL;
 	free_call(c);
 	if (a.verb == TXN_WORK && b->server == NULL)
 		b->server = mem_copy(server_of(b), strlen(server_of(b)));
 	if (a.verb != TXN_WORK && a.verb != TXN_PREPARE)
-		a.has_failure_changed =
-			update_failure(b, a.verb, a.verb == TXN_FORGET ? TXN_DONE : answer, why);
+		a.has_failure_changed = update_failure(
+			b, a.verb, a.verb == TXN_FORGET ? TXN_DONE : answer, why, a.hint);
 	b->config.on_answer(b->config.arg, b, &a);
+	mem_free(hint);
 }
 
 static void on_confirmed(void *arg, enum txn_answer answer, const char *why)
@@ -195,6 +207,14 @@ static void on_report(void *arg, const struct participant_report *report)
 	b->config.on_report(b->config.arg, b, report);
 }
 
+static void on_hint(void *arg, const char *hint)
+{
+	struct branch_pending_call *c = arg;
+
+	mem_free(c->hint);
+	c->hint = mem_copy(hint, strlen(hint));
+}
+
 void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 {
 	struct branch_pending_call *c = mem_alloc(sizeof(*c));
@@ -223,6 +243,7 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 							     b->evidence == NULL ? "" : b->evidence,
 						     .on_answer = on_answer,
 						     .on_report = on_report,
+						     .on_hint = on_hint,
 						     .arg = c },
 					   .branch = b };
 	LIST_PUSH(&b->calls, c);
@@ -244,7 +265,9 @@ void branch_warn_if_asynchronous(struct branch *b)
 
 void branch_check(struct branch *b, uint64_t deadline_ms)
 {
-	const struct branch_answer done = { .verb = TXN_WORK, .answer = TXN_DONE, .why = "" };
+	const struct branch_answer done = {
+		.verb = TXN_WORK, .answer = TXN_DONE, .why = "", .hint = ""
+	};
 	const char *address;
 	const struct participant_type *type =
 		participant_type_find(pooled_participant_address(b->participant), &address);

@@ -16,7 +16,7 @@ struct branch;
 struct branch_answer {
 	enum txn_verb verb;
 	enum txn_answer answer;
-	const char *why; /* as in participant.h */
+	const char *why, *hint; /* as in participant.h */
 	bool has_failure_changed; /* this answer has set, changed or cleared branch.failure */
 };
 

@@ -44,12 +44,12 @@ static void free_wait(struct record_wait *wait)
 	mem_free(wait);
 }
 
-static void finish_wait(struct record_wait *wait, const char *why)
+static void finish_wait(struct record_wait *wait, const char *why, const char *hint)
 {
 	struct recorder *r = wait->owner;
 
 	free_wait(wait);
-	r->on_answer(r->arg, why);
+	r->on_answer(r->arg, why, hint);
 }
 
 bool recorder_releases_name(const struct recorder *r)
@@ -100,7 +100,7 @@ static void on_durable(void *arg, enum decision_log_result result)
 		err_set_errno(&err, decision_log_error(r->coordinator->log));
 		(void)err_wrap(&err, 0, "cannot write the log");
 	}
-	finish_wait(wait, is_durable ? NULL : err.text);
+	finish_wait(wait, is_durable ? NULL : err.text, "");
 }
 
 void recorder_write(struct recorder *r, const struct txn_effect *e)
@@ -123,7 +123,7 @@ void recorder_write(struct recorder *r, const struct txn_effect *e)
 				   wait);
 	} else if (wait != NULL) {
 		txn_recorded(r->txn, e, false);
-		finish_wait(wait, NULL);
+		finish_wait(wait, NULL, "");
 	}
 	if (r->store != NULL && is_last)
 		recorder_leave_store(r);
@@ -145,7 +145,7 @@ static void on_begun(void *arg, const struct decision_reply *reply)
 	if (why != NULL)
 		(void)txn_abort(r->txn); /* no branch is prepared yet, so this cannot fail */
 	txn_recorded(r->txn, &wait->effect, false);
-	finish_wait(wait, why);
+	finish_wait(wait, why, reply->hint);
 }
 
 /* The description from the beginning lacks the evidence that came with the votes. */
@@ -175,7 +175,7 @@ static void adopt_decision(void *arg, const struct decision_reply *reply)
 		loop_timer_set(wait->retry, loop_now_ms(r->coordinator->loop) + STORE_RETRY_MS);
 		wait->is_paused = is_recovery;
 		(void)err_set(&err, 0, "the store: %s", reply->why);
-		r->on_answer(r->arg, err.text);
+		r->on_answer(r->arg, err.text, reply->hint);
 		return;
 	}
 	r->is_recovered = is_recovery;
@@ -185,7 +185,7 @@ static void adopt_decision(void *arg, const struct decision_reply *reply)
 		recover_commit(r, reply->description);
 	if (is_commit)
 		recorder_write(r, &commit); /* without this record, the log would show an abort */
-	finish_wait(wait, is_commit || is_recovery ? NULL : "another process rolled it back");
+	finish_wait(wait, is_commit || is_recovery ? NULL : "another process rolled it back", "");
 }
 
 static void on_ended(void *arg, const struct decision_reply *reply)
@@ -197,7 +197,7 @@ static void on_ended(void *arg, const struct decision_reply *reply)
 					  (int)r->description.gid.len, r->description.gid.data,
 					  reply->why),
 				 "run tpc-coord recover --store");
-	finish_wait(arg, NULL);
+	finish_wait(arg, NULL, "");
 }
 
 /* Whether a participant has not followed the decision, or an operator has abandoned a commit. */

@@ -18,7 +18,7 @@ struct recorder {
 	uint64_t number; /* of the transaction in the log */
 	bool is_restored, is_late, is_abandoned;
 	/* Called after each answer of the log or the store. `why` is NULL unless it failed. */
-	void (*on_answer)(void *arg, const char *why);
+	void (*on_answer)(void *arg, const char *why, const char *hint);
 	void *arg;
 	/* Set by the recorder. */
 	bool has_name,

@@ -38,6 +38,7 @@ struct transaction {
 	bool has_begun, wants_commit, wants_abort, is_advancing;
 	bool has_note; /* this process has written a pending_note */
 	char *why;
+	struct span hint; /* for `why`; in failure_texts */
 	struct txn_failure failure; /* the first that a participant reported */
 	bool is_failure_retryable, has_lasting_changes;
 	struct arena failure_texts;
@@ -50,7 +51,8 @@ static void advance(struct transaction *t);
 static void probe_more(struct transaction *t);
 
 /* Set the abort reason unless there already is one. `who` may be NULL. */
-static void set_abort_reason(struct transaction *t, const char *who, const char *why)
+static void set_abort_reason(struct transaction *t, const char *who, const char *why,
+			     const char *hint)
 {
 	struct err err; /* truncates a long reason */
 
@@ -58,6 +60,7 @@ static void set_abort_reason(struct transaction *t, const char *who, const char 
 		return;
 	(void)err_set(&err, 0, "%s%s%s", who == NULL ? "" : who, who == NULL ? "" : ": ", why);
 	t->why = mem_copy(err.text, strlen(err.text));
+	t->hint = txn_failure_copy_text(&t->failure_texts, hint);
 }
 
 /* Keep a participant's failure, unless the transaction has already failed for another reason. */
@@ -95,12 +98,12 @@ static void describe_abort(struct transaction *t)
 		d->is_repeatable = false;
 }
 
-static void on_recorder_answer(void *arg, const char *why)
+static void on_recorder_answer(void *arg, const char *why, const char *hint)
 {
 	struct transaction *t = arg;
 
 	if (why != NULL)
-		set_abort_reason(t, NULL, why);
+		set_abort_reason(t, NULL, why, hint);
 	t->has_begun |= t->recorder.is_recovered;
 	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 	advance(t);
@@ -132,11 +135,12 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 	txn_answer(&t->txn, b->number, a->verb, a->answer);
 	if (was_open && (t->txn.state == TXN_ABORTING || t->txn.has_failed)) {
 		const struct participant_report plain = {
-			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
+			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why,
+			.hint = a->hint
 		};
 
 		keep_failure(t, b, &plain);
-		set_abort_reason(t, b->name, plain.message);
+		set_abort_reason(t, b->name, plain.message, a->hint);
 		/* The participant may notice the deadline a moment before this process. */
 		t->recorder.is_late |= !t->recorder.is_restored &&
 				       loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
@@ -203,7 +207,7 @@ static void on_deadline(void *arg)
 	if (t->has_begun && t->txn.state >= TXN_DECIDING)
 		return;
 	t->recorder.is_late = true; /* set first, because the abort may write the end record */
-	(void)transaction_abort(t, "the deadline has passed"); /* succeeds while undecided */
+	(void)transaction_abort(t, "the deadline has passed", ""); /* succeeds while undecided */
 }
 
 static void on_change(void *arg)
@@ -337,7 +341,7 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 					 &(struct participant_report){ .kind = PARTICIPANT_WARNING,
 								       .message = why });
 		on_branch_report(t, b, &failure);
-		set_abort_reason(t, b->name, why);
+		set_abort_reason(t, b->name, why, "");
 		t->wants_abort = true;
 	}
 	t->probing_count--;
@@ -513,13 +517,13 @@ int transaction_work(struct transaction *t, struct span name, const struct branc
 	return 0;
 }
 
-bool transaction_abort(struct transaction *t, const char *why)
+bool transaction_abort(struct transaction *t, const char *why, const char *hint)
 {
 	bool is_aborted = !t->has_begun || txn_abort(&t->txn);
 
 	t->wants_abort = is_aborted;
 	if (is_aborted)
-		set_abort_reason(t, NULL, why);
+		set_abort_reason(t, NULL, why, hint);
 	advance(t);
 	return is_aborted;
 }
@@ -666,9 +670,11 @@ const char *transaction_abort_reason(const struct transaction *t)
 
 struct txn_failure transaction_failure(const struct transaction *t)
 {
-	const struct txn_failure none = { .line = 0 };
-
-	return t->txn.is_committed || t->recorder.is_late ? none : t->failure;
+	if (t->txn.is_committed)
+		return (struct txn_failure){ .line = 0 };
+	if (t->recorder.is_late || t->failure.participant.len == 0)
+		return (struct txn_failure){ .hint = t->hint };
+	return t->failure;
 }
 
 const struct txn *transaction_protocol(const struct transaction *t)

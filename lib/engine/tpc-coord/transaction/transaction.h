@@ -96,7 +96,7 @@ int transaction_work(struct transaction *t, struct span name, const struct branc
  * Abort the transaction. A copy of `why` becomes its transaction_abort_reason unless it already has
  * one. Return false, without aborting, if it may already be committed.
  */
-bool transaction_abort(struct transaction *t, const char *why);
+bool transaction_abort(struct transaction *t, const char *why, const char *hint);
 
 /*
  * Apply an operator's decision in place of the last agent's (the participant that cannot prepare,

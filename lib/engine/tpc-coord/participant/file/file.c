@@ -200,16 +200,18 @@ static void free_job(struct file_job *j)
 	mem_free(j);
 }
 
-static void finish(struct file_job *j, enum txn_answer answer, const char *why)
+static void finish(struct file_job *j, enum txn_answer answer, const struct err *why)
 {
 	LIST_UNLINK(j);
 	j->owner->prepares -= j->kind == OPERATION_PREPARE;
 	if (j->after != NULL)
 		start_call(j->owner, j->after);
-	if (j->list != NULL)
-		j->list->on_end(j->list->arg, answer, why);
-	else
-		j->call->on_answer(j->call->arg, answer, why);
+	if (j->list != NULL) {
+		j->list->on_end(j->list->arg, answer, why->text);
+	} else {
+		participant_send_hint(j->call, why->hint);
+		j->call->on_answer(j->call->arg, answer, why->text);
+	}
 	free_job(j);
 }
 
@@ -220,7 +222,8 @@ static void start_job(void *arg)
 	struct operation *op;
 
 	if (j->after != NULL) {
-		finish(j, TXN_REFUSED, "a file is locked by another transaction");
+		finish(j, TXN_REFUSED,
+		       &(struct err){ .text = "a file is locked by another transaction" });
 		return;
 	}
 	op = j->operation = new_operation(j->owner, j->kind, 1);
@@ -270,7 +273,7 @@ static void start_batch(struct file_participant *f)
 }
 
 /* Retry a prepare that found a file locked, much as a database waits for a row lock. */
-static void wait_for_lock(struct file_job *j, const char *why)
+static void wait_for_lock(struct file_job *j, const struct err *why)
 {
 	uint64_t again_ms = loop_now_ms(j->owner->host->loop) + FILE_STAGE_RETRY_MS;
 
@@ -279,7 +282,8 @@ static void wait_for_lock(struct file_job *j, const char *why)
 		return;
 	}
 	if (++j->attempts == FILE_STAGE_WARNING_ATTEMPT)
-		log_warning("%s: waiting for %s", j->owner->dir, why);
+		log_warning_hint(LOG_TEXT("%s: waiting for %s", j->owner->dir, why->text), "%s",
+				 why->hint);
 	loop_timer_set(j->retry, again_ms);
 }
 
@@ -309,11 +313,11 @@ static void end_operation(void *arg)
 		if (op->kind == OPERATION_LIST)
 			report_branches(j->list, &op->ids);
 		if (has_run && op->kind == OPERATION_COMMIT)
-			finish(j, op->commits[i].answer, op->commits[i].err.text);
+			finish(j, op->commits[i].answer, &op->commits[i].err);
 		else if (has_run && op->kind == OPERATION_PREPARE && op->answer == TXN_UNKNOWN)
-			wait_for_lock(j, op->err.text);
+			wait_for_lock(j, &op->err);
 		else
-			finish(j, op->answer, op->err.text);
+			finish(j, op->answer, &op->err);
 	}
 	free_operation(op);
 }
@@ -334,7 +338,7 @@ static void on_overdue(void *arg)
 	if (j->list != NULL && j->list->on_outage != NULL)
 		j->list->on_outage(j->list->arg);
 	err_set(&why, 0, "%s: the file system did not respond in time", j->owner->address);
-	finish(j, TXN_UNKNOWN, why.text);
+	finish(j, TXN_UNKNOWN, &why);
 }
 
 static struct file_job *new_job(struct file_participant *f, enum operation_kind kind,

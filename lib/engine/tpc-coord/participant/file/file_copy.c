@@ -140,7 +140,7 @@ static int set_permissions(const struct file_copy *c, int to, struct stat *sourc
 	if (!S_ISREG(old.st_mode))
 		return set_new(c->change, to, source, err);
 	if (permissions_copy_attributes(to, c->dir_fd, c->target, &old, &lost) < 0)
-		log_warning("%s: %s", c->change->name, lost.text);
+		log_warning_cause(&lost, "%s", c->change->name);
 	wanted = old;
 	apply_options(c->change, &wanted);
 	/* Any user who can write to the directory could have put this target there. */

@@ -228,7 +228,8 @@ static enum txn_answer stage(struct call_records *records, const struct file_cha
 		if (answer != TXN_UNKNOWN)
 			return answer;
 		if (attempt == FILE_STAGE_WARNING_ATTEMPT)
-			log_warning("%s: waiting for %s", records->dir, err->text);
+			log_warning_hint(LOG_TEXT("%s: waiting for %s", records->dir, err->text),
+					 "%s", err->hint);
 		clock_pause(FILE_STAGE_RETRY_MS);
 		if (is_canceled(records))
 			return TXN_REFUSED;

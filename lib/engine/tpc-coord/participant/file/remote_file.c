@@ -145,12 +145,20 @@ static void on_report(void *arg, const struct participant_report *report)
 	participant_send_report(u->call, report);
 }
 
+static void on_hint(void *arg, const char *hint)
+{
+	const struct upload *u = arg;
+
+	participant_send_hint(u->call, hint);
+}
+
 static void on_built(void *arg)
 {
 	struct upload *u = arg;
 	const struct participant_call *after = u->after;
 
 	if (u->error < 0 || after != NULL) {
+		participant_send_hint(u->call, u->err.hint);
 		on_answer(u, TXN_REFUSED, u->err.text);
 		if (after != NULL) /* nothing has reached the other host */
 			after->on_answer(after->arg, TXN_DONE, "");
@@ -161,6 +169,7 @@ static void on_built(void *arg)
 	u->forwarded.work = buf_span(&u->bundle);
 	u->forwarded.on_answer = on_answer;
 	u->forwarded.on_report = on_report;
+	u->forwarded.on_hint = on_hint;
 	u->forwarded.arg = u;
 	hook_call(u->owner->hook, &u->forwarded);
 }

@@ -179,6 +179,18 @@ static enum txn_answer answer_of(const struct invocation *c, struct span word, s
 	return reject_answer(word, txn_verb_names[verb], why);
 }
 
+static void read_reason(struct span output, struct err *why)
+{
+	const struct span marker = SPAN_LITERAL("\n" HOOK_HINT_MARKER);
+	const char *at = memmem(output.data, output.len, marker.data, marker.len);
+	size_t size = at == NULL ? output.len : (size_t)(at - output.data);
+
+	(void)err_set(why, 0, "%.*s", (int)size, output.data);
+	if (at != NULL)
+		(void)err_hint(why, 0, "%.*s", (int)(output.len - size - marker.len),
+			       at + marker.len);
+}
+
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct invocation *c = arg;
@@ -191,7 +203,7 @@ static void on_end(void *arg, const struct child_result *result)
 	if (evaluate_exit(c, result, &word, &why) == 0)
 		answer = answer_of(c, word, &why);
 	if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
-		err_set(&why, 0, "%.*s", (int)c->output.size - 1, c->output.data); /* no newline */
+		read_reason(span_of(c->output.data, c->output.size - 1), &why); /* no newline */
 	else if (buf_error(&c->output) == 0)
 		forward_output(c); /* it may explain the failure */
 	free_call(c);
@@ -200,6 +212,7 @@ static void on_end(void *arg, const struct child_result *result)
 		start_call(h, after, after->deadline_ms);
 	else
 		start_waiting(h);
+	participant_send_hint(call, why.hint);
 	call->on_answer(call->arg, answer, why.text);
 }
 
@@ -509,6 +522,7 @@ void hook_call(void *participant, const struct participant_call *call)
 		bool is_valid = !h->config.takes_parameters ||
 				hook_data_check_parameters(call->parameters, &why) == 0;
 
+		participant_send_hint(call, why.hint);
 		call->on_answer(call->arg, is_valid ? TXN_DONE : TXN_REFUSED, why.text);
 		return;
 	}

@@ -7,6 +7,9 @@
 
 #include "engine/tpc-coord/participant/participant.h"
 
+/* With prints_reasons, a line that follows the reason and starts with this marker is its hint. */
+#define HOOK_HINT_MARKER "tpc-hint: "
+
 struct hook_config {
 	const char *command; /* the program and its arguments; see core/txn/command_words.h */
 	bool takes_parameters; /* the program receives the parameters of the transaction */

@@ -16,26 +16,33 @@
 
 int hook_data_check_parameters(struct txn_parameters parameters, struct err *err)
 {
-	static const char hint[] = "hint: pass such data as work, with < FILE";
+	static const char hint[] = "pass such data as work, with < FILE";
 	size_t total = 0;
 
 	for (size_t i = 0; i < parameters.count; i++) {
 		struct span name = parameters.items[i].name, value = parameters.items[i].value;
 
 		if (span_find(value, '\0') < value.len)
-			return err_set(err, -EINVAL,
-				       "cannot set " PREFIX
-				       "%.*s: the value contains a NUL byte; %s",
-				       (int)name.len, name.data, hint);
+			return err_hint(err,
+					err_set(err, -EINVAL,
+						"cannot set " PREFIX
+						"%.*s: the value contains a NUL byte",
+						(int)name.len, name.data),
+					"%s", hint);
 		if (value.len > HOOK_VARIABLE_BYTES)
-			return err_set(err, -EINVAL,
-				       "cannot set " PREFIX "%.*s: the value exceeds %d bytes; %s",
-				       (int)name.len, name.data, HOOK_VARIABLE_BYTES, hint);
+			return err_hint(err,
+					err_set(err, -EINVAL,
+						"cannot set " PREFIX
+						"%.*s: the value exceeds %d bytes",
+						(int)name.len, name.data, HOOK_VARIABLE_BYTES),
+					"%s", hint);
 		total += value.len;
 	}
 	if (total > HOOK_VARIABLES_BYTES)
-		return err_set(err, -EINVAL, "the parameters of a hook exceed %d bytes; %s",
-			       HOOK_VARIABLES_BYTES, hint);
+		return err_hint(err,
+				err_set(err, -EINVAL, "the parameters of a hook exceed %d bytes",
+					HOOK_VARIABLES_BYTES),
+				"%s", hint);
 	return 0;
 }
 

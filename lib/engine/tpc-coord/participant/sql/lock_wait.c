@@ -150,7 +150,7 @@ static void describe(struct lock_wait *w)
 
 	w->hint = NULL;
 	w->is_own_transaction = false;
-	w->detail.text[0] = '\0';
+	w->detail = (struct err){ .text = "" };
 	if (b->is_metadata) {
 		(void)err_set(&w->detail, 0, "blocked by a metadata lock");
 		w->hint = "look for LOCK TABLES or DDL in SHOW PROCESSLIST";

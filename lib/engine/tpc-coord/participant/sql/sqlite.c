@@ -229,6 +229,8 @@ static void finish(struct sqlite_branch *b, enum txn_answer answer)
 	b->call = b->after = NULL;
 	if (after == NULL && b->db == NULL)
 		drop(b);
+	if (answer != TXN_DONE)
+		participant_send_hint(call, why.hint);
 	call->on_answer(call->arg, answer, answer == TXN_DONE ? "" : why.text);
 	if (after != NULL)
 		start(b, after);
@@ -311,7 +313,7 @@ static void start(struct sqlite_branch *b, const struct participant_call *call)
 
 	b->call = call;
 	b->busy_until_ms = has_lock_timeout ? lock_end_ms : call->deadline_ms;
-	b->why.text[0] = '\0';
+	b->why = (struct err){ .text = "" };
 	atomic_store(&b->is_overtaken, false);
 	if (call->verb == TXN_ROLLBACK) {
 		end(b);
