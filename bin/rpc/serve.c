@@ -418,7 +418,7 @@ static int open_jobs(struct serve_context *s, const char *bound, struct err *err
 
 /* An admitted HTTP client has sent corrupt data, or its credential has been withdrawn. */
 static void on_tls_failure(void *arg, const struct address *address, const char *peer_name,
-			   const char *reason)
+			   const char *reason, bool is_certificate_refused)
 {
 	const struct serve_context *s = arg;
 	char name[CALLER_NAME_BYTES] = "";
@@ -426,7 +426,7 @@ static void on_tls_failure(void *arg, const struct address *address, const char 
 	if (peer_name[0] != '\0')
 		(void)snprintf(name, sizeof(name), "%s:%s",
 			       tls_credentials_are_keys(s->tls) ? "key" : "cert", peer_name);
-	audit_tls_failure(s->server.audit, address, name, reason);
+	audit_tls_failure(s->server.audit, address, name, reason, is_certificate_refused);
 }
 
 static void create_modules(struct serve_context *s, const struct serve_config *c)

@@ -158,11 +158,9 @@ void audit_refused_origin(void *audit, const struct address *address, struct spa
 }
 
 void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
-		       const char *reason)
+		       const char *reason, bool is_certificate_refused)
 {
-	const char *what = span_starts(span_str(reason), SPAN_LITERAL("the client's certificate"))
-				   ? "certificate refused"
-				   : "TLS connection failed";
+	const char *what = is_certificate_refused ? "certificate refused" : "TLS connection failed";
 
 	audit_auth_failure(audit, &(struct audit_event){ .what = what,
 							 .address = address,

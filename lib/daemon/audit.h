@@ -65,7 +65,7 @@ void audit_refused_origin(void *audit, const struct address *address, struct spa
  * garbage cannot hide it. This is an http_tls_failure_fn whose argument is a struct audit.
  */
 void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
-		       const char *reason);
+		       const char *reason, bool is_certificate_refused);
 
 /*
  * Warn that a client uses plain text although the server has TLS. Each host is logged once per

@@ -27,8 +27,8 @@ enum {
 
 /* The warning for child_pipes.is_held. */
 #define CHILD_HELD_WARNING \
-	"a background process still holds the command's output, and the rest is discarded; " \
-	"hint: redirect its output, as in COMMAND >FILE 2>&1 &"
+	"a background process still holds the command's output, and the rest is discarded"
+#define CHILD_HELD_HINT "redirect its output, as in COMMAND >FILE 2>&1 &"
 
 struct child_pipes {
 	int fds[3]; /* this process's non-blocking ends; -1: none, or closed */

@@ -258,7 +258,7 @@ bool command_attempt(struct once_command *c)
 	error = error < 0 ? err_set_errno(&err, error) : run_with_variables(c, &err);
 	c->is_running = false;
 	if (c->relay.pipes.is_held)
-		log_warning(CHILD_HELD_WARNING);
+		log_warning_hint(CHILD_HELD_WARNING, CHILD_HELD_HINT);
 	c->output_error = output_relay_close(&c->relay, c->run.shelters);
 	if (error == 0)
 		return true;

@@ -232,6 +232,11 @@ const char *call_link_tls_error(const struct call_link *l)
 	return tls == NULL ? "" : tls_session_error(tls);
 }
 
+bool call_link_has_refused_certificate(const struct call_link *l)
+{
+	return tls_session_has_refused_certificate(stream_tls(l->config.stream));
+}
+
 bool call_link_is_full(const struct call_link *l)
 {
 	return l->out.size - l->sent >= FULL_BYTES;

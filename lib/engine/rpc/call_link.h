@@ -66,6 +66,9 @@ void call_link_send(struct call_link *link);
 /* Return why TLS failed on this link, or "" if it has not. Valid as long as the link. */
 const char *call_link_tls_error(const struct call_link *link);
 
+/* See tls_session_has_refused_certificate. */
+bool call_link_has_refused_certificate(const struct call_link *link);
+
 /* Return whether at least 1 MiB is waiting to be sent. */
 bool call_link_is_full(const struct call_link *link);
 

@@ -118,7 +118,7 @@ static void on_tls_failure(struct http_connection *c, const char *reason)
 	if (config->on_tls_failure != NULL)
 		config->on_tls_failure(config->tls_failure_arg, c->from.size == 0 ? NULL : &c->from,
 				       session == NULL ? "" : tls_session_claimed_name(session),
-				       reason);
+				       reason, tls_session_has_refused_certificate(session));
 }
 
 static void refuse_plaintext(struct http_connection *c)

@@ -56,7 +56,7 @@ typedef void http_full_fn(void *arg, const struct address *address, bool is_evic
  * certificate, or "". The texts are valid only during the call.
  */
 typedef void http_tls_failure_fn(void *arg, const struct address *address, const char *claimed_name,
-				 const char *reason);
+				 const char *reason, bool is_certificate_refused);
 
 /* A request was refused because of this Origin or Host header. address is NULL if unknown. */
 typedef void http_origin_fn(void *arg, const struct address *address, struct span origin);

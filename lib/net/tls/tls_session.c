@@ -43,6 +43,7 @@ struct tls_session {
 	bool has_ended; /* the end of input was reached */
 	int error, write_error; /* after write_error, input can still be read */
 	char failure[TLS_FAILURE_BYTES];
+	bool has_refused_certificate;
 	char *name; /* the common name of binding.presented; NULL: none */
 };
 
@@ -173,6 +174,10 @@ static int fail_in_library(struct tls_session *s)
 
 	(void)tls_session_flush(s); /* the alert is a courtesy */
 	error = tls_failure_describe(&s->binding, s->failure);
+	s->has_refused_certificate =
+		!s->binding.uses_key && (tls_session_is_untrusted(s) ||
+					 ERR_GET_REASON(s->binding.lib->ERR_peek_last_error()) ==
+						 SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE);
 	s->binding.lib->ERR_clear_error();
 	find_name(s);
 	/* A server that has sent data may have acted on ours, whatever its alert claims. */
@@ -191,7 +196,15 @@ static int check(struct tls_session *s)
 
 	if (s->error == 0 && s->client_expiry_s != 0 && clock_wall_ms() / 1000 > s->client_expiry_s)
 		why = "'s certificate has expired";
-	return why != NULL ? fail(s, -EKEYREVOKED, why) : s->error;
+	if (why == NULL)
+		return s->error;
+	s->has_refused_certificate = !s->binding.uses_key;
+	return fail(s, -EKEYREVOKED, why);
+}
+
+bool tls_session_has_refused_certificate(const struct tls_session *s)
+{
+	return s != NULL && s->has_refused_certificate;
 }
 
 /* --- The socket */

@@ -104,6 +104,9 @@ const char *tls_session_error(const struct tls_session *s);
 /* Return whether the peer has presented a certificate that failed verification. */
 bool tls_session_is_untrusted(const struct tls_session *s);
 
+/* Return whether s, which may be NULL, ended because the peer's certificate is bad or missing. */
+bool tls_session_has_refused_certificate(const struct tls_session *s);
+
 /* Return whether the handshake has verified the peer, by a key or a certificate. */
 bool tls_session_is_authenticated(const struct tls_session *s);
 

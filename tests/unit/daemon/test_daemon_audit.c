@@ -172,9 +172,9 @@ static void log_many_tls_reasons(void *arg)
 	(void)arg;
 	for (int i = 0; i < 2 * AUDIT_TEXTS_MAX + AUDIT_LINES_MAX; i++) {
 		(void)snprintf(reason, sizeof(reason), "the client sent alert %d", i);
-		audit_tls_failure(a, NULL, "", reason);
+		audit_tls_failure(a, NULL, "", reason, false);
 	}
-	audit_tls_failure(a, NULL, "eve", "the client's certificate is revoked");
+	audit_tls_failure(a, NULL, "eve", "the client's certificate is revoked", true);
 	audit_auth_failure(a, &(struct audit_event){ .what = "login failed" });
 	audit_free(a);
 }

@@ -132,10 +132,12 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 
 static void warn_of_held_output(const struct command *c)
 {
-	log_warning("method %s: " CHILD_HELD_WARNING, c->method->name);
+	log_warning_hint(LOG_TEXT("method %s: " CHILD_HELD_WARNING, c->method->name),
+			 CHILD_HELD_HINT);
 	if (!c->is_detached) /* the command has ended, so there is nothing to pause */
 		(void)c->calls.on_output(c->calls.arg, STDERR_FILENO,
-					 SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
+					 SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING
+						      "\nhint: " CHILD_HELD_HINT "\n"));
 }
 
 static void finish(struct command *c)

@@ -396,7 +396,8 @@ static void await_command(struct runner *r)
 			continue;
 	if (r->child.result.is_output_held) /* the server reads it with the result in any case */
 		(void)spool_output(r, STDERR_FILENO,
-				   SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
+				   SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING
+						"\nhint: " CHILD_HELD_HINT "\n"));
 }
 
 static void judge(struct runner *r)

@@ -153,7 +153,8 @@ static void report_tls_failure(const struct pending_connection *p, const char *r
 	char name[CALLER_NAME_BYTES];
 
 	audit_tls_failure(p->acceptor->config.server->audit, &p->caller.address,
-			  claimed_name(p, name), reason);
+			  claimed_name(p, name), reason,
+			  tls_session_has_refused_certificate(stream_tls(p->stream)));
 }
 
 static void evict_one(struct acceptor *a)

@@ -308,7 +308,8 @@ static void on_end(void *arg, int error)
 		audit_closing(c, c->mismatch.text);
 	if (error == -EKEYREVOKED)
 		audit_tls_failure(c->server->audit, &c->caller.address, c->caller.name,
-				  call_link_tls_error(c->link));
+				  call_link_tls_error(c->link),
+				  call_link_has_refused_certificate(c->link));
 	rpc_connection_free(c);
 }
 
