@@ -101,15 +101,19 @@ static size_t size_of(const struct call_start *start, const char *const *argumen
 	return size;
 }
 
-const char *call_start_validate(const struct call_start *start, const char *const *arguments)
+int call_start_validate(const struct call_start *start, const char *const *arguments,
+			struct err *err)
 {
+	static const char hint[] = "pass them on standard input";
+
 	if (start->method.len > CALL_METHOD_BYTES_MAX)
-		return "the method name is longer than 96 bytes";
+		return err_set(err, -E2BIG, "the method name is longer than 96 bytes");
 	if (start->count > CALL_ARGUMENTS_MAX)
-		return "more than 65536 arguments; hint: pass them on standard input";
+		return err_hint(err, err_set(err, -E2BIG, "more than 65536 arguments"), "%s", hint);
 	if (size_of(start, arguments) > CALL_START_BYTES_MAX - CALL_REASON_BYTES_MAX)
-		return "the arguments exceed 3 MiB; hint: pass them on standard input";
-	return NULL;
+		return err_hint(err, err_set(err, -E2BIG, "the arguments exceed 3 MiB"), "%s",
+				hint);
+	return 0;
 }
 
 uint64_t call_input_hash(struct span input)

@@ -120,10 +120,11 @@ struct call_start {
 uint64_t call_input_hash(struct span input);
 
 /*
- * Check the method and arguments against the protocol's limits. Return NULL or a static error
- * message. The caller must check the key against CALL_KEY_BYTES_MAX.
+ * Check the method and arguments against the protocol's limits. Return 0 or -E2BIG.
+ * The caller must check the key against CALL_KEY_BYTES_MAX.
  */
-const char *call_start_validate(const struct call_start *start, const char *const *arguments);
+int call_start_validate(const struct call_start *start, const char *const *arguments,
+			struct err *err);
 
 /*
  * Append a START or SUBMIT frame with the first start->count strings of `arguments`.

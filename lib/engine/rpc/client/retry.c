@@ -504,7 +504,8 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 {
 	struct retry *a = mem_zalloc(1, sizeof(*a));
 	struct call_start start;
-	const char *problem;
+	struct err err;
+	int r;
 
 	a->config = *config;
 	a->events = *events;
@@ -516,12 +517,12 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	a->current.client = config->targets[0];
 	a->failover_timer = loop_timer_new(config->loop, on_failover, a);
 	start = make_call_start(a);
-	problem = call_start_validate(&start, config->arguments);
-	if (problem != NULL)
-		fail(a, EXIT_MALFORMED, problem);
+	r = call_start_validate(&start, config->arguments, &err);
+	if (r < 0)
+		fail_with_error(a, EXIT_MALFORMED, &err);
 	else if (is_overdue(a))
 		fail(a, EXIT_DEADLINE, "the deadline passed before the call was sent");
-	if (problem != NULL || is_overdue(a)) {
+	if (r < 0 || is_overdue(a)) {
 		stop(a);
 		return a;
 	}
