@@ -52,6 +52,8 @@ struct http_answer {
 	uint64_t retry_after_s; /* Retry-After; 0 if it is absent */
 	struct span location; /* the last Location header; valid during the callback */
 	struct span cookies; /* the updated http_service.cookies; valid during the callback */
+	int connect_error; /* why connect failed, as a negative errno; otherwise 0 */
+	const char *peer; /* the address that connect_error refers to, or NULL */
 	bool is_tls_failure;
 	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
 	uint64_t overdue_expiry_s; /* likewise, of the certificates that are overdue for renewal */

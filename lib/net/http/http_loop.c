@@ -438,18 +438,26 @@ static bool may_have_connected(const struct request *r)
 	       after_us > 0;
 }
 
+static int connect_error_of(const struct request *r, CURLcode result)
+{
+	long error = 0;
+
+	if (result == CURLE_COULDNT_CONNECT)
+		r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_OS_ERRNO, &error);
+	return (int)-error;
+}
+
 /* Return why a request has failed, and store the hint in err. The message may be there too. */
 static const char *reason_of(const struct request *r, CURLcode result, struct err *err)
 {
 	char peer[ADDRESS_TEXT_BYTES];
-	long error = 0;
+	int error = connect_error_of(r, result);
 
 	err_hint(err, 0, "%s", r->t.refusal != NULL ? CURL_REFUSAL_HINT : "");
 	if (r->t.refusal != NULL)
 		return r->t.refusal;
-	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_OS_ERRNO, &error);
-	if (result == CURLE_COULDNT_CONNECT && error != 0) {
-		(void)err_set_errno(err, (int)-error);
+	if (error < 0) {
+		(void)err_set_errno(err, error);
 		if (r->peer.size > 0)
 			(void)err_wrap(err, 0, "cannot connect to %s",
 				       address_text(&r->peer, peer));
@@ -482,6 +490,7 @@ static void finish(struct request *r, CURLcode result)
 	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
 	struct buf cookies = BUF_INIT(HTTP_LOOP_COOKIE_BYTES);
 	curl_off_t retry_after_s = 0;
+	char peer[ADDRESS_TEXT_BYTES];
 	struct err err, detail;
 	int error;
 
@@ -505,6 +514,9 @@ static void finish(struct request *r, CURLcode result)
 		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
 		answer.reason = error < 0 ? err.text : answer.reason;
 		answer.hint = error < 0 ? err.hint : detail.hint;
+		answer.connect_error = connect_error_of(r, result);
+		if (answer.connect_error < 0 && r->peer.size > 0)
+			answer.peer = address_text(&r->peer, peer);
 		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
 					result == CURLE_USE_SSL_FAILED;
 		answer.is_denied = error == -EKEYREJECTED && (r->head_size == 0 || r->is_handshake);

@@ -203,18 +203,16 @@ static void add_redacted(struct buf *out, const struct request *r, struct span t
 }
 
 /* Append the reason for a failed request, without the address if that only repeats host. */
-static void add_reason(struct buf *out, struct span host, const char *reason)
+static void add_reason(struct buf *out, struct span host, const struct http_answer *answer)
 {
-	struct span rest = wording_head(span_str(reason), LIMIT_ERR_BYTES);
-	struct err repeated;
+	struct err cause;
 
-	(void)err_set(&repeated, 0, "cannot connect to %.*s:", (int)host.len, host.data);
-	if (span_starts(rest, span_str(repeated.text)) &&
-	    span_starts(span_from(rest, strlen(repeated.text)), SPAN_LITERAL(" "))) {
-		buf_add_str(out, "cannot connect:");
-		rest = span_from(rest, strlen(repeated.text));
+	if (answer->peer != NULL && span_equal(host, span_str(answer->peer))) {
+		(void)err_set_errno(&cause, answer->connect_error);
+		buf_addf(out, "cannot connect: %s", cause.text);
+	} else {
+		buf_add(out, wording_head(span_str(answer->reason), LIMIT_ERR_BYTES));
 	}
-	buf_add(out, rest);
 }
 
 static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
@@ -233,10 +231,12 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 		buf_addf(&text, "timed out after %s",
 			 num_duration_text(r->owner->timeout_ms, time));
 	} else {
-		add_reason(&text, host, answer->reason);
+		add_reason(&text, host, answer);
 	}
 	reason = span_trim(buf_span(&text));
 	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);
+	if (answer->status == 0 && answer->hint != NULL)
+		(void)err_hint(err, 0, "%s", answer->hint);
 	if (r->owner->proxy != NULL) {
 		struct span proxy = url_split(span_str(r->owner->proxy)).authority;
 

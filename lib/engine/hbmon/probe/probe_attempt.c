@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
+#include "base/printable.h"
 #include "base/num.h"
 #include "codec/protocol/icmp.h"
 #include "codec/regex.h"
@@ -42,6 +43,15 @@ static void end(struct probe_attempt *a, enum probe_outcome outcome, enum event_
 	stream_free(a->stream);
 	a->stream = NULL;
 	buf_release(&a->body);
+}
+
+static void end_unanswered(struct probe_attempt *a, const struct http_answer *answer)
+{
+	struct err err;
+
+	http_answer_explain(answer, &err);
+	end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
+	    PRINTABLE_ERR(&err));
 }
 
 static void end_with_errno(struct probe_attempt *a, enum probe_outcome outcome,
@@ -187,8 +197,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	else if (answer->status != 0 && !is_expected(a, answer->status))
 		reject_status(a, answer->status);
 	else if (!is_complete)
-		end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
-		    answer->reason);
+		end_unanswered(a, answer);
 	else if (a->step->spec->tls_pin != NULL && expiry_s != 0 && expiry_s < now_s)
 		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
 	else if (answer->certificate_start_s > now_s)
@@ -240,7 +249,7 @@ static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd
 	struct err err;
 
 	if (scheme != URL_HTTP && tls_client_credentials(service.tls, &credentials, &err) < 0) {
-		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, err.text);
+		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, PRINTABLE_ERR(&err));
 		return;
 	}
 	if (spec->proxy != NULL)

@@ -287,6 +287,7 @@ static void add_location(struct hop *h)
 	probe_url_write_origin(&h->step.url, &url);
 	if (!h->step.spec->is_path_secret)
 		buf_add(&url, h->step.url.path);
+	h->result.names_redirect = true;
 	(void)err_wrap(&h->result.detail, 0, "redirected to %.*s%s", LOCATION_TEXT_BYTES, url.data,
 		       url.size > LOCATION_TEXT_BYTES ? "..." : "");
 	buf_release(&url);
@@ -314,8 +315,7 @@ static void finish_hop(struct hop *h)
 		h->result.outcome = PROBE_FAILED;
 		h->result.blame = PROBE_BLAME_PROCESS;
 	}
-	if (h->index > 0 && h->result.outcome != PROBE_PASSED &&
-	    !span_starts(span_str(h->result.detail.text), SPAN_LITERAL("redirected")))
+	if (h->index > 0 && h->result.outcome != PROBE_PASSED && !h->result.names_redirect)
 		add_location(h);
 }
 
