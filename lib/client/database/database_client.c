@@ -299,10 +299,12 @@ static enum store_result accept_reply(struct database_client *c, struct database
 	case DATABASE_STATUS_UNSAFE:
 		break;
 	}
-	err_set(err, 0,
-		"store %s: %.*s; to use the server anyway, add ?accept_data_loss=yes to the URL, "
-		"and expect no lock to be granted for 60 s after it starts or loses keys",
-		c->driver->name, (int)reply->reason.len, reply->reason.data);
+	err_set(err, 0, "store %s: %.*s", c->driver->name, (int)reply->reason.len,
+		reply->reason.data);
+	err_hint(err, 0,
+		 "%.*s%sto use the server anyway, add ?accept_data_loss=yes to the URL, "
+		 "and expect no lock to be granted for 60 s after it starts or loses keys",
+		 (int)reply->hint.len, reply->hint.data, reply->hint.len > 0 ? "; " : "");
 	return STORE_UNAVAILABLE;
 }
 

@@ -72,6 +72,7 @@ bool database_reply_begin(struct database_reply *r, struct database_fields field
 	} else {
 		r->status = DATABASE_STATUS_UNSAFE;
 		r->reason = read_field(r, LIMIT_KV_KEY_BYTES);
+		r->hint = r->rest.count > 0 ? read_field(r, LIMIT_KV_KEY_BYTES) : SPAN_LITERAL("");
 		require(r, span_equal(status, SPAN_LITERAL("unsafe")));
 	}
 	return database_reply_is_complete(r);

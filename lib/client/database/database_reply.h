@@ -30,7 +30,7 @@ struct database_reply {
 	enum kv_error error; /* for DATABASE_STATUS_ERROR; otherwise KV_OK */
 	uint64_t recovery_ms; /* for DATABASE_STATUS_RECOVERING */
 	uint64_t ttl_s; /* for DATABASE_STATUS_TTL */
-	struct span reason; /* for DATABASE_STATUS_UNSAFE */
+	struct span reason, hint; /* for DATABASE_STATUS_UNSAFE; the hint may be empty */
 	char loss[STORE_WARNING_BYTES]; /* the reason in a notice of a loss, or empty */
 	struct database_fields rest; /* private */
 	bool is_malformed; /* private */

@@ -119,8 +119,8 @@ local function stop(reply)
 	error({ reply = reply })
 end
 
-local function refuse(status, result)
-	stop({ status, text(head.revision), result })
+local function refuse(status, result, hint)
+	stop({ status, text(head.revision), result, hint })
 end
 
 local function fail(kv_error)
@@ -970,7 +970,7 @@ local function check_server()
 	if reason then
 		local remedy = can_evict() and 'CONFIG SET maxmemory-policy noeviction' or
 			'CONFIG SET appendonly yes, CONFIG SET appendfsync always'
-		refuse('unsafe', reason .. '; hint: on the running server, run ' .. remedy ..
+		refuse('unsafe', reason, 'on the running server, run ' .. remedy ..
 			' and CONFIG REWRITE' .. (has_aof() and '' or
 			' (a restart to turn on appendonly erases the existing data)'))
 	end
