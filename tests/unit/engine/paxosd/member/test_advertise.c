@@ -10,7 +10,7 @@
  */
 static void expect(const char *peer, const char *cluster, const char *clients, const char *urls)
 {
-	struct run_config config = { .name = "a" };
+	struct paxosd_config config = { .name = "a" };
 	struct settings settings = { .config = &config };
 	struct cluster_member self = { .id = cluster_member_id(SPAN_LITERAL("a")) };
 	struct span rest = span_str(clients), one;
@@ -66,7 +66,7 @@ static void test_advertise__the_cluster_list_is_the_fallback_for_client_urls(voi
 
 static void test_advertise__urls_that_do_not_fit_are_omitted(void **state)
 {
-	struct run_config config = { .advertise.count = OPT_TEXTS_MAX };
+	struct paxosd_config config = { .advertise.count = OPT_TEXTS_MAX };
 	struct settings settings = { .config = &config };
 	struct cluster_member self = { .id = 1 };
 	char out[CORE_ADDRESS_BYTES_MAX + 1];
