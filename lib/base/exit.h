@@ -1,6 +1,6 @@
 /*
- * The exit statuses shared by all tools. holdfast(7) documents them, and dev/check-docs checks the
- * man pages against this table.
+ * The exit statuses shared by all tools. holdfast(7) documents them, and dev/check/check-docs
+ * checks the man pages against this table.
  *
  * If several statuses apply, exit_worse selects the one to report.
  */

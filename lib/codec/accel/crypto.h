@@ -1,6 +1,6 @@
 /*
- * Lazily loaded access to libcrypto, for the codec files listed in dev/third-party. Loading the
- * library takes longer than most invocations of a tool, so it is deferred until first use. The
+ * Lazily loaded access to libcrypto, for the codec files listed in dev/check/third-party. Loading
+ * the library takes longer than most invocations of a tool, so it is deferred until first use. The
  * library then stays loaded until the process exits.
  *
  *	const struct crypto *lib = crypto_load(&err);

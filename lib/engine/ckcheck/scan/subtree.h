@@ -1,7 +1,7 @@
 /*
  * Opens files by names that another user may control, without leaving the directories that the
  * user of ckcheck has named. No other module of ckcheck passes such a name to the kernel;
- * dev/check-paths enforces that.
+ * dev/check/check-paths enforces that.
  *
  * A tree holds a descriptor for each of those directories, its roots. A name belongs to the root
  * whose path is its longest prefix, and the rest of the name is resolved beneath that descriptor,
