@@ -194,9 +194,9 @@ void row_value(struct row *r, const char *name, struct span bytes)
 		out_add(r->out, bytes);
 }
 
-void row_json(struct row *r, const char *name, struct span json)
+struct json_write *row_json(struct row *r)
 {
-	json_raw(&r->json, name, json);
+	return &r->json;
 }
 
 void row_close(struct row *r)

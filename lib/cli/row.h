@@ -71,8 +71,8 @@ void row_bytes(struct row *r, const char *name, struct span bytes);
  */
 void row_value(struct row *r, const char *name, struct span bytes);
 
-/* Add an array or object that is already valid JSON. The row must have the form ROW_JSON. */
-void row_json(struct row *r, const char *name, struct span json);
+/* Return the writer of a ROW_JSON row. Fields go into any array or object that is begun on it. */
+struct json_write *row_json(struct row *r);
 
 /* Finish the record. */
 void row_close(struct row *r);

@@ -22,6 +22,7 @@
 #include "base/redact.h"
 #include "base/utf8.h"
 #include "codec/json/json_string.h"
+#include "codec/json/json_write.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -97,11 +98,15 @@ static bool needs_quotes(const char *text)
 static void add_field(struct buf *line, bool is_json, const char *key, const char *value)
 {
 	struct buf field = BUF_INIT(LIMIT_LOG_LINE_BYTES), escaped = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct json_write j = json_continue(&field, JSON_STYLE_BYTES);
 	char redacted[LIMIT_LOG_LINE_BYTES];
 
 	(void)snprintf(redacted, sizeof(redacted), "%s", value);
 	redact_urls(redacted);
-	buf_addf(&field, is_json ? ",\"%s\":" : " %s=", key);
+	if (is_json)
+		json_key(&j, key);
+	else
+		buf_addf(&field, " %s=", key);
 	if (is_json || needs_quotes(redacted))
 		add_json_string(&field, span_str(redacted));
 	else
@@ -134,33 +139,36 @@ static void add_text(struct buf *line, bool is_json, struct span text)
 	buf_release(&escaped);
 }
 
-/* Append the priority or the time, and the opening brace in JSON. */
-static void add_start(struct buf *line, bool is_json, bool is_journal, enum daemon_log_level level)
-{
-	char time[CLOCK_TEXT_BYTES];
-
-	if (is_journal)
-		buf_addf(line, is_json ? "<%d>{" : "<%d>", levels[level].priority);
-	else
-		buf_addf(line, is_json ? "{\"time\":\"%s\"," : "%s ",
-			 clock_text(clock_wall_ms(), time));
-}
-
 static void add_event(struct buf *line, const struct daemon_log *log, enum daemon_log_level level,
 		      const char *const *words)
 {
+	struct json_write j = json_writer(line, JSON_STYLE_BYTES);
 	bool is_json = log->is_json;
+	char time[CLOCK_TEXT_BYTES];
 
-	add_start(line, is_json, log->is_journal, level);
-	buf_addf(line, is_json ? "\"level\":\"%s\",\"area\":\"%s\",\"text\":" : "%s %s: ",
-		 levels[level].name, words[0]);
+	if (log->is_journal)
+		buf_addf(line, "<%d>", levels[level].priority);
+	if (is_json) {
+		json_begin_object(&j, NULL);
+		if (!log->is_journal)
+			json_raw_text(&j, "time", span_str(clock_text(clock_wall_ms(), time)));
+		json_text(&j, "level", span_str(levels[level].name));
+		json_text(&j, "area", span_str(words[0]));
+		json_key(&j, "text");
+	} else {
+		if (!log->is_journal)
+			buf_addf(line, "%s ", clock_text(clock_wall_ms(), time));
+		buf_addf(line, "%s %s: ", levels[level].name, words[0]);
+	}
 	add_text(line, is_json, span_str(words[1]));
 	for (const char *const *at = words + 2; *at != NULL; at += 2) {
 		assert(at[1] != NULL);
 		if (at[1][0] != '\0' || strcmp(at[0], "hint") != 0)
 			add_field(line, is_json, at[0], at[1]);
 	}
-	buf_add_str(line, is_json ? "}\n" : "\n");
+	if (is_json)
+		json_end_object(&j);
+	buf_add_char(line, '\n');
 }
 
 void daemon_log_line(const struct daemon_log *log, enum daemon_log_level level,

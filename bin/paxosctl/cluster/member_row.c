@@ -3,7 +3,7 @@
  */
 #include "member_row.h"
 
-#include "codec/json/json_string.h"
+#include "codec/json/json_write.h"
 
 #include "base/banned.h"
 
@@ -14,13 +14,13 @@ static void add_urls(struct row *row, bool is_json, const char *name, char *cons
 	struct buf all = BUF_INIT(SIZE_MAX / 2); /* bounded by the size of one response */
 
 	if (is_json) {
-		buf_add_char(&all, '[');
-		for (size_t i = 0; i < count; i++) {
-			buf_add(&all, span_str(i == 0 ? "" : ","));
-			json_string_write(&all, span_str(urls[i]));
-		}
-		buf_add_char(&all, ']');
-		row_json(row, name, buf_span(&all));
+		struct json_write j = json_writer(&all, JSON_STYLE_GO);
+
+		json_begin_array(&j, NULL);
+		for (size_t i = 0; i < count; i++)
+			json_text(&j, NULL, span_str(urls[i]));
+		json_end_array(&j);
+		json_raw(row_json(row), name, buf_span(&all));
 	} else {
 		for (size_t i = 0; i < count; i++)
 			buf_addf(&all, "%s%s", i == 0 ? "" : ",", urls[i]);

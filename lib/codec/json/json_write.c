@@ -1,7 +1,10 @@
 /*
- * Writes JSON (RFC 8259) directly to the output. Flat objects need neither a tree nor a library.
+ * Nesting needs no stack: a comma precedes every value that does not follow an opening bracket.
  */
 #include "codec/json/json_write.h"
+
+#include <stdio.h>
+#include <string.h>
 
 #include "base/num.h"
 #include "base/utf8.h"
@@ -10,15 +13,31 @@
 
 #include "base/banned.h"
 
-void json_open(struct json_write *j, struct out *out)
+enum {
+	DECIMAL_BYTES = 320 /* the largest double has 309 digits before the point */
+};
+
+static void add(struct json_write *j, struct span bytes)
 {
-	*j = (struct json_write){ .out = out, .needs_comma = false };
-	out_char(out, '{');
+	if (j->buf != NULL)
+		buf_add(j->buf, bytes);
+	else
+		out_add(j->out, bytes);
 }
 
-void json_close(struct json_write *j)
+static void add_char(struct json_write *j, char c)
 {
-	out_add(j->out, SPAN_LITERAL("}\n"));
+	char *room;
+
+	if (j->buf == NULL) {
+		out_char(j->out, c);
+		return;
+	}
+	room = buf_room(j->buf, 1); /* faster than buf_add_char, which calls memcpy */
+	if (room != NULL) {
+		*room = c;
+		buf_commit(j->buf, 1);
+	}
 }
 
 static void add_escaped(struct out *out, struct span text)
@@ -38,22 +57,98 @@ static void add_escaped(struct out *out, struct span text)
 	out_add(out, span_from(text, plain));
 }
 
-static void add_key(struct json_write *j, const char *key, const char *suffix)
+static void add_comma(struct json_write *j)
 {
 	if (j->needs_comma)
-		out_char(j->out, ',');
+		add_char(j, ',');
 	j->needs_comma = true;
+}
+
+static void add_output_key(struct json_write *j, const char *key, const char *suffix)
+{
+	add_comma(j);
+	if (key == NULL)
+		return;
 	out_char(j->out, '"');
 	add_escaped(j->out, span_str(key));
 	out_add(j->out, span_str(suffix));
 	out_add(j->out, SPAN_LITERAL("\":"));
 }
 
-void json_text(struct json_write *j, const char *key, struct span text)
+/* This runs for every field of paxosd's responses, so it reserves space only once. */
+static void add_buffer_key(struct json_write *j, const char *key)
+{
+	size_t length = strlen(key), size = j->needs_comma + length + strlen("\"\":");
+	char *to = buf_room(j->buf, size);
+
+	if (to == NULL)
+		return;
+	if (j->needs_comma)
+		*to++ = ',';
+	j->needs_comma = true;
+	*to++ = '"';
+	memcpy(to, key, length);
+	to[length] = '"';
+	to[length + 1] = ':';
+	buf_commit(j->buf, size);
+}
+
+void json_key(struct json_write *j, const char *key)
+{
+	if (key == NULL)
+		add_comma(j);
+	else if (j->buf != NULL)
+		add_buffer_key(j, key);
+	else
+		add_output_key(j, key, "");
+}
+
+/* --- Objects and arrays. */
+
+void json_begin_object(struct json_write *j, const char *key)
+{
+	json_key(j, key);
+	j->needs_comma = false;
+	add_char(j, '{');
+}
+
+void json_end_object(struct json_write *j)
+{
+	j->needs_comma = true;
+	add_char(j, '}');
+}
+
+void json_begin_array(struct json_write *j, const char *key)
+{
+	json_key(j, key);
+	j->needs_comma = false;
+	add_char(j, '[');
+}
+
+void json_end_array(struct json_write *j)
+{
+	j->needs_comma = true;
+	add_char(j, ']');
+}
+
+void json_open(struct json_write *j, struct out *out)
+{
+	*j = (struct json_write){ .out = out };
+	json_begin_object(j, NULL);
+}
+
+void json_close(struct json_write *j)
+{
+	add(j, SPAN_LITERAL("}\n"));
+}
+
+/* --- Other values. */
+
+static void add_output_text(struct json_write *j, const char *key, struct span text)
 {
 	bool is_utf8 = utf8_is_valid(text);
 
-	add_key(j, key, is_utf8 ? "" : "_hex");
+	add_output_key(j, key, is_utf8 ? "" : "_hex");
 	out_char(j->out, '"');
 	if (is_utf8)
 		add_escaped(j->out, text);
@@ -66,10 +161,31 @@ void json_text(struct json_write *j, const char *key, struct span text)
 	out_char(j->out, '"');
 }
 
+void json_text(struct json_write *j, const char *key, struct span text)
+{
+	if (j->buf == NULL) {
+		add_output_text(j, key, text);
+		return;
+	}
+	json_key(j, key);
+	if (j->style == JSON_STYLE_GO)
+		json_string_write(j->buf, text);
+	else
+		json_string_write_bytes(j->buf, text);
+}
+
 void json_raw(struct json_write *j, const char *key, struct span value)
 {
-	add_key(j, key, "");
-	out_add(j->out, value);
+	json_key(j, key);
+	add(j, value);
+}
+
+void json_raw_text(struct json_write *j, const char *key, struct span escaped)
+{
+	json_key(j, key);
+	add_char(j, '"');
+	add(j, escaped);
+	add_char(j, '"');
 }
 
 void json_number(struct json_write *j, const char *key, uint64_t number)
@@ -77,6 +193,19 @@ void json_number(struct json_write *j, const char *key, uint64_t number)
 	char digits[NUM_TEXT_BYTES];
 
 	json_raw(j, key, span_of(digits, num_put(number, digits)));
+}
+
+void json_decimal(struct json_write *j, const char *key, double number)
+{
+	char digits[DECIMAL_BYTES];
+
+	(void)snprintf(digits, sizeof(digits), "%.3f", number);
+	json_raw(j, key, span_str(digits));
+}
+
+void json_boolean(struct json_write *j, const char *key, bool value)
+{
+	json_raw(j, key, span_str(value ? "true" : "false"));
 }
 
 void json_null(struct json_write *j, const char *key)

@@ -3,7 +3,7 @@
  *
  * Every response of the daemon passes through this code, so each field reserves buffer space once
  * and is written in place. KeyValue messages dominate large responses, and have a specialized
- * encoder that takes half the time.
+ * encoder that bypasses json_write and takes half the time.
  */
 #include <string.h>
 
@@ -11,28 +11,10 @@
 #include "base/num.h"
 #include "codec/base64.h"
 #include "codec/json/json_string.h"
+#include "codec/json/json_write.h"
 #include "codec/protocol/message.h"
 
 #include "base/banned.h"
-
-/* Write "name":, preceded by a comma unless this is the first field. */
-static void write_name(struct buf *out, const char *name, bool *is_first)
-{
-	size_t size = strlen(name);
-	char *room = buf_room(out, size + 4), *to = room;
-
-	if (room == NULL)
-		return;
-	if (!*is_first)
-		*to++ = ',';
-	*is_first = false;
-	*to++ = '"';
-	memcpy(to, name, size);
-	to += size;
-	*to++ = '"';
-	*to++ = ':';
-	buf_commit(out, (size_t)(to - room));
-}
 
 static void write_number(struct buf *out, uint64_t number, bool is_negative, bool is_quoted)
 {
@@ -187,26 +169,28 @@ static size_t item_size(const ProtobufCFieldDescriptor *field)
 static void write_list(struct buf *out, const ProtobufCFieldDescriptor *field, const char *items,
 		       size_t count)
 {
+	struct json_write j = json_writer(out, JSON_STYLE_GO);
 	size_t size = item_size(field);
 
+	json_begin_array(&j, NULL);
 	for (size_t i = 0; i < count; i++) {
-		buf_add_char(out, i == 0 ? '[' : ',');
+		json_key(&j, NULL);
 		write_value(out, field, items + i * size);
 	}
-	buf_add_char(out, ']');
+	json_end_array(&j);
 }
 
 void message_write(struct buf *out, const ProtobufCMessage *message)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
 	const char *start = (const char *)message;
-	bool is_first = true;
+	struct json_write j = json_writer(out, JSON_STYLE_GO);
 
 	if (type == &api__key_value__descriptor) {
 		write_key_value(out, (const Api__KeyValue *)message);
 		return;
 	}
-	buf_add_char(out, '{');
+	json_begin_object(&j, NULL);
 	for (unsigned i = 0; i < type->n_fields; i++) {
 		const ProtobufCFieldDescriptor *field = &type->fields[i];
 		const void *place = start + field->offset;
@@ -215,7 +199,7 @@ void message_write(struct buf *out, const ProtobufCMessage *message)
 		if (field->label == PROTOBUF_C_LABEL_REPEATED) {
 			if (*(const size_t *)quantifier == 0)
 				continue;
-			write_name(out, field->name, &is_first);
+			json_key(&j, field->name);
 			write_list(out, field, *(char *const *)place, *(const size_t *)quantifier);
 			continue;
 		}
@@ -223,8 +207,8 @@ void message_write(struct buf *out, const ProtobufCMessage *message)
 			    ? *(const uint32_t *)quantifier != field->id
 			    : is_default(field, place))
 			continue;
-		write_name(out, field->name, &is_first);
+		json_key(&j, field->name);
 		write_value(out, field, place);
 	}
-	buf_add_char(out, '}');
+	json_end_object(&j);
 }

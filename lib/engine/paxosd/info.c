@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "codec/json/json_write.h"
 #include "daemon/metrics.h"
 #include "daemon/metrics_routes.h"
 #include "engine/paxosd/call.h"
@@ -293,12 +294,16 @@ static void on_health(void *arg, enum replica_result result, const struct kv_rep
 	struct api_call *call = arg;
 	const char *reason = health_reason(call->api, span_str(call->kept), result);
 	bool is_healthy = reason[0] == '\0';
-	char text[LIMIT_ERR_BYTES];
+	struct buf body = BUF_INIT(LIMIT_ERR_BYTES);
+	struct json_write j = json_writer(&body, JSON_STYLE_GO);
 
 	(void)reply;
-	(void)snprintf(text, sizeof(text), "{\"health\":\"%s\",\"reason\":\"%s\"}",
-		       is_healthy ? "true" : "false", reason);
-	api_json_reply_text(call->request, is_healthy ? 200 : 503, span_str(text));
+	json_begin_object(&j, NULL);
+	json_text(&j, "health", span_str(is_healthy ? "true" : "false"));
+	json_text(&j, "reason", span_str(reason));
+	json_end_object(&j);
+	api_json_reply_text(call->request, is_healthy ? 200 : 503, buf_span(&body));
+	buf_release(&body);
 	api_end(call);
 }
 

@@ -107,23 +107,17 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 		row_time(row, name, f->number);
 }
 
-/* Write a row for the file with this index, if it has failed. Return whether it has. */
-static bool write_failure(const struct manifest_edit *l, size_t index, struct out *out,
-			  unsigned form)
+/* Return the name of the failure of the file with this index, or NULL if it has not failed. */
+static const char *failure_of(const struct manifest_edit *l, size_t index)
 {
-	const char *failure = failure_names[archive_status_condition(l, index)];
-	struct field verified = { .kind = FIELD_TIME };
-	struct row row;
+	return failure_names[archive_status_condition(l, index)];
+}
 
-	if (failure == NULL)
-		return false;
-	verified.number = line_verdict_worst(l, &l->items[index])->verified_s;
-	row_open(&row, out, form);
-	row_text(&row, "condition", span_str(failure));
-	row_text(&row, "path", span_str(l->items[index].name));
-	add_field(&row, "last_verified", &verified);
-	row_close(&row);
-	return true;
+static void add_failure(struct row *row, const struct manifest_edit *l, size_t index)
+{
+	row_text(row, "condition", span_str(failure_of(l, index)));
+	row_text(row, "path", span_str(l->items[index].name));
+	row_time(row, "last_verified", line_verdict_worst(l, &l->items[index])->verified_s);
 }
 
 void status_write_text(const struct archive_status *s, struct out *out)
@@ -141,52 +135,44 @@ void status_write_text(const struct archive_status *s, struct out *out)
 		add_field(&row, "value", f);
 		row_close(&row);
 	}
-	for (size_t i = 0; i < s->lines->count; i++)
-		(void)write_failure(s->lines, i, out, ROW_TABLE); /* rows need no separator */
-}
-
-/* Move the JSON row in `element` to the end of an array. */
-static void add_element(struct buf *array, struct out *element)
-{
-	const struct span line = out_drain(element);
-
-	if (array->size > 1)
-		buf_add_char(array, ',');
-	buf_add(array, span_of(line.data, line.len - 1)); /* without the newline */
+	for (size_t i = 0; i < s->lines->count; i++) {
+		if (failure_of(s->lines, i) == NULL)
+			continue;
+		row_open(&row, out, ROW_TABLE);
+		add_failure(&row, s->lines, i);
+		row_close(&row);
+	}
 }
 
 void status_write_json(const struct archive_status *s, struct out *out)
 {
 	const struct fields fields = fields_of(s);
-	struct buf array = BUF_INIT(SIZE_MAX / 2); /* bounded by the size of the manifest */
-	struct row row, problem;
-	struct out element;
+	struct json_write *j;
+	struct row row;
 
-	out_open(&element, -1);
 	row_open(&row, out, ROW_JSON);
+	j = row_json(&row);
 	row_text(&row, "health", span_str(health_names[s->level]));
 	for (const struct field *f = fields.items; f->name != NULL; f++)
 		add_field(&row, f->name, f);
-	buf_add_char(&array, '[');
+	json_begin_array(j, "problems");
 	for (size_t i = 0; i < s->problem_count; i++) {
-		row_open(&problem, &element, ROW_JSON);
-		row_text(&problem, "problem", span_str(s->problems[i].text));
-		row_text(&problem, "hint", span_str(s->problems[i].hint));
-		row_close(&problem);
-		add_element(&array, &element);
+		json_begin_object(j, NULL);
+		row_text(&row, "problem", span_str(s->problems[i].text));
+		row_text(&row, "hint", span_str(s->problems[i].hint));
+		json_end_object(j);
 	}
-	buf_add_char(&array, ']');
-	row_json(&row, "problems", buf_span(&array));
-	buf_reset(&array);
-	buf_add_char(&array, '[');
-	for (size_t i = 0; i < s->lines->count; i++)
-		if (write_failure(s->lines, i, &element, ROW_JSON))
-			add_element(&array, &element);
-	buf_add_char(&array, ']');
-	row_json(&row, "failures", buf_span(&array));
+	json_end_array(j);
+	json_begin_array(j, "failures");
+	for (size_t i = 0; i < s->lines->count; i++) {
+		if (failure_of(s->lines, i) == NULL)
+			continue;
+		json_begin_object(j, NULL);
+		add_failure(&row, s->lines, i);
+		json_end_object(j);
+	}
+	json_end_array(j);
 	row_close(&row);
-	out_release(&element);
-	buf_release(&array);
 }
 
 void status_write_metrics(const struct archive_status *s, enum nagios level, const char *manifest,

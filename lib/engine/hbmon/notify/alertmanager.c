@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "codec/json/json_string.h"
+#include "codec/json/json_write.h"
 #include "engine/hbmon/notify/message.h"
 #include "engine/hbmon/notify/wording.h"
 #include "os/clock.h"
@@ -23,72 +23,71 @@ static const char *const alert_names[SUBJECT_TYPES] = {
 	[SUBJECT_QUORUM] = "HbmonQuorum", [SUBJECT_RECEIVER] = "HbmonReceiver",
 };
 
-/* Append a member that is not the first of its object, unless the value is empty. */
-static void add_member(struct buf *out, const char *key, const char *value)
+/* Add a member, unless the value is empty. */
+static void add_member(struct json_write *j, const char *key, const char *value)
 {
-	if (!event_has_value(value))
-		return;
-	buf_addf(out, ",\"%s\":", key);
-	json_string_write_bytes(out, span_str(value));
+	if (event_has_value(value))
+		json_text(j, key, span_str(value));
 }
 
-static void add_field(struct buf *out, const struct message *m, enum message_field field)
+static void add_field(struct json_write *j, const struct message *m, enum message_field field)
 {
-	add_member(out, message_field_names[field], m->fields[field]);
+	add_member(j, message_field_names[field], m->fields[field]);
 }
 
-static void add_labels(struct buf *out, const struct notification *n, const struct message *m)
+static void add_labels(struct json_write *j, const struct notification *n, const struct message *m)
 {
 	const char *name = alert_names[n->incidents->type];
 
-	buf_addf(out, "\"labels\":{\"alertname\":\"%s\"", n->is_test ? "HbmonTest" : name);
-	add_member(out, "incident", n->id);
-	add_member(out, "severity", severity_names[n->incidents->severity]);
-	add_field(out, m, MESSAGE_ZONE);
-	add_field(out, m, MESSAGE_NAME);
-	add_field(out, m, MESSAGE_GROUP);
-	buf_add_char(out, '}');
+	json_begin_object(j, "labels");
+	add_member(j, "alertname", n->is_test ? "HbmonTest" : name);
+	add_member(j, "incident", n->id);
+	add_member(j, "severity", severity_names[n->incidents->severity]);
+	add_field(j, m, MESSAGE_ZONE);
+	add_field(j, m, MESSAGE_NAME);
+	add_field(j, m, MESSAGE_GROUP);
+	json_end_object(j);
 }
 
-static void add_alert(struct buf *out, const struct notification *n)
+static void add_alert(struct json_write *j, const struct notification *n)
 {
 	struct wording_totals t = wording_totals(n);
 	char time[CLOCK_TEXT_BYTES];
 	struct message m;
 
 	message_render(&m, n);
-	buf_add_char(out, '{');
-	add_labels(out, n, &m);
-	buf_add_str(out, ",\"annotations\":{\"description\":");
-	json_string_write_bytes(out, span_str(m.fields[MESSAGE_TEXT]));
-	add_field(out, &m, MESSAGE_SUMMARY);
-	add_field(out, &m, MESSAGE_MONITOR);
-	add_field(out, &m, MESSAGE_STATE);
-	add_field(out, &m, MESSAGE_CAUSE);
-	add_field(out, &m, MESSAGE_BLAME);
-	buf_add_char(out, '}');
-	add_member(out, "generatorURL", m.fields[MESSAGE_URL]);
-	add_member(out, "startsAt", m.fields[MESSAGE_STARTED]);
+	json_begin_object(j, NULL);
+	add_labels(j, n, &m);
+	json_begin_object(j, "annotations");
+	json_text(j, "description", span_str(m.fields[MESSAGE_TEXT]));
+	add_field(j, &m, MESSAGE_SUMMARY);
+	add_field(j, &m, MESSAGE_MONITOR);
+	add_field(j, &m, MESSAGE_STATE);
+	add_field(j, &m, MESSAGE_CAUSE);
+	add_field(j, &m, MESSAGE_BLAME);
+	json_end_object(j);
+	add_member(j, "generatorURL", m.fields[MESSAGE_URL]);
+	add_member(j, "startsAt", m.fields[MESSAGE_STARTED]);
 	if (n->is_resolved) /* an end before the start would be refused */
-		add_member(out, "endsAt",
+		add_member(j, "endsAt",
 			   clock_text(t.ended_ms > t.started_ms ? t.ended_ms : t.started_ms, time));
-	buf_add_char(out, '}');
+	json_end_object(j);
 	message_release(&m);
 }
 
 void alertmanager_write(const struct notification *n, struct buf *out)
 {
+	struct json_write j = json_writer(out, JSON_STYLE_BYTES);
 	struct notification one = *n;
 
 	one.reminder = 0; /* Alertmanager has its own reminders */
-	buf_add_char(out, '[');
+	json_begin_array(&j, NULL);
 	for (size_t i = 0; i < n->incident_count; i++) {
 		one.incidents = &n->incidents[i];
 		one.incident_count = 1;
 		memcpy(one.id, one.incidents->id, sizeof(one.id));
-		if (i > 0)
-			buf_add_char(out, ',');
-		add_alert(out, &one);
+		add_alert(&j, &one);
 	}
-	buf_add_str(out, "]\n");
+	json_end_array(&j);
+	buf_add_char(out, '\n');
 }

@@ -8,7 +8,7 @@
 #include "base/num.h"
 #include "base/printable.h"
 #include "codec/hash/xxh.h"
-#include "codec/json/json_string.h"
+#include "codec/json/json_write.h"
 #include "engine/hbmon/notify/wording.h"
 #include "os/clock.h"
 
@@ -119,56 +119,59 @@ void message_release(struct message *m)
 
 /* --- JSON. */
 
-/* Append a member that is not the first. An empty value becomes null, except for the output. */
-static void add_member(struct buf *out, size_t field, struct span value)
+/* Add a member. An empty value becomes null, except for the output. */
+static void add_member(struct json_write *j, size_t field, struct span value)
 {
 	struct buf text = BUF_INIT(MESSAGE_BODY_BYTES);
 
 	if ((field == MESSAGE_CAUSE || field == MESSAGE_BLAME) && span_equal(value, span_str("-")))
 		value.len = 0;
-	buf_addf(out, ",\"%s\":", message_field_names[field]);
 	printable_add(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
 	if (value.len == 0 && field != MESSAGE_OUTPUT)
-		buf_add_str(out, "null");
+		json_null(j, message_field_names[field]);
 	else
-		json_string_write_bytes(out, buf_span(&text));
+		json_text(j, message_field_names[field], buf_span(&text));
 	buf_release(&text);
 }
 
-static void add_incident(struct buf *out, const struct notification *n, const struct incident *i)
+static void add_incident(struct json_write *j, const struct notification *n,
+			 const struct incident *i)
 {
 	struct buf url = BUF_INIT(MESSAGE_BODY_BYTES);
 	bool is_resolved = n->is_resolved;
 	char time[CLOCK_TEXT_BYTES];
 
-	buf_addf(out, "{\"id\":\"%s\"", i->id);
+	json_begin_object(j, NULL);
+	json_text(j, "id", span_str(i->id));
 	for (size_t field = MESSAGE_TYPE; field < MESSAGE_FIELDS; field++) {
 		if (field == MESSAGE_CAUSE)
-			add_member(out, MESSAGE_SEVERITY, span_str(severity_names[i->severity]));
-		add_member(out, field, incident_field(i, field));
+			add_member(j, MESSAGE_SEVERITY, span_str(severity_names[i->severity]));
+		add_member(j, field, incident_field(i, field));
 	}
-	add_member(out, MESSAGE_STARTED, span_str(clock_text(i->started_ms, time)));
-	add_member(out, MESSAGE_ENDED, span_str(is_resolved ? clock_text(i->ended_ms, time) : ""));
+	add_member(j, MESSAGE_STARTED, span_str(clock_text(i->started_ms, time)));
+	add_member(j, MESSAGE_ENDED, span_str(is_resolved ? clock_text(i->ended_ms, time) : ""));
 	wording_add_link(&url, "", n, i);
-	add_member(out, MESSAGE_URL, buf_span(&url));
+	add_member(j, MESSAGE_URL, buf_span(&url));
 	buf_release(&url);
-	buf_addf(out, ",\"retired\":%s}", is_resolved && i->is_retired ? "true" : "false");
+	json_boolean(j, "retired", is_resolved && i->is_retired);
+	json_end_object(j);
 }
 
 void message_write_json(const struct message *m, const struct notification *n, struct buf *out)
 {
-	buf_addf(out, "{\"id\":\"%s\"", n->id);
-	add_member(out, MESSAGE_STATUS, span_str(m->fields[MESSAGE_STATUS]));
-	add_member(out, MESSAGE_MONITOR, span_str(n->monitor));
-	add_member(out, MESSAGE_SUMMARY, span_str(m->fields[MESSAGE_SUMMARY]));
-	add_member(out, MESSAGE_TEXT, span_str(m->fields[MESSAGE_TEXT]));
-	buf_add_str(out, ",\"incidents\":[");
-	for (size_t i = 0; i < n->incident_count; i++) {
-		if (i > 0)
-			buf_add_char(out, ',');
-		add_incident(out, n, &n->incidents[i]);
-	}
-	buf_add_str(out, "]}\n");
+	struct json_write j = json_writer(out, JSON_STYLE_BYTES);
+
+	json_begin_object(&j, NULL);
+	json_text(&j, "id", span_str(n->id));
+	add_member(&j, MESSAGE_STATUS, span_str(m->fields[MESSAGE_STATUS]));
+	add_member(&j, MESSAGE_MONITOR, span_str(n->monitor));
+	add_member(&j, MESSAGE_SUMMARY, span_str(m->fields[MESSAGE_SUMMARY]));
+	add_member(&j, MESSAGE_TEXT, span_str(m->fields[MESSAGE_TEXT]));
+	json_begin_array(&j, "incidents");
+	for (size_t i = 0; i < n->incident_count; i++)
+		add_incident(&j, n, &n->incidents[i]);
+	json_end_array(&j);
+	json_close(&j);
 }
 
 uint64_t message_key(const struct notification *n, const char *receiver)

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "codec/json/json_write.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -73,13 +74,22 @@ static void on_response(void *arg, const struct err *error, struct span response
 
 void silence_write(const struct silence_fields *f, struct buf *out)
 {
-	buf_addf(out,
-		 "{\"id\":\"%.*s\",\"startsAt\":\"%.*s\",\"endsAt\":\"%.*s\","
-		 "\"createdBy\":\"%s\",\"comment\":\"%s\",\"matchers\":"
-		 "[{\"name\":\"incident\",\"isRegex\":true,\"value\":\"%.*s\"}]}",
-		 (int)f->id.len, f->id.data, (int)f->start.len, f->start.data, (int)f->end.len,
-		 f->end.data, SILENCE_AUTHOR, SILENCE_COMMENT, (int)f->incidents.len,
-		 f->incidents.data);
+	struct json_write j = json_writer(out, JSON_STYLE_BYTES);
+
+	json_begin_object(&j, NULL);
+	json_raw_text(&j, "id", f->id);
+	json_raw_text(&j, "startsAt", f->start);
+	json_raw_text(&j, "endsAt", f->end);
+	json_text(&j, "createdBy", SPAN_LITERAL(SILENCE_AUTHOR));
+	json_text(&j, "comment", SPAN_LITERAL(SILENCE_COMMENT));
+	json_begin_array(&j, "matchers");
+	json_begin_object(&j, NULL);
+	json_text(&j, "name", SPAN_LITERAL("incident"));
+	json_boolean(&j, "isRegex", true);
+	json_raw_text(&j, "value", f->incidents);
+	json_end_object(&j);
+	json_end_array(&j);
+	json_end_object(&j);
 }
 
 static void write_body(struct member *m)

@@ -17,15 +17,12 @@ enum {
 
 /* --- History */
 
-static void add_word(struct out *out, const char *word)
+static void add_word(struct json_write *j, const char *key, const char *word)
 {
-	if (word[0] == '\0') {
-		out_add(out, SPAN_LITERAL("null"));
-		return;
-	}
-	out_char(out, '"');
-	out_add(out, span_str(word));
-	out_char(out, '"');
+	if (word[0] == '\0')
+		json_null(j, key);
+	else
+		json_text(j, key, span_str(word));
 }
 
 static const char *name_of(enum load_op op)
@@ -55,16 +52,13 @@ static void record(const struct load_client *c, const char *type, uint64_t revis
 		json_number(&j, "revision", revision);
 		json_number(&j, "changed", changed);
 	}
-	if (has_value) {
-		out_add(out, SPAN_LITERAL(",\"value\":"));
-		if (c->op == LOAD_SWAP) {
-			out_char(out, '[');
-			add_word(out, c->expected);
-			out_char(out, ',');
-		}
-		add_word(out, c->value);
-		if (c->op == LOAD_SWAP)
-			out_char(out, ']');
+	if (c->op == LOAD_SWAP) {
+		json_begin_array(&j, "value");
+		add_word(&j, NULL, c->expected);
+		add_word(&j, NULL, c->value);
+		json_end_array(&j);
+	} else if (has_value) {
+		add_word(&j, "value", c->value);
 	}
 	json_close(&j);
 }

@@ -2,11 +2,12 @@
 #include "engine/paxosd/transport/json.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
+#include "codec/json/json_write.h"
 #include "net/http/http_server.h"
 
 #include "base/banned.h"
@@ -156,11 +157,13 @@ static void start_stream(struct api_request *request)
 static int send_message(struct api_request *request, const ProtobufCMessage *message)
 {
 	struct buf *body = json_of(request)->scratch;
+	struct json_write j = json_writer(body, JSON_STYLE_GO);
 
 	buf_reset(body);
-	buf_add_str(body, "{\"result\":");
+	json_begin_object(&j, NULL);
+	json_key(&j, "result");
 	message_write(body, message);
-	buf_add_str(body, "}\n");
+	json_close(&j);
 	if (buf_error(body) < 0)
 		return -EMSGSIZE;
 	return http_stream_send(http_of(request), buf_span(body));
@@ -231,25 +234,35 @@ static void keep(struct api_request *request, uint64_t bytes)
 
 static void encode_range_begin(struct buf *out, const Api__ResponseHeader *header)
 {
-	buf_add_str(out, "{\"header\":");
+	struct json_write j = json_writer(out, JSON_STYLE_GO);
+
+	json_begin_object(&j, NULL);
+	json_key(&j, "header");
 	message_write(out, &header->base);
 }
 
 static void encode_range_item(struct buf *out, const Api__KeyValue *item, bool is_first)
 {
-	buf_add_str(out, is_first ? ",\"kvs\":[" : ",");
+	struct json_write j = json_continue(out, JSON_STYLE_GO);
+
+	if (is_first)
+		json_begin_array(&j, "kvs");
+	json_key(&j, NULL);
 	message_write(out, &item->base);
 }
 
 static void encode_range_end(struct buf *out, const struct api_range_end *end)
 {
+	struct json_write j = json_continue(out, JSON_STYLE_GO);
+	char digits[NUM_TEXT_BYTES];
+
 	if (end->has_items)
-		buf_add_char(out, ']');
+		json_end_array(&j);
 	if (end->has_more)
-		buf_add_str(out, ",\"more\":true");
+		json_boolean(&j, "more", true);
 	if (end->count > 0)
-		buf_addf(out, ",\"count\":\"%" PRIu64 "\"", end->count);
-	buf_add_char(out, '}');
+		json_raw_text(&j, "count", span_of(digits, num_put(end->count, digits)));
+	json_end_object(&j);
 }
 
 static void start_pieces(struct api_request *request, uint64_t total_bytes)

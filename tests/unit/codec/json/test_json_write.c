@@ -1,5 +1,5 @@
 /*
- * Tests of writing JSON objects, one per line.
+ * Tests of writing JSON to an output and to a buffer.
  */
 #include "codec/json/json_write.h"
 
@@ -90,4 +90,61 @@ static void test_json_write__invalid_utf8_is_written_under_a_hex_key(void **stat
 	(void)state;
 	expect_text(SPAN_LITERAL("a\xff\n"), "{\"k_hex\":\"61ff0a\"}\n");
 	expect_text(SPAN_LITERAL("\xc3"), "{\"k_hex\":\"c3\"}\n");
+}
+
+static void add_nested(struct json_write *j)
+{
+	json_begin_array(j, "a");
+	json_begin_array(j, NULL);
+	json_end_array(j);
+	json_begin_object(j, NULL);
+	json_end_object(j);
+	json_text(j, NULL, SPAN_LITERAL("["));
+	json_decimal(j, NULL, 0.5);
+	json_end_array(j);
+	json_begin_object(j, "b");
+	json_boolean(j, "c", true);
+	json_end_object(j);
+	json_close(j);
+}
+
+static void test_json_write__values_nest_in_an_output_and_in_a_buffer(void **state)
+{
+	static const char wanted[] = "{\"a\":[[],{},\"[\",0.500],\"b\":{\"c\":true}}\n";
+	struct json_write j;
+	struct written w;
+
+	(void)state;
+	written_start(&w);
+	json_open(&j, &w.out);
+	add_nested(&j);
+	assert_span(written_end(&w), wanted);
+	for (size_t limit = 1; limit < sizeof(wanted); limit++) {
+		struct buf b = BUF_INIT(limit);
+
+		j = json_writer(&b, JSON_STYLE_BYTES);
+		json_begin_object(&j, NULL);
+		add_nested(&j);
+		if (limit < sizeof(wanted) - 1)
+			assert_true(buf_error(&b) < 0);
+		else
+			assert_span(buf_span(&b), wanted);
+		buf_release(&b);
+	}
+}
+
+static void test_json_write__a_second_writer_continues_in_its_own_style(void **state)
+{
+	struct buf b = BUF_INIT(100);
+	struct json_write j = json_writer(&b, JSON_STYLE_BYTES);
+
+	(void)state;
+	json_begin_array(&j, NULL);
+	json_text(&j, NULL, SPAN_LITERAL("<\n"));
+	j = json_continue(&b, JSON_STYLE_GO);
+	json_text(&j, NULL, SPAN_LITERAL("<\n"));
+	json_raw_text(&j, NULL, SPAN_LITERAL("\\n"));
+	json_end_array(&j);
+	assert_span(buf_span(&b), "[\"<\\u000a\",\"\\u003c\\n\",\"\\n\"]");
+	buf_release(&b);
 }
