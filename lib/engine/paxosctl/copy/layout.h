@@ -1,6 +1,6 @@
 /*
  * What a copy needs to know about the keys of the tools. The layouts are described in
- * client/recipes and in bin/dcount/counter.h.
+ * client/recipes and in engine/dcount/counter.h.
  *
  * A copy without a namespace includes all namespaces, so a key may start with the prefix of one.
  *
