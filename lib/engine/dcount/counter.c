@@ -38,14 +38,6 @@ void counter_key(struct buf *key, const char *name, uint64_t shard)
 	buf_addf(key, "%06" PRIu64, shard);
 }
 
-bool counter_is_temporary(const char *name, struct span key)
-{
-	uint64_t shard;
-	struct span number = span_from(key, sizeof(COUNTER_PREFIX) + strlen(name));
-
-	return num_parse(number, COUNTER_TEMPORARY, UINT64_MAX, &shard) == 0;
-}
-
 /* Build both ends of a range in one buffer. Space is reserved first so that it cannot move. */
 static struct kv_keys keys_between(struct buf *ends, const char *name, struct span first, char last)
 {

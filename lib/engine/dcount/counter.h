@@ -8,8 +8,8 @@
  * counter's value is the sum of all its keys. Names cannot contain a NUL, so one key range covers
  * exactly one counter.
  *
- * A temporary change (limit --per) is a shard with its own lease and a number of at least
- * COUNTER_TEMPORARY. All other keys of a counter share one lease, if any, and so expire together.
+ * Each shard is a temporary change (limit --per), with its own lease and a number of at least
+ * COUNTER_TEMPORARY.
  */
 #ifndef ENGINE_DCOUNT_COUNTER_H
 #define ENGINE_DCOUNT_COUNTER_H
@@ -50,9 +50,6 @@ struct kv_keys counter_keys(struct buf *ends, const char *name);
 
 /* Like counter_keys, but exclude the main key. */
 struct kv_keys counter_shards(struct buf *ends, const char *name);
-
-/* Return whether key, which belongs to the named counter, holds a temporary change. */
-bool counter_is_temporary(const char *name, struct span key);
 
 /* Parse a signed 64-bit decimal integer. Return false if text is anything else. */
 bool counter_parse(struct span text, int64_t *out);

@@ -3,8 +3,8 @@
  * The condition is the key's last modification revision. Revisions never repeat, so an attempt
  * whose response was lost cannot take effect after another attempt has succeeded.
  *
- * A plain addition depends only on its own shard, so additions to other shards do not conflict with
- * it. The transaction reads the whole counter after its write, so the reported value is exact.
+ * A plain addition depends only on the main key, so concurrent changes to shards do not conflict
+ * with it. The transaction reads the whole counter after its write, so the reported value is exact.
  * Every other change requires that no key of the counter has changed.
  *
  * Leases are granted only after the rule's conditions pass, and are revoked if they go unused.
@@ -82,8 +82,9 @@ static bool read_range(struct change_context *c, const struct kv_result *result)
 			buf_reset(&c->last_key);
 			buf_add(&c->last_key, item->key);
 		}
-		c->has_shards = c->has_shards || item->key.len > c->all.key.len;
-		if (!counter_is_temporary(c->name, item->key))
+		if (item->key.len > c->all.key.len)
+			c->has_shards = true;
+		else
 			c->lease = item->lease;
 		if (!span_equal(item->key, buf_span(&c->key)))
 			continue;
@@ -126,10 +127,7 @@ static bool wants_lease(const struct change_context *c)
 	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_temporary || !c->rule->is_sum);
 }
 
-/*
- * Return whether the counter's other keys may change concurrently. They may not if this key is new,
- * because it must get the same lease as they have.
- */
+/* Return whether the counter's other keys may change concurrently. */
 static bool is_free(const struct change_context *c, int64_t value)
 {
 	int64_t own = c->own_after;
