@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "cli/opt_value.h"
 #include "daemon/config_contents.h"
 #include "daemon/config_merge.h"
@@ -28,7 +29,7 @@ struct daemon_settings {
 	const struct config_merge *pending; /* while a reload is being applied */
 	struct config_contents contents; /* as of the start or the last successful reload */
 	bool has_failed; /* the last reload */
-	struct err failure; /* why it has failed */
+	char failure[PRINTABLE_ERR_BYTES]; /* why it has failed */
 	bool needs_restart;
 };
 
@@ -229,8 +230,8 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 			config_merge_locate(&reload.merge, &err);
 	}
 	s->has_failed = r < 0;
-	s->failure = err;
 	if (r < 0) {
+		(void)printable_format_err(s->failure, &err);
 		config_merge_release(&reload.merge);
 		DAEMON_LOG(log, ERROR, "config", "reload failed", "error", err.text, "hint",
 			   err.hint);
@@ -249,7 +250,7 @@ const char *daemon_settings_file(const struct daemon_settings *s)
 
 const char *daemon_settings_reload_error(const struct daemon_settings *s)
 {
-	return s->has_failed ? s->failure.text : NULL;
+	return s->has_failed ? s->failure : NULL;
 }
 
 void daemon_settings_write_metrics(const struct daemon_settings *s, struct metrics_writer *w)

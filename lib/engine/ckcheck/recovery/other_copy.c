@@ -34,8 +34,8 @@ bool other_copy_open(struct other_copy *c, const char *directory)
 	if (r >= 0)
 		return true;
 	(void)subtree_explain(&err, r);
-	log_error_hint(LOG_TEXT("cannot open %s: %s", directory, err.text),
-		       "check that its disk is mounted");
+	log_error_hint(LOG_TEXT("cannot open %s: %s", directory, err.text), "%s",
+		       err.hint[0] != '\0' ? err.hint : "check that its disk is mounted");
 	other_copy_release(c);
 	return false;
 }

@@ -349,17 +349,16 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 /* Return false, after logging, if the base directory cannot be opened. */
 static bool open_base(struct protect *p, const char *directory)
 {
-	struct err err;
 	int r;
 
 	subtree_init(&p->tree, SUBTREE_NO_LINKS);
 	r = subtree_add(&p->tree, directory, &subtree_named);
 	if (r == 0 && realpath(directory, p->directory) == NULL)
 		r = -errno;
-	if (r < 0) {
-		(void)subtree_explain(&err, r);
-		log_error("%s: %s", directory, r == -ENOENT ? "no such directory" : err.text);
-	}
+	if (r == -ENOENT)
+		log_error("%s: no such directory", directory);
+	else if (r < 0)
+		subtree_log_error(directory, r);
 	return r == 0;
 }
 

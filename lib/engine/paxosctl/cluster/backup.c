@@ -158,8 +158,9 @@ static bool select_server(struct endpoints *c, struct snapshot *s)
 		s->err = cause;
 	else
 		err_hint(&s->err, err_set(&s->err, 0, "cannot take a snapshot: %s", cause.text),
-			 "if a majority's data is permanently lost, stop all members and use "
-			 "'paxosctl restore'");
+			 "%s%sif a majority's data is permanently lost, stop all members and use "
+			 "'paxosctl restore'",
+			 cause.hint, cause.hint[0] == '\0' ? "" : "; ");
 	return false;
 }
 
