@@ -322,7 +322,7 @@ static void test_database__a_ttl_above_the_failover_wait_has_a_hint(void **state
 	will_reply("ttl 9 60");
 	assert_int_equal(grant(STORE_PROCESS, 90), STORE_REFUSED);
 	assert_non_null(strstr(err.text, "failover wait of 60 s"));
-	assert_non_null(strstr(err.text, "paxosctl failover-wait 90s"));
+	assert_non_null(strstr(err.hint, "paxosctl failover-wait 90s"));
 }
 
 /* --- Connections. */

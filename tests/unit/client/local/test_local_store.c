@@ -349,7 +349,7 @@ static void test_local_store__a_store_without_its_wal_fails_until_recreated(void
 		store_free(s);
 		assert_int_equal(unlink(path), 0);
 		assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -EBADMSG);
-		assert_non_null(strstr(err.text, "--new-store"));
+		assert_non_null(strstr(err.hint, "--new-store"));
 		assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 		store_free(s);
 	}
@@ -398,7 +398,7 @@ static void test_local_store__a_lost_file_fails_or_is_recreated_at_higher_revisi
 	store_free(s);
 	assert_int_equal(unlink(shared.url + strlen("local:")), 0);
 	assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -ENOENT);
-	assert_non_null(strstr(err.text, "--new-store"));
+	assert_non_null(strstr(err.hint, "--new-store"));
 	assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 	check_value(s, "a", "");
 	assert_in_range(put(s, "a", 2, 0), least + 1, UINT64_C(99999999999999));
