@@ -129,6 +129,8 @@ static bool check_first_word(const struct opt_tool *tool, const struct opt_verb 
 	}
 	if (line.has_command)
 		return true;
+	if (line.first == argv[argc - 1] && strspn(line.first, "0123456789") > 0)
+		return true; /* not a mistyped verb; the default verb reports the missing command */
 	near = opt_nearest_verb(tool, span_str(line.first));
 	log_error_hint(LOG_TEXT("unknown verb %s%s%s (see %s --help)",
 				redact_address(span_str(line.first)).text,

@@ -205,6 +205,18 @@ busy()
 	[ ! -e ran ]
 }
 
+@test "dlock: a descriptor, as in flock -n 9, gets a hint that locks the script" {
+	run -64 dlock 9 true
+	run -64 dlock -w 5 200
+	[[ $output == *DLOCK_NAME* ]]
+	run -64 dlock -n 9
+	printf '%s\n' '#!/bin/sh -u' "${output##*with: }" 'echo "$1"; dlock -n job -- true' >script
+	chmod +x script
+	HOLDFAST_STORE="local:$PWD/store.db" run -75 sh script 'a  b'
+	[ "${lines[0]}" = 'a  b' ]
+	dlock -s "local:$PWD/store.db" -n 9 -- true # a number is still a valid name
+}
+
 @test "dlock: -s selects the store, unlike in flock" {
 	run -64 dlock -s job -- touch ran
 	[[ $output == *--store*local:PATH* ]]
