@@ -130,6 +130,21 @@ await_checks()
 	[ -z "$(states_of web events)" ]
 }
 
+@test "hbmon: a probe's output cannot forge a warning" {
+	local probe=('[probe a]' 'target = exec:python3 forge.py | tee -a checks')
+
+	echo 'print("9 recent checks failed")' >forge.py # starting Python exceeds the limit
+	configure "${probe[@]}" 'max-latency = 1ms'
+	mkdir state
+	watch --config conf --state state
+	reports a up slow degraded 'recent checks failed'
+	configure "${probe[@]}"
+	restart --state state
+	# An intermittent probe would stay degraded for 50 checks.
+	wait_until 60 has_grown checks $(($(wc -l <checks) + 25))
+	has a up recovered
+}
+
 @test "hbmon: an invalid probe is refused with its line, and without its secrets" {
 	local wanted message lines
 

@@ -58,7 +58,7 @@ report_has()
 # event TIME STATE NUMBER [TYPE [ACKNOWLEDGED [CONDITION]]]: print an event of db for store.
 event()
 {
-	echo "E$1|db|$2|-|-|0|$3|-||-|${6:--}|0|0|${4:-sender}|0|-|0|0|0|${5:-0}|0|0|-|0|0|0|0"
+	echo "E$1|db|$2|-|-|0|$3|-||-|${6:--}|0|0|${4:-sender}|0|-|0|0|0|${5:-0}|0|0|-|0|0|0|0|0"
 }
 
 # store LINE...: append lines, in which | stands for a tab, to the journal with their checksums.

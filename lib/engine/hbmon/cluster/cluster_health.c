@@ -257,7 +257,7 @@ static void check_roster(const struct cluster_health *h, struct watched *m, stru
 	if (s == NULL)
 		post_monitor(h, m, PEER_UP, "");
 	(void)subject_degrade(subject_of(h, m), (struct event_cause){ .kind = CAUSE_MISCONFIGURED },
-			      span_str(PRINTABLE_ERR(&why)));
+			      0, span_str(PRINTABLE_ERR(&why)));
 }
 
 static void check_monitor(const struct cluster_health *h, struct watched *m, struct shared_view v,
@@ -381,7 +381,7 @@ static void report_fault(const struct cluster_health *h, struct subject *self)
 	}
 	buf_add_str(&text, h->fault);
 	(void)subject_degrade(
-		self, cause,
+		self, cause, 0,
 		span_of(buf_span(&text).data, (size_t)num_min(buf_span(&text).len, FAULT_BYTES)));
 	buf_release(&text);
 }

@@ -85,6 +85,7 @@ const struct event_field event_fields[] = {
 	HIDDEN(interval_us, EVENT_FIELD_NUMBER),
 	HIDDEN(is_declared, EVENT_FIELD_FLAG),
 	HIDDEN(is_done, EVENT_FIELD_FLAG),
+	HIDDEN(warnings, EVENT_FIELD_NUMBER),
 	{ .name = NULL },
 };
 

@@ -65,6 +65,7 @@ struct event {
 	struct event_cause reason; /* why the state began; later events may have another cause */
 	uint64_t incident; /* number of the event that began the failure, or 0 */
 	uint64_t interval_us; /* the sender's heartbeat interval */
+	uint64_t warnings; /* of a degraded probe: the reported set of enum probe_warning */
 	bool is_announced; /* this event triggers hooks */
 	bool announced_degraded;
 	bool has_hidden_failure; /* see struct suppression */

@@ -151,6 +151,8 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 	e.announced_degraded = o->announced_degraded;
 	e.has_hidden_failure = o->has_hidden_failure;
 	e.maintenance_until_ms = until_wall_ms(o);
+	if (!o->is_degraded)
+		e.warnings = 0;
 	added = event_queue_post(s->owner->config.events, &e);
 	if (s->state != PEER_DOWN)
 		added->incident = 0;
@@ -291,7 +293,8 @@ bool subject_set_degraded(struct subject *s, bool is_degraded)
 	return true;
 }
 
-bool subject_degrade(struct subject *s, struct event_cause cause, struct span output)
+bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warnings,
+		     struct span output)
 {
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
 	struct event e = subject_last_event(s);
@@ -302,6 +305,7 @@ bool subject_degrade(struct subject *s, struct event_cause cause, struct span ou
 	e.cause = cause;
 	e.number = 0;
 	e.output = output;
+	e.warnings = warnings;
 	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded)
 		post_event(s, &e, SUPPRESSION_QUIET);
 	/* One duplicate's death must not start flapping, which would hold back the other's. */

@@ -123,9 +123,10 @@ bool subject_set_degraded(struct subject *s, bool is_degraded);
 /*
  * Set the degraded condition, with a cause and an explanation for the event's output field. Except
  * for CAUSE_DUPLICATE, the event is announced even if the subject is degraded already.
- * Return false, and do nothing, unless the subject is up.
+ * warnings is 0 except for a probe. Return false, and do nothing, unless the subject is up.
  */
-bool subject_degrade(struct subject *s, struct event_cause cause, struct span output);
+bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warnings,
+		     struct span output);
 
 /* Acknowledge the current failure. Return false if the subject is not down. */
 bool subject_acknowledge(struct subject *s);

@@ -106,7 +106,7 @@ static void degrade(struct shared_name *n, struct subject *subject)
 		n->has_degraded = true;
 		log_warning("%s: %s", n->sender->name, text.data);
 	}
-	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE },
+	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE }, 0,
 			      buf_span(&text)); /* fails only for a forgotten subject */
 	buf_release(&text);
 }

@@ -186,11 +186,11 @@ static void add_warnings(const struct probe_spec *spec, struct probe_result *res
 	struct err err;
 
 	if (expires_ms != 0 && warning_ms != 0 && expires_ms < clock_wall_ms() + warning_ms) {
-		(void)err_set(&err, 0, PROBE_CERTIFICATE_TEXT "%s", clock_text(expires_ms, time));
+		(void)err_set(&err, 0, "a certificate expires at %s", clock_text(expires_ms, time));
 		probe_warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
 	}
 	if (spec->max_latency_ms != 0 && result->took_us / 1000 > spec->max_latency_ms) {
-		(void)err_set(&err, 0, "took %" PRIu64 "ms" PROBE_SLOW_TEXT "%s",
+		(void)err_set(&err, 0, "took %" PRIu64 "ms, but the limit is %s",
 			      result->took_us / 1000,
 			      num_duration_text(spec->max_latency_ms, time));
 		probe_warn(result, PROBE_WARNING_SLOW, CAUSE_SLOW, err.text);

@@ -268,7 +268,7 @@ static void judge_hop(struct hop *h)
 		h->result.outcome = PROBE_DEGRADED;
 		h->result.cause.kind = CAUSE_PARTIAL;
 		h->result.warnings = 1U << PROBE_WARNING_PARTIAL;
-		(void)err_set(&h->result.detail, 0, "%zu of %zu" PROBE_PARTIAL_TEXT "%s", failed,
+		(void)err_set(&h->result.detail, 0, "%zu of %zu addresses failed: %s", failed,
 			      tried, failures.text);
 	} else if (good != NULL || unchecked != NULL) {
 		h->result = good != NULL ? *good : *unchecked;

@@ -22,14 +22,11 @@ static const char *const vote_names[] = { [PROBE_VOTE_PASSING] = "passing",
 					  [PROBE_VOTE_UNCONFIRMED] = "unconfirmed",
 					  [PROBE_VOTE_FAILING] = "failing" };
 
-static const struct {
-	enum event_cause_kind cause;
-	const char *text;
-} warnings[PROBE_WARNINGS] = {
-	[PROBE_WARNING_PARTIAL] = { CAUSE_PARTIAL, PROBE_PARTIAL_TEXT },
-	[PROBE_WARNING_CERTIFICATE] = { CAUSE_CERTIFICATE, PROBE_CERTIFICATE_TEXT },
-	[PROBE_WARNING_SLOW] = { CAUSE_SLOW, PROBE_SLOW_TEXT },
-	[PROBE_WARNING_INTERMITTENT] = { CAUSE_INTERMITTENT, PROBE_INTERMITTENT_TEXT },
+static const enum event_cause_kind warning_causes[PROBE_WARNINGS] = {
+	[PROBE_WARNING_PARTIAL] = CAUSE_PARTIAL,
+	[PROBE_WARNING_CERTIFICATE] = CAUSE_CERTIFICATE,
+	[PROBE_WARNING_SLOW] = CAUSE_SLOW,
+	[PROBE_WARNING_INTERMITTENT] = CAUSE_INTERMITTENT,
 };
 
 void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
@@ -44,11 +41,10 @@ void probe_health_restore(struct probe_health *h, enum peer_state state, bool wa
 		h->warnings.state = PEER_DOWN;
 }
 
-void probe_health_restore_warnings(struct probe_health *h, struct span output)
+void probe_health_restore_warnings(struct probe_health *h, uint64_t warnings)
 {
-	for (unsigned i = 0; i < PROBE_WARNINGS && output.len > 0; i++)
-		if (memmem(output.data, output.len, warnings[i].text, strlen(warnings[i].text)) !=
-		    NULL) {
+	for (unsigned i = 0; i < PROBE_WARNINGS; i++)
+		if (warnings & 1U << i) {
 			h->reasons[i].state = PEER_DOWN;
 			h->reported |= 1U << i;
 		}
@@ -66,7 +62,7 @@ static void add_recent(struct probe_health *h, struct probe_result *result, bool
 	while (h->failures.state == PEER_DOWN && (h->recent & 3) == 3)
 		h->recent >>= 1;
 	failed = __builtin_popcountll(h->recent & ((UINT64_C(1) << RECENT) - 1));
-	(void)err_set(&text, 0, "%d of %u" PROBE_INTERMITTENT_TEXT, failed, h->recent_count);
+	(void)err_set(&text, 0, "%d of %u recent checks failed", failed, h->recent_count);
 	if (is_good &&
 	    (was_intermittent ? failed > FEW || h->recent_count < RECENT : failed >= MANY))
 		probe_warn(result, PROBE_WARNING_INTERMITTENT, CAUSE_INTERMITTENT, text.text);
@@ -160,7 +156,7 @@ enum event_cause_kind probe_health_new_warning(const struct probe_health *h)
 {
 	for (unsigned i = 0; i < PROBE_WARNINGS; i++)
 		if (h->reasons[i].state == PEER_DOWN && (h->present & ~h->reported & 1U << i))
-			return warnings[i].cause;
+			return warning_causes[i];
 	return CAUSE_NONE;
 }
 

@@ -70,8 +70,8 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 /* Return whether the warnings have lasted long enough to be reported. */
 bool probe_health_is_degraded(const struct probe_health *h);
 
-/* Mark the warnings as reported that the output of an earlier event describes. */
-void probe_health_restore_warnings(struct probe_health *h, struct span output);
+/* Mark the set of warnings of an earlier event as reported. */
+void probe_health_restore_warnings(struct probe_health *h, uint64_t warnings);
 
 /*
  * Return the cause of a lasting warning that has not been reported yet, or CAUSE_NONE. A warning is

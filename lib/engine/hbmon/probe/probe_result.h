@@ -16,7 +16,10 @@ enum probe_outcome {
 	PROBE_UNCHECKED
 };
 
-/* The reasons for PROBE_DEGRADED, by precedence. A set has the bit 1 << reason for each. */
+/*
+ * The reasons for PROBE_DEGRADED, by precedence. A set has the bit 1 << reason for each. Sets are
+ * stored in the journal, so the numbers must not change.
+ */
 enum probe_warning {
 	PROBE_WARNING_PARTIAL,
 	PROBE_WARNING_CERTIFICATE,
@@ -27,12 +30,6 @@ enum probe_warning {
 enum {
 	PROBE_WARNINGS = PROBE_WARNING_INTERMITTENT + 1
 };
-
-/* The words that identify each warning in a detail, and thus in the output of a stored event. */
-#define PROBE_PARTIAL_TEXT " addresses failed: "
-#define PROBE_CERTIFICATE_TEXT "a certificate expires at "
-#define PROBE_SLOW_TEXT ", but the limit is "
-#define PROBE_INTERMITTENT_TEXT " recent checks failed"
 
 /* The component that has failed. The numbers are shared between monitors. */
 enum probe_blame {

@@ -198,6 +198,7 @@ static void report_degraded(struct entry *e)
 	e->is_degraded = true;
 	probe_health_mark_reported(&e->health);
 	(void)subject_degrade(subject_of(e), cause.kind == CAUSE_NONE ? e->last.cause : cause,
+			      e->last.warnings,
 			      describe(e, e->last.detail.text, &output)); /* the subject is up */
 }
 
@@ -468,7 +469,7 @@ static void start_entry(struct probe_table *t, struct entry *e, const struct ent
 				     subject->suppression.state == PEER_DOWN, e->is_degraded);
 		e->health.is_blind = event_lacks_evidence(&last);
 		if (e->is_degraded)
-			probe_health_restore_warnings(&e->health, last.output);
+			probe_health_restore_warnings(&e->health, last.warnings);
 	}
 	if (old != NULL)
 		e->history = old->history;

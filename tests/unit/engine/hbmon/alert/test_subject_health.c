@@ -119,7 +119,7 @@ static void test_subject_health__a_degraded_subject_is_a_warning_with_its_reason
 	(void)state;
 	change(&f, PEER_UP);
 	assert_true(subject_degrade(f.subject, (struct event_cause){ .kind = CAUSE_MISCONFIGURED },
-				    SPAN_LITERAL("why")));
+				    0, SPAN_LITERAL("why")));
 	e = subject_last_event(f.subject);
 	shared.details =
 		subject_health_observe(f.subject, &e, ALERT_DEGRADED, &room).failure.details;

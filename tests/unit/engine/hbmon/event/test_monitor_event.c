@@ -20,6 +20,7 @@ static void test_monitor_event__save_and_load_round_trip(void **state)
 			   .output = SPAN_LITERAL("x\0y\n\\"),
 			   .condition = SUPPRESSION_CONDITION_FLAPPING,
 			   .incarnation = UINT64_MAX,
+			   .warnings = 5,
 			   .is_announced = 1 };
 	struct event *again;
 	struct out out;
@@ -41,6 +42,7 @@ static void test_monitor_event__save_and_load_round_trip(void **state)
 	assert_int_equal(again->cause.kind, CAUSE_EXIT);
 	assert_int_equal(again->cause.status, 3);
 	assert_int_equal(again->announced, PEER_UNKNOWN);
+	assert_int_equal(again->warnings, 5);
 	assert_int_equal(again->is_announced, 1);
 	event_release(again);
 	for (size_t size = 0; size < line.len; size++) {
@@ -94,7 +96,7 @@ static void check_columns(const char *saved_state, const char *saved_cause, cons
 
 	(void)snprintf(line, sizeof(line),
 		       "0\ta\t%s\t-\t%s\t0\t0\t-\t\t-\t-\t0\t0\tsender\t"
-		       "0\t-\t0\t0\t0\t0\t0\t0\t-\t0\t0\t0\t0",
+		       "0\t-\t0\t0\t0\t0\t0\t0\t-\t0\t0\t0\t0\t0",
 		       saved_state, saved_cause);
 	loaded = event_load(span_str(line));
 	if (state == NULL) {
