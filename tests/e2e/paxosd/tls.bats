@@ -437,7 +437,7 @@ start_nginx()
 	printf '%s\n' 'tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem' \
 		'data = b' 'listen-client = 127.0.0.1:0' "cluster = $(list_of_store)" >paxosd.conf
 	run ! paxosd --config paxosd.conf
-	assert_output_has 'hint: specify a client certificate with --join-cert'
+	assert_output_has 'hint="specify a client certificate with --join-cert'
 	run -77 "${check[@]}" --join-cert expired.pem --join-key expired.key
 	run -64 "${check[@]}" --join-key proxy.key
 	printf '%s\n' 'join-cert = proxy.pem' 'join-key = proxy.key' >>paxosd.conf

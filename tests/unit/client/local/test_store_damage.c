@@ -115,7 +115,7 @@ static bool ask(const char *url, struct buf *out)
 		store_free(s);
 	}
 	if (result != STORE_DONE &&
-	    (result != STORE_LOST || (r < 0 && r != -EBADMSG) || !strstr(err.text, "--new-store")))
+	    (result != STORE_LOST || (r < 0 && r != -EBADMSG) || !strstr(err.hint, "--new-store")))
 		fail_msg("not reported as corrupt: %s", err.text);
 	return result == STORE_DONE;
 }
