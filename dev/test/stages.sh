@@ -130,13 +130,14 @@ stage()
 	seconds_sum=$((seconds_sum + seconds))
 }
 
-# Print the skipped tests with their reasons, the failed tests with their causes and the commands
+# Print one line for each reason to skip, the failed tests with their causes and the commands
 # that rerun them, and finally `N passed, N failed`. Fail if a test has failed.
 summarize()
 {
-	LC_ALL=C sort "$logs/skipped" | awk -F '\t' '
-		$1 FS $2 != last { print "skipped in " $1 ": " $2 }
-		{ print "    " $3; last = $1 FS $2 }'
+	if [ -s "$logs/skipped" ]; then
+		cut -f 2 "$logs/skipped" | LC_ALL=C sort | uniq -c | sed 's/^ *//; s/ / skipped: /'
+		echo "the skipped tests are listed in $logs/skipped"
+	fi
 	# A CI system may show only the end of a long output.
 	[ ! -f "$logs/failed" ] || head -n 120 "$logs/failed"
 	echo "$passed_sum $failed_sum $skipped_sum $seconds_sum" >"$logs/totals"
@@ -146,5 +147,4 @@ summarize()
 }
 
 mkdir -p "$logs"
-: >"$logs/skipped"
 trap 'exit 130' INT TERM

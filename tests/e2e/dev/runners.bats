@@ -51,9 +51,24 @@ stages_make()
 	assert_output_has '    not ok 3 - c'
 	assert_output_has '    # why'
 	assert_output_has $'\nlint: 1 passed, 0 failed, '
-	assert_output_has $'skipped in check-unit: d\n'
+	assert_output_has $'1 skipped: d\n'
 	[ "${lines[-1]}" = '4 passed, 1 failed' ]
 	grep -q 'not ok 3' build/log/check-unit.log
+}
+
+# bats test_tags=ci
+@test "stages: each reason for skipping gets one line, and the names are in the log" {
+	printf '%s\n' 'ok 1 alpha # skip needs root' 'ok 2 - beta # SKIP' >tap
+	stages_make 'one two:' '	@cat tap'
+	run -0 "$dev/test/stages" one two
+	assert_output_has $'\n2 skipped: needs root\n2 skipped: no reason given\n'
+	assert_output_has build/log/skipped
+	[[ $output != *alpha* ]]
+	run -0 "$dev/test/stages" --continue one
+	assert_output_has $'\n3 skipped: needs root\n'
+	grep -x $'two\tneeds root\talpha' build/log/skipped
+	run -0 "$dev/test/stages" all
+	[[ $output != *log/skipped* ]]
 }
 
 # bats test_tags=ci
