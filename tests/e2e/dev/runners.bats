@@ -205,6 +205,46 @@ stages_make()
 	assert_output_has $'not reached:\n    make long COST=6'
 }
 
+# long_table ROW...: prepare for runs of one stage each, which append its ONLY to the file `ran`.
+long_table()
+{
+	mkdir -p dev/test path
+	echo 0 >clock
+	stub date "cat '$PWD/clock'"
+	stages_make 'test-programs:' 'list-fuzzers:' '	@seq 30' 'one:' \
+		'	@echo $$(($$(cat clock) + 60)) >clock; echo $(ONLY) | tr , "\n" >>ran'
+	printf '%s\n' "$@" >dev/test/test-long.txt
+}
+
+# long_runs COUNT [TOOL]
+long_runs()
+{
+	for _ in $(seq "$1"); do
+		PATH=$PWD/path:$PATH "$dev/test/test-long" 1 "${@:2}"
+	done
+}
+
+@test "test-long: begins with the stage that ran least recently, whatever its kind or seed" {
+	long_table 'a 8 - one ONLY='{1,2,3}' SEED=%s' 'b 1 - one ONLY=4'
+	long_runs 8
+	[ "$(head -n 4 ran | sort | xargs)" = '1 2 3 4' ]
+	[ "$(head -n 4 ran)" = "$(tail -n 4 ran)" ]
+}
+
+@test "test-long: groups the fuzzers that ran least recently" {
+	long_table 'a 1 * one ONLY=%f SEED=%s'
+	long_runs 5
+	[ "$(head -n 30 ran | sort -n)" = "$(seq 30)" ]
+	[ "$(tail -n +31 ran | sort -n)" = "$(seq 30)" ]
+}
+
+@test "test-long: a stage that TOOL has narrowed does not count as the whole stage" {
+	long_table 'a 8 * one ONLY=unit' 'b 1 - one ONLY=other'
+	long_runs 1 rpc
+	long_runs 2
+	[ "$(xargs <ran)" = 'unit unit other' ]
+}
+
 # --- dev/test/unit-main and dev/test/run-programs
 
 # unit_test NAME: write standard input to tests/unit/NAME.c and compile it.
