@@ -152,6 +152,16 @@ FORCE:
 $(B)/%_avx2.o: ALL_CFLAGS += $(if $(X86),-mavx2)
 $(B)/%_avx512.o: ALL_CFLAGS += $(if $(X86),-mavx512f -mavx512bw)
 $(B)/%_gfni.o: ALL_CFLAGS += $(if $(X86),-mavx512f -mavx512bw -mgfni)
+# $(call probe,HEADER,FUNCTIONS): -DLACKS_FUNCTION, in upper case, for each function that the header
+# does not declare. A version number would not show what a distribution has backported.
+probe = $(shell for f in $(2); do echo "void probe(void) { (void)$$f; }" | \
+                $(CC) $(CPPFLAGS) $(CFLAGS) $(PKG_CFLAGS) -w -include $(1) -fsyntax-only -x c - 2>/dev/null || \
+                echo -DLACKS_$$f | tr a-z A-Z; done)
+$(B)/lib/storage/rows.o: ALL_CFLAGS += $(call probe,sqlite3.h,sqlite3_total_changes64)
+$(B)/lib/engine/tpc-coord/participant/sql/sqlite_work.o: ALL_CFLAGS += \
+	$(call probe,sqlite3.h,sqlite3_changes64 sqlite3_total_changes64 sqlite3_error_offset)
+$(B)/lib/net/grpc/grpc_connection.o: ALL_CFLAGS += $(call probe,nghttp2/nghttp2.h, \
+	nghttp2_session_change_extpri_stream_priority nghttp2_option_set_stream_reset_rate_limit)
 $(B)/%.o: %.c $(B)/flags | $(PROTO:%=%.h)
 	@mkdir -p $(@D)
 	$(say) CC $<

@@ -39,6 +39,11 @@
 
 #include "base/banned.h"
 
+/* Before SQLite 3.37, the count wraps at 32 bits. It is only compared for equality. */
+#ifdef LACKS_SQLITE3_TOTAL_CHANGES64
+#define sqlite3_total_changes64 sqlite3_total_changes
+#endif
+
 enum {
 	POLL_MS = 1000, /* longest wait without an inotify event */
 	NAMES_MS = 100, /* minimum interval between checks for removed files */

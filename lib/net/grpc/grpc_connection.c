@@ -340,15 +340,25 @@ static void limit_streams(struct grpc_connection *reading)
 		grpc_connection_close(victim);
 }
 
+/* Make the stream take turns, so that a large response does not delay the others. */
+static void interleave(struct grpc_connection *c, const struct grpc_stream *s)
+{
+#ifndef LACKS_NGHTTP2_SESSION_CHANGE_EXTPRI_STREAM_PRIORITY
+	const nghttp2_extpri priority = { .urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1 };
+
+	(void)nghttp2_session_change_extpri_stream_priority(c->session, s->id, &priority, 1);
+#else
+	(void)c, (void)s; /* that is the default with the priorities of RFC 7540 */
+#endif
+}
+
 static struct grpc_stream *start_call(struct grpc_connection *c, const nghttp2_frame *frame)
 {
-	/* Incremental streams take turns, so that a large response does not delay the others. */
-	const nghttp2_extpri priority = { .urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1 };
 	const struct grpc_server_config *config = &c->server->config;
 	struct grpc_stream *s = grpc_stream_new(c, frame->hd.stream_id);
 
 	(void)nghttp2_session_set_stream_user_data(c->session, s->id, s); /* the stream exists */
-	(void)nghttp2_session_change_extpri_stream_priority(c->session, s->id, &priority, 1);
+	interleave(c, s);
 	limit_streams(c);
 	if (!http_handover_admit(c->carrier)) {
 		grpc_stream_finish(s, GRPC_FAILED_PRECONDITION, HTTP_TLS_REQUIRED);
@@ -480,7 +490,9 @@ static void on_open(void *arg, struct http_request *carrier)
 	static const nghttp2_settings_entry settings[] = {
 		{ NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_STREAMS_MAX },
 		{ NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_HTTP_HEAD_BYTES },
+#ifndef LACKS_NGHTTP2_SESSION_CHANGE_EXTPRI_STREAM_PRIORITY
 		{ NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1 },
+#endif
 	};
 	struct grpc_server *server = arg;
 	struct grpc_connection *c = mem_zalloc(1, sizeof(*c));
@@ -522,8 +534,10 @@ void grpc_connection_prepare(struct grpc_server *server)
 	nghttp2_option_set_no_http_messaging(server->options, 1);
 	nghttp2_option_set_no_auto_window_update(server->options, 1);
 	nghttp2_option_set_no_closed_streams(server->options, 1);
+#ifndef LACKS_NGHTTP2_OPTION_SET_STREAM_RESET_RATE_LIMIT
 	/* The meter replaces this limit, which would stop a client that cancels 1,000 watches. */
 	nghttp2_option_set_stream_reset_rate_limit(server->options, UINT32_MAX, UINT32_MAX);
+#endif
 	server->handover = (struct http_handover){ .on_open = on_open,
 						   .arg = server,
 						   .on_input = on_input,

@@ -19,6 +19,17 @@
 
 #include "base/banned.h"
 
+/* Before SQLite 3.37, counts have 32 bits. Before 3.38, an error has no position. */
+#ifdef LACKS_SQLITE3_TOTAL_CHANGES64
+#define sqlite3_total_changes64 sqlite3_total_changes
+#endif
+#ifdef LACKS_SQLITE3_CHANGES64
+#define sqlite3_changes64(db) ((uint32_t)sqlite3_changes(db))
+#endif
+#ifdef LACKS_SQLITE3_ERROR_OFFSET
+#define sqlite3_error_offset(db) (-1)
+#endif
+
 enum {
 	BATCH_BYTES = 256 << 10,
 	ROW_BYTES = 64 << 20,
