@@ -13,6 +13,14 @@
 
 #include "base/banned.h"
 
+static const char *check_cluster(const char *text)
+{
+	static struct err err; /* the caller uses the reason before it validates another value */
+	struct cluster_members members;
+
+	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text : NULL;
+}
+
 #define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct paxosd_config, field)
 #define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct paxosd_config, field)
 #define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct paxosd_config, field)
@@ -70,7 +78,7 @@ const struct opt run_options[] = {
 	  .help = "address to listen on for peers (default: from the member list)",
 	  TEXT(listen_peer) },
 	{ .name = "cluster", .letter = 'c', .argument = "NAME=ADDRESS,...",
-	  .validate = settings_check_cluster,
+	  .validate = check_cluster,
 	  .help = "names and peer addresses of the members",
 	  TEXT(cluster) },
 	{ .name = "join-cert", .argument = "FILE", .hint = OPT_HINT_FILE,

@@ -43,14 +43,6 @@ const char *settings_check_origin(const char *text)
 	return "not an origin such as http://localhost:3000";
 }
 
-const char *settings_check_cluster(const char *text)
-{
-	static struct err err; /* the caller uses the reason before it validates another value */
-	struct cluster_members members;
-
-	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text : NULL;
-}
-
 const char *settings_check_protocol(const char *text)
 {
 	for (size_t i = 0; core_protocols[i] != NULL; i++)

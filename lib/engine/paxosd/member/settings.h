@@ -40,7 +40,6 @@ struct settings {
 const char *settings_check_name(const char *text);
 const char *settings_check_address(const char *text);
 const char *settings_check_origin(const char *text);
-const char *settings_check_cluster(const char *text);
 const char *settings_check_protocol(const char *text);
 
 /*
