@@ -85,6 +85,12 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
+static const struct opt_group groups[] = {
+	{ .title = "Command and result", .first = "command" },
+	{ .title = "Attempts", .first = "retries" },
+	{ .title = NULL },
+};
+
 const struct opt_verb step_verb = {
 	.name = "step",
 	.summary = "Run one step of the enclosing run, unless it is done already.",
@@ -94,6 +100,7 @@ const struct opt_verb step_verb = {
 	.command_at = 2,
 	.needs_dashes = true,
 	.options = options,
+	.groups = groups,
 	.config = &config,
 	.run = run_step,
 	.page = "once-step",
