@@ -168,7 +168,8 @@ CONTROL = [
         if ! cmp -s db conf; then once step copy -- act copy cp db conf; changed=true; fi
         once step check -- act check
         if $changed; then once step reload -- act reload; fi
-        """, Edit("restore the test's answer", "! cmp -s db conf", "true", is_required=False)),
+        """, Edit("if a test or a list has changed", "! cmp -s db conf", "true",
+                  is_required=False)),
     Construct("variable whose value changes", """
         export release=$(ls | wc -l)
         once step unpack -c 'act unpack cp db "v$release"'

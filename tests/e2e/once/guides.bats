@@ -49,9 +49,16 @@ databases()
 		WHERE datname ~ '^shop' ORDER BY 1"
 }
 
-@test "once: the guide to dumping and restoring works" {
+# follow NAME: run the guide of this name, with the server as the clients' default.
+follow()
+{
 	"$HOLDFAST_SOURCE/dev/test/run-guide" \
-		--host "db=env HOME=$PWD PGHOST=$PGHOST PGPORT=$PGPORT PGUSER=$PGUSER" "$guide"
+		--host "db=env HOME=$PWD PGHOST=$PGHOST PGPORT=$PGPORT PGUSER=$PGUSER" \
+		"${guide%/*}/$1.md"
+}
+
+@test "once: the guide to dumping and restoring works" {
+	follow dump-and-restore
 }
 
 @test "once: a rejected copy is never used, and the next one has the newer rows" {
