@@ -84,9 +84,9 @@ sets_failover_wait()
 @test "stores: passwords in the notations of psql and redis-cli are hidden" {
 	for store in 'host=h password=s3cret' "host=::1 password = 'a@ s3cret'"; do
 		run -64 env HOLDFAST_STORE="$store" dlock x -- true
-		[[ $output == *'not a URL'*hint:* && $output != *s3cret* ]]
+		[[ $output == *'not a URL'*'use postgres://'* && $output != *s3cret* ]]
 		run -64 dlock -s "$store" x -- true
-		[[ $output == *'not a URL'*hint:* && $output != *s3cret* ]]
+		[[ $output == *'not a URL'*'use postgres://'* && $output != *s3cret* ]]
 	done
 	for store in 'host=h password=s3cret' redis://s3cret@h rediss://s3cret@h:1 \
 		'postgres://h?pass%77ord=s3cret' 'postgres://h?ss%6Cpassword=s3cret'; do
