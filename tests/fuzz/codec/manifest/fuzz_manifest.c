@@ -90,7 +90,9 @@ static void check_entry(const struct manifest_reader *reader, const struct manif
 			continue;
 		fuzz_require(e->digest_size == digest_alg(id)->size);
 		for (int style = MANIFEST_UNTAGGED; style <= MANIFEST_TAGGED; style++) {
-			struct manifest_reader fresh = { .is_zero = reader->is_zero };
+			/* A first entry that looks like gpg's groups of digits is refused. */
+			struct manifest_reader fresh = { .is_zero = reader->is_zero,
+							 .has_entry = true };
 			struct span record =
 				written((enum manifest_style)style, reader->is_zero, id, e, bytes);
 
