@@ -213,22 +213,21 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 	const char *name = operands.items[0];
 	bool is_number = name[0] != '\0' && name[strspn(name, "0123456789")] == '\0';
 
-	if (c->command != NULL && operands.count > 1)
+	if ((c->command != NULL) != (operands.count > 1))
+		return true;
+	if (c->command != NULL)
 		log_error("%s: cannot run both --command and %s", name, operands.items[1]);
-	else if (c->command == NULL && operands.count == 1 && is_number)
+	else if (is_number)
 		log_error_hint(
-			LOG_TEXT(
-				"cannot lock file descriptor %s: a lock needs a name and a command",
-				name),
-			"to run an executable script under the lock 'job', begin it with: "
-			"[ \"${DLOCK_NAME-}\" = job ] || "
-			"exec dlock %sjob -- \"$(realpath \"$0\")\" \"$@\"",
+			LOG_TEXT("cannot lock descriptor %s: a lock needs a name and a command",
+				 name),
+			"to lock a whole executable script, keep your options and begin it with: "
+			"[ \"${LOCKED-}\" = job ] || exec env LOCKED=job "
+			"dlock %sjob -- \"$(realpath \"$0\")\" \"$@\"; unset LOCKED",
 			c->is_try ? "-n " : "");
-	else if (c->command == NULL && operands.count == 1)
+	else
 		log_error_hint(LOG_TEXT("%s: missing command", name),
 			       "use dlock NAME -- COMMAND, or dlock acquire NAME in a script");
-	else
-		return true;
 	return false;
 }
 

@@ -208,13 +208,25 @@ busy()
 @test "dlock: a descriptor, as in flock -n 9, gets a hint that locks the script" {
 	run -64 dlock 9 true
 	run -64 dlock -w 5 200
-	[[ $output == *DLOCK_NAME* ]]
+	[[ $output == *'keep your options'* ]]
 	run -64 dlock -n 9
 	printf '%s\n' '#!/bin/sh -u' "${output##*with: }" 'echo "$1"; dlock -n job -- true' >script
 	chmod +x script
 	HOLDFAST_STORE="local:$PWD/store.db" run -75 sh script 'a  b'
 	[ "${lines[0]}" = 'a  b' ]
 	dlock -s "local:$PWD/store.db" -n 9 -- true # a number is still a valid name
+}
+
+@test "dlock: a script with that line does not rely on a lock that another process took" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -64 dlock -n 9
+	printf '%s\n' '#!/bin/sh -u' "${output##*with: }" '"$@"' >script
+	chmod +x script
+	run -75 dlock --shared job -- ./script touch ran
+	run -75 ./script ./script touch ran
+	[ ! -e ran ]
+	./script touch ran
+	[ -e ran ]
 }
 
 @test "dlock: -s selects the store, unlike in flock" {
