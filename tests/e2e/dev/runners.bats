@@ -231,6 +231,15 @@ long_runs()
 	[ "$(head -n 4 ran)" = "$(tail -n 4 ran)" ]
 }
 
+@test "test-long: a stage that has failed is not put behind those that passed" {
+	long_table 'a 1 - one ONLY=good'
+	long_runs 1
+	echo 'a 1 - one missing ONLY=bad -k' >>dev/test/test-long.txt
+	run -1 long_runs 1
+	run -1 long_runs 1
+	[ "$(xargs <ran)" = 'good bad bad' ]
+}
+
 @test "test-long: groups the fuzzers that ran least recently" {
 	long_table 'a 1 * one ONLY=%f SEED=%s'
 	long_runs 5
