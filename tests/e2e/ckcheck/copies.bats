@@ -399,3 +399,31 @@ scrub_backup()
 		attach 2222-2222; ! ckcheck status --exit-code -C ../b --state b.state S'
 	assert_output_has ' 0.0% verified'
 }
+
+@test "ckcheck: warns if the verifications may be those of another exFAT disk" {
+	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
+	unshare -mpf losetup -f && [ -w /dev/fuse ] || skip 'no disk can be mounted'
+	make_archive
+	mkdir ../b
+	# The end of the namespaces stops the FUSE daemons and frees the loop devices.
+	unshare -mpf --mount-proc sh -ec 'mount -t tmpfs -o mode=755 none /run
+		attach() {
+			truncate -s 4M "$1"; mkfs.exfat "$1"
+			mount -t exfat-fuse -o loop,umask=022 "$1" ../b; cp -r p ../b
+		}
+		scrub() { ckcheck scrub -q -b 5% -C ../b --state "$1" S; }
+		attach one; scrub b.state 2>>quiet; umount ../b
+		attach two; scrub b.state 2>scrub.err
+		ckcheck status -C ../b --state b.state S 2>status.err
+		for _ in 1 2; do scrub ../b/state; done 2>>quiet
+		mkdir -p /run/udev/data
+		echo E:ID_FS_UUID=2222-2222 >"/run/udev/data/b$(mountpoint -d ../b)"
+		for _ in 1 2; do scrub udev.state; done 2>>quiet
+		umount ../b
+		# Like SMB, ramfs has neither trusted inodes nor a block device.
+		mount -t ramfs -o mode=755 none ../b; cp -r p ../b
+		for _ in 1 2; do scrub share.state; done 2>>quiet'
+	diff /dev/null quiet
+	grep 'hint: keep the state on the disk' scrub.err
+	grep 'hint: keep the state on the disk' status.err
+}

@@ -135,6 +135,12 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 	}
 	if (relation != TREE_SAME)
 		manifest_edit_forget_history(l);
+	else if (l->history.tree.path != 0 && state_tree_is_ambiguous(l->state))
+		log_warning_hint(
+			LOG_TEXT("cannot identify this disk: udev has no serial number for it, so "
+				 "the verifications in %s may be those of another disk",
+				 l->state),
+			"keep the state on the disk itself, with --state FILE");
 	l->history.tree = here;
 	return true;
 }

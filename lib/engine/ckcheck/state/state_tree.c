@@ -107,6 +107,20 @@ struct state_tree state_tree_here(const char *state)
 	return tree;
 }
 
+bool state_tree_is_ambiguous(const char *state)
+{
+	const int fd = subtree_open(&subtree_own, ".", O_PATH | O_DIRECTORY);
+	struct stat tree, file;
+	/* A file system without a block device, such as SMB or sshfs, has the major number 0. */
+	const bool is_disk = fd >= 0 && fstat(fd, &tree) == 0 && major(tree.st_dev) != 0;
+	const bool is_ambiguous =
+		is_disk && !stamp_is_dependable(&subtree_own, ".") && identify_volume(fd) == 0 &&
+		(subtree_stat(&subtree_own, state, &file) < 0 || file.st_dev != tree.st_dev);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return is_ambiguous;
+}
+
 enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then)
 {
 	if (then->path == 0)

@@ -28,6 +28,12 @@ uint64_t state_tree_home(const char *state);
 /* Describe the working directory as the tree of the state file with this absolute path. */
 struct state_tree state_tree_here(const char *state);
 
+/*
+ * Return whether the working directory is on a disk that another one could replace unnoticed: it
+ * has neither stable inodes nor a known serial number, and does not hold the state file.
+ */
+bool state_tree_is_ambiguous(const char *state);
+
 /* Compare two trees, whatever their homes are. */
 enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then);
 
