@@ -34,6 +34,9 @@ for node in "${nodes[@]}"; do
 	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" & pids+=($!)
 done
 for pid in "${pids[@]}"; do wait "$pid" || status=1; done
+find -H "${nodes[@]}" -printf '%D:%i ./%P\0' 2>/dev/null | LC_ALL=C sort -z >"$tmp/inodes" || exit
+read -rd '' _ path < <(LC_ALL=C uniq -zd "$tmp/inodes") &&
+	{ echo "${0##*/}: two nodes share ${path@Q} through a link or a mount" >&2; exit 1; }
 printf '%s\n' "node@$ring file:{}" "  put ring $ring" | tpc-coord run --log tpc - ||
 	{ status=$?; tpc-coord recover --log tpc --timeout 5s; } # release a killed run's locks
 exit $status

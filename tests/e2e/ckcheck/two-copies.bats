@@ -108,7 +108,28 @@ configure_as_in_guide()
 	start_nodes 20
 	rmdir n2
 	ln -s n1 n2
-	run ! "$script" 'n*'
+	run -1 "$script" 'n*'
+	assert_output_has 'two nodes share'
+}
+
+@test "two-copies.sh: hard links are not two copies, but are allowed within a node" {
+	start_nodes 20
+	ln n1/data/1 n1/link
+	touch n{1,2}/$'two\nlines'
+	ln n1/data/2 snapshot
+	"$script" 'n[12]'
+	ln -f n1/data/7 n2/data/7
+	run -1 "$script" 'n[12]'
+	assert_output_has "two nodes share './data/7'"
+}
+
+@test "two-copies.sh: a directory that is mounted in two nodes is not two copies" {
+	unshare -m mount --bind . . 2>/dev/null || skip 'nothing can be mounted'
+	start_nodes 20
+	mkdir n2/data
+	run -1 unshare -m sh -c 'mount --bind n1/data n2/data && "$@"' sh "$script" 'n*'
+	assert_output_has 'two nodes share'
+	has_share n3
 }
 
 @test "two-copies.sh: refuses a path that the ring or another line could overwrite" {
