@@ -201,11 +201,10 @@ finish_copy()
 	paxosctl put -s "$b" --lease "$(paxosctl lease -s "$b" grant 1h | cut -f 1)" kept 1
 	paxosctl put -s "$a" --lease "$(paxosctl lease -s "$a" grant 9h | cut -f 1)" longer 1
 	paxosctl put -s "$b" --lease "$(lease_of "$b" kept)" longer 1
-	# A shard that only the destination has would be added to the counter.
-	dcount set -s "$a" visits 5
+	# The destination's main key would be added to the counter forever, but its shard expires.
+	dcount limit -s "$a" --per 1h visits 9
+	dcount set -s "$b" visits 5
 	dcount limit -s "$b" --per 1h visits 9
-	paxosctl put -s "$b" -x "$(printf 'holdfast/count/visits\0%s' 000001 | od -An -v -tx1 |
-		tr -d ' \n')" 37
 	contents "$b" >before
 	run_tool paxosctl copy --json "$a" "$b"
 	assert_status 1
@@ -214,7 +213,7 @@ finish_copy()
 	contents "$b" | cmp - before
 	paxosctl copy --overwrite "$a" "$b"
 	[ "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" = 'red null' ]
-	[ "$(dcount get -s "$b" visits)" = 6 ]
+	[ "$(dcount get -s "$b" visits)" = 2 ]
 }
 
 @test "copy: --overwrite raises a sequence, but never lowers one" {

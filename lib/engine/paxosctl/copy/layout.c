@@ -11,10 +11,6 @@
 
 #include "base/banned.h"
 
-enum {
-	FIRST_TEMPORARY_SHARD = 1000000
-};
-
 /* Return a key as the tools of its namespace see it. */
 static struct span inner_key(struct span key)
 {
@@ -55,16 +51,6 @@ struct span layout_counter_of(struct span key)
 	bool is_counter = span_starts(inner_key(key), SPAN_LITERAL("holdfast/count/"));
 
 	return span_of(key.data, is_counter ? span_find(key, '\0') : 0);
-}
-
-bool layout_is_temporary_shard(struct span key)
-{
-	size_t name_size = layout_counter_of(key).len;
-	uint64_t shard;
-
-	return name_size > 0 && name_size < key.len &&
-	       num_parse(span_from(key, name_size + 1), FIRST_TEMPORARY_SHARD, UINT64_MAX,
-			 &shard) == 0;
 }
 
 const char *layout_request_of(struct span key, struct span *name)

@@ -30,9 +30,6 @@ enum layout_kind layout_kind_of(const struct kv_item *item);
 /* Return the main key of the counter to which key belongs, or an empty span for other keys. */
 struct span layout_counter_of(struct span key);
 
-/* Return whether key is a shard that expires on its own, as those of dcount limit --per do. */
-bool layout_is_temporary_shard(struct span key);
-
 /*
  * If key is the record, the output or a step of a request, return the request's kind, as for
  * request_record_init, and set *name to its idempotency key. Otherwise, return NULL.

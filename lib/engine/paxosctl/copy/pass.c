@@ -1,6 +1,6 @@
 /*
- * Keys that only the destination has are ignored, unless they are shards of a counter that the
- * source has too. They would change its value, so they count as differences.
+ * Keys that only the destination has are ignored, except for the main key of a counter of which the
+ * source has only shards. That key would change the value permanently, so it is a difference.
  *
  * The key order puts the output of a request before its record, so an interrupted copy never leaves
  * a record whose output is missing.
@@ -31,7 +31,6 @@ struct pass {
 	enum pass_kind kind;
 	struct pass_counts counts;
 	struct copy_batch batch;
-	struct buf counter; /* the counter of the latest source key, if any */
 	struct buf judged; /* the counter to which is_ahead applies */
 	bool is_ahead;
 	uint64_t seen; /* source keys so far */
@@ -257,8 +256,6 @@ static enum exit_code visit_source(struct pass *p, const struct kv_item *from,
 
 	p->seen++;
 	p->counts.modified += from->mod_revision > p->c->start.revision;
-	buf_reset(&p->counter);
-	buf_add(&p->counter, layout_counter_of(from->key));
 	if (kind == LAYOUT_ACTIVE) {
 		p->counts.active++;
 		print(p, "in-use", from->key);
@@ -279,12 +276,8 @@ static enum exit_code visit_source(struct pass *p, const struct kv_item *from,
 static enum exit_code visit_destination(struct pass *p, const struct kv_item *to,
 					const struct kv_item *next)
 {
-	struct span counter = layout_counter_of(to->key);
-
-	if (counter.len == 0 || layout_is_temporary_shard(to->key))
-		return EXIT_YES;
-	if (span_equal(counter, buf_span(&p->counter)) ||
-	    (next != NULL && span_equal(counter, layout_counter_of(next->key))))
+	/* The main key of a counter sorts directly before its shards. */
+	if (next != NULL && span_equal(to->key, layout_counter_of(next->key)))
 		return resolve(p, to->key, NULL, to);
 	return EXIT_YES;
 }
@@ -317,7 +310,6 @@ enum exit_code pass_run(struct pass_context *c, enum pass_kind kind, struct pass
 	struct pass p = { .c = c,
 			  .kind = kind,
 			  .batch.to = &c->to,
-			  .counter = BUF_INIT(LIMIT_KV_KEY_BYTES),
 			  .judged = BUF_INIT(LIMIT_KV_KEY_BYTES),
 			  .progress_ms = UINT64_MAX };
 	struct side_scan source, destination;
@@ -332,7 +324,6 @@ enum exit_code pass_run(struct pass_context *c, enum pass_kind kind, struct pass
 	side_scan_release(&source);
 	side_scan_release(&destination);
 	batch_release(&p.batch);
-	buf_release(&p.counter);
 	buf_release(&p.judged);
 	*out = p.counts;
 	return code;
