@@ -95,7 +95,7 @@ is_refused()
 }
 
 # bats test_tags=slow
-@test "bindings: a transaction with a store resumes with any log, but not without the store" {
+@test "bindings: a transaction with a store needs that store or a copy, but not its log" {
 	any_store_kind=postgres
 	postgres_start max_prepared_transactions=4
 	postgres_psql "$STORE" -c 'create table t (n int)'
@@ -106,7 +106,12 @@ is_refused()
 	WHERE="--log a --store $store_url" fail_after
 	WHERE='--log b' call 122
 	assert_stderr_has "the store $store_url"
-	WHERE="--log b --store $store_url" call 0
+	WHERE="--log b --store $store_url" fail_after
+	paxosctl copy "$store_url" local:copy
+	merged="$store_url?namespace=merged"
+	paxosctl put -s "$merged" holdfast/tpc/identity other
+	paxosctl copy local:copy "$merged"
+	WHERE="--log c --store $merged" call 0
 	[ "$(postgres_psql "$STORE" -c 'select count(*) from t')" = 1 ]
 }
 
@@ -239,6 +244,26 @@ is_refused()
 	AT=a call 122
 	AT=b call 0
 	effects_are job end
+}
+
+@test "bindings: stores with identities can be merged, and the destination keeps its own" {
+	keyed 'once -s "local:$AT" $ONCE_ID -- act job; dcount incr -s "local:$AT" --id $ONCE_ID n'
+	AT=b call 0
+	dcount del -s local:b n
+	start_over
+	AT=a fail_after
+	paxosctl copy local:a local:b
+	paxosctl copy local:a local:new
+	paxosctl copy --overwrite local:a local:b >rows
+	[ "$(grep -c '^kept.*identity$' rows)" = 2 ]
+	AT=b fail_after
+	effects_are job
+	[ "$(dcount get -s local:b n)" = 1 ]
+	for copy in b new; do
+		dcount del -s "local:$copy" n # so that the identity is read again
+	done
+	AT=b call 122
+	AT=new call 0
 }
 
 @test "bindings: other keys, and tools that cannot reach the run, are not bound" {

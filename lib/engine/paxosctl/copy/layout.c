@@ -46,6 +46,14 @@ enum layout_kind layout_kind_of(const struct kv_item *item)
 	return is_candidate(item) ? LAYOUT_ACTIVE : LAYOUT_DATA;
 }
 
+bool layout_is_identity(struct span key)
+{
+	key = inner_key(key);
+	return span_equal(key, SPAN_LITERAL("holdfast/count-identity")) ||
+	       span_equal(key, SPAN_LITERAL("holdfast/once-identity")) ||
+	       span_equal(key, SPAN_LITERAL("holdfast/tpc/identity"));
+}
+
 struct span layout_counter_of(struct span key)
 {
 	bool is_counter = span_starts(inner_key(key), SPAN_LITERAL("holdfast/count/"));

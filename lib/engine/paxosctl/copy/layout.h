@@ -27,6 +27,9 @@ enum layout_kind {
 /* Classify a key. */
 enum layout_kind layout_kind_of(const struct kv_item *item);
 
+/* Return whether key holds an identity of the store; see client/step/binding.h. */
+bool layout_is_identity(struct span key);
+
 /* Return the main key of the counter to which key belongs, or an empty span for other keys. */
 struct span layout_counter_of(struct span key);
 

@@ -2,6 +2,9 @@
  * Keys that only the destination has are ignored, except for the main key of a counter of which the
  * source has only shards. That key would change the value permanently, so it is a difference.
  *
+ * A destination that has an identity keeps it, because its own runbooks are bound to it. A runbook
+ * that is bound to the source then gets a copied result or is refused, and repeats nothing.
+ *
  * The key order puts the output of a request before its record, so an interrupted copy never leaves
  * a record whose output is missing.
  */
@@ -49,7 +52,7 @@ static void print(struct pass *p, const char *status, struct span key)
 	(void)row_flush(p->c->out); /* main reports a failure */
 }
 
-/* Print what --overwrite does, in only one of the passes. */
+/* Print how a difference is resolved, in only one of the passes. */
 static void print_resolution(struct pass *p, const char *status, struct span key)
 {
 	if (p->kind == PASS_WRITE || p->c->is_dry_run)
@@ -224,7 +227,7 @@ static enum exit_code resolve(struct pass *p, struct span key, const struct kv_i
 		code = judge_result(p->c, key, &is_ahead);
 	if (code != EXIT_YES)
 		return code;
-	if (is_ahead) {
+	if (is_ahead || (to != NULL && layout_is_identity(key))) {
 		p->counts.kept++;
 		print_resolution(p, "kept", key);
 		return EXIT_YES;
