@@ -52,6 +52,7 @@ static const struct opt options[] = {
 struct counts {
 	uint64_t older_ms; /* the age from which a transaction or a foreign branch is late */
 	size_t late, mixed, unknown, foreign, late_foreign, unreachable;
+	size_t bad_logs; /* missing, unreadable, or with lost records */
 	size_t named;
 	bool is_store_empty;
 	struct buf names;
@@ -162,7 +163,8 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 {
 	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
 		count_branch(n, owner_of(s, tree_key(n)), c, list);
-	c->unreachable = s->unreachable.count + s->unreadable;
+	c->unreachable = s->unreachable.count;
+	c->bad_logs = s->unreadable;
 	for (size_t i = 0; i < s->count; i++) {
 		struct decision_log_health health;
 
@@ -171,7 +173,7 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 			continue;
 		log_error_hint(LOG_TEXT("log %u has lost records", s->logs[i].number),
 			       "see DAMAGED LOGS in tpc-coord-recover(1)");
-		c->unreachable++;
+		c->bad_logs++;
 	}
 }
 
@@ -186,9 +188,10 @@ static void warn_foreign(const struct counts *c)
 
 static enum exit_code summarize(const struct counts *c, struct out *out)
 {
+	bool is_incomplete = c->unreachable + c->bad_logs > 0;
 	enum nagios state = c->mixed + c->unknown > 0 ? NAGIOS_CRITICAL
 			    : c->late > 0             ? NAGIOS_WARNING
-			    : c->unreachable > 0      ? NAGIOS_UNKNOWN
+			    : is_incomplete           ? NAGIOS_UNKNOWN
 						      : NAGIOS_OK;
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
@@ -197,6 +200,8 @@ static enum exit_code summarize(const struct counts *c, struct out *out)
 		 "participants silent",
 		 nagios_name(state), c->late, c->mixed, c->unknown, c->unreachable);
 	buf_add(&line, buf_span(&c->names));
+	if (c->bad_logs > 0)
+		buf_add_str(&line, "; a log is missing, unreadable or damaged");
 	if (c->is_store_empty)
 		buf_add_str(&line, "; the store has no retained transactions");
 	buf_addf(&line, " | late=%zu mixed=%zu orphans=%zu foreign=%zu silent=%zu\n", c->late,

@@ -311,6 +311,7 @@ check_mixed()
 	done <branches
 	has 999 1001
 	run -3 tpc-coord orphans -t 60 --log log "$pg_address"
+	assert_output_has ' 0 participants silent; a log is missing'
 	tpc-coord recover --log log
 	tpc-coord run --log log plan
 }
