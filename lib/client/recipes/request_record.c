@@ -316,7 +316,7 @@ void request_format_where(char where[static REQUEST_WHERE_BYTES], pid_t pid)
 	(void)snprintf(where, REQUEST_WHERE_BYTES, "%s:%d", host, (int)pid);
 }
 
-void request_generate_id(char id[static REQUEST_ID_BYTES])
+static void request_generate_id(char id[static REQUEST_ID_BYTES])
 {
 	char bytes[REQUEST_ID_BYTES / 2];
 

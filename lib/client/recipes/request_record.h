@@ -153,9 +153,6 @@ uint64_t request_record_lease(const struct request_record *r);
 /* Format HOST:PID for a process of this host. */
 void request_format_where(char where[static REQUEST_WHERE_BYTES], pid_t pid);
 
-/* Generate a random ID. */
-void request_generate_id(char id[static REQUEST_ID_BYTES]);
-
 /* Return whether text has the form of an ID. Commands receive it, and must be able to trust it. */
 bool request_id_is_valid(struct span text);
 
