@@ -454,7 +454,7 @@ static const char *read_entry(struct manifest_reader *reader, struct span line, 
 	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
 		line = span_from(line, 1);
 	if (!reader->has_entry && !reader->is_hashdeep && is_print_md(reader, line, out))
-		return "only check, audit and pipe read the format of gpg --print-md";
+		return "only ckcheck check, audit and pipe read the format of gpg --print-md";
 	why = read_line(reader, line, names, out);
 	if (why != NULL && !reader->is_hashdeep && !out->is_unsupported &&
 	    read_last(reader, line, out)) {
