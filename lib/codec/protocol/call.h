@@ -38,7 +38,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-#define CALL_PREAMBLE SPAN_LITERAL("\0rpc\1\r\n\n")
+#define CALL_PREAMBLE SPAN_LITERAL("\0rpc\2\r\n\n")
 
 enum {
 	CALL_HEAD_BYTES = 9,

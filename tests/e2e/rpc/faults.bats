@@ -107,7 +107,7 @@ serve_dying()
 		run_tool rpc call --no-input -r 0 "$server" hello
 		[ "$status" = 0 ] || break
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
-		printf '\0rpc\1\r\n\n' >&"$fd"
+		printf '\0rpc\2\r\n\n' >&"$fd"
 	done
 	assert_status 75
 	assert_stderr_has 'the server is out of file descriptors, memory or processes'
@@ -161,7 +161,7 @@ memory_kib()
 	before=$(memory_kib VmRSS)
 	for _ in {1..1000}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
-		printf '\0rpc\1\r\n\n' >&"$fd"
+		printf '\0rpc\2\r\n\n' >&"$fd"
 	done
 	wait_until 60 has_count connections 1001
 	((after = $(memory_kib VmRSS)))

@@ -12,7 +12,7 @@ load ../../lib/webhook
 	serve --listen unix:socket -m hello='echo hello'
 	for _ in {1..40}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
-		printf '\0rpc\1\r\n\n' >&"$fd"
+		printf '\0rpc\2\r\n\n' >&"$fd"
 	done
 	log_has 'the caller has too many connections'
 	run_tool rpc call --no-input -r 0 "$server" hello
@@ -24,7 +24,7 @@ load ../../lib/webhook
 	serve --listen unix:socket -m hello='echo hello'
 	for _ in {1..24}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
-		printf '\0rpc\1\r\n\n\1\0\0\0\1\0\60\0\0' >&"$fd"
+		printf '\0rpc\2\r\n\n\1\0\0\0\1\0\60\0\0' >&"$fd"
 		head -c 3000000 /dev/zero 1>&"$fd" 2>/dev/null || :
 	done
 	log_has 'incomplete requests use too much memory'

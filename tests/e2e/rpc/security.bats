@@ -118,7 +118,7 @@ refuses_to_start()
 	offer a true 'allow = daemon'
 	serve
 	# The beginning of a 3 MB request.
-	printf '\0rpc\1\r\n\n\1\0\0\0\1\0\57\0\0' >request
+	printf '\0rpc\2\r\n\n\1\0\0\0\1\0\57\0\0' >request
 	head -c 2000000 /dev/zero >>request
 	as nobody timeout 30 socat -t 0 -,ignoreeof UNIX:socket <request >response
 	grep -aq 'no method of this server allows this user' response
