@@ -22,7 +22,7 @@
 #include "base/banned.h"
 
 enum {
-	FORMAT = 2, /* of all files in the directory, including snapshots */
+	FORMAT = 3, /* of all files in the directory, including snapshots */
 	META_BYTES_MAX = 4088 /* each copy fits in one 4 KiB sector */
 };
 

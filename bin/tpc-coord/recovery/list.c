@@ -207,8 +207,12 @@ static void write_finished(void *arg, struct span id, struct span decision)
 	struct branch_id branch;
 	struct row row;
 
-	if (!branch_id_read(id, &branch) ||
-	    (node != NULL && stored_transaction_is_pending(node->value)))
+	if (!branch_id_read(id, &branch) || branch.number != 0) {
+		log_warning("%.*s is corrupt or was written by another version", (int)id.len,
+			    id.data);
+		return;
+	}
+	if (node != NULL && stored_transaction_is_pending(node->value))
 		return;
 	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "gid", branch.gid);

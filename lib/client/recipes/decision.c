@@ -508,7 +508,9 @@ enum store_result decision_read_name(struct store *s, struct span gid, struct de
 	result = store_run_op(s, get_of(&key), &reply, err);
 	out->is_claimed = result == STORE_DONE && reply.item_count > 0;
 	if (out->is_claimed && !parse_claim(reply.items[0].value, gid, out)) {
-		(void)err_set(err, -EBADMSG, "the key %s is malformed", key.data);
+		(void)err_set(err, -EBADMSG,
+			      "the key %s is malformed or was written by another version",
+			      key.data);
 		result = STORE_REFUSED;
 	}
 	kv_reply_release(&reply);

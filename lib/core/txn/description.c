@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	FORMAT = 1,
+	FORMAT = 2, /* also covers the branch IDs that are derived from a description */
 	FLAG_NAMED = 1,
 	FLAG_RETRYABLE = 2,
 	FLAG_DRY_RUN = 4,

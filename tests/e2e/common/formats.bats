@@ -271,7 +271,7 @@ check_monitor()
 	RPC_HOSTS_FILE=rpc-hosts.conf wait_until 60 rpc ping app
 }
 
-# --- A format of a later release is refused, and left as it is.
+# --- A format of another release is refused, and left as it is.
 
 # checksum ALGORITHM: print the low 32 bits of the input's checksum in hexadecimal.
 checksum()
@@ -295,13 +295,13 @@ refuses()
 	cmp "$1" before
 }
 
-# raise_format DIR: set the format in both copies within DIR/meta to 3.
-raise_format()
+# set_format DIR DIGIT: set the format in both copies within DIR/meta.
+set_format()
 {
 	local at sum
 
 	for at in 0 4096; do
-		overwrite "$1/meta" $((at + 8)) 00000003
+		overwrite "$1/meta" $((at + 8)) "0000000$2"
 		sum=$(tail -c +$((at + 5)) "$1/meta" | head -c 4092 | checksum crc32c)
 		overwrite "$1/meta" $at "$sum"
 	done
@@ -310,15 +310,39 @@ raise_format()
 @test "formats: a newer data directory or decision log is refused" {
 	unpack paxosd
 	unpack tpc-coord
-	raise_format raft
-	refuses raft/meta 'unsupported format 3' paxosd --data raft -l 127.0.0.1:0
+	set_format raft 4
+	refuses raft/meta 'unsupported format 4' paxosd --data raft -l 127.0.0.1:0
 	[[ $stderr != *replace* && $stderr != *restore* ]] # the hints for a corrupt directory
-	refuses raft/meta 'unsupported format 3' paxosctl verify raft
-	raise_format log/0
+	refuses raft/meta 'unsupported format 4' paxosctl verify raft
+	set_format log/0 4
 	for verb in recover check list; do
-		refuses log/0/meta 'unsupported format 3' tpc-coord $verb --log log
+		refuses log/0/meta 'unsupported format 4' tpc-coord $verb --log log
 	done
-	refuses log/0/meta 'unsupported format 3' tpc-coord outcome --log log finished
+	refuses log/0/meta 'unsupported format 4' tpc-coord outcome --log log finished
+}
+
+@test "formats: an older data directory or decision log is refused" {
+	unpack paxosd
+	unpack tpc-coord
+	set_format log/0 2
+	refuses log/0/meta 'unsupported format 2' tpc-coord recover --log log
+	set_format raft 2
+	refuses raft/meta 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+}
+
+@test "formats: a pending transaction of another version in a store is reported" {
+	start --data data
+	# Format 1 had one number fewer in an ID, but a name can start with a number.
+	for name in pay 0.pay 7.pay; do
+		key=holdfast/tpc/begun/tpc.0000000000000001.1.1767225600.0.$name
+		paxosctl put "$key" $'\1'
+		for verb in 'recover --log decisions' list orphans; do
+			# shellcheck disable=SC2086 # a verb with its option
+			run ! tpc-coord $verb --store "$HOLDFAST_STORE"
+			assert_output_has 'another version'
+		done
+		paxosctl del "$key"
+	done
 }
 
 @test "formats: a newer backup is refused" {
@@ -456,8 +480,8 @@ page_checksum()
 	overwrite $segment 0 "$(printf %08x $((0x$stored ^ 0x$old ^ 0x$new)))"
 
 	cp raft/meta meta
-	raise_format raft
-	refuses $segment 'unsupported format 3' paxosd --data raft -l 127.0.0.1:0
+	set_format raft 4
+	refuses $segment 'unsupported format 4' paxosd --data raft -l 127.0.0.1:0
 	cp meta raft/meta
 	soon_after check_member raft 42 raft
 	cmp -n 64 $segment intact

@@ -257,7 +257,7 @@ is_stopped()
 	paxosctl put -s "$store_url" "holdfast/tpc/participant/$address" ''
 	# An overdue transaction "x" whose one participant "a" claims to be the server "s".
 	{
-		printf '\1'
+		printf '\2'
 		head -c 45 /dev/zero
 		printf '\0\0\0\1x\0\1\1\0\0\0\1a\0\0\0%b%s\0\0\0\1s\0\0\0\0' \
 			"\\x$(printf %x "${#address}")" "$address"

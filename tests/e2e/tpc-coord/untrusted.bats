@@ -55,7 +55,7 @@ field()
 forge()
 {
 	{
-		printf '\1'
+		printf '\2'
 		head -c 33 /dev/zero
 		field "$1"
 		head -c 8 /dev/zero

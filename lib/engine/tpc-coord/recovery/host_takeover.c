@@ -56,6 +56,12 @@ static bool can_finish(const struct txn_description *d)
 	return true;
 }
 
+static void warn_unreadable(const struct host_takeover *t, struct span id)
+{
+	log_warning("%s: %.*s is corrupt or was written by another version",
+		    redact_address(span_str(t->options.store)).text, (int)id.len, id.data);
+}
+
 static void collect_transaction(void *arg, struct span id, struct span description)
 {
 	struct host_takeover *t = arg;
@@ -64,9 +70,13 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 	struct branch_id branch;
 	struct adopted_transaction *one;
 
-	if (!branch_id_read(id, &branch) ||
-	    (t->options.only_id != NULL && !span_equal(id, span_str(t->options.only_id))))
+	if (t->options.only_id != NULL && !span_equal(id, span_str(t->options.only_id)))
 		return;
+	if (!branch_id_read(id, &branch)) {
+		warn_unreadable(t, id);
+		t->failures++;
+		return;
+	}
 	own = find_own_log(t, branch.coordinator);
 	if (own != NULL)
 		known = txn_table_find_branch(decision_log_table(own), &branch);
@@ -100,9 +110,7 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	struct err err;
 
 	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
-		log_warning("%s: %.*s is corrupt or was written by a newer version",
-			    redact_address(span_str(t->options.store)).text,
-			    (int)tree_key(one->id).len, tree_key(one->id).data);
+		warn_unreadable(t, tree_key(one->id));
 		return false;
 	}
 	if (own == NULL && t->options.only_id == NULL &&

@@ -44,6 +44,13 @@ enum exit_code store_view_status(struct store_view *v, enum store_result result)
 	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
 }
 
+static enum exit_code refuse_unreadable(struct store_view *v, struct span id)
+{
+	(void)err_set(&v->err, 0, "%.*s is corrupt or was written by another version", (int)id.len,
+		      id.data);
+	return store_view_status(v, STORE_REFUSED);
+}
+
 enum exit_code store_view_read(struct store_view *v, const struct branch_id *branch,
 			       struct stored_transaction **out)
 {
@@ -66,6 +73,8 @@ enum exit_code store_view_read(struct store_view *v, const struct branch_id *bra
 	if (txn_description_read(buf_span(&t->record.description), &t->description) < 0)
 		t->description.count = 0;
 	*out = t;
+	if (result == STORE_DONE && t->record.is_unfinished && t->description.count == 0)
+		return refuse_unreadable(v, span_str(id));
 	return store_view_status(v, result);
 }
 
@@ -91,8 +100,9 @@ static enum exit_code read_pending(struct store_view *v, const char *gid,
 	     n = tree_next(n)) {
 		struct branch_id branch;
 
-		if (branch_id_read(tree_key(n), &branch) &&
-		    (gid == NULL || span_equal(branch.gid, span_str(gid))))
+		if (!branch_id_read(tree_key(n), &branch) || branch.number != 0)
+			code = refuse_unreadable(v, tree_key(n));
+		else if (gid == NULL || span_equal(branch.gid, span_str(gid)))
 			code = store_view_read(v, &branch, last_out);
 	}
 	tree_release(&ids);
