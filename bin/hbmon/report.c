@@ -82,6 +82,7 @@ struct report {
 	const struct config_sections *sections;
 	struct report_totals empty; /* the initial totals, which hold the period */
 	uint64_t last_number;
+	size_t unrecognized_count; /* of lines with a correct checksum */
 	uint64_t running_ms; /* the last time at which the monitor is known to have run */
 	struct map keys; /* subject key -> index in entries */
 	struct report_entry *entries;
@@ -230,17 +231,20 @@ static void read_line(void *arg, struct span line)
 	struct uptime_gap gap;
 	struct probe_record checks;
 
-	if (span_starts(line, SPAN_LITERAL("H")) &&
-	    probe_history_parse(span_from(line, 1), &checks))
-		add_checks(r, &checks);
-	if (uptime_parse(line, &gap))
-		add_gap(r, gap);
 	if (span_starts(line, SPAN_LITERAL("E")))
 		e = event_load(span_from(line, 1));
-	if (e == NULL)
-		return;
-	add_event(r, e);
-	event_release(e);
+	if (e != NULL) {
+		add_event(r, e);
+		event_release(e);
+	} else if (span_starts(line, SPAN_LITERAL("H"))) {
+		/* Any other history belongs to the status page. */
+		if (probe_history_parse(span_from(line, 1), &checks))
+			add_checks(r, &checks);
+	} else if (uptime_parse(line, &gap)) {
+		add_gap(r, gap);
+	} else if (!span_starts(line, SPAN_LITERAL("N"))) {
+		r->unrecognized_count++;
+	}
 }
 
 /* End the period, and return the availability as corrected by the checks. */
@@ -354,6 +358,11 @@ static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out
 	for (size_t i = 0; i < r->config->groups.count; i++)
 		if (write_group(r, i, out) == 0)
 			missing = r->config->groups.items[i];
+	if (r->unrecognized_count > 0) {
+		log_error("--state %s: the report omits %zu unrecognized lines", r->config->state,
+			  r->unrecognized_count);
+		return EXIT_MALFORMED;
+	}
 	if (missing == NULL)
 		return EXIT_YES;
 	log_error("%s: no events for that name", missing);

@@ -15,7 +15,7 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 1,
+	VERSION = 2, /* also covers the records that monitors share */
 	VERSION_AT = 2,
 	SIZE_AT = 46,
 	FIELD_NAME = 1,

@@ -1,5 +1,5 @@
 /*
- * The wire format of heartbeats, version 1. A frame is sent as one datagram or, since its header
+ * The wire format of heartbeats, version 2. A frame is sent as one datagram or, since its header
  * contains its length, on a stream. All integers are big-endian.
  *
  *	offset  size  contents

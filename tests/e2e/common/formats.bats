@@ -394,12 +394,24 @@ set_format()
 		-l unix:socket
 }
 
-@test "formats: a newer state of hbmon is refused" {
-	for file in state/events state/shared/events; do
-		unpack hbmon
-		echo "$(printf 'format 2' | checksum crc32c)format 2" >$file
-		refuses $file 'newer version' hbmon watch -l "127.0.0.1:$(free_port)" \
-			--state state --control control
+@test "formats: an older or newer state of hbmon is refused" {
+	local first_lines=([1]=N1 [3]='format 3') line
+
+	for format in 1 3; do
+		line=${first_lines[format]}
+		line=$(printf %s "$line" | checksum crc32c)$line
+		for file in state/events state/events.1; do
+			unpack hbmon
+			echo "$line" >$file
+			refuses $file "unsupported format $format" hbmon report --state state
+			rm $file
+		done
+		for file in state/events state/shared/events; do
+			unpack hbmon
+			echo "$line" >$file
+			refuses $file "unsupported format $format" hbmon watch \
+				-l "127.0.0.1:$(free_port)" --state state --control control
+		done
 	done
 }
 

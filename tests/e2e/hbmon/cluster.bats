@@ -121,7 +121,7 @@ is_acknowledged()
 # stores MONITOR TEXT: succeed if the monitor's copy of the shared state contains the text.
 stores()
 {
-	cut -c 9- "$1.state/shared/events" | base64 -d | grep -a "$2" >/dev/null
+	tail -n +2 "$1.state/shared/events" | cut -c 9- | base64 -d | grep -a "$2" >/dev/null
 }
 
 @test "hbmon: maintenance reaches a monitor that was down, and covers later senders" {

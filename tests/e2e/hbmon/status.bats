@@ -64,6 +64,7 @@ event()
 # store LINE...: append lines, in which | stands for a tab, to the journal with their checksums.
 store()
 {
+	[ -s state/events ] || set -- 'format 2' "$@"
 	python3 - "$@" >>state/events <<-'END'
 		import sys
 		for line in sys.argv[1:]:
@@ -74,6 +75,15 @@ store()
 		            crc = crc >> 1 ^ (crc & 1) * 0x82f63b78
 		    print(f"{crc ^ 0xffffffff:08x}{line}")
 	END
+}
+
+@test "hbmon: report fails if it cannot read a line" {
+	mkdir state
+	store "$(event "$(date +%s)000" down 1)" N1 'E1|db|up' Ux X
+	run_tool hbmon report --state state
+	assert_status 65
+	assert_stderr_has 'omits 3 unrecognized lines'
+	assert_output_has db
 }
 
 @test "hbmon: all outputs honor maintenance and acknowledgements alike" {

@@ -33,6 +33,9 @@
 
 #include "base/banned.h"
 
+/* The format also covers the contents of the lines: events, history and shared records. */
+#define FORMAT_LINE "format 2"
+
 enum {
 	CRC_DIGITS = 8,
 	NAME_BYTES = 32
@@ -95,6 +98,24 @@ static int find_files(const char *directory, uint64_t *first, uint64_t *last)
 	return directory_close(&d);
 }
 
+static void encode_line(struct span line, struct buf *out)
+{
+	buf_addf(out, "%08x", crc32c(0, line));
+	buf_add(out, line);
+	buf_add_char(out, '\n');
+}
+
+static int check_format(struct span line, struct err *err)
+{
+	if (span_equal(line, SPAN_LITERAL(FORMAT_LINE)))
+		return 0;
+	(void)err_set(err, -EBADMSG, "unsupported %.*s (this program reads " FORMAT_LINE ")",
+		      (int)line.len, line.data);
+	return err_hint(err, -EBADMSG,
+			"use the version of hbmon that wrote it, or give the monitor "
+			"an empty state directory");
+}
+
 /* Call each for every line with a valid checksum. *size_out excludes a partial last line. */
 static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
 		      struct err *err)
@@ -114,7 +135,9 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 		if (end <= CRC_DIGITS || !span_starts(line, span_str(digits)))
 			bad += end > 0;
 		else if (span_starts(span_from(line, CRC_DIGITS), SPAN_LITERAL("format ")))
-			r = err_set(err, -EBADMSG, "written by a newer version of hbmon");
+			r = check_format(span_from(line, CRC_DIGITS), err);
+		else if (*size_out == 0)
+			r = check_format(SPAN_LITERAL("format 1"), err);
 		else
 			each(arg, span_from(line, CRC_DIGITS));
 		rest = span_from(rest, end + 1);
@@ -205,6 +228,18 @@ static void reserve_space(struct event_log *l)
 	mem_free(path);
 }
 
+static int write_format(struct event_log *l)
+{
+	struct buf text = BUF_INIT(CRC_DIGITS + sizeof(FORMAT_LINE));
+	int r;
+
+	encode_line(SPAN_LITERAL(FORMAT_LINE), &text);
+	r = fd_write(l->fd, buf_span(&text));
+	l->file_bytes += text.size;
+	buf_release(&text);
+	return r;
+}
+
 static int write_lines(void *arg, struct span lines)
 {
 	struct event_log *l = arg;
@@ -218,7 +253,11 @@ static int write_lines(void *arg, struct span lines)
 		l->file_bytes = 0;
 		mem_free(path);
 	}
-	r = l->fd < 0 ? l->fd : fd_write(l->fd, lines);
+	r = l->fd < 0 ? l->fd : 0;
+	if (r == 0 && l->file_bytes == 0)
+		r = write_format(l);
+	if (r == 0)
+		r = fd_write(l->fd, lines);
 	if (r == 0)
 		r = sync_file(l, is_new);
 	if (r == 0)
@@ -331,9 +370,7 @@ uint64_t event_log_append(struct event_log *l, struct span line)
 {
 	struct buf text = BUF_INIT(line.len + CRC_DIGITS + 1);
 
-	buf_addf(&text, "%08x", crc32c(0, line));
-	buf_add(&text, line);
-	buf_add_char(&text, '\n');
+	encode_line(line, &text);
 	if (l->checkpoint != NULL) {
 		buf_add(l->checkpoint, buf_span(&text));
 	} else if (!l->has_failed) {

@@ -6,8 +6,8 @@
  *	DIR/events.1, .2, ...	rotated files, of which EVENT_LOG_FILES_MAX are kept
  *
  * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded. Other
- * corrupt lines are skipped with a warning, and empty lines silently. A later format must start
- * with the line "format N", for which this version refuses the file.
+ * corrupt lines are skipped with a warning, and empty lines silently. Each file starts with the
+ * line "format N", and a file of another format is refused. Format 1 had no such line.
  *
  * The current file has spare blocks beyond its end, so it can grow a little on a full disk.
  */

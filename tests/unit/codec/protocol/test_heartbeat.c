@@ -17,7 +17,7 @@ static const struct heartbeat beat = {
 	.name = { "web1", 4 },
 };
 
-static void test_heartbeat__the_version_1_encoding_is_stable(void **state)
+static void test_heartbeat__the_version_2_encoding_is_stable(void **state)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	char digits[2 * HEARTBEAT_BYTES_MAX];
@@ -26,7 +26,7 @@ static void test_heartbeat__the_version_1_encoding_is_stable(void **state)
 	(void)state;
 	hex_encode(span_of(frame, size), digits);
 	assert_int_equal(size, 72);
-	assert_span(span_of(digits, 16), "4842010100000000");
+	assert_span(span_of(digits, 16), "4842020100000000");
 	assert_span(span_of(digits + 32, 80), "1112131415161718"
 					      "0000000000000007"
 					      "2122232425262728"

@@ -11,6 +11,10 @@
 #include "unit/fake_clock.h"
 #include "unit/unit.h"
 
+enum {
+	FORMAT_LINE_BYTES = 17
+};
+
 struct world {
 	struct unit_dir directory;
 	char *file; /* path of the current log file */
@@ -127,7 +131,7 @@ static void test_event_log__a_torn_line_is_discarded(void **state)
 	(void)loop_run(w.loop);
 	event_log_free(w.log);
 	fd = fd_open(w.file, O_WRONLY, 0);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
+	assert_int_equal(fd_write_at(fd, SPAN_LITERAL("x"), FORMAT_LINE_BYTES), 0);
 	assert_int_equal(fd_close(fd), 0);
 	assert_int_equal(open_log(&w), 0);
 	assert_int_equal(w.sum, 6); /* all lines except the corrupt one */
@@ -141,7 +145,7 @@ static void test_event_log__rotation_writes_a_checkpoint_and_deletes_the_oldest_
 	uint64_t total;
 
 	(void)state;
-	begin(&w, 40); /* room for a few lines */
+	begin(&w, FORMAT_LINE_BYTES + 40); /* room for a few lines */
 	add_all(&w, 20);
 	total = w.total;
 	w.sum = w.count = 0;
@@ -220,9 +224,13 @@ static void test_event_log__a_line_with_a_flipped_bit_is_skipped(void **state)
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), at), 0);
 		w.sum = w.count = 0;
 		assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
-		/* A corrupt newline also invalidates the next line. */
-		assert_in_range(w.count, 1, 2);
-		assert_true(w.sum < w.total && w.last <= 3);
+		if (at < FORMAT_LINE_BYTES - 1) {
+			assert_int_equal(w.sum, w.total);
+		} else {
+			/* A corrupt newline also invalidates the next line. */
+			assert_in_range(w.count, 1, 2);
+			assert_true(w.sum < w.total && w.last <= 3);
+		}
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], 1), at), 0);
 	}
 	assert_int_equal(fd_close(fd), 0);
