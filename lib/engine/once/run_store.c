@@ -80,7 +80,11 @@ static enum store_result refuse_malformed(struct once_run *run)
 			 "%s: the record of a step is malformed, or comes from another version of "
 			 "once",
 			 run->key),
-		 "finish the run with that version, or give it up with once forget --unfinished");
+		 "%s",
+		 run->record.state == REQUEST_DONE || run->record.state == REQUEST_UNDONE
+			 ? "the run has ended; use that version to see its steps"
+			 : "finish the run with that version; after once forget --unfinished, "
+			   "its done steps would run again");
 	return STORE_REFUSED;
 }
 

@@ -367,6 +367,20 @@ set_format()
 	[ "$(wc -l <ids)" = 1 ]
 }
 
+@test "formats: the hint for an unreadable step does not repeat a run unannounced" {
+	export HOLDFAST_STORE=local:store.db
+	once finished -- once step a -- true
+	run ! once failed -- sh -c 'once step a -- true; false'
+	paxosctl get --prefix -j holdfast/once-step/ | jq -r .key | grep 'a$' >keys
+	while read -r key; do
+		paxosctl put "$key" $'\1'
+	done <keys
+	run -69 once steps finished
+	[[ $output == *'has ended'* && $output != *forget* ]]
+	run -69 once steps failed
+	assert_output_has 'would run again'
+}
+
 @test "formats: a newer PostgreSQL store is refused" {
 	needs_program "$POSTGRES_BIN/postgres"
 	postgres_start
