@@ -434,18 +434,18 @@ set_format()
 	refuses ring 'version' hashring node --ring ring add b
 }
 
-@test "formats: a newer state of ckcheck is refused, but one with a wrong checksum is damaged" {
+@test "formats: an older state of ckcheck is refused, but one with a wrong checksum is damaged" {
 	unpack ckcheck
-	overwrite SHA256SUMS.state 14 32 # "ckcheck state 2"
+	overwrite SHA256SUMS.state 14 31 # "ckcheck state 1"
 	cp SHA256SUMS.state damaged
 	overwrite SHA256SUMS.state 252 "$(head -c 252 SHA256SUMS.state | checksum xxh3)"
-	refuses SHA256SUMS.state 'newer version' ckcheck scrub SHA256SUMS
-	refuses SHA256SUMS.state 'newer version' ckcheck update SHA256SUMS files
+	refuses SHA256SUMS.state 'another version' ckcheck scrub SHA256SUMS
+	refuses SHA256SUMS.state 'another version' ckcheck update SHA256SUMS files
 
 	cp damaged SHA256SUMS.state
 	run_tool ckcheck scrub SHA256SUMS
 	assert_stderr_has 'damaged; replacing it'
-	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 1' ]
+	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 2' ]
 }
 
 @test "formats: a newer parity file is refused, but one with a wrong checksum is damaged" {

@@ -59,7 +59,9 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 	}
 	r = state_source_open(source, &paths, &l->identity);
 	if (r == -EPROTO) {
-		log_error("cannot read %s: written by a newer version of ckcheck", l->state);
+		log_error_hint(
+			LOG_TEXT("cannot read %s: written by another version of ckcheck", l->state),
+			"use that version, or see the upgrade notes in the changelog");
 		return EXIT_MALFORMED;
 	}
 	if (r < 0) {

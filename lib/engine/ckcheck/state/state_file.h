@@ -18,7 +18,7 @@
 #include "os/out.h"
 
 /* The first bytes of a state file. */
-#define STATE_FILE_MAGIC "ckcheck state 1\n"
+#define STATE_FILE_MAGIC "ckcheck state 2\n"
 
 enum {
 	STATE_HEADER_BYTES = 256,
@@ -101,7 +101,7 @@ typedef void state_record_fn(void *context, const struct state_record *record);
 /* Return the key for a manifest line without its terminator. */
 uint64_t state_file_key(struct span line);
 
-/* Read the header. Return 0, -EBADMSG if it is damaged, -EPROTO if it is newer, or -errno. */
+/* Read the header. Return 0, -EBADMSG if it is damaged, -EPROTO for another format, or -errno. */
 int state_file_read_header(int fd, struct state_header *out) __attribute__((warn_unused_result));
 
 /*
