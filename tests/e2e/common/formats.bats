@@ -441,6 +441,13 @@ set_format()
 	overwrite SHA256SUMS.state 252 "$(head -c 252 SHA256SUMS.state | checksum xxh3)"
 	refuses SHA256SUMS.state 'another version' ckcheck scrub SHA256SUMS
 	refuses SHA256SUMS.state 'another version' ckcheck update SHA256SUMS files
+	# It is still a state file, which identifies a manifest of any name.
+	mkdir tree
+	cp -r files tree
+	cp SHA256SUMS tree/list
+	cp SHA256SUMS.state tree/list.state
+	ckcheck check -r tree
+	refuses tree/list.state 'another version' ckcheck scrub --state tree/list.state SHA256SUMS
 
 	cp damaged SHA256SUMS.state
 	run_tool ckcheck scrub SHA256SUMS

@@ -339,7 +339,7 @@ static bool has_state_file(const struct subtree *t, struct span manifest)
 	buf_add(&path, manifest);
 	buf_add_str(&path, SIDECAR_STATE);
 	is_it = buf_error(&path) == 0 && subtree_stat_regular(t, path.data, &st) == 0 &&
-		st.st_size > 0 && file_starts_with(t, path.data, STATE_FILE_MAGIC);
+		st.st_size > 0 && file_starts_with(t, path.data, STATE_FILE_PREFIX);
 	buf_release(&path);
 	return is_it;
 }

@@ -83,7 +83,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		return authority_refuse_protect(l);
 	if (authority_refuses_path(manifest) || (state != NULL && authority_refuses_path(state)))
 		return EXIT_DENIED;
-	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_MAGIC))
+	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_PREFIX))
 		return EXIT_USAGE;
 	code = mac_read_key(options->hmac, &l->key);
 	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;

@@ -18,7 +18,8 @@
 #include "os/out.h"
 
 /* The first bytes of a state file. */
-#define STATE_FILE_MAGIC "ckcheck state 2\n"
+#define STATE_FILE_PREFIX "ckcheck state " /* in every version */
+#define STATE_FILE_MAGIC STATE_FILE_PREFIX "2\n"
 
 enum {
 	STATE_HEADER_BYTES = 256,
