@@ -41,6 +41,7 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.access.uid == written->stamp.access.uid);
 	fuzz_require(record->stamp.access.gid == written->stamp.access.gid);
 	fuzz_require(record->stamp.access.mode == written->stamp.access.mode);
+	fuzz_require(record->stamp.access.acl_rights == written->stamp.access.acl_rights);
 	fuzz_require(record->stamp.has_failed == written->stamp.has_failed);
 	fuzz_require(record->stamp.was_written == written->stamp.was_written);
 	fuzz_require(record->stamp.had_other_owner == written->stamp.had_other_owner);
@@ -82,6 +83,8 @@ static void read_damaged(struct model *m)
 	state_file_write_header(&out, &m->header);
 	for (size_t i = 0; i < RECORDS_MAX; i++) {
 		m->records[i].condition %= CONDITION_COUNT;
+		m->records[i].stamp.access.mode &= S_IFMT | 0777;
+		m->records[i].stamp.access.acl_rights &= 07;
 		/* An arbitrary byte is not a valid bool. */
 		m->records[i].stamp.has_failed = (m->records[i].key & 1) != 0;
 		m->records[i].stamp.was_written = (m->records[i].key & 2) != 0;
