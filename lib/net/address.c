@@ -43,7 +43,7 @@ static bool cut_port(struct span text, char host[static HOST_BYTES], uint64_t *p
 		return false;
 	memcpy(host, text.data, text.len);
 	host[text.len] = '\0';
-	return true;
+	return strpbrk(host, "[]") == NULL;
 }
 
 bool address_is_valid(struct span text)

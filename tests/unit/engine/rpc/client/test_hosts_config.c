@@ -45,10 +45,10 @@ static void test_hosts_config__a_name_without_a_port_gets_the_default(void **sta
 
 static void test_hosts_config__malformed_names_are_refused(void **state)
 {
-	static const char *const names[] = { "",     "7070",  "a:",    ":80",   "a:65536",
-					     "a:b",  "a:b:c", "[web]", "[::1",  "[]",
-					     "a b",  "a/b",   "-a",    "unix:", "http://a:1",
-					     "me@a", "*" };
+	static const char *const names[] = { "",     "7070",  "a:",      ":80",     "a:65536",
+					     "a:b",  "a:b:c", "[web]",   "[::1",    "[]",
+					     "a b",  "a/b",   "-a",      "unix:",   "http://a:1",
+					     "me@a", "*",     "[[]]:80", "web[1:80" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
