@@ -107,7 +107,7 @@ finish() {
 	trap '' HUP INT QUIT PIPE TERM
 	set +e
 	[ -z "$monitor" ] || { kill "$monitor" && wait "$monitor"; }
-	jobs -p | xargs -r kill
+	for pid in $(jobs -p); do kill "$pid"; done
 	wait
 	rm -rf "$work"
 } 2>/dev/null

@@ -33,7 +33,15 @@ tmp_is_unused()
 	for name in {1..15} 'a b' $'new\nline' 'back\slash' $'\377' '-*'; do
 		echo "$name" >"tree/sub/$name"
 	done
-	TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
+	# A minimal Debian lacks the programs of procps, so record any use of them.
+	mkdir procps
+	for name in kill pgrep pkill ps; do
+		printf '#!/bin/sh\necho %s >>"%s"; exec %s "$@"\n' \
+			"$name" "$PWD/used" "$(type -P "$name" || echo false)" >"procps/$name"
+	done
+	chmod +x procps/*
+	PATH=$PWD/procps:$PATH TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
+	[ ! -e used ] || fail "it needs: $(cat used)"
 	assert_output_has 'node1 is down; its process is at fault'
 	assert_output_has 'the list of nodes is now: node2 node3 node4'
 	assert_output_has 'AT RISK: only one copy of 1 of the 20 files'
