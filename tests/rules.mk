@@ -195,11 +195,13 @@ valgrind: all
 # --- Fuzzing with libFuzzer: SECONDS each; new inputs stay in build/fuzz/corpus.
 SECONDS ?= 30
 FUZZED   = $(or $(subst $(comma), ,$(ONLY)),$(FUZZERS))
-.PHONY: fuzz list-fuzzers
+.PHONY: fuzz fuzz-corpus list-fuzzers
 fuzz:
 	@command -v clang >/dev/null || { echo 'fuzz: clang is not installed (Debian: clang libclang-rt-dev)' >&2; exit 69; }
 	+$(Q)$(MAKE) MODE=fuzz CC=clang build/fuzz/libholdfast.a $(FUZZED:%=build/fuzz/bin/%)
 	@dev/test/fuzz $(SECONDS) $(FUZZED)
+fuzz-corpus: fuzz
+	@dev/test/minimize-corpus $(FUZZED)
 list-fuzzers:
 	@printf '%s\n' $(FUZZERS)
 

@@ -393,6 +393,34 @@ unit_test()
 	assert_output_has 'assertion failed: 1 > 2'
 }
 
+@test "fuzz: a minimized corpus has its seeds, and the shortest inputs that reach other code" {
+	local stored=tests/fuzz/corpus/demo found=build/fuzz/corpus/fuzz_demo text
+
+	needs_program clang python3
+	mkdir -p build/fuzz/bin "$stored" "$found"
+	clang -fsanitize=fuzzer -o build/fuzz/bin/fuzz_demo -x c - <<-'END'
+		int LLVMFuzzerTestOneInput(const char *data, unsigned long size)
+		{
+			if (size > 0 && data[0] == 'b')
+				return 0;
+			if (size > 0 && data[0] == 'x')
+				__builtin_trap();
+			return 0;
+		}
+	END
+	echo aaa >"$stored/seed"
+	echo bbb >"$stored/found-old"
+	for text in a b bb; do
+		echo "$text" >"$found/$text"
+	done
+	"$dev/test/minimize-corpus" fuzz_demo
+	[ "$(cat "$stored"/*)" = $'b\naaa' ]
+
+	echo x >"$found/x"
+	run -1 "$dev/test/minimize-corpus" fuzz_demo
+	assert_output_has "fails on $found/x"
+}
+
 # --- dev/deps/packages, in a PATH where nothing else is
 
 packages_tree()
