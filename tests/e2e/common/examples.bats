@@ -35,7 +35,7 @@ tmp_is_unused()
 	done
 	# A minimal Debian lacks the programs of procps, so record any use of them.
 	mkdir procps
-	for name in kill pgrep pkill ps; do
+	for name in kill pgrep ps; do
 		printf '#!/bin/sh\necho %s >>"%s"; exec %s "$@"\n' \
 			"$name" "$PWD/used" "$(type -P "$name" || echo false)" >"procps/$name"
 	done
