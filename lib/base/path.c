@@ -39,6 +39,11 @@ const char *path_name(const char *path)
 	return slash == NULL ? path : slash + 1;
 }
 
+struct span path_prefix(const char *path)
+{
+	return span_of(path, (size_t)(path_name(path) - path));
+}
+
 struct span path_strip_dot(const char *path)
 {
 	struct span name = span_str(path);

@@ -319,14 +319,14 @@ static int stat_own_program(struct stat *out)
  */
 static bool is_like_own_program(const char *path)
 {
-	const size_t directory_size = (size_t)(path_name(path) - path);
+	const size_t directory_size = path_prefix(path).len;
 	char own_path[PATH_MAX] = "";
 	struct stat own, st;
 
 	if (readlink("/proc/self/exe", own_path, sizeof(own_path) - 1) < 0 ||
 	    stat_own_program(&own) < 0 || lstat(path, &st) < 0)
 		return false;
-	return (size_t)(path_name(own_path) - own_path) == directory_size &&
+	return path_prefix(own_path).len == directory_size &&
 	       memcmp(own_path, path, directory_size) == 0 && st.st_uid == own.st_uid &&
 	       st.st_gid == own.st_gid && st.st_mode == own.st_mode;
 }

@@ -124,8 +124,7 @@ int backup_limit_access(const struct file_replace *file, const struct stat *old,
 			const char *manifest, struct err *err)
 {
 	const int fd = subtree_open(&subtree_own, manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY);
-	const bool is_beside = span_equal(
-		span_str(file->dir), span_of(manifest, (size_t)(path_name(manifest) - manifest)));
+	const bool is_beside = span_equal(span_str(file->dir), path_prefix(manifest));
 	struct stat st = { .st_mode = 0 };
 	int r = fd < 0 ? fd : fd_stat(fd, &st);
 

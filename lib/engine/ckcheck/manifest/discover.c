@@ -216,7 +216,7 @@ static bool is_recovery_directory(const struct subtree *t, struct span path)
 
 static bool is_in_recovery_directory(struct search *s, const char *path)
 {
-	struct span directory = span_of(path, (size_t)(path_name(path) - path));
+	struct span directory = path_prefix(path);
 
 	if (s->directory != NULL && span_equal(directory, span_str(s->directory)))
 		return s->is_recovery;

@@ -338,7 +338,7 @@ static void report_unsupported(struct verifier *c, uint64_t number, struct span 
 /* Resolve a name in a local Release file, which is relative to the directory of that file. */
 static struct span locate_in_release(struct verifier *c, struct span name)
 {
-	size_t directory_len = (size_t)(path_name(c->manifest) - c->manifest);
+	size_t directory_len = path_prefix(c->manifest).len;
 
 	if (c->config->directory != NULL || c->prefix != NULL || c->config->base != NULL ||
 	    download_is_url(c->manifest))

@@ -390,7 +390,7 @@ static char *find_base(const struct subtree *tree, const char *path, const char 
 
 	if (span_ends(whole, end) && (whole.len == end.len || path[whole.len - end.len - 1] == '/'))
 		return mem_copy(path, whole.len - end.len);
-	buf_add(&base, span_of(path, (size_t)(path_name(path) - path)));
+	buf_add(&base, path_prefix(path));
 	for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/'))
 		buf_add_str(&base, "../");
 	candidate = path_join(buf_span(&base), end);
@@ -419,7 +419,7 @@ void raid_set_locate(struct raid_set *m, const char *path)
 		}
 	}
 	if (base == NULL)
-		base = mem_copy(path, (size_t)(path_name(path) - path));
+		base = mem_copy(path, path_prefix(path).len);
 	prefix_names(m, base);
 	mem_free(base);
 	match_names(m);

@@ -101,7 +101,7 @@ static int create(struct damaged_copy *c, const char *directory, const char *nam
 	mem_free(parent);
 	if (c->dir_fd < 0)
 		return subtree_explain(err, c->dir_fd);
-	buf_add(&c->path, span_of(directory, (size_t)(path_name(directory) - directory) - 1));
+	buf_add(&c->path, span_of(directory, path_prefix(directory).len - 1));
 	r = enter(c, span_str(path_name(directory)));
 	while (r == 0 && rest.len > 0 && span_cut(&rest, '/', &part))
 		if (part.len > 0 && !span_equal(part, SPAN_LITERAL(".")))

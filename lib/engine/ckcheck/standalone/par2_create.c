@@ -144,7 +144,7 @@ static void add_operand(struct protect *p, const char *path)
 		reject_file(p, path, "is a symbolic link, and a repair follows none",
 			    "protect its target", EXIT_USAGE);
 	} else if (S_ISREG(st.st_mode)) {
-		if (resolve_prefix(p, path, (size_t)(path_name(path) - path)))
+		if (resolve_prefix(p, path, path_prefix(path).len))
 			add_file(p, path, &st);
 	} else if (!S_ISDIR(st.st_mode)) {
 		reject_file(p, path, "not a regular file", "", EXIT_IO);

@@ -131,7 +131,7 @@ void mount_points_record(struct manifest_edit *l)
 		if (line->name == NULL || line->state != LINE_KEPT ||
 		    line->condition == CONDITION_UNREADABLE)
 			continue;
-		directory = span_of(line->name, (size_t)(path_name(line->name) - line->name));
+		directory = path_prefix(line->name);
 		if (!span_equal(directory, previous))
 			level = find_level(&l->tree, &cache, line->name);
 		previous = directory;

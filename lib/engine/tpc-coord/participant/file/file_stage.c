@@ -133,12 +133,6 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 	return r;
 }
 
-/* The directory part of a relative name: "" for "x", and "a/b/" for "a/b/x". */
-static struct span parent_of(const char *name)
-{
-	return span_of(name, (size_t)(path_name(name) - name));
-}
-
 /* Replace *fd with its subdirectory `name`, or with a negative errno. */
 static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
 {
@@ -195,7 +189,7 @@ static int open_change(struct root *root, const char *name, struct change_paths 
 		       (unsigned long long)xxh64(span_str(p->target), 0));
 	p->lock = arena_join(&root->arena, ".tpc-", hash, "");
 	p->staged = arena_join(&root->arena, p->lock, "", ".new");
-	p->dir_fd = open_parent(root, parent_of(name), err);
+	p->dir_fd = open_parent(root, path_prefix(name), err);
 	return p->dir_fd < 0 ? p->dir_fd : 0;
 }
 
@@ -324,7 +318,7 @@ static int select_changes(struct root *root, const struct file_changes *changes,
 	work->listed.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
 	for (size_t i = 0; i < changes->count && r >= 0; i++) {
 		struct file_change *c = &work->all.items[i];
-		bool is_nested = tree_find(&created, parent_of(changes->items[i].name)) != NULL;
+		bool is_nested = tree_find(&created, path_prefix(changes->items[i].name)) != NULL;
 
 		*c = changes->items[i];
 		r = file_owner_resolve(c, err);
@@ -393,7 +387,7 @@ static int identify_staged(struct root *root, const struct change_paths *p, stru
 static void add_directories(const struct file_changes *changes, struct tree *directories)
 {
 	for (size_t i = 0; i < changes->count; i++)
-		(void)tree_add(directories, parent_of(changes->items[i].name));
+		(void)tree_add(directories, path_prefix(changes->items[i].name));
 }
 
 static int sync_directories(struct root *root, const struct tree *directories, struct err *err)

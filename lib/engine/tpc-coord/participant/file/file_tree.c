@@ -19,7 +19,7 @@ int file_tree_open(int dir_fd, const char *name)
 
 int file_tree_open_parent(int dir_fd, const char *path)
 {
-	struct span rest = span_of(path, (size_t)(path_name(path) - path)), part;
+	struct span rest = path_prefix(path), part;
 	int fd = file_tree_open(dir_fd, ".");
 
 	while (fd >= 0 && span_cut(&rest, '/', &part) && part.len > 0) {
