@@ -400,30 +400,90 @@ scrub_backup()
 	assert_output_has ' 0.0% verified'
 }
 
-@test "ckcheck: warns if the verifications may be those of another exFAT disk" {
+# with_exfat SCRIPT: run a script without udev, in which `attach DISK DIRECTORY [SERIAL]` replaces
+# the disk at DIRECTORY with an exFAT disk that holds the files of p, and `fails STATUS COMMAND...`
+# checks a status. The end of the namespaces stops the FUSE daemons and frees the loop devices.
+with_exfat()
+{
 	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
-	unshare -mpf losetup -f && [ -w /dev/fuse ] || skip 'no disk can be mounted'
-	make_archive
-	mkdir ../b
-	# The end of the namespaces stops the FUSE daemons and frees the loop devices.
-	unshare -mpf --mount-proc sh -ec 'mount -t tmpfs -o mode=755 none /run
+	unshare -mpf sh -c 'losetup -f && [ -w /dev/fuse ]' || skip 'no disk can be mounted'
+	unshare -mpf --mount-proc sh -exc 'mount -t tmpfs -o mode=755 none /run
+		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
 		attach() {
-			truncate -s 4M "$1"; mkfs.exfat "$1"
-			mount -t exfat-fuse -o loop,umask=022 "$1" ../b; cp -r p ../b
+			mkdir -p "$2" /run/udev/data
+			! mountpoint -q "$2" || umount "$2"
+			[ -e "$1" ] || { truncate -s 4M "$1"; mkfs.exfat "$1"; }
+			mount -t exfat-fuse -o loop,umask=022 "$1" "$2"
+			[ -e "$2/1" ] || cp -r --preserve=timestamps p/. "$2"
+			echo "${3:+E:ID_FS_UUID=$3}" >"/run/udev/data/b$(mountpoint -d "$2")"
 		}
-		scrub() { ckcheck scrub -q -b 5% -C ../b --state "$1" S; }
-		attach one; scrub b.state 2>>quiet; umount ../b
-		attach two; scrub b.state 2>scrub.err
-		ckcheck status -C ../b --state b.state S 2>status.err
-		for _ in 1 2; do scrub ../b/state; done 2>>quiet
-		mkdir -p /run/udev/data
-		echo E:ID_FS_UUID=2222-2222 >"/run/udev/data/b$(mountpoint -d ../b)"
-		for _ in 1 2; do scrub udev.state; done 2>>quiet
-		umount ../b
+		'"$1"
+}
+
+@test "ckcheck: an exFAT disk without a serial number must hold the state of a budget" {
+	make_archive
+	with_exfat 'attach one ../b/p
+		fails 64 ckcheck scrub -q -b 5% -C ../b --state b.state S 2>scrub.err
+		ckcheck scrub -q -C ../b --state b.state S
+		attach two ../b/p
+		fails 1 ckcheck status -C ../b --state b.state S 2>status.err
+		for _ in 1 2; do ckcheck scrub -q -b 5% -C ../b --state ../b/p/state S; done
+		ckcheck status -C ../b --state ../b/p/state S
+		ckcheck update -q -C ../b/p top .
+		fails 64 ckcheck scrub -q -b 5% -C ../b/p top
 		# Like SMB, ramfs has neither trusted inodes nor a block device.
 		mount -t ramfs -o mode=755 none ../b; cp -r p ../b
-		for _ in 1 2; do scrub share.state; done 2>>quiet'
-	diff /dev/null quiet
-	grep 'hint: keep the state on the disk' scrub.err
-	grep 'hint: keep the state on the disk' status.err
+		for _ in 1 2; do ckcheck scrub -q -b 5% -C ../b --state share.state S; done'
+	grep 'hint: keep the state on that disk' scrub.err
+	grep 'hint: keep the state on that disk' status.err
+}
+
+@test "ckcheck: verifications do not count for another disk below the tree" {
+	make_archive
+	with_exfat 'copy() { ckcheck "$@" -C ../b --state b.state S; }
+		attach one ../b/p 1111; copy scrub -q
+		attach one ../b/p 1111; copy status; copy scrub -q -b 5%
+		for disk in two:2222 one:1111; do
+			attach "${disk%:*}" ../b/p "${disk#*:}"
+			fails 1 copy status
+			fails 64 copy scrub -q -b 5%
+			copy scrub -q; copy scrub -q -b 5%; copy status
+		done
+		attach three ../b/p 3333; rm -r ../b/p/*
+		copy scrub -q --restore p --from "$PWD"; copy scrub -q -b 5%
+		attach one ../b/p 1111; fails 64 copy scrub -q -b 5%'
+}
+
+@test "ckcheck: files that reach another disk late do not count as verified" {
+	make_archive
+	with_exfat 'copy() { ckcheck "$@" -C ../b --state b.state S; }
+		attach one ../b/p 1111; copy scrub -q
+		attach two ../b/p 2222; rm -r ../b/p/d; copy scrub -q --only p/1
+		cp -r p/d ../b/p; copy status >status || :'
+	grep -x $'never_verified_files\t4' status
+}
+
+@test "ckcheck: ext4 disks with the same inode numbers are told apart without udev" {
+	type mkfs.ext4 || skip 'e2fsprogs is not installed'
+	make_archive
+	mkdir -p ../b/p
+	for disk in one two; do mkfs.ext4 -q -d p $disk 4M; done
+	unshare -m mount -o loop one ../b/p || skip 'no disk can be mounted'
+	run -64 unshare -m sh -ec 'mount -t tmpfs -o mode=755 none /run
+		for disk in one one two; do
+			mount -o loop $disk ../b/p; echo "$disk"
+			ckcheck scrub -q -b 5% -C ../b --state b.state S; umount ../b/p
+		done'
+	assert_output_has two
+}
+
+@test "ckcheck: a disk with absolute names keeps its verifications until it is replaced" {
+	make_archive
+	with_exfat 'attach one x 1111; attach two y 2222
+		ckcheck update -q all "$PWD/x" "$PWD/y"
+		ckcheck scrub -q -b 5% all
+		umount y; fails 1 ckcheck scrub -q -b 5% all
+		attach two y 2222; ckcheck scrub -q -b 5% all
+		attach three y 3333; fails 64 ckcheck scrub -q -b 5% all
+		ckcheck update -q all; ckcheck scrub -q -b 5% all'
 }

@@ -306,6 +306,7 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 {
 	line->stamp = stamp;
 	line->verified_s = (uint32_t)(clock_wall_ms() / 1000);
+	line->is_verified_now = true;
 	line->condition = CONDITION_GOOD;
 	l->is_cache_changed = true;
 }

@@ -82,6 +82,7 @@ struct manifest_edit_line {
 	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
 	bool is_symlink : 1; /* see manifest_edit_target */
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
+	bool is_verified_now : 1; /* this run has set verified_s */
 	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
@@ -102,7 +103,9 @@ struct manifest_edit {
 	bool has_state; /* a state file or its backup copy was loaded */
 	bool has_state_header; /* the state file itself had an intact header */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
-	bool is_copied_state; /* the history was of another copy or disk, and has been forgotten */
+	bool is_copied_state; /* verifications of another copy or disk have been forgotten */
+	/* A listed file whose disk another one could replace unnoticed, or NULL. */
+	const char *on_unidentified_disk;
 	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/log.h"
 
@@ -49,11 +50,6 @@ static enum exit_code refuse(const struct manifest_edit *l, const char *name)
 	return EXIT_DENIED;
 }
 
-static struct span directory_of(const char *name)
-{
-	return span_of(name, (size_t)(path_name(name) - name));
-}
-
 /*
  * Return the depth of line i's root. `previous` is the result for line i - 1, which may be reused.
  */
@@ -61,7 +57,7 @@ static int depth_of(const struct manifest_edit *l, size_t i, int previous)
 {
 	const char *name = l->items[i].name, *before = i == 0 ? NULL : l->items[i - 1].name;
 
-	return before != NULL && span_equal(directory_of(name), directory_of(before))
+	return before != NULL && span_equal(path_prefix(name), path_prefix(before))
 		       ? previous
 		       : subtree_root_depth(&l->tree, name);
 }
@@ -135,12 +131,6 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 	}
 	if (relation != TREE_SAME)
 		manifest_edit_forget_history(l);
-	else if (l->history.tree.path != 0 && state_tree_is_ambiguous(l->state))
-		log_warning_hint(
-			LOG_TEXT("cannot identify this disk: udev has no serial number for it, so "
-				 "the verifications in %s may be those of another disk",
-				 l->state),
-			"keep the state on the disk itself, with --state FILE");
 	l->history.tree = here;
 	return true;
 }
@@ -166,6 +156,7 @@ enum exit_code manifest_tree_open(struct manifest_edit *l,
 	if (l->is_private)
 		add_recorded_roots(l, config->is_restoring);
 	code = assign_roots(l, l->is_private || directories.count == 0);
+	manifest_volumes_check(l);
 	subtree_restrict_writes(&l->tree, own_files, sizeof(own_files) / sizeof(own_files[0]));
 	return code;
 }

@@ -6,25 +6,21 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
 #include <sys/vfs.h>
 
+#include "os/compat/magic.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
-
-enum {
-	ZFS_MAGIC = 0x2fc12fc1
-};
 
 /* Accept only known local file systems: NFS and SMB may refuse a lease even without a writer. */
 static bool is_local(int fd)
 {
 	static const uint32_t local[] = { EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,      BTRFS_SUPER_MAGIC,
-					  ZFS_MAGIC,        F2FS_SUPER_MAGIC,     MSDOS_SUPER_MAGIC,
+					  ZFS_SUPER_MAGIC,  F2FS_SUPER_MAGIC,     MSDOS_SUPER_MAGIC,
 					  TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC };
 	struct statfs fs;
 	bool exists = false;

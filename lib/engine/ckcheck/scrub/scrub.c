@@ -10,6 +10,7 @@
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
+#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
 #include "engine/ckcheck/scan/chdir.h"
 #include "engine/ckcheck/scan/hint_path.h"
@@ -115,6 +116,13 @@ static bool check_budget(const struct scrub *s)
 	const struct scrub_config *c = s->config;
 	struct buf arguments = BUF_INIT(SIZE_MAX);
 
+	if (s->unit != UNIT_NONE && s->lines.on_unidentified_disk != NULL) {
+		log_error_hint(LOG_TEXT("cannot scrub with a budget: udev has no serial number for "
+					"the disk with %s, so it cannot be told from another disk",
+					s->lines.on_unidentified_disk),
+			       "keep the state on that disk with --state FILE, or omit -b");
+		return false;
+	}
 	if (s->unit == UNIT_NONE || !s->lines.is_copied_state)
 		return true;
 	/* A new or damaged state of a copy starts from the backup of the original's state. */
@@ -181,6 +189,7 @@ static void restore_files(struct scrub *s)
 			reading_submit(s, i);
 	hash_pool_drain(s->pool);
 	repair_targets(s, true);
+	manifest_volumes_check(&s->lines);
 	symlink_check_selected(s);
 	finish_partial(s);
 }

@@ -4,9 +4,9 @@
 #include "engine/ckcheck/state/stamp.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/vfs.h>
 
+#include "os/compat/magic.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -38,9 +38,9 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 bool stamp_is_dependable(const struct subtree *tree, const char *path)
 {
 	static const uint32_t types[] = {
-		EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC,
-		TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC, NFS_SUPER_MAGIC,   0x2fc12fc1, /* ZFS */
-		0xca451a4e /* bcachefs */
+		EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC,
+		F2FS_SUPER_MAGIC, TMPFS_MAGIC,     OVERLAYFS_SUPER_MAGIC,
+		NFS_SUPER_MAGIC,  ZFS_SUPER_MAGIC, 0xca451a4e /* bcachefs */
 	};
 	const int fd = subtree_open(tree, path, O_PATH);
 	struct statfs fs;

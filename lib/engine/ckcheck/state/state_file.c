@@ -1,8 +1,8 @@
 /*
  * All integers are big-endian.
  *
- *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
- *		and a checksum
+ *	header	the magic, the 64-bit fields in the order of list_fields, follows_links, is_renewing
+ *		and the algorithms (32 bits each), and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
  *		each), the mode (16 bits), the verification time (32 bits), the condition, the
  *		marks and the mount level (8 bits each), and a checksum
@@ -26,7 +26,7 @@
 
 enum {
 	CHECKSUM_SIZE = 4,
-	FIELDS_MAX = 30,
+	FIELDS_MAX = 29,
 	DENIED_BIT = 0x80, /* this and the next three are in the byte of the condition */
 	FAILED_BIT = 0x40,
 	WRITTEN_BIT = 0x20,
@@ -51,10 +51,8 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.repaired_sets,
 		&h->history.damaged_sets,
 		&h->history.missing_files,
-		&h->history.follows_links,
 		&h->history.update_result,
 		&h->history.scrub_result,
-		&h->history.is_renewing,
 		&h->history.redundancy,
 		&h->history.has_recovery_option,
 		&h->history.sets,
@@ -68,6 +66,7 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.tree.path,
 		&h->history.tree.route,
 		&h->history.tree.directory,
+		&h->history.volumes,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -117,6 +116,8 @@ int state_file_read_header(int fd, struct state_header *out)
 	list_fields(out, fields);
 	for (size_t i = 0; fields[i] != NULL; i++)
 		*fields[i] = wire_u64(&w);
+	out->history.follows_links = wire_u32(&w);
+	out->history.is_renewing = wire_u32(&w);
 	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1);
 	return 0;
 }
@@ -181,6 +182,8 @@ void state_file_write_header(struct out *out, const struct state_header *header)
 	wire_put_raw(&w, SPAN_LITERAL(STATE_FILE_MAGIC));
 	for (size_t i = 0; fields[i] != NULL; i++)
 		wire_put_u64(&w, *fields[i]);
+	wire_put_u32(&w, header->history.follows_links);
+	wire_put_u32(&w, header->history.is_renewing);
 	wire_put_u32(&w, header->algs);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }

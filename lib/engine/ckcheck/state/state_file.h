@@ -55,6 +55,7 @@ enum run_result {
 /* The record of past runs. Times are wall times in seconds, and 0 means never. */
 struct archive_history {
 	struct state_tree tree; /* where they ran */
+	uint64_t volumes; /* on which the files were verified (manifest/manifest_volumes.h) */
 	uint64_t created_s; /* when the state was first saved */
 	uint64_t updated_s; /* when update last finished */
 	uint64_t scrubbed_s; /* when scrub last finished */
@@ -62,9 +63,9 @@ struct archive_history {
 	uint64_t repaired_files, repaired_sets; /* totals */
 	uint64_t missing_files; /* files that the last update reported as MISSING */
 	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
-	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
-	uint64_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
+	uint32_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
+	uint32_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
 	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
 	/* The other fields belong to recovery/recovery_record.h. */
 	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */

@@ -22,21 +22,18 @@
 #include "base/banned.h"
 
 /*
- * Hash the UUID or serial number of the file system of `fd`, or return 0 if it is unknown. exFAT
- * reports it through no system call. Unlike the device and /dev/disk, the database of udev is
- * readable by every user and under PrivateDevices=, so a service and a shell get the same result.
+ * exFAT reports its serial number through no system call. Unlike the device and /dev/disk, the
+ * database of udev is readable by every user and under PrivateDevices=, so a service and a shell
+ * get the same result.
  */
-static uint64_t identify_volume(int fd)
+uint64_t state_tree_volume(dev_t device)
 {
 	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES), text = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span rest = SPAN_LITERAL(""), line;
 	uint64_t hash = 0;
-	struct stat st;
 	int record;
 
-	if (fd < 0 || fstat(fd, &st) < 0)
-		return 0;
-	buf_addf(&path, "/run/udev/data/b%u:%u", major(st.st_dev), minor(st.st_dev));
+	buf_addf(&path, "/run/udev/data/b%u:%u", major(device), minor(device));
 	record = subtree_open(&subtree_own, path.data, O_RDONLY);
 	if (record >= 0 && file_read_fd(record, &text, NULL) == 0)
 		rest = buf_span(&text);
@@ -55,6 +52,7 @@ static uint64_t identify(const char *directory)
 	const int fd = subtree_open(&subtree_own, directory, O_PATH | O_DIRECTORY);
 	uint64_t hash;
 	struct statx stx;
+	struct stat st;
 
 	if (fd >= 0 && stamp_is_dependable(&subtree_own, directory) &&
 	    statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &stx) == 0) {
@@ -65,7 +63,8 @@ static uint64_t identify(const char *directory)
 
 		hash = xxh3(span_of(fields, sizeof(fields)), 0);
 	} else {
-		hash = xxh3(span_str(directory), identify_volume(fd));
+		hash = xxh3(span_str(directory),
+			    fd >= 0 && fstat(fd, &st) == 0 ? state_tree_volume(st.st_dev) : 0);
 	}
 	(void)fd_close(fd); /* O_PATH descriptor */
 	return hash;
@@ -105,20 +104,6 @@ struct state_tree state_tree_here(const char *state)
 	mem_free(inside);
 	mem_free(here);
 	return tree;
-}
-
-bool state_tree_is_ambiguous(const char *state)
-{
-	const int fd = subtree_open(&subtree_own, ".", O_PATH | O_DIRECTORY);
-	struct stat tree, file;
-	/* A file system without a block device, such as SMB or sshfs, has the major number 0. */
-	const bool is_disk = fd >= 0 && fstat(fd, &tree) == 0 && major(tree.st_dev) != 0;
-	const bool is_ambiguous =
-		is_disk && !stamp_is_dependable(&subtree_own, ".") && identify_volume(fd) == 0 &&
-		(subtree_stat(&subtree_own, state, &file) < 0 || file.st_dev != tree.st_dev);
-
-	(void)fd_close(fd); /* O_PATH descriptor */
-	return is_ambiguous;
 }
 
 enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then)

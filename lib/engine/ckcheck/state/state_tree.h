@@ -5,8 +5,8 @@
 #ifndef ENGINE_CKCHECK_STATE_STATE_TREE_H
 #define ENGINE_CKCHECK_STATE_STATE_TREE_H
 
-#include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* All fields are hashes, and 0 if they are not recorded. */
 struct state_tree {
@@ -28,11 +28,8 @@ uint64_t state_tree_home(const char *state);
 /* Describe the working directory as the tree of the state file with this absolute path. */
 struct state_tree state_tree_here(const char *state);
 
-/*
- * Return whether the working directory is on a disk that another one could replace unnoticed: it
- * has neither stable inodes nor a known serial number, and does not hold the state file.
- */
-bool state_tree_is_ambiguous(const char *state);
+/* Hash the UUID or serial number of the file system on a device. Return 0 if it is unknown. */
+uint64_t state_tree_volume(dev_t device);
 
 /* Compare two trees, whatever their homes are. */
 enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then);

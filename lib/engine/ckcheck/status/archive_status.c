@@ -174,6 +174,11 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 				  "by running the scrub once without -b");
 		return;
 	}
+	if (s->lines->on_unidentified_disk != NULL)
+		add_fixed_problem(
+			s, NAGIOS_WARNING,
+			"the disk may not be the verified one: udev has no serial number for it",
+			"keep the state on that disk with --state FILE");
 	if (h->updated_s == 0 && h->scrubbed_s == 0) {
 		add_fixed_problem(s, NAGIOS_WARNING, "no update or scrub has finished in this tree",
 				  "run the usual scrub command");

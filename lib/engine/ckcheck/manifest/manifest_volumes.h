@@ -1,0 +1,18 @@
+/*
+ * Makes a verification count only for the volume (the disk's file system) on which it was made.
+ * This covers what the identity of the tree (state_tree.h) cannot: absolute names, and disks that
+ * are mounted below the tree.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_MANIFEST_VOLUMES_H
+#define ENGINE_CKCHECK_MANIFEST_MANIFEST_VOLUMES_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+
+/*
+ * Record the volumes of the listed files, by examining one file of each directory in l->tree. On a
+ * volume that is new to the state, forget what earlier runs have verified, and set is_copied_state
+ * if there was anything. Also set on_unidentified_disk. Call it again after files have been added.
+ */
+void manifest_volumes_check(struct manifest_edit *l);
+
+#endif
