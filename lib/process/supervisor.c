@@ -197,7 +197,7 @@ static void write_control(struct supervisor *l, unsigned char what)
 void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
 {
 	struct supervisor_page *page = l->ends.page;
-	bool is_sooner = term_ms < page->term_ms;
+	bool is_sooner = term_ms < page->term_ms || kill_ms < page->kill_ms;
 
 	assert(term_ms <= kill_ms);
 	page->kill_ms = kill_ms;

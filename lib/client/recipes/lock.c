@@ -337,7 +337,8 @@ static bool apply_events(struct lock *l, const struct store_events *events)
 	for (size_t i = 0; i < events->count; i++) {
 		const struct kv_event *event = &events->items[i];
 
-		if (l->state == LOCK_HELD && event->is_deletion)
+		if ((l->state == LOCK_HELD || l->state == LOCK_RELEASE_REQUESTED) &&
+		    event->is_deletion)
 			end_by_deletion(l);
 		else if (l->state == LOCK_HELD && lock_entry_parse(&event->item, &entry) &&
 			 entry.kind == LOCK_BROKEN)
@@ -369,7 +370,7 @@ static enum store_result wait_for_event(struct lock *l, uint64_t timeout_ms, str
 /* Wait on the watch, or read the queues of a client with several locks if that is due. */
 static enum store_result wait_or_read(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
-	uint64_t due_ms = l->read_ms + (l->state == LOCK_HELD ? HOLDER_READ_MS : WAITER_READ_MS);
+	uint64_t due_ms = l->read_ms + (l->state == LOCK_WAITING ? WAITER_READ_MS : HOLDER_READ_MS);
 	uint64_t now_ms = clock_now_ms();
 	enum lock_state before = l->state;
 	enum store_result result;
@@ -392,9 +393,7 @@ static enum store_result wait_for(struct lock *l, uint64_t timeout_ms, struct er
 	uint64_t held_ms = clock_now_ms() - l->held_ms;
 	enum store_result result = STORE_DONE;
 
-	if (l->state == LOCK_RELEASE_REQUESTED)
-		pause_for(l, timeout_ms);
-	else if (l->state == LOCK_HELD && held_ms < SETTLED_MS)
+	if (l->state == LOCK_HELD && held_ms < SETTLED_MS)
 		pause_for(l, timeout_ms < SETTLED_MS - held_ms ? timeout_ms : SETTLED_MS - held_ms);
 	else
 		result = wait_or_read(l, timeout_ms, err);

@@ -18,6 +18,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/redact.h"
+#include "base/num.h"
 #include "client/recipes/lock_attempt.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -52,6 +53,7 @@ struct run_context {
 	int liveness_fd; /* lets a local store detect that the supervisor has exited */
 	uint64_t slot; /* for LOCK_SLOTS */
 	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
+	uint64_t grace_end_ms; /* set with is_cut */
 	bool is_cut; /* early termination has been requested */
 	bool is_unprotected; /* the command runs although the lock may have expired */
 	bool is_stuck; /* the store has been told of processes that cannot be terminated */
@@ -236,7 +238,7 @@ static void follow_lease(struct run_context *h)
 	grace_ms = h->options->grace_ms;
 	grace_ms = grace_ms > time_ms / GRACE_PART ? time_ms / GRACE_PART : grace_ms;
 	kill_ms = lease->deadline_ms - margin_ms;
-	if (!h->options->keeps_running)
+	if (!h->options->keeps_running && !h->is_cut)
 		supervisor_extend(h->supervisor, kill_ms - grace_ms, kill_ms);
 	(void)snprintf(line, sizeof(line), "%" PRIu64 "\n", kill_ms);
 	supervisor_write_line(h->supervisor, line);
@@ -244,19 +246,25 @@ static void follow_lease(struct run_context *h)
 }
 
 /*
- * Terminate the command. If the lease is gone, another process may hold the lock, so kill the
- * command immediately. After a break request, allow the grace period.
+ * Terminate the command, or update the deadline of its termination. The grace period lasts only
+ * while the lease is renewed: once that is gone, another process may hold the lock.
  */
-static void end_command_now(struct run_context *h)
+static void end_command(struct run_context *h)
 {
-	uint64_t now_ms = clock_now_ms();
-	uint64_t kill_ms = h->lock.state == LOCK_ENDED ? now_ms : now_ms + h->options->grace_ms;
+	uint64_t now_ms = clock_now_ms(), kill_ms;
 
-	h->is_cut = true;
-	supervisor_close_line(h->supervisor);
-	kill_ms = kill_ms < h->kill_ms ? kill_ms : h->kill_ms;
+	if (!h->is_cut) {
+		h->is_cut = true;
+		h->grace_end_ms = now_ms + h->options->grace_ms;
+		supervisor_close_line(h->supervisor);
+	}
+	if (h->lock.state == LOCK_ENDED)
+		h->grace_end_ms = num_min(h->grace_end_ms, now_ms);
+	else
+		follow_lease(h);
+	kill_ms = num_min(h->grace_end_ms, h->kill_ms);
 	/* If this process was suspended, the kill time may already have passed. */
-	supervisor_extend(h->supervisor, now_ms < kill_ms ? now_ms : kill_ms, kill_ms);
+	supervisor_extend(h->supervisor, num_min(now_ms, kill_ms), kill_ms);
 }
 
 static void start(struct run_context *h)
@@ -340,6 +348,8 @@ static void follow_ending(struct run_context *h, uint64_t left_ms)
 
 	if (h->lock.state != LOCK_ENDED) {
 		lock_wait(&h->lock, left_ms, NULL);
+		if (h->is_cut)
+			end_command(h);
 		if (names != NULL && !h->is_stuck && h->lock.state != LOCK_ENDED)
 			h->is_stuck = lock_report_stuck(&h->lock, names, &err) == STORE_DONE;
 	} else if (names == NULL || h->is_overtaken) {
@@ -380,7 +390,7 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		if (h->lock.state == LOCK_HELD)
 			follow_lease(h);
 		else
-			end_command_now(h);
+			end_command(h);
 	}
 	/* A signal to the whole process group can end the command before it is noticed here. */
 	forward_signals(h);

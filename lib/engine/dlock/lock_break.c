@@ -18,6 +18,10 @@
 
 #include "base/banned.h"
 
+enum {
+	EXPIRY_POLL_MS = 1000
+};
+
 struct break_context {
 	struct store *store;
 	uint64_t timeout_ms;
@@ -25,6 +29,7 @@ struct break_context {
 	struct buf key, value;
 	uint64_t lease, token;
 	uint64_t revision; /* store revision at which the holder was read */
+	uint64_t expiry_ms; /* for LOCK_OUTLASTS: the lease was last known to last until then */
 	enum lock_kind kind;
 	struct err err;
 };
@@ -105,6 +110,17 @@ static enum store_result notify_holder(struct break_context *b)
 	return result;
 }
 
+static enum store_result read_expiry(struct break_context *b)
+{
+	uint64_t start_ms = clock_now_ms(), ttl_s, left_s = 0;
+	enum store_result result =
+		store_lease_remaining(b->store, b->lease, &ttl_s, &left_s, &b->err);
+
+	if (result == STORE_DONE && left_s > 0)
+		b->expiry_ms = start_ms + (left_s - 1) * 1000; /* a store may round up */
+	return result;
+}
+
 /*
  * Wait until the holder's key is deleted or says that the holder is stuck. A
  * watch waits for its server indefinitely, so when it is idle, a read checks that the store is
@@ -121,7 +137,9 @@ static enum store_result wait_for_end(struct break_context *b)
 	enum store_result result = store_watch_open(b->store, &watched, &w, &b->err);
 
 	while (result == STORE_DONE && !is_gone && b->kind != LOCK_STUCK) {
-		result = store_watch_next(w, b->timeout_ms, &events, &b->err);
+		result = store_watch_next(w,
+					  b->kind == LOCK_OUTLASTS ? EXPIRY_POLL_MS : b->timeout_ms,
+					  &events, &b->err);
 		for (size_t i = 0; result == STORE_DONE && i < events.count; i++) {
 			struct lock_entry entry;
 
@@ -131,6 +149,8 @@ static enum store_result wait_for_end(struct break_context *b)
 		}
 		if (result == STORE_DONE && events.count == 0)
 			result = store_run_op(b->store, look, &b->reply, &b->err);
+		if (result == STORE_DONE && events.count == 0 && b->kind == LOCK_OUTLASTS)
+			(void)read_expiry(b); /* after a failure, the earlier time applies */
 	}
 	store_watch_free(w);
 	return result;
@@ -142,18 +162,17 @@ static enum store_result wait_for_end(struct break_context *b)
  */
 static enum store_result break_holder(struct break_context *b)
 {
-	uint64_t start_ms = clock_now_ms(), ttl_s, left_s = 0;
 	enum store_result result = STORE_DONE;
 
+	b->expiry_ms = 0;
 	if (b->kind == LOCK_OUTLASTS)
-		result = store_lease_remaining(b->store, b->lease, &ttl_s, &left_s, &b->err);
+		result = read_expiry(b);
 	if (result == STORE_DONE)
 		result = notify_holder(b);
 	/* A refusal means that the holder has just released the lock. */
 	if (result == STORE_DONE || result == STORE_REFUSED)
 		result = wait_for_end(b);
-	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS ||
-	    clock_now_ms() - start_ms + 1000 < left_s * 1000) /* a store may round up */
+	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS || clock_now_ms() < b->expiry_ms)
 		return result;
 	err_set(&b->err, 0, "it has --keep-running, and its lock may merely have expired");
 	return STORE_UNKNOWN;

@@ -64,6 +64,47 @@ broken()
 	on_each_store broken
 }
 
+# begin_cleanup OPTION...: break a holder whose command then cleans up until it can read `wake`.
+begin_cleanup()
+{
+	rm -f wake held cleaning
+	mkfifo wake
+	dlock --grace 1h "$@" "$k" -- sh -c '
+		trap ": >cleaning; read -r x <wake; : >clean; exit" TERM
+		{ : >held; exec tail -f /dev/null; } & wait' 2>printed 3>&- &
+	holder=$!
+	wait_until 60 test -e held
+	dlock break "$k" 3>&- &
+	breaker=$!
+	wait_until 60 test -e cleaning
+}
+
+# bats test_tags=slow
+@test "dlock: after a break, the grace period can be longer than the TTL" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	for option in --exclusive --keep-running; do
+		begin_cleanup -T 15s $option
+		run -75 dlock -w 16s "$k" -- true
+		echo >wake
+		assert_job_status "$holder" 121
+		wait "$breaker"
+		rm clean
+	done
+}
+
+lost_in_cleanup()
+{
+	begin_cleanup -T 1h
+	paxosctl del --prefix "holdfast/lock/$k"
+	wait_until 60 eval "! kill -0 $holder 2>/dev/null"
+	assert_job_status "$holder" 121
+	wait "$breaker"
+}
+
+@test "dlock: the grace period of a break ends if the lock is lost" {
+	on_each_store lost_in_cleanup
+}
+
 broken_by_token()
 {
 	local name holders=()
