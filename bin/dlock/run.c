@@ -223,7 +223,7 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 				 name),
 			"to lock a whole executable script, keep your options and begin it with: "
 			"[ \"${LOCKED-}\" = job ] || exec env LOCKED=job "
-			"dlock %sjob -- \"$(realpath \"$0\")\" \"$@\"; unset LOCKED",
+			"dlock %sjob -- \"$(dirname \"$0\")/${0##*/}\" \"$@\"; unset LOCKED",
 			c->is_try ? "-n " : "");
 	else
 		log_error_hint(LOG_TEXT("%s: missing command", name),

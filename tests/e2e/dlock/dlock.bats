@@ -229,6 +229,16 @@ busy()
 	[ -e ran ]
 }
 
+@test "dlock: a script with that line keeps the name by which it was called" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -64 dlock -n 9
+	printf '%s\n' '#!/bin/sh -u' "${output##*with: }" 'echo "$0"' >backup
+	chmod +x backup
+	ln -s backup restore
+	[ "$(./restore)" = ./restore ]
+	[ "$(PATH=$PWD:$PATH restore)" = "$PWD/restore" ]
+}
+
 @test "dlock: -s selects the store, unlike in flock" {
 	run -64 dlock -s job -- touch ran
 	[[ $output == *--store*local:PATH* ]]
