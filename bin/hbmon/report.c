@@ -419,6 +419,11 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	if (error < 0)
 		log_failure(&err);
 	code = error < 0 ? exit_from_errno(error) : write_report(&r, now_ms, out);
+	if (error == EVENT_LOG_DAMAGED) {
+		log_error_hint(LOG_TEXT("--state %s: the report omits corrupt lines", c->state),
+			       "to accept their loss, delete them while the monitor is stopped");
+		code = EXIT_MALFORMED;
+	}
 	for (size_t i = 0; i < r.keys.count; i++)
 		mem_free(r.entries[i].name);
 	mem_free(r.entries);

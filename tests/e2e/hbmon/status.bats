@@ -86,6 +86,21 @@ store()
 	assert_output_has db
 }
 
+@test "hbmon: report fails until a corrupt line of any file is deleted" {
+	mkdir state
+	store "$(event "$(date +%s)000" up 1)" "$(event "$(date +%s)000" down 2)" N2
+	cp state/events state/events.1
+	for file in state/events state/events.1; do
+		sed -i '3s/db/dc/' $file
+		run_tool hbmon report --state state
+		assert_status 65
+		assert_stderr_has "$file: skipped 1 corrupt lines, beginning with line 3"
+		assert_output_has db
+		sed -i 3d $file
+		hbmon report --state state
+	done
+}
+
 @test "hbmon: all outputs honor maintenance and acknowledgements alike" {
 	printf '%s\n' '[sender web]' 'group = shop' 'zone = east' >hbmon.conf
 	serve --config hbmon.conf

@@ -116,14 +116,17 @@ static int check_format(struct span line, struct err *err)
 			"an empty state directory");
 }
 
-/* Call each for every line with a valid checksum. *size_out excludes a partial last line. */
+/*
+ * Call each for every line with a valid checksum. *size_out excludes a partial last line. Return 0,
+ * EVENT_LOG_DAMAGED or a negative errno.
+ */
 static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
 		      struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	int r = file_read(path, &text, err);
 	struct span rest = buf_span(&text);
-	size_t end, bad = 0;
+	size_t end, bad = 0, first_bad = 1;
 
 	*size_out = 0;
 	while (r == 0 && (end = span_find(rest, '\n')) < rest.len) {
@@ -140,13 +143,15 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 			r = check_format(SPAN_LITERAL("format 1"), err);
 		else
 			each(arg, span_from(line, CRC_DIGITS));
+		first_bad += bad == 0;
 		rest = span_from(rest, end + 1);
 		*size_out += end + 1;
 	}
 	if (bad > 0)
-		log_warning("%s: skipped %zu corrupt lines", path, bad);
+		log_warning("%s: skipped %zu corrupt lines, beginning with line %zu", path, bad,
+			    first_bad);
 	buf_release(&text);
-	return r;
+	return r == 0 && bad > 0 ? EVENT_LOG_DAMAGED : r;
 }
 
 int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
@@ -154,6 +159,7 @@ int event_log_read(const char *directory, event_log_fn *each, void *arg, struct 
 	uint64_t first, last, size;
 	int r = find_files(directory, &first, &last);
 	char *path = path_of(directory, "events");
+	bool is_damaged = false;
 
 	if (r < 0)
 		r = err_wrap(err, err_set_errno(err, r), "%s", directory);
@@ -166,7 +172,8 @@ int event_log_read(const char *directory, event_log_fn *each, void *arg, struct 
 		r = read_lines(older, each, arg, &size, err);
 		if (r < 0 && r != -ENOENT)
 			(void)err_wrap(err, r, "%s", older);
-		r = r == -ENOENT ? 0 : r;
+		is_damaged |= r == EVENT_LOG_DAMAGED;
+		r = r == -ENOENT || r == EVENT_LOG_DAMAGED ? 0 : r;
 		mem_free(older);
 	}
 	if (r == 0) {
@@ -175,7 +182,7 @@ int event_log_read(const char *directory, event_log_fn *each, void *arg, struct 
 			(void)err_wrap(err, r, "%s", path);
 	}
 	mem_free(path);
-	return r;
+	return r == 0 && is_damaged ? EVENT_LOG_DAMAGED : r;
 }
 
 /* --- The writer thread. */
@@ -424,7 +431,7 @@ static int open_file(struct event_log *l, struct err *err)
 
 	if (r == 0)
 		r = read_lines(path, l->config.load, l->config.arg, &l->file_bytes, err);
-	if (r == 0) {
+	if (r >= 0) {
 		l->fd = fd_open(path, O_WRONLY | O_APPEND, 0);
 		r = l->fd < 0 ? l->fd : 0;
 		/* Even a truncation to the same size would release the spare blocks. */

@@ -22,6 +22,7 @@
 struct event_log;
 
 enum {
+	EVENT_LOG_DAMAGED = 1, /* a result of event_log_read */
 	EVENT_LOG_FILE_BYTES = 16 << 20,
 	EVENT_LOG_FILES_MAX = 32,
 	EVENT_LOG_RETRY_MS = 10000,
@@ -77,8 +78,8 @@ bool event_log_is_disk_full(const struct event_log *l);
 bool event_log_is_idle(const struct event_log *l);
 
 /*
- * Call each for every line of every file, oldest first. Checkpoints repeat earlier lines. Return 0
- * or a negative errno.
+ * Call each for every line of every file, oldest first. Checkpoints repeat earlier lines. Return 0,
+ * EVENT_LOG_DAMAGED if corrupt lines were skipped, or a negative errno.
  */
 int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
 	__attribute__((warn_unused_result));

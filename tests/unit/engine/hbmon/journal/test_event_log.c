@@ -223,7 +223,9 @@ static void test_event_log__a_line_with_a_flipped_bit_is_skipped(void **state)
 
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), at), 0);
 		w.sum = w.count = 0;
-		assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
+		/* Without its newline, the last line looks like one that a crash has cut. */
+		assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL),
+				 at == size - 1 ? 0 : EVENT_LOG_DAMAGED);
 		if (at < FORMAT_LINE_BYTES - 1) {
 			assert_int_equal(w.sum, w.total);
 		} else {
