@@ -122,7 +122,7 @@ int num_parse_decimal(struct span text, uint64_t min, uint64_t max, uint64_t *th
 {
 	struct span whole = span_of(text.data, span_find(text, '.')), decimals = { 0 };
 	uint64_t number = 0, thousandths = 0;
-	int r = num_parse(whole, 0, UINT64_MAX, &number);
+	int r = span_starts(text, SPAN_LITERAL(".")) ? 0 : num_parse(whole, 0, UINT64_MAX, &number);
 
 	if (r == -EINVAL)
 		return r;

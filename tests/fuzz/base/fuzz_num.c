@@ -63,7 +63,8 @@ static void check_units(struct span text)
 		fuzz_require(digits == 0 ? value == 0 : value % digits == 0);
 		fuzz_require(num_parse_seconds(text, value, value, &value) == 0);
 	} else if (num_parse_seconds(text, 0, UINT64_MAX, &value) == 0) {
-		fuzz_require(num_parse(front, 0, UINT64_MAX, &digits) == 0);
+		digits = 0; /* as in ".5" */
+		fuzz_require(front.len == 0 || num_parse(front, 0, UINT64_MAX, &digits) == 0);
 		fuzz_require(value / 1000 == digits);
 	}
 }

@@ -165,10 +165,9 @@ static void test_num__seconds_need_no_unit(void **state)
 		uint64_t ms;
 	} good[] = {
 		{ "0", 0 },        { "5", 5000 },    { "0.5", 500 },   { "1.25", 1250 },
-		{ "2.005", 2005 }, { "500ms", 500 }, { "2m", 120000 },
+		{ "2.005", 2005 }, { "500ms", 500 }, { "2m", 120000 }, { ".5", 500 },
 	};
-	static const char *const wrong[] = { "",       ".",     "1.", ".5", "1.5s",
-					     "1.0001", "1.2.3", "-1", "5x" };
+	static const char *const wrong[] = { "", ".", "1.", "1.5s", "1.0001", "1.2.3", "-1", "5x" };
 	uint64_t value = UNTOUCHED;
 
 	(void)state;
