@@ -247,6 +247,12 @@ long_runs()
 	[ "$(tail -n +31 ran | sort -n)" = "$(seq 30)" ]
 }
 
+@test "test-long: fails if the fuzzers cannot be listed" {
+	long_table 'a 1 * one ONLY=%f' 'b 1 - one ONLY=other'
+	sed -i 's/@seq 30/@false/' Makefile
+	run -2 long_runs 1
+}
+
 @test "test-long: a stage that TOOL has narrowed does not count as the whole stage" {
 	long_table 'a 8 * one ONLY=unit' 'b 1 - one ONLY=other'
 	long_runs 1 rpc
