@@ -97,7 +97,7 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 		return EXIT_USAGE;
 	}
 	/* The files that no update has examined are counted with their current sizes. */
-	subtree_init(&a->lines.tree, SUBTREE_NO_LINKS);
+	subtree_init(&a->lines.tree, SUBTREE_TRUSTED_LINKS);
 	(void)subtree_add(&a->lines.tree, ".",
 			  &subtree_anywhere); /* otherwise they count as empty */
 	(void)subtree_add(&a->lines.tree, "/", &subtree_anywhere);

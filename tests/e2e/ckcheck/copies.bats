@@ -446,6 +446,7 @@ with_exfat()
 		for disk in two:2222 one:1111; do
 			attach "${disk%:*}" ../b/p "${disk#*:}"
 			fails 1 copy status
+			copy scrub -q --only p/1
 			fails 64 copy scrub -q -b 5%
 			copy scrub -q; copy scrub -q -b 5%; copy status
 		done
@@ -458,9 +459,20 @@ with_exfat()
 	make_archive
 	with_exfat 'copy() { ckcheck "$@" -C ../b --state b.state S; }
 		attach one ../b/p 1111; copy scrub -q
-		attach two ../b/p 2222; rm -r ../b/p/d; copy scrub -q --only p/1
+		attach two ../b/p 2222; rm -r ../b/p/d; copy scrub -q --restore p/1 --from .
 		cp -r p/d ../b/p; copy status >status || :'
 	grep -x $'never_verified_files\t4' status
+}
+
+@test "ckcheck status: notices another disk behind a symbolic link" {
+	make_archive
+	mkdir t
+	ln -s "$PWD/x" t/link
+	with_exfat 'attach one x 1111
+		ckcheck update -q -L followed t; ckcheck update -q named t/link
+		for manifest in followed named; do ckcheck status -C . $manifest; done
+		attach two x 2222
+		for manifest in followed named; do fails 1 ckcheck status -C . $manifest; done'
 }
 
 @test "ckcheck: ext4 disks with the same inode numbers are told apart without udev" {
