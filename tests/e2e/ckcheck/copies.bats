@@ -475,18 +475,68 @@ with_exfat()
 		for manifest in followed named; do fails 1 ckcheck status -C . $manifest; done'
 }
 
-@test "ckcheck: ext4 disks with the same inode numbers are told apart without udev" {
-	type mkfs.ext4 || skip 'e2fsprogs is not installed'
+# with_disks TYPE SCRIPT: run a script without udev, in which the directories one and two are empty
+# disks, and `copy VERB [OPTION...]` works on the copy in ../b.
+with_disks()
+{
+	type "mkfs.$1" || skip "mkfs.$1 is not installed"
 	make_archive
-	mkdir -p ../b/p
-	for disk in one two; do mkfs.ext4 -q -d p $disk 4M; done
-	unshare -m mount -o loop one ../b/p || skip 'no disk can be mounted'
-	run -64 unshare -m sh -ec 'mount -t tmpfs -o mode=755 none /run
-		for disk in one one two; do
-			mount -o loop $disk ../b/p; echo "$disk"
-			ckcheck scrub -q -b 5% -C ../b --state b.state S; umount ../b/p
-		done'
-	assert_output_has two
+	mkdir -p ../b/p one two
+	truncate -s 300M one.img two.img
+	"mkfs.$1" -q one.img
+	"mkfs.$1" -q two.img
+	unshare -m mount -o loop one.img one || skip "no $1 disk can be mounted"
+	unshare -m sh -exc 'mount -t tmpfs -o mode=755 none /run
+		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
+		copy() { ckcheck "$@" -C ../b --state b.state S; }
+		for disk in one two; do mount -o loop $disk.img $disk; done
+		'"$2"
+}
+
+told_apart_without_udev()
+{
+	with_disks "$1" 'cp -a p/. one; cp -a p/. two
+		mount --bind one ../b/p; copy scrub -q; umount ../b/p one
+		mount -o loop one.img ../b/p; copy scrub -q -b 5%; copy status
+		mount --bind two ../b/p; fails 1 copy status; fails 64 copy scrub -q -b 5%'
+}
+
+@test "ckcheck: ext4 disks with the same inode numbers are told apart without udev" {
+	told_apart_without_udev ext4
+}
+
+# bats test_tags=slow
+@test "ckcheck: XFS disks with the same inode numbers are told apart without udev" {
+	told_apart_without_udev xfs
+}
+
+@test "ckcheck: Btrfs disks with the same inode numbers are told apart without udev" {
+	told_apart_without_udev btrfs
+}
+
+@test "ckcheck scrub: a budget continues in a new Btrfs snapshot of the same data" {
+	with_disks btrfs 'btrfs subvolume create one/live; cp -a p one/live
+		for night in 1 2; do
+			btrfs subvolume snapshot -r one/live one/$night
+			mount --bind one/$night ../b; copy scrub -q -b 5%; umount ../b
+		done
+		ckcheck status --state b.state S >status || :'
+	grep -x $'never_verified_files\t3' status
+}
+
+@test "ckcheck: verifications do not count after two known disks have changed places" {
+	with_disks ext4 'cp -a p/. one; cp -a p/. two
+		mount --bind one ../b/p; mount --bind two/d ../b/p/d; copy scrub -q; copy status
+		mount --bind two ../b/p; mount --bind one/d ../b/p/d
+		fails 1 copy status; fails 64 copy scrub -q -b 5%'
+}
+
+@test "ckcheck: with -L, the files of one directory can be on several disks" {
+	with_disks ext4 'cp -a p/. one; cp -a p/. two; ln -s "$PWD/one/1" p/4-linked
+		ckcheck update -q -L S p; ckcheck status -C . S
+		mount --bind two one; ckcheck status -C . S >status || :
+		fails 64 ckcheck scrub -q -b 5% S'
+	grep -x $'never_verified_files\t1' status
 }
 
 @test "ckcheck: a disk with absolute names keeps its verifications until it is replaced" {

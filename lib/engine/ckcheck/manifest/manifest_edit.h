@@ -70,6 +70,7 @@ struct manifest_edit_line {
 	 * future is loaded as 0.
 	 */
 	uint32_t verified_s;
+	uint32_t volume; /* where the file was last seen; 0 if unknown (manifest_volumes.h) */
 	uint32_t text_size; /* private; see manifest_edit_text */
 	uint8_t style; /* enum manifest_style */
 	uint8_t encoding; /* enum manifest_encoding */

@@ -1,7 +1,6 @@
 /*
- * The header of a state has a fixed size, so it records the volumes in a Bloom filter of 64 bits.
- * With one recorded volume, the chance of mistaking another for it is less than one in a million.
- * A volume that is merely not mounted stays in the filter until a new one appears.
+ * Each line records a 32-bit hash of its file's volume, and its verification counts only while the
+ * file is on that volume.
  */
 #include "engine/ckcheck/manifest/manifest_volumes.h"
 
@@ -13,14 +12,14 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "os/compat/magic.h"
+#include "os/compat/xfs.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
 enum {
-	HOME_BIT = 1,
-	OTHER_BITS = 63,
-	BITS_PER_VOLUME = 8
+	VOLUME_UNKNOWN,
+	VOLUME_OF_STATE /* needs no identity, because it cannot be replaced without the state */
 };
 
 /* The volume of the file that was examined last. */
@@ -28,17 +27,19 @@ struct cursor {
 	dev_t home; /* the device that holds the state */
 	const char *name; /* NULL before the first file */
 	dev_t device;
-	uint64_t bits; /* its bits in the filter; 0 if its identity is unknown */
-	bool is_unidentified; /* a disk with neither a serial number nor stable inodes */
+	uint32_t volume;
 };
 
-static uint64_t filter_bits(uint64_t hash)
+/* Hash the UUID of an XFS volume, or return 0 unless `fd` is open on that device. Close `fd`. */
+static uint64_t identify_xfs(int fd, dev_t device)
 {
-	uint64_t bits = 0;
+	struct xfs_geometry geometry;
+	struct stat st;
+	const bool is_known = fd >= 0 && fstat(fd, &st) == 0 && st.st_dev == device &&
+			      ioctl(fd, XFS_GET_GEOMETRY, &geometry) == 0;
 
-	for (int i = 0; i < BITS_PER_VOLUME && hash != 0; i++, hash /= OTHER_BITS)
-		bits |= (uint64_t)1 << (1 + hash % OTHER_BITS);
-	return bits;
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_known ? xxh3(span_of(geometry.uuid, sizeof(geometry.uuid)), 0) : 0;
 }
 
 /* Hash the identity of a file's volume, or return 0. Most types derive f_fsid from the device. */
@@ -47,11 +48,20 @@ static uint64_t identify(const struct subtree *tree, const char *name, dev_t dev
 	const int fd = subtree_open(tree, name, O_PATH);
 	struct statfs fs;
 	const uint32_t type = fd >= 0 && fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0;
+	char *directory;
+	uint64_t hash;
 
 	(void)fd_close(fd); /* O_PATH descriptor */
+	/* On Btrfs, the second half of f_fsid differs between snapshots of the same data. */
 	if (type == EXT4_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC || type == ZFS_SUPER_MAGIC)
-		return xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid)), 0);
-	return state_tree_volume(device);
+		return xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid) / 2), 0);
+	if (type != XFS_SUPER_MAGIC)
+		return state_tree_volume(device);
+	/* The file may be unreadable, and its directory on another disk if it is a link. */
+	directory = path_dir(name);
+	hash = identify_xfs(subtree_open(tree, directory, O_RDONLY | O_DIRECTORY), device);
+	mem_free(directory);
+	return hash != 0 ? hash : identify_xfs(subtree_open_regular(tree, name, NULL), device);
 }
 
 /* Move to a line. Return false if it lists no file, or its volume cannot be examined. */
@@ -62,19 +72,16 @@ static bool move_to(struct cursor *c, const struct manifest_edit *l, size_t inde
 
 	if (name == NULL || l->items[index].is_symlink)
 		return false;
-	if (c->name != NULL && span_equal(path_prefix(name), path_prefix(c->name)))
+	if (c->name != NULL && !l->history.follows_links &&
+	    span_equal(path_prefix(name), path_prefix(c->name)))
 		return true;
 	/* The directory itself might be an empty mount point. */
 	if (subtree_stat(&l->tree, name, &st) < 0)
 		return false;
 	if (c->name == NULL || c->device != st.st_dev) {
 		c->device = st.st_dev;
-		/* The disk that holds the state cannot be replaced without it. */
-		c->bits = st.st_dev == c->home ? HOME_BIT
-					       : filter_bits(identify(&l->tree, name, st.st_dev));
-		/* A file system without a block device, such as SMB, has the major number 0. */
-		c->is_unidentified = c->bits == 0 && major(st.st_dev) != 0 &&
-				     !stamp_is_dependable(&l->tree, name);
+		c->volume = st.st_dev == c->home ? VOLUME_OF_STATE
+						 : (uint32_t)identify(&l->tree, name, st.st_dev);
 	}
 	c->name = name;
 	return true;
@@ -90,38 +97,37 @@ static dev_t device_of_state(const struct manifest_edit *l)
 	return device;
 }
 
-/* Forget earlier verifications, except those of the files that are on recorded volumes. */
-static void forget_others(struct manifest_edit *l, struct cursor *c)
+/* After a disk has been replaced, the files that are absent may yet be copied to the new one. */
+static void forget_absent(struct manifest_edit *l, struct cursor *c)
 {
-	for (size_t i = 0; i < l->count; i++) {
-		struct manifest_edit_line *line = &l->items[i];
-
-		if (line->verified_s == 0 || line->is_verified_now || line->is_symlink)
-			continue;
-		if (!move_to(c, l, i)) {
-			line->verified_s = 0; /* it may yet be copied to the new volume */
-		} else if ((c->bits & ~l->history.volumes) != 0) {
-			line->verified_s = 0;
-			l->is_copied_state = true;
-		}
-	}
+	for (size_t i = 0; i < l->count; i++)
+		if (!l->items[i].is_symlink && !move_to(c, l, i))
+			l->items[i].verified_s = 0;
 }
 
 void manifest_volumes_check(struct manifest_edit *l)
 {
 	struct cursor c = { .home = device_of_state(l) };
-	uint64_t present = 0;
+	bool is_replaced = false;
 
 	for (size_t i = 0; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+
 		if (!move_to(&c, l, i))
 			continue;
-		if (c.is_unidentified)
+		/* A file system without a block device, such as SMB, has the major number 0. */
+		if (c.volume == VOLUME_UNKNOWN && major(c.device) != 0)
 			l->on_unidentified_disk = c.name;
-		present |= c.bits;
+		if (line->volume == c.volume)
+			continue;
+		is_replaced |= line->volume != VOLUME_UNKNOWN;
+		if (line->verified_s != 0 && !line->is_verified_now) {
+			l->is_copied_state |= line->volume != VOLUME_UNKNOWN;
+			line->verified_s = 0;
+		}
+		line->volume = c.volume;
+		l->is_cache_changed = true;
 	}
-	if ((present & ~l->history.volumes) == 0)
-		return;
-	forget_others(l, &c);
-	l->history.volumes = present;
-	l->is_cache_changed = true;
+	if (is_replaced)
+		forget_absent(l, &c);
 }

@@ -9,9 +9,10 @@
 #include "engine/ckcheck/manifest/manifest_edit.h"
 
 /*
- * Record the volumes of the listed files, by examining one file of each directory in l->tree. On a
- * volume that is new to the state, forget what earlier runs have verified, and set is_copied_state
- * if there was anything. Also set on_unidentified_disk. Call it again after files have been added.
+ * Record the volume of each line, by examining one file of each directory in l->tree, or every file
+ * if the archive follows links. Forget what earlier runs have verified on other volumes, and set
+ * is_copied_state if there was anything. Also set on_unidentified_disk. Call it again after files
+ * have been added or restored.
  */
 void manifest_volumes_check(struct manifest_edit *l);
 

@@ -2,10 +2,10 @@
  * All integers are big-endian.
  *
  *	header	the magic, the 64-bit fields in the order of list_fields, follows_links, is_renewing
- *		and the algorithms (32 bits each), and a checksum
+ *		and the algorithms (32 bits each), padding, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
- *		each), the mode (16 bits), the verification time (32 bits), the condition, the
- *		marks and the mount level (8 bits each), and a checksum
+ *		each), the mode (16 bits), the verification time and the volume (32 bits each), the
+ *		condition, marks, mount level and root depth (8 bits each), and a checksum
  *
  * The mode has acl_rights (scan/file_access.h) in place of the set-ID and sticky bits.
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
@@ -26,7 +26,7 @@
 
 enum {
 	CHECKSUM_SIZE = 4,
-	FIELDS_MAX = 29,
+	FIELDS_MAX = 28,
 	DENIED_BIT = 0x80, /* this and the next three are in the byte of the condition */
 	FAILED_BIT = 0x40,
 	WRITTEN_BIT = 0x20,
@@ -66,7 +66,6 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.tree.path,
 		&h->history.tree.route,
 		&h->history.tree.directory,
-		&h->history.volumes,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -137,6 +136,7 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.access.acl_rights = r->stamp.access.mode >> ACL_RIGHTS_SHIFT & 07;
 	r->stamp.access.mode &= S_IFMT | 0777;
 	r->verified_s = wire_u32(&w);
+	r->volume = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->is_denied = (r->condition & DENIED_BIT) != 0;
 	r->stamp.has_failed = (r->condition & FAILED_BIT) != 0;
@@ -203,6 +203,7 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u16(&w, (uint16_t)(record->stamp.access.mode | record->stamp.access.acl_rights
 									<< ACL_RIGHTS_SHIFT));
 	wire_put_u32(&w, record->verified_s);
+	wire_put_u32(&w, record->volume);
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |
 				  (record->stamp.was_written ? WRITTEN_BIT : 0) |

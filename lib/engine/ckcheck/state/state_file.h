@@ -19,11 +19,11 @@
 
 /* The first bytes of a state file. */
 #define STATE_FILE_PREFIX "ckcheck state " /* in every version */
-#define STATE_FILE_MAGIC STATE_FILE_PREFIX "2\n"
+#define STATE_FILE_MAGIC STATE_FILE_PREFIX "3\n"
 
 enum {
 	STATE_HEADER_BYTES = 256,
-	STATE_RECORD_BYTES = 62
+	STATE_RECORD_BYTES = 66
 };
 
 /* What update or scrub found when it last examined a file. The values are stored in the state. */
@@ -55,7 +55,6 @@ enum run_result {
 /* The record of past runs. Times are wall times in seconds, and 0 means never. */
 struct archive_history {
 	struct state_tree tree; /* where they ran */
-	uint64_t volumes; /* on which the files were verified (manifest/manifest_volumes.h) */
 	uint64_t created_s; /* when the state was first saved */
 	uint64_t updated_s; /* when update last finished */
 	uint64_t scrubbed_s; /* when scrub last finished */
@@ -90,6 +89,7 @@ struct state_record {
 	uint64_t key; /* from state_file_key */
 	struct stamp stamp;
 	uint32_t verified_s;
+	uint32_t volume; /* see manifest_volumes.h */
 	uint8_t condition; /* enum file_condition */
 	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
 	uint8_t marks; /* evidence of a copy, which the next update uses (change.h) */

@@ -107,6 +107,7 @@ bool former_relist(struct update *u, struct span name)
 				      (const uint8_t *)old->digest.data);
 		l->stamp = old->stamp;
 		l->verified_s = old->verified_s;
+		l->volume = old->volume;
 		l->state = LINE_PENDING;
 	}
 	u->relisted += u->lines.count > count;

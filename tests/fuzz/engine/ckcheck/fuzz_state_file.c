@@ -46,6 +46,7 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.was_written == written->stamp.was_written);
 	fuzz_require(record->stamp.had_other_owner == written->stamp.had_other_owner);
 	fuzz_require(record->verified_s == written->verified_s);
+	fuzz_require(record->volume == written->volume);
 	fuzz_require(record->condition == written->condition);
 	fuzz_require(record->is_denied == (written->is_denied != 0));
 }
