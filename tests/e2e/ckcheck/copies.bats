@@ -514,14 +514,32 @@ told_apart_without_udev()
 	told_apart_without_udev btrfs
 }
 
-@test "ckcheck scrub: a budget continues in a new Btrfs snapshot of the same data" {
-	with_disks btrfs 'btrfs subvolume create one/live; cp -a p one/live
-		for night in 1 2; do
-			btrfs subvolume snapshot -r one/live one/$night
-			mount --bind one/$night ../b; copy scrub -q -b 5%; umount ../b
-		done
-		ckcheck status --state b.state S >status || :'
-	grep -x $'never_verified_files\t3' status
+@test "ckcheck: copies in two Btrfs subvolumes are told apart" {
+	with_disks btrfs 'for n in 1 2; do btrfs subvolume create one/$n; cp -a p/. one/$n; done
+		mount --bind one/1 ../b/p; copy scrub -q; copy status
+		mount --bind one/2 ../b/p; fails 1 copy status'
+}
+
+# bats test_tags=slow
+@test "ckcheck status: -C needs access to one file of each verified disk" {
+	with_disks xfs 'cp -a p/. one; mount --bind one ../b/p; copy scrub -q
+		monitor() {
+			setpriv --bounding-set -all ckcheck status -C ../b --state b.state S
+		}
+		chmod 0 one/[1-4] one/d/5; chmod 111 one; monitor
+		chmod 0 one; fails 1 monitor
+		umount ../b/p; fails 1 copy status
+		mount --bind two ../b/p; fails 1 copy status 2>status.err
+		ckcheck status --state b.state S'
+	grep 'hint: mount it' status.err
+}
+
+@test "ckcheck: an unmounted disk keeps its verifications when another one is replaced" {
+	with_disks ext4 'cp -a p/. one; cp -a p/d/. two; cp p/[1-4] ../b/p; mkdir ../b/p/d
+		mount --bind one ../b/p; mount --bind two ../b/p/d; copy scrub -q
+		umount -R ../b/p; fails 1 copy scrub -q
+		mount --bind two ../b/p/d; copy status >status || :'
+	grep -x $'never_verified_files\t0' status
 }
 
 @test "ckcheck: verifications do not count after two known disks have changed places" {

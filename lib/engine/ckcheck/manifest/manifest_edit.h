@@ -107,6 +107,7 @@ struct manifest_edit {
 	bool is_copied_state; /* verifications of another copy or disk have been forgotten */
 	/* A listed file whose disk another one could replace unnoticed, or NULL. */
 	const char *on_unidentified_disk;
+	bool has_absent_disk; /* none of the files of a verified volume can be examined */
 	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it

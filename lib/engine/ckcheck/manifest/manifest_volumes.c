@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
+#include "collections/map.h"
 #include "os/compat/magic.h"
 #include "os/compat/xfs.h"
 #include "os/fd.h"
@@ -28,50 +29,61 @@ struct cursor {
 	const char *name; /* NULL before the first file */
 	dev_t device;
 	uint32_t volume;
+	struct map seen; /* the set of all volumes so far */
 };
 
-/* Hash the UUID of an XFS volume, or return 0 unless `fd` is open on that device. Close `fd`. */
-static uint64_t identify_xfs(int fd, dev_t device)
+/* Open a file's directory for reading or, if that fails or is on another device, the file. */
+static int open_on_device(const struct subtree *tree, const char *name, dev_t device)
 {
-	struct xfs_geometry geometry;
+	char *directory = path_dir(name);
+	const int fd = subtree_open(tree, directory, O_RDONLY | O_DIRECTORY);
 	struct stat st;
-	const bool is_known = fd >= 0 && fstat(fd, &st) == 0 && st.st_dev == device &&
-			      ioctl(fd, XFS_GET_GEOMETRY, &geometry) == 0;
 
+	mem_free(directory);
+	if (fd >= 0 && fstat(fd, &st) == 0 && st.st_dev == device)
+		return fd;
 	(void)fd_close(fd); /* read-only descriptor */
-	return is_known ? xxh3(span_of(geometry.uuid, sizeof(geometry.uuid)), 0) : 0;
+	return subtree_open_regular(tree, name, NULL);
 }
 
-/* Hash the identity of a file's volume, or return 0. Most types derive f_fsid from the device. */
-static uint64_t identify(const struct subtree *tree, const char *name, dev_t device)
+static int64_t identify_xfs(const struct subtree *tree, const char *name, dev_t device)
+{
+	const int fd = open_on_device(tree, name, device);
+	struct xfs_geometry geometry = { .uuid = { 0 } };
+	bool has_uuid;
+
+	if (fd < 0)
+		return fd;
+	has_uuid = ioctl(fd, XFS_GET_GEOMETRY, &geometry) == 0;
+	(void)fd_close(fd); /* read-only descriptor */
+	return (uint32_t)(has_uuid ? xxh3(span_of(geometry.uuid, sizeof(geometry.uuid)), 0)
+				   : state_tree_volume(device));
+}
+
+/* Return a file's volume, which may be VOLUME_UNKNOWN, or -errno if the file cannot be opened. */
+static int64_t identify(const struct subtree *tree, const char *name, dev_t device)
 {
 	const int fd = subtree_open(tree, name, O_PATH);
 	struct statfs fs;
-	const uint32_t type = fd >= 0 && fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0;
-	char *directory;
-	uint64_t hash;
+	uint32_t type;
 
+	if (fd < 0)
+		return fd;
+	type = fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0;
 	(void)fd_close(fd); /* O_PATH descriptor */
-	/* On Btrfs, the second half of f_fsid differs between snapshots of the same data. */
+	/* Most other types derive f_fsid from the device number. */
 	if (type == EXT4_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC || type == ZFS_SUPER_MAGIC)
-		return xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid) / 2), 0);
-	if (type != XFS_SUPER_MAGIC)
-		return state_tree_volume(device);
-	/* The file may be unreadable, and its directory on another disk if it is a link. */
-	directory = path_dir(name);
-	hash = identify_xfs(subtree_open(tree, directory, O_RDONLY | O_DIRECTORY), device);
-	mem_free(directory);
-	return hash != 0 ? hash : identify_xfs(subtree_open_regular(tree, name, NULL), device);
+		return (uint32_t)xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid)), 0);
+	if (type == XFS_SUPER_MAGIC)
+		return identify_xfs(tree, name, device);
+	return (uint32_t)state_tree_volume(device);
 }
 
-/* Move to a line. Return false if it lists no file, or its volume cannot be examined. */
-static bool move_to(struct cursor *c, const struct manifest_edit *l, size_t index)
+/* Move to a listed file. Return false if its volume cannot be examined. */
+static bool move_to(struct cursor *c, const struct manifest_edit *l, const char *name)
 {
-	const char *name = l->items[index].name;
 	struct stat st;
 
-	if (name == NULL || l->items[index].is_symlink)
-		return false;
 	if (c->name != NULL && !l->history.follows_links &&
 	    span_equal(path_prefix(name), path_prefix(c->name)))
 		return true;
@@ -79,9 +91,14 @@ static bool move_to(struct cursor *c, const struct manifest_edit *l, size_t inde
 	if (subtree_stat(&l->tree, name, &st) < 0)
 		return false;
 	if (c->name == NULL || c->device != st.st_dev) {
+		const int64_t volume = st.st_dev == c->home ? VOLUME_OF_STATE
+							    : identify(&l->tree, name, st.st_dev);
+
+		if (volume < 0)
+			return false;
 		c->device = st.st_dev;
-		c->volume = st.st_dev == c->home ? VOLUME_OF_STATE
-						 : (uint32_t)identify(&l->tree, name, st.st_dev);
+		c->volume = (uint32_t)volume;
+		(void)map_add(&c->seen, span_of(&c->volume, sizeof(c->volume)), 0); /* may exist */
 	}
 	c->name = name;
 	return true;
@@ -97,37 +114,35 @@ static dev_t device_of_state(const struct manifest_edit *l)
 	return device;
 }
 
-/* After a disk has been replaced, the files that are absent may yet be copied to the new one. */
-static void forget_absent(struct manifest_edit *l, struct cursor *c)
+static bool is_on_absent_volume(const struct cursor *c, const struct manifest_edit_line *line)
 {
-	for (size_t i = 0; i < l->count; i++)
-		if (!l->items[i].is_symlink && !move_to(c, l, i))
-			l->items[i].verified_s = 0;
+	return line->verified_s != 0 && line->volume > VOLUME_OF_STATE &&
+	       map_find(&c->seen, span_of(&line->volume, sizeof(line->volume))) == NULL;
 }
 
 void manifest_volumes_check(struct manifest_edit *l)
 {
 	struct cursor c = { .home = device_of_state(l) };
-	bool is_replaced = false;
 
+	map_init(&c.seen, 0);
 	for (size_t i = 0; i < l->count; i++) {
 		struct manifest_edit_line *line = &l->items[i];
 
-		if (!move_to(&c, l, i))
+		if (line->name == NULL || line->is_symlink || !move_to(&c, l, line->name))
 			continue;
 		/* A file system without a block device, such as SMB, has the major number 0. */
 		if (c.volume == VOLUME_UNKNOWN && major(c.device) != 0)
 			l->on_unidentified_disk = c.name;
 		if (line->volume == c.volume)
 			continue;
-		is_replaced |= line->volume != VOLUME_UNKNOWN;
 		if (line->verified_s != 0 && !line->is_verified_now) {
-			l->is_copied_state |= line->volume != VOLUME_UNKNOWN;
 			line->verified_s = 0;
+			l->is_copied_state = true;
 		}
 		line->volume = c.volume;
 		l->is_cache_changed = true;
 	}
-	if (is_replaced)
-		forget_absent(l, &c);
+	for (size_t i = 0; i < l->count; i++)
+		l->has_absent_disk |= is_on_absent_volume(&c, &l->items[i]);
+	map_release(&c.seen);
 }

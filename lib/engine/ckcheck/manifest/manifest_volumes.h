@@ -11,8 +11,8 @@
 /*
  * Record the volume of each line, by examining one file of each directory in l->tree, or every file
  * if the archive follows links. Forget what earlier runs have verified on other volumes, and set
- * is_copied_state if there was anything. Also set on_unidentified_disk. Call it again after files
- * have been added or restored.
+ * is_copied_state if there was anything. Also set on_unidentified_disk and has_absent_disk. Call it
+ * again after files have been added or restored.
  */
 void manifest_volumes_check(struct manifest_edit *l);
 

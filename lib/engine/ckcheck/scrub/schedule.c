@@ -56,10 +56,7 @@ static void set_budget(struct scrub *s)
 		s->budget = 1;
 }
 
-/*
- * In a copy, no update reads the files that have replaced the verified ones, as when another disk
- * is mounted below the tree.
- */
+/* In a copy, no update reads the files that have replaced the verified ones. */
 static void forget_if_replaced(struct scrub *s, struct manifest_edit_line *line,
 			       const struct stat *st)
 {

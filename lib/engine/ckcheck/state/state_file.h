@@ -89,7 +89,7 @@ struct state_record {
 	uint64_t key; /* from state_file_key */
 	struct stamp stamp;
 	uint32_t verified_s;
-	uint32_t volume; /* see manifest_volumes.h */
+	uint32_t volume; /* a hash of the file system that held the file (manifest_volumes.h) */
 	uint8_t condition; /* enum file_condition */
 	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
 	uint8_t marks; /* evidence of a copy, which the next update uses (change.h) */

@@ -174,7 +174,11 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 				  "by running the scrub once without -b");
 		return;
 	}
-	if (s->lines->on_unidentified_disk != NULL)
+	if (s->lines->has_absent_disk)
+		add_fixed_problem(s, NAGIOS_WARNING, "a verified disk is absent or inaccessible",
+				  "mount it and give this user access, or omit -C to see only the "
+				  "recorded results");
+	else if (s->lines->on_unidentified_disk != NULL)
 		add_fixed_problem(
 			s, NAGIOS_WARNING,
 			"the disk may not be the verified one: udev has no serial number for it",
