@@ -567,3 +567,15 @@ told_apart_without_udev()
 		attach three y 3333; fails 64 ckcheck scrub -q -b 5% all
 		ckcheck update -q all; ckcheck scrub -q -b 5% all'
 }
+
+@test "ckcheck: a listed file in a bare mount point does not hide that its disk is missing" {
+	with_disks ext4 'mkdir p/disk; cp -a p/[1-4] one; mount --bind one p/disk
+		for n in $(seq 40); do echo "$n" >p/d/other$n; done
+		ckcheck update -q S p; cp S before
+		umount p/disk; echo stray >p/disk/1
+		fails 1 ckcheck scrub -q S 2>scrub.err
+		fails 77 ckcheck update -q --delete S p; cmp S before
+		# The files may also move off the disk for good.
+		cp -a one/[1-3] p/disk; ckcheck update -q --delete S p'
+	grep mounted scrub.err
+}

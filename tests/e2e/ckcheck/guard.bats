@@ -121,7 +121,7 @@ expect_stop()
 	rm -r p/disk
 	expect_stop '(is a disk not mounted?): p/disk'
 	run -1 --separate-stderr ckcheck scrub -q S
-	assert_stderr_has 'all listed files are missing from p/disk'
+	assert_stderr_has 'listed files are missing from p/disk'
 	rm -r q
 	run -74 --separate-stderr ckcheck update -q --delete --accept p/disk S p q/
 	assert_stderr_has '(is a disk not mounted?): q'
@@ -134,7 +134,7 @@ expect_stop()
 	ckcheck update -q S p q
 	mv disk unmounted
 	run -1 --separate-stderr ckcheck scrub -q S
-	assert_stderr_has 'all listed files are missing from q'
+	assert_stderr_has 'listed files are missing from q'
 	run -77 --separate-stderr ckcheck update -q --delete S
 	assert_stderr_has '(is a disk not mounted?): q'
 }

@@ -77,7 +77,7 @@ in_days()
 	ln -s /nonexistent p/disk
 	run -1 --separate-stderr ckcheck scrub -q -b 1% S
 	assert_output_has $'MISSING\tp/disk/aa'
-	assert_stderr_has $'all listed files are missing from p/disk\n'
+	assert_stderr_has $'listed files are missing from p/disk\n'
 	run -2 ckcheck status --exit-code S
 	ckcheck update -q --delete S p
 	ckcheck status S

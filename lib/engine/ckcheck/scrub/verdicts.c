@@ -191,7 +191,7 @@ void verdicts_finish(struct scrub *s)
 		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
 	if (has_vanished)
 		log_error_hint(
-			LOG_TEXT("%s: all listed files are missing from%s", s->lines.name,
+			LOG_TEXT("%s: listed files are missing from%s", s->lines.name,
 				 failure_sample_text(&vanished) + 1),
 			"check that the disk is mounted; if the files were moved, the next update "
 			"settles this; if they were deleted, run it once with --force");

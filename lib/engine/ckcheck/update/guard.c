@@ -188,7 +188,7 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 			  (unsigned long long)u->loss.bytes, (unsigned long long)c->bytes,
 			  failure_sample_text(&u->loss.files));
 	if (c->emptied.count > 0)
-		log_error("%s: all listed files are missing from %llu director%s (is a disk not "
+		log_error("%s: listed files are missing from %llu director%s (is a disk not "
 			  "mounted?)%s",
 			  name, (unsigned long long)c->emptied.count,
 			  c->emptied.count == 1 ? "y" : "ies", failure_sample_text(&c->emptied));

@@ -212,8 +212,8 @@ static bool is_suspect(const struct subtree *tree, const struct candidate *c, co
 	const uint64_t vanished = c->files[PRESENCE_VANISHED];
 	struct stat st;
 
-	/* A few files may only seem to have moved, because there are copies elsewhere. */
-	if (c->files[PRESENCE_FOUND] > 0 || vanished <= c->files[PRESENCE_MOVED])
+	/* A few files may have been written again, or only seem to have moved to their copies. */
+	if (vanished <= c->files[PRESENCE_FOUND] + c->files[PRESENCE_MOVED])
 		return false;
 	/* Programs may have written into the bare mount point, so its entries prove nothing. */
 	if (subtree_stat(tree_of(tree, path), path, &st) < 0 ||

@@ -1,8 +1,7 @@
 /*
  * Decides whether missing files suggest a disk that is not mounted, for both update and scrub.
  *
- * A directory is suspect if none of its listed files remain, more of them vanished than moved, and
- * it is one of these:
+ * A directory is suspect if most of its listed files have vanished, and it is one of these:
  *
  * - a recorded mount point on which nothing is mounted now, whether or not it still exists;
  * - a symbolic link that is dangling or not followed;
