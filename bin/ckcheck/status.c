@@ -119,7 +119,7 @@ static enum exit_code write_failure(const struct loaded_archive *a, const struct
 		code == EXIT_MALFORMED || code == EXIT_NO ? NAGIOS_CRITICAL : NAGIOS_UNKNOWN;
 
 	if (c->format == FORMAT_PROMETHEUS)
-		status_write_metrics(NULL, level, a->lines.path, out);
+		status_write_metrics(NULL, level, &a->lines, out);
 	if (c->format != FORMAT_NAGIOS)
 		return code;
 	status_write_nagios_error(level, first_error, out);
@@ -137,7 +137,7 @@ static enum exit_code write_status(const struct loaded_archive *a, const struct 
 	}
 	switch ((enum status_format)c->format) {
 	case FORMAT_PROMETHEUS:
-		status_write_metrics(s, s->level, a->lines.path, out);
+		status_write_metrics(s, s->level, &a->lines, out);
 		return EXIT_YES;
 	case FORMAT_NAGIOS:
 		status_write_nagios(s, out);

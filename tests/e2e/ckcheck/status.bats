@@ -57,7 +57,11 @@ in_days()
 	promtool check metrics <ck.prom
 	diff <(sed -n 's/^\.It Li \(ckcheck_[a-z_]*\) .*/\1/p' "$manual") \
 		<(sed -n 's/^# TYPE \([^ ]*\) .*/\1/p' ck.prom)
-	grep -xF "ckcheck_recently_verified_ratio{manifest=\"$(pwd -P)/S\"} 1" ck.prom
+	labels="manifest=\"$(pwd -P)/S\",state=\"$(pwd -P)/S.state\""
+	grep -xF "ckcheck_recently_verified_ratio{$labels} 1" ck.prom
+	# A collector drops a series that another copy of the archive has exported.
+	ckcheck status --prometheus --state copy.state -o copy.prom S
+	[ "$(grep -ho '^ckcheck_health{.*}' ck.prom copy.prom | uniq | wc -l)" = 2 ]
 	cmp S.state before
 	run -64 ckcheck status -o ./S S
 	run -64 ckcheck status --json --prometheus S
@@ -74,7 +78,7 @@ in_days()
 	[ "$(field 'failures[0] | del(.last_verified)')" = '{"condition":"corrupt","path":"p/b"}' ]
 	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 doubtful file'
 	run -0 ckcheck status --prometheus S
-	assert_output_has $'/S"} 2\n# HELP ckcheck_files'
+	assert_output_has $'/S.state"} 2\n# HELP ckcheck_files'
 	keep_mtime p/c truncate -s -1 p/c
 	ckcheck scrub -q --repair S
 	expect_nagios 0 OK

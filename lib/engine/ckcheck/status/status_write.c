@@ -175,10 +175,11 @@ void status_write_json(const struct archive_status *s, struct out *out)
 	row_close(&row);
 }
 
-void status_write_metrics(const struct archive_status *s, enum nagios level, const char *manifest,
-			  struct out *out)
+void status_write_metrics(const struct archive_status *s, enum nagios level,
+			  const struct manifest_edit *l, struct out *out)
 {
-	const struct metrics_label label = { .name = "manifest", .value = manifest };
+	const struct metrics_label labels[] = { { .name = "manifest", .value = l->path },
+						{ .name = "state", .value = l->state } };
 	struct buf text = BUF_INIT(METRICS_BYTES_MAX);
 	struct metrics_writer w = { .out = &text, .tool = "ckcheck" };
 	struct fields fields = { .items[0].name = NULL };
@@ -186,14 +187,14 @@ void status_write_metrics(const struct archive_status *s, enum nagios level, con
 	if (s != NULL)
 		fields = fields_of(s);
 	metrics_begin(&w, "health", METRICS_GAUGE, "0 ok, 1 warning, 2 critical, 3 unknown.");
-	metrics_sample(&w, &label, 1, level);
+	metrics_sample(&w, labels, 2, level);
 	for (const struct field *f = fields.items; f->name != NULL; f++) {
 		metrics_begin(&w, f->metric,
 			      f->kind == FIELD_COUNTER ? METRICS_COUNTER : METRICS_GAUGE, f->help);
 		if (f->kind == FIELD_RATIO)
-			metrics_sample_ratio(&w, &label, 1, f->ratio);
+			metrics_sample_ratio(&w, labels, 2, f->ratio);
 		else
-			metrics_sample(&w, &label, 1, f->number);
+			metrics_sample(&w, labels, 2, f->number);
 	}
 	out_add(out, buf_span(&text));
 	buf_release(&text);
