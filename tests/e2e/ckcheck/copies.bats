@@ -348,7 +348,7 @@ scrub_backup()
 		assert_output_has 'belongs to another copy'
 		run -64 --separate-stderr ckcheck scrub -q -b 5% -C 'the copy' 'the copy/S'
 	done
-	run -1 --separate-stderr eval "${stderr##*with: }"
+	run -1 --separate-stderr eval "${stderr##*once: }"
 	assert_output_is $'FAILED\tp/4'
 	cd 'the copy'
 	rm p/4

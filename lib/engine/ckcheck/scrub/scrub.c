@@ -133,11 +133,13 @@ static bool check_budget(const struct scrub *s)
 	add_argument(&arguments, "--recovery-dir ", c->recovery);
 	add_argument(&arguments, "--hmac ", c->check.hmac);
 	add_argument(&arguments, "", s->lines.name);
-	log_error_hint(LOG_TEXT("cannot scrub with a budget: %s belongs to another copy or disk",
-				s->lines.state),
-		       "give each backup disk a --state FILE that no job overwrites or deletes, or "
-		       "adopt this state once with: ckcheck scrub -q%s",
-		       arguments.data);
+	log_error_hint(
+		LOG_TEXT("cannot scrub with a budget: %s belongs to another copy or disk",
+			 s->lines.state),
+		"check that the right disk is mounted, and that it has its own --state FILE, "
+		"which no job overwrites or deletes; to discard the other's results "
+		"instead, run once: ckcheck scrub -q%s",
+		arguments.data);
 	buf_release(&arguments);
 	return false;
 }

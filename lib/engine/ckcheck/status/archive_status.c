@@ -170,8 +170,9 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 	}
 	if (s->lines->is_copied_state) {
 		add_fixed_problem(s, NAGIOS_WARNING, "the state belongs to another copy or disk",
-				  "name this copy's own state with --state FILE, or adopt this one "
-				  "by running the scrub once without -b");
+				  "check that the right disk is mounted, and name its own state "
+				  "with --state FILE; to discard the other's results instead, run "
+				  "the scrub once without -b");
 		return;
 	}
 	if (s->lines->has_absent_disk)
