@@ -252,7 +252,8 @@ await_checks()
 	reports 'held[0-9]*' suspect failed observer:mon 'too many open files'
 	hbmon status --listen "$monitor" >/dev/null
 	touch release
-	wait_until 60 eval '[ "$(grep -w up events | cut -f 2 | sort -u | wc -l)" = 64 ]'
+	# The monitor has events of its own if a hook finds no descriptor.
+	wait_until 60 eval '[ "$(grep -oP "held\d+\tup" events | sort -u | wc -l)" = 64 ]'
 	run -1 grep -w down events
 }
 
