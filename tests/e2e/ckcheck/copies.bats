@@ -514,6 +514,17 @@ told_apart_without_udev()
 	told_apart_without_udev btrfs
 }
 
+@test "ckcheck scrub: a budget continues in a new Btrfs snapshot, but not in another copy" {
+	with_disks btrfs 'for n in live new; do btrfs subvolume create one/$n; cp -a p one/$n; done
+		for night in 1 2; do
+			btrfs subvolume snapshot -r one/live one/$night
+			mount --bind one/$night ../b; copy scrub -q -b 5%
+		done
+		copy status >status || :
+		mount --bind one/new ../b; fails 64 copy scrub -q -b 5%'
+	grep -x $'never_verified_files\t3' status
+}
+
 @test "ckcheck: copies in two Btrfs subvolumes are told apart" {
 	with_disks btrfs 'for n in 1 2; do btrfs subvolume create one/$n; cp -a p/. one/$n; done
 		mount --bind one/1 ../b/p; copy scrub -q; copy status

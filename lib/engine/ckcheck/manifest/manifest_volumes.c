@@ -60,6 +60,13 @@ static int64_t identify_xfs(const struct subtree *tree, const char *name, dev_t 
 				   : state_tree_volume(device));
 }
 
+static dev_t device_of(const char *directory)
+{
+	struct stat st;
+
+	return subtree_stat(&subtree_own, directory, &st) == 0 ? st.st_dev : 0;
+}
+
 /* Return a file's volume, which may be VOLUME_UNKNOWN, or -errno if the file cannot be opened. */
 static int64_t identify(const struct subtree *tree, const char *name, dev_t device)
 {
@@ -71,6 +78,12 @@ static int64_t identify(const struct subtree *tree, const char *name, dev_t devi
 		return fd;
 	type = fstatfs(fd, &fs) == 0 ? (uint32_t)fs.f_type : 0;
 	(void)fd_close(fd); /* O_PATH descriptor */
+	/*
+	 * The second half of f_fsid names the subvolume. For that of the tree, state_tree.h does so
+	 * too, and it recognizes a new snapshot of the same data.
+	 */
+	if (type == BTRFS_SUPER_MAGIC && name[0] != '/' && device == device_of("."))
+		return (uint32_t)xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid) / 2), 0);
 	/* Most other types derive f_fsid from the device number. */
 	if (type == EXT4_SUPER_MAGIC || type == BTRFS_SUPER_MAGIC || type == ZFS_SUPER_MAGIC)
 		return (uint32_t)xxh3(span_of(&fs.f_fsid, sizeof(fs.f_fsid)), 0);
@@ -107,8 +120,7 @@ static bool move_to(struct cursor *c, const struct manifest_edit *l, const char 
 static dev_t device_of_state(const struct manifest_edit *l)
 {
 	char *directory = path_dir(l->state);
-	struct stat st;
-	const dev_t device = subtree_stat(&subtree_own, directory, &st) == 0 ? st.st_dev : 0;
+	const dev_t device = device_of(directory);
 
 	mem_free(directory);
 	return device;
