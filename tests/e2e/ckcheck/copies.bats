@@ -586,7 +586,12 @@ told_apart_without_udev()
 		umount p/disk; echo stray >p/disk/1
 		fails 1 ckcheck scrub -q S 2>scrub.err
 		fails 77 ckcheck update -q --delete S p; cmp S before
+		cp -a one/[1-3] p/disk; fails 1 ckcheck scrub -q S
+		# ReadWritePaths= of systemd binds a directory to itself.
+		mount --bind p/disk p/disk; fails 1 ckcheck scrub -q S
+		for _ in 1 2; do fails 77 ckcheck update -q --delete S p; done
 		# The files may also move off the disk for good.
-		cp -a one/[1-3] p/disk; ckcheck update -q --delete S p'
+		cp -a one/4 p/disk; ckcheck update -q --delete S p
+		umount p/disk; rm p/disk/4; ckcheck update -q --delete S p'
 	grep mounted scrub.err
 }

@@ -216,7 +216,7 @@ static void check_result(struct archive_status *s, const char *job, uint64_t res
 					   "not use --force until you know the cause; to list "
 					   "the changes, add --dry-run to the usual update "
 					   "command and omit -q" },
-		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found a directory without most of its files",
+		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found that a disk seems not to be mounted",
 				    missing_hint },
 		[RUN_ALL_MISSING] = { NAGIOS_CRITICAL, "found none of the listed files",
 				      missing_hint },

@@ -23,18 +23,20 @@
 
 enum {
 	LEVEL_UNKNOWN,
-	LEVEL_NONE /* LEVEL_NONE + N: the mount point is N components above the file */
+	LEVEL_NONE, /* LEVEL_NONE + N: the mount point is N components above the file */
+	LEVEL_DISK = 0x80 /* a flag: the mount point has another device than its parent */
 };
 
 enum answer {
 	ANSWER_NO,
 	ANSWER_YES,
+	ANSWER_DISK, /* a mount point with another device than its parent */
 	ANSWER_UNKNOWN
 };
 
 struct candidate {
 	uint64_t files[PRESENCE_COUNT]; /* listed files below the directory */
-	bool was_mount_point, is_named;
+	bool was_mount_point, was_disk, is_named;
 	bool lacks_record; /* the mount point of a vanished file is not known */
 };
 
@@ -71,7 +73,7 @@ static enum answer is_mount_point(const struct subtree *tree, const char *path)
 	if (!is_known)
 		return ANSWER_UNKNOWN;
 	if (own.stx_dev_major != above.stx_dev_major || own.stx_dev_minor != above.stx_dev_minor)
-		return ANSWER_YES;
+		return ANSWER_DISK;
 	if ((own.stx_mask & above.stx_mask & STATX_MNT_ID) == 0)
 		return ANSWER_UNKNOWN;
 	return statx_mount_id(&own) != statx_mount_id(&above) ? ANSWER_YES : ANSWER_NO;
@@ -106,9 +108,11 @@ static uint8_t find_level(const struct subtree *tree, struct map *cache, const c
 	unsigned level = LEVEL_NONE;
 	bool is_known = true;
 
-	while (++level <= UINT8_MAX && path_cut_last(&name) && name.len > 0) {
+	while (++level < LEVEL_DISK && path_cut_last(&name) && name.len > 0) {
 		enum answer answer = test_once(tree, cache, name, is_mount_point);
 
+		if (answer == ANSWER_DISK)
+			return (uint8_t)(level | LEVEL_DISK);
 		if (answer == ANSWER_YES)
 			return (uint8_t)level;
 		is_known &= answer == ANSWER_NO;
@@ -158,8 +162,12 @@ static void add_directories_above(struct search *s, const struct manifest_edit_l
 	bool has_existing = false;
 
 	for (unsigned level = LEVEL_NONE + 1; path_cut_last(&name) && name.len > 0; level++) {
-		if (level == line->mount_level)
-			add_candidate(s, name)->was_mount_point = true;
+		if (level == (line->mount_level & ~(unsigned)LEVEL_DISK)) {
+			struct candidate *c = add_candidate(s, name);
+
+			c->was_mount_point = true;
+			c->was_disk |= (line->mount_level & LEVEL_DISK) != 0;
+		}
 		if (!has_existing &&
 		    test_once(s->tree, &s->exists, name, is_directory) == ANSWER_YES) {
 			(void)add_candidate(s, name); /* it has no special property */
@@ -210,16 +218,20 @@ static bool has_entries(const struct subtree *tree, const char *path)
 static bool is_suspect(const struct subtree *tree, const struct candidate *c, const char *path)
 {
 	const uint64_t vanished = c->files[PRESENCE_VANISHED];
+	const enum answer mount = is_mount_point(tree, path);
 	struct stat st;
 
-	/* A few files may have been written again, or only seem to have moved to their copies. */
+	/* A few files may only seem to have moved, because there are copies elsewhere. */
+	if (c->was_disk && mount != ANSWER_DISK)
+		return vanished > c->files[PRESENCE_MOVED];
+	/* A bind mount may exist only in the sandbox of a service, so its absence proves little. */
 	if (vanished <= c->files[PRESENCE_FOUND] + c->files[PRESENCE_MOVED])
 		return false;
 	/* Programs may have written into the bare mount point, so its entries prove nothing. */
 	if (subtree_stat(tree_of(tree, path), path, &st) < 0 ||
-	    (c->was_mount_point && is_mount_point(tree, path) != ANSWER_YES))
+	    (c->was_mount_point && mount != ANSWER_YES && mount != ANSWER_DISK))
 		return true;
-	if (!c->was_mount_point && !c->lacks_record && is_mount_point(tree, path) == ANSWER_NO)
+	if (!c->was_mount_point && !c->lacks_record && mount == ANSWER_NO)
 		return false;
 	return (c->is_named || vanished >= MOUNT_POINTS_VANISHED_MIN) && !has_entries(tree, path);
 }

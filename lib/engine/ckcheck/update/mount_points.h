@@ -1,7 +1,9 @@
 /*
  * Decides whether missing files suggest a disk that is not mounted, for both update and scrub.
  *
- * A directory is suspect if most of its listed files have vanished, and it is one of these:
+ * A directory is suspect if a disk was mounted on it, none is now, and more files have vanished
+ * from it than have moved. It is also suspect if most of its listed files have vanished, and it is
+ * one of these:
  *
  * - a recorded mount point on which nothing is mounted now, whether or not it still exists;
  * - a symbolic link that is dangling or not followed;
