@@ -168,15 +168,23 @@ needs_program()
 
 needs_root()
 {
-	[ "$EUID" -eq 0 ] || skip 'this test needs root'
+	[ "$EUID" -eq 0 ] || skip 'needs root'
+}
+
+# skip_denied FEATURE: skip the test because a privileged operation has failed. For an ordinary user
+# the cause is always the same; for root it is a restriction of the host, as in a container.
+skip_denied()
+{
+	needs_root
+	skip "the host restricts $1"
 }
 
 # Skip the test unless strace can trace the tools.
 needs_strace()
 {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under strace'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	needs_program strace
-	strace -o /dev/null true 2>/dev/null || skip 'tracing is not permitted'
+	strace -o /dev/null true 2>/dev/null || skip 'needs ptrace'
 }
 
 # others_can_run TOOL: succeed if an unprivileged user can run TOOL, whose directory may be
@@ -189,7 +197,7 @@ others_can_run()
 # compile_preload NAME: build NAME.so in the current directory, for LD_PRELOAD.
 compile_preload()
 {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers want to be loaded first'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	cc -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
 }
 

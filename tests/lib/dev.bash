@@ -7,7 +7,7 @@ load ../../lib/common
 
 only_in_release()
 {
-	[ "$HOLDFAST_MODE" = release ] || skip 'the rules are tested in mode release'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 }
 
 # copy_tree PATH...: copy these paths from the checkout into ./tree, and change to that directory.

@@ -29,7 +29,7 @@ start_hosts()
 {
 	local name number=0 pids_up=()
 
-	unshare -n true 2>/dev/null || skip 'no network namespaces here'
+	unshare -n true 2>/dev/null || skip_denied namespaces
 	needs_program nft ip
 	for name in switch "$@"; do
 		unshare -n tail -f /dev/null 3>&- 4>&- &

@@ -124,7 +124,7 @@ create_cluster()
 	export HOLDFAST_STORE=
 	for name in "${members[@]}"; do
 		mkdir -p "$name.disk"
-		mount -t tmpfs -o size=256m none "$name.disk" || skip 'nothing can be mounted here'
+		mount -t tmpfs -o size=256m none "$name.disk" || skip_denied mounts
 		start_member "$name" --cluster "$(list_of "${members[@]}")" --protocol "$protocol" \
 			--quota 64M --new
 		HOLDFAST_STORE+=${HOLDFAST_STORE:+,}http://$net.$((++host)):2379

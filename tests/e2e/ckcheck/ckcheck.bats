@@ -235,8 +235,8 @@ odd_names() {
 }
 
 @test "ckcheck: -o works without /proc and leaves no temporary file" {
-	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
-	unshare -m sh -c 'mount -t tmpfs none /proc' 2>/dev/null || skip "no mount namespace here"
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	unshare -m sh -c 'mount -t tmpfs none /proc' 2>/dev/null || skip_denied mounts
 	echo a >a
 	echo old >SUMS
 	unshare -m sh -c 'mount -t tmpfs none /proc && ckcheck sum -o SUMS a'

@@ -384,7 +384,7 @@ scrub_backup()
 }
 
 @test "ckcheck: a disk without stable inodes is recognized by its serial number" {
-	unshare -m mount -t ramfs none /run 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t ramfs none /run 2>/dev/null || skip_denied mounts
 	make_archive
 	mkdir ../b
 	# Like exFAT, ramfs is not among the file systems whose inodes are trusted.
@@ -406,7 +406,7 @@ scrub_backup()
 with_exfat()
 {
 	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
-	unshare -mpf sh -c 'losetup -f && [ -w /dev/fuse ]' || skip 'no disk can be mounted'
+	unshare -mpf sh -c 'losetup -f && [ -w /dev/fuse ]' || skip_denied 'disk images'
 	unshare -mpf --mount-proc sh -exc 'mount -t tmpfs -o mode=755 none /run
 		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
 		attach() {
@@ -485,7 +485,7 @@ with_disks()
 	truncate -s 300M one.img two.img
 	"mkfs.$1" -q one.img
 	"mkfs.$1" -q two.img
-	unshare -m mount -o loop one.img one || skip "no $1 disk can be mounted"
+	unshare -m mount -o loop one.img one || skip_denied 'disk images'
 	unshare -m sh -exc 'mount -t tmpfs -o mode=755 none /run
 		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
 		copy() { ckcheck "$@" -C ../b --state b.state S; }

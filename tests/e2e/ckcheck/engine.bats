@@ -76,14 +76,14 @@ cached() {
 
 @test "ckcheck: --from-disk and --nocache leave the page cache as it was" {
 	needs_program fincore
-	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
+	[ "$(stat -f -c %T .)" != tmpfs ] || skip 'needs a disk whose cache can be emptied'
 	seq 900000 >large
 	head -c 5000 large >small
 	sha256sum large small >SUMS
 	sync large small
 	for option in --nocache --from-disk; do
 		for file in large small; do dd if="$file" iflag=nocache count=0 status=none; done
-		[ "$(cached large)" = 0 ] || skip "the page cache cannot be emptied here"
+		[ "$(cached large)" = 0 ] || skip 'needs a disk whose cache can be emptied'
 		ckcheck sum "$option" large small | cmp - SUMS
 		ckcheck check -s "$option" SUMS
 		[ "$(cached large) $(cached small)" = "0 0" ]
@@ -98,12 +98,12 @@ cached() {
 @test "ckcheck: files that are not cached are prefetched" {
 	needs_strace
 	needs_program fincore
-	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
+	[ "$(stat -f -c %T .)" != tmpfs ] || skip 'needs a disk whose cache can be emptied'
 	mkdir tree
 	seq 200000 | split -a 3 -b 8000 - tree/f
 	sync tree/*
 	for file in tree/*; do dd if="$file" iflag=nocache count=0 status=none; done
-	[ "$(cached tree/faaa)" = 0 ] || skip "the page cache cannot be emptied here"
+	[ "$(cached tree/faaa)" = 0 ] || skip 'needs a disk whose cache can be emptied'
 	strace -f -e trace=fadvise64 -o trace ckcheck sum -j 2 -r tree >SUMS
 	grep -q WILLNEED trace
 	sha256sum tree/* | cmp - SUMS
@@ -178,8 +178,8 @@ long_files()
 
 @test "ckcheck: large files on a rotational disk are read one at a time" {
 	compile_preload during_read
-	unshare -m true || skip 'no mounts of its own'
-	[ "$(nproc)" -gt 1 ] || skip 'there is one processor'
+	unshare -m true || skip_denied mounts
+	[ "$(nproc)" -gt 1 ] || skip 'needs two processors'
 	mkdir tree
 	head -c 12M /dev/urandom | split -b 2M - tree/
 	disk=block/$(stat -c %Hd:%Ld tree)

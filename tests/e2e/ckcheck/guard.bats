@@ -108,7 +108,7 @@ expect_stop()
 }
 
 @test "ckcheck update: the guard stops for a mount point or an operand of any size" {
-	unshare -m mount -t tmpfs none . 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none . 2>/dev/null || skip_denied mounts
 	fill p/a 100
 	fill q 1
 	mkdir p/disk

@@ -75,7 +75,7 @@ count_reads()
 }
 
 @test "ckcheck update: equal inode numbers on two devices are different files" {
-	unshare -m mount -t tmpfs none . 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none . 2>/dev/null || skip_denied mounts
 	mkdir -p p/a p/b
 	unshare -m sh -ec 'for d in a b; do
 			mount -t tmpfs none p/$d; echo $d >p/$d/1; ln p/$d/1 p/$d/2

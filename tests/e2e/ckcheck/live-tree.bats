@@ -21,7 +21,7 @@ with_fuse()
 
 @test "ckcheck update: --exclude and -x skip a mount that cannot be examined" {
 	make_archive
-	with_fuse true 2>/dev/null || skip 'FUSE cannot be mounted'
+	with_fuse true 2>/dev/null || skip_denied FUSE
 	run -74 with_fuse ckcheck update -q S p
 	for option in --exclude=sub --exclude=p/sub/ -x; do
 		run -0 with_fuse ckcheck update -q "$option" S p

@@ -175,7 +175,7 @@ substitute()
 
 @test "ckcheck scrub: a read-only or full recovery disk does not prevent a repair" {
 	make_archive
-	unshare -m mount -t tmpfs none meta 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none meta 2>/dev/null || skip_denied mounts
 	mv meta/S.recovery sets
 	mkdir meta/S.recovery
 	for harm in 'mount -o remount,ro "$0"' '! cat /dev/zero >"$0/fill"'; do
@@ -276,7 +276,7 @@ suggested()
 
 	make_archive
 	setpriv --reuid 12348 --inh-caps +dac_read_search --ambient-caps +dac_read_search true ||
-		skip 'another user cannot be given CAP_DAC_READ_SEARCH'
+		skip_denied capabilities
 	mv p/a "$file"
 	chmod 2775 p
 	chown 12348 meta

@@ -86,7 +86,7 @@ sub/large.damaged; remove it when you no longer need it"
 
 @test "ckcheck: repair reports FAILED, not LOST, if it cannot write" {
 	mkdir disk
-	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none disk 2>/dev/null || skip_denied mounts
 	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M,mode=755 none disk &&
 		seq 50000 >disk/x && ckcheck protect disk/x &&
 		printf ZZ | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
@@ -476,7 +476,7 @@ harm()
 	mv public renamed
 	ckcheck repair set.par2
 	[ "$(stat -c %a public)" = 751 ]
-	setfattr -n user.colour -v red public || skip 'there are no extended attributes'
+	setfattr -n user.colour -v red public || skip 'needs extended attributes'
 	overwrite public 0 1
 	ckcheck repair set.par2
 	[ "$(getfattr --only-values -n user.colour public)" = red ]

@@ -95,7 +95,7 @@ uploading()
 }
 
 @test "ckcheck update: a bind mount is recognized, even if it changed no file" {
-	unshare -m mount --bind . . 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
 	make_archive
 	mv p/a disk
 	mkdir p/a
@@ -146,7 +146,7 @@ uploading()
 	local plain=()
 
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
-	"${plain[@]}" true || skip 'capabilities cannot be dropped'
+	"${plain[@]}" true || skip_denied capabilities
 	make_archive
 	for job in 'update S p' 'scrub S'; do
 		chmod 0 p/a/1
@@ -163,7 +163,7 @@ uploading()
 	local plain=()
 
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
-	"${plain[@]}" true || skip 'capabilities cannot be dropped'
+	"${plain[@]}" true || skip_denied capabilities
 	make_archive
 	ckcheck update -q --protect 100% S p
 	chmod 0 p/a/1

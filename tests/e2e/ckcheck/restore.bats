@@ -106,7 +106,7 @@ while_repairing()
 
 @test "ckcheck repair: a read-only file keeps its extended attributes" {
 	make_damaged
-	setfattr -n user.origin -v camera data || skip "no extended attributes here"
+	setfattr -n user.origin -v camera data || skip 'needs extended attributes'
 	chmod 444 data
 	plain=()
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set -dac_override)

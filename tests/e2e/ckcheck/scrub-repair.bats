@@ -229,7 +229,7 @@ smash()
 
 @test "ckcheck scrub: a full disk leaves the corrupt file in place" {
 	mkdir p
-	unshare -m mount -t tmpfs none p 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none p 2>/dev/null || skip_denied mounts
 	export -f make_archive smash keep_mtime keep_times
 	run -0 --separate-stderr unshare -m bash -ec 'mount -t tmpfs -o size=450K,mode=755 none p
 		make_archive; smash p/a; cp p/a damaged
@@ -247,7 +247,7 @@ smash()
 	smash p/a
 	chmod 555 p
 	[ "$(id -u)" != 0 ] || unprivileged=(setpriv --bounding-set=-dac_override)
-	"${unprivileged[@]}" true || skip 'capabilities cannot be dropped'
+	"${unprivileged[@]}" true || skip_denied capabilities
 	run --separate-stderr "${unprivileged[@]}" ckcheck scrub -q --repair S
 	chmod 755 p
 	assert_status 1

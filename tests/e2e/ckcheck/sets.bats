@@ -347,7 +347,7 @@ repair_with_par2()
 
 @test "ckcheck update --protect: a full recovery disk keeps the old set" {
 	mkdir disk
-	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none disk 2>/dev/null || skip_denied mounts
 	make_files tree 4 500000
 	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1m,mode=755 none disk
 		update="ckcheck update -q --protect 5 --recovery-dir disk/r SUMS tree"

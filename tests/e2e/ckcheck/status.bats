@@ -190,7 +190,7 @@ in_days()
 
 @test "ckcheck status: scrub verifies on a full or read-only disk, and status notices" {
 	mkdir disk
-	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none disk 2>/dev/null || skip_denied mounts
 	make_archive
 	# shellcheck disable=SC2016 # the inner shell expands it
 	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M,mode=755 none disk; cp -a S* p disk

@@ -243,7 +243,7 @@ make_tree()
 }
 
 @test "ckcheck scrub --restore: root gives a link to its owner, and needs its own manifest" {
-	[ "$(id -u)" = 0 ] || skip 'needs root'
+	needs_root
 	make_tree
 	chown -h 1234:2345 p/file
 	ckcheck update -q S p

@@ -234,7 +234,7 @@ NEW\ttree/sub/newer'
 @test "ckcheck: --one-file-system does not cross mount points" {
 	mkdir -p tree/proc
 	touch tree/a
-	unshare -m mount -t tmpfs none tree/proc 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount -t tmpfs none tree/proc 2>/dev/null || skip_denied mounts
 	run -0 unshare -m sh -c 'mount -t tmpfs none tree/proc && touch tree/proc/b &&
 		ckcheck sum -r -x tree && echo && ckcheck sum -r tree'
 	[ "$(cut -c 67- <<<"$output")" = $'tree/a\n\ntree/a\ntree/proc/b' ]

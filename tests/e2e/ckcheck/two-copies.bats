@@ -124,7 +124,7 @@ configure_as_in_guide()
 }
 
 @test "two-copies.sh: a directory that is mounted in two nodes is not two copies" {
-	unshare -m mount --bind . . 2>/dev/null || skip 'nothing can be mounted'
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
 	start_nodes 20
 	mkdir n2/data
 	run -1 unshare -m sh -c 'mount --bind n1/data n2/data && "$@"' sh "$script" 'n*'

@@ -17,7 +17,7 @@ load ../../lib/chaos
 setup()
 {
 	setup_directory
-	[ "$HOLDFAST_MODE" = release ] || skip 'a sanitizer leaves no time for so much work'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 }
 
 teardown()

@@ -67,7 +67,7 @@ start_third()
 	local list key=0
 
 	mkdir small
-	mount -t tmpfs -o size=9m none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=9m none small 2>/dev/null || skip_denied mounts
 	choose_net
 	list=$(list_of a b c)
 	launch a 1 --cluster "$list"

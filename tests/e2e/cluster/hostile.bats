@@ -61,7 +61,7 @@ memory_max()
 @test "hostile: attackers cannot block other clients, and no acknowledged write is lost" {
 	local i end kinds
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	# shellcheck disable=SC2046 # a list of words
 	start_network --protocol "$(shuf -n 1 -e $(protocols))"
 	store_large_values

@@ -105,7 +105,7 @@ all_are_seen()
 	local -a watchers
 	local at last number
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers remember what was freed'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	choose_net
 	launch one 1 --new
 	export HOLDFAST_STORE=http://$net.1:2379

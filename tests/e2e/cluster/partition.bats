@@ -14,7 +14,7 @@ load ../../lib/chaos
 setup()
 {
 	setup_directory
-	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 }
 
 # for_each_protocol FUNCTION [PROTOCOL [OPTION...]]: run FUNCTION on one cluster per protocol. The

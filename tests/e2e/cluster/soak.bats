@@ -41,7 +41,7 @@ soak()
 @test "soak: the cluster stays linearizable through membership changes and faults" {
 	local protocol all
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	all=$(protocols)
 	for protocol in $all; do
 		rm -rf log history guests ./*.paxosd network.port

@@ -16,7 +16,7 @@ setup()
 		head -c 20000 /dev/urandom >"p/$name"
 	done
 	touch -d '2020-01-01 00:00:00.5' p/*
-	setfacl -m g::-,u:1234:rw,o::- p/masked 2>/dev/null || skip 'ACLs are not available'
+	setfacl -m g::-,u:1234:rw,o::- p/masked 2>/dev/null || skip 'needs ACLs'
 	setfacl -m g::r,u:1234:rw,o::- p/group
 	setfacl -m u:1234:- p/denied
 }

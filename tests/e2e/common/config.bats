@@ -35,7 +35,7 @@ has_hosts()
 }
 
 @test "config: the store comes from the option, the variable, the user's file or the host's" {
-	has_hosts || skip 'nothing can be mounted here'
+	has_hosts || skip_denied mounts
 	printf '# ours\n\nstore = http://host:2379\nuser = a:b=c\n' >host
 	chmod 600 host
 	for tool in dcount dlock once paxosctl; do
@@ -93,7 +93,7 @@ refuses()
 	local -a here=(env XDG_STATE_HOME="$PWD/state")
 
 	if [ "$(id -u)" = 0 ]; then
-		unshare -m true 2>/dev/null || skip 'no mount namespace here'
+		unshare -m true 2>/dev/null || skip_denied mounts
 		here=(unshare -m sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh)
 	fi
 	for call in 'dcount incr x' 'dlock x -- true' 'once x -- true'; do
@@ -115,7 +115,7 @@ refuses()
 	local -a a=(setpriv --reuid=65533 --regid=65533 --groups=65500)
 	local -a b=(setpriv --reuid=65534 --regid=65534 --groups=65500)
 
-	others_can_run dcount || skip 'nobody else can run it here'
+	others_can_run dcount || skip_denied 'other users'
 	shared=$(mktemp -d)
 	chmod 711 "$shared"
 	install -d -m 2770 -g 65500 "$shared/group"
@@ -131,7 +131,7 @@ refuses()
 }
 
 @test "config: if no store is configured or running, the error explains how to name one" {
-	unshare -n true 2>/dev/null || skip 'needs a network of its own'
+	unshare -n true 2>/dev/null || skip_denied namespaces
 	for verb in get watch; do
 		run -69 unshare -n "$HOLDFAST_BIN/paxosctl" "$verb" x
 		[[ $output == *'127.0.0.1:2379: '*'another store with --store or HOLDFAST_STORE' ]]
@@ -216,7 +216,7 @@ refuses()
 
 	# Root must drop the capabilities that override file permissions.
 	[ "$(id -u)" != 0 ] || bound=(setpriv "--bounding-set=-dac_override,-dac_read_search")
-	"${bound[@]}" true || skip 'rights cannot be given up here'
+	"${bound[@]}" true || skip_denied capabilities
 	export HOLDFAST_STORE=local:$PWD/store
 	echo a >secret
 	mkdir closed

@@ -10,7 +10,7 @@ setup()
 {
 	setup_directory
 	mkdir small
-	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=2m none small 2>/dev/null || skip_denied mounts
 	export HOLDFAST_STORE=local:$PWD/small/store.db
 }
 

@@ -50,9 +50,9 @@ says_under()
 }
 
 @test "limits: a local store reports that /proc is not mounted" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need /proc themselves'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	if [ "$(id -u)" != 0 ] || ! unshare -m umount -l /proc 2>/dev/null; then
-		skip 'it cannot be taken away'
+		skip_denied mounts
 	fi
 	run_tool unshare -m sh -c 'umount -l /proc && exec dcount incr x'
 	assert_status 69

@@ -25,7 +25,7 @@ without()
 
 needs_mounts()
 {
-	unshare -m umount -l /proc 2>/dev/null || skip 'there are no mount namespaces here'
+	unshare -m umount -l /proc 2>/dev/null || skip_denied mounts
 }
 
 no_proc=(unshare -m sh -c 'umount -l /proc && exec "$@"' sh)

@@ -120,7 +120,7 @@ load ../../lib/rpc
 }
 
 @test "hbmon: report fails if the state directory cannot be listed" {
-	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	strace -o trace true 2>/dev/null || skip 'needs ptrace'
 	mkdir state
 	touch state/events
 	ASAN_OPTIONS=detect_leaks=0 run_tool strace -o trace -e inject=getdents64:error=EIO \
@@ -129,7 +129,7 @@ load ../../lib/rpc
 }
 
 @test "tpc-coord: orphans does not report OK if it cannot list the staged files" {
-	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	strace -o trace true 2>/dev/null || skip 'needs ptrace'
 	mkdir site
 	echo text >page
 	printf 'site file:%s/site\n\tput page %s/page\n' "$PWD" "$PWD" >plan

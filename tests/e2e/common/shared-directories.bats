@@ -15,7 +15,7 @@ setup()
 	umask 022
 	mkdir -m 777 shared
 	mkdir private
-	chown 65534 shared 2>/dev/null || skip 'there is no second user in this namespace'
+	chown 65534 shared 2>/dev/null || skip_denied 'other users'
 	echo original >private/victim
 	echo public >source
 	(umask 077 && echo secret >secret)
@@ -59,7 +59,7 @@ staging_name()
 
 require_acls()
 {
-	setfacl -m u:65534:r source 2>/dev/null || skip 'ACLs are not available'
+	setfacl -m u:65534:r source 2>/dev/null || skip 'needs ACLs'
 	setfacl -b source
 }
 
@@ -105,7 +105,7 @@ assert_private_is_unchanged()
 @test "tpc-coord: the ACL of a planted target does not expose a private source" {
 	chmod 640 secret
 	(umask 027 && echo old >shared/log)
-	setfacl -m u:65534:r shared/log 2>/dev/null || skip 'ACLs are not available'
+	setfacl -m u:65534:r shared/log 2>/dev/null || skip 'needs ACLs'
 	change 'put log secret'
 	assert_status 1
 	assert_stderr_has 'has an ACL'

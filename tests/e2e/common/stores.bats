@@ -110,6 +110,6 @@ answers_all()
 }
 
 @test "stores: a real etcd passes all cases" {
-	stores | grep -q etcd || skip 'etcd is not installed, or this is no build of the release'
+	stores | grep -q etcd || skip 'needs etcd and a release build'
 	answers_all etcd
 }

@@ -12,7 +12,7 @@ setup()
 {
 	setup_directory
 	needs_root
-	"${AS_USER[@]}" setpriv --reuid=65533 true || skip 'capabilities cannot be passed on'
+	"${AS_USER[@]}" setpriv --reuid=65533 true || skip_denied capabilities
 	mkfifo -m 666 gate
 	exec 8<>gate
 	printf '%s\n' '#!/bin/sh' "cd '$PWD'" \

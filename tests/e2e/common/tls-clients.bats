@@ -352,7 +352,7 @@ start_nginx()
 }
 
 @test "tls clients: the store tools work with etcd and mutual TLS" {
-	stores | grep -q etcd || skip 'etcd is not available'
+	stores | grep -q etcd || skip 'needs etcd and a release build'
 	port=$(free_port)
 	peer=http://127.0.0.1:$(free_port)
 	etcd --data-dir data --listen-client-urls "https://127.0.0.1:$port" \

@@ -154,7 +154,7 @@ all_refuse()
 
 @test "another user's file cannot pose as a running tool that has been deleted" {
 	needs_root
-	[ "$HOLDFAST_MODE" = release ] || skip 'the tools may be wrapped in scripts'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	mkdir -m 1777 bin
 	install "$HOLDFAST_BIN/hbmon" bin
 	install -o 65534 hook bin

@@ -386,7 +386,7 @@ lines_are()
 	assert_stderr_has "directory $PWD/mispelt does not exist"
 	[ ! -e mispelt ]
 	if [ "$(id -u)" = 0 ]; then
-		unshare -m true 2>/dev/null || skip 'no mount namespace here'
+		unshare -m true 2>/dev/null || skip_denied mounts
 		set -- unshare -m sh -c 'mount -t tmpfs none /var/lib && "$@"' sh
 	else
 		set -- env XDG_STATE_HOME="$PWD/state"
@@ -399,7 +399,7 @@ lines_are()
 	local -a other=()
 
 	if [ "$(id -u)" = 0 ]; then
-		others_can_run dcount || skip 'nobody else can run it here'
+		others_can_run dcount || skip_denied 'other users'
 		other=(setpriv --reuid=65534 --clear-groups)
 	fi
 	run -77 --separate-stderr "${other[@]}" env XDG_STATE_HOME=/etc dcount incr -s local: "$c"

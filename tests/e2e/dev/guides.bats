@@ -35,7 +35,7 @@ guide()
 need_namespaces()
 {
 	unshare --map-root-user --net --pid --fork --mount-proc true ||
-		skip 'there are no namespaces'
+		skip 'needs user namespaces'
 }
 
 # leaky_page LINE...: write a page that starts a daemon, which holds the lock ./held, and then has

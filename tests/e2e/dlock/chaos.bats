@@ -74,7 +74,7 @@ held_more_than()
 }
 
 @test "dlock: on three members, a lock stays exclusive whichever holder process is signaled" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	PATH=$HOLDFAST_BUILD/tests/lib:$PATH
 	start_cluster
 	some_faults "${FAULTS:-20}"

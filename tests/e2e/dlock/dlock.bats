@@ -89,8 +89,8 @@ nested()
 @test "dlock: the command's exit is detected on a kernel without close_range" {
 	local without='inject=close_range:error=ENOSYS'
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace -e "$without" true 2>/dev/null || skip 'nothing can be traced here'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	strace -o trace -e "$without" true 2>/dev/null || skip 'needs ptrace'
 	export HOLDFAST_STORE=local:$PWD/store.db
 	strace -D -f -o trace -e "$without" dlock "$k" -- true 3>&- 4>&- &
 	wait_until 60 eval "! kill -0 $! 2>/dev/null"
@@ -362,7 +362,7 @@ revoked()
 
 # bats test_tags=slow
 @test "dlock: a lock stays exclusive whichever holder process is killed or stopped" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=local:$PWD/store.db
 	some_faults 12
 }

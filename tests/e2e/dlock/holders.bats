@@ -315,7 +315,7 @@ here()
 @test "dlock: a store file that is bind-mounted without its directory is refused" {
 	dlock --store local:store.db "$k" -- true
 	touch alone.db
-	unshare -m mount --bind store.db alone.db 2>/dev/null || skip 'nothing can be mounted here'
+	unshare -m mount --bind store.db alone.db 2>/dev/null || skip_denied mounts
 	run -69 unshare -m sh -c \
 		'mount --bind store.db alone.db && dlock --store local:alone.db a -- true'
 	assert_output_has 'mount the directory'
@@ -393,7 +393,7 @@ fleeing()
 
 # bats test_tags=slow
 @test "dlock: processes that fork and exit faster than they can be listed are killed too" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'a sanitizer leaves no time for so much work'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=local:$PWD/store.db
 	fleeing
 	# Repeat without the privilege to run at a higher priority than the command.

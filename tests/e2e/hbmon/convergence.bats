@@ -118,7 +118,7 @@ heal_monitors()
 }
 
 @test "hbmon: a process with a lower incarnation supersedes one that has left" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers must be loaded first'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	compile_preload old_clock
 	touch back
 	heal_monitors

@@ -35,7 +35,7 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: without a network, a sender retries and a probe is inconclusive" {
-	unshare -n true 2>/dev/null || skip 'no network namespaces here'
+	unshare -n true 2>/dev/null || skip_denied namespaces
 	run_tool unshare -n "$(command -v hbmon)" send -n early "$monitor" -- echo 'it ran'
 	assert_status 0
 	assert_output_is 'it ran'
@@ -48,7 +48,7 @@ load ../../lib/hbmon
 
 @test "hbmon: a sender keeps an interval that is longer than the host's uptime" {
 	local uptime http
-	unshare -T true 2>/dev/null || skip 'no time namespaces here'
+	unshare -T true 2>/dev/null || skip_denied namespaces
 	http=127.0.0.1:$(free_port)
 	watch --detect 1h --http "$http"
 	# The offset is relative to the host's clock, even inside another time namespace.

@@ -358,7 +358,7 @@ count_ids()
 	local state=$PWD/mon1.state
 
 	mount -t tmpfs -o size=2m,mode=700 none "$state" 2>/dev/null ||
-		skip 'nothing can be mounted here'
+		skip_denied mounts
 	mounted=$state
 	printf '%s\n' '[job backup]' 'every = 1h' >>hbmon.conf
 	receiver ops

@@ -30,7 +30,7 @@ run_job()
 # Start a mount namespace with an empty /run and /var/tmp, in which other users can run hbmon.
 start_system()
 {
-	unshare -m setpriv --reuid=1 true 2>/dev/null || skip 'needs root and mount namespaces'
+	unshare -m setpriv --reuid=1 true 2>/dev/null || skip_denied mounts
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	unshare -m sh -ec 'exec 5<"$1"
 		mount -t tmpfs -o mode=755 tmpfs /run

@@ -314,7 +314,7 @@ is_in()
 }
 
 @test "hbmon: as process 1, the monitor receives the exit status of hooks and of probes" {
-	unshare -fp --mount-proc true 2>/dev/null || skip 'no PID namespaces here'
+	unshare -fp --mount-proc true 2>/dev/null || skip_denied namespaces
 	configure '[probe web]' 'target = exec:echo >>checks; test ! -e broken'
 	hbmon() { exec unshare -fp --mount-proc --kill-child hbmon "$@"; }
 	watch --config conf

@@ -63,7 +63,7 @@ resumes_like_plain_script()
 }
 
 @test "once: random runbooks survive faults, on etcd" {
-	stores | grep -qx etcd || skip 'etcd is not installed, or adds nothing under sanitizers'
+	stores | grep -qx etcd || skip 'needs etcd and a release build'
 	agrees_with_model etcd
 }
 

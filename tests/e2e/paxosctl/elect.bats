@@ -84,7 +84,7 @@ endings()
 # Both commands ignore requests to terminate. Their tokens must not interleave in the log.
 # bats test_tags=slow
 @test "elect: a killed leader is succeeded only after all of its processes have exited" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=${STORE:-local:$PWD/store.db}
 	paxosctl elect -T 8s "$k" one -- sh -c 'DLOCK_TOKEN=$ELECT_TOKEN exec stubborn log 60000' &
 	holder=$!
@@ -140,7 +140,7 @@ post()
 }
 
 @test "elect: interoperates with etcdctl elect" {
-	[[ $(stores) == *etcd* ]] || skip 'there is no etcd, or it sees nothing new'
+	[[ $(stores) == *etcd* ]] || skip 'needs etcd and a release build'
 	needs_program etcdctl
 	start_store etcd
 	etcd=$store_pid

@@ -66,7 +66,7 @@ is_refused_for_a_link()
 
 @test "health: a member with a full disk does not count, although it still runs" {
 	mkdir small
-	mount -t tmpfs -o size=32m none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=32m none small 2>/dev/null || skip_denied mounts
 	choose_net
 	launch a 1 --cluster "$(list_of a b c)"
 	launch b 2 --cluster "$(list_of a b c)"

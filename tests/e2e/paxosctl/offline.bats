@@ -199,7 +199,7 @@ restore_at()
 
 	save
 	mkdir small
-	mount -t tmpfs -o size=200k none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=200k none small 2>/dev/null || skip_denied mounts
 	status=0
 	paxosctl restore saved small/new 2>printed || status=$?
 	left=$(ls small)

@@ -148,7 +148,7 @@ is_compacted()
 	local elsewhere
 
 	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
-		skip 'there is only loopback'
+		skip 'needs an address other than loopback'
 	configure 'data = d' 'insecure = yes'
 	start --config paxosd.conf -l '*:0'
 	HOLDFAST_STORE=${HOLDFAST_STORE%%,*}

@@ -48,7 +48,7 @@ assert_c_is_small()
 }
 
 @test "paxosd: a member keeps no extra memory after it joins, restarts or catches up" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers keep freed memory'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	choose_net
 	export HOLDFAST_STORE=http://$net.1:2379
 	launch a 1 --cluster "$(list_of a b)"

@@ -299,8 +299,8 @@ has_ended()
 @test "paxosd: works on a kernel without sync_file_range" {
 	local without='inject=sync_file_range:error=ENOSYS'
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace -e "$without" true 2>/dev/null || skip 'nothing can be traced here'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	strace -o trace -e "$without" true 2>/dev/null || skip 'needs ptrace'
 	paxosd() # -D keeps paxosd a child of this shell
 	{
 		# shellcheck disable=SC2317 # start calls it

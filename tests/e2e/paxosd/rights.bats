@@ -60,7 +60,7 @@ teardown()
 
 	# A connection from a non-loopback address of this host counts as remote.
 	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
-		skip 'there is only loopback'
+		skip 'needs an address other than loopback'
 	make_key key
 	start --data d -l '*:0' --key-file key
 	grep -q 'remote clients must authenticate' log

@@ -239,7 +239,7 @@ capture_work()
 	tcpdump -i lo -U -B 131072 -w - "net $net.0/24" >all.pcap 2>tcpdump.log 3>&- &
 	tcpdump=$!
 	wait_until 60 sh -c 'grep -q listening tcpdump.log || ! kill -0 "$0"' "$tcpdump"
-	! grep -qiE 'permi(ssion|tted)' tcpdump.log || skip 'capturing packets is not permitted'
+	! grep -qiE 'permi(ssion|tted)' tcpdump.log || skip_denied capabilities
 	grep -q listening tcpdump.log || fail "$(cat tcpdump.log)"
 	for name in a b c; do
 		launch "$name" $((++host)) --cluster "$(list_of a b c)" "$@"

@@ -159,7 +159,7 @@ cluster_of()
 @test "paxosd: timers work under libfaketime, with a clock that is ahead or behind" {
 	local library offset
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	needs_program faketime
 	library=$(faketime -m now printenv LD_PRELOAD)
 	for offset in +2d -2d; do
@@ -178,7 +178,7 @@ refuses_token()
 @test "paxosd: a token expires even if nothing is written" {
 	local library token
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	needs_program faketime
 	library=$(faketime -m now printenv LD_PRELOAD)
 	FAKETIME=-2d LD_PRELOAD=$library start --data d

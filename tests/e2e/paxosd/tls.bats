@@ -214,7 +214,7 @@ logged()
 	local elsewhere
 
 	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
-		skip 'there is only loopback'
+		skip 'needs an address other than loopback'
 	start_tls -l '*:0' --tls-client-auth optional
 	curl_as jobs /v3/kv/range -f --interface "$elsewhere" -d '{"key":"YQ=="}'
 	run -0 curl -sS --cacert ca.pem --interface "$elsewhere" -d '{}' \

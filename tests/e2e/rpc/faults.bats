@@ -154,7 +154,7 @@ memory_kib()
 }
 
 @test "rpc: 1,000 idle connections and a stalled reader use little memory" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need memory of their own'
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	ulimit -n 8200 || skip 'there are not enough descriptors'
 	serve -m hello='echo hello' -m yes=yes
 	[ "$(rpc call --no-input "$server" hello)" = hello ]
@@ -180,7 +180,7 @@ memory_kib()
 	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
 	# The fourth descriptor is the directory that ls reads.
 	[ "$(rpc call --no-input "$server" files | wc -l)" = 4 ]
-	unshare -fp true 2>/dev/null || skip 'only root has a name space of processes'
+	unshare -fp true 2>/dev/null || skip_denied namespaces
 	echo 'timeout 0.05 tail -f /dev/null & :' >leave
 	server=127.0.0.1:$(free_port)
 	rpc() { exec unshare -fp --kill-child rpc "$@"; }

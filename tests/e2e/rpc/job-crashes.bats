@@ -270,7 +270,7 @@ start_dying()
 }
 
 @test "jobs: a full disk truncates output and refuses jobs, until there is space again" {
-	unshare -m true 2>/dev/null || skip 'mounting requires root'
+	unshare -m true 2>/dev/null || skip_denied mounts
 	configure
 	mkdir state
 	# shellcheck disable=SC2317 # start_server calls it

@@ -76,7 +76,7 @@ job_has()
 }
 
 @test "jobs: output that fills the file system is deleted for the next job" {
-	unshare -m true 2>/dev/null || skip 'mounting requires root'
+	unshare -m true 2>/dev/null || skip_denied mounts
 	echo 'seq 300000' >big
 	mkdir state
 	# shellcheck disable=SC2317 # serve calls it

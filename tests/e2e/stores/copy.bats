@@ -443,7 +443,7 @@ finish_copy()
 }
 
 @test "copy: an etcd with a lower revision is refused unless lower tokens are accepted" {
-	stores | grep -q etcd || skip 'etcd is not available'
+	stores | grep -q etcd || skip 'needs etcd and a release build'
 	start_server etcd
 	once -s "$a" job -- echo result
 	run -1 paxosctl copy "$a" "$store_url"

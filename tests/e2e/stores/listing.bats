@@ -71,7 +71,7 @@ check_listings()
 }
 
 @test "listing: every verb lists all keys of etcd" {
-	stores | grep -qx etcd || skip "etcd is not available"
+	stores | grep -qx etcd || skip 'needs etcd and a release build'
 	check_listings etcd 100
 }
 

@@ -278,7 +278,7 @@ documented_grants()
 	small=$POSTGRES_DIR/small
 	mkdir "$small"
 	mount -t tmpfs -o size=1m,mode=700 none "$small" 2>/dev/null ||
-		skip 'nothing can be mounted here'
+		skip_denied mounts
 	chown --reference="$POSTGRES_DIR" "$small"
 	postgres_sql "CREATE TABLESPACE small OWNER app LOCATION '$small'"
 	postgres_sql 'ALTER ROLE app SET default_tablespace = small'

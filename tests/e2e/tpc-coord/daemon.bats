@@ -102,7 +102,7 @@ write_mixed_plan()
 }
 
 @test "tpc-coord: only a recovery service reads the default file" {
-	unshare -rm true 2>/dev/null || skip 'mount namespaces are not available'
+	unshare -rm true 2>/dev/null || skip 'needs user namespaces'
 	mkdir log
 	# shellcheck disable=SC2016
 	set -- timeout 60 unshare -rm sh -c 'mount -t tmpfs -o mode=755 none /etc &&

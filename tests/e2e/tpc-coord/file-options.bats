@@ -55,7 +55,7 @@ refused()
 needs_second_user()
 {
 	touch probe
-	chown 65534:65534 probe 2>/dev/null || skip 'needs root and a second user'
+	chown 65534:65534 probe 2>/dev/null || skip_denied 'other users'
 }
 
 @test "tpc-coord: mkdir creates a tree with its contents, and accepts an existing directory" {
@@ -164,7 +164,7 @@ needs_second_user()
 }
 
 @test "tpc-coord: a privileged validator sees the result at the directory's own path" {
-	unshare -m mount --bind app app 2>/dev/null || skip 'needs mount namespaces'
+	unshare -m mount --bind app app 2>/dev/null || skip_denied mounts
 	change 'put conf source' "validate grep new $PWD/app/conf && touch $PWD/app/litter"
 	assert_status 0
 	[ ! -e app/litter ]
@@ -189,7 +189,7 @@ needs_second_user()
 
 @test "tpc-coord: an immutable or append-only file or directory is a no vote" {
 	mkdir app/sub
-	chattr +i app/conf 2>/dev/null || skip 'attributes cannot be set here'
+	chattr +i app/conf 2>/dev/null || skip_denied capabilities
 	refused 'conf: the file is immutable' 'put conf source'
 	chattr -i +a app/conf
 	refused 'conf: the file is append-only' 'delete conf'
@@ -200,7 +200,7 @@ needs_second_user()
 }
 
 @test "tpc-coord: a mount point or a read-only file system is a no vote" {
-	mount --bind source app/conf 2>/dev/null || skip 'nothing can be mounted here'
+	mount --bind source app/conf 2>/dev/null || skip_denied mounts
 	refused 'conf: the file is a mount point' 'put conf source'
 	umount app/conf
 	mount --bind -o ro app app
@@ -234,7 +234,7 @@ needs_second_user()
 }
 
 @test "tpc-coord: put keeps user attributes, also of a read-only file" {
-	setfattr -n user.origin -v here app/conf || skip 'no extended attributes'
+	setfattr -n user.origin -v here app/conf || skip 'needs extended attributes'
 	setfattr -n user.empty app/conf
 	chmod 444 app/conf
 	for options in '' mode=400; do
@@ -248,9 +248,9 @@ needs_second_user()
 @test "tpc-coord: put keeps the SELinux label, and warns that it drops capabilities" {
 	local label=system_u:object_r:etc_t:s0
 
-	setfattr -n security.selinux -v "$label" app/conf || skip 'cannot set a label'
+	setfattr -n security.selinux -v "$label" app/conf || skip_denied capabilities
 	setfattr -n security.capability -v 0sAQAAAgAgAAAAAAAAAAAAAAAAAAA= app/conf ||
-		skip 'cannot set capabilities'
+		skip_denied capabilities
 	change 'put conf source'
 	assert_status 0
 	assert_stderr_has 'conf: extended attribute security.capability is not kept'

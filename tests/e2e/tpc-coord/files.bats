@@ -121,7 +121,7 @@ shown()
 
 @test "tpc-coord: a full disk is a no vote and leaves no staged files" {
 	mkdir small
-	mount -t tmpfs -o size=64k none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=64k none small 2>/dev/null || skip_denied mounts
 	head -c 100000 /dev/zero >large
 	printf '%s\n' 'papers file:papers' ' put invoice source' \
 		'small file:small' ' put x source' ' put y large' >plan

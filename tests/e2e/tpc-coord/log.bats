@@ -100,7 +100,7 @@ flip()
 
 @test "tpc-coord: no participant is changed if the log cannot be written" {
 	mkdir small
-	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
+	mount -t tmpfs -o size=2m none small 2>/dev/null || skip_denied mounts
 	run_tool tpc-coord run --log small/log plan
 	assert_status 0
 	rm state/*
