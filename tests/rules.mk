@@ -163,6 +163,9 @@ check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 	@dev/test/run-fuzz $^
 check-quickstart: all
 	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
+.PHONY: test-debian13
+test-debian13:
+	@tests/system/debian13
 
 # --- The main test targets, which CONTRIBUTING.md describes, and their stages.
 # dev/test/test-long.txt lists those of make test-long.
@@ -170,7 +173,7 @@ USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario che
                   $(if $(filter release,$(MODE)),check-hardening)
 SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
 FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci \
-                  runbook-model-ci
+                  runbook-model-ci test-debian13
 MINUTES        ?= 60
 .PHONY: check test test-full test-long
 check:

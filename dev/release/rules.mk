@@ -9,7 +9,7 @@ release:
 	@dev/release/make-release $(ARCHS)
 
 # --- The tests of a release, which are in tests/system
-RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-partial-build test-container \
+RELEASE_STAGES := test-minimal test-package test-archives test-partial-build test-container \
                   test-units test-upgrade test-production test-production-archive test-mysql test-senders \
                   test-patroni test-kubernetes
 .PHONY: test-release $(RELEASE_STAGES)
@@ -58,10 +58,8 @@ test-production: deb
 	@$(WITH_PEERS) tests/system/production $(DEB)
 test-production-archive: release
 	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.gz
-# These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
+# These need root and a Debian mirror.
 test-container:
 	@tests/system/container
 test-minimal:
 	@tests/system/minimal
-test-debian13:
-	@tests/system/debian-root trixie sh -c 'make test CI=1 && dev/deps/packages --check test'
