@@ -374,7 +374,8 @@ corrupt()
 		assert_output_is "$(printf 'OK\t%s\n' a $long a)"
 	done
 	run -0 ckcheck pipe --manifest S a <$long
-	run -65 ckcheck check < <(head -n -1 S)
+	# Half of a SHA-512 digest would be a valid SHA-256 digest, so cut only its last group.
+	run -65 ckcheck check < <(head -c -10 S)
 	run -65 ckcheck update S a
 	echo b >a
 	run -1 --separate-stderr ckcheck check -q S
