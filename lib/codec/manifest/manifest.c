@@ -87,6 +87,7 @@ static void set_untagged(const struct manifest_reader *reader, struct manifest_e
 	const uint32_t last = bit(DIGEST_BLAKE3) | bit(DIGEST_XXH32) | bit(DIGEST_XXH64);
 	uint32_t first = reader->algs_hint, algs = reader->algs_only;
 
+	e->algs_fallback = 0;
 	if (e->encoding == MANIFEST_INTEGRITY) {
 		e->algs &= algs != 0 ? algs : UINT32_MAX;
 		return;
@@ -183,25 +184,28 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 
 /*
  * Parse a digest that follows the name, as in SFV, or is alone on the line. Reject lines that look
- * like tagged lines that are damaged or have an unknown algorithm.
+ * like tagged lines that are damaged or have an unknown algorithm. On failure, *out is unchanged,
+ * so that the caller can try another form.
  */
 static bool read_last(const struct manifest_reader *reader, struct span line,
-		      struct manifest_entry *e)
+		      struct manifest_entry *out)
 {
+	struct manifest_entry e = *out;
 	size_t at = line.len;
 
 	while (at > 0 && !isspace((unsigned char)line.data[at - 1]))
 		at--;
-	if (line.len - at < 8 || !manifest_digest_parse(span_from(line, at), e) ||
+	if (line.len - at < 8 || !manifest_digest_parse(span_from(line, at), &e) ||
 	    alg_of_tag(span_trim(span_of(line.data, span_find(line, '(')))) != 0)
 		return false;
-	set_untagged(reader, e);
-	if (e->algs == 0)
+	set_untagged(reader, &e);
+	e.name = at == 0 ? reader->subject : span_trim(span_of(line.data, at));
+	e.style = at == 0 ? MANIFEST_ALONE : MANIFEST_NAME_FIRST;
+	if (e.algs == 0 || e.name.len == 0 || (at > 0 && e.name.len == at) ||
+	    span_ends(e.name, SPAN_LITERAL("=")))
 		return false;
-	e->name = at == 0 ? reader->subject : span_trim(span_of(line.data, at));
-	e->style = at == 0 ? MANIFEST_ALONE : MANIFEST_NAME_FIRST;
-	return e->name.len > 0 && (at == 0 || e->name.len < at) &&
-	       !span_ends(e->name, SPAN_LITERAL("="));
+	*out = e;
+	return true;
 }
 
 /* Return the index of the first space or tab. coreutils accepts either after the digest. */
@@ -432,14 +436,8 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 			return why;
 		digits = find_space(line);
 	}
-	if (!has_form && may_be_name(line, digits, e)) {
-		struct manifest_entry other = *e;
-
-		if (read_last(reader, line, &other)) {
-			*e = other;
-			return NULL;
-		}
-	}
+	if (!has_form && may_be_name(line, digits, e) && read_last(reader, line, e))
+		return NULL;
 	return read_untagged(reader, line, e);
 }
 

@@ -219,3 +219,10 @@ make_collision()
 	exec 9>&-
 	wait $!
 }
+
+@test "ckcheck: a line inherits no algorithm from a form that it only resembles" {
+	echo data >'a= 352442c2'
+	echo 'gb13dw==-2 a= 352442c2' >multipart.sfv
+	run -69 ckcheck check multipart.sfv # the part size is unknown
+	assert_output_has 'a= 352442c2'
+}
