@@ -105,6 +105,37 @@ good_night()
 	[ -z "$(ls backup)" ]
 }
 
+@test "ckcheck nightly: the job fails if restic has saved only a symbolic link" {
+	make_repository
+	for name in photos checksums; do
+		mv "srv/$name" srv/real
+		ln -s "$PWD/srv/real" "srv/$name"
+		bad_night 1
+		assert_output_has "cannot read $name/"
+		rm "srv/$name"
+		mv srv/real "srv/$name"
+	done
+	good_night
+}
+
+@test "ckcheck nightly: the guides copy the files of an archive that is a symbolic link" {
+	local guides=$HOLDFAST_SOURCE/docs/guide/howto
+
+	needs_program rsync
+	make_photos
+	mkdir -p verify/home heal
+	ln -s "$PWD/srv/photos" heal
+	ln -s "$PWD/srv/photos" verify/home
+	touch heal/archive.sha256{,.state}
+	grep -oP '^\$ \Kcp -a.*' "$guides/heal-copies.md" | env -C heal sh -e
+	sed -n '/^## Verify the whole/,/^\$ tar/s/^\$ //p' "$guides/verify-backup.md" |
+		env -C verify sh -e
+	rm -r srv
+	for copy in backup verify/{copy,backup,unpacked}; do
+		cmp good "$copy/photos/b/1"
+	done
+}
+
 # bats test_tags=slow,ci
 @test "ckcheck nightly: a failed file stops the expiry until it is healed, but not the backup" {
 	make_repository
