@@ -17,9 +17,6 @@
 
 #include "base/banned.h"
 
-static const char lost_output_hint[] =
-	"for data, put the whole pipeline inside -c 'COMMAND >FILE'; for a log, add >&2";
-
 /* --- Replaying. */
 
 /* Return whether standard output is a terminal, /dev/null, an appended file or standard error. */
@@ -67,12 +64,14 @@ static bool is_truncated(const struct once_call *call)
 	       !call->run.record.has_steps;
 }
 
+/* Suggest no change of the command: the key would refuse it, or the work would be repeated. */
 static enum exit_code report_lost_data(const struct once_call *call)
 {
 	log_error_hint(LOG_TEXT("%s: the command has already run, and the stored output is %s",
 				call->run.key,
 				call->run.record.out.size == 0 ? "missing" : "truncated"),
-		       "%s", lost_output_hint);
+		       "%sits output is lost; if you do not need the output, add >&2",
+		       call->code == 0 ? "the work is done, but " : "");
 	return call->code == 0 ? EXIT_IO : (enum exit_code)call->code;
 }
 
@@ -147,7 +146,8 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 			log_warning_hint(LOG_TEXT("%s: standard output exceeds --max-out, so a "
 						  "replay cannot deliver it",
 						  run->key),
-					 "%s", lost_output_hint);
+					 "for a log, add >&2; for data, give future jobs the whole "
+					 "pipeline, with -c 'COMMAND >FILE'");
 		break;
 	case ONCE_UNDECIDED:
 	case ONCE_CUT_SHORT:

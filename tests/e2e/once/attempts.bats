@@ -203,7 +203,10 @@ has_exited()
 	for _ in 1 2; do
 		run -74 --separate-stderr once -q data "${job[@]}"
 		assert_stderr_has 'the stored output is missing'
+		assert_stderr_has 'hint: the work is done'
+		assert_stderr_has 'add >&2'
 	done
+	run -0 --separate-stderr sh -c '"$@" >&2' sh once data "${job[@]}"
 	run -74 sh -c '"$@" >file' sh once data "${job[@]}"
 	run -74 once show data
 	run -120 once log "${job[@]}"

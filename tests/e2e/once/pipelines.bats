@@ -10,7 +10,11 @@ load ../../lib/runbook
 	for size in 0 1K; do
 		for expected in 0 74 74; do
 			run "-$expected" --separate-stderr once -q --max-out $size $size -- seq 5000
-			assert_stderr_has "-c '"
+			if [ $expected = 0 ]; then
+				assert_stderr_has "-c '"
+			else
+				[[ $stderr != *' -c '* ]]
+			fi
 			assert_stderr_has '>&2'
 			[[ $stderr != *'--max-out 0'* ]]
 		done
