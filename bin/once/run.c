@@ -109,9 +109,6 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	if (code == EXIT_YES)
 		code = once_open(&call.run, &c->common.store, key);
 	if (code == EXIT_YES) {
-		if (c->slot != NULL) /* the runs of all slots exclude each other */
-			buf_addf(&call.run.record.guard_key, "holdfast/once-slot/%s",
-				 call.base_key);
 		if (c->text != NULL)
 			call.argv = command_for_text(&call.run.texts, c->text, "bash", call.argv);
 		call.run.exemptions = &c->exemptions;

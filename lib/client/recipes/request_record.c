@@ -60,14 +60,19 @@ void request_record_release(struct request_record *r)
 
 /* --- The record's text format. */
 
-/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT UNTIL ID HOST:PID" */
+/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT UNTIL ID[/BASE_SIZE] HOST:PID" */
 static void format_line(const struct request_record *r, char line[static REQUEST_LINE_BYTES])
 {
+	char base[NUM_TEXT_BYTES] = "";
+
+	if (r->base_size != 0)
+		(void)snprintf(base, sizeof(base), "/%" PRIu64, r->base_size);
 	(void)snprintf(line, REQUEST_LINE_BYTES,
 		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
-		       " %s %s",
+		       " %s%s %s",
 		       request_state_names[r->state], r->print, r->code, r->time_s, r->cut,
-		       r->attempt, r->is_permanent ? REQUEST_FOREVER : r->until_s, r->id, r->where);
+		       r->attempt, r->is_permanent ? REQUEST_FOREVER : r->until_s, r->id, base,
+		       r->where);
 }
 
 static enum request_state state_of(struct span word)
@@ -84,7 +89,7 @@ static void read_line(struct span line, struct request_record *r)
 {
 	uint64_t *const numbers[NUMBERS] = { &r->print, &r->code,    &r->time_s,
 					     &r->cut,   &r->attempt, &r->until_s };
-	struct span word = { 0 };
+	struct span word = { 0 }, id;
 	enum request_state state;
 
 	r->state = REQUEST_FOREIGN;
@@ -94,9 +99,13 @@ static void read_line(struct span line, struct request_record *r)
 	for (size_t i = 0; i < NUMBERS; i++)
 		if (!span_cut(&line, ' ', &word) || num_parse(word, 0, UINT64_MAX, numbers[i]) < 0)
 			return;
-	if (!span_cut(&line, ' ', &word) || !request_id_is_valid(word) || line.len == 0)
+	if (!span_cut(&line, ' ', &word) || !span_cut(&word, '/', &id) ||
+	    !request_id_is_valid(id) || line.len == 0)
 		return;
-	(void)snprintf(r->id, sizeof(r->id), "%.*s", (int)word.len, word.data);
+	r->base_size = 0;
+	if (word.len > 0 && num_parse(word, 1, LIMIT_KV_KEY_BYTES, &r->base_size) < 0)
+		return;
+	(void)snprintf(r->id, sizeof(r->id), "%.*s", (int)id.len, id.data);
 	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)line.len, line.data);
 	r->is_permanent = r->until_s == REQUEST_FOREVER;
 	if (r->is_permanent)

@@ -66,6 +66,7 @@ struct request_record {
 	bool is_expired; /* the state is REQUEST_NONE, but the store still has the record */
 	uint64_t cut; /* REQUEST_OUT_CUT and REQUEST_ERR_CUT */
 	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
+	uint64_t base_size; /* leading bytes of KEY from which callers derive guard_key; 0: none */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
 	char id[REQUEST_ID_BYTES]; /* random; the same for all attempts */
 	struct buf out, err; /* stored output, if wants_output was set */

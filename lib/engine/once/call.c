@@ -5,6 +5,7 @@
  */
 #include "engine/once/call.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
@@ -189,6 +190,39 @@ static enum exit_code advance(struct once_call *call, struct waiter *w)
 	return code == EXIT_RETRY && call->result == ONCE_UNDECIDED ? EXIT_YES : code;
 }
 
+/* Read the record, with the guard that all slots of the key's first base_size bytes share. */
+static enum exit_code read_with_guard(struct once_run *run, uint64_t base_size)
+{
+	struct request_record *r = &run->record;
+	enum exit_code code;
+
+	buf_reset(&r->guard_key);
+	buf_addf(&r->guard_key, "holdfast/once-slot/%.*s", (int)base_size, run->key);
+	code = run_store_read(run, true);
+	r->base_size = base_size;
+	return code;
+}
+
+/*
+ * The runs of all slots exclude each other. A call that resumes one under its full key has no
+ * --slot, and learns the base key from the record.
+ */
+static enum exit_code read_record(struct once_call *call)
+{
+	struct once_run *run = &call->run;
+	uint64_t base_size =
+		call->base_key == NULL ? run->record.base_size : strlen(call->base_key);
+
+	if (base_size == 0) {
+		enum exit_code code = run_store_read(run, true);
+
+		base_size = run->record.base_size;
+		if (code != EXIT_YES || base_size == 0)
+			return code;
+	}
+	return read_with_guard(run, base_size);
+}
+
 enum exit_code once_call_run(struct once_call *call)
 {
 	struct waiter w = { .start_ms = clock_now_ms() };
@@ -196,7 +230,7 @@ enum exit_code once_call_run(struct once_call *call)
 
 	store_set_wait(call->run.store, call->wait_ms);
 	while (code == EXIT_YES && call->result == ONCE_UNDECIDED) {
-		code = run_store_read(&call->run, true);
+		code = read_record(call);
 		if (code == EXIT_YES)
 			code = advance(call, &w);
 	}

@@ -123,3 +123,23 @@ setup()
 	run -0 once forget r ship
 	[ "$output" = '' ]
 }
+
+@test "once: a slot's run that is resumed by its key never overlaps that of another slot" {
+	echo 'once step a -- sh -e work' >job
+	echo false >work
+	run -1 once --slot day r.x -- sh job
+	echo "${output##*run: }" >resume
+	run -1 sh resume
+	echo true >work
+	# Each outer command makes the other call while it is running.
+	run -75 once --slot 1000d r.x -- sh resume
+	assert_output_has 'the run of another slot is still in progress'
+	echo 'once --slot 2000h r.x -- true || echo $? >status' >work
+	sh resume
+	assert_file_is status 75
+	once --slot 2000h r.x -- true
+}
+
+@test "once: keys that only look like slots do not exclude each other" {
+	once r.2026-12-24 -- once r.2026-12-25 -- true
+}
