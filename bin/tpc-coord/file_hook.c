@@ -21,7 +21,7 @@
 #include "base/banned.h"
 
 struct file_hook_config {
-	struct opt_texts validators, allowed;
+	struct opt_texts validators, trusted, allowed;
 };
 
 static struct file_hook_config config;
@@ -48,6 +48,13 @@ static const struct opt options[] = {
 	  .validate = check_command,
 	  .offset = offsetof(struct file_hook_config, validators),
 	  .help = "check a copy of the changed directory before voting (repeatable)" },
+	{ .name = "validate-trusted",
+	  .kind = OPT_TEXTS,
+	  .argument = "COMMAND",
+	  .max = FILE_VALIDATORS_MAX,
+	  .validate = check_command,
+	  .offset = offsetof(struct file_hook_config, trusted),
+	  .help = "like --validate, but it need not open the new files (repeatable)" },
 	{ .name = "allow",
 	  .kind = OPT_TEXTS,
 	  .argument = "OPTION",
@@ -134,19 +141,34 @@ static bool is_optional(const char *verb)
 	       strcmp(verb, "commit-many") == 0 || strcmp(verb, "rollback-many") == 0;
 }
 
+static void list_validators(const struct file_hook_config *c, struct file_validator *out)
+{
+	for (size_t i = 0; i < c->validators.count; i++)
+		*out++ = (struct file_validator){ .command = c->validators.items[i] };
+	for (size_t i = 0; i < c->trusted.count; i++)
+		*out++ = (struct file_validator){ .command = c->trusted.items[i],
+						  .is_trusted = true };
+}
+
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct file_hook_config *c = given;
 	const char *verb = operands.items[1];
+	struct file_validator validators[FILE_VALIDATORS_MAX];
 	const struct file_hook hook = { .dir = operands.items[0],
 					.id = operands.count > 2 ? operands.items[2] : "",
-					.validators = c->validators.items,
-					.validator_count = c->validators.count,
+					.validators = validators,
+					.validator_count = c->validators.count + c->trusted.count,
 					.allowed = c->allowed.items,
 					.allowed_count = c->allowed.count };
 	struct err why = { .text = "" };
 	struct branch_id id;
 
+	if (hook.validator_count > FILE_VALIDATORS_MAX) {
+		log_error("too many validators (at most %d)", FILE_VALIDATORS_MAX);
+		return EXIT_USAGE;
+	}
+	list_validators(c, validators);
 	if (strcmp(verb, "list") == 0)
 		return list(hook.dir, out);
 	if (is_optional(verb))

@@ -176,26 +176,31 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 			fault = read_option(words[j], out);
 		return fault != NULL ? fault : file_change_check(out);
 	}
-	return "expected put, mkdir, delete, link or validate";
+	return "expected put, mkdir, delete, link, validate or validate-trusted";
 }
 
 /* Add a line that is neither empty nor a comment. Return NULL on success, or an error message. */
 static const char *add_line(struct span line, struct arena *arena, struct file_changes *changes)
 {
 	struct span command = line, verb;
+	bool has_verb = span_word(&command, &verb);
+	bool is_trusted = has_verb && span_equal(verb, SPAN_LITERAL("validate-trusted"));
 
 	if (span_find(line, '\0') < line.len)
 		return "the line contains a NUL byte";
-	if (!span_word(&command, &verb) || !span_equal(verb, SPAN_LITERAL("validate"))) {
+	if (!has_verb || (!is_trusted && !span_equal(verb, SPAN_LITERAL("validate")))) {
 		if (changes->count == FILE_CHANGES_MAX)
 			return "too many changes (at most 10000)";
 		return read_line(line, arena, &changes->items[changes->count++]);
 	}
 	if (span_trim(command).len == 0)
-		return "expected validate COMMAND";
+		return is_trusted ? "expected validate-trusted COMMAND"
+				  : "expected validate COMMAND";
 	if (changes->validator_count == FILE_VALIDATORS_MAX)
 		return "too many validate lines (at most 16)";
-	changes->validators[changes->validator_count++] = arena_copy(arena, span_trim(command));
+	changes->validators[changes->validator_count++] =
+		(struct file_validator){ .command = arena_copy(arena, span_trim(command)),
+					 .is_trusted = is_trusted };
 	return NULL;
 }
 

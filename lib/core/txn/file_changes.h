@@ -6,6 +6,7 @@
  *	delete NAME			delete NAME
  *	link NAME TARGET		make NAME a symbolic link
  *	validate COMMAND		check the result; COMMAND is the rest of the line, verbatim
+ *	validate-trusted COMMAND	the same, whichever files COMMAND opens
  *
  * The options are mode=OCTAL, and owner=USER, owner=USER:GROUP or owner=:GROUP.
  *
@@ -56,10 +57,15 @@ struct file_change {
 	uint64_t identity; /* of the staged file, once the change is prepared */
 };
 
+struct file_validator {
+	const char *command; /* for the shell */
+	bool is_trusted; /* its success counts without evidence that it read the new files */
+};
+
 struct file_changes {
 	struct file_change *items;
 	size_t count;
-	const char *validators[FILE_VALIDATORS_MAX]; /* shell commands */
+	struct file_validator validators[FILE_VALIDATORS_MAX];
 	size_t validator_count;
 };
 

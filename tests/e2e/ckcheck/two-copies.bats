@@ -155,7 +155,7 @@ configure_as_in_guide()
 	for dir in other n1; do
 		printf '%s\n' "node file:$dir" '  put ring SUMS' \
 			"slow file:slow-$dir" '  put f SUMS' \
-			"  validate touch '$PWD/$dir.held'; flock -s '$PWD/gate' true" >plan
+			"  validate-trusted touch '$PWD/$dir.held'; flock -s '$PWD/gate' true" >plan
 		tpc-coord run --log tpc plan 3>&- &
 		pids+=("$!")
 		wait_until 60 test -e $dir.held

@@ -77,12 +77,24 @@ hides_descriptors()
 @test "without a parent-death signal, tpc-coord does not start a validator" {
 	mkdir site
 	printf '%s\n' "files file:$PWD/site" '	put plan plan' \
-		"	validate touch $PWD/ran" >plan
+		"	validate-trusted touch $PWD/ran" >plan
 	run_tool without prctl:error=EINVAL tpc-coord run --log log plan
 	assert_status 1
 	[ ! -e ran ]
 	tpc-coord run --log log plan
 	[ -e ran ]
+}
+
+@test "without inotify, tpc-coord accepts only a trusted validator" {
+	mkdir site
+	for fault in inotify_init1:error=EMFILE inotify_add_watch:error=ENOSPC; do
+		printf '%s\n' 'files file:site' ' put plan plan' ' validate cat plan' >plan
+		run_tool without $fault tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'with inotify'
+		sed -i s/validate/validate-trusted/ plan
+		run -0 without $fault tpc-coord run --log log plan
+	done
 }
 
 @test "without statx, a local store with a second name is still refused" {
@@ -135,7 +147,8 @@ hides_descriptors()
 
 	mkdir site
 	for error in ENOSYS EPERM; do
-		printf '%s\n' "files file:$PWD/site" "	put $error plan" '	validate true' >plan
+		printf '%s\n' "files file:$PWD/site" "	put $error plan" \
+			"	validate cat $error" >plan
 		run -0 without "close_range,pidfd_open:error=$error" tpc-coord run --log log plan
 		cmp plan "site/$error"
 	done

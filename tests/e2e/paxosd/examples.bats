@@ -177,7 +177,7 @@ configure()
 	ln -s ../secret app/conf.new
 	chown -hR 12345 app
 	paxosctl put conf first
-	configure app/conf true 'cat app/conf'
+	configure app/conf 'cat conf' 'cat app/conf'
 	wait_until 60 sh -c 'grep -q first log secret'
 	[ "$(stat -c %u:%a secret app/conf)" = $'0:600\n12345:640' ]
 	mv app/conf.new app/conf

@@ -92,7 +92,7 @@ roll_out()
 @test "tpc-coord: files are rolled out through rpc, and recovered after a kill" {
 	printf '#!/bin/sh\n! grep bad conf\n' >check
 	chmod +x check
-	hook="$(command -v tpc-coord) file-hook --validate $PWD/check $PWD"
+	hook="$(command -v tpc-coord) file-hook --validate-trusted $PWD/check $PWD"
 	printf '%s\n' '[method *]' 'argument = word... any' \
 		'[method a]' "command = $hook/a" '[method b]' "command = $hook/b" >rpc.conf
 	rpc serve -l "unix:$PWD/socket" --config rpc.conf 2>rpc.log 3>&- &
@@ -106,7 +106,7 @@ roll_out()
 	port=$(free_port)
 	ssh-keygen -q -t ed25519 -N '' -f host_key
 	ssh-keygen -q -t ed25519 -N '' -f key
-	hook="$(command -v tpc-coord) file-hook --validate '! grep bad conf' $PWD"
+	hook="$(command -v tpc-coord) file-hook --validate-trusted '! grep bad conf' $PWD"
 	echo "restrict,command=\"set -f; $hook/b \$SSH_ORIGINAL_COMMAND\" $(cat key.pub)" >keys
 	"$HOLDFAST_SOURCE/tests/lib/sshd.sh" -D -e -f /dev/null -p "$port" -h "$PWD/host_key" \
 		-o ListenAddress=127.0.0.1 \
@@ -151,6 +151,21 @@ roll_out()
 	assert_clean
 	wait $!
 	grep -q 'tpc-answer: refused' answer
+}
+
+@test "tpc-coord: only file-hook's own option waives the evidence of validation" {
+	plan 'tpc-coord file-hook --validate true a' 'put conf source'
+	run -1 tpc-coord run --log log plan
+	[[ $output == *'opened the new conf'*--validate-trusted* ]] || fail "$output"
+	plan 'tpc-coord file-hook a' 'put conf source' 'validate-trusted true'
+	run -1 tpc-coord run --log log plan
+	assert_output_has '--validate-trusted COMMAND'
+	assert_file_is a/conf old
+	plan 'tpc-coord file-hook --validate-trusted true a' 'put conf source'
+	tpc-coord run --log log plan
+	assert_file_is a/conf new
+	run -64 tpc-coord file-hook --validate={1..16} --validate-trusted true a list
+	assert_output_has 'too many validators'
 }
 
 @test "tpc-coord: file-hook deletes only old records" {

@@ -9,13 +9,13 @@
 
 static void test_file_changes__options_and_validators_are_parsed(void **state)
 {
-	static const char *const bad[] = {
-		"put a b mode=2755",         "put a b mode=8",   "put a b mode=",
-		"put a b mode=600 mode=600", "put a b owner=",   "put a b owner=x:",
-		"put a b owner=x:y:z",       "mkdir a mode=555", "mkdir a mode=4755",
-		"link a b mode=600",         "mkdir a b",        "validate ",
-		"put a b mode=600 owner=x y"
-	};
+	static const char *const bad[] = { "put a b mode=2755",   "put a b mode=8",
+					   "put a b mode=",       "put a b mode=600 mode=600",
+					   "put a b owner=",      "put a b owner=x:",
+					   "put a b owner=x:y:z", "mkdir a mode=555",
+					   "mkdir a mode=4755",   "link a b mode=600",
+					   "mkdir a b",           "validate ",
+					   "validate-trusted ",   "put a b mode=600 owner=x y" };
 	struct arena arena = ARENA_INIT;
 	struct file_changes c;
 
@@ -30,7 +30,8 @@ static void test_file_changes__options_and_validators_are_parsed(void **state)
 	assert_string_equal(c.items[0].owner, ":g");
 	assert_int_equal(c.items[0].mode, 02750);
 	assert_int_equal(c.validator_count, 1);
-	assert_string_equal(c.validators[0], "grep 'a\\ b'  c");
+	assert_string_equal(c.validators[0].command, "grep 'a\\ b'  c");
+	assert_false(c.validators[0].is_trusted);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		assert_int_equal(file_changes_read(&c, span_str(bad[i]), &arena, NULL), -EBADMSG);
 	arena_release(&arena);

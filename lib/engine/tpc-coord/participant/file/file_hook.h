@@ -18,12 +18,13 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "core/txn/file_changes.h"
 #include "core/txn/txn.h"
 
 struct file_hook {
 	const char *dir;
 	const char *id; /* must satisfy branch_id_read */
-	const char *const *validators; /* at most FILE_VALIDATORS_MAX shell commands */
+	const struct file_validator *validators; /* at most FILE_VALIDATORS_MAX */
 	size_t validator_count;
 	const char *const *allowed; /* restricted options that the caller may use, as NAME=VALUE */
 	size_t allowed_count;

@@ -459,25 +459,39 @@ static int remove_view(struct root *root, const char *id)
 	return directory_remove(root->lists_fd, arena_join(&root->arena, VIEW_PREFIX, id, ""));
 }
 
-/* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
-static int validate(struct root *root, const struct preparation *work, const char *command,
-		    struct err *err)
+/* Fill a view with the directory as it will be after the commit. */
+static int create_view(struct root *root, const struct preparation *work, struct file_view *view,
+		       struct err *err)
 {
-	const struct file_stage *s = work->stage;
-	struct file_view view = { .dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel };
-	int r = file_view_create(&view, root->lists_fd,
-				 arena_join(&root->arena, VIEW_PREFIX, s->id, ""), err);
+	int r = file_view_create(view, root->lists_fd,
+				 arena_join(&root->arena, VIEW_PREFIX, work->stage->id, ""), err);
 
 	for (size_t i = 0; i < work->listed.count && r == 0; i++)
-		r = show_change(root, &view, &work->listed.items[i], err);
-	if (r < 0)
-		err_wrap(err, r, "cannot copy %s for validation", root->path);
-	else
-		r = file_validate(&view, command, s->hides_credentials, err);
-	file_view_close(&view);
-	if (remove_view(root, s->id) < 0 && r == 0)
-		r = err_set(err, -EIO, "cannot remove the files that the validator left");
-	return r;
+		r = show_change(root, view, &work->listed.items[i], err);
+	return r < 0 ? err_wrap(err, r, "cannot copy %s for validation", root->path) : 0;
+}
+
+/* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
+static int validate(struct root *root, const struct preparation *work, struct err *err)
+{
+	const struct file_stage *s = work->stage;
+	struct file_evidence evidence;
+	struct file_view view = {
+		.dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel, .evidence = &evidence
+	};
+	int r = 0;
+
+	file_evidence_init(&evidence, &work->all, &root->arena);
+	for (size_t i = 0; i < work->all.validator_count && r == 0; i++) {
+		r = create_view(root, work, &view, err);
+		if (r == 0)
+			r = file_validate(&view, &work->all.validators[i], s->hides_credentials,
+					  err);
+		file_view_close(&view);
+		if (remove_view(root, s->id) < 0 && r == 0)
+			r = err_set(err, -EIO, "cannot remove the files that the validator left");
+	}
+	return r < 0 ? r : file_evidence_check_all(&evidence, err);
 }
 
 /* Read the identity of the directory into name->text. */
@@ -513,8 +527,8 @@ static int prepare(struct root *root, const struct preparation *work, struct err
 		r = err_set(err, -ECANCELED, "the prepare was canceled");
 	if (r == 0)
 		r = stage_all(root, work, err);
-	for (size_t i = 0; i < work->all.validator_count && r == 0; i++)
-		r = validate(root, work, work->all.validators[i], err);
+	if (r == 0)
+		r = validate(root, work, err);
 	if (r == 0) {
 		/* Write the list again, now with the identities. Its size does not change. */
 		r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : file_list_write(fd, &work->listed);

@@ -21,7 +21,6 @@
 #include "engine/tpc-coord/participant/file/file_tree.h"
 #include "os/directory.h"
 #include "os/fd.h"
-#include "os/log.h"
 #include "os/trust.h"
 #include "process/child.h"
 
@@ -261,35 +260,17 @@ static int enter_view(void *arg)
 	return fchdir(view->fd) < 0 ? -errno : 0;
 }
 
-/* Return whether the command contains dir, other than as the beginning of a longer file name. */
-static bool mentions(const char *command, const char *dir)
-{
-	for (const char *at = command; (at = strstr(at, dir)) != NULL; at++)
-		if (strchr("/ \t\n'\"`;:,&|<>)}", at[strlen(dir)]) != NULL) /* or the final NUL */
-			return true;
-	return false;
-}
-
 /*
  * A user namespace would allow the mount, but would change the result of validators that use sudo,
  * change the owner of a file, or read the files of other users as root.
  */
-static int start_validator(struct child *child, struct child_config *config, const char *dir,
-			   struct err *err)
+static int start_validator(struct child *child, struct child_config *config,
+			   struct file_evidence *evidence, struct err *err)
 {
 	int r = child_start(child, config);
 
 	if (r == -ENOTSUP) {
-		if (mentions(config->shell, dir))
-			return err_hint(err,
-					err_set(err, -EPERM,
-						"validator '%.60s' would check the live files, "
-						"because no mount namespace is available",
-						config->shell),
-					"use relative paths");
-		log_warning("validator '%.60s': no mount namespace is available, so absolute paths "
-			    "into %s see the live files",
-			    config->shell, dir);
+		evidence->lacks_namespace = true;
 		config->before_exec = enter_view;
 		r = child_start(child, config);
 	}
@@ -320,15 +301,15 @@ static bool read_output(struct child *child, struct output_tail *tail)
 	return true;
 }
 
-static void wait_for(struct child *child, const struct file_cancel *cancel,
-		     struct output_tail *tail)
+static void wait_for(struct child *child, const struct file_view *view, struct output_tail *tail)
 {
 	while (!child->is_over) {
 		struct pollfd output = { .fd = child->pipes.fds[STDOUT_FILENO], .events = POLLIN };
 
 		if (!read_output(child, tail))
 			(void)poll(&output, 1, POLL_MS); /* a worker thread receives no SIGCHLD */
-		if (cancel->is_requested(cancel->arg))
+		file_evidence_collect(view->evidence);
+		if (view->cancel->is_requested(view->cancel->arg))
 			child_stop(child);
 		(void)child_poll(child);
 	}
@@ -360,8 +341,8 @@ static int describe_failure(const char *command, const struct child_result *resu
 	return -EINVAL;
 }
 
-int file_validate(const struct file_view *view, const char *command, bool hides_credentials,
-		  struct err *err)
+static int run_validator(const struct file_view *view, const char *command, bool hides_credentials,
+			 struct err *err)
 {
 	const struct child_variable hidden[] = { { STORE_USER_VARIABLE, NULL }, { NULL, NULL } };
 	struct file_view entered = *view;
@@ -379,12 +360,28 @@ int file_validate(const struct file_view *view, const char *command, bool hides_
 	int r = trust_check_command(command, view->dir, err);
 
 	if (r == 0)
-		r = start_validator(&child, &config, view->dir, err);
+		r = start_validator(&child, &config, view->evidence, err);
 	if (r < 0)
 		return r;
-	wait_for(&child, view->cancel, &tail);
+	wait_for(&child, view, &tail);
 	if (child.result.is_late || child.result.code != 0)
 		r = describe_failure(command, &child.result, &tail, err);
 	child_release(&child);
+	return r;
+}
+
+int file_validate(const struct file_view *view, const struct file_validator *validator,
+		  bool hides_credentials, struct err *err)
+{
+	int r;
+
+	if (validator->is_trusted)
+		return run_validator(view, validator->command, hides_credentials, err);
+	r = file_evidence_watch(view->evidence, view->fd, err);
+	if (r == 0)
+		r = run_validator(view, validator->command, hides_credentials, err);
+	if (r == 0)
+		r = file_evidence_check_validator(view->evidence, validator->command, err);
+	file_evidence_unwatch(view->evidence);
 	return r;
 }

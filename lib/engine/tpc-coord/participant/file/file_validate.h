@@ -5,8 +5,8 @@
  * The view shares no file with the directory, so a command that writes to it changes neither live
  * nor staged files. Symbolic links that lead into the directory are redirected into the view. If
  * this process may create a mount namespace, the command also finds the view at the directory's own
- * path, so that absolute paths refer to the new files. Otherwise a command that contains that path
- * is refused, and any other runs with a warning.
+ * path, so that absolute paths refer to the new files. file_evidence.h checks that the command
+ * did use the view.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_VALIDATE_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_VALIDATE_H
@@ -15,11 +15,13 @@
 
 #include "base/err.h"
 #include "engine/tpc-coord/participant/file/file_copy.h"
+#include "engine/tpc-coord/participant/file/file_evidence.h"
 
 struct file_view {
 	const char *dir; /* the absolute path of the directory, without symbolic links */
 	int dir_fd;
 	const struct file_cancel *cancel;
+	struct file_evidence *evidence; /* shared by the views of one prepare */
 	int fd; /* private: the top of the copy */
 };
 
@@ -43,10 +45,11 @@ int file_view_replace(const struct file_view *view, const char *path, int from_f
 void file_view_close(struct file_view *view);
 
 /*
- * Run a shell command in the view, and wait until it exits or is canceled. Return 0 if it exits
- * with status 0, and otherwise a negative errno with the end of its output in err.
+ * Run a validator in the view, and wait until it exits or is canceled. If it fails, return a
+ * negative errno with the end of its output in err. Otherwise return 0 or, unless it is trusted,
+ * an error of file_evidence_watch or file_evidence_check_validator.
  */
-int file_validate(const struct file_view *view, const char *command, bool hides_credentials,
-		  struct err *err) __attribute__((warn_unused_result));
+int file_validate(const struct file_view *view, const struct file_validator *validator,
+		  bool hides_credentials, struct err *err) __attribute__((warn_unused_result));
 
 #endif

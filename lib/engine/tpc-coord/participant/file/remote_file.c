@@ -116,8 +116,9 @@ static void build(void *arg)
 	if (u->error == 0 && bundle.changes.validator_count > 0)
 		u->error = err_hint(
 			&u->err,
-			err_set(&u->err, -EPERM, "validate is not allowed with remote-file:"),
-			"run file-hook with --validate COMMAND");
+			err_set(&u->err, -EPERM, "validators are not allowed with remote-file:"),
+			"run file-hook with --validate%s COMMAND",
+			bundle.changes.validators[0].is_trusted ? "-trusted" : "");
 	if (u->error == 0)
 		u->error = write_bundle(u, &bundle);
 	arena_release(&arena);
