@@ -18,6 +18,7 @@ die()
 
 # Print a block that finds or creates the history in the current schema, and then runs $1.
 # Other roles may be able to create objects there, so trust neither the search path nor their table.
+# The lock keeps them from replacing the table after its owner has been checked.
 # A file can change the current schema, so start a second history only where CONNINFO asks for it.
 with_history()
 {
@@ -47,6 +48,7 @@ with_history()
 	    EXECUTE 'CREATE TABLE IF NOT EXISTS ' || history || ' (number numeric PRIMARY KEY,
 	      sha256 text NOT NULL, applied timestamptz DEFAULT now())';
 	  END IF;
+	  EXECUTE 'LOCK TABLE ' || history || ' IN ACCESS SHARE MODE';
 	  PERFORM FROM pg_class
 	    WHERE oid = history::regclass AND pg_has_role(relowner, current_user, 'MEMBER');
 	  IF NOT FOUND THEN RAISE '% belongs to another role', history; END IF;
@@ -55,19 +57,25 @@ with_history()
 SQL
 }
 
-# Print "NUMBER SHA256" for each file that the shard $1 has, or "unknown" if it has tables of its
-# own but no history.
+# Print "NUMBER SHA256" for each file that the shard $1 has, or "unknown SCHEMA" if it has
+# tables but no history. Unless CONNINFO chooses a schema, the files may have used any schema except
+# those of the system and of a holdfast store.
 read_history()
 {
 	psql -XqAtw -F ' ' -v ON_ERROR_STOP=1 -d "${conninfo//'{}'/$1}" <<SQL
 	BEGIN ISOLATION LEVEL READ COMMITTED;
 	SET LOCAL lock_timeout = '30s';
-	$(with_history "PERFORM set_config('holdfast.schema', home, true);")
+	$(with_history "PERFORM set_config('holdfast.schema', home, true),
+	  set_config('holdfast.origin', origin, true);")
 	SELECT current_setting('holdfast.schema') AS home \\gset
-	SELECT DISTINCT 'unknown' FROM pg_class c
-	  WHERE relnamespace = :'home'::regnamespace AND relkind IN ('r', 'p')
+	SELECT 'unknown', n.oid::regnamespace
+	  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+	  WHERE (n.oid = :'home'::regnamespace OR current_setting('holdfast.origin') <> 'client'
+	    AND nspname !~ '^pg_' AND nspname NOT IN ('information_schema', 'holdfast'))
+	  AND relkind IN ('r', 'p')
 	  AND relname <> 'holdfast_migration' AND NOT EXISTS (TABLE :home.holdfast_migration)
-	  AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'e');
+	  AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'e')
+	  ORDER BY n.oid <> :'home'::regnamespace, nspname LIMIT 1;
 	SELECT number, sha256 FROM :home.holdfast_migration ORDER BY number;
 	COMMIT;
 SQL
@@ -82,7 +90,9 @@ find_next()
 	for shard in "${shards[@]}"; do
 		history=$(read_history "$shard") || die 69 "cannot read the history of shard $shard"
 		[[ $history != unknown* ]] || die 65 "shard $shard has tables but no history;" \
-			'record the files that it has in holdfast_migration'
+			$'record the files that it has in holdfast_migration\nhint:' \
+			"if the tables in schema ${history#* } belong to another application," \
+			'choose your schema with options=-csearch_path=NAME'
 		for number in "${!files[@]}"; do
 			if ! read -r applied sum || [ -z "$applied" ]; then
 				pending[number]+=$shard$'\n'

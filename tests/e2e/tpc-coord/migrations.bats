@@ -186,3 +186,70 @@ fails()
 	script[3]+=,b
 	fails 69 'schema missing does not exist'
 }
+
+@test "migrate-shards.sh: tables in another schema need a history, unless a schema is chosen" {
+	pg 'create database adopted'
+	echo adopted >list
+	script[3]="${pg_address#pg:} dbname={}"
+	pg_address+=' dbname=adopted'
+	pg 'create schema app; create table app.t()'
+	fails 65 'shard adopted has tables but no history'
+	assert_stderr_has 'schema app'
+	assert_stderr_has search_path
+	[ -z "$(pg "select to_regclass('public.t')")" ]
+	script[3]+=' options=-csearch_path=public'
+	run -0 "${script[@]}"
+	pg 'table public.t'
+}
+
+@test "migrate-shards.sh: a shard with only a store and temporary tables is empty" {
+	pg 'create database shared'
+	echo shared >list
+	script[3]="${pg_address#pg:} dbname={}"
+	pg_address+=' dbname=shared'
+	paxosctl put -s "postgresql:///shared?host=$db_dir&port=5439&user=test" a 1
+	psql -X "${pg_address#pg:}" -c 'create temp table u()' -c "\\! ${script[*]@Q}"
+	pg 'table public.t'
+}
+
+@test "migrate-shards.sh: a history that is replaced during the check of its owner is not read" {
+	local swap
+
+	gives ''
+	pg 'create role swapper; alter schema b owner to swapper'
+	# Commit the replacement once the script waits for the table.
+	psql -X -v ON_ERROR_STOP=1 "${pg_address#pg:}" 3>&- <<-'SQL' &
+		begin; set role swapper; set statement_timeout = '2min';
+		drop table b.holdfast_migration;
+		create view b.holdfast_migration as select 1 / 0 number, '' sha256;
+		\! touch replaced
+		do $$ begin
+		  while not exists (select from pg_locks where not granted) loop
+		    perform pg_sleep(0.05);
+		  end loop;
+		end $$;
+		commit;
+	SQL
+	swap=$!
+	wait_until 60 test -e replaced
+	fails 69 'belongs to another role'
+	wait "$swap"
+}
+
+@test "migrate-shards.sh: the guide's baseline creates a new shard" {
+	local guide=$HOLDFAST_SOURCE/docs/guide/howto/migrate-shards.md dump
+
+	pg 'create database old'
+	pg 'create database new'
+	script[3]="${pg_address#pg:} dbname={}"
+	pg_address+=' dbname=old'
+	pg 'create table t()'
+	echo old >list
+	fails 65 'has tables but no history'
+	dump=$(grep -o 'pg_dump --schema-only[^`]*' "$guide")
+	sh -c "$dump \"\$1\"" sh "${pg_address#pg:}" >m/0_t.up.sql
+	echo new >list
+	run -0 "${script[@]}"
+	pg_address+=' dbname=new'
+	pg 'table t'
+}
