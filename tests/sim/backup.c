@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "codec/wire_buf.h"
+#include "core/kv/bump_revision.h"
 #include "core/kv/lease.h"
 #include "sim/sim.h"
 
@@ -19,13 +20,14 @@ static const struct span root = { "root", 4 };
 
 static struct kv *restore(struct sim *s, struct span bytes, uint64_t bump)
 {
-	struct kv_restore *r =
-		kv_restore_open(&(struct kv_restore_config){ .revision_bump = bump });
+	struct kv_restore *r = kv_restore_open(&(struct kv_restore_config){ 0 });
 	struct err err = { .text = "" };
 	struct kv *kv = NULL;
 
 	if (kv_restore_add(r, bytes, &err) < 0 || kv_restore_end(r, &kv, &err) < 0)
 		sim_fail(s, "backup: it cannot be read: %s", err.text);
+	else if (bump > 0)
+		kv_bump_revision(kv, bump, 0);
 	kv_restore_free(r);
 	return kv;
 }

@@ -5,7 +5,9 @@
 #include "core/kv/bump_revision.h"
 
 #include "base/assert.h"
+#include "base/num.h"
 #include "codec/wire.h"
+#include "core/kv/clock_revision.h"
 #include "core/kv/compact.h"
 #include "core/kv/state.h"
 
@@ -28,14 +30,27 @@ static void apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *
 	assert(reply->error == KV_OK);
 }
 
-void kv_bump_revision(struct kv *kv, uint64_t bump)
+/*
+ * Return the amount to add to the revision. It includes the age of the snapshot, so that a later
+ * restore gets a higher revision even if the store is ahead of the clock.
+ */
+static uint64_t bump_of(const struct kv *kv, uint64_t bump_min, uint64_t now)
+{
+	uint64_t then = kv_clock_revision(kv->time_ms);
+	uint64_t age = kv->time_ms > 0 && now > then ? now - then : 0;
+	uint64_t gap = now > kv->revision ? now - kv->revision : 0;
+
+	return num_max(bump_min + age, gap);
+}
+
+void kv_bump_revision(struct kv *kv, uint64_t bump_min, uint64_t clock_revision)
 {
 	struct kv_entry compaction = { .type = KV_ENTRY_COMPACT, .is_automatic = true };
 	struct kv_reply reply;
 
-	assert(bump > 0);
+	assert(bump_min > 0);
 	kv_reply_init(&reply);
-	kv->revision += bump;
+	kv->revision += bump_of(kv, bump_min, clock_revision);
 	compaction.revision = kv->revision;
 	apply(kv, &compaction, &reply);
 	/* Any key may have had changes that the snapshot lacks. */

@@ -8,14 +8,11 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "codec/wire.h"
-#include "core/kv/clock_revision.h"
 #include "core/kv/compact.h"
 #include "core/kv/hash.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
-#include "core/kv/bump_revision.h"
 #include "core/kv/session.h"
 #include "core/kv/snapshot.h"
 #include "core/kv/snapshot_format.h"
@@ -428,27 +425,12 @@ static const char *finish(struct kv_restore *r)
 	return broken;
 }
 
-/*
- * Return the amount to add to the revision. It includes the age of the snapshot, so that a later
- * restore gets a higher revision even if the store is ahead of the clock.
- */
-static uint64_t bump_of(const struct kv_restore *r)
-{
-	uint64_t now = r->config.clock_revision, then = kv_clock_revision(r->kv->time_ms);
-	uint64_t age = r->kv->time_ms > 0 && now > then ? now - then : 0;
-	uint64_t gap = now > r->kv->revision ? now - r->kv->revision : 0;
-
-	return num_max(r->config.revision_bump + age, gap);
-}
-
 int kv_restore_end(struct kv_restore *r, struct kv **out, struct err *err)
 {
 	if (r->broken == NULL)
 		r->broken = finish(r);
 	if (r->broken != NULL)
 		return err_set(err, -EBADMSG, "invalid snapshot: %s", r->broken);
-	if (r->config.revision_bump > 0)
-		kv_bump_revision(r->kv, bump_of(r));
 	*out = r->kv;
 	r->kv = NULL;
 	r->broken = "already restored";

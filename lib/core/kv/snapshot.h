@@ -55,16 +55,6 @@ bool kv_snapshot_read(struct kv_snapshot *s, struct buf *out, size_t wanted);
 void kv_snapshot_close(struct kv_snapshot *s);
 
 struct kv_restore_config {
-	/*
-	 * The amount to add to the revision when a new cluster starts from another cluster's
-	 * snapshot, so that clients cannot mistake new revisions for old ones. If it is nonzero,
-	 * the history before the new revision is compacted.
-	 *
-	 * Leases are kept, because their keys may be stored results or locks that are still in use.
-	 * The new cluster's first leader restarts each lease with its full TTL.
-	 */
-	uint64_t revision_bump;
-	uint64_t clock_revision; /* kv_clock_revision now, or 0; a bump reaches at least this */
 	bool ignores_hash; /* skip the hash check, so that fuzzers exercise the other checks */
 };
 

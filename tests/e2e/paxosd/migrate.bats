@@ -94,16 +94,38 @@ login()
 		grep -q '"token"'
 }
 
-@test "migrate: paxosd has every key, revision, event and lease of an etcd snapshot" {
-	read -r _ revision _ <"$SAVED/dump"
+@test "migrate: paxosd has every key and lease of an etcd snapshot, at a higher revision" {
+	read -r _ saved _ <"$SAVED/dump"
 	run -0 --separate-stderr paxosctl restore "$SAVED/open.db" new
+	read -r _ _ revision _ <<<"$output"
+	[ "$revision" -ge $((saved + 1000000000)) ]
 	[ "$output" = $'default\tnew\t'"$revision"$'\t-' ]
 	[ -z "$stderr" ]
 	start --data new
 	migrate dump "$HOLDFAST_STORE" >found
-	assert_same_dump "$SAVED/dump" found
+	[ "$(head -n 1 found)" = "revision $revision compacted $revision" ]
+	grep -E '^(key|lease) ' "$SAVED/dump" >expected
+	grep -E '^(key|lease) ' found >kept
+	assert_same_dump expected kept
 	[ "$(grep -c '^lease' "$SAVED/dump")" = 3 ]
 	[ "$(paxosctl put a 3)" = $((revision + 1)) ]
+}
+
+@test "migrate: a backup in etcd's format repeats no revision, however often it is restored" {
+	start --data first
+	paxosctl put a saved
+	etcd_at "$HOLDFAST_STORE" snapshot save backup.db
+	lost=$(paxosctl put a lost)
+	for directory in second third; do
+		finish
+		paxosctl restore backup.db "$directory"
+		start --data "$directory"
+		revision=$(paxosctl put a new)
+		[ "$revision" -gt "$lost" ]
+		run ! timeout 60 etcdctl --endpoints "$HOLDFAST_STORE" watch --rev $((lost + 1)) a
+		assert_output_has compacted
+		lost=$revision
+	done
 }
 
 @test "migrate: users, roles and passwords come along from etcd" {
@@ -140,12 +162,12 @@ login()
 	[ ! -e new ]
 	run -0 --separate-stderr paxosctl restore --skip-hash-check stopped/member/snap/db new
 	assert_stderr_has 'has no checksum'
-	paxosctl restore stopped other
+	[ "$(paxosctl restore stopped other | cut -f 3)" -gt 1000000000 ]
 }
 
 @test "migrate: etcd has every key, revision, event and lease of a snapshot from paxosd" {
-	paxosctl restore "$SAVED/open.db" new
 	start --data new
+	migrate fill "$HOLDFAST_STORE" 3000
 	paxosctl put --ttl 1h added 1
 	paxosctl del key/000100
 	migrate dump "$HOLDFAST_STORE" >expected

@@ -216,7 +216,7 @@ static void synchronize(struct comparison *c)
 	g->first_revision = g->revision = c->store_reply.revision;
 	if (!is_done(c, store_compact(c->store, g->revision, &c->err)))
 		fail_step(c, c->err.text);
-	kv_bump_revision(c->kv, g->revision - 1);
+	kv_bump_revision(c->kv, g->revision - 1, 0);
 	kv_status(c->kv, &status);
 	c->index = status.applied_index;
 	c->oldest = g->revision + 1;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/bolt/bolt_read.h"
+#include "core/kv/bump_revision.h"
 #include "core/kv/clock_revision.h"
 #include "core/kv/snapshot.h"
 #include "engine/paxosctl/cluster/member_list.h"
@@ -59,10 +60,17 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
 	return r;
 }
 
-static void warn_if_ahead(const struct kv *kv, uint64_t clock_revision)
+/*
+ * Raise the revision above any that the source's cluster may have issued. The same snapshot may be
+ * restored again if the restored cluster is lost too, and revisions must still not repeat. The
+ * revision therefore follows the wall clock, which advances faster than a cluster can make changes.
+ */
+static void raise_revision(struct kv *kv)
 {
+	uint64_t clock_revision = kv_clock_revision(clock_wall_ms());
 	struct kv_status status;
 
+	kv_bump_revision(kv, BUMP, clock_revision);
 	kv_status(kv, &status);
 	if (status.revision > clock_revision)
 		log_warning_hint(
@@ -71,16 +79,10 @@ static void warn_if_ahead(const struct kv *kv, uint64_t clock_revision)
 			"check this host's clock, and take a new snapshot once the cluster runs");
 }
 
-/*
- * Load the store and raise its revision. The same snapshot may be restored again if the restored
- * cluster is lost too, and revisions must still not repeat. The revision therefore follows the wall
- * clock, which advances it faster than a cluster can make changes.
- */
+/* Load a snapshot or a data directory of paxosd. */
 static int read_store(const char *path, struct kv **out, char *protocol_out, struct err *err)
 {
-	struct kv_restore_config how = { .revision_bump = BUMP,
-					 .clock_revision = kv_clock_revision(clock_wall_ms()) };
-	struct kv_restore *restore = kv_restore_open(&how);
+	struct kv_restore *restore = kv_restore_open(&(struct kv_restore_config){ 0 });
 	struct stat st;
 	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode)
 			? salvage(path, restore, protocol_out, err)
@@ -88,16 +90,11 @@ static int read_store(const char *path, struct kv **out, char *protocol_out, str
 
 	if (r == 0)
 		r = kv_restore_end(restore, out, err);
-	if (r == 0)
-		warn_if_ahead(*out, how.clock_revision);
 	kv_restore_free(restore);
 	return r;
 }
 
-/*
- * Load the store and give it a new key for signing tokens. A migration from etcd keeps the
- * revisions, because clients such as Kubernetes store them.
- */
+/* Load the store, raise its revision, and give it a new key for signing tokens. */
 static int read_source(const char *path, bool may_lack_hash, struct kv **out, char *protocol_out,
 		       struct err *err)
 {
@@ -107,6 +104,7 @@ static int read_source(const char *path, bool may_lack_hash, struct kv **out, ch
 
 	if (r < 0)
 		return err_wrap(err, r, "%s", path);
+	raise_revision(*out);
 	random_fill(secret, sizeof(secret));
 	kv_auth_set_secret(*out, span_of(secret, sizeof(secret)));
 	return 0;

@@ -3,6 +3,7 @@
  * to a snapshot that survives another import and export unchanged. A failure must have an error
  * message.
  */
+#include "core/kv/bump_revision.h"
 #include "core/kv/etcd/export.h"
 #include "core/kv/etcd/import.h"
 
@@ -25,6 +26,7 @@ static bool convert(struct span file, struct buf *out)
 		;
 	fuzz_require(kv_etcd_export_remaining(e) == 0);
 	kv_etcd_export_close(e);
+	kv_bump_revision(kv, 1000000000, 0); /* as paxosctl restore does */
 	kv_free(kv);
 	return true;
 }

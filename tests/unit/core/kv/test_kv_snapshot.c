@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "core/kv/bump_revision.h"
 #include "core/kv/limit.h"
 #include "core/kv/watch.h"
 
@@ -292,18 +293,15 @@ static void test_kv_snapshot__the_largest_value_fits(void **state)
 
 static void test_kv_snapshot__a_revision_bump_hides_old_revisions_and_keeps_leases(void **state)
 {
-	struct kv_restore_config config = { .revision_bump = 1000000000 };
 	struct kvs s = filled();
 	struct buf saved = save(s.kv, SAVED_MAX);
-	struct kv_restore *r = kv_restore_open(&config);
 	struct kv_range range = { .keys.key = SPAN_LITERAL("k1"), .revision = kvs_revision(&s) };
 	struct kv_status status;
 	struct kv *kv;
 
 	(void)state;
-	assert_int_equal(kv_restore_add(r, buf_span(&saved), NULL), 0);
-	assert_int_equal(kv_restore_end(r, &kv, NULL), 0);
-	kv_restore_free(r);
+	assert_int_equal(restore(&kv, buf_span(&saved), SAVED_MAX, NULL), 0);
+	kv_bump_revision(kv, 1000000000, 0);
 	kv_status(kv, &status);
 	assert_true(status.revision >= kvs_revision(&s) + 1000000000);
 	assert_int_equal(status.lease_count, 2);
@@ -319,9 +317,7 @@ static void test_kv_snapshot__a_revision_bump_hides_old_revisions_and_keeps_leas
 
 static void test_kv_snapshot__a_restored_store_can_be_saved_too(void **state)
 {
-	struct kv_restore_config config = { .revision_bump = 1000000000 };
 	struct kvs old = kvs_new(), young;
-	struct kv_restore *r = kv_restore_open(&config);
 	struct buf saved;
 	struct kv *again;
 	char key[16];
@@ -336,11 +332,10 @@ static void test_kv_snapshot__a_restored_store_can_be_saved_too(void **state)
 		(void)kvs_put(&old, key, "value");
 	}
 	saved = save(old.kv, SAVED_MAX);
-	assert_int_equal(kv_restore_add(r, buf_span(&saved), NULL), 0);
 	young = kvs_new();
 	kv_free(young.kv);
-	assert_int_equal(kv_restore_end(r, &young.kv, NULL), 0);
-	kv_restore_free(r);
+	assert_int_equal(restore(&young.kv, buf_span(&saved), SAVED_MAX, NULL), 0);
+	kv_bump_revision(young.kv, 1000000000, 0);
 	young.index = old.index + 100;
 	for (int i = 0; i < 3; i++) {
 		assert_null(kv_check_invariants(young.kv));
