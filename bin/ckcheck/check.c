@@ -6,14 +6,13 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/discover.h"
 #include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/par2/blocks.h"
 #include "engine/ckcheck/par2/volumes.h"
 #include "engine/ckcheck/raid/raid_set.h"
 #include "engine/ckcheck/scan/failure_sample.h"
-#include "engine/ckcheck/scan/hint_path.h"
 #include "engine/ckcheck/set/set_kind.h"
 #include "engine/ckcheck/single/check_one.h"
 #include "engine/ckcheck/single/expected.h"
@@ -179,17 +178,13 @@ static enum exit_code check_set(const struct verify_config *config, const char *
 static bool refuse_digest(struct opt_operands operands)
 {
 	for (size_t i = 0; i < operands.count; i++) {
-		char *digest, *file;
-
 		if (!expected_is_digest(operands.items[i]) ||
 		    subtree_has(&subtree_anywhere, operands.items[i]))
 			continue;
-		digest = hint_path(operands.items[i]);
-		file = hint_path(operands.count == 2 ? operands.items[1 - i] : "FILE");
+
 		log_error_hint("check takes a manifest, not a digest",
-			       "ckcheck check --expect %s %s", digest, file);
-		mem_free(digest);
-		mem_free(file);
+			       "ckcheck check --expect %s %s", HINT_WORD(operands.items[i]),
+			       HINT_PATH(operands.count == 2 ? operands.items[1 - i] : "FILE"));
 		return true;
 	}
 	return false;
@@ -198,7 +193,7 @@ static bool refuse_digest(struct opt_operands operands)
 /* If the operands are a manifest and a file to verify, log a hint and return true. */
 static bool refuse_data_file(struct opt_operands operands)
 {
-	char *file, *manifest;
+	const char *file, *manifest;
 	bool is_data[2];
 
 	if (operands.count != 2)
@@ -210,12 +205,10 @@ static bool refuse_data_file(struct opt_operands operands)
 	}
 	if (is_data[0] == is_data[1])
 		return false;
-	file = hint_path(operands.items[is_data[0] ? 0 : 1]);
-	manifest = hint_path(operands.items[is_data[0] ? 1 : 0]);
+	file = HINT_PATH(operands.items[is_data[0] ? 0 : 1]);
+	manifest = HINT_PATH(operands.items[is_data[0] ? 1 : 0]);
 	log_error_hint(LOG_TEXT("%s is not a manifest", file), "ckcheck check --only %s %s", file,
 		       manifest);
-	mem_free(file);
-	mem_free(manifest);
 	return true;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "client/recipes/lock_queue.h"
 #include "client/recipes/locked_run.h"
@@ -136,7 +137,7 @@ static enum exit_code run_inherited(const struct run_config *c,
 			LOG_TEXT(
 				"cannot add %s to the locks of the enclosing dlock, which holds %s",
 				in->missing, in->held),
-			"add --also %s to the enclosing call", in->missing);
+			"add --also %s to the enclosing call", HINT_WORD(in->missing));
 		return EXIT_USAGE;
 	}
 	if (in->weaker != NULL) {

@@ -13,6 +13,7 @@
 #include "base/limit.h"
 #include "base/printable.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "engine/once/calendar.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -91,7 +92,10 @@ __attribute__((format(__printf__, 3, 4))) static void show(const struct display 
 	if (d->call->is_quiet && kind != DISPLAY_FAILED)
 		return;
 	va_start(args, format);
-	(void)vsnprintf(text, sizeof(text), format, args);
+	if (kind == DISPLAY_HINT)
+		shell_quote_format_hint(text, sizeof(text), format, args);
+	else
+		(void)vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
 	redact_urls(text);
 	write_line(d, labels[kind], text);

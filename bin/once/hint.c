@@ -24,12 +24,9 @@ const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
 	const char *text;
 
 	buf_add_str(&line, "once");
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (words[i] == NULL)
-			continue;
-		buf_add_char(&line, ' ');
-		shell_quote(&line, span_str(words[i]));
-	}
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (words[i] != NULL)
+			buf_addf(&line, " %s", HINT_WORD(words[i]));
 	text = arena_copy(&run->texts, buf_span(&line));
 	buf_release(&line);
 	return text;
@@ -89,8 +86,7 @@ static void add_new_options(struct buf *line, enum runbook_request request, cons
 		return;
 	for (const char *c = exempt; *c != '\0'; c++)
 		buf_addf(&pattern, "%s%c", strchr("*?[\\", *c) == NULL ? "" : "\\", *c);
-	buf_add_str(line, " --diverge ");
-	shell_quote(line, buf_span(&pattern));
+	buf_addf(line, " --diverge %s", HINT_WORD(pattern.size > 0 ? pattern.data : ""));
 	buf_release(&pattern);
 }
 

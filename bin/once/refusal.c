@@ -105,7 +105,8 @@ static bool refuse(const struct step_line *line, const char *problem, const char
 			       hint.data);
 	else
 		log_error_hint(LOG_TEXT("step %s: %s", line->name, problem),
-			       "%sonce step NAME -c '%sCOMMAND%s'", advice, before, after);
+			       "%sonce step NAME -c %s", advice,
+			       HINT_WORD(LOG_TEXT("%sCOMMAND%s", before, after)));
 	if (line->config->may_fail)
 		log_error("-c takes no --may-fail, so handle the failure inside the text");
 	log_error("in that line, keep the script's variables and patterns, not their values; if a "

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/limit.h"
+#include "base/shell_quote.h"
 #include "client/namespace.h"
 #include "client/open/store_url.h"
 #include "client/open/store_open.h"
@@ -68,7 +69,7 @@ static bool refuse_namespace(const struct paxosctl_options *c)
 
 	if (has_namespace)
 		log_error_hint("this command applies to the whole store, not to a namespace",
-			       "if that is intended, pass --store '%s'", choice.location);
+			       "if that is intended, pass --store %s", HINT_WORD(choice.location));
 	store_choice_release(&choice);
 	return has_namespace;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "cli/stdin_wait.h"
 #include "engine/rpc/client/call_binding.h"
@@ -196,7 +197,7 @@ static void on_end(void *arg, const struct retry_result *result)
 	else if (c->config->is_detached && result->code == EXIT_UNKNOWN)
 		log_error_hint(LOG_TEXT("%s: %s", c->method, result->why),
 			       "look for the job with: rpc jobs %s",
-			       targets_name(&c->targets, result->target));
+			       HINT_OPERAND(targets_name(&c->targets, result->target)));
 	else if (result->why[0] != '\0')
 		log_error_hint(LOG_TEXT("%s: %s", c->method, result->why), "%s", result->hint);
 	else if (result->is_replayed && !c->config->is_quiet)

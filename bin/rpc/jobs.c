@@ -179,7 +179,8 @@ static void on_interrupt(void *arg)
 	if (c->is_done)
 		return;
 	log_warning_hint(LOG_TEXT("stopped following job %s, which was not canceled", c->id),
-			 "rpc attach %s %s, or rpc cancel %s %s", c->host, c->id, c->host, c->id);
+			 "rpc attach %s, or rpc cancel %s", JOB_OPERANDS(c->host, c->id),
+			 JOB_OPERANDS(c->host, c->id));
 	finish(c, (enum exit_code)(128 + SIGINT));
 }
 
@@ -227,7 +228,8 @@ static enum exit_code run_verb(const struct query_kind *kind, const struct jobs_
 				  .out = out };
 
 	if (operands.count > 1 && (c.id[0] == '\0' || strlen(c.id) > CALL_JOB_ID_BYTES_MAX)) {
-		log_error_hint(LOG_TEXT("invalid job ID '%s'", c.id), "rpc jobs %s", c.host);
+		log_error_hint(LOG_TEXT("invalid job ID '%s'", c.id), "rpc jobs %s",
+			       HINT_OPERAND(c.host));
 		return EXIT_USAGE;
 	}
 	c.code = targets_open(&c.targets, &config->target);
@@ -263,7 +265,8 @@ static enum exit_code report_failure(const struct jobs_context *c,
 		log_error_hint(LOG_TEXT("cannot list the jobs: %s", failure_text(result)), "%s",
 			       result->hint);
 	else if (result->code == EXIT_NO_INPUT)
-		log_error_hint(LOG_TEXT("job %s: %s", c->id, result->why), "rpc jobs %s", c->host);
+		log_error_hint(LOG_TEXT("job %s: %s", c->id, result->why), "rpc jobs %s",
+			       HINT_OPERAND(c->host));
 	else
 		log_error_hint(LOG_TEXT("job %s: %s", c->id, failure_text(result)), "%s",
 			       result->hint);
@@ -392,7 +395,7 @@ static enum exit_code conclude_attach(struct jobs_context *c, const struct job_q
 		return report_failure(c, result);
 	log_error_hint(LOG_TEXT("timed out waiting for job %s, which was not canceled%s%s", c->id,
 				result->why[0] == '\0' ? "" : ": ", result->why),
-		       "rpc attach %s %s", c->host, c->id);
+		       "rpc attach %s", JOB_OPERANDS(c->host, c->id));
 	return EXIT_RETRY;
 }
 
@@ -430,7 +433,7 @@ static enum exit_code conclude_rerun(struct jobs_context *c, const struct job_qu
 		return conclude_attach(c, result);
 	log_error_hint(
 		LOG_TEXT("cannot tell whether job %s runs again: %s", c->id, failure_text(result)),
-		"rpc jobs %s", c->host);
+		"rpc jobs %s", HINT_OPERAND(c->host));
 	return EXIT_UNKNOWN;
 }
 
@@ -464,7 +467,7 @@ static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_q
 		return report_failure(c, result);
 	log_error_hint(LOG_TEXT("cannot confirm that job %s has stopped: %s", c->id,
 				result->why[0] == '\0' ? "timed out" : result->why),
-		       "rpc jobs %s %s", c->host, c->id);
+		       "rpc jobs %s", JOB_OPERANDS(c->host, c->id));
 	return EXIT_UNKNOWN;
 }
 

@@ -290,11 +290,8 @@ const char *targets_name(const struct targets *t, size_t index)
 
 static void add_option(struct buf *command, const char *name, const char *value)
 {
-	if (value == NULL)
-		return;
-	buf_addf(command, "--%s ", name);
-	shell_quote(command, span_str(value));
-	buf_add_char(command, ' ');
+	if (value != NULL)
+		buf_addf(command, "--%s %s ", name, HINT_WORD(value));
 }
 
 void targets_report_unknown(const struct targets *t, const char *host, const char *job_id)
@@ -312,9 +309,7 @@ void targets_report_unknown(const struct targets *t, const char *host, const cha
 	add_option(&words, "tls-cert", c->tls.cert);
 	add_option(&words, "tls-key", c->tls.key);
 	add_option(&words, "tls-crl", c->tls.crl);
-	shell_quote(&words, span_str(host));
-	buf_add_char(&words, ' ');
-	shell_quote(&words, span_str(job_id));
+	buf_add_str(&words, JOB_OPERANDS(host, job_id));
 	log_error_hint(
 		LOG_TEXT("%s: the outcome of job %s is unknown", host, job_id),
 		"if it took effect, run: rpc resolve %s done; otherwise: rpc resolve %s failed",

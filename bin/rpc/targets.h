@@ -6,11 +6,13 @@
 #define RPC_TARGETS_H
 
 #include "base/exit.h"
+#include "base/shell_quote.h"
 #include "cli/opt.h"
 #include "collections/map.h"
 #include "engine/rpc/client/call_client.h"
 #include "engine/rpc/client/hosts_config.h"
 #include "net/tls/tls_credentials.h"
+#include "os/log.h"
 
 enum {
 	TARGETS_MAX = 10000,
@@ -97,5 +99,9 @@ void targets_report_unknown(const struct targets *t, const char *host, const cha
  * instead, so this must be the last action of a verb.
  */
 void targets_close(struct targets *t, enum exit_code code, struct out *out);
+
+/* Quote a host and a job ID for a hint. The text lasts until the end of the block. */
+#define JOB_OPERANDS(host, id) \
+	LOG_TEXT("%s %s", HINT_OPERAND(host), (host)[0] == '-' ? HINT_WORD(id) : HINT_OPERAND(id))
 
 #endif

@@ -68,16 +68,12 @@ static void add_source(struct buf *command, const char *log, const char *store)
 
 	if (log != NULL) {
 		buf_add_str(command, " --log ");
-		if (log[0] != '/' && getcwd(path, sizeof(path)) != NULL) {
-			shell_quote(command, span_str(path));
-			buf_add_char(command, '/');
-		}
-		shell_quote(command, span_str(log));
+		if (log[0] != '/' && getcwd(path, sizeof(path)) != NULL)
+			buf_addf(command, "%s/", HINT_WORD(path));
+		buf_add_str(command, HINT_WORD(log));
 	}
-	if (store != NULL) {
-		buf_add_str(command, " --store ");
-		shell_quote(command, span_str(store));
-	}
+	if (store != NULL)
+		buf_addf(command, " --store %s", HINT_WORD(store));
 }
 
 /* Return what is left for recovery to do, or NULL. */
@@ -94,7 +90,7 @@ static const char *describe_unfinished(const struct txn_reply *r)
 
 static void suggest_recovery(struct span gid, const char *problem)
 {
-	struct buf command = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct buf command = BUF_INIT(4 * HINT_WORD_BYTES);
 
 	buf_add_str(&command, "tpc-coord recover");
 	add_source(&command, source_log, source_store);
@@ -106,7 +102,7 @@ static void suggest_recovery(struct span gid, const char *problem)
 /* A transaction must be decided before it can be forgotten. */
 static void suggest_repair(const struct transaction *t, const char *problem)
 {
-	struct buf command = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct buf command = BUF_INIT(4 * HINT_WORD_BYTES);
 	bool is_open = transaction_outcome(t) == TRANSACTION_OPEN, has_log = transaction_has_log(t);
 
 	buf_add_str(&command, is_open ? "resolve --reason TEXT" : "forget --unfinished");
@@ -114,7 +110,8 @@ static void suggest_repair(const struct transaction *t, const char *problem)
 	log_error_hint(
 		LOG_TEXT("%s: %s", transaction_gid(t), problem),
 		"try again later, or if a participant is permanently lost, run tpc-coord %s %s%s",
-		command.data, transaction_gid(t), is_open ? " commit|abort" : "");
+		command.data, HINT_OPERAND(transaction_gid(t)),
+		is_open ? " commit (or abort)" : "");
 	buf_release(&command);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "client/namespace.h"
 #include "codec/hash/xxh.h"
 #include "engine/tpc-coord/recovery/orphan_sweep.h"
@@ -356,7 +357,7 @@ static enum exit_code refuse_other_plan(const struct run_context *ctx)
 	log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different plan, "
 				"parameters or source files",
 				ctx->gid),
-		       "to see its outcome, run tpc-coord outcome %s", ctx->gid);
+		       "to see its outcome, run tpc-coord outcome %s", HINT_OPERAND(ctx->gid));
 	return EXIT_KEY_REUSED;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "client/open/store_open.h"
 #include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/recovery/resolve_in_doubt.h"
@@ -334,7 +335,8 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different "
 					"plan, parameters or source files",
 					q->gid),
-			       "to see its outcome, run tpc-coord outcome %s", q->gid);
+			       "to see its outcome, run tpc-coord outcome %s",
+			       HINT_OPERAND(q->gid));
 		*code_out = EXIT_KEY_REUSED;
 	} else {
 		*code_out = report_record(q, &name.id, &record, out);

@@ -11,6 +11,7 @@
 
 #include "base/printable.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "base/span.h"
 
 #include "base/banned.h"
@@ -47,7 +48,7 @@ int err_hint(struct err *err, int error, const char *format, ...)
 	if (err == NULL)
 		return error;
 	va_start(args, format);
-	format_line(err->hint, format, args);
+	shell_quote_format_hint(err->hint, sizeof(err->hint), format, args);
 	va_end(args);
 	return error;
 }

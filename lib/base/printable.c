@@ -66,6 +66,15 @@ size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines
 	return used;
 }
 
+size_t printable_prefix_size(struct span text)
+{
+	struct span rest = text;
+
+	while (rest.len > 0 && is_harmless((const uint8_t *)rest.data, utf8_length(rest), false))
+		rest = span_from(rest, utf8_length(rest));
+	return text.len - rest.len;
+}
+
 void printable_add(struct buf *out, struct span text, bool keeps_lines)
 {
 	char piece[256];

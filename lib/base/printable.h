@@ -24,6 +24,9 @@
  */
 size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines);
 
+/* Return how many leading bytes of text need no escape on a single line. */
+size_t printable_prefix_size(struct span text);
+
 /* Append all of text to out, escaped as printable_copy does. */
 void printable_add(struct buf *out, struct span text, bool keeps_lines);
 

@@ -78,6 +78,13 @@ static char *skip_encoded(char *text, const char *word)
 	return text;
 }
 
+/* Return whether a value is already hidden and ends a quoted word, whose quote must remain. */
+static bool is_hidden_before_quote(const char *value)
+{
+	value += strspn(value, "*");
+	return value[0] == '\'' && strchr(WHITESPACE, value[1]) != NULL;
+}
+
 /* Hide the values of the query parameters "password" and "sslpassword", which libpq accepts. */
 static void hide_in_queries(char *text, size_t stars_max)
 {
@@ -85,7 +92,7 @@ static void hide_in_queries(char *text, size_t stars_max)
 		char *name = skip_encoded(p + 1, "ssl");
 		char *equals = skip_encoded(name != NULL ? name : p + 1, "password");
 
-		if (equals != NULL && *equals == '=')
+		if (equals != NULL && *equals == '=' && !is_hidden_before_quote(equals + 1))
 			(void)hide(equals, equals + strcspn(equals, "&" WHITESPACE), stars_max);
 	}
 }

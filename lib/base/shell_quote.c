@@ -1,9 +1,17 @@
 /*
  * Single quotes preserve every byte except the quote itself (POSIX.1-2017, XCU 2.2.2).
+ *
+ * The words of a hint must also survive being displayed. Truncation and escaping could
+ * make a command name something else, and hiding a password could remove a closing quote.
  */
 #include "base/shell_quote.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "base/limit.h"
+#include "base/printable.h"
+#include "base/redact.h"
 
 #include "base/banned.h"
 
@@ -36,4 +44,59 @@ void shell_quote_all(struct buf *out, char *const *words)
 		buf_add_str(out, i == 0 ? "" : " ");
 		shell_quote(out, span_str(words[i]));
 	}
+}
+
+static void add_word(struct buf *out, struct span rest)
+{
+	do {
+		size_t size = printable_prefix_size(rest);
+
+		if (size > 0 || rest.len == 0)
+			shell_quote(out, span_of(rest.data, size));
+		if (size < rest.len)
+			buf_addf(out, "$'\\%03o'", (unsigned char)rest.data[size++]);
+		rest = span_from(rest, size);
+	} while (rest.len > 0);
+}
+
+const char *shell_quote_hint_word(char word[static HINT_WORD_BYTES], const char *before_dash,
+				  const char *text)
+{
+	struct buf quoted = BUF_INIT(HINT_WORD_BYTES - 1);
+	bool fits = snprintf(word, HINT_WORD_BYTES, "%s", text) < HINT_WORD_BYTES;
+
+	redact_urls(word);
+	if (word[0] == '-')
+		buf_add_str(&quoted, before_dash);
+	add_word(&quoted, span_str(word));
+	(void)snprintf(word, HINT_WORD_BYTES, "%s",
+		       fits && buf_error(&quoted) == 0 ? quoted.data : HINT_OMITTED);
+	buf_release(&quoted);
+	return word;
+}
+
+static size_t count_quotes(const char *text)
+{
+	size_t count = 0;
+
+	for (; *text != '\0'; text++)
+		count += *text == '\'';
+	return count;
+}
+
+void shell_quote_format_hint(char *line, size_t size, const char *format, va_list args)
+{
+	char text[LIMIT_LOG_LINE_BYTES] = "";
+	bool fits = (size_t)vsnprintf(text, sizeof(text), format, args) < sizeof(text);
+	size_t quotes = count_quotes(text), kept;
+	struct span rest;
+
+	redact_urls(text);
+	rest = span_str(text);
+	line[printable_copy(line, size - 1, &rest, false)] = '\0';
+	if (fits && rest.len == 0 && count_quotes(text) == quotes)
+		return;
+	rest = span_of(format, strcspn(format, "%"));
+	kept = printable_copy(line, size - sizeof(HINT_OMITTED), &rest, false);
+	memcpy(line + kept, HINT_OMITTED, sizeof(HINT_OMITTED));
 }

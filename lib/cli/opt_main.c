@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "base/span.h"
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
@@ -240,7 +241,8 @@ static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **
 
 	if (with != NULL)
 		log_error("%s: the verb comes first, as in: %s %s %s (see %s --help)", argv[0],
-			  tool->name, (typed == NULL ? with : typed)->name, argv[0], tool->name);
+			  tool->name, (typed == NULL ? with : typed)->name, HINT_WORD(argv[0]),
+			  tool->name);
 	else if (argv[0][0] == '-')
 		log_error("%s: the verb must precede all options (see %s --help)", argv[0],
 			  tool->name);

@@ -17,15 +17,11 @@ bool store_loss_is_pending(const struct store *s)
 
 enum exit_code store_loss_report(const struct store *s, const char *subject)
 {
-	struct buf url = BUF_INIT(LIMIT_REPLY_BYTES);
-
-	shell_quote(&url, span_str(s->shown_url));
 	log_error_hint(
 		LOG_TEXT("%s: %s", subject, s->loss),
 		"in every namespace, raise lost sequences with dcount set, and stop the callers of "
 		"finished jobs that must not repeat; then run: paxosctl accept-loss --store %s",
-		url.data);
-	buf_release(&url);
+		HINT_WORD(s->shown_url));
 	return EXIT_UNAVAILABLE;
 }
 

@@ -94,6 +94,26 @@ static bool needs_quotes(const char *text)
 	return *text == '\0';
 }
 
+/*
+ * Append an encoded field, printably. JSON doubles the backslash in the shell's '\'', which would
+ * unquote the rest of a pasted word, so that apostrophe is written as a JSON escape.
+ */
+static void add_printable_field(struct buf *out, struct span field)
+{
+	const struct span apostrophe = SPAN_LITERAL("'\\\\''");
+	const char *at;
+
+	while (field.len > 0 &&
+	       (at = memmem(field.data, field.len, apostrophe.data, apostrophe.len)) != NULL) {
+		size_t size = (size_t)(at - field.data);
+
+		printable_add(out, span_of(field.data, size), false);
+		buf_add_str(out, "'\\\\\\u0027'");
+		field = span_from(field, size + apostrophe.len);
+	}
+	printable_add(out, field, false);
+}
+
 /* Append a field unless it is too long. Two bytes stay free for the end of the line. */
 static void add_field(struct buf *line, bool is_json, const char *key, const char *value)
 {
@@ -114,7 +134,7 @@ static void add_field(struct buf *line, bool is_json, const char *key, const cha
 	if (is_json)
 		buf_add(&escaped, buf_span(&field));
 	else
-		printable_add(&escaped, buf_span(&field), false);
+		add_printable_field(&escaped, buf_span(&field));
 	if (buf_error(&field) == 0 && buf_error(&escaped) == 0 &&
 	    escaped.size + 2 <= buf_left(line))
 		buf_add(line, buf_span(&escaped));

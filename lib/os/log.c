@@ -16,11 +16,16 @@
 #include "base/limit.h"
 #include "base/printable.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "base/span.h"
 #include "os/fd.h"
 #include "os/terminal.h"
 
 #include "base/banned.h"
+
+enum {
+	HINT_LABEL_BYTES = 32 /* room in a line for "hint: " and colors */
+};
 
 enum message_kind {
 	MESSAGE_ERROR,
@@ -103,8 +108,8 @@ static void write_parts(enum message_kind kind, const char *text, const char *hi
 {
 	const char *prefix = kind == MESSAGE_WARNING ? ": warning: " : ": ";
 	bool is_progress = kind == MESSAGE_PROGRESS;
-	char line[LIMIT_LOG_LINE_BYTES];
-	size_t room = sizeof(line) - 1; /* reserve one byte for the newline */
+	char line[2 * LIMIT_LOG_LINE_BYTES]; /* a long text must not truncate the hint */
+	size_t room = LIMIT_LOG_LINE_BYTES - 1; /* reserve one byte for the newline */
 	struct span rest = span_str(text);
 	size_t size = 0;
 
@@ -123,7 +128,8 @@ static void write_parts(enum message_kind kind, const char *text, const char *hi
 		size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix),
 				room - size);
 	size += printable_copy(line + size, room - size, &rest, false);
-	if (hint[0] != '\0' && size < room) {
+	if (hint[0] != '\0') {
+		room = sizeof(line) - 1;
 		size += bounded(
 			snprintf(line + size, room - size, "%shint: ", text[0] == '\0' ? "" : "\n"),
 			room - size);
@@ -158,9 +164,10 @@ __attribute__((format(printf, 3, 0))) static void write_hinted(enum message_kind
 							       const char *text, const char *format,
 							       va_list args)
 {
-	char hint[LIMIT_LOG_LINE_BYTES];
+	char hint[LIMIT_LOG_LINE_BYTES - HINT_LABEL_BYTES];
 
-	write_parts(kind, LOG_TEXT("%s", text), format_text(hint, format, args));
+	shell_quote_format_hint(hint, sizeof(hint), format, args);
+	write_parts(kind, LOG_TEXT("%s", text), hint);
 }
 
 __attribute__((format(printf, 3, 0))) static void write_caused(enum message_kind kind,

@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -48,7 +49,7 @@ static int check_mode(const char *path, const struct stat *st, struct err *err)
 	if ((st->st_mode & (S_IWGRP | S_IWOTH)) == 0)
 		return 0;
 	return err_hint(err, err_set(err, -EACCES, "other users can write to %s", path),
-			"chmod go-w %s", path);
+			"chmod go-w %s", HINT_PATH(path));
 }
 
 int trust_check_fd(int fd, const char *name, struct err *err)
@@ -69,7 +70,7 @@ int trust_check_secret(mode_t mode, const char *name, struct err *err)
 			err_set(err, -EPERM, "holds a secret but is %s (mode %04o)",
 				mode & S_IROTH ? "world-readable" : "writable by other users",
 				(unsigned)mode & 07777),
-			"chmod g-w,o-rw %s", strcmp(name, "-") == 0 ? "FILE" : name);
+			"chmod g-w,o-rw %s", strcmp(name, "-") == 0 ? "FILE" : HINT_PATH(name));
 }
 
 /* --- Opening. */

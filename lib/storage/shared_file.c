@@ -16,6 +16,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "os/fd.h"
 #include "os/mount_point.h"
 #include "os/permissions.h"
@@ -185,8 +186,8 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 			err, err_set(err, -ENOENT, "the file is missing"),
 			"if the store was moved, update the configuration; otherwise restore it, "
 			"or restart all sequences and forget all locks and completed commands by "
-			"creating a new store with: dcount list --new-store -s 'local:%s'",
-			path);
+			"creating a new store with: dcount list --new-store -s local:%s",
+			HINT_WORD(path));
 	if (r == 1) {
 		r = make_file(&at, may_replace ? note : NULL, err);
 		if (r == 0)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "engine/tpc-coord/log/log_directory.h"
 #include "engine/tpc-coord/recovery/inspect.h"
 #include "engine/tpc-coord/recovery/manual_resolve.h"
@@ -341,9 +342,10 @@ static enum exit_code check_branch(const struct resolve_config *c, const char *i
 	/* A store, or the log of which this is an old copy, may have the decision. */
 	if (is_commit && t != NULL && t->last < TXN_RECORD_COMMIT &&
 	    t->description.store.len == 0 && !decision_log_is_stale(log->log)) {
-		log_error_hint(LOG_TEXT("%s: the transaction is undecided", id),
-			       "run tpc-coord resolve %.*s commit, without --at",
-			       (int)branch.gid.len, branch.gid.data);
+		log_error_hint(
+			LOG_TEXT("%s: the transaction is undecided", id),
+			"run tpc-coord resolve %s commit, without --at",
+			HINT_OPERAND(LOG_TEXT("%.*s", (int)branch.gid.len, branch.gid.data)));
 		code = EXIT_NO;
 	}
 	inspection_release(&s);

@@ -22,6 +22,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "base/splitmix.h"
 #include "base/url.h"
 #include "client/etcd/identity.h"
@@ -529,11 +530,12 @@ static int set_tls(struct endpoints *c, const struct endpoints_config *config, s
 		const char *url = c->urls.all[i];
 
 		if (config->requires_tls && !is_https(url))
-			return err_hint(
-				err,
-				err_set(err, -EINVAL,
-					"store %s: TLS options require an https:// URL", url),
-				"pass --store https://%s", url_after_scheme(span_str(url)).data);
+			return err_hint(err,
+					err_set(err, -EINVAL,
+						"store %s: TLS options require an https:// URL",
+						url),
+					"pass --store https://%s",
+					HINT_WORD(url_after_scheme(span_str(url)).data));
 		has_https = has_https || is_https(url);
 	}
 	c->has_certificate = has_https && config->tls.cert != NULL;

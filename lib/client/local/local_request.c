@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "base/shell_quote.h"
 #include "client/local/local_repair.h"
 
 #include "base/banned.h"
@@ -129,10 +130,10 @@ int local_request_explain(const char *path, int error, struct err *err)
 		return err_hint(
 			err, err_set(err, error, "%s", why.text),
 			"use the version that created it, or set it aside and restart all "
-			"sequences in an empty store with: dcount list --new-store -s 'local:%s'",
-			path);
+			"sequences in an empty store with: dcount list --new-store -s local:%s",
+			HINT_WORD(path));
 	return err_hint(err, err_set(err, error, "corrupt: %s", why.text),
 			"restore all its files from a backup, or keep the intact part with: dcount "
-			"list --new-store -s 'local:%s'",
-			path);
+			"list --new-store -s local:%s",
+			HINT_WORD(path));
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "client/backend.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -176,7 +177,7 @@ static enum store_result find_failure(const struct lock_attempt *a, bool *is_hal
 				 err_set(err, 0,
 					 "halted by the failure of process %" PRIu64 " on %.*s",
 					 entry->pid, (int)entry->host.len, entry->host.data),
-				 LOCK_HALTED_HINT, entry->token, name);
+				 LOCK_HALTED_HINT, entry->token, HINT_WORD(name));
 	}
 	mem_free(entries);
 	kv_reply_release(&reply);

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "client/recipes/lock_attempt.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -560,6 +561,6 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 	if (result->has_halted)
 		log_error_hint(
 			LOG_TEXT("%s: halted, as the command failed or was interrupted", name),
-			LOCK_HALTED_HINT, result->token, name);
+			LOCK_HALTED_HINT, result->token, HINT_WORD(name));
 	return code;
 }

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <sys/utsname.h>
 
+#include "base/shell_quote.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -85,6 +86,7 @@ int key_files_find_sender(const char *key_file, const char *name, struct buf *te
 		return err_hint(err,
 				err_set(err, -EINVAL, "--name %s: the key belongs to %.*s", name,
 					(int)out->len, out->data),
-				"derive another with: hbmon key -k MONITOR-KEY %s", name);
+				"derive another with: hbmon key -k MONITOR-KEY %s",
+				HINT_OPERAND(name));
 	return r;
 }

@@ -101,7 +101,8 @@ check_all()
 	check_locks
 	check_records
 	run -64 --separate-stderr on "$a" paxosctl compact 1
-	assert_stderr_has "hint: if that is intended, pass --store '$HOLDFAST_STORE'"
+	eval "set -- ${stderr#*hint: if that is intended, pass }"
+	[ "$*" = "--store $HOLDFAST_STORE" ]
 }
 
 @test "namespaces: are separate in a local store" {

@@ -140,3 +140,21 @@ static void test_log__progress_is_erased_before_normal_output(void **state)
 	(void)state;
 	expect_said(say_progress_and_answer, NULL, "tool: 1 %\r\033[Ka\nb\ntool: 3 %");
 }
+
+static void say_with_hint(void *text)
+{
+	log_open("tool");
+	log_error_hint(text, "rm '%s'", "directory/file");
+}
+
+static void test_log__a_long_message_does_not_truncate_its_hint(void **state)
+{
+	char text[LIMIT_LOG_LINE_BYTES - 24] = "";
+	struct unit_child child;
+
+	(void)state;
+	memset(text, 'x', sizeof(text) - 1);
+	unit_fork(&child, say_with_hint, text);
+	assert_span(span_from(span_of(child.said, child.size), strlen("tool: ") + strlen(text)),
+		    "\nhint: rm 'directory/file'\n");
+}

@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/manifest_edit.h"
-#include "engine/ckcheck/scan/hint_path.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/safe_path.h"
@@ -97,13 +97,9 @@ void authority_log_hint(const struct manifest_edit *l)
 			 SUGGESTED_DIRECTORY);
 		return;
 	}
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-		char *quoted = hint_path(paths[i]);
-
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
 		if (i == 0 || access(paths[i], F_OK) == 0)
-			buf_addf(&files, "%s ", quoted);
-		mem_free(quoted);
-	}
+			buf_addf(&files, "%s ", HINT_PATH(paths[i]));
 	log_hint("keep the manifest in a directory that only root can write, and that has "
 		 "room for the recovery data; if no user has tampered with these files, run: "
 		 "mkdir -m 755 " SUGGESTED_DIRECTORY

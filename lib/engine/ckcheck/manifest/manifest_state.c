@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "collections/key_table.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/scan/subtree.h"
@@ -37,9 +38,9 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 	if (has_backup)
 		log_error_hint(
 			LOG_TEXT("%s: the manifest is missing, but it has recovery data", l->name),
-			"restore it with 'cp -p %s %s' and give it its former mode, or, for a new "
-			"archive, use another --recovery-dir or remove %s",
-			backup, l->name, l->recovery);
+			"for a new archive, use another --recovery-dir or remove %s; otherwise "
+			"restore it, and then its former mode: cp -p %s %s",
+			HINT_PATH(l->recovery), HINT_PATH(backup), HINT_PATH(l->name));
 	mem_free(backup);
 	return has_backup ? EXIT_NO_INPUT : EXIT_YES;
 }

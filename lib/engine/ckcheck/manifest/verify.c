@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "cli/standard_input.h"
 #include "codec/manifest/manifest.h"
@@ -25,7 +26,6 @@
 #include "engine/ckcheck/scan/coverage.h"
 #include "engine/ckcheck/scan/download_setup.h"
 #include "engine/ckcheck/scan/hash_pool.h"
-#include "engine/ckcheck/scan/hint_path.h"
 #include "engine/ckcheck/scan/path_aliases.h"
 #include "engine/ckcheck/scan/unicode_names.h"
 #include "engine/ckcheck/set/set_kind.h"
@@ -82,7 +82,7 @@ struct verifier {
 	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
 	bool has_mac, is_bagit;
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
-	char *site; /* quoted directory of the first missing file whose name is a URL, or NULL */
+	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
 	enum exit_code code; /* set if the base directory cannot be entered, or a name leaves it */
 };
@@ -141,7 +141,7 @@ static void note_missing(struct verifier *c, const char *path)
 
 	c->tally.missing++;
 	if (directory != NULL && download_is_url(directory))
-		c->site = hint_path(directory);
+		c->site = mem_copy(directory, strlen(directory));
 	mem_free(directory);
 }
 
@@ -641,10 +641,10 @@ static void hint_at_directory(const struct verifier *c)
 		;
 	else if (c->site != NULL)
 		log_error_hint(LOG_TEXT("%s: the names are URLs", c->manifest),
-			       "use --base %s/ to download the files", c->site);
+			       "use --base %s/ to download the files", HINT_WORD(c->site));
 	else if (download_is_url(c->manifest))
 		log_error_hint(LOG_TEXT("%s: the files were not found on this host", c->manifest),
-			       "use --base %s/ to download them", directory);
+			       "use --base %s/ to download them", HINT_WORD(directory));
 	else if (c->config->is_recursive)
 		log_error_hint(
 			LOG_TEXT("%s: with -r, names are relative to the manifest's directory",
@@ -654,7 +654,7 @@ static void hint_at_directory(const struct verifier *c)
 		log_error_hint(
 			LOG_TEXT("%s: names are relative to the current directory", c->manifest),
 			"use -C %s to change that, or --basename to ignore their directories",
-			strchr(c->manifest, '/') == NULL ? "DIR" : directory);
+			strchr(c->manifest, '/') == NULL ? "DIR" : HINT_PATH(directory));
 	mem_free(directory);
 }
 

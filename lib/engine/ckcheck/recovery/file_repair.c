@@ -15,12 +15,12 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/recovery/damaged_copy.h"
 #include "engine/ckcheck/recovery/relink.h"
 #include "engine/ckcheck/repair/file_batch.h"
 #include "engine/ckcheck/repair/restore.h"
-#include "engine/ckcheck/scan/hint_path.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -253,12 +253,12 @@ static void warn_of_owner(const struct repair_candidate *p, const struct stat *w
 	const struct manifest_edit_line *line = p->target->line;
 	const struct file_access *former = &line->stamp.access;
 	const bool was_owned = p->seen.st_nlink > 0 && p->seen.st_uid == former->uid;
-	char *path;
+	const char *path;
 
 	if (former->mode == 0 ||
 	    (written->st_uid == former->uid && (was_owned || p->seen.st_nlink == 0)))
 		return;
-	path = hint_path(line->name);
+	path = HINT_PATH(line->name);
 	if (written->st_uid == former->uid)
 		log_warning_hint(
 			LOG_TEXT("%s: given back to uid %u", line->name, (unsigned)former->uid),
@@ -271,7 +271,6 @@ static void warn_of_owner(const struct repair_candidate *p, const struct stat *w
 				 line->name, (unsigned)written->st_uid, (unsigned)former->uid),
 			"to give it back, run as root: chown -h %u:%u %s", (unsigned)former->uid,
 			(unsigned)(was_owned ? p->seen.st_gid : former->gid), path);
-	mem_free(path);
 }
 
 /* restore_commit ignores the ctime, which alone reveals an edit that has preserved the mtime. */

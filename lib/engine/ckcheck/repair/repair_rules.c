@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "os/log.h"
 
@@ -47,8 +48,8 @@ void repair_log_newer(const char *set, size_t count)
 	log_error("%s: %zu %s newer than the set and may have been edited", set, count,
 		  count == 1 ? "file is" : "files are");
 	log_hint("to keep the edits, repair the other files and write a new set; to discard them, "
-		 "run 'ckcheck repair --overwrite-newer %s FILE...'",
-		 set);
+		 "run: ckcheck repair --overwrite-newer %s FILE...",
+		 HINT_PATH(set));
 }
 
 void repair_write_verdict(const struct repair_config *config, struct out *out, const char *verdict,

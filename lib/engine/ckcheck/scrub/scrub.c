@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
 #include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
 #include "engine/ckcheck/scan/chdir.h"
-#include "engine/ckcheck/scan/hint_path.h"
 #include "engine/ckcheck/scrub/reading.h"
 #include "engine/ckcheck/scrub/schedule.h"
 #include "engine/ckcheck/scrub/set_check.h"
@@ -98,13 +98,8 @@ static void finish_partial(struct scrub *s)
 /* Append a prefix and a quoted path to a command, unless the path is NULL. */
 static void add_argument(struct buf *command, const char *prefix, const char *path)
 {
-	char *word;
-
-	if (path == NULL)
-		return;
-	word = hint_path(path);
-	buf_addf(command, " %s%s", prefix, word);
-	mem_free(word);
+	if (path != NULL)
+		buf_addf(command, " %s%s", prefix, HINT_PATH(path));
 }
 
 /*

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "engine/ckcheck/repair/restore_access.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/clock.h"
@@ -87,7 +88,7 @@ enum exit_code state_lock_acquire(struct state_lock *lock, char *path)
 		log_error_hint(
 			LOG_TEXT("cannot lock %s: another update or scrub has held it for %d hours",
 				 path, WAIT_HOURS),
-			"find that process with: fuser -v %s", path);
+			"find that process with: fuser -v %s", HINT_PATH(path));
 	} else if (fd != -ENOENT) {
 		(void)err_set_errno(&err, fd);
 		log_error_hint(LOG_TEXT("cannot lock %s: %s", path, err.text),

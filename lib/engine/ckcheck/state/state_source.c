@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "codec/hash/xxh.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/scan/subtree.h"
@@ -142,16 +143,16 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 		  "time",
 		  name);
 	if (manifest_identity_at(backup, &copy) == 0 && has_same_contents(&copy, recorded))
-		log_hint("restore its backup copy with: cp --preserve=timestamps %s %s", backup,
-			 name);
+		log_hint("restore its backup copy with: cp --preserve=timestamps %s %s",
+			 HINT_PATH(backup), HINT_PATH(name));
 	else if (subtree_has(&subtree_own, backup))
 		log_hint("compare it with the backup copy %s, which is another version; after "
 			 "correcting it, run: touch %s",
-			 backup, name);
+			 HINT_PATH(backup), HINT_PATH(name));
 	else
 		log_hint("restore it from a backup, or compare it with %s" SIDECAR_PREVIOUS
 			 "; if you changed it deliberately, run: touch %s",
-			 name, name);
+			 HINT_PATH(name), HINT_PATH(name));
 	mem_free(backup);
 	return false;
 }

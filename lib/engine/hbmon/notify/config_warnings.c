@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "base/shell_quote.h"
 #include "engine/hbmon/event/subject_labels.h"
 #include "engine/hbmon/notify/receiver_settings.h"
 #include "os/log.h"
@@ -65,7 +66,8 @@ void config_warnings_log_secrets(const struct config_sections *all)
 			continue;
 		(void)config_section_error(
 			s, key, &err, "%s is confidential, but the file is world-readable", key);
-		log_warning_hint(err.text, "give it the monitor's group, and chmod o-r %s", path);
+		log_warning_hint(err.text, "give it the monitor's group, and chmod o-r %s",
+				 HINT_PATH(path));
 	}
 	mem_free(seen);
 }

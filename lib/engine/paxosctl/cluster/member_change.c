@@ -56,16 +56,12 @@ static void suggest(const struct store_options *c, struct endpoints *cluster, st
 {
 	struct buf words = BUF_INIT(SIZE_MAX / 2); /* bounded by the arguments and one response */
 
-	for (size_t i = 0; c->url != NULL && i < endpoints_count(cluster); i++) {
-		buf_add_str(&words, i == 0 ? " -s " : ",");
-		shell_quote(&words, span_str(endpoints_url(cluster, i)));
-	}
-	buf_add_str(&words, hint.who[0] == '-' ? " -- " : " ");
-	shell_quote(&words, span_str(hint.who));
-	if (hint.url != NULL) {
-		buf_add_char(&words, ' ');
-		shell_quote(&words, span_str(hint.url));
-	}
+	for (size_t i = 0; c->url != NULL && i < endpoints_count(cluster); i++)
+		buf_addf(&words, "%s%s", i == 0 ? " -s " : ",",
+			 HINT_WORD(endpoints_url(cluster, i)));
+	buf_addf(&words, " %s", HINT_OPERAND(hint.who));
+	if (hint.url != NULL)
+		buf_addf(&words, " %s", HINT_WORD(hint.url));
 	log_hint("%s, run: paxosctl member %s%.*s", hint.purpose, hint.action, (int)words.size,
 		 words.data);
 	buf_release(&words);

@@ -10,12 +10,13 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "net/peer/peer.h"
 
 #include "base/banned.h"
 
 enum {
-	COMMAND_BYTES = 5 * CORE_ADDRESS_BYTES_MAX
+	COMMAND_BYTES = 3 * HINT_WORD_BYTES
 };
 
 /* Return text, which another member may have chosen, or a placeholder if it is unsafe to paste. */
@@ -71,8 +72,8 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 {
 	char command[COMMAND_BYTES];
 
-	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", settings->name,
-		       settings->data);
+	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s",
+		       HINT_WORD(settings->name), HINT_PATH(settings->data));
 	DAEMON_LOG(log, ERROR, "daemon", "to create a new store, start once with --new", "run",
 		   command);
 	write_replace(command, &settings->members, settings);

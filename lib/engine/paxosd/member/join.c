@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/shell_quote.h"
 #include "client/etcd/endpoints.h"
 #include "client/etcd/etcd.h"
 #include "client/open/store_open.h"
@@ -163,15 +164,17 @@ static int query_members(struct join *out, const struct settings *settings,
 		endpoints_wait(cluster, ROUND_MS);
 	}
 	if (has_member_named(&out->members, settings->name))
-		return err_set(
-			err, -EPERM,
-			"%s is already a member, but its data directory %s is empty; mount its "
-			"disk, or if the data is lost, run 'paxosctl member replace %s -t 1h'",
-			settings->name, settings->data, settings->name);
-	return err_set(err, -EHOSTUNREACH,
-		       "this member has not been added to the cluster; run 'paxosctl "
-		       "member add %s URL'",
-		       settings->name);
+		return err_hint(
+			err,
+			err_set(err, -EPERM,
+				"%s is already a member, but its data directory %s is empty",
+				settings->name, settings->data),
+			"mount its disk, or if the data is lost, run: "
+			"paxosctl member replace -t 1h %s",
+			HINT_OPERAND(settings->name));
+	return err_hint(
+		err, err_set(err, -EHOSTUNREACH, "this member has not been added to the cluster"),
+		"run: paxosctl member add %s URL", HINT_OPERAND(settings->name));
 }
 
 /*

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/shell_quote.h"
 #include "engine/rpc/fleet/hosts_file.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -85,7 +86,8 @@ static void print_hints(const struct fleet_run_config *run, const struct totals 
 		log_hint("check the hosts that the list marks as unknown; then delete their lines, "
 			 "or leave only their names to run the command there");
 	if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed && has_key)
-		log_hint("run again with --id %s to collect the unknown results", run->key);
+		log_hint("run again with --id %s to collect the unknown results",
+			 HINT_WORD(run->key));
 	else if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed)
 		log_hint("the command may have run on the unknown hosts; check them first");
 	if (t->crashed > 0)

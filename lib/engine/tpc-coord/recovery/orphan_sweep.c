@@ -162,17 +162,11 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 /* Count and report a participant that cannot be listed. `shown` is its redacted address. */
 static void fail_list(struct orphan_sweep *s, const char *shown, const char *why)
 {
-	struct buf arguments = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-
 	s->failures++;
-	shell_quote(&arguments, span_str(s->coordinator.log_dir));
-	buf_add_char(&arguments, ' ');
-	shell_quote(&arguments, span_str(shown));
 	log_warning_hint(LOG_TEXT("%s: cannot list prepared branches: %s", shown, why),
 			 "if the participant is permanently lost, run tpc-coord forget "
-			 "--participant --log %s",
-			 arguments.data);
-	buf_release(&arguments);
+			 "--participant --log %s %s",
+			 HINT_WORD(s->coordinator.log_dir), HINT_OPERAND(shown));
 }
 
 /*

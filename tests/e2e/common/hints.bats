@@ -1,0 +1,95 @@
+#!/usr/bin/env bats
+# A hinted command acts on the name that it shows, and runs nothing else.
+# shellcheck disable=SC2154,SC2016 # stderr is set by run, and the names must not expand
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+names=('a $(touch injected)' "a'\$(touch injected)'" '-a b')
+paths=("${names[@]}" $'a\n\e\xff;touch injected')
+
+# Paste the hint from the word $1 to its end.
+paste_from()
+{
+	local hint=${stderr##*hint: }
+
+	[[ $hint == *"$1"* ]] || fail "$stderr"
+	bash -c "$1${hint#*"$1"}"
+	[ ! -e injected ]
+}
+
+@test "hints: dlock break clears a halted lock of any name" {
+	export HOLDFAST_STORE=local:$PWD/store
+	for name in "${names[@]:0:2}" -5; do
+		for reader in holder waiter; do
+			run_tool dlock run --stop-on-failure --slots 1 "$name" -- false
+			[ "$reader" = holder ] ||
+				run_tool dlock run --stop-on-failure --slots 1 "$name" -- true
+			paste_from 'dlock break'
+			dlock run --stop-on-failure --slots 1 "$name" -- true
+		done
+	done
+}
+
+@test "hints: once names a store with control characters" {
+	once -s "local:$PWD/${paths[3]}" job-1 -- true
+	run_tool once show -s "local:$PWD/${paths[3]}" job
+	paste_from 'once list' >keys
+	grep -q job-1 keys
+}
+
+@test "hints: chmod protects a key file of any name" {
+	for path in "${paths[@]}"; do
+		printf '%064d\n' 1 >"$path"
+		chmod 644 "./$path"
+		run_tool hbmon key -k "$path" web
+		paste_from chmod
+		[ "$(stat -c %a "./$path")" = 640 ]
+	done
+}
+
+@test "hints: cp restores a manifest of any name" {
+	mkdir tree
+	echo data >tree/file
+	for path in "${paths[@]}"; do
+		ckcheck update --protect 10 -- "$path" tree
+		mv -- "$path" saved
+		run_tool ckcheck update -- "$path" tree
+		paste_from 'cp -p'
+		cmp -- "$path" saved
+	done
+}
+
+@test "hints: a lost store of any name is created again" {
+	for path in "${paths[@]}"; do
+		dcount incr -s "local:$PWD/$path" n
+		rm -- "$path"
+		run_tool dcount incr -s "local:$PWD/$path" n
+		paste_from 'dcount list'
+		[ -e "$path" ]
+	done
+}
+
+@test "hints: rpc quotes a host" {
+	run_tool rpc attach -- '-a;b' ''
+	assert_stderr_has "hint: rpc jobs -- '-a;b'"
+}
+
+@test "hints: a path that is too long is not truncated to another path" {
+	path=$(printf '%0200d/' 1 2 3)
+	mkdir -p "$path"
+	printf '%064d\n' 1 >"$path/key"
+	chmod 644 "$path/key"
+	run_tool hbmon key -k "$path/key" web
+	assert_stderr_has 'hint: chmod g-w,o-rw ... (cannot be shown in full)'
+	run -2 bash -n -c "${stderr##*hint: }"
+}
+
+@test "hints: the escapes of a daemon's log do not unquote a path" {
+	run_tool paxosd -n a -d "${names[1]}"
+	hint=$(grep -o '"paxosd --new .*"' <<<"$stderr")
+	bash -c ": ${hint:1:-1}"
+	[ ! -e injected ]
+	eval "set -- $(jq -r . <<<"$hint")"
+	[ "$6" = "${names[1]}" ]
+}
