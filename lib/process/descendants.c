@@ -34,7 +34,7 @@
 
 enum {
 	PATH_BYTES = 64,
-	STAT_BYTES = 512, /* only the first 22 fields are needed */
+	STAT_BYTES = 512, /* only the first 25 fields are needed */
 	AGAIN_MS = 2,
 	LOOK_AT_ALL_MS = 16, /* scan all of /proc once the pause exceeds this */
 	AGAIN_MAX_MS = 128, /* longest pause while processes are slow to die */
@@ -63,12 +63,12 @@ static void read_name(struct span text, struct descendant *out)
 }
 
 /*
- * Parse /proc/PID/stat: "PID (NAME) STATE PARENT GROUP SESSION ... THREADS ... START ...". Return
- * false unless the process is alive.
+ * Parse /proc/PID/stat: "PID (NAME) STATE PARENT GROUP SESSION ... THREADS ... START SIZE RSS
+ * RSS_LIMIT ...". Return false unless the process is alive.
  */
 static bool read_process(const char *pid, struct descendant *out)
 {
-	uint64_t fields[23] = { 0 }; /* numbered as in proc(5) */
+	uint64_t fields[26] = { 0 }; /* numbered as in proc(5) */
 	struct span rest, word, state = { 0 };
 	char path[PATH_BYTES], text[STAT_BYTES];
 	int64_t size, end;
@@ -89,14 +89,15 @@ static bool read_process(const char *pid, struct descendant *out)
 	read_name(span_of(text, (size_t)end), out);
 	rest = span_of(text + end, (size_t)(size - end));
 	(void)span_word(&rest, &state); /* if it is missing, so is the parent field */
-	for (int i = 4; i <= 22 && span_word(&rest, &word); i++)
-		if ((i <= 6 || i == 20 || i == 22) &&
+	for (int i = 4; i <= 25 && span_word(&rest, &word); i++)
+		if ((i <= 6 || i == 20 || i == 22 || i == 25) &&
 		    num_parse(word, 0, UINT64_MAX, &fields[i]) < 0)
 			return false;
 	out->parent = fields[4];
 	out->group = fields[5];
 	out->session = fields[6];
 	out->started = fields[22];
+	out->is_shelter = fields[25] == 0 && strcmp(out->name, DESCENDANTS_SHELTER_NAME) == 0;
 	out->can_run = state.data[0] == 'R' || state.data[0] == 'S' || state.data[0] == 'D';
 	/* The main thread may be a zombie while other threads still run. */
 	return out->parent != 0 && state.data[0] != 'X' && (state.data[0] != 'Z' || fields[20] > 1);
@@ -126,11 +127,6 @@ struct process_filter {
 	const struct descendant_tree *known;
 	enum descendants_scope scope;
 };
-
-static bool is_shelter(const struct descendant *process)
-{
-	return strcmp(process->name, DESCENDANTS_SHELTER_NAME) == 0;
-}
 
 static bool is_known(const struct descendant *process, const struct descendant_tree *tree)
 {
@@ -198,7 +194,7 @@ static struct descendant *find(const struct process_filter *search, int number, 
 
 			if (!is_wanted(&process, search) && !is_child(&process, p.items, found))
 				continue;
-			if (search->scope == DESCENDANTS_UNSHELTERED && is_shelter(&process))
+			if (search->scope == DESCENDANTS_UNSHELTERED && process.is_shelter)
 				continue;
 			process.is_protected =
 				number != 0 && !send_signal((pid_t)process.pid, number);
@@ -244,7 +240,7 @@ static bool has_shelter(void)
 	struct descendant *all = find_own(DESCENDANTS_ALL, 0, &count);
 
 	for (size_t i = 0; i < count; i++)
-		is_found = is_found || is_shelter(&all[i]);
+		is_found = is_found || all[i].is_shelter;
 	mem_free(all);
 	return is_found;
 }

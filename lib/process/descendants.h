@@ -27,6 +27,7 @@ struct descendant {
 	uint64_t pid, parent, group, session;
 	uint64_t started; /* start time in clock ticks since boot; detects a reused process ID */
 	bool can_run; /* it is not stopped */
+	bool is_shelter; /* it has called shelter_enter */
 	bool is_protected; /* the last signal to it was not permitted, as after sudo */
 	char name[DESCENDANT_NAME_BYTES]; /* spaces and unprintable bytes become '?' */
 };

@@ -1,11 +1,17 @@
 /*
- * A shelter is recognized by its process name, which every scan of /proc reads anyway.
+ * A shelter is recognized by its process name together with an RLIMIT_RSS of 0, because any program
+ * may have the name. Linux does not enforce that limit, always allows lowering it, and shows it to
+ * all users in the file that every scan of /proc reads anyway. Unlike a comparison of executables,
+ * this also works for a step that runs as another user, or after an upgrade.
+ *
+ * The mark is no security boundary: any command can obtain a real shelter by running a step.
  */
 #include "process/shelter.h"
 
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,6 +23,7 @@
 
 void shelter_enter(void)
 {
+	(void)setrlimit(RLIMIT_RSS, &(struct rlimit){ 0 });
 	(void)prctl(PR_SET_NAME, DESCENDANTS_SHELTER_NAME);
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	(void)setsid();

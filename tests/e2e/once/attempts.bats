@@ -68,6 +68,15 @@ has_exited()
 	has_exited pid
 }
 
+@test "once: a process that only has the name of a shelter does not outlive the time limit" {
+	mkfifo gate
+	exec 8<>gate
+	echo 'printf lease-shelter >/proc/$$/comm; echo $$ >pid.new; mv pid.new pid; read -r _' >job
+	hold_clock_until pid run -124 once --time-limit 100ms k -- \
+		sh -c 'setsid sh job <gate >/dev/null 2>&1 3>&- 8>&- & wait'
+	has_exited pid
+}
+
 @test "once: if it is killed, all descendants are gone before the run counts as crashed" {
 	once k -- sh -c '(setsid sh -c "echo \$\$ >pid; exec tail -f /dev/null" &)
 		exec tail -f /dev/null' 3>&- &
