@@ -13,6 +13,7 @@
 #include "base/redact.h"
 #include "base/shell_quote.h"
 #include "base/span.h"
+#include "cli/init_process.h"
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
 #include "cli/row.h"
@@ -319,6 +320,12 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	log_open(tool->name);
 	/* If SIGCHLD were inherited as ignored, the exit statuses of children would be lost. */
 	(void)sigaction(SIGCHLD, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
+	r = init_process_split();
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error_cause(&err, "cannot start a process");
+		return EXIT_IO;
+	}
 	catch_file_limit();
 	r = fd_guard_standard();
 	if (r < 0) {

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -37,15 +36,11 @@ struct child_task {
 };
 
 struct child_loop {
-	struct child_loop *next, **prev_next;
 	struct loop *loop;
 	struct child_task *tasks;
 	struct child_task *over; /* tasks with is_reported set */
 	char piece[PIECE_BYTES];
 };
-
-/* Children belong to the whole process, so one manager must not reap those of another. */
-static struct child_loop *managers;
 
 static void end_stream(struct child_stream *s)
 {
@@ -137,27 +132,6 @@ static void on_stream(void *arg, unsigned events)
 		t->calls.on_room(t->calls.arg);
 }
 
-static bool is_task(pid_t pid)
-{
-	for (const struct child_loop *l = managers; l != NULL; l = l->next)
-		for (const struct child_task *t = l->tasks; t != NULL; t = t->next)
-			if (t->child.pid == pid)
-				return true;
-	return false;
-}
-
-/* Reap the orphans that process 1, as in a container, inherits from its commands. */
-static void reap_orphans(void)
-{
-	siginfo_t info = { .si_pid = 0 };
-
-	while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0 &&
-	       !is_task(info.si_pid)) {
-		(void)waitpid(info.si_pid, NULL, WNOHANG); /* the status is not needed */
-		info.si_pid = 0;
-	}
-}
-
 static void on_child(void *arg)
 {
 	struct child_loop *l = arg;
@@ -167,8 +141,6 @@ static void on_child(void *arg)
 		next = t->next;
 		poll_task(t);
 	}
-	if (getpid() == 1)
-		reap_orphans();
 }
 
 /* --- Public interface. */
@@ -259,7 +231,6 @@ struct child_loop *child_loop_new(struct loop *loop)
 	struct child_loop *l = mem_zalloc(1, sizeof(*l));
 
 	l->loop = loop;
-	LIST_PUSH(&managers, l);
 	loop_signal(loop, SIGCHLD, on_child, l);
 	loop_before_sleep(loop, free_finished, l);
 	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
@@ -270,7 +241,6 @@ void child_loop_free(struct child_loop *l)
 {
 	if (l == NULL)
 		return;
-	LIST_UNLINK(l);
 	loop_remove_hook(l->loop, free_finished, l);
 	free_finished(l);
 	while (l->tasks != NULL)

@@ -35,8 +35,7 @@ struct child_callbacks {
 
 /*
  * Create a child manager. It uses one signal slot and one hook of the loop, and makes this process
- * ignore SIGPIPE. All managers must run in one thread. As process 1 they reap all children, so none
- * may be started without a manager.
+ * ignore SIGPIPE.
  */
 struct child_loop *child_loop_new(struct loop *loop);
 

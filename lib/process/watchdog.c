@@ -177,7 +177,7 @@ int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
 	*w = (struct watchdog){
 		.entries = entries, .capacity = capacity, .grace_ms = grace_ms, .fd = -1
 	};
-	r = getpid() == 1 ? 0 : start(w); /* when process 1 exits, the kernel kills all others */
+	r = start(w);
 	if (r < 0) {
 		watchdog_free(w);
 		return r;
@@ -208,7 +208,7 @@ struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms)
 	return &w->entries[i];
 }
 
-/* Return whether the message was sent. It is not if there is no watchdog process. */
+/* Return whether the message was sent. It is not if the watchdog has been killed. */
 static bool send_input(const struct watchdog_entry *entry, int fd)
 {
 	size_t index = (size_t)(entry - entry->owner->entries);
