@@ -168,6 +168,23 @@ roll_out()
 	assert_output_has 'too many validators'
 }
 
+@test "tpc-coord: only a prepare or file-hook's rollback creates .tpc" {
+	echo 'a file:a' >plan
+	tpc-coord run --log log plan
+	tpc-coord orphans --log log file:a
+	tpc-coord recover --log log
+	tpc-coord file-hook a list
+	run -75 tpc-coord file-hook a commit $ID
+	[ "$(ls -A a)" = conf ]
+	tpc-coord file-hook a rollback $ID
+	[ -d a/.tpc ]
+
+	mkdir b/rules
+	printf '%s\n' 'b file:b' ' put rules/a.yml source' | tpc-coord run --log log -
+	[ -d b/.tpc ]
+	[ "$(ls -A b/rules)" = a.yml ]
+}
+
 @test "tpc-coord: file-hook deletes only old records" {
 	capture 'put conf source'
 	future=tpc.0123456789abcdef.1.1.99999999999.0.x

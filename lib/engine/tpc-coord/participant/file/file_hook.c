@@ -48,8 +48,15 @@ static int report(const struct call_records *records, int error, struct err *err
 	return err_wrap(err, err_set_errno(err, error), "%s/.tpc/" CALLS, records->dir);
 }
 
-/* Open the directories. Always call close_records. */
-static int open_records(struct call_records *records, const struct file_hook *hook, struct err *err)
+static int report_no_record(const struct call_records *records, struct err *err)
+{
+	return err_set(err, -ENOENT, "%s has no record of the branch (is its file system mounted?)",
+		       records->dir);
+}
+
+/* Open the directories; may_create applies to DIR/.tpc. Always call close_records. */
+static int open_records(struct call_records *records, const struct file_hook *hook, bool may_create,
+			struct err *err)
 {
 	int r;
 
@@ -59,7 +66,9 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 	r = file_stage_init(hook->dir, records->dir, err);
 	if (r < 0)
 		return err_wrap(err, r, "%s", hook->dir);
-	records->lists_fd = file_stage_open_lists(records->dir, err);
+	records->lists_fd = file_stage_open_lists(records->dir, may_create, err);
+	if (records->lists_fd == -ENOENT && !may_create)
+		return report_no_record(records, err);
 	if (records->lists_fd < 0)
 		return records->lists_fd;
 	if (mkdirat(records->lists_fd, CALLS, 0700) < 0 && errno != EEXIST)
@@ -260,7 +269,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 	struct arena arena = ARENA_INIT;
 	struct file_bundle bundle;
 	struct call_records records;
-	int r = open_records(&records, hook, err);
+	int r = open_records(&records, hook, true, err);
 
 	assert(hook->validator_count <= FILE_VALIDATORS_MAX);
 	if (r == 0)
@@ -315,8 +324,7 @@ static enum txn_answer commit_locked(const struct call_records *records,
 		err_set(err, 0, "the branch has been rolled back");
 		return TXN_HEURISTIC_ROLLBACK;
 	}
-	err_set(err, 0, "%s has no record of the branch (is its file system mounted?)",
-		records->dir);
+	report_no_record(records, err);
 	return TXN_UNKNOWN;
 }
 
@@ -326,7 +334,8 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 	struct branch_state state;
 	struct call_records records;
 
-	if (open_records(&records, hook, err) == 0 && lock_branch(&records, &state, err) == 0)
+	if (open_records(&records, hook, false, err) == 0 &&
+	    lock_branch(&records, &state, err) == 0)
 		answer = commit_locked(&records, &state, err);
 	close_records(&records);
 	return answer;
@@ -355,7 +364,7 @@ enum txn_answer file_hook_rollback(const struct file_hook *hook, struct err *err
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct branch_state state;
 	struct call_records records;
-	int r = open_records(&records, hook, err);
+	int r = open_records(&records, hook, true, err); /* the marker stops a late prepare */
 
 	if (r == 0)
 		r = add_marker(&records, ABORTED, err);

@@ -74,6 +74,11 @@ struct change_paths {
 	const char *target, *lock, *staged; /* names in dir_fd */
 };
 
+static void open_lists(struct root *root)
+{
+	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+}
+
 /* Open DIR. If DIR/.tpc cannot be opened, lists_fd is a negative errno. Always close_root. */
 static int open_root(struct root *root, const char *path, struct err *err)
 {
@@ -82,7 +87,7 @@ static int open_root(struct root *root, const char *path, struct err *err)
 				  err);
 	if (root->fd < 0)
 		return root->fd;
-	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	open_lists(root);
 	return 0;
 }
 
@@ -100,8 +105,6 @@ static int check_lists(const struct root *root, struct err *err)
 	struct stat st;
 	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
 
-	if (r == -ENOENT && file_check_directory(root->fd, err) < 0)
-		return err_wrap(err, r, "cannot create %s/" LISTS, root->path);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
 	if (st.st_uid != geteuid() || trust_check_fd(root->lists_fd, LISTS, NULL) < 0)
@@ -111,10 +114,26 @@ static int check_lists(const struct root *root, struct err *err)
 	return 0;
 }
 
-static int open_trusted_root(struct root *root, const char *path, struct err *err)
+/* Create and open DIR/.tpc. Return 0, or -ENOENT with the reason why it is still missing. */
+static int create_lists(struct root *root, struct err *err)
+{
+	if (mkdirat(root->fd, LISTS, 0700) < 0 && errno != EEXIST) {
+		int r = -errno;
+
+		if (file_check_directory(root->fd, err) == 0)
+			err_set_errno(err, r);
+		return err_wrap(err, -ENOENT, "cannot create %s/" LISTS, root->path);
+	}
+	open_lists(root);
+	return 0;
+}
+
+static int open_trusted_root(struct root *root, const char *path, bool may_create, struct err *err)
 {
 	int r = open_root(root, path, err);
 
+	if (r == 0 && may_create && root->lists_fd == -ENOENT)
+		r = create_lists(root, err);
 	return r < 0 ? r : check_lists(root, err);
 }
 
@@ -127,8 +146,6 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 		r = err_set_errno(err, -errno);
 	if (r == 0 && !fd_is_at(root.fd, dir))
 		r = err_set(err, -ESTALE, "the directory was replaced while it was being opened");
-	if (r == 0)
-		(void)mkdirat(root.fd, LISTS, 0700); /* prepare reports a failure */
 	close_root(&root);
 	return r;
 }
@@ -558,7 +575,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file
 
 	if (changes->count == 0 && changes->validator_count == 0)
 		return TXN_READ_ONLY;
-	r = open_trusted_root(&root, s->dir, err);
+	r = open_trusted_root(&root, s->dir, true, err);
 	if (r == 0 && file_check_directory(root.lists_fd, err) < 0)
 		r = err_wrap(err, -EPERM, "%s/" LISTS, s->dir);
 	if (r == 0)
@@ -796,7 +813,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 	struct tree directories = TREE_INIT;
 	struct root root;
 	struct err err;
-	int opened = open_trusted_root(&root, dir, &err), synced;
+	int opened = open_trusted_root(&root, dir, false, &err), synced;
 
 	for (size_t i = 0; i < count; i++)
 		commits[i].lock_fd = -ENOENT;
@@ -862,7 +879,7 @@ static int roll_back(struct root *root, const char *id, struct err *err)
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
 	struct root root;
-	int r = open_trusted_root(&root, s->dir, err);
+	int r = open_trusted_root(&root, s->dir, false, err);
 	int fd = r < 0 ? r : lock_list(&root, s->id, err);
 
 	r = fd < 0 ? fd : roll_back(&root, s->id, err);
@@ -871,10 +888,10 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }
 
-int file_stage_open_lists(const char *dir, struct err *err)
+int file_stage_open_lists(const char *dir, bool may_create, struct err *err)
 {
 	struct root root;
-	int r = open_trusted_root(&root, dir, err);
+	int r = open_trusted_root(&root, dir, may_create, err);
 
 	if (r == 0) {
 		r = root.lists_fd;

@@ -13,6 +13,9 @@
  *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
  *	SUBDIR/.tpc-HASH.new	the staged contents of that file, or a directory (file_mkdir.h)
  *
+ * DIR/.tpc is permanent and excludes other users, so only a call that must record something, such
+ * as a prepare, creates it.
+ *
  * All functions may block. They may run concurrently in several threads; operations on one
  * branch wait for each other.
  */
@@ -41,8 +44,8 @@ struct file_stage {
 };
 
 /*
- * Resolve the participant's address to the absolute path that the other functions take as `dir`,
- * and create DIR/.tpc if possible. Return 0 or a negative errno.
+ * Resolve the participant's address to the absolute path that the other functions take as `dir`.
+ * Return 0 or a negative errno.
  */
 int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
 	__attribute__((warn_unused_result));
@@ -90,9 +93,10 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 
 /*
  * Open DIR/.tpc, and check that no other user can write to it. Return a descriptor or a negative
- * errno.
+ * errno, which is -ENOENT if it is missing and either may not or cannot be created.
  */
-int file_stage_open_lists(const char *dir, struct err *err) __attribute__((warn_unused_result));
+int file_stage_open_lists(const char *dir, bool may_create, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Return 1 if the branch is prepared or partly committed, 0 if not, or a negative errno. */
 int file_stage_is_prepared(int lists_fd, const char *id) __attribute__((warn_unused_result));
