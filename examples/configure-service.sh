@@ -1,14 +1,17 @@
 #!/bin/sh
 # Keep a service's configuration file in sync with a key in the store.
 #
-#	configure-service.sh KEY FILE CHECK RELOAD	with the store in HOLDFAST_STORE
-#	configure-service.sh web/nginx.conf /etc/nginx/nginx.conf \
+#	configure-service.sh KEY DIR NAME CHECK RELOAD	with the store in HOLDFAST_STORE
+#	configure-service.sh web/nginx.conf /etc/nginx nginx.conf \
 #		'nginx -t -c "$PWD/nginx.conf"' 'nginx -s reload'
 #
+# NAME is the file's path within DIR. DIR gets a permanent subdirectory .tpc, so choose it above any
+# directory that the service reads whole, as in `/etc/prometheus rules/a.yml`.
+#
 # At startup, after each change and after a restore of the store:
-#  1. The command CHECK runs in a copy of FILE's directory that has the new file. It must read the
-#     file from its working directory, because FILE itself may still be the old version.
-#  2. If CHECK succeeds, tpc-coord replaces FILE and keeps its owner and mode. Unlike cp, it is not
+#  1. The command CHECK runs in a copy of DIR that has the new file. It must read the file from its
+#     working directory, because DIR/NAME itself may still be the old version.
+#  2. If CHECK succeeds, tpc-coord replaces NAME and keeps its owner and mode. Unlike cp, it is not
 #     redirected by links that the service's user has planted.
 #  3. The command RELOAD runs.
 #
@@ -16,14 +19,14 @@
 # `paxosctl put KEY - <nginx.conf`.
 set -eu
 
-if [ $# -ne 4 ]; then
-	echo "usage: ${0##*/} KEY FILE CHECK RELOAD" >&2
+if [ $# -ne 5 ]; then
+	echo "usage: ${0##*/} KEY DIR NAME CHECK RELOAD" >&2
 	exit 64
 fi
 
-directory=$(realpath -s -- "$(dirname -- "$2")")
-name=$(basename -- "$2" | sed 's/[\\ ]/\\&/g')
-export CHECK="$3" RELOAD="$4" PLAN="service file:$directory
+directory=$(realpath -s -- "$2")
+name=$(printf '%s\n' "$3" | sed 's/[\\ ]/\\&/g')
+export CHECK="$4" RELOAD="$5" PLAN="service file:$directory
 	put $name value
 	validate sh -c \"\$CHECK\""
 # shellcheck disable=SC2016 # expanded by the command's shell

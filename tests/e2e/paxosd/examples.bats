@@ -143,7 +143,7 @@ assert_no_temporary_files()
 	assert_no_temporary_files
 }
 
-# configure FILE CHECK RELOAD: follow the key "conf", with a decision log of the test's own.
+# configure DIR NAME CHECK RELOAD: follow the key "conf", with a decision log of the test's own.
 configure()
 {
 	mkdir bin
@@ -155,17 +155,18 @@ configure()
 }
 
 @test "examples: configure-service.sh applies each configuration, except a bad one" {
-	mkdir 'my app'
+	mkdir -p 'my app/d'
 	paxosctl put conf 'workers = 4'
-	configure 'my app/a b' 'grep -qx "workers = [0-9]*" "a b"' 'cat "my app/a b"'
+	configure 'my app' 'd/a b' 'grep -qx "workers = [0-9]*" "d/a b"' 'cat "my app/d/a b"'
 	wait_until 60 grep -q 'workers = 4' log
 	paxosctl put conf 'workers = many'
 	wait_until 60 grep -q aborted errors
-	assert_file_is 'my app/a b' 'workers = 4'
+	assert_file_is 'my app/d/a b' 'workers = 4'
 	paxosctl del conf
 	paxosctl put conf 'workers = 8'
 	wait_until 60 grep -q 'workers = 8' log
 	assert_file_is log $'workers = 4\nworkers = 8'
+	[ "$(ls -A 'my app/d')" = 'a b' ]
 	wait_until 60 assert_no_temporary_files
 }
 
@@ -177,7 +178,7 @@ configure()
 	ln -s ../secret app/conf.new
 	chown -hR 12345 app
 	paxosctl put conf first
-	configure app/conf 'cat conf' 'cat app/conf'
+	configure app conf 'cat conf' 'cat app/conf'
 	wait_until 60 sh -c 'grep -q first log secret'
 	[ "$(stat -c %u:%a secret app/conf)" = $'0:600\n12345:640' ]
 	mv app/conf.new app/conf
