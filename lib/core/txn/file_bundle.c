@@ -30,6 +30,8 @@ static void write_change(struct wire_writer *w, const struct file_change *c)
 	}
 	if (c->kind == FILE_LINK)
 		wire_put_bytes(w, span_str(c->source));
+	if (c->kind == FILE_DELETE)
+		wire_put_bool(w, c->is_missing_ok);
 }
 
 int file_bundle_write(const struct file_bundle *bundle, struct buf *out)
@@ -82,6 +84,8 @@ static void read_change(struct wire *w, struct arena *arena, struct file_change 
 	}
 	if (c->kind == FILE_LINK)
 		c->source = read_text(w, FILE_NAME_BYTES, arena);
+	if (c->kind == FILE_DELETE)
+		c->is_missing_ok = wire_bool(w);
 	if (c->source_mode > 0777)
 		wire_fail(w);
 }

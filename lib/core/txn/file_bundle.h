@@ -8,6 +8,7 @@
  *		u8 kind, bytes name, bool has_mode, u32 mode, bytes owner (empty: none)
  *		for a put: u32 mode of the source, bytes contents
  *		for a link: bytes target
+ *		for a delete: bool is_missing_ok
  *	u64 XXH64 of all preceding bytes
  *
  * The format cannot express a source path or a command. This module does no I/O.

@@ -103,7 +103,7 @@ const char *file_change_check(const struct file_change *c)
 	    (c->source != NULL && strlen(c->source) > FILE_NAME_BYTES))
 		return "the path is too long";
 	if ((c->has_mode || c->owner != NULL) && c->kind != FILE_PUT && c->kind != FILE_MKDIR)
-		return "only put and mkdir have options";
+		return "only put and mkdir take mode= and owner=";
 	if (c->owner != NULL && !is_valid_owner(c->owner))
 		return "expected owner=USER, owner=USER:GROUP or owner=:GROUP";
 	return c->has_mode ? check_mode(c) : NULL;
@@ -130,6 +130,13 @@ static const char *read_option(const char *word, struct file_change *c)
 {
 	size_t digits = 0;
 
+	if (c->kind == FILE_DELETE) {
+		if (strcmp(word, "missing=ok") != 0 || c->is_missing_ok)
+			return "expected delete NAME [missing=ok]; "
+			       "write a space in a name as \"\\ \"";
+		c->is_missing_ok = true;
+		return NULL;
+	}
 	if (span_starts(span_str(word), SPAN_LITERAL("owner=")) && c->owner == NULL) {
 		c->owner = word + strlen("owner=");
 		return NULL;
@@ -156,7 +163,7 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 		bool has_options;
 	} verbs[] = { { "put", FILE_PUT, 3, true },
 		      { "mkdir", FILE_MKDIR, 2, true },
-		      { "delete", FILE_DELETE, 2, false },
+		      { "delete", FILE_DELETE, 2, true },
 		      { "link", FILE_LINK, 3, false } };
 	const char *words[WORDS_MAX] = { NULL }, *fault = NULL;
 	size_t count = 0;

@@ -3,7 +3,7 @@
  *
  *	put NAME SOURCE [OPTION...]	create or replace NAME with the contents of SOURCE
  *	mkdir NAME [OPTION...]		create the directory NAME unless it exists
- *	delete NAME			delete NAME
+ *	delete NAME [missing=ok]	delete NAME, which by default must exist
  *	link NAME TARGET		make NAME a symbolic link
  *	validate COMMAND		check the result; COMMAND is the rest of the line, verbatim
  *	validate-trusted COMMAND	the same, whichever files COMMAND opens
@@ -45,6 +45,7 @@ struct file_change {
 	enum file_change_kind kind;
 	const char *name; /* has no empty or "." component */
 	const char *source; /* source path or link target; otherwise NULL */
+	bool is_missing_ok; /* a delete succeeds even if the file does not exist */
 	bool has_mode;
 	uint32_t mode;
 	const char *owner; /* the value of owner=, or NULL */

@@ -96,6 +96,24 @@ needs_second_user()
 	assert_file_is app/a/b/f new
 }
 
+@test "tpc-coord: a plan with delete missing=ok can be deployed again" {
+	touch app/gone
+	for _ in 1 2; do
+		change 'delete gone missing=ok' 'mkdir d' 'delete d/gone missing=ok'
+		assert_status 0
+		assert_stderr_is ''
+		[ "$(shown)" = $'conf 644 \nd 755 \nold' ]
+	done
+	refused 'add missing=ok' 'delete gone'
+	refused 'add missing=ok' 'mkdir n' 'delete n/gone'
+	refused 'no such file' 'delete typo/gone missing=ok'
+	refused 'is a directory' 'delete d missing=ok'
+	refused 'appears twice' 'delete gone missing=ok' 'put gone source'
+	refused 'appears twice' 'mkdir n' 'put n/f source' 'delete n/f missing=ok'
+	refused 'expected delete NAME [missing=ok]' 'delete conf missing=no'
+	refused 'expected at most one mode=' 'put conf source missing=ok'
+}
+
 @test "tpc-coord: owner= sets the owner, also in a sticky directory" {
 	needs_second_user
 	chmod 1777 app

@@ -185,6 +185,17 @@ roll_out()
 	[ "$(ls -A b/rules)" = a.yml ]
 }
 
+@test "tpc-coord: delete missing=ok locks its name, and commits whether or not the file exists" {
+	capture 'delete conf missing=ok' 'delete never missing=ok' 'delete late missing=ok'
+	run -0 tpc-coord file-hook a prepare $ID <bundle
+	assert_output_is ''
+	[ "$(find a -type l -name '.tpc-*' | wc -l)" = 3 ]
+	mv a/conf a/late
+	run -0 tpc-coord file-hook a commit $ID
+	assert_output_is ''
+	[ "$(ls -A a)" = .tpc ]
+}
+
 @test "tpc-coord: file-hook deletes only old records" {
 	capture 'put conf source'
 	future=tpc.0123456789abcdef.1.1.99999999999.0.x

@@ -74,6 +74,14 @@ int file_check_target(int dir_fd, const char *name, struct err *err)
 	return check_attributes(&st, "file", err);
 }
 
+int file_check_missing(const struct file_change *c, struct err *err)
+{
+	if (c->is_missing_ok)
+		return 0;
+	return err_hint(err, err_set_errno(err, -ENOENT),
+			"if the file may already be gone, add missing=ok to its delete line");
+}
+
 /* Inode numbers are reused, so include the time of creation if the file system records it. */
 int file_check_identity(int dir_fd, const char *name, uint64_t *identity_out)
 {

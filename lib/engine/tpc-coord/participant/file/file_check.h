@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "core/txn/file_changes.h"
 
 /*
  * Check that a directory is not immutable, append-only or on a read-only file system. Call this
@@ -22,6 +23,10 @@ int file_check_directory(int dir_fd, struct err *err) __attribute__((warn_unused
  * exist, or another negative errno.
  */
 int file_check_target(int dir_fd, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Check a delete whose file does not exist. Return 0 if it has missing=ok, or else -ENOENT. */
+int file_check_missing(const struct file_change *c, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

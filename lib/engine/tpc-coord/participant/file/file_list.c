@@ -1,6 +1,6 @@
 /*
  * The format is a count, the kind, the name, the requested owner and the identity of each change,
- * and an XXH64 checksum.
+ * and an XXH64 checksum. A delete also records missing=ok.
  */
 #include "engine/tpc-coord/participant/file/file_list.h"
 
@@ -32,6 +32,8 @@ int file_list_write(int fd, const struct file_changes *changes)
 		wire_put_bool(&w, changes->items[i].has_uid);
 		wire_put_u32(&w, changes->items[i].uid);
 		wire_put_u64(&w, changes->items[i].identity);
+		if (changes->items[i].kind == FILE_DELETE)
+			wire_put_bool(&w, changes->items[i].is_missing_ok);
 	}
 	r = wire_end(&w);
 	if (r == 0) {
@@ -92,6 +94,8 @@ int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_ch
 		out->items[i].has_uid = wire_bool(&w);
 		out->items[i].uid = wire_u32(&w);
 		out->items[i].identity = wire_u64(&w);
+		if (out->items[i].kind == FILE_DELETE)
+			out->items[i].is_missing_ok = wire_bool(&w);
 	}
 	buf_release(&b);
 	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, ".tpc/%s: damaged", name) : 0;

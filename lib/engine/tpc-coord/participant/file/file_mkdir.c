@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/path.h"
+#include "engine/tpc-coord/participant/file/file_check.h"
 #include "engine/tpc-coord/participant/file/file_owner.h"
 #include "engine/tpc-coord/participant/file/file_tree.h"
 #include "os/directory.h"
@@ -86,7 +87,15 @@ static int create_entry(const struct file_copy *entry, struct err *err)
 	case FILE_DELETE:
 		break;
 	}
-	return err_set_errno(err, -ENOENT);
+	return file_check_missing(c, err);
+}
+
+static bool is_repeated(const struct file_changes *all, const struct file_change *c)
+{
+	for (size_t i = 0; i < all->count; i++)
+		if (&all->items[i] != c && strcmp(all->items[i].name, c->name) == 0)
+			return true;
+	return false;
 }
 
 /* Return the path of c relative to the directory `top`, or NULL if it is not below it. */
@@ -125,6 +134,8 @@ static int fill(int top_fd, const struct file_copy *top, const struct file_chang
 		entry.staged = path_name(path);
 		r = entry.dir_fd < 0 ? err_set_errno(err, entry.dir_fd) : create_entry(&entry, err);
 		(void)fd_close(entry.dir_fd); /* sync_below syncs it */
+		if (entry.change->kind == FILE_DELETE && is_repeated(all, entry.change))
+			r = -EEXIST; /* a delete creates no entry that could collide */
 		if (r == -EEXIST)
 			err_set(err, r, "the file appears twice in the work");
 		if (r < 0)

@@ -377,6 +377,8 @@ static int stage_change(const struct preparation *work, const struct change_path
 
 	if (c->kind == FILE_MKDIR && r != -ENOENT)
 		return err_set(err, -EBUSY, "created by another process"); /* so select again */
+	if (c->kind == FILE_DELETE && r == -ENOENT)
+		return file_check_missing(c, err);
 	if (c->kind == FILE_DELETE || (r < 0 && r != -ENOENT))
 		return r;
 	/* An existing entry was left by a crash or planted by another user, so never reuse it. */
@@ -687,7 +689,7 @@ static int rename_all(struct root *root, struct file_commit *commit)
 			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
 		else
 			r = install(&p, c);
-		if (r == -ENOENT && !commit->is_first)
+		if (r == -ENOENT && (!commit->is_first || c->is_missing_ok))
 			r = check_applied(&p, c);
 		if (r < 0 && r != -ENOENT)
 			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
