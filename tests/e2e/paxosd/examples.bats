@@ -183,7 +183,7 @@ configure()
 	[ "$(stat -c %u:%a secret app/conf)" = $'0:600\n12345:640' ]
 	mv app/conf.new app/conf
 	paxosctl put conf second
-	wait_until 60 grep -q second log
+	wait_until 60 grep -q 'is a symbolic link' errors
 	assert_file_is secret secret
 }
 

@@ -311,6 +311,21 @@ needs_second_user()
 	run -1 getfattr -n security.capability app/conf
 }
 
+@test "tpc-coord: put needs mode= to replace a link with a file that more users can read" {
+	ln -s conf app/link
+	for mode in 640 600; do
+		chmod $mode app/conf
+		refused 'add mode=' 'put link source'
+		refused 'add mode=' "put link source owner=$(id -u)"
+	done
+	ln -s conf app/private
+	ln -s nowhere app/dangling
+	install -m 600 source secret
+	change 'put link source mode=640' 'put private secret' 'put dangling source'
+	assert_status 0
+	[ "$(shown)" = $'conf 600 \ndangling 644 \nlink 640 \nprivate 600 \nold' ]
+}
+
 @test "tpc-coord: put warns that it replaces a symbolic link, and does not follow it" {
 	ln -s conf app/link
 	change 'put link source'

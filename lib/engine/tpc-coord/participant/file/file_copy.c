@@ -60,15 +60,44 @@ static bool adds_readers(const struct stat *source, const struct stat *target)
 	return geteuid() == 0 && target->st_uid != 0 && target->st_uid != source->st_uid;
 }
 
-/* The source's group bits are valid only for the same group, and only without an ACL. */
-static int set_new_mode(int to, const struct stat *source, struct err *err)
+/*
+ * Return whether the target is a link to a file that has fewer readers than `copy`. Another user
+ * may have planted the link, so its file can cause a refusal, but never supplies permissions.
+ */
+static bool exposes_linked_file(const struct file_copy *c, const struct stat *copy)
 {
-	mode_t mode = source->st_mode & 0777;
-	struct stat copy;
+	struct stat linked;
 
-	if (fd_stat(to, &copy) < 0 || copy.st_gid != source->st_gid || permissions_has_acl(to))
-		mode = permissions_limit_group(mode);
-	return fchmod(to, mode) < 0 ? err_set_errno(err, -errno) : 0;
+	if (c->target == NULL)
+		return false;
+	if (fstatat(c->dir_fd, c->target, &linked, 0) < 0) {
+		if (errno == ENOENT || errno == ENOTDIR || errno == ELOOP)
+			return false;
+		linked = (struct stat){ .st_mode = S_IFREG }; /* assume that it is private */
+	}
+	linked.st_uid = copy->st_uid; /* mode= would not change the owner */
+	return S_ISREG(linked.st_mode) && adds_readers(&linked, copy);
+}
+
+/* The source's group bits are valid only for the same group, and only without an ACL. */
+static int set_new_mode(const struct file_copy *c, int to, const struct stat *source,
+			struct err *err)
+{
+	struct stat copy;
+	int r = fd_stat(to, &copy);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	copy.st_mode = source->st_mode & 0777;
+	if (copy.st_gid != source->st_gid || permissions_has_acl(to))
+		copy.st_mode = permissions_limit_group(copy.st_mode);
+	if (exposes_linked_file(c, &copy))
+		return err_hint(err,
+				err_set(err, -EACCES,
+					"is a symbolic link to a file with fewer readers "
+					"than its replacement"),
+				"add mode= to replace the link, or name the file itself");
+	return fchmod(to, copy.st_mode) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
 /* Replace the parts of a file's status that the options of the change specify. */
@@ -115,15 +144,14 @@ static int set_merged(const struct file_copy *c, int to, const struct stat *want
 					   err);
 }
 
-static int set_new(const struct file_change *change, int to, const struct stat *source,
-		   struct err *err)
+static int set_new(const struct file_copy *c, int to, const struct stat *source, struct err *err)
 {
-	int r = file_owner_set(to, change, err);
+	int r = file_owner_set(to, c->change, err);
 
 	if (r < 0)
 		return r;
-	return change->has_mode ? file_owner_set_mode(to, change->mode, err)
-				: set_new_mode(to, source, err);
+	return c->change->has_mode ? file_owner_set_mode(to, c->change->mode, err)
+				   : set_new_mode(c, to, source, err);
 }
 
 static int set_permissions(const struct file_copy *c, int to, struct stat *source, struct err *err)
@@ -135,10 +163,14 @@ static int set_permissions(const struct file_copy *c, int to, struct stat *sourc
 	apply_options(c->change, source); /* the readers that the options name are intended */
 	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0)
 		old.st_mode = 0;
-	if (S_ISLNK(old.st_mode))
-		log_warning("%s: replacing a symbolic link with a regular file", c->change->name);
-	if (!S_ISREG(old.st_mode))
-		return set_new(c->change, to, source, err);
+	if (!S_ISREG(old.st_mode)) {
+		int r = set_new(c, to, source, err);
+
+		if (r == 0 && S_ISLNK(old.st_mode))
+			log_warning("%s: replacing a symbolic link with a regular file",
+				    c->change->name);
+		return r;
+	}
 	if (permissions_copy_attributes(to, c->dir_fd, c->target, &old, &lost) < 0)
 		log_warning_cause(&lost, "%s", c->change->name);
 	wanted = old;

@@ -43,7 +43,8 @@ struct file_copy {
  * -ECANCELED  the copy was canceled
  * -EACCES     the target's permissions are unsafe to inherit: other users can write to the
  *             directory, and the target is readable by more users than the source or may have been
- *             planted (see permissions_inherit)
+ *             planted (see permissions_inherit); or the change has no mode, and the target is a
+ *             link to a file that has fewer readers than the copy would have
  *
  * After a failure, the caller removes `staged`.
  */
