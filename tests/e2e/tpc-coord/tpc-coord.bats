@@ -332,6 +332,31 @@ plan()
 	[ "$(ls state)" = pid ]
 }
 
+@test "tpc-coord: an abort at the deadline names the participants that had not answered" {
+	cat >odd <<-'END'
+		#!/bin/sh
+		case $2:$1 in
+		"$VERB:quick") echo $$ >"$VERB.quick" ;;
+		"$VERB":*) : >"$VERB.$1"; exec tail -f /dev/null ;;
+		esac
+		shift
+		exec ./hook "$@"
+	END
+	chmod +x odd
+	plan one 'exec:./odd one' x quick 'exec:./odd quick' x two 'exec:./odd two' x
+	only_quick_has_answered()
+	{
+		[ -e "$VERB.one" ] && [ -e "$VERB.two" ] && [ ! -e "/proc/$(cat "$VERB.quick")" ]
+	}
+	for VERB in list prepare; do
+		export VERB
+		touch_when "$VERB.hung" only_quick_has_answered
+		hold_clock_until "$VERB.hung" run_tool tpc-coord run --log "$VERB.log" -t 0.3 plan
+		assert_status 124
+		assert_stderr_has $'the deadline has passed; no answer from one, two\n'
+	done
+}
+
 @test "tpc-coord: an unknown participant type is a plan error with a line number" {
 	plan one exec:./hook hello two mail:root world
 	run_tool tpc-coord run --log log plan

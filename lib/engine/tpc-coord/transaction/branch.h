@@ -57,6 +57,7 @@ struct branch {
 	struct txn_parameters parameters; /* borrowed until the next call has been answered */
 	bool joins_previous; /* see txn_join */
 	bool is_new; /* the participant is not in the log yet */
+	bool is_probing; /* the participant has not answered the probe that precedes all calls */
 	/* private */
 	char *server, *evidence; /* as in participant.h; NULL if unknown */
 	size_t work_sent;

@@ -19,6 +19,7 @@
 
 enum {
 	ADDRESS_CHECK_MS = 1000, /* for all participants of a plan together */
+	UNANSWERED_BYTES = 512, /* an abort reason counts the names that do not fit in this */
 	CLOCK_SKEW_MS = 10000 /* other hosts wait this long after the timeout before taking over */
 };
 
@@ -50,16 +51,48 @@ const char *const transaction_outcome_names[] = { "open",  "committed", "aborted
 static void advance(struct transaction *t);
 static void probe_more(struct transaction *t);
 
+/* A participant may notice the deadline a moment before this process. */
+static bool is_at_deadline(const struct transaction *t)
+{
+	return !t->recorder.is_restored && loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
+}
+
+/* Append the participants that have not answered a call or a probe to an abort reason. */
+static void add_unanswered(const struct transaction *t, struct buf *reason)
+{
+	size_t start = reason->size;
+	unsigned omitted = 0;
+
+	for (uint32_t i = 0; i < t->count; i++) {
+		const struct branch *b = &t->branches[i];
+
+		if (!b->is_probing && !branch_is_busy(b))
+			continue;
+		if (reason->size - start + strlen(b->name) > UNANSWERED_BYTES)
+			omitted++;
+		else
+			buf_addf(reason, "%s%s", reason->size == start ? "; no answer from " : ", ",
+				 b->name);
+	}
+	if (omitted > 0)
+		buf_addf(reason, " and %u more", omitted);
+}
+
 /* Set the abort reason unless there already is one. `who` may be NULL. */
 static void set_abort_reason(struct transaction *t, const char *who, const char *why,
 			     const char *hint)
 {
+	struct buf reason = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	struct err err; /* truncates a long reason */
 
 	if (t->why != NULL)
 		return;
 	(void)err_set(&err, 0, "%s%s%s", who == NULL ? "" : who, who == NULL ? "" : ": ", why);
-	t->why = mem_copy(err.text, strlen(err.text));
+	buf_add_str(&reason, err.text);
+	if (is_at_deadline(t))
+		add_unanswered(t, &reason);
+	t->why = mem_copy(reason.data, reason.size);
+	buf_release(&reason);
 	t->hint = txn_failure_copy_text(&t->failure_texts, hint);
 }
 
@@ -141,9 +174,7 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 
 		keep_failure(t, b, &plain);
 		set_abort_reason(t, b->name, plain.message, a->hint);
-		/* The participant may notice the deadline a moment before this process. */
-		t->recorder.is_late |= !t->recorder.is_restored &&
-				       loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
+		t->recorder.is_late |= is_at_deadline(t);
 	}
 	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
 		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
@@ -328,6 +359,7 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 	struct branch *b = arg;
 	struct transaction *t = b->config.arg;
 
+	b->is_probing = false;
 	if (answer != TXN_DONE) {
 		const struct participant_report failure = {
 			.kind = PARTICIPANT_FAILURE,
@@ -358,6 +390,7 @@ static void probe_more(struct transaction *t)
 		b->is_new = !pooled_participant_is_logged(b->participant, t->coordinator.log);
 		if (t->recorder.store != NULL || !pooled_participant_is_checked(b->participant)) {
 			t->probing_count++;
+			b->is_probing = true;
 			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
 						  b);
 		}
