@@ -226,6 +226,11 @@ void child_task_signal(const struct child_task *t, int number)
 	child_signal(&t->child, number);
 }
 
+const struct descendant_tree *child_task_survivors(const struct child_task *t)
+{
+	return &t->child.tree;
+}
+
 struct child_loop *child_loop_new(struct loop *loop)
 {
 	struct child_loop *l = mem_zalloc(1, sizeof(*l));

@@ -32,12 +32,20 @@ enum {
 	RESERVED_FDS = 32 /* for the journal, hooks and name lookups */
 };
 
+/* A process of a terminated check that SIGKILL has not ended, as happens on a hung disk. */
+struct probe_survivor {
+	struct probe_survivor *next, **prev_next;
+	char *command;
+	struct descendant process;
+};
+
 struct probe_runner {
 	struct loop *loop;
 	struct resolver *resolver;
 	struct child_loop *children; /* created on first use */
 	struct http_loop *http; /* likewise */
 	struct probe *checks;
+	struct probe_survivor *survivors;
 	struct loop_timer *tick;
 	uint64_t tick_ms; /* when the tick is due; UINT64_MAX while no check runs */
 	uint64_t stalled_ms; /* the total of all stalls before tick_ms */
@@ -59,7 +67,7 @@ struct probe {
 	uint64_t start_us, start_stalled_ms;
 	struct probe_chain *chain; /* or NULL */
 	struct child_task *task; /* or NULL */
-	int error; /* why the command could not be started */
+	struct probe_result unstarted; /* why the command was not started */
 	struct buf output;
 	struct probe_result held; /* a failure that waits for the canary */
 	uint64_t held_us; /* when it began to wait, or 0 */
@@ -273,11 +281,56 @@ static void on_end(void *arg)
 		probe_chain_finish(p->chain, &result);
 		p->chain = NULL;
 	} else {
-		set_unchecked(&result);
-		(void)err_set_errno(&result.detail, p->error);
-		(void)err_wrap(&result.detail, 0, "cannot start the command");
+		result = p->unstarted;
 	}
 	finish(p, &result);
+}
+
+/* --- Survivors. */
+
+static void add_survivors(const struct probe *p)
+{
+	const struct descendant_tree *tree = child_task_survivors(p->task);
+
+	for (size_t i = 0; i < tree->count; i++) {
+		struct probe_survivor *s = mem_zalloc(1, sizeof(*s));
+
+		s->command = mem_copy(p->spec->command, strlen(p->spec->command));
+		s->process = tree->items[i];
+		LIST_PUSH(&p->runner->survivors, s);
+	}
+}
+
+static void free_survivor(struct probe_survivor *s)
+{
+	LIST_UNLINK(s);
+	mem_free(s->command);
+	mem_free(s);
+}
+
+/* Return whether the check's command has a survivor, and if so, store a failure that names it. */
+static bool report_survivor(const struct probe *p, struct probe_result *result)
+{
+	char name[DESCENDANTS_TEXT_BYTES];
+	struct probe_survivor *next;
+
+	for (struct probe_survivor *s = p->runner->survivors; s != NULL; s = next) {
+		next = s->next;
+		if (strcmp(s->command, p->spec->command) != 0)
+			continue;
+		if (descendants_start_time((pid_t)s->process.pid) != s->process.started) {
+			free_survivor(s);
+			continue;
+		}
+		descendants_describe(&s->process, 1, name);
+		*result = (struct probe_result){ .outcome = PROBE_FAILED,
+						 .cause.kind = CAUSE_NO_RESPONSE };
+		(void)err_set(&result->detail, 0,
+			      "%s has timed out and cannot be killed; checks resume when it exits",
+			      name);
+		return true;
+	}
+	return false;
 }
 
 /* --- Commands. */
@@ -300,6 +353,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 	struct span words = buf_span(&p->output);
 	char time[NUM_TEXT_BYTES];
 
+	add_survivors(p);
 	p->task = NULL;
 	if (p->on_done == NULL) {
 		free_check(p);
@@ -312,6 +366,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 		result.cause.kind = CAUSE_NO_RESPONSE;
 		(void)err_set(&result.detail, 0, "no response within %s",
 			      num_duration_text(p->spec->timeout_ms, time));
+		(void)report_survivor(p, &result); /* without one, the detail stays */
 	} else if (words.len == 0) {
 		(void)err_set(&result.detail, 0, "exit status %u", end->code);
 	} else {
@@ -326,7 +381,8 @@ static void on_command_end(void *arg, const struct child_result *end)
 	finish(p, &result);
 }
 
-static void start_command(struct probe *p)
+/* Start the command, or fill p->unstarted and return false. */
+static bool start_command(struct probe *p)
 {
 	struct probe_runner *r = p->runner;
 	struct child_config command = { .shell = p->spec->command,
@@ -337,15 +393,22 @@ static void start_command(struct probe *p)
 	struct child_callbacks calls = { .on_output = on_output,
 					 .on_end = on_command_end,
 					 .arg = p };
+	int error;
 
+	if (report_survivor(p, &p->unstarted))
+		return false;
 	if (r->children == NULL)
 		r->children = child_loop_new(r->loop);
 	buf_reset(&p->output);
-	p->error = trust_check_command(command.shell, NULL, NULL);
-	if (p->error == 0)
-		p->error = child_loop_start(r->children, &command, &calls, &p->task);
-	if (p->error < 0)
-		loop_timer_set(p->timer, loop_now_ms(r->loop));
+	error = trust_check_command(command.shell, NULL, NULL);
+	if (error == 0)
+		error = child_loop_start(r->children, &command, &calls, &p->task);
+	if (error < 0) {
+		set_unchecked(&p->unstarted);
+		(void)err_set_errno(&p->unstarted.detail, error);
+		(void)err_wrap(&p->unstarted.detail, 0, "cannot start the command");
+	}
+	return error == 0;
 }
 
 /* --- Starting. */
@@ -370,7 +433,8 @@ static void start_try(struct probe *p)
 	p->start_us = clock_now_us();
 	p->start_stalled_ms = stalled_ms(r);
 	if (p->spec->command != NULL) {
-		start_command(p);
+		if (!start_command(p))
+			loop_timer_set(p->timer, loop_now_ms(r->loop));
 		return;
 	}
 	if (r->http == NULL && p->spec->url.scheme != URL_TCP && p->spec->url.scheme != URL_ICMP &&
@@ -409,6 +473,8 @@ void probe_runner_free(struct probe_runner *r)
 	child_loop_free(r->children);
 	while (r->checks != NULL)
 		free_check(r->checks);
+	while (r->survivors != NULL)
+		free_survivor(r->survivors);
 	resolver_free(r->resolver);
 	http_loop_free(r->http);
 	loop_timer_free(r->tick);

@@ -36,6 +36,9 @@ void probe_runner_free(struct probe_runner *r);
  * handle is valid until then.
  *
  * A check that fails while this process is stalled is repeated, because the stall may be the cause.
+ *
+ * While a process of a timed-out or cancelled check survives SIGKILL, the runner does not start the
+ * same command again, for any spec: the check fails with CAUSE_NO_RESPONSE and names the process.
  */
 struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe_fn *on_done,
 			  void *arg);
