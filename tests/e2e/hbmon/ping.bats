@@ -58,7 +58,18 @@ has_running()
 	responds 405 -X DELETE "$url"
 }
 
-@test "hbmon: a ping with an unknown parameter is refused, because it may mean a failure" {
+@test "hbmon: a failure is recorded whatever its query contains" {
+	start
+	responds 200 "$url/start?host=a"
+	responds 200 "$url/log?msg=half"
+	responds 200 "$url/fail?msg=disk+full"
+	wait_until 60 has backup down exit:1
+	responds 200 "$url/3?rid=&msg=disk+full"
+	responds 400 "$url/0?msg=disk+full"
+	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:3 ]
+}
+
+@test "hbmon: a success with an unknown parameter is refused, because it may mean a failure" {
 	local query
 
 	start

@@ -52,11 +52,14 @@ int ping_url_parse(struct span path, struct span query, struct ping_url *out)
 	while (span_cut(&query, '&', &parameter)) {
 		if (parameter.len == 0 || span_starts(parameter, SPAN_LITERAL("create=")))
 			continue;
-		if (!span_starts(parameter, rid))
-			return -ENOTSUP;
-		url.run_id = span_from(parameter, rid.len);
-		if (!ping_url_is_token(url.run_id))
+		if (!span_starts(parameter, rid)) {
+			if (url.action == PING_END && url.status == 0)
+				return -ENOTSUP;
+		} else if (ping_url_is_token(span_from(parameter, rid.len))) {
+			url.run_id = span_from(parameter, rid.len);
+		} else if (url.status == 0) {
 			return -EINVAL;
+		}
 	}
 	*out = url;
 	return 0;

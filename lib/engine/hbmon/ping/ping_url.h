@@ -35,7 +35,8 @@ bool ping_url_is_token(struct span text);
 /*
  * Parse the path and the query of a request. The parameter "create" of healthchecks is ignored.
  * Return 0, -ENOENT for a path outside the scheme, -ERANGE for an exit status above 255, -EINVAL
- * for an invalid rid, or -ENOTSUP for any other parameter, because it may report a failure.
+ * for an invalid rid, or -ENOTSUP for a success with any other parameter, which may mean a failure.
+ * A failure is never refused for its query, because the job would stay up.
  */
 int ping_url_parse(struct span path, struct span query, struct ping_url *out)
 	__attribute__((warn_unused_result));
