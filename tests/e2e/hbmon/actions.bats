@@ -312,6 +312,18 @@ ended_with()
 	wait_until 60 grep -qx resolved alerts
 }
 
+# bats test_tags=slow
+@test "hbmon: a hook that keeps asking for a retry raises an alert until it succeeds" {
+	printf '%s\n' '[receiver ops]' 'type = command' \
+		'command = { echo "$HBMON_STATUS"; cat; } >>alerts' >hbmon.conf
+	add_job a
+	watch --name mon --config hbmon.conf --hook-timeout 650ms --hook 'test -e works || exit 75'
+	wait_until 60 grep -qs 'its hook for a failed (exit:75)' alerts
+	touch works
+	wait_until 60 has a hook exit:0
+	wait_until 60 grep -qx resolved alerts
+}
+
 @test "hbmon: a hook's timeout degrades the monitor until a reload, or its subject is forgotten" {
 	watch --name mon --flap-half-life 0 --hook-timeout 100ms --hook 'exec tail -f /dev/null'
 	send a

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/exit.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "collections/tree.h"
 #include "engine/hbmon/event/subject_table.h"
 #include "os/clock.h"
@@ -16,7 +17,8 @@
 
 enum {
 	BACKOFF_MS = 1000, /* before the second attempt; doubles with each further one */
-	BACKOFF_MS_MAX = 300000
+	BACKOFF_MS_MAX = 300000,
+	QUIET_MS_MAX = 300000 /* of retries that do not count as a failure, even within block_ms */
 };
 
 struct action_entry {
@@ -29,7 +31,7 @@ struct action_queue {
 	struct loop_timer *timer; /* runs start_next */
 	struct tree slots; /* subject key -> struct action_slot */
 	struct fifo ready;
-	struct fifo failed; /* slots whose last action failed permanently, oldest first */
+	struct fifo failed; /* slots whose last action counts as failed, oldest first */
 	size_t count, running, completing;
 	bool is_full; /* the overflow has been logged */
 };
@@ -118,7 +120,7 @@ static void count_attempt(const struct action_slot *a, struct event_cause cause)
 }
 
 /*
- * Record the final result of an action. A failure degrades the monitor's own subject, which has no
+ * Record the result of an action. A failure degrades the monitor's own subject, which has no
  * address. The actions of that subject are ignored, so that a failure cannot sustain itself.
  */
 static void record_outcome(struct action_slot *a, struct event_cause cause)
@@ -155,7 +157,8 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		s->config.stats->dropped++;
 		will_retry = false;
 	}
-	if (!will_retry && !(wants_retry && is_outdated(a)))
+	if (!wants_retry || (!will_retry && !is_outdated(a)) ||
+	    now_ms - a->failing_since_ms >= num_min(s->config.policy.block_ms, QUIET_MS_MAX))
 		record_outcome(a, cause);
 	post_result(a, cause, output, !will_retry);
 	s->running--;

@@ -5,6 +5,7 @@
  *
  * An attempt that exits with EXIT_UNAVAILABLE or EXIT_RETRY is retried with exponential backoff. A
  * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
+ * After that time, or at most five minutes, the action counts as failed while its retries continue.
  *
  * No attempt starts while a subject is in maintenance; its actions stay queued.
  *
@@ -36,7 +37,7 @@ struct action_slot {
 	struct loop_timer *retry_timer; /* NULL unless a retry is scheduled */
 	struct action_queue *owner;
 	struct fifo_link ready_link;
-	struct fifo_link failed_link; /* linked if the last action failed permanently */
+	struct fifo_link failed_link; /* linked if the last action counts as failed */
 	struct event_cause failure; /* of that action */
 	char *name;
 	enum subject_type type;
@@ -89,7 +90,7 @@ void action_queue_free(struct action_queue *s);
 
 /*
  * Replace the policy, and start the scheduled retries now, because a new configuration may have
- * removed the cause of their failure. Forget the permanent failures.
+ * removed the cause of their failure. Forget the recorded failures.
  */
 void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy);
 
@@ -109,7 +110,7 @@ bool action_queue_is_idle(const struct action_queue *s);
 size_t action_queue_pending_count(const struct action_queue *s);
 
 /*
- * Return the name of a subject whose last action has failed and will not be retried, and set
+ * Return the name of a subject whose last action has failed permanently or for too long, and set
  * *cause. Of several, return the most recent. Return NULL if there is none.
  */
 const char *action_queue_last_failure(const struct action_queue *s, struct event_cause *cause);

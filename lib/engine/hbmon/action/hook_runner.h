@@ -61,7 +61,7 @@ size_t hook_runner_pending_count(const struct hook_runner *h);
 /* Return whether the queue is idle; see action_queue_is_idle. */
 bool hook_runner_is_idle(const struct hook_runner *h);
 
-/* Return a subject whose hook has failed permanently, or NULL; see action_queue_last_failure. */
+/* Return a subject whose hook counts as failed, or NULL; see action_queue_last_failure. */
 const char *hook_runner_last_failure(const struct hook_runner *h, struct event_cause *cause);
 
 /* Write the length of the queue, and the results and durations of attempts. */

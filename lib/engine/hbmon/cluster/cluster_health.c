@@ -318,9 +318,8 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 			       text[0] != '\0' ? "; " : "", faults.canary_error);
 	if (faults.hook_subject != NULL)
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
-			       "%sits hook for %s failed (%s) and will not be retried",
-			       text[0] != '\0' ? "; " : "", faults.hook_subject,
-			       event_cause_text(faults.hook_cause, cause));
+			       "%sits hook for %s failed (%s)", text[0] != '\0' ? "; " : "",
+			       faults.hook_subject, event_cause_text(faults.hook_cause, cause));
 	if (strcmp(text, h->fault) == 0 &&
 	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
 		return;

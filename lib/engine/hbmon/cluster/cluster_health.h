@@ -37,7 +37,7 @@ struct cluster_health_faults {
 	const char *reload_error; /* NULL if there is none */
 	const char *canary_error; /* NULL or empty if there is none */
 	bool is_canary_unproven; /* it has not responded since this monitor started */
-	const char *hook_subject; /* a subject whose hook has failed permanently, or NULL */
+	const char *hook_subject; /* a subject whose hook counts as failed, or NULL */
 	struct event_cause hook_cause;
 };
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/hbmon/action/action_queue.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 struct world {
@@ -206,4 +207,29 @@ static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void 
 	for (uint64_t number = 101; number <= 107; number++)
 		assert_int_equal(end_next(&w), number == 107 ? LIMIT_HOOKS + 1 : number);
 	end(&w);
+}
+
+static void test_action_queue__five_minutes_of_retries_count_as_a_failure(void **state)
+{
+	struct event_cause cause;
+	struct world w;
+
+	(void)state;
+	fake_clock_start();
+	fake_clock_set_step_us(100);
+	begin(&w, false);
+	action_queue_set_policy(w.actions, &(struct action_policy){ .block_ms = UINT64_MAX });
+	announce(&w, "a", 1);
+	for (int minute = 0; minute <= 5; minute++) {
+		assert_null(action_queue_last_failure(w.actions, &cause));
+		while (w.running_count == 0)
+			(void)loop_run(w.loop);
+		(void)end_first(&w, true);
+		fake_clock_advance_ms(60000);
+	}
+	assert_non_null(action_queue_last_failure(w.actions, &cause));
+	assert_int_equal(end_next(&w), 1);
+	assert_null(action_queue_last_failure(w.actions, &cause));
+	end(&w);
+	fake_clock_end();
 }
