@@ -48,6 +48,12 @@ into_root()
 	assert_status 1
 }
 
+# A drop-in may set User= to an account that also runs a database. DynamicUser implies RemoveIPC.
+@test "units: stopping a service does not delete the shared memory of its user" {
+	run grep -rE '^(RemoveIPC|DynamicUser)=' "$HOLDFAST_SOURCE"/{contrib,examples}
+	assert_status 1
+}
+
 @test "units: no file name becomes an option of the scrub" {
 	into_root install
 	# shellcheck disable=SC2016 # the text of the unit
