@@ -1,16 +1,14 @@
 /*
- * An address is local if an interface has it. Trying to bind it would not tell, because hosts with
- * floating addresses often allow binding any address (net.ipv4.ip_nonlocal_bind).
+ * Recognizes this host's member by its data directory, its host name or its addresses.
  */
 #include "engine/paxosd/member/identity.h"
 
 #include <errno.h>
-#include <ifaddrs.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "net/interface.h"
 #include "replica/roster.h"
 #include "storage/data_directory.h"
 
@@ -68,27 +66,6 @@ static bool has_host_name(const struct cluster_member *member)
 
 /* --- Addresses. */
 
-static bool is_on_interface(const struct address *address)
-{
-	bool is_found = address_is_loopback(address);
-	struct ifaddrs *all;
-
-	if (is_found || getifaddrs(&all) < 0)
-		return is_found;
-	for (const struct ifaddrs *i = all; i != NULL && !is_found; i = i->ifa_next) {
-		int family = i->ifa_addr == NULL ? AF_UNSPEC : i->ifa_addr->sa_family;
-		struct address own = { .size = family == AF_INET ? sizeof(struct sockaddr_in)
-								 : sizeof(struct sockaddr_in6) };
-
-		if (family != AF_INET && family != AF_INET6)
-			continue;
-		memcpy(own.bytes, i->ifa_addr, own.size);
-		is_found = address_is_same_host(&own, address);
-	}
-	freeifaddrs(all);
-	return is_found;
-}
-
 static bool is_same_port(const struct address *a, const struct address *b)
 {
 	char a_text[ADDRESS_TEXT_BYTES], b_text[ADDRESS_TEXT_BYTES];
@@ -117,7 +94,7 @@ bool identity_is_local(const struct cluster_member *member, const char *listen_p
 	    (listen_peer != NULL && address_resolve(span_str(listen_peer), &listening, NULL) < 0))
 		return false;
 	for (uint32_t i = 0; i < peer.count; i++)
-		if (is_on_interface(&peer.all[i]) &&
+		if (interface_has_address(&peer.all[i]) &&
 		    (listen_peer == NULL || is_covered(&peer.all[i], &listening)))
 			return true;
 	return false;
