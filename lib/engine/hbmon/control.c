@@ -22,6 +22,7 @@
 #include "base/path.h"
 #include "client/open/options.h"
 #include "net/address.h"
+#include "net/interface.h"
 #include "net/unix_socket.h"
 #include "os/compat/linux.h"
 #include "os/fd.h"
@@ -210,6 +211,20 @@ static int ask(const struct control_target *target, const char *request, struct 
 		mem_free(path);
 	}
 	return r;
+}
+
+const char *control_validate_address(const char *address)
+{
+	struct address_list list = { .count = 0 };
+
+	if (!address_is_valid(span_str(address)))
+		return "invalid address; expected HOST:PORT";
+	if (address_resolve(span_str(address), &list, NULL) < 0)
+		return "cannot resolve the name; for a monitor on this host, use 127.0.0.1";
+	for (uint32_t i = 0; i < list.count; i++)
+		if (address_is_any(&list.all[i]) || interface_has_address(&list.all[i]))
+			return NULL;
+	return "not an address of this host; run the command on the monitor's host";
 }
 
 const char *control_target_name(const struct control_target *target)

@@ -54,11 +54,17 @@ struct control_target {
 	uint64_t work_ms; /* additional time to wait for the response */
 };
 
+/*
+ * Return the reason why address cannot name a monitor on this host, or NULL. This is a validator
+ * for struct opt, and blocks while it resolves a name.
+ */
+const char *control_validate_address(const char *address);
+
 /* clang-format off */
 #define CONTROL_OPTIONS(config) \
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS", \
-	  .offset = offsetof(config, monitor.address), \
-	  .help = "the monitor's address; only the port is used (default: 127.0.0.1:7788)" }, \
+	  .offset = offsetof(config, monitor.address), .validate = control_validate_address, \
+	  .help = "the address of a monitor on this host (default: 127.0.0.1:7788)" }, \
 	CONTROL_PATH_OPTION(config, monitor.path)
 /* clang-format on */
 

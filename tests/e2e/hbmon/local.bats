@@ -190,3 +190,25 @@ stop_with_stalled_disk()
 	kill -INT "$(cat sender.pid)"
 	wait_until 60 test -s signals
 }
+
+@test "hbmon: the local monitor does not answer for the address of another host" {
+	local other=203.0.113.77:${monitor#*:} request host
+
+	add_job backup
+	watch --config hbmon.conf
+	for request in status top test-alert {ack,forget}' backup' 'set backup maintenance=on'; do
+		# shellcheck disable=SC2086 # a list of words
+		run_tool hbmon $request -l "$other"
+		assert_status 64
+		assert_stderr_has 'not an address of this host'
+	done
+	for host in localhost 0.0.0.0 '*' '[::1]'; do
+		hbmon status -l "$host:${monitor#*:}" backup
+	done
+}
+
+@test "hbmon: status accepts the address of a network interface" {
+	unshare -n true 2>/dev/null || skip_denied namespaces
+	run -69 unshare -n sh -ec 'ip address add 192.0.2.1/32 dev lo
+		hbmon status -l 192.0.2.1:7788'
+}
