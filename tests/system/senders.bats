@@ -116,7 +116,7 @@ push_commit()
 @test "senders: an alert from Alertmanager runs the method with its name" {
 	local address
 
-	command -v prometheus-alertmanager >/dev/null || skip 'prometheus-alertmanager is not installed'
+	needs_program prometheus-alertmanager
 	serve_recorder < <(echo 'hook-listen = *:9000' && guide_lines '/^\[method remedy/,/^arg/p')
 	{
 		echo 'route: {receiver: remedy, group_by: [alertname], group_wait: 0s}'
