@@ -320,17 +320,17 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	log_open(tool->name);
 	/* If SIGCHLD were inherited as ignored, the exit statuses of children would be lost. */
 	(void)sigaction(SIGCHLD, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
-	r = init_process_split();
-	if (r < 0) {
-		err_set_errno(&err, r);
-		log_error_cause(&err, "cannot start a process");
-		return EXIT_IO;
-	}
 	catch_file_limit();
 	r = fd_guard_standard();
 	if (r < 0) {
 		err_set_errno(&err, r);
 		log_error_cause(&err, "cannot open /dev/null");
+		return EXIT_IO;
+	}
+	r = init_process_split();
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error_cause(&err, "cannot start a process");
 		return EXIT_IO;
 	}
 	out_open(&out, 1);

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "cli/init_process.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -18,19 +19,14 @@ void readiness_notify(const char *path, const char *message)
 {
 	struct sockaddr_un address = { .sun_family = AF_UNIX };
 	size_t size = path == NULL ? 0 : strlen(path);
-	int fd;
 
 	if (size == 0 || size >= sizeof(address.sun_path))
 		return;
 	memcpy(address.sun_path, path, size);
 	if (path[0] == '@')
 		address.sun_path[0] = '\0';
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return;
-	(void)sendto(fd, message, strlen(message), MSG_NOSIGNAL, (const struct sockaddr *)&address,
-		     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size));
-	(void)fd_close(fd); /* no reply is expected */
+	init_process_send(&address, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size),
+			  span_str(message));
 }
 
 void readiness_announce(int ready_fd, const char *notify_socket)

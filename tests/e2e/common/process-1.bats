@@ -93,3 +93,23 @@ ends_on()
 		        tool.kill()
 	END
 }
+
+@test "process 1: notifications come from the process that the service manager started" {
+	NOTIFY_SOCKET=notify python3 - "${CONTAIN[@]}" hbmon send -n x 127.0.0.1:9 <<-'END'
+		import os, signal, socket, struct, subprocess, sys
+		manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+		manager.bind("notify")
+		manager.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
+		manager.settimeout(30)
+		tool = subprocess.Popen(sys.argv[1:])
+		try:
+		    message, control, _, _ = manager.recvmsg(100, 100)
+		    sender = struct.unpack("3i", control[0][2])[0]
+		    assert message == b"READY=1", message
+		    assert sender == int(subprocess.check_output(["pgrep", "-P", str(tool.pid)]))
+		    os.kill(sender, signal.SIGTERM)
+		    assert tool.wait(30) == 0, tool.returncode
+		finally:
+		    tool.kill()
+	END
+}
