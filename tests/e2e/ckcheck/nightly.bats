@@ -118,6 +118,17 @@ good_night()
 	good_night
 }
 
+@test "ckcheck nightly: the job fails if a link leads out of the archive" {
+	make_repository
+	mkdir elsewhere
+	ln -s a srv/photos/latest
+	ln -s ../../elsewhere srv/photos/2025
+	bad_night 1
+	assert_output_has /elsewhere
+	rm srv/photos/2025
+	good_night
+}
+
 @test "ckcheck nightly: the guides copy the files of an archive that is a symbolic link" {
 	local guides=$HOLDFAST_SOURCE/docs/guide/howto
 
