@@ -6,7 +6,8 @@
 #		'nginx -t -c "$PWD/nginx.conf"' 'nginx -s reload'
 #
 # NAME is the file's path within DIR. DIR gets a permanent subdirectory .tpc, so choose it above any
-# directory that the service reads whole, as in `/etc/prometheus rules/a.yml`.
+# directory that the service reads whole, as in `/etc/prometheus rules/a.yml`. Staged files,
+# named .tpc-*, lie beside NAME until it is replaced, so let the service read `rules/*.yml`.
 #
 # At startup, after each change and after a restore of the store:
 #  1. The command CHECK runs in a copy of DIR that has the new file. It must read the file from its

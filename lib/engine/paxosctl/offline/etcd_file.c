@@ -60,10 +60,9 @@ static void warn(const struct kv_etcd_import_report *report, const struct kv *kv
 
 	kv_status(kv, &status);
 	if (status.bytes > DEFAULT_QUOTA_BYTES)
-		log_warning(
-			"restore: the store takes %llu MiB; start paxosd with a larger --quota, "
-			"or it will discard history and may refuse writes",
-			(unsigned long long)(status.bytes >> 20));
+		log_warning("restore: the store takes up to %llu MiB; start paxosd with a larger "
+			    "--quota, or it may refuse writes",
+			    (unsigned long long)(status.bytes >> 20));
 	if (!report->has_hash)
 		log_warning_hint("restore: this etcd database has no checksum, and lacks any "
 				 "changes that were only in etcd's log",
