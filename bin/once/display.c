@@ -258,9 +258,10 @@ static void show_decision(struct display *d, const struct run_progress *p)
 
 /* --- The end. */
 
-static void show_success(const struct display *d)
+static void show_finish(const struct display *d)
 {
 	const struct once_run *run = &d->call->run;
+	char end[sizeof("finished with status 255")] = "done";
 
 	for (uint32_t i = 1; i < run->rules.count; i++) {
 		const struct runbook_step *s = &run->rules.steps[i];
@@ -270,10 +271,12 @@ static void show_success(const struct display *d)
 				    run->key, run->steps[i]->path,
 				    step_state_names[s->record.state]);
 	}
+	if (d->call->code != 0)
+		(void)snprintf(end, sizeof(end), "finished with status %u", (uint8_t)d->call->code);
 	if (d->skipped == 0)
-		show(d, DISPLAY_RUN, "%s: done; %zu ran", run->key, d->ran);
+		show(d, DISPLAY_RUN, "%s: %s; %zu ran", run->key, end, d->ran);
 	else
-		show(d, DISPLAY_RUN, "%s: done; %zu ran, %zu done earlier", run->key, d->ran,
+		show(d, DISPLAY_RUN, "%s: %s; %zu ran, %zu done earlier", run->key, end, d->ran,
 		     d->skipped);
 }
 
@@ -348,7 +351,7 @@ static void on_progress(void *arg, const struct run_progress *p)
 		break;
 	case RUN_FINISHED:
 		if (run->record.state == REQUEST_DONE)
-			show_success(d);
+			show_finish(d);
 		else if (run->record.state == REQUEST_UNDONE)
 			explain_closed_run(d->call);
 		else

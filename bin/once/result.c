@@ -49,7 +49,10 @@ static void report_replay(const struct once_run *run)
 	buf_add_str(&kept, r->until_s == 0 ? "forever" : "until ");
 	if (r->until_s != 0)
 		calendar_add_time(r->until_s, &kept);
-	if (r->has_steps)
+	if (r->has_steps && r->code != 0)
+		log_error("%s: nothing ran: finished with status %u, %s ago on %.*s", run->key,
+			  (unsigned)r->code, age, once_host_length(r->where), r->where);
+	else if (r->has_steps)
 		log_error("%s: nothing ran: finished %s ago on %.*s", run->key, age,
 			  once_host_length(r->where), r->where);
 	else

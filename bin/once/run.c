@@ -3,6 +3,8 @@
  */
 #include "run.h"
 
+#include <string.h>
+
 #include "base/num.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
@@ -29,8 +31,9 @@ struct run_config {
 	/* --keep-for (0: forever) and --wait (UINT64_MAX: not set), --lost-after (0: not set) */
 	uint64_t kept_ms, wait_ms, lost_ms;
 	const char *text, *slot, *match; /* NULL: none */
+	const char *keep;
 	struct opt_texts exemptions;
-	int keeps_all, never_waits, is_quiet, is_again, rolls_back;
+	int never_waits, is_quiet, is_again, rolls_back;
 	int status_fd; /* 0: none */
 };
 
@@ -74,6 +77,14 @@ static uint64_t lifetime_s(const struct run_config *c, uint64_t slot_ms)
 	return (num_max(kept_ms, slot_ms) + 999) / 1000;
 }
 
+/* Return the STATUS of --keep, or 0. Higher ones report crashes, refusals and signals. */
+static unsigned final_code_of(const char *keep)
+{
+	uint64_t code;
+
+	return num_parse(span_str(keep), 1, EXIT_UNKNOWN - 1, &code) == 0 ? (unsigned)code : 0;
+}
+
 static enum exit_code run_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
@@ -83,7 +94,8 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 					     : c->is_again ? RUNBOOK_AGAIN
 							   : RUNBOOK_RESUME,
 				  .lost_ms = c->lost_ms,
-				  .keeps_failure = c->keeps_all,
+				  .keeps_failure = strcmp(c->keep, "always") == 0,
+				  .final_code = final_code_of(c->keep),
 				  .is_quiet = c->is_quiet,
 				  .argv = operands.items + 1,
 				  .base_key = c->slot == NULL ? NULL : operands.items[0],
@@ -134,7 +146,15 @@ static const char *validate_slot(const char *text)
 	return slot_parse(text, &slot) ? NULL : "must be day, week, month or a TIME such as 1h";
 }
 
+static const char *validate_keep(const char *text)
+{
+	if (strcmp(text, "ok") == 0 || strcmp(text, "always") == 0 || final_code_of(text) != 0)
+		return NULL;
+	return "must be ok, always or an exit status from 1 to 119";
+}
+
 static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
+				    .keep = "ok",
 				    .kept_ms = UINT64_MAX,
 				    .wait_ms = UINT64_MAX,
 				    .command = COMMAND_OPTIONS_DEFAULTS };
@@ -157,10 +177,10 @@ static const struct opt run_options[] = {
 	{ .name = "slot", .kind = OPT_TEXT, .argument = "PART", .validate = validate_slot,
 	  .choices = slot_names, .offset = offsetof(struct run_config, slot),
 	  .help = "run once per local day, week or month, or per fixed period such as 1h" },
-	{ .name = "keep", .kind = OPT_CHOICE, .argument = "WHICH",
+	{ .name = "keep", .kind = OPT_TEXT, .argument = "WHICH", .validate = validate_keep,
 	  .choices = (const char *const[]){ "ok", "always", NULL },
-	  .offset = offsetof(struct run_config, keeps_all),
-	  .help = "results to replay: ok (status 0 only, the default) or always" },
+	  .offset = offsetof(struct run_config, keep),
+	  .help = "results to replay: ok (status 0, the default), a STATUS besides 0, or always" },
 	{ .name = "match", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct run_config, match),
 	  .help = "text that must match the first call's, in addition to the command" },

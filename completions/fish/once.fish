@@ -37,7 +37,7 @@ complete -c once -n '__once_types run -ge 0' -l keep-for -x -d 'lifetime of the 
 complete -c once -n '__once_types run -ge 0' -s w -l wait -x -d 'maximum wait for a concurrent run and for an unavailable store'
 complete -c once -n '__once_types run -ge 0' -s n -l no-wait -d 'do not wait even for a store that is recovering from a failover'
 complete -c once -n '__once_types run -ge 0' -l slot -x -a 'day week month' -d 'run once per local day, week or month, or per fixed period such as 1h'
-complete -c once -n '__once_types run -ge 0' -l keep -x -a 'ok always' -d 'results to replay: ok (status 0 only, the default) or always'
+complete -c once -n '__once_types run -ge 0' -l keep -x -a 'ok always' -d 'results to replay: ok (status 0, the default), a STATUS besides 0, or always'
 complete -c once -n '__once_types run -ge 0' -l match -x -d 'text that must match the first call\'s, in addition to the command'
 complete -c once -n '__once_types run -ge 0' -s q -l quiet -d 'report only failures, and neither replays nor the progress of steps'
 complete -c once -n '__once_types run -ge 0' -l status-fd -x -d 'write the outcome to this descriptor as JSON'

@@ -50,14 +50,14 @@ static struct runbook_decision finish_rollback(struct runbook *r)
 	return runbook_stop(RUNBOOK_ROLLED_BACK, RUNBOOK_SCRIPT);
 }
 
-struct runbook_decision runbook_finish(struct runbook *r, bool is_success)
+struct runbook_decision runbook_finish(struct runbook *r, bool is_final)
 {
 	struct runbook_decision d = runbook_stop(RUNBOOK_NO_REASON, RUNBOOK_SCRIPT);
 
 	assert(r->queue_length == 0);
 	if (r->only_rolls_back)
 		return finish_rollback(r);
-	if (is_success)
+	if (is_final)
 		d = runbook_check_complete(r, RUNBOOK_SCRIPT);
 	if (d.action != RUNBOOK_STOP)
 		runbook_move_run(r, RUNBOOK_DONE);

@@ -213,8 +213,8 @@ struct runbook_decision runbook_admit(enum runbook_state state, enum runbook_req
 /* Begin an admitted call. Return START, or STOP if runbook_finish is to follow at once. */
 struct runbook_decision runbook_begin(struct runbook *r, enum runbook_request request);
 
-/* End the call. is_success means that the script has exited with status 0. PROCEED or STOP. */
-struct runbook_decision runbook_finish(struct runbook *r, bool is_success);
+/* End the call. is_final: the script's status is 0, or a final failure. PROCEED or STOP. */
+struct runbook_decision runbook_finish(struct runbook *r, bool is_final);
 
 /* --- The steps of a call. */
 

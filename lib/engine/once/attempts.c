@@ -211,6 +211,12 @@ static uint64_t result_wait_ms(const struct attempts *a)
 	return a->command.result.end_signal != 0 ? a->command.run.grace_ms : RESULT_WAIT_MS;
 }
 
+static bool is_final(const struct once_call *call, const struct recorded_result *r)
+{
+	return r->code == 0 ||
+	       (r->code == call->final_code && r->end == RECORDED_EXITED && r->end_signal == 0);
+}
+
 /* Run the command, and serve its steps. Return false if it could not be started. */
 static bool run_command(struct attempts *a)
 {
@@ -238,7 +244,8 @@ static bool run_command(struct attempts *a)
 	if (c->result.end == RECORDED_TIMED_OUT && c->options->limit_ms != 0)
 		log_error("%s: terminated at its time limit", a->run->key);
 	a->record->has_steps |= s->has_steps;
-	c->result.code = script_finish(s, c->result.code);
+	c->result.code =
+		script_finish(s, c->result.code, is_started && is_final(a->call, &c->result));
 	return is_started;
 }
 
@@ -340,7 +347,8 @@ static enum exit_code finish(struct attempts *a)
 {
 	bool is_undone = a->script.verdict.reason == RUNBOOK_ROLLED_BACK;
 	unsigned status = a->command.result.code;
-	bool is_done = status == 0 || (a->call->keeps_failure && !a->record->has_steps);
+	bool is_done = status == 0 || a->script.is_finished ||
+		       (a->call->keeps_failure && !a->record->has_steps);
 	enum exit_code code;
 
 	command_crash_if_requested(&a->command, CRASH_RAN);
@@ -389,7 +397,7 @@ static bool pause_before_retry(struct attempts *a)
 {
 	bool is_in_doubt = a->command.result.end == RECORDED_KILLED;
 
-	if (!command_wants_retry(&a->command) || a->is_claim_lost ||
+	if (!command_wants_retry(&a->command) || a->script.is_finished || a->is_claim_lost ||
 	    a->run->rules.only_rolls_back || a->request == RUNBOOK_ROLL_BACK ||
 	    (is_in_doubt && !once_call_may_rerun(a->call)))
 		return false;

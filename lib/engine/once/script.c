@@ -114,7 +114,7 @@ bool script_drain(struct script *s, bool must_stop)
 	return s->inner_count > 0;
 }
 
-unsigned script_finish(struct script *s, unsigned code)
+unsigned script_finish(struct script *s, unsigned code, bool is_final)
 {
 	struct runbook *rules = &s->run->rules;
 
@@ -125,12 +125,12 @@ unsigned script_finish(struct script *s, unsigned code)
 		step_connection_free(s->connections);
 	step_server_close(&s->server);
 	if (s->failure == EXIT_YES)
-		s->verdict = runbook_finish(rules, code == 0);
+		s->verdict = runbook_finish(rules, is_final);
 	write_all(s);
 	if (s->failure != EXIT_YES) {
 		s->verdict = (struct runbook_decision){ .action = RUNBOOK_STOP };
-		return code == 0 ? s->failure : code;
+		return is_final ? s->failure : code;
 	}
-	return code == 0 && s->verdict.action == RUNBOOK_STOP ? run_reason_status(s->verdict.reason)
-							      : code;
+	s->is_finished = s->verdict.action == RUNBOOK_PROCEED;
+	return is_final && !s->is_finished ? run_reason_status(s->verdict.reason) : code;
 }

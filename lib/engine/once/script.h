@@ -29,6 +29,7 @@ struct script {
 	struct step_server server;
 	bool is_loaded; /* the recorded steps could be read */
 	bool has_steps; /* one has connected */
+	bool is_finished; /* its status is final, and every step is done */
 	struct runbook_decision verdict; /* of script_finish */
 	/* The rest is shared only with connection.c and phases.c. */
 	struct step_connection *connections;
@@ -61,8 +62,9 @@ bool script_drain(struct script *s, bool must_stop);
 
 /*
  * Stop listening, and disconnect any remaining steps, which then terminate their commands. Given
- * the script's exit status, return that of the call, which is 0 only if every step is done.
+ * the script's exit status, return that of the call, and set s->is_finished. is_final means that
+ * the status would finish the run; it is replaced unless every step is done.
  */
-unsigned script_finish(struct script *s, unsigned code);
+unsigned script_finish(struct script *s, unsigned code, bool is_final);
 
 #endif
