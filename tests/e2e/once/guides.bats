@@ -22,14 +22,14 @@ teardown()
 
 is_waiting()
 {
-	[[ $(once status convert-812) = *waiting* ]]
+	[[ $(once status "convert-$1") = *waiting* ]]
 }
 
-# stop_at_approval [OPTION...]: run the guide's runbook, and hang up when it waits.
+# stop_at_approval NUMBER: run the guide's runbook, and hang up when it waits.
 stop_at_approval()
 {
-	once "$@" convert-812 -- "$PWD/convert" 812 >>log 2>&1 3>&- &
-	wait_until 120 is_waiting
+	./convert "$1" >>log 2>&1 3>&- &
+	wait_until 120 is_waiting "$1"
 	kill -HUP $!
 	wait $! || true
 }
@@ -63,35 +63,34 @@ follow()
 
 @test "once: a rejected copy is never used, and the next one has the newer rows" {
 	prepare
-	stop_at_approval
-	run -123 once --rollback convert-812 -- ./convert 812
+	stop_at_approval 812
+	once mark convert-812 approve --note incomplete --result no
+	run -99 ./convert 812
 	[ "$(databases)" = 'shop|-1' ]
 	[ ! -e shop.dump ]
-	run ! once mark convert-812 approve --note late
-	run -123 ./convert 812
+	run ! once mark convert-812 approve --note late --result yes
+	run -99 ./convert 812
 
 	psql -Xq shop -c "INSERT INTO customer VALUES (0, 'Bob')"
-	stop_at_approval --again
-	once mark convert-812 approve --note checked
+	stop_at_approval 813
+	once mark convert-813 approve --note checked --result yes
 	# A failed switch keeps the approved copy.
 	createdb shop_old
-	run -1 ./convert 812
+	run -1 ./convert 813
 	dropdb shop_old
-	./convert 812
+	./convert 813
 	[ "$(databases)" = 'shop|-1 shop_old|0' ]
 	[ "$(psql -XAt shop -c 'SELECT count(*) FROM customer')" = 50001 ]
 }
 
-@test "once: a conversion is neither resumed nor rolled back on another server" {
+@test "once: a conversion is not resumed on another server" {
 	prepare
-	stop_at_approval
-	once mark convert-812 approve --note checked
+	stop_at_approval 812
+	once mark convert-812 approve --note incomplete --result no
 	postgres_stop
 	BATS_RUN_TMPDIR='' postgres_start fsync=off # a copied server would have the same identifier
 	PGHOST=$POSTGRES_DIR PGPORT=$(cat "$POSTGRES_DIR/primary.port")
 	createdb shop
 	run -122 ./convert 812
-	once forget convert-812 approve
-	run -122 once --rollback convert-812 -- ./convert 812
 	[ -e shop.dump ]
 }
