@@ -31,7 +31,6 @@ enum display_kind {
 	DISPLAY_RUN, /* "once:" */
 	DISPLAY_HINT,
 	DISPLAY_START,
-	DISPLAY_UNDO,
 	DISPLAY_SKIPPED,
 	DISPLAY_OK,
 	DISPLAY_FAILED /* the only kind that --quiet shows */
@@ -40,10 +39,9 @@ enum display_kind {
 static const struct label {
 	const char *text, *color; /* the parameters of an ECMA-48 SGR sequence, or NULL */
 } labels[] = {
-	[DISPLAY_RUN] = { "once:", NULL },       [DISPLAY_HINT] = { "hint:", NULL },
-	[DISPLAY_START] = { "==>", "1;34" },     [DISPLAY_UNDO] = { "<==", "1;33" },
-	[DISPLAY_SKIPPED] = { "---", "2" },      [DISPLAY_OK] = { " ok", "32" },
-	[DISPLAY_FAILED] = { "FAILED", "1;31" },
+	[DISPLAY_RUN] = { "once:", NULL },   [DISPLAY_HINT] = { "hint:", NULL },
+	[DISPLAY_START] = { "==>", "1;34" }, [DISPLAY_SKIPPED] = { "---", "2" },
+	[DISPLAY_OK] = { " ok", "32" },      [DISPLAY_FAILED] = { "FAILED", "1;31" },
 };
 
 static void write_line(const struct display *d, struct label label, const char *text)
@@ -119,9 +117,7 @@ static void show_beginning(struct display *d)
 	size_t done = count_done(&run->rules);
 
 	d->lists_skipped = done <= SKIPPED_LINES_MAX;
-	if (run->rules.only_rolls_back)
-		show(d, DISPLAY_RUN, "%s: retracing the script, to roll it back", run->key);
-	else if (current != RUNBOOK_SCRIPT)
+	if (current != RUNBOOK_SCRIPT)
 		show(d, DISPLAY_RUN, "%s: resuming at %s", run->key, run->steps[current]->path);
 	else
 		show(d, DISPLAY_RUN, "%s: %s", run->key, done > 0 ? "resuming" : "starting");
@@ -153,7 +149,7 @@ static void show_skipped(struct display *d, uint32_t step)
 	d->skipped++;
 	if (code != 0)
 		(void)snprintf(state, sizeof(state), "answered no (status %u)", code);
-	if (d->lists_skipped && e->kind != STEP_EVENT_UNDO)
+	if (d->lists_skipped)
 		show(d, DISPLAY_SKIPPED, "%s: %s %s ago on %.*s%s%s", s->path, state,
 		     calendar_age(e->start_ms + e->duration_ms, age), once_host_length(e->where),
 		     e->where, e->remark[0] == '\0' ? "" : ": ", e->remark);
@@ -168,8 +164,6 @@ static void show_end(struct display *d, const struct once_step *step, struct spa
 
 	d->ran += is_done;
 	buf_add_str(&line, step->path);
-	if (e->kind == STEP_EVENT_UNDO)
-		buf_add_str(&line, is_done ? ": undone" : ": undo");
 	if (e->code != 0)
 		buf_addf(&line, ": %sstatus %u", is_done ? "answered no, " : "", e->code);
 	if (reason.len > 0)
@@ -202,34 +196,12 @@ static void show_refusal(struct display *d, const struct run_progress *p)
 		d->has_hint = true;
 }
 
-/* The author of a script may have forgotten an --undo, and would learn that only from a failure. */
-static void show_end_of_rollback(struct display *d)
-{
-	const struct once_run *run = &d->call->run;
-
-	if (d->has_passed_rollback || runbook_next_undo(&run->rules) == RUNBOOK_SCRIPT)
-		return;
-	for (uint32_t i = 1; i < run->rules.count && !d->has_passed_rollback; i++) {
-		const struct runbook_step *s = &run->rules.steps[i];
-
-		d->has_passed_rollback = s->outer == RUNBOOK_SCRIPT &&
-					 s->record.state == STEP_DONE &&
-					 s->record.definition.undo == STEP_UNDO_UNDECLARED;
-		if (d->has_passed_rollback)
-			show(d, DISPLAY_RUN,
-			     "%s: a failure is no longer rolled back, because step %s has no "
-			     "--undo",
-			     run->key, run->steps[i]->path);
-	}
-}
-
 static void show_decision(struct display *d, const struct run_progress *p)
 {
 	const struct once_step *s = d->call->run.steps[p->decision.subject];
 
 	switch (p->decision.action) {
 	case RUNBOOK_START:
-		show_end_of_rollback(d);
 		if (p->decision.reason == RUNBOOK_CHANGED_COMMAND)
 			log_warning("step %s: its command or input has changed since its "
 				    "last attempt",
@@ -243,9 +215,6 @@ static void show_decision(struct display *d, const struct run_progress *p)
 	case RUNBOOK_WAIT:
 		show(d, DISPLAY_START, "%s: waiting", s->path);
 		show(d, DISPLAY_HINT, "%s", hint_for_mark(&d->call->run, p->step));
-		break;
-	case RUNBOOK_UNDO:
-		show(d, DISPLAY_UNDO, "%s", s->path);
 		break;
 	case RUNBOOK_STOP:
 		show_refusal(d, p);
@@ -290,7 +259,7 @@ static const char *place_of_stop(const struct display *d)
 	if (step == RUNBOOK_SCRIPT && d->misused != NULL)
 		return arena_join(&run->texts, "at ",
 				  d->misused[0] == '\0' ? "an invalid step" : d->misused, "");
-	if (runbook_is_within(&run->rules, current, step) || run->rules.state == RUNBOOK_UNDOING)
+	if (runbook_is_within(&run->rules, current, step))
 		step = current;
 	return step == RUNBOOK_SCRIPT ? "between steps"
 				      : arena_join(&run->texts, "at ", run->steps[step]->path, "");
@@ -302,15 +271,11 @@ static void show_stop(struct display *d, const struct run_progress *p)
 	const char *advice =
 		d->misused != NULL ? "correct the script first; to resume, " : "to resume, ";
 
-	/* A refusal has kept the script from the undo commands, and has been explained. */
-	if (!run->rules.only_rolls_back || !(d->has_hint || d->misused != NULL))
-		show_refusal(d, p);
-	log_error_hint(LOG_TEXT("%s: %sstopped %s; %zu done", run->key,
-				run->rules.state == RUNBOOK_UNDOING ? "the rollback " : "",
-				place_of_stop(d), count_done(&run->rules)),
+	show_refusal(d, p);
+	log_error_hint(LOG_TEXT("%s: stopped %s; %zu done", run->key, place_of_stop(d),
+				count_done(&run->rules)),
 		       "%s%s", d->has_hint ? "" : advice,
-		       d->has_hint ? ""
-				   : hint_for_call(d->call, explain_next_request(d->call), NULL));
+		       d->has_hint ? "" : hint_for_call(d->call, NULL));
 }
 
 static void on_progress(void *arg, const struct run_progress *p)
@@ -328,9 +293,6 @@ static void on_progress(void *arg, const struct run_progress *p)
 		break;
 	case RUN_FOUND_ABANDONED:
 		warn_of_abandoned(p->other);
-		break;
-	case RUN_BEGAN_ROLLBACK:
-		show(d, DISPLAY_RUN, "%s: rolling back", run->key);
 		break;
 	case RUN_DECIDED:
 		show_decision(d, p);
@@ -352,8 +314,6 @@ static void on_progress(void *arg, const struct run_progress *p)
 	case RUN_FINISHED:
 		if (run->record.state == REQUEST_DONE)
 			show_finish(d);
-		else if (run->record.state == REQUEST_UNDONE)
-			explain_closed_run(d->call);
 		else
 			show_stop(d, p);
 		break;

@@ -13,7 +13,6 @@ struct display {
 	struct once_call *call;
 	bool has_steps, has_color;
 	bool lists_skipped; /* there are few enough to give each a line */
-	bool has_passed_rollback; /* a line has said that none is possible any more */
 	size_t ran, skipped;
 	bool has_hint; /* a message has said what to do instead of repeating the call */
 	const char *misused; /* the first step that the script must correct; NULL: none */

@@ -76,12 +76,10 @@ static void add_variables(const struct once_run *run, struct buf *line)
 	}
 }
 
-static void add_new_options(struct buf *line, enum runbook_request request, const char *exempt)
+static void add_exemption(struct buf *line, const char *exempt)
 {
 	struct buf pattern = BUF_INIT(LIMIT_RECORD_BYTES);
 
-	if (request != RUNBOOK_RESUME)
-		buf_add_str(line, request == RUNBOOK_AGAIN ? " --again" : " --rollback");
 	if (exempt == NULL)
 		return;
 	for (const char *c = exempt; *c != '\0'; c++)
@@ -111,8 +109,6 @@ static size_t count_words(char **word, const char *option)
 /* Return how many words the hint leaves out, starting at an option. */
 static size_t count_replaced(const struct once_call *call, char **word)
 {
-	if (strcmp(*word, "--again") == 0 || strcmp(*word, "--rollback") == 0)
-		return 1;
 	if (call->base_key == NULL)
 		return 0;
 	return count_words(word, "--slot") + count_words(word, "--keep-for");
@@ -142,7 +138,7 @@ static void add_old_words(const struct once_call *call, char **word, struct buf 
 	}
 }
 
-const char *hint_for_call(struct once_call *call, enum runbook_request request, const char *exempt)
+const char *hint_for_call(struct once_call *call, const char *exempt)
 {
 	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
 	bool has_verb = strcmp(once_command_line[1], "run") == 0;
@@ -151,13 +147,12 @@ const char *hint_for_call(struct once_call *call, enum runbook_request request, 
 	buf_add_str(&line, "run: ");
 	add_variables(&call->run, &line);
 	buf_add_str(&line, has_verb ? "once run" : "once");
-	add_new_options(&line, request, exempt);
+	add_exemption(&line, exempt);
 	add_old_words(call, once_command_line + 1 + has_verb, &line);
 	if (!hint_fits(&line)) {
 		buf_reset(&line);
-		buf_addf(&line, "repeat the call%s",
-			 request == RUNBOOK_RESUME && exempt == NULL ? "" : " with once");
-		add_new_options(&line, request, exempt);
+		buf_addf(&line, "repeat the call%s", exempt == NULL ? "" : " with once");
+		add_exemption(&line, exempt);
 	}
 	text = arena_copy(&call->run.texts, buf_span(&line));
 	buf_release(&line);

@@ -16,10 +16,10 @@ const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
 const char *hint_for_mark(struct once_run *run, uint32_t step);
 
 /*
- * Return "run: " and the command line of this call, with another request and, unless `exempt` is
- * NULL, with a --diverge for that name. If the line cannot be shown, describe the change instead.
+ * Return "run: " and the command line of this call, with a --diverge for `exempt` unless that is
+ * NULL. If the line cannot be shown, describe the change instead.
  */
-const char *hint_for_call(struct once_call *call, enum runbook_request request, const char *exempt);
+const char *hint_for_call(struct once_call *call, const char *exempt);
 
 /* Return whether a command would appear in a message unchanged, so that it can be pasted. */
 bool hint_fits(const struct buf *command);

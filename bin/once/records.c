@@ -196,7 +196,7 @@ static enum exit_code check_no_progress(struct once_run *run)
 {
 	enum exit_code code;
 
-	if (run->record.state == REQUEST_DONE || run->record.state == REQUEST_UNDONE)
+	if (run->record.state == REQUEST_DONE)
 		return EXIT_YES;
 	code = once_load(run);
 	for (uint32_t i = 1; code == EXIT_YES && i < run->rules.count; i++) {

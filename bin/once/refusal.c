@@ -159,9 +159,6 @@ static int check_usage(const struct step_line *line, struct err *err)
 			err_set(err, -EINVAL, "a value must be stored, which --max-out 0 forbids"),
 			"read a secret "
 			"outside the steps, or in the step that uses it");
-	if (c->undo != NULL && c->undo[0] == '\0')
-		return err_hint(err, err_set(err, -EINVAL, "--undo is empty"),
-				"if there is nothing to undo, use --undo :");
 	if (c->group != NULL && c->group[0] == '\0')
 		return err_hint(err, err_set(err, -EINVAL, "--parallel is empty"),
 				"give the steps that overlap a common name");

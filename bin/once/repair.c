@@ -34,18 +34,6 @@ static enum exit_code refuse(struct once_run *run, struct runbook_decision d)
 	else if (d.reason == RUNBOOK_HAS_INNER)
 		log_error_hint(LOG_TEXT("%s: only the steps inside it can be marked", name), "%s",
 			       hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
-	else if (d.reason == RUNBOOK_IS_UNDONE)
-		log_error_hint(LOG_TEXT("%s: it was rolled back", name),
-			       "to run it again, repeat the run's call%s",
-			       d.subject == RUNBOOK_SCRIPT ? " with --again" : "");
-	else if (d.subject == RUNBOOK_SCRIPT)
-		log_error_hint(LOG_TEXT("%s: a rollback is in progress", name),
-			       "repeat the run's call to finish it");
-	else
-		log_error_hint(LOG_TEXT("%s: a rollback is in progress at step %s", run->key, path),
-			       "repeat the run's call to finish it; if you have undone that step "
-			       "by hand, run: %s",
-			       hint_for_verb(run, "forget", d.subject));
 	return run_reason_status(d.reason);
 }
 
@@ -162,7 +150,7 @@ enum exit_code repair_forget(struct once_run *run, uint32_t step)
 	enum exit_code code =
 		d.action == RUNBOOK_STOP ? refuse(run, d) : run_repair_forget(run, step);
 
-	if (code == EXIT_YES && was_done && run->rules.state == RUNBOOK_OPEN)
+	if (code == EXIT_YES && was_done)
 		warn_of_later_steps(run, step);
 	return code;
 }

@@ -12,7 +12,6 @@
 #include "os/log.h"
 #include "os/terminal.h"
 #include "common.h"
-#include "explanation.h"
 #include "hint.h"
 
 #include "base/banned.h"
@@ -139,9 +138,6 @@ enum exit_code result_report(struct once_call *call, enum exit_code code, struct
 		return refuse_reused(call);
 	case ONCE_IN_DOUBT:
 		return refuse_crashed(call);
-	case ONCE_CLOSED:
-		explain_closed_run(call);
-		break;
 	case ONCE_RAN:
 		if (call->is_confirmed && lacks_data(r))
 			return code == EXIT_YES ? report_lost_data(call) : code;
@@ -166,7 +162,7 @@ void result_write_status(const struct once_call *call, int fd)
 		[ONCE_UNDECIDED] = "failed",  [ONCE_RAN] = "ran",
 		[ONCE_CUT_SHORT] = "crashed", [ONCE_BUSY] = "busy",
 		[ONCE_REPLAYED] = "replayed", [ONCE_REUSED] = "reused",
-		[ONCE_IN_DOUBT] = "crashed",  [ONCE_CLOSED] = "closed",
+		[ONCE_IN_DOUBT] = "crashed",
 	};
 	struct row row;
 	struct out out;

@@ -33,7 +33,7 @@ struct run_config {
 	const char *text, *slot, *match; /* NULL: none */
 	const char *keep;
 	struct opt_texts exemptions;
-	int never_waits, is_quiet, is_again, rolls_back;
+	int never_waits, is_quiet;
 	int status_fd; /* 0: none */
 };
 
@@ -90,9 +90,6 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	const struct run_config *c = given;
 	bool has_wait = c->wait_ms != UINT64_MAX;
 	struct once_call call = { .options = &c->command,
-				  .request = c->rolls_back ? RUNBOOK_ROLL_BACK
-					     : c->is_again ? RUNBOOK_AGAIN
-							   : RUNBOOK_RESUME,
 				  .lost_ms = c->lost_ms,
 				  .keeps_failure = strcmp(c->keep, "always") == 0,
 				  .final_code = final_code_of(c->keep),
@@ -195,12 +192,6 @@ static const struct opt run_options[] = {
 	  .offset = offsetof(struct run_config, exemptions),
 	  .help = "let these steps, variables (NAME=) or the directory (PWD=) differ from "
 		  "earlier calls" },
-	{ .name = "rollback", .kind = OPT_FLAG, .value = 1, .conflicts = "again",
-	  .offset = offsetof(struct run_config, rolls_back),
-	  .help = "undo the steps of an unfinished run, and start none" },
-	{ .name = "again", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct run_config, is_again),
-	  .help = "repeat a run that was rolled back, except for its permanent steps" },
 	COMMAND_OPTIONS(run_config),
 	{ .name = "lost-after", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, lost_ms),

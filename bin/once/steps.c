@@ -175,8 +175,7 @@ static void add_event(struct buf *out, const struct step_event *e, uint64_t atte
 {
 	static const char *const kinds[] = { [STEP_EVENT_ATTEMPT] = "attempt",
 					     [STEP_EVENT_WAIT] = "approval",
-					     [STEP_EVENT_MARK] = "mark",
-					     [STEP_EVENT_UNDO] = "undo" };
+					     [STEP_EVENT_MARK] = "mark" };
 	char text[NUM_TEXT_BYTES];
 
 	buf_add_str(out, kinds[e->kind]);

@@ -101,14 +101,12 @@ static int before_exec(void *arg)
 {
 	struct run_context *r = arg;
 	const struct recorded_run *run = r->run;
-	int error;
 
 	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream++)
 		if (dup2(output_relay_child_fd(run->relay, stream), stream) < 0)
 			return -errno;
-	error = run->before_exec == NULL ? 0 : run->before_exec(run->arg);
-	if (error < 0 || run->pid_variable == NULL)
-		return error;
+	if (run->pid_variable == NULL)
+		return 0;
 	(void)snprintf(r->pid_variable, sizeof(r->pid_variable), "%s%d", run->pid_variable,
 		       (int)getpid());
 	return putenv(r->pid_variable) == 0 ? 0 : -errno;

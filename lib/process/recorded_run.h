@@ -25,7 +25,6 @@ struct recorded_run {
 	int liveness_fd; /* held open until the command is gone, even if this process dies; or -1 */
 	bool shelters; /* put the processes that are left running in a shelter */
 	struct output_relay *relay; /* open */
-	int (*before_exec)(void *arg); /* as in struct child_config; may be NULL */
 	child_wait_fn *on_wait;
 	int event_fd; /* on_wait is also called when this is readable; 0: none */
 	/*

@@ -26,13 +26,11 @@ class Construct:
     shells: tuple = ("dash", "bash")
     faults: tuple = ("failure", "Ctrl-C", "killed run", "killed host")
     unordered: tuple = ()  # the effects that may occur in any order
-    rollbacks: int = 0  # how often the run is rolled back
     has_service: bool = False  # a process outlives each call
     is_slow: bool = False  # only the complete search includes it
 
 
 BASH = ("bash",)
-UNWANTED = 4  # after this exit status of a script, the operator requests a rollback
 
 OUTPUT = [
     Construct("output to a file", """
@@ -190,8 +188,7 @@ CONTROL = [
         """, faults=("failure", "Ctrl-C", "killed run"), has_service=True),
 ]
 
-# The first order is refused and rolled back, and the second succeeds.
-REMOTE_FAULTS = ("lost response", "failed undo", "Ctrl-C", "killed run", "killed host")
+REMOTE_FAULTS = ("lost response", "Ctrl-C", "killed run", "killed host")
 REQUESTS = [
     Construct("idempotency key", """
         for name in a b; do
@@ -199,72 +196,12 @@ REQUESTS = [
         done
         """, Edit("hint: .* -c", '-- env ONCE_ID="$ONCE_ID" post', """-c 'post "$1"'"""),
               plain="post a; post b", faults=REMOTE_FAULTS),
-    Construct("rollback", """
+    Construct("compensation", """
         o='--value --on-crash rerun'
-        charge=$(once step charge $o --undo 'post undo-charge "$1"' -- post charge)
-        hold=$(once step hold $o --undo 'post undo-hold "$1"' -- post hold "$charge")
-        once step ship $o -- post scarce "$hold"
-        """, plain="""
-        charge=$(post charge); hold=$(post hold "$charge")
-        post scarce "$hold" || { post undo-hold "$hold"; post undo-charge "$charge"; }
-        charge=$(post charge); hold=$(post hold "$charge")
-        post scarce "$hold"
-        """, faults=REMOTE_FAULTS, rollbacks=1),
-    Construct("rollback up to the permanent steps", """
-        o='--on-crash rerun'
-        once step create $o --permanent -- post create
-        once step load $o --permanent -- post load
-        mkdir -p site
-        (cd site; TAG=blue once step link $o --undo 'post undo-link $TAG ${PWD##*/}' -- post link)
-        once step check $o --undo : -- true
-        once step ship $o -- post scarce
-        """, plain="""
-        post create; post load; mkdir site; post link
-        post scarce || post undo-link blue site
-        post link; post scarce
-        """, faults=REMOTE_FAULTS, rollbacks=1),
-    Construct("rollback that restores a backup", """
-        o='--on-crash rerun'
-        once step backup $o -c 'cp db saved; post backup'
-        once step migrate $o --undo 'cp saved db; post undo-db' -c 'tac saved >db; post migrate'
-        once step check $o -- post scarce
-        """, Edit("hint: .*--undo :", "backup $o", "backup $o --undo :"), plain="""
-        post backup; post migrate; post scarce || post undo-db
-        post backup; post migrate; post scarce
-        cp db saved; tac saved >db
-        """, faults=REMOTE_FAULTS, rollbacks=1),
-    # Any other fault would run the trap without a rollback.
-    Construct("rollback before a trap", """
-        trap 'rm -r scratch' EXIT
-        mkdir -p scratch
-        once step retire --undo 'mv scratch/db db' -- mv db scratch
-        once step check --on-crash rerun -- post scarce
-        once step load -- cp scratch/db copy
-        """, plain="post scarce || post scarce; mv db copy", faults=("killed host",),
-              rollbacks=1),
-    Construct("undo command that changes", """
-        o='--on-crash rerun'
-        old=$(head -n 1 db)
-        once step set $o --undo "echo $old >db; post undo-set $old" -c 'echo 2 >db; post set'
-        once step check $o -- post scarce
-        """, Edit("--undo .*differs", "$(head -n 1 db)", "1", is_required=False), plain="""
-        post set; post scarce || post undo-set 1
-        post set; post scarce; echo 2 >db
-        """, faults=REMOTE_FAULTS, rollbacks=1),
-    Construct("rollback of a guarded block", """
-        o='--on-crash rerun'
-        if [ ! -e site ]; then once step a $o --undo 'post undo-a' -c 'mkdir -p site; post a'; fi
-        once step check $o -- post scarce
-        """, Edit("come back to (that )?step", "[ ! -e site ]", "true"),
-              plain="post a; post scarce || post undo-a; post a; post scarce",
-              faults=REMOTE_FAULTS, rollbacks=1),
-    Construct("requested rollback", f"""
-        for name in a b; do
-            once step $name --on-crash rerun --undo "post undo-$name" -- post $name
-        done
-        grep -q undo ../effects || exit {UNWANTED}
-        """, plain="post a; post b; post undo-b; post undo-a; post a; post b",
-              faults=REMOTE_FAULTS, rollbacks=1),
+        charge=$(once step charge $o -- post charge)
+        once step ship $o --may-fail -- post scarce "$charge" ||
+            once step refund $o -- post refund "$charge"
+        """, faults=REMOTE_FAULTS),
 ]
 
 CONSTRUCTS = OUTPUT + INPUT + CONTROL + REQUESTS

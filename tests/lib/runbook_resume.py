@@ -10,7 +10,6 @@ Between calls, the model acts as an operator who does only what the messages say
 
 - after status 0, the files, the effects and their order are those of the plain script;
 - each call that fails has met a fault, or prints a hint that leads on;
-- after a rollback, a call without --again is refused, and has no effect;
 - a step that could not be resumed is refused, even without a fault.
 
 A sample has one trial for each script, in one of its shells, with random faults at a quarter of its
@@ -30,7 +29,7 @@ import sys
 import textwrap
 import time
 
-from runbook_constructs import CONSTRUCTS, UNDETECTABLE, UNWANTED
+from runbook_constructs import CONSTRUCTS, UNDETECTABLE
 from runbook_model import (PATIENCE, claims, counts, descendants, has_children, log, require, send,
                            supervise, tool)
 
@@ -41,7 +40,6 @@ SHELLS = {"dash": ["dash", "-eu"], "bash": ["bash", "-euo", "pipefail"]}
 # so that happens only to requests, which have an idempotency key.
 FAULT_POINTS = {
     "failure": "before|amid",
-    "failed undo": "(request|response)-undo",
     "lost response": "request|response",
     "Ctrl-C": "",
     "killed run": "",
@@ -78,12 +76,12 @@ COMMANDS = {
         head -n 2 "$1"; point amid-dump; tail -n +3 "$1"
         """,
     # post NAME [ARG...]: call a service that stores its response, a serial number, for each
-    # idempotency key. It refuses the first request for "scarce".
+    # idempotency key. It refuses "scarce".
     "post": """
         response=$TRIAL/output/${ONCE_ID:-$$}
         point "request-$1"
         if [ ! -e "$response" ]; then
-            if [ "$1" != scarce ] || grep -q scarce "$TRIAL/effects"; then
+            if [ "$1" != scarce ]; then
                 wc -l <"$TRIAL/effects"
             fi >"$response"
             echo "$*" >>"$TRIAL/effects"
@@ -224,13 +222,6 @@ class Trial:
             tool(*argv)
         return bool(hints)
 
-    def require_closed(self, argv):
-        counts["rollbacks"] += 1
-        before = self.result(), lines("points")
-        status, _ = self.call(argv)
-        require(status == 123 and (self.result(), lines("points")) == before,
-                "the run is not closed after its rollback")
-
     def run_plain(self):
         self.write(self.construct.plain or self.construct.script)
         status, _ = self.call(["env", f"PATH={os.getcwd()}/plain:{os.environ['PATH']}",
@@ -242,8 +233,7 @@ class Trial:
         """Call the runbook and follow its hints until it succeeds, and return the result."""
         counts["trials"] += 1
         self.write(self.construct.script)
-        argv = first = ["once", "--lost-after", "10m", "book", "--", *self.command]
-        rollbacks = self.construct.rollbacks
+        argv = ["once", "--lost-after", "10m", "book", "--", *self.command]
         for _ in range(3 * self.faults_left() + 4):
             before = self.faults_left()
             status, messages = self.call(argv)
@@ -256,12 +246,6 @@ class Trial:
                 log(f"operator: {self.edit}")
                 self.write(self.construct.script.replace(self.edit.old, self.edit.new))
                 self.edit = None
-            elif status == UNWANTED:
-                argv = ["once", "--rollback", *first[1:]]
-            elif hint := hinted_call("to try again", messages):
-                require(rollbacks > 0, "the run was rolled back needlessly")
-                self.require_closed(first)
-                argv, rollbacks = hint, rollbacks - 1
             elif hint := hinted_call("only if no work is lost without that step", messages):
                 require(self.construct.name == "dropped host", "the call has not diverged")
                 argv = hint

@@ -18,8 +18,6 @@ enum phase {
 static struct runbook *const rules = &world.call.rules;
 static struct process *const processes = world.call.processes;
 
-static void carry_out(unsigned step, struct runbook_decision d);
-
 /* --- The shell. */
 
 static struct step_arrival arrival_of(unsigned step)
@@ -32,9 +30,7 @@ static struct step_arrival arrival_of(unsigned step)
 	struct step_definition d = {
 		.command = change == CHANGE_COMMAND ? input : 0,
 		.directory = change == CHANGE_DIRECTORY ? input : 0,
-		.undo_command = change == CHANGE_UNDO_COMMAND ? input : 0,
 		.group = s->group == 0 || lacks_group ? 0 : STEP_ANY_GROUP + s->group,
-		.undo = change == CHANGE_GAINS_UNDO && input == 1 ? STEP_UNDO_UNDECLARED : s->undo,
 		.variable_count = 1,
 		.variables = store_variable(change == CHANGE_VARIABLE ? input : 0,
 					    world.is_input_exempt),
@@ -129,11 +125,11 @@ static bool bind_key(unsigned step, struct key *key)
 	return d.action != RUNBOOK_STOP;
 }
 
-static enum step_outcome run_command(unsigned step, bool is_undo)
+static enum step_outcome run_command(unsigned step)
 {
-	struct key *key = is_undo ? &world.undo_keys[step] : &world.keys[step];
+	struct key *key = &world.keys[step];
 
-	if (!is_undo && fault(step, "its command cannot be started"))
+	if (fault(step, "its command cannot be started"))
 		return STEP_NOT_STARTED;
 	if (!bind_key(step, key))
 		return happens(step, "ignores the refusal") ? STEP_SUCCEEDED
@@ -142,15 +138,13 @@ static enum step_outcome run_command(unsigned step, bool is_undo)
 		die();
 	if (fault(step, "cut short before its effect"))
 		return STEP_CUT_SHORT;
-	if (!is_undo && !world.effects[step].is_present && fault(step, "its command fails")) {
+	if (!world.effects[step].is_present && fault(step, "its command fails")) {
 		if (key->bound_to != 0 && happens(step, "unbinds its key"))
 			key->bound_to = 0;
 		return STEP_REPORTED_FAILURE;
 	}
 	if ((key->remembered_at & world.place) != 0)
 		trace(step, "its key is remembered");
-	else if (is_undo)
-		effects_remove(step);
 	else
 		effects_apply(step);
 	if (script.steps[step].kind == KIND_KEYED)
@@ -181,16 +175,6 @@ static void start(unsigned step, enum phase phase)
 	processes[step].phase = phase;
 }
 
-static void undo(unsigned step, unsigned subject)
-{
-	bool is_success;
-
-	effects_start_undo(subject);
-	is_success = run_command(subject, true) == STEP_SUCCEEDED;
-	maybe_abandon(step);
-	carry_out(step, runbook_end_undo(rules, subject, is_success));
-}
-
 static void carry_out(unsigned step, struct runbook_decision d)
 {
 	store_write_all(rules);
@@ -205,12 +189,8 @@ static void carry_out(unsigned step, struct runbook_decision d)
 		processes[step].phase = PHASE_PROBING;
 		break;
 	case RUNBOOK_PROCEED:
-		if (!world.is_rolled_back)
-			effects_succeed(step);
+		effects_succeed(step);
 		processes[step].phase = PHASE_RETURNED;
-		break;
-	case RUNBOOK_UNDO:
-		undo(step, d.subject);
 		break;
 	case RUNBOOK_STOP:
 		operator_notice(d);
@@ -219,26 +199,11 @@ static void carry_out(unsigned step, struct runbook_decision d)
 	}
 }
 
-static void give_up(unsigned step)
-{
-	struct runbook_decision d = runbook_give_up(rules, step);
-
-	require(d.reason != RUNBOOK_BLOCKED_BY_UNDECLARED || script.change != CHANGE_NONE ||
-			arrival_of(step).definition.undo != STEP_UNDO_COMMAND ||
-			d.subject >= step || script.steps[d.subject].outer != RUNBOOK_SCRIPT,
-		step, "UNDO: an undo command was accepted, but can never run");
-	if (d.action == RUNBOOK_STOP && d.reason == RUNBOOK_NO_REASON &&
-	    arrival_of(step).definition.undo == STEP_UNDO_COMMAND &&
-	    !processes[RUNBOOK_SCRIPT].has_exited)
-		effects_fail_without_rollback(step);
-	carry_out(step, d);
-}
-
 static void end_attempt(unsigned step)
 {
 	const struct step_attempt *attempt = &rules->steps[step].attempt;
 	enum step_outcome outcome =
-		script_is_leaf(&script, step) ? run_command(step, false) : end_shell(step);
+		script_is_leaf(&script, step) ? run_command(step) : end_shell(step);
 	struct runbook_decision d;
 
 	maybe_abandon(step);
@@ -252,13 +217,10 @@ static void end_attempt(unsigned step)
 	}
 	if (d.reason != RUNBOOK_IN_DOUBT) /* the next arrival decides about that */
 		operator_notice(d);
-	if (!attempt->was_refused_key && processes[step].may_retry && happens(step, "will retry")) {
+	if (!attempt->was_refused_key && processes[step].may_retry && happens(step, "will retry"))
 		processes[step].phase = PHASE_PAUSING;
-	} else if (attempt->has_failed) {
-		give_up(step);
-	} else {
+	else
 		return_failure(step);
-	}
 }
 
 static void end_probe(unsigned step)
@@ -316,39 +278,24 @@ static void finish(bool is_success)
 	store_write_all(rules);
 	if (d.action == RUNBOOK_PROCEED)
 		effects_succeed(RUNBOOK_SCRIPT);
-	if (d.reason == RUNBOOK_ROLLED_BACK)
-		effects_close();
 	operator_notice(d);
 	world.has_call = false;
 }
 
-void call_begin(enum runbook_request request)
+void call_begin(void)
 {
-	struct runbook_decision d = runbook_admit(world.run_state, request);
-
-	if (d.action == RUNBOOK_PROCEED) {
-		require(request != RUNBOOK_ROLL_BACK, RUNBOOK_SCRIPT,
-			"UNDO: a rollback succeeds without undoing anything");
+	if (world.run_state == RUNBOOK_DONE) {
 		effects_succeed(RUNBOOK_SCRIPT);
-	}
-	if (d.action != RUNBOOK_START)
 		return;
+	}
 	memset(&world.call, 0, sizeof(world.call));
 	store_load(rules, world.call.steps);
 	world.has_call = true;
-	if (world.run_state == RUNBOOK_UNDONE) /* the claim replaces the record that says so */
-		world.run_state = RUNBOOK_UNDOING;
 	for (unsigned i = 1; i <= script.count && world.call.marked_step == RUNBOOK_SCRIPT; i++)
 		if (world.records[i].state == STEP_WAITING &&
 		    fault(i, "a mark races with the call") && operator_mark(i))
 			world.call.marked_step = i;
-	d = runbook_begin(rules, request);
-	store_write_all(rules);
-	if (request == RUNBOOK_AGAIN)
-		world.is_rolled_back = world.wants_rollback = false;
 	processes[RUNBOOK_SCRIPT].phase = PHASE_RUNNING;
-	if (d.action != RUNBOOK_START)
-		finish(false);
 }
 
 void call_advance(void)

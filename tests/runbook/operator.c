@@ -24,7 +24,7 @@ bool operator_mark(unsigned step)
 
 /*
  * An effect ends with the write that says so, and the operator need not repeat an interrupted
- * forget. During a rollback, forget stands for an undo by hand, which includes the inner steps.
+ * forget.
  */
 static void forget(unsigned step, bool is_truthful)
 {
@@ -38,8 +38,8 @@ static void forget(unsigned step, bool is_truthful)
 	while (store_write_next(&r, &written)) {
 		if (!script_is_within(&script, written, step))
 			continue;
-		world.keys[written].is_released = world.undo_keys[written].is_released = true;
-		if (is_truthful && (script_is_leaf(&script, written) || r.state == RUNBOOK_UNDOING))
+		world.keys[written].is_released = true;
+		if (is_truthful && script_is_leaf(&script, written))
 			effects_remove(written);
 	}
 }
@@ -47,20 +47,10 @@ static void forget(unsigned step, bool is_truthful)
 static void settle(unsigned step)
 {
 	trace(step, "the operator looks at its effect");
-	if (world.effects[step].is_present && world.run_state == RUNBOOK_OPEN)
+	if (world.effects[step].is_present)
 		operator_mark(step);
 	else
 		forget(step, true);
-}
-
-static void undo_by_hand(void)
-{
-	struct runbook_step steps[STEPS_MAX + 1];
-	struct runbook r;
-
-	store_load(&r, steps);
-	if (runbook_next_undo(&r) != RUNBOOK_SCRIPT)
-		settle(runbook_next_undo(&r));
 }
 
 /* A crashed step keeps its ID, so its key would suppress an effect that was removed by hand. */
@@ -99,7 +89,7 @@ static bool disturb(unsigned step)
 		 fault(step, "once forget, by mistake"))
 		forget(step, false);
 	else
-		return expire(step, &world.keys[step]) || expire(step, &world.undo_keys[step]);
+		return expire(step, &world.keys[step]);
 	return true;
 }
 
@@ -117,21 +107,20 @@ static bool is_difference(enum runbook_reason reason)
 
 static bool lacks_option(void)
 {
-	return script.change >= CHANGE_GAINS_UNDO && world.version == VERSION_FIRST;
+	return script.change == CHANGE_GAINS_GROUP && world.version == VERSION_FIRST;
 }
 
 static bool is_justified(struct runbook_decision d)
 {
 	if (is_misuse(d.reason))
-		return lacks_option() || !script_is_valid(&script);
-	if (d.reason == RUNBOOK_UNREACHED || d.reason == RUNBOOK_BLOCKED_BY_UNREACHED)
+		return lacks_option();
+	if (d.reason == RUNBOOK_UNREACHED)
 		return script.change == CHANGE_GAINS_GROUP ||
 		       (script.change == CHANGE_GUARD && world.version != VERSION_FIRST);
 	if (d.reason == RUNBOOK_CHANGED_COMMAND && world.records[d.subject].state == STEP_FAILED)
 		return false;
 	return !is_difference(d.reason) ||
-	       (world.version != VERSION_FIRST && (world.effects[d.subject].attempted_input != 0 ||
-						   world.run_state == RUNBOOK_UNDOING));
+	       (world.version != VERSION_FIRST && world.effects[d.subject].attempted_input != 0);
 }
 
 void operator_notice(struct runbook_decision d)
@@ -146,9 +135,6 @@ void operator_notice(struct runbook_decision d)
 		text = "refused as in doubt";
 	else if (d.reason == RUNBOOK_KEY_ELSEWHERE || d.reason == RUNBOOK_KEY_EXPIRED)
 		text = "its key is refused";
-	else if (d.reason == RUNBOOK_BLOCKED_BY_UNREACHED && world.run_state == RUNBOOK_UNDOING &&
-		 is_justified(d))
-		text = "its undo command was not reached";
 	if (text == NULL || world.hint_reason != RUNBOOK_NO_REASON)
 		return;
 	trace(d.subject, text);
@@ -159,11 +145,9 @@ void operator_notice(struct runbook_decision d)
 
 static void resolve_difference(enum runbook_reason reason, unsigned step)
 {
-	if (world.version == VERSION_SECOND && script.change < CHANGE_GAINS_UNDO &&
+	if (world.version == VERSION_SECOND && script.change != CHANGE_GAINS_GROUP &&
 	    happens(RUNBOOK_SCRIPT, "the first version is restored")) {
 		world.version = VERSION_RESTORED;
-	} else if (reason == RUNBOOK_BLOCKED_BY_UNREACHED) {
-		undo_by_hand();
 	} else if (reason == RUNBOOK_CHANGED_VARIABLE || reason == RUNBOOK_CHANGED_DIRECTORY) {
 		trace(step, "--diverge NAME=");
 		world.is_input_exempt = true;
@@ -179,12 +163,10 @@ static void follow_hint(void)
 	unsigned step = world.hint_step;
 
 	world.hint_reason = world.hint_step = 0;
-	if (is_misuse(reason) && lacks_option()) {
+	if (is_misuse(reason)) {
 		trace(RUNBOOK_SCRIPT, "the missing option is added");
 		world.version = VERSION_SECOND;
-	} else if (is_misuse(reason)) {
-		world.is_over = true;
-	} else if (is_difference(reason) || reason == RUNBOOK_BLOCKED_BY_UNREACHED) {
+	} else if (is_difference(reason)) {
 		resolve_difference(reason, step);
 	} else if (reason == RUNBOOK_KEY_ELSEWHERE && world.place == PLACE_AWAY &&
 		   happens(RUNBOOK_SCRIPT, "returns to the first place")) {
@@ -224,20 +206,10 @@ static bool intervene(void)
 
 static void call(void)
 {
-	bool is_closed = world.run_state == RUNBOOK_UNDONE;
-
-	if (world.was_called && fault(RUNBOOK_SCRIPT, "called with --rollback")) {
-		world.wants_rollback = true;
-		call_begin(RUNBOOK_ROLL_BACK);
-	} else if (is_closed && !fault(RUNBOOK_SCRIPT, "the operator omits --again")) {
-		trace(RUNBOOK_SCRIPT, "called with --again");
-		call_begin(RUNBOOK_AGAIN);
-	} else {
-		trace(RUNBOOK_SCRIPT, "called");
-		world.was_called = true;
-		world.is_over = world.run_state == RUNBOOK_DONE;
-		call_begin(RUNBOOK_RESUME);
-	}
+	trace(RUNBOOK_SCRIPT, "called");
+	world.was_called = true;
+	world.is_over = world.run_state == RUNBOOK_DONE;
+	call_begin();
 }
 
 void operator_advance(void)

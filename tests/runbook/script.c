@@ -5,10 +5,6 @@
 
 #include <stdio.h>
 
-enum {
-	UNDO_COUNT = STEP_UNDO_COMMAND + 1
-};
-
 /* Return the outermost step that contains a but not b. */
 static unsigned branch_of(const struct script *s, unsigned a, unsigned b)
 {
@@ -36,32 +32,6 @@ bool script_precedes(const struct script *s, unsigned a, unsigned b)
 	return false;
 }
 
-bool script_declares(const struct script *s, unsigned step, enum step_undo undo)
-{
-	while (step != RUNBOOK_SCRIPT && s->steps[step].undo != undo)
-		step = s->steps[step].outer;
-	return step != RUNBOOK_SCRIPT;
-}
-
-bool script_is_valid(const struct script *s)
-{
-	for (unsigned i = 1; i <= s->count; i++) {
-		const struct script_step *step = &s->steps[i];
-		bool has_command = step->undo == STEP_UNDO_COMMAND;
-
-		if (!has_command && step->undo != STEP_UNDO_NEVER)
-			continue;
-		if (step->outer != RUNBOOK_SCRIPT || (has_command && step->group != 0))
-			return false;
-		for (unsigned j = 1; j <= s->count; j++)
-			if (s->steps[j].outer == RUNBOOK_SCRIPT && !script_precedes(s, i, j) &&
-			    (has_command ? s->steps[j].undo == STEP_UNDO_UNDECLARED
-					 : s->steps[j].undo != STEP_UNDO_NEVER))
-				return false;
-	}
-	return true;
-}
-
 /* Return whether a step can follow the previous one in a text. */
 static bool is_placed(const struct script *s, unsigned step)
 {
@@ -74,10 +44,6 @@ static bool change_applies(const struct script *s)
 {
 	const struct script_step *step = &s->steps[s->changed_step];
 
-	if (s->change == CHANGE_UNDO_COMMAND)
-		return step->undo == STEP_UNDO_COMMAND;
-	if (s->change == CHANGE_GAINS_UNDO)
-		return step->undo != STEP_UNDO_UNDECLARED;
 	return s->change != CHANGE_GAINS_GROUP || step->group != 0;
 }
 
@@ -96,7 +62,7 @@ static bool is_permutation(const struct script *s)
 		const struct script_step *a = &s->steps[i - 1], *b = &s->steps[i];
 
 		if (a->outer == b->outer && script_is_leaf(s, i) && !script_precedes(s, i - 1, i) &&
-		    a->kind * UNDO_COUNT + a->undo > b->kind * UNDO_COUNT + b->undo)
+		    a->kind > b->kind)
 			return true;
 	}
 	return false;
@@ -114,11 +80,8 @@ static bool is_listed_change(const struct script *s)
 
 static void visit_changes(struct script s, void (*visit)(const struct script *))
 {
-	bool is_valid = script_is_valid(&s);
-
-	if (is_valid || is_plain_except(&s, RUNBOOK_SCRIPT))
-		visit(&s);
-	for (s.changed_step = 1; is_valid && s.changed_step <= s.count; s.changed_step++)
+	visit(&s);
+	for (s.changed_step = 1; s.changed_step <= s.count; s.changed_step++)
 		for (s.change = CHANGE_GUARD; s.change < CHANGE_COUNT; s.change++)
 			if (change_applies(&s) && is_listed_change(&s))
 				visit(&s);
@@ -135,11 +98,9 @@ static void extend(struct script s, unsigned count, void (*visit)(const struct s
 	}
 	step = &s.steps[++s.count];
 	for (step->outer = 0; step->outer < s.count; step->outer++)
-		for (unsigned i = 0; i < KIND_COUNT * 2 * UNDO_COUNT && is_placed(&s, s.count);
-		     i++) {
-			step->undo = i % UNDO_COUNT;
-			step->group = i / UNDO_COUNT % 2;
-			step->kind = i / UNDO_COUNT / 2;
+		for (unsigned i = 0; i < KIND_COUNT * 2 && is_placed(&s, s.count); i++) {
+			step->group = i % 2;
+			step->kind = i / 2;
 			extend(s, count, visit);
 		}
 }
@@ -160,8 +121,7 @@ struct script script_draw(struct random *random)
 		step->outer = random_happens(random, 0.7) ? random_below(random, s.count) : 0;
 		step->group = random_happens(random, 0.4) ? 1 + random_happens(random, 0.2) : 0;
 		step->kind = random_below(random, KIND_COUNT);
-		step->undo = random_below(random, UNDO_COUNT);
-		if (!is_placed(&s, s.count) || !script_is_valid(&s))
+		if (!is_placed(&s, s.count))
 			s.count--;
 	}
 	s.changed_step = 1 + random_below(random, count);
@@ -174,15 +134,12 @@ struct script script_draw(struct random *random)
 void script_print(const struct script *s)
 {
 	static const char *const kinds[] = { "plain", "test", "keyed", "probed", "manual" };
-	static const char *const undos[] = { "", " --permanent", " --undo :", " --undo COMMAND" };
 	static const char *const groups[] = { "", " --parallel a", " --parallel b" };
 	static const char *const changes[] = { "",
 					       ", guarded",
 					       ", changes its command",
 					       ", changes a variable",
 					       ", changes its directory",
-					       ", changes its undo command",
-					       ", gains its undo option",
 					       ", gains its group" };
 
 	for (unsigned i = 1; i <= s->count; i++) {
@@ -190,7 +147,7 @@ void script_print(const struct script *s)
 
 		for (unsigned outer = step->outer; outer != 0; outer = s->steps[outer].outer)
 			putchar('\t');
-		printf("step %u%s%s: %s%s\n", i, undos[step->undo], groups[step->group],
-		       kinds[step->kind], changes[script_change_at(s, i)]);
+		printf("step %u%s: %s%s\n", i, groups[step->group], kinds[step->kind],
+		       changes[script_change_at(s, i)]);
 	}
 }

@@ -15,7 +15,7 @@ enum {
 enum kind {
 	KIND_PLAIN,
 	KIND_TEST, /* --may-fail, and it answers no; the kinds below are only for leaves */
-	KIND_KEYED, /* --on-crash rerun; its command and its undo use the ID as a bound key */
+	KIND_KEYED, /* --on-crash rerun; its command uses the ID as a bound key */
 	KIND_PROBED,
 	KIND_MANUAL,
 	KIND_COUNT
@@ -28,8 +28,6 @@ enum change {
 	CHANGE_COMMAND,
 	CHANGE_VARIABLE,
 	CHANGE_DIRECTORY,
-	CHANGE_UNDO_COMMAND,
-	CHANGE_GAINS_UNDO, /* the first version lacks its --undo or --permanent */
 	CHANGE_GAINS_GROUP, /* the first version lacks --parallel, in its whole group */
 	CHANGE_COUNT
 };
@@ -39,7 +37,6 @@ struct script {
 	struct script_step {
 		unsigned outer, group;
 		enum kind kind;
-		enum step_undo undo;
 	} steps[STEPS_MAX + 1];
 	enum change change;
 	unsigned changed_step;
@@ -68,22 +65,15 @@ bool script_precedes(const struct script *s, unsigned a, unsigned b);
 /* Return whether two steps are, or are inside, siblings of one group. a precedes b. */
 bool script_shares_group(const struct script *s, unsigned a, unsigned b);
 
-/* Return whether a step, or one that contains it, has an option. */
-bool script_declares(const struct script *s, unsigned step, enum step_undo undo);
-
-/* Return whether --undo and --permanent stand only where once-step(1) allows them. */
-bool script_is_valid(const struct script *s);
-
 /*
- * Visit the scripts of `count` steps, with every nesting, undo option and membership of one group:
- *   - valid scripts without a change, with every combination of kinds;
- *   - valid scripts with each change at each step. The other steps are plain, and so is that one
- *     for CHANGE_DIRECTORY and CHANGE_GAINS_GROUP;
- *   - invalid scripts of plain steps.
+ * Visit the scripts of `count` steps, with every nesting and membership of one group:
+ *   - scripts without a change, with every combination of kinds;
+ *   - scripts with each change at each step. The other steps are plain, and so is that one
+ *     for CHANGE_DIRECTORY and CHANGE_GAINS_GROUP.
  */
 void script_enumerate(unsigned count, void (*visit)(const struct script *));
 
-/* Draw a valid script of three to STEPS_MAX steps, with any kinds, two groups and any change. */
+/* Draw a script of three to STEPS_MAX steps, with any kinds, two groups and any change. */
 struct script script_draw(struct random *random);
 
 void script_print(const struct script *s);

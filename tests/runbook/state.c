@@ -4,7 +4,6 @@
  *
  *   - A generation or a count of releases only grows, so it matters only whether a key has it.
  *   - Positions are compared only between siblings that are not in one group.
- *   - The order of arrival matters only between main steps, for which the script fixes it.
  *   - A call's copy of a record differs from the store only in its state and group.
  */
 #include "base/splitmix.h"
@@ -39,10 +38,8 @@ static inline void pack_record(uint64_t *word, const struct record *r)
 {
 	pack(word, r->state, 4);
 	pack(word, r->state == STEP_DONE && r->code != 0, 1);
-	pack(word, r->command | r->directory | r->undo_command | r->variable,
-	     2); /* one is in use */
+	pack(word, r->command | r->directory | r->variable, 2); /* one is in use */
 	pack(word, r->group, 2);
-	pack(word, r->undo, 2);
 }
 
 static inline void pack_key(uint64_t *word, const struct key *key, const struct record *r)
@@ -63,11 +60,10 @@ static inline void pack_process(uint64_t *word, unsigned step)
 	pack(word, p->phase, 3);
 	pack(word, s->record.state, 4);
 	pack(word, s->record.definition.group, 2);
-	pack(word, s->arrival != 0, 1);
+	pack(word, s->is_reached, 1);
 	pack(word, s->is_active, 1);
-	pack(word, s->attempt.has_failed && s->outer != RUNBOOK_SCRIPT, 1);
 	if (step != RUNBOOK_SCRIPT && !s->is_active) {
-		pack(word, 0, 8);
+		pack(word, 0, 5);
 		return;
 	}
 	pack(word, p->may_retry, 1);
@@ -75,7 +71,6 @@ static inline void pack_process(uint64_t *word, unsigned step)
 	pack(word, p->has_exited, 1);
 	pack(word, s->attempt.follows_crash, 1);
 	pack(word, s->attempt.is_stopped, 1);
-	pack(word, step == RUNBOOK_SCRIPT ? 0 : s->attempt.stopped_at, 3);
 }
 
 static uint64_t step_word(unsigned step)
@@ -85,14 +80,9 @@ static uint64_t step_word(unsigned step)
 	uint64_t word = earlier_siblings(step);
 
 	pack_record(&word, r);
-	if (script.steps[step].kind == KIND_KEYED) {
+	if (script.steps[step].kind == KIND_KEYED)
 		pack_key(&word, &world.keys[step], r);
-		pack_key(&word, &world.undo_keys[step], r);
-	}
 	pack(&word, e->is_present, 1);
-	pack(&word, e->is_answer, 1);
-	pack(&word, e->is_stale, 1);
-	pack(&word, e->is_being_undone, 1);
 	if (step == script.changed_step) {
 		pack(&word, e->has_ever_started, 1);
 		pack(&word, e->input, 2);
@@ -110,12 +100,10 @@ static uint64_t run_word(void)
 	pack(&word, world.run_state, 2);
 	pack(&word, world.late_step, 3);
 	pack_record(&word, &world.late_record);
-	pack(&word, world.is_rolled_back, 1);
 	pack(&word, world.version, 2);
 	pack(&word, world.place, 2);
 	pack(&word, world.exempt_steps, 8);
 	pack(&word, world.is_input_exempt, 1);
-	pack(&word, world.wants_rollback, 1);
 	pack(&word, world.hint_reason, 8);
 	pack(&word, world.hint_step, 3);
 	pack(&word, world.has_call, 1);
@@ -126,7 +114,6 @@ static uint64_t call_word(void)
 {
 	uint64_t word = world.call.marked_step;
 
-	pack(&word, world.call.rules.only_rolls_back, 1);
 	pack_process(&word, RUNBOOK_SCRIPT);
 	return word;
 }

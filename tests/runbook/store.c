@@ -28,9 +28,7 @@ static struct record encode(const struct step_record *r)
 				.releases = r->releases,
 				.command = d->command,
 				.directory = d->directory,
-				.undo_command = d->undo_command,
 				.group = d->group,
-				.undo = d->undo,
 				.variable = d->variables[0].value };
 }
 
@@ -45,9 +43,7 @@ void store_read(struct runbook *r, unsigned step)
 		.releases = s->releases,
 		.definition = { .command = s->command,
 				.directory = s->directory,
-				.undo_command = s->undo_command,
 				.group = s->group,
-				.undo = s->undo,
 				.variable_count = 1,
 				.variables = store_variable(s->variable, false) },
 	};
@@ -71,15 +67,10 @@ static void put(unsigned step, struct record record)
 		[STEP_RUNNING] = "stored as running", [STEP_CRASHED] = "stored as crashed",
 		[STEP_FAILED] = "stored as failed",   [STEP_DONE] = "stored as done",
 		[STEP_WAITING] = "stored as waiting", [STEP_PENDING] = "stored as pending",
-		[STEP_UNDOING] = "stored as undoing", [STEP_UNDONE] = "stored as undone",
 	};
 
 	trace(step, texts[record.state]);
 	world.records[step] = record;
-	if (record.state == STEP_UNDOING) /* the same transaction writes the run's header */
-		world.run_state = RUNBOOK_UNDOING;
-	if (script_change_at(&script, step) == CHANGE_GAINS_UNDO)
-		world.has_gained_undo = record.undo != STEP_UNDO_UNDECLARED;
 	if (step == world.late_step) {
 		world.late_step = RUNBOOK_SCRIPT;
 		world.late_record = (struct record){ .state = STEP_NEW };
@@ -88,8 +79,7 @@ static void put(unsigned step, struct record record)
 
 bool store_write_next(struct runbook *r, uint32_t *step_out)
 {
-	static const char *const texts[] = { "stored as open", "stored as undoing",
-					     "stored as undone", "stored as done" };
+	static const char *const texts[] = { "stored as open", "stored as done" };
 	uint32_t step;
 
 	if (!runbook_next_write(r, &step))

@@ -15,7 +15,6 @@
  * The model assumes that:
  *   - a command that reports a failure is not in effect, even from an earlier attempt;
  *   - a command has no further effect once it is cut short or its run is taken over;
- *   - an undo command can be repeated;
  *   - probes and operators tell the truth, and the store loses no write.
  */
 #ifndef TESTS_RUNBOOK_WORLD_H
@@ -28,10 +27,10 @@
 /* A step_record. */
 struct record {
 	uint8_t state, code, position, generation, releases;
-	uint8_t command, directory, undo_command, group, undo, variable;
+	uint8_t command, directory, group, variable;
 };
 
-/* The latest idempotency key of a command or undo command. */
+/* The latest idempotency key of a command. */
 struct key {
 	uint8_t generation;
 	uint8_t remembered_at; /* the set of places that would not repeat its effect */
@@ -47,10 +46,7 @@ enum place {
 
 struct effect {
 	bool is_present;
-	bool is_answer; /* a test has answered no, which leaves nothing to undo */
-	bool is_stale; /* it dates from before a rollback, or a failure that called for one */
 	bool has_ever_started;
-	bool is_being_undone;
 	uint8_t input, attempted_input; /* the version that made it, and that last tried; or 0 */
 };
 
@@ -78,14 +74,12 @@ struct world {
 	uint8_t late_step;
 	/* Reality. */
 	struct effect effects[STEPS_MAX + 1];
-	struct key keys[STEPS_MAX + 1], undo_keys[STEPS_MAX + 1];
-	bool is_rolled_back; /* at least in part, and nobody has asked for --again since */
+	struct key keys[STEPS_MAX + 1];
 	/* The operator. */
 	uint8_t version, place;
 	uint8_t exempt_steps; /* --diverge, as a set */
 	bool is_input_exempt; /* --diverge NAME= */
-	bool has_gained_undo; /* a call has accepted the option of CHANGE_GAINS_UNDO */
-	bool was_called, wants_rollback;
+	bool was_called;
 	uint8_t hint_reason, hint_step; /* the first refusal of the last call */
 	bool has_call;
 	struct call {
@@ -152,7 +146,7 @@ bool operator_mark(unsigned step);
 
 /* --- call.c */
 
-void call_begin(enum runbook_request request);
+void call_begin(void);
 
 /* Perform one event of the call. */
 void call_advance(void);
@@ -180,8 +174,5 @@ void effects_apply(unsigned step);
 void effects_apply_by_hand(unsigned step);
 void effects_remove(unsigned step);
 void effects_succeed(unsigned step);
-void effects_fail_without_rollback(unsigned step);
-void effects_start_undo(unsigned step);
-void effects_close(void);
 
 #endif

@@ -25,11 +25,10 @@ enum {
 };
 
 const char *const request_state_names[] = {
-	[REQUEST_NONE] = "none",       [REQUEST_RUNNING] = "running",
-	[REQUEST_CRASHED] = "crashed", [REQUEST_FAILED] = "failed",
-	[REQUEST_DONE] = "done",       [REQUEST_UNDONE] = "undone",
-	[REQUEST_PENDING] = "pending", [REQUEST_RETRYING] = "retrying",
-	[REQUEST_FOREIGN] = "foreign",
+	[REQUEST_NONE] = "none",         [REQUEST_RUNNING] = "running",
+	[REQUEST_CRASHED] = "crashed",   [REQUEST_FAILED] = "failed",
+	[REQUEST_DONE] = "done",         [REQUEST_PENDING] = "pending",
+	[REQUEST_RETRYING] = "retrying", [REQUEST_FOREIGN] = "foreign",
 };
 
 void request_record_init(struct request_record *r, struct store *s, const char *kind,

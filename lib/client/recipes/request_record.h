@@ -44,7 +44,6 @@ enum request_state {
 	REQUEST_CRASHED, /* its outcome is unknown: it was killed, or its process lost the lease */
 	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
-	REQUEST_UNDONE, /* its steps have been rolled back */
 	REQUEST_PENDING, /* an operator has asked for it to run again */
 	REQUEST_RETRYING, /* reads as RUNNING while the lease lasts, and then as FAILED */
 	REQUEST_FOREIGN /* the key's value is not a record */
@@ -99,7 +98,7 @@ struct request_record {
 /* Return whether the record has an exit status. */
 static inline bool request_record_has_result(const struct request_record *r)
 {
-	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED || r->state == REQUEST_UNDONE;
+	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED;
 }
 
 /* Lower-case names, indexed by enum request_state and not terminated by NULL. */

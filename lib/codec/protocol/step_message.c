@@ -10,7 +10,7 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 2,
+	VERSION = 3,
 	LENGTH_BYTES = 4
 };
 
@@ -24,9 +24,8 @@ bool step_name_is_valid(struct span name)
 
 int step_message_encode(const struct step_message *m, struct buf *out)
 {
-	const struct span texts[] = { m->name, m->program, m->text,      m->value,
-				      m->log,  m->undo,    m->directory, m->environment,
-				      m->key,  m->group,   m->variables };
+	const struct span texts[] = { m->name,      m->program, m->text,  m->value,    m->log,
+				      m->directory, m->key,     m->group, m->variables };
 	size_t start = out->size;
 	struct wire_writer w = wire_buf(out), length;
 
@@ -40,8 +39,6 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 	wire_put_u64(&w, m->attempt);
 	wire_put_u64(&w, m->time_ms);
 	wire_put_u64(&w, m->grace_ms);
-	wire_put_u64(&w, m->log_max);
-	wire_put_u16(&w, m->umask);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		wire_put_bytes(&w, texts[i]);
 	if (wire_end(&w) < 0 || out->size - start > STEP_MESSAGE_BYTES)
@@ -53,9 +50,8 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 
 int step_message_decode(struct span *input, struct step_message *m)
 {
-	struct span *const texts[] = { &m->name, &m->program, &m->text,      &m->value,
-				       &m->log,  &m->undo,    &m->directory, &m->environment,
-				       &m->key,  &m->group,   &m->variables };
+	struct span *const texts[] = { &m->name,      &m->program, &m->text,  &m->value,    &m->log,
+				       &m->directory, &m->key,     &m->group, &m->variables };
 	struct wire w = wire_reader(*input);
 	size_t size = wire_u32(&w);
 
@@ -74,8 +70,6 @@ int step_message_decode(struct span *input, struct step_message *m)
 	m->attempt = wire_u64(&w);
 	m->time_ms = wire_u64(&w);
 	m->grace_ms = wire_u64(&w);
-	m->log_max = wire_u64(&w);
-	m->umask = wire_u16(&w);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		*texts[i] = wire_bytes(&w, STEP_MESSAGE_BYTES);
 	if (wire_done(&w) < 0 || m->type > STEP_RESULT)

@@ -4,10 +4,9 @@
  *
  *	step			run
  *	HELLO
- *	ENTER		->	RESULT, if nothing is to run; otherwise START, PROBE or UNDO
+ *	ENTER		->	RESULT, if nothing is to run; otherwise START or PROBE
  *	LOG...
  *	END		->	RESULT, after which a retry begins with ENTER
- *	GIVE_UP		->	RESULT or UNDO; the END of an undo has the same replies
  *	LEAVE
  *
  * Another tool sends no HELLO, and only BIND or UNBIND, to which the run replies with RESULT.
@@ -29,18 +28,16 @@ enum {
 /* Each type lists the members that it uses. */
 enum step_message_type {
 	STEP_HELLO, /* token */
-	/* name, print, program, flags, group, directory, variables, time_ms; those for --undo */
+	/* name, print, program, flags, group, directory, variables, time_ms */
 	STEP_ENTER,
 	STEP_LOG, /* log */
 	STEP_END, /* code, flags, value, log, text (the error) */
-	STEP_GIVE_UP,
 	STEP_LEAVE, /* name, code, flags */
 	STEP_SAY, /* text, value (the hint), flags */
 	STEP_BIND, /* token, key, value (the place), text (its description), time_ms */
 	STEP_UNBIND, /* token, key */
 	STEP_START, /* key (for ONCE_KEY), text (the ID), attempt, token, grace_ms */
 	STEP_PROBE, /* likewise */
-	STEP_UNDO, /* likewise, with the ENTER and the value of the step to undo */
 	STEP_RESULT /* code, flags, value */
 };
 
@@ -49,17 +46,16 @@ enum step_message_flag {
 	STEP_WANTS_VALUE = 1 << 0,
 	STEP_MAY_FAIL = 1 << 1,
 	STEP_IS_MANUAL = 1 << 2,
-	STEP_IS_PERMANENT = 1 << 3,
-	STEP_MAY_RERUN = 1 << 4, /* after a crash */
-	STEP_HAS_PROBE = 1 << 5,
+	STEP_MAY_RERUN = 1 << 3, /* after a crash */
+	STEP_HAS_PROBE = 1 << 4,
 	/* END, RESULT and LEAVE. An END without the first three is a command that did not start. */
-	STEP_IS_DONE = 1 << 6,
-	STEP_HAS_FAILED = 1 << 7, /* the command has exited with a status of its own */
-	STEP_IS_UNKNOWN = 1 << 8,
-	STEP_HAS_VALUE = 1 << 9, /* it is complete */
-	STEP_MAY_RETRY = 1 << 10,
+	STEP_IS_DONE = 1 << 5,
+	STEP_HAS_FAILED = 1 << 6, /* the command has exited with a status of its own */
+	STEP_IS_UNKNOWN = 1 << 7,
+	STEP_HAS_VALUE = 1 << 8, /* it is complete */
+	STEP_MAY_RETRY = 1 << 9,
 	/* SAY */
-	STEP_IS_WARNING = 1 << 11
+	STEP_IS_WARNING = 1 << 10
 };
 
 struct step_message {
@@ -71,10 +67,6 @@ struct step_message {
 	uint64_t time_ms; /* the time limit of a step, or the lifetime of a key; 0: none */
 	struct span name, key, program, text, value, log, group, directory;
 	struct span variables; /* those that the step names, each followed by a NUL */
-	/* For --undo. The environment has the same form. */
-	struct span undo, environment;
-	uint64_t log_max;
-	uint16_t umask;
 };
 
 /* Return whether a name is not empty, and has neither a slash nor a control character. */

@@ -1,6 +1,6 @@
 /*
- * What the parts of core/runbook share: runbook.c has the states, steps.c the rules for going
- * forward, rollback.c those for going back, and requests.c what calls and operators may ask.
+ * What the parts of core/runbook share: runbook.c has the states, steps.c the rules for steps,
+ * and requests.c what calls and operators may ask.
  */
 #ifndef CORE_RUNBOOK_INTERNAL_H
 #define CORE_RUNBOOK_INTERNAL_H
@@ -14,9 +14,7 @@ enum runbook_transition {
 	TRANSITION_FAIL,
 	TRANSITION_CRASH,
 	TRANSITION_MARK,
-	TRANSITION_FORGET,
-	TRANSITION_BEGIN_UNDO,
-	TRANSITION_RESET
+	TRANSITION_FORGET
 };
 
 /* Return whether the table of transitions allows one for a step. */
@@ -40,21 +38,10 @@ static inline struct runbook_decision runbook_stop(enum runbook_reason reason, u
 					  .subject = subject };
 }
 
-/* The checks return PROCEED, or STOP with the reason. */
-
-/* Check that another step may start inside `outer`. */
-struct runbook_decision runbook_check_script(const struct runbook *r, uint32_t outer);
-
-/* Check that the script or command of `outer`, which has exited, has done all its steps. */
+/*
+ * Check that the script or command of `outer`, which has exited, has done all its steps.
+ * Return PROCEED, or STOP with the reason.
+ */
 struct runbook_decision runbook_check_complete(const struct runbook *r, uint32_t outer);
-
-/* Check that this call can undo everything that is not permanent. */
-struct runbook_decision runbook_check_rollback(const struct runbook *r);
-
-/* Begin or continue a rollback that has passed that check. Return UNDO or STOP. */
-struct runbook_decision runbook_roll_back(struct runbook *r);
-
-/* Make the steps undone that are not permanent: the done ones, or all of them. */
-void runbook_reset(struct runbook *r, bool includes_unfinished);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * What may be asked of a run: to resume, repeat or roll it back, and to mark or forget a step.
+ * What may be asked of a run: to finish it, and to mark or forget a step.
  */
 #include "base/assert.h"
 #include "core/runbook/internal.h"
@@ -8,55 +8,11 @@
 
 /* --- Calls. */
 
-struct runbook_decision runbook_admit(enum runbook_state state, enum runbook_request request)
-{
-	if (state == RUNBOOK_UNDONE && request != RUNBOOK_AGAIN)
-		return runbook_stop(RUNBOOK_IS_UNDONE, RUNBOOK_SCRIPT);
-	if (state == RUNBOOK_DONE && request == RUNBOOK_ROLL_BACK)
-		return runbook_stop(RUNBOOK_IS_DONE, RUNBOOK_SCRIPT);
-	return runbook_act(state == RUNBOOK_DONE ? RUNBOOK_PROCEED : RUNBOOK_START, RUNBOOK_SCRIPT);
-}
-
-struct runbook_decision runbook_begin(struct runbook *r, enum runbook_request request)
-{
-	assert(runbook_admit(r->state, request).action == RUNBOOK_START);
-	if (r->state == RUNBOOK_UNDONE) {
-		runbook_reset(r, true);
-		runbook_move_run(r, RUNBOOK_OPEN);
-	}
-	r->only_rolls_back = r->state == RUNBOOK_UNDOING || request == RUNBOOK_ROLL_BACK;
-	if (r->only_rolls_back) {
-		struct runbook_decision d = runbook_check_rollback(r);
-
-		if (d.action != RUNBOOK_STOP)
-			return runbook_roll_back(r);
-		if (d.reason == RUNBOOK_BLOCKED_BY_DOUBT) /* a replay may remove any other */
-			return d;
-	}
-	return runbook_act(RUNBOOK_START, RUNBOOK_SCRIPT);
-}
-
-static struct runbook_decision finish_rollback(struct runbook *r)
-{
-	struct runbook_decision d = runbook_check_rollback(r);
-	uint32_t next = runbook_next_undo(r);
-
-	if (d.action == RUNBOOK_STOP)
-		return d;
-	if (r->state == RUNBOOK_OPEN || next != RUNBOOK_SCRIPT)
-		return runbook_stop(RUNBOOK_ROLLBACK_UNFINISHED, next);
-	runbook_reset(r, false);
-	runbook_move_run(r, RUNBOOK_UNDONE);
-	return runbook_stop(RUNBOOK_ROLLED_BACK, RUNBOOK_SCRIPT);
-}
-
 struct runbook_decision runbook_finish(struct runbook *r, bool is_final)
 {
 	struct runbook_decision d = runbook_stop(RUNBOOK_NO_REASON, RUNBOOK_SCRIPT);
 
 	assert(r->queue_length == 0);
-	if (r->only_rolls_back)
-		return finish_rollback(r);
 	if (is_final)
 		d = runbook_check_complete(r, RUNBOOK_SCRIPT);
 	if (d.action != RUNBOOK_STOP)
@@ -70,18 +26,12 @@ struct runbook_decision runbook_mark(struct runbook *r, uint32_t step, bool has_
 {
 	enum step_state state = r->steps[step].record.state;
 
-	if (r->state == RUNBOOK_UNDONE)
-		return runbook_stop(RUNBOOK_IS_UNDONE, RUNBOOK_SCRIPT);
 	if (runbook_is_done(r, step))
 		return runbook_stop(RUNBOOK_IS_DONE, step);
 	if (r->state == RUNBOOK_DONE)
 		return runbook_stop(RUNBOOK_IS_DONE, RUNBOOK_SCRIPT);
-	if (r->state == RUNBOOK_UNDOING)
-		return runbook_stop(RUNBOOK_ROLLBACK_UNFINISHED, runbook_next_undo(r));
 	if (has_call && state != STEP_WAITING) /* a call reads only such a record again */
 		return runbook_stop(RUNBOOK_IS_RUNNING, step);
-	if (!runbook_can_move(r, step, TRANSITION_MARK))
-		return runbook_stop(RUNBOOK_IS_UNDONE, step);
 	if (r->steps[step].has_inner && state != STEP_WAITING)
 		return runbook_stop(RUNBOOK_HAS_INNER, step);
 	runbook_move(r, step, TRANSITION_MARK);
@@ -93,11 +43,6 @@ struct runbook_decision runbook_forget(struct runbook *r, uint32_t step, bool ha
 {
 	if (has_call)
 		return runbook_stop(RUNBOOK_IS_RUNNING, step);
-	if (r->state == RUNBOOK_UNDONE)
-		return runbook_stop(RUNBOOK_IS_UNDONE, RUNBOOK_SCRIPT);
-	/* The script must still be able to reach the remaining undo commands. */
-	if (r->state == RUNBOOK_UNDOING && step != runbook_next_undo(r))
-		return runbook_stop(RUNBOOK_ROLLBACK_UNFINISHED, runbook_next_undo(r));
 	if (r->state == RUNBOOK_DONE)
 		runbook_move_run(r, RUNBOOK_OPEN);
 	for (uint32_t i = 1; i < r->count; i++) {

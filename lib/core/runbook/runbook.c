@@ -10,43 +10,31 @@
 
 #define IN(state) (1U << (state))
 #define UNFINISHED (IN(STEP_FAILED) | IN(STEP_CRASHED) | IN(STEP_WAITING) | IN(STEP_PENDING))
-#define STARTABLE (UNFINISHED | IN(STEP_NEW) | IN(STEP_UNDONE))
-#define IN_EFFECT (IN(STEP_DONE) | IN(STEP_UNDOING))
+#define STARTABLE (UNFINISHED | IN(STEP_NEW))
 
 /* clang-format off */
 static const struct {
-	unsigned run, from; /* the sets of states in which it is allowed */
+	unsigned from; /* the set of states in which it is allowed */
 	enum step_state to;
 	unsigned renews; /* the states from which it renews the ID */
 } transitions[] = {
-	[TRANSITION_START]      = { IN(RUNBOOK_OPEN), STARTABLE,        STEP_RUNNING, 0 },
-	[TRANSITION_WAIT]       = { IN(RUNBOOK_OPEN), STARTABLE,        STEP_WAITING, 0 },
-	[TRANSITION_SUCCEED]    = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_DONE,    0 },
-	[TRANSITION_FAIL]       = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_FAILED,  0 },
-	[TRANSITION_CRASH]      = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_CRASHED, 0 },
-	[TRANSITION_MARK]       = { IN(RUNBOOK_OPEN), UNFINISHED,       STEP_DONE,    0 },
+	[TRANSITION_START]   = { STARTABLE,        STEP_RUNNING, 0 },
+	[TRANSITION_WAIT]    = { STARTABLE,        STEP_WAITING, 0 },
+	[TRANSITION_SUCCEED] = { IN(STEP_RUNNING), STEP_DONE,    0 },
+	[TRANSITION_FAIL]    = { IN(STEP_RUNNING), STEP_FAILED,  0 },
+	[TRANSITION_CRASH]   = { IN(STEP_RUNNING), STEP_CRASHED, 0 },
+	[TRANSITION_MARK]    = { UNFINISHED,       STEP_DONE,    0 },
 	/* A crashed step keeps its ID, because the operator may be wrong about its effect. */
-	[TRANSITION_FORGET]     = { IN(RUNBOOK_OPEN) | IN(RUNBOOK_UNDOING), UNFINISHED | IN_EFFECT,
-				    STEP_PENDING, IN(STEP_FAILED) | IN_EFFECT },
-	[TRANSITION_BEGIN_UNDO] = { IN(RUNBOOK_UNDOING), IN_EFFECT, STEP_UNDOING, 0 },
-	[TRANSITION_RESET]      = { IN(RUNBOOK_UNDOING) | IN(RUNBOOK_UNDONE),
-				    UNFINISHED | IN_EFFECT, STEP_UNDONE, UNFINISHED | IN_EFFECT },
+	[TRANSITION_FORGET]  = { UNFINISHED | IN(STEP_DONE), STEP_PENDING,
+				 IN(STEP_FAILED) | IN(STEP_DONE) },
 };
 /* clang-format on */
-
-/* The states from which a run can enter each state. */
-static const unsigned run_transitions[] = {
-	[RUNBOOK_OPEN] = IN(RUNBOOK_DONE) | IN(RUNBOOK_UNDONE),
-	[RUNBOOK_UNDOING] = IN(RUNBOOK_OPEN),
-	[RUNBOOK_UNDONE] = IN(RUNBOOK_UNDOING),
-	[RUNBOOK_DONE] = IN(RUNBOOK_OPEN),
-};
 
 bool runbook_can_move(const struct runbook *r, uint32_t step, enum runbook_transition transition)
 {
 	assert(step != RUNBOOK_SCRIPT);
 	assert(step < r->count);
-	return (transitions[transition].run & IN(r->state)) != 0 &&
+	return r->state == RUNBOOK_OPEN &&
 	       (transitions[transition].from & IN(r->steps[step].record.state)) != 0;
 }
 
@@ -67,8 +55,7 @@ void runbook_move(struct runbook *r, uint32_t step, enum runbook_transition tran
 
 void runbook_move_run(struct runbook *r, enum runbook_state state)
 {
-	assert((run_transitions[state] & IN(r->state)) != 0);
-	assert(state != RUNBOOK_UNDONE || runbook_next_undo(r) == RUNBOOK_SCRIPT);
+	assert(state != r->state);
 	for (uint32_t i = 1; i < r->count; i++)
 		assert(r->steps[i].record.state != STEP_RUNNING);
 	r->state = state;
@@ -99,8 +86,6 @@ void runbook_restore(struct runbook *r, uint32_t step, const struct step_record 
 	s->record = *record;
 	if (record->state == STEP_RUNNING && !is_call_alive)
 		s->record.state = STEP_CRASHED;
-	if (record->state == STEP_UNDOING && r->state == RUNBOOK_OPEN)
-		r->state = RUNBOOK_UNDOING;
 	if (record->position > r->last_position)
 		r->last_position = record->position;
 	outer->has_inner = true;
@@ -147,7 +132,7 @@ void runbook_written(struct runbook *r)
 
 bool runbook_is_done(const struct runbook *r, uint32_t step)
 {
-	return (IN(r->steps[step].record.state) & IN_EFFECT) != 0;
+	return r->steps[step].record.state == STEP_DONE;
 }
 
 bool runbook_is_within(const struct runbook *r, uint32_t step, uint32_t outer)
@@ -157,16 +142,11 @@ bool runbook_is_within(const struct runbook *r, uint32_t step, uint32_t outer)
 	return step == outer;
 }
 
-/* A step that has answered no is not undone, so its undo command cannot account for others. */
 bool runbook_is_covered(const struct runbook *r, uint32_t step)
 {
-	while ((step = r->steps[step].outer) != RUNBOOK_SCRIPT) {
-		const struct step_record *outer = &r->steps[step].record;
-
-		if (runbook_is_done(r, step) &&
-		    (outer->code == 0 || outer->definition.undo != STEP_UNDO_COMMAND))
+	while ((step = r->steps[step].outer) != RUNBOOK_SCRIPT)
+		if (runbook_is_done(r, step))
 			return true;
-	}
 	return false;
 }
 
@@ -189,8 +169,6 @@ uint32_t runbook_current(const struct runbook *r)
 {
 	uint32_t step = RUNBOOK_SCRIPT, inner;
 
-	if (r->state == RUNBOOK_UNDOING)
-		return runbook_next_undo(r);
 	while ((inner = first_unfinished(r, step)) != RUNBOOK_SCRIPT)
 		step = inner;
 	return step;

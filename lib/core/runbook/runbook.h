@@ -1,7 +1,7 @@
 /*
  * The rules of a resumable script, as a state machine. It has no store, clock or wording.
  *
- *	run	all work under one key; it is open, undoing, undone or done
+ *	run	all work under one key; it is open or done
  *	call	one execution of the run's script, which always starts from the top
  *	step	a named command of the script, whose state outlives the call
  *
@@ -10,15 +10,13 @@
  * acts on the decision. A crash between any two writes is safe.
  *
  *	runbook_init, and runbook_add and runbook_restore for each recorded step
- *	runbook_begin				START: run the script
+ *	unless the run is done, run the script, and for each step:
  *		runbook_arrive			START: run the step's command
  *		runbook_exit, runbook_end	STOP: runbook_retry, or else
- *		runbook_give_up			UNDO: run an undo command; runbook_end_undo
  *		runbook_leave
  *	runbook_exit, runbook_finish
  *
- * once-step(1) states the rules for users. A rollback is that of a saga (Garcia-Molina and Salem,
- * 1987). A main step is one that is neither nested nor parallel.
+ * once-step(1) states the rules for users.
  */
 #ifndef CORE_RUNBOOK_RUNBOOK_H
 #define CORE_RUNBOOK_RUNBOOK_H
@@ -37,8 +35,6 @@ enum {
 
 enum runbook_state {
 	RUNBOOK_OPEN,
-	RUNBOOK_UNDOING,
-	RUNBOOK_UNDONE, /* a call may store this as RUNBOOK_UNDOING when it claims the run */
 	RUNBOOK_DONE
 };
 
@@ -49,17 +45,7 @@ enum step_state {
 	STEP_FAILED,
 	STEP_DONE,
 	STEP_WAITING, /* for an operator to mark it as done */
-	STEP_PENDING, /* an operator has asked for it to run again */
-	STEP_UNDOING, /* it is done, and its undo command has started */
-	STEP_UNDONE
-};
-
-/* What a rollback does with a step. */
-enum step_undo {
-	STEP_UNDO_UNDECLARED,
-	STEP_UNDO_NEVER, /* --permanent */
-	STEP_UNDO_NOTHING, /* --undo : */
-	STEP_UNDO_COMMAND
+	STEP_PENDING /* an operator has asked for it to run again */
 };
 
 struct step_variable {
@@ -70,9 +56,8 @@ struct step_variable {
 /* What the script says about a step. The numbers are hashes. */
 struct step_definition {
 	uint64_t command; /* includes the input */
-	uint64_t directory, undo_command;
+	uint64_t directory;
 	uint64_t group; /* 0: it is not parallel */
-	enum step_undo undo;
 	uint32_t variable_count;
 	const struct step_variable *variables; /* must outlive the runbook */
 };
@@ -93,7 +78,7 @@ struct runbook_step {
 	uint32_t outer;
 	bool is_exempt; /* from the rules on order and changes */
 	bool has_inner; /* a step inside it is recorded */
-	uint32_t arrival; /* the order in which this call has reached the steps; 0: it has not */
+	bool is_reached; /* by this call */
 	bool is_active; /* it was admitted, and is neither done nor gone */
 	/* Its latest attempt in this call. */
 	struct step_attempt {
@@ -108,23 +93,12 @@ struct runbook_step {
 	uint32_t next_queued;
 };
 
-enum runbook_request {
-	RUNBOOK_RESUME,
-	RUNBOOK_AGAIN, /* also reopen a run that is undone */
-	RUNBOOK_ROLL_BACK
-};
-
 struct runbook {
 	enum runbook_state state;
 	struct runbook_step *steps; /* owned by the caller, who may move them */
 	uint32_t count; /* includes RUNBOOK_SCRIPT */
-	bool only_rolls_back; /* this call starts no step */
 	/* private */
 	uint64_t last_position;
-	uint32_t last_arrival;
-	/* Among the top-level steps that this call has reached. */
-	uint32_t first_undeclared, first_impermanent;
-	bool has_reached_undo_command;
 	uint32_t queue_head, queue_tail, queue_length;
 };
 
@@ -135,7 +109,6 @@ enum runbook_action {
 	RUNBOOK_PROBE, /* ask whether it took effect; then runbook_confirm or runbook_retry */
 	RUNBOOK_WAIT, /* call runbook_poll later */
 	RUNBOOK_PROCEED, /* it is done, so deliver its status and value */
-	RUNBOOK_UNDO, /* run the undo command of `subject` */
 	RUNBOOK_STOP /* it has not succeeded */
 };
 
@@ -144,14 +117,9 @@ enum runbook_reason {
 	RUNBOOK_NO_REASON,
 	/* The script breaks a rule. */
 	RUNBOOK_REACHED_TWICE,
-	RUNBOOK_UNDO_NOT_MAIN,
-	RUNBOOK_PERMANENT_NESTED,
-	RUNBOOK_FOLLOWS_UNDECLARED, /* the earlier step */
-	RUNBOOK_FOLLOWS_IMPERMANENT, /* the earlier step */
 	RUNBOOK_OVERLAPS, /* the active sibling */
 	/* The call differs from the records. */
 	RUNBOOK_CHANGED_COMMAND, /* with RUNBOOK_START, the change is accepted */
-	RUNBOOK_CHANGED_UNDO,
 	RUNBOOK_CHANGED_DIRECTORY,
 	RUNBOOK_CHANGED_VARIABLE,
 	RUNBOOK_UNREACHED, /* the recorded step */
@@ -160,15 +128,8 @@ enum runbook_reason {
 	/* The script cannot go on. */
 	RUNBOOK_SIBLING_STOPPED, /* as attempt.stopped_at */
 	RUNBOOK_SCRIPT_EXITED,
-	/* Rollbacks. */
-	RUNBOOK_BLOCKED_BY_DOUBT, /* the crashed step */
-	RUNBOOK_BLOCKED_BY_UNDECLARED, /* the done step */
-	RUNBOOK_BLOCKED_BY_UNREACHED, /* the done step */
-	RUNBOOK_ROLLBACK_UNFINISHED, /* as runbook_next_undo */
-	RUNBOOK_ROLLED_BACK,
 	/* Requests of an operator. */
 	RUNBOOK_IS_DONE, /* the step, or RUNBOOK_SCRIPT */
-	RUNBOOK_IS_UNDONE, /* likewise */
 	RUNBOOK_IS_RUNNING,
 	RUNBOOK_HAS_INNER,
 	/* Keys. */
@@ -206,12 +167,6 @@ bool runbook_next_write(const struct runbook *r, uint32_t *step_out);
 void runbook_written(struct runbook *r);
 
 /* --- A call. */
-
-/* Decide whether a call may claim the run: START, PROCEED because it is done, or STOP. */
-struct runbook_decision runbook_admit(enum runbook_state state, enum runbook_request request);
-
-/* Begin an admitted call. Return START, or STOP if runbook_finish is to follow at once. */
-struct runbook_decision runbook_begin(struct runbook *r, enum runbook_request request);
 
 /* End the call. is_final: the script's status is 0, or a final failure. PROCEED or STOP. */
 struct runbook_decision runbook_finish(struct runbook *r, bool is_final);
@@ -266,12 +221,6 @@ void runbook_exit(struct runbook *r, uint32_t step, bool has_stragglers);
 struct runbook_decision runbook_end(struct runbook *r, uint32_t step, enum step_outcome outcome,
 				    uint8_t code);
 
-/* A step makes no more attempts, but has not returned to the script yet. Return UNDO or STOP. */
-struct runbook_decision runbook_give_up(struct runbook *r, uint32_t step);
-
-/* The undo command of a step has ended. Return UNDO or STOP. */
-struct runbook_decision runbook_end_undo(struct runbook *r, uint32_t step, bool is_success);
-
 /*
  * A step inside `outer` has returned without success, or has died. step is RUNBOOK_SCRIPT if it has
  * not arrived, or was refused as RUNBOOK_REACHED_TWICE.
@@ -286,9 +235,9 @@ struct step_binding {
 };
 
 /*
- * A command or undo command is about to use a key with the ID of `step` at `place`. stored is the
- * key's binding, or NULL. Return START if a new binding must be stored first, PROCEED, or STOP.
- * After STOP, a failure of the attempt says nothing about the effects of earlier attempts.
+ * A command is about to use a key with the ID of `step` at `place`. stored is the key's binding, or
+ * NULL. Return START if a new binding must be stored first, PROCEED, or STOP. After STOP, a failure
+ * of the attempt says nothing about the effects of earlier attempts.
  */
 struct runbook_decision runbook_bind(struct runbook *r, uint32_t step,
 				     const struct step_binding *stored, uint64_t place);
@@ -303,7 +252,7 @@ struct runbook_decision runbook_forget(struct runbook *r, uint32_t step, bool ha
 
 /* --- Queries. Those that return a step return RUNBOOK_SCRIPT if there is none. */
 
-/* Return whether a step is done, and not undone yet. */
+/* Return whether a step is done. */
 bool runbook_is_done(const struct runbook *r, uint32_t step);
 
 /* Return whether a step is `outer`, or is inside it at any depth. */
@@ -312,10 +261,7 @@ bool runbook_is_within(const struct runbook *r, uint32_t step, uint32_t outer);
 /* Return whether a step is inside a done one, which accounts for its effect. */
 bool runbook_is_covered(const struct runbook *r, uint32_t step);
 
-/* Return the step whose undo command a rollback would run next. */
-uint32_t runbook_next_undo(const struct runbook *r);
-
-/* Return the step at which the run stands: the next to undo, or the innermost unfinished one. */
+/* Return the step at which the run stands: the innermost unfinished one. */
 uint32_t runbook_current(const struct runbook *r);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The rules for going forward. A call must retrace the recorded steps, with the done ones
+ * The rules for steps. A call must retrace the recorded steps, with the done ones
  * unchanged, and nothing starts after a step that has not succeeded.
  */
 #include <stddef.h>
@@ -11,36 +11,7 @@
 
 static const struct runbook_decision passed = { .action = RUNBOOK_PROCEED };
 
-/* --- Declarations. */
-
-/* A rollback must be able to go back to the permanent steps, so those come first. */
-static struct runbook_decision check_declaration(const struct runbook *r, uint32_t step,
-						 const struct step_definition *d)
-{
-	bool is_nested = r->steps[step].outer != RUNBOOK_SCRIPT;
-
-	if (d->undo == STEP_UNDO_COMMAND && (is_nested || d->group != 0))
-		return runbook_stop(RUNBOOK_UNDO_NOT_MAIN, step);
-	if (d->undo == STEP_UNDO_COMMAND && r->first_undeclared != RUNBOOK_SCRIPT)
-		return runbook_stop(RUNBOOK_FOLLOWS_UNDECLARED, r->first_undeclared);
-	if (d->undo == STEP_UNDO_NEVER && is_nested)
-		return runbook_stop(RUNBOOK_PERMANENT_NESTED, step);
-	if (d->undo == STEP_UNDO_NEVER && r->first_impermanent != RUNBOOK_SCRIPT)
-		return runbook_stop(RUNBOOK_FOLLOWS_IMPERMANENT, r->first_impermanent);
-	return passed;
-}
-
-static void note_arrival(struct runbook *r, uint32_t step, enum step_undo undo)
-{
-	r->steps[step].arrival = ++r->last_arrival;
-	if (r->steps[step].outer != RUNBOOK_SCRIPT)
-		return;
-	if (undo == STEP_UNDO_UNDECLARED && r->first_undeclared == RUNBOOK_SCRIPT)
-		r->first_undeclared = step;
-	if (undo != STEP_UNDO_NEVER && r->first_impermanent == RUNBOOK_SCRIPT)
-		r->first_impermanent = step;
-	r->has_reached_undo_command |= undo == STEP_UNDO_COMMAND;
-}
+/* --- Parallel steps. */
 
 static struct runbook_decision check_overlap(const struct runbook *r, uint32_t step, uint64_t group)
 {
@@ -56,24 +27,12 @@ static struct runbook_decision check_overlap(const struct runbook *r, uint32_t s
 
 /* --- Changes. */
 
-static bool keeps_undo(const struct step_definition *old, const struct step_definition *now)
-{
-	return old->undo == STEP_UNDO_UNDECLARED ||
-	       (old->undo == STEP_UNDO_NOTHING && now->undo == STEP_UNDO_NEVER) ||
-	       (old->undo == now->undo && old->undo_command == now->undo_command);
-}
-
 static bool keeps_variable(const struct step_definition *old, const struct step_variable *now)
 {
 	for (uint32_t i = 0; i < old->variable_count && !now->is_exempt; i++)
 		if (old->variables[i].name == now->name)
 			return old->variables[i].value == now->value;
 	return true;
-}
-
-static bool has_definition(const struct step_record *record)
-{
-	return record->state != STEP_NEW && record->state != STEP_UNDONE;
 }
 
 static bool may_be_in_effect(const struct runbook *r, uint32_t step)
@@ -88,10 +47,7 @@ static struct runbook_decision check_changes(const struct runbook *r, uint32_t s
 	const struct step_definition *old = &record->definition, *now = &a->definition;
 	struct runbook_decision variable = runbook_stop(RUNBOOK_CHANGED_VARIABLE, step);
 
-	/* A rollback that has begun relies on the declarations. */
-	if (r->state == RUNBOOK_UNDOING && runbook_is_done(r, step) && old->undo != now->undo)
-		return runbook_stop(RUNBOOK_CHANGED_UNDO, step);
-	if (!has_definition(record) || r->steps[step].is_exempt)
+	if (record->state == STEP_NEW || r->steps[step].is_exempt)
 		return passed;
 	if (old->directory != now->directory && !a->is_directory_exempt)
 		return runbook_stop(RUNBOOK_CHANGED_DIRECTORY, step);
@@ -101,20 +57,7 @@ static struct runbook_decision check_changes(const struct runbook *r, uint32_t s
 	if ((may_be_in_effect(r, step) && old->command != now->command) ||
 	    (runbook_is_done(r, step) && record->code != 0 && !a->may_fail))
 		return runbook_stop(RUNBOOK_CHANGED_COMMAND, step);
-	return keeps_undo(old, now) ? passed : runbook_stop(RUNBOOK_CHANGED_UNDO, step);
-}
-
-/* Record the new options of a step that does not start. An exemption alone is not stored. */
-static void adopt_declarations(struct runbook *r, uint32_t step, const struct step_definition *now)
-{
-	struct step_definition *old = &r->steps[step].record.definition;
-
-	if (old->undo == now->undo && old->group == now->group)
-		return;
-	if (old->undo != now->undo)
-		*old = *now;
-	old->group = now->group;
-	runbook_queue_write(r, step);
+	return passed;
 }
 
 /* --- Order. */
@@ -129,7 +72,7 @@ static struct runbook_decision check_order(const struct runbook *r, uint32_t out
 		const struct runbook_step *s = &r->steps[i];
 		uint64_t its_group = s->record.definition.group;
 
-		if (s->arrival != 0 || s->outer != outer || s->is_exempt ||
+		if (s->is_reached || s->outer != outer || s->is_exempt ||
 		    s->record.state == STEP_NEW || s->record.position >= before ||
 		    (group != 0 && (its_group == group || its_group == STEP_ANY_GROUP)))
 			continue;
@@ -139,7 +82,8 @@ static struct runbook_decision check_order(const struct runbook *r, uint32_t out
 	return d;
 }
 
-struct runbook_decision runbook_check_script(const struct runbook *r, uint32_t outer)
+/* Check that another step may start inside `outer`. */
+static struct runbook_decision check_script(const struct runbook *r, uint32_t outer)
 {
 	const struct step_attempt *a = &r->steps[outer].attempt;
 
@@ -157,7 +101,7 @@ struct runbook_decision runbook_check_complete(const struct runbook *r, uint32_t
 	if (a->is_stopped)
 		return runbook_stop(RUNBOOK_SIBLING_STOPPED, a->stopped_at);
 	for (uint32_t i = outer + 1; i < r->count; i++)
-		assert(r->steps[i].outer != outer || r->steps[i].arrival == 0 ||
+		assert(r->steps[i].outer != outer || !r->steps[i].is_reached ||
 		       runbook_is_done(r, i));
 	return check_order(r, outer, UINT64_MAX, 0);
 }
@@ -169,14 +113,14 @@ static struct runbook_decision start(struct runbook *r, uint32_t step, const str
 	struct runbook_decision d = runbook_act(a->is_manual ? RUNBOOK_WAIT : RUNBOOK_START, step);
 	struct runbook_step *s = &r->steps[step];
 
-	if (has_definition(&s->record) && s->record.definition.command != a->definition.command)
+	if (s->record.state != STEP_NEW && s->record.definition.command != a->definition.command)
 		d.reason = RUNBOOK_CHANGED_COMMAND;
 	s->attempt = (struct step_attempt){ .follows_crash = s->record.state == STEP_CRASHED };
 	s->record.definition = a->definition;
 	runbook_move(r, step, a->is_manual ? TRANSITION_WAIT : TRANSITION_START);
 	for (uint32_t i = step + 1; i < r->count; i++)
 		if (r->steps[i].outer == step)
-			r->steps[i].arrival = 0;
+			r->steps[i].is_reached = false;
 	return d;
 }
 
@@ -195,11 +139,8 @@ static struct runbook_decision check_arrival(const struct runbook *r, uint32_t s
 					     const struct step_arrival *a)
 {
 	bool is_done = runbook_is_done(r, step);
-	struct runbook_decision d =
-		is_done ? passed : runbook_check_script(r, r->steps[step].outer);
+	struct runbook_decision d = is_done ? passed : check_script(r, r->steps[step].outer);
 
-	if (d.action != RUNBOOK_STOP)
-		d = check_declaration(r, step, &a->definition);
 	if (d.action != RUNBOOK_STOP)
 		d = check_overlap(r, step, a->definition.group);
 	if (d.action != RUNBOOK_STOP)
@@ -209,32 +150,17 @@ static struct runbook_decision check_arrival(const struct runbook *r, uint32_t s
 	return d;
 }
 
-/* Replay the script until it has supplied all that the rollback needs. */
-static struct runbook_decision seek_rollback(struct runbook *r, uint32_t step, uint64_t group)
-{
-	struct runbook_decision d = runbook_check_script(r, RUNBOOK_SCRIPT);
-
-	if (d.action == RUNBOOK_STOP)
-		return d;
-	if (group == 0 && runbook_check_rollback(r).action != RUNBOOK_STOP) {
-		runbook_leave(r, RUNBOOK_SCRIPT, step);
-		return runbook_roll_back(r);
-	}
-	if (runbook_is_done(r, step))
-		return runbook_act(RUNBOOK_PROCEED, step);
-	return runbook_stop(RUNBOOK_ROLLBACK_UNFINISHED, runbook_next_undo(r));
-}
-
 static struct runbook_decision admit_step(struct runbook *r, uint32_t step,
 					  const struct step_arrival *a)
 {
 	struct runbook_step *s = &r->steps[step];
 	struct runbook_decision d;
 
-	if (may_be_in_effect(r, step))
-		adopt_declarations(r, step, &a->definition);
-	if (r->only_rolls_back)
-		return seek_rollback(r, step, a->definition.group);
+	/* A step that does not start may still have joined a group. */
+	if (may_be_in_effect(r, step) && s->record.definition.group != a->definition.group) {
+		s->record.definition.group = a->definition.group;
+		runbook_queue_write(r, step);
+	}
 	if (runbook_is_done(r, step))
 		return runbook_act(RUNBOOK_PROCEED, step);
 	d = check_order(r, s->outer, s->record.state == STEP_NEW ? UINT64_MAX : s->record.position,
@@ -253,13 +179,13 @@ struct runbook_decision runbook_arrive(struct runbook *r, uint32_t step,
 
 	assert(r->queue_length == 0);
 	assert(outer == RUNBOOK_SCRIPT || r->steps[outer].record.state == STEP_RUNNING);
-	if (r->steps[step].arrival != 0) {
+	if (r->steps[step].is_reached) {
 		runbook_leave(r, outer, RUNBOOK_SCRIPT);
 		return runbook_stop(RUNBOOK_REACHED_TWICE, step);
 	}
 	r->steps[step].attempt.has_failed = false;
 	d = check_arrival(r, step, arrival);
-	note_arrival(r, step, arrival->definition.undo);
+	r->steps[step].is_reached = true;
 	/* Once the script has declared both steps, they may arrive in the other order. */
 	if (d.reason == RUNBOOK_OVERLAPS && r->steps[d.subject].record.definition.group == 0)
 		r->steps[d.subject].record.definition.group = STEP_ANY_GROUP;
@@ -288,7 +214,7 @@ struct runbook_decision runbook_confirm(struct runbook *r, uint32_t step)
 
 struct runbook_decision runbook_poll(struct runbook *r, uint32_t step)
 {
-	struct runbook_decision d = runbook_check_script(r, r->steps[step].outer);
+	struct runbook_decision d = check_script(r, r->steps[step].outer);
 
 	if (runbook_is_done(r, step))
 		return proceed(r, step);

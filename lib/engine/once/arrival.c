@@ -31,15 +31,6 @@ static void add_variables(struct once_run *run, struct span list, struct step_de
 		};
 }
 
-static enum step_undo undo_of(const struct step_message *enter)
-{
-	if ((enter->flags & STEP_IS_PERMANENT) != 0)
-		return STEP_UNDO_NEVER;
-	if (enter->undo.len == 0)
-		return STEP_UNDO_UNDECLARED;
-	return span_equal(enter->undo, SPAN_LITERAL(":")) ? STEP_UNDO_NOTHING : STEP_UNDO_COMMAND;
-}
-
 struct step_arrival arrival_of(struct once_run *run, const struct step_message *enter)
 {
 	char digits[NUM_TEXT_BYTES] = "";
@@ -47,10 +38,8 @@ struct step_arrival arrival_of(struct once_run *run, const struct step_message *
 	struct step_arrival a = {
 		.definition = { .command = once_run_hash(run, print),
 				.directory = once_run_hash(run, enter->directory),
-				.undo_command = once_run_hash(run, enter->undo),
 				.group = enter->group.len == 0 ? 0
-							       : once_run_hash(run, enter->group),
-				.undo = undo_of(enter) },
+							       : once_run_hash(run, enter->group) },
 		.on_crash = (enter->flags & STEP_MAY_RERUN) != 0   ? STEP_CRASH_RERUN
 			    : (enter->flags & STEP_HAS_PROBE) != 0 ? STEP_CRASH_PROBE
 								   : STEP_CRASH_REFUSE,

@@ -32,7 +32,6 @@ enum {
 struct attempts {
 	struct once_call *call;
 	struct once_run *run;
-	enum runbook_request request; /* of the first attempt */
 	struct request_record *record;
 	struct lease lease;
 	bool is_claim_lost; /* the lease has ended, and the user has been warned */
@@ -236,7 +235,7 @@ static bool run_command(struct attempts *a)
 	c->run.event_fd = s->server.event_fd;
 	c->output.out_fd = a->held_fd < 0 ? STDOUT_FILENO : a->held_fd;
 	c->result = (struct recorded_result){ .end = RECORDED_EXITED };
-	if (script_begin(s, c->retry == 0 ? a->request : RUNBOOK_RESUME)) {
+	if (script_begin(s)) {
 		store_set_wait(a->run->store, 0);
 		is_started = command_attempt(c);
 	}
@@ -262,8 +261,7 @@ static void report_runbook(const struct attempts *a)
 /* An unfinished runbook and a run in doubt never expire, and a step expires only with its run. */
 static uint64_t kept_s_of(const struct attempts *a, enum request_state state)
 {
-	if (state == REQUEST_DONE || state == REQUEST_UNDONE ||
-	    (state == REQUEST_FAILED && !a->record->has_steps))
+	if (state == REQUEST_DONE || (state == REQUEST_FAILED && !a->record->has_steps))
 		return a->call->kept_s;
 	return 0;
 }
@@ -313,10 +311,10 @@ static enum exit_code store_failure(struct attempts *a)
 	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
 }
 
-/* Store a state in which the run is finished, and let its steps expire with it. */
-static enum exit_code store_final(struct attempts *a, enum request_state state)
+/* Store the run as done, and let its steps expire with it. */
+static enum exit_code store_final(struct attempts *a)
 {
-	enum exit_code code = store_state(a, state);
+	enum exit_code code = store_state(a, REQUEST_DONE);
 	uint64_t lease = request_record_lease(a->record);
 	bool is_ours;
 
@@ -345,7 +343,6 @@ static enum exit_code finish_in_doubt(struct attempts *a)
 
 static enum exit_code finish(struct attempts *a)
 {
-	bool is_undone = a->script.verdict.reason == RUNBOOK_ROLLED_BACK;
 	unsigned status = a->command.result.code;
 	bool is_done = status == 0 || a->script.is_finished ||
 		       (a->call->keeps_failure && !a->record->has_steps);
@@ -353,12 +350,11 @@ static enum exit_code finish(struct attempts *a)
 
 	command_crash_if_requested(&a->command, CRASH_RAN);
 	a->call->code = status;
-	if (a->command.result.end == RECORDED_KILLED && !is_undone)
+	if (a->command.result.end == RECORDED_KILLED)
 		return finish_in_doubt(a);
 	a->call->result = ONCE_RAN;
 	a->call->is_late = a->command.result.end == RECORDED_TIMED_OUT;
-	code = is_done || is_undone ? store_final(a, is_done ? REQUEST_DONE : REQUEST_UNDONE)
-				    : store_failure(a);
+	code = is_done ? store_final(a) : store_failure(a);
 	command_crash_if_requested(&a->command, CRASH_KEPT);
 	if (code == EXIT_YES && a->record->has_steps)
 		report_runbook(a);
@@ -398,7 +394,7 @@ static bool pause_before_retry(struct attempts *a)
 	bool is_in_doubt = a->command.result.end == RECORDED_KILLED;
 
 	if (!command_wants_retry(&a->command) || a->script.is_finished || a->is_claim_lost ||
-	    a->run->rules.only_rolls_back || a->request == RUNBOOK_ROLL_BACK ||
+
 	    (is_in_doubt && !once_call_may_rerun(a->call)))
 		return false;
 	/* Record the failure, so that a crash during the pause does not leave it in doubt. */
@@ -464,16 +460,12 @@ static void init_command(struct attempts *a)
 
 enum exit_code once_call_attempt(struct once_call *call)
 {
-	struct attempts a = { .call = call,
-			      .run = &call->run,
-			      .record = &call->run.record,
-			      .request = call->request,
-			      .held_fd = -1 };
+	struct attempts a = {
+		.call = call, .run = &call->run, .record = &call->run.record, .held_fd = -1
+	};
 	sigset_t mask, termination = child_termination_signals();
 	enum exit_code code;
 
-	if (a.request == RUNBOOK_AGAIN && a.record->state != REQUEST_UNDONE)
-		a.request = RUNBOOK_RESUME;
 	init_command(&a);
 	call->command = &a.command;
 	store_set_liveness(a.run->store, a.command.run.liveness_fd);

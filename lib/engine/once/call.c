@@ -34,13 +34,13 @@ static bool is_reused(const struct once_call *call)
 {
 	const struct request_record *r = &call->run.record;
 	const struct run_header *h = &call->run.header;
-	bool has_option = call->request != RUNBOOK_RESUME || call->run.exemptions->count > 0;
+	bool may_diverge = call->run.exemptions->count > 0;
 
 	if (r->state == REQUEST_NONE || r->print == call->print)
 		return false;
 	if (r->has_steps)
 		return h->print != call->print &&
-		       !(has_option && h->base_print == call->base_print);
+		       !(may_diverge && h->base_print == call->base_print);
 	return r->state == REQUEST_RUNNING || r->state == REQUEST_CRASHED ||
 	       r->state == REQUEST_DONE;
 }
@@ -153,23 +153,17 @@ static enum exit_code advance(struct once_call *call, struct waiter *w)
 {
 	struct once_run *run = &call->run;
 	struct request_record *r = &run->record;
-	struct runbook_decision d = runbook_admit(once_run_state(run), call->request);
 	enum exit_code code = EXIT_YES;
 	bool is_ours;
 
-	if (r->state != REQUEST_NONE && (r->print != call->print || r->state == REQUEST_UNDONE))
+	if (r->state != REQUEST_NONE && r->print != call->print)
 		code = run_store_report(run, run_store_load(run));
 	if (code != EXIT_YES)
 		return code;
 	if (is_reused(call))
 		return conclude(call, ONCE_REUSED, EXIT_KEY_REUSED);
-	if (d.action == RUNBOOK_PROCEED)
+	if (r->state == REQUEST_DONE)
 		return conclude(call, ONCE_REPLAYED, (enum exit_code)r->code);
-	if (d.action == RUNBOOK_STOP)
-		return conclude(call, ONCE_CLOSED, run_reason_status(d.reason));
-	if (call->request == RUNBOOK_ROLL_BACK && r->state != REQUEST_RUNNING &&
-	    (r->state == REQUEST_NONE || !r->has_steps))
-		return conclude(call, ONCE_CLOSED, EXIT_NO);
 	if (is_in_doubt(call))
 		return conclude(call, ONCE_IN_DOUBT, EXIT_UNKNOWN);
 	if (r->state == REQUEST_RUNNING || r->is_barred)
@@ -180,12 +174,6 @@ static enum exit_code advance(struct once_call *call, struct waiter *w)
 		return run_store_report(run, request_record_forget(r, &is_ours));
 	if (r->state == REQUEST_NONE && r->has_steps)
 		return run_store_report(run, run_store_delete_steps(run, &is_ours));
-	/* The claim ends the lease with which the steps of an undone run would expire. */
-	if (r->has_steps && request_record_lease(r) != 0) {
-		code = run_store_report(run, run_store_set_lease(run, 0, &is_ours));
-		if (code != EXIT_YES || !is_ours)
-			return code;
-	}
 	code = bind_and_attempt(call);
 	return code == EXIT_RETRY && call->result == ONCE_UNDECIDED ? EXIT_YES : code;
 }

@@ -17,7 +17,6 @@ enum once_result {
 	ONCE_REPLAYED,
 	ONCE_REUSED, /* the key belongs to another command */
 	ONCE_IN_DOUBT,
-	ONCE_CLOSED, /* the run is undone, or has nothing that a rollback could undo */
 };
 
 struct once_call {
@@ -26,7 +25,6 @@ struct once_call {
 	const struct command_options *options;
 	char *const *argv;
 	const char *base_key; /* the key without its slot; NULL: there is no --slot */
-	enum runbook_request request;
 	uint64_t print, base_print; /* as in struct run_header */
 	uint64_t kept_s; /* the lifetime of the result, or REQUEST_FOREVER; 0: none was chosen */
 	uint64_t wait_ms; /* UINT64_MAX: no limit */

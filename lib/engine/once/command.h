@@ -1,5 +1,5 @@
 /*
- * The command of a run, a step or an undo: its input, its attempts and the pauses between them.
+ * The command of a run or a step: its input, its attempts and the pauses between them.
  * This module knows nothing about records.
  */
 #ifndef ENGINE_ONCE_COMMAND_H

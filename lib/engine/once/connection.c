@@ -75,9 +75,6 @@ static bool greet(struct step_connection *c, uint64_t token)
 	if (outer != NULL && outer->decision.action == RUNBOOK_START) {
 		c->outer = outer;
 		outer->has_inner = true;
-	} else if (outer != NULL) {
-		log_error_hint("an undo command cannot contain steps",
-			       "give them a run of their own, with once KEY -- SCRIPT");
 	}
 	++*sibling_count(c);
 	LIST_UNLINK(c); /* so that it precedes the enclosing step, whenever it has connected */
@@ -130,8 +127,6 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 		return true;
 	case STEP_END:
 		return c->phase == PHASE_RUNNING && keep(c, m, PHASE_ENDING);
-	case STEP_GIVE_UP:
-		return is_idle && is_active && keep(c, m, PHASE_GIVING_UP);
 	case STEP_BIND:
 	case STEP_UNBIND:
 		return is_idle && !c->is_step && keep(c, m, PHASE_BINDING);
@@ -147,7 +142,6 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 		return true;
 	case STEP_START:
 	case STEP_PROBE:
-	case STEP_UNDO:
 	case STEP_RESULT:
 		break;
 	}

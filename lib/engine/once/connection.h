@@ -2,7 +2,7 @@
  * A connection from `once step`, or from a tool that binds a key, as the run sees it. Each request
  * becomes an event of core/runbook, whose decision is answered once it is durable:
  *
- *	IDLE -> ARRIVING or GIVING_UP -> STORING -> IDLE, WAITING or RUNNING
+ *	IDLE -> ARRIVING -> STORING -> IDLE, WAITING or RUNNING
  *	RUNNING -> ENDING -> STORING
  *
  * While the store is unavailable, a connection stays in its phase, and between its requests the run
@@ -19,9 +19,8 @@ enum step_phase {
 	PHASE_ARRIVING,
 	PHASE_STORING, /* the changes that `decision` depends on */
 	PHASE_WAITING, /* for a mark */
-	PHASE_RUNNING, /* the command, probe or undo command of `decision` */
+	PHASE_RUNNING, /* the command or probe of `decision` */
 	PHASE_ENDING, /* the command has ended, but steps inside it may not have */
-	PHASE_GIVING_UP,
 	PHASE_BINDING
 };
 
@@ -44,8 +43,8 @@ struct step_connection {
 	struct buf enter_bytes, request_bytes; /* the storage of these messages */
 	/* Private to phases.c. */
 	struct runbook_decision decision;
-	uint32_t ended; /* the step whose event has ended with `request`, or RUNBOOK_SCRIPT */
-	struct step_change change; /* for that step, or else for its own */
+	bool has_ended; /* its attempt or probe has ended with `request` */
+	struct step_change change;
 	struct buf value;
 	bool has_started; /* an attempt or a wait */
 	bool has_log; /* a live log may be stored */

@@ -10,13 +10,13 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 2
+	VERSION = 3
 };
 
 const char *const step_state_names[] = {
 	[STEP_NEW] = "new",         [STEP_RUNNING] = "running", [STEP_CRASHED] = "crashed",
 	[STEP_FAILED] = "failed",   [STEP_DONE] = "done",       [STEP_WAITING] = "waiting",
-	[STEP_PENDING] = "pending", [STEP_UNDOING] = "undoing", [STEP_UNDONE] = "undone",
+	[STEP_PENDING] = "pending",
 };
 
 static uint8_t read_between(struct wire *w, uint8_t min, uint8_t max)
@@ -45,7 +45,6 @@ void run_header_encode(const struct run_header *h, struct buf *out)
 	struct wire_writer w = wire_buf(out);
 
 	wire_put_u8(&w, VERSION);
-	wire_put_bool(&w, h->is_undoing);
 	wire_put_u64(&w, h->print);
 	wire_put_u64(&w, h->base_print);
 	(void)!wire_end(&w); /* the buffer has the error too */
@@ -56,7 +55,6 @@ int run_header_decode(struct span bytes, struct run_header *h)
 	struct wire w = wire_reader(bytes);
 
 	(void)read_between(&w, VERSION, VERSION);
-	h->is_undoing = wire_bool(&w);
 	h->print = wire_u64(&w);
 	h->base_print = wire_u64(&w);
 	return wire_done(&w);
@@ -68,9 +66,7 @@ static void put_definition(struct wire_writer *w, const struct step_definition *
 {
 	wire_put_u64(w, d->command);
 	wire_put_u64(w, d->directory);
-	wire_put_u64(w, d->undo_command);
 	wire_put_u64(w, d->group);
-	wire_put_u8(w, (uint8_t)d->undo);
 	wire_put_u32(w, d->variable_count);
 	for (uint32_t i = 0; i < d->variable_count; i++) {
 		wire_put_u64(w, d->variables[i].name);
@@ -84,9 +80,7 @@ static void read_definition(struct wire *w, struct arena *arena, struct step_def
 
 	d->command = wire_u64(w);
 	d->directory = wire_u64(w);
-	d->undo_command = wire_u64(w);
 	d->group = wire_u64(w);
-	d->undo = read_between(w, STEP_UNDO_UNDECLARED, STEP_UNDO_COMMAND);
 	d->variable_count = wire_u32(w);
 	d->variables = NULL;
 	if (d->variable_count > STEP_VARIABLES_MAX)
@@ -135,7 +129,7 @@ int step_decode(struct span bytes, struct arena *arena, struct step_record *r,
 	struct wire w = wire_reader(bytes);
 
 	(void)read_between(&w, VERSION, VERSION);
-	r->state = read_between(&w, STEP_RUNNING, STEP_UNDONE);
+	r->state = read_between(&w, STEP_RUNNING, STEP_PENDING);
 	r->code = wire_u8(&w);
 	r->position = wire_u64(&w);
 	r->generation = wire_u64(&w);
@@ -148,7 +142,7 @@ int step_decode(struct span bytes, struct arena *arena, struct step_record *r,
 	read_text(&w, d->program, sizeof(d->program));
 	d->history_count = read_between(&w, 1, STEP_HISTORY_MAX);
 	for (struct step_event *e = d->history; e < d->history + d->history_count; e++) {
-		e->kind = read_between(&w, STEP_EVENT_ATTEMPT, STEP_EVENT_UNDO);
+		e->kind = read_between(&w, STEP_EVENT_ATTEMPT, STEP_EVENT_MARK);
 		e->state = read_between(&w, STEP_RUNNING, STEP_WAITING);
 		e->code = wire_u8(&w);
 		e->start_ms = wire_u64(&w);

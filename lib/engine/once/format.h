@@ -20,7 +20,6 @@ extern const char *const step_state_names[];
 
 /* What a runbook adds to the request record of its run. */
 struct run_header {
-	bool is_undoing; /* stays set when the request record says that the run is undone */
 	uint64_t print; /* fingerprint of the first call's command */
 	uint64_t base_print; /* the same without the directory of its program */
 };
@@ -28,8 +27,7 @@ struct run_header {
 enum step_event_kind {
 	STEP_EVENT_ATTEMPT,
 	STEP_EVENT_WAIT,
-	STEP_EVENT_MARK, /* by an operator or a probe */
-	STEP_EVENT_UNDO
+	STEP_EVENT_MARK /* by an operator or a probe */
 };
 
 /* An entry in the history of a step. */

@@ -76,20 +76,6 @@ static uint64_t fail_in_store(struct step_connection *c, enum store_result resul
 
 /* --- Decisions. */
 
-/* The run keeps this in memory, so no command ever comes from the store. */
-static void remember_undo(const struct step_connection *c)
-{
-	struct once_run *run = c->script->run;
-	struct buf bytes = BUF_INIT(STEP_MESSAGE_BYTES);
-	struct step_message m = c->enter;
-
-	m.value = buf_span(&c->value);
-	if (step_message_encode(&m, &bytes) == 0)
-		run->steps[c->step]->undo_message =
-			span_of(arena_copy(&run->arena, buf_span(&bytes)), bytes.size);
-	buf_release(&bytes);
-}
-
 static void begin_attempt(struct step_connection *c, enum step_event_kind kind)
 {
 	static const struct span nothing = { 0 };
@@ -111,33 +97,23 @@ static void begin_attempt(struct step_connection *c, enum step_event_kind kind)
 /* Add a decision to the history, and begin to store it. */
 static uint64_t decide(struct step_connection *c, struct runbook_decision d)
 {
-	struct once_run *run = c->script->run;
-
 	if (d.action == RUNBOOK_START || d.action == RUNBOOK_WAIT)
 		begin_attempt(c, d.action == RUNBOOK_WAIT ? STEP_EVENT_WAIT : STEP_EVENT_ATTEMPT);
-	if (d.action == RUNBOOK_UNDO)
-		once_run_begin_event(run, d.subject, STEP_EVENT_UNDO, c->peer.pid);
-	if (runbook_is_done(&run->rules, c->step) && c->enter.undo.len > 0 &&
-	    run->steps[c->step]->undo_message.len == 0)
-		remember_undo(c);
 	c->decision = d;
 	c->script->writer = c;
 	return move(c, PHASE_STORING);
 }
 
-/* Let the step run its command, its probe, or the undo command of any step. */
+/* Let the step run its command or its probe. */
 static uint64_t hand_over(struct step_connection *c, enum step_message_type type)
 {
 	const struct once_run *run = c->script->run;
-	const struct once_step *step = run->steps[c->decision.subject];
+	const struct once_step *step = run->steps[c->step];
 	char key[ONCE_NAME_BYTES], id[REQUEST_ID_BYTES];
-	struct span undo = step->undo_message;
 	struct step_message m = { 0 };
 
-	if (type == STEP_UNDO && (undo.len == 0 || step_message_decode(&undo, &m) < 0))
-		return answer(c, EXIT_MIXED, 0);
 	(void)snprintf(key, sizeof(key), "%s/%s", run->key, step->path);
-	once_run_step_id(run, c->decision.subject, id);
+	once_run_step_id(run, c->step, id);
 	m.type = type;
 	m.key = span_str(key);
 	m.text = span_str(id);
@@ -148,7 +124,7 @@ static uint64_t hand_over(struct step_connection *c, enum step_message_type type
 	return move(c, PHASE_RUNNING);
 }
 
-/* A step that has run keeps its own status, unless it leaves a rollback unfinished. */
+/* A step that has run keeps its own status. */
 static uint64_t stop(struct step_connection *c, bool has_ended)
 {
 	const struct runbook_step *s = &c->script->run->rules.steps[c->step];
@@ -156,11 +132,10 @@ static uint64_t stop(struct step_connection *c, bool has_ended)
 	unsigned code = s->record.code != 0          ? s->record.code
 			: s->attempt.was_refused_key ? EXIT_KEY_REUSED
 						     : run_reason_status(reason);
-	unsigned flags = s->attempt.has_failed ? STEP_HAS_FAILED : 0U;
-	bool keeps_code = s->attempt.has_failed && reason != RUNBOOK_ROLLBACK_UNFINISHED;
+	unsigned flags = 0;
 
 	if (!has_ended)
-		return answer(c, keeps_code ? code : run_reason_status(reason), 0);
+		return answer(c, run_reason_status(reason), 0);
 	if (!s->attempt.was_refused_key &&
 	    (reason != RUNBOOK_IN_DOUBT || has_flag(&c->enter, STEP_MAY_RERUN | STEP_HAS_PROBE)))
 		flags |= STEP_MAY_RETRY;
@@ -172,14 +147,10 @@ static void announce(struct step_connection *c)
 	struct script *s = c->script;
 	struct span text = SPAN_LITERAL("");
 
-	if (c->ended != RUNBOOK_SCRIPT)
-		notify(c, RUN_ENDED_EVENT, c->ended, c->request.text);
+	if (c->has_ended)
+		notify(c, RUN_ENDED_EVENT, c->step, c->request.text);
 	else if (c->decision.action == RUNBOOK_PROCEED)
 		notify(c, c->has_started ? RUN_ENDED_EVENT : RUN_SKIPPED, c->step, text);
-	if (c->decision.action == RUNBOOK_UNDO && !s->has_announced_rollback) {
-		s->has_announced_rollback = true;
-		notify(c, RUN_BEGAN_ROLLBACK, c->step, text);
-	}
 	if (c->decision.action == RUNBOOK_PROCEED && has_flag(&c->enter, STEP_WANTS_VALUE) &&
 	    !s->run->steps[c->step]->details.has_value)
 		c->decision = (struct runbook_decision){ .action = RUNBOOK_STOP,
@@ -193,18 +164,16 @@ static void announce(struct step_connection *c)
 static uint64_t carry_out(struct step_connection *c)
 {
 	const struct runbook_step *s = &c->script->run->rules.steps[c->step];
-	bool has_ended = c->ended == c->step && s->is_active;
+	bool has_ended = c->has_ended && s->is_active;
 
 	announce(c);
-	c->ended = RUNBOOK_SCRIPT;
+	c->has_ended = false;
 	c->change = (struct step_change){ 0 };
 	switch (c->decision.action) {
 	case RUNBOOK_START:
 		return hand_over(c, STEP_START);
 	case RUNBOOK_PROBE:
 		return hand_over(c, STEP_PROBE);
-	case RUNBOOK_UNDO:
-		return hand_over(c, STEP_UNDO);
 	case RUNBOOK_WAIT:
 		return move(c, PHASE_WAITING);
 	case RUNBOOK_PROCEED:
@@ -226,12 +195,12 @@ static uint64_t lose_writes(struct step_connection *c, enum exit_code code, cons
 	while (runbook_next_write(&s->run->rules, &step))
 		runbook_written(&s->run->rules);
 	s->writer = NULL;
-	s->failure = c->ended == RUNBOOK_SCRIPT ? code : EXIT_UNKNOWN;
-	if (c->ended == RUNBOOK_SCRIPT)
+	s->failure = c->has_ended ? EXIT_UNKNOWN : code;
+	if (!c->has_ended)
 		log_error("step %s: stopped: %s", s->run->steps[c->step]->path, why);
 	else
 		log_error("step %s: exited with status %u, but the result could not be stored: %s",
-			  s->run->steps[c->ended]->path, c->request.code, why);
+			  s->run->steps[c->step]->path, c->request.code, why);
 	return answer(c, s->failure, 0);
 }
 
@@ -239,7 +208,7 @@ static enum store_result write_step(struct step_connection *c, uint32_t step,
 				    enum write_outcome *out)
 {
 	struct once_run *run = c->script->run;
-	bool is_own = step == (c->ended == RUNBOOK_SCRIPT ? c->step : c->ended);
+	bool is_own = step == c->step;
 	struct step_change change = is_own ? c->change : (struct step_change){ 0 };
 	enum store_result result = run_store_write(run, step, change, out);
 
@@ -248,7 +217,7 @@ static enum store_result write_step(struct step_connection *c, uint32_t step,
 	if (*out == WRITE_STEP_CHANGED && c->decision.action == RUNBOOK_WAIT)
 		*out = WRITE_DONE; /* the first poll finds the mark */
 	/* A result is true even after a takeover, provided that the step is unchanged. */
-	if (*out == WRITE_RUN_CHANGED && step == c->ended && run->rules.state == RUNBOOK_OPEN) {
+	if (*out == WRITE_RUN_CHANGED && c->has_ended) {
 		change.condition = STEP_IF_SAME_STEP;
 		result = run_store_write(run, step, change, out);
 	}
@@ -414,7 +383,7 @@ static uint64_t await_end(struct step_connection *c)
 /* The remark is the reason for the end, or else the last line that a failed command has logged. */
 static void end_event(struct step_connection *c, enum step_state state)
 {
-	struct step_event *e = once_run_end_event(c->script->run, c->ended, state, c->request.code);
+	struct step_event *e = once_run_end_event(c->script->run, c->step, state, c->request.code);
 	struct span last = SPAN_LITERAL(""), log = c->request.log, line;
 
 	while (state != STEP_DONE && span_cut(&log, '\n', &line))
@@ -425,17 +394,15 @@ static void end_event(struct step_connection *c, enum step_state state)
 	(void)snprintf(e->remark, ERROR_BYTES, "%.*s", (int)last.len, last.data);
 }
 
-/* A missing program is a failure, as in a shell, but it says nothing about an earlier crash. */
 static enum step_outcome outcome_of(const struct step_connection *c)
 {
 	const struct step_message *end = &c->request;
-	bool follows_crash = c->script->run->rules.steps[c->step].attempt.follows_crash;
 
 	if (has_flag(end, STEP_IS_DONE))
 		return STEP_SUCCEEDED;
 	if (has_flag(end, STEP_IS_UNKNOWN))
 		return STEP_CUT_SHORT;
-	if (has_flag(end, STEP_HAS_FAILED) || (end->type == STEP_END && !follows_crash))
+	if (has_flag(end, STEP_HAS_FAILED))
 		return STEP_REPORTED_FAILURE;
 	return STEP_NOT_STARTED;
 }
@@ -466,27 +433,13 @@ static struct runbook_decision end_probe(struct step_connection *c)
 	return runbook_confirm(&c->script->run->rules, c->step);
 }
 
-static struct runbook_decision end_undo(struct step_connection *c)
-{
-	struct runbook *rules = &c->script->run->rules;
-	struct runbook_decision d =
-		runbook_end_undo(rules, c->ended, has_flag(&c->request, STEP_IS_DONE));
-	bool has_failed = runbook_is_done(rules, c->ended);
-
-	end_event(c, has_failed ? STEP_FAILED : STEP_DONE);
-	c->change.log = has_failed ? &c->request.log : NULL;
-	return d;
-}
-
 static uint64_t conclude(struct step_connection *c)
 {
 	runbook_exit(&c->script->run->rules, c->step, c->inner_count > 0);
 	if (c->inner_count > 0)
 		return POLL_MS;
-	c->ended = c->decision.subject;
-	return decide(c, c->decision.action == RUNBOOK_UNDO    ? end_undo(c)
-			 : c->decision.action == RUNBOOK_PROBE ? end_probe(c)
-							       : end_attempt(c));
+	c->has_ended = true;
+	return decide(c, c->decision.action == RUNBOOK_PROBE ? end_probe(c) : end_attempt(c));
 }
 
 /* --- BINDING */
@@ -499,8 +452,7 @@ static uint64_t bind_key(struct step_connection *c)
 	enum exit_code code = EXIT_YES;
 
 	if (user != NULL)
-		result = bindings_serve(&c->script->config, user->decision.subject, &c->request,
-					&code);
+		result = bindings_serve(&c->script->config, user->step, &c->request, &code);
 	if (result != STORE_DONE && c->request.type == STEP_BIND)
 		return fail_in_store(c, result);
 	return answer(c, code, 0);
@@ -509,7 +461,7 @@ static uint64_t bind_key(struct step_connection *c)
 static uint64_t advance_once(struct step_connection *c)
 {
 	bool is_asking = c->phase == PHASE_ARRIVING || c->phase == PHASE_WAITING ||
-			 c->phase == PHASE_GIVING_UP || c->phase == PHASE_BINDING;
+			 c->phase == PHASE_BINDING;
 
 	if (is_asking && c->has_left)
 		return move(c, PHASE_IDLE);
@@ -528,8 +480,6 @@ static uint64_t advance_once(struct step_connection *c)
 		return await_end(c);
 	case PHASE_ENDING:
 		return conclude(c);
-	case PHASE_GIVING_UP:
-		return decide(c, runbook_give_up(&c->script->run->rules, c->step));
 	case PHASE_BINDING:
 		return bind_key(c);
 	}

@@ -8,16 +8,11 @@
 enum exit_code run_reason_status(enum runbook_reason reason)
 {
 	switch (reason) {
-	case RUNBOOK_UNDO_NOT_MAIN:
-	case RUNBOOK_PERMANENT_NESTED:
-	case RUNBOOK_FOLLOWS_UNDECLARED:
-	case RUNBOOK_FOLLOWS_IMPERMANENT:
 	case RUNBOOK_OVERLAPS:
 	case RUNBOOK_HAS_INNER:
 		return EXIT_USAGE;
 	case RUNBOOK_REACHED_TWICE:
 	case RUNBOOK_CHANGED_COMMAND:
-	case RUNBOOK_CHANGED_UNDO:
 	case RUNBOOK_CHANGED_DIRECTORY:
 	case RUNBOOK_CHANGED_VARIABLE:
 	case RUNBOOK_KEY_ELSEWHERE:
@@ -26,7 +21,6 @@ enum exit_code run_reason_status(enum runbook_reason reason)
 	case RUNBOOK_LACKS_VALUE:
 		return EXIT_IO;
 	case RUNBOOK_IN_DOUBT:
-	case RUNBOOK_BLOCKED_BY_DOUBT:
 		return EXIT_UNKNOWN;
 	case RUNBOOK_IS_DONE:
 		return EXIT_NO;
@@ -36,11 +30,6 @@ enum exit_code run_reason_status(enum runbook_reason reason)
 	case RUNBOOK_UNREACHED:
 	case RUNBOOK_SIBLING_STOPPED:
 	case RUNBOOK_SCRIPT_EXITED:
-	case RUNBOOK_BLOCKED_BY_UNDECLARED:
-	case RUNBOOK_BLOCKED_BY_UNREACHED:
-	case RUNBOOK_ROLLBACK_UNFINISHED:
-	case RUNBOOK_ROLLED_BACK:
-	case RUNBOOK_IS_UNDONE:
 		break;
 	}
 	return EXIT_MIXED;

@@ -11,7 +11,6 @@ enum run_progress_kind {
 	RUN_HAS_STEPS, /* the first step has connected; this precedes its messages */
 	RUN_BEGAN, /* the first step has arrived */
 	RUN_FOUND_ABANDONED, /* other: a stopped and unfinished run of the same script */
-	RUN_BEGAN_ROLLBACK,
 	RUN_DECIDED, /* step, decision, flags, text: the variable or the place that differs */
 	RUN_ENDED_EVENT, /* step, text: why its command has ended, if not by itself */
 	RUN_SKIPPED, /* step */

@@ -56,24 +56,16 @@ bool once_run_allows_steps(const struct once_run *run)
 	return strchr(run->key, '\t') == NULL;
 }
 
-enum runbook_state once_run_state(const struct once_run *run)
-{
-	if (run->record.state == REQUEST_DONE)
-		return RUNBOOK_DONE;
-	if (run->record.state == REQUEST_UNDONE)
-		return RUNBOOK_UNDONE;
-	return run->header.is_undoing ? RUNBOOK_UNDOING : RUNBOOK_OPEN;
-}
-
 /* --- Steps. */
 
 void once_run_clear(struct once_run *run)
 {
 	map_release(&run->numbers);
 	arena_reset(&run->arena);
-	run->header = (struct run_header){ .is_undoing = false };
+	run->header = (struct run_header){ 0 };
 	make_room(run, RUNBOOK_SCRIPT, SPAN_LITERAL(""));
-	runbook_init(&run->rules, once_run_state(run), run->rules.steps);
+	runbook_init(&run->rules, run->record.state == REQUEST_DONE ? RUNBOOK_DONE : RUNBOOK_OPEN,
+		     run->rules.steps);
 }
 
 uint32_t once_run_find(const struct once_run *run, struct span path)
@@ -164,9 +156,7 @@ void once_run_step_id(const struct once_run *run, uint32_t step, char id[static 
 	char text[ONCE_NAME_BYTES];
 	uint8_t sum[SHA256_BYTES];
 
-	(void)snprintf(text, sizeof(text), "%s %" PRIu64 " %s",
-		       r->state == STEP_UNDOING ? "undo" : "do", r->generation,
-		       run->steps[step]->path);
+	(void)snprintf(text, sizeof(text), "%" PRIu64 " %s", r->generation, run->steps[step]->path);
 	digest(run, span_str(text), sum);
 	hex_encode(span_of(sum, REQUEST_ID_BYTES / 2), id);
 	id[REQUEST_ID_BYTES - 1] = '\0';

@@ -23,7 +23,6 @@ struct once_step {
 	struct step_details details;
 	uint64_t revision; /* as last read or written; 0: it is not stored */
 	bool is_stored_waiting; /* so an operator may mark it at any time */
-	struct span undo_message; /* what this call needs to undo it; never stored */
 };
 
 struct once_run {
@@ -51,9 +50,6 @@ void once_run_release(struct once_run *run);
 /* Return whether the run can have steps, which it cannot if its key contains a tab. */
 bool once_run_allows_steps(const struct once_run *run);
 
-/* Return the state of the run, according to its record and header. */
-enum runbook_state once_run_state(const struct once_run *run);
-
 /* Drop the header and all steps from memory. */
 void once_run_clear(struct once_run *run);
 
@@ -77,7 +73,7 @@ bool once_run_exempts_variable(const struct once_run *run, struct span name);
 /* Return a hash that is salted with the run's ID. It is neither 0 nor STEP_ANY_GROUP. */
 uint64_t once_run_hash(const struct once_run *run, struct span text);
 
-/* Format the ONCE_ID of a step, or of its undo command while the step is undoing. */
+/* Format the ONCE_ID of a step. */
 void once_run_step_id(const struct once_run *run, uint32_t step, char id[static REQUEST_ID_BYTES]);
 
 /* Add an event of the process pid to the history of a step. */

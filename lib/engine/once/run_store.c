@@ -81,7 +81,7 @@ static enum store_result refuse_malformed(struct once_run *run)
 			 "once",
 			 run->key),
 		 "%s",
-		 run->record.state == REQUEST_DONE || run->record.state == REQUEST_UNDONE
+		 run->record.state == REQUEST_DONE
 			 ? "the run has ended; use that version to see its steps"
 			 : "finish the run with that version; after once forget --unfinished, "
 			   "its done steps would run again");
@@ -120,7 +120,6 @@ static enum store_result restore(struct once_run *run, struct span path, const s
 		return refuse_malformed(run);
 	if (path.len == 0) {
 		run->steps[RUNBOOK_SCRIPT]->revision = item->mod_revision;
-		run->rules.state = once_run_state(run);
 		return STORE_DONE;
 	}
 	step = once_run_add(run, path);
@@ -260,8 +259,6 @@ static struct span txn_set_record(struct step_txn *t, struct once_run *run, uint
 	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span copy;
 
-	run->header.is_undoing =
-		run->rules.state == RUNBOOK_UNDOING || run->rules.state == RUNBOOK_UNDONE;
 	if (number == RUNBOOK_SCRIPT)
 		run_header_encode(&run->header, &bytes);
 	else
@@ -293,7 +290,7 @@ static enum write_outcome judge_write(const struct once_run *run, struct once_st
 	return WRITE_DONE;
 }
 
-/* The header goes with the first step, and with each undo in case a failover has lost it. */
+/* The header goes with the first step. */
 enum store_result run_store_write(struct once_run *run, uint32_t number, struct step_change change,
 				  enum write_outcome *out)
 {
@@ -310,7 +307,7 @@ enum store_result run_store_write(struct once_run *run, uint32_t number, struct 
 	if (change.condition != STEP_IF_SAME_RUN || step->is_stored_waiting ||
 	    state == STEP_WAITING)
 		txn_require(&t, key, step->revision);
-	if (step != script && (script->revision == 0 || state == STEP_UNDOING))
+	if (script->revision == 0)
 		(void)txn_set_record(&t, run, RUNBOOK_SCRIPT);
 	if (change.value != NULL)
 		txn_set(&t, key_of(run, PART_VALUE, step->path, &t.keys), *change.value, lease);

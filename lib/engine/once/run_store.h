@@ -64,7 +64,7 @@ enum write_outcome {
 	WRITE_RUN_CHANGED
 };
 
-/* Store a step, or the header for RUNBOOK_SCRIPT. After STORE_UNKNOWN, the call may be repeated. */
+/* Store a step. After STORE_UNKNOWN, the call may be repeated. */
 enum store_result run_store_write(struct once_run *run, uint32_t step, struct step_change change,
 				  enum write_outcome *out);
 

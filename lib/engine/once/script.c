@@ -18,28 +18,9 @@ void script_open(struct script *s, struct script_config config)
 	step_server_open(&s->server);
 }
 
-/* Store the changes of the rules while no script runs. A final state is left to the caller. */
-static void write_all(struct script *s)
-{
-	struct runbook *rules = &s->run->rules;
-	uint32_t step;
-
-	for (; s->failure == EXIT_YES && runbook_next_write(rules, &step); runbook_written(rules)) {
-		enum write_outcome outcome = WRITE_DONE;
-		enum store_result result = STORE_DONE;
-
-		if (step != RUNBOOK_SCRIPT || rules->state == RUNBOOK_OPEN ||
-		    rules->state == RUNBOOK_UNDOING)
-			result = run_store_write(s->run, step, (struct step_change){ 0 }, &outcome);
-		s->failure =
-			run_store_report_change(s->run, result, &(bool){ outcome == WRITE_DONE });
-	}
-}
-
-bool script_begin(struct script *s, enum runbook_request request)
+bool script_begin(struct script *s)
 {
 	struct once_run *run = s->run;
-	struct runbook_decision d;
 
 	s->failure = run_store_report(run, run_store_load(run));
 	s->is_loaded = s->failure == EXIT_YES;
@@ -48,12 +29,8 @@ bool script_begin(struct script *s, enum runbook_request request)
 	if (run->steps[RUNBOOK_SCRIPT]->revision == 0)
 		run->header = (struct run_header){ .print = run->record.print,
 						   .base_print = s->config.base_print };
-	if (request == RUNBOOK_AGAIN)
-		run->rules.state = RUNBOOK_UNDONE;
 	s->directory = run_index_check_directory(run);
-	d = runbook_begin(&run->rules, request);
-	write_all(s);
-	return s->failure == EXIT_YES && d.action == RUNBOOK_START;
+	return true;
 }
 
 /* Accept last, because step_server_next consumes the listener's event. */
@@ -124,13 +101,11 @@ unsigned script_finish(struct script *s, unsigned code, bool is_final)
 	while (s->connections != NULL)
 		step_connection_free(s->connections);
 	step_server_close(&s->server);
-	if (s->failure == EXIT_YES)
-		s->verdict = runbook_finish(rules, is_final);
-	write_all(s);
 	if (s->failure != EXIT_YES) {
 		s->verdict = (struct runbook_decision){ .action = RUNBOOK_STOP };
 		return is_final ? s->failure : code;
 	}
+	s->verdict = runbook_finish(rules, is_final); /* the caller stores the state of the run */
 	s->is_finished = s->verdict.action == RUNBOOK_PROCEED;
 	return is_final && !s->is_finished ? run_reason_status(s->verdict.reason) : code;
 }

@@ -3,9 +3,9 @@
  * store, and the only lease.
  *
  *	script_open(&s, config);
- *	if (script_begin(&s, request))
+ *	if (script_begin(&s))
  *		...run the script; script_serve while it runs, and script_drain after its exit...
- *	code = script_finish(&s, code);
+ *	code = script_finish(&s, code, is_final);
  *	...store the state of the run...
  */
 #ifndef ENGINE_ONCE_SCRIPT_H
@@ -36,7 +36,7 @@ struct script {
 	struct step_connection *writer; /* no other advances until its decision is durable */
 	size_t inner_count; /* connected top-level steps */
 	uint64_t last_token;
-	bool is_indexed, has_announced_rollback;
+	bool is_indexed;
 	const char *directory; /* in which the run began */
 	enum exit_code failure; /* unless it is EXIT_YES, a write was lost and nothing may start */
 	uint64_t outage_until_ms; /* the next request to an unavailable store; 0: it is available */
@@ -45,11 +45,8 @@ struct script {
 /* Begin to listen. The store is not contacted. s must not move afterwards. */
 void script_open(struct script *s, struct script_config config);
 
-/*
- * Read the steps, and return whether the script is to start. Pass RUNBOOK_AGAIN only if the run was
- * undone before it was claimed.
- */
-bool script_begin(struct script *s, enum runbook_request request);
+/* Read the steps, and return whether the script can start. */
+bool script_begin(struct script *s);
 
 /*
  * Do all that can be done now. Call this again when s->server.event_fd is readable, and after the

@@ -4,7 +4,6 @@
 #include "engine/once/step_process.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,17 +20,10 @@
 
 enum {
 	SSH_ERROR = 255, /* the connection has failed, and the remote command may still run */
-	UNDO_VALUE_BYTES = 100 << 10, /* it becomes an argument, which Linux limits to 128K */
 	/* A store keeps old values, so a running step sends little, and ever less often. */
 	LIVE_LOG_BYTES = 4096,
 	LIVE_LOG_MS = 200,
 	LIVE_LOG_MS_MAX = 10000
-};
-
-struct undo_context {
-	char **environment;
-	const char *directory;
-	mode_t umask;
 };
 
 struct step {
@@ -40,7 +32,6 @@ struct step {
 	struct once_command command;
 	struct step_message enter;
 	uint64_t log_total, log_count, log_due_ms; /* of the live log */
-	struct undo_context undo; /* of the step that is being undone */
 	struct arena texts;
 };
 
@@ -77,8 +68,10 @@ static uint64_t watch_run(void *arg)
 
 /* --- Attempts. */
 
-static void adopt(struct step *s, struct once_command *c, const struct step_message *start)
+static void adopt(struct step *s, const struct step_message *start)
 {
+	struct once_command *c = &s->command;
+
 	c->key = arena_copy(&s->texts, start->key);
 	c->id = arena_copy(&s->texts, start->text);
 	c->attempt = start->attempt;
@@ -164,14 +157,14 @@ static struct step_message probe(struct step *s)
 	return step_link_ask(s->link, answer == EXIT_YES ? &found : &again);
 }
 
-/* Return the last reply, which is a RESULT or an UNDO. */
+/* Return the final RESULT. */
 static struct step_message run_attempts(struct step *s)
 {
 	struct step_message reply = step_link_ask(s->link, &s->enter);
 	struct once_command *c = &s->command;
 
 	while (reply.type == STEP_START || reply.type == STEP_PROBE) {
-		adopt(s, c, &reply);
+		adopt(s, &reply);
 		reply = reply.type == STEP_PROBE ? probe(s) : attempt(s);
 		command_crash_if_requested(c, CRASH_KEPT);
 		c->result.code = reply.code;
@@ -182,83 +175,6 @@ static struct step_message run_attempts(struct step *s)
 						      .code = (uint8_t)c->result.code };
 		reply = step_link_ask(s->link, &s->enter);
 	}
-	return reply;
-}
-
-/* --- Rollbacks. */
-
-static char **split_environment(struct arena *arena, struct span all)
-{
-	struct span variable;
-	size_t count = 0;
-	char **list;
-
-	for (size_t i = 0; i < all.len; i++)
-		count += all.data[i] == '\0';
-	list = arena_zalloc(arena, count + 1, sizeof(list[0]));
-	for (size_t i = 0; i < count && span_cut(&all, '\0', &variable); i++)
-		list[i] = arena_copy(arena, variable);
-	return list;
-}
-
-static int enter_undo_context(void *arg)
-{
-	const struct undo_context *u = &((const struct step *)arg)->undo;
-	int null = fd_open("/dev/null", O_RDONLY, 0);
-
-	environ = u->environment;
-	(void)umask(u->umask);
-	if (null < 0)
-		return null;
-	return dup2(null, STDIN_FILENO) < 0 || chdir(u->directory) < 0 ? -errno : 0;
-}
-
-/* Run the undo command of a step, and report its end. Return the reply. */
-static struct step_message undo(struct step *s, struct step_message m)
-{
-	const struct command_options options = {
-		.output_max = m.log_max, .limit_ms = (m.flags & STEP_IS_MANUAL) != 0 ? 0 : m.time_ms
-	};
-	char *name = arena_copy(&s->texts, m.name), *args[2] = { NULL, NULL };
-	struct once_command c;
-
-	while (span_ends(m.value, SPAN_LITERAL("\n"))) /* as $(...) does */
-		m.value.len--;
-	if ((m.flags & STEP_WANTS_VALUE) != 0)
-		args[0] = arena_copy(&s->texts, m.value);
-	s->undo = (struct undo_context){ .environment = split_environment(&s->texts, m.environment),
-					 .directory = arena_copy(&s->texts, m.directory),
-					 .umask = m.umask };
-	command_init(&c, &options, name);
-	c.run = s->command.run;
-	c.run.argv = command_for_text(&s->texts, arena_copy(&s->texts, m.undo), name, args);
-	c.run.before_exec = enter_undo_context;
-	/* The output of an undo is no part of this step's value. */
-	c.output = (struct output_relay_config){ .out_fd = s->command.output.merges ? -1
-										    : STDERR_FILENO,
-						 .out = &c.err,
-						 .err = &c.err,
-						 .merges = true };
-	adopt(s, &c, &m);
-	m = run_command(&c, false);
-	if (m.flags == 0)
-		log_error("step %s: its undo needs bash, and the directory %s", name,
-			  s->undo.directory);
-	s->command.result.end_signal = c.result.end_signal;
-	m = step_link_ask(s->link, &m);
-	command_release(&c);
-	return m;
-}
-
-/* Return the final reply. */
-static struct step_message converse(struct step *s)
-{
-	struct step_message reply = run_attempts(s);
-
-	if ((reply.flags & STEP_HAS_FAILED) != 0 && s->command.result.end_signal == 0)
-		reply = step_link_ask(s->link, &(struct step_message){ .type = STEP_GIVE_UP });
-	while (reply.type == STEP_UNDO && s->command.result.end_signal == 0)
-		reply = undo(s, reply);
 	return reply;
 }
 
@@ -291,23 +207,6 @@ static struct span move_to_arena(struct step *s, struct buf *b)
 	return copy;
 }
 
-static void describe_undo(struct step *s)
-{
-	struct buf environment = BUF_INIT(STEP_MESSAGE_BYTES);
-	mode_t mask = umask(0);
-
-	(void)umask(mask);
-	s->enter.undo = span_str(s->config->undo);
-	if (strcmp(s->config->undo, ":") == 0)
-		return;
-	for (char **variable = environ; *variable != NULL; variable++)
-		buf_add(&environment, span_of(*variable, strlen(*variable) + 1));
-	s->enter.environment = move_to_arena(s, &environment);
-	s->enter.umask = (uint16_t)mask;
-	s->enter.log_max = s->config->command.output_max;
-	buf_init(&s->command.out.kept, num_min(s->config->command.output_max, UNDO_VALUE_BYTES));
-}
-
 /* A directory that was deleted has no name, which is recorded like any other. */
 static enum exit_code describe_context(struct step *s, char *const *args)
 {
@@ -318,15 +217,11 @@ static enum exit_code describe_context(struct step *s, char *const *args)
 
 	if (getcwd(directory, sizeof(directory)) != NULL)
 		s->enter.directory = span_str(arena_copy(&s->texts, span_str(directory)));
-	else if (s->enter.environment.len > 0)
-		return command_report_errno(s->command.name, "cannot find the directory for --undo",
-					    -errno);
 	while (args[count] != NULL)
 		count++;
-	texts = arena_zalloc(&s->texts, count + 3, sizeof(texts[0]));
+	texts = arena_zalloc(&s->texts, count + 2, sizeof(texts[0]));
 	memcpy(texts, args, count * sizeof(texts[0]));
 	texts[count] = s->config->text == NULL ? "" : s->config->text;
-	texts[count + 1] = s->config->undo;
 	count = step_variables_find(texts, environ, &variables);
 	s->enter.variables = move_to_arena(s, &variables);
 	if (count <= STEP_VARIABLES_MAX)
@@ -366,13 +261,10 @@ static enum exit_code prepare(struct step *s, const struct step_line *line)
 		.time_ms = config->command.limit_ms,
 		.flags = (config->wants_value ? STEP_WANTS_VALUE : 0U) |
 			 (config->may_fail ? STEP_MAY_FAIL : 0U) |
-			 (config->is_permanent ? STEP_IS_PERMANENT : 0U) |
 			 (config->is_manual ? STEP_IS_MANUAL : 0U) |
 			 (command_options_allow_rerun(c->options) ? STEP_MAY_RERUN : 0U) |
 			 (command_options_have_probe(c->options) ? STEP_HAS_PROBE : 0U),
 	};
-	if (config->undo != NULL)
-		describe_undo(s);
 	return describe_context(s, line->args);
 }
 
@@ -386,7 +278,7 @@ enum exit_code step_process_run(const struct step_line *line, bool *is_done_out)
 		struct step_message result;
 
 		command_block_signals(&mask);
-		result = converse(&s);
+		result = run_attempts(&s);
 		if (result.value.len > 0) /* its reader may stall */
 			(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 		code = conclude(&s, &result, is_done_out);

@@ -1,7 +1,6 @@
 /*
  * The work of a `once step` process. It asks its run what to do, and runs the command, because only
- * it has the script's descriptors and environment. It also runs the undo commands of a rollback,
- * which thus happens before the script goes on. It uses no store.
+ * it has the script's descriptors and environment. It uses no store.
  */
 #ifndef ENGINE_ONCE_STEP_PROCESS_H
 #define ENGINE_ONCE_STEP_PROCESS_H
@@ -12,8 +11,8 @@
 /* The options of once step. */
 struct step_config {
 	struct command_options command;
-	const char *text, *undo, *group; /* -c, --undo and --parallel; NULL: not set */
-	int wants_value, may_fail, is_manual, is_permanent;
+	const char *text, *group; /* -c and --parallel; NULL: not set */
+	int wants_value, may_fail, is_manual;
 };
 
 struct step_line {

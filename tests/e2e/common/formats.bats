@@ -61,7 +61,7 @@ check_store()
 	run -1 soon_after dcount limit -s local:store.db --per 1h requests 1
 }
 
-@test "formats: runbooks resume with their values, answers, IDs, rollbacks and approvals" {
+@test "formats: runbooks resume with their values, answers, IDs, statuses and approvals" {
 	unpack runbooks
 	export HOLDFAST_STORE=local:store.db
 	touch online missing
@@ -70,9 +70,8 @@ check_store()
 	assert_output_is $'probe 1\nreleased 17'
 	[ "$(wc -l <ids) $(uniq ids | wc -l)" = '2 1' ]
 
-	assert_file_is undone charge
-	run -123 once --diverge PWD= order -- bash -e order
-	assert_file_is undone $'charge\nseat'
+	run -99 once order -- bash -e order
+	assert_output_has 'nothing ran'
 
 	once steps approval | grep -w waiting
 	once mark --note checked approval approve
@@ -357,7 +356,7 @@ set_format()
 	key=$(paxosctl get --prefix -j holdfast/once-step/release | jq -r .key | grep 'pick$')
 	paxosctl get "$key" >record
 	touch online version
-	for version in 01 03; do
+	for version in 02 04; do
 		overwrite record 0 $version
 		paxosctl put "$key" <record
 		run_tool once --diverge PWD= release -- bash -e release

@@ -273,30 +273,13 @@ is_refused()
 	AT=b call 0
 }
 
-@test "bindings: a refusal cannot be ignored, and starts no rollback" {
+@test "bindings: a refusal cannot be ignored" {
 	echo 'dcount incr -s "local:$AT" --id "$ONCE_ID" n || :' >work
 	runbook <<-'END'
-		once step a --undo 'act undo' -- act a
+		once step a -- act a
 		once step s --on-crash rerun -c 'sh work; act end'
 	END
 	AT=a crash_at end
 	AT=b call 122
 	steps_are a:done s:crashed
-}
-
-@test "bindings: the key of an undo command is bound too" {
-	echo 'dcount decr -s "local:$AT" --id "$ONCE_ID" n' >work
-	runbook <<-'END'
-		once step a --undo 'sh work; act undo' -- act a
-		once step b -- false
-	END
-	touch undo.fail
-	AT=a call 123
-	rm undo.fail
-	AT=b call 123
-	assert_stderr_has 'the store local:'
-	[ -z "$(dcount list -s local:b)" ]
-	AT=a call 123
-	run_is undone
-	[ "$(dcount get -s local:a n)" = -1 ]
 }

@@ -208,9 +208,3 @@ shows()
 	[ "$(once gc --older 0 --crashed)" = nightly ]
 	[ -z "$(paxosctl get --prefix holdfast/once)" ]
 }
-
-@test "display: a step that ends the reach of a rollback is named before anything fails" {
-	runbook <<<'once step a --undo true -- true; once step b -- true; once step c -- true'
-	call 0
-	assert_stderr_has 'no longer rolled back, because step b has no --undo'
-}

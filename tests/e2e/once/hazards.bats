@@ -1,39 +1,10 @@
 #!/usr/bin/env bats
-# Ordinary scripts that a careless resumption or rollback would turn into lost data or work.
+# Ordinary scripts that a careless resumption would turn into lost data or work.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 
 load ../../lib/common
 load ../../lib/runbook
-
-@test "hazards: a second rollback does not restore the backup of the first" {
-	runbook <<-'END'
-		once step backup -- cp rows backup
-		once step migrate --undo 'cp backup rows' -- sed -i 's/$/,new/' rows
-		once step check -- false
-	END
-	seq 1 >rows
-	call 64
-	assert_stderr_has 'one of these: --undo : '
-	sed -i 's/step backup/& --undo :/' runbook
-	follow 1 ./runbook
-	seq 500 >rows
-	follow 1 --again
-	seq 500 | cmp - rows
-}
-
-@test "hazards: an undo runs before the EXIT trap removes what it needs" {
-	runbook <<-'END'
-		mkdir scratch
-		trap 'rm -r scratch' EXIT
-		once step aside --undo 'mv scratch/app .' -- mv app scratch
-		once step install -- false
-	END
-	echo old >app
-	call 1
-	assert_file_is app old
-	[ ! -e scratch ]
-}
 
 @test "hazards: neither a broken pipe nor an unset variable is stored as the answer no" {
 	runbook <<<'if once step t --may-fail -c "$TEXT"; then :; else echo $?; fi'
@@ -59,23 +30,6 @@ load ../../lib/runbook
 	[ ! -L current ]
 }
 
-@test "hazards: a rollback does not take the bad release for the previous one" {
-	runbook <<-'END'
-		previous=$(readlink current)
-		once step switch --undo "ln -sfn $previous current" -- ln -sfn bad current
-		test -e resumed
-		once step check -- false
-	END
-	ln -s good current
-	call 1
-	touch resumed
-	call 122
-	call 122 --rollback
-	sed -i 's/^previous=.*/previous=good/' runbook
-	call 1
-	[ "$(readlink current)" = good ]
-}
-
 @test "hazards: a test that the script has changed does not skip a reload" {
 	runbook <<-'END'
 		changed=
@@ -92,21 +46,6 @@ load ../../lib/runbook
 	rm conf
 	call 0
 	effects_are check reload
-}
-
-@test "hazards: a guarded block that was rolled back is not skipped" {
-	runbook <<-'END'
-		if mkdir data; then once step fill --undo 'act empty' -- act fill; fi
-		once step check -- act check
-	END
-	touch check.fail
-	call 1
-	rm check.fail
-	follow 123 ./runbook
-	assert_stderr_has 'has not come back to step fill'
-	rmdir data
-	call 0
-	effects_are fill empty fill check
 }
 
 @test "hazards: a remote command that survives Ctrl-C is not started again" {

@@ -50,24 +50,24 @@ load ../../lib/runbook
 	effects_are pause
 }
 
-@test "outages: an approval and a rollback survive restarts of the store" {
+@test "outages: an approval and a running step survive restarts of the store" {
 	any_store_start paxosd
 	runbook <<-'END'
-		once step approve --manual --permanent
-		once step a --undo 'act undo' -- act a
+		once step approve --manual
+		once step a -- act a
 		once step b -- false
 	END
-	touch undo.hold
+	touch a.hold
 	start_call --lost-after 1h --wait 5m
 	wait_until 60 steps_are approve:waiting
 	any_store_crash
 	once mark -t 60s r approve --note ok
-	wait_until 60 test -e undo.held
+	wait_until 60 test -e a.held
 	any_store_crash
-	rm undo.hold
+	rm a.hold
 	assert_job_status "$run_pid" 1
-	effects_are a undo
-	once steps -t 60s r | grep $'^a\tundone'
+	effects_are a
+	once steps -t 60s r | grep $'^a\tdone'
 }
 
 @test "outages: a run that was taken over while it was stopped starts no further step" {

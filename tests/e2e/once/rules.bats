@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What a call may change, what a script must declare, and the hints that lead on from a refusal.
+# What a call may change, and the hints that lead on from a refusal.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 
@@ -44,32 +44,23 @@ load ../../lib/runbook
 	effects_are old new
 }
 
-@test "changes: a crashed step keeps its command, and a failed one its undo command" {
-	runbook <<<'once step a --on-crash rerun --undo "act $UNDO" -c "exit $CODE"'
-	UNDO=a CODE=1 call 1
-	UNDO=b CODE=1 call 122
-	UNDO=a CODE=255 call 120
-	UNDO=a CODE=0 call 122
+@test "changes: a crashed step keeps its command, unlike a failed one" {
+	runbook <<<'once step a --on-crash rerun -c "exit $CODE"'
+	CODE=1 call 1
+	CODE=255 call 120
+	CODE=0 call 122
 }
 
-@test "changes: a step may gain an undo option or become permanent, but not the reverse" {
-	runbook <<<'once step a $OPTION -- act a; exit 3'
-	for option in '' '--undo :' --permanent; do OPTION=$option call 3; done
-	for option in '' '--undo :'; do OPTION=$option call 122; done
-	effects_are a
-}
-
-@test "changes: the variables of undo commands and functions count, but secrets do not" {
+@test "changes: the variables of functions count, but secrets do not" {
 	runbook <<-'END'
 		inner() { : "${DEEP-}"; }
 		outer() { inner; }
 		export -f inner outer
-		once step a --undo ': $BACK' -c 'outer "${db_pass-}${A_TOKEN-}$ONCE_ATTEMPT"'
+		once step a -c 'outer "${db_pass-}${A_TOKEN-}$ONCE_ATTEMPT"'
 		exit 3
 	END
 	call 3
 	DEEP='' call 122
-	BACK=1 call 122
 	db_pass=1 A_TOKEN=1 UNNAMED=1 call 3
 }
 
@@ -155,28 +146,15 @@ load ../../lib/runbook
 }
 
 @test "unknown outcomes: timeout inside a step is a failure, and a manual step stays waiting" {
-	runbook <<<'once step a --undo "act back" -- true
-		once step b -- timeout .01 tail -f runbook'
+	runbook <<<'once step b -- timeout .01 tail -f runbook'
 	call 124
-	effects_are back
+	steps_are b:failed
 	start_over
 	runbook <<<'once step approve --manual --time-limit 1ms'
 	call 124
 	steps_are approve:waiting
 	follow 0 'once mark'
 	call 0
-}
-
-@test "declarations: a misplaced undo command or --permanent is refused" {
-	for line in '--parallel p --undo true' '--permanent --undo :' \
-		'-- once step b --undo true' '--permanent -- once step b --permanent' \
-		'-- true; once step b --undo true' '-- true; once step b --permanent' \
-		'--undo : -- true; once step b --permanent'; do
-		runbook <<<"once step a $line -- act wrong"
-		call 64 || fail "$line"
-		effects_are
-		start_over
-	done
 }
 
 @test "shell: a pipe is a log if it is the standard error of the script" {
@@ -202,8 +180,7 @@ load ../../lib/runbook
 	for case in '122 once step a -- act a "$(date +%s%N)"' \
 		'0 t=$(once step t --value -- date +%s%N); once step a -- act a "$t"' \
 		'123 test -s effects || once step a -- act a' \
-		'0 once step t --may-fail -- test -s effects || once step a -- act a' \
-		'0 once step a --undo "act wrong" -- act a'; do
+		'0 once step t --may-fail -- test -s effects || once step a -- act a'; do
 		runbook <<<"${case#* }"
 		for expected in 1 "${case%% *}"; do
 			run "-$expected" once r -- sh -c './runbook && [ $ONCE_ATTEMPT -gt 1 ]'
@@ -216,20 +193,17 @@ load ../../lib/runbook
 @test "options: a script that starts its own run takes them from an enclosing once" {
 	runbook <<-'END'
 		[ "${ONCE_RUN:-}" ] || exec once r -- "$(realpath "$0")" "$@"
-		once step a --undo 'act back' -- act a
+		once step a -- act a
 		test -e ready
 	END
 	cp runbook other
 	run -1 ./runbook 812
 	run -122 once r -- ./runbook 812
-	run -122 once --rollback r -- ./runbook 813
-	run -122 once --rollback r -- ./other 812
-	run -1 once --diverge PWD= r -- ./runbook 812
-	run -123 once --rollback r -- ./runbook 812
-	run -123 ./runbook 812
-	run -1 --separate-stderr once --again r -- ./runbook 812
+	run -122 once --diverge PWD= r -- ./runbook 813
+	run -122 once --diverge PWD= r -- ./other 812
+	run -1 --separate-stderr once --diverge PWD= r -- ./runbook 812
 	follow 1 ./runbook
 	touch ready
 	./runbook 812
-	effects_are a back a
+	effects_are a
 }

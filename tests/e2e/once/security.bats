@@ -49,7 +49,7 @@ add_stranger()
 	runbook <<<'echo "$ONCE_RUN" >address; act pause; once step a -- act a'
 	hold_at pause
 	guess=$(sed 's/:[0-9]*/:0/g' address)
-	ONCE_RUN=$guess run -69 sh -c 'once step b --undo "act out" -- true <>/dev/null >&0 2>&0'
+	ONCE_RUN=$guess run -69 sh -c 'once step b -- true <>/dev/null >&0 2>&0'
 	perl -MSocket -e 'for (1 .. 300) {
 			socket($s[$_], AF_UNIX, SOCK_STREAM, 0);
 			connect($s[$_], sockaddr_un("\0holdfast-once-$ARGV[0]")) or die }
@@ -78,8 +78,8 @@ add_stranger()
 @test "once: arguments, texts, variables, input and --max-out 0 output are stored nowhere" {
 	echo 'once step inner --max-out 0 -c "echo hunter2; echo hunter2 >&2; act inner"' >inner
 	runbook <<-'END'
-		once step control --undo : -- echo visible
-		WORD=hunter2 once step argument --undo ': hunter2 $WORD' -- true hunter2
+		once step control -- echo visible
+		WORD=hunter2 once step argument -- true hunter2 '$WORD'
 		once step text -c 'WORD=hunter2 true $1' hunter2
 		once step input --stdin -- true <<<hunter2
 		once step outer -- sh inner
@@ -101,13 +101,9 @@ add_stranger()
 	done
 }
 
-@test "once: neither a step's command nor its undo inherits a connection" {
-	runbook <<-'END'
-		once step a --undo 'ls -l /proc/self/fd >undo' -c 'ls -l /proc/self/fd >step'
-		once step b -- false
-	END
-	call 1
-	run -1 grep -e socket: -e store.db step undo
+@test "once: a step's command inherits no connection" {
+	once r -- once step a -c 'ls -l /proc/self/fd >step'
+	run -1 grep -e socket: -e store.db step
 }
 
 @test "once: steps use the run's store, whatever the script changes" {
