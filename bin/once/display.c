@@ -14,6 +14,7 @@
 #include "base/printable.h"
 #include "base/redact.h"
 #include "base/shell_quote.h"
+#include "codec/protocol/step_message.h"
 #include "engine/once/calendar.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -190,6 +191,7 @@ static void show_refusal(struct display *d, const struct run_progress *p)
 	enum exit_code code = run_reason_status(reason);
 
 	explain_decision(d->call, p);
+	d->has_doubt |= reason == RUNBOOK_IN_DOUBT;
 	if (code == EXIT_USAGE || reason == RUNBOOK_REACHED_TWICE)
 		note_misuse(d, span_str(d->call->run.steps[p->decision.subject]->path));
 	else if (code == EXIT_KEY_REUSED || reason == RUNBOOK_UNREACHED)
@@ -265,12 +267,34 @@ static const char *place_of_stop(const struct display *d)
 				      : arena_join(&run->texts, "at ", run->steps[step]->path, "");
 }
 
+/* A step in doubt can keep the script from others. Any of those may have --may-fail. */
+static void show_other_doubts(const struct display *d)
+{
+	const struct runbook *rules = &d->call->run.rules;
+
+	for (uint32_t i = 1; i < rules->count; i++) {
+		const struct runbook_step *s = &rules->steps[i];
+		struct run_progress p = { .kind = RUN_DECIDED,
+					  .step = i,
+					  .flags = STEP_MAY_FAIL,
+					  .decision = { .action = RUNBOOK_STOP,
+							.reason = RUNBOOK_IN_DOUBT,
+							.subject = i } };
+
+		if (s->record.state == STEP_CRASHED && !s->is_reached && !s->is_exempt &&
+		    !runbook_is_covered(rules, i))
+			explain_decision(d->call, &p);
+	}
+}
+
 static void show_stop(struct display *d, const struct run_progress *p)
 {
 	const struct once_run *run = &d->call->run;
 	const char *advice =
 		d->misused != NULL ? "correct the script first; to resume, " : "to resume, ";
 
+	if (d->has_doubt)
+		show_other_doubts(d);
 	show_refusal(d, p);
 	log_error_hint(LOG_TEXT("%s: stopped %s; %zu done", run->key, place_of_stop(d),
 				count_done(&run->rules)),

@@ -14,6 +14,7 @@ struct display {
 	bool has_steps, has_color;
 	bool lists_skipped; /* there are few enough to give each a line */
 	size_t ran, skipped;
+	bool has_doubt; /* a step was stopped because its outcome is unknown */
 	bool has_hint; /* a message has said what to do instead of repeating the call */
 	const char *misused; /* the first step that the script must correct; NULL: none */
 };

@@ -109,7 +109,8 @@ static void in_doubt(const struct refusal *r)
 	log_error_hint(
 		LOG_TEXT("%s: its outcome is unknown (see %s)", r->name,
 			 hint_for_verb(r->run, "show", r->subject)),
-		"%safter any remote command has ended: if it %s, run: %s; otherwise: %s",
+		"%safter any remote command has ended: if it %s, run: %s; otherwise, "
+		"reverse any partial work and run: %s",
 		has_timed_out
 			? "a step that is safe to repeat can have --on-crash rerun; for any other, "
 			: "",

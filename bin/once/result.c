@@ -119,7 +119,8 @@ static enum exit_code refuse_crashed(struct once_call *call)
 {
 	log_error_hint(
 		LOG_TEXT("%s: the previous run crashed, and its outcome is unknown", call->run.key),
-		"if it took effect, repeat the call with --on-crash ask:true; otherwise: %s",
+		"if it took effect, repeat the call with --on-crash ask:true; otherwise, reverse "
+		"any partial work and run: %s",
 		hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
 	return EXIT_UNKNOWN;
 }

@@ -254,7 +254,7 @@ class Model:
 
     def follow_hints(self, messages):
         """Run the hints of the tools, and return the command that resumes the runbook."""
-        for done, failed in re.findall(r"if it took effect, run: (.*); otherwise: (.*)", messages):
+        for done, failed in re.findall(r"took effect, run: (.*); otherwise.*?: (.*)", messages):
             host = self.hosts[re.search(r"\bweb\d+", done)[0]]
             has_reloaded = len(host.read("served")) == len(self.releases)
             expect("status of the hint", self.call(done if has_reloaded else failed)[0], 0)

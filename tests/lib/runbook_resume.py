@@ -208,7 +208,7 @@ class Trial:
 
     def resolve(self, messages):
         """Follow the hints about unknown outcomes. Return whether there was any."""
-        if "otherwise: once forget book\n" in messages:  # it crashed before its first step
+        if "run: once forget book\n" in messages:  # it crashed before its first step
             tool("once", "forget", "book")
             return True
         hints = {step: (mark, forget) for mark, step, forget in re.findall(

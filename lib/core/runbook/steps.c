@@ -141,6 +141,10 @@ static struct runbook_decision check_arrival(const struct runbook *r, uint32_t s
 	bool is_done = runbook_is_done(r, step);
 	struct runbook_decision d = is_done ? passed : check_script(r, r->steps[step].outer);
 
+	/* Report every unknown outcome, so that an operator can settle them all at once. */
+	if (d.reason == RUNBOOK_SIBLING_STOPPED && r->steps[step].record.state == STEP_CRASHED &&
+	    a->on_crash == STEP_CRASH_REFUSE)
+		return runbook_stop(RUNBOOK_IN_DOUBT, step);
 	if (d.action != RUNBOOK_STOP)
 		d = check_overlap(r, step, a->definition.group);
 	if (d.action != RUNBOOK_STOP)

@@ -207,3 +207,31 @@ load ../../lib/runbook
 	./runbook 812
 	effects_are a
 }
+
+@test "unknown outcomes: one call reports every crashed parallel step, whether or not it arrives" {
+	for prefix in '' 'once step "outer-$name" --parallel p --'; do
+		rm -f ./*.ids
+		runbook <<-END
+			for name in a b c; do
+				$prefix once step \$name --parallel p -c '
+					act \$1; await ls a.ids b.ids c.ids; exit 120' \$name &
+				[ \$ONCE_ATTEMPT = 1 ] || wait
+			done
+			wait
+		END
+		call 123
+		call 123
+		for name in a b c; do
+			pattern="reverse any partial work and run: once forget r .*$name\$"
+			[ "$(grep -c "$pattern" <<<"$stderr")" = 1 ] || fail "$stderr"
+		done
+		start_over
+	done
+}
+
+@test "unknown outcomes: the hint for a crashed run says to reverse partial work" {
+	runbook <<<'exit 120'
+	call 120
+	call 120
+	assert_stderr_has 'reverse any partial work and run: once forget r'
+}
