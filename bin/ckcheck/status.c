@@ -11,7 +11,6 @@
 #include "base/limit.h"
 #include "cli/row.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
-#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/status/status_write.h"
 #include "os/clock.h"
@@ -102,7 +101,7 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 			  &subtree_anywhere); /* otherwise they count as empty */
 	(void)subtree_add(&a->lines.tree, "/", &subtree_anywhere);
 	if (c->check.directory != NULL)
-		manifest_volumes_check(&a->lines);
+		in.lacks_disk = archive_status_survey(&a->lines);
 	in.is_busy |= manifest_edit_is_busy(&a->lines);
 	in.now_s = clock_wall_ms() / 1000;
 	archive_status_collect(&a->status, &in);

@@ -337,8 +337,11 @@ static bool is_listed(const char *manifest, const struct file *f, const struct c
 static struct file *check_update(const char *accepted)
 {
 	const char *mode = access("S", F_OK) == 0 ? "--delete" : "--no-progress";
-	int status = run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", mode, "S", "p",
-					   accepted == NULL ? NULL : "--accept", accepted, NULL });
+	/* A copy from which a file has vanished looks like the wrong disk. */
+	const char *guard = m.is_copied ? "--force" : "--no-progress";
+	int status =
+		run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", mode, guard, "S", "p",
+				      accepted == NULL ? NULL : "--accept", accepted, NULL });
 	char manifest[FILES_MAX * NAME_BYTES] = "";
 	FILE *in = fopen("S", "r");
 	struct file *doubted = NULL;

@@ -109,12 +109,11 @@ scrub_backup()
 	cp -a ../b ../c
 	rm -r ../b
 	mv ../c ../b
-	run -64 scrub_backup -b 1%
-	run -1 ckcheck status --exit-code --state b.state S
 	run -1 ckcheck status --exit-code -C ../b --state b.state S
 	assert_output_has ' 0.0% verified'
-	scrub_backup
 	scrub_backup -b 1%
+	run -0 ckcheck status --exit-code -C ../b --state b.state S
+	assert_output_has ' 20.0% verified'
 }
 
 @test "ckcheck scrub: in a copy, an edited or missing file is a failure" {
@@ -383,100 +382,11 @@ scrub_backup()
 	assert_output_is $'MOVED\tp/one\tp/1'
 }
 
-@test "ckcheck: a disk without stable inodes is recognized by its serial number" {
-	unshare -m mount -t ramfs none /run 2>/dev/null || skip_denied mounts
-	make_archive
-	mkdir ../b
-	# Like exFAT, ramfs is not among the file systems whose inodes are trusted.
-	# shellcheck disable=SC2016 # the inner shell expands it
-	run -0 unshare -m sh -ec 'mount -t tmpfs -o mode=755 none /run; mkdir -p /run/udev/data
-		attach() {
-			mount -t ramfs -o mode=755 none ../b; cp -a p ../b
-			echo "E:ID_FS_UUID=$1" >"/run/udev/data/b$(mountpoint -d ../b)"
-		}
-		attach 1111-1111; ckcheck scrub -q -C ../b --state b.state S
-		attach 1111-1111; ckcheck status --exit-code -C ../b --state b.state S
-		attach 2222-2222; ! ckcheck status --exit-code -C ../b --state b.state S'
-	assert_output_has ' 0.0% verified'
-}
-
-# with_exfat SCRIPT: run a script without udev, in which `attach DISK DIRECTORY [SERIAL]` replaces
-# the disk at DIRECTORY with an exFAT disk that holds the files of p, and `fails STATUS COMMAND...`
-# checks a status. The end of the namespaces stops the FUSE daemons and frees the loop devices.
-with_exfat()
-{
-	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
-	unshare -mpf sh -c 'losetup -f && [ -w /dev/fuse ]' || skip_denied 'disk images'
-	unshare -mpf --mount-proc sh -exc 'mount -t tmpfs -o mode=755 none /run
-		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
-		attach() {
-			mkdir -p "$2" /run/udev/data
-			! mountpoint -q "$2" || umount "$2"
-			[ -e "$1" ] || { truncate -s 4M "$1"; mkfs.exfat "$1"; }
-			mount -t exfat-fuse -o loop,umask=022 "$1" "$2"
-			[ -e "$2/1" ] || cp -r --preserve=timestamps p/. "$2"
-			echo "${3:+E:ID_FS_UUID=$3}" >"/run/udev/data/b$(mountpoint -d "$2")"
-		}
-		'"$1"
-}
-
-@test "ckcheck: an exFAT disk without a serial number must hold the state of a budget" {
-	make_archive
-	with_exfat 'attach one ../b/p
-		fails 64 ckcheck scrub -q -b 5% -C ../b --state b.state S 2>scrub.err
-		ckcheck scrub -q -C ../b --state b.state S
-		attach two ../b/p
-		fails 1 ckcheck status -C ../b --state b.state S 2>status.err
-		for _ in 1 2; do ckcheck scrub -q -b 5% -C ../b --state ../b/p/state S; done
-		ckcheck status -C ../b --state ../b/p/state S
-		ckcheck update -q -C ../b/p top .
-		fails 64 ckcheck scrub -q -b 5% -C ../b/p top
-		# Like SMB, ramfs has neither trusted inodes nor a block device.
-		mount -t ramfs -o mode=755 none ../b; cp -r p ../b
-		for _ in 1 2; do ckcheck scrub -q -b 5% -C ../b --state share.state S; done'
-	grep 'hint: keep the state on that disk' scrub.err
-	grep 'hint: keep the state on that disk' status.err
-}
-
-@test "ckcheck: verifications do not count for another disk below the tree" {
-	make_archive
-	with_exfat 'copy() { ckcheck "$@" -C ../b --state b.state S; }
-		attach one ../b/p 1111; copy scrub -q
-		attach one ../b/p 1111; copy status; copy scrub -q -b 5%
-		for disk in two:2222 one:1111; do
-			attach "${disk%:*}" ../b/p "${disk#*:}"
-			fails 1 copy status
-			copy scrub -q --only p/1
-			fails 64 copy scrub -q -b 5%
-			copy scrub -q; copy scrub -q -b 5%; copy status
-		done
-		attach three ../b/p 3333; rm -r ../b/p/*
-		copy scrub -q --restore p --from "$PWD"; copy scrub -q -b 5%
-		attach one ../b/p 1111; fails 64 copy scrub -q -b 5%'
-}
-
-@test "ckcheck: files that reach another disk late do not count as verified" {
-	make_archive
-	with_exfat 'copy() { ckcheck "$@" -C ../b --state b.state S; }
-		attach one ../b/p 1111; copy scrub -q
-		attach two ../b/p 2222; rm -r ../b/p/d; copy scrub -q --restore p/1 --from .
-		cp -r p/d ../b/p; copy status >status || :'
-	grep -x $'never_verified_files\t4' status
-}
-
-@test "ckcheck status: notices another disk behind a symbolic link" {
-	make_archive
-	mkdir t
-	ln -s "$PWD/x" t/link
-	with_exfat 'attach one x 1111
-		ckcheck update -q -L followed t; ckcheck update -q named t/link
-		for manifest in followed named; do ckcheck status -C . $manifest; done
-		attach two x 2222
-		for manifest in followed named; do fails 1 ckcheck status -C . $manifest; done'
-}
-
-# with_disks TYPE SCRIPT: run a script without udev, in which the directories one and two are empty
-# disks, and `copy VERB [OPTION...]` works on the copy in ../b.
+# with_disks TYPE SCRIPT: run a script in which the directories one and two are empty disks, and:
+#
+# - `copy VERB [OPTION...]` works on the copy in ../b;
+# - `fill DIRECTORY...` copies the files of p, with other birth times for each directory;
+# - `unverified COUNT` checks the status of the copy.
 with_disks()
 {
 	type "mkfs.$1" || skip "mkfs.$1 is not installed"
@@ -486,53 +396,87 @@ with_disks()
 	"mkfs.$1" -q one.img
 	"mkfs.$1" -q two.img
 	unshare -m mount -o loop one.img one || skip_denied 'disk images'
-	unshare -m sh -exc 'mount -t tmpfs -o mode=755 none /run
-		fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
+	unshare -m sh -exc 'fails() { want=$1; shift; "$@" && exit 1 || [ $? = "$want" ]; }
 		copy() { ckcheck "$@" -C ../b --state b.state S; }
+		fill() {
+			for directory; do
+				cp -a p/. "$directory"; touch filled
+				until [ "$(date +%s%3N)" -gt $(($(date -r filled +%s%3N) + 20)) ]
+				do :; done
+			done
+		}
+		unverified() { copy status | grep -x "never_verified_files.$1"; }
 		for disk in one two; do mount -o loop $disk.img $disk; done
 		'"$2"
 }
 
-told_apart_without_udev()
-{
-	with_disks "$1" 'cp -a p/. one; cp -a p/. two
-		mount --bind one ../b/p; copy scrub -q; umount ../b/p one
-		mount -o loop one.img ../b/p; copy scrub -q -b 5%; copy status
-		mount --bind two ../b/p; fails 1 copy status; fails 64 copy scrub -q -b 5%'
+@test "ckcheck: verifications do not count for another disk below the tree" {
+	with_disks ext4 'fill one two; mount --bind one ../b/p; copy scrub -q
+		for disk in two one; do
+			mount --bind $disk ../b/p; fails 1 copy status
+			copy scrub -q --only p/1; unverified 4
+			copy scrub -q -b 5%; unverified 3
+			copy scrub -q; copy status
+		done
+		mount --bind two ../b/p; rm -r two/*
+		copy scrub -q --restore p --from "$PWD"; unverified 0
+		mount --bind one ../b/p; unverified 5'
 }
 
-@test "ckcheck: ext4 disks with the same inode numbers are told apart without udev" {
-	told_apart_without_udev ext4
+@test "ckcheck: files that reach another disk late do not count as verified" {
+	with_disks ext4 'fill one two; mount --bind one ../b/p; copy scrub -q
+		mount --bind two ../b/p; rm -r two/d; copy scrub -q --restore p/1 --from .
+		cp -r p/d two; unverified 4'
+}
+
+@test "ckcheck status: notices another disk behind a symbolic link" {
+	with_disks ext4 'fill one two; mkdir t; ln -s "$PWD/one" t/link
+		ckcheck update -q -L followed t; ckcheck update -q named t/link
+		for manifest in followed named; do ckcheck status -C . $manifest; done
+		mount --bind two one
+		for manifest in followed named; do fails 1 ckcheck status -C . $manifest; done'
+}
+
+told_apart()
+{
+	with_disks "$1" 'fill one two
+		mount --bind one ../b/p; copy scrub -q; umount ../b/p one
+		mount -o loop one.img ../b/p; copy scrub -q -b 5%; copy status
+		mount --bind two ../b/p; fails 1 copy status; copy scrub -q -b 5%; unverified 4'
+}
+
+@test "ckcheck: ext4 disks with the same inode numbers are told apart" {
+	told_apart ext4
 }
 
 # bats test_tags=slow
-@test "ckcheck: XFS disks with the same inode numbers are told apart without udev" {
-	told_apart_without_udev xfs
+@test "ckcheck: XFS disks with the same inode numbers are told apart" {
+	told_apart xfs
 }
 
-@test "ckcheck: Btrfs disks with the same inode numbers are told apart without udev" {
-	told_apart_without_udev btrfs
+@test "ckcheck: Btrfs disks with the same inode numbers are told apart" {
+	told_apart btrfs
 }
 
 @test "ckcheck scrub: a budget continues in a new Btrfs snapshot, but not in another copy" {
-	with_disks btrfs 'for n in live new; do btrfs subvolume create one/$n; cp -a p one/$n; done
+	with_disks btrfs 'for n in live new; do btrfs subvolume create one/$n; fill one/$n/p; done
 		for night in 1 2; do
 			btrfs subvolume snapshot -r one/live one/$night
 			mount --bind one/$night ../b; copy scrub -q -b 5%
 		done
 		copy status >status || :
-		mount --bind one/new ../b; fails 64 copy scrub -q -b 5%'
+		mount --bind one/new ../b; copy scrub -q -b 5%; unverified 4'
 	grep -x $'never_verified_files\t3' status
 }
 
 @test "ckcheck: copies in two Btrfs subvolumes are told apart" {
-	with_disks btrfs 'for n in 1 2; do btrfs subvolume create one/$n; cp -a p/. one/$n; done
+	with_disks btrfs 'for n in 1 2; do btrfs subvolume create one/$n; fill one/$n; done
 		mount --bind one/1 ../b/p; copy scrub -q; copy status
 		mount --bind one/2 ../b/p; fails 1 copy status'
 }
 
 # bats test_tags=slow
-@test "ckcheck status: -C needs access to one file of each verified disk" {
+@test "ckcheck status: -C needs to look up the verified files, but not to read them" {
 	with_disks xfs 'cp -a p/. one; mount --bind one ../b/p; copy scrub -q
 		monitor() {
 			setpriv --bounding-set -all ckcheck status -C ../b --state b.state S
@@ -554,29 +498,29 @@ told_apart_without_udev()
 }
 
 @test "ckcheck: verifications do not count after two known disks have changed places" {
-	with_disks ext4 'cp -a p/. one; cp -a p/. two
+	with_disks ext4 'fill one two
 		mount --bind one ../b/p; mount --bind two/d ../b/p/d; copy scrub -q; copy status
 		mount --bind two ../b/p; mount --bind one/d ../b/p/d
-		fails 1 copy status; fails 64 copy scrub -q -b 5%'
+		fails 1 copy status; copy scrub -q -b 5%; unverified 4'
 }
 
 @test "ckcheck: with -L, the files of one directory can be on several disks" {
-	with_disks ext4 'cp -a p/. one; cp -a p/. two; ln -s "$PWD/one/1" p/4-linked
+	with_disks ext4 'fill one two; ln -s "$PWD/one/1" p/4-linked
 		ckcheck update -q -L S p; ckcheck status -C . S
 		mount --bind two one; ckcheck status -C . S >status || :
-		fails 64 ckcheck scrub -q -b 5% S'
+		ckcheck scrub -b 5% S | grep 4-linked'
 	grep -x $'never_verified_files\t1' status
 }
 
 @test "ckcheck: a disk with absolute names keeps its verifications until it is replaced" {
-	make_archive
-	with_exfat 'attach one x 1111; attach two y 2222
-		ckcheck update -q all "$PWD/x" "$PWD/y"
-		ckcheck scrub -q -b 5% all
-		umount y; fails 1 ckcheck scrub -q -b 5% all
-		attach two y 2222; ckcheck scrub -q -b 5% all
-		attach three y 3333; fails 64 ckcheck scrub -q -b 5% all
-		ckcheck update -q all; ckcheck scrub -q -b 5% all'
+	with_disks ext4 'fill one two; mkdir x; mount --bind one x
+		ckcheck update -q all "$PWD/p" "$PWD/x"
+		umount x; fails 1 ckcheck scrub -q -b 5% all
+		mount --bind one x; ckcheck scrub -q -b 5% all
+		ckcheck status all | grep -x "never_verified_files.0"
+		ckcheck scrub -q all
+		mount --bind two x; ckcheck scrub -q -b 5% all
+		ckcheck status all | grep -x "never_verified_files.4"'
 }
 
 @test "ckcheck: a listed file in a bare mount point does not hide that its disk is missing" {

@@ -89,7 +89,7 @@ expect_stop()
 	expect_silence
 }
 
-@test "ckcheck update: the guard stops for an empty directory that lost ten files" {
+@test "ckcheck update: the guard stops for an emptied directory if the state is lost" {
 	fill p/a 100
 	fill p/disk/x 10
 	record
@@ -114,7 +114,8 @@ expect_stop()
 	mkdir p/disk
 	unshare -m sh -ec 'mount -t tmpfs none p/disk; mkdir p/disk/x; echo 1 >p/disk/x/1
 		ckcheck update -q S p q
-		rm -r p/disk/x; ckcheck update -q --dry-run --delete S p'
+		rm -r p/disk/x; ckcheck update -q --dry-run --delete --force S p
+		! ckcheck update -q --dry-run --delete S p'
 	cp S old
 	echo stray >p/disk/stray
 	expect_stop '(is a disk not mounted?): p/disk'
@@ -358,4 +359,16 @@ expect_stop()
 	expect_silence
 	rm p/database p/1
 	expect_silence
+}
+
+@test "ckcheck update: a file that a checkpoint has added is no witness" {
+	compile_preload fast_clock
+	fill p 2
+	record
+	mv p away
+	fill p/stray 3
+	run -77 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update --delete -j 1 S p
+	grep -q p/stray/ S
+	cp S old
+	expect_stop 'is a disk not mounted?'
 }

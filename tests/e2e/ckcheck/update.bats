@@ -184,6 +184,8 @@ hint: their entries are kept; use --delete to remove them'
 	mkdir tree/b
 	cp one old
 	run_tool ckcheck update --delete one
+	assert_status 77
+	run_tool ckcheck update --delete --force one
 	assert_status 66
 	assert_stderr_has 'cannot write one: no files to list'
 	cmp one old
@@ -277,6 +279,7 @@ hint: choose another location with --state FILE"
 @test "ckcheck scrub: --budget reads the least recently verified files first" {
 	make_tree
 	cp SUMS old
+	ckcheck scrub -q SUMS # unverified files have no order
 	for wanted in a b c sub/d a; do
 		run_tool ckcheck scrub --budget 25% SUMS
 		assert_status 0
@@ -296,6 +299,7 @@ hint: choose another location with --state FILE"
 @test "ckcheck scrub: a damaged file is reported in every run until it is OK" {
 	make_tree
 	damage tree/a
+	run -1 ckcheck scrub -q SUMS
 	for wanted in $'FAILED\ttree/a' $'FAILED\ttree/a' $'FAILED\ttree/a'; do
 		run_tool ckcheck scrub -q -b 25% SUMS
 		assert_status 1
@@ -318,7 +322,8 @@ hint: choose another location with --state FILE"
 	for _ in 1 2 3 4 5 6; do
 		ckcheck scrub -b 1% SUMS
 	done >rows
-	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a b)"
+	[ "$(head -n 4 rows | sort)" = "$(printf 'OK\ttree/%s\n' a b c sub/d)" ]
+	[ "$(tail -n +5 rows)" = "$(head -n 2 rows)" ]
 }
 
 @test "ckcheck update: a different size or an odd mtime does not turn corruption into an edit" {

@@ -451,7 +451,7 @@ set_format()
 	cp damaged SHA256SUMS.state
 	run_tool ckcheck scrub SHA256SUMS
 	assert_stderr_has 'damaged; replacing it'
-	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 3' ]
+	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 4' ]
 }
 
 @test "formats: a newer parity file is refused, but one with a wrong checksum is damaged" {

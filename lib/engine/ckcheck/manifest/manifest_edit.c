@@ -245,6 +245,7 @@ static struct manifest_edit_line *append_entry(struct manifest_edit *l, const ch
 	const int depth = subtree_root_depth(&l->tree, name);
 
 	line->root_depth = depth < 0 || depth > UINT8_MAX ? 0 : (uint8_t)depth;
+	line->is_replaced = true; /* a checkpoint must not make a witness of a stray file */
 	return line;
 }
 
@@ -306,7 +307,6 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 {
 	line->stamp = stamp;
 	line->verified_s = (uint32_t)(clock_wall_ms() / 1000);
-	line->is_verified_now = true;
 	line->condition = CONDITION_GOOD;
 	l->is_cache_changed = true;
 }
@@ -314,7 +314,7 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 void manifest_edit_forget_history(struct manifest_edit *l)
 {
 	l->is_copied_state |= l->history.tree.home != 0; /* a damaged header has no home */
-	l->history = (struct archive_history){ .created_s = 0 };
+	l->history = (struct archive_history){ .created_s = l->history.created_s };
 	for (size_t i = 0; i < l->count; i++) {
 		l->items[i].verified_s = 0;
 		l->items[i].root_depth = 0;

@@ -70,20 +70,21 @@ struct manifest_edit_line {
 	 * future is loaded as 0.
 	 */
 	uint32_t verified_s;
-	uint32_t volume; /* where the file was last seen; 0 if unknown (manifest_volumes.h) */
+	uint32_t birth; /* identifies the file that was last seen; 0 if unknown (line_birth.h) */
 	uint32_t text_size; /* private; see manifest_edit_text */
 	uint8_t style; /* enum manifest_style */
 	uint8_t encoding; /* enum manifest_encoding */
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
 	uint8_t marks; /* evidence of a copy, kept until an update has used it (state/change.h) */
-	uint8_t mount_level; /* where its mount point is; 0 if unknown (mount_points.h) */
+	uint8_t mount_level; /* where its mount point is; 0 if unknown (state/witness.h) */
 	uint8_t root_depth; /* where its root in the tree ends (subtree_root_depth) */
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
 	bool is_symlink : 1; /* see manifest_edit_target */
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
-	bool is_verified_now : 1; /* this run has set verified_s */
+	bool is_replaced : 1; /* the file is not the one that the last finished update saw */
+	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
 	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
@@ -104,10 +105,7 @@ struct manifest_edit {
 	bool has_state; /* a state file or its backup copy was loaded */
 	bool has_state_header; /* the state file itself had an intact header */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
-	bool is_copied_state; /* verifications of another copy or disk have been forgotten */
-	/* A listed file whose disk another one could replace unnoticed, or NULL. */
-	const char *on_unidentified_disk;
-	bool has_absent_disk; /* none of the files of a verified volume can be examined */
+	bool is_copied_state; /* verifications of another copy have been forgotten */
 	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
@@ -199,7 +197,8 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 /*
  * Forget the runs and the verifications that the state records, because they concern other files.
  * Also forget the operands and -L, through which a copy could lead back to its original. The
- * stamps stay, since they still show the owners and mtimes that the files should have.
+ * stamps stay, since they still show the owners and mtimes that the files should have. So does
+ * created_s, so that status notices files that are never verified.
  */
 void manifest_edit_forget_history(struct manifest_edit *l);
 

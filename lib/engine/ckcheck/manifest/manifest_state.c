@@ -133,7 +133,8 @@ static void on_record(void *context, const struct state_record *record)
 		return;
 	line->stamp = record->stamp;
 	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
-	line->volume = record->volume;
+	line->birth = record->birth;
+	line->is_replaced = record->is_replaced != 0;
 	line->condition = record->condition;
 	line->is_denied = record->is_denied != 0;
 	line->marks = record->marks;
@@ -196,7 +197,8 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 		const struct state_record record = { .key = key_of(line, &scratch),
 						     .stamp = line->stamp,
 						     .verified_s = line->verified_s,
-						     .volume = line->volume,
+						     .birth = line->birth,
+						     .is_replaced = line->is_replaced,
 						     .condition = line->condition,
 						     .is_denied = line->is_denied,
 						     .marks = line->marks,

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "engine/ckcheck/manifest/manifest_edit.h"
-#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/log.h"
 
@@ -156,7 +155,6 @@ enum exit_code manifest_tree_open(struct manifest_edit *l,
 	if (l->is_private)
 		add_recorded_roots(l, config->is_restoring);
 	code = assign_roots(l, l->is_private || directories.count == 0);
-	manifest_volumes_check(l);
 	subtree_restrict_writes(&l->tree, own_files, sizeof(own_files) / sizeof(own_files[0]));
 	return code;
 }

@@ -44,7 +44,6 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced);
  * Open l->tree from the current working directory, and restrict the writes of this thread to it and
  * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
  * return EXIT_DENIED. If any name is relative, first claim the state, or return EXIT_USAGE.
- * Also call manifest_volumes_check.
  */
 enum exit_code manifest_tree_open(struct manifest_edit *l,
 				  const struct manifest_tree_config *config);

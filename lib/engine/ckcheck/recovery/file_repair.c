@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/shell_quote.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/recovery/damaged_copy.h"
 #include "engine/ckcheck/recovery/relink.h"
@@ -47,6 +48,7 @@ static int read_line(struct file_repair *s, struct manifest_edit_line *line,
 	struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
 	int r;
 
+	line_birth_refresh(s->lines, line->first);
 	manifest_edit_prepare_job(s->lines, line, &job);
 	hash_one(&job, s->options->progress);
 	if (job.verdict == HASH_UNKNOWN)
@@ -145,6 +147,7 @@ static void record_repaired(struct file_repair *s, const struct manifest_edit_li
 {
 	size_t index = line->first;
 
+	line_birth_refresh(s->lines, index);
 	do {
 		manifest_edit_set_verified(s->lines, &s->lines->items[index], stamp);
 		index = s->lines->items[index].next;

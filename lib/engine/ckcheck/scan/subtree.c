@@ -12,6 +12,7 @@
 #include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -487,7 +488,8 @@ void subtree_cursor_release(struct subtree_cursor *c)
 	buf_release(&c->directory);
 }
 
-int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat *st)
+/* Open the directory of `name`. Return the name relative to c->fd, or NULL if there is none. */
+static const char *move_cursor(struct subtree_cursor *c, const char *name)
 {
 	const char *last = path_name(name);
 	const struct span directory = span_of(name, (size_t)(last - name));
@@ -499,7 +501,14 @@ int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat
 		c->fd = subtree_open(c->tree, last == name ? "." : c->directory.data,
 				     O_PATH | O_DIRECTORY);
 	}
-	if (c->fd < 0 || has_dot_dot(last))
+	return c->fd < 0 || has_dot_dot(last) ? NULL : last;
+}
+
+int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat *st)
+{
+	const char *last = move_cursor(c, name);
+
+	if (last == NULL)
 		return subtree_lstat(c->tree, name, st);
 	return fstatat(c->fd, last, st, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 }
@@ -507,4 +516,47 @@ int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat
 int subtree_cursor_stat_regular(struct subtree_cursor *c, const char *name, struct stat *st)
 {
 	return require_regular(c->tree, name, st, subtree_cursor_lstat(c, name, st));
+}
+
+static int examine_at(int fd, const char *name, struct subtree_file *out)
+{
+	const int flags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
+	struct statx x;
+
+	out->birth_ns = 0;
+	/* A sandbox may forbid statx. */
+	if (statx(fd, name, flags, STATX_BASIC_STATS | STATX_BTIME, &x) < 0)
+		return errno == ENOENT || fstatat(fd, name, &out->st, flags) < 0 ? -errno : 0;
+	out->st = (struct stat){
+		.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
+		.st_ino = x.stx_ino,
+		.st_mode = x.stx_mode,
+		.st_nlink = x.stx_nlink,
+		.st_size = (off_t)x.stx_size,
+		.st_mtim = { .tv_sec = x.stx_mtime.tv_sec, .tv_nsec = x.stx_mtime.tv_nsec },
+		.st_ctim = { .tv_sec = x.stx_ctime.tv_sec, .tv_nsec = x.stx_ctime.tv_nsec },
+	};
+	if ((x.stx_mask & STATX_BTIME) != 0)
+		out->birth_ns = (uint64_t)x.stx_btime.tv_sec * 1000000000 + x.stx_btime.tv_nsec;
+	return 0;
+}
+
+static int examine_and_close(int fd, struct subtree_file *out)
+{
+	const int r = fd < 0 ? fd : examine_at(fd, "", out);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return r;
+}
+
+int subtree_cursor_examine(struct subtree_cursor *c, const char *name, struct subtree_file *out)
+{
+	const char *last = move_cursor(c, name);
+	int r = last != NULL
+			? examine_at(c->fd, last, out)
+			: examine_and_close(subtree_open(c->tree, name, O_PATH | O_NOFOLLOW), out);
+
+	if (r == 0 && S_ISLNK(out->st.st_mode) && c->tree->links != SUBTREE_NO_LINKS)
+		r = examine_and_close(subtree_open(c->tree, name, O_PATH), out);
+	return r == 0 && !S_ISREG(out->st.st_mode) ? SUBTREE_NOT_REGULAR : r;
 }

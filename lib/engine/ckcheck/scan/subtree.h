@@ -160,4 +160,12 @@ void subtree_cursor_release(struct subtree_cursor *c);
 int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat *st);
 int subtree_cursor_stat_regular(struct subtree_cursor *c, const char *name, struct stat *st);
 
+struct subtree_file {
+	struct stat st; /* has at least the device, inode, mode, links, size, mtime and ctime */
+	uint64_t birth_ns; /* wall time; 0 if the file system or the kernel does not report it */
+};
+
+/* Like subtree_cursor_stat_regular, but get the birth time too, in the same system call. */
+int subtree_cursor_examine(struct subtree_cursor *c, const char *name, struct subtree_file *out);
+
 #endif

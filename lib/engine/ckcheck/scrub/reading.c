@@ -35,7 +35,7 @@ struct scrub_job {
 void reading_save(struct scrub *s)
 {
 	uint64_t start_ms = clock_now_ms(), interval_ms;
-	/* Adopting a state with --only would let every budget start from the first file. */
+	/* Adopting a state with --only would let every budget start from nothing. */
 	const bool is_borrowed = s->lines.is_copied_state && s->config->check.only.count > 0;
 	enum exit_code code =
 		s->has_save_failed || is_borrowed ? EXIT_YES : manifest_edit_save_state(&s->lines);

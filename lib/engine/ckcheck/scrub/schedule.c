@@ -3,6 +3,9 @@
  * dealt with. They may use at most half of the budget, which guarantees progress on the others.
  * Those follow in the order of their last verification. A new file was verified when update hashed
  * it, so a growing manifest never keeps an old file waiting.
+ *
+ * With a budget, the unverified files are read in random order, so that runs that lose their
+ * verifications still reach every file eventually.
  */
 #include "engine/ckcheck/scrub/schedule.h"
 
@@ -11,9 +14,12 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/splitmix.h"
 #include "collections/map.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -56,26 +62,18 @@ static void set_budget(struct scrub *s)
 		s->budget = 1;
 }
 
-/* In a copy, no update reads the files that have replaced the verified ones. */
-static void forget_if_replaced(struct scrub *s, struct manifest_edit_line *line,
-			       const struct stat *st)
-{
-	if (s->lines.history.updated_s == 0 && line->verified_s != 0 && !line->stamp.has_failed &&
-	    line->stamp.inode != st->st_ino && stamp_is_dependable(&s->lines.tree, line->name))
-		line->verified_s = 0;
-}
-
 /* Return whether a file exists. Other errors are reported when the file is read. */
 static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index,
 			struct stat *st)
 {
-	int r = subtree_cursor_stat_regular(cursor, s->lines.items[index].name, st);
+	struct subtree_file file;
+	int r = line_birth_examine(&s->lines, cursor, index, &file);
 
 	if (r < 0) {
 		*st = (struct stat){ .st_nlink = 0 };
 		return !subtree_is_missing(cursor->tree, r);
 	}
-	forget_if_replaced(s, &s->lines.items[index], st);
+	*st = file.st;
 	s->files[index].size = (uint64_t)st->st_size;
 	s->files[index].ctime_s = (uint32_t)st->st_ctim.tv_sec;
 	return true;
@@ -107,7 +105,7 @@ static void make_room_in_time(struct manifest_edit *l)
 }
 
 struct place {
-	uint32_t group, time, line;
+	uint32_t group, time, shuffle, line;
 };
 
 enum {
@@ -143,6 +141,8 @@ static int compare_places(const void *a, const void *b)
 		return x->group < y->group ? -1 : 1;
 	if (x->time != y->time)
 		return x->time < y->time ? -1 : 1;
+	if (x->shuffle != y->shuffle)
+		return x->shuffle < y->shuffle ? -1 : 1;
 	return x->line < y->line ? -1 : x->line > y->line;
 }
 
@@ -169,6 +169,16 @@ static void add_place(struct scrub *s, struct place *places, struct map *inodes,
 	}
 }
 
+static void shuffle_unverified(struct place *places, size_t count)
+{
+	uint64_t seed;
+
+	random_fill(&seed, sizeof(seed));
+	for (size_t i = 0; i < count; i++)
+		if (places[i].time == 0)
+			places[i].shuffle = (uint32_t)splitmix_next(&seed);
+}
+
 void schedule_build(struct scrub *s)
 {
 	struct place *places = mem_zalloc(s->lines.count, sizeof(*places));
@@ -190,6 +200,9 @@ void schedule_build(struct scrub *s)
 	}
 	map_release(&inodes);
 	subtree_cursor_release(&cursor);
+	set_budget(s);
+	if (s->unit != UNIT_NONE)
+		shuffle_unverified(places, s->queue_count);
 	if (s->queue_count > 0)
 		qsort(places, s->queue_count, sizeof(*places), compare_places);
 	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));
@@ -198,7 +211,6 @@ void schedule_build(struct scrub *s)
 		s->recheck_count += places[i].group != GROUP_GOOD;
 	}
 	mem_free(places);
-	set_budget(s);
 }
 
 uint64_t schedule_estimate(const struct scrub *s)

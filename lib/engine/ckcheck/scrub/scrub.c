@@ -9,9 +9,9 @@
 #include "base/mem.h"
 #include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
-#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
 #include "engine/ckcheck/scan/chdir.h"
 #include "engine/ckcheck/scrub/reading.h"
@@ -103,21 +103,14 @@ static void add_argument(struct buf *command, const char *prefix, const char *pa
 }
 
 /*
- * Return whether the run may use its budget, or log why not. A state from another copy or disk has
- * no verifications, so if one arrived before each run, every run would read the same few files.
+ * Return whether the run may use its budget, or log why not. A state from another copy has no
+ * verifications, so if one arrived before each run, no run would continue the previous one.
  */
 static bool check_budget(const struct scrub *s)
 {
 	const struct scrub_config *c = s->config;
 	struct buf arguments = BUF_INIT(SIZE_MAX);
 
-	if (s->unit != UNIT_NONE && s->lines.on_unidentified_disk != NULL) {
-		log_error_hint(LOG_TEXT("cannot scrub with a budget: udev has no serial number for "
-					"the disk with %s, so it cannot be told from another disk",
-					s->lines.on_unidentified_disk),
-			       "keep the state on that disk with --state FILE, or omit -b");
-		return false;
-	}
 	if (s->unit == UNIT_NONE || !s->lines.is_copied_state)
 		return true;
 	/* A new or damaged state of a copy starts from the backup of the original's state. */
@@ -182,11 +175,12 @@ static void restore_files(struct scrub *s)
 	reading_open(s, 0);
 	s->next_save_ms = UINT64_MAX;
 	for (size_t i = 0; i < s->lines.count; i++)
-		if (s->files[i].is_selected && !s->lines.items[i].is_symlink)
+		if (s->files[i].is_selected && !s->lines.items[i].is_symlink) {
+			line_birth_refresh(&s->lines, i);
 			reading_submit(s, i);
+		}
 	hash_pool_drain(s->pool);
 	repair_targets(s, true);
-	manifest_volumes_check(&s->lines);
 	symlink_check_selected(s);
 	finish_partial(s);
 }

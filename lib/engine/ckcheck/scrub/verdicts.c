@@ -6,8 +6,8 @@
 #include "engine/ckcheck/scrub/verdicts.h"
 
 #include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/scrub/reading.h"
-#include "engine/ckcheck/update/mount_points.h"
 #include "os/clock.h"
 #include "os/log.h"
 

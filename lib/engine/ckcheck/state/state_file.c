@@ -4,7 +4,7 @@
  *	header	the magic, the 64-bit fields in the order of list_fields, follows_links, is_renewing
  *		and the algorithms (32 bits each), padding, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
- *		each), the mode (16 bits), the verification time and the volume (32 bits each), the
+ *		each), the mode (16 bits), the verification time and the birth (32 bits each), the
  *		condition, marks, mount level and root depth (8 bits each), and a checksum
  *
  * The mode has acl_rights (scan/file_access.h) in place of the set-ID and sticky bits.
@@ -26,11 +26,12 @@
 
 enum {
 	CHECKSUM_SIZE = 4,
-	FIELDS_MAX = 28,
+	FIELDS_MAX = 27,
 	DENIED_BIT = 0x80, /* this and the next three are in the byte of the condition */
 	FAILED_BIT = 0x40,
 	WRITTEN_BIT = 0x20,
 	OTHER_OWNER_BIT = 0x10,
+	REPLACED_BIT = 0x80, /* in the byte of the mount level */
 	ACL_RIGHTS_SHIFT = 9, /* within the mode */
 	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
 };
@@ -65,7 +66,6 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.tree.home,
 		&h->history.tree.path,
 		&h->history.tree.route,
-		&h->history.tree.directory,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -136,7 +136,7 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.access.acl_rights = r->stamp.access.mode >> ACL_RIGHTS_SHIFT & 07;
 	r->stamp.access.mode &= S_IFMT | 0777;
 	r->verified_s = wire_u32(&w);
-	r->volume = wire_u32(&w);
+	r->birth = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->is_denied = (r->condition & DENIED_BIT) != 0;
 	r->stamp.has_failed = (r->condition & FAILED_BIT) != 0;
@@ -145,6 +145,8 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->condition &= OTHER_OWNER_BIT - 1;
 	r->marks = wire_u8(&w);
 	r->mount_level = wire_u8(&w);
+	r->is_replaced = (r->mount_level & REPLACED_BIT) != 0;
+	r->mount_level &= REPLACED_BIT - 1;
 	r->root_depth = wire_u8(&w);
 	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
 }
@@ -203,13 +205,14 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u16(&w, (uint16_t)(record->stamp.access.mode | record->stamp.access.acl_rights
 									<< ACL_RIGHTS_SHIFT));
 	wire_put_u32(&w, record->verified_s);
-	wire_put_u32(&w, record->volume);
+	wire_put_u32(&w, record->birth);
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |
 				  (record->stamp.was_written ? WRITTEN_BIT : 0) |
 				  (record->stamp.had_other_owner ? OTHER_OWNER_BIT : 0)));
 	wire_put_u8(&w, record->marks);
-	wire_put_u8(&w, record->mount_level);
+	wire_put_u8(&w,
+		    (uint8_t)(record->mount_level | (record->is_replaced != 0 ? REPLACED_BIT : 0)));
 	wire_put_u8(&w, record->root_depth);
 	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);
 	write_with_checksum(out, bytes, sizeof(bytes));

@@ -19,7 +19,7 @@
 
 /* The first bytes of a state file. */
 #define STATE_FILE_PREFIX "ckcheck state " /* in every version */
-#define STATE_FILE_MAGIC STATE_FILE_PREFIX "3\n"
+#define STATE_FILE_MAGIC STATE_FILE_PREFIX "4\n"
 
 enum {
 	STATE_HEADER_BYTES = 256,
@@ -45,7 +45,7 @@ enum run_result {
 	RUN_FINISHED,
 	RUN_REFUSED, /* update ended before it examined the files */
 	RUN_TOO_MANY_CHANGES,
-	RUN_UNMOUNTED, /* see mount_points.h */
+	RUN_UNMOUNTED, /* see witness.h */
 	RUN_ALL_MISSING,
 	RUN_EMPTIED, /* a file became empty, and kept its checksum */
 	RUN_UNSAVED_DAMAGE, /* scrub found damaged files, and could not record them */
@@ -89,11 +89,12 @@ struct state_record {
 	uint64_t key; /* from state_file_key */
 	struct stamp stamp;
 	uint32_t verified_s;
-	uint32_t volume; /* a hash of the file system that held the file (manifest_volumes.h) */
+	uint32_t birth; /* a hash of the file's birth time (line_birth.h) */
+	uint8_t is_replaced; /* 1 if the file has been replaced since the last finished update */
 	uint8_t condition; /* enum file_condition */
 	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
 	uint8_t marks; /* evidence of a copy, which the next update uses (change.h) */
-	uint8_t mount_level; /* see mount_points.h */
+	uint8_t mount_level; /* see witness.h */
 	uint8_t root_depth; /* see manifest_tree.h */
 };
 

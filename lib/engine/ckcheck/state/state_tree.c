@@ -6,10 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 
-#include "base/buf.h"
-#include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
@@ -17,42 +14,15 @@
 #include "engine/ckcheck/scan/subtree.h"
 #include "engine/ckcheck/state/stamp.h"
 #include "os/fd.h"
-#include "os/file.h"
 
 #include "base/banned.h"
 
-/*
- * exFAT reports its serial number through no system call. Unlike the device and /dev/disk, the
- * database of udev is readable by every user and under PrivateDevices=, so a service and a shell
- * get the same result.
- */
-uint64_t state_tree_volume(dev_t device)
-{
-	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES), text = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct span rest = SPAN_LITERAL(""), line;
-	uint64_t hash = 0;
-	int record;
-
-	buf_addf(&path, "/run/udev/data/b%u:%u", major(device), minor(device));
-	record = subtree_open(&subtree_own, path.data, O_RDONLY);
-	if (record >= 0 && file_read_fd(record, &text, NULL) == 0)
-		rest = buf_span(&text);
-	(void)fd_close(record); /* read-only descriptor */
-	while (span_cut(&rest, '\n', &line))
-		if (span_starts(line, SPAN_LITERAL("E:ID_FS_UUID=")))
-			hash = xxh3(line, 0);
-	buf_release(&path);
-	buf_release(&text);
-	return hash;
-}
-
-/* Hash the inode and birth time of a directory or, if they are unstable, its path and volume. */
+/* Hash the inode and birth time of a directory or, if they are unstable, its path. */
 static uint64_t identify(const char *directory)
 {
 	const int fd = subtree_open(&subtree_own, directory, O_PATH | O_DIRECTORY);
 	uint64_t hash;
 	struct statx stx;
-	struct stat st;
 
 	if (fd >= 0 && stamp_is_dependable(&subtree_own, directory) &&
 	    statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &stx) == 0) {
@@ -63,8 +33,7 @@ static uint64_t identify(const char *directory)
 
 		hash = xxh3(span_of(fields, sizeof(fields)), 0);
 	} else {
-		hash = xxh3(span_str(directory),
-			    fd >= 0 && fstat(fd, &st) == 0 ? state_tree_volume(st.st_dev) : 0);
+		hash = xxh3(span_str(directory), 0);
 	}
 	(void)fd_close(fd); /* O_PATH descriptor */
 	return hash;
@@ -98,8 +67,7 @@ struct state_tree state_tree_here(const char *state)
 	char *inside = sidecars_path("file", ""), *here = path_dir(inside);
 	const struct state_tree tree = { .home = state_tree_home(state),
 					 .path = xxh3(span_str(here), 0),
-					 .route = hash_route(state, inside),
-					 .directory = identify(here) };
+					 .route = hash_route(state, inside) };
 
 	mem_free(inside);
 	mem_free(here);
@@ -110,7 +78,5 @@ enum tree_relation state_tree_compare(const struct state_tree *now, const struct
 {
 	if (then->path == 0)
 		return TREE_SAME;
-	if (now->path != then->path && now->route != then->route)
-		return TREE_OTHER;
-	return now->directory == then->directory ? TREE_SAME : TREE_REPLACED;
+	return now->path == then->path || now->route == then->route ? TREE_SAME : TREE_OTHER;
 }

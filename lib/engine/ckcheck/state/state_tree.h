@@ -6,19 +6,16 @@
 #define ENGINE_CKCHECK_STATE_STATE_TREE_H
 
 #include <stdint.h>
-#include <sys/types.h>
 
 /* All fields are hashes, and 0 if they are not recorded. */
 struct state_tree {
 	uint64_t home; /* the name of the state file, and the identity of its directory */
 	uint64_t path; /* the absolute path of the tree */
 	uint64_t route; /* its path from the state's directory, which survives a move of both */
-	uint64_t directory; /* its inode and birth time, or its path and volume */
 };
 
 enum tree_relation {
 	TREE_SAME, /* also if no tree is recorded */
-	TREE_REPLACED, /* another directory, such as a new disk, is in the place of the tree */
 	TREE_OTHER
 };
 
@@ -27,9 +24,6 @@ uint64_t state_tree_home(const char *state);
 
 /* Describe the working directory as the tree of the state file with this absolute path. */
 struct state_tree state_tree_here(const char *state);
-
-/* Hash the UUID or serial number of the file system on a device. Return 0 if it is unknown. */
-uint64_t state_tree_volume(dev_t device);
 
 /* Compare two trees, whatever their homes are. */
 enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then);

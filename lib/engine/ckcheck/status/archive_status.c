@@ -8,7 +8,10 @@
 #include <sys/statvfs.h>
 
 #include "base/assert.h"
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
 
 #include "base/banned.h"
@@ -26,6 +29,42 @@ enum file_condition archive_status_condition(const struct manifest_edit *l, size
 	if (line->name == NULL || line->first != index)
 		return CONDITION_COUNT;
 	return (enum file_condition)line_verdict_worst(l, line)->condition;
+}
+
+static enum file_presence presence_of(const void *is_missing, size_t index)
+{
+	return ((const bool *)is_missing)[index] ? PRESENCE_VANISHED : PRESENCE_FOUND;
+}
+
+bool archive_status_survey(struct manifest_edit *l)
+{
+	bool *is_missing = mem_zalloc(l->count, sizeof(*is_missing));
+	const struct mount_points_query query = { .lines = l,
+						  .presence = presence_of,
+						  .context = is_missing };
+	struct failure_sample unmounted = { .count = 0 };
+	struct subtree_cursor cursor;
+	size_t verified = 0, kept = 0;
+
+	subtree_cursor_init(&cursor, &l->tree);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		struct subtree_file file;
+		int r;
+
+		if (line->name == NULL || line->first != i || line->is_symlink)
+			continue;
+		r = line_birth_examine(l, &cursor, i, &file);
+		if (r == SUBTREE_OUTSIDE) /* status has no root for a name with ".." */
+			continue;
+		verified += line->verified_s != 0 || line->has_lost_verification;
+		kept += r == 0 && line->verified_s != 0;
+		is_missing[i] = subtree_is_missing(&l->tree, r);
+	}
+	subtree_cursor_release(&cursor);
+	mount_points_find_unmounted(&query, &unmounted);
+	mem_free(is_missing);
+	return unmounted.count > 0 || 2 * kept < verified;
 }
 
 static void count_files(struct archive_status *s, uint64_t now_s)
@@ -147,7 +186,7 @@ static void check_coverage(struct archive_status *s, uint64_t now_s, uint64_t cy
 
 	for (size_t i = 0; i < l->count; i++)
 		count += archive_status_condition(l, i) == CONDITION_GOOD &&
-			 !l->items[i].is_symlink &&
+			 !l->items[i].is_symlink && !l->items[i].has_lost_verification &&
 			 waiting_since_s(l, &l->items[i]) + cycle_s < now_s;
 	if (count > 0)
 		(void)snprintf(add_problem(s, NAGIOS_WARNING, hint)->text, STATUS_PROBLEM_BYTES,
@@ -175,15 +214,6 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 				  "the scrub once without -b");
 		return;
 	}
-	if (s->lines->has_absent_disk)
-		add_fixed_problem(s, NAGIOS_WARNING, "a verified disk is absent or inaccessible",
-				  "mount it and give this user access, or omit -C to see only the "
-				  "recorded results");
-	else if (s->lines->on_unidentified_disk != NULL)
-		add_fixed_problem(
-			s, NAGIOS_WARNING,
-			"the disk may not be the verified one: udev has no serial number for it",
-			"keep the state on that disk with --state FILE");
 	if (h->updated_s == 0 && h->scrubbed_s == 0) {
 		add_fixed_problem(s, NAGIOS_WARNING, "no update or scrub has finished in this tree",
 				  "run the usual scrub command");
@@ -286,5 +316,11 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
 			"changed deliberately before the next update renews the set; status "
 			"--sets shows the set");
 	check_disk(s);
+	if (in->lacks_disk)
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "a verified disk is absent, inaccessible or replaced",
+			"mount it and give this user access; if the change is deliberate, "
+			"run the usual update or scrub; omit -C to see only the recorded "
+			"results");
 	check_jobs(s, in->now_s, in->max_age_s);
 }

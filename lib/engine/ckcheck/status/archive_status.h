@@ -42,7 +42,15 @@ struct archive_status_input {
 	uint64_t now_s; /* wall time */
 	uint64_t max_age_s; /* update and scrub are overdue if they have not finished within this */
 	bool is_busy; /* an update or scrub was running while the archive was loaded */
+	bool lacks_disk; /* the result of archive_status_survey, if the tree is known */
 };
+
+/*
+ * Examine the listed files in l->tree, and forget the verifications of those that were replaced.
+ * Return true if missing files have no witness (state/witness.h), or if most verified files are
+ * absent, inaccessible or replaced.
+ */
+bool archive_status_survey(struct manifest_edit *l);
 
 /*
  * Summarize an archive. Names must be relative to the working directory, because a file without a

@@ -139,7 +139,7 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 		l->stamp = origin->stamp;
 		line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
 		l->verified_s = old.verified_s;
-		l->volume = old.volume;
+		l->birth = old.birth;
 		index = old.next;
 	} while (index != 0);
 	u->lines.is_changed = true;

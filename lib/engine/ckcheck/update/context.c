@@ -7,8 +7,8 @@
 
 #include "base/path.h"
 #include "engine/ckcheck/manifest/backup.h"
-#include "engine/ckcheck/manifest/manifest_volumes.h"
 #include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -67,7 +67,7 @@ bool update_save(struct update *u)
 	if (u->config->is_dry_run)
 		return true;
 	if (u->lines.is_changed)
-		manifest_volumes_check(&u->lines);
+		line_birth_record_added(&u->lines);
 	if (u->lines.exists && u->lines.is_changed && !u->has_kept_previous) {
 		code = backup_keep_previous(u->lines.path);
 		u->has_kept_previous = code == EXIT_YES;

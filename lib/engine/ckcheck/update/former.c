@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -107,8 +108,9 @@ bool former_relist(struct update *u, struct span name)
 				      (const uint8_t *)old->digest.data);
 		l->stamp = old->stamp;
 		l->verified_s = old->verified_s;
-		l->volume = old->volume;
+		l->birth = old->birth;
 		l->state = LINE_PENDING;
+		line_birth_refresh(&u->lines, l->first);
 	}
 	u->relisted += u->lines.count > count;
 	return u->lines.count > count;

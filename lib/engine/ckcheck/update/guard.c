@@ -5,7 +5,7 @@
 #include "engine/ckcheck/update/guard.h"
 
 #include "base/num.h"
-#include "engine/ckcheck/update/mount_points.h"
+#include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/update/report.h"
 #include "os/log.h"
 
@@ -140,11 +140,8 @@ static void count_files(struct census *c, struct update *u, struct opt_operands 
 			failure_sample_add(&c->vanished, l->name);
 		}
 	}
-	if (c->vanished.count == 0)
-		return;
-	mount_points_find_unmounted(&query, &c->emptied);
-	if (u->is_lost && u->config->is_deleting && c->emptied.count == 0)
-		failure_sample_add(&c->emptied, ".");
+	if (c->vanished.count > 0)
+		mount_points_find_unmounted(&query, &c->emptied);
 }
 
 static void log_emptied_files(const struct update *u, const char *hint)

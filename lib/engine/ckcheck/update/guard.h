@@ -5,7 +5,7 @@
  *
  * - too many files changed or vanished (additions and moves do not count);
  * - files that vanished or shrank lost most of the bytes, not counting the largest loss; or
- * - a disk seems not to be mounted (update/mount_points.h).
+ * - a disk seems not to be mounted (manifest/mount_points.h).
  *
  * A file that became empty keeps its old checksum and fails the update, but the other changes are
  * recorded.

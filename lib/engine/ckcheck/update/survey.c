@@ -9,6 +9,7 @@
 
 #include <sys/stat.h>
 
+#include "engine/ckcheck/manifest/line_birth.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
 
@@ -22,6 +23,7 @@ struct batch {
 	size_t begin, end; /* indexes of lines */
 	uint64_t bytes; /* total size of the files to read */
 	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
+	bool has_new_birth;
 	struct subtree_cursor cursor;
 };
 
@@ -32,18 +34,20 @@ struct survey {
 
 static void examine(const struct update *u, struct batch *b, struct manifest_edit_line *l)
 {
-	struct stat st;
-	int r = subtree_cursor_stat_regular(&b->cursor, l->name, &st);
+	struct subtree_file file;
+	int r = subtree_cursor_examine(&b->cursor, l->name, &file);
 
 	b->files++;
 	if (r == 0) {
-		struct stamp now = stamp_of(&st);
-		bool is_known = l->condition == CONDITION_GOOD && !l->stamp.has_failed &&
+		struct stamp now = stamp_of(&file.st);
+		bool is_new = line_birth_observe(l, &file);
+		bool is_known = !is_new && l->condition == CONDITION_GOOD && !l->stamp.has_failed &&
 				stamp_equal(&now, &l->stamp) &&
 				(u->named.count == 0 || !update_is_named(u, l->name));
 
 		l->state = is_known ? LINE_KEPT : LINE_PENDING;
-		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
+		b->bytes += l->state == LINE_PENDING ? (uint64_t)file.st.st_size : 0;
+		b->has_new_birth |= is_new;
 	} else if (subtree_is_missing(b->cursor.tree, r)) {
 		l->state = LINE_MISSING;
 		b->absent += r != SUBTREE_NOT_REGULAR; /* which shows that the disk is mounted */
@@ -76,6 +80,7 @@ static void collect_batch(void *context, void *job)
 	s->files += b->files;
 	s->absent += b->absent;
 	u->bytes += b->bytes;
+	u->lines.is_cache_changed |= b->has_new_birth;
 	s->changed += b->changed;
 }
 

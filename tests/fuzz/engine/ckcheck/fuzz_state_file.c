@@ -8,6 +8,7 @@
 
 #include "codec/digest/digest.h"
 #include "engine/ckcheck/state/state_file.h"
+#include "engine/ckcheck/state/witness.h"
 #include "os/fd.h"
 
 #include "fuzz/fuzz.h"
@@ -46,7 +47,9 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.was_written == written->stamp.was_written);
 	fuzz_require(record->stamp.had_other_owner == written->stamp.had_other_owner);
 	fuzz_require(record->verified_s == written->verified_s);
-	fuzz_require(record->volume == written->volume);
+	fuzz_require(record->birth == written->birth);
+	fuzz_require(record->is_replaced == (written->is_replaced != 0));
+	fuzz_require(record->mount_level == written->mount_level);
 	fuzz_require(record->condition == written->condition);
 	fuzz_require(record->is_denied == (written->is_denied != 0));
 }
@@ -84,6 +87,7 @@ static void read_damaged(struct model *m)
 	state_file_write_header(&out, &m->header);
 	for (size_t i = 0; i < RECORDS_MAX; i++) {
 		m->records[i].condition %= CONDITION_COUNT;
+		m->records[i].mount_level &= MOUNT_LEVEL_MAX;
 		m->records[i].stamp.access.mode &= S_IFMT | 0777;
 		m->records[i].stamp.access.acl_rights &= 07;
 		/* An arbitrary byte is not a valid bool. */

@@ -1,0 +1,97 @@
+/*
+ * A line records a 32-bit hash of the time. The inode is not part of it, because exFAT, SMB and
+ * FUSE may renumber their files at every mount.
+ */
+#include "engine/ckcheck/manifest/line_birth.h"
+
+#include "base/splitmix.h"
+
+#include "base/banned.h"
+
+/* The result is never 0, which stands for an unknown birth. */
+static uint32_t hash_birth(const struct subtree_file *file)
+{
+	const uint32_t hash = (uint32_t)splitmix_of(
+		file->birth_ns != 0 ? file->birth_ns : stamp_of(&file->st).ctime_ns);
+
+	return hash != 0 ? hash : 1;
+}
+
+static bool is_replacement(const struct manifest_edit_line *line, const struct subtree_file *file)
+{
+	const struct stamp now = stamp_of(&file->st);
+
+	if (line->birth == hash_birth(file) || (line->birth == 0 && stamp_is_none(&line->stamp)))
+		return false;
+	/* A ctime also changes with chmod. */
+	return file->birth_ns != 0 || now.inode != line->stamp.inode ||
+	       now.mtime_ns != line->stamp.mtime_ns;
+}
+
+bool line_birth_observe(struct manifest_edit_line *line, const struct subtree_file *file)
+{
+	const uint32_t birth = hash_birth(file);
+
+	if (line->birth == birth)
+		return false;
+	line->is_replaced |= is_replacement(line, file);
+	line->has_lost_verification |= line->verified_s != 0;
+	line->verified_s = 0;
+	line->birth = birth;
+	return true;
+}
+
+int line_birth_examine(struct manifest_edit *l, struct subtree_cursor *cursor, size_t index,
+		       struct subtree_file *file)
+{
+	const int r = subtree_cursor_examine(cursor, l->items[index].name, file);
+
+	if (r < 0)
+		return r;
+	do {
+		l->is_cache_changed |= line_birth_observe(&l->items[index], file);
+		index = l->items[index].next;
+	} while (index != 0);
+	return 0;
+}
+
+void line_birth_refresh(struct manifest_edit *l, size_t index)
+{
+	struct subtree_cursor cursor;
+	struct subtree_file file;
+
+	subtree_cursor_init(&cursor, &l->tree);
+	(void)line_birth_examine(l, &cursor, index, &file); /* the next run examines it again */
+	subtree_cursor_release(&cursor);
+}
+
+void line_birth_record_added(struct manifest_edit *l)
+{
+	struct subtree_cursor cursor;
+
+	subtree_cursor_init(&cursor, &l->tree);
+	for (size_t i = l->loaded_count; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+		struct subtree_file file;
+		struct stamp now;
+
+		if (line->birth != 0 || line->is_symlink ||
+		    subtree_cursor_examine(&cursor, line->name, &file) < 0)
+			continue;
+		now = stamp_of(&file.st);
+		/* A racy stamp has no ctime. */
+		if (line->stamp.ctime_ns != 0 ? now.ctime_ns == line->stamp.ctime_ns
+					      : now.inode == line->stamp.inode)
+			line->birth = hash_birth(&file);
+	}
+	subtree_cursor_release(&cursor);
+}
+
+bool line_birth_is_original(const struct manifest_edit_line *line, struct subtree_cursor *cursor)
+{
+	struct subtree_file file;
+
+	return !line->is_symlink && !line->is_replaced &&
+	       subtree_cursor_examine(cursor, line->name, &file) == 0 &&
+	       !is_replacement(line, &file);
+}

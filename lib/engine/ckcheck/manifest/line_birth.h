@@ -1,0 +1,33 @@
+/*
+ * Recognizes a listed file by its birth time, or by its ctime if it has none. A verification counts
+ * only while that time is unchanged, so it does not pass to a copy or to a file on another disk.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_LINE_BIRTH_H
+#define ENGINE_CKCHECK_MANIFEST_LINE_BIRTH_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+
+/*
+ * Record the birth of the file that now has the line's name. If it differs, forget the
+ * verification, update is_replaced, and return true; the caller then sets is_cache_changed. Threads
+ * may call this for different lines.
+ */
+bool line_birth_observe(struct manifest_edit_line *line, const struct subtree_file *file);
+
+/*
+ * Examine the file whose first line has this index, and call line_birth_observe for all its lines.
+ * After an error of subtree_cursor_examine, return it and leave the lines unchanged.
+ */
+int line_birth_examine(struct manifest_edit *l, struct subtree_cursor *cursor, size_t index,
+		       struct subtree_file *file);
+
+/* Like line_birth_examine, for a single file that is about to be verified. Ignore errors. */
+void line_birth_refresh(struct manifest_edit *l, size_t index);
+
+/* Record the births of the files that this run has added, if they still have their stamps. */
+void line_birth_record_added(struct manifest_edit *l);
+
+/* Return whether the line's file exists now, and has not been replaced since the last update. */
+bool line_birth_is_original(const struct manifest_edit_line *line, struct subtree_cursor *cursor);
+
+#endif

@@ -1,0 +1,32 @@
+/*
+ * Records the mount point of each file, and gathers the facts from which state/witness.h decides
+ * for update, scrub and status whether a disk is absent.
+ *
+ * Names are relative to the working directory.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_MOUNT_POINTS_H
+#define ENGINE_CKCHECK_MANIFEST_MOUNT_POINTS_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/state/witness.h"
+
+/* Return what has become of the file whose first line has this index. */
+typedef enum file_presence file_presence_fn(const void *context, size_t index);
+
+struct mount_points_query {
+	const struct manifest_edit *lines; /* only the loaded lines are considered */
+	file_presence_fn *presence;
+	const void *context;
+	struct opt_operands directories; /* the operands; if none, those of earlier updates apply */
+};
+
+/*
+ * Finish an update: set mount_level and clear is_replaced in the lines of existing files. Set
+ * is_cache_changed if any line changes.
+ */
+void mount_points_record(struct manifest_edit *l);
+
+/* Add the suspect directories to `names`. */
+void mount_points_find_unmounted(const struct mount_points_query *q, struct failure_sample *names);
+
+#endif
