@@ -1,0 +1,294 @@
+# Disks that are missing, replaced or rotated, on real mounts. See DISKS in ckcheck-archive(7).
+#
+# ramfs, which has no birth times, stands in for a network share, and overlayfs for a pool of disks
+# and for a container. The tests named "limit" record the limits that the manual states.
+# shellcheck disable=SC2016 # the inner shell expands the scripts
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# on TYPE... SCRIPT: run a script with the commands of disks.bash, once for each type of disk. The
+# end of the namespaces stops the FUSE daemons and frees the loop devices.
+on()
+{
+	local type
+
+	unshare -mpf --mount-proc mount -t tmpfs none . || skip_denied mounts
+	for type in "${@:1:$#-1}"; do
+		needs_disk "$type"
+		TYPE=$type unshare -mpf --mount-proc bash -ec '. "$0"; umask 022
+			mount -t tmpfs -o mode=755 none "$1"; mkdir "$1/a"; cd "$1/a"; set -x
+			'"${!#}" "$BATS_TEST_DIRNAME/disks.bash" "$(mktemp -d -p "$PWD")"
+	done
+}
+
+needs_disk()
+{
+	case $1 in
+	tmpfs | ramfs | bind) ;;
+	exfat)
+		type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
+		{ losetup -f && [ -w /dev/fuse ]; } || skip_denied 'disk images'
+		;;
+	*)
+		needs_program "mkfs.$1"
+		{ losetup -f && grep -w "$1" /proc/filesystems; } || skip_denied 'disk images'
+		;;
+	esac
+}
+
+needs_overlay()
+{
+	mkdir lower upper
+	unshare -m mount -t overlay -o lowerdir=lower:upper none upper || skip_denied mounts
+}
+
+@test "ckcheck disks: an unmounted disk, share or bind mount stops the jobs until it is back" {
+	on tmpfs ramfs bind 'archive; umount p/disk; stops
+		rmdir p/disk; stops
+		attach one p/disk; passes; cmp before S'
+}
+
+@test "ckcheck disks: a stray in a bare mount point is no witness, even after a scrub" {
+	on tmpfs ramfs bind 'archive; umount p/disk
+		echo stray >p/disk/new; echo stray >p/disk/1; cp -p ../one/2 p/disk; stops
+		mount --bind p/disk p/disk; stops'
+}
+
+@test "ckcheck disks: a disk with a single file is missed" {
+	on tmpfs 'archive; rm p/disk/[234]; passes; umount p/disk; stops'
+}
+
+@test "ckcheck disks: a blank or wrong disk or share is no deletion" {
+	on tmpfs ramfs 'archive; attach two p/disk; stops
+		fill p/disk/other; needs_force'
+}
+
+@test "ckcheck disks: a wrong exFAT disk is no deletion" {
+	on exfat 'archive; attach two p/disk; fill p/disk/other; stops'
+}
+
+@test "ckcheck disks: a partly refilled disk stops the jobs until it is complete" {
+	on tmpfs ramfs ext4 'archive; attach two p/disk; cp -p ../one/[123] p/disk; stops
+		cp -p ../one/4 p/disk; passes
+		rm p/disk/1; passes'
+}
+
+@test "ckcheck disks: the files of a nested disk are no witnesses for a blank outer disk" {
+	on tmpfs 'archive; attach inner p/disk/in; fill p/disk/in 9; update
+		umount p/disk/in; attach two p/disk; attach inner p/disk/in; stops'
+}
+
+@test "ckcheck disks: the files of a disk are no witnesses for the working directory" {
+	on tmpfs 'archive; rm -r p/home; needs_force'
+}
+
+@test "ckcheck disks: a symbolic link is no witness" {
+	on tmpfs 'archive; ln -s 1 p/disk/link; update; rm p/disk/[1-4]; stops'
+}
+
+@test "ckcheck disks: a blank disk is noticed without the state" {
+	on tmpfs 'archive; attach two p/disk; rm S.state; stops'
+}
+
+@test "ckcheck disks: a dangling link and a missing operand need a witness" {
+	on tmpfs 'fill p 8; fill ../far; ln -s ../../far p/link; update -L
+		cp S before; mv ../far ../away; exits 1 ckcheck status -C . S
+		exits 1 ckcheck scrub -q S; exits 74 update -L; cmp before S
+		mv ../away ../far; fill q; ckcheck update -q -L S p q; cp S before; rm -r q
+		exits 1 ckcheck scrub -q S; exits 77 ckcheck update -q -L --delete S; cmp before S'
+}
+
+@test "ckcheck disks: one witness allows the deletion of a directory" {
+	on tmpfs ramfs 'archive; fill p/disk/dir 12; update; rm -r p/disk/{dir,2,3,4}; passes'
+}
+
+@test "ckcheck disks: a file is still a witness after chmod" {
+	on tmpfs ramfs 'archive; chmod 600 p/disk/*; rm p/disk/1; passes'
+}
+
+@test "ckcheck disks: a renumbered or migrated disk needs no attention" {
+	on ext4 'archive; umount p/disk ../one; attach two ../spare
+		mount -o loop ../one.img p/disk; rm p/disk/1; passes
+		duplicate p/disk ../two; attach two p/disk; passes
+		rm p/disk/2; passes'
+}
+
+@test "ckcheck disks: files can be deleted outside the sandbox that bound their directory" {
+	on bind 'fill p/home; fill p/dir; mount --bind p/dir p/dir; update
+		umount p/dir; rm p/dir/[123]; passes'
+}
+
+@test "ckcheck disks: rotated disks with their own states keep their progress" {
+	on tmpfs ramfs 'backup ../b; attach two ../b; duplicate p ../b/p
+		for left in 3 2 1 0; do for STATE in one two; do
+			attach $STATE ../b; copy scrub -q -b 1%; unverified $left
+		done; done'
+}
+
+@test "ckcheck disks: ext4 disks that share a state are told apart" {
+	on ext4 'rotate ../b/p'
+}
+
+# bats test_tags=slow
+@test "ckcheck disks: XFS and Btrfs disks that share a state are told apart" {
+	on xfs btrfs 'rotate ../b/p'
+}
+
+@test "ckcheck disks: network shares that share a state are told apart" {
+	on ramfs 'rotate ../b'
+}
+
+@test "ckcheck disks: a budget covers an exFAT disk without udev" {
+	on exfat '[ ! -d /run/udev ] || mount -t tmpfs none /run/udev
+		backup ../b; covers 4 :; copy status'
+}
+
+@test "ckcheck disks: a budget covers an archive from fresh containers" {
+	needs_overlay
+	on tmpfs 'backup ../b/p; umount ../b/p; mkdir image
+		container() {
+			! mountpoint -q ../b || umount -R ../b
+			mkdir {u,w}$night
+			mount -t overlay -o lowerdir=image,upperdir=u$night,workdir=w$night x ../b
+			attach one ../b/p; copy update -q
+		}
+		covers 4 container; unverified 0'
+}
+
+@test "ckcheck disks: a budget reaches every file although the state is lost nightly" {
+	on tmpfs 'backup ../b; covers 100 rm -f b.state'
+}
+
+@test "ckcheck disks: verifications survive chmod, chown and new hard links" {
+	on tmpfs 'backup ../b
+		job() { chmod -R u+w ../b/p; chown -R 0 ../b/p; cp -al ../b/p ../b/$night; }
+		covers 4 job; unverified 0'
+}
+
+@test "ckcheck disks: without birth times, a budget reaches every file despite chmod" {
+	on ramfs 'backup ../b; job() { tick; chmod -R u+w ../b/p; }; covers 100 job'
+}
+
+@test "ckcheck disks: verifications survive a new hard-linked tree every night" {
+	on bind 'backup ../b; job() { cp -al ../one ../$night; attach $night ../b; }
+		covers 4 job; unverified 0'
+}
+
+@test "ckcheck disks: verifications count in a Btrfs snapshot, but not in another subvolume" {
+	on btrfs 'backup ../b; btrfs subvolume create ../one/new; duplicate p ../one/new/p
+		job() { btrfs subvolume snapshot -r ../one ../one/$night; attach one/$night ../b; }
+		covers 4 job; unverified 0
+		attach one/new ../b; unverified 4'
+}
+
+@test "ckcheck disks: a budget reads a replaced file first, and finds its damage" {
+	on tmpfs ramfs 'backup ../b; copy scrub -q; rm ../b/p/3; tick; cp -p p/3 ../b/p
+		tamper ../b/p/3; copy status; unverified 1; exits 1 copy scrub -q -b 1%'
+}
+
+@test "ckcheck disks: a missing file keeps its verification" {
+	on tmpfs ramfs 'backup ../b; copy scrub -q; umount ../b
+		exits 1 copy status; ckcheck status --state b.state S; exits 1 copy scrub -q
+		attach one ../b; unverified 0'
+}
+
+@test "ckcheck disks: files that reach another disk late are unverified" {
+	on tmpfs 'backup ../b/p; copy scrub -q; attach two ../b/p; tick
+		copy scrub -q --restore p/1 --from .; cp -p p/[234] ../b/p; unverified 3
+		copy scrub -q --only p/2; unverified 2'
+}
+
+@test "ckcheck disks: status notices another disk behind a link or an absolute name" {
+	on tmpfs 'attach one x; fill x; mkdir t; ln -s "$PWD/x" t/link
+		ckcheck update -q -L followed t; ckcheck update -q named t/link
+		ckcheck update -q absolute "$PWD/x"
+		for manifest in followed named absolute; do ckcheck status -C . $manifest; done
+		attach two x; duplicate ../one x
+		for manifest in followed named absolute; do
+			exits 1 ckcheck status -C . $manifest
+		done'
+}
+
+@test "ckcheck disks: with -L, the files of one directory can be on several disks" {
+	on tmpfs 'fill p; attach one x; fill x; ln -s ../x/1 p/link; update -L
+		attach two x; duplicate ../one x; ckcheck scrub -b 1% S | grep p/link'
+}
+
+@test "ckcheck disks: status -C needs to look up the files, but not to read them" {
+	on tmpfs 'backup ../b/p; copy scrub -q
+		monitor() { setpriv --bounding-set -all ckcheck status -C ../b --state b.state S; }
+		chmod 0 ../one/*; chmod 111 ../one; monitor
+		chmod 0 ../one; exits 1 monitor'
+}
+
+@test "ckcheck disks: a repaired file counts as verified" {
+	on tmpfs ramfs 'backup ../b; copy scrub -q; tamper ../b/p/1; rm ../b/p/2; tick
+		copy scrub -q --restore p --from .; unverified 0; copy status'
+}
+
+@test "ckcheck disks: a file that is restored to a blank disk is no witness" {
+	on tmpfs 'archive --protect 100%; attach two p/disk
+		ckcheck scrub -q --restore p/disk/1 S; cmp {../one,p/disk}/1; stops'
+}
+
+@test "ckcheck disks: an update without --delete makes no witness" {
+	on tmpfs 'archive; attach two p/disk; cp -p ../one/1 p/disk; cp S before
+		exits 77 ckcheck update -q S p/home; exits 77 update; cmp S before'
+}
+
+@test "ckcheck disks: a stray that a checkpoint has recorded is no witness" {
+	compile_preload fast_clock
+	on tmpfs 'archive; umount p/disk; fill p/disk/stray; cp -p ../one/1 p/disk
+		for _ in 1 2 3; do
+			LD_PRELOAD=$BATS_TEST_TMPDIR/fast_clock.so exits 77 update -j 1
+		done'
+}
+
+@test "ckcheck disks: status warns if a copy is replaced faster than it is read" {
+	compile_preload fixed_clock
+	on tmpfs 'backup ../b; copy scrub -q -b 1%
+		for day in 65 130; do
+			attach $day ../b; duplicate p ../b/p; in_days $day copy scrub -q -b 1%
+		done
+		exits 1 in_days 130 copy status
+		in_days 130 copy scrub -q; in_days 130 copy status'
+}
+
+@test "ckcheck disks: limit: deleting all files of a disk needs --force" {
+	on tmpfs 'archive; rm p/disk/*; needs_force'
+}
+
+@test "ckcheck disks: limit: a migration with a deletion needs --force" {
+	on tmpfs 'archive; attach two p/disk; duplicate ../one p/disk; rm p/disk/1; needs_force'
+}
+
+@test "ckcheck disks: limit: after all files are renamed, scrub fails until the next update" {
+	on tmpfs 'archive; mkdir p/disk/new; mv p/disk/[1-4] p/disk/new
+		exits 1 ckcheck scrub -q S; update; passes'
+}
+
+@test "ckcheck disks: limit: a state is refused if a container changes the paths" {
+	on tmpfs 'backup ../b; copy scrub -q; attach one ../c
+		exits 64 ckcheck scrub -q -C ../c --state b.state S'
+}
+
+@test "ckcheck disks: limit: the loss of a pool's branch counts as a deletion" {
+	needs_overlay
+	on tmpfs 'fill x/large 8; fill y/small; mkdir p blank
+		mount -t overlay -o lowerdir=x:y none p; update; umount p
+		mount -t overlay -o lowerdir=x:blank none p; passes'
+}
+
+@test "ckcheck disks: limit: a directory that a new mount hides counts as deleted" {
+	on tmpfs 'archive; fill p/dir; update; attach two p/dir; passes'
+}
+
+@test "ckcheck disks: limit: clones that share a state are not told apart" {
+	on ext4 'backup ../b; copy scrub -q; umount ../b ../one
+		cp ../one.img clone.img; mount -o loop clone.img ../b; unverified 0'
+}
+
+@test "ckcheck disks: limit: exfat-fuse disks that share a state are not told apart" {
+	on exfat 'backup ../b; copy scrub -q; attach two ../b; duplicate p ../b/p; unverified 0'
+}
