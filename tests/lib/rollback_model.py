@@ -237,7 +237,7 @@ class Upgrade(Recipe):
 
 class Migrate(Recipe):
     guide, command = "roll-back-script", "once migrate -- ./migrate"
-    setup = r'sqlite3 shop.db "|cat >(release|migrate)|(echo|chmod).*(-db|-release)'
+    setup = r'sqlite3 shop.db "|cat >(release|restore|migrate)|(echo|chmod).*(-db|-release)'
     programs = ["pull-release", "dump-db", "migrate-db", "check-db", "restore-db",
                 "mktemp", "ln", "sync", "rm"]
     halves = {"pull-release": "head -n 1 release.sql >migration.sql",
