@@ -142,8 +142,34 @@ static void warn_of_later_steps(struct once_run *run, uint32_t step)
 	}
 }
 
+/* Return the crashed commands at or inside a step, in a list that ends with RUNBOOK_SCRIPT. */
+static const uint32_t *crashed_within(struct once_run *run, uint32_t step)
+{
+	uint32_t *list = arena_alloc(&run->texts, run->rules.count, sizeof(list[0]));
+	size_t count = 0;
+
+	for (uint32_t i = 1; i < run->rules.count; i++)
+		if (once_run_record(run, i)->state == STEP_CRASHED &&
+		    !run->rules.steps[i].has_inner && runbook_is_within(&run->rules, i, step))
+			list[count++] = i;
+	list[count] = RUNBOOK_SCRIPT;
+	return list;
+}
+
+/* Only the operator knows whether the ID still protects any work. */
+static void warn_of_kept_id(struct once_run *run, uint32_t step)
+{
+	log_warning_hint(
+		LOG_TEXT("%s: step %s keeps its ONCE_ID, so a service that has seen the ID "
+			 "will not repeat its work",
+			 run->key, run->steps[step]->path),
+		"to renew the ID, only if you have reversed that work, run: %s && %s",
+		hint_for_mark(run, step), hint_for_verb(run, "forget", step));
+}
+
 enum exit_code repair_forget(struct once_run *run, uint32_t step)
 {
+	const uint32_t *crashed = crashed_within(run, step);
 	bool was_done = runbook_is_done(&run->rules, step);
 	struct runbook_decision d =
 		runbook_forget(&run->rules, step, run->record.state == REQUEST_RUNNING);
@@ -152,6 +178,8 @@ enum exit_code repair_forget(struct once_run *run, uint32_t step)
 
 	if (code == EXIT_YES && was_done)
 		warn_of_later_steps(run, step);
+	for (; code == EXIT_YES && *crashed != RUNBOOK_SCRIPT; crashed++)
+		warn_of_kept_id(run, *crashed);
 	return code;
 }
 

@@ -235,3 +235,20 @@ load ../../lib/runbook
 	call 120
 	assert_stderr_has 'reverse any partial work and run: once forget r'
 }
+
+@test "unknown outcomes: the hints lead to a new ID for work that was reversed" {
+	echo '[ -e "seen-$ONCE_ID" ] || touch "seen-$ONCE_ID" paid; [ -e up ] || exit 120' >pay
+	for outer in '' outer; do
+		runbook <<<"${outer:+once step outer --} once step pay -- sh pay"
+		run ! once r -- ./runbook
+		rm paid
+		touch up
+		run -0 --separate-stderr once forget r "${outer:-pay}"
+		assert_stderr_has 'keeps its ONCE_ID'
+		run -0 sh -c "${stderr##*run: }"
+		[ -z "$output" ]
+		call 0
+		rm paid up
+		start_over
+	done
+}
