@@ -69,6 +69,12 @@ static uint32_t position_of(const struct once_run *run)
 	return runbook_current(&run->rules);
 }
 
+static const char *state_name(const struct request_record *r)
+{
+	return r->state == REQUEST_DONE && r->code != 0 ? "answered"
+							: request_state_names[r->state];
+}
+
 static void print(const struct once_options *c, const struct once_run *run,
 		  const struct request_record *record, struct out *out)
 {
@@ -79,8 +85,7 @@ static void print(const struct once_options *c, const struct once_run *run,
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "key", span_str(run->key));
-	row_text(&row, "state",
-		 span_str(is_waiting ? "waiting" : request_state_names[record->state]));
+	row_text(&row, "state", span_str(is_waiting ? "waiting" : state_name(record)));
 	if (request_record_has_result(record))
 		row_number(&row, "code", record->code);
 	else

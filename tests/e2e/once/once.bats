@@ -61,7 +61,7 @@ failures()
 	run -7 once --keep always "$k" -- sh -c "$(command_of 7)"
 	run -7 once "$k" -- sh -c "$(command_of 7)"
 	runs_are 3
-	[ "$(once status "$k" | cut -f 1,2,3)" = "$k"$'\tdone\t7' ]
+	[ "$(once status "$k" | cut -f 1,2,3)" = "$k"$'\tanswered\t7' ]
 	run -7 once "$k-other" -- sh -c "$(command_of 7)"
 	[[ $(once list "$k-other") == "$k-other"$'\tfailed\t7\t'*$'\t'"$(hostname)"$'\t'[1-9]* ]]
 	once show "$k-other" 2>err | cmp - <(printf 'out\0')

@@ -252,3 +252,10 @@ load ../../lib/runbook
 		start_over
 	done
 }
+
+@test "states: status and list do not show a kept failure as done" {
+	run -99 once --keep 99 r -- sh -ec 'once step a -- true; exit 99'
+	run -3 once --keep always s -- sh -c 'exit 3'
+	[ "$(once status r | cut -f 2,3)" = $'answered\t99' ]
+	[ "$(once list | cut -f 2,3)" = $'answered\t99\nanswered\t3' ]
+}
