@@ -93,19 +93,11 @@ void runbook_restore(struct runbook *r, uint32_t step, const struct step_record 
 		outer->record.state = STEP_FAILED;
 }
 
-/* A record is written as it is after the event, so it takes the place of its last change. */
+/* A record is written as it is after the event, so one write covers all its changes. */
 void runbook_queue_write(struct runbook *r, uint32_t step)
 {
-	if (r->steps[step].is_queued) {
-		uint32_t *link = &r->queue_head;
-
-		if (step == r->queue_tail)
-			return;
-		while (*link != step)
-			link = &r->steps[*link].next_queued;
-		*link = r->steps[step].next_queued;
-		r->queue_length--;
-	}
+	if (r->steps[step].is_queued)
+		return;
 	if (r->queue_length++ == 0)
 		r->queue_head = step;
 	else

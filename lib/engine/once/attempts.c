@@ -394,7 +394,6 @@ static bool pause_before_retry(struct attempts *a)
 	bool is_in_doubt = a->command.result.end == RECORDED_KILLED;
 
 	if (!command_wants_retry(&a->command) || a->script.is_finished || a->is_claim_lost ||
-
 	    (is_in_doubt && !once_call_may_rerun(a->call)))
 		return false;
 	/* Record the failure, so that a crash during the pause does not leave it in doubt. */

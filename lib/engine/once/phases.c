@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/num.h"
 #include "engine/once/abandoned.h"
 #include "engine/once/arrival.h"
@@ -110,11 +111,10 @@ static uint64_t hand_over(struct step_connection *c, enum step_message_type type
 	const struct once_run *run = c->script->run;
 	const struct once_step *step = run->steps[c->step];
 	char key[ONCE_NAME_BYTES], id[REQUEST_ID_BYTES];
-	struct step_message m = { 0 };
+	struct step_message m = { .type = type };
 
 	(void)snprintf(key, sizeof(key), "%s/%s", run->key, step->path);
 	once_run_step_id(run, c->step, id);
-	m.type = type;
 	m.key = span_str(key);
 	m.text = span_str(id);
 	m.attempt = step->details.attempts;
@@ -204,22 +204,20 @@ static uint64_t lose_writes(struct step_connection *c, enum exit_code code, cons
 	return answer(c, s->failure, 0);
 }
 
-static enum store_result write_step(struct step_connection *c, uint32_t step,
-				    enum write_outcome *out)
+static enum store_result write_step(struct step_connection *c, enum write_outcome *out)
 {
 	struct once_run *run = c->script->run;
-	bool is_own = step == c->step;
-	struct step_change change = is_own ? c->change : (struct step_change){ 0 };
-	enum store_result result = run_store_write(run, step, change, out);
+	struct step_change change = c->change;
+	enum store_result result = run_store_write(run, c->step, change, out);
 
-	if (result != STORE_DONE || !is_own)
+	if (result != STORE_DONE)
 		return result;
 	if (*out == WRITE_STEP_CHANGED && c->decision.action == RUNBOOK_WAIT)
 		*out = WRITE_DONE; /* the first poll finds the mark */
 	/* A result is true even after a takeover, provided that the step is unchanged. */
 	if (*out == WRITE_RUN_CHANGED && c->has_ended) {
 		change.condition = STEP_IF_SAME_STEP;
-		result = run_store_write(run, step, change, out);
+		result = run_store_write(run, c->step, change, out);
 	}
 	return result;
 }
@@ -231,8 +229,10 @@ static uint64_t store(struct step_connection *c)
 
 	for (; runbook_next_write(&run->rules, &step); runbook_written(&run->rules)) {
 		enum write_outcome outcome;
-		enum store_result result = write_step(c, step, &outcome);
+		enum store_result result;
 
+		assert(step == c->step);
+		result = write_step(c, &outcome);
 		if (is_outage(c->script, result))
 			return OUTAGE_PAUSE_MS;
 		if (result != STORE_DONE)
