@@ -117,9 +117,9 @@ static bool has_relative_names(const struct manifest_edit *l, struct opt_operand
 bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 {
 	const struct state_tree here = state_tree_here(l->state);
-	const enum tree_relation relation = state_tree_compare(&here, &l->history.tree);
+	const bool is_same = state_tree_is_same(&here, &l->history.tree);
 
-	l->is_other_tree = relation == TREE_OTHER && !is_forced;
+	l->is_other_tree = !is_same && !is_forced;
 	if (l->is_other_tree) {
 		log_error_hint(
 			LOG_TEXT("cannot use %s in this directory: it is the state of another tree",
@@ -128,7 +128,7 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 			"--state FILE; if the tree has moved, run update once with --force");
 		return false;
 	}
-	if (relation != TREE_SAME)
+	if (!is_same)
 		manifest_edit_forget_history(l);
 	l->history.tree = here;
 	return true;

@@ -153,7 +153,7 @@ static bool is_maintained(const struct verify_edits *d)
 	const struct state_tree here = state_tree_here(d->state);
 
 	return history->updated_s != 0 && here.home == history->tree.home &&
-	       state_tree_compare(&here, &history->tree) == TREE_SAME;
+	       state_tree_is_same(&here, &history->tree);
 }
 
 void verify_edits_decide(struct verify_edits *d, verify_edits_fn *fn, void *context)

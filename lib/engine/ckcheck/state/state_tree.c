@@ -74,9 +74,7 @@ struct state_tree state_tree_here(const char *state)
 	return tree;
 }
 
-enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then)
+bool state_tree_is_same(const struct state_tree *now, const struct state_tree *then)
 {
-	if (then->path == 0)
-		return TREE_SAME;
-	return now->path == then->path || now->route == then->route ? TREE_SAME : TREE_OTHER;
+	return then->path == 0 || now->path == then->path || now->route == then->route;
 }

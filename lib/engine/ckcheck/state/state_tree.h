@@ -5,6 +5,7 @@
 #ifndef ENGINE_CKCHECK_STATE_STATE_TREE_H
 #define ENGINE_CKCHECK_STATE_STATE_TREE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* All fields are hashes, and 0 if they are not recorded. */
@@ -14,18 +15,13 @@ struct state_tree {
 	uint64_t route; /* its path from the state's directory, which survives a move of both */
 };
 
-enum tree_relation {
-	TREE_SAME, /* also if no tree is recorded */
-	TREE_OTHER
-};
-
 /* Return the field `home` for the state file with this absolute path. */
 uint64_t state_tree_home(const char *state);
 
 /* Describe the working directory as the tree of the state file with this absolute path. */
 struct state_tree state_tree_here(const char *state);
 
-/* Compare two trees, whatever their homes are. */
-enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then);
+/* Compare two trees, whatever their homes are. Return true also if `then` is not recorded. */
+bool state_tree_is_same(const struct state_tree *now, const struct state_tree *then);
 
 #endif
