@@ -6,26 +6,28 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&watch_verb,  &send_verb, &run_verb,        &status_verb, &top_verb,
-	&report_verb, &ack_verb,  &set_verb,        &forget_verb, &guard_verb,
-	&probe_verb,  &key_verb,  &test_alert_verb, NULL,
+	&wait_verb,   &live_verb, &probe_verb,      &watch_verb, &send_verb, &run_verb,
+	&status_verb, &top_verb,  &report_verb,     &ack_verb,   &set_verb,  &forget_verb,
+	&guard_verb,  &key_verb,  &test_alert_verb, NULL,
 };
 
 static const struct opt_group groups[] = {
+	{ "Check services, and act on the result", "wait" },
 	{ "Monitor processes and jobs", "watch" },
 	{ "Query a monitor", "status" },
 	{ "Handle failures", "ack" },
-	{ "Detect failures without a monitor", "probe" },
 	{ "Set up", "key" },
 	{ .title = NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "hbmon",
-	.summary = "Send and monitor heartbeats, and report which senders have failed and why.",
+	.summary = "Detect failed services, hosts and jobs with probes and heartbeats.",
 	.verbs = verbs,
 	.groups = groups,
-	.examples = "hbmon watch --hook 'logger \"$HBMON_NAME is $HBMON_STATE\"'\n"
+	.examples = "hbmon wait http://app:8080/health && ./smoke-test\n"
+		    "hbmon live --probe 'http://{}/health' web1 web2 web3 -- ./route\n"
+		    "hbmon watch --hook 'logger \"$HBMON_NAME is $HBMON_STATE\"'\n"
 		    "hbmon send --name web 127.0.0.1:7788 -- ./server\n"
 		    "hbmon run --name backup --to 127.0.0.1:7788 -- ./backup\n",
 };

@@ -14,9 +14,9 @@
 #include "base/redact.h"
 #include "cli/nagios.h"
 #include "cli/row.h"
-#include "client/open/config_search.h"
 #include "core/detect/streak.h"
 #include "engine/hbmon/probe/probe.h"
+#include "engine/hbmon/probe/probe_command_line.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -163,36 +163,6 @@ static void on_signal(void *arg)
 	loop_stop(p->loop);
 }
 
-/* A target with TLS also takes its TLS files from the environment and holdfast.conf. */
-static int open_spec(struct probe_context *p, const char *target, struct err *err)
-{
-	struct probe_settings settings = p->config->settings;
-	struct tls_options files = { .ca = NULL };
-	struct url url;
-	const char *key;
-	bool has_tls;
-	int r;
-
-	settings.target = target;
-	has_tls = probe_url_parse(span_str(target), &url) == NULL &&
-		  (url.scheme == URL_HTTPS || probe_url_is_handshake(url.scheme));
-	/* As in the other tools, a TLS option on the command line never results in plain text. */
-	if (!has_tls && tls_options_is_specified(settings.tls))
-		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");
-	if (has_tls) {
-		r = config_search_tls(&files, settings.tls, err);
-		if (r < 0)
-			return r;
-		settings.tls = files;
-	}
-	r = probe_spec_open(&p->spec, &settings, NULL, &key, err);
-	tls_options_release(&files);
-	if (r < 0 && strcmp(key, "target") != 0 &&
-	    !span_starts(span_str(key), SPAN_LITERAL("tls-")))
-		return err_wrap(err, r, "--%s", key);
-	return r;
-}
-
 /* A command is shown to the user who typed it. A malformed URL may have a password anywhere. */
 static char *shown_target(const char *target, const struct probe_spec *spec)
 {
@@ -214,8 +184,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	struct probe_context p = { .config = given, .loop = loop_new(), .out = out };
 	struct probe_result failure = { .outcome = PROBE_UNCHECKED };
-	int r = open_spec(&p, operands.items[0], &failure.detail);
+	struct probe_settings settings = p.config->settings;
+	int r;
 
+	settings.target = operands.items[0];
+	r = probe_command_line_open(&p.spec, &settings, NULL, &failure.detail);
 	p.shown = shown_target(operands.items[0], p.spec);
 	p.timer = loop_timer_new(p.loop, start_probe, &p);
 	p.runner = probe_runner_new(p.loop);

@@ -267,7 +267,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	struct cursor c = { .argv = argv, .argc = argc, .at = 0 };
 	enum exit_code code = EXIT_YES;
 	bool is_ended = false;
-	size_t count = 0;
+	size_t count = 0, dashes_at = SIZE_MAX;
 
 	while (c.at < argc && code == EXIT_YES) {
 		char *word = argv[c.at++];
@@ -280,6 +280,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {
 			is_ended = true;
+			dashes_at = count;
 			code = check_end(verb, count, err);
 		} else if (word[1] == '-') {
 			code = parse_long(verb, word + 2, &c, err);
@@ -295,6 +296,8 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 		return code;
 	if (count < (size_t)argc)
 		argv[count] = NULL; /* otherwise argv[argc] is already NULL */
-	*operands_out = (struct opt_operands){ .items = argv, .count = count, .given = c.given };
+	*operands_out = (struct opt_operands){
+		.items = argv, .count = count, .dashes_at = dashes_at, .given = c.given
+	};
 	return EXIT_YES;
 }

@@ -82,6 +82,7 @@ struct opt_set {
 struct opt_operands {
 	char *const *items; /* NULL-terminated, so a command can be passed to execvp */
 	size_t count;
+	size_t dashes_at; /* the number of operands before "--", or SIZE_MAX without one */
 	struct opt_set given; /* the options that the command line specified */
 };
 

@@ -113,3 +113,12 @@ void resolver_cancel(struct resolver_request *request)
 		LIST_UNLINK(request);
 	request->prev_next = NULL;
 }
+
+size_t resolver_abandoned(const struct resolver *r)
+{
+	size_t count = 0;
+
+	for (const struct job *j = r->jobs; j != NULL; j = j->next)
+		count += j->requests == NULL;
+	return count;
+}

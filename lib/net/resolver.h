@@ -54,4 +54,7 @@ int resolver_start(struct resolver *r, struct span urls, struct resolver_request
 /* End a request without a callback. It is safe to cancel one that is not in progress. */
 void resolver_cancel(struct resolver_request *request);
 
+/* Return the number of names that are still being resolved although no request waits for them. */
+size_t resolver_abandoned(const struct resolver *r);
+
 #endif

@@ -26,7 +26,8 @@
 #include "base/banned.h"
 
 enum {
-	CHECK_MS = 50
+	CHECK_MS = 50,
+	STOP_MS = 1000
 };
 
 struct watchdog {
@@ -193,6 +194,13 @@ void watchdog_free(struct watchdog *w)
 	(void)fd_close(w->fd); /* nothing was written */
 	(void)munmap(w->entries, w->capacity * sizeof(w->entries[0])); /* it was mapped */
 	mem_free(w);
+}
+
+void watchdog_stop(struct watchdog *w)
+{
+	if (w != NULL && shutdown(w->fd, SHUT_WR) == 0)
+		(void)poll(&(struct pollfd){ .fd = w->fd, .events = POLLIN }, 1, STOP_MS);
+	watchdog_free(w);
 }
 
 struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms)

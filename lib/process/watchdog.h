@@ -44,6 +44,12 @@ int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
 void watchdog_free(struct watchdog *w);
 
 /*
+ * Like watchdog_free, but wait up to a second for the watchdog to exit, so that an enclosing
+ * supervisor does not report it as a leftover.
+ */
+void watchdog_stop(struct watchdog *w);
+
+/*
  * Reserve an entry; one must be free. The command may outlive the daemon until until_ms, a value of
  * clock_now_ms: 0 means not at all, and UINT64_MAX means without a limit.
  */

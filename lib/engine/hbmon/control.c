@@ -24,6 +24,7 @@
 #include "net/address.h"
 #include "net/interface.h"
 #include "net/unix_socket.h"
+#include "os/clock.h"
 #include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -33,7 +34,8 @@
 
 enum {
 	NAME_BYTES = 48,
-	ANSWER_S = 5
+	ANSWER_MS = 5000,
+	ANSWER_MS_MIN = 1000
 };
 
 static const char system_directory[] = "/run/hbmon";
@@ -150,10 +152,35 @@ static int check_server(int fd, const char *path, struct err *err)
 	return r;
 }
 
+static struct timeval answer_timeout(const struct control_target *target)
+{
+	uint64_t now_ms = clock_now_ms(), wait_ms = ANSWER_MS + target->work_ms;
+
+	if (target->deadline_ms != 0)
+		wait_ms = num_min(wait_ms,
+				  num_max(target->deadline_ms, now_ms + ANSWER_MS_MIN) - now_ms);
+	return (struct timeval){ .tv_sec = (time_t)(wait_ms / 1000),
+				 .tv_usec = (suseconds_t)(wait_ms % 1000 * 1000) };
+}
+
+/* The monitor disconnects other users without a response, which looks the same as its death. */
+static int explain_failure(int fd, int error, struct err *err)
+{
+	uint32_t user = 0;
+
+	if (error == -ETIMEDOUT)
+		return err_set(err, error, "the monitor does not respond");
+	if (error != -ECONNRESET)
+		return err_set_errno(err, error);
+	if (geteuid() != 0 && socket_user(fd, &user) == 0 && user != geteuid())
+		return err_set_errno(err, -EACCES);
+	return err_set(err, error, "the monitor closed the connection");
+}
+
 static int ask_at(const struct control_target *target, const char *request, struct buf *text,
 		  struct err *err)
 {
-	struct timeval timeout = { .tv_sec = ANSWER_S + (time_t)(target->work_ms / 1000) };
+	struct timeval timeout = answer_timeout(target);
 	const char *path = target->path;
 	int fd = unix_socket_try_connect(path, NULL), r;
 
@@ -161,7 +188,7 @@ static int ask_at(const struct control_target *target, const char *request, stru
 		return err_set(err, -ECONNREFUSED, "no monitor (hbmon watch) is listening on %s",
 			       path);
 	if (fd < 0)
-		return err_set_errno(err, fd == -EAGAIN ? -ETIMEDOUT : fd);
+		return explain_failure(fd, fd == -EAGAIN ? -ETIMEDOUT : fd, err);
 	r = check_server(fd, path, err);
 	if (r == 0) {
 		if (fcntl(fd, F_SETFL, 0) < 0 ||
@@ -169,10 +196,8 @@ static int ask_at(const struct control_target *target, const char *request, stru
 			r = -errno;
 		else
 			r = control_exchange(fd, span_str(request), text, err);
-		if (r == -ECONNRESET)
-			r = -EACCES; /* the monitor disconnects other users */
 		if (r < 0 && r != -EPROTONOSUPPORT)
-			(void)err_set_errno(err, r);
+			r = explain_failure(fd, r, err);
 	}
 	(void)fd_close(fd); /* the exchange is over */
 	return r;
@@ -192,21 +217,21 @@ static const char *explicit_path(const struct control_target *target)
 static int ask(const struct control_target *target, const char *request, struct buf *text,
 	       struct err *err)
 {
-	const struct control_target given = { .path = explicit_path(target),
-					      .work_ms = target->work_ms };
+	struct control_target found = *target;
 	int r = -ECONNREFUSED;
 	uint16_t port;
 
 	if (target->path != NULL && target->address != NULL)
 		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
-	if (given.path != NULL)
-		return ask_at(&given, request, text, err);
+	found.path = explicit_path(target);
+	if (found.path != NULL)
+		return ask_at(&found, request, text, err);
 	if (!control_port(span_str(control_target_name(target)), &port))
 		return err_set(err, -EINVAL, "invalid address; expected HOST:PORT");
 	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
 		char *path = default_path(is_system != 0, port);
-		const struct control_target found = { .path = path, .work_ms = target->work_ms };
 
+		found.path = path;
 		r = ask_at(&found, request, text, err);
 		mem_free(path);
 	}
@@ -249,6 +274,8 @@ enum exit_code control_exit(int error)
 	return error == -EINVAL            ? EXIT_USAGE
 	       : error == -EACCES          ? EXIT_DENIED
 	       : error == -ECONNREFUSED    ? EXIT_UNAVAILABLE
+	       : error == -ECONNRESET      ? EXIT_UNAVAILABLE
+	       : error == -ETIMEDOUT       ? EXIT_UNAVAILABLE
 	       : error == -EPROTONOSUPPORT ? EXIT_UNAVAILABLE
 	       : error == -ENOENT          ? EXIT_NO_INPUT
 					   : EXIT_IO;

@@ -52,6 +52,7 @@ struct control_target {
 	const char *address; /* --listen; selects the default socket for this port */
 	const char *path; /* --control */
 	uint64_t work_ms; /* additional time to wait for the response */
+	uint64_t deadline_ms; /* if not 0, shortens that wait, but to no less than a second */
 };
 
 /*
@@ -78,6 +79,7 @@ const char *control_target_name(const struct control_target *target);
  *
  *	-EINVAL		the target is invalid
  *	-ECONNREFUSED	no monitor is running there
+ *	-ECONNRESET	the monitor closed the connection, as when it is killed
  *	-EACCES		one side does not trust the other's user
  *	-ENOENT		the request is invalid or matches nothing
  *	-ETIMEDOUT	the monitor did not respond within five seconds plus work_ms

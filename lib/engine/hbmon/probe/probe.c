@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -44,6 +45,7 @@ struct probe_runner {
 	struct resolver *resolver;
 	struct child_loop *children; /* created on first use */
 	struct http_loop *http; /* likewise */
+	struct watchdog *watchdog; /* or NULL */
 	struct probe *checks;
 	struct probe_survivor *survivors;
 	struct loop_timer *tick;
@@ -67,6 +69,7 @@ struct probe {
 	uint64_t start_us, start_stalled_ms;
 	struct probe_chain *chain; /* or NULL */
 	struct child_task *task; /* or NULL */
+	struct watchdog_entry *watched; /* or NULL */
 	struct probe_result unstarted; /* why the command was not started */
 	struct buf output;
 	struct probe_result held; /* a failure that waits for the canary */
@@ -218,6 +221,7 @@ static void free_check(struct probe *p)
 	if (p->chain != NULL)
 		probe_chain_finish(p->chain, &unused);
 	LIST_UNLINK(p);
+	watchdog_remove(p->watched);
 	loop_timer_free(p->timer);
 	probe_spec_release(p->spec);
 	buf_release(&p->output);
@@ -399,6 +403,12 @@ static bool start_command(struct probe *p)
 		return false;
 	if (r->children == NULL)
 		r->children = child_loop_new(r->loop);
+	if (r->watchdog != NULL) {
+		watchdog_remove(p->watched); /* of an earlier try */
+		p->watched = watchdog_add(r->watchdog, 0);
+		command.pid_out = &p->watched->pid;
+		command.streams[STDERR_FILENO] = CHILD_PIPE;
+	}
 	buf_reset(&p->output);
 	error = trust_check_command(command.shell, NULL, NULL);
 	if (error == 0)
@@ -464,6 +474,16 @@ struct probe_runner *probe_runner_new(struct loop *loop)
 	r->tick_ms = UINT64_MAX;
 	r->canary_timer = loop_timer_new(loop, on_canary_due, r);
 	return r;
+}
+
+void probe_runner_contain_commands(struct probe_runner *r, struct watchdog *watchdog)
+{
+	r->watchdog = watchdog;
+}
+
+size_t probe_runner_abandoned_lookups(const struct probe_runner *r)
+{
+	return resolver_abandoned(r->resolver);
 }
 
 void probe_runner_free(struct probe_runner *r)

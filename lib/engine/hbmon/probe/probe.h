@@ -18,6 +18,7 @@
 #include "engine/hbmon/probe/probe_result.h"
 #include "engine/hbmon/probe/probe_spec.h"
 #include "net/loop.h"
+#include "process/watchdog.h"
 
 struct probe_runner; /* what the checks of one loop share */
 struct probe; /* a check in progress */
@@ -27,6 +28,15 @@ typedef void probe_fn(void *arg, const struct probe_result *result);
 
 /* Create a runner. */
 struct probe_runner *probe_runner_new(struct loop *loop);
+
+/*
+ * Register the commands of later checks with a watchdog, which needs an entry for each concurrent
+ * one, and capture their standard error like their output. NULL turns both off.
+ */
+void probe_runner_contain_commands(struct probe_runner *r, struct watchdog *watchdog);
+
+/* Return the number of name lookups that are still running although their checks have ended. */
+size_t probe_runner_abandoned_lookups(const struct probe_runner *r);
 
 /* Free the runner, which may be NULL, and cancel its checks. The loop must have stopped. */
 void probe_runner_free(struct probe_runner *r);

@@ -39,25 +39,34 @@ struct probe_settings {
 
 /* clang-format off */
 #define PROBE_SETTINGS_DEFAULTS \
-	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, \
-	  .redirects = PROBE_REDIRECTS_UNSET, .certificate_warning_ms = PROBE_WARN_BY_LIFETIME }
+	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, PROBE_CHECK_DEFAULTS }
+#define PROBE_CHECK_DEFAULTS \
+	.redirects = PROBE_REDIRECTS_UNSET, .certificate_warning_ms = PROBE_WARN_BY_LIFETIME
 
 #define PROBE_OFFSET(member) offsetof(struct probe_settings, member)
 
 /* The option table rows for a struct probe_settings at offset 0, without target and labels. */
 #define PROBE_OPTIONS \
+	PROBE_INTERVAL_OPTION("time between checks (default: 10s)"), \
+	PROBE_TIMEOUT_OPTION("time limit for each check (default: 3s)"), \
+	PROBE_RISE_OPTION("report up after N consecutive successes (default: 2)"), \
+	PROBE_FALL_OPTION("report down after N consecutive failures (default: 3)"), \
+	PROBE_CHECK_OPTIONS
+
+/* The parts of PROBE_OPTIONS, for verbs whose timing has other defaults. */
+#define PROBE_INTERVAL_OPTION(text) \
 	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME", \
-	  .min = 10, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(interval_ms), \
-	  .help = "time between checks (default: 10s)" }, \
+	  .min = 10, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(interval_ms), .help = (text) }
+#define PROBE_TIMEOUT_OPTION(text) \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
-	  .min = 1, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(timeout_ms), \
-	  .help = "time limit for each check (default: 3s)" }, \
+	  .min = 1, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(timeout_ms), .help = (text) }
+#define PROBE_RISE_OPTION(text) \
 	{ .name = "rise", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
-	  .offset = PROBE_OFFSET(rise), \
-	  .help = "report up after N consecutive successes (default: 2)" }, \
+	  .offset = PROBE_OFFSET(rise), .help = (text) }
+#define PROBE_FALL_OPTION(text) \
 	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
-	  .offset = PROBE_OFFSET(fall), \
-	  .help = "report down after N consecutive failures (default: 3)" }, \
+	  .offset = PROBE_OFFSET(fall), .help = (text) }
+#define PROBE_CHECK_OPTIONS \
 	{ .name = "max-latency", .kind = OPT_DURATION, .argument = "TIME", .max = PROBE_DAY_MS, \
 	  .offset = PROBE_OFFSET(max_latency_ms), \
 	  .help = "warn if a check takes longer than this" }, \

@@ -167,7 +167,7 @@ static const char *parse_target(const char *target, struct url *url)
 	struct span text = span_str(target);
 	const char *why;
 
-	if (span_starts(text, SPAN_LITERAL(COMMAND_PREFIX))) {
+	if (probe_spec_is_command(target)) {
 		url->scheme = URL_NO_SCHEME;
 		return strcmp(target, COMMAND_PREFIX) == 0 ? "expected exec:COMMAND" : NULL;
 	}
@@ -376,6 +376,11 @@ static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *
 	for (size_t i = 0; i < s->body_match_count; i++)
 		hash = xxh64(span_str(s->body_matches[i]), hash);
 	return xxh64(buf_span(&s->body), xxh64(buf_span(&s->headers), hash));
+}
+
+bool probe_spec_is_command(const char *target)
+{
+	return span_starts(span_str(target), SPAN_LITERAL(COMMAND_PREFIX));
 }
 
 const char *probe_spec_validate_target(const char *target)

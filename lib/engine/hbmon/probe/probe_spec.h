@@ -41,6 +41,9 @@ struct probe_spec {
 	size_t references;
 };
 
+/* Return whether target has the form exec:COMMAND. */
+bool probe_spec_is_command(const char *target);
+
 /* Return the reason why target is invalid, or NULL. This is a validator for struct opt. */
 const char *probe_spec_validate_target(const char *target);
 

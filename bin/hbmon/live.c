@@ -1,0 +1,241 @@
+/*
+ * hbmon live and hbmon wait: list the live names, act on that list, or wait until all are live.
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stddef.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/opt_value.h"
+#include "engine/hbmon/live/controller.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "process/child_run.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	MINUTE_MS = 60000,
+	CHECK_TIMEOUT_MS = 3000
+};
+
+struct live_config {
+	struct probe_settings settings; /* must be first; see PROBE_OPTIONS */
+	struct control_target monitor;
+	struct live_schedule schedule;
+	uint64_t wait_ms;
+};
+
+/* clang-format off */
+static struct live_config live_config = {
+	.settings = { .interval_ms = 1000, .rise = 2, .fall = 3, PROBE_CHECK_DEFAULTS },
+	.schedule = { .every_ms = MINUTE_MS, .retries = UINT64_MAX },
+};
+
+static struct live_config wait_config = {
+	.settings = { .interval_ms = 1000, .rise = 1, .fall = 1, PROBE_CHECK_DEFAULTS },
+	.wait_ms = MINUTE_MS,
+};
+
+#define SOURCE_OPTIONS \
+	{ .name = "probe", .kind = OPT_TEXT, .argument = "TEMPLATE", \
+	  .offset = PROBE_OFFSET(target), .conflicts = "listen control", \
+	  .help = "check this URL or exec:COMMAND, with the name in place of {}" }, \
+	CONTROL_OPTIONS(struct live_config)
+
+#define INTERVAL_OPTION PROBE_INTERVAL_OPTION("time between checks (default: 1s)")
+
+static const struct opt live_options[] = {
+	SOURCE_OPTIONS,
+	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME",
+	  .min = 10, .max = 365 * (uint64_t)PROBE_DAY_MS,
+	  .offset = offsetof(struct live_config, schedule.every_ms),
+	  .help = "repeat COMMAND after this time without a change (default: 1m)" },
+	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000000,
+	  .offset = offsetof(struct live_config, schedule.retries),
+	  .help = "exit if COMMAND still fails after N retries (default: no limit)" },
+	INTERVAL_OPTION,
+	PROBE_TIMEOUT_OPTION("time limit for a check (default: 3s) or a monitor's verdict (1m)"),
+	PROBE_RISE_OPTION("list a dropped name again after N successes (default: 2)"),
+	PROBE_FALL_OPTION("drop a name after N consecutive failures (default: 3)"),
+	PROBE_CHECK_OPTIONS,
+	{ .name = NULL },
+};
+
+static const struct opt wait_options[] = {
+	SOURCE_OPTIONS,
+	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
+	  .min = 1, .max = 365 * (uint64_t)PROBE_DAY_MS,
+	  .offset = offsetof(struct live_config, wait_ms),
+	  .help = "give up after this time, with status 124 (default: 1m)" },
+	INTERVAL_OPTION,
+	PROBE_TIMEOUT_OPTION("time limit for each check (default: 3s)"),
+	PROBE_RISE_OPTION("require N consecutive successes (default: 1)"),
+	PROBE_CHECK_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* Return the first given option from `first` up to `end`, or to the end of the table; or NULL. */
+static const char *find_given(const struct opt_verb *verb, const struct opt_set *given,
+			      const char *first, const char *end)
+{
+	const struct opt *o = verb->options;
+
+	while (strcmp(o->name, first) != 0)
+		o++;
+	for (; o->name != NULL && strcmp(o->name, end) != 0; o++)
+		if (opt_set_has(given, verb, o))
+			return o->name;
+	return NULL;
+}
+
+static int check_command(const struct opt_verb *verb, struct opt_operands operands, struct err *err)
+{
+	const char *option;
+
+	if (verb == &wait_verb && operands.dashes_at != SIZE_MAX && operands.dashes_at > 0)
+		return err_hint(err, err_set(err, -EINVAL, "wait takes no command"),
+				"write: hbmon wait NAME && COMMAND");
+	if (verb == &wait_verb)
+		return 0;
+	if (operands.dashes_at == 0 || operands.dashes_at == operands.count)
+		return err_set(err, -EINVAL, "missing operand: expected %s", verb->operands);
+	option = find_given(verb, &operands.given, "every", "interval");
+	if (option != NULL && operands.dashes_at == SIZE_MAX)
+		return err_set(err, -EINVAL, "--%s requires a command after --", option);
+	return 0;
+}
+
+static int read_names(struct live_names *names, char *const *items, size_t count, struct err *err)
+{
+	struct buf text = BUF_INIT(LIVE_NAMES_BYTES);
+	int r = 0;
+
+	if (count > 1 || strcmp(items[0], "-") != 0) {
+		for (size_t i = 0; r == 0 && i < count; i++)
+			r = strcmp(items[i], "-") == 0
+				    ? err_set(err, -EINVAL, "- cannot be combined with other names")
+				    : live_names_add(names, span_str(items[i]), err);
+		return r;
+	}
+	log_if_stdin_is_terminal();
+	r = file_read_fd(STDIN_FILENO, &text, err);
+	if (r == 0)
+		r = live_names_parse(names, buf_span(&text), err);
+	buf_release(&text);
+	return r < 0 ? err_wrap(err, r, "standard input") : 0;
+}
+
+/* Read the names, and refuse the options that would have no effect. */
+static int parse(const struct opt_verb *verb, struct opt_operands operands, struct live_session *s,
+		 struct err *err)
+{
+	const char *option =
+		find_given(verb, &operands.given, verb == &wait_verb ? "timeout" : "rise", "");
+	int r = check_command(verb, operands, err);
+
+	s->has_command = verb == &live_verb && operands.dashes_at != SIZE_MAX;
+	if (s->settings->target != NULL)
+		s->names->source = LIVE_BY_TEMPLATE;
+	else if (s->monitor->address != NULL || s->monitor->path != NULL)
+		s->names->source = LIVE_BY_MONITOR;
+	if (r == 0)
+		r = read_names(s->names, operands.items,
+			       s->has_command ? operands.dashes_at : operands.count, err);
+	if (r == 0 && option != NULL && s->names->source == LIVE_BY_MONITOR)
+		return err_set(err, -EINVAL,
+			       "--%s requires --probe, or URLs such as tcp://HOST:PORT", option);
+	return r;
+}
+
+/* The output may block, so a signal must be able to end the process again. */
+static enum exit_code print_list(struct live_names *names, struct out *out)
+{
+	struct buf list = BUF_INIT(LIVE_NAMES_BYTES);
+	sigset_t signals = child_termination_signals();
+	enum exit_code code;
+
+	(void)sigprocmask(SIG_UNBLOCK, &signals, NULL); /* cannot fail */
+	(void)live_names_log_changes(names); /* the first verdicts are always a change */
+	live_names_write(names, &list);
+	out_add(out, buf_span(&list));
+	code = list.size > 0 ? EXIT_YES : EXIT_NO;
+	buf_release(&list);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct opt_verb *verb = given == &wait_config ? &wait_verb : &live_verb;
+	struct live_config c = *(const struct live_config *)given;
+	struct live_names names = { .source = LIVE_BY_FIRST_NAME };
+	struct live_session s = { .names = &names, .settings = &c.settings, .monitor = &c.monitor };
+	struct err err;
+	int r = parse(verb, operands, &s, &err);
+	bool has_monitor = names.source == LIVE_BY_MONITOR;
+	enum exit_code code;
+
+	if (r < 0) {
+		log_failure(&err);
+		live_names_release(&names);
+		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+	}
+	if (c.settings.timeout_ms == 0)
+		c.settings.timeout_ms = has_monitor ? MINUTE_MS : CHECK_TIMEOUT_MS;
+	c.schedule.rise = has_monitor ? 1 : c.settings.rise;
+	code = live_session_open(&s);
+	if (code == EXIT_YES && s.has_command)
+		code = live_controller_run(&s, operands.items + operands.dashes_at, c.schedule);
+	else if (code == EXIT_YES)
+		code = verb == &wait_verb ? live_session_wait(&s, c.wait_ms)
+					  : live_session_round(&s);
+	live_session_release(&s);
+	if (code == EXIT_YES && verb == &live_verb && !s.has_command)
+		code = print_list(&names, out);
+	live_names_release(&names);
+	return exit_as_command(code);
+}
+
+static const struct opt_group live_groups[] = {
+	{ .title = "Source of the verdicts, unless the names are URLs", .first = "probe" },
+	{ .title = "With a command", .first = "every" },
+	{ .title = "Timing", .first = "interval" },
+	{ .title = "HTTP and certificates", .first = "http-method" },
+	{ .title = NULL },
+};
+
+static const struct opt_group wait_groups[] = {
+	{ .title = "Source of the verdicts, unless the names are URLs", .first = "probe" },
+	{ .title = "Timing", .first = "wait" },
+	{ .title = "HTTP and certificates", .first = "http-method" },
+	{ .title = NULL },
+};
+
+const struct opt_verb live_verb = {
+	.name = "live",
+	.summary = "Print the live names, or keep running a command with them.",
+	.page = "hbmon-live",
+	.operands = "NAME... [-- COMMAND [ARG...]]",
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = live_options,
+	.groups = live_groups,
+	.config = &live_config,
+	.run = run,
+};
+
+const struct opt_verb wait_verb = {
+	.name = "wait",
+	.summary = "Wait until all URLs or names are live.",
+	.page = "hbmon-live",
+	.operands = "NAME...",
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = wait_options,
+	.groups = wait_groups,
+	.config = &wait_config,
+	.run = run,
+};

@@ -1,0 +1,163 @@
+/*
+ * Alternates the rounds of a session with runs of the user's command.
+ *
+ * The command stays in this process group, so it can use the terminal. This process is not a
+ * subreaper, so a daemon that the command has started is not its descendant, and is never signaled.
+ */
+#include "engine/hbmon/live/controller.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/mman.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_loop.h"
+#include "process/watchdog.h"
+
+#include "base/banned.h"
+
+enum {
+	EXIT_POLL_MS = 10
+};
+
+struct controller {
+	struct live_session *session;
+	char *const *argv;
+	struct child_loop *children;
+	struct child_task *task; /* the running command, or NULL */
+	unsigned code; /* of the latest run */
+};
+
+/* Return a file with the live names, or a negative errno. Unlike a pipe, it need not be read. */
+static int open_list(const struct live_names *names)
+{
+	struct buf list = BUF_INIT(LIVE_NAMES_BYTES);
+	int fd = memfd_create("live", MFD_CLOEXEC), r;
+
+	if (fd < 0)
+		return -errno;
+	live_names_write(names, &list);
+	r = fd_write_at(fd, buf_span(&list), 0);
+	buf_release(&list);
+	if (r < 0)
+		(void)fd_close(fd); /* report the earlier error */
+	return r < 0 ? r : fd;
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct controller *c = arg;
+
+	c->task = NULL;
+	c->code = result->code;
+	loop_stop(c->session->loop);
+}
+
+/* Terminate what remains of a command. A shell that a signal kills leaves its children running. */
+static void terminate(struct descendant_tree *tree, pid_t pid)
+{
+	uint64_t kill_ms = clock_now_ms() + LIVE_GRACE_MS;
+	size_t alive = descendants_signal_tree(tree, pid, SIGTERM);
+
+	while (alive > 0 && clock_now_ms() < kill_ms) {
+		clock_pause(EXIT_POLL_MS);
+		alive = descendants_signal_tree(tree, pid, 0);
+	}
+	if (alive > 0)
+		(void)descendants_signal_tree(tree, pid, SIGKILL); /* there is no further step */
+}
+
+/* Wait for the command, and forward signals to it. Nothing else stops the loop during a run. */
+static void await_command(struct controller *c, pid_t pid)
+{
+	struct live_session *s = c->session;
+	struct descendant_tree tree = { .items = NULL };
+
+	for ((void)loop_run(s->loop); c->task != NULL; (void)loop_run(s->loop)) {
+		/* This records the descendants, and lets a stopped command receive the signal. */
+		(void)descendants_signal_tree(&tree, pid, SIGCONT);
+		if (!s->is_signal_typed)
+			child_task_signal(c->task, s->stop_signal);
+	}
+	if (tree.count > 0)
+		terminate(&tree, pid);
+	mem_free(tree.items);
+}
+
+/* Run the command once, and set c->code. Return 0, or a negative errno if it was not started. */
+static int run_command(struct controller *c)
+{
+	struct watchdog_entry *watched = watchdog_add(c->session->watchdog, 0);
+	int list = open_list(c->session->names);
+	const struct child_config command = { .argv = c->argv,
+					      .streams = { list, CHILD_INHERIT, CHILD_INHERIT },
+					      .pid_out = &watched->pid };
+	const struct child_callbacks calls = { .on_end = on_end, .arg = c };
+	int r = list < 0 ? list : child_loop_start(c->children, &command, &calls, &c->task);
+
+	(void)fd_close(list); /* it is only in memory */
+	if (r == 0)
+		await_command(c, watched->pid);
+	watchdog_remove(watched);
+	return r;
+}
+
+/* Add the latest run to the schedule, and log it if it is news. Return false to give up. */
+static bool add_run(const struct controller *c, struct live_schedule *schedule)
+{
+	uint64_t now_ms = clock_now_ms();
+	char delay[NUM_TEXT_BYTES];
+
+	if (c->code == 0 && schedule->failures > 0)
+		log_error("%s succeeded", c->argv[0]);
+	if (!live_schedule_add_run(schedule, c->code == 0, now_ms)) {
+		log_error("%s failed with status %u; no retries are left", c->argv[0], c->code);
+		return false;
+	}
+	if (c->code != 0)
+		log_error("%s failed with status %u; retrying after %s", c->argv[0], c->code,
+			  num_duration_text(schedule->due_ms - now_ms, delay));
+	return true;
+}
+
+static enum exit_code alternate(struct controller *c, struct live_schedule *schedule)
+{
+	struct live_session *s = c->session;
+
+	for (;;) {
+		enum exit_code code = live_session_round(s);
+		struct err err;
+		int r;
+
+		if (code != EXIT_YES)
+			return s->stop_signal != 0 ? EXIT_YES : code;
+		if (!live_schedule_add_round(schedule, live_names_log_changes(s->names),
+					     clock_now_ms()))
+			continue;
+		r = run_command(c);
+		if (r < 0) {
+			(void)err_set_errno(&err, r);
+			log_error_cause(&err, "cannot run %s", c->argv[0]);
+			return exit_not_run(r);
+		}
+		if (s->stop_signal != 0 || !add_run(c, schedule))
+			return (enum exit_code)c->code;
+	}
+}
+
+enum exit_code live_controller_run(struct live_session *session, char *const *argv,
+				   struct live_schedule schedule)
+{
+	struct controller c = { .session = session,
+				.argv = argv,
+				.children = child_loop_new(session->loop) };
+	enum exit_code code = alternate(&c, &schedule);
+
+	loop_signal_discard(session->loop, c.children);
+	child_loop_free(c.children);
+	return code;
+}

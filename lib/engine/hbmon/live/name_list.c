@@ -1,0 +1,174 @@
+/*
+ * Validates, stores and prints the names of hbmon live and hbmon wait.
+ */
+#include "engine/hbmon/live/name_list.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "codec/protocol/heartbeat.h"
+#include "engine/hbmon/probe/probe_url.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* A template inserts a name without quotes, so it must be one shell word, and not an option. */
+#define FIRST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:["
+#define OTHER_CHARACTERS FIRST_CHARACTERS "]@%+,-"
+
+static bool fits_template(struct span text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] == '\0' ||
+		    strchr(i == 0 ? FIRST_CHARACTERS : OTHER_CHARACTERS, text.data[i]) == NULL)
+			return false;
+	return text.len > 0;
+}
+
+static bool is_url(struct span text)
+{
+	return url_split(text).scheme != URL_NO_SCHEME;
+}
+
+static int refuse(struct err *err, const char *why, const char *hint)
+{
+	return err_hint(err, err_set(err, -EINVAL, "%s", why), "%s", hint);
+}
+
+static int check_name(const struct live_names *names, struct span text, struct err *err)
+{
+	static const char command_hint[] =
+		"to check with a command, use --probe 'exec:COMMAND' NAME";
+	struct url url;
+	const char *why;
+
+	if (names->is_source_inferred && span_starts(text, SPAN_LITERAL("exec:")))
+		return refuse(err, "a name is never run as a command", command_hint);
+	if (names->is_source_inferred && is_url(text) != (names->source == LIVE_BY_URL))
+		return refuse(err, "URLs cannot be mixed with other names",
+			      "write a port as tcp://HOST:PORT");
+	if (names->source == LIVE_BY_URL) {
+		why = probe_url_parse(text, &url);
+		return why == NULL ? 0 : refuse(err, why, "");
+	}
+	if (span_find(text, '*') < text.len || span_find(text, '{') < text.len)
+		return refuse(err, "patterns are not supported",
+			      "list each name; bash expands web{1..3}, but sh and systemd do not");
+	if (names->source == LIVE_BY_TEMPLATE && !fits_template(text))
+		return refuse(
+			err, "it cannot be inserted into a template",
+			"use letters, digits and _./:[ and, after the first character, ]@%+,-");
+	if (names->source == LIVE_BY_MONITOR && !heartbeat_name_is_valid(text))
+		return refuse(err, "no sender, job or probe can have this name", "");
+	return 0;
+}
+
+static char *without_secrets(struct span text)
+{
+	struct redacted redacted;
+
+	if (!is_url(text))
+		return mem_copy(text.data, text.len);
+	redacted = redact_address(text);
+	return mem_copy(redacted.text, strcspn(redacted.text, "?"));
+}
+
+int live_names_add(struct live_names *names, struct span text, struct err *err)
+{
+	struct live_name *name;
+	char *shown;
+
+	if (names->source == LIVE_BY_FIRST_NAME) {
+		names->source = is_url(text) ? LIVE_BY_URL : LIVE_BY_MONITOR;
+		names->is_source_inferred = true;
+	}
+	if (live_names_find(names, text) != NULL)
+		return 0;
+	if (names->count == LIVE_NAMES_MAX || text.len >= LIVE_NAMES_BYTES - names->bytes)
+		return err_set(err, -EINVAL, "too many names (at most %d, in %d MiB)",
+			       LIVE_NAMES_MAX, LIVE_NAMES_BYTES >> 20);
+	shown = without_secrets(text);
+	if (check_name(names, text, err) < 0) {
+		(void)err_wrap(err, 0, "invalid name '%.100s'", shown);
+		mem_free(shown);
+		return -EINVAL;
+	}
+	name = mem_alloc(sizeof(*name));
+	*name = (struct live_name){ .index = names->count,
+				    .text = mem_copy(text.data, text.len),
+				    .shown = shown };
+	live_name_set_cause(name, "no response yet");
+	names->items = mem_room(names->items, names->count, &names->capacity, sizeof(name));
+	names->items[names->count++] = name;
+	names->bytes += text.len + 1;
+	tree_add(&names->by_text, text)->value = name;
+	return 0;
+}
+
+int live_names_parse(struct live_names *names, struct span lines, struct err *err)
+{
+	struct span line;
+
+	for (size_t number = 1; span_cut(&lines, '\n', &line); number++)
+		if (span_trim(line).len > 0 && live_names_add(names, span_trim(line), err) < 0)
+			return err_wrap(err, -EBADMSG, "line %zu", number);
+	return names->count > 0 ? 0 : err_set(err, -EBADMSG, "there are no names");
+}
+
+struct live_name *live_names_find(const struct live_names *names, struct span text)
+{
+	const struct tree_node *node = tree_find(&names->by_text, text);
+
+	return node == NULL ? NULL : node->value;
+}
+
+void live_names_write(const struct live_names *names, struct buf *out)
+{
+	for (size_t i = 0; i < names->count; i++)
+		if (live_name_is_live(names->items[i]))
+			buf_addf(out, "%s\n", names->items[i]->text);
+}
+
+bool live_names_log_changes(struct live_names *names)
+{
+	bool has_changed = false;
+
+	for (size_t i = 0; i < names->count; i++) {
+		struct live_name *name = names->items[i];
+
+		if (name->health.state == name->logged)
+			continue;
+		if (name->health.state == LIVE_DROPPED)
+			log_error("%s is not live: %s", name->shown, name->cause);
+		else if (name->logged == LIVE_DROPPED)
+			log_error("%s is live", name->shown);
+		name->logged = name->health.state;
+		has_changed = true;
+	}
+	return has_changed;
+}
+
+void live_names_release(struct live_names *names)
+{
+	for (size_t i = 0; i < names->count; i++) {
+		mem_free(names->items[i]->text);
+		mem_free(names->items[i]->shown);
+		mem_free(names->items[i]->cause);
+		mem_free(names->items[i]);
+	}
+	mem_free(names->items);
+	tree_release(&names->by_text);
+}
+
+bool live_name_is_live(const struct live_name *name)
+{
+	return name->has_verdict && name->health.state == LIVE_LISTED;
+}
+
+void live_name_set_cause(struct live_name *name, const char *text)
+{
+	mem_free(name->cause);
+	name->cause = mem_copy(text, strlen(text));
+}

@@ -1,0 +1,72 @@
+/*
+ * The names that the user has given to hbmon live or hbmon wait, with their latest verdicts. No
+ * other name can enter the list, whatever a monitor knows.
+ */
+#ifndef ENGINE_HBMON_LIVE_NAME_LIST_H
+#define ENGINE_HBMON_LIVE_NAME_LIST_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "collections/tree.h"
+#include "core/detect/live.h"
+
+enum {
+	LIVE_NAMES_MAX = 65536,
+	LIVE_NAMES_BYTES = 16 << 20 /* of all names, each with a newline */
+};
+
+/* Where the verdicts come from, which determines what a valid name is. */
+enum live_source {
+	LIVE_BY_FIRST_NAME, /* becomes LIVE_BY_URL if the first name is a URL, or LIVE_BY_MONITOR */
+	LIVE_BY_URL,
+	LIVE_BY_TEMPLATE,
+	LIVE_BY_MONITOR
+};
+
+struct live_name {
+	size_t index; /* in the list */
+	char *text;
+	char *shown; /* without the secrets of a URL */
+	char *cause; /* why it is not live; never NULL */
+	struct live_health health;
+	bool has_verdict; /* in the latest round */
+	enum live_state logged; /* the state that the user was last told */
+};
+
+/* Zero it, and set source. */
+struct live_names {
+	enum live_source source;
+	struct live_name **items; /* in the user's order, without duplicates */
+	size_t count;
+	/* private */
+	size_t capacity, bytes;
+	bool is_source_inferred;
+	struct tree by_text;
+};
+
+/* Add a copy of a name, unless the list has it. Return 0, or -EINVAL for a bad name or too many. */
+int live_names_add(struct live_names *names, struct span text, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Add one name for each line that is not blank. Return 0, or -EBADMSG, also if there is none. */
+int live_names_parse(struct live_names *names, struct span lines, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return the entry of a name, or NULL. */
+struct live_name *live_names_find(const struct live_names *names, struct span text);
+
+/* Append the live names, one per line. They take at most LIVE_NAMES_BYTES. */
+void live_names_write(const struct live_names *names, struct buf *out);
+
+/* Log each verdict that is news, and return whether any differs from that of the last call. */
+bool live_names_log_changes(struct live_names *names);
+
+void live_names_release(struct live_names *names);
+
+/* Return whether the latest round has listed the name. */
+bool live_name_is_live(const struct live_name *name);
+
+/* Replace the name's cause with a copy of text. */
+void live_name_set_cause(struct live_name *name, const char *text);
+
+#endif

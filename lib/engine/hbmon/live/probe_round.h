@@ -1,0 +1,46 @@
+/*
+ * Gives each name a verdict by probing it, with a bounded number of checks at a time.
+ *
+ *	probe_round_start(round);
+ *	loop_run(loop);			the round stops the loop when it ends
+ *	r = probe_round_result(round, &err);
+ */
+#ifndef ENGINE_HBMON_LIVE_PROBE_ROUND_H
+#define ENGINE_HBMON_LIVE_PROBE_ROUND_H
+
+#include "engine/hbmon/live/name_list.h"
+#include "engine/hbmon/probe/probe.h"
+
+enum {
+	PROBE_ROUND_COMMANDS_MAX = 64 /* exec: checks at a time */
+};
+
+struct probe_round;
+
+/* Everything is borrowed for the life of the round. */
+struct probe_round_config {
+	struct loop *loop;
+	struct live_names *names;
+	/* The target is a template, in which each {} stands for a name; or NULL for LIVE_BY_URL. */
+	const struct probe_settings *settings;
+	struct watchdog *watchdog; /* for exec:, with PROBE_ROUND_COMMANDS_MAX entries */
+};
+
+/* Validate the targets of all names, and check none. Return 0, or an error of probe_spec_open. */
+int probe_round_open(struct probe_round **out, const struct probe_round_config *config,
+		     struct err *err) __attribute__((warn_unused_result));
+
+/* Start a round. Any previous round must have ended with the result 0. */
+void probe_round_start(struct probe_round *r);
+
+/*
+ * Return 0 if every name has a verdict, -EINPROGRESS if the round has not ended, or -ENOEXEC if
+ * this host cannot make a check.
+ */
+int probe_round_result(const struct probe_round *r, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Kill the running checks, and free the round. The loop must have stopped. Accepts NULL. */
+void probe_round_free(struct probe_round *r);
+
+#endif

@@ -1,0 +1,209 @@
+/*
+ * Paces the rounds of hbmon live and hbmon wait, and ends them at a deadline or a signal.
+ *
+ * The event loop runs only inside these functions, so that their callers read as plain sequences.
+ */
+#include "engine/hbmon/live/session.h"
+
+#include <errno.h>
+#include <sys/signalfd.h>
+
+#include "base/num.h"
+#include "engine/hbmon/live/monitor_round.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_run.h"
+#include "process/watchdog.h"
+
+#include "base/banned.h"
+
+static void on_signal(void *arg, unsigned events)
+{
+	struct live_session *s = arg;
+	struct signalfd_siginfo info;
+
+	(void)events;
+	if (fd_read(s->signal_fd, &info, sizeof(info)) != sizeof(info))
+		return;
+	s->stop_signal = (int)info.ssi_signo;
+	s->is_signal_typed = info.ssi_code == SI_KERNEL && s->stop_signal != SIGHUP;
+	loop_stop(s->loop);
+}
+
+static void on_alarm(void *loop)
+{
+	loop_stop(loop);
+}
+
+/* Run the loop until at_ms, a signal, or the end of a round of probes. */
+static void run_until(struct live_session *s, uint64_t at_ms)
+{
+	loop_timer_set(s->alarm, at_ms);
+	(void)loop_run(s->loop);
+	loop_timer_set(s->alarm, UINT64_MAX);
+}
+
+/* Wait until the next round may start. Return false if a signal or the deadline comes first. */
+static bool await_turn(struct live_session *s, uint64_t deadline_ms)
+{
+	run_until(s, num_min(s->next_round_ms, deadline_ms));
+	return s->stop_signal == 0 && clock_now_ms() < deadline_ms;
+}
+
+/* Ask the source once. Return 0, -EINPROGRESS if a name has no verdict, or a lasting error. */
+static int ask(struct live_session *s, uint64_t deadline_ms, struct err *err)
+{
+	struct control_target monitor = *s->monitor;
+	int r;
+
+	s->next_round_ms = clock_now_ms() + s->settings->interval_ms;
+	if (s->probes != NULL) {
+		probe_round_start(s->probes);
+		run_until(s, deadline_ms);
+		return probe_round_result(s->probes, err);
+	}
+	monitor.deadline_ms = deadline_ms;
+	r = monitor_round_ask(&monitor, s->names, err);
+	on_signal(s, 0); /* one may have arrived meanwhile */
+	return r;
+}
+
+/* Return the status after a signal, or otherwise log a lasting error of ask. */
+static enum exit_code give_up(const struct live_session *s, int error, const struct err *err)
+{
+	if (s->stop_signal != 0)
+		return (enum exit_code)(128 + s->stop_signal);
+	log_failure(err);
+	return error == -EACCES || error == -EINVAL ? control_exit(error) : EXIT_UNAVAILABLE;
+}
+
+static int catch_signals(struct live_session *s)
+{
+	sigset_t set = child_termination_signals();
+
+	s->signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (s->signal_fd < 0)
+		return -errno;
+	s->signals = loop_poll_new(s->loop, s->signal_fd, on_signal, s);
+	if (s->signals == NULL)
+		return -ENOSPC;
+	loop_poll_set(s->signals, LOOP_READABLE);
+	child_block_signals();
+	return 0;
+}
+
+enum exit_code live_session_open(struct live_session *s)
+{
+	struct probe_round_config probes = { .names = s->names, .settings = s->settings };
+	const char *template = s->settings->target;
+	struct err err;
+	int r = 0;
+
+	s->signal_fd = -1;
+	if (s->has_command || (template != NULL && probe_spec_is_command(template)))
+		r = watchdog_open(&s->watchdog, PROBE_ROUND_COMMANDS_MAX, LIVE_GRACE_MS);
+	probes.watchdog = s->watchdog;
+	probes.loop = s->loop = loop_new();
+	s->alarm = loop_timer_new(s->loop, on_alarm, s->loop);
+	if (r == 0 && s->names->source != LIVE_BY_MONITOR) {
+		r = probe_round_open(&s->probes, &probes, &err);
+		if (r < 0) {
+			log_failure(&err);
+			return tls_options_exit(r);
+		}
+	}
+	if (r == 0)
+		r = catch_signals(s);
+	if (r == 0)
+		return EXIT_YES;
+	return give_up(s, err_wrap(&err, err_set_errno(&err, r), "cannot start the checks"), &err);
+}
+
+enum exit_code live_session_round(struct live_session *s)
+{
+	uint64_t deadline_ms = UINT64_MAX, timeout_ms = s->settings->timeout_ms;
+	char time[NUM_TEXT_BYTES];
+	struct err err = { .text = "" };
+	int r;
+
+	if (!await_turn(s, deadline_ms))
+		return give_up(s, -EINTR, &err);
+	if (s->probes == NULL)
+		deadline_ms = clock_now_ms() + timeout_ms;
+	r = ask(s, deadline_ms, &err);
+	if (r == -EINPROGRESS && s->stop_signal == 0)
+		log_error_cause(&err, "waiting for a verdict");
+	while (r == -EINPROGRESS && s->stop_signal == 0 && await_turn(s, deadline_ms))
+		r = ask(s, deadline_ms, &err);
+	if (r == -EINPROGRESS) {
+		(void)err_wrap(&err, r, "no verdict within %s",
+			       num_duration_text(timeout_ms, time));
+		if (err.hint[0] == '\0')
+			(void)err_hint(&err, r,
+				       "see hbmon status; for a silent host, --timeout must "
+				       "exceed the monitor's --detect");
+	}
+	return r == 0 && s->stop_signal == 0 ? EXIT_YES : give_up(s, r, &err);
+}
+
+/* Say once why each name is awaited. Return whether all are live. */
+static bool log_awaited(struct live_names *names, const char *hint)
+{
+	bool are_live = true, has_logged = false;
+
+	for (size_t i = 0; i < names->count; i++) {
+		struct live_name *name = names->items[i];
+		enum live_state state = live_name_is_live(name) ? LIVE_LISTED : LIVE_DROPPED;
+
+		if (state == LIVE_DROPPED && name->logged != state) {
+			log_error("waiting for %s: %s", name->shown, name->cause);
+			has_logged = true;
+		}
+		name->logged = state;
+		are_live = are_live && state == LIVE_LISTED;
+	}
+	if (has_logged && hint[0] != '\0')
+		log_hint("%s", hint);
+	return are_live;
+}
+
+enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms)
+{
+	uint64_t deadline_ms = clock_now_ms() + wait_ms;
+	struct live_names *names = s->names;
+	char time[NUM_TEXT_BYTES];
+	struct err err;
+
+	for (size_t i = 0; i < names->count; i++)
+		names->items[i]->health.state = LIVE_DROPPED;
+	do {
+		int r;
+
+		err.hint[0] = '\0';
+		r = ask(s, deadline_ms, &err);
+		if (s->stop_signal != 0 || (r < 0 && r != -EINPROGRESS))
+			return give_up(s, r, &err);
+		if (r < 0 && s->probes != NULL)
+			break; /* the deadline has cut the round short */
+		if (log_awaited(names, err.hint))
+			return EXIT_YES;
+	} while (await_turn(s, deadline_ms));
+	if (s->stop_signal != 0)
+		return give_up(s, -EINTR, &err);
+	for (size_t i = 0; i < names->count; i++)
+		if (!live_name_is_live(names->items[i]))
+			log_error("%s is not live after %s: %s", names->items[i]->shown,
+				  num_duration_text(wait_ms, time), names->items[i]->cause);
+	return EXIT_DEADLINE;
+}
+
+void live_session_release(struct live_session *s)
+{
+	probe_round_free(s->probes);
+	watchdog_stop(s->watchdog);
+	loop_poll_free(s->signals);
+	(void)fd_close(s->signal_fd); /* it holds no data */
+	loop_timer_free(s->alarm);
+	loop_free(s->loop);
+}

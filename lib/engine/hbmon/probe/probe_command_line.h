@@ -1,0 +1,17 @@
+/*
+ * Opens a probe whose settings come from the command line, for hbmon probe, live and wait.
+ */
+#ifndef ENGINE_HBMON_PROBE_PROBE_COMMAND_LINE_H
+#define ENGINE_HBMON_PROBE_PROBE_COMMAND_LINE_H
+
+#include "engine/hbmon/probe/probe_spec.h"
+
+/*
+ * Like probe_spec_open, but err names the option at fault, and a target with TLS also takes its TLS
+ * files from the environment and holdfast.conf.
+ */
+int probe_command_line_open(struct probe_spec **out, const struct probe_settings *given,
+			    struct probe_tls_pool *pool, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
