@@ -219,6 +219,7 @@ const struct opt_verb live_verb = {
 	.summary = "Print the live names, or keep running a command with them.",
 	.page = "hbmon-live",
 	.operands = "NAME... [-- COMMAND [ARG...]]",
+	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.options = live_options,

@@ -63,8 +63,7 @@ complete -c hbmon -n '__hbmon_types wait -ge 0' -l tls-key -r -F -d 'private key
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types wait -ge 0' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types live -eq 2 "*" --probe --listen -l --control --every --retries --interval --timeout -t --rise --fall --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
-complete -c hbmon -n '__hbmon_types live -ge 3 "*" --probe --listen -l --control --every --retries --interval --timeout -t --rise --fall --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c hbmon -n '__hbmon_types live -ge 0 "*" --probe --listen -l --control --every --retries --interval --timeout -t --rise --fall --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c hbmon -n '__hbmon_types live -ge 0' -l probe -x -d 'check this URL or exec:COMMAND, with the name in place of {}'
 complete -c hbmon -n '__hbmon_types live -ge 0' -s l -l listen -x -d 'the address of a monitor on this host (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__hbmon_types live -ge 0' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'

@@ -1,0 +1,214 @@
+#!/usr/bin/env bats
+# hbmon live and hbmon wait: names, verdicts, the controller and its processes.
+# shellcheck disable=SC2016 # inner shells expand the scripts
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+FAST=(--interval 10ms --timeout 60s)
+FILES=("${FAST[@]}" --probe 'exec:test -e {}')
+
+# start COMMAND...: run it in the background as $job, with its output in the files out and err.
+start()
+{
+	"$@" >out 2>err 3>&- 4>&- &
+	job=$!
+	pids+=("$job")
+}
+
+# has_exited FILE: succeed if the process whose ID is in FILE has exited.
+has_exited()
+{
+	! grep -qs '^State:.[^Z]' "/proc/$(<"$1")/status"
+}
+
+@test "hbmon live: prints the live names in the given order, and why others are missing" {
+	touch a c
+	run -0 --separate-stderr hbmon live "${FILES[@]}" c b a c
+	assert_output_is $'c\na'
+	assert_stderr_is 'hbmon: b is not live: exit status 1'
+	run -0 hbmon live "${FILES[@]}" - <<<$'a\r\n\n c'
+	assert_output_is $'a\nc'
+	run -1 --separate-stderr hbmon live "${FILES[@]}" b
+	assert_output_is ''
+}
+
+@test "hbmon live: a name is dropped only after --fall failures" {
+	local third='exec:echo >>{}; [ $(wc -l <{}) = 3 ]'
+
+	run -0 hbmon live "${FAST[@]}" --probe "$third" a
+	run -1 hbmon live "${FAST[@]}" --fall 2 --probe "$third" b
+	has_lines 2 b
+}
+
+@test "hbmon live: a bad name, template or option is refused before any check" {
+	local probe=(--probe 'exec:touch checked {}')
+
+	for name in '$(id)' 'a b' 'a;b' 'web*' 'web{1..3}' '' -; do
+		run -64 hbmon live "${probe[@]}" good "$name"
+	done
+	run -65 hbmon live "${probe[@]}" - <<<$'good\n-f'
+	assert_output_has 'line 2'
+	run -65 hbmon live "${probe[@]}" - </dev/null
+	run -65 hbmon live "${probe[@]}" - < <(seq 65537)
+	run -64 hbmon live --probe '{}' exec:true
+	run -64 hbmon live 'exec:>checked'
+	run -64 hbmon live --probe 'exec:touch checked' a b
+	run -64 hbmon live --probe 'tcp://{}' 127.0.0.1:1 127.0.0.1
+	run -64 hbmon live tcp://127.0.0.1:1 db
+	run -64 hbmon live "${probe[@]}" -l "$monitor" a
+	run -64 hbmon live --body-match ok a
+	run -64 hbmon live "${probe[@]}" --every 1s a
+	run -64 hbmon live "${probe[@]}" a --
+	run -64 hbmon live "${probe[@]}" -- true
+	run -64 hbmon wait "${probe[@]}" a -- true
+	[ ! -e checked ]
+}
+
+@test "hbmon live: a command that no name can run gives no verdict" {
+	run -69 hbmon live "${FAST[@]}" --probe 'exec:no-such-program {}' a b -- touch ran
+	assert_output_has no-such-program
+	[ ! -e ran ]
+	run -0 --separate-stderr hbmon live "${FAST[@]}" --probe 'exec:exit {}' 127 0
+	assert_output_is 0
+}
+
+@test "hbmon live: the secrets of a URL are not logged" {
+	run -1 hbmon live "${FAST[@]}" "http://user:secret@$monitor/health?token=secret"
+	assert_output_has "$monitor/health is not live: connection refused"
+	[[ $output != *secret* ]]
+}
+
+@test "hbmon live: a shortage of descriptors drops no name" {
+	run -0 prlimit --nofile=32 hbmon live "${FAST[@]}" --fall 1 --probe 'exec:: {}' {1..100}
+	assert_output_is "$(seq 100)"
+}
+
+@test "hbmon wait: says what it is waiting for, until all names are live" {
+	touch a
+	start hbmon wait "${FILES[@]}" -w 5m a b
+	wait_until 60 test -s err
+	touch b
+	assert_job_status "$job" 0
+	assert_file_is err 'hbmon: waiting for b: exit status 1'
+	run -0 hbmon wait "${FAST[@]}" --rise 3 --probe 'exec:echo >>{}' count
+	has_lines 3 count
+}
+
+@test "hbmon wait: names that are never live together reach the deadline" {
+	touch a
+	run -124 hbmon wait "${FAST[@]}" -w 300ms --probe 'exec:rm {} || ! touch {}' a b
+	assert_output_has 'is not live after 300ms'
+	run -124 hbmon wait -t 1h -w 100ms --probe 'exec:tail -f /dev/null' a
+}
+
+@test "hbmon wait: suggests tcp:// at once, and waits for a port and for a monitor" {
+	start hbmon wait -l "$monitor" -w 5m db:5432
+	wait_until 60 grep -q 'hint: .*tcp://db:5432' err
+	kill "$job"
+	assert_job_status "$job" 143
+	rm err
+	start hbmon wait -l "$monitor" --interval 10ms -w 5m web
+	wait_until 60 test -s err
+	watch --detect 5m
+	hbmon wait "tcp://$monitor"
+	send web
+	assert_job_status "$job" 0
+}
+
+@test "hbmon live: takes a monitor's verdicts on the given names, also in maintenance" {
+	watch --detect 5m
+	for name in stranger a b; do
+		send "$name"
+	done
+	hbmon wait -l "$monitor" --interval 10ms stranger a b
+	kill -KILL "$sender"
+	wait_until 60 has b down gone
+	hbmon set -l "$monitor" '*' maintenance=on
+	run -0 --separate-stderr hbmon live -l "$monitor" a b
+	assert_output_is a
+	assert_stderr_has 'b is not live: its state is down'
+}
+
+@test "hbmon live: an unknown or pending name, or a stalled monitor, blocks the list" {
+	add_job backup
+	watch --detect 5m --config hbmon.conf
+	send a
+	hbmon wait -l "$monitor" --interval 10ms a
+	for name in typo backup; do
+		run -69 --separate-stderr hbmon live -l "$monitor" -t 100ms a "$name" -- touch ran
+	done
+	kill -STOP "$watcher"
+	run -69 hbmon live -l "$monitor" -t 100ms a -- touch ran
+	kill -CONT "$watcher"
+	[ ! -e ran ]
+}
+
+@test "hbmon: a monitor that dies during a request is unavailable" {
+	start perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new(Local => "sock", Listen => 1);
+		print STDERR "ready\n"; $s->accept'
+	wait_until 60 test -s err
+	run -69 hbmon status --control sock
+}
+
+@test "hbmon live: a controller runs its command for each change, and logs only changes" {
+	touch a b
+	start hbmon live "${FILES[@]}" --every 1h a b -- sh -c 'echo list: $(cat)'
+	wait_until 60 has_lines 1 out
+	[ ! -s err ]
+	rm a
+	wait_until 60 has_lines 2 out
+	rm b
+	wait_until 60 has_lines 3 out
+	touch a
+	wait_until 60 has_lines 4 out
+	wait_until 60 sh -c '! pgrep -P "$0" -f list:' "$job"
+	kill "$job"
+	assert_job_status "$job" 0
+	assert_file_is out $'list: a b\nlist: b\nlist:\nlist: a'
+	[ "$(cut -d : -f 2 err)" = $' a is not live\n b is not live\n a is live' ]
+}
+
+@test "hbmon live: a controller repeats a success, and gives up after --retries" {
+	touch a
+	run -7 hbmon live "${FILES[@]}" --every 10ms --retries 2 a -- \
+		sh -c 'cat >/dev/null; cat /dev/stdin >>runs; [ $(wc -l <runs) -le 2 ] || exit 7'
+	has_lines 5 runs
+	run -127 hbmon live "${FILES[@]}" a -- ./missing
+	run -126 hbmon live "${FILES[@]}" a -- ./a
+}
+
+@test "hbmon live: a stopped or killed controller leaves only its command's daemons" {
+	touch a
+	for signal in TERM:9 HUP:129 KILL:137; do
+		start hbmon live "${FILES[@]}" a -- sh -c 'trap "exit 9" TERM
+			(setsid tail -f /dev/null & echo $! >daemon)
+			tail -f /dev/null & echo $! >child; wait'
+		wait_until 60 test -s child
+		kill "-${signal%:*}" "$job"
+		assert_job_status "$job" "${signal#*:}"
+		wait_until 60 has_exited child
+		run -1 has_exited daemon
+		kill "$(<daemon)"
+		rm child
+	done
+}
+
+@test "hbmon live: no check outlives it" {
+	for signal in TERM:143 KILL:137; do
+		start hbmon live -t 1h --probe 'exec:tail -f /dev/null & echo $! >{}; wait' child
+		wait_until 60 test -s child
+		kill "-${signal%:*}" "$job"
+		assert_job_status "$job" "${signal#*:}"
+		wait_until 60 has_exited child
+		rm child
+	done
+}
+
+@test "hbmon live: a controller that gives up releases its lock" {
+	export HOLDFAST_STORE=local:$PWD/store
+	touch a
+	run -1 dlock recover -- hbmon live "${FILES[@]}" --retries 0 a -- false
+	dlock -n recover -- true
+}
