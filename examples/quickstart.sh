@@ -188,7 +188,7 @@ start_services() {
 
 	cat >heal <<-'END'
 		[ -e SUMS ] || exit 0
-		exec dlock --wait 5m --ttl 2m copies -- bash two-copies.sh 'node*'
+		exec dlock --wait 5m --ttl 2m copies -- bash two-copies.sh node1 node2 node3 node4
 	END
 	show "hbmon watch --hook 'sh heal' &"
 	: >empty.conf

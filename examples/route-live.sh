@@ -2,9 +2,9 @@
 # Make the live nginx balancers route only to the backends that are alive now.
 #
 #	route-live.sh BACKENDS BALANCERS
-#	dlock route -- route-live.sh '*:8080' 'lb*'
+#	dlock route -- route-live.sh backends balancers
 #
-# Both operands are patterns of hbmon subjects. A backend's name is its ADDRESS:PORT. A balancer's
+# Both files list hbmon subjects, one per line. A backend's name is its ADDRESS:PORT. A balancer's
 # name is that of an rpc server with the methods nginx-files and nginx-reload. The script overwrites
 # ./live-*, and ./tpc holds the log of tpc-coord, so always use the same directory and lock.
 #
@@ -13,8 +13,8 @@
 [ $# = 2 ] || { echo "usage: ${0##*/} BACKENDS BALANCERS" >&2; exit 64; }
 status=0
 
-hbmon status --live "$1" >live-backends || exit
-hbmon status --live "$2" >live-balancers || exit
+hbmon live - <"$1" >live-backends || exit
+hbmon live - <"$2" >live-balancers || exit
 hashring export -l nginx-consistent --section live live-backends >live-upstream || exit
 tpc-coord run --log tpc --timeout 15s - <<PLAN || status=$?
 lb@live-balancers remote-file:rpc call --timeout 5s {} nginx-files

@@ -1,16 +1,16 @@
 #!/bin/bash
 # Keep two copies of every file in the manifest ./SUMS on the nodes that are alive now.
 #
-#	two-copies.sh PATTERN
-#	dlock copies -- two-copies.sh '/mnt/*/node'
+#	two-copies.sh NODE...
+#	dlock copies -- two-copies.sh /mnt/{1,2,3,4}/node
 #
-# A node is an existing directory, and its path is the name of an hbmon subject that matches
-# PATTERN. Paths in SUMS are relative to a node. ./tpc holds the log of tpc-coord.
+# A node is an existing directory, and its path is the name of an hbmon subject.
+# Paths in SUMS are relative to a node. ./tpc holds the log of tpc-coord.
 #
 # Status 0 means that every file has two verified copies, and that NODE/ring lists the live nodes.
 # The script deletes no copy, and is safe to kill and to repeat. It does not use `set -e`, so that
 # one failure stops no other copy. See docs/guide/howto/keep-two-copies.md.
-[ $# = 1 ] || { echo "usage: ${0##*/} PATTERN" >&2; exit 64; }
+[ $# != 0 ] || { echo "usage: ${0##*/} NODE..." >&2; exit 64; }
 [ -s SUMS ] || { echo "${0##*/}: cannot use $PWD/SUMS: it is missing or empty" >&2; exit 66; }
 tmp=$(mktemp -d run.XXXXXX) || exit
 # Keep only the subdirectories, in which ckcheck saves the corrupt versions that it replaces.
@@ -25,7 +25,7 @@ if LC_ALL=C grep -aE '^[^ #]+ [ *(]((\./)?ring(\) = .*)?$|.*/\.?/)' "$tmp/SUMS" 
 fi
 ring=$tmp/ring status=0 pids=()
 
-hbmon status --live "$1" >"$ring" || exit
+hbmon live "$@" >"$ring" || exit
 mapfile -t nodes <"$ring"
 for node in "${nodes[@]}"; do
 	share=$(mktemp -p "$tmp") || exit

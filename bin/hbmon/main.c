@@ -6,9 +6,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&wait_verb,   &live_verb, &probe_verb,      &watch_verb, &send_verb, &run_verb,
-	&status_verb, &top_verb,  &report_verb,     &ack_verb,   &set_verb,  &forget_verb,
-	&guard_verb,  &key_verb,  &test_alert_verb, NULL,
+	&wait_verb, &live_verb,   &probe_verb, &watch_verb,      &send_verb,
+	&run_verb,  &status_verb, &top_verb,   &report_verb,     &ack_verb,
+	&set_verb,  &forget_verb, &key_verb,   &test_alert_verb, NULL,
 };
 
 static const struct opt_group groups[] = {

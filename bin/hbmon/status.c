@@ -11,7 +11,6 @@
 #include "base/num.h"
 #include "cli/nagios.h"
 #include "cli/row.h"
-#include "collections/tree.h"
 #include "engine/hbmon/control.h"
 #include "engine/hbmon/event/health.h"
 #include "engine/hbmon/event/subject_labels.h"
@@ -29,7 +28,7 @@ enum {
 
 struct status_config {
 	struct control_target monitor;
-	int is_json, is_plugin, is_live;
+	int is_json, is_plugin;
 };
 
 static struct status_config config;
@@ -40,9 +39,6 @@ static const struct opt options[] = {
 	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1, .conflicts = "json",
 	  .offset = offsetof(struct status_config, is_plugin),
 	  .help = "print a summary and exit like a Nagios plugin" },
-	{ .name = "live", .kind = OPT_FLAG, .value = 1, .conflicts = "exit-code",
-	  .offset = offsetof(struct status_config, is_live),
-	  .help = "print only the sorted names of the subjects that are not down or left" },
 	OPT_JSON(status_config),
 	{ .name = NULL },
 };
@@ -148,55 +144,20 @@ static bool is_wanted(struct opt_operands names, const struct status_line *line,
 	return is_wanted;
 }
 
-static bool has_value(const struct status_line *line, enum status_field field, const char *value)
-{
-	return span_equal(line->field[field], span_str(value));
-}
-
-/*
- * Return whether --live lists the subject. The state decides, because maintenance hides a failure
- * in the health. The monitor's own subjects appear with its faults, and must not enter a ring.
- */
-static bool is_live(const struct status_line *line)
-{
-	return !has_value(line, STATUS_STATE, peer_state_names[PEER_DOWN]) &&
-	       !has_value(line, STATUS_STATE, peer_state_names[PEER_LEFT]) &&
-	       (has_value(line, STATUS_TYPE, subject_type_names[SUBJECT_SENDER]) ||
-		has_value(line, STATUS_TYPE, subject_type_names[SUBJECT_JOB]) ||
-		has_value(line, STATUS_TYPE, subject_type_names[SUBJECT_PROBE]));
-}
-
-static void print_names(const struct status_config *c, const struct tree *names, struct out *out)
-{
-	for (struct tree_node *n = tree_first(names); n != NULL; n = tree_next(n)) {
-		struct row row;
-
-		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
-		row_text(&row, status_field_names[STATUS_NAME], tree_key(n));
-		row_close(&row);
-	}
-}
-
 /* Count and print the selected lines. Return false if a selector matches nothing. */
 static bool process_lines(const struct status_config *c, struct span text,
 			  struct opt_operands names, struct summary *s, struct out *out)
 {
 	bool is_found[NAMES_MAX] = { false }, is_all = true, is_terminal = isatty(out->fd) == 1;
-	struct tree live;
 	struct status_line line;
 
-	tree_init(&live);
 	while (status_line_read(&text, &line)) {
 		if (!is_wanted(names, &line, is_found))
 			continue;
 		count(s, &line);
-		if (c->is_live && is_live(&line))
-			(void)tree_add(&live, line.field[STATUS_NAME]); /* only the key is needed */
-		else if (!c->is_live && !c->is_plugin)
+		if (!c->is_plugin)
 			print(c, &line, is_terminal, out);
 	}
-	print_names(c, &live, out);
-	tree_release(&live);
 	for (size_t i = 0; i < names.count; i++)
 		if (!is_found[i]) {
 			log_error("%s: no such sender, job or probe", names.items[i]);

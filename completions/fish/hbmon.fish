@@ -5,7 +5,7 @@ function __hbmon_types
 	set --local verb none
 	set --local operands
 	set -e words[1]
-	if contains -- "$words[1]" wait live probe watch send run status top report ack set forget guard key test-alert
+	if contains -- "$words[1]" wait live probe watch send run status top report ack set forget key test-alert
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -32,7 +32,6 @@ complete -c hbmon -n __fish_use_subcommand -a report -d 'Report the availability
 complete -c hbmon -n __fish_use_subcommand -a ack -d 'Acknowledge a failure, which stops reminders and escalation.'
 complete -c hbmon -n __fish_use_subcommand -a set -d 'Start or end maintenance of a sender, or mark it as degraded.'
 complete -c hbmon -n __fish_use_subcommand -a forget -d 'Remove a sender that is down or has left.'
-complete -c hbmon -n __fish_use_subcommand -a guard -d 'Run a recovery command under a lock, once per incident.'
 complete -c hbmon -n __fish_use_subcommand -a key -d 'Derive a sender\'s key from the monitor\'s key.'
 complete -c hbmon -n __fish_use_subcommand -a test-alert -d 'Send a test alert and its recovery to receivers, and print the results.'
 complete -c hbmon -n __fish_use_subcommand -l help -d 'show the verbs'
@@ -129,7 +128,6 @@ complete -c hbmon -n '__hbmon_types watch -ge 0' -l canary -x -d 'probe target t
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l canary-public -d 'verify the canary with the system\'s CAs instead of the TLS options'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook -x -d 'run this shell command when a sender becomes up, down or left'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook-timeout -x -d 'terminate a hook and its children after this time (default: 30s)'
-complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook-newest -d 'skip a queued event if the sender has a newer one'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l flap-half-life -x -d 'half-life of the flap penalty; 0 disables flap suppression (default: 15m)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l state -x -a '(__fish_complete_directories)' -d 'directory in which to persist events and state (default: none)'
@@ -174,7 +172,6 @@ complete -c hbmon -n '__hbmon_types run -ge 0' -l version -d 'show the version'
 complete -c hbmon -n '__hbmon_types status -ge 0' -s l -l listen -x -d 'the address of a monitor on this host (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__hbmon_types status -ge 0' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__hbmon_types status -ge 0' -l exit-code -d 'print a summary and exit like a Nagios plugin'
-complete -c hbmon -n '__hbmon_types status -ge 0' -l live -d 'print only the sorted names of the subjects that are not down or left'
 complete -c hbmon -n '__hbmon_types status -ge 0' -s j -l json -d 'print one JSON object per line'
 complete -c hbmon -n '__hbmon_types status -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types status -ge 0' -l version -d 'show the version'
@@ -203,20 +200,6 @@ complete -c hbmon -n '__hbmon_types forget -ge 0' -s l -l listen -x -d 'the addr
 complete -c hbmon -n '__hbmon_types forget -ge 0' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__hbmon_types forget -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types forget -ge 0' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types guard -eq 1 "*" --epoch --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
-complete -c hbmon -n '__hbmon_types guard -ge 2 "*" --epoch --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l epoch -x -d 'number that identifies the incident (default: $HBMON_INCARNATION)'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER or --store'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l show-store -d 'print the selected store and its source, then exit'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l tls-cert -r -F -d 'certificate to present to TLS peers'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l tls-key -r -F -d 'private key for --tls-cert'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l help -d 'show this help'
-complete -c hbmon -n '__hbmon_types guard -ge 0' -l version -d 'show the version'
 complete -c hbmon -n '__hbmon_types key -ge 0' -s k -l key-file -r -F -d 'the monitor\'s key'
 complete -c hbmon -n '__hbmon_types key -ge 0' -l ping -d 'print the ID with which the job NAME reports over HTTP'
 complete -c hbmon -n '__hbmon_types key -ge 0' -l help -d 'show this help'

@@ -71,7 +71,7 @@ if uses rsync sha256sum; then
 	read -r _ <"$copies_dir/ready" || failed 'hbmon did not start'
 	row wall 1 "two-copies.sh after losing one of four nodes, $bench_files files of 4 KiB" \
 		"cd $copies_dir && HBMON_CONTROL=$copies_dir/control \
-			$PWD/examples/two-copies.sh 'n?'" \
+			$PWD/examples/two-copies.sh n1 n2 n3" \
 		'rsync, sync and cached sha256sum -c' "cd $copies_dir && sh -e peer" \
 		"cd $copies_dir && sh -e reset"
 	kill "$copies_monitor"

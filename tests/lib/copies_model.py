@@ -241,7 +241,7 @@ class Model:
         """Require that one periodic run repairs all that can be repaired."""
         print("model: settle", flush=True)
         self.wait("the monitor has noticed the faults", lambda: self.ring() == output(
-            "hbmon", "status", "--live", "mnt/*/node"))
+            "hbmon", "live", "--timeout", "1s", *NODES))
         changes = self.state_changes()
         self.wait("the job is idle", lambda: not any(
             name == "dlock" for _, name in descendants(os.getpid())))

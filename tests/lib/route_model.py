@@ -82,6 +82,8 @@ def configure():
             monitor += f'[probe {address}]\ntarget = exec:rpc call {address} nginx-alive\n'
             Path(name, 'upstream.conf').write_text('upstream live { server 127.0.0.1:1 down; }')
             Path(f'{name}.conf').write_text(METHODS.format(name, ports[name]))
+        with open('backends' if name in BACKENDS else 'balancers', 'a') as names:
+            print(address, file=names)
         Path(name, 'nginx.conf').write_text(NGINX % server)
     Path('hbmon.conf').write_text(monitor)
 

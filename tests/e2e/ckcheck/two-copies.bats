@@ -42,11 +42,11 @@ configure_as_in_guide()
 
 @test "examples: two-copies.sh copies and heals files, and installs the ring" {
 	start_nodes 20
-	run -0 --separate-stderr "$script" 'n*'
+	run -0 --separate-stderr "$script" n1 n2 n3
 	assert_stderr_is ''
 	run -1 compgen -G 'run.*'
 	for file in n2/data/*; do echo rot >"$file"; done
-	"$script" 'n*'
+	"$script" n1 n2 n3
 	for node in n1 n2 n3; do
 		has_share $node
 		[ "$(xargs <$node/ring)" = 'n1 n2 n3' ]
@@ -57,13 +57,13 @@ configure_as_in_guide()
 
 @test "two-copies.sh: an empty share is not an error" {
 	start_nodes 1
-	"$script" 'n*'
+	"$script" n1 n2 n3
 }
 
 @test "two-copies.sh: a lost file fails the run, but stops no other copy" {
 	start_nodes 20
 	echo rot >n1/data/1
-	run -1 "$script" 'n*'
+	run -1 "$script" n1 n2 n3
 	sed -i '/data\/1$/d' SUMS
 	has_share n2
 	has_share n3
@@ -72,7 +72,7 @@ configure_as_in_guide()
 @test "two-copies.sh: an unmounted node is not created, and stops no other copy" {
 	start_nodes 20
 	rmdir n2
-	run ! "$script" 'n*'
+	run ! "$script" n1 n2 n3
 	has_share n3
 	[ ! -e n2 ]
 	[ ! -e n1/ring ]
@@ -81,34 +81,34 @@ configure_as_in_guide()
 @test "two-copies.sh: fails with fewer than two live nodes, or without a monitor" {
 	start_nodes 3
 	run ! "$script" n1
-	run ! "$script" 'typo*'
+	run -69 "$script" --timeout 100ms n1 n2 typo
 	kill "$sender"
 	wait_until 60 has n3 left leave
 	run ! "$script" n3
-	HBMON_CONTROL=$PWD/absent run -69 "$script" 'n*'
+	HBMON_CONTROL=$PWD/absent run -69 "$script" --timeout 100ms n1 n2 n3
 	[ ! -e n1/ring ]
 }
 
 @test "two-copies.sh: fails with a manifest that proves nothing" {
 	start_nodes 3
-	"$script" 'n*'
+	"$script" n1 n2 n3
 	mv SUMS good
-	run -66 "$script" 'n*'
+	run -66 "$script" n1 n2 n3
 	touch SUMS
-	run -66 "$script" 'n*'
+	run -66 "$script" n1 n2 n3
 	head -c 100 good >SUMS
-	run ! "$script" 'n*'
+	run ! "$script" n1 n2 n3
 	sha256sum "$PWD"/n1/data/* >SUMS
-	run ! "$script" 'n*'
+	run ! "$script" n1 n2 n3
 	sed 's,data/2,data/1,' good >SUMS
-	run ! "$script" 'n*'
+	run ! "$script" n1 n2 n3
 }
 
 @test "two-copies.sh: two names for one directory are not two copies" {
 	start_nodes 20
 	rmdir n2
 	ln -s n1 n2
-	run -1 "$script" 'n*'
+	run -1 "$script" n1 n2 n3
 	assert_output_has 'two nodes share'
 }
 
@@ -117,9 +117,9 @@ configure_as_in_guide()
 	ln n1/data/1 n1/link
 	touch n{1,2}/$'two\nlines'
 	ln n1/data/2 snapshot
-	"$script" 'n[12]'
+	"$script" n1 n2
 	ln -f n1/data/7 n2/data/7
-	run -1 "$script" 'n[12]'
+	run -1 "$script" n1 n2
 	assert_output_has "two nodes share './data/7'"
 }
 
@@ -127,7 +127,7 @@ configure_as_in_guide()
 	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
 	start_nodes 20
 	mkdir n2/data
-	run -1 unshare -m sh -c 'mount --bind n1/data n2/data && "$@"' sh "$script" 'n*'
+	run -1 unshare -m sh -c 'mount --bind n1/data n2/data && "$@"' sh "$script" n1 n2 n3
 	assert_output_has 'two nodes share'
 	has_share n3
 }
@@ -138,12 +138,12 @@ configure_as_in_guide()
 	for format in --text --binary --tag; do
 		for path in ring ./ring data//1 data/./1; do
 			env -C n1 sha256sum $format $path >SUMS
-			run -65 "$script" 'n*'
+			run -65 "$script" n1 n2 n3
 		done
 	done
 	grep mine n1/ring
 	env -C n1 sha256sum ./data/ring 'a  ring' rings >SUMS
-	"$script" 'n*'
+	"$script" n1 n2 n3
 }
 
 # bats test_tags=slow
@@ -165,19 +165,19 @@ configure_as_in_guide()
 	flock -u "$gate"
 	wait "${pids[-1]}" "${pids[-2]}"
 	sed 's/tpc-coord run/& --timeout 1s/' "$script" >impatient
-	run ! bash impatient 'n*'
-	"$script" 'n*'
+	run ! bash impatient n1 n2 n3
+	"$script" n1 n2 n3
 }
 
 @test "two-copies.sh: the guide shows the script's core" {
-	diff <(sed -n '/^hbmon status/,$p' "$script") <(sed -n '/^hbmon status/,/^exit/p' "$guide")
+	diff <(sed -n '/^hbmon live/,$p' "$script") <(sed -n '/^hbmon live/,/^exit/p' "$guide")
 }
 
 # bats test_tags=slow
 @test "two-copies.sh: the time limit, or dlock break, ends a run on a hung disk" {
 	configure_as_in_guide
 	start_nodes 20
-	sed -i 's,mnt/\*/node,n*,' heal
+	sed -i 's,mnt/1/node.*,n1 n2 n3,' heal
 	export HOLDFAST_STORE=local:$PWD/store PATH=${script%/*}:$PATH
 	echo 1 >limit
 	touch n2.hung

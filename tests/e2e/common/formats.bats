@@ -98,15 +98,12 @@ check_member()
 	soon_after check_member restored 41 ''
 }
 
-@test "formats: a list of members, a counter with shards, and the record of hbmon guard" {
+@test "formats: a list of members, and a counter with shards" {
 	unpack member
 	soon_after start_joined --data data -l 127.0.0.1:0 --listen-peer 127.0.0.1:0 -k key
 	grep 'ready name=a ' log
 	paxosctl member list -t 60s | grep -F 192.0.2.1:2380
 	[ "$(dcount get -t 60s sharded)" = 12 ]
-	soon_after hbmon guard -t 60s --epoch 2 database -- touch repeated
-	hbmon guard -t 60s --epoch 3 database -- touch next
-	[[ ! -e repeated && -e next ]]
 }
 
 @test "formats: a PostgreSQL store, with the decision of a transaction" {

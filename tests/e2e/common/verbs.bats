@@ -85,7 +85,6 @@ check_outcomes()
 		refused once run a ./job
 		refused once forget a -- ./job
 		refused hbmon run --to 127.0.0.1:1 --name a --every 1h ./job -- true
-		refused hbmon guard --epoch 1 a ./job
 		refused paxosctl elect a b ./job
 		runs dlock status -c ./job
 		runs dlock -nc./job status

@@ -212,39 +212,6 @@ transitions()
 	grep -qE 'web2 +sender' screen
 }
 
-# ended_with STATE FILE...: succeed if the last event in each file is a hook for STATE.
-ended_with()
-{
-	local file
-
-	for file in "${@:2}"; do
-		[ "$(tail -n 1 "$file" | cut -f 3,4)" = "hook	$1" ] || return 1
-	done
-}
-
-# bats test_tags=slow
-@test "hbmon: two monitors run one recovery, and another one for the next incident" {
-	local other
-
-	other=127.0.0.1:$(free_port)
-	export HOLDFAST_STORE=local:$PWD/store
-	set -- --hook '[ "$HBMON_STATE" != down ] || hbmon guard "$HBMON_NAME" -- \
-		sh -c "echo \$DLOCK_TOKEN >>recovered"'
-	watch "$@"
-	hbmon watch --listen "$other" "$@" >others 2>log2 3>&- 4>&- &
-	pids+=("$!")
-	for _ in 1 2; do
-		hbmon send -n db "$monitor,$other" 3>&- 4>&- &
-		sender=$!
-		pids+=("$sender")
-		wait_until 20 ended_with up events others
-		kill -KILL "$sender"
-		wait_until 20 ended_with down events others
-	done
-	has_lines 2 recovered
-	grep -hq 'has already handled this incident' events others
-}
-
 @test "hbmon: a command under send or run inherits the caller's descriptors" {
 	add_job b
 	watch --config hbmon.conf
@@ -252,26 +219,6 @@ ended_with()
 	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
 	[ "$(hbmon run -n b --to "$monitor" --retry-for 0 -- \
 		sh -c 'cat <&7' 7<file)" = given ]
-}
-
-@test "hbmon: status --live prints the sorted names of the subjects that are not down or left" {
-	add_job n1
-	watch --config hbmon.conf --detect 10m
-	for name in n3 n1 other n2; do
-		send "$name"
-		wait_until 60 has "$name" up heard
-	done
-	hbmon send -n n4 "$monitor" -- true
-	hbmon send -n n5 "$monitor" -- false || :
-	wait_until 60 has n4 left exit:0
-	wait_until 60 has n5 down exit:1
-	hbmon set -l "$monitor" 'n[35]' maintenance=on
-	run -0 hbmon status -l "$monitor" --live 'n*'
-	[ "$output" = $'n1\nn2\nn3' ]
-	[ "$(hbmon status -l "$monitor" --live --json n2 | jq -r .name)" = n2 ]
-	run -0 hbmon status -l "$monitor" --live n5
-	[ -z "$output" ]
-	run -66 hbmon status -l "$monitor" --live 'typo*'
 }
 
 @test "hbmon: a hook's status finds its own monitor, from any directory" {
@@ -303,7 +250,6 @@ ended_with()
 	send a
 	wait_until 20 has mon hook exit:1
 	wait_until 60 grep -qs 'its hook for a failed (exit:1)' alerts
-	[ "$(hbmon status -l "$monitor" --live)" = a ]
 	touch a.works b.works
 	hbmon send -n b "$monitor" -- true
 	wait_until 60 has b hook exit:0
@@ -334,26 +280,4 @@ ended_with()
 	wait_until 60 grep -q 'its hook for b failed (late)' events
 	hbmon forget -l "$monitor" b
 	wait_until 60 hbmon status -l "$monitor" --exit-code mon
-}
-
-@test "hbmon: guard does not take a death for the same incident as the start" {
-	export HOLDFAST_STORE=local:$PWD/store
-	watch --hook 'hbmon guard db -- echo "$HBMON_STATE" >>runs'
-	hbmon send -n db "$monitor" -- false || :
-	wait_until 60 ended_with down events
-	assert_file_is runs $'up\ndown'
-}
-
-@test "hbmon: guard recovers a sender that resumes and then fails again at once" {
-	export HOLDFAST_STORE=local:$PWD/store
-	watch --detect 300ms --flap-half-life 0 \
-		--hook '[ "$HBMON_STATE" != down ] || hbmon guard db -- echo "$HBMON_CAUSE" >>runs'
-	send db --interval 100ms
-	wait_until 60 has db up heard
-	kill -STOP "$sender"
-	wait_until 60 test -s runs
-	kill -CONT "$sender"
-	wait_until 60 is_back db
-	kill -KILL "$sender"
-	wait_until 20 grep -qx gone runs
 }

@@ -6,8 +6,8 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 
 @test "route-live.sh: the guide shows the script's core, which has at most 12 lines" {
-	sed -n '/^hbmon status/,$p' "$HOLDFAST_SOURCE/examples/route-live.sh" >core
-	sed -n '/^hbmon status/,/^exit/p' \
+	sed -n '/^hbmon live/,$p' "$HOLDFAST_SOURCE/examples/route-live.sh" >core
+	sed -n '/^hbmon live/,/^exit/p' \
 		"$HOLDFAST_SOURCE/docs/guide/howto/route-to-live-backends.md" | diff core -
 	[ -s core ]
 	[ "$(wc -l <core)" -le 12 ]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What hbmon run, send and guard promise to the commands that they wrap.
+# What hbmon run and send promise to the commands that they wrap.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # expanded by the command
 
@@ -54,25 +54,6 @@ interrupt()
 	for signal in TERM INT HUP QUIT; do
 		run -0 interrupt "$signal" process 0 hbmon send -n web "$monitor"
 	done
-}
-
-@test "commands: guard repeats a recovery that was interrupted" {
-	export HOLDFAST_STORE=local:$PWD/store
-	run -143 interrupt TERM process 0 hbmon guard --epoch 1 db
-	run -129 interrupt HUP group 0 hbmon guard --epoch 1 db
-	run -0 hbmon guard --epoch 1 db -- sh -c 'echo "attempt $GUARD_ATTEMPT"'
-	assert_output_is 'attempt 3'
-}
-
-@test "commands: guard repeats a recovery that stopped because it lost the lock" {
-	export HOLDFAST_STORE=local:$PWD/store
-	hbmon guard --epoch 1 db -- bash -c 'trap "" TERM; touch started
-		while read -r -u "$DLOCK_LEASE_FD"; do :; done' 3>&- 4>&- &
-	wait_until 60 test -e started
-	dlock break hbmon/db
-	assert_job_status "$!" 121
-	hbmon guard --epoch 1 db -- touch repeated
-	[ -e repeated ]
 }
 
 # runs_despite WARNING WRAPPER...: assert that the wrapper warns, and still runs a command.

@@ -191,7 +191,6 @@ load ../../lib/hbmon
 @test "hbmon: every option works" {
 	every_option_works hbmon status
 	every_option_works hbmon report
-	every_option_works hbmon guard web1
 	every_option_works hbmon top
 	every_option_works hbmon set web1 maintenance=on
 	every_option_works hbmon ack web1

@@ -20,7 +20,6 @@ refuses()
 
 @test "hbmon: a global key is refused without the key that it modifies" {
 	refuses 'hook-timeout requires' 'hook-timeout = 30s'
-	refuses 'hook-newest requires' 'hook-newest = yes'
 	refuses 'canary-public requires' 'canary-public = yes'
 	refuses 'allow-plaintext requires' 'allow-plaintext = yes'
 }
@@ -44,7 +43,7 @@ refuses()
 }
 
 @test "hbmon: inherited, reset and disabled keys need not apply" {
-	printf '%s\n' 'hook-newest = no' 'canary = tcp://127.0.0.1:1' \
+	printf '%s\n' 'allow-plaintext = no' 'canary = tcp://127.0.0.1:1' \
 		'[probe *]' 'certificate-warning = 1d' 'redirects = 1' \
 		'[probe a]' 'target = tcp://a:1' '[probe b]' 'target = tcp://a:1' 'redirects =' \
 		'[probe c]' 'target = http://a/' 'certificate-warning = 2d' \

@@ -29,7 +29,6 @@ teardown()
 		once OPTION "k$SRANDOM" -- sh -c "$show"
 		paxosctl elect OPTION e me -- sh -c "$show"
 		paxosctl watch OPTION --now --count 1 --exec "$show" k
-		hbmon guard OPTION --epoch 1 "g$SRANDOM" -- sh -c "$show"
 	END
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# dlock, paxosctl elect and hbmon guard on PostgreSQL and Redis.
+# dlock and paxosctl elect on PostgreSQL and Redis.
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2034 # holder is read by let_go
 # bats file_tags=slow
@@ -36,9 +36,6 @@ basics()
 	dlock break "$k"
 	[ "$(dlock --slots 2 "$k" -- dlock --slots 2 "$k" -- printenv DLOCK_SLOT)" = 1 ]
 	[ "$(paxosctl elect "$k" me -- paxosctl elect "$k")" = me ]
-	hbmon guard --epoch 1 db -- sh -c 'echo run >>recovered'
-	hbmon guard --epoch 1 db -- sh -c 'echo run >>recovered'
-	[ "$(cat recovered)" = run ]
 }
 
 ttl_limit()
@@ -56,7 +53,6 @@ ttl_limit()
 	paxosctl failover-wait 9s
 	dlock "$k" -- true
 	paxosctl elect "$k" me -- true
-	hbmon guard --epoch 2 db -- true
 	dlock acquire "$k"
 }
 
@@ -140,9 +136,7 @@ refused_by_recovery()
 	waiters+=($!)
 	paxosctl elect free me -- true 2>elect.err &
 	waiters+=($!)
-	hbmon guard --epoch 1 db -- true 2>guard.err &
-	waiters+=($!)
-	for name in forgotten acquire elect guard; do
+	for name in forgotten acquire elect; do
 		wait_until 60 grep -q 'waiting for the store: .*failover' "$name.err"
 	done
 	let_go # --min-hold needs a new lease

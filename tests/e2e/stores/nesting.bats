@@ -38,12 +38,11 @@ teardown()
 	dlock -s local:a.db x -- sh -c "$count"
 	once -s local:a.db x -- once step one -- sh -c "$count"
 	paxosctl elect -s local:a.db x me -- sh -c "$count"
-	hbmon guard -s local:a.db --epoch 1 x -- sh -c "$count"
 	revision=$(paxosctl put -s local:a.db key value)
 	paxosctl watch -s local:a.db --from-rev "$revision" --count 1 --exec "$count" key
 	dlock -s local:b.db x -- dlock -s local:a.db y -- once z -- sh -c "$count"
 	env -i "$HOLDFAST_BIN/dlock" -s local:a.db x -- "$HOLDFAST_BIN/dcount" next n
-	[ "$(dcount next -s local:a.db n)" = 8 ]
+	[ "$(dcount next -s local:a.db n)" = 7 ]
 }
 
 @test "nested tools: a password is passed on only with --pass-credentials" {
@@ -57,8 +56,6 @@ teardown()
 	[ "$(dlock -s "$url" --pass-credentials x -- dcount next n)" = 1 ]
 	[ "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" = 2 ]
 	[ "$(HOLDFAST_STORE=$url dlock -s "$url" x -- dcount next n)" = 3 ]
-	run -0 hbmon guard -s "$url" --epoch 1 x -- env
-	[[ $output != *s3cret* ]]
 }
 
 @test "nested tools: an @ in a parameter does not make two stores look alike" {

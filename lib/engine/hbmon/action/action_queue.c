@@ -105,12 +105,6 @@ static void schedule_retry(struct action_slot *a)
 	loop_timer_set(a->retry_timer, loop_now_ms(loop) + delay_ms);
 }
 
-/* Return whether the first event is to be skipped because a newer one is queued. */
-static bool is_outdated(const struct action_slot *a)
-{
-	return a->owner->config.policy.is_newest_only && a->first->next != NULL;
-}
-
 static void count_attempt(const struct action_slot *a, struct event_cause cause)
 {
 	struct action_stats *stats = a->owner->config.stats;
@@ -141,7 +135,7 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 	char text[EVENT_CAUSE_TEXT_BYTES];
 	bool wants_retry = cause.kind == CAUSE_EXIT &&
 			   (cause.status == EXIT_RETRY || cause.status == EXIT_UNAVAILABLE);
-	bool will_retry = wants_retry && !is_outdated(a) && !s->config.policy.is_retired;
+	bool will_retry = wants_retry && !s->config.policy.is_retired;
 
 	count_attempt(a, cause);
 	if (!wants_retry)
@@ -157,7 +151,7 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		s->config.stats->dropped++;
 		will_retry = false;
 	}
-	if (!wants_retry || (!will_retry && !is_outdated(a)) ||
+	if (!will_retry ||
 	    now_ms - a->failing_since_ms >= num_min(s->config.policy.block_ms, QUIET_MS_MAX))
 		record_outcome(a, cause);
 	post_result(a, cause, output, !will_retry);
@@ -235,8 +229,6 @@ static void start_next(void *arg)
 			suspend(a);
 			continue;
 		}
-		while (is_outdated(a))
-			drop_first(a);
 		a->event = a->first->event;
 		a->started_us = clock_now_us();
 		s->running++;
@@ -335,10 +327,7 @@ static void release_if_forgotten(const struct action_queue *s, const struct even
 	remove_if_unused(a);
 }
 
-/*
- * Record whether the subject is in maintenance, and resume its actions afterwards. The subject
- * table would show the end too early, before the event that may supersede them has been queued.
- */
+/* Record whether the subject is in maintenance, and resume its actions afterwards. */
 static void track_maintenance(const struct action_queue *s, const struct event *e)
 {
 	struct action_slot *a = e->kind == EVENT_STATE_CHANGE ? find(s, e) : NULL;

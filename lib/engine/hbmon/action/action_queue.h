@@ -66,7 +66,6 @@ struct action_stats {
 /* The settings of a queue that can change while it runs. */
 struct action_policy {
 	uint64_t block_ms; /* how long the retries of an event may hold up newer ones */
-	bool is_newest_only; /* skip an event if the subject has a newer one queued */
 	bool is_retired; /* ignore announced events, and do not retry the remaining actions */
 };
 

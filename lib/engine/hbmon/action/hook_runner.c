@@ -224,14 +224,13 @@ int hook_runner_check(const struct hook_runner_config *c, struct err *err)
 		return command_check("--hook", "--hook", span_str(c->hook), err);
 	if (c->hook_timeout_ms != 0)
 		return err_set(err, -EINVAL, "--hook-timeout requires --hook");
-	return c->is_newest_only ? err_set(err, -EINVAL, "--hook-newest requires --hook") : 0;
+	return 0;
 }
 
 void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *c)
 {
 	uint64_t timeout_ms = c->hook_timeout_ms != 0 ? c->hook_timeout_ms : DEFAULT_TIMEOUT_MS;
 	const struct action_policy policy = { .block_ms = BLOCK_TIMEOUTS * timeout_ms,
-					      .is_newest_only = c->is_newest_only != 0,
 					      .is_retired = c->hook == NULL };
 	bool is_added = c->hook != NULL && !h->has_hook;
 

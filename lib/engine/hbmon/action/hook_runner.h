@@ -17,7 +17,6 @@ struct hook_runner;
 struct hook_runner_config {
 	const char *hook; /* a shell command, or NULL for none */
 	uint64_t hook_timeout_ms; /* applies to each attempt; 0 for the default */
-	int is_newest_only; /* see action_queue.h */
 };
 
 /* The parts of the monitor that the queue connects to. */

@@ -31,9 +31,9 @@ static bool is_candidate(const struct kv_item *item)
 
 enum layout_kind layout_kind_of(const struct kv_item *item)
 {
-	static const char *const active[] = { LOCK_PREFIX,           "holdfast/lock-slot/",
-					      "holdfast/once-run/",  "holdfast/once-slot/",
-					      "holdfast/hbmon-run/", "holdfast/tpc/begun/" };
+	static const char *const active[] = { LOCK_PREFIX, "holdfast/lock-slot/",
+					      "holdfast/once-run/", "holdfast/once-slot/",
+					      "holdfast/tpc/begun/" };
 	struct span key = inner_key(item->key);
 
 	if (span_starts(key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
@@ -63,30 +63,27 @@ struct span layout_counter_of(struct span key)
 
 const char *layout_request_of(struct span key, struct span *name)
 {
-	static const struct {
-		const char *prefix, *kind;
-	} parts[] = { { "holdfast/once/", "once" },
-		      { "holdfast/once-out/", "once" },
-		      { "holdfast/once-err/", "once" },
-		      { "holdfast/once-step/", "once" },
-		      { "holdfast/once-step-value/", "once" },
-		      { "holdfast/once-step-log/", "once" },
-		      { "holdfast/once-step-binding/", "once" },
-		      { "holdfast/hbmon/", "hbmon" },
-		      { "holdfast/hbmon-out/", "hbmon" },
-		      { "holdfast/hbmon-err/", "hbmon" } };
+	static const char *const parts[] = {
+		"holdfast/once/",
+		"holdfast/once-out/",
+		"holdfast/once-err/",
+		"holdfast/once-step/",
+		"holdfast/once-step-value/",
+		"holdfast/once-step-log/",
+		"holdfast/once-step-binding/",
+	};
 
 	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
 		return NULL; /* no tool writes such a key */
 	key = inner_key(key);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		struct span prefix = span_str(parts[i].prefix);
+		struct span prefix = span_str(parts[i]);
 
 		if (span_starts(key, prefix)) {
 			*name = span_from(key, prefix.len);
 			if (span_starts(key, SPAN_LITERAL("holdfast/once-step")))
 				name->len = span_find(*name, '\t');
-			return parts[i].kind;
+			return "once";
 		}
 	}
 	return NULL;

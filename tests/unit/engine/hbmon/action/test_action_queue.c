@@ -43,21 +43,19 @@ static void on_event(void *arg, struct event *e)
 	w->ends += e->is_done;
 }
 
-static void begin(struct world *w, bool is_newest_only)
+static void begin(struct world *w)
 {
 	*w = (struct world){ .loop = loop_new() };
 	w->events = event_queue_new(w->loop);
 	w->journal = journal_new(&(struct journal_config){ .loop = w->loop, .events = w->events });
-	w->actions = action_queue_new(
-		&(struct action_queue_config){ .loop = w->loop,
-					       .events = w->events,
-					       .journal = w->journal,
-					       .start = start_action,
-					       .start_arg = w,
-					       .policy.is_newest_only = is_newest_only,
-					       .stats = &w->stats,
-					       .on_idle = on_idle,
-					       .idle_arg = w });
+	w->actions = action_queue_new(&(struct action_queue_config){ .loop = w->loop,
+								     .events = w->events,
+								     .journal = w->journal,
+								     .start = start_action,
+								     .start_arg = w,
+								     .stats = &w->stats,
+								     .on_idle = on_idle,
+								     .idle_arg = w });
 	event_queue_subscribe(w->events, on_event, w);
 }
 
@@ -94,7 +92,7 @@ static void test_action_queue__actions_are_serialized_per_sender(void **state)
 	struct world w;
 
 	(void)state;
-	begin(&w, false);
+	begin(&w);
 	announce(&w, "a", 1);
 	announce(&w, "b", 2);
 	announce(&w, "a", 3);
@@ -112,12 +110,12 @@ static void test_action_queue__actions_are_serialized_per_sender(void **state)
 	end(&w);
 }
 
-static void test_action_queue__a_job_does_not_supersede_a_sender_of_the_same_name(void **state)
+static void test_action_queue__a_job_does_not_wait_for_a_sender_of_the_same_name(void **state)
 {
 	struct world w;
 
 	(void)state;
-	begin(&w, true);
+	begin(&w);
 	announce(&w, "a", 1);
 	(void)event_queue_post(w.events, &(struct event){ .name = "a",
 							  .type = SUBJECT_JOB,
@@ -126,24 +124,6 @@ static void test_action_queue__a_job_does_not_supersede_a_sender_of_the_same_nam
 							  .is_announced = true });
 	(void)loop_run(w.loop);
 	assert_int_equal(w.running_count, 2);
-	end(&w);
-}
-
-static void test_action_queue__a_superseded_action_is_not_retried(void **state)
-{
-	struct world w;
-
-	(void)state;
-	begin(&w, true);
-	announce(&w, "a", 1);
-	(void)loop_run(w.loop);
-	(void)end_first(&w, true); /* the retry is due in one second */
-	announce(&w, "a", 2);
-	announce(&w, "a", 3);
-	while (w.running_count == 0)
-		(void)loop_run(w.loop);
-	assert_int_equal(w.running[0]->attempt, 1);
-	assert_int_equal(end_first(&w, false), 3);
 	end(&w);
 }
 
@@ -166,7 +146,7 @@ static void test_action_queue__a_forgotten_name_is_dropped_after_its_last_action
 	struct world w;
 
 	(void)state;
-	begin(&w, false);
+	begin(&w);
 	for (size_t i = 0; i < 3; i++)
 		announce(&w, names[i], i + 1);
 	forget(&w, "b", SUBJECT_SENDER);
@@ -191,7 +171,7 @@ static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void 
 	char name[16];
 
 	(void)state;
-	begin(&w, false);
+	begin(&w);
 	for (uint64_t number = 1; number <= LIMIT_HOOKS; number++) {
 		(void)snprintf(name, sizeof(name), "s%u", (unsigned)(number % 100));
 		announce(&w, name, number);
@@ -217,7 +197,7 @@ static void test_action_queue__five_minutes_of_retries_count_as_a_failure(void *
 	(void)state;
 	fake_clock_start();
 	fake_clock_set_step_us(100);
-	begin(&w, false);
+	begin(&w);
 	action_queue_set_policy(w.actions, &(struct action_policy){ .block_ms = UINT64_MAX });
 	announce(&w, "a", 1);
 	for (int minute = 0; minute <= 5; minute++) {
