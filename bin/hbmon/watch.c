@@ -186,8 +186,10 @@ static void check_written(struct watch_context *w)
 static struct status_source status_source_of(void *arg)
 {
 	const struct watch_context *w = arg;
+	const struct watch_config *current = daemon_settings_values(w->settings);
 
 	return (struct status_source){ .subjects = w->subjects,
+				       .title = current->title,
 				       .alerter = w->alerter,
 				       .monitor = input_monitor(w->input),
 				       .jobs = w->jobs,

@@ -18,6 +18,7 @@ struct watch_config {
 	struct ping_server_settings ping; /* except for listen, set by watch_config_complete */
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
 	const char *http_url; /* NULL: derived from http */
+	const char *title; /* of the status page; NULL: the monitor's name */
 	uint64_t suspect_alert_ms;
 	uint64_t half_life_ms; /* of the flap penalty; 0: off */
 	const char *control; /* path of the control socket; NULL: named after the port */

@@ -133,6 +133,7 @@ complete -c hbmon -n '__hbmon_types watch -ge 0' -l suspect-alert -x -d 'alert w
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l state -x -a '(__fish_complete_directories)' -d 'directory in which to persist events and state (default: none)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l http -x -d 'serve a status page and metrics at this address, over TLS with --tls-cert'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l http-url -x -d 'URL of the status page for links in alerts (default: from --http)'
+complete -c hbmon -n '__hbmon_types watch -ge 0' -l title -x -d 'title of the status page (default: the monitor\'s name)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l ping-listen -x -d 'accept job reports from curl at this address, over TLS with --tls-cert'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l tls-cert -r -F -d 'certificate to present to TLS peers'

@@ -183,6 +183,18 @@ static int refuse_type(const struct config_sections *all, struct span type, stru
 		       near == NULL ? "" : ": did you mean ", near == NULL ? "" : near);
 }
 
+static int refuse_name(const struct config_section_type *type, struct err *err)
+{
+	int r = err_set(err, -EINVAL,
+			"a name must be 1 to %d ASCII letters, digits and punctuation "
+			"characters, without spaces",
+			CONFIG_SECTIONS_NAME_BYTES);
+
+	if (opt_find(&(struct opt_verb){ .options = type->options }, SPAN_LITERAL("title")) == NULL)
+		return r;
+	return err_hint(err, r, "choose a short name, and add \"title = TEXT\" to the section");
+}
+
 static int check_name(const struct family *f, struct span name, struct err *err)
 {
 	const struct section *earlier = find_section(f, name);
@@ -193,10 +205,7 @@ static int check_name(const struct family *f, struct span name, struct err *err)
 	for (size_t i = 0; i < name.len; i++)
 		is_valid = is_valid && name.data[i] > ' ' && name.data[i] <= '~';
 	if (!is_valid)
-		return err_set(err, -EINVAL,
-			       "a name must be 1 to %d ASCII letters, digits and punctuation "
-			       "characters, without spaces",
-			       CONFIG_SECTIONS_NAME_BYTES);
+		return refuse_name(f->type, err);
 	if (earlier != NULL)
 		return err_set(err, -EINVAL, "[%s %s] is already defined at %s:%u", f->type->name,
 			       earlier->public.name, earlier->path, earlier->line);

@@ -171,3 +171,45 @@ shows()
 	[[ $(grep -o 'class=name>..' page.html | cut -d '>' -f 2 | xargs) == 'a1 b1 c1 d1 '* ]]
 	grep -q 'are down: a1, b1, c1 and 1 more</h1>' page.html
 }
+
+@test "hbmon: titles are escaped on the page and in alerts, and a reload changes them" {
+	local title='Café <img> "A" & $(B)' html='Café &lt;img&gt; &quot;A&quot; &amp; $(B)'
+
+	printf '%s\n' "title = Page $title" '[probe p]' "title = $title" 'target = exec:false' \
+		'interval = 100ms' 'timeout = 30s' '[receiver r]' 'type = command' \
+		"command = cat >$PWD/alert.json && printenv HBMON_TITLE >$PWD/title" >hbmon.conf
+	serve
+	wait_until 60 test -s title
+	[ "$(cat title)" = "$title" ]
+	[ "$(jq -r '.incidents[0].title' alert.json)" = "$title" ]
+	[[ $(jq -r .summary alert.json) = "CRITICAL: probe $title (p) is down: "* ]]
+	for query in '' probe=p; do
+		shows "$query" "Page $html</title>"
+		grep -qF "<b>Page $html</b>" page.html
+		grep -qF "probe=p' class=name>$html</a>" page.html
+		grep -qF "<h1>Probe $html (p) is down" page.html
+		run -1 grep '<img' page.html
+	done
+	curl -sf "$page/status.json" | jq -e --arg t "$title" \
+		'[.title, .subjects[0].title, .incidents[0].title] == ["Page " + $t, $t, $t]'
+	sed -i 's/Café/Bistro/' hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 60 shows '' '<b>Page Bistro'
+	run -1 grep Café page.html
+}
+
+@test "hbmon: the error for a name with spaces suggests a title, which must be printable" {
+	for name in 'probe Front page' 'job Café'; do
+		echo "[$name]" >hbmon.conf
+		run ! hbmon watch --config hbmon.conf --check-config
+		[[ $output = *hint*'title = TEXT'* ]]
+	done
+	echo '[receiver On call]' >hbmon.conf
+	run ! hbmon watch --config hbmon.conf --check-config
+	[[ $output != *'title = '* ]]
+	for title in $'a\tb' $'a\xe2\x80\xaeb' "$(printf %0101d 0)"; do
+		printf '[sender s]\ntitle = %s\n' "$title" >hbmon.conf
+		run ! hbmon watch --config hbmon.conf --check-config
+		[[ $output = *'100 bytes of UTF-8'* ]]
+	done
+}

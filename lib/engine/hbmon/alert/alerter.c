@@ -224,6 +224,16 @@ static void on_sent(void *arg, const struct err *error, bool is_rejected)
 	schedule_tick(a);
 }
 
+/* Decode an incident, and add the subject's current title, which is valid until a reload. */
+static struct incident describe_incident(const struct alerter *a, const struct alert_summary *from)
+{
+	const struct config_sections *sections = subject_table_sections(a->context.subjects);
+	struct incident i = incident_details_decode(from);
+
+	i.title = subject_labels_find(sections, i.type, span_str(i.name)).title;
+	return i;
+}
+
 static void send_message(void *arg, size_t receiver, const struct alert_message *m)
 {
 	const struct alerter *a = arg;
@@ -238,7 +248,7 @@ static void send_message(void *arg, size_t receiver, const struct alert_message 
 
 	incident_details_format_id(m->id, n.id);
 	for (size_t i = 0; i < m->count; i++)
-		incidents[i] = incident_details_decode(&m->incidents[i]);
+		incidents[i] = describe_incident(a, &m->incidents[i]);
 	d->attempt_ms = loop_now_ms(a->context.loop);
 	d->sending = receiver_retain(d->receiver);
 	receiver_send(d->receiver, &n, on_sent, d);
@@ -651,6 +661,7 @@ void alerter_free(struct alerter *a)
 /* --- Reports. */
 
 struct incident_visitor {
+	const struct alerter *alerter;
 	incident_fn *each;
 	void *arg;
 };
@@ -658,7 +669,7 @@ struct incident_visitor {
 static void visit_incident(void *arg, const struct alert_summary *from)
 {
 	const struct incident_visitor *v = arg;
-	struct incident i = incident_details_decode(from);
+	struct incident i = describe_incident(v->alerter, from);
 
 	v->each(v->arg, &i);
 }
@@ -666,7 +677,7 @@ static void visit_incident(void *arg, const struct alert_summary *from)
 void alerter_each_incident(const struct alerter *a, incident_fn *each, void *arg)
 {
 	alert_each(a->core, ALERTER_HISTORY_MAX, visit_incident,
-		   &(struct incident_visitor){ each, arg });
+		   &(struct incident_visitor){ a, each, arg });
 }
 
 static void count_open(void *arg, const struct alert_summary *from)

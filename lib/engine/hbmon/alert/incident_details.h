@@ -8,8 +8,8 @@
 #include "engine/hbmon/event/incident.h"
 
 /*
- * Encode all of an incident but its ID, times and acknowledgement, and return the used part of
- * room. Long strings are truncated, and only the end of a long output is kept.
+ * Encode all of an incident but its ID, title, times and acknowledgement, and return the used part
+ * of room. Long strings are truncated, and only the end of a long output is kept.
  */
 struct span incident_details_encode(const struct incident *i,
 				    char room[static ALERT_DETAILS_BYTES]);

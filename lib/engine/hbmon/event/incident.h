@@ -22,7 +22,7 @@ struct incident {
 	enum subject_type type;
 	const char *name;
 	const char *state; /* "down", "degraded" or "suspect" */
-	const char *group, *zone; /* NULL if none */
+	const char *title, *group, *zone; /* NULL if none */
 	enum severity severity;
 	const char *cause, *blame; /* as in events */
 	struct span output; /* a job's output, or the reason why a probe or receiver failed */

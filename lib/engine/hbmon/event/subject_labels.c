@@ -7,8 +7,13 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/printable.h"
 
 #include "base/banned.h"
+
+enum {
+	TITLE_BYTES = 100 /* half of the summary of an alert */
+};
 
 const char *const severity_names[] = { "critical", "warning", NULL };
 
@@ -17,6 +22,15 @@ const char *subject_labels_validate(const char *text)
 	return heartbeat_name_is_valid(span_str(text))
 		       ? NULL
 		       : "must be 1 to 64 ASCII letters, digits and punctuation characters";
+}
+
+const char *subject_labels_validate_title(const char *text)
+{
+	struct span title = span_str(text);
+
+	if (title.len == 0 || title.len > TITLE_BYTES || printable_prefix_size(title) < title.len)
+		return "must be 1 to 100 bytes of UTF-8 without control characters";
+	return NULL;
 }
 
 struct subject_labels subject_labels(const struct subject *s)

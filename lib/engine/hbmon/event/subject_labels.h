@@ -17,7 +17,7 @@ extern const char *const severity_names[];
 
 /* The first member of the values of [sender], [job], [probe] and [monitor] sections. */
 struct subject_labels {
-	const char *group, *zone; /* NULL if not specified */
+	const char *title, *group, *zone; /* NULL if not specified */
 	const char *depends_on; /* see engine/hbmon/alert/dependencies.h; NULL if not specified */
 	int severity; /* of a failure; an enum severity */
 };
@@ -25,9 +25,16 @@ struct subject_labels {
 /* Return the reason why text cannot name a group or a zone, or NULL if it can. */
 const char *subject_labels_validate(const char *text);
 
+/* Return the reason why text cannot be the title of a subject or page, or NULL if it can. */
+const char *subject_labels_validate_title(const char *text);
+
 /* The option table rows for a struct subject_labels at offset 0. */
 /* clang-format off */
 #define SUBJECT_LABEL_OPTIONS \
+	{ .name = "title", .kind = OPT_TEXT, .argument = "TEXT", \
+	  .offset = offsetof(struct subject_labels, title), \
+	  .validate = subject_labels_validate_title, \
+	  .help = "readable name for the status page and for alerts" }, \
 	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", \
 	  .offset = offsetof(struct subject_labels, group), .validate = subject_labels_validate, \
 	  .help = "group for routing alerts and for the status page" }, \

@@ -61,6 +61,7 @@ static void add_alert(struct json_write *j, const struct notification *n)
 	json_begin_object(j, "annotations");
 	json_text(j, "description", span_str(m.fields[MESSAGE_TEXT]));
 	add_field(j, &m, MESSAGE_SUMMARY);
+	add_field(j, &m, MESSAGE_TITLE);
 	add_field(j, &m, MESSAGE_MONITOR);
 	add_field(j, &m, MESSAGE_STATE);
 	add_field(j, &m, MESSAGE_CAUSE);

@@ -28,6 +28,7 @@ const char *const message_field_names[MESSAGE_FIELDS] = {
 	[MESSAGE_URL] = "url",
 	[MESSAGE_TYPE] = "type",
 	[MESSAGE_NAME] = "name",
+	[MESSAGE_TITLE] = "title",
 	[MESSAGE_STATE] = "state",
 	[MESSAGE_GROUP] = "group",
 	[MESSAGE_ZONE] = "zone",
@@ -46,6 +47,7 @@ static struct span incident_field(const struct incident *i, size_t field)
 {
 	const char *const values[MESSAGE_FIELDS] = { [MESSAGE_TYPE] = subject_type_names[i->type],
 						     [MESSAGE_NAME] = i->name,
+						     [MESSAGE_TITLE] = i->title,
 						     [MESSAGE_STATE] = i->state,
 						     [MESSAGE_GROUP] = i->group,
 						     [MESSAGE_ZONE] = i->zone,

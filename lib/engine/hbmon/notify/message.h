@@ -28,6 +28,7 @@ enum message_field {
 	/* These are empty unless all incidents have the same value. */
 	MESSAGE_TYPE,
 	MESSAGE_NAME,
+	MESSAGE_TITLE,
 	MESSAGE_STATE,
 	MESSAGE_GROUP,
 	MESSAGE_ZONE,

@@ -125,7 +125,13 @@ void wording_add_clause(struct buf *out, const struct incident *i, bool is_resol
 	bool is_down = strcmp(i->state, "down") == 0;
 
 	buf_addf(out, "%s ", i->type == SUBJECT_QUORUM ? "monitor" : subject_type_names[i->type]);
+	if (i->title != NULL) { /* commands need the name, and subjects may share a title */
+		add_name(out, i->title);
+		buf_add_str(out, " (");
+	}
 	add_name(out, i->name);
+	if (i->title != NULL)
+		buf_add_char(out, ')');
 	if (is_resolved && i->is_retired) {
 		buf_add_str(out, " is no longer monitored");
 		return;

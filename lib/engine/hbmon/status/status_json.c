@@ -100,6 +100,7 @@ static void add_entry(struct json_write *j, const struct status_view *v,
 
 	json_begin_object(j, NULL);
 	add_text(j, "name", entry->name);
+	add_text(j, "title", entry->labels.title);
 	add_text(j, "type", subject_type_names[entry->type]);
 	add_text(j, "group", entry->labels.group);
 	add_text(j, "zone", entry->labels.zone);
@@ -157,6 +158,7 @@ static void add_incident(void *arg, const struct incident *i)
 	json_begin_object(j, NULL);
 	add_text(j, "id", i->id);
 	add_text(j, "name", i->name);
+	add_text(j, "title", i->title);
 	add_text(j, "type", subject_type_names[i->type]);
 	add_text(j, "group", i->group);
 	add_text(j, "zone", i->zone);
@@ -180,6 +182,7 @@ void status_json_write(const struct status_view *v, struct buf *out)
 	status_view_add_verdict(v, &verdict);
 	json_begin_object(&j, NULL);
 	add_text(&j, "monitor", v->name);
+	add_text(&j, "title", v->source.title);
 	add_time(&j, "time", v->now_ms);
 	add_text(&j, "range", v->query.range->name);
 	add_bytes(&j, "verdict", buf_span(&verdict));

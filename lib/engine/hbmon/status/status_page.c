@@ -277,8 +277,10 @@ static void add_entry(const struct page *p, const struct status_entry *entry, bo
 		i.output = span_str(d.probe.result);
 	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
 		 is_tile ? " card" : "");
-	add_name(p, entry->health, &i, entry->name);
+	add_name(p, entry->health, &i, status_entry_title(entry));
 	buf_add_str(p->out, subject_type_names[entry->type]);
+	if (entry->labels.title != NULL)
+		add_optional(p->out, " ", entry->name);
 	add_optional(p->out, DOT, entry->labels.zone);
 	buf_add_str(p->out, "</small><p class=meta>");
 	add_state(p, entry, &e, &i);
@@ -655,6 +657,7 @@ static enum health overall_health(const struct page *p)
 static void add_head(const struct page *p, struct span verdict)
 {
 	const struct status_view *v = p->view;
+	const char *title = v->source.title != NULL ? v->source.title : v->name;
 	struct status_query q = v->query;
 
 	/* A reload would close the output that the reader of a subject's page has opened. */
@@ -663,13 +666,13 @@ static void add_head(const struct page *p, struct span verdict)
 		 "content='width=device-width,initial-scale=1'>%s<title>",
 		 is_subject_page(p) ? "" : "<meta http-equiv=refresh content=30>");
 	xml_add_text(p->out, verdict);
-	add_optional(p->out, " - ", v->name);
+	add_optional(p->out, " - ", title);
 	buf_add_str(p->out, "</title>");
 	status_style_add_favicon(p->out, overall_health(p));
 	buf_add_str(p->out, "<style>");
 	status_style_add_sheet(p->out);
 	buf_add_str(p->out, "</style>\n<main><header><p><b>");
-	add_text(p->out, v->name);
+	add_text(p->out, title);
 	buf_add_str(p->out, "</b><small>");
 	add_date(p->out, v->now_ms);
 	buf_add_str(p->out, "</small></p><nav aria-label=range>");

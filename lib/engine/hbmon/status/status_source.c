@@ -13,6 +13,11 @@ struct iteration {
 	void *arg;
 };
 
+const char *status_entry_title(const struct status_entry *entry)
+{
+	return entry->labels.title != NULL ? entry->labels.title : entry->name;
+}
+
 struct event status_entry_event(const struct status_entry *entry)
 {
 	if (entry->subject != NULL)

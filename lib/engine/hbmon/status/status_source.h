@@ -24,6 +24,7 @@ struct status_source {
 	const struct shared_state *shared;
 	const struct cluster_health *cluster;
 	const struct alerter *alerter;
+	const char *title; /* of the status page */
 };
 
 /* A subject. The pointers are valid until control returns to the loop. */
@@ -57,6 +58,9 @@ void status_source_each_unfailed(const struct status_source *s, status_entry_fn 
 /* Return a subject's details, whose strings are valid until the next call. */
 struct status_details status_source_details(const struct status_source *s,
 					    const struct status_entry *entry);
+
+/* Return a subject's title, or its name if it has none. The string is borrowed. */
+const char *status_entry_title(const struct status_entry *entry);
 
 /* Return a subject's last event. If there is none, most fields are zero. */
 struct event status_entry_event(const struct status_entry *entry);

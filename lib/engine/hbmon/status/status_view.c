@@ -271,7 +271,8 @@ static void add_names(const struct status_view *v, enum health health, struct bu
 
 	for (size_t i = 0; i < v->entry_count && count < VERDICT_NAMES_MAX; i++)
 		if (v->entries[i].health == health)
-			buf_addf(out, "%s%s", count++ == 0 ? ": " : ", ", v->entries[i].name);
+			buf_addf(out, "%s%s", count++ == 0 ? ": " : ", ",
+				 status_entry_title(&v->entries[i]));
 	if (count < v->totals.counts[health])
 		buf_addf(out, " and %zu more", v->totals.counts[health] - count);
 }
@@ -287,6 +288,7 @@ void status_view_add_verdict(const struct status_view *v, struct buf *out)
 	if (worst != NULL)
 		i = (struct incident){ .type = worst->type,
 				       .name = worst->name,
+				       .title = worst->labels.title,
 				       .state = words_of(worst->health) };
 	if (i.type == SUBJECT_QUORUM && (worst == NULL || worst->state != PEER_DOWN))
 		i.type = SUBJECT_MONITOR; /* the clause would say that it has no quorum */

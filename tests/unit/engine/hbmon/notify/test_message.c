@@ -84,7 +84,8 @@ static void test_message__the_json_object_has_the_documented_members(void **stat
 					     "\"monitor\":\"mon1\",\"summary\":")));
 	assert_string_equal(strstr(out.data, "\"incidents\""),
 			    "\"incidents\":[{\"id\":\"00000000000000b1\",\"type\":\"job\","
-			    "\"name\":\"backup\",\"state\":\"down\",\"group\":\"db\",\"zone\":null,"
+			    "\"name\":\"backup\",\"title\":null,"
+			    "\"state\":\"down\",\"group\":\"db\",\"zone\":null,"
 			    "\"severity\":\"critical\",\"cause\":\"exit:2\",\"blame\":\"process\","
 			    "\"output\":\"a\\u000a\\\"<b>&\\\" \\\\xff\\u000a\","
 			    "\"started\":\"1970-01-02T00:00:00.000Z\",\"ended\":null,"
