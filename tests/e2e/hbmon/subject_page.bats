@@ -213,3 +213,15 @@ shows()
 		[[ $output = *'100 bytes of UTF-8'* ]]
 	done
 }
+
+@test "hbmon: the overview has the cause of each failure once, before any healthy subject" {
+	printf '%s\n' '[probe *]' 'interval = 100ms' 'timeout = 30s' \
+		'[probe a]' 'group = one' 'target = exec:exit 11' \
+		'[probe b]' 'group = one' 'target = exec:exit 0' \
+		'[probe c]' 'group = two' 'target = exec:exit 12' >hbmon.conf
+	serve
+	wait_until 60 shows '' 'class=name>Probe a is down'
+	wait_until 60 shows '' 'class=name>Probe c is down'
+	[ "$(grep -o 'class=name>[abc]<' page.html)" = "$(printf 'class=name>%s<\n' a c b)" ]
+	[ "$(grep -o 'exit status 1[12]' page.html)" = "$(printf 'exit status %s\n' 11 12)" ]
+}

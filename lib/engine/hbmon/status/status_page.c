@@ -19,18 +19,28 @@
 #define DOT " \xc2\xb7 "
 
 enum {
-	PROBLEMS_MAX = 12 /* tiles at the top of the overview */
+	PROBLEMS_MAX = 12 /* rows at the top of the overview */
 };
 
 struct page {
 	const struct status_view *view;
 	struct buf *out;
 	size_t row_count, incident_count;
+	const struct status_entry *problems[PROBLEMS_MAX]; /* the other lists omit these */
+	size_t problem_count;
 };
 
 static bool is_subject_page(const struct page *p)
 {
 	return p->view->query.subject[0] != '\0';
+}
+
+static bool is_at_top(const struct page *p, const struct status_entry *entry)
+{
+	for (size_t i = 0; i < p->problem_count; i++)
+		if (p->problems[i] == entry)
+			return true;
+	return false;
 }
 
 /* --- Text. */
@@ -246,11 +256,13 @@ static void add_job_facts(const struct page *p, const struct job_details *d)
 	}
 }
 
-static void add_probe_facts(const struct page *p, const struct probe_details *d)
+static void add_probe_facts(const struct page *p, const struct probe_details *d, bool shows_target)
 {
-	buf_add_str(p->out, "<li>");
-	add_optional(p->out, "", d->target);
-	buf_add_str(p->out, "</li>");
+	if (shows_target) {
+		buf_add_str(p->out, "<li>");
+		add_optional(p->out, "", d->target);
+		buf_add_str(p->out, "</li>");
+	}
 	if (d->checked_ms != 0)
 		buf_addf(p->out, "<li>latency <b>%.*f ms</b></li>", d->latency_us < 10000,
 			 (double)d->latency_us / 1000);
@@ -260,11 +272,12 @@ static void add_probe_facts(const struct page *p, const struct probe_details *d)
 		      d->certificate_expires_ms);
 }
 
-static void add_entry(const struct page *p, const struct status_entry *entry, bool is_tile)
+static void add_entry(const struct page *p, const struct status_entry *entry)
 {
 	struct status_details d = status_source_details(&p->view->source, entry);
 	struct event e = status_entry_event(entry);
 	bool has_problem = entry->health < HEALTH_MAINTENANCE;
+	bool is_service = p->view->service_count > 0 && entry >= p->view->services;
 	bool is_degraded = entry->health == HEALTH_DEGRADED;
 	char cause[EVENT_CAUSE_TEXT_BYTES];
 	struct incident i = { .type = entry->type,
@@ -275,28 +288,31 @@ static void add_entry(const struct page *p, const struct status_entry *entry, bo
 
 	if (i.output.len == 0 && d.probe.result != NULL)
 		i.output = span_str(d.probe.result);
-	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
-		 is_tile ? " card" : "");
+	buf_addf(p->out, "<li class='row %s'>", health_names[entry->health]);
 	add_name(p, entry->health, &i, status_entry_title(entry));
 	buf_add_str(p->out, subject_type_names[entry->type]);
 	if (entry->labels.title != NULL)
 		add_optional(p->out, " ", entry->name);
+	if (is_at_top(p, entry))
+		add_optional(p->out, DOT, entry->labels.group);
 	add_optional(p->out, DOT, entry->labels.zone);
 	buf_add_str(p->out, "</small><p class=meta>");
 	add_state(p, entry, &e, &i);
 	buf_add_str(p->out, "</p></div>");
-	if (!is_tile)
+	if (!is_service || is_subject_page(p))
 		add_history(p, entry, 1);
-	if (!is_tile && (d.is_job || d.is_probe)) {
+	if (d.is_job || d.is_probe) {
 		buf_add_str(p->out, "<ul class='more meta facts'>");
 		if (d.is_job)
 			add_job_facts(p, &d.job);
-		else
-			add_probe_facts(p, &d.probe);
+		else /* the cause of a failure includes the URL */
+			add_probe_facts(p, &d.probe,
+					is_subject_page(p) || !has_problem ||
+						entry->health == HEALTH_UNKNOWN);
 		buf_add_str(p->out, "</ul>");
 	}
-	if (d.is_job ? !is_subject_page(p) && !is_tile : has_problem && !wording_has_reason(&i))
-		add_output(p->out, i.output, has_problem);
+	if (d.is_job ? !is_subject_page(p) : has_problem && !wording_has_reason(&i))
+		add_output(p->out, i.output, has_problem && p->problem_count <= 1);
 	buf_add_str(p->out, "</li>\n");
 }
 
@@ -324,10 +340,11 @@ static void add_group_head(const struct page *p, const struct status_group *g)
 	buf_add_str(p->out, "</div>");
 }
 
-/* Return how many of a group's subjects to show. */
+/* Return how many of a group's subjects to show, including those at the top of the page. */
 static size_t rows_of(const struct page *p, const struct status_group *g)
 {
-	size_t count = g->totals.count, room = STATUS_PAGE_ROWS_MAX - p->row_count;
+	size_t count = g->totals.count,
+	       room = STATUS_PAGE_ROWS_MAX - num_min(p->row_count, STATUS_PAGE_ROWS_MAX);
 
 	if (!p->view->query.has_group && p->view->totals.count > STATUS_PAGE_OVERVIEW_MAX) {
 		count = 0;
@@ -335,7 +352,10 @@ static size_t rows_of(const struct page *p, const struct status_group *g)
 		       g->entries[count].health < HEALTH_UP)
 			count++;
 	}
-	return count < room ? count : room;
+	count = count < room ? count : room;
+	while (count < g->totals.count && is_at_top(p, &g->entries[count]))
+		count++;
+	return count;
 }
 
 static void add_group(struct page *p, const struct status_group *g)
@@ -346,7 +366,8 @@ static void add_group(struct page *p, const struct status_group *g)
 	add_group_head(p, g);
 	buf_add_str(p->out, "<ul>\n");
 	for (size_t i = 0; i < count; i++)
-		add_entry(p, &g->entries[i], false);
+		if (!is_at_top(p, &g->entries[i]))
+			add_entry(p, &g->entries[i]);
 	buf_add_str(p->out, "</ul>");
 	p->row_count += count;
 	for (size_t i = count; i < g->totals.count; i++)
@@ -389,7 +410,6 @@ static void add_groups(struct page *p)
 {
 	const struct status_view *v = p->view;
 
-	add_axis(p);
 	if (v->group_count == 0 && v->query.has_group)
 		buf_add_str(p->out,
 			    "<div class=card><p class=note>This group has no subjects.</p></div>");
@@ -432,7 +452,11 @@ static void add_incident(void *arg, const struct incident *i)
 	buf_release(&clause);
 	add_optional(p->out, "", i->group);
 	add_optional(p->out, event_has_value(i->group) ? DOT : "", i->zone);
-	add_cause(p->out, "</small><p class=meta>", i);
+	buf_add_str(p->out, "</small><p class=meta>");
+	if (!is_open || is_subject_page(p)) /* the subject's row has the current cause */
+		add_cause(p->out, "", i);
+	else
+		buf_add_str(p->out, severity_names[i->severity]);
 	if (health == HEALTH_MAINTENANCE)
 		buf_add_str(p->out, DOT "in maintenance");
 	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
@@ -488,9 +512,9 @@ static void add_services(const struct page *p)
 		buf_addf(p->out,
 			 "%" PRIu32 " of %" PRIu32 " monitors are live; the quorum is %" PRIu32,
 			 v->monitors.live, v->monitors.count, v->monitors.quorum);
-	buf_add_str(p->out, "</small></h2><ul class=tiles id=services>");
+	buf_add_str(p->out, "</small></h2><section class=card id=services><ul>");
 	if (!lists_own_monitor(v)) {
-		buf_add_str(p->out, "<li class='row up card'>");
+		buf_add_str(p->out, "<li class='row up'>");
 		status_style_add_icon(p->out, HEALTH_UP);
 		buf_add_str(p->out, "<div><span class=name>");
 		add_text(p->out, v->name);
@@ -499,8 +523,9 @@ static void add_services(const struct page *p)
 			    "</div></li>\n");
 	}
 	for (size_t i = 0; i < v->service_count; i++)
-		add_entry(p, &v->services[i], true);
-	buf_add_str(p->out, "</ul>\n");
+		if (!is_at_top(p, &v->services[i]))
+			add_entry(p, &v->services[i]);
+	buf_add_str(p->out, "</ul></section>\n");
 }
 
 /* --- The page of one subject. */
@@ -629,7 +654,7 @@ static void add_subject(struct page *p)
 	add_axis(p);
 	if (entry != NULL) {
 		buf_add_str(p->out, "<section class=card><ul>");
-		add_entry(p, entry, false);
+		add_entry(p, entry);
 		d = status_source_details(&p->view->source, entry);
 		buf_add_str(p->out, "</ul></section>\n");
 	}
@@ -723,30 +748,37 @@ static void add_footer(const struct page *p)
 	buf_add_str(p->out, "</html>\n");
 }
 
-/* Repeat the most urgent subjects of all groups, so that no healthy subject precedes them. */
-static void add_problems(const struct page *p)
+/* Select the most urgent subjects of all groups, so that no healthy subject precedes them. */
+static void select_problems(struct page *p)
 {
 	const struct status_view *v = p->view;
-	size_t count = 0;
 
 	for (int health = 0; health < HEALTH_MAINTENANCE; health++)
-		for (size_t i = 0; i < v->entry_count && count < PROBLEMS_MAX; i++) {
+		for (size_t i = 0; i < v->entry_count && p->problem_count < PROBLEMS_MAX; i++) {
 			/* Begin with the services, whose failure puts the rest in doubt. */
 			size_t index = (v->entry_count - v->service_count + i) % v->entry_count;
 
 			if ((int)v->entries[index].health != health ||
 			    (v->query.has_group && i >= v->service_count))
 				continue;
-			if (count++ == 0)
-				buf_add_str(p->out, "<ul class=tiles id=problems>");
-			add_entry(p, &v->entries[index], true);
+			p->problems[p->problem_count++] = &v->entries[index];
 		}
-	if (count > 0)
-		buf_add_str(p->out, "</ul>\n");
+}
+
+static void add_problems(const struct page *p)
+{
+	if (p->problem_count == 0)
+		return;
+	buf_add_str(p->out, "<section class=card id=problems><ul>");
+	for (size_t i = 0; i < p->problem_count; i++)
+		add_entry(p, p->problems[i]);
+	buf_add_str(p->out, "</ul></section>\n");
 }
 
 static void add_overview(struct page *p)
 {
+	select_problems(p);
+	add_axis(p);
 	add_problems(p);
 	add_groups(p);
 	add_incidents(p);

@@ -32,7 +32,7 @@ static const char *const sheet[] = {
 	/* The header and the verdict. */
 	"header{display:flex;flex-wrap:wrap;gap:.6rem 1rem;align-items:center;"
 	"justify-content:space-between;margin-bottom:1rem}"
-	"header b{font-size:1.1rem;margin-right:.5rem}"
+	"header b{font-size:1.1rem;margin-right:.5rem}header small{display:inline-block}"
 	"nav{display:flex;padding:3px;border-radius:9px;background:var(--line)}"
 	"nav a{flex:1;padding:.3rem .8rem;border-radius:7px;color:var(--soft);white-space:nowrap;"
 	"text-align:center}"
@@ -87,18 +87,17 @@ static const char *const sheet[] = {
 	"#graph p{grid-column:2;display:flex;justify-content:space-between;margin:.2rem 0}"
 	"#incidents .row{grid-template-columns:1.1rem minmax(0,1fr) auto}"
 	"#incidents .when{text-align:right}#incidents .ended{--c:var(--gray)}"
-	".tiles{display:grid;grid-template-columns:repeat(auto-fill,minmax(15rem,1fr));gap:.6rem;"
-	"align-items:start;margin-bottom:1.25rem}"
-	".tiles .row{grid-template-columns:1.1rem minmax(0,1fr);margin:0;align-content:start}"
+	"#problems{margin-bottom:1.25rem}"
 	"footer{display:flex;flex-wrap:wrap;gap:.6rem 2rem;justify-content:space-between;"
 	"margin-top:1.75rem}footer ul{display:flex;flex-wrap:wrap;gap:.1rem 1rem}"
 	"footer li{display:flex;align-items:center;gap:.4rem}footer i{flex:none;width:7px}"
 	/* Phones. */
-	"@media(max-width:44rem){main{padding:1rem .7rem 2rem}nav{width:100%}h1{font-size:1.2rem}"
+	"@media(max-width:44rem){main{padding:1rem .7rem 2rem}nav{width:100%}h1{font-size:1rem}"
 	"#verdict{padding:.9rem;gap:.75rem}#verdict>svg{font-size:1.7rem}"
 	".row{grid-template-columns:1.1rem minmax(0,1fr) auto;gap:0 .6rem;padding:.65rem .75rem}"
 	".bar{grid-column:1/-1;grid-row:2;margin-top:.35rem;gap:1px}.more{grid-column:1/-1}"
 	".note{padding-left:.75rem}.axis{padding-top:0}.axis span{grid-column:1/-1}"
+	"#problems :is(.bar,.percent,.facts),.axis:has(+#problems){display:none}"
 	".axis>small{display:none}#incidents .row{grid-template-columns:1.1rem minmax(0,1fr)}"
 	"#incidents .when{grid-column:2;text-align:left;display:flex;flex-wrap:wrap;gap:0 .6rem}}",
 };

@@ -57,7 +57,7 @@ struct status_view {
 	const struct status_entry *services; /* monitors, the quorum and receivers */
 	size_t service_count;
 	struct shared_view monitors;
-	struct status_entry *entries;
+	struct status_entry *entries; /* the services are last */
 	size_t entry_count;
 	size_t entry_cap; /* private */
 };

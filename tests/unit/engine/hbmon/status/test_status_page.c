@@ -114,8 +114,8 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	assert_int_equal(count(&w.page, "<script"), 1); /* the page's own */
 	assert_int_equal(count(&w.page, "</main><script>const "), 1);
 	assert_int_equal(count(&w.page, "<img"), 0);
-	assert_int_equal(count(&w.page, "at fault: &quot;&amp;"), 2); /* a tile and a row */
-	assert_int_equal(count(&w.page, "<pre>&lt;/pre&gt;\n?\tx\n</pre>"), 2);
+	assert_int_equal(count(&w.page, "at fault: &quot;&amp;"), 1);
+	assert_int_equal(count(&w.page, "<pre>&lt;/pre&gt;\n?\tx\n</pre>"), 1);
 	assert_int_equal(count(&w.page, "group=z%27%3E%3Cimg%3E'>"), 1);
 	assert_int_equal(count(&w.page, "Sender &lt;script&gt;&#39; is down</h1>"), 1);
 	bad = strstr(w.page.data, "name>&lt;script&gt;&#39;<");
@@ -144,7 +144,7 @@ static void test_status_page__a_link_selects_one_subject_whatever_its_name(void 
 	for (size_t i = 0; i < 4; i++) {
 		(void)snprintf(text, sizeof(text), "sender=%s' class=name>", names[i][1]);
 		render(&w, "");
-		assert_int_equal(count(&w.page, text), 2);
+		assert_int_equal(count(&w.page, text), 1);
 		(void)snprintf(text, sizeof(text), "sender=%s", names[i][1]);
 		render(&w, text);
 		assert_int_equal(count(&w.page, " is down</h1>"), 1);
@@ -188,7 +188,8 @@ static void test_status_page__omitted_subjects_are_counted(void **state)
 	assert_true(w.page.size < 100000);
 	render(&w, "group=");
 	assert_int_equal(count(&w.page, "<li class='row down'>"), 30);
-	assert_int_equal(count(&w.page, "<li class='row up'>"), STATUS_PAGE_ROWS_MAX - 30);
+	assert_int_equal(count(&w.page, "<li class='row up'>"),
+			 STATUS_PAGE_ROWS_MAX - 30 + 1); /* and the monitor */
 	assert_int_equal(count(&w.page, "9500 not shown, none with a problem."), 1);
 	assert_int_equal(count(&w.json, "\"type\":\"sender\""), 10000);
 	end(&w);
