@@ -447,7 +447,7 @@ static void start_try(struct probe *p)
 			loop_timer_set(p->timer, loop_now_ms(r->loop));
 		return;
 	}
-	if (r->http == NULL && p->spec->url.scheme != URL_TCP && p->spec->url.scheme != URL_ICMP &&
+	if (r->http == NULL && probe_kind_uses_curl(probe_kind_of(p->spec->url.scheme)) &&
 	    http_loop_open(&r->http, r->loop, NULL) < 0)
 		r->http = NULL; /* the chain reports the shortage */
 	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,

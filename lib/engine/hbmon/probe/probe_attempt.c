@@ -28,6 +28,11 @@ enum {
 	PACKET_BYTES = 512
 };
 
+static const struct probe_kind *kind_of(const struct probe_attempt *a)
+{
+	return probe_kind_of(a->step->url.scheme);
+}
+
 /* --- Results. */
 
 static void end(struct probe_attempt *a, enum probe_outcome outcome, enum event_cause_kind cause,
@@ -92,7 +97,7 @@ static void fail_to_start(struct probe_attempt *a, int error)
 	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
 		 error == -EADDRNOTAVAIL || (a->step->is_redirected && !is_shortage(error)))
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
-	else if ((error == -EPERM || error == -EACCES) && a->step->url.scheme == URL_ICMP)
+	else if ((error == -EPERM || error == -EACCES) && kind_of(a)->goal == PROBE_GOAL_ECHO)
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
 		    "this user may not send pings (see net.ipv4.ping_group_range)");
 	else
@@ -178,8 +183,8 @@ static void judge_body(struct probe_attempt *a, unsigned status)
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct probe_attempt *a = arg;
-	bool is_handshake = probe_url_is_handshake(a->step->url.scheme);
-	bool has_tls = a->step->url.scheme != URL_HTTP;
+	bool is_handshake = kind_of(a)->goal == PROBE_GOAL_HANDSHAKE;
+	bool has_tls = kind_of(a)->has_tls;
 	bool is_complete =
 		answer->outcome == HTTP_ANSWERED || (answer->status != 0 && a->is_truncated);
 	bool is_expired = a->exchange == NULL;
@@ -225,17 +230,18 @@ static void write_proxy(const struct probe_attempt *a, struct buf *out)
 }
 
 /* Headers, the URL's password and the client certificate are all treated as credentials. */
-static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd)
+static void send_request(struct probe_attempt *a, int fd)
 {
 	const struct probe_step *step = a->step;
 	const struct probe_spec *spec = step->spec;
+	const struct probe_kind *kind = kind_of(a);
 	struct buf url = BUF_INIT(PROBE_HTTP_URL_BYTES), proxy = BUF_INIT(PROBE_HTTP_URL_BYTES);
 	struct http_service service = { .method = step->method,
 					.content_type = "",
 					.headers = step->is_trusted ? spec->headers.data : NULL,
 					.tls = probe_spec_tls(spec, step->is_trusted),
 					.pin = step->is_trusted ? spec->tls_pin : NULL,
-					.is_handshake = probe_url_is_handshake(scheme),
+					.is_handshake = kind->goal == PROBE_GOAL_HANDSHAKE,
 					.needs_expiry = true,
 					.decompresses = spec->body_match_count > 0,
 					.cookies = &step->cookies,
@@ -248,14 +254,14 @@ static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd
 	struct tls_credentials *credentials;
 	struct err err;
 
-	if (scheme != URL_HTTP && tls_client_credentials(service.tls, &credentials, &err) < 0) {
+	if (kind->has_tls && tls_client_credentials(service.tls, &credentials, &err) < 0) {
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, PRINTABLE_ERR(&err));
 		return;
 	}
 	if (spec->proxy != NULL)
 		write_proxy(a, &proxy);
 	service.proxy = spec->proxy != NULL ? proxy.data : "";
-	peer.scheme = scheme == URL_TLS ? URL_HTTPS : scheme;
+	peer.scheme = kind->curl_scheme;
 	if (step->is_trusted && spec->tls_authority != NULL)
 		peer.authority = span_str(spec->tls_authority);
 	probe_http_write_url(&peer, step->is_trusted ? &spec->url : NULL, &url);
@@ -271,7 +277,7 @@ static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd
 }
 
 /* The stream is freed first, so that the request's copy of the socket stays within fd_max. */
-static void start_exchange(struct probe_attempt *a, enum url_scheme scheme)
+static void start_exchange(struct probe_attempt *a)
 {
 	int fd = fcntl(stream_fd(a->stream), F_DUPFD_CLOEXEC, 0);
 
@@ -281,7 +287,7 @@ static void start_exchange(struct probe_attempt *a, enum url_scheme scheme)
 	}
 	stream_free(a->stream);
 	a->stream = NULL;
-	send_request(a, scheme, fd);
+	send_request(a, fd);
 	(void)fd_close(fd); /* nothing was written */
 }
 
@@ -299,11 +305,11 @@ static void start_tls(struct probe_attempt *a)
 	a->phase = PROBE_PHASE_EXCHANGE;
 	stream_watch(a->stream, LOOP_READABLE);
 	buf_add(&a->body, span_of(packet, n > 0 ? (size_t)n : 0));
-	r = probe_http_starttls(a->step->url.scheme, buf_span(&a->body), &request);
+	r = probe_http_starttls(kind_of(a)->dialog, buf_span(&a->body), &request);
 	if (r < 0 || (n <= 0 && n != -EAGAIN) || buf_error(&a->body) < 0)
 		end(a, PROBE_FAILED, CAUSE_TLS, HTTP_NO_STARTTLS_REASON);
 	else if (r == 1)
-		start_exchange(a, URL_TLS);
+		start_exchange(a);
 	else if (request.len > 0 && !a->has_asked)
 		a->has_asked = send(fd, request.data, request.len, MSG_NOSIGNAL) > 0;
 }
@@ -367,16 +373,17 @@ static void end_connect(struct probe_attempt *a)
 	int r = socket_error(stream_fd(a->stream));
 
 	/* Some services reset a connection right after accepting it. */
-	if (a->step->url.scheme == URL_TCP && (r == 0 || r == -ECONNRESET || r == -EPIPE))
+	if (kind_of(a)->goal == PROBE_GOAL_CONNECTION &&
+	    (r == 0 || r == -ECONNRESET || r == -EPIPE))
 		end(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
 	else if (a->step->http == NULL)
 		fail_to_start(a, -EMFILE);
-	else if (a->step->url.scheme == URL_FTP || a->step->url.scheme == URL_LDAP)
+	else if (kind_of(a)->dialog != PROBE_DIALOG_NONE)
 		start_tls(a);
 	else
-		start_exchange(a, a->step->url.scheme);
+		start_exchange(a);
 }
 
 static void on_event(void *arg, unsigned events)
@@ -384,7 +391,7 @@ static void on_event(void *arg, unsigned events)
 	struct probe_attempt *a = arg;
 
 	(void)events;
-	if (a->step->url.scheme == URL_ICMP)
+	if (kind_of(a)->goal == PROBE_GOAL_ECHO)
 		read_ping_reply(a);
 	else
 		end_connect(a);
@@ -397,7 +404,7 @@ static void on_event(void *arg, unsigned events)
 void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 			 const struct address *address)
 {
-	bool is_ping = step->url.scheme == URL_ICMP;
+	bool is_ping = probe_kind_of(step->url.scheme)->goal == PROBE_GOAL_ECHO;
 	int fd;
 
 	*a = (struct probe_attempt){ .address = *address,
@@ -420,7 +427,7 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 void probe_attempt_expire(struct probe_attempt *a)
 {
 	struct http_exchange *exchange = a->exchange;
-	bool is_connecting = a->phase == PROBE_PHASE_CONNECT && a->step->url.scheme != URL_ICMP;
+	bool is_connecting = a->phase == PROBE_PHASE_CONNECT && kind_of(a)->goal != PROBE_GOAL_ECHO;
 
 	a->exchange = NULL;
 	if (exchange != NULL)

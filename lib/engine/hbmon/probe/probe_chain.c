@@ -226,7 +226,7 @@ static void describe_failure(const struct hop *h, const struct probe_attempt *a,
 	struct err before = *text;
 
 	(void)address_text(&a->address, address);
-	if (h->step.url.scheme == URL_ICMP)
+	if (probe_kind_of(h->step.url.scheme)->goal == PROBE_GOAL_ECHO)
 		*strrchr(address, ':') = '\0';
 	(void)err_set(text, 0, "%s%s%s: %s", before.text, before.text[0] == '\0' ? "" : "; ",
 		      address, result_of(h, a)->detail.text);

@@ -21,7 +21,7 @@ int probe_command_line_open(struct probe_spec **out, const struct probe_settings
 	int r;
 
 	has_tls = probe_url_parse(span_str(settings.target), &url) == NULL &&
-		  (url.scheme == URL_HTTPS || probe_url_is_handshake(url.scheme));
+		  probe_kind_of(url.scheme)->has_tls;
 	/* As in the other tools, a TLS option on the command line never results in plain text. */
 	if (!has_tls && tls_options_is_specified(settings.tls))
 		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");

@@ -95,11 +95,11 @@ int probe_http_status_is_listed(const char *list, unsigned status)
 }
 
 /* RFC 4511, section 4.14, and RFC 4217. A wrong guess can only make the handshake fail. */
-int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request)
+int probe_http_starttls(enum probe_dialog dialog, struct span input, struct span *request)
 {
 	struct span line = { 0 }, next;
 
-	if (scheme == URL_LDAP) {
+	if (dialog == PROBE_DIALOG_LDAP) {
 		*request = SPAN_LITERAL("0\35\2\1\1w\30\200\0261.3.6.1.4.1.1466.20037");
 		/* The response has the result code, as an ENUMERATED, and two strings. */
 		while (input.len >= 7 && !span_starts(input, SPAN_LITERAL("\12\1")))

@@ -35,6 +35,6 @@ int probe_http_status_is_listed(const char *list, unsigned status);
  * Judge all that an FTP or LDAP server has sent. Return 1 if it awaits the handshake, -EPROTO if it
  * refuses, and otherwise 0. Set *request if the server is ready for the request to start TLS.
  */
-int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request);
+int probe_http_starttls(enum probe_dialog dialog, struct span input, struct span *request);
 
 #endif

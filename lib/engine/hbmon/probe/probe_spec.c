@@ -133,18 +133,17 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 	static const char needs_tls[] = "TLS options require a target with TLS";
 	const struct tls_options *o = &b->settings->tls;
 	struct probe_spec *s = b->spec;
-	bool has_tls = s->url.scheme == URL_HTTPS || probe_url_is_handshake(s->url.scheme);
+	const struct probe_kind *kind = probe_kind_of(s->url.scheme);
 	struct tls_credentials *credentials;
 	int r;
 
-	if (!has_tls && (b->settings->tls_name != NULL || b->settings->tls_pin != NULL))
+	if (!kind->has_tls && (b->settings->tls_name != NULL || b->settings->tls_pin != NULL))
 		return refuse(b, "target", needs_tls);
-	if (!has_tls && s->url.scheme != URL_HTTP &&
-	    s->certificate_warning_ms != PROBE_WARN_BY_LIFETIME &&
+	if (!probe_kind_uses_curl(kind) && s->certificate_warning_ms != PROBE_WARN_BY_LIFETIME &&
 	    !b->settings->inherits_certificate_warning)
 		return refuse(b, "certificate-warning", "requires a target with TLS");
 	b->key = first_tls_key(o);
-	if (!has_tls && s->url.scheme != URL_HTTP)
+	if (!probe_kind_uses_curl(kind))
 		return tls_options_is_specified(*o) ? refuse(b, b->key, needs_tls) : 0;
 	r = http_loop_load(b->err);
 	if (r == 0)
@@ -155,7 +154,7 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 	if (s->tls == NULL)
 		s->tls = new_tls(pool, o);
 	s->tls->references++;
-	if (!has_tls && !tls_options_is_specified(*o))
+	if (!kind->has_tls && !tls_options_is_specified(*o))
 		return 0;
 	return tls_client_credentials(s->tls->client, &credentials, b->err);
 }

@@ -29,31 +29,24 @@ static struct span through_last(struct span text, char c)
 	return text;
 }
 
-bool probe_url_is_handshake(enum url_scheme scheme)
-{
-	return scheme == URL_TLS || scheme == URL_FTP || scheme == URL_IMAP || scheme == URL_LDAP ||
-	       scheme == URL_POP3 || scheme == URL_SMTP;
-}
-
 const char *probe_url_parse(struct span text, struct url *out)
 {
-	enum url_scheme scheme = url_split(text).scheme;
+	enum probe_goal goal = probe_kind_of(url_split(text).scheme)->goal;
 	const char *why;
 
-	if (!url_scheme_is_http(scheme) && scheme != URL_TCP && scheme != URL_ICMP &&
-	    !probe_url_is_handshake(scheme))
+	if (goal == PROBE_GOAL_NONE)
 		return "expected http[s]://HOST/PATH, {tcp,tls}://HOST:PORT, "
 		       "{smtp,imap,pop3,ftp,ldap,icmp}://HOST or exec:COMMAND";
 	if (text.len > PROBE_URL_BYTES)
 		return "the URL is too long";
 	why = url_parse(text, out);
-	if (why != NULL || url_scheme_is_http(scheme))
+	if (why != NULL || goal == PROBE_GOAL_RESPONSE)
 		return why;
 	if (out->authority.len < url_after_scheme(text).len)
 		return "only http and https URLs can have a user or a path";
-	if (scheme == URL_ICMP && out->host.port != 0)
-		return "expected icmp://HOST, without a port";
-	return scheme != URL_ICMP && url_port(out) == 0 ? "expected a port after the host" : NULL;
+	if (goal == PROBE_GOAL_ECHO)
+		return out->host.port != 0 ? "expected icmp://HOST, without a port" : NULL;
+	return url_port(out) == 0 ? "expected a port after the host" : NULL;
 }
 
 void probe_url_write_origin(const struct url *url, struct buf *out)

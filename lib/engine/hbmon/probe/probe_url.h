@@ -8,13 +8,11 @@
 
 #include "base/buf.h"
 #include "base/url.h"
+#include "engine/hbmon/probe/probe_kind.h"
 
 enum {
 	PROBE_URL_BYTES = 8192
 };
-
-/* Return whether a check of this scheme is only a TLS handshake, possibly after STARTTLS. */
-bool probe_url_is_handshake(enum url_scheme scheme);
 
 /* Parse a target. Return NULL, or the reason why text is invalid, which never quotes it. */
 const char *probe_url_parse(struct span text, struct url *out);

@@ -49,8 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	follow(input);
-	(void)probe_http_starttls(URL_FTP, input, &request);
-	(void)probe_http_starttls(URL_LDAP, input, &request);
+	(void)probe_http_starttls(PROBE_DIALOG_FTP, input, &request);
+	(void)probe_http_starttls(PROBE_DIALOG_LDAP, input, &request);
 	if (probe_http_add_header(&headers, input) == NULL)
 		fuzz_require(strchr(headers.data, '\n') == headers.data + headers.size - 1);
 	buf_release(&headers);

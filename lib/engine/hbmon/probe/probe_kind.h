@@ -1,0 +1,40 @@
+/*
+ * The kinds of probe. The scheme of a target selects its kind, which says how it is checked.
+ */
+#ifndef ENGINE_HBMON_PROBE_PROBE_KIND_H
+#define ENGINE_HBMON_PROBE_PROBE_KIND_H
+
+#include <stdbool.h>
+
+#include "base/url.h"
+
+/* What the target must complete for a check to pass. */
+enum probe_goal {
+	PROBE_GOAL_NONE, /* not a network check: a command, or an unsupported scheme */
+	PROBE_GOAL_ECHO, /* an ICMP echo, which has no port */
+	PROBE_GOAL_CONNECTION, /* a TCP connection */
+	PROBE_GOAL_HANDSHAKE, /* a TLS handshake, possibly after STARTTLS */
+	PROBE_GOAL_RESPONSE /* an HTTP response */
+};
+
+/* The STARTTLS dialog that hbmon conducts before it passes the socket to libcurl. */
+enum probe_dialog {
+	PROBE_DIALOG_NONE,
+	PROBE_DIALOG_FTP,
+	PROBE_DIALOG_LDAP
+};
+
+struct probe_kind {
+	enum probe_goal goal;
+	bool has_tls; /* the target itself; plain HTTP can still be redirected to TLS */
+	enum probe_dialog dialog;
+	enum url_scheme curl_scheme; /* what libcurl speaks on the socket, or URL_NO_SCHEME */
+};
+
+/* Return the kind for any scheme. The result is static, and never NULL. */
+const struct probe_kind *probe_kind_of(enum url_scheme scheme);
+
+/* Return whether libcurl completes the checks of this kind. */
+bool probe_kind_uses_curl(const struct probe_kind *kind);
+
+#endif
