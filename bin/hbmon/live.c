@@ -47,6 +47,7 @@ static struct live_config wait_config = {
 
 #define INTERVAL_OPTION PROBE_INTERVAL_OPTION("time between checks (default: 1s)")
 
+/* The order matters: the options that require a command, or probes, are ranges for find_given. */
 static const struct opt live_options[] = {
 	SOURCE_OPTIONS,
 	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME",

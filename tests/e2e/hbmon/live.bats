@@ -45,7 +45,7 @@ has_exited()
 @test "hbmon live: a bad name, template or option is refused before any check" {
 	local probe=(--probe 'exec:touch checked {}')
 
-	for name in '$(id)' 'a b' 'a;b' 'web*' 'web{1..3}' '' -; do
+	for name in '$(id)' 'a b' 'a;b' 'web*' 'web[12]' 'web{1..3}' '' -; do
 		run -64 hbmon live "${probe[@]}" good "$name"
 	done
 	run -65 hbmon live "${probe[@]}" - <<<$'good\n-f'
@@ -211,4 +211,29 @@ has_exited()
 	touch a
 	run -1 dlock recover -- hbmon live "${FILES[@]}" --retries 0 a -- false
 	dlock -n recover -- true
+}
+
+@test "hbmon live: a name with a blackhole route is dropped" {
+	needs_program ip
+	unshare -n true 2>/dev/null || skip_denied namespaces
+	run -1 unshare -n sh -c 'ip link set lo up && ip route add blackhole 192.0.2.1 &&
+		hbmon live --fall 1 tcp://192.0.2.1:80'
+	assert_output_has 'is not live: no route to host'
+}
+
+@test "hbmon live: Ctrl-C reaches a command that has its own process group" {
+	touch a
+	echo 'echo $$ >child; exec tail -f /dev/null' >hang
+	{ wait_until 60 test -s child && printf '\3' && wait_until 30 has_exited child &&
+		touch interrupted || kill "$(<child)"; } |
+		script -qc 'exec hbmon live -t 1m --probe exec:true a -- timeout 1h sh hang' log
+	[ -e interrupted ]
+}
+
+# bats test_tags=slow
+@test "hbmon wait: a deadline during a round does not blame the live names" {
+	run -124 hbmon wait "${FAST[@]}" -w 10s \
+		--probe 'exec:mkdir {} || tail -f /dev/null; test {} = a' a b
+	assert_output_has 'b is not live'
+	[[ $output != *'a is not live'* ]]
 }

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -58,8 +59,9 @@ static void on_end(void *arg, const struct child_result *result)
 }
 
 /* Terminate what remains of a command. A shell that a signal kills leaves its children running. */
-static void terminate(struct descendant_tree *tree, pid_t pid)
+static void terminate(struct descendant_tree *tree)
 {
+	const pid_t pid = INT32_MAX; /* matches no process; the command's ID may have been reused */
 	uint64_t kill_ms = clock_now_ms() + LIVE_GRACE_MS;
 	size_t alive = descendants_signal_tree(tree, pid, SIGTERM);
 
@@ -80,11 +82,11 @@ static void await_command(struct controller *c, pid_t pid)
 	for ((void)loop_run(s->loop); c->task != NULL; (void)loop_run(s->loop)) {
 		/* This records the descendants, and lets a stopped command receive the signal. */
 		(void)descendants_signal_tree(&tree, pid, SIGCONT);
-		if (!s->is_signal_typed)
+		if (!s->is_from_terminal || getpgid(pid) != getpgrp()) /* as with timeout(1) */
 			child_task_signal(c->task, s->stop_signal);
 	}
 	if (tree.count > 0)
-		terminate(&tree, pid);
+		terminate(&tree);
 	mem_free(tree.items);
 }
 
@@ -106,7 +108,7 @@ static int run_command(struct controller *c)
 	return r;
 }
 
-/* Add the latest run to the schedule, and log it if it is news. Return false to give up. */
+/* Add the latest run to the schedule, and log a failure or its end. Return false to give up. */
 static bool add_run(const struct controller *c, struct live_schedule *schedule)
 {
 	uint64_t now_ms = clock_now_ms();

@@ -61,6 +61,7 @@ static void clear_verdicts(struct live_names *names, const char *cause)
 {
 	for (size_t i = 0; i < names->count; i++) {
 		names->items[i]->has_verdict = false;
+		names->items[i]->health.state = LIVE_DROPPED;
 		live_name_set_cause(names->items[i], cause);
 	}
 }
@@ -90,9 +91,7 @@ static int explain(const struct live_name *name, bool is_known, struct err *err)
 	struct url_host host;
 	int r = err_set(err, -EINPROGRESS, "%s: %s", name->shown, name->cause);
 
-	if (is_known)
-		return r;
-	if (url_parse_host(span_str(name->text), &host) == NULL && host.port != 0)
+	if (!is_known && url_parse_host(span_str(name->text), &host) == NULL && host.port != 0)
 		return err_hint(err, r, "to check the port without a monitor, write %s",
 				HINT_WORD(LOG_TEXT("tcp://%s", name->text)));
 	return r;

@@ -27,6 +27,13 @@ static bool fits_template(struct span text)
 	return text.len > 0;
 }
 
+/* Brackets are allowed for IPv6 addresses. */
+static bool is_pattern(struct span text)
+{
+	return span_find(text, '*') < text.len || span_find(text, '{') < text.len ||
+	       (span_find(text, '[') < text.len && span_find(text, ':') == text.len);
+}
+
 static bool is_url(struct span text)
 {
 	return url_split(text).scheme != URL_NO_SCHEME;
@@ -53,7 +60,7 @@ static int check_name(const struct live_names *names, struct span text, struct e
 		why = probe_url_parse(text, &url);
 		return why == NULL ? 0 : refuse(err, why, "");
 	}
-	if (span_find(text, '*') < text.len || span_find(text, '{') < text.len)
+	if (is_pattern(text))
 		return refuse(err, "patterns are not supported",
 			      "list each name; bash expands web{1..3}, but sh and systemd do not");
 	if (names->source == LIVE_BY_TEMPLATE && !fits_template(text))

@@ -58,7 +58,7 @@ struct live_name *live_names_find(const struct live_names *names, struct span te
 /* Append the live names, one per line. They take at most LIVE_NAMES_BYTES. */
 void live_names_write(const struct live_names *names, struct buf *out);
 
-/* Log each verdict that is news, and return whether any differs from that of the last call. */
+/* Log the names that were dropped or have returned, and return whether any verdict has changed. */
 bool live_names_log_changes(struct live_names *names);
 
 void live_names_release(struct live_names *names);

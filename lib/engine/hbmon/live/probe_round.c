@@ -21,7 +21,7 @@
 enum {
 	CONNECTIONS_MAX = 256, /* network checks at a time */
 	FDS_PER_CHECK = 5, /* for a lookup with three name servers, and a reserve */
-	LOOKUP_POLL_MS = 50, /* while abandoned lookups occupy all places */
+	LOOKUP_POLL_MS = 50, /* while abandoned lookups occupy all slots */
 	TARGET_BYTES = 64 << 10
 };
 
@@ -50,7 +50,7 @@ struct probe_round {
 
 /* --- The queue. */
 
-/* Return the places in use. A lookup cannot be interrupted, and may outlive its check. */
+/* Return the slots in use. A lookup cannot be interrupted, and may outlive its check. */
 static size_t occupied(const struct probe_round *r)
 {
 	return r->running + probe_runner_abandoned_lookups(r->runner);

@@ -27,7 +27,7 @@ static void on_signal(void *arg, unsigned events)
 	if (fd_read(s->signal_fd, &info, sizeof(info)) != sizeof(info))
 		return;
 	s->stop_signal = (int)info.ssi_signo;
-	s->is_signal_typed = info.ssi_code == SI_KERNEL && s->stop_signal != SIGHUP;
+	s->is_from_terminal = info.ssi_code == SI_KERNEL && s->stop_signal != SIGHUP;
 	loop_stop(s->loop);
 }
 
@@ -51,7 +51,7 @@ static bool await_turn(struct live_session *s, uint64_t deadline_ms)
 	return s->stop_signal == 0 && clock_now_ms() < deadline_ms;
 }
 
-/* Ask the source once. Return 0, -EINPROGRESS if a name has no verdict, or a lasting error. */
+/* Ask the source once. Return 0, -EINPROGRESS if a name has no verdict, or a permanent error. */
 static int ask(struct live_session *s, uint64_t deadline_ms, struct err *err)
 {
 	struct control_target monitor = *s->monitor;
@@ -69,7 +69,7 @@ static int ask(struct live_session *s, uint64_t deadline_ms, struct err *err)
 	return r;
 }
 
-/* Return the status after a signal, or otherwise log a lasting error of ask. */
+/* Return the status after a signal, or otherwise log a permanent error of ask. */
 static enum exit_code give_up(const struct live_session *s, int error, const struct err *err)
 {
 	if (s->stop_signal != 0)
@@ -168,11 +168,27 @@ static bool log_awaited(struct live_names *names, const char *hint)
 	return are_live;
 }
 
+/* Blame a live name whose check the deadline has cut short only if no other name has failed. */
+static void log_unready(const struct live_names *names, uint64_t wait_ms)
+{
+	char time[NUM_TEXT_BYTES];
+	bool has_dropped = false;
+
+	for (size_t i = 0; i < names->count; i++)
+		has_dropped = has_dropped || names->items[i]->health.state == LIVE_DROPPED;
+	for (size_t i = 0; i < names->count; i++) {
+		const struct live_name *name = names->items[i];
+
+		if (has_dropped ? name->health.state == LIVE_DROPPED : !name->has_verdict)
+			log_error("%s is not live after %s: %s", name->shown,
+				  num_duration_text(wait_ms, time), name->cause);
+	}
+}
+
 enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms)
 {
 	uint64_t deadline_ms = clock_now_ms() + wait_ms;
 	struct live_names *names = s->names;
-	char time[NUM_TEXT_BYTES];
 	struct err err;
 
 	for (size_t i = 0; i < names->count; i++)
@@ -191,10 +207,7 @@ enum exit_code live_session_wait(struct live_session *s, uint64_t wait_ms)
 	} while (await_turn(s, deadline_ms));
 	if (s->stop_signal != 0)
 		return give_up(s, -EINTR, &err);
-	for (size_t i = 0; i < names->count; i++)
-		if (!live_name_is_live(names->items[i]))
-			log_error("%s is not live after %s: %s", names->items[i]->shown,
-				  num_duration_text(wait_ms, time), names->items[i]->cause);
+	log_unready(names, wait_ms);
 	return EXIT_DEADLINE;
 }
 

@@ -22,7 +22,7 @@ struct live_session {
 	struct loop *loop;
 	struct watchdog *watchdog; /* NULL if no process will be started */
 	int stop_signal; /* the latest termination signal, which has stopped the loop; or 0 */
-	bool is_signal_typed; /* it came from the keyboard, and has reached the process group */
+	bool is_from_terminal; /* that signal has reached the whole process group */
 	/* private */
 	struct probe_round *probes; /* NULL with a monitor */
 	struct loop_timer *alarm;

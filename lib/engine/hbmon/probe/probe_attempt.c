@@ -92,6 +92,8 @@ static bool is_shortage(int error)
 /* Handle an error that occurred before any packet left this host. */
 static void fail_to_start(struct probe_attempt *a, int error)
 {
+	if (error == -EINVAL) /* from a blackhole route */
+		error = -EHOSTUNREACH;
 	if (error == -ECONNREFUSED)
 		fail_to_connect(a, error);
 	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
