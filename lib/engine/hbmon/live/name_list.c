@@ -58,7 +58,7 @@ static int check_name(const struct live_names *names, struct span text, struct e
 			      "write a port as tcp://HOST:PORT");
 	if (names->source == LIVE_BY_URL) {
 		why = probe_url_parse(text, &url);
-		return why == NULL ? 0 : refuse(err, why, "");
+		return why == NULL ? 0 : refuse(err, why, command_hint);
 	}
 	if (is_pattern(text))
 		return refuse(err, "patterns are not supported",

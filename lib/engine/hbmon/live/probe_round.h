@@ -12,7 +12,7 @@
 #include "engine/hbmon/probe/probe.h"
 
 enum {
-	PROBE_ROUND_COMMANDS_MAX = 64 /* exec: checks at a time */
+	PROBE_ROUND_COMMANDS_MAX = 32 /* exec: checks at a time; terminating each scans /proc */
 };
 
 struct probe_round;

@@ -141,8 +141,8 @@ enum exit_code live_session_round(struct live_session *s)
 			       num_duration_text(timeout_ms, time));
 		if (err.hint[0] == '\0')
 			(void)err_hint(&err, r,
-				       "see hbmon status; for a silent host, --timeout must "
-				       "exceed the monitor's --detect");
+				       "see hbmon status; the monitor must declare each name, "
+				       "and its --detect must be less than --timeout");
 	}
 	return r == 0 && s->stop_signal == 0 ? EXIT_YES : give_up(s, r, &err);
 }
