@@ -22,6 +22,7 @@ bool status_line_read(struct span *text, struct status_line *out)
 	for (size_t i = 0; i < STATUS_FIELDS; i++)
 		if (!span_cut(&line, '\t', &out->field[i]))
 			break;
+	out->is_stale = span_equal(line, SPAN_LITERAL("stale"));
 	return true;
 }
 

@@ -31,6 +31,7 @@ enum status_field {
 struct status_line {
 	/* Views of the text, which has no escapes; empty if there is no value. */
 	struct span field[STATUS_FIELDS];
+	bool is_stale; /* the state was restored, and has not been confirmed */
 };
 
 extern const char *const status_field_names[STATUS_FIELDS];

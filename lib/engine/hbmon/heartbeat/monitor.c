@@ -711,6 +711,13 @@ void monitor_restore(struct monitor *mon)
 	subject_table_each(mon->config.subjects, restore_sender, mon);
 }
 
+bool monitor_is_stale(const struct sender *s)
+{
+	return s->standing == SENDER_RESTORED &&
+	       (is_alive(s) ||
+		clock_now_us() - s->heard_us < peer_detect_us(&s->peer, &s->monitor->rules));
+}
+
 void monitor_set_diagnosis(struct monitor *mon, const struct monitor_diagnosis *diagnosis)
 {
 	mon->diagnosis = *diagnosis;

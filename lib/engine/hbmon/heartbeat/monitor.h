@@ -137,6 +137,12 @@ void monitor_set_diagnosis(struct monitor *m, const struct monitor_diagnosis *di
 /* Resume watching the senders that the journal has restored into the subject table. */
 void monitor_restore(struct monitor *m);
 
+/*
+ * Return whether only the journal supports the sender's state. A restored failure is confirmed by
+ * one detection time of silence.
+ */
+bool monitor_is_stale(const struct sender *s);
+
 /* Declare an expected sender down, with the cause PEER_MISSED, if it has never appeared. */
 void monitor_mark_missing(struct monitor *m, struct span name);
 

@@ -37,6 +37,8 @@ static enum evidence evidence_of(const struct status_line *line)
 	if (!has_type(line, SUBJECT_SENDER) && !has_type(line, SUBJECT_JOB) &&
 	    !has_type(line, SUBJECT_PROBE))
 		return EVIDENCE_ABSENT;
+	if (line->is_stale)
+		return EVIDENCE_UNDECIDED;
 	if (has_state(line, PEER_DOWN) || has_state(line, PEER_LEFT))
 		return EVIDENCE_DOWN;
 	if (event_cause_parse(line->field[STATUS_CAUSE]).kind == CAUSE_PENDING)
@@ -51,7 +53,9 @@ static void set_verdict(struct live_name *name, const struct status_line *line)
 
 	name->has_verdict = evidence != EVIDENCE_UNDECIDED;
 	name->health.state = evidence == EVIDENCE_UP ? LIVE_LISTED : LIVE_DROPPED;
-	if (cause.len == 0)
+	if (line->is_stale)
+		cause = SPAN_LITERAL("restored, and not confirmed yet");
+	else if (cause.len == 0)
 		cause = SPAN_LITERAL("no report yet");
 	live_name_set_cause(name, LOG_TEXT("its state is %.*s (%.*s)", (int)state.len, state.data,
 					   (int)cause.len, cause.data));

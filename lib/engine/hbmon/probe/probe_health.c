@@ -32,7 +32,7 @@ static const enum event_cause_kind warning_causes[PROBE_WARNINGS] = {
 void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
 			  bool was_degraded)
 {
-	*h = (struct probe_health){ .state = state };
+	*h = (struct probe_health){ .state = state, .is_stale = true };
 	if (was_failing)
 		h->failures.state = PEER_DOWN;
 	else if (state == PEER_UP)
@@ -143,6 +143,9 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 	} else if (h->failures.state == PEER_UP) {
 		h->state = PEER_UP;
 	}
+	if (h->state != before || tally->failing >= tally->quorum ||
+	    (h->state == PEER_UP && h->recent_count > 0 && (h->recent & 1) == 0))
+		h->is_stale = false;
 	h->is_blind = h->state == PEER_SUSPECT && (h->is_doubtful ? is_blind : was_blind);
 	return h->state != before || h->is_blind != was_blind;
 }

@@ -27,6 +27,7 @@ enum {
 struct probe_health {
 	enum peer_state state; /* the result of probe_health_decide */
 	bool is_blind; /* likewise: it is suspect because this monitor is unable to check */
+	bool is_stale; /* the state was restored, and no check has confirmed or changed it */
 	/* private */
 	struct streak failures, warnings;
 	struct streak reasons[PROBE_WARNINGS];

@@ -578,6 +578,7 @@ bool probe_table_details(const struct probe_table *t, struct span name, struct p
 		return false;
 	*out = (struct probe_details){ .target = e->spec->shown,
 				       .history = &e->history,
+				       .is_stale = e->health.is_stale,
 				       .checks = e->checks,
 				       .failed = e->failed,
 				       .checked_ms = e->checked_ms,

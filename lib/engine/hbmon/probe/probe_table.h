@@ -59,6 +59,7 @@ struct probe_details {
 	uint64_t certificate_expires_ms; /* Unix time; 0 if none */
 	const char *result; /* one line */
 	const struct probe_history *history;
+	bool is_stale; /* see struct probe_health */
 };
 
 /* Describe a probe. Return false if t is NULL or has no probe of that name. */

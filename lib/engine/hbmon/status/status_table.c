@@ -16,14 +16,30 @@ struct table_output {
 	uint64_t now_us;
 };
 
+static const struct sender *sender_of(const struct status_source *source, const struct event *e)
+{
+	if (source->monitor == NULL || e->type != SUBJECT_SENDER)
+		return NULL;
+	return monitor_find(source->monitor, span_str(e->name));
+}
+
 /* Return the current silence of a sender. If that is unknown, use the value in its last event. */
 static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 {
-	const struct sender *s = w->source->monitor == NULL || e->type != SUBJECT_SENDER
-					 ? NULL
-					 : monitor_find(w->source->monitor, span_str(e->name));
+	const struct sender *s = sender_of(w->source, e);
 
 	return s == NULL || s->heard_us == 0 ? e->silent_ms : (w->now_us - s->heard_us) / 1000;
+}
+
+static bool is_stale(const struct status_source *source, const struct event *e)
+{
+	const struct sender *s = sender_of(source, e);
+	struct probe_details probe;
+
+	if (e->type == SUBJECT_PROBE)
+		return probe_table_details(source->probes, span_str(e->name), &probe) &&
+		       probe.is_stale;
+	return s != NULL && monitor_is_stale(s);
 }
 
 /* Return text, or "" if it stands for no value. */
@@ -62,9 +78,11 @@ static void write_entry(void *arg, const struct status_entry *entry)
 		number[num_put(e.number, number)] = '\0';
 	}
 	for (size_t i = 0; i < STATUS_FIELDS; i++) {
+		if (i > 0)
+			out_char(w->out, '\t');
 		out_add(w->out, span_str(fields[i]));
-		out_char(w->out, i + 1 < STATUS_FIELDS ? '\t' : '\n');
 	}
+	out_add(w->out, span_str(is_stale(w->source, &e) ? "\tstale\n" : "\n"));
 }
 
 void status_table_write(const struct status_source *s, struct out *out)

@@ -9,7 +9,8 @@
 
 /*
  * Write one line per subject, with the fields of enum status_field (engine/hbmon/status_line.h)
- * separated by tabs. The fields are not escaped.
+ * separated by tabs. The fields are not escaped. A further field, "stale", marks a restored state
+ * that has not been confirmed.
  */
 void status_table_write(const struct status_source *s, struct out *out);
 
