@@ -161,9 +161,9 @@ enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
 }
 
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
-				 uint32_t replicas)
+				 bool reads_keys, uint32_t replicas)
 {
-	return open_ring(l, choice, true, replicas, ring_begin);
+	return open_ring(l, choice, reads_keys, replicas, ring_begin);
 }
 
 void loaded_ring_check_order(const struct loaded_ring *l)

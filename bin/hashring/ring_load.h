@@ -35,11 +35,11 @@ enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
 				 const struct replica_choice *replicas);
 
 /*
- * Load a ring like loaded_ring_open with reads_keys set, but build it lazily. Only ring_map_some
+ * Load a ring like loaded_ring_open, but build it lazily. Only ring_map_some
  * may be used for lookups.
  */
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
-				 uint32_t replicas);
+				 bool reads_keys, uint32_t replicas);
 
 /* Warn if a key's list of replicas could be mistaken for its failover order. */
 void loaded_ring_check_order(const struct loaded_ring *l);

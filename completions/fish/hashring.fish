@@ -35,6 +35,7 @@ complete -c hashring -n __fish_use_subcommand -a plot -d 'Draw the loads of a ri
 complete -c hashring -n __fish_use_subcommand -a dump -d 'Print the points of the ring with their nodes.'
 complete -c hashring -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hashring -n __fish_use_subcommand -l version -d 'show the version'
+complete -c hashring -n '__hashring_types map -ge 0 "*" --ring --nodes -N --vnodes --layout -l --key -k --separator -t --replicas -R --spread --cap' -F
 complete -c hashring -n '__hashring_types map -ge 0' -l ring -r -F -d 'read a ring file, or a server list of ADDRESS [WEIGHT] lines'
 complete -c hashring -n '__hashring_types map -ge 0' -s N -l nodes -x -d 'specify the nodes inline: n1,n2:weight,10.0.0.1:11211:weight'
 complete -c hashring -n '__hashring_types map -ge 0' -l vnodes -x -d 'virtual nodes per unit of weight, for layout ring (default: 160)'
@@ -50,6 +51,7 @@ complete -c hashring -n '__hashring_types map -ge 0' -s 0 -l zero -d 'use NUL in
 complete -c hashring -n '__hashring_types map -ge 0' -l crlf -d 'strip a trailing carriage return from each line'
 complete -c hashring -n '__hashring_types map -ge 0' -l help -d 'show this help'
 complete -c hashring -n '__hashring_types map -ge 0' -l version -d 'show the version'
+complete -c hashring -n '__hashring_types grep -ge 0 "*" --ring --nodes -N --vnodes --layout -l --key -k --separator -t --replicas -R --spread' -F
 complete -c hashring -n '__hashring_types grep -ge 0' -l ring -r -F -d 'read a ring file, or a server list of ADDRESS [WEIGHT] lines'
 complete -c hashring -n '__hashring_types grep -ge 0' -s N -l nodes -x -d 'specify the nodes inline: n1,n2:weight,10.0.0.1:11211:weight'
 complete -c hashring -n '__hashring_types grep -ge 0' -l vnodes -x -d 'virtual nodes per unit of weight, for layout ring (default: 160)'
@@ -64,6 +66,7 @@ complete -c hashring -n '__hashring_types grep -ge 0' -s 0 -l zero -d 'use NUL i
 complete -c hashring -n '__hashring_types grep -ge 0' -l crlf -d 'strip a trailing carriage return from each line'
 complete -c hashring -n '__hashring_types grep -ge 0' -l help -d 'show this help'
 complete -c hashring -n '__hashring_types grep -ge 0' -l version -d 'show the version'
+complete -c hashring -n '__hashring_types split -ge 0 "*" --ring --nodes -N --vnodes --layout -l --output -o --key -k --separator -t --replicas -R --spread' -F
 complete -c hashring -n '__hashring_types split -ge 0' -l ring -r -F -d 'read a ring file, or a server list of ADDRESS [WEIGHT] lines'
 complete -c hashring -n '__hashring_types split -ge 0' -s N -l nodes -x -d 'specify the nodes inline: n1,n2:weight,10.0.0.1:11211:weight'
 complete -c hashring -n '__hashring_types split -ge 0' -l vnodes -x -d 'virtual nodes per unit of weight, for layout ring (default: 160)'

@@ -207,7 +207,7 @@ static enum exit_code compare(struct comparison_context *p)
 	enum exit_code code = EXIT_YES;
 
 	if (c->reads_keys)
-		code = input_read(&c->records, p->out, count_records, p);
+		code = input_read(&c->records, NULL, p->out, count_records, p);
 	else
 		diff_add_all(&p->diff);
 	if (code != EXIT_YES)

@@ -56,8 +56,10 @@ static enum exit_code print_matches(void *arg, struct span *records, size_t coun
 static enum exit_code grep_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct grep_config *c = config;
+	const char *path = operands.items[1];
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open_replicated(&loaded, &c->ring, true, &c->replicas);
+	enum exit_code code = loaded_ring_open_replicated(&loaded, &c->ring,
+							  input_is_standard(path), &c->replicas);
 	struct grep *g;
 	uint32_t node = 0;
 
@@ -77,7 +79,7 @@ static enum exit_code grep_run(const void *config, struct opt_operands operands,
 	g->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	g->out = out;
 	g->node = node;
-	code = input_read(&c->records, out, print_matches, g);
+	code = input_read(&c->records, path, out, print_matches, g);
 	if (code == EXIT_YES && !g->has_found)
 		code = EXIT_NO;
 	key_reader_free(g->reader);
@@ -107,9 +109,10 @@ const struct opt_verb grep_verb = {
 	.name = "grep",
 	.summary = "Print the input records that belong to one node.",
 	.page = "hashring-map",
-	.operands = "NODE",
+	.operands = "NODE [FILE]",
+	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
-	.operands_max = 1,
+	.operands_max = 2,
 	.options = grep_options,
 	.config = &grep_config,
 	.run = grep_run,

@@ -180,14 +180,16 @@ static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
 static enum exit_code map_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct map_config *c = config;
+	const char *path = operands.items[0];
 	struct loaded_ring loaded;
 	bool is_changed = c->cap > 0 || c->spread >= 0;
 	enum exit_code code =
-		is_changed ? loaded_ring_open(&loaded, &c->ring, true, (uint32_t)c->replicas)
-			   : loaded_ring_begin(&loaded, &c->ring, (uint32_t)c->replicas);
+		is_changed ? loaded_ring_open(&loaded, &c->ring, input_is_standard(path),
+					      (uint32_t)c->replicas)
+			   : loaded_ring_begin(&loaded, &c->ring, input_is_standard(path),
+					       (uint32_t)c->replicas);
 	struct map_context *m;
 
-	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	m = mem_zalloc(1, sizeof(*m));
@@ -201,7 +203,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	m->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	if (code == EXIT_YES) {
 		loaded_ring_check_order(&loaded);
-		code = input_read(&c->records, out, map_records, m);
+		code = input_read(&c->records, path, out, map_records, m);
 	}
 	if (m->bounded != NULL) {
 		(void)out_flush(out); /* output precedes the report; errors are reported at exit */
@@ -246,8 +248,10 @@ const struct opt_verb map_verb = {
 	.name = "map",
 	.summary = "Print each input record with the node that owns its key.",
 	.page = "hashring-map",
-	.operands = "",
-	.instead = "keys come from standard input, the ring from --ring or -N",
+	.operands = "[FILE]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = 1,
+	.instead = "keys come from standard input or one file, the ring from --ring or -N",
 	.options = map_options,
 	.config = &map_config,
 	.run = map_run,

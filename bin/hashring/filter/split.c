@@ -134,16 +134,17 @@ static void release_parts(struct split *s)
 static enum exit_code split_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct split_config *c = config;
+	const char *path = operands.items[0];
 	struct loaded_ring loaded;
 	enum exit_code code;
 	struct split *s;
 
-	(void)operands;
 	if (c->output == NULL) {
 		log_error("no output files specified: use -o PATTERN, such as -o 'keys-%%n.txt'");
 		return EXIT_USAGE;
 	}
-	code = loaded_ring_open_replicated(&loaded, &c->ring, true, &c->replicas);
+	code = loaded_ring_open_replicated(&loaded, &c->ring, input_is_standard(path),
+					   &c->replicas);
 	if (code != EXIT_YES)
 		return code;
 	s = mem_zalloc(1, sizeof(*s));
@@ -152,7 +153,7 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 	s->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	code = open_parts(s, &loaded.spec);
 	if (code == EXIT_YES)
-		code = input_read(&c->records, out, distribute_records, s);
+		code = input_read(&c->records, path, out, distribute_records, s);
 	if (code == EXIT_YES)
 		code = commit_parts(s);
 	release_parts(s);
@@ -184,8 +185,10 @@ const struct opt_verb split_verb = {
 	.name = "split",
 	.summary = "Write the input records to one file per node.",
 	.page = "hashring-map",
-	.operands = "",
-	.instead = "keys come from standard input, the ring from --ring or -N",
+	.operands = "[FILE]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = 1,
+	.instead = "keys come from standard input or one file, the ring from --ring or -N",
 	.options = split_options,
 	.config = &split_config,
 	.run = split_run,

@@ -233,7 +233,7 @@ static enum exit_code measure(struct stats *s, struct out *out)
 	enum exit_code code = EXIT_YES;
 
 	if (s->config->reads_keys)
-		code = input_read(&s->config->records, out, count_records, s);
+		code = input_read(&s->config->records, NULL, out, count_records, s);
 	else
 		s->is_exact = shares_measure(s->loaded->ring, count, shares);
 	if (code == EXIT_YES && s->config->reads_keys && s->total == 0) {

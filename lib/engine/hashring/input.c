@@ -1,14 +1,18 @@
 /*
- * Reads standard input in blocks and splits the blocks into records.
+ * Reads the input in blocks and splits the blocks into records.
  */
 #include "engine/hashring/input.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/limit.h"
+#include "cli/standard_input.h"
 #include "codec/line.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -17,6 +21,8 @@
 
 struct input_context {
 	const struct record_choice *choice;
+	const char *name;
+	int fd;
 	struct line line;
 	bool is_begun;
 };
@@ -64,30 +70,28 @@ static enum exit_code pass_records(struct input_context *r, input_fn *fn, void *
 	return EXIT_YES;
 }
 
-enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
-			  void *arg)
+static enum exit_code read_records(struct input_context *r, struct out *out, input_fn *fn,
+				   void *arg)
 {
-	struct input_context r = { .choice = choice };
 	enum exit_code code = EXIT_YES;
 	int64_t n = 1;
 
-	log_if_stdin_is_terminal();
-	line_open(&r.line, choice->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
+	line_open(&r->line, r->choice->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
 	while (n > 0 && code == EXIT_YES) {
 		size_t size;
-		char *room = line_room(&r.line, &size);
+		char *room = line_room(&r->line, &size);
 
 		if (room == NULL) {
 			log_error("input line %llu: longer than %d bytes",
-				  (unsigned long long)r.line.number, LIMIT_RECORD_BYTES);
+				  (unsigned long long)r->line.number, LIMIT_RECORD_BYTES);
 			code = EXIT_MALFORMED;
 			break;
 		}
-		n = fd_read(0, room, size);
+		n = fd_read(r->fd, room, size);
 		if (n < 0)
 			break;
-		line_fed(&r.line, (size_t)n);
-		code = pass_records(&r, fn, arg);
+		line_fed(&r->line, (size_t)n);
+		code = pass_records(r, fn, arg);
 		/*
 		 * A short read means that the input has paused. Flush, because the writer may be
 		 * waiting for the results.
@@ -99,11 +103,42 @@ enum exit_code input_read(const struct record_choice *choice, struct out *out, i
 		struct err err;
 
 		err_set_errno(&err, (int)n);
-		log_error_cause(&err, "cannot read standard input");
+		log_error_cause(&err, "cannot read %s", r->name);
 		code = EXIT_IO;
 	}
-	line_release(&r.line);
+	line_release(&r->line);
 	return code;
+}
+
+enum exit_code input_read(const struct record_choice *choice, const char *path, struct out *out,
+			  input_fn *fn, void *arg)
+{
+	struct input_context r = { .choice = choice, .name = "standard input", .fd = STDIN_FILENO };
+	enum exit_code code;
+	struct err err;
+
+	if (path == NULL || strcmp(path, "-") == 0) {
+		log_if_stdin_is_terminal();
+		return read_records(&r, out, fn, arg);
+	}
+	r.name = path;
+	r.fd = fd_open(path, O_RDONLY, 0);
+	if (r.fd < 0) {
+		err_set_errno(&err, r.fd);
+		if (r.fd == -ENOENT)
+			err_hint(&err, r.fd,
+				 "keys come from standard input or a file, one per line");
+		log_error_cause(&err, "cannot read %s", path);
+		return exit_from_errno(r.fd);
+	}
+	code = read_records(&r, out, fn, arg);
+	(void)fd_close(r.fd); /* read-only descriptor */
+	return code;
+}
+
+bool input_is_standard(const char *path)
+{
+	return path == NULL || standard_input_is_consumed_by(path);
 }
 
 bool input_may_have_records(void)

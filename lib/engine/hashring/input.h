@@ -1,5 +1,5 @@
 /*
- * Reads records from standard input in batches, for the verbs that process keys.
+ * Reads records from a file or standard input in batches, for the verbs that process keys.
  */
 #ifndef ENGINE_HASHRING_INPUT_H
 #define ENGINE_HASHRING_INPUT_H
@@ -29,12 +29,17 @@ enum {
 typedef enum exit_code input_fn(void *arg, struct span *records, size_t count, uint64_t number);
 
 /*
- * Pass all input records to fn, and flush out whenever the input pauses. Return the first failure
- * of fn, or log an error and return EXIT_MALFORMED for an overlong record or EXIT_IO for a read
- * error. If out cannot be flushed, stop early but return EXIT_YES; out keeps the error.
+ * Pass all records of a file to fn, and flush out whenever the input pauses. Return the first
+ * failure of fn, or log an error and return EXIT_MALFORMED for an overlong record or EXIT_IO for a
+ * read error. If out cannot be flushed, stop early but return EXIT_YES; out keeps the error.
+ *
+ * A path of NULL or "-" means standard input. A file that cannot be opened gives exit_from_errno.
  */
-enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
-			  void *arg);
+enum exit_code input_read(const struct record_choice *choice, const char *path, struct out *out,
+			  input_fn *fn, void *arg);
+
+/* Return whether input_read consumes standard input for this path. */
+bool input_is_standard(const char *path);
 
 /*
  * Return true if standard input is a pipe or a regular file that may have unread data. This neither

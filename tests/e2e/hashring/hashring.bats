@@ -159,7 +159,7 @@ golden_ring() {
 @test "hashring: a usage error exits 64 and prints one line on stderr" {
 	for args in "--nope -N a" "-N" "--replicas 0 -N a" "--replicas x -N a" "-l moon -N a" \
 		"-t ab -N a" "" "-N a -r b" "-N 10.0.0.1:11211" "-N localhost:11211" "-N a,a" \
-		"-N a,," "-N a operand" "--node-only=1 -N a"; do
+		"-N a,," "-N a operand operand" "--node-only=1 -N a"; do
 		# shellcheck disable=SC2086
 		run -64 --separate-stderr hashring map $args </dev/null
 		[ "$output" = "" ]
@@ -175,7 +175,7 @@ golden_ring() {
 	run -64 hashring map --replcas 2
 	[[ "$output" == *"did you mean --replicas"* ]]
 	run -64 hashring map ring key
-	[[ "$output" == *"keys come from standard input, the ring from --ring or -N"* ]]
+	[[ "$output" == *"keys come from standard input or one file, the ring from --ring or -N"* ]]
 }
 
 @test "hashring: an invalid ring exits 65, a missing one 66, and a directory 74" {
@@ -507,4 +507,20 @@ hashring: modulo would move 75.00 %" ]
 		done
 	done
 	HOLDFAST_CPU=mmx run -64 hashring map -N a </dev/null
+}
+
+@test "hashring: the filters read a file operand, and then accept the ring on standard input" {
+	seq 100 >keys
+	printf '%s\n' a b c >ring
+	for verb in map 'map --cap 1.25' 'grep b' 'split -o part.%n'; do
+		read -ra words <<<"$verb"
+		expected=$(hashring "${words[@]}" --ring ring - <keys)
+		rm -f part.*
+		run -0 --separate-stderr hashring "${words[@]}" --ring - keys <ring
+		assert_output_is "$expected"
+		run -64 hashring "${words[@]}" --ring - /dev/stdin < <(cat ring)
+		run -66 hashring "${words[@]}" --ring ring absent
+		run ! hashring "${words[@]}" --ring ring .
+	done
+	sort -n part.* | cmp - keys
 }
