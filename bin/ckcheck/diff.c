@@ -3,14 +3,50 @@
  */
 #include "diff.h"
 
+#include <string.h>
+
+#include "base/shell_quote.h"
 #include "engine/ckcheck/compare/manifest_diff.h"
+#include "net/http/download.h"
+#include "os/log.h"
 #include "common_options.h"
 #include "inputs.h"
 
 #include "base/banned.h"
 
-static enum exit_code diff_run(const void *config, struct opt_operands operands, struct out *out)
+/* Log why a directory cannot be compared with an operand that is not one. */
+static enum exit_code refuse_mixed(const char *directory, const char *other)
 {
+	const bool is_stdin = strcmp(other, "-") == 0;
+	struct stat st;
+	const int r = is_stdin || download_is_url(other)
+			      ? 0
+			      : subtree_stat(&subtree_anywhere, other, &st);
+
+	if (r < 0) {
+		subtree_log_error(other, r);
+		return exit_from_errno(r);
+	}
+	log_error_hint("diff compares two directories or two manifests, not one of each",
+		       "use audit, with -C DIR for a copy: ckcheck audit %s %s",
+		       is_stdin ? "-" : HINT_PATH(other), HINT_PATH(directory));
+	return EXIT_USAGE;
+}
+
+static enum exit_code diff_run(const void *arg, struct opt_operands operands, struct out *out)
+{
+	const struct verify_config *config = arg;
+	const char *old = operands.items[0], *new = operands.items[1];
+	const bool is_directory = inputs_is_directory(old);
+
+	if (is_directory != inputs_is_directory(new))
+		return is_directory ? refuse_mixed(old, new) : refuse_mixed(new, old);
+	if (is_directory && config->hmac != NULL) {
+		log_error("--hmac requires manifests, not directories");
+		return EXIT_USAGE;
+	}
+	if (is_directory)
+		return manifest_diff_directories(config, operands, out);
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
 	return manifest_diff(config, operands, out);
@@ -28,7 +64,7 @@ static const struct opt diff_options[] = {
 
 const struct opt_verb diff_verb = {
 	.name = "diff",
-	.summary = "Compare two manifests without reading the files.",
+	.summary = "Compare two directories by content, or two manifests.",
 	.page = "ckcheck-verify",
 	.operands = "OLD NEW",
 	.hint = OPT_HINT_FILE,

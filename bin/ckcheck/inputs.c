@@ -3,10 +3,21 @@
  */
 #include "inputs.h"
 
+#include <string.h>
+
 #include "cli/standard_input.h"
+#include "engine/ckcheck/scan/subtree.h"
 #include "os/log.h"
 
 #include "base/banned.h"
+
+bool inputs_is_directory(const char *operand)
+{
+	struct stat st;
+
+	return strcmp(operand, "-") != 0 && subtree_stat(&subtree_anywhere, operand, &st) == 0 &&
+	       S_ISDIR(st.st_mode);
+}
 
 bool inputs_check(struct opt_operands operands, const char *option_file)
 {

@@ -1,5 +1,5 @@
 /*
- * Refuses a command that would read standard input twice, and find it empty the second time.
+ * Examines the inputs that a command names, before any of them is read.
  */
 #ifndef CKCHECK_INPUTS_H
 #define CKCHECK_INPUTS_H
@@ -13,5 +13,8 @@
  * are the operands, or "-" if there are none, and the file of an option, which may be NULL.
  */
 bool inputs_check(struct opt_operands operands, const char *option_file);
+
+/* Return whether an operand is a directory or a link to one. "-" never is. */
+bool inputs_is_directory(const char *operand);
 
 #endif

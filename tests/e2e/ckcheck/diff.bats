@@ -1,4 +1,4 @@
-# ckcheck diff: comparing two manifests.
+# ckcheck diff: comparing two manifests or directories.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -93,4 +93,43 @@ make_tree()
 	done
 	cksum p/* >simple
 	run -65 ckcheck diff simple simple
+}
+
+@test "ckcheck: diff of two directories agrees with a model of their contents" {
+	needs_program python3
+	python3 "$BATS_TEST_DIRNAME/../../lib/tree_diff_model.py" "${SEED:-1}" 40
+}
+
+@test "ckcheck: diff fails if anything in a directory is unreadable, and compares the rest" {
+	local plain=()
+
+	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	mkdir -p A/d
+	touch A/d/f A/secret A/z
+	cp -r A B
+	rm B/secret
+	chmod 0 A/secret
+	"${plain[@]}" test ! -r A/secret || skip_denied 'cannot drop the privilege to read any file'
+	run -74 --separate-stderr "${plain[@]}" ckcheck diff A B
+	assert_output_is $'UNREADABLE\tsecret'
+	rm -f A/secret A/z
+	chmod 0 A/d
+	run_tool "${plain[@]}" ckcheck diff A B
+	chmod 700 A/d
+	assert_status 74
+	assert_output_is $'NEW\tz\nUNREADABLE\td/f'
+}
+
+@test "ckcheck: diff follows an operand that is a link, and refuses what it cannot compare" {
+	make_tree
+	cp -r p q
+	ln -s q link
+	run -0 ckcheck diff p link
+	mkdir -p A/d B
+	run -66 ckcheck diff A B
+	run -1 ckcheck diff p B
+	run -66 ckcheck diff p absent
+	run -64 ckcheck diff --hmac key p q
+	run -64 ckcheck diff p OLD
+	assert_output_has 'ckcheck audit OLD p'
 }

@@ -1,6 +1,6 @@
 /*
- * Loads both manifests into one table of names, and then judges each name. No verdict
- * is printed before both manifests are known to be complete and comparable.
+ * Loads both manifests or directories into one table of names, and then judges each name. No
+ * verdict is printed before both manifests are known to be complete and comparable.
  */
 #include "engine/ckcheck/compare/manifest_diff.h"
 
@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "engine/ckcheck/compare/tree_digests.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/move_detect.h"
 #include "engine/ckcheck/manifest/verify.h"
@@ -28,10 +29,11 @@ enum {
 };
 
 enum verdict {
-	VERDICT_CHANGED, /* these four are printed, in this order */
+	VERDICT_CHANGED, /* these five are printed, in this order */
 	VERDICT_MOVED,
 	VERDICT_MISSING,
 	VERDICT_NEW,
+	VERDICT_UNREADABLE,
 	VERDICT_NONE, /* unchanged, or the old name of a moved file */
 	VERDICT_INCOMPARABLE
 };
@@ -212,7 +214,8 @@ static void find_moved(struct diff *d)
 static enum exit_code report(const struct diff *d, const struct verify_config *config,
 			     struct opt_operands manifests, struct out *out)
 {
-	static const char *const names[VERDICT_NONE] = { "CHANGED", "MOVED", "MISSING", "NEW" };
+	static const char *const names[VERDICT_NONE] = { "CHANGED", "MOVED", "MISSING", "NEW",
+							 "UNREADABLE" };
 	unsigned long long counts[VERDICT_NONE] = { 0 };
 	enum exit_code code = EXIT_YES;
 
@@ -221,7 +224,8 @@ static enum exit_code report(const struct diff *d, const struct verify_config *c
 			if (f->verdict != v)
 				continue;
 			counts[v]++;
-			code = EXIT_NO;
+			if (v != VERDICT_UNREADABLE)
+				code = EXIT_NO;
 			verify_write_row(config, out, names[v], f->name,
 					 v == VERDICT_MOVED ? d->files[f->from].name : NULL);
 		}
@@ -252,6 +256,58 @@ enum exit_code manifest_diff(const struct verify_config *config, struct opt_oper
 		find_moved(&d);
 		code = report(&d, config, operands, out);
 	}
+	arena_release(&d.arena);
+	mem_free(d.files);
+	return code;
+}
+
+static void on_tree_entry(void *context, const struct manifest_entry *e)
+{
+	if (e->digest_size == 0 && e->target.len == 0)
+		find_or_add(context, e->name)->verdict = VERDICT_UNREADABLE;
+	else
+		on_record(context, SPAN_LITERAL(""), e);
+}
+
+/* Give each file its verdict. A file that an unreadable directory may hide is not called absent. */
+static void judge_tree_files(struct diff *d, struct opt_operands directories,
+			     const bool is_complete[SIDE_COUNT])
+{
+	for (size_t i = 0; i < d->count; i++) {
+		struct listed_file *file = &d->files[i];
+
+		for (enum side side = SIDE_OLD; side < SIDE_COUNT; side++)
+			if (!is_complete[side] && file->digests[side] == NULL &&
+			    !tree_digests_lacks(directories.items[side], file->name))
+				file->verdict = VERDICT_UNREADABLE;
+		if (file->verdict != VERDICT_UNREADABLE)
+			file->verdict = judge(file);
+	}
+}
+
+enum exit_code manifest_diff_directories(const struct verify_config *config,
+					 struct opt_operands operands, struct out *out)
+{
+	struct diff d = { .arena = ARENA_INIT };
+	bool is_complete[SIDE_COUNT];
+	enum exit_code code = EXIT_NO_INPUT;
+
+	for (enum side side = SIDE_OLD; side < SIDE_COUNT; side++) {
+		d.side = side;
+		is_complete[side] = tree_digests_read(operands.items[side], out, on_tree_entry, &d);
+	}
+	name_index_release(&d.names);
+	if (d.count > 0) {
+		judge_tree_files(&d, operands, is_complete);
+		find_moved(&d);
+		code = report(&d, config, operands, out);
+	}
+	if (!is_complete[SIDE_OLD] || !is_complete[SIDE_NEW])
+		code = EXIT_IO;
+	else if (d.count == 0)
+		log_error_hint(LOG_TEXT("cannot compare %s with %s: neither contains a file",
+					operands.items[SIDE_OLD], operands.items[SIDE_NEW]),
+			       "check that the disks are mounted");
 	arena_release(&d.arena);
 	mem_free(d.files);
 	return code;

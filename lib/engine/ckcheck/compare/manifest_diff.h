@@ -1,5 +1,5 @@
 /*
- * Compares two manifests without reading the listed files.
+ * Compares two manifests without reading the listed files, or two directories by content.
  */
 #ifndef ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
 #define ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
@@ -13,5 +13,12 @@
  */
 enum exit_code manifest_diff(const struct verify_config *config, struct opt_operands operands,
 			     struct out *out);
+
+/*
+ * Like manifest_diff, for two directories. Return EXIT_IO if anything is unreadable, after
+ * comparing the rest, or EXIT_NO_INPUT if neither directory has a file or a link.
+ */
+enum exit_code manifest_diff_directories(const struct verify_config *config,
+					 struct opt_operands operands, struct out *out);
 
 #endif
