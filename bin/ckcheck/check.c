@@ -26,6 +26,7 @@
 struct check_config {
 	struct verify_config verify; /* must be first: the shared options use its offsets */
 	const char *expected; /* the digest of the only operand, or NULL */
+	char *manifest; /* lists the operands, or NULL */
 };
 
 static const char *verdict_of(enum file_state state)
@@ -207,9 +208,59 @@ static bool refuse_data_file(struct opt_operands operands)
 		return false;
 	file = HINT_PATH(operands.items[is_data[0] ? 0 : 1]);
 	manifest = HINT_PATH(operands.items[is_data[0] ? 1 : 0]);
-	log_error_hint(LOG_TEXT("%s is not a manifest", file), "ckcheck check --only %s %s", file,
-		       manifest);
+	log_error_hint(LOG_TEXT("%s is not a manifest", file), "ckcheck check --manifest %s %s",
+		       manifest, file);
 	return true;
+}
+
+/* If no operand can be a manifest, log one error, for the first, and return its status. */
+static enum exit_code refuse_without_manifest(const struct verify_config *config,
+					      struct opt_operands operands)
+{
+	const char *first = operands.items[0];
+	struct err why;
+
+	if (operands.count == 0 || config->is_recursive)
+		return EXIT_YES;
+	for (size_t i = operands.count; i-- > 0;) {
+		const char *path = operands.items[i];
+
+		if (!inputs_is_directory(path) &&
+		    (config->hmac != NULL || config->is_lenient ||
+		     set_kind_of(&subtree_anywhere, path) != SET_NONE ||
+		     !discover_is_unparsable(config, path, &why)))
+			return EXIT_YES;
+	}
+	if (inputs_is_directory(first)) {
+		log_error_hint(LOG_TEXT("%s is a directory, not a manifest", first),
+			       "to check the manifests in it: ckcheck check -r %s",
+			       HINT_PATH(first));
+		return EXIT_USAGE;
+	}
+	err_hint(&why, -EBADMSG, "use --expect DIGEST, or: ckcheck check --manifest MANIFEST %s",
+		 HINT_PATH(first));
+	log_error_cause(&why, "not a manifest: %s", first);
+	return EXIT_MALFORMED;
+}
+
+static enum exit_code check_named_files(const struct check_config *options,
+					struct opt_operands files, struct out *out)
+{
+	const struct opt_operands manifest = { .items = &options->manifest, .count = 1 };
+	struct verify_config config = options->verify;
+	enum exit_code code;
+
+	if (files.count == 0) {
+		log_error_hint("--manifest requires a FILE to verify",
+			       "to verify all listed files: ckcheck check %s",
+			       HINT_PATH(options->manifest));
+		return EXIT_USAGE;
+	}
+	if (!inputs_check(files, options->manifest))
+		return EXIT_USAGE;
+	config.files = files;
+	code = refuse_without_manifest(&config, manifest);
+	return code == EXIT_YES ? verify_all(&config, manifest, out, NULL) : code;
 }
 
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
@@ -226,12 +277,17 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	}
 	if (options->expected != NULL)
 		return check_one_file(config, options->expected, operands.items[0], out);
+	if (options->manifest != NULL)
+		return check_named_files(options, operands, out);
 	/* With a key, nothing is parsed before it has been authenticated. */
 	if (refuse_digest(operands) ||
 	    (!config->is_recursive && config->hmac == NULL && refuse_data_file(operands)))
 		return EXIT_USAGE;
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
+	code = refuse_without_manifest(config, operands);
+	if (code != EXIT_YES)
+		return code;
 	if (!config->is_recursive)
 		return verify_all(config, operands, out, check_set);
 	code = discover(&found, config, operands);
@@ -259,6 +315,13 @@ static const struct opt check_options[] = {
 	  .conflicts = "recursive only ignore-missing basename directory hmac base",
 	  .offset = offsetof(struct check_config, expected),
 	  .help = "verify the operand itself against this checksum" },
+	{ .name = "manifest",
+	  .kind = OPT_TEXT,
+	  .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
+	  .conflicts = "expect recursive only ignore-missing basename directory base",
+	  .offset = offsetof(struct check_config, manifest),
+	  .help = "verify the operands themselves against this manifest" },
 	DIGEST(verify_config, "require this algorithm on every line (default: detect it)"),
 	{ .name = "recursive",
 	  .letter = 'r',

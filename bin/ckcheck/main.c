@@ -5,8 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shell_quote.h"
 #include "cli/opt.h"
 #include "codec/accel/cpu.h"
+#include "engine/ckcheck/manifest/discover.h"
+#include "engine/ckcheck/set/set_kind.h"
+#include "os/log.h"
 #include "audit.h"
 #include "check.h"
 #include "diff.h"
@@ -37,10 +41,13 @@ static const struct opt_group groups[] = {
 
 static const struct opt_tool tool = {
 	.name = "ckcheck",
-	.summary = "Create and verify checksums, detect bit rot, and repair files.",
+	.summary = "Verify downloads, compare directories, detect bit rot, and repair files.",
 	.verbs = verbs,
 	.groups = groups,
-	.examples = "ckcheck sum -r -o SHA256SUMS photos\n"
+	.examples = "ckcheck check --expect DIGEST debian.iso\n"
+		    "ckcheck check --manifest SHA256SUMS Downloads/debian.iso\n"
+		    "ckcheck diff photos /mnt/backup/photos\n"
+		    "ckcheck sum -r -o SHA256SUMS photos\n"
 		    "ckcheck check -q SHA256SUMS\n"
 		    "ckcheck protect --redundancy 10 backup.tar\n",
 };
@@ -70,11 +77,36 @@ static void move_check_option(int argc, char **argv)
 	}
 }
 
+/* If a file stands in the place of the verb, log a hint and return true. */
+static bool refuse_file_as_verb(const char *word)
+{
+	const char *advice = "to verify the files that it lists: ckcheck check";
+	struct stat st;
+
+	for (size_t i = 0; verbs[i] != NULL; i++)
+		if (strcmp(word, verbs[i]->name) == 0)
+			return false;
+	if (word[0] == '-' || strcmp(word, "help") == 0 ||
+	    subtree_stat(&subtree_anywhere, word, &st) < 0)
+		return false;
+	log_open(tool.name);
+	if (S_ISDIR(st.st_mode))
+		advice = "to print the checksums of its files: ckcheck sum -r";
+	else if (!S_ISREG(st.st_mode) || st.st_size == 0 ||
+		 (set_kind_of(&subtree_anywhere, word) == SET_NONE && discover_is_data_file(word)))
+		advice = "verify it with check --expect DIGEST, or print its checksum: ckcheck sum";
+	log_error_hint(LOG_TEXT("a verb must precede %s (see ckcheck --help)", word), "%s %s",
+		       advice, HINT_PATH(word));
+	return true;
+}
+
 int main(int argc, char **argv)
 {
 	enum exit_code code = cpu_restrict_tool(tool.name, getenv("HOLDFAST_CPU"));
 
 	move_check_option(argc, argv);
 	resolve_synonym(argc, argv);
+	if (argc > 1 && refuse_file_as_verb(argv[1]))
+		return EXIT_USAGE;
 	return code == EXIT_YES ? opt_main(&tool, argc, argv) : (int)code;
 }

@@ -22,7 +22,7 @@ function __ckcheck_types
 end
 complete -c ckcheck -n __fish_use_subcommand -a sum -d 'Print the checksums of files in sha256sum format.'
 complete -c ckcheck -n __fish_use_subcommand -a check -d 'Verify files against a checksum, a manifest or a recovery set.'
-complete -c ckcheck -n __fish_use_subcommand -a diff -d 'Compare two manifests without reading the files.'
+complete -c ckcheck -n __fish_use_subcommand -a diff -d 'Compare two directories by content, or two manifests.'
 complete -c ckcheck -n __fish_use_subcommand -a test -d 'Verify the embedded checksums of gzip, zlib, zip and PNG files.'
 complete -c ckcheck -n __fish_use_subcommand -a pipe -d 'Copy standard input to standard output only if its checksum matches.'
 complete -c ckcheck -n __fish_use_subcommand -a update -d 'Update a manifest, reading only new and modified files.'
@@ -61,8 +61,9 @@ complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l tls-key -r -F -d 'private 
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l version -d 'show the version'
-complete -c ckcheck -n '__ckcheck_types check -ge 0 "*" --expect --algorithm -a --exclude --only --directory -C --hmac --base --max-size --part-size --jobs -j --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c ckcheck -n '__ckcheck_types check -ge 0 "*" --expect --manifest --algorithm -a --exclude --only --directory -C --hmac --base --max-size --part-size --jobs -j --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l expect -x -d 'verify the operand itself against this checksum'
+complete -c ckcheck -n '__ckcheck_types check -ge 0' -l manifest -r -F -d 'verify the operands themselves against this manifest'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384 sha3-224 sha3-256 sha3-384 sha3-512 crc64nvme' -d 'require this algorithm on every line (default: detect it)'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -s r -l recursive -d 'check all manifests and sets below the given directories'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -s L -l dereference -d 'follow symbolic links in directories'

@@ -197,7 +197,7 @@ odd_names() {
 	[ "$output" = "$(sha256sum a)" ]
 	[[ "$stderr" == *"ckcheck: dir: is a directory"$'\n'"hint: use -r"* ]]
 	run -66 ckcheck check gone
-	run -74 ckcheck check dir
+	run -64 ckcheck check dir
 }
 
 @test "ckcheck: a file without read permission is UNREADABLE and exits 74" {

@@ -38,6 +38,7 @@ enum {
 };
 
 struct sample {
+	struct err *why; /* receives the first problem; may be NULL */
 	struct manifest_reader reader;
 	struct buf names;
 	unsigned entries, malformed;
@@ -123,8 +124,8 @@ static bool sample_record(void *context, struct span record, uint64_t number)
 
 	if (kind == MANIFEST_ENTRY || (kind == MANIFEST_MALFORMED && entry.is_unsupported))
 		s->entries++;
-	else if (kind == MANIFEST_MALFORMED)
-		s->malformed++;
+	else if (kind == MANIFEST_MALFORMED && s->malformed++ == 0)
+		(void)err_set(s->why, -EBADMSG, "line %llu: %s", (unsigned long long)number, why);
 	return number < SAMPLE_RECORDS;
 }
 
@@ -163,6 +164,27 @@ bool discover_is_data_file(const char *path)
 	return subtree_stat(t, path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 &&
 	       !has_manifest_name(path_name(path)) && !is_clear_signed(t, path) &&
 	       !has_checksum_lines(t, path);
+}
+
+bool discover_is_unparsable(const struct verify_config *config, const char *path, struct err *why)
+{
+	struct sample s = { .reader = verify_manifest_reader(config, path),
+			    .names = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .why = why };
+	const struct manifest_file_handler reading = { .context = &s,
+						       .record = sample_record,
+						       .is_zero = &s.reader.is_zero,
+						       .joins_lines = true,
+						       .refuses_signed = true };
+	int fd, r;
+
+	if (strcmp(path, "-") == 0 || !discover_is_data_file(path))
+		return false;
+	fd = subtree_open_regular(&subtree_anywhere, path, NULL);
+	r = fd < 0 ? fd : manifest_file_read(fd, &reading, why);
+	(void)fd_close(fd); /* read-only descriptor */
+	buf_release(&s.names);
+	return s.entries == 0 && (s.malformed > 0 || r == -EMSGSIZE);
 }
 
 /* Return whether the directory of `path` has a file with this name that lists checksums. */

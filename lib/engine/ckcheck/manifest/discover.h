@@ -39,4 +39,10 @@ void discover_release(struct discovered *found);
 /* Return whether a regular, nonempty file has neither the name nor the lines of a manifest. */
 bool discover_is_data_file(const char *path);
 
+/*
+ * Return whether a data file, as above, begins with malformed text and no checksum, so that a
+ * strict check of it must fail. If so, store the first problem in `why`.
+ */
+bool discover_is_unparsable(const struct verify_config *config, const char *path, struct err *why);
+
 #endif

@@ -139,7 +139,8 @@ bool entry_name_check_selection(const struct entry_selection *s, const char *ver
 			continue;
 		log_error_hint(LOG_TEXT("cannot %s %s: the manifest does not list it", verb,
 					s->paths->items[i]),
-			       "spell the path as in the manifest");
+			       "spell the path as in the manifest; to verify a file by its own "
+			       "path: ckcheck check --manifest MANIFEST FILE");
 		is_complete = false;
 	}
 	return is_complete;

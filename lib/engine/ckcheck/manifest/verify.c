@@ -17,6 +17,7 @@
 #include "cli/standard_input.h"
 #include "codec/manifest/manifest.h"
 #include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/file_lookup.h"
 #include "engine/ckcheck/manifest/mac.h"
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "engine/ckcheck/manifest/tally.h"
@@ -72,7 +73,9 @@ struct verifier {
 	struct deferred_entry *deferred;
 	size_t deferred_count, deferred_cap;
 	struct entry_selection only;
-	bool has_selected; /* `only` has selected an entry of this manifest */
+	struct file_lookup *lookup; /* NULL without config->files */
+	enum exit_code lookup_code;
+	bool has_selected; /* `only` or `lookup` has selected an entry of this manifest */
 	struct verify_edits edits;
 	struct manifest_reader reader;
 	struct buf names;
@@ -267,7 +270,7 @@ static void check_done(void *context, void *arg)
 		 * ignore such a name, or many files would go unchecked.
 		 */
 		c->tally.absent += c->reader.is_release;
-		if ((c->config->ignores_missing || c->reader.is_release) &&
+		if ((c->config->ignores_missing || c->reader.is_release) && c->lookup == NULL &&
 		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
 			c->tally.ignored++;
 			return;
@@ -543,14 +546,33 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 		submit_job(c, entry, key);
 }
 
+/* Verify one of config->files. Its path is never respelled. */
+static void submit_named(void *context, const struct manifest_entry *entry, uint64_t line)
+{
+	struct verifier *c = context;
+
+	c->has_selected = true;
+	if (entry->is_unsupported)
+		report_unsupported(c, line, entry->name, "the algorithm is not supported");
+	else
+		submit_job(c, entry, 0);
+}
+
 /* Handle one record. Return false to stop reading after an output error or a refused name. */
 static bool submit_record(void *context, struct span record, uint64_t number)
 {
 	struct verifier *c = context;
 	struct manifest_entry entry;
 	const char *why = NULL;
+	enum manifest_kind kind = manifest_read(&c->reader, record, &c->names, &entry, &why);
 
-	switch (manifest_read(&c->reader, record, &c->names, &entry, &why)) {
+	if (c->lookup != NULL && kind != MANIFEST_NOTHING &&
+	    (kind != MANIFEST_MALFORMED || entry.is_unsupported)) {
+		file_lookup_add(c->lookup, &entry, number);
+		c->tally.ignored++;
+		return true;
+	}
+	switch (kind) {
 	case MANIFEST_NOTHING:
 		c->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
 		if (is_loading(c))
@@ -617,6 +639,8 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 						       .refuses_signed = !is_loading(c) };
 	int r = manifest_file_read(fd, &reading, err);
 
+	if (r == 0 && c->lookup != NULL && c->tally.ignored > 0)
+		c->lookup_code = file_lookup_finish(c->lookup, submit_named, c);
 	submit_deferred(c);
 	hash_pool_drain(c->hash_pool);
 	verify_edits_decide(&c->edits, report_deferred, c);
@@ -637,7 +661,7 @@ static void hint_at_directory(const struct verifier *c)
 {
 	char *directory = path_dir(c->manifest);
 
-	if (c->config->base != NULL || c->config->is_status)
+	if (c->config->base != NULL || c->config->is_status || c->lookup != NULL)
 		;
 	else if (c->site != NULL)
 		log_error_hint(LOG_TEXT("%s: the names are URLs", c->manifest),
@@ -645,6 +669,10 @@ static void hint_at_directory(const struct verifier *c)
 	else if (download_is_url(c->manifest))
 		log_error_hint(LOG_TEXT("%s: the files were not found on this host", c->manifest),
 			       "use --base %s/ to download them", HINT_WORD(directory));
+	else if (c->config->only.count > 0 && c->config->directory == NULL)
+		log_error_hint(
+			LOG_TEXT("%s: names are relative to the current directory", c->manifest),
+			"use -C DIR, or: ckcheck check --manifest %s FILE", HINT_WORD(c->manifest));
 	else if (c->config->is_recursive)
 		log_error_hint(
 			LOG_TEXT("%s: with -r, names are relative to the manifest's directory",
@@ -723,7 +751,7 @@ static enum exit_code summarize(const struct verifier *c)
 			LOG_TEXT("%s: only regular files below the searched directories are read",
 				 c->manifest),
 			"if you trust this manifest, check it by name");
-	if (c->config->only.count > 0 && !c->has_selected)
+	if ((c->config->only.count > 0 || c->lookup != NULL) && !c->has_selected)
 		return code; /* the paths may be in another manifest */
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
 		hint_at_directory(c);
@@ -751,7 +779,8 @@ static const struct subtree *tree_of_manifest(const struct verifier *c)
 /* Open the manifest's state, if it is of use. Return false if the manifest is corrupt. */
 static bool open_state(struct verifier *c)
 {
-	if (c->config->base != NULL || is_loading(c) || strcmp(c->manifest, "-") == 0)
+	if (c->config->base != NULL || c->lookup != NULL || is_loading(c) ||
+	    strcmp(c->manifest, "-") == 0)
 		return true;
 	return verify_edits_open(&c->edits, c->manifest, c->tree);
 }
@@ -827,7 +856,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	verify_edits_release(&c->edits);
 	if (!c->config->is_status && c->has_mac && c->config->hmac == NULL)
 		mac_log_unchecked(path);
-	if (!c->config->is_status && c->reader.is_release)
+	if (!c->config->is_status && c->reader.is_release && c->lookup == NULL)
 		warn_about_release(c);
 	manifest_file_close(fd);
 	if (r < 0) {
@@ -843,6 +872,7 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 	const struct subtree *source = tree_of_manifest(c);
 	const char *option = c->config->base != NULL                ? "--base"
 			     : c->config->only.count > 0            ? "--only"
+			     : c->lookup != NULL                    ? "--manifest"
 			     : c->config->reading == HASH_FROM_DISK ? "--from-disk"
 								    : NULL;
 
@@ -891,7 +921,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 			      .shown = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
 	/* The total comes from the listed names, wherever they lead. */
-	const bool is_confined = listener != NULL || cc->is_recursive;
+	const bool is_confined = listener != NULL || cc->is_recursive || cc->files.count > 0;
 	const struct verify_sizes sizes = { .config = cc, .manifests = operands };
 	struct hash_pool_config hash_pool = {
 		.jobs = cc->jobs,
@@ -916,6 +946,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 		return code;
 	}
 
+	c.lookup = cc->files.count > 0 ? file_lookup_new(operands.items[0], cc->files) : NULL;
 	c.hash_pool = hash_pool_open(&hash_pool);
 	if (operands.count == 0)
 		code = check_manifest(&c, "-");
@@ -936,7 +967,8 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	mem_free(c.deferred);
 	buf_release(&c.shown);
 	buf_release(&c.key);
-	return code;
+	file_lookup_free(c.lookup);
+	return exit_worse(code, c.lookup_code);
 }
 
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,

@@ -24,6 +24,7 @@ struct verify_config {
 	int ignores_missing; /* missing files get no verdict */
 	int is_basename; /* ignore the directory part of names */
 	struct opt_texts only; /* if not empty, verify only the files at or below these paths */
+	struct opt_operands files; /* if not empty, verify these files; see file_lookup.h */
 	const char *directory; /* base directory; NULL: the current directory */
 	int is_recursive; /* each manifest's names are relative to its own directory instead */
 	/* For each operand, the directory that confines it, or NULL. The array may be NULL. */
@@ -63,7 +64,7 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  *
  * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
  * - EXIT_IO: a file is unreadable or refused, or changed while it was read
- * - EXIT_NO_INPUT: no manifest lists one of the paths in config->only
+ * - EXIT_NO_INPUT: no manifest lists one of the paths in config->only or config->files
  * - EXIT_DENIED: a download failed because a certificate was refused, or a name is outside
  *   config->directory
  * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
