@@ -1,5 +1,5 @@
 /*
- * The libcurl functions used by net/http/http_loop and net/http/download. The library is loaded on
+ * The libcurl functions used by net/http/http_loop and net/http/http_get. The library is loaded on
  * first use, because most invocations do not need it.
  *
  * It may be older than its header, or built without a feature, and then rejects an option. Options

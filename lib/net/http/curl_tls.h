@@ -1,6 +1,6 @@
 /*
  * Applies the project's TLS credentials to a libcurl transfer, and translates its TLS errors into
- * those of net/tls/tls_session. Private to net/http/http_loop and net/http/download.
+ * those of net/tls/tls_session. Private to net/http/http_loop and net/http/http_get.
  */
 #ifndef NET_HTTP_CURL_TLS_H
 #define NET_HTTP_CURL_TLS_H

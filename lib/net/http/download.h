@@ -20,11 +20,13 @@
 #include "net/tls/tls_credentials.h"
 
 struct download;
+struct mirror;
 
-/* The TLS settings of downloads. Concurrent downloads may share them. */
+/* The TLS settings and the server of downloads. Concurrent downloads may share them. */
 struct download_tls {
 	struct tls_options files; /* from tls_options_copy */
 	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
+	struct mirror *mirror; /* borrowed; if set, all URLs are below it, and get its query */
 };
 
 /* Free the members and reset tls. */
@@ -42,9 +44,13 @@ bool download_is_url(const char *text);
  */
 char *download_url(const char *directory, struct span name);
 
+/* Return a copy of an operand for messages, without the query of a URL. The caller frees it. */
+char *download_label(const char *operand);
+
 /*
- * Start a download, which fails if the file exceeds size_max bytes. tls is borrowed until
- * download_close, which reports the errors of the transfer. Return 0, -ELIBACC if libcurl is
+ * Start a download, which fails if the file exceeds size_max bytes. 0 stands for
+ * LIMIT_DOWNLOAD_BYTES, or HTTP_GET_UNSIZED_BYTES if the server states no length. tls is borrowed
+ * until download_close, which reports the errors of the transfer. Return 0, -ELIBACC if libcurl is
  * unavailable, or another negative errno.
  */
 int download_open(struct download **out, const char *url, uint64_t size_max,

@@ -1,0 +1,271 @@
+/*
+ * Runs requests on one easy handle of libcurl, and classifies their failures.
+ */
+#include "net/http/http_get.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/url.h"
+#include "net/http/curl_library.h"
+#include "net/http/curl_tls.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	REDIRECTS = 10,
+	CONNECT_MS = 30000,
+	SLOW_BYTES_PER_S = 1024,
+	SLOW_S = 30,
+	ADVANCE_BYTES = SLOW_BYTES_PER_S * SLOW_S,
+	BUFFER_BYTES = 256 << 10
+};
+
+struct http_get {
+	struct curl_transfer t;
+	struct curl_tls tls;
+	struct buf version; /* ETag or Last-Modified; empty if the server sent neither */
+	/* The current request: */
+	const struct http_get_request *request;
+	uint64_t size, size_max; /* both include the offset */
+	bool has_begun;
+	int error;
+	struct err err;
+};
+
+static size_t on_header(char *data, size_t size, size_t count, void *arg)
+{
+	struct http_get *g = arg;
+	struct span line = span_of(data, size * count), name;
+
+	if (g->size > 0)
+		return line.len; /* keep the version of the first part */
+	if (span_starts(line, SPAN_LITERAL("HTTP/")))
+		buf_reset(&g->version); /* a new response, after a redirect */
+	name = span_of(line.data, span_find(line, ':'));
+	/*
+	 * Prefer the ETag to the date, but not a weak ETag, which does not promise identical bytes.
+	 */
+	if (span_case_equal(name, SPAN_LITERAL("ETag")) ||
+	    (span_case_equal(name, SPAN_LITERAL("Last-Modified")) && g->version.size == 0)) {
+		struct span value = span_from(line, name.len + 1);
+
+		while (value.len > 0 && strchr("\r\n", value.data[value.len - 1]) != NULL)
+			value.len--;
+		value = span_trim(value);
+		if (span_starts(value, SPAN_LITERAL("W/")))
+			return line.len;
+		buf_reset(&g->version);
+		buf_add(&g->version, value);
+	}
+	return line.len;
+}
+
+/* libcurl treats every status below 400 as success, including partial content and choice lists. */
+static bool is_file_status(struct http_get *g)
+{
+	long status = 0;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	if (status == 200 || status == 203 ||
+	    (g->request->offset > 0 && (status == 206 || status == 416)))
+		return true;
+	g->error = err_set(&g->err, -EIO, "unexpected HTTP status %ld", status);
+	return false;
+}
+
+static bool has_room(struct http_get *g, uint64_t size)
+{
+	char limit[NUM_TEXT_BYTES];
+
+	if (g->size <= g->size_max && size <= g->size_max - g->size)
+		return true;
+	g->error = err_set(&g->err, -EFBIG, "larger than %s", num_size_text(g->size_max, limit));
+	return false;
+}
+
+/* Accept or refuse a response by its headers. A negative length is unknown. */
+static void begin_body(struct http_get *g, curl_off_t length)
+{
+	const struct http_get_request *q = g->request;
+
+	g->has_begun = true;
+	g->size_max = length < 0 ? q->unsized_max : q->size_max;
+	if (is_file_status(g) && has_room(g, length < 0 ? 0 : (uint64_t)length) && q->begin != NULL)
+		g->error = q->begin(q->context, length < 0 ? HTTP_GET_NO_LENGTH : (uint64_t)length,
+				    &g->err);
+}
+
+static size_t on_piece(char *data, size_t size, size_t count, void *arg)
+{
+	struct http_get *g = arg;
+	const struct span piece = span_of(data, size * count);
+	curl_off_t length = -1;
+
+	if (!g->has_begun) {
+		g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T,
+					     &length);
+		begin_body(g, length);
+	}
+	if (g->error == 0 && has_room(g, piece.len))
+		g->error = g->request->piece(g->request->context, piece, &g->err);
+	g->size += piece.len;
+	return g->error < 0 ? 0 : piece.len;
+}
+
+static CURLcode perform(struct http_get *g)
+{
+	struct curl_slist *headers = NULL;
+	CURLcode code = CURLE_OK;
+
+	if (g->size > 0 && g->request->needs_same_version) {
+		struct buf line = BUF_INIT(LIMIT_ERR_BYTES);
+
+		buf_add_str(&line, "If-Range: ");
+		buf_add(&line, buf_span(&g->version));
+		headers = g->t.curl->curl_slist_append(NULL, line.data);
+		buf_release(&line);
+	}
+	CURL_REQUIRE(&g->t, CURLOPT_URL, g->request->url);
+	CURL_REQUIRE(&g->t, CURLOPT_HTTPHEADER, headers);
+	CURL_REQUIRE(&g->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)g->size);
+	if (g->t.refusal != NULL)
+		g->error = err_hint(&g->err, err_set(&g->err, -ELIBACC, "%s", g->t.refusal),
+				    CURL_REFUSAL_HINT);
+	else
+		code = g->t.curl->curl_easy_perform(g->t.easy);
+	g->t.curl->curl_slist_free_all(headers);
+	return code;
+}
+
+static void set_options(struct http_get *g, const char *url)
+{
+	struct curl_transfer *t = &g->t;
+
+	if (url_scheme(url) == URL_HTTPS) /* this also limits redirects */
+		CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
+	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
+	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);
+	CURL_REQUIRE(t, CURLOPT_FAILONERROR, 1L);
+	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_LIMIT, (long)SLOW_BYTES_PER_S);
+	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_TIME, (long)SLOW_S);
+	CURL_REQUIRE(t, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
+	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
+	CURL_REQUIRE(t, CURLOPT_HEADERDATA, g);
+	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
+	CURL_REQUIRE(t, CURLOPT_WRITEDATA, g);
+}
+
+/* Return whether a retry might succeed. */
+static bool is_transient(const struct http_get *g, CURLcode code)
+{
+	static const CURLcode broken[] = {
+		CURLE_COULDNT_CONNECT, CURLE_PARTIAL_FILE, CURLE_OPERATION_TIMEDOUT,
+		CURLE_GOT_NOTHING,     CURLE_SEND_ERROR,   CURLE_RECV_ERROR,
+		CURLE_HTTP2,           CURLE_HTTP2_STREAM
+	};
+	long status = 0;
+
+	if (curl_tls_failure(&g->tls, code, "", NULL) == -EKEYREJECTED)
+		return false;
+	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
+		if (code == broken[i])
+			return true;
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	return code == CURLE_HTTP_RETURNED_ERROR &&
+	       (status == 408 || status == 429 || status == 500 || status == 502 || status == 503 ||
+		status == 504);
+}
+
+static void check_result(struct http_get *g, CURLcode code)
+{
+	const char *reason = curl_transfer_reason(&g->t, code);
+	int tls_error = curl_tls_failure(&g->tls, code, reason, &g->err);
+	long status = 0;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	if (tls_error < 0)
+		g->error = tls_error == -EKEYREJECTED ? -EACCES : -EIO;
+	else if (code == CURLE_RANGE_ERROR)
+		g->error = err_set(&g->err, -EAGAIN,
+				   "cannot resume the interrupted transfer: the file has "
+				   "changed, or the server does not support ranges");
+	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
+		g->error = err_set(&g->err, -EIO, "cannot follow a redirect to another protocol");
+	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
+		g->error = err_set(&g->err, -ENOENT, "no such file on the server");
+	else
+		g->error = err_set(&g->err, -EIO, "%s", reason);
+}
+
+static struct http_get_result classify(const struct http_get *g, CURLcode code, uint64_t elapsed_ms)
+{
+	const uint64_t received = g->size - g->request->offset;
+	curl_off_t after_s = 0;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_RETRY_AFTER, &after_s);
+	return (struct http_get_result){
+		.is_temporary = is_transient(g, code),
+		.is_unreachable = code == CURLE_COULDNT_RESOLVE_HOST ||
+				  code == CURLE_COULDNT_RESOLVE_PROXY ||
+				  curl_tls_failure(&g->tls, code, "", NULL) < 0,
+		.has_advanced = code != CURLE_OPERATION_TIMEDOUT && received >= ADVANCE_BYTES &&
+				received / SLOW_BYTES_PER_S >= elapsed_ms / 1000,
+		.has_version = g->version.size > 0,
+		.retry_after_ms = after_s > 0 ? num_min((uint64_t)after_s, UINT32_MAX) * 1000 : 0,
+	};
+}
+
+int http_get_run(struct http_get *g, const struct http_get_request *request,
+		 struct http_get_result *result, struct err *err)
+{
+	const uint64_t start_ms = clock_now_ms();
+	CURLcode code;
+
+	*result = (struct http_get_result){ .is_temporary = false };
+	g->request = request;
+	g->size = request->offset;
+	g->has_begun = false;
+	g->error = 0;
+	code = perform(g);
+	if (g->error == 0 && code != CURLE_OK) {
+		*result = classify(g, code, clock_now_ms() - start_ms);
+		check_result(g, code);
+	} else if (g->error == 0 && !g->has_begun) {
+		begin_body(g, 0);
+	}
+	return g->error < 0 ? err_copy(err, g->error, &g->err) : 0;
+}
+
+struct http_get *http_get_new(const char *url, const struct tls_options *files,
+			      struct tls_credentials *credentials, struct err *err)
+{
+	const struct curl_library *curl = curl_library_load(err);
+	struct http_get *g;
+
+	if (curl == NULL)
+		return NULL;
+	g = mem_zalloc(1, sizeof(*g));
+	buf_init(&g->version, LIMIT_ERR_BYTES / 2);
+	curl_transfer_open(&g->t, curl, url, NULL);
+	set_options(g, url);
+	g->tls.credentials = credentials;
+	curl_tls_apply(&g->tls, &g->t, files);
+	return g;
+}
+
+void http_get_free(struct http_get *g)
+{
+	if (g == NULL)
+		return;
+	g->t.curl->curl_easy_cleanup(g->t.easy);
+	curl_tls_release(&g->tls);
+	buf_release(&g->version);
+	mem_free(g);
+}
