@@ -305,7 +305,7 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 }
 
 static struct check_config check_config = {
-	.verify = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES },
+	.verify = { .alg = -1 },
 };
 
 static const struct opt check_options[] = {
@@ -349,7 +349,7 @@ static const struct opt check_options[] = {
 	  .argument = "URL",
 	  .offset = offsetof(struct verify_config, base),
 	  .help = "download the files from this base URL" },
-	MAX_SIZE(verify_config),
+	MAX_SIZE(verify_config, "1T, or 1G if its length is unknown"),
 	PART_SIZE(verify_config, "part size of S3 multipart checksums (default: try common sizes)"),
 	HASHING(verify_config),
 	TLS_OPTIONS(offsetof(struct verify_config, tls)),

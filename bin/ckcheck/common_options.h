@@ -125,13 +125,14 @@
 	  .max = INT64_MAX, \
 	  .offset = offsetof(struct config, part_size), \
 	  .help = (text) }
-#define MAX_SIZE(config) \
+/* --max-size. usual is a string literal that describes the default. */
+#define MAX_SIZE(config, usual) \
 	{ .name = "max-size", \
 	  .kind = OPT_SIZE, \
 	  .argument = "SIZE", \
 	  .min = 1, \
 	  .max = INT64_MAX, \
 	  .offset = offsetof(struct config, size_max), \
-	  .help = "maximum size of a downloaded file (default: 1T)" }
+	  .help = "maximum size of a download (default: " usual ")" }
 
 #endif

@@ -14,6 +14,7 @@
 #include "audit.h"
 #include "check.h"
 #include "diff.h"
+#include "fetch.h"
 #include "parity.h"
 #include "pipe.h"
 #include "protect.h"
@@ -27,9 +28,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&sum_verb,    &check_verb,  &diff_verb,  &test_verb,   &pipe_verb,
-	&update_verb, &audit_verb,  &scrub_verb, &status_verb, &protect_verb,
-	&parity_verb, &repair_verb, NULL,
+	&sum_verb,     &check_verb,  &fetch_verb,  &diff_verb,  &test_verb,
+	&pipe_verb,    &update_verb, &audit_verb,  &scrub_verb, &status_verb,
+	&protect_verb, &parity_verb, &repair_verb, NULL,
 };
 
 static const struct opt_group groups[] = {

@@ -67,7 +67,7 @@ static const struct opt sum_options[] = {
 	OUTPUT(sum_config, "write the manifest to FILE, replacing it atomically"),
 	CHDIR_OPTION(sum_config, directory),
 	MAC_OPTION(sum_config, hmac, "with -o, authenticate the manifest by appending an HMAC"),
-	MAX_SIZE(sum_config),
+	MAX_SIZE(sum_config, "1T"),
 	HASHING(sum_config),
 	TLS_OPTIONS(offsetof(struct sum_config, tls)),
 	{ .name = NULL },

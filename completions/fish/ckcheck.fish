@@ -5,7 +5,7 @@ function __ckcheck_types
 	set --local verb none
 	set --local operands
 	set -e words[1]
-	if contains -- "$words[1]" sum check diff test pipe update audit scrub status protect parity repair
+	if contains -- "$words[1]" sum check fetch diff test pipe update audit scrub status protect parity repair
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -22,6 +22,7 @@ function __ckcheck_types
 end
 complete -c ckcheck -n __fish_use_subcommand -a sum -d 'Print the checksums of files in sha256sum format.'
 complete -c ckcheck -n __fish_use_subcommand -a check -d 'Verify files against a checksum, a manifest or a recovery set.'
+complete -c ckcheck -n __fish_use_subcommand -a fetch -d 'Download or copy the files of a manifest, and verify them.'
 complete -c ckcheck -n __fish_use_subcommand -a diff -d 'Compare two directories by content, or two manifests.'
 complete -c ckcheck -n __fish_use_subcommand -a test -d 'Verify the embedded checksums of gzip, zlib, zip and PNG files.'
 complete -c ckcheck -n __fish_use_subcommand -a pipe -d 'Copy standard input to standard output only if its checksum matches.'
@@ -48,7 +49,7 @@ complete -c ckcheck -n '__ckcheck_types sum -ge 0' -s z -l zero -d 'end each rec
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -s o -l output -r -F -d 'write the manifest to FILE, replacing it atomically'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l hmac -r -F -d 'with -o, authenticate the manifest by appending an HMAC'
-complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l max-size -x -d 'maximum size of a downloaded file (default: 1T)'
+complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l max-size -x -d 'maximum size of a download (default: 1T)'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -s j -l jobs -x -d 'number of threads (default: one per processor)'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l json -d 'print one JSON object per line'
 complete -c ckcheck -n '__ckcheck_types sum -ge 0' -l from-disk -d 'bypass the page cache and read from the disk'
@@ -80,7 +81,7 @@ complete -c ckcheck -n '__ckcheck_types check -ge 0' -s z -l zero -d 'end each r
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l hmac -r -F -d 'require the manifest to have a valid HMAC for this key'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l base -x -d 'download the files from this base URL'
-complete -c ckcheck -n '__ckcheck_types check -ge 0' -l max-size -x -d 'maximum size of a downloaded file (default: 1T)'
+complete -c ckcheck -n '__ckcheck_types check -ge 0' -l max-size -x -d 'maximum size of a download (default: 1T, or 1G if its length is unknown)'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l part-size -x -d 'part size of S3 multipart checksums (default: try common sizes)'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -s j -l jobs -x -d 'number of threads (default: one per processor)'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l json -d 'print one JSON object per line'
@@ -94,6 +95,25 @@ complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-key -r -F -d 'privat
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l version -d 'show the version'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --directory -C --hmac --only --jobs -j --max-size --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l hmac -r -F -d 'require the manifest to have a valid HMAC for this key'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l only -r -F -d 'verify only the listed files at or below PATH'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l basename -d 'ignore the directory part of each name'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l repair -d 'replace files that differ, and save their old versions'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s q -l quiet -d 'list only repairs and failures'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s z -l zero -d 'end each record with NUL and do not escape names'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l json -d 'print one JSON object per line'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l progress -d 'show progress on standard error'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l no-progress -d 'do not show progress'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s j -l jobs -x -d 'number of files to transfer at once (default: 4)'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l max-size -x -d 'maximum size of a download (default: 1G if its length is unknown)'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-cert -r -F -d 'certificate to present to TLS peers'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-key -r -F -d 'private key for --tls-cert'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l help -d 'show this help'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l version -d 'show the version'
 complete -c ckcheck -n '__ckcheck_types diff -ge 0 "*" --hmac' -F
 complete -c ckcheck -n '__ckcheck_types diff -ge 0' -s s -l status -d 'print no verdicts; only set the exit status'
 complete -c ckcheck -n '__ckcheck_types diff -ge 0' -s z -l zero -d 'end each record with NUL and do not escape names'

@@ -352,10 +352,10 @@ static struct span locate_in_release(struct verifier *c, struct span name)
 	return buf_error(&c->names) == 0 ? buf_span(&c->names) : name;
 }
 
-/* Guess other algorithms only if nothing indicates that of the entry. */
-static uint32_t guess_algs(const struct verifier *c, const struct manifest_entry *entry)
+uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
+			   const struct manifest_entry *entry)
 {
-	if (c->config->alg >= 0 || (entry->algs & c->reader.algs_hint) != 0 ||
+	if (config->alg >= 0 || (entry->algs & reader->algs_hint) != 0 ||
 	    entry->encoding == MANIFEST_INTEGRITY || entry->part_count > 0)
 		return 0;
 	return manifest_guess_algs(entry->style, entry->digest_size);
@@ -436,7 +436,7 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	job->tls = &c->tls;
 	mem_free(url);
 	verify_expect(job, entry, c->config->part_size);
-	job->algs_guess = guess_algs(c, entry);
+	job->algs_guess = verify_guess_algs(c->config, &c->reader, entry);
 	prefer_matched_algs(c, job);
 	hash_pool_submit(c->hash_pool);
 }

@@ -41,7 +41,7 @@ struct verify_config {
 	int follows_links; /* for walks */
 	const char *hmac; /* path of the HMAC key file, or NULL */
 	const char *base; /* base URL of the files; NULL: they are local */
-	uint64_t size_max; /* maximum size of a download, in bytes */
+	uint64_t size_max; /* maximum size of a download, in bytes; 0: the default */
 	uint64_t part_size; /* of S3 multipart digests, in bytes; 0: search for it */
 	struct tls_options tls; /* for downloads */
 };
@@ -73,6 +73,10 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  */
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
+
+/* Return the algorithms to try last for an entry. There are none if anything indicates its own. */
+uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
+			   const struct manifest_entry *entry);
 
 /* Make a job verify an entry. `part_size` is as in struct verify_config. */
 void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size);

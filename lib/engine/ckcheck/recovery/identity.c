@@ -14,6 +14,11 @@ enum {
 			     1 << DIGEST_BLAKE2B | 1 << DIGEST_BLAKE3 | DIGEST_SHA3_ALGS
 };
 
+bool identity_algs_are_cryptographic(uint32_t algs)
+{
+	return algs != 0 && (algs & ~(uint32_t)CRYPTOGRAPHIC_ALGS) == 0;
+}
+
 bool identity_is_cryptographic(const struct manifest_edit *l, const struct manifest_edit_line *line)
 {
 	size_t index = line->first;
@@ -21,7 +26,7 @@ bool identity_is_cryptographic(const struct manifest_edit *l, const struct manif
 	do {
 		const uint32_t algs = l->items[index].algs | l->items[index].algs_fallback;
 
-		if (algs != 0 && (algs & ~(uint32_t)CRYPTOGRAPHIC_ALGS) == 0)
+		if (identity_algs_are_cryptographic(algs))
 			return true;
 		index = l->items[index].next;
 	} while (index != 0);

@@ -8,6 +8,9 @@
 
 #include "engine/ckcheck/manifest/manifest_edit.h"
 
+/* Return whether a mask (1 << id) is not empty and has only cryptographic hashes. MD5 counts. */
+bool identity_algs_are_cryptographic(uint32_t algs);
+
 /* Return whether one of the lines of this line's file can match only by a cryptographic hash. */
 bool identity_is_cryptographic(const struct manifest_edit *l,
 			       const struct manifest_edit_line *line);

@@ -3,6 +3,7 @@
  */
 #include "engine/ckcheck/scan/download_setup.h"
 
+#include "base/mem.h"
 #include "base/redact.h"
 #include "base/url.h"
 #include "client/open/config_search.h"
@@ -18,8 +19,11 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 	if (path == NULL || !download_is_url(path))
 		return EXIT_YES;
 	if (url_scheme(path) != URL_HTTPS && tls_options_is_specified(given)) {
+		char *label = download_label(path);
+
 		log_error("%s: TLS options require an https:// URL",
-			  redact_address(span_str(path)).text);
+			  redact_address(span_str(label)).text);
+		mem_free(label);
 		return EXIT_USAGE;
 	}
 	if (url_scheme(path) != URL_HTTPS || tls->credentials != NULL)

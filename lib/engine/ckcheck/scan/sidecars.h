@@ -38,6 +38,9 @@ struct sidecars {
 #define SIDECAR_PENDING ".new" /* likewise */
 #define SIDECAR_LOG ".log"
 
+/* The directory in which fetch --repair saves old versions. Every walk skips it. */
+#define SIDECAR_REPLACED ".holdfast-replaced"
+
 /* The names of the backup copies in the recovery directory. */
 #define RECOVERY_MANIFEST_COPY "manifest"
 #define RECOVERY_STATE_COPY "state"

@@ -218,7 +218,8 @@ static bool visit(struct walker *w, const char *name)
 	struct stat st = { .st_mode = 0 };
 	int r;
 
-	if ((w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) ||
+	if (strcmp(name, SIDECAR_REPLACED) == 0 ||
+	    (w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) ||
 	    matches_any(w->config->limits, path, name[-1] == DT_DIR)) {
 		; /* skipped without a stat call, which may fail or block on a mount point */
 	} else if (w->config->needs_names_only && name[-1] == DT_REG) {

@@ -1,0 +1,61 @@
+/*
+ * The options of the fetch verb. The work is done in lib/engine/ckcheck/fetch.
+ */
+#include "fetch.h"
+
+#include "engine/ckcheck/fetch/fetch.h"
+#include "common_options.h"
+
+#include "base/banned.h"
+
+static enum exit_code run(const void *config, struct opt_operands operands, struct out *out)
+{
+	return fetch_run(config, operands, out);
+}
+
+static struct fetch_config fetch_config = { .check = { .alg = -1, .jobs = 4 } };
+
+static const struct opt fetch_options[] = {
+	VERIFYING,
+	ONLY(NULL),
+	FLAG(verify_config, is_basename, 1, "basename", 0,
+	     "ignore the directory part of each name"),
+	FLAG(fetch_config, is_repairing, 1, "repair", 0,
+	     "replace files that differ, and save their old versions"),
+	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "list only repairs and failures"),
+	ZERO(verify_config, "end each record with NUL and do not escape names"),
+	JSON(verify_config),
+	PROGRESS(verify_config),
+	{ .name = "jobs",
+	  .letter = 'j',
+	  .kind = OPT_NUMBER,
+	  .argument = "N",
+	  .min = 1,
+	  .max = LIMIT_JOBS,
+	  .offset = offsetof(struct verify_config, jobs),
+	  .help = "number of files to transfer at once (default: 4)" },
+	MAX_SIZE(verify_config, "1G if its length is unknown"),
+	TLS_OPTIONS(offsetof(struct verify_config, tls)),
+	{ .name = NULL },
+};
+
+static const struct opt_group option_groups[] = {
+	{ .title = "Files", .first = "directory" },
+	{ .title = "Output", .first = "quiet" },
+	{ .title = "Transfers", .first = "jobs" },
+	{ .title = NULL },
+};
+
+const struct opt_verb fetch_verb = {
+	.name = "fetch",
+	.summary = "Download or copy the files of a manifest, and verify them.",
+	.page = "ckcheck-fetch",
+	.operands = "MANIFEST SOURCE...",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 2,
+	.operands_max = SIZE_MAX,
+	.options = fetch_options,
+	.groups = option_groups,
+	.config = &fetch_config,
+	.run = run,
+};

@@ -1,0 +1,245 @@
+/*
+ * Creates, locks and renames the temporary files of fetch.
+ */
+#include "engine/ckcheck/fetch/draft.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "base/path.h"
+#include "codec/hash/sha256.h"
+#include "codec/hex.h"
+#include "engine/ckcheck/repair/restore.h"
+#include "os/fd.h"
+#include "os/file_lock.h"
+#include "os/log.h"
+#include "os/permissions.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	SMALL_BYTES = 256 << 10,
+	WRITEBACK_BYTES = 8 << 20,
+	NAME_HASH_BYTES = 16
+};
+
+static int explain(struct err *err, int r)
+{
+	return r < 0 ? subtree_explain(err, r) : 0;
+}
+
+/* A resumable file has a name that depends only on the target and the user. */
+static void name_partial(struct fetch_draft *d, bool is_resumable)
+{
+	struct sha256 hash = sha256_start(sha256_kernel());
+	const uid_t user = geteuid();
+	uint8_t sum[SHA256_BYTES];
+	char digits[2 * NAME_HASH_BYTES + 1] = "";
+
+	sha256_add(&hash, span_of(&user, sizeof(user)));
+	sha256_add(&hash, span_str(path_name(d->name)));
+	sha256_end(&hash, sum);
+	if (!is_resumable)
+		random_fill(sum, sizeof(sum));
+	hex_encode(span_of(sum, NAME_HASH_BYTES), digits);
+	(void)snprintf(d->partial, sizeof(d->partial), ".holdfast-%s.tmp",
+		       digits); /* always fits */
+	d->is_resumable = is_resumable;
+}
+
+static bool is_own(const struct stat *st)
+{
+	return S_ISREG(st->st_mode) && st->st_uid == geteuid() && st->st_nlink == 1;
+}
+
+/* Lock an existing partial file. Return -ENOENT if there is none, or -EPERM if it is foreign. */
+static int adopt_partial(struct fetch_draft *d)
+{
+	struct stat st;
+	int fd;
+
+	if (fstatat(d->dir_fd, d->partial, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -errno;
+	if (!is_own(&st))
+		return -EPERM;
+	fd = file_lock_at(d->dir_fd, d->partial, O_RDWR | O_NONBLOCK);
+	if (fd == -EBUSY) {
+		log_warning("%s: waiting for another process that is fetching it", d->name);
+		fd = file_lock_at(d->dir_fd, d->partial, O_RDWR);
+	}
+	if (fd < 0)
+		return fd;
+	if (fd_stat(fd, &st) < 0 || !is_own(&st)) {
+		(void)fd_close(fd); /* nothing was written */
+		return -EPERM;
+	}
+	d->size = (uint64_t)st.st_size;
+	return fd;
+}
+
+static int create_partial(struct fetch_draft *d)
+{
+	int fd;
+
+	name_partial(d, true);
+	do {
+		fd = file_lock_at(d->dir_fd, d->partial, O_RDWR | O_CREAT | O_EXCL);
+		if (fd != -EEXIST)
+			return fd;
+		fd = adopt_partial(d);
+	} while (fd == -ENOENT);
+	if (fd >= 0)
+		return fd;
+	name_partial(d, false);
+	return file_lock_at(d->dir_fd, d->partial, O_RDWR | O_CREAT | O_EXCL);
+}
+
+int draft_check_target(const struct fetch_draft *d, struct err *err)
+{
+	struct stat now;
+
+	if (fstatat(d->dir_fd, path_name(d->name), &now, AT_SYMLINK_NOFOLLOW) < 0)
+		memset(&now, 0, sizeof(now));
+	return restore_has_changed(&d->old, &now)
+		       ? err_set(err, -EEXIST, "another process has changed it")
+		       : 0;
+}
+
+int draft_open(struct fetch_draft *d, const struct fetch_place *place, const char *name,
+	       const struct stat *old, struct err *err)
+{
+	*d = (struct fetch_draft){
+		.place = place, .name = name, .fd = -1, .dir_fd = place_open_parent(place, name)
+	};
+	if (old != NULL)
+		d->old = *old;
+	if (d->dir_fd < 0)
+		return d->dir_fd == -ENOENT ? 0 : explain(err, d->dir_fd);
+	name_partial(d, true);
+	d->fd = adopt_partial(d);
+	if (d->fd < 0)
+		d->partial[0] = '\0';
+	return draft_check_target(d, err);
+}
+
+static int check_space(const struct fetch_draft *d, uint64_t length, uint64_t freed,
+		       struct err *err)
+{
+	char text[NUM_TEXT_BYTES];
+	struct statvfs fs;
+
+	if (length == UINT64_MAX || fstatvfs(d->dir_fd, &fs) < 0 || fs.f_blocks == 0 ||
+	    length <= (uint64_t)fs.f_bavail * fs.f_frsize + freed)
+		return 0;
+	return err_set(err, -EFBIG, "its length of %s exceeds the free space",
+		       num_format_size(length, text));
+}
+
+int draft_begin(struct fetch_draft *d, uint64_t offset, uint64_t length,
+		const struct fetch_place *model, struct err *err)
+{
+	if (d->dir_fd < 0)
+		d->dir_fd = place_make_parent(d->place, d->name, model, 0777);
+	if (d->dir_fd < 0)
+		return explain(err, d->dir_fd);
+	if (check_space(d, length, d->size - offset, err) < 0)
+		return -EFBIG;
+	/* An anonymous file gets its name by way of /proc. */
+	if (d->fd < 0 && length <= SMALL_BYTES && d->old.st_nlink == 0 &&
+	    faccessat(d->dir_fd, "/proc/self/fd", X_OK, 0) == 0) {
+		d->fd = fd_open_at(d->dir_fd, ".", O_TMPFILE | O_RDWR, 0600);
+		if (d->fd >= 0)
+			return 0;
+	}
+	if (d->fd < 0)
+		d->fd = create_partial(d);
+	if (d->fd < 0)
+		return explain(err, d->fd);
+	if (ftruncate(d->fd, (off_t)offset) < 0)
+		return err_set_errno(err, -errno);
+	d->size = offset;
+	return draft_check_target(d, err);
+}
+
+int draft_append(struct fetch_draft *d, struct span bytes, struct err *err)
+{
+	const uint64_t before = d->size;
+	const int r = fd_write_at(d->fd, bytes, before);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	d->size += bytes.len;
+	/* Let the disk work during the transfer. The final sync reports any error. */
+	if (before / WRITEBACK_BYTES != d->size / WRITEBACK_BYTES)
+		(void)sync_file_range(d->fd, 0, (off_t)(d->size - d->size % WRITEBACK_BYTES),
+				      SYNC_FILE_RANGE_WRITE);
+	return 0;
+}
+
+void draft_discard(struct fetch_draft *d)
+{
+	if (d->fd >= 0 && d->partial[0] != '\0')
+		(void)unlinkat(d->dir_fd, d->partial, 0); /* a leftover is never trusted */
+	(void)fd_close(d->fd); /* the data is synced or unwanted */
+	d->fd = -1;
+	d->size = 0;
+	d->partial[0] = '\0';
+}
+
+int draft_set_permissions(const struct fetch_draft *d, struct err *err)
+{
+	if (d->old.st_nlink > 0)
+		return permissions_inherit(d->fd, d->dir_fd, path_name(d->name), &d->old, true,
+					   err);
+	/* File systems without modes, such as FAT, refuse the call. */
+	if (fchmod(d->fd, d->mode) < 0 && errno != EPERM && errno != ENOTSUP && errno != ENOSYS)
+		return err_set_errno(err, -errno);
+	return 0;
+}
+
+static int rename_partial(const struct fetch_draft *d)
+{
+	const char *name = path_name(d->name);
+
+	if (d->old.st_nlink == 0) {
+		if (renameat2(d->dir_fd, d->partial, d->dir_fd, name, RENAME_NOREPLACE) == 0)
+			return 0;
+		if (errno != EINVAL && errno != ENOSYS) /* NFS lacks the flag */
+			return -errno;
+	}
+	return renameat(d->dir_fd, d->partial, d->dir_fd, name) < 0 ? -errno : 0;
+}
+
+int draft_commit(struct fetch_draft *d, struct err *err)
+{
+	int r = explain(err, fd_sync(d->fd));
+
+	if (r == 0)
+		r = draft_check_target(d, err);
+	if (r == 0)
+		r = draft_set_permissions(d, err);
+	if (r == 0)
+		r = explain(err, rename_partial(d));
+	if (r < 0) {
+		draft_discard(d); /* after a failed sync, the cache may differ from the disk */
+		return r;
+	}
+	d->partial[0] = '\0';
+	r = fd_sync(d->fd); /* for the permissions */
+	return explain(err, r < 0 ? r : fd_sync(d->dir_fd));
+}
+
+void draft_release(struct fetch_draft *d)
+{
+	if (d->size == 0 || !d->is_resumable)
+		draft_discard(d);
+	(void)fd_close(d->fd); /* the data is synced, or will be verified again */
+	(void)fd_close(d->dir_fd); /* read-only descriptor */
+	d->fd = d->dir_fd = -1;
+}

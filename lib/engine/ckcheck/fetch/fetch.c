@@ -1,0 +1,348 @@
+/*
+ * Runs three passes over the plan, each on several threads:
+ *
+ * 1. Fetch the absent files.
+ * 2. Verify the others, and repair them if that was requested.
+ * 3. Confirm that no file has changed since its verification.
+ */
+#include "engine/ckcheck/fetch/fetch.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/redact.h"
+#include "base/url.h"
+#include "engine/ckcheck/fetch/commit_queue.h"
+#include "engine/ckcheck/fetch/replace.h"
+#include "engine/ckcheck/fetch/rules.h"
+#include "engine/ckcheck/fetch/sources.h"
+#include "engine/ckcheck/scan/download_setup.h"
+#include "engine/ckcheck/scan/failure_sample.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/thread.h"
+
+#include "base/banned.h"
+
+struct worker;
+
+typedef void pass_fn(struct worker *w, struct plan_file *file);
+
+struct fetch {
+	const struct fetch_config *config;
+	struct download_tls tls;
+	struct plan plan;
+	struct fetch_place place;
+	struct sources sources;
+	struct progress progress;
+	char *saved; /* the directory for old versions */
+	/* The current pass: */
+	pass_fn *pass;
+	atomic_size_t next; /* index of the first file that no worker has taken */
+	struct commit_queue *queue;
+};
+
+struct worker {
+	struct fetch *fetch;
+	pthread_t thread;
+	struct sources_reader *reader;
+	struct hasher *hasher;
+};
+
+static void set_intact(struct plan_file *file, enum plan_state state, int fd)
+{
+	struct stat st;
+
+	file->state = state;
+	file->fingerprint = fd_stat(fd, &st) == 0 ? rules_fingerprint(&st) : 0;
+}
+
+static void finish_new_file(struct plan_file *file, const struct fetch_draft *draft, int error,
+			    const struct err *err)
+{
+	if (error == 0)
+		set_intact(file, PLAN_FETCHED, draft->fd);
+	if (error == 0 || error == -EEXIST)
+		return; /* the second pass judges a file that has appeared */
+	file->state = PLAN_MISSING;
+	if (error != -ENODATA)
+		log_error_cause(err, "cannot write %s", file->name);
+}
+
+static void fetch_if_absent(struct worker *w, struct plan_file *file)
+{
+	struct fetch *f = w->fetch;
+	struct fetch_draft draft;
+	struct stat st;
+	struct err err;
+	bool is_anonymous;
+	int r;
+
+	if (place_lstat(&f->place, file->name, &st) != -ENOENT)
+		return;
+	r = draft_open(&draft, &f->place, file->name, NULL, &err);
+	if (r == 0)
+		r = sources_fill(w->reader, file, &draft, &err);
+	is_anonymous = draft.partial[0] == '\0';
+	if (r == 0)
+		r = is_anonymous ? draft_set_permissions(&draft, &err) : draft_commit(&draft, &err);
+	if (r == 0 && is_anonymous)
+		commit_queue_add(f->queue, file, &draft);
+	else
+		finish_new_file(file, &draft, r, &err);
+	draft_release(&draft);
+	f->progress.files++;
+}
+
+/* Return whether the file that now has the name matches the manifest, and note its fingerprint. */
+static bool verify_again(struct worker *w, struct plan_file *file)
+{
+	struct stat st;
+	const int fd = place_open_regular(&w->fetch->place, file->name, &st);
+	const bool is_intact = fd >= 0 && plan_verify(file, w->hasher, fd, NULL) == 0;
+
+	if (is_intact)
+		file->fingerprint = rules_fingerprint(&st);
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_intact;
+}
+
+static void repair_file(struct worker *w, struct plan_file *file, int old_fd,
+			const struct stat *old)
+{
+	struct fetch *f = w->fetch;
+	struct fetch_draft draft = { .fd = -1, .dir_fd = -1 };
+	struct err err;
+	int r = replace_check(&f->place, file->name, old, &err);
+
+	if (r == 0)
+		r = draft_open(&draft, &f->place, file->name, old, &err);
+	if (r == 0)
+		r = sources_fill(w->reader, file, &draft, &err);
+	if (r == 0)
+		r = replace_commit(&draft, old_fd, f->saved, &err);
+	if (r == 0)
+		set_intact(file, PLAN_REPAIRED, draft.fd);
+	else if ((r == -EEXIST || r == -EBUSY) && verify_again(w, file))
+		file->state = PLAN_OK; /* another run has repaired it */
+	else
+		log_error_cause(&err, "cannot repair %s", file->name);
+	draft_release(&draft);
+}
+
+static void verify_if_pending(struct worker *w, struct plan_file *file)
+{
+	struct fetch *f = w->fetch;
+	struct stat st;
+	struct err err;
+	int fd, r;
+
+	if (file->state != PLAN_PENDING)
+		return;
+	fd = place_open_regular(&f->place, file->name, &st);
+	if (fd >= 0)
+		progress_expect(&f->progress, (uint64_t)st.st_size);
+	r = fd < 0 ? subtree_explain(&err, fd) : plan_verify(file, w->hasher, fd, &err);
+	if (r == 0) {
+		file->state = PLAN_OK;
+		file->fingerprint = rules_fingerprint(&st);
+	} else if (fd >= 0 && r == -EILSEQ) {
+		file->state = PLAN_FAILED;
+		if (f->config->is_repairing)
+			repair_file(w, file, fd, &st);
+	} else {
+		file->state = r == -ENOENT ? PLAN_MISSING : PLAN_UNREADABLE;
+		log_error_cause(&err, "%s", file->name);
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	f->progress.files++;
+}
+
+/* A new hard link or mode also changes the fingerprint, so the contents decide. */
+static void confirm_if_intact(struct worker *w, struct plan_file *file)
+{
+	struct stat st;
+
+	if (file->state >= PLAN_MISSING)
+		return;
+	if (place_lstat(&w->fetch->place, file->name, &st) == 0 &&
+	    (rules_fingerprint(&st) == file->fingerprint || verify_again(w, file)))
+		return;
+	file->state = PLAN_FAILED;
+	log_error("%s: changed after it was verified", file->name);
+}
+
+static void *run_worker(void *arg)
+{
+	struct worker *w = arg;
+	struct fetch *f = w->fetch;
+
+	for (size_t i = f->next++; i < f->plan.count; i = f->next++)
+		f->pass(w, &f->plan.files[i]);
+	commit_queue_leave(f->queue);
+	return NULL;
+}
+
+/* Return 0, or a negative errno if not even one thread can be started. */
+static int run_pass(struct fetch *f, pass_fn *pass, struct worker *workers, size_t count)
+{
+	size_t started = 0;
+	int r = 0;
+
+	f->pass = pass;
+	f->next = 0;
+	f->queue = commit_queue_new(count, finish_new_file);
+	for (size_t i = 0; i < count; i++) {
+		r = thread_start(&workers[started].thread, NULL, run_worker, &workers[started]);
+		if (r == 0)
+			started++;
+		else
+			commit_queue_leave(f->queue);
+	}
+	commit_queue_run(f->queue);
+	for (size_t i = 0; i < started; i++)
+		(void)pthread_join(workers[i].thread, NULL); /* cannot fail for a valid thread */
+	commit_queue_free(f->queue);
+	return started > 0 ? 0 : r;
+}
+
+static enum exit_code run_passes(struct fetch *f)
+{
+	pass_fn *const passes[] = { fetch_if_absent, verify_if_pending, confirm_if_intact };
+	const size_t count = (size_t)num_min(f->config->check.jobs, f->plan.count);
+	struct worker *workers = mem_zalloc(count, sizeof(workers[0]));
+	atomic_int idle = 0;
+	const struct hasher_config hashing = { .progress = &f->progress, .idle = &idle };
+	struct err err;
+	int r = 0;
+
+	for (size_t i = 0; i < count; i++)
+		workers[i] = (struct worker){ .fetch = f,
+					      .reader = sources_reader_new(&f->sources),
+					      .hasher = hasher_new(&hashing) };
+	progress_start(&f->progress, (enum progress_mode)f->config->check.progress);
+	for (size_t i = 0; i < sizeof(passes) / sizeof(passes[0]) && r == 0; i++)
+		r = run_pass(f, passes[i], workers, count);
+	progress_end(&f->progress);
+	for (size_t i = 0; i < count; i++) {
+		sources_reader_free(workers[i].reader);
+		hasher_free(workers[i].hasher);
+	}
+	mem_free(workers);
+	if (r == 0)
+		return EXIT_YES;
+	(void)err_set_errno(&err, r);
+	log_error_cause(&err, "cannot start a thread");
+	return EXIT_IO;
+}
+
+static enum exit_code report(const struct fetch *f, struct out *out)
+{
+	static const char *const verdicts[] = {
+		[PLAN_OK] = "OK",
+		[PLAN_FETCHED] = "FETCHED",
+		[PLAN_REPAIRED] = "REPAIRED",
+		[PLAN_MISSING] = "MISSING",
+		[PLAN_FAILED] = "FAILED",
+		[PLAN_UNREADABLE] = "UNREADABLE",
+	};
+	struct failure_sample bad = { .count = 0 };
+	const char *hint = "";
+
+	for (size_t i = 0; i < f->plan.count; i++) {
+		const struct plan_file *file = &f->plan.files[i];
+
+		if (!f->config->check.is_quiet || file->state >= PLAN_REPAIRED)
+			verify_write_row(&f->config->check, out, verdicts[file->state], file->name,
+					 NULL);
+		if (file->state >= PLAN_MISSING)
+			failure_sample_add(&bad, file->name);
+		if (file->state == PLAN_FAILED && !f->config->is_repairing)
+			hint = "a FAILED file may be an edit; --repair replaces it, and "
+			       "saves the old version";
+		else if (file->state == PLAN_MISSING && hint[0] == '\0')
+			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";
+	}
+	if (bad.count == 0)
+		return EXIT_YES;
+	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
+	log_error_hint(LOG_TEXT("%zu of %zu files are not OK%s", (size_t)bad.count, f->plan.count,
+				failure_sample_text(&bad)),
+		       "%s", hint);
+	return EXIT_NO;
+}
+
+/* Validate the URLs, and load the TLS settings, which need only one of them to be https. */
+static enum exit_code prepare_urls(struct fetch *f, struct opt_operands operands)
+{
+	const char *chosen = NULL;
+
+	for (size_t i = 0; i < operands.count; i++) {
+		const char *text = operands.items[i], *why;
+		struct url url;
+
+		if (url_scheme(text) == URL_NO_SCHEME)
+			continue;
+		why = download_is_url(text) ? url_parse(span_str(text), &url)
+					    : "only http:// and https:// URLs are supported";
+		if (why != NULL) {
+			const struct redacted shown = redact_address(span_str(text));
+
+			log_error("cannot use %.*s: %s", (int)strcspn(shown.text, "?"), shown.text,
+				  why);
+			return EXIT_USAGE;
+		}
+		if (chosen == NULL || url_scheme(text) == URL_HTTPS)
+			chosen = text;
+	}
+	return download_setup(&f->tls, f->config->check.tls, chosen);
+}
+
+static enum exit_code open_directory(struct fetch *f)
+{
+	const char *path = f->config->check.directory != NULL ? f->config->check.directory : ".";
+	const int r = place_open(&f->place, path);
+	struct err err;
+
+	if (r >= 0)
+		return EXIT_YES;
+	if (subtree_explain(&err, r) == -ENOENT)
+		(void)err_hint(&err, r, "check that the disk is mounted, or create the directory");
+	log_error_cause(&err, "cannot use the directory %s", path);
+	return exit_from_errno(r);
+}
+
+enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands operands,
+			 struct out *out)
+{
+	struct fetch f = { .config = config, .saved = replace_directory_name() };
+	const mode_t mask = umask(0);
+	enum exit_code code;
+
+	umask(mask);
+	f.sources = (struct sources){ .tls = &f.tls,
+				      .progress = &f.progress,
+				      .size_max = config->check.size_max,
+				      .umask = mask };
+	code = prepare_urls(&f, operands);
+	if (code == EXIT_YES)
+		code = open_directory(&f);
+	if (code == EXIT_YES)
+		code = plan_load(&f.plan, &config->check, operands.items[0], &f.tls);
+	if (code == EXIT_YES) {
+		operands.items++;
+		operands.count--;
+		sources_open(&f.sources, operands);
+		code = run_passes(&f);
+	}
+	if (code == EXIT_YES)
+		code = report(&f, out);
+	sources_release(&f.sources);
+	plan_release(&f.plan);
+	place_release(&f.place);
+	download_tls_release(&f.tls);
+	mem_free(f.saved);
+	return code;
+}

@@ -1,0 +1,22 @@
+/*
+ * Makes the files of a manifest intact in a directory, from mirrors or other copies.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_FETCH_H
+#define ENGINE_CKCHECK_FETCH_FETCH_H
+
+#include "engine/ckcheck/manifest/verify.h"
+
+struct fetch_config {
+	struct verify_config check; /* must be first: the shared options use its offsets */
+	int is_repairing;
+};
+
+/*
+ * Fetch the files of the manifest operands[0] from the other operands, on check.jobs threads (at
+ * least 1), and write a verdict for each. Return EXIT_YES if all were verified, EXIT_NO if some
+ * were not, or another status if the work could not start. Errors are logged.
+ */
+enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands operands,
+			 struct out *out);
+
+#endif

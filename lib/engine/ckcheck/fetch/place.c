@@ -1,0 +1,105 @@
+/*
+ * Resolves names in a subtree that has a single root.
+ */
+#include "engine/ckcheck/fetch/place.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/permissions.h"
+
+#include "base/banned.h"
+
+int place_open(struct fetch_place *p, const char *path)
+{
+	p->path = path;
+	subtree_init(&p->tree, SUBTREE_NO_LINKS);
+	return path[0] == '\0' ? -ENOENT : subtree_add(&p->tree, path, &subtree_named);
+}
+
+void place_release(struct fetch_place *p)
+{
+	subtree_release(&p->tree);
+}
+
+char *place_path(const struct fetch_place *p, const char *name)
+{
+	return path_join(span_str(p->path), span_str(name));
+}
+
+int place_lstat(const struct fetch_place *p, const char *name, struct stat *st)
+{
+	char *path = place_path(p, name);
+	const int r = subtree_lstat(&p->tree, path, st);
+
+	mem_free(path);
+	return r;
+}
+
+int place_open_regular(const struct fetch_place *p, const char *name, struct stat *st)
+{
+	char *path = place_path(p, name);
+	const int fd = subtree_open_regular(&p->tree, path, st);
+
+	mem_free(path);
+	return fd;
+}
+
+int place_open_parent(const struct fetch_place *p, const char *name)
+{
+	char *path = place_path(p, name);
+	const int path_fd = subtree_open_parent(&p->tree, path);
+	const int fd = path_fd < 0 ? path_fd : fd_open_at(path_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+
+	(void)fd_close(path_fd); /* O_PATH descriptor */
+	mem_free(path);
+	return fd;
+}
+
+/* Return the plain permissions of a directory, or none if they cannot be read. */
+static mode_t directory_mode(const struct fetch_place *p, const char *name)
+{
+	char *path = place_path(p, name);
+	const int fd = subtree_open(&p->tree, path, O_RDONLY | O_DIRECTORY);
+	struct stat st;
+	mode_t mode = 0;
+
+	if (fd >= 0 && fd_stat(fd, &st) == 0)
+		mode = permissions_plain_mode(fd, st.st_mode) & 0777;
+	(void)fd_close(fd); /* read-only descriptor */
+	mem_free(path);
+	return mode;
+}
+
+static int make_directory(const struct fetch_place *p, const char *name, mode_t mode)
+{
+	const int fd = place_open_parent(p, name);
+	int r = fd;
+
+	if (fd >= 0)
+		r = mkdirat(fd, path_name(name), mode | S_IRWXU) < 0 ? -errno : fd_sync(fd);
+	(void)fd_close(fd); /* read-only descriptor */
+	return r == -EEXIST ? 0 : r;
+}
+
+int place_make_parent(const struct fetch_place *p, const char *name,
+		      const struct fetch_place *model, mode_t mode)
+{
+	const int fd = place_open_parent(p, name);
+	char *prefix;
+	int r = 0;
+
+	if (fd != -ENOENT)
+		return fd;
+	prefix = mem_copy(name, strlen(name));
+	for (char *end = strchr(prefix, '/'); end != NULL && r == 0; end = strchr(end + 1, '/')) {
+		*end = '\0';
+		r = make_directory(p, prefix, model != NULL ? directory_mode(model, prefix) : mode);
+		*end = '/';
+	}
+	mem_free(prefix);
+	return r < 0 ? r : place_open_parent(p, name);
+}

@@ -1,0 +1,39 @@
+/*
+ * A directory that fetch reads or fills. Names are relative to it, and no link in it is followed.
+ *
+ * The functions are thread-safe, and return a descriptor or 0, or an error of scan/subtree.h.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_PLACE_H
+#define ENGINE_CKCHECK_FETCH_PLACE_H
+
+#include <sys/stat.h>
+
+#include "engine/ckcheck/scan/subtree.h"
+
+struct fetch_place {
+	const char *path; /* borrowed */
+	struct subtree tree;
+};
+
+/* Open an existing directory. Call place_release even after a failure. */
+int place_open(struct fetch_place *p, const char *path) __attribute__((warn_unused_result));
+void place_release(struct fetch_place *p);
+
+/* Return the path of `name` in p->tree. The caller frees it. */
+char *place_path(const struct fetch_place *p, const char *name);
+
+/* Like subtree_lstat and subtree_open_regular. */
+int place_lstat(const struct fetch_place *p, const char *name, struct stat *st);
+int place_open_regular(const struct fetch_place *p, const char *name, struct stat *st);
+
+/* Open the directory that holds `name`, for reading. */
+int place_open_parent(const struct fetch_place *p, const char *name);
+
+/*
+ * Like place_open_parent, but create missing directories durably. They get the permissions of their
+ * counterparts in `model`, or `mode` if that is NULL, plus 0700, less the umask.
+ */
+int place_make_parent(const struct fetch_place *p, const char *name,
+		      const struct fetch_place *model, mode_t mode);
+
+#endif

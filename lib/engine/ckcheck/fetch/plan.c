@@ -1,0 +1,281 @@
+/*
+ * Reads a manifest into memory, and verifies files against its lines.
+ */
+#include "engine/ckcheck/fetch/plan.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/fetch/rules.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
+#include "engine/ckcheck/manifest/verify_count.h"
+#include "engine/ckcheck/manifest/verify_edits.h"
+#include "engine/ckcheck/recovery/identity.h"
+#include "engine/ckcheck/scan/name_index.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct loader {
+	struct plan *plan;
+	const struct verify_config *config;
+	char *label; /* the manifest's name in messages */
+	struct manifest_reader reader;
+	struct entry_selection only;
+	struct name_index index;
+	struct buf names, decoded, normal; /* scratch space */
+	uint64_t number; /* of the current line */
+	uint64_t entries, links;
+	uint32_t algs;
+	bool is_bagit, has_mac;
+	enum exit_code code;
+};
+
+static struct span name_of(const void *files, size_t index)
+{
+	return span_str(((const struct plan_file *)files)[index].name);
+}
+
+static struct plan_file *file_named(struct loader *l, struct span name)
+{
+	struct plan *p = l->plan;
+	uint32_t *number = name_index_add(&l->index, name_of, p->files, name);
+
+	if (*number == 0) {
+		p->files = mem_room(p->files, p->count, &p->cap, sizeof(p->files[0]));
+		p->files[p->count++] = (struct plan_file){ .name = arena_copy(&p->arena, name) };
+		*number = (uint32_t)p->count;
+	}
+	return &p->files[*number - 1];
+}
+
+static void add_line(struct loader *l, struct plan_file *file, const struct manifest_entry *e)
+{
+	struct arena *arena = &l->plan->arena;
+	struct plan_line *line = arena_alloc(arena, 1, sizeof(*line) + e->digest_size);
+
+	*line = (struct plan_line){ .next = file->lines,
+				    .size = e->size,
+				    .part_count = e->part_count,
+				    .algs = e->algs,
+				    .algs_fallback = e->algs_fallback,
+				    .algs_guess = verify_guess_algs(l->config, &l->reader, e),
+				    .has_size = e->has_size,
+				    .digest_size = (uint8_t)e->digest_size };
+	memcpy(line->digest, e->digest, e->digest_size);
+	if (e->checksum.kind != CHECKSUM_NONE)
+		line->checksum = memcpy(arena_alloc(arena, 1, sizeof(e->checksum)), &e->checksum,
+					sizeof(e->checksum));
+	else if (identity_algs_are_cryptographic(line->algs | line->algs_fallback |
+						 line->algs_guess))
+		file->has_cryptographic_hash = true;
+	file->lines = line;
+	l->algs |= e->algs;
+}
+
+static void refuse_line(struct loader *l, const char *why, const char *hint)
+{
+	log_error_hint(LOG_TEXT("%s: line %llu: %s", l->label, (unsigned long long)l->number, why),
+		       "%s", hint);
+	l->code = EXIT_MALFORMED;
+}
+
+/* `unsupported` is NULL, or explains that the entry's algorithm is unknown. */
+static void add_entry(struct loader *l, const struct manifest_entry *entry, const char *unsupported)
+{
+	struct span name = entry_name_resolve_stdin(entry->name, l->label);
+	enum rules_name kind;
+
+	if (l->config->is_basename)
+		name = entry_name_basename(name);
+	if (l->is_bagit)
+		name = entry_name_decode_bagit(name, &l->decoded);
+	kind = rules_classify_name(name, &l->normal);
+	l->entries++;
+	if (kind == RULES_NAME_OUTSIDE)
+		refuse_line(l, "the name points outside the base directory",
+			    l->config->is_basename ? ""
+						   : "use --basename to ignore the directories");
+	else if (kind == RULES_NAME_RESERVED)
+		refuse_line(l, "the name is reserved for ckcheck's own files", "");
+	else if (!entry_name_select(&l->only, name))
+		return;
+	else if (unsupported != NULL)
+		refuse_line(l, unsupported, "");
+	else if (entry->target.len > 0)
+		l->links++;
+	else if (kind == RULES_NAME_HIDDEN && l->config->directory == NULL)
+		refuse_line(l, LOG_TEXT("%s is a hidden name", l->normal.data),
+			    "if you trust the manifest, name the directory with -C DIR");
+	else
+		add_line(l, file_named(l, buf_span(&l->normal)), entry);
+}
+
+static bool add_record(void *context, struct span record, uint64_t number)
+{
+	struct loader *l = context;
+	struct manifest_entry entry;
+	const char *why = NULL;
+
+	l->number = number;
+	switch (manifest_read(&l->reader, record, &l->names, &entry, &why)) {
+	case MANIFEST_NOTHING:
+		l->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
+		break;
+	case MANIFEST_MALFORMED:
+		if (entry.is_unsupported)
+			add_entry(l, &entry, why);
+		else
+			refuse_line(l, why, manifest_signed_hint(record));
+		break;
+	case MANIFEST_SYMLINK:
+	case MANIFEST_ENTRY:
+		if (!manifest_is_directory_marker(&entry))
+			add_entry(l, &entry, NULL);
+		break;
+	}
+	return l->code == EXIT_YES;
+}
+
+/* Return false, after logging, if the state file of a manifest shows that it is corrupt. */
+static bool agrees_with_state(const char *manifest)
+{
+	struct verify_edits edits;
+	bool agrees;
+
+	if (strcmp(manifest, "-") == 0 || download_is_url(manifest))
+		return true;
+	agrees = verify_edits_open(&edits, manifest, &subtree_own);
+	verify_edits_release(&edits);
+	return agrees;
+}
+
+static enum exit_code read_manifest(struct loader *l, const char *manifest, struct span key,
+				    const struct download_tls *tls)
+{
+	const struct manifest_file_handler handler = { .context = l,
+						       .record = add_record,
+						       .is_zero = &l->reader.is_zero,
+						       .joins_lines = true,
+						       .refuses_signed = true };
+	struct err err;
+	const int fd = manifest_file_open(&subtree_own, manifest, key, tls, &err);
+	const int r = fd < 0 ? fd : manifest_file_read(fd, &handler, &err);
+
+	manifest_file_close(fd);
+	if (r == 0)
+		return agrees_with_state(manifest) ? l->code : EXIT_MALFORMED;
+	log_error_cause(&err, "%s", l->label);
+	return r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
+}
+
+static enum exit_code check_selection(const struct loader *l)
+{
+	const struct plan *p = l->plan;
+	struct err err;
+
+	if (l->entries > 0 && !entry_name_check_selection(&l->only, "fetch"))
+		return EXIT_NO_INPUT;
+	if (l->has_mac && l->config->hmac == NULL)
+		mac_log_unchecked(l->label);
+	if (l->links > 0)
+		log_warning("%s: symbolic links skipped: %llu", l->label,
+			    (unsigned long long)l->links);
+	if (p->count == 0) {
+		log_error("%s: no checksum lines found", l->label);
+		return EXIT_MALFORMED;
+	}
+	for (size_t i = 0; i < p->count; i++) {
+		if (p->files[i].has_cryptographic_hash)
+			continue;
+		log_error_hint(
+			LOG_TEXT("%s: %s has no cryptographic hash, so a source could forge it",
+				 l->label, p->files[i].name),
+			"use a manifest with SHA-256 checksums");
+		return EXIT_MALFORMED;
+	}
+	if (hash_probe(l->algs, &err) == 0)
+		return EXIT_YES;
+	log_error_cause(&err, "%s", l->label);
+	return EXIT_UNAVAILABLE;
+}
+
+enum exit_code plan_load(struct plan *p, const struct verify_config *config, const char *manifest,
+			 const struct download_tls *tls)
+{
+	struct loader l = { .plan = p,
+			    .config = config,
+			    .label = download_label(manifest),
+			    .only.paths = &config->only,
+			    .names = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .normal = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .is_bagit = entry_name_is_bagit_manifest(manifest) };
+	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	enum exit_code code = mac_read_key(config->hmac, &key);
+
+	l.reader = verify_manifest_reader(config, l.label);
+	if (code == EXIT_YES)
+		code = read_manifest(&l, manifest, buf_span(&key), tls);
+	if (code == EXIT_YES)
+		code = check_selection(&l);
+	name_index_release(&l.index);
+	buf_release(&l.names);
+	buf_release(&l.decoded);
+	buf_release(&l.normal);
+	buf_release(&key);
+	mem_free(l.label);
+	return code;
+}
+
+void plan_release(struct plan *p)
+{
+	arena_release(&p->arena);
+	mem_free(p->files);
+}
+
+static int verify_line(const struct plan_line *line, char *label, struct hasher *hasher, int fd,
+		       struct err *err)
+{
+	struct hash_job job = { .path = label,
+				.source = HASH_OPEN,
+				.fd = fd,
+				.algs = line->algs,
+				.algs_fallback = line->algs_fallback,
+				.algs_guess = line->algs_guess,
+				.part_count = line->part_count,
+				.expects_size = line->has_size,
+				.expected_size = line->size };
+
+	if (line->checksum != NULL)
+		job.checksum = *line->checksum;
+	memcpy(job.expected, line->digest, line->digest_size);
+	hasher_run(hasher, &job);
+	if (job.verdict != HASH_DONE)
+		return err_copy(err, -EIO, &job.err);
+	return hash_match_name(&job) != NULL ? 0
+					     : err_set(err, -EILSEQ, "differs from the manifest");
+}
+
+int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, struct err *err)
+{
+	const char *name = strcmp(file->name, "-") == 0 ? "./-" : file->name;
+	char *label = mem_copy(name, strlen(name));
+	int r = 0;
+
+	for (const struct plan_line *line = file->lines; line != NULL && r == 0; line = line->next)
+		r = verify_line(line, label, hasher, fd, err);
+	mem_free(label);
+	return r;
+}
+
+uint64_t plan_size(const struct plan_file *file)
+{
+	for (const struct plan_line *line = file->lines; line != NULL; line = line->next)
+		if (line->has_size)
+			return line->size;
+	return UINT64_MAX;
+}

@@ -1,0 +1,68 @@
+/*
+ * The files that fetch must make intact, with the checksums that the manifest lists for them.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_PLAN_H
+#define ENGINE_CKCHECK_FETCH_PLAN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "net/http/download.h"
+
+/* A compact struct manifest_entry. */
+struct plan_line {
+	struct plan_line *next; /* of the same file */
+	const struct checksum *checksum; /* or NULL */
+	uint64_t size, part_count;
+	uint32_t algs, algs_fallback, algs_guess;
+	bool has_size;
+	uint8_t digest_size;
+	uint8_t digest[];
+};
+
+enum plan_state {
+	PLAN_PENDING,
+	PLAN_OK,
+	PLAN_FETCHED,
+	PLAN_REPAIRED,
+	PLAN_MISSING, /* this and the following states are failures */
+	PLAN_FAILED,
+	PLAN_UNREADABLE
+};
+
+struct plan_file {
+	const char *name; /* satisfies path_is_inside */
+	struct plan_line *lines;
+	uint64_t fingerprint; /* of its metadata when it was verified */
+	enum plan_state state;
+	bool has_cryptographic_hash;
+};
+
+struct plan {
+	struct plan_file *files; /* distinct names, in the order of the manifest */
+	size_t count;
+	size_t cap; /* private, like arena */
+	struct arena arena;
+};
+
+/*
+ * Read a whole manifest into a zeroed plan. Return EXIT_YES if it selects at least one file and is
+ * acceptable; otherwise log the reason. Call plan_release in either case.
+ */
+enum exit_code plan_load(struct plan *p, const struct verify_config *config, const char *manifest,
+			 const struct download_tls *tls);
+void plan_release(struct plan *p);
+
+/*
+ * Hash the regular file `fd`. Return 0 if it matches all lines of `file`, -EILSEQ if it differs, or
+ * -EIO if that cannot be determined.
+ */
+int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return the size that the manifest states for a file, or UINT64_MAX. */
+uint64_t plan_size(const struct plan_file *file);
+
+#endif

@@ -1,0 +1,109 @@
+/*
+ * Saves an old version as a hard link if possible. A file that has other links is copied, because
+ * those must keep their mode.
+ */
+#include "engine/ckcheck/fetch/replace.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/repair/writers.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	COPY_BYTES = 1 << 30
+};
+
+char *replace_directory_name(void)
+{
+	struct buf name = BUF_INIT(PATH_MAX);
+	char now[CLOCK_TEXT_BYTES];
+	uint32_t number;
+
+	random_fill(&number, sizeof(number));
+	buf_addf(&name, SIDECAR_REPLACED "/%.*s-%08x", (int)strlen("YYYY-MM-DD"),
+		 clock_text(clock_wall_ms(), now), number);
+	return buf_detach(&name, NULL);
+}
+
+int replace_check(const struct fetch_place *place, const char *name, const struct stat *old,
+		  struct err *err)
+{
+	char *path;
+	int r;
+
+	if (old->st_uid != geteuid())
+		return err_hint(err, err_set(err, -EPERM, "it belongs to another user"),
+				"run the repair as its owner");
+	path = place_path(place, name);
+	r = writers_check_none(&place->tree, path, err);
+	mem_free(path);
+	return r;
+}
+
+static int save_copy(int old_fd, int dir_fd, const char *name)
+{
+	const int fd = fd_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	off_t offset = 0;
+	ssize_t n;
+	int r;
+
+	if (fd < 0)
+		return fd;
+	do
+		n = sendfile(fd, old_fd, &offset, COPY_BYTES);
+	while (n > 0);
+	r = n < 0 ? -errno : fd_sync(fd);
+	if (r < 0)
+		(void)unlinkat(dir_fd, name, 0); /* the original stays */
+	(void)fd_close(fd); /* already synced */
+	return r;
+}
+
+static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct err *err)
+{
+	const char *name = path_name(d->name);
+	const bool is_linked = dir_fd >= 0 && d->old.st_nlink == 1 &&
+			       linkat(d->dir_fd, name, dir_fd, name, 0) == 0;
+	int r = dir_fd < 0 ? dir_fd : is_linked ? 0 : save_copy(old_fd, dir_fd, name);
+
+	if (r == 0)
+		r = fd_sync(dir_fd);
+	if (r < 0)
+		return err_wrap(err, subtree_explain(err, r), "cannot save the old version");
+	r = draft_commit(d, err);
+	if (r == 0 && is_linked)
+		(void)fchmod(old_fd, 0600); /* its directory is private in any case */
+	return r;
+}
+
+int replace_commit(struct fetch_draft *d, int old_fd, const char *directory, struct err *err)
+{
+	char *saved = path_join(span_str(directory), span_str(d->name));
+	int r = replace_check(d->place, d->name, &d->old, err), dir_fd = -1;
+
+	if (r == 0) {
+		dir_fd = place_make_parent(d->place, saved, NULL, 0700);
+		r = save_and_commit(d, old_fd, dir_fd, err);
+	}
+	if (r == 0) {
+		char *path = place_path(d->place, saved);
+
+		log_warning("%s: the old version is saved as %s", d->name, path);
+		mem_free(path);
+	}
+	(void)fd_close(dir_fd); /* read-only descriptor */
+	mem_free(saved);
+	return r;
+}

@@ -1,0 +1,23 @@
+/*
+ * Replaces a file for fetch --repair, and saves its old version.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_REPLACE_H
+#define ENGINE_CKCHECK_FETCH_REPLACE_H
+
+#include "engine/ckcheck/fetch/draft.h"
+
+/* Return a new name for the directory of one run's saved versions. The caller frees it. */
+char *replace_directory_name(void);
+
+/* Return 0, -EPERM if the caller does not own the file, or -EBUSY if it is open for writing. */
+int replace_check(const struct fetch_place *place, const char *name, const struct stat *old,
+		  struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Save the old version, which is open as old_fd, durably below `directory` in d->place, and then
+ * commit the draft. Return 0 or a negative errno. The name exists at all times.
+ */
+int replace_commit(struct fetch_draft *d, int old_fd, const char *directory, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

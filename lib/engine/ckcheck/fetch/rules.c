@@ -1,0 +1,81 @@
+/*
+ * Judges names, and orders the sources.
+ */
+#include "engine/ckcheck/fetch/rules.h"
+
+#include <string.h>
+
+#include "base/path.h"
+#include "codec/hash/sha256.h"
+#include "engine/ckcheck/scan/sidecars.h"
+
+#include "base/banned.h"
+
+/* The disk may ignore case, and FAT also ignores final dots. */
+static bool is_reserved(struct span part)
+{
+	while (span_ends(part, SPAN_LITERAL(".")))
+		part.len--;
+	return span_case_equal(part, SPAN_LITERAL(SIDECAR_REPLACED)) ||
+	       (span_case_starts(part, SPAN_LITERAL(".holdfast-")) &&
+		span_case_ends(part, SPAN_LITERAL(".tmp")));
+}
+
+enum rules_name rules_classify_name(struct span name, struct buf *normal)
+{
+	enum rules_name kind = RULES_NAME_PLAIN;
+	struct span part;
+
+	buf_reset(normal);
+	if (span_starts(name, SPAN_LITERAL("/")) || span_ends(name, SPAN_LITERAL("/")) ||
+	    span_ends(name, SPAN_LITERAL("/.")))
+		return RULES_NAME_OUTSIDE;
+	while (span_cut(&name, '/', &part)) {
+		if (part.len == 0 || span_equal(part, SPAN_LITERAL(".")))
+			continue;
+		if (is_reserved(part))
+			kind = RULES_NAME_RESERVED;
+		else if (part.data[0] == '.' && kind == RULES_NAME_PLAIN)
+			kind = RULES_NAME_HIDDEN;
+		if (normal->size > 0)
+			buf_add_char(normal, '/');
+		buf_add(normal, part);
+	}
+	return buf_error(normal) == 0 && path_is_inside(buf_span(normal)) ? kind
+									  : RULES_NAME_OUTSIDE;
+}
+
+size_t rules_next_source(const struct rules_candidate *candidates, size_t count)
+{
+	size_t best = count;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct rules_candidate *c = &candidates[i];
+
+		if (c->is_exhausted || c->failures >= MIRROR_FAILURES_MAX ||
+		    mirror_health_is_dropped(c->health))
+			continue;
+		if (best == count || c->health.failed_ms < candidates[best].health.failed_ms)
+			best = i;
+	}
+	return best;
+}
+
+uint64_t rules_fingerprint(const struct stat *st)
+{
+	const uint64_t fields[] = { st->st_dev,
+				    st->st_ino,
+				    (uint64_t)st->st_size,
+				    (uint64_t)st->st_mtim.tv_sec,
+				    (uint64_t)st->st_mtim.tv_nsec,
+				    (uint64_t)st->st_ctim.tv_sec,
+				    (uint64_t)st->st_ctim.tv_nsec };
+	struct sha256 hash = sha256_start(sha256_kernel());
+	uint8_t sum[SHA256_BYTES];
+	uint64_t fingerprint;
+
+	sha256_add(&hash, span_of(fields, sizeof(fields)));
+	sha256_end(&hash, sum);
+	memcpy(&fingerprint, sum, sizeof(fingerprint));
+	return fingerprint;
+}

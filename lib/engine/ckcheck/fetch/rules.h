@@ -1,0 +1,38 @@
+/*
+ * The decisions of fetch that need no I/O.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_RULES_H
+#define ENGINE_CKCHECK_FETCH_RULES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "base/buf.h"
+#include "base/span.h"
+#include "net/http/mirror.h"
+
+enum rules_name {
+	RULES_NAME_PLAIN,
+	RULES_NAME_HIDDEN, /* a component starts with a dot */
+	RULES_NAME_RESERVED, /* a component could name one of fetch's own files */
+	RULES_NAME_OUTSIDE /* absolute, with "..", or not the name of a file */
+};
+
+/* Classify a listed name, and store it in `normal` without empty and "." components. */
+enum rules_name rules_classify_name(struct span name, struct buf *normal);
+
+/* What the search for one file knows about a source. */
+struct rules_candidate {
+	struct mirror_health health;
+	unsigned failures; /* consecutive temporary failures for this file */
+	bool is_exhausted; /* the source has no intact copy */
+};
+
+/* Return the index of the source to try next, or `count` if none is left. */
+size_t rules_next_source(const struct rules_candidate *candidates, size_t count);
+
+/* Return a number that changes when a file is written or replaced. */
+uint64_t rules_fingerprint(const struct stat *st);
+
+#endif

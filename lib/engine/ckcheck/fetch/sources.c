@@ -1,0 +1,282 @@
+/*
+ * Copies or downloads a file into a draft, and hashes the draft, so that a source cannot change
+ * what was verified. Each mirror has its own client, which never sees the credentials of another.
+ */
+#include "engine/ckcheck/fetch/sources.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "engine/ckcheck/fetch/rules.h"
+#include "net/http/http_get.h"
+#include "net/http/mirror.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/permissions.h"
+
+#include "base/banned.h"
+
+struct source {
+	bool is_mirror;
+	struct mirror mirror;
+	struct fetch_place place;
+};
+
+struct sources_reader {
+	const struct sources *sources;
+	struct http_get **clients; /* for each source; created on first use */
+	struct rules_candidate *candidates; /* for each source */
+	atomic_int idle;
+	struct hasher_config hashing;
+	struct hasher *hasher;
+	char block[LIMIT_BLOCK_BYTES];
+};
+
+/* The search for one file. */
+struct search {
+	struct sources_reader *reader;
+	const struct plan_file *file;
+	struct fetch_draft *draft;
+	const struct fetch_place *model; /* the current source, if it is a directory */
+	uint64_t offset; /* at which the current transfer started */
+	uint64_t expected; /* bytes that it has announced to the progress meter, and not sent */
+	uint64_t size_reached; /* by any transfer */
+	bool has_written; /* in the current transfer */
+	int error; /* a local failure, which ends the search */
+	struct err err; /* of the latest failure */
+};
+
+void sources_open(struct sources *s, struct opt_operands operands)
+{
+	s->items = mem_zalloc(operands.count, sizeof(s->items[0]));
+	for (size_t i = 0; i < operands.count; i++) {
+		struct source *source = &s->items[s->count];
+		struct err err;
+		int r = 0;
+
+		source->is_mirror = download_is_url(operands.items[i]);
+		if (source->is_mirror)
+			mirror_init(&source->mirror, operands.items[i]);
+		else
+			r = place_open(&source->place, operands.items[i]);
+		if (r >= 0) {
+			s->count++;
+			continue;
+		}
+		(void)subtree_explain(&err, r);
+		log_warning_cause(&err, "cannot use the source %s", operands.items[i]);
+		place_release(&source->place);
+	}
+}
+
+void sources_release(struct sources *s)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		if (s->items[i].is_mirror)
+			mirror_release(&s->items[i].mirror);
+		else
+			place_release(&s->items[i].place);
+	}
+	mem_free(s->items);
+}
+
+struct sources_reader *sources_reader_new(const struct sources *s)
+{
+	struct sources_reader *reader = mem_zalloc(1, sizeof(*reader));
+
+	reader->sources = s;
+	reader->clients = mem_zalloc(s->count, sizeof(struct http_get *));
+	reader->candidates = mem_zalloc(s->count, sizeof(reader->candidates[0]));
+	reader->hashing.idle = &reader->idle;
+	reader->hasher = hasher_new(&reader->hashing);
+	return reader;
+}
+
+void sources_reader_free(struct sources_reader *reader)
+{
+	for (size_t i = 0; i < reader->sources->count; i++)
+		http_get_free(reader->clients[i]);
+	hasher_free(reader->hasher);
+	mem_free(reader->clients);
+	mem_free(reader->candidates);
+	mem_free(reader);
+}
+
+/* --- One transfer. */
+
+/* A lack of space may be the fault of a source that sends too much, so the search continues. */
+static int note_draft_result(struct search *s, int r)
+{
+	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
+		return -ENOSPC;
+	s->error = r;
+	return r;
+}
+
+static int begin_transfer(void *context, uint64_t length, struct err *err)
+{
+	struct search *s = context;
+
+	s->expected = length == HTTP_GET_NO_LENGTH ? 0 : length;
+	progress_expect(s->reader->sources->progress, s->expected);
+	return note_draft_result(s, draft_begin(s->draft, s->offset, length, s->model, err));
+}
+
+static int add_piece(void *context, struct span bytes, struct err *err)
+{
+	struct search *s = context;
+
+	s->has_written = true;
+	s->expected -= num_min(s->expected, bytes.len);
+	progress_add(s->reader->sources->progress, s->file->name, bytes.len);
+	return note_draft_result(s, draft_append(s->draft, bytes, err));
+}
+
+/* Verify the draft if the transfer's result `r` is 0, and delete data that is of no further use. */
+static int end_transfer(struct search *s, int r, bool is_temporary)
+{
+	const bool is_complete = r == 0;
+
+	if (is_complete)
+		r = plan_verify(s->file, s->reader->hasher, s->draft->fd, &s->err);
+	if (r < 0 &&
+	    (is_complete || s->draft->partial[0] == '\0' || (s->has_written && !is_temporary)))
+		draft_discard(s->draft);
+	progress_skip(s->reader->sources->progress, s->expected);
+	s->expected = 0;
+	s->has_written = false;
+	return r;
+}
+
+/* --- Directories. */
+
+static int copy_file(struct search *s, int fd, uint64_t size)
+{
+	int r = begin_transfer(s, size, &s->err);
+
+	while (r == 0 && s->draft->size < size) {
+		const int64_t n = fd_read_at(
+			fd, s->reader->block,
+			(size_t)num_min(LIMIT_BLOCK_BYTES, size - s->draft->size), s->draft->size);
+
+		if (n <= 0)
+			return n < 0 ? err_set_errno(&s->err, (int)n) : 0;
+		r = add_piece(s, span_of(s->reader->block, (size_t)n), &s->err);
+	}
+	return r;
+}
+
+static int try_directory(struct search *s, size_t index)
+{
+	const struct fetch_place *place = &s->reader->sources->items[index].place;
+	struct stat st;
+	const int fd = place_open_regular(place, s->file->name, &st);
+	int r = fd < 0 ? subtree_explain(&s->err, fd) : 0;
+
+	s->model = place;
+	s->offset = 0;
+	s->reader->candidates[index].is_exhausted = true;
+	/* An outdated copy must not displace a partial download. */
+	if (r == 0 && s->draft->size > 0)
+		r = plan_verify(s->file, s->reader->hasher, fd, &s->err);
+	if (r == 0) {
+		s->draft->mode = permissions_plain_mode(fd, st.st_mode) & 0777;
+		r = end_transfer(s, copy_file(s, fd, (uint64_t)st.st_size), false);
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	/* A directory often holds an older version, in which files are expected to differ. */
+	if (r < 0 && s->error == 0 && r != -ENOENT && r != -ENOTDIR && r != -EILSEQ)
+		log_warning_cause(&s->err, "%s from %s", s->file->name, place->path);
+	return r;
+}
+
+/* --- Mirrors. */
+
+static int download_from(struct search *s, size_t index, uint64_t offset,
+			 struct http_get_result *result)
+{
+	const struct sources *all = s->reader->sources;
+	const struct mirror *mirror = &all->items[index].mirror;
+	const uint64_t size_max =
+		num_min(plan_size(s->file), all->size_max > 0 ? all->size_max : UINT64_MAX);
+	char *plain = download_url(mirror->directory, span_str(s->file->name));
+	char *url = mirror_add_query(mirror, plain);
+	const struct http_get_request request = {
+		.url = url,
+		.offset = offset,
+		.size_max = size_max,
+		.unsized_max = size_max < UINT64_MAX ? size_max : HTTP_GET_UNSIZED_BYTES,
+		.begin = begin_transfer,
+		.piece = add_piece,
+		.context = s,
+	};
+	struct http_get **client = &s->reader->clients[index];
+	int r = -ELIBACC;
+
+	s->model = NULL;
+	s->offset = offset;
+	s->draft->mode = 0666;
+	*result = (struct http_get_result){ .is_unreachable = true };
+	if (*client == NULL)
+		*client = http_get_new(url, &all->tls->files, all->tls->credentials, &s->err);
+	if (*client != NULL)
+		r = http_get_run(*client, &request, result, &s->err);
+	if (r == -EFBIG && plan_size(s->file) == UINT64_MAX)
+		(void)err_hint(&s->err, r, "if the file is that large, raise --max-size");
+	mem_free(url);
+	mem_free(plain);
+	return end_transfer(s, r, result->is_temporary);
+}
+
+static int try_mirror(struct search *s, size_t index)
+{
+	struct mirror *mirror = &s->reader->sources->items[index].mirror;
+	struct rules_candidate *candidate = &s->reader->candidates[index];
+	struct mirror_outcome outcome;
+	struct http_get_result result;
+	bool has_advanced;
+	int r;
+
+	if (!mirror_wait(mirror, &outcome.round))
+		return -EAGAIN;
+	r = download_from(s, index, s->draft->size, &result);
+	/* The earlier part may be the wrong one, or the server may not support ranges. */
+	if (s->error == 0 && s->offset > 0 && (r == -EILSEQ || r == -EAGAIN || r == -EFBIG))
+		r = download_from(s, index, 0, &result);
+	has_advanced = result.has_advanced && s->draft->size > s->size_reached;
+	s->size_reached = num_max(s->size_reached, s->draft->size);
+	candidate->is_exhausted = !result.is_temporary && !result.is_unreachable;
+	outcome.is_failure = !candidate->is_exhausted && !has_advanced;
+	outcome.retry_after_ms = result.retry_after_ms;
+	candidate->failures = outcome.is_failure ? candidate->failures + 1 : 0;
+	if (mirror_record(mirror, outcome))
+		log_warning_cause(&s->err, "the source %s is failing", mirror->directory);
+	else if (r < 0 && r != -ENOENT && s->error == 0 && candidate->is_exhausted)
+		log_warning_cause(&s->err, "%s from %s", s->file->name, mirror->directory);
+	return r;
+}
+
+int sources_fill(struct sources_reader *reader, const struct plan_file *file,
+		 struct fetch_draft *draft, struct err *err)
+{
+	const struct sources *all = reader->sources;
+	struct search s = { .reader = reader, .file = file, .draft = draft };
+	int r;
+
+	for (size_t i = 0; i < all->count; i++)
+		reader->candidates[i] = (struct rules_candidate){ .failures = 0 };
+	do {
+		size_t next;
+
+		for (size_t i = 0; i < all->count; i++)
+			if (all->items[i].is_mirror)
+				reader->candidates[i].health = mirror_health(&all->items[i].mirror);
+		next = rules_next_source(reader->candidates, all->count);
+		if (next == all->count)
+			return err_set(err, -ENODATA, "no source has delivered an intact copy");
+		r = all->items[next].is_mirror ? try_mirror(&s, next) : try_directory(&s, next);
+	} while (r < 0 && s.error == 0);
+	draft->mode &= ~all->umask;
+	return r < 0 ? err_copy(err, s.error, &s.err) : 0;
+}

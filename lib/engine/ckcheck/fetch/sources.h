@@ -1,0 +1,38 @@
+/*
+ * Searches the untrusted sources of fetch, directories and mirrors, for an intact copy of a file.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_SOURCES_H
+#define ENGINE_CKCHECK_FETCH_SOURCES_H
+
+#include "cli/progress.h"
+#include "engine/ckcheck/fetch/draft.h"
+#include "engine/ckcheck/fetch/plan.h"
+
+/* What all threads share. The caller sets the first four members, and zeroes the others. */
+struct sources {
+	const struct download_tls *tls;
+	struct progress *progress;
+	uint64_t size_max; /* of a download, in bytes; 0: the default */
+	mode_t umask;
+	struct source *items; /* private, like count */
+	size_t count;
+};
+
+/* Open the sources, whose names are borrowed. An unusable directory is omitted with a warning. */
+void sources_open(struct sources *s, struct opt_operands operands);
+void sources_release(struct sources *s);
+
+/* The connections and buffers of one thread. */
+struct sources_reader;
+
+struct sources_reader *sources_reader_new(const struct sources *s);
+void sources_reader_free(struct sources_reader *reader);
+
+/*
+ * Fill an open draft with verified contents, and set its mode. Faults of sources are logged as
+ * warnings. Return 0, -ENODATA if no source has delivered the file, or an error of the draft.
+ */
+int sources_fill(struct sources_reader *reader, const struct plan_file *file,
+		 struct fetch_draft *draft, struct err *err) __attribute__((warn_unused_result));
+
+#endif
