@@ -22,6 +22,7 @@ enum {
 	CONNECT_MS = 30000,
 	SLOW_BYTES_PER_S = 1024,
 	SLOW_S = 30,
+	SILENCE_MS = CONNECT_MS + SLOW_S * 1000, /* without a byte of the file */
 	ADVANCE_BYTES = SLOW_BYTES_PER_S * SLOW_S,
 	BUFFER_BYTES = 256 << 10
 };
@@ -33,6 +34,7 @@ struct http_get {
 	/* The current request: */
 	const struct http_get_request *request;
 	uint64_t size, size_max; /* both include the offset */
+	uint64_t active_ms; /* when it started, or delivered its latest piece */
 	bool has_begun;
 	int error;
 	struct err err;
@@ -115,7 +117,21 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 	if (g->error == 0 && has_room(g, piece.len))
 		g->error = g->request->piece(g->request->context, piece, &g->err);
 	g->size += piece.len;
+	g->active_ms = clock_now_ms();
 	return g->error < 0 ? 0 : piece.len;
+}
+
+/* The speed limit of libcurl also counts discarded data, such as a redirect's endless body. */
+static int on_progress(void *arg, curl_off_t in_total, curl_off_t in, curl_off_t out_total,
+		       curl_off_t out)
+{
+	const struct http_get *g = arg;
+
+	(void)in_total;
+	(void)in;
+	(void)out_total;
+	(void)out;
+	return clock_now_ms() - g->active_ms > SILENCE_MS;
 }
 
 static CURLcode perform(struct http_get *g)
@@ -156,6 +172,9 @@ static void set_options(struct http_get *g, const char *url)
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_LIMIT, (long)SLOW_BYTES_PER_S);
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_TIME, (long)SLOW_S);
 	CURL_REQUIRE(t, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
+	CURL_REQUIRE(t, CURLOPT_NOPROGRESS, 0L);
+	CURL_REQUIRE(t, CURLOPT_XFERINFOFUNCTION, on_progress);
+	CURL_REQUIRE(t, CURLOPT_XFERINFODATA, g);
 	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
 	CURL_REQUIRE(t, CURLOPT_HEADERDATA, g);
 	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
@@ -231,10 +250,15 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 	*result = (struct http_get_result){ .is_temporary = false };
 	g->request = request;
 	g->size = request->offset;
+	g->active_ms = start_ms;
 	g->has_begun = false;
 	g->error = 0;
 	code = perform(g);
-	if (g->error == 0 && code != CURLE_OK) {
+	if (g->error == 0 && code == CURLE_ABORTED_BY_CALLBACK) {
+		*result = classify(g, CURLE_OPERATION_TIMEDOUT, SILENCE_MS);
+		g->error = err_set(&g->err, -EIO, "no data of the file for %d seconds",
+				   SILENCE_MS / 1000);
+	} else if (g->error == 0 && code != CURLE_OK) {
 		*result = classify(g, code, clock_now_ms() - start_ms);
 		check_result(g, code);
 	} else if (g->error == 0 && !g->has_begun) {
