@@ -34,6 +34,7 @@ void download_tls_release(struct download_tls *tls);
 
 /* A default size limit, so that an endless transfer eventually fails. */
 #define LIMIT_DOWNLOAD_BYTES ((uint64_t)1 << 40)
+#define DOWNLOAD_SIZE_HINT "if the file is that large, raise --max-size"
 
 /* Return whether text begins with http:// or https://. */
 bool download_is_url(const char *text);

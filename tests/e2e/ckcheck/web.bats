@@ -142,3 +142,9 @@ hint: use --base $url/ to download the files"
 	assert_status 0
 	assert_output_is "OK	${url/localhost/me:***@localhost}/large"
 }
+
+@test "ckcheck: check prints the query of neither the base URL nor the manifest's" {
+	run ckcheck check --base "$url/sub?SECRET" ../served/SHA256SUMS "$url/gone?SECRET"
+	assert_output_has "$url/sub/large"
+	[[ $output != *SECRET* ]]
+}

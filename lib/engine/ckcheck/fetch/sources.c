@@ -223,7 +223,7 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	if (*client != NULL)
 		r = http_get_run(*client, &request, result, &s->err);
 	if (r == -EFBIG && plan_size(s->file) == UINT64_MAX)
-		(void)err_hint(&s->err, r, "if the file is that large, raise --max-size");
+		(void)err_hint(&s->err, r, DOWNLOAD_SIZE_HINT);
 	mem_free(url);
 	mem_free(plain);
 	return end_transfer(s, r, result->is_temporary);

@@ -31,6 +31,7 @@
 #include "engine/ckcheck/scan/unicode_names.h"
 #include "engine/ckcheck/set/set_kind.h"
 #include "net/http/download.h"
+#include "net/http/mirror.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -60,7 +61,7 @@ struct verifier {
 	verify_set_fn *check_set; /* NULL: recovery sets are refused */
 	struct hash_pool *hash_pool;
 	struct out *out;
-	const char *manifest; /* name as the user typed it */
+	char *manifest; /* name as the user typed it, without the query of a URL */
 	char *prefix; /* with is_recursive: the manifest's directory, if it has one; or NULL */
 	const struct subtree *tree; /* holds the listed files */
 	const char *root; /* the directory in which check -r has found the manifest, or NULL */
@@ -82,6 +83,7 @@ struct verifier {
 	struct buf path; /* scratch space for entry_name_on_disk */
 	struct buf key; /* HMAC key; empty without --hmac */
 	struct download_tls tls;
+	struct download_tls base_tls; /* borrows from tls, and adds the mirror of --base */
 	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
 	bool has_mac, is_bagit;
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
@@ -352,15 +354,6 @@ static struct span locate_in_release(struct verifier *c, struct span name)
 	return buf_error(&c->names) == 0 ? buf_span(&c->names) : name;
 }
 
-uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
-			   const struct manifest_entry *entry)
-{
-	if (config->alg >= 0 || (entry->algs & reader->algs_hint) != 0 ||
-	    entry->encoding == MANIFEST_INTEGRITY || entry->part_count > 0)
-		return 0;
-	return manifest_guess_algs(entry->style, entry->digest_size);
-}
-
 /* Return whether the listener loads the manifest for update, scrub or status. */
 static bool is_loading(const struct verifier *c)
 {
@@ -433,7 +426,7 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 						     : HASH_CONFINED;
 	job->tree = c->tree;
 	job->size_max = c->config->size_max;
-	job->tls = &c->tls;
+	job->tls = &c->base_tls;
 	mem_free(url);
 	verify_expect(job, entry, c->config->part_size);
 	job->algs_guess = verify_guess_algs(c->config, &c->reader, entry);
@@ -832,11 +825,12 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	struct err err;
 	int fd = manifest_file_open(source, path, buf_span(&c->key), &c->tls, &err), r;
 
+	mem_free(c->manifest);
+	path = c->manifest = download_label(path);
 	if (fd < 0) {
 		log_error_cause(&err, "%s", path);
 		return fd == -EKEYREJECTED ? EXIT_NO : exit_from_errno(fd);
 	}
-	c->manifest = path;
 	if (!open_state(c)) {
 		verify_edits_release(&c->edits);
 		manifest_file_close(fd);
@@ -908,7 +902,7 @@ static enum exit_code check_found(struct verifier *c, const char *path, const ch
 
 static enum exit_code check_operands(const struct verify_config *cc, struct opt_operands operands,
 				     struct out *out, const struct verify_listener *listener,
-				     verify_set_fn *check_set)
+				     verify_set_fn *check_set, struct mirror *base)
 {
 	struct verifier c = { .config = cc,
 			      .listener = listener,
@@ -947,6 +941,8 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	}
 
 	c.lookup = cc->files.count > 0 ? file_lookup_new(operands.items[0], cc->files) : NULL;
+	c.base_tls = c.tls;
+	c.base_tls.mirror = base;
 	c.hash_pool = hash_pool_open(&hash_pool);
 	if (operands.count == 0)
 		code = check_manifest(&c, "-");
@@ -962,6 +958,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	download_tls_release(&c.tls);
 	buf_release(&c.names);
 	buf_release(&c.path);
+	mem_free(c.manifest);
 	mem_free(c.site);
 	mem_free(c.prefix);
 	mem_free(c.deferred);
@@ -974,12 +971,22 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set)
 {
-	return check_operands(config, operands, out, NULL, check_set);
+	struct verify_config printable = *config;
+	struct mirror base;
+	enum exit_code code;
+
+	if (config->base == NULL)
+		return check_operands(config, operands, out, NULL, check_set, NULL);
+	mirror_init(&base, config->base);
+	printable.base = base.directory;
+	code = check_operands(&printable, operands, out, NULL, check_set, &base);
+	mirror_release(&base);
+	return code;
 }
 
 enum exit_code verify_with_listener(const struct verify_config *config,
 				    struct opt_operands manifests, struct out *out,
 				    const struct verify_listener *listener)
 {
-	return check_operands(config, manifests, out, listener, NULL);
+	return check_operands(config, manifests, out, listener, NULL, NULL);
 }

@@ -74,10 +74,6 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
 
-/* Return the algorithms to try last for an entry. There are none if anything indicates its own. */
-uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
-			   const struct manifest_entry *entry);
-
 /* Make a job verify an entry. `part_size` is as in struct verify_config. */
 void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size);
 

@@ -93,3 +93,12 @@ uint64_t verify_count_bytes(const void *context, int directory, const atomic_boo
 	buf_release(&c.names);
 	return is_known && !*is_canceled ? c.bytes : 0;
 }
+
+uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
+			   const struct manifest_entry *entry)
+{
+	if (config->alg >= 0 || (entry->algs & reader->algs_hint) != 0 ||
+	    entry->encoding == MANIFEST_INTEGRITY || entry->part_count > 0)
+		return 0;
+	return manifest_guess_algs(entry->style, entry->digest_size);
+}

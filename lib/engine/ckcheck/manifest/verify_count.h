@@ -22,4 +22,8 @@ progress_count verify_count_bytes; /* its context is a struct verify_sizes */
 struct manifest_reader verify_manifest_reader(const struct verify_config *config,
 					      const char *manifest);
 
+/* Return the algorithms to try last for an entry. There are none if anything indicates its own. */
+uint32_t verify_guess_algs(const struct verify_config *config, const struct manifest_reader *reader,
+			   const struct manifest_entry *entry);
+
 #endif

@@ -226,6 +226,8 @@ static int fetch_and_read(struct hasher *h, struct hash_job *job)
 		return r;
 	r = read_once(h, job, download_fd(download));
 	end = download_close(download, &err);
+	if (end == -EFBIG)
+		(void)err_hint(&err, end, DOWNLOAD_SIZE_HINT);
 	job->is_denied = end == -EACCES;
 	return end < 0 ? err_copy(&job->err, end, &err) : r;
 }
