@@ -215,6 +215,8 @@ static void check_result(struct http_get *g, CURLcode code)
 		g->error = err_set(&g->err, -EAGAIN,
 				   "cannot resume the interrupted transfer: the file has "
 				   "changed, or the server does not support ranges");
+	else if (code == CURLE_HTTP_RETURNED_ERROR && status == 416 && g->request->offset > 0)
+		g->error = err_set(&g->err, -ERANGE, "%s", reason);
 	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
 		g->error = err_set(&g->err, -EIO, "cannot follow a redirect to another protocol");
 	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))

@@ -53,7 +53,7 @@ void http_get_free(struct http_get *g);
 
 /*
  * Make one request, and always set *result. Return 0, the error of a callback, or one of the errors
- * of download_close. An offset at or beyond the end of the file succeeds without data.
+ * of download_close. An offset at or beyond the end of the file gives -ERANGE, or no data.
  */
 int http_get_run(struct http_get *g, const struct http_get_request *request,
 		 struct http_get_result *result, struct err *err)

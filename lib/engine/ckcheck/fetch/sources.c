@@ -226,7 +226,8 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 		(void)err_hint(&s->err, r, DOWNLOAD_SIZE_HINT);
 	mem_free(url);
 	mem_free(plain);
-	return end_transfer(s, r, result->is_temporary);
+	/* If the server has no more than the partial file does, that file may be complete. */
+	return end_transfer(s, r == -ERANGE ? 0 : r, result->is_temporary);
 }
 
 static int try_mirror(struct search *s, size_t index)
