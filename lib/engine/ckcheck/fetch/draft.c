@@ -243,3 +243,16 @@ void draft_release(struct fetch_draft *d)
 	(void)fd_close(d->dir_fd); /* read-only descriptor */
 	d->fd = d->dir_fd = -1;
 }
+
+void draft_remove_abandoned(const struct fetch_place *place, const char *name)
+{
+	struct fetch_draft d = { .name = name, .fd = -1, .dir_fd = place_open_parent(place, name) };
+	struct stat st;
+
+	name_partial(&d, true);
+	if (d.dir_fd >= 0 && fstatat(d.dir_fd, d.partial, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    is_own(&st))
+		d.fd = file_lock_at(d.dir_fd, d.partial, O_RDWR | O_NONBLOCK);
+	draft_discard(&d);
+	draft_release(&d);
+}

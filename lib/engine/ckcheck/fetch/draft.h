@@ -68,4 +68,7 @@ int draft_commit(struct fetch_draft *d, struct err *err) __attribute__((warn_unu
 /* Close the descriptors. A partial file stays if a later run can use it. */
 void draft_release(struct fetch_draft *d);
 
+/* Try to delete the caller's partial file for `name`, unless a process is using it. */
+void draft_remove_abandoned(const struct fetch_place *place, const char *name);
+
 #endif

@@ -148,6 +148,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 	if (r == 0) {
 		file->state = PLAN_OK;
 		file->fingerprint = rules_fingerprint(&st);
+		draft_remove_abandoned(&f->place, file->name);
 	} else if (fd >= 0 && r == -EILSEQ) {
 		file->state = PLAN_FAILED;
 		if (f->config->is_repairing)
