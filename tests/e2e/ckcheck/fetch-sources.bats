@@ -1,0 +1,161 @@
+# How ckcheck fetch and check --base treat faulty and hostile sources.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load fetch
+
+@test "ckcheck fetch: sources are tried in order until one has the right file" {
+	serve
+	publish a
+	fetch 0 S "$url"/{404,403,corrupt,good,whole}
+	assert_intact
+	[ "$(cut -f 1 requests | xargs)" = '/404/a /403/a /corrupt/a /good/a' ]
+	: >requests
+	fetch 0 S "$url/good"
+	[ ! -s requests ]
+}
+
+@test "ckcheck fetch: status 1 lists the files that no source has, and the rest is done" {
+	serve
+	publish_many 20
+	rm src/xa[a-j]
+	for file in src/xa[k-s]; do echo wrong >"$file"; done
+	for source in src "$url/good"; do
+		fetch 1 S "$source"
+		[ "$(grep -c 'xa[a-s]$' <<<"$output")" = 19 ]
+		assert_files xat
+		rm dst/xat
+	done
+}
+
+@test "ckcheck fetch: a missing source directory only warns" {
+	fetch 0 S unmounted src
+	assert_stderr_has unmounted
+	assert_intact
+}
+
+@test "ckcheck fetch: below a source, no link is followed and no FIFO is read" {
+	mkdir links special special/sub special/sub/b
+	ln -s ../src/a ../src/sub links
+	mkfifo special/a
+	fetch 1 S links special
+	assert_files
+	ln -s src current
+	fetch 0 S current
+}
+
+@test "ckcheck fetch: a failing source gets one warning, and moves to the end" {
+	serve
+	publish_many 60
+	dead=http://127.0.0.1:$(free_port)
+	fetch 0 S "$dead/" "$url"/{503,cut,good}/
+	assert_intact
+	for source in "$dead" "$url/503" "$url/cut"; do
+		[ "$(grep -c "$source" <<<"$stderr")" = 1 ] || fail "$stderr"
+	done
+	[ "$(grep -c ^/503 requests)" -lt 30 ]
+}
+
+# bats test_tags=slow
+@test "ckcheck fetch, check --base: three failures in a row drop a source" {
+	serve
+	publish_many 100
+	fetch 1 --only xaa S "$url/503"
+	[ "$(wc -l <requests)" = 3 ]
+	awk 'NR > 1 && $NF - last < 0.1 { exit 1 } { last = $NF }' requests
+	fetch 1 S "$url/502"
+	[ "$(grep -c ^/502 requests)" -lt 50 ]
+	run ! ckcheck check --base "$url/504" S
+	[ "$(grep -c ^/504 requests)" -lt 50 ]
+}
+
+# bats test_tags=slow
+@test "ckcheck fetch, check --base: Retry-After is respected" {
+	publish a
+	for command in 'fetch -C dst S' 'check S --base'; do
+		serve
+		# shellcheck disable=SC2086 # several words
+		ckcheck $command "$url/busy"
+		awk '{ at[NR] = $NF } END { exit !(NR == 2 && at[2] - at[1] > 2.9) }' requests
+	done
+}
+
+# bats test_tags=slow
+@test "ckcheck fetch, check --base: a source that sends 3 bytes a second is abandoned" {
+	serve
+	publish a
+	ckcheck check --base "$url/slow?check" S >checked 2>&1 3>&- &
+	fetch 0 S "$url/slow" "$url/good"
+	assert_intact
+	abandoned() { [ -s checked ] || [ "$(grep -c check requests)" -gt 1 ]; }
+	wait_until 60 abandoned
+}
+
+@test "ckcheck fetch: endless data and a length above the free space leave nothing behind" {
+	serve
+	fetch 1 --max-size 20M S "$url"/{endless,huge}
+	assert_stderr_has --max-size
+	assert_files
+	fetch 0 S "$url"/{huge,unsized}
+	assert_intact
+}
+
+# bats test_tags=slow
+@test "ckcheck fetch, check --base: data without a length is limited by default" {
+	serve
+	(cd src && md5sum a) >S
+	fetch 0 S "$url"/{endless,good}
+	assert_files a
+	run ! ckcheck check --base "$url/endless" S
+	assert_output_has --max-size
+}
+
+@test "ckcheck fetch, check --base: names go before the query, which is never printed" {
+	serve
+	for mirror in 404 403 401 corrupt endless local good; do
+		ckcheck fetch --max-size 1M -C dst S "$url/$mirror/?key=a/SECRET" || :
+		ckcheck check --max-size 1M --base "$url/$mirror?key=a/SECRET" S || :
+	done >printed 2>&1
+	assert_intact
+	[ "$(grep -cF '/good/sub/b?key=a/SECRET' requests)" = 2 ]
+	rm dst/a
+	{
+		ckcheck fetch -C dst S {"$url/503","http://127.0.0.1:$(free_port)"}'?SECRET' src
+		ckcheck fetch -C dst "$url/404/S?SECRET" src || :
+		ckcheck fetch -C dst "$url/good/a?SECRET" src || :
+		ckcheck fetch -C dst S 'ftp://host/?SECRET' || :
+	} >>printed 2>&1
+	run -1 grep SECRET printed
+}
+
+@test "ckcheck fetch: credentials reach neither another operand nor the target of a redirect" {
+	serve
+	cp S src/SUMS
+	private=http://user:SECRET@${url#*//}
+	fetch 0 "$private/whole/SUMS" "$url/404" "$private/corrupt" "$url/403" "$private/away"
+	[[ $output$stderr != *SECRET* ]]
+	[ "$(grep Basic requests | cut -d / -f 2 | sort -u | xargs)" = 'away corrupt whole' ]
+}
+
+@test "ckcheck fetch: a redirect cannot lead to a local file" {
+	serve
+	fetch 1 S "$url/local"
+	assert_files
+}
+
+@test "ckcheck fetch, check --base: Content-Encoding is never decoded" {
+	serve
+	gzip src/a
+	publish a.gz
+	fetch 0 S "$url/gzip"
+	assert_intact
+	ckcheck check --base "$url/gzip" S
+}
+
+@test "ckcheck fetch: connections are reused, and few descriptors are enough" {
+	serve
+	publish_many 200
+	(ulimit -n 100 && fetch 0 S "$url/good")
+	assert_intact
+	[ "$(cut -f 4 requests | sort -u | wc -l)" -le 16 ]
+}
