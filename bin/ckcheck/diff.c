@@ -7,6 +7,7 @@
 
 #include "base/shell_quote.h"
 #include "engine/ckcheck/compare/manifest_diff.h"
+#include "engine/ckcheck/manifest/discover.h"
 #include "net/http/download.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -28,9 +29,32 @@ static enum exit_code refuse_mixed(const char *directory, const char *other)
 		return exit_from_errno(r);
 	}
 	log_error_hint("diff compares two directories or two manifests, not one of each",
-		       "use audit, with -C DIR for a copy: ckcheck audit %s %s",
-		       is_stdin ? "-" : HINT_PATH(other), HINT_PATH(directory));
+		       "if the listed names are relative to the directory: ckcheck audit -C %s %s",
+		       HINT_PATH(directory), is_stdin ? "-" : HINT_PATH(other));
 	return EXIT_USAGE;
+}
+
+/* A backup that is only a link to its original would otherwise pass. */
+static bool is_same_directory(const char *old, const char *new)
+{
+	struct stat a, b;
+
+	return subtree_stat(&subtree_anywhere, old, &a) == 0 &&
+	       subtree_stat(&subtree_anywhere, new, &b) == 0 && a.st_dev == b.st_dev &&
+	       a.st_ino == b.st_ino;
+}
+
+/* Log an error, and return true, if both operands are files other than manifests. */
+static bool refuse_data_files(const struct verify_config *config, const char *old, const char *new)
+{
+	struct err why;
+
+	if (config->hmac != NULL || !discover_is_unparsable(config, new, &why) ||
+	    !discover_is_unparsable(config, old, &why))
+		return false;
+	(void)err_hint(&why, 0, "to compare two files: cmp %s %s", HINT_PATH(old), HINT_PATH(new));
+	log_error_cause(&why, "not a manifest: %s", old);
+	return true;
 }
 
 static enum exit_code diff_run(const void *arg, struct opt_operands operands, struct out *out)
@@ -45,10 +69,16 @@ static enum exit_code diff_run(const void *arg, struct opt_operands operands, st
 		log_error("--hmac requires manifests, not directories");
 		return EXIT_USAGE;
 	}
+	if (is_directory && is_same_directory(old, new)) {
+		log_error("%s and %s are the same directory", old, new);
+		return EXIT_USAGE;
+	}
 	if (is_directory)
 		return manifest_diff_directories(config, operands, out);
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
+	if (refuse_data_files(config, old, new))
+		return EXIT_MALFORMED;
 	return manifest_diff(config, operands, out);
 }
 

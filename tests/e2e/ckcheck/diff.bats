@@ -131,5 +131,25 @@ make_tree()
 	run -66 ckcheck diff p absent
 	run -64 ckcheck diff --hmac key p q
 	run -64 ckcheck diff p OLD
-	assert_output_has 'ckcheck audit OLD p'
+}
+
+@test "ckcheck: diff refuses to compare a directory with itself, or two data files" {
+	make_tree
+	ln -s p backup
+	run -64 ckcheck diff p backup
+	seq 1000 | tee a.iso >b.iso
+	run -65 ckcheck diff a.iso b.iso
+	[ "${#lines[@]}" = 2 ]
+}
+
+@test "ckcheck: the hint of diff for a manifest verifies the copy, not the original" {
+	mkdir original copy
+	cd original
+	echo a >a
+	ckcheck sum a >../S
+	run -64 ckcheck diff ../S ../copy
+	hint=${output##*: }
+	run ! sh -c "$hint"
+	cp a ../copy
+	sh -c "$hint"
 }
