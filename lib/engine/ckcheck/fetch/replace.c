@@ -71,6 +71,15 @@ static int save_copy(int old_fd, int dir_fd, const char *name)
 	return r;
 }
 
+/* Return whether the old version still has its name. */
+static bool is_in_place(const struct fetch_draft *d)
+{
+	struct stat now;
+
+	return fstatat(d->dir_fd, path_name(d->name), &now, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       now.st_dev == d->old.st_dev && now.st_ino == d->old.st_ino;
+}
+
 static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct err *err)
 {
 	const char *name = path_name(d->name);
@@ -81,9 +90,12 @@ static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct
 	if (r == 0)
 		r = fd_sync(dir_fd);
 	if (r < 0)
-		return err_wrap(err, subtree_explain(err, r), "cannot save the old version");
-	r = draft_commit(d, err);
-	if (r == 0 && is_linked)
+		r = err_wrap(err, subtree_explain(err, r), "cannot save the old version");
+	else
+		r = draft_commit(d, err);
+	if (is_linked && r < 0 && is_in_place(d))
+		(void)unlinkat(dir_fd, name, 0); /* it would change with the live file */
+	else if (is_linked && r == 0)
 		(void)fchmod(old_fd, 0600); /* its directory is private in any case */
 	return r;
 }

@@ -1,0 +1,25 @@
+# What ckcheck keeps and reports when a transfer or a repair fails.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	mkdir src dst
+	seq 100000 >src/a
+	(cd src && sha256sum a) >S
+}
+
+teardown()
+{
+	end_jobs
+}
+
+@test "ckcheck fetch: a failed repair leaves no second link to the file" {
+	needs_strace
+	echo edit >dst/a
+	run -1 strace -f -o trace -e inject=/rename:error=EIO ckcheck fetch --repair -C dst S src
+	assert_file_is dst/a edit
+	[ "$(stat -c %h dst/a)" = 1 ]
+}
