@@ -23,3 +23,9 @@ teardown()
 	assert_file_is dst/a edit
 	[ "$(stat -c %h dst/a)" = 1 ]
 }
+
+@test "ckcheck fetch: a full disk is not blamed on the sources" {
+	needs_strace
+	run -1 strace -f -o trace -e inject=pwrite64:error=ENOSPC ckcheck fetch -C dst S src
+	[[ $output == *'cannot write a: not enough space'* && $output != *'needs a source'* ]]
+}

@@ -67,7 +67,8 @@ static void finish_new_file(struct plan_file *file, const struct fetch_draft *dr
 	if (error == 0 || error == -EEXIST)
 		return; /* the second pass judges a file that has appeared */
 	file->state = PLAN_MISSING;
-	if (error != -ENODATA)
+	file->lacks_source = error == -ENODATA;
+	if (!file->lacks_source)
 		log_error_cause(err, "cannot write %s", file->name);
 }
 
@@ -263,7 +264,7 @@ static enum exit_code report(const struct fetch *f, struct out *out)
 		if (file->state == PLAN_FAILED && !f->config->is_repairing)
 			hint = "a FAILED file may be an edit; --repair replaces it, and "
 			       "saves the old version";
-		else if (file->state == PLAN_MISSING && hint[0] == '\0')
+		else if (file->lacks_source && hint[0] == '\0')
 			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";
 	}
 	if (bad.count == 0)

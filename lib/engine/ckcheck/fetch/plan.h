@@ -34,6 +34,7 @@ enum plan_state {
 
 struct plan_file {
 	const char *name; /* satisfies path_is_inside */
+	bool lacks_source; /* it is missing because no source has delivered it */
 	struct plan_line *lines;
 	uint64_t fingerprint; /* of its metadata when it was verified */
 	enum plan_state state;

@@ -43,6 +43,7 @@ struct search {
 	uint64_t expected; /* bytes that it has announced to the progress meter, and not sent */
 	uint64_t size_reached; /* by any transfer */
 	bool has_written; /* in the current transfer */
+	bool lacks_space; /* for any transfer */
 	int error; /* a local failure, which ends the search */
 	struct err err; /* of the latest failure */
 };
@@ -108,8 +109,10 @@ void sources_reader_free(struct sources_reader *reader)
 /* A lack of space may be the fault of a source that sends too much, so the search continues. */
 static int note_draft_result(struct search *s, int r)
 {
-	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
+	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG) {
+		s->lacks_space = true;
 		return -ENOSPC;
+	}
 	s->error = r;
 	return r;
 }
@@ -274,6 +277,8 @@ int sources_fill(struct sources_reader *reader, const struct plan_file *file,
 			if (all->items[i].is_mirror)
 				reader->candidates[i].health = mirror_health(&all->items[i].mirror);
 		next = rules_next_source(reader->candidates, all->count);
+		if (next == all->count && s.lacks_space)
+			return err_set(err, -ENOSPC, "not enough space for what a source offers");
 		if (next == all->count)
 			return err_set(err, -ENODATA, "no source has delivered an intact copy");
 		r = all->items[next].is_mirror ? try_mirror(&s, next) : try_directory(&s, next);
