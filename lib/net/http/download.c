@@ -92,7 +92,8 @@ static void *run(void *arg)
 	while (failures < MIRROR_FAILURES_MAX && mirror_wait(d->mirror, &outcome.round)) {
 		request.offset = d->size;
 		d->error = http_get_run(d->client, &request, &result, &d->err);
-		outcome.is_failure = result.is_temporary && !result.has_advanced;
+		outcome.is_failure =
+			(result.is_temporary || result.is_unreachable) && !result.has_advanced;
 		outcome.retry_after_ms = result.retry_after_ms;
 		(void)mirror_record(d->mirror, outcome); /* the caller reports each file */
 		failures = outcome.is_failure ? failures + 1 : 0;

@@ -29,3 +29,12 @@ teardown()
 	run -1 strace -f -o trace -e inject=pwrite64:error=ENOSPC ckcheck fetch -C dst S src
 	[[ $output == *'cannot write a: not enough space'* && $output != *'needs a source'* ]]
 }
+
+# bats test_tags=slow
+@test "ckcheck check --base: a server whose name does not resolve is dropped" {
+	(cd src && split -n 8 a && sha256sum x*) >S
+	# The label is too long for DNS, so no query is sent.
+	export no_proxy=invalid
+	run ! ckcheck check -j 1 --base "http://$(printf 'x%.0s' {1..64}).invalid/" S
+	[[ $output == *'the server keeps failing'* ]]
+}
