@@ -129,6 +129,25 @@ static bool sample_record(void *context, struct span record, uint64_t number)
 	return number < SAMPLE_RECORDS;
 }
 
+/* Count the kinds of a file's first records. Return the result of opening or reading it. */
+static int read_sample(struct sample *s, const struct subtree *t, const char *path, bool is_found)
+{
+	const struct manifest_file_handler reading = { .context = s,
+						       .record = sample_record,
+						       .is_zero = &s->reader.is_zero,
+						       .joins_lines = true,
+						       .is_found = is_found,
+						       .refuses_signed = !is_found };
+	const int fd = subtree_open_regular(t, path, NULL);
+	int r;
+
+	s->names = (struct buf)BUF_INIT(LIMIT_RECORD_BYTES);
+	r = fd < 0 ? fd : manifest_file_read(fd, &reading, s->why);
+	(void)fd_close(fd); /* read-only descriptor */
+	buf_release(&s->names);
+	return r;
+}
+
 /*
  * Return whether at least a quarter of a file's first lines are checksums. A file that cannot be
  * read counts as a manifest, so that its check reports the error.
@@ -136,18 +155,9 @@ static bool sample_record(void *context, struct span record, uint64_t number)
 static bool has_checksum_lines(const struct subtree *t, const char *path)
 {
 	const struct verify_config any = { .alg = -1 };
-	struct sample s = { .reader = verify_manifest_reader(&any, path),
-			    .names = BUF_INIT(LIMIT_RECORD_BYTES) };
-	const struct manifest_file_handler reading = { .context = &s,
-						       .record = sample_record,
-						       .is_zero = &s.reader.is_zero,
-						       .joins_lines = true,
-						       .is_found = true };
-	int fd = subtree_open_regular(t, path, NULL);
-	int r = fd < 0 ? fd : manifest_file_read(fd, &reading, NULL);
+	struct sample s = { .reader = verify_manifest_reader(&any, path) };
+	const int r = read_sample(&s, t, path, true);
 
-	(void)fd_close(fd); /* read-only descriptor */
-	buf_release(&s.names);
 	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
 }
 
@@ -168,22 +178,12 @@ bool discover_is_data_file(const char *path)
 
 bool discover_is_unparsable(const struct verify_config *config, const char *path, struct err *why)
 {
-	struct sample s = { .reader = verify_manifest_reader(config, path),
-			    .names = BUF_INIT(LIMIT_RECORD_BYTES),
-			    .why = why };
-	const struct manifest_file_handler reading = { .context = &s,
-						       .record = sample_record,
-						       .is_zero = &s.reader.is_zero,
-						       .joins_lines = true,
-						       .refuses_signed = true };
-	int fd, r;
+	struct sample s = { .reader = verify_manifest_reader(config, path), .why = why };
+	int r;
 
 	if (strcmp(path, "-") == 0 || !discover_is_data_file(path))
 		return false;
-	fd = subtree_open_regular(&subtree_anywhere, path, NULL);
-	r = fd < 0 ? fd : manifest_file_read(fd, &reading, why);
-	(void)fd_close(fd); /* read-only descriptor */
-	buf_release(&s.names);
+	r = read_sample(&s, &subtree_anywhere, path, false);
 	return s.entries == 0 && (s.malformed > 0 || r == -EMSGSIZE);
 }
 
