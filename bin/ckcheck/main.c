@@ -42,13 +42,14 @@ static const struct opt_group groups[] = {
 
 static const struct opt_tool tool = {
 	.name = "ckcheck",
-	.summary = "Verify downloads, compare directories, detect bit rot, and repair files.",
+	.summary = "Verify downloads, compare directories, detect bit rot, and repair files.\n\n"
+		   "  ckcheck check --expect DIGEST debian.iso\n"
+		   "  ckcheck check --manifest SHA256SUMS Downloads/debian.iso\n"
+		   "  ckcheck fetch -C v2 v2.sums https://example.org/v2/\n"
+		   "  ckcheck diff photos /mnt/backup/photos",
 	.verbs = verbs,
 	.groups = groups,
-	.examples = "ckcheck check --expect DIGEST debian.iso\n"
-		    "ckcheck check --manifest SHA256SUMS Downloads/debian.iso\n"
-		    "ckcheck diff photos /mnt/backup/photos\n"
-		    "ckcheck sum -r -o SHA256SUMS photos\n"
+	.examples = "ckcheck sum -r -o SHA256SUMS photos\n"
 		    "ckcheck check -q SHA256SUMS\n"
 		    "ckcheck protect --redundancy 10 backup.tar\n",
 };

@@ -353,7 +353,8 @@ void opt_dump(const struct opt_tool *tool, struct out *out)
 	};
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	buf_addf(&line, "tool\t%s\t%s\n", tool->name, tool->summary);
+	buf_addf(&line, "tool\t%s\t%.*s\n", tool->name, (int)strcspn(tool->summary, "\n"),
+		 tool->summary);
 	if (tool->default_verb != NULL)
 		buf_addf(&line, "default\t%s\n", tool->default_verb);
 	out_add(out, buf_span(&line));

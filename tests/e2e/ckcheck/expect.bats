@@ -59,3 +59,8 @@ digest()
 		[ "$(sh -c "${lines[1]#hint: }")" = $'OK\ta' ]
 	done
 }
+
+@test "ckcheck --help: the everyday jobs come first" {
+	run -0 ckcheck --help
+	[[ ${lines[*]:0:8} == *'check --expect'*'ckcheck fetch'* ]]
+}
