@@ -38,3 +38,33 @@ teardown()
 	run ! ckcheck check -j 1 --base "http://$(printf 'x%.0s' {1..64}).invalid/" S
 	[[ $output == *'the server keeps failing'* ]]
 }
+
+@test "ckcheck fetch: a mirror with too much or too little data spares the partial file" {
+	port=$(free_port)
+	python3 - "$port" 3>&- 4>&- <<-'END' &
+		import sys
+		from http.server import BaseHTTPRequestHandler, HTTPServer
+		class Mirror(BaseHTTPRequestHandler):
+		    def do_GET(self):
+		        start = int(self.headers.get("Range", "bytes=0-")[6:-1])
+		        data = open("src/a", "rb").read()
+		        data = {"/long/a": data * 3, "/short/a": data[:9]}.get(self.path, data)
+		        with open("start", "w") as log:
+		            print(start, file=log)
+		        self.send_response(416 if start > len(data) else 206 if start else 200)
+		        if 0 < start < len(data):
+		            self.send_header("Content-Range", f"bytes {start}-{len(data) - 1}/*")
+		        self.end_headers()
+		        self.wfile.write(data[start:])
+		HTTPServer(("127.0.0.1", int(sys.argv[1])), Mirror).serve_forever()
+	END
+	wait_until 60 curl -f "http://127.0.0.1:$port/short/a"
+	sum=$(python3 -c 'import os, struct; os.write(1, struct.pack("I", os.geteuid()) + b"a")' |
+		sha256sum)
+	for mirror in long short; do
+		head -c 1000 src/a >"dst/.holdfast-${sum:0:32}.tmp"
+		ckcheck fetch --max-size 1M -C dst S "http://127.0.0.1:$port"/{"$mirror",good}
+		assert_file_is start 1000
+		rm dst/a
+	done
+}

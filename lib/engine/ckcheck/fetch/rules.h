@@ -26,6 +26,7 @@ enum rules_name rules_classify_name(struct span name, struct buf *normal);
 struct rules_candidate {
 	struct mirror_health health;
 	unsigned failures; /* consecutive temporary failures for this file */
+	bool is_postponed; /* it could not continue the partial file */
 	bool is_exhausted; /* the source has no intact copy */
 };
 

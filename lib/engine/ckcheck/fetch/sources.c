@@ -43,6 +43,7 @@ struct search {
 	uint64_t expected; /* bytes that it has announced to the progress meter, and not sent */
 	uint64_t size_reached; /* by any transfer */
 	bool has_written; /* in the current transfer */
+	bool may_restart; /* every source has had its chance to continue the partial file */
 	bool lacks_space; /* for any transfer */
 	int error; /* a local failure, which ends the search */
 	struct err err; /* of the latest failure */
@@ -143,9 +144,14 @@ static int end_transfer(struct search *s, int r, bool is_temporary)
 
 	if (is_complete)
 		r = plan_verify(s->file, s->reader->hasher, s->draft->fd, &s->err);
-	if (r < 0 &&
-	    (is_complete || s->draft->partial[0] == '\0' || (s->has_written && !is_temporary)))
+	/* A source whose file is too short or too long says nothing about the earlier part. */
+	if (r < 0 && s->offset > 0 && (!s->has_written || r == -EFBIG || r == -ENOSPC)) {
+		if (s->has_written && draft_begin(s->draft, s->offset, 0, NULL, NULL) < 0)
+			draft_discard(s->draft);
+	} else if (r < 0 && (is_complete || s->draft->partial[0] == '\0' ||
+			     (s->has_written && !is_temporary))) {
 		draft_discard(s->draft);
+	}
 	progress_skip(s->reader->sources->progress, s->expected);
 	s->expected = 0;
 	s->has_written = false;
@@ -246,8 +252,13 @@ static int try_mirror(struct search *s, size_t index)
 		return -EAGAIN;
 	r = download_from(s, index, s->draft->size, &result);
 	/* The earlier part may be the wrong one, or the server may not support ranges. */
-	if (s->error == 0 && s->offset > 0 && (r == -EILSEQ || r == -EAGAIN || r == -EFBIG))
+	if (s->error == 0 && s->offset > 0 && (r == -EILSEQ || r == -EAGAIN || r == -EFBIG)) {
+		if (s->draft->size > 0 && !s->may_restart) {
+			candidate->is_postponed = candidate->is_exhausted = true;
+			return r;
+		}
 		r = download_from(s, index, 0, &result);
+	}
 	has_advanced = result.has_advanced && s->draft->size > s->size_reached;
 	s->size_reached = num_max(s->size_reached, s->draft->size);
 	candidate->is_exhausted = !result.is_temporary && !result.is_unreachable;
@@ -259,6 +270,21 @@ static int try_mirror(struct search *s, size_t index)
 	else if (r < 0 && r != -ENOENT && s->error == 0 && candidate->is_exhausted)
 		log_warning_cause(&s->err, "%s from %s", s->file->name, mirror->directory);
 	return r;
+}
+
+/* Mirrors that would overwrite the partial file come last. */
+static size_t next_source(struct search *s)
+{
+	struct rules_candidate *candidates = s->reader->candidates;
+	const size_t count = s->reader->sources->count;
+
+	if (!s->may_restart && rules_next_source(candidates, count) == count) {
+		s->may_restart = true;
+		for (size_t i = 0; i < count; i++)
+			if (candidates[i].is_postponed)
+				candidates[i].is_exhausted = false;
+	}
+	return rules_next_source(candidates, count);
 }
 
 int sources_fill(struct sources_reader *reader, const struct plan_file *file,
@@ -276,7 +302,7 @@ int sources_fill(struct sources_reader *reader, const struct plan_file *file,
 		for (size_t i = 0; i < all->count; i++)
 			if (all->items[i].is_mirror)
 				reader->candidates[i].health = mirror_health(&all->items[i].mirror);
-		next = rules_next_source(reader->candidates, all->count);
+		next = next_source(&s);
 		if (next == all->count && s.lacks_space)
 			return err_set(err, -ENOSPC, "not enough space for what a source offers");
 		if (next == all->count)
