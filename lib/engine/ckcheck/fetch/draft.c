@@ -20,6 +20,7 @@
 #include "os/log.h"
 #include "os/permissions.h"
 #include "os/random.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -58,6 +59,18 @@ static bool is_own(const struct stat *st)
 	return S_ISREG(st->st_mode) && st->st_uid == geteuid() && st->st_nlink == 1;
 }
 
+/*
+ * Whoever can write the directory can open a readable file of ours, give it the partial file's
+ * name, and then read what we write. Elsewhere any mode will do, because FAT has no private files.
+ */
+static bool can_adopt(const struct fetch_draft *d, const struct stat *st)
+{
+	struct err err;
+
+	return is_own(st) &&
+	       ((st->st_mode & 077) == 0 || trust_check_fd(d->dir_fd, d->name, &err) == 0);
+}
+
 /* Lock an existing partial file. Return -ENOENT if there is none, or -EPERM if it is foreign. */
 static int adopt_partial(struct fetch_draft *d)
 {
@@ -66,7 +79,7 @@ static int adopt_partial(struct fetch_draft *d)
 
 	if (fstatat(d->dir_fd, d->partial, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return -errno;
-	if (!is_own(&st))
+	if (!can_adopt(d, &st))
 		return -EPERM;
 	fd = file_lock_at(d->dir_fd, d->partial, O_RDWR | O_NONBLOCK);
 	if (fd == -EBUSY) {
@@ -75,7 +88,7 @@ static int adopt_partial(struct fetch_draft *d)
 	}
 	if (fd < 0)
 		return fd;
-	if (fd_stat(fd, &st) < 0 || !is_own(&st)) {
+	if (fd_stat(fd, &st) < 0 || !can_adopt(d, &st)) {
 		(void)fd_close(fd); /* nothing was written */
 		return -EPERM;
 	}
