@@ -32,3 +32,18 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	run -0 ckcheck fetch -C to SUMS from
 	[ ! -e "$partial" ]
 }
+
+@test "ckcheck: fetch --repair does not save an old version in another user's directory" {
+	needs_root
+	make_source
+	chmod +t to
+	echo edit >to/key
+	mkdir to/.holdfast-replaced
+	chown 65534 to/.holdfast-replaced || skip_denied chown
+	run -1 ckcheck fetch --repair -C to SUMS from
+	[[ $output == *'.holdfast-replaced belongs to another user'* ]]
+	[ "$(cat to/key)" = edit ]
+	mv to/.holdfast-replaced theirs
+	run -0 ckcheck fetch --repair -C to SUMS from
+	[ "$(cat to/.holdfast-replaced/*/key)" = edit ]
+}

@@ -158,7 +158,7 @@ int draft_begin(struct fetch_draft *d, uint64_t offset, uint64_t length,
 		const struct fetch_place *model, struct err *err)
 {
 	if (d->dir_fd < 0)
-		d->dir_fd = place_make_parent(d->place, d->name, model, 0777);
+		d->dir_fd = place_make_parent(d->place, d->name, model);
 	if (d->dir_fd < 0)
 		return explain(err, d->dir_fd);
 	if (check_space(d, length, d->size - offset, err) < 0)

@@ -86,7 +86,7 @@ static int make_directory(const struct fetch_place *p, const char *name, mode_t 
 }
 
 int place_make_parent(const struct fetch_place *p, const char *name,
-		      const struct fetch_place *model, mode_t mode)
+		      const struct fetch_place *model)
 {
 	const int fd = place_open_parent(p, name);
 	char *prefix;
@@ -97,7 +97,7 @@ int place_make_parent(const struct fetch_place *p, const char *name,
 	prefix = mem_copy(name, strlen(name));
 	for (char *end = strchr(prefix, '/'); end != NULL && r == 0; end = strchr(end + 1, '/')) {
 		*end = '\0';
-		r = make_directory(p, prefix, model != NULL ? directory_mode(model, prefix) : mode);
+		r = make_directory(p, prefix, model != NULL ? directory_mode(model, prefix) : 0777);
 		*end = '/';
 	}
 	mem_free(prefix);

@@ -31,9 +31,9 @@ int place_open_parent(const struct fetch_place *p, const char *name);
 
 /*
  * Like place_open_parent, but create missing directories durably. They get the permissions of their
- * counterparts in `model`, or `mode` if that is NULL, plus 0700, less the umask.
+ * counterparts in `model`, or 0777 if that is NULL, plus 0700, less the umask.
  */
 int place_make_parent(const struct fetch_place *p, const char *name,
-		      const struct fetch_place *model, mode_t mode);
+		      const struct fetch_place *model);
 
 #endif

@@ -80,6 +80,40 @@ static bool is_in_place(const struct fetch_draft *d)
 	       now.st_dev == d->old.st_dev && now.st_ino == d->old.st_ino;
 }
 
+/* Create or open a subdirectory. Return its descriptor, or -EEXIST if it is another user's. */
+static int open_own_directory(int parent_fd, const char *name)
+{
+	const int r = mkdirat(parent_fd, name, 0700) < 0 ? -errno : fd_sync(parent_fd);
+	struct stat st;
+	int fd;
+
+	if (r < 0 && r != -EEXIST)
+		return r;
+	fd = fd_open_at(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	if (fd < 0 || (fd_stat(fd, &st) == 0 && st.st_uid == geteuid()))
+		return fd;
+	(void)fd_close(fd); /* read-only descriptor */
+	return -EEXIST;
+}
+
+/* Descend by descriptor, so that nobody can substitute a directory after it was checked. */
+static int make_own_parent(const struct fetch_place *place, const char *saved)
+{
+	char *path = mem_copy(saved, strlen(saved)), *name = path;
+	int fd = place_open_parent(place, SIDECAR_REPLACED);
+
+	for (char *end = strchr(name, '/'); end != NULL && fd >= 0; end = strchr(name, '/')) {
+		const int parent_fd = fd;
+
+		*end = '\0';
+		fd = open_own_directory(parent_fd, name);
+		(void)fd_close(parent_fd); /* read-only descriptor */
+		name = end + 1;
+	}
+	mem_free(path);
+	return fd;
+}
+
 static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct err *err)
 {
 	const char *name = path_name(d->name);
@@ -87,6 +121,10 @@ static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct
 			       linkat(d->dir_fd, name, dir_fd, name, 0) == 0;
 	int r = dir_fd < 0 ? dir_fd : is_linked ? 0 : save_copy(old_fd, dir_fd, name);
 
+	if (dir_fd == -EEXIST)
+		return err_hint(err,
+				err_set(err, -EPERM, SIDECAR_REPLACED " belongs to another user"),
+				"move that directory elsewhere, and repeat the repair");
 	if (r == 0)
 		r = fd_sync(dir_fd);
 	if (r < 0)
@@ -106,7 +144,7 @@ int replace_commit(struct fetch_draft *d, int old_fd, const char *directory, str
 	int r = replace_check(d->place, d->name, &d->old, err), dir_fd = -1;
 
 	if (r == 0) {
-		dir_fd = place_make_parent(d->place, saved, NULL, 0700);
+		dir_fd = make_own_parent(d->place, saved);
 		r = save_and_commit(d, old_fd, dir_fd, err);
 	}
 	if (r == 0) {
