@@ -24,6 +24,7 @@ enum {
 	SLOW_S = 30,
 	SILENCE_MS = CONNECT_MS + SLOW_S * 1000, /* without a byte of the file */
 	ADVANCE_BYTES = SLOW_BYTES_PER_S * SLOW_S,
+	HEADER_BYTES = 1 << 20, /* libcurl stores trailers, and may not limit them */
 	BUFFER_BYTES = 256 << 10
 };
 
@@ -35,6 +36,7 @@ struct http_get {
 	const struct http_get_request *request;
 	uint64_t size, size_max; /* both include the offset */
 	uint64_t active_ms; /* when it started, or delivered its latest piece */
+	size_t header_bytes; /* including trailers and redirects */
 	bool has_begun;
 	int error;
 	struct err err;
@@ -45,6 +47,11 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	struct http_get *g = arg;
 	struct span line = span_of(data, size * count), name;
 
+	g->header_bytes += line.len;
+	if (g->header_bytes > HEADER_BYTES) {
+		g->error = err_set(&g->err, -EIO, "the response's headers are too large");
+		return 0;
+	}
 	if (g->size > 0)
 		return line.len; /* keep the version of the first part */
 	if (span_starts(line, SPAN_LITERAL("HTTP/")))
@@ -253,6 +260,7 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 	g->request = request;
 	g->size = request->offset;
 	g->active_ms = start_ms;
+	g->header_bytes = 0;
 	g->has_begun = false;
 	g->error = 0;
 	code = perform(g);
