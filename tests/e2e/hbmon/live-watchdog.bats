@@ -1,24 +1,18 @@
 #!/usr/bin/env bats
-# hbmon live restarts a local nginx that has stopped answering. A script stands in for systemctl.
+# Runs the lines of the guide "Restart a service that hangs" against nginx.
+# A script stands in for systemctl.
 # bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
-ALIVE=http://127.0.0.1/alive
+ALIVE=http://127.0.0.1:8080/alive
+GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/restart-hung-service.md
 
 watchdog_recipe()
 {
-	cat <<-'END'
-		#!/bin/sh -e
-		grep -q . && exit
-		hbmon wait --wait 30s http://127.0.0.1/alive && exit
-		systemctl is-active -q nginx || systemctl is-failed -q nginx
-		dcount limit --per 10m nginx-restarts 3
-		systemctl restart nginx
-		hbmon wait http://127.0.0.1/alive
-	END
+	sed -n '/^. cat >revive/,/^> END/s/^> //p' "$GUIDE" | sed "/^END/d; s|local:|&$PWD/store|"
 }
 
 setup()
@@ -26,12 +20,13 @@ setup()
 	setup_directory
 	start_web_hosts web client
 	configure_nginx web
+	sed -i 's/listen 80;/& listen 8080;/' web/nginx.conf
 	watchdog_recipe | sed 's/--wait 30s/--wait 500ms/' | write_script web/revive
 	write_script web/systemctl <<-'END'
 		#!/bin/sh -e
 		case $1 in
-		is-active) test -e nginx.pid ;;
-		is-failed) test ! -e stopped ;;
+		is-active) test -e nginx.pid && test ! -e inactive ;;
+		is-failed) test ! -e inactive ;;
 		restart)
 			../nginx-on web KILL
 			[ -e incurable ] || rm -f broken
@@ -40,15 +35,13 @@ setup()
 		esac
 	END
 	touch web/restarts
-	export HOLDFAST_STORE=http://127.0.0.1:2379
-	start_on web paxosd --new -d data
-	wait_until 60 on web paxosctl health
+	export HOLDFAST_STORE=http://127.0.0.1:1 # the shared store is down
 }
 
 start_controller()
 {
-	start_on web hbmon live --interval 100ms --every 300ms --timeout 1s "$ALIVE" -- \
-		../record ./revive
+	start_on web sh -c "$(sed -n '/^hbmon live/{s| -- |&../record |
+		s/live/& --interval 100ms --every 300ms --timeout 1s/p}' "$GUIDE")"
 }
 
 has_restarts()
@@ -80,7 +73,7 @@ assert_serves_after()
 }
 
 @test "watchdog: a restart that does not help is a failure" {
-	sed -i '$s/hbmon wait/& --wait 500ms/' web/revive
+	sed -i 's/--wait 1m/--wait 500ms/' web/revive
 	touch web/{broken,incurable}
 	start_controller
 	wait_until 90 grep -qx 1 web/runs
@@ -89,8 +82,11 @@ assert_serves_after()
 }
 
 @test "watchdog: leaves alone an nginx that was stopped on purpose" {
-	touch web/stopped
+	./nginx-on web start
 	start_controller
+	assert_serves_after 0
+	touch web/inactive
+	./nginx-on web KILL
 	await_run web 1
 	has_restarts 0
 }
@@ -111,4 +107,59 @@ assert_serves_after()
 	wait_until 90 awk 'END { exit NR < 10 }' web/runs
 	on web ip route add 10.0.0.0/24 dev eth0
 	assert_serves_after 0
+}
+
+@test "watchdog: a slow start after a restart causes no second restart" {
+	touch web/{broken,incurable}
+	sed -i 's/access_log off/access_log requests/' web/nginx.conf
+	start_controller
+	wait_until 90 awk 'END { exit NR < 4 }' web/requests
+	rm web/broken
+	assert_serves_after 1
+}
+
+@test "watchdog: a crash loop gets three restarts, even from several controllers in turn" {
+	local count
+
+	for count in 1 2 3; do
+		start_controller
+		assert_serves_after "$count"
+		wait_until 20 clear_host web
+		rm web/nginx.pid
+	done
+	start_controller
+	await_run web 1
+	has_restarts 3
+}
+
+@test "watchdog: during a boot, leaves the start of nginx to systemd" {
+	touch web/inactive
+	start_controller
+	await_run web 1
+	./nginx-on web start
+	assert_serves_after 0
+}
+
+@test "watchdog: the unit's command reports a failed run, a recovery and a dead controller" {
+	local controller monitor
+
+	(umask 077 && openssl rand -hex 32 >client/key &&
+		hbmon key -k client/key revive-web1 >web/revive.key)
+	sed -n '/^\[job/,/^grace/p' "$GUIDE" >client/hbmon.conf
+	start_on client hbmon watch -l 0.0.0.0:7788 -k key --config hbmon.conf
+	monitor=$!
+	wait_until 60 on client hbmon status
+	touch web/inactive
+	start_on web sh -c "$(sed -n '/^ExecStart=/{N; s/ExecStart=/exec /; s|/etc/holdfast/||
+		s|/usr/local/sbin|../record .|
+		s/mon1:7788/10.0.0.2:7788 --spool state/p}' "$GUIDE")"
+	controller=$!
+	wait_until 60 has_event client revive-web1 down
+	./nginx-on web start
+	wait_until 60 grep -qxF "0 $ALIVE" web/runs
+	wait_until 60 has_event client revive-web1 up
+	kill -KILL "$controller"
+	sed -i 's/= .m$/= 1s/' client/hbmon.conf
+	kill -HUP "$monitor"
+	wait_until 60 has_event client revive-web1 down
 }
