@@ -4,7 +4,7 @@
 #	quickstart.sh [TREE]
 #
 # Part 1 keeps two copies of some files from TREE (default: /usr/share/doc) on four nodes, while a
-# node dies, the store's leader dies, and a byte rots. two-copies.sh does the recovery; this script
+# node dies, the store's leader dies, and a byte rots. heal.sh does the recovery; this script
 # only stages the failures, and checks the results with sha256sum.
 # Part 2 kills a release script halfway, and resumes it.
 #
@@ -16,7 +16,7 @@ tree=${1:-/usr/share/doc}
 examples=$(dirname "$(realpath "$0")")
 nodes=(node1 node2 node3 node4)
 max_files=120
-work='' monitor=''
+work='' controller=''
 
 # --- Output
 
@@ -102,11 +102,11 @@ expect_safe() {
 # start COMMAND...: run COMMAND in the background, out of reach of Ctrl-C, until finish() stops it.
 start() { setsid "$@" 2>>log & }
 
-# Stop the monitor first: it waits for a running hook, which needs the store.
+# Stop the controller first, because it needs the store to release its lock.
 finish() {
 	trap '' HUP INT QUIT PIPE TERM
 	set +e
-	[ -z "$monitor" ] || { kill "$monitor" && wait "$monitor"; }
+	[ -z "$controller" ] || { kill "$controller" && wait "$controller"; }
 	for pid in $(jobs -p); do kill "$pid"; done
 	wait
 	rm -rf "$work"
@@ -123,16 +123,12 @@ await() {
 	done
 }
 
-# hook_done NODE STATE: test whether the monitor's hook has handled this event.
-hook_done() {
-	local event
-
-	event=$(cut -f 2- events | grep -a "^$1	hook	$2	" | tail -n 1)
-	case $(cut -f 4 <<<"$event") in
-	exit:0) ;;
-	'' | exit:69 | exit:75) return 1 ;; # still running, or to be retried
-	*) fail "the hook failed: $event" ;;
-	esac
+# await_recovery: let the controller's next run proceed, wait until one succeeds, and show repairs.
+await_recovery() {
+	: >healed
+	rm paused
+	await "$controller" test -e paused
+	sed -n 's/^REPAIRED\t/   REPAIRED  /p' healed
 }
 
 find_leader() {
@@ -156,7 +152,7 @@ prepare() {
 	cp --parents --no-preserve=mode -t "$work/node1/data" "${files[@]}"
 	cd "$work"
 	(cd node1 && sha256sum "${files[@]/#./data}") >originals
-	ln -s "$examples/two-copies.sh" .
+	cp "$examples/heal.sh" .
 	# Ignore the caller's own store, credentials and monitor.
 	unset "${!HOLDFAST_@}" "${!HBMON_@}"
 	export LC_ALL=C TMPDIR=$work
@@ -164,19 +160,19 @@ prepare() {
 
 introduce() {
 	printf '\n%s\n\n' "${bold}PART 1: Keep two copies of every file while things fail$plain"
-	say 'Four directories stand for four hosts. The script "heal" joins six tools:'
+	say 'Four directories stand for four hosts. Six tools look after them:'
 	echo
 	say '  hbmon      reports which nodes are alive' \
 		'  hashring   chooses two of them for each file' \
 		'  ckcheck    copies what is missing or corrupt, and verifies it' \
 		'  tpc-coord  installs the list of nodes on all of them, or on none' \
-		'  dlock      lets only one recovery run at a time' \
+		'  dlock      lets only one controller run at a time' \
 		'  paxosd     replicates the store that holds the lock'
 }
 
 # The long time limits keep a busy host from looking like a failed one.
 start_services() {
-	local node address
+	local node address monitor
 
 	heading '1. Start a store of three members, a monitor, and four nodes'
 	show 'paxosd --dev 3 &'
@@ -186,14 +182,10 @@ start_services() {
 	HOLDFAST_STORE=$(cut -f 2 members | paste -s -d ,)
 	export HOLDFAST_STORE HBMON_CONTROL=control # an absolute path may be too long for a socket
 
-	cat >heal <<-'END'
-		[ -e SUMS ] || exit 0
-		exec dlock --wait 5m --ttl 2m copies -- bash two-copies.sh node1 node2 node3 node4
-	END
-	show "hbmon watch --hook 'sh heal' &"
+	show 'hbmon watch &'
 	: >empty.conf
 	start hbmon watch --config empty.conf --listen 127.0.0.1:0 --control "$HBMON_CONTROL" \
-		--name monitor --detect 5m --hook-timeout 10m --hook 'sh heal' >events
+		--name monitor --detect 5m >events
 	monitor=$!
 	await "$monitor" grep -q 'name=monitor address=' log
 	address=$(sed -n 's/.*name=monitor address=\([^ ]*\).*/\1/p' log)
@@ -206,24 +198,28 @@ start_services() {
 		show "hbmon send --name $node $address -- sh server $node &"
 		start hbmon send --name "$node" "$address" -- sh server "$node" >>log
 		await $! test -s "$node.pid"
-		await "$monitor" hook_done "$node" up
 	done
+	show 'hbmon wait node{1..4}'
+	hbmon wait --wait 10m "${nodes[@]}" 2>>log || fail 'the nodes did not start'
 	echo
 	say "node1 starts with $total files from $tree."
 	chart
 }
 
-# Run the recovery, and show the files that it repaired.
-heal() {
-	show 'sh heal'
-	sh heal >output 2>>log || fail "the recovery exited with status $?"
-	sed -n 's/^REPAIRED\t/   REPAIRED  /p' output
-}
-
 spread_files() {
-	heading '2. Record the checksums, and spread the files'
+	heading '2. Record the checksums, and start a controller that spreads the files'
 	run 'ckcheck sum -r -C node1 -o SUMS data'
-	heal
+	run "grep -v '^#' heal.sh | expand -t 2"
+	# Pause after each success, so that the next damage can be shown before it is repaired.
+	cat >paced <<-'END'
+		[ -e paused ] || { sh heal.sh >>healed && touch paused; }
+	END
+	touch paused
+	show 'dlock copies -- hbmon live --every 1s node{1..4} -- sh heal.sh &'
+	start dlock --wait 5m --ttl 2m copies -- \
+		hbmon live --every 1s --timeout 10m --retries 3 "${nodes[@]}" -- sh paced >>log
+	controller=$!
+	await_recovery
 	expect_safe
 }
 
@@ -234,12 +230,12 @@ lose_node_and_leader() {
 	await "$store" find_leader
 	leader_pid=$(awk -v url="$leader" '$2 == url { pid = $3 } END { print pid }' members)
 	run 'rm -r node1'
-	chart >damage # count now, because the recovery starts as soon as the process dies
 	run "kill -KILL $leader_pid $(<node1.pid)    # the leader, and the server of node1"
-	cat damage
+	chart
 
-	heading '4. The monitor notices, and runs the script by itself'
-	await "$monitor" hook_done node1 down
+	heading '4. The monitor notices, and the controller runs the script'
+	await "$controller" grep -q "	node1	down	" events
+	await_recovery
 	await "$store" find_leader
 	read -r state blame < <(hbmon status node1 | cut -f 2,9)
 	[ "$state $blame" = 'down process' ] || fail "node1 is $state, and the blame is $blame"
@@ -265,8 +261,8 @@ rot_byte() {
 	run "printf $byte 1<>$(printf %q "$file")"
 	chart "$node" 'and 1 corrupt'
 
-	heading '6. Run the script again, as a timer would: it repairs the file'
-	heal
+	heading '6. The controller repeats the script, which repairs the file'
+	await_recovery
 	expect_safe
 }
 
@@ -331,4 +327,4 @@ resume_script
 
 heading 'Next'
 say "Build this yourself in ten minutes:  ${examples%/*}/docs/guide/tutorial.md" \
-	"Read the script behind \"heal\":       $examples/two-copies.sh"
+	"Do the same on separate hosts:       ${examples%/*}/docs/guide/howto/keep-two-copies.md"

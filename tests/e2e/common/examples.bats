@@ -42,6 +42,7 @@ tmp_is_unused()
 	chmod +x procps/*
 	PATH=$PWD/procps:$PATH TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
 	[ ! -e used ] || fail "it needs: $(cat used)"
+	assert_output_has 'ckcheck fetch -q --repair'
 	assert_output_has 'node1 is down; its process is at fault'
 	assert_output_has 'the list of nodes is now: node2 node3 node4'
 	assert_output_has 'AT RISK: only one copy of 1 of the 20 files'
@@ -56,7 +57,7 @@ tmp_is_unused()
 	mkdir tree
 	echo text >tree/file
 	cp "$HOLDFAST_SOURCE/examples/quickstart.sh" .
-	echo 'exit 0' >two-copies.sh
+	echo 'exit 0' >heal.sh
 	run -1 ./quickstart.sh tree
 	assert_output_has 'a file lacks its second copy'
 }

@@ -1,0 +1,12 @@
+#!/bin/sh
+# Keep two copies of each file in ./SUMS on the directories node? that standard input lists.
+# docs/guide/tutorial.md explains it. For real hosts, see docs/guide/howto/keep-two-copies.md.
+cat >ring && test -s SUMS || exit
+status=0
+while read -r node; do
+	hashring grep --ring=ring --replicas=2 --manifest "$node" SUMS >share
+	case $? in 0) ;; 1) continue ;; *) exit 1 ;; esac # 1: an empty share
+	ckcheck fetch -q --repair -C "$node" share node? || status=1
+done <ring
+printf 'node@ring file:{}\n put ring ring\n' | tpc-coord run --log tpc - &&
+	exit $status

@@ -1,0 +1,97 @@
+# The first lines that a new user runs: README.md, the tutorial, the demonstration and heal.sh.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+heal=$HOLDFAST_SOURCE/examples/heal.sh
+
+teardown()
+{
+	end_jobs
+}
+
+# readme_block LANGUAGE: print the blocks of README.md that have this language.
+readme_block()
+{
+	awk -v fence="\`\`\`$1" '/^```/ { inside = $0 == fence; next } inside' \
+		"$HOLDFAST_SOURCE/README.md"
+}
+
+tutorial_commands()
+{
+	sed -n 's/^[$>] //p' "$HOLDFAST_SOURCE/docs/guide/tutorial.md"
+}
+
+run_attacked()
+{
+	local isolate=(unshare --mount --net --pid --kill-child --mount-proc)
+
+	needs_program ip ss
+	"${isolate[@]}" setpriv --reuid=1 true 2>/dev/null || skip_denied namespaces
+	run "${isolate[@]}" bash "$HOLDFAST_SOURCE/tests/lib/hostile_neighbor.bash" "$@"
+	[ "$status" = 0 ] || fail "$output"
+}
+
+# bats test_tags=slow,ci
+@test "README: the pipeline prints what the page shows" {
+	run -0 bash -e -o pipefail -c "$(readme_block bash)"
+	assert_output_is "$(readme_block text)"
+}
+
+@test "README: the one-line jobs do what their comments say" {
+	export HOLDFAST_STORE=local:$PWD/store
+	mkdir -p www/{eu,us}
+	echo intact | tee www/health >www/us/file
+	echo rotten >www/eu/file
+	ckcheck sum -C www/us -o SUMS file
+	for name in test report send-invoice alert; do
+		printf '#!/bin/sh\necho %s >>ran\n' $name >$name
+		chmod +x $name
+	done
+	port=$(free_port)
+	python3 -m http.server -b 127.0.0.1 -d www "$port" &>log 3>&- &
+	readme_block sh | sed -n '/^hbmon wait/,/^ckcheck fetch/p' |
+		sed -E "s|https://(.*).example.com|http://localhost:8080/\1|
+			s|localhost:8080|127.0.0.1:$port|" >lines
+	for _ in 1 2 3 4; do bash -e lines; done
+	[ "$(sort ran | uniq -c | xargs)" = '3 alert 4 report 1 send-invoice 4 test' ]
+	assert_file_is file intact
+}
+
+@test "examples: heal.sh is the tutorial's script, and has at most ten lines of code" {
+	tutorial_commands | sed '1,/^cat >heal/d; /^END/,$d' >shown
+	grep -v '^#' "$heal" | diff -b - shown
+	[ "$(wc -l <shown)" -le 10 ]
+}
+
+@test "heal.sh: accepts an empty share, and fails unless it can make two copies" {
+	mkdir -m 700 node{1..3}
+	echo text >node1/file
+	ckcheck sum -C node1 -o SUMS file
+	printf '%s\n' node{1..3} >all
+	"$heal" <all
+	[ "$(cat node?/file | wc -l)" -ge 2 ]
+	run ! "$heal" </dev/null
+	run ! "$heal" <<<node1
+	run ! "$heal" <<<$'node1\nnode4'
+	[ ! -e node4 ]
+	rm node?/file
+	run ! "$heal" <all
+	: >SUMS
+	run ! "$heal" <all
+}
+
+# bats test_tags=slow,ci
+@test "quickstart.sh: another local user cannot direct its writes" {
+	cp "$heal" "$HOLDFAST_SOURCE/examples/quickstart.sh" .
+	run_attacked ./quickstart.sh wrapper
+	assert_output_has 'the list of nodes is now: node2 node3 node4'
+	assert_output_has 'Nothing was lost'
+}
+
+# bats test_tags=slow
+@test "tutorial: another local user cannot direct its writes" {
+	tutorial_commands >tutorial.sh
+	run_attacked bash tutorial.sh
+	assert_output_has $'This is file d.\n24\n'
+}
