@@ -6,23 +6,11 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
+GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/recover-service.md
+
 recovery_recipe()
 {
-	cat <<-'END'
-		#!/bin/sh
-		grep -q . && exit
-		hbmon status --exit-code primary >/dev/null && exit
-		hbmon wait --wait 1s standby 2>/dev/null && exit
-		n=$(dcount get failovers) || exit
-		[ $n = 0 ] && dcount limit --per 10m restarts/primary 3
-		case $? in
-		0) ./control restart primary && hbmon wait primary && exit ;;
-		1) ;;
-		*) exit 1 ;;
-		esac
-		dcount incr failovers && ./control fence primary && ./control start standby &&
-			hbmon wait standby
-	END
+	script_from_guide recover-service recover
 }
 
 # Starting a server needs the network, as ssh does. Fencing does not, like a power switch.
@@ -67,7 +55,7 @@ setup()
 	for name in mon1 mon2 mon3; do
 		recovery_recipe | write_script "$name/recover"
 		control_script | write_script "$name/control"
-		echo '[sender primary]' >"$name/hbmon.conf"
+		grep -xF '[sender primary]' "$GUIDE" >"$name/hbmon.conf"
 	done
 	export HOLDFAST_STORE=http://${host_address[store]}:2379
 	start_on store paxosd --new -d data -l "${HOLDFAST_STORE#*//}" --insecure
@@ -86,8 +74,9 @@ declare_probe()
 	local name
 
 	for name; do
-		printf '%s\n' '[probe primary]' "target = http://${host_address[primary]}/" \
-			'interval = 200ms' 'timeout = 2s' >>"$name/hbmon.conf"
+		sed -n '/^\[probe primary]/,/^target/p' "$GUIDE" |
+			sed "s|//primary|//${host_address[primary]}|" >>"$name/hbmon.conf"
+		printf '%s\n' 'interval = 200ms' 'timeout = 2s' >>"$name/hbmon.conf"
 	done
 }
 
@@ -112,8 +101,10 @@ start_primary()
 # start_controller HOST [OPTION...]
 start_controller()
 {
-	start_on "$1" dlock --pass-credentials recover -- hbmon live --interval 100ms \
-		--every 300ms --retries 0 "${@:2}" primary -- ../record timeout 5m ./recover
+	local line options="--interval 100ms --every 300ms ${*:2}"
+
+	line=$(grep '^dlock ' "$GUIDE")
+	start_on "$1" sh -c "exec ${line/primary --/$options primary -- ../record}"
 }
 
 # start_all [OPTION...]: mon1's controller gets the options and the lock, and mon2's waits.
@@ -221,13 +212,32 @@ assert_hands_over()
 	assert_hands_over 69
 }
 
-@test "recovery: a controller that cannot act hands over" {
+@test "recovery: a controller that cannot act hands over, and its successor only restarts" {
 	start_all
 	touch mon1/powerless
 	./nginx-on primary KILL
 	assert_job_status "$first" 1
-	await_run mon2 0
-	answers store standby
+	wait_until 90 test -s mon2/runs
+	[ "$(cat actions)" = 'restart primary' ]
+	assert_restarted mon2 1
+}
+
+@test "recovery: a controller that is cut off from a healthy primary does not act" {
+	declare_probe mon1 mon2 mon3
+	start_all --timeout 3s
+	part mon1 primary
+	assert_hands_over 69
+}
+
+@test "recovery: a standby that falls silent does not bring the primary back" {
+	start_all
+	on primary ip route flush dev eth0
+	assert_failed_over
+	on primary ip route add 10.0.0.0/24 dev eth0
+	: >actions
+	part standby 'mon1 mon2 mon3'
+	wait_until 90 test -s actions
+	run ! grep restart actions
 	run ! answers store primary
 }
 
