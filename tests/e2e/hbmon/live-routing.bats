@@ -6,18 +6,12 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
+GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/route-to-live-backends.md
 WEB1=10.0.0.1:80 WEB2=10.0.0.2:80 WEB3=10.0.0.3:80
 
 routing_recipe()
 {
-	cat <<-'END'
-		#!/bin/sh -e
-		hashring export -l nginx-consistent --section live - >new; id=$(cksum <new)
-		echo "server { listen 127.0.0.1:7071; return 200 '$id'; }" >>new
-		mv new upstream.conf
-		[ "$(curl -sm 3 127.0.0.1:7071)" = "$id" ] || nginx -s reload
-		hbmon wait --wait 5s --body-match "$id" http://127.0.0.1:7071/
-	END
+	script_from_guide route-to-live-backends route
 }
 
 # Start all servers but web3. nginx's own failover is off, because it would hide a wrong list.
@@ -166,7 +160,9 @@ assert_survives_loss()
 
 # bats test_tags=ci
 @test "routing by probes: a backend never started, answers 500, or dies" {
-	start_controller --probe 'http://{}/health'
+	line=$(grep -x 'hbmon live .* \./route' "$GUIDE")
+	line=${line/'{11..13}:8080 --'/'{1..3}:80 -- ../record'}
+	start_on lb bash -c "${line/live/live --interval 100ms --every 300ms}"
 	assert_follows_failures
 }
 
@@ -183,6 +179,7 @@ assert_survives_loss()
 	assert_survives_loss
 }
 
+# bats test_tags=ci
 @test "routing by probes: an idle run reloads nothing, and an empty list fails" {
 	start_with_probes
 	workers >before
