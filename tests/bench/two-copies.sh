@@ -1,7 +1,6 @@
-# Benchmark of examples/two-copies.sh after the loss of one of four nodes. Sourced by
-# dev/bench/bench, which defines row. The peer is given the lists of missing copies, which the
-# script must find. It also verifies the existing copies in the page cache, whereas scrub rereads
-# them from the disk.
+# Benchmark of the script `heal` of keep-two-copies.md after the loss of one of four hosts. Sourced
+# by dev/bench/bench, which defines row. The three survivors run at once, and share one nginx and
+# one disk. The peer is given the URLs of the missing copies, which the script must find.
 # shellcheck shell=sh disable=SC2154
 
 # copies_share NODES NODE: print the lines of the manifest that belong on NODE.
@@ -10,36 +9,63 @@ copies_share()
 	hashring grep -N "$1" --replicas 2 --manifest "$2" <SUMS
 }
 
+# copies_install NODE: install the guide's script as NODE.heal. Its first source is the dead host.
+copies_install()
+{
+	sed -n '/^> #!.bin.bash$/,/^> END/s/^> //p' \
+		"$HOLDFAST_SOURCE/docs/guide/howto/keep-two-copies.md" |
+		sed "/^END/d; s,/srv/copies/,$1.,; s,/srv/disk/node,$1,
+			s/node{1..4}/127.0.0.{4,1,2,3}:$copies_port/" >"$1.heal"
+	echo "server { listen 127.0.0.${1#n}:$copies_port; root $1; }" >>servers.conf
+}
+
 # Fill the surviving nodes n1 to n3 with their shares of a ring that included n4. Write each
-# new share to NODE.sums, and the files that the node must fetch to NODE.from.SOURCE.
+# new share to NODE.sums, and the URLs that the node must fetch to NODE.curl.
 copies_prepare()
 {
-	mkdir -p all/data
-	head -c $((bench_files * 4096)) /dev/urandom | split -a 4 -b 4096 - all/data/
+	mkdir -p all/data n1/data n2/data n3/data
+	head -c $((copies_files * 4096)) /dev/urandom | split -a 4 -b 4096 - all/data/
 	(cd all && sha256sum data/*) >SUMS
+	sha256sum SUMS | paxosctl put --store "local:$PWD/store" manifest >/dev/null
 	for node in n1 n2 n3; do
 		copies_share n1,n2,n3,n4 $node | cut -c 67- >$node.old
 		copies_share n1,n2,n3 $node >$node.sums
 		cut -c 67- $node.sums | comm -23 - $node.old >$node.missing
-		rsync -a --files-from $node.old all $node
-		printf '[probe %s]\ntarget = exec:test -d %s\n' $node "$PWD/$node" >>hbmon.conf
+		env -C all xargs cp -t ../$node/data <$node.old
+		cp SUMS $node
+		copies_install $node
+		echo $node >>live
 	done
 	for node in n1 n2 n3; do
-		for source in n1 n2 n3; do
-			comm -12 $node.missing $source.old >$node.from.$source
-		done
+		for source in 1 2 3; do
+			comm -12 $node.missing n$source.old |
+				sed "s,^,url = http://127.0.0.$source:$copies_port/,"
+		done >$node.curl
 	done
+	cat >nginx.conf <<-END
+		master_process off; pid nginx.pid; error_log error.log;
+		events {}
+		http {
+			access_log off; log_not_found off; sendfile on; include servers.conf;
+			client_body_temp_path tmp; proxy_temp_path tmp;
+			fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+		}
+	END
 }
 
-# Print the peer's script.
-copies_peer()
+# Write both sides' scripts for one node.
+copies_scripts()
 {
-	cat <<-'END'
-		for list in n?.from.n?; do
-			[ ! -s $list ] || rsync -a --files-from $list ${list##*.} ${list%%.*}
-		done
+	cat >ours <<-'END'
+		HOSTNAME=$1 HOLDFAST_STORE=local:$PWD/store bash $1.heal <live 2>$1.log ||
+			{ cat $1.log >&2; exit 1; }
+	END
+	cat >peer <<-'END'
+		cd $1
+		curl -f --no-progress-meter --parallel --output-dir data --remote-name-all \
+			-K ../$1.curl
 		sync -f .
-		for node in n1 n2 n3; do (cd $node && sha256sum --quiet -c ../$node.sums); done
+		sha256sum --quiet -c ../$1.sums
 	END
 }
 
@@ -58,23 +84,17 @@ copies_reset()
 	END
 }
 
-if uses rsync sha256sum; then
+if uses nginx curl sha256sum; then
 	for_tool ckcheck
-	copies_dir=$bench_dir/two-copies
+	copies_dir=$bench_dir/two-copies copies_port=$("${measure%/*}/free_port")
+	copies_files=$((bench_files / 2))
+	copies_each="cd $copies_dir && no_proxy='*' xargs -a live -n 1 -P 3 sh -e"
 	mkdir "$copies_dir"
-	(cd "$copies_dir" && copies_prepare && copies_peer >peer && copies_reset >reset)
-	mkfifo "$copies_dir/ready"
-	hbmon watch --listen "127.0.0.1:$("${measure%/*}/free_port")" \
-		--config "$copies_dir/hbmon.conf" --control "$copies_dir/control" \
-		--ready-fd 4 4>"$copies_dir/ready" >/dev/null 2>&1 &
-	copies_monitor=$!
-	read -r _ <"$copies_dir/ready" || failed 'hbmon did not start'
-	row wall 1 "two-copies.sh after losing one of four nodes, $bench_files files of 4 KiB" \
-		"cd $copies_dir && HBMON_CONTROL=$copies_dir/control \
-			$PWD/examples/two-copies.sh n1 n2 n3" \
-		'rsync, sync and cached sha256sum -c' "cd $copies_dir && sh -e peer" \
+	(cd "$copies_dir" && copies_prepare && copies_scripts && copies_reset >reset &&
+		nginx -p . -c nginx.conf)
+	row wall 1 "two copies after losing one of four hosts, $copies_files files of 4 KiB" \
+		"$copies_each ours" 'curl --parallel, sync and sha256sum -c' "$copies_each peer" \
 		"cd $copies_dir && sh -e reset"
-	kill "$copies_monitor"
-	wait "$copies_monitor" || true
+	kill "$(cat "$copies_dir/nginx.pid")"
 	rm -rf "$copies_dir"
 fi

@@ -1,17 +1,18 @@
 #!/usr/bin/python3
-"""Runs the job of keep-two-copies.md through random faults, and judges it with sha256sum.
+"""Runs the controllers of keep-two-copies.md through random faults, and judges them with sha256sum.
 
-    copies_model.py SCRIPT HANG_LIBRARY SEED ROUNDS
+    copies_model.py SEED ROUNDS
 
-The working directory must have the guide's nodes, heal and hbmon.conf. Each round loses, hangs,
-returns, empties and corrupts nodes, and kills the monitor, the job and the store's leader, while
-the job runs. The seed determines the faults, but not how far the job has come. It requires that:
+The working directory must have the hosts of two-copies.bats. Each round stops and partitions hosts,
+unmounts, empties, swaps and corrupts disks, kills runs, cuts off the store, and publishes files.
+The seed determines the faults, but not how far the runs have come. The model requires that:
 
 - an intact copy stays intact, unless the model damages it;
-- after status 0, each file has two copies, counting those that a fault took during that run;
-- once the faults stop, each file with an intact live copy gets two, and all live nodes get the ring;
-- the job then exits 0, unless a file has no intact live copy;
-- the hook alone makes up for the loss of a node.
+- after status 0, a host has its share of all files published before that run, unless a fault hit
+  its disk during the run;
+- once the faults stop, one run on each host gives two copies to each file that has a live one;
+- all those runs exit 0, unless a file has no intact live copy;
+- the controllers alone make up for the loss of a host.
 """
 
 import collections
@@ -26,17 +27,18 @@ import time
 from pathlib import Path
 
 PR_SET_CHILD_SUBREAPER = 36
-NODES = [f"mnt/{number}/node" for number in range(1, 5)]
+HOSTS = [f"node{number}" for number in range(1, 5)]
 NAMES = ["plain", "two  spaces", " edges ", "tab\t", "new\nline", "return\r", "back\\n", "-dash",
          "*", "#", "{}", "'\"$(x)", "\u00e9", "\udcff", ".hidden", "a/b/c", "x" * 255]
-JOB_PROGRAMS = {"dlock", "timeout", "two-copies.sh", "hashring", "ckcheck", "tpc-coord"}
-# Stands in front of the script, and keeps the lock after a success until the model has judged it.
+JOB_PROGRAMS = ["paxosctl", "hashring", "ckcheck"]
+# Stands in front of heal, and waits after a success until the model has judged it.
 WRAPPER = """#!/bin/sh
-trap : TERM
-cat clock >runs/$$
-"$SCRIPT" "$@" || exit
-mv runs/$$ runs/$$.ok
-while [ -e runs/$$.ok ]; do sleep 0.05; done
+cat ../../clock - >run.$$
+[ -z "$IS_CONTROLLER" ] || sed 1d run.$$ >view
+[ ! -e no-store ] || export HOLDFAST_STORE=monitor:1
+sed 1d run.$$ | ./real-heal || exit
+mv run.$$ run.$$.ok
+while [ -e run.$$.ok ]; do sleep 0.05; done
 """
 
 
@@ -49,7 +51,7 @@ def output(*command, **options):
     return os.fsdecode(subprocess.run(command, capture_output=True, check=False, **options).stdout)
 
 
-def publish(name, value):
+def replace(name, value):
     Path("new").write_text(str(value))
     os.rename("new", name)
 
@@ -72,15 +74,26 @@ def kill(pid):
         os.kill(pid, signal.SIGKILL)
 
 
-class Disk:
-    def __init__(self, node):
-        self.node, self.path = node, Path(node)
-        self.failed_at = None  # the clock when the disk was lost or began to hang
+class Host:
+    def __init__(self, name):
+        self.name, self.address = name, f"10.0.0.{name[-1]}"
+        self.mount = self.path = Path(name, "disk/node")
+        self.home, self.controller = Path(name, "copies"), None
         self.intact = set()
-        self.damaged_at = {}  # by file name
+        self.damaged_at = 0  # the clock at the last fault of the disk
+        (self.home / "heal").rename(self.home / "real-heal")
+        replace(self.home / "heal", WRAPPER)
+        (self.home / "heal").chmod(0o755)
 
-    def move(self, path):
-        self.path = self.path.rename(path)
+    def start(self, *command):
+        return subprocess.Popen(["./at", self.name, *command], stdin=subprocess.DEVNULL)
+
+    def start_controller(self):
+        (self.home / "view").unlink(missing_ok=True)
+        self.controller = self.start("env", "IS_CONTROLLER=1", "./controller")
+
+    def nginx(self, action):
+        subprocess.run(["./nginx-on", self.name, action], check=True)
 
     def checksums(self, names):
         lines = output("sha256sum", "-z", *names, cwd=self.path).split("\0")[:-1]
@@ -88,133 +101,124 @@ class Disk:
 
 
 class Model:
-    def __init__(self, script, library, seed):
+    def __init__(self, seed):
         self.random, self.clock, self.counts = random.Random(seed), 0, collections.Counter()
-        self.disks, self.discarded = [Disk(node) for node in NODES], []
-        self.files = {f"data/{directory}/{name}": self.random.randbytes(index ** 4)
-                      for directory in "ab" for index, name in enumerate(NAMES)}
-        self.supply(self.files)
-        self.truth = self.disks[0].checksums(self.files)
-        subprocess.run(["ckcheck", "sum", "-r", "-C", NODES[0], "-o", "SUMS", "data"], check=True)
-        os.mkdir("runs")
-        os.mkdir("wrapper")
-        publish("wrapper/two-copies.sh", WRAPPER)
-        os.chmod("wrapper/two-copies.sh", 0o755)
-        publish("clock", 0)
-        publish("limit", 60)
-        with open("members", "w") as members, open("store.log", "w") as log:
-            subprocess.Popen(["paxosd", "--dev", "3", "-d", "cluster"], stdout=members, stderr=log)
-        self.wait("the store starts", lambda: len(self.members()) == 3)
-        os.environ["HOLDFAST_STORE"] = ",".join(self.members())
-        self.environment = dict(os.environ, SCRIPT=script, LD_PRELOAD=library,
-                                PATH=f"{os.getcwd()}/wrapper:{os.environ['PATH']}")
-        self.start_monitor()
-
-    @staticmethod
-    def members():
-        return dict(line.split("\t")[1:3] for line in Path("members").read_text().splitlines())
-
-    def start(self, *command, **options):
-        return subprocess.Popen(command, env=self.environment, stdin=subprocess.DEVNULL, **options)
-
-    def start_monitor(self):
-        with open("events", "a") as events:
-            self.monitor = self.start("hbmon", "watch", "--config", "hbmon.conf",
-                                      "--state", "state", stdout=events)
-
-    @staticmethod
-    def state_changes():
-        return sum(b"\thook\t" not in line and line.endswith(b"\tprobe")
-                   for line in Path("events").read_bytes().splitlines())
+        self.hosts = [Host(name) for name in HOSTS]
+        self.files, self.truth, self.published_at, self.manifest = {}, {}, {}, b""
+        for host in self.hosts[:2]:
+            self.inject(self.publish, host)
+        for host in self.hosts:
+            host.start_controller()
 
     def live(self):
-        return [disk for disk in self.disks if disk.failed_at is None]
+        return [host for host in self.hosts if host.controller and host.path == host.mount]
 
-    def supply(self, names):
-        for name in names:
-            path = self.live()[0].path / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            Path("new").write_bytes(self.files[name])
-            os.rename("new", path)
+    def other(self, host):
+        return self.random.choice([other for other in self.hosts if other != host])
+
+    @staticmethod
+    def supply(host, files):
+        for name, data in files.items():
+            (host.path / name).parent.mkdir(parents=True, exist_ok=True)
+            Path("new").write_bytes(data)
+            os.rename("new", host.path / name)
+
+    def publish(self, host):
+        files = {f"data/{self.clock}/{name}": self.random.randbytes(index ** 4)
+                 for index, name in enumerate(NAMES)}
+        self.supply(host, files)
+        require(self.finish([host.start("./publish", str(self.clock))]), "cannot publish")
+        self.files.update(files)
+        self.truth.update(host.checksums(files))
+        self.published_at.update(dict.fromkeys(files, self.clock))
+        self.manifest = (host.path / "SUMS").read_bytes()
 
     # Faults
 
-    def lose(self, disk):
-        if disk.failed_at is None:
-            disk.failed_at = self.clock
-            disk.move(f"lost{self.clock}")
+    def lose(self, host):
+        if host.controller:
+            host.nginx("KILL")
+            host.controller.send_signal(signal.SIGSTOP)
+            for pid, _ in descendants(host.controller.pid):
+                kill(pid)
+            host.controller.kill()
+            host.controller = None
 
-    def hang(self, disk):
-        if disk.failed_at is None:
-            disk.failed_at = self.clock
-            Path(f"{disk.node}.hung").touch()
+    def unmount(self, host):
+        host.path = host.path.rename(f"lost{self.clock}")
+        host.damaged_at = self.clock
 
-    def bring_back(self, disk):
-        disk.failed_at = None
-        disk.move(disk.node)
-        Path(f"{disk.node}.hung").unlink(missing_ok=True)
+    def bring_back(self, host):
+        host.path = host.path.rename(host.mount)
+        if not host.controller:
+            host.nginx("start")
+            host.start_controller()
 
-    def empty(self, disk):
-        disk.failed_at = self.clock
-        disk.move(f"lost{self.clock}")
-        self.discarded.append(disk)
-        os.mkdir(disk.node)
-        Path(f"{disk.node}.hung").unlink(missing_ok=True)
-        self.disks[self.disks.index(disk)] = Disk(disk.node)
+    def empty(self, host):
+        self.unmount(host)
+        host.path, host.intact = host.mount, set()
+        self.supply(host, {"alive": b""})
 
-    def corrupt(self, disk):
-        for name in disk.intact.intersection(self.random.sample(list(self.files), 8)):
-            with open(disk.path / name, "r+b", buffering=0) as file:
+    def swap(self, host):
+        other = self.other(host)
+        spare = host.path.rename("spare")
+        other.path.rename(host.path)
+        spare.rename(other.path)
+        host.intact, other.intact = other.intact, host.intact
+        host.damaged_at = other.damaged_at = self.clock
+
+    def corrupt(self, host):
+        for name in host.intact.intersection(self.random.sample(list(self.files), 8)):
+            with open(host.path / name, "r+b", buffering=0) as file:
                 before = os.stat(file.fileno())
                 file.write(b"y" if self.files[name][:1] == b"x" else b"x")
                 os.utime(file.fileno(), ns=(before.st_atime_ns, before.st_mtime_ns))
-            disk.intact.remove(name)
-            disk.damaged_at[name] = self.clock
+            host.intact.remove(name)
+        host.damaged_at = self.clock
 
-    def kill_monitor(self, _):
-        self.monitor.kill()
-        self.monitor.wait()
-        self.start_monitor()
+    def partition(self, host):
+        route = host.start("ip", "route", "replace", "unreachable", self.other(host).address)
+        require(route.wait() == 0, "cannot add a route")
+
+    def cut_off_store(self, host):
+        (host.home / "no-store").touch()
 
     def kill_job(self, _):
-        victims = self.random.sample(sorted(JOB_PROGRAMS - {"timeout"}), 3)
+        victims = self.random.sample(JOB_PROGRAMS, 2)
         for pid, name in descendants(os.getpid()):
             if name in victims:
                 kill(pid)
                 self.counts["killed processes"] += 1
 
-    def kill_leader(self, _):
-        for fields in map(str.split, output("paxosctl", "status").splitlines()):
-            if fields[1] == "leader":
-                kill(int(self.members()[fields[0]]))
-                self.counts["killed leaders"] += 1
-
-    def inject(self, fault, disk):
+    def inject(self, fault, host):
         self.clock += 1
-        print("model:", self.clock, fault.__name__, disk.node, flush=True)
-        fault(disk)
-        publish("clock", self.clock)
+        print("model:", self.clock, fault.__name__, host.name, flush=True)
+        fault(host)
+        replace("clock", f"{self.clock}\n")
 
     # Judgment
 
-    def scan(self, disks):
-        for disk in disks:
-            intact = {name for name, _ in disk.checksums(self.files).items() & self.truth.items()}
-            require(disk.intact <= intact, f"{disk.node} has lost {disk.intact - intact}")
-            disk.intact = intact
+    def scan(self, host):
+        intact = {name for name, _ in host.checksums(self.files).items() & self.truth.items()}
+        require(host.intact <= intact, f"{host.name} has lost {host.intact - intact}")
+        host.intact = intact
+
+    def judge(self, host, start, view):
+        names = "".join(f"{name}\0" for name, at in self.published_at.items() if at <= start)
+        share = output("hashring", "grep", "-0", "-N", ",".join(view), "-R", "2", host.name,
+                       input=os.fsencode(names)).split("\0")[:-1]
+        self.scan(host)
+        missing = set(share) - host.intact
+        require(share and not missing, f"status 0 since {start}, but {host.name} lacks {missing}")
+        self.counts["true successes"] += 1
 
     def judge_successes(self):
-        for run in Path("runs").glob("*.ok"):
-            start = int(run.read_text())
-            disks = [disk for disk in self.disks + self.discarded
-                     if disk.failed_at is None or disk.failed_at > start]
-            self.scan(disks)
-            for name in self.files:
-                nodes = {disk.node for disk in disks
-                         if name in disk.intact or disk.damaged_at.get(name, 0) > start}
-                require(len(nodes) >= 2, f"status 0 since {start}, but {name!r} is on {nodes}")
-            self.counts["true successes"] += 1
-            run.unlink()
+        for host in self.hosts:
+            for run in host.home.glob("*.ok"):
+                start, *view = run.read_text().split()
+                if host.damaged_at <= int(start):
+                    self.judge(host, int(start), view)
+                run.unlink()
 
     def wait(self, what, condition, interval=0.3):
         deadline = time.monotonic() + 120
@@ -224,71 +228,78 @@ class Model:
             self.judge_successes()
             time.sleep(interval)
 
+    def finish(self, jobs):
+        """Wait for the jobs, and return whether all have succeeded."""
+        self.wait("the jobs end", lambda: all(job.poll() is not None for job in jobs))
+        return not any(job.returncode for job in jobs)
+
     def files_with(self, copies):
-        self.scan(self.disks)
+        for host in self.hosts:
+            self.scan(host)
         return [name for name in self.files
-                if sum(name in disk.intact for disk in self.live()) == copies]
+                if sum(name in host.intact for host in self.live()) == copies]
 
-    def ring(self):
-        return "".join(f"{disk.node}\n" for disk in self.live())
+    def heal(self):
+        return self.finish([host.start("./heal-now") for host in self.live()])
 
-    def has_converged(self):
-        rings = [disk.path / "ring" for disk in self.live()]
-        return (all(ring.exists() and ring.read_text() == self.ring() for ring in rings)
-                and not self.files_with(1))
+    def has_manifest(self, host):
+        return output("cat", host.path / "SUMS") == os.fsdecode(self.manifest)
 
     def settle(self):
-        """Require that one periodic run repairs all that can be repaired."""
+        """Require that one run on each host repairs all that can be repaired."""
         print("model: settle", flush=True)
-        self.wait("the monitor has noticed the faults", lambda: self.ring() == output(
-            "hbmon", "live", "--timeout", "1s", *NODES))
-        changes = self.state_changes()
-        self.wait("the job is idle", lambda: not any(
-            name == "dlock" for _, name in descendants(os.getpid())))
-        publish("limit", 60)
-        job = self.start("./heal")
-        self.wait("the job ends", lambda: job.poll() is not None)
-        if self.state_changes() != changes:  # on a busy host, a wrong verdict is one more fault
-            self.settle()
-            return
-        lost = self.files_with(0)
-        require(self.has_converged(), f"a stale ring, or single copies: {self.files_with(1)}")
-        require(bool(job.returncode) == bool(lost), f"status {job.returncode}, lost files: {lost}")
+        # A run from before a swap may still be writing to another host's disk.
+        self.finish([host.start("flock", "lock", "true") for host in self.hosts])
+        if not any(map(self.has_manifest, self.live())):
+            require(not self.heal(), "status 0 without the manifest")
+            self.supply(self.live()[0], {"SUMS": self.manifest})
+        succeeded, lost = self.heal(), self.files_with(0)
+        require(not self.files_with(1), f"single copies: {self.files_with(1)}")
+        require(succeeded != bool(lost), f"success: {succeeded}, lost files: {lost}")
         if lost:
             self.counts["unrecoverable files"] += len(lost)
-            self.supply(lost)
+            self.supply(self.live()[0], {name: self.files[name] for name in lost})
             self.settle()
 
     def revive(self, count):
         while len(self.live()) < count:
-            failed = [disk for disk in self.disks if disk not in self.live()]
+            failed = [host for host in self.hosts if host not in self.live()]
             self.inject(self.bring_back, self.random.choice(failed))
 
     def play_round(self):
-        faults = [self.lose, self.hang, self.bring_back, self.empty, self.corrupt,
-                  self.kill_monitor, self.kill_job, self.kill_leader]
+        faults = [self.lose, self.unmount, self.bring_back, self.empty, self.swap, self.corrupt,
+                  self.partition, self.cut_off_store, self.kill_job]
         faults += self.random.choices(faults, k=3)
         self.random.shuffle(faults)
-        publish("limit", 2)
-        job = None
+        self.inject(self.publish, self.random.choice(self.live()))
+        jobs = {}
         for fault in faults:
-            if job is None or job.poll() is not None:
-                job = self.start("./heal")
+            for host in self.live():
+                if host not in jobs or jobs[host].poll() is not None:
+                    jobs[host] = host.start("./heal-now")
             end = time.monotonic() + self.random.random() * self.random.choice([0.1, 0.3, 2])
             self.wait("the next fault is due", lambda end=end: time.monotonic() > end, 0.02)
-            self.inject(fault, self.random.choice(self.disks))
+            self.inject(fault, self.random.choice(self.hosts))
+        for host in self.hosts:
+            (host.home / "no-store").unlink(missing_ok=True)
+            host.start("ip", "route", "flush", "type", "unreachable").wait()
         self.revive(3)
+        self.finish(jobs.values())
         self.settle()
+        # A host that has just returned could die again before any controller has listed it.
+        self.wait("the controllers see the live hosts", lambda: all(
+            output("cat", host.home / "view").split() == [other.name for other in self.live()]
+            for host in self.live()))
         self.inject(self.lose, self.random.choice(self.live()))
-        self.wait("the hook has made new copies", self.has_converged)
+        self.wait("the controllers have made new copies", lambda: not self.files_with(1))
         self.revive(4)
 
 
-def main(script, library, seed, rounds):
+def main(seed, rounds):
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     try:
-        model = Model(script, library, int(seed))
+        model = Model(int(seed))
         model.settle()
         for _ in range(int(rounds)):
             model.play_round()

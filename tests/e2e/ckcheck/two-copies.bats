@@ -1,201 +1,276 @@
-# examples/two-copies.sh, and the job that keep-two-copies.md builds around it. For a longer search
-# with tests/lib/copies_model.py, set SEED and MODEL_ROUNDS.
+# Runs the production lines of keep-two-copies.md on four hosts. For a longer search with
+# tests/lib/copies_model.py, set SEED and MODEL_ROUNDS.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
-load ../../lib/hbmon
+load ../../lib/hosts
+load ../../lib/web_hosts
 
-script=$HOLDFAST_SOURCE/examples/two-copies.sh
 guide=$HOLDFAST_SOURCE/docs/guide/howto/keep-two-copies.md
 
-# start_nodes FILES: start the nodes n1 to n3, with that many files on n1.
-start_nodes()
+# copies_recipe HOST: install the guide's lines. The host's directory stands for /srv.
+copies_recipe()
 {
-	mkdir -p n1/data n2 n3
-	for i in $(seq "$1"); do echo "$i" >"n1/data/$i"; done
-	ckcheck sum -r -C n1 -o SUMS data
-	export HBMON_CONTROL=$PWD/control
-	watch --control "$HBMON_CONTROL" --detect 10m
-	for node in n1 n2 n3; do
-		send $node
-		wait_until 60 has $node up heard
+	local name page
+
+	page=$(sed "s,/srv/,$PWD/$1/,g; s/^hbmon live/& --interval 300ms --timeout 20s/" "$guide")
+	mkdir -p "$1"/{copies,disk/node/data}
+	touch "$1"/disk/node/{alive,SUMS}
+	for name in heal publish; do
+		sed -n "/^\$ cat >$name /,/^> END/s/^[\$>] //p" <<<"$page" | env -C "$1/copies" sh
 	done
+	sed -n '/^hbmon live.*\\$/{N;s/^/exec /p}' <<<"$page" >"$1/copies/controller"
+	grep '^hbmon live.*| ./heal$' <<<"$page" >"$1/copies/heal-now"
+	chmod +x "$1"/copies/*
+	configure_nginx "$1" 'return 404;' "$(grep '^server {' <<<"$page")"
+	sed -n "/^\[job/{N;N;s/node1/$1/p}" <<<"$page" >>monitor/hbmon.conf
+	(umask 077 && hbmon key -k monitor/key "copies-$1" >"$1/copies/copies.key")
 }
 
-# has_share NODE: succeed if the node has an intact copy of each file that belongs on it.
-has_share()
+setup()
 {
-	hashring grep -N n1,n2,n3 --replicas 2 --manifest "$1" <SUMS | env -C "$1" sha256sum -c
+	local name
+
+	setup_directory
+	unshare -m mount --bind /etc/hosts /etc/hosts 2>/dev/null || skip_denied mounts
+	start_web_hosts node{1..4} monitor
+	export HOLDFAST_STORE=local:$PWD/store
+	make_key monitor/key
+	for name in node{1..4} monitor; do echo "${host_address[$name]} $name"; done >hosts
+	write_script at <<-'END'
+		#!/bin/sh -e
+		cd "$1/copies"
+		export HOSTNAME=$1 XDG_STATE_HOME=$PWD
+		exec nsenter --net=../net unshare -m \
+			sh -c 'mount --bind ../../hosts /etc/hosts && exec "$@"' "$@" 3>&- 4>&-
+	END
+	for name in node{1..4}; do
+		copies_recipe "$name"
+		./nginx-on "$name" start
+	done
+	env -C node1/disk/node sha256sum SUMS | paxosctl put --if-absent manifest
 }
 
-# Create the guide's nodes, heal and hbmon.conf, with shorter times. `limit` holds the time limit.
-configure_as_in_guide()
+watch_jobs()
 {
-	mkdir -p mnt/{1,2,3,4}/node
-	sed -n '/^\$ cat >heal/,/^> done >>hbmon.conf/s/^[$>] //p' "$guide" | bash -e
-	export HBMON_CONTROL=$PWD/control
-	sed -i "1i listen = $monitor\ncontrol = $HBMON_CONTROL" hbmon.conf
-	# shellcheck disable=SC2016 # heal expands it
-	sed -i 's/-k 10s 1h/-k 1s "$(cat limit)"/; s/dlock/& --ttl 5s/' heal
-	compile_preload hung_directory
+	start_on monitor hbmon watch -l 0.0.0.0:7788 -k key --config hbmon.conf --state state
+	wait_until 60 on monitor hbmon status
 }
 
-@test "examples: two-copies.sh copies and heals files, and installs the ring" {
-	start_nodes 20
-	run -0 --separate-stderr "$script" n1 n2 n3
-	assert_stderr_is ''
-	run -1 compgen -G 'run.*'
-	for file in n2/data/*; do echo rot >"$file"; done
-	"$script" n1 n2 n3
-	for node in n1 n2 n3; do
-		has_share $node
-		[ "$(xargs <$node/ring)" = 'n1 n2 n3' ]
+start_controllers()
+{
+	watch_jobs
+	for name in node{1..4}; do
+		./at "$name" ./controller >>"$name/log" 2>&1 3>&- 4>&- &
 	done
-	env -C n1 sha256sum -c <SUMS
-	grep -r rot run.*
+	for name in node{1..4}; do wait_until 60 has_event monitor "copies-$name" up; done
 }
 
-@test "two-copies.sh: an empty share is not an error" {
-	start_nodes 1
-	"$script" n1 n2 n3
+# add_files HOST NAME: create 30 files, and add their checksums to `truth`.
+add_files()
+{
+	mkdir "$1/disk/node/data/$2"
+	for i in {1..30}; do echo "$2 $i" >"$1/disk/node/data/$2/$i"; done
+	(cd "$1/disk/node" && sha256sum "data/$2"/*) >>truth
 }
 
-@test "two-copies.sh: a lost file fails the run, but stops no other copy" {
-	start_nodes 20
-	echo rot >n1/data/1
-	run -1 "$script" n1 n2 n3
-	sed -i '/data\/1$/d' SUMS
-	has_share n2
-	has_share n3
+# heal_with HOST LIVE_HOST...
+heal_with()
+{
+	printf '%s\n' "${@:2}" | ./at "$1" ./heal
 }
 
-@test "two-copies.sh: an unmounted node is not created, and stops no other copy" {
-	start_nodes 20
-	rmdir n2
-	run ! "$script" n1 n2 n3
-	has_share n3
-	[ ! -e n2 ]
-	[ ! -e n1/ring ]
+# heal_all HOST...: heal these hosts, which see only each other.
+heal_all()
+{
+	for name; do heal_with "$name" "$@"; done
 }
 
-@test "two-copies.sh: fails with fewer than two live nodes, or without a monitor" {
-	start_nodes 3
-	run ! "$script" n1
-	run -69 "$script" --timeout 100ms n1 n2 typo
-	kill "$sender"
-	wait_until 60 has n3 left leave
-	run ! "$script" n3
-	HBMON_CONTROL=$PWD/absent run -69 "$script" --timeout 100ms n1 n2 n3
-	[ ! -e n1/ring ]
+spread_files()
+{
+	add_files node1 a
+	./at node1 ./publish a
+	heal_all node{1..4}
 }
 
-@test "two-copies.sh: fails with a manifest that proves nothing" {
-	start_nodes 3
-	"$script" n1 n2 n3
-	mv SUMS good
-	run -66 "$script" n1 n2 n3
-	touch SUMS
-	run -66 "$script" n1 n2 n3
-	head -c 100 good >SUMS
-	run ! "$script" n1 n2 n3
-	sha256sum "$PWD"/n1/data/* >SUMS
-	run ! "$script" n1 n2 n3
-	sed 's,data/2,data/1,' good >SUMS
-	run ! "$script" n1 n2 n3
+# have_two_copies HOST...: succeed if each file of `truth` is intact on two of these hosts.
+have_two_copies()
+{
+	for name; do (cd "$name/disk/node" && sha256sum data/*/*); done | sort | uniq -d >twice
+	[ -s truth ] && ! grep -vxFf twice truth
 }
 
-@test "two-copies.sh: two names for one directory are not two copies" {
-	start_nodes 20
-	rmdir n2
-	ln -s n1 n2
-	run -1 "$script" n1 n2 n3
-	assert_output_has 'two nodes share'
-}
-
-@test "two-copies.sh: hard links are not two copies, but are allowed within a node" {
-	start_nodes 20
-	ln n1/data/1 n1/link
-	touch n{1,2}/$'two\nlines'
-	ln n1/data/2 snapshot
-	"$script" n1 n2
-	ln -f n1/data/7 n2/data/7
-	run -1 "$script" n1 n2
-	assert_output_has "two nodes share './data/7'"
-}
-
-@test "two-copies.sh: a directory that is mounted in two nodes is not two copies" {
-	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
-	start_nodes 20
-	mkdir n2/data
-	run -1 unshare -m sh -c 'mount --bind n1/data n2/data && "$@"' sh "$script" n1 n2 n3
-	assert_output_has 'two nodes share'
-	has_share n3
-}
-
-@test "two-copies.sh: refuses a path that the ring or another line could overwrite" {
-	start_nodes 1
-	echo mine | tee n1/ring n1/data/ring 'n1/a  ring' n1/rings
-	for format in --text --binary --tag; do
-		for path in ring ./ring data//1 data/./1; do
-			env -C n1 sha256sum $format $path >SUMS
-			run -65 "$script" n1 n2 n3
-		done
-	done
-	grep mine n1/ring
-	env -C n1 sha256sum ./data/ring 'a  ring' rings >SUMS
-	"$script" n1 n2 n3
-}
-
-# bats test_tags=slow
-@test "two-copies.sh: converges after a run that overlapped another one was killed" {
-	start_nodes 1
-	mkdir other slow-other slow-n1
+# stall_publisher HOST NAME: publish, but pause before the final write while `gate` is locked.
+stall_publisher()
+{
+	mkdir stall
+	write_script stall/paxosctl <<-END
+		#!/bin/sh
+		[ \$1 != put ] || { echo \$\$ >'$PWD/stalled'; flock '$PWD/gate' true; } 9>&-
+		exec '$(command -v paxosctl)' "\$@"
+	END
 	exec {gate}>gate
 	flock "$gate"
-	for dir in other n1; do
-		printf '%s\n' "node file:$dir" '  put ring SUMS' \
-			"slow file:slow-$dir" '  put f SUMS' \
-			"  validate-trusted touch '$PWD/$dir.held'; flock -s '$PWD/gate' true" >plan
-		tpc-coord run --log tpc plan 3>&- &
-		pids+=("$!")
-		wait_until 60 test -e $dir.held
+	PATH=$PWD/stall:$PATH ./at "$1" ./publish "$2" &
+	publisher=$!
+	wait_until 60 test -s stalled
+}
+
+# bats test_tags=ci
+@test "two copies: the controllers make up for a lost host" {
+	spread_files
+	start_controllers
+	run ! have_two_copies node{2..4}
+	./nginx-on node1 KILL
+	wait_until 90 have_two_copies node{2..4}
+}
+
+@test "two copies: the controllers make up for a host that drops all packets" {
+	spread_files
+	sed -i 's/ --timeout 20s//' node?/copies/controller
+	start_controllers
+	cut_off node1
+	wait_until 120 have_two_copies node{2..4}
+}
+
+# bats test_tags=ci
+@test "two copies: an unmounted disk is reported and left alone, and an empty one is filled" {
+	spread_files
+	start_controllers
+	mv node1/disk/node unplugged
+	wait_until 90 have_two_copies node{2..4}
+	wait_until 60 has_event monitor copies-node1 down
+	[ -z "$(ls -A node1/disk)" ]
+	mkdir node1/disk/node
+	run ! ./at node1 ./heal-now
+	touch node1/disk/node/alive
+	wait_until 90 has_event monitor copies-node1 up
+	hashring grep -N node1,node2,node3,node4 -R 2 --manifest node1 truth |
+		env -C node1/disk/node sha256sum -c
+}
+
+@test "two copies: hosts whose disks were swapped get their shares back" {
+	spread_files
+	mv node2/disk spare
+	mv node3/disk node2
+	mv spare node3/disk
+	for host in node2 node3; do
+		hashring grep -N node1,node2,node3,node4 -R 2 --manifest $host truth >share
+		run ! env -C $host/disk/node sha256sum -c <share
+		./at $host ./heal-now
+		env -C $host/disk/node sha256sum -c <share
 	done
-	wait_until 60 sh -c 'tpc-coord orphans --list --older 0s file:n1 | grep -F tpc.'
-	kill -KILL "${pids[-1]}"
+}
+
+# bats test_tags=ci
+@test "two copies: rot in files and in the manifest is repaired" {
+	spread_files
+	echo rot | tee node2/disk/node/{SUMS,data/a/*}
+	run ! have_two_copies node{1..4}
+	./at node2 ./heal-now
+	have_two_copies node{1..4}
+}
+
+# bats test_tags=ci
+@test "two copies: hosts with different views leave no file short" {
+	add_files node1 a
+	./at node1 ./publish a
+	heal_with node2 node{2..4} # the only source seems dead
+	heal_with node3 node{1..3}
+	heal_with node4 node{1..4}
+	have_two_copies node{1..4}
+	run ! heal_with node2 node2
+	run ! heal_with node2 node3 node4
+	run ! heal_with node2
+}
+
+@test "two copies: a lost file fails only its hosts, and stops no other copy" {
+	add_files node1 a
+	./at node1 ./publish a
+	echo rot >node1/disk/node/data/a/1
+	for host in node{1..4}; do ./at "$host" ./heal-now || echo "$host" >>failed; done
+	[ "$(wc -l <failed)" = 2 ]
+	sed -i '/a\/1$/d' truth
+	have_two_copies node{1..4}
+}
+
+# bats test_tags=ci
+@test "two copies: without the current manifest, hosts heal and fail" {
+	spread_files
+	cp truth old
+	add_files node1 b
+	./at node1 ./publish b
+	mv node1/disk/node unplugged
+	mv old truth
+	for host in node{2..4}; do run -1 heal_with "$host" node{2..4}; done
+	have_two_copies node{2..4}
+	env -C node2/disk/node sha256sum SUMS | paxosctl put manifest
+	heal_all node{2..4}
+}
+
+@test "two copies: without the store, a host heals and fails" {
+	spread_files
+	rm -r node2/disk/node/data
+	HOLDFAST_STORE=monitor:1 run ! ./at node2 ./heal-now
+	have_two_copies node{1..4}
+}
+
+@test "two copies: a host does not heal while it publishes" {
+	spread_files
+	add_files node2 b
+	stall_publisher node2 b
+	run -124 ./at node2 timeout 2 ./heal-now
 	flock -u "$gate"
-	wait "${pids[-1]}" "${pids[-2]}"
-	sed 's/tpc-coord run/& --timeout 1s/' "$script" >impatient
-	run ! bash impatient n1 n2 n3
-	"$script" n1 n2 n3
+	wait "$publisher"
+	heal_all node{1..4}
+	have_two_copies node{1..4}
 }
 
-@test "two-copies.sh: the guide shows the script's core" {
-	diff <(sed -n '/^hbmon live/,$p' "$script") <(sed -n '/^hbmon live/,/^exit/p' "$guide")
+@test "two copies: one of two concurrent publishers fails, and can be repeated" {
+	spread_files
+	add_files node2 b
+	add_files node3 c
+	stall_publisher node2 b
+	./at node3 ./publish c
+	flock -u "$gate"
+	assert_job_status "$publisher" 1
+	./at node2 ./publish b
+	heal_all node{1..4}
+	have_two_copies node{1..4}
 }
 
-# bats test_tags=slow
-@test "two-copies.sh: the time limit, or dlock break, ends a run on a hung disk" {
-	configure_as_in_guide
-	start_nodes 20
-	sed -i 's,mnt/1/node.*,n1 n2 n3,' heal
-	export HOLDFAST_STORE=local:$PWD/store PATH=${script%/*}:$PATH
-	echo 1 >limit
-	touch n2.hung
-	LD_PRELOAD=$PWD/hung_directory.so run ! ./heal
-	echo 1h >limit
-	echo mkdirat >n2.hung
-	LD_PRELOAD=$PWD/hung_directory.so ./heal 3>&- &
-	pids+=("$!")
-	wait_until 60 test ! -s n2.hung
-	dlock break copies
-	./heal
-	has_share n2
+@test "two copies: publish refuses a changed file under any spelling, and a wrong name" {
+	spread_files
+	./at node2 ./publish a
+	before=$(paxosctl get manifest)
+	echo edit >node1/disk/node/data/a/1
+	for path in a ./a a//1 .. ../SUMS typo ''; do run ! ./at node1 ./publish "$path"; done
+	[ "$(paxosctl get manifest)" = "$before" ]
 }
 
-# bats test_tags=slow,ci
-@test "two-copies.sh: no random history loses a copy, succeeds falsely or fails to converge" {
-	configure_as_in_guide
-	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "$script" "$PWD/hung_directory.so" \
-		"${SEED:-1}" "${MODEL_ROUNDS:-1}" >log 2>&1 3>&- || fail "$(tail -n 60 events log)"
+@test "two copies: the time limit ends a run on a hung disk, and the monitor is told" {
+	spread_files
+	compile_preload hung_directory
+	touch node2/disk/node/data.hung
+	sed -i "s,timeout 6h,timeout 2 env LD_PRELOAD=$PWD/hung_directory.so,
+		s/--every/--retries 0 &/" node2/copies/controller
+	watch_jobs
+	run -124 ./at node2 ./controller
+	wait_until 60 has_event monitor copies-node2 down
+	./at node2 ./heal-now
+}
+
+@test "two copies: nginx serves no other network, and follows no link" {
+	ln -s "$PWD/hosts" node1/disk/node/link
+	./at node2 curl -f http://node1/SUMS
+	run -22 ./at node2 curl -f http://node1/link
+	run -22 ./at node1 curl -f -H 'Host: node1' http://127.0.0.1/SUMS
+}
+
+@test "two copies: no random history loses a copy, succeeds falsely or fails to converge" {
+	watch_jobs
+	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-1}" \
+		>log 2>&1 3>&- || fail "$(grep -a ^model: log; tail -n 30 log)"
 	echo "# $(tail -n 1 log)" >&3
 }
