@@ -45,7 +45,7 @@ static void report_replay(const struct once_run *run)
 	char age[NUM_TEXT_BYTES];
 
 	calendar_age(r->time_s * 1000, age);
-	buf_add_str(&kept, r->until_s == 0 ? "forever" : "until ");
+	buf_add_str(&kept, r->until_s == 0 ? "until deleted" : "until ");
 	if (r->until_s != 0)
 		calendar_add_time(r->until_s, &kept);
 	if (r->has_steps && r->code != 0)
@@ -104,14 +104,17 @@ static enum exit_code refuse_reused(struct once_call *call)
 
 	(void)run_index_check_directory(run); /* only its warning is needed */
 	log_error_hint(
-		LOG_TEXT("%s: key was used for a different command", run->key), "%s",
+		LOG_TEXT("%s: key was used for a different command, input or --match text",
+			 run->key),
+		"%s",
 		run->record.has_steps
 			? "to resume the runbook, repeat its command line exactly, including any "
 			  "interpreter and its options; for other work, choose another key"
 		: call->base_key != NULL
 			? "use the same command on all hosts; a changed command first "
 			  "runs in the next slot"
-			: "choose another key, or free this one with once forget");
+			: "repeat the first call exactly, or choose another key for other work; "
+			  "once forget lets it run again");
 	return EXIT_KEY_REUSED;
 }
 

@@ -40,7 +40,7 @@ replays()
 	done
 	runs_are 1
 	once "$k" -- sh -c "$(command_of 0)" 2>&1 >out |
-		grep "$k: replayed: ran .*s ago (.*), kept forever"
+		grep "$k: replayed: ran .*s ago (.*), kept until deleted"
 	once show "$k" 2>err | cmp - out
 	run -122 once "$k" -- true
 	once forget "$k"
@@ -51,6 +51,12 @@ replays()
 
 @test "once: a second call replays the first result byte for byte and runs nothing" {
 	on_each_store replays
+}
+
+@test "once: the refusal of a used key names input as a cause, and the effect of forget" {
+	once -s local:db --stdin migration -- cat <<<original
+	run -122 once -s local:db --stdin migration -- cat <<<edited
+	[[ $output == *"different command, input or --match text"*"once forget lets it run again" ]]
 }
 
 failures()
