@@ -251,6 +251,26 @@ assert_hands_over()
 	assert_restarted mon1 1
 }
 
+@test "recovery: maintenance of a former primary does not hide a dead standby" {
+	start_site
+	start_primary
+	on mon1 hbmon set primary maintenance=on
+	on mon1 dcount incr failovers
+	run -1 on mon1 env -C mon1 ./recover </dev/null
+	[ ! -s actions ]
+}
+
+@test "recovery: a restart that hangs leads to a failover" {
+	sed -i "1a [ \$1 != restart ] || exec tail -f /dev/null" mon1/control
+	sed -i 's/timeout 2m/timeout 1s/' mon1/recover
+	start_site
+	start_primary
+	./nginx-on primary KILL
+	wait_until 60 has_event mon1 primary down
+	on mon1 env -C mon1 timeout 30s ./recover </dev/null
+	[ "$(xargs <actions)" = 'fence primary start standby' ]
+}
+
 @test "recovery: a restarted monitor does not list a primary that died in its absence" {
 	start_site
 	start_primary
