@@ -1,5 +1,8 @@
 /*
- * The options of the audit verb. The work is in engine/ckcheck/compare/audit.c.
+ * Defines the options of `ckcheck audit`, which verifies a manifest and reports new and moved
+ * files.
+ *
+ * The work is in engine/ckcheck/compare/audit.c.
  */
 #include "audit.h"
 

@@ -1,6 +1,8 @@
 /*
- * The check verb. Manifests go to engine/ckcheck/manifest/verify, which writes its own verdicts.
- * This file writes the verdicts and the repair advice for PAR2 sets and parity sets.
+ * Implements `ckcheck check`, which verifies the files of manifests, PAR2 sets and parity sets.
+ *
+ * Manifests go to engine/ckcheck/manifest/verify, which writes its own verdicts. This file writes
+ * the verdicts and the repair advice for PAR2 sets and parity sets.
  */
 #include "check.h"
 

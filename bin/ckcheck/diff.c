@@ -1,5 +1,7 @@
 /*
- * The options of the diff verb. The work is in engine/ckcheck/compare/manifest_diff.c.
+ * Defines the options of `ckcheck diff`, which compares two manifests or two directories.
+ *
+ * The work is in engine/ckcheck/compare/manifest_diff.c.
  */
 #include "diff.h"
 

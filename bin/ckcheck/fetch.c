@@ -1,5 +1,7 @@
 /*
- * The options of the fetch verb. The work is done in lib/engine/ckcheck/fetch.
+ * Defines the options of `ckcheck fetch`, which downloads or copies the files of a manifest.
+ *
+ * The work is done in lib/engine/ckcheck/fetch.
  */
 #include "fetch.h"
 

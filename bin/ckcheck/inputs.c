@@ -1,4 +1,6 @@
 /*
+ * Validates the inputs that a command names, before any of them is read.
+ *
  * cli/standard_input decides which names consume standard input.
  */
 #include "inputs.h"

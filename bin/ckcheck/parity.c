@@ -1,5 +1,7 @@
 /*
- * The options of the parity verb. The work is in engine/ckcheck/standalone/parity_create.c.
+ * Defines the options of `ckcheck parity`, which writes RAID parity over files.
+ *
+ * The work is in engine/ckcheck/standalone/parity_create.c.
  */
 #include "parity.h"
 

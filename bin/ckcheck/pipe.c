@@ -1,5 +1,7 @@
 /*
- * The options of the pipe verb. The work is in engine/ckcheck/single/pipe.c.
+ * Defines the options of `ckcheck pipe`, which passes on only verified input.
+ *
+ * The work is in engine/ckcheck/single/pipe.c.
  */
 #include "pipe.h"
 

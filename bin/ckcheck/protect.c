@@ -1,5 +1,7 @@
 /*
- * The options of the protect verb. The work is in engine/ckcheck/standalone/par2_create.c.
+ * Defines the options of `ckcheck protect`, which creates a PAR2 set.
+ *
+ * The work is in engine/ckcheck/standalone/par2_create.c.
  */
 #include "protect.h"
 

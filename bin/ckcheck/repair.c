@@ -1,5 +1,7 @@
 /*
- * The options of the repair verb. The work is in engine/ckcheck/standalone/set_repair.c.
+ * Defines the options of `ckcheck repair`, which restores files from PAR2 and parity sets.
+ *
+ * The work is in engine/ckcheck/standalone/set_repair.c.
  */
 #include "repair.h"
 

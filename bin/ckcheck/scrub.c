@@ -1,5 +1,7 @@
 /*
- * The options of the scrub verb. The work is done in lib/engine/ckcheck/scrub.
+ * Defines the options of `ckcheck scrub`, which rereads an archive to detect bit rot.
+ *
+ * The work is done in lib/engine/ckcheck/scrub.
  */
 #include "scrub.h"
 

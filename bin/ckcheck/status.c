@@ -1,7 +1,8 @@
 /*
- * The status verb reports the health of an archive. It takes no lock and changes nothing in the
- * archive. An archive that cannot be loaded is reported in the monitoring formats too, so that an
- * older, healthy report does not remain in place.
+ * Implements `ckcheck status`, which reports the health of an archive.
+ *
+ * It takes no lock and changes nothing in the archive. An archive that cannot be loaded is reported
+ * in the monitoring formats too, so that an older, healthy report does not remain in place.
  */
 #include "status.h"
 

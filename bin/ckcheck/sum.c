@@ -1,5 +1,7 @@
 /*
- * The options of the sum verb. The work is in engine/ckcheck/manifest/sum.c.
+ * Defines the options of `ckcheck sum`, which writes a checksum manifest.
+ *
+ * The work is in engine/ckcheck/manifest/sum.c.
  */
 #include "sum.h"
 

@@ -1,5 +1,7 @@
 /*
- * The options of the test verb. The work is in engine/ckcheck/container/container_test.c.
+ * Defines the options of `ckcheck test`, which verifies the checksums embedded in files.
+ *
+ * The work is in engine/ckcheck/container/container_test.c.
  */
 #include "test.h"
 

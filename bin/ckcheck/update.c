@@ -1,5 +1,7 @@
 /*
- * The update verb. This file has its options; the work is done in lib/engine/ckcheck/update.
+ * Defines the options of `ckcheck update`, which brings a manifest up to date.
+ *
+ * The work is done in lib/engine/ckcheck/update.
  */
 #include "update.h"
 

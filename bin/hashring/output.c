@@ -1,5 +1,5 @@
 /*
- * Output file name patterns and atomic file replacement.
+ * Expands the patterns of output file names, and replaces files atomically.
  */
 #include "output.h"
 

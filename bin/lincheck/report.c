@@ -1,6 +1,7 @@
 /*
- * Prints one record per line. A violation is a verdict line with a count, followed by that many
- * operation lines.
+ * Prints the verdicts of lincheck as TSV or JSON, one record per line.
+ *
+ * A violation is a verdict line with a count, followed by that many operation lines.
  */
 #include "report.h"
 

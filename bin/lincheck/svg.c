@@ -1,7 +1,9 @@
 /*
- * Renders the timeline. Events are spaced evenly rather than by clock time, so that every overlap
- * is visible. A window is marked by thick borders and boundary lines as well as by color. If it has
- * more than LIMIT_DRAWN_OPERATIONS operations, only the last ones are drawn.
+ * Draws the history of one key as an SVG timeline.
+ *
+ * Events are spaced evenly rather than by clock time, so that every overlap is visible. A window is
+ * marked by thick borders and boundary lines as well as by color. If it has more than
+ * LIMIT_DRAWN_OPERATIONS operations, only the last ones are drawn.
  */
 #include "svg.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Draws the rectangles, text and node labels that the SVG charts of hashring plot share.
+ *
  * Long node names usually differ only in a short part, such as the number in
  * cache-12.eu-west.example.com:11211. They are therefore shortened by what all of them share, and
  * only then around the first byte that distinguishes them.

@@ -1,5 +1,7 @@
 /*
- * A Sankey diagram with senders on the left and receivers on the right, each sorted by volume.
+ * Draws the data that a ring change moves as a Sankey diagram, with senders on the left and
+ * receivers on the right, each sorted by volume.
+ *
  * Replicas that are spread over a few zones mostly stay in theirs, so the zone then sorts first.
  *
  * A side with many nodes shows only a few of them: those that the change affects directly, or else

@@ -1,4 +1,6 @@
 /*
+ * Draws the load of each node as a bar chart.
+ *
  * The bars are arranged in panels: one for each zone or, without zones, one for each column. All
  * panels have the same scale. In a very large ring, a panel omits the middle of its sorted bars.
  */

@@ -1,5 +1,6 @@
 /*
- * Reads the counter once, and then updates the sum from the events of its keys.
+ * Follows a counter's value by reading it once, and then updating the sum from the events of its
+ * keys.
  */
 #include "engine/dcount/counter_watch.h"
 

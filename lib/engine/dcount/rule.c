@@ -1,4 +1,6 @@
 /*
+ * Applies a change to a counter at most once, and retries if another client has changed it first.
+ *
  * Each attempt is one store transaction, whose failure branch reads what the next attempt needs.
  * The condition is the key's last modification revision. Revisions never repeat, so an attempt
  * whose response was lost cannot take effect after another attempt has succeeded.

@@ -1,4 +1,6 @@
 /*
+ * Issues unique numbers from a counter, directly or from a block that is reserved in a file.
+ *
  * A block file stays locked while a number is issued, so several processes can share it.
  */
 #include "engine/dcount/sequence.h"

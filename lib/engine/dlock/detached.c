@@ -1,4 +1,6 @@
 /*
+ * Acquires, renews and releases locks that outlive the process that acquired them.
+ *
  * A token is resolved to its holder's lease, which is then renewed or revoked.
  */
 #include "engine/dlock/detached.h"

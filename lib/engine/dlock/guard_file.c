@@ -1,4 +1,6 @@
 /*
+ * Records the highest fencing token in a file, and refuses stale tokens.
+ *
  * The file is one line of fixed length, with a checksum, that is overwritten in place.
  */
 #include "engine/dlock/guard_file.h"

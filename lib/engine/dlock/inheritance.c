@@ -1,5 +1,6 @@
 /*
- * Compares DLOCK_TOKEN and DLOCK_LEASE with the holders in each lock's queue.
+ * Finds the locks that a process inherits from an enclosing dlock, by comparing DLOCK_TOKEN and
+ * DLOCK_LEASE with the holders in each lock's queue.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "engine/dlock/inheritance.h"

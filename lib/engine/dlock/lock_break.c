@@ -1,4 +1,6 @@
 /*
+ * Asks the holders of a lock to terminate their commands, and clears the lock's recorded failures.
+ *
  * The request is written to the holder's own key. The holder then terminates its command and
  * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
  * its lease, and has terminated its command by then, unless it has --keep-running. A holder

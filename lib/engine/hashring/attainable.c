@@ -1,4 +1,6 @@
 /*
+ * Computes the shares closest to a ring's weights that any placement of replicas could attain.
+ *
  * Uses water-filling, first among the zones and then among the nodes of each. Every zone or node
  * holds a common level times its weight, except where a limit applies, and bisection finds the
  * level at which all replicas are placed. Amounts are in replicas per key.

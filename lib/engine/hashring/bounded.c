@@ -1,4 +1,6 @@
 /*
+ * Places keys by consistent hashing with bounded loads, for --cap.
+ *
  * Tries a key's owner and then its successors. If all of them are full, the key goes to the least
  * loaded node, so a lookup never fails. Each replica counts as a key, and no node gets two replicas
  * of the same key.

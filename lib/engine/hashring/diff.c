@@ -1,4 +1,6 @@
 /*
+ * Computes which replicas move when one ring replaces another.
+ *
  * Compares the old and new nodes of each key, or of each arc on which all keys have the same nodes.
  * Until diff_finish, a key has the weight 1, and an arc has its fraction of the circle.
  */

@@ -1,5 +1,5 @@
 /*
- * Key extraction and pseudorandom sample keys.
+ * Extracts keys from input records, and generates pseudorandom sample keys.
  */
 #include "engine/hashring/keys.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Tests whether a node of a loaded ring receives keys, and releases the ring.
+ *
  * A node that is up receives no keys if its weight is too small for a point.
  */
 #include "engine/hashring/loaded_ring.h"

@@ -1,8 +1,10 @@
 /*
- * Computes the result exactly, without sampling. In each ring, a node owns a range of remainders
- * modulo the total weight. By the Chinese remainder theorem, a hash can have a given pair of
- * remainders if and only if they are congruent modulo the greatest common divisor of the two
- * totals, and all such pairs are equally likely.
+ * Computes exactly, without sampling, the share of keys that a change would move under layout
+ * modulo.
+ *
+ * In each ring, a node owns a range of remainders modulo the total weight. By the Chinese remainder
+ * theorem, a hash can have a given pair of remainders if and only if they are congruent modulo the
+ * greatest common divisor of the two totals, and all such pairs are equally likely.
  */
 #include "engine/hashring/modulo.h"
 

@@ -1,5 +1,5 @@
 /*
- * Stores moves in a hash table, because few of the possible routes occur.
+ * Totals the moving replicas by route in a hash table, because few of the possible routes occur.
  */
 #include "engine/hashring/moves.h"
 

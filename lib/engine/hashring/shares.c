@@ -1,5 +1,6 @@
 /*
- * Measures shares by summing arcs or, for layouts without arcs, by sampling keys.
+ * Computes each node's fair share of the keys, and measures its actual share by summing arcs or,
+ * for layouts without arcs, by sampling keys.
  */
 #include "engine/hashring/shares.h"
 

@@ -1,6 +1,7 @@
 /*
- * Converts zone names to numbers. With --spread, a node without a zone is an error, because its
- * failure domain is unknown.
+ * Numbers the zones of a ring, and sets it up to spread replicas across them.
+ *
+ * With --spread, a node without a zone is an error, because its failure domain is unknown.
  */
 #include "engine/hashring/zones.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Verifies a tree against its manifest, and reports the files that are new, moved or missing.
+ *
  * An audit first verifies the listed files, and then walks the directories for unlisted ones.
  * An unlisted file counts as moved if it has the digest of a missing file. Each missing file
  * matches at most one unlisted file, so further copies are reported as new.

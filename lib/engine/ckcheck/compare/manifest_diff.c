@@ -1,6 +1,8 @@
 /*
- * Loads both manifests or directories into one table of names, and then judges each name. No
- * verdict is printed before both manifests are known to be complete and comparable.
+ * Compares two manifests or two directories, by loading both into one table of names and judging
+ * each name.
+ *
+ * No verdict is printed before both manifests are known to be complete and comparable.
  */
 #include "engine/ckcheck/compare/manifest_diff.h"
 

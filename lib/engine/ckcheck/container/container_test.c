@@ -1,4 +1,6 @@
 /*
+ * Verifies compressed files and other containers against their embedded checksums.
+ *
  * Each thread decompresses one file at a time, and verdicts are printed in operand
  * order. Files of unrecognized types that are found in directories are counted but not tested.
  */

@@ -1,5 +1,6 @@
 /*
- * Collects one batch while the previous one is being synced.
+ * Commits small fetched files in batches, collecting one batch while the previous one is being
+ * synced.
  */
 #include "engine/ckcheck/fetch/commit_queue.h"
 

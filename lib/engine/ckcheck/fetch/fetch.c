@@ -1,4 +1,6 @@
 /*
+ * Fetches the files of a manifest into a directory, and verifies those that are already there.
+ *
  * Runs three passes over the plan, each on several threads:
  *
  * 1. Fetch the absent files.

@@ -1,5 +1,6 @@
 /*
- * Resolves names in a subtree that has a single root.
+ * Opens files and creates their parents beneath a directory that fetch reads or fills, which is a
+ * subtree with a single root.
  */
 #include "engine/ckcheck/fetch/place.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Replaces a file for fetch --repair, and keeps its old version.
+ *
  * Saves an old version as a hard link if possible. A file that has other links is copied, because
  * those must keep their mode.
  */

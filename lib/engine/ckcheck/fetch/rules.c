@@ -1,5 +1,5 @@
 /*
- * Judges names, and orders the sources.
+ * Decides which names fetch accepts, and in which order it tries the sources.
  */
 #include "engine/ckcheck/fetch/rules.h"
 

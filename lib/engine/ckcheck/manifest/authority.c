@@ -1,4 +1,6 @@
 /*
+ * Checks that no other user controls the files from which root would protect or repair an archive.
+ *
  * A sticky directory such as /tmp may be above the archive's files, but must not hold them: another
  * user could create one that does not exist yet, such as STATE.new.
  */

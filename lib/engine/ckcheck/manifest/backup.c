@@ -1,4 +1,6 @@
 /*
+ * Refreshes the backup copies of a manifest and its state, and keeps the previous manifest.
+ *
  * The contents are compared on every call, because the copy can become corrupt like any other file.
  */
 #include "engine/ckcheck/manifest/backup.h"

@@ -1,4 +1,6 @@
 /*
+ * Searches directory trees for manifests, PAR2 sets and parity sets.
+ *
  * Each manifest or set has keys that identify it however its path is spelled. A file is added only
  * if none of its keys has been seen, so sets with many files and overlapping operands count once.
  */

@@ -1,4 +1,6 @@
 /*
+ * Converts the names in a manifest to paths on disk, and matches them with the user's selection.
+ *
  * The literal spelling of a name normally takes precedence, because a real file name may contain
  * backslashes and percent signs.
  */

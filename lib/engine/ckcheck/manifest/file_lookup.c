@@ -1,4 +1,6 @@
 /*
+ * Finds the manifest entries of the files that the user has named.
+ *
  * Indexes the named files under one key for each rule, and collects the entries that have a key.
  */
 #include "engine/ckcheck/manifest/file_lookup.h"

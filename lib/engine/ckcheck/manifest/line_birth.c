@@ -1,4 +1,6 @@
 /*
+ * Records the birth time of each listed file, and uses it to detect that the file was replaced.
+ *
  * A line records a 32-bit hash of the time. The inode is not part of it, because exFAT, SMB and
  * FUSE may renumber their files at every mount.
  */

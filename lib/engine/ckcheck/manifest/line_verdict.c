@@ -1,4 +1,6 @@
 /*
+ * Records the result of reading a listed file as the condition and the stamp of its line.
+ *
  * A mismatch is judged by the file's stamp from after the read. The stamp from before would make an
  * edit that happened in between look like corruption.
  */

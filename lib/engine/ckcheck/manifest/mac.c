@@ -1,4 +1,6 @@
 /*
+ * Appends and verifies the HMAC line that authenticates a manifest.
+ *
  * The HMAC covers the whole manifest, so it detects renamed, reordered, removed and truncated
  * entries. It does not prevent replay: an older authentic manifest remains valid.
  */

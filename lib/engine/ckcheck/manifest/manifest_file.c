@@ -1,4 +1,6 @@
 /*
+ * Opens a manifest from a file, standard input or a URL, and splits it into records.
+ *
  * A compressed or UTF-16 manifest is converted to plain text in a memfd. The encoding is detected
  * from the first block alone, because a pipe cannot be read twice.
  */

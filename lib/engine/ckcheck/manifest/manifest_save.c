@@ -1,5 +1,5 @@
 /*
- * Implements the functions of manifest_edit.h that write files.
+ * Saves an edited manifest, its state and their backup copies, as declared in manifest_edit.h.
  *
  * Two files cannot be replaced atomically, so a change of the manifest takes these steps:
  *

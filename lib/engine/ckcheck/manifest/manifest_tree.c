@@ -1,4 +1,6 @@
 /*
+ * Chooses and opens the root directories to which update and scrub are confined.
+ *
  * The state records the root of each entry as a depth, which is the number of slashes to keep from
  * the start of its name. A recorded root is therefore always a prefix of a listed name.
  */

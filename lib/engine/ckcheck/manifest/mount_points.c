@@ -1,4 +1,6 @@
 /*
+ * Records the mount point of each listed file, and finds disks that are no longer mounted.
+ *
  * A mount point is a directory with another device or mount ID than its parent. Both can change at
  * a reboot, so a line records only which of the directories in its name is the deepest mount point.
  * Before Linux 5.8 there are no mount IDs, so a bind mount within one file system cannot be told

@@ -1,4 +1,6 @@
 /*
+ * Indexes missing files by digest, so that an unlisted file can be recognized as a moved one.
+ *
  * Files with the same digest form a linked list, whose head is stored in the map.
  */
 #include "engine/ckcheck/manifest/move_detect.h"

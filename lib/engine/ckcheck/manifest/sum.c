@@ -1,4 +1,6 @@
 /*
+ * Hashes the operands of `ckcheck sum`, and writes their manifest.
+ *
  * With --output, the manifest is replaced atomically at the end, unless
  * an operand was invalid. Files that cannot be read are omitted and reported, because a later check
  * cannot tell that a manifest is incomplete.

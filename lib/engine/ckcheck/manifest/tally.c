@@ -1,4 +1,6 @@
 /*
+ * Logs the summary of the verdicts for one manifest.
+ *
  * The summary repeats the first failed names, because they may be buried among thousands of
  * verdicts.
  */

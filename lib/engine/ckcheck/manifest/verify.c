@@ -1,4 +1,6 @@
 /*
+ * Verifies the files that manifests list, and prints a verdict for each.
+ *
  * Each manifest gets its own result. A manifest without entries is malformed, because a check that
  * verified nothing must not succeed.
  */

@@ -1,4 +1,6 @@
 /*
+ * Totals the sizes of the listed files for the progress meter of a verification.
+ *
  * The count rereads the manifests on another thread, while the verifier may change the working
  * directory. All paths are therefore resolved relative to directory descriptors.
  */

@@ -1,4 +1,6 @@
 /*
+ * Gathers the evidence from which check and audit distinguish edited files from corrupt ones.
+ *
  * The files that match are examined again only if a file that differs has a newer mtime.
  */
 #include "engine/ckcheck/manifest/verify_edits.h"

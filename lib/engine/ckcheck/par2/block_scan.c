@@ -1,4 +1,6 @@
 /*
+ * Searches a file for PAR2 slices at any offset, with a rolling CRC-32.
+ *
  * Because a CRC is linear, sliding the window by one byte takes two table lookups: one for the byte
  * that enters and one for the byte that leaves. The two ends of the window have separate readers,
  * so the window need not fit in memory.

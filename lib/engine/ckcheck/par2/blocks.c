@@ -1,4 +1,6 @@
 /*
+ * Verifies the files of a PAR2 set, and locates each slice that survives.
+ *
  * Every slice is first checked at its original position, in parallel, which is usually enough. The
  * slower search looks only for the slices that failed, and only in regions that no slice accounts
  * for.

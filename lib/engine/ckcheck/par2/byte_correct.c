@@ -1,4 +1,6 @@
 /*
+ * Finds and corrects a single wrong byte in a PAR2 slice, from the slice's checksums.
+ *
  * A CRC is linear, so the XOR of the actual and the expected CRC (the syndrome) depends only on the
  * error. For one wrong byte, it is the CRC register after that byte's error and the zeros that
  * follow it. Running the register backwards therefore leaves only the error's 8 bits set when it

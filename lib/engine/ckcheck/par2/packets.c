@@ -1,4 +1,6 @@
 /*
+ * Reads the intact packets of one PAR2 volume, and skips the corrupt ones.
+ *
  * Packets are normally contiguous, so the reader follows a chain of headers and then hashes those
  * packets together with multi-buffer MD5. A packet that is found inside a corrupt packet of the
  * chain is hashed separately.

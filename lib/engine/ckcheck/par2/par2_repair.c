@@ -1,4 +1,6 @@
 /*
+ * Repairs the damaged, missing and renamed files of one PAR2 set.
+ *
  * The lost blocks are first reconstructed into an unnamed temporary file. Each damaged file is then
  * rebuilt next to the original, and replaces it. The original is kept under another name, so that
  * its intact blocks remain available for rebuilding other files.

@@ -1,4 +1,6 @@
 /*
+ * Writes the index file and the recovery volumes of a new PAR2 set.
+ *
  * Each volume repeats the packets that describe the set, after 0, 1, 2, 4, 8, ... recovery blocks,
  * so that a truncated volume remains usable.
  */

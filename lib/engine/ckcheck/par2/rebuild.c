@@ -1,4 +1,6 @@
 /*
+ * Assembles the original contents of a file from located and reconstructed PAR2 blocks.
+ *
  * Each block is checked against its CRC once more as it is written, because its source may have
  * changed since it was located.
  */

@@ -1,4 +1,6 @@
 /*
+ * Computes the lost blocks of a PAR2 set by Reed-Solomon erasure decoding.
+ *
  * Subtracting the contribution of the surviving blocks from a recovery block leaves a linear
  * combination of the lost blocks. With one such sum per lost block, multiplying by the inverse of
  * the coefficient matrix yields the lost blocks.

@@ -1,4 +1,6 @@
 /*
+ * Finds the volumes of a PAR2 set, and loads the set from their packets.
+ *
  * The first intact packet determines the set ID. Packets of other sets are ignored.
  */
 #include "engine/ckcheck/par2/volumes.h"

@@ -1,4 +1,6 @@
 /*
+ * Rebuilds the damaged files of a RAID parity set from its intact blocks.
+ *
  * All damaged files are rebuilt together, in a single pass. Different files may be damaged in
  * different blocks, so the equations are solved separately for each block. No file is committed
  * until every rebuilt block has matched its CRC.

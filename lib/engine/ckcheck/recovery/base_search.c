@@ -1,4 +1,6 @@
 /*
+ * Finds the new base directory of each recovery set whose directory was renamed.
+ *
  * The files that are live in no set are sorted by digest and file name. A few members of each set
  * are looked up among them, and each match whose path ends with the member's name proposes a base.
  * Files that a set has claimed are skipped, so each of several identical directories gets one set.

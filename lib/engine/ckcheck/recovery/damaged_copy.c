@@ -1,4 +1,6 @@
 /*
+ * Saves a private copy of a damaged file before a repair replaces it.
+ *
  * The contents are copied instead of linked, because the recovery directory may be on another disk,
  * and because a link would keep the owner and the set-ID bits of the original.
  */

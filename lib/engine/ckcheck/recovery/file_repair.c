@@ -1,4 +1,6 @@
 /*
+ * Replaces one damaged or missing file of an archive with verified contents from any source.
+ *
  * A repair never relies on an earlier verdict. It reads and classifies each target again, and
  * restore.h then refuses to replace a file that has changed since that read.
  *

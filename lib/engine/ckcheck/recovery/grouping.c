@@ -1,4 +1,6 @@
 /*
+ * Divides the files of an archive, by directory, into the groups that become recovery sets.
+ *
  * Sorting by name makes the items below each directory contiguous. One pass keeps a stack of the
  * items that have no group yet, and settles each directory when it ends: its items form groups if
  * they are numerous enough, or join an existing set of that directory, or stay on the stack for the

@@ -1,4 +1,6 @@
 /*
+ * Decides whether a file's checksums are strong enough to identify its contents for a repair.
+ *
  * A repair must match all lines of a file, so one line with a cryptographic hash is sufficient.
  */
 #include "engine/ckcheck/recovery/identity.h"

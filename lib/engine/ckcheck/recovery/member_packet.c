@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the PAR2 packet that lists the members of a recovery set.
+ *
  * Names are front-coded because the packet is stored twice, and because every update reads the
  * packets of all sets.
  */

@@ -1,4 +1,6 @@
 /*
+ * Repairs files from the other copies of the tree that `scrub --from` names.
+ *
  * A file of the copy is checked before it is copied, so that a wrong one costs no space and creates
  * no directories. It may change in between, so file_repair_replace checks the result again.
  */

@@ -1,4 +1,6 @@
 /*
+ * Loads the inventory of a recovery directory, and summarizes what its sets protect.
+ *
  * The inventory reads one packet from each set. A live member points to the name and digest of its
  * line instead of copying them, and is first looked for right after the previous member, because
  * sets and manifests usually have the same order.

@@ -1,4 +1,6 @@
 /*
+ * Claims a recovery directory for one manifest, and refuses one that belongs to another.
+ *
  * A path alone cannot identify the owner, because archives are moved, copied and mounted elsewhere.
  * So a manifest also owns the real directory MANIFEST.recovery next to it. It takes over any other
  * directory only if the recorded manifest is gone and most members of the sets are live.

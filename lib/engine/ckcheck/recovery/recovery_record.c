@@ -1,4 +1,6 @@
 /*
+ * Stores a summary of the recovery directory in the state, and uses it to detect lost sets.
+ *
  * The summary never decides which sets are written or removed, so an outdated one does no harm.
  */
 #include "engine/ckcheck/recovery/recovery_record.h"

@@ -1,4 +1,6 @@
 /*
+ * Carries out a renewal plan: writes the new recovery sets, and removes the obsolete ones.
+ *
  * Each old set counts the files that still depend on it, and is removed as soon as the last of them
  * is in a durable new set. So renewing a whole archive needs little extra space, and a run that is
  * killed keeps the sets that it has finished.

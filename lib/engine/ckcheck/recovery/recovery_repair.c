@@ -1,4 +1,6 @@
 /*
+ * Repairs the requested files of an archive from other copies and from its recovery sets.
+ *
  * The other copies are tried first. They are cheaper than a set, and each restored file supplies
  * blocks for the others.
  */

@@ -1,4 +1,6 @@
 /*
+ * Points another name of a hard-linked file at the repaired file.
+ *
  * The new link is made from the descriptor, so another user cannot substitute a different file.
  */
 #include "engine/ckcheck/recovery/relink.h"

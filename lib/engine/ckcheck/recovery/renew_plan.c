@@ -1,4 +1,6 @@
 /*
+ * Plans which recovery sets a renewal keeps, and which groups of files get new sets.
+ *
  * A set is kept if it is complete, has the requested redundancy, and all its members are live and
  * intact. Any other member uses up redundancy, so the intact files of such a set are grouped again.
  * Sets overlap after an interrupted run, and then the one with more members is preferred.

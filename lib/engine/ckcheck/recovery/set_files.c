@@ -1,4 +1,6 @@
 /*
+ * Lists, reads and removes the PAR2 files in a recovery directory.
+ *
  * The files of a set are NAME.par2 and NAME.volFIRST+COUNT.par2. Either one alone makes the set
  * part of the inventory, so that the remains of an interrupted run are found and removed.
  */

@@ -1,4 +1,6 @@
 /*
+ * Chooses the block size and the number of recovery blocks for a new set.
+ *
  * Encoding time grows with the number of blocks, and tolerance of scattered damage does too. About
  * BLOCKS blocks are a compromise, at which the padding of 500 files adds at most a quarter to the
  * data. Blocks are aligned with sectors, so that a lost sector damages as few as possible. A block

@@ -1,4 +1,6 @@
 /*
+ * Formats and parses index.tsv, which maps each recovery set to its base directory.
+ *
  * The empty base is written as "./", so that every base can be passed to `par2 -B`.
  */
 #include "engine/ckcheck/recovery/set_index.h"

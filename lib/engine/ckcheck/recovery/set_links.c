@@ -1,4 +1,6 @@
 /*
+ * Maps each line of a manifest to the recovery sets that hold its contents.
+ *
  * The links take 16 bytes per file. New links are prepended, so a line's live links come first.
  */
 #include "engine/ckcheck/recovery/set_links.h"

@@ -1,4 +1,6 @@
 /*
+ * Opens a recovery set for a repair, and finds the files of the archive that supply its blocks.
+ *
  * Each member is expected in one file, whose blocks are checked in place. One other file per member
  * is searched if blocks are still lost: a duplicate of a damaged file, or the edited version of a
  * dead member.

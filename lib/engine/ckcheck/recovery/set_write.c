@@ -1,4 +1,6 @@
 /*
+ * Verifies a group of files against the manifest, and encodes it as one recovery set.
+ *
  * The files are read twice, normally once from the disk and once from the page cache. The first
  * pass computes the manifest's digest, the MD5 that PAR2 needs, and a CRC-32. The second pass
  * encodes the blocks. The CRCs of the encoded blocks must add up to that of the verified contents,

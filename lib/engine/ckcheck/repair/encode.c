@@ -1,4 +1,6 @@
 /*
+ * Computes the Reed-Solomon sums of slices on a thread pool, for PAR2 and parity sets.
+ *
  * Loading is double-buffered: the next batch of slices is read while the pool multiplies the
  * current one. Each job owns a part of the sums, so threads need no locking within a batch.
  */

@@ -1,4 +1,6 @@
 /*
+ * Makes a batch of new files durable, and then links them under their names.
+ *
  * One syncfs(2) replaces an fsync(2) of every file. It also waits for the writes of other
  * processes, so small batches do without it. It is used only on file systems where it is known to
  * reach the disk: FUSE, for example, does not pass it on to the server.

@@ -1,4 +1,7 @@
 /*
+ * Defines the base directory, the test for edits and the verdict rows that PAR2 and parity repairs
+ * share.
+ *
  * Neither kind of set records the mtimes of its files, so edits are recognized by the mtime of the
  * set itself.
  */

@@ -1,4 +1,6 @@
 /*
+ * Moves a repaired file into place, and keeps the damaged original under another name.
+ *
  * The damaged file is hard-linked to its new name before the replacement is renamed over it. After
  * a crash at any point, the original name exists and the damaged data is still reachable.
  */

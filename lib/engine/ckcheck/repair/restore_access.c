@@ -1,4 +1,6 @@
 /*
+ * Sets the owner and the permissions of repaired files and of recovery data.
+ *
  * choose_rule picks one of these rules, and restore_access_apply carries it out.
  *
  * | the old file is                  | in an archive  | from a PAR2 or parity set           |

@@ -1,4 +1,6 @@
 /*
+ * Reads and hashes the fixed-size slices of files, padding a short slice with zeros.
+ *
  * A slice may be larger than memory, so the slices of a run are read in strips that together fit in
  * the L2 cache.
  */

@@ -1,4 +1,6 @@
 /*
+ * Detects whether another process is writing to a file that is being repaired.
+ *
  * Current writers are detected with a read lease (fcntl(2)), which the kernel grants only if the
  * file is not open for writing. Writers that have already closed it are detected with inotify(7).
  */

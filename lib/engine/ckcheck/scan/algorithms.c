@@ -1,4 +1,6 @@
 /*
+ * Parses the algorithm list of `sum -a`, and looks up each algorithm's name and result.
+ *
  * Commas separate both the algorithms and the parameters of a custom CRC, so the parser looks ahead
  * to tell them apart.
  */

@@ -1,4 +1,6 @@
 /*
+ * Enters the directory of the -C option, and returns from it.
+ *
  * The previous directory is held open, so returning to it works even if it has been renamed.
  */
 #include "engine/ckcheck/scan/chdir.h"

@@ -1,4 +1,6 @@
 /*
+ * Counts and reports the files of a tree that no manifest or set covers.
+ *
  * The files are kept in a sorted array, which needs less memory than a map.
  */
 #include "engine/ckcheck/scan/coverage.h"

@@ -1,4 +1,6 @@
 /*
+ * Maps devices to rotational disks, and provides the mutex that serializes the reads of each disk.
+ *
  * Each device is looked up in sysfs once, and the result is cached.
  */
 #include "engine/ckcheck/scan/disks.h"

@@ -1,4 +1,6 @@
 /*
+ * Loads the TLS credentials for the downloads of one command.
+ *
  * No file is read unless an operand is a URL, so a broken TLS setting cannot affect local files.
  */
 #include "engine/ckcheck/scan/download_setup.h"

@@ -1,4 +1,6 @@
 /*
+ * Counts failed files, and formats the first few names for a summary line.
+ *
  * The text is limited to half of a log line. A name that does not fit ends the list early.
  */
 #include "engine/ckcheck/scan/failure_sample.h"

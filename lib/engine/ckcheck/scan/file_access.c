@@ -1,4 +1,6 @@
 /*
+ * Reads the owner, group and permissions of a file in the form that an archive records.
+ *
  * An ACL is recorded as two bounds: a mode that grants no more than the ACL, for a file that has to
  * do without it, and the rights that the ACL of a damaged file must not exceed.
  */

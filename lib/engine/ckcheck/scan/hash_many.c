@@ -1,4 +1,6 @@
 /*
+ * Reads several files in rounds, so that one thread can hash them with a multi-buffer digest.
+ *
  * Errors and unusual files are left to hasher_run, which reports the reason for a failure.
  */
 #include "engine/ckcheck/scan/hash_many.h"

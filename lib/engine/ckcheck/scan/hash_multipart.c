@@ -1,4 +1,6 @@
 /*
+ * Computes S3 multipart digests, and searches for the part size if it is unknown.
+ *
  * One pass over the input computes a digest for each combination of algorithm and part size. The
  * likeliest part size gets a pass of its own, because each further one costs as much to compute.
  */

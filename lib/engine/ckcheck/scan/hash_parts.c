@@ -1,4 +1,6 @@
 /*
+ * Hashes one large file with several threads, each of which reads a part at a time.
+ *
  * One mutex protects the assignment of parts to threads and the position of each digest. For a
  * serial digest, a thread waits until its part is next. For a parallelizable digest, it queues the
  * part's intermediate result and moves on without waiting.

@@ -1,4 +1,6 @@
 /*
+ * Opens the input of a hash job, and reads it with or without the page cache.
+ *
  * An operand is read regardless of its type. A file from a directory walk or a manifest must be of
  * a type that has an end.
  */

@@ -1,5 +1,7 @@
 /*
- * Open addressing with linear probing and a load factor of at most 3/4.
+ * Maps names to the lines of a manifest in a hash table.
+ *
+ * The table uses open addressing with linear probing and a load factor of at most 3/4.
  */
 #include "engine/ckcheck/scan/name_index.h"
 

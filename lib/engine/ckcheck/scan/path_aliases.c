@@ -1,4 +1,6 @@
 /*
+ * Lists the spellings under which a manifest may name a directory.
+ *
  * The aliases are derived from realpath(3) of the directory and of the current directory.
  */
 #include "engine/ckcheck/scan/path_aliases.h"

@@ -1,4 +1,6 @@
 /*
+ * Recognizes a manifest and the files that ckcheck keeps next to it, so that walks can skip them.
+ *
  * Files are identified by device and inode, so the spelling of their paths does not matter. The
  * manifest and the state may be created or replaced during a walk, so they are also identified by
  * their directory and name.

@@ -1,4 +1,6 @@
 /*
+ * Opens, examines and removes files by untrusted names, without leaving the roots of a tree.
+ *
  * The kernel resolves a name beneath its root with openat2(2). Before Linux 5.6, and in sandboxes
  * that forbid that call, the components are opened one at a time with O_NOFOLLOW.
  *

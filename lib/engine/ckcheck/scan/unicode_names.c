@@ -1,4 +1,6 @@
 /*
+ * Matches listed names with files whose names differ only in Unicode normalization.
+ *
  * Two names are equivalent if they have the same canonical decomposition (NFD, Unicode Standard
  * Annex 15). A name may mix the forms, so the candidates come from reading the directory, which is
  * done once for each.

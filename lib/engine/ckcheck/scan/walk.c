@@ -1,4 +1,7 @@
 /*
+ * Walks a directory tree in byte order, applies the exclusions, and reports its files to a
+ * callback.
+ *
  * The walk uses an explicit stack. Each directory is read completely and sorted before its entries
  * are visited.
  *

@@ -1,4 +1,6 @@
 /*
+ * Hashes the files that a scrub has scheduled, and records the results in the state.
+ *
  * The state is saved between results, so a scrub that is killed loses little of its progress. The
  * interval grows with the time that saving takes, which is noticeable for a million files.
  */

@@ -1,4 +1,6 @@
 /*
+ * Orders the files for a scrub, and decides how many of them its budget allows.
+ *
  * Files that were not OK are rechecked first, so that they do not stay marked after they have been
  * dealt with. They may use at most half of the budget, which guarantees progress on the others.
  * Those follow in the order of their last verification. A new file was verified when update hashed

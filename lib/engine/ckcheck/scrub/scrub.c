@@ -1,4 +1,6 @@
 /*
+ * Runs a scrub, from loading the archive to reporting the findings.
+ *
  * A scrub reads files within its budget, repairs what it has found corrupt, and then turns to the
  * recovery sets, which can only be rewritten from intact files. The budget does not limit repairs.
  */

@@ -1,4 +1,6 @@
 /*
+ * Verifies the recovery sets that are due in a scrub, and rewrites the damaged ones.
+ *
  * The state file records nothing about individual sets. Instead, a set is verified whenever one
  * particular member is read. Every file is read once per cycle, so every set is too, and the amount
  * is proportional to the budget.

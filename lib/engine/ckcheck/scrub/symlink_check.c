@@ -1,4 +1,6 @@
 /*
+ * Verifies the listed symbolic links during a scrub, and restores them on request.
+ *
  * The manifest holds all that is needed to restore a link, so no recovery data is involved.
  */
 #include "engine/ckcheck/scrub/symlink_check.h"

@@ -1,4 +1,6 @@
 /*
+ * Prints the verdicts of a scrub, and decides which findings make it fail.
+ *
  * Edited and missing files are the business of the next update, so they normally need no person.
  * They do if a disk seems not to be mounted, and if no update can
  * be expected to record them soon.

@@ -1,4 +1,6 @@
 /*
+ * Determines whether a file belongs to a PAR2 set, to a parity set, or to neither.
+ *
  * PAR2 is tested first, because a volume may end in recovery data that looks like a parity header.
  */
 #include "engine/ckcheck/set/set_kind.h"

@@ -1,4 +1,6 @@
 /*
+ * Verifies one file against the digest of `check --expect`, and reports the result.
+ *
  * Unlike a name in a manifest, the path is never respelled: the file that is verified must be the
  * one that the user's next command opens.
  */

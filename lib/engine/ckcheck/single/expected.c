@@ -1,4 +1,6 @@
 /*
+ * Parses an expected digest from the command line, with its optional algorithm prefix.
+ *
  * Apart from its prefix, a digest is parsed like a manifest line that has no name.
  */
 #include "engine/ckcheck/single/expected.h"

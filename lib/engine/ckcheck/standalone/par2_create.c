@@ -1,4 +1,7 @@
 /*
+ * Collects the files that `ckcheck protect` names, divides them into slices, and creates their PAR2
+ * set.
+ *
  * File names are stored relative to a base directory, normally the one that
  * contains the set, so that the set and its files can be moved together. The set is committed only
  * once it is complete, and never overwrites an existing set.

@@ -1,4 +1,6 @@
 /*
+ * Creates the RAID 5 or RAID 6 parity files for `ckcheck parity`.
+ *
  * Reads all input files in a single interleaved pass. It commits the parity files
  * only if no input changed during that pass, because parity over a mixture of two versions could
  * restore neither.

@@ -1,4 +1,6 @@
 /*
+ * Repairs files from the PAR2 and parity sets that `ckcheck repair` names.
+ *
  * Sorts the operands into sets, files of those sets, and other files to search for blocks. All sets
  * are opened before anything is repaired, so that a mistyped file name changes nothing.
  *

@@ -1,4 +1,6 @@
 /*
+ * Judges from metadata whether a file that no longer matches its checksum was edited or corrupted.
+ *
  * A copy of a directory shows in the mtimes of that directory's files. A copy of scattered files is
  * recognized among the files of the whole tree that also have new inodes.
  */

@@ -1,4 +1,6 @@
 /*
+ * Waits until a file's timestamps are old enough that another write would change its stamp.
+ *
  * The granularity of a file system's timestamps cannot be queried, so it is inferred from the
  * mtime.
  */

@@ -1,4 +1,6 @@
 /*
+ * Builds and compares stamps, which hold the size, mtime, ctime and inode of a file.
+ *
  * Times are compared as signed numbers, because an mtime can lie before 1970.
  */
 #include "engine/ckcheck/state/stamp.h"

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the header and the records of an archive's state file.
+ *
  * All integers are big-endian.
  *
  *	header	the magic, the 64-bit fields in the order of list_fields, follows_links, is_renewing

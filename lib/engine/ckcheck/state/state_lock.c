@@ -1,4 +1,6 @@
 /*
+ * Acquires and releases the lock file that serializes changes to an archive.
+ *
  * The holder removes the file before it releases the lock. A process that then acquires the lock of
  * the removed file notices this, and starts again.
  */

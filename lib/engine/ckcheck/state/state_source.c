@@ -1,4 +1,6 @@
 /*
+ * Selects the copy of the state that belongs to a manifest, and checks the manifest against it.
+ *
  * STATE.new is written before the manifest that it describes. It is therefore used only if its
  * header has the checksum of the current manifest, which shows that the manifest was replaced.
  */

@@ -1,4 +1,6 @@
 /*
+ * Identifies the directory that a state describes, to distinguish it from its copies.
+ *
  * Device numbers change between boots, so they are not part of an identity. A snapshot of a file
  * system therefore has the identity of its original, and only its path tells them apart.
  */

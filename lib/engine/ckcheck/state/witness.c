@@ -1,4 +1,6 @@
 /*
+ * Decides from the files that remain under each mount point whether a disk may be absent.
+ *
  * The first pass creates the groups of the vanished files. The second counts each file in the
  * groups above it, but only up to its own mount point, so a nested disk vouches for no other.
  */

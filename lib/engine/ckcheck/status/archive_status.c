@@ -1,4 +1,6 @@
 /*
+ * Summarizes an archive from its state and its recovery sets, and lists its problems.
+ *
  * Files that scrub has found edited or missing are no problem, because the next update records
  * them. They become one if they use up the redundancy, or if that update does not happen.
  */

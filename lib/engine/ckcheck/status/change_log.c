@@ -1,4 +1,6 @@
 /*
+ * Records the changes, first failures and repairs of an archive in STATE.log.
+ *
  * The log is replaced atomically, like the state, instead of being appended to. A crash therefore
  * leaves no partial line, and a hard link in a snapshot does not change.
  *

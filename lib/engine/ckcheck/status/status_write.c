@@ -1,4 +1,6 @@
 /*
+ * Formats the status of an archive as text, JSON, metrics or a Nagios result.
+ *
  * One table of fields drives the text, the JSON and the metrics, so they cannot disagree.
  */
 #include "engine/ckcheck/status/status_write.h"

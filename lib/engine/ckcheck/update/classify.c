@@ -1,4 +1,7 @@
 /*
+ * Classifies the files that differ from the manifest as new, moved, edited or corrupt, and records
+ * them.
+ *
  * Only a newer mtime is evidence of an edit, and only if the file is not part of a copy
  * (state/change.h). That depends on the other files, so differences are collected first and
  * classified later. A renamed file is compared with the entry for its old name (origins.h). If the

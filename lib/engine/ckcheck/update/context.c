@@ -1,4 +1,6 @@
 /*
+ * Tracks the paths whose changes the user has accepted, and saves the results of an update.
+ *
  * Accepted paths are compared as text, because the files that they name may no longer exist.
  */
 #include "engine/ckcheck/update/context.h"

@@ -1,4 +1,6 @@
 /*
+ * Converts a finished hash job to the record of a file that differs from the manifest.
+ *
  * The digests are packed, because a first update of a large tree holds many differences.
  */
 #include "engine/ckcheck/update/difference.h"

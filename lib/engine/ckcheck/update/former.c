@@ -1,4 +1,6 @@
 /*
+ * Recovers the checksums that a manifest has lost from a former version of it.
+ *
  * A line returns only when the walk finds its file, so that deleting a line and excluding the file
  * still removes that file from the archive.
  */

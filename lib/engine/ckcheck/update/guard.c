@@ -1,4 +1,6 @@
 /*
+ * Stops an update that would record so many changes or losses that an accident is likely.
+ *
  * An emptied file keeps its checksum and is recorded as doubtful, so it is not repaired, and a
  * partial restore is not taken for an edit.
  */

@@ -1,4 +1,6 @@
 /*
+ * Indexes manifest entries by metadata, to find the old name of a renamed file.
+ *
  * Each entry is linked into up to three hash chains. The keys only narrow the search; score()
  * decides whether a file matches.
  */

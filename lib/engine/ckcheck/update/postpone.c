@@ -1,4 +1,7 @@
 /*
+ * Defers files that are being written to the next update, and tracks a random one to notice if the
+ * writing never ends.
+ *
  * The random choice is the file with the lowest hash, seeded with the time of the update.
  */
 #include "engine/ckcheck/update/postpone.h"

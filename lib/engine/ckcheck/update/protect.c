@@ -1,4 +1,7 @@
 /*
+ * Repairs the corrupt files that an update has found, and renews the recovery sets and backup
+ * copies.
+ *
  * The manifest is saved before the sets are renewed. If the process is killed in between, the next
  * run finds the stale sets by comparing them with the manifest.
  */

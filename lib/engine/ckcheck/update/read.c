@@ -1,4 +1,6 @@
 /*
+ * Walks the directories of an update, and hashes the modified and new files.
+ *
  * Results arrive in submission order on the calling thread, so the output is deterministic.
  */
 #include "engine/ckcheck/update/read.h"

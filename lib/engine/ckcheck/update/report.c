@@ -1,4 +1,6 @@
 /*
+ * Prints the verdicts and the summary of an update.
+ *
  * Rows go to standard output as they are decided. The summary goes to standard error at the end.
  */
 #include "engine/ckcheck/update/report.h"

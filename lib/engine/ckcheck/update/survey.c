@@ -1,4 +1,6 @@
 /*
+ * Compares the listed files with their stamps, to find those that an update must read.
+ *
  * A file whose stamp (size, timestamps and inode) is unchanged has not been written.
  *
  * When nothing has changed, the stat calls are most of an update's work. So threads share them in

@@ -1,4 +1,6 @@
 /*
+ * Records new, changed, moved and missing symbolic links during an update.
+ *
  * A new link counts as moved if it has the target of a missing one, so that renaming a directory
  * needs no --delete and does not trigger the guard.
  */

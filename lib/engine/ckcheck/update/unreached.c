@@ -1,4 +1,6 @@
 /*
+ * Decides whether listed files that exist, but that the walk did not reach, were moved or excluded.
+ *
  * Normally the walk reaches every listed file, so nothing here makes a system call for a file.
  */
 #include "engine/ckcheck/update/unreached.h"

@@ -1,4 +1,6 @@
 /*
+ * Runs the phases of an update, which brings a manifest up to date with its tree.
+ *
  * An update walks the directories, reads the listed files whose stamps (size, timestamps and inode)
  * have changed, and then reads the new files. The manifest is replaced at the end and at periodic
  * checkpoints, so a long update that is killed resumes near where it stopped.
