@@ -1,5 +1,5 @@
 /*
- * The options of hbmon watch, and the TLS settings that follow from them.
+ * Defines the options of hbmon watch, and loads the TLS settings that follow from them.
  */
 #include "watch_options.h"
 

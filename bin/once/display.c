@@ -1,4 +1,6 @@
 /*
+ * Prints the progress of a runbook on standard error.
+ *
  * Names and notes come from the store, so they are escaped like every diagnostic.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

@@ -1,4 +1,6 @@
 /*
+ * Turns each refusal of core/runbook into a message with its cause and a remedy.
+ *
  * An override comes last in each hint, after the remedy that loses nothing.
  */
 #include "explanation.h"

@@ -1,4 +1,6 @@
 /*
+ * Builds the quoted once commands that hints suggest.
+ *
  * A hint may be pasted into another shell, by another user, and on another day.
  */
 #include "hint.h"

@@ -1,4 +1,6 @@
 /*
+ * Refuses a step whose usage or redirections would keep it from being resumed.
+ *
  * No hint suggests >>, which would append the output of a second attempt to that of the first.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

@@ -1,4 +1,6 @@
 /*
+ * Implements once step, which checks its arguments and then runs as one step of the enclosing run.
+ *
  * The run learns how each step has left, even after a usage error.
  */
 #include "step.h"

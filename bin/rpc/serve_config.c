@@ -1,4 +1,6 @@
 /*
+ * Defines the options of rpc serve, and loads the methods, credentials and webhooks that they name.
+ *
  * Start-up, --check-config and a reload all validate the settings here.
  */
 #include "serve_config.h"

@@ -1,4 +1,6 @@
 /*
+ * Reads standard input from the event loop without changing its blocking mode.
+ *
  * Polling standard input directly would make it non-blocking, so the loop polls an epoll descriptor
  * that watches it. A regular file cannot be polled; it is always readable, and a timer drives it.
  */

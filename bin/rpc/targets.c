@@ -1,4 +1,6 @@
 /*
+ * Finds the addresses, credentials and deadline with which a client command calls its servers.
+ *
  * A command that runs as a method passes its deadline on to its own calls, through RPC_DEADLINE.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

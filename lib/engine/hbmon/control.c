@@ -1,4 +1,6 @@
 /*
+ * Locates and opens a monitor's control socket, and sends the requests of clients to it.
+ *
  * Both sides derive the default path from the port, so a client needs no configuration.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

@@ -1,6 +1,8 @@
 /*
- * Frame I/O on a connection. Each frame's header gives its length. Frames are small and rare enough
- * to fit in the socket buffer, so writes are not queued.
+ * Reads and writes heartbeat frames on a TCP connection.
+ *
+ * Each frame's header gives its length. Frames are small and rare enough to fit in the socket
+ * buffer, so writes are not queued.
  */
 #include "engine/hbmon/heartbeat_stream.h"
 

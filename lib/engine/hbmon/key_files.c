@@ -1,4 +1,6 @@
 /*
+ * Finds and reads the key files of monitors and senders.
+ *
  * Each reader rejects the other kind of key file, because a sender that held the monitor's key
  * could impersonate every other sender.
  */

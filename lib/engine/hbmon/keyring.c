@@ -1,6 +1,7 @@
 /*
- * Key derivation. The key number in a frame selects the monitor key, so a frame is verified only
- * once.
+ * Derives the keys of senders and observers from the current and the previous monitor key.
+ *
+ * The key number in a frame selects the monitor key, so a frame is verified only once.
  */
 #include "engine/hbmon/keyring.h"
 

@@ -1,5 +1,7 @@
 /*
- * Status table parsing. Timestamps have the format of clock_text: "2026-12-24T03:12:45.678Z".
+ * Parses the lines of the status table that a monitor returns.
+ *
+ * Timestamps have the format of clock_text: "2026-12-24T03:12:45.678Z".
  */
 #include "engine/hbmon/status_line.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Finds and reports other runs of the same script that have stopped unfinished.
+ *
  * This is only a warning, so a failure to read another run is ignored.
  */
 #include "engine/once/abandoned.h"

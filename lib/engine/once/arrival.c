@@ -1,4 +1,6 @@
 /*
+ * Turns the ENTER message of a step into the salted hashes that core/runbook compares.
+ *
  * Even the name of a variable is hashed, because it may be part of a password with a dollar sign.
  */
 #include "engine/once/arrival.h"

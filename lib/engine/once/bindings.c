@@ -1,4 +1,6 @@
 /*
+ * Serves the requests with which tools record where an idempotency key is remembered.
+ *
  * A binding counts its uses, so that one without an effect cannot release those of other attempts.
  */
 #include "engine/once/bindings.h"

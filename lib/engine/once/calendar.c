@@ -1,4 +1,6 @@
 /*
+ * Computes the calendar periods of --slot, and formats local times, ages and durations.
+ *
  * A local calendar day lasts 23 to 25 hours, so a fixed 24-hour period in UTC cannot replace it.
  * When daylight saving time begins, two runs of a 01:30 job in Berlin fall into the same such
  * period.

@@ -1,4 +1,7 @@
 /*
+ * Decides from a key's record whether a call runs its command, waits, replays a result or is
+ * refused.
+ *
  * The record is marked as running in the store before the command starts, and the result is stored
  * before this process exits. A later caller therefore finds a run in progress, a result, or
  * evidence that the run crashed.

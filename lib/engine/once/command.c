@@ -1,4 +1,6 @@
 /*
+ * Prepares the input of the command of a run or step, runs its attempts, and pauses between them.
+ *
  * Every attempt gets the same input, because a file is rewound, and --stdin turns a pipe into one.
  */
 #include "engine/once/command.h"

@@ -1,4 +1,6 @@
 /*
+ * Tracks the connections of steps to their run, and dispatches the messages that they send.
+ *
  * A message that does not fit the phase closes the connection.
  */
 #include "engine/once/connection.h"

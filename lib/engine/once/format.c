@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the run headers, steps and key bindings that a store keeps.
+ *
  * Each format is a version byte and the members of its structs, in the encoding of codec/wire.
  */
 #include "engine/once/format.h"

@@ -1,5 +1,7 @@
 /*
- * Lists the old keys first, and then judges and deletes each run separately.
+ * Deletes runs, and selects those that are old enough for once gc.
+ *
+ * The old keys are listed first, and then each run is judged and deleted separately.
  */
 #include "engine/once/gc.h"
 

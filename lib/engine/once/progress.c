@@ -1,5 +1,5 @@
 /*
- * The exit statuses of the decisions.
+ * Maps the reasons for the decisions of core/runbook to exit statuses.
  */
 #include "engine/once/progress.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Stores an operator's decision to mark a step as done or to forget it.
+ *
  * A run that counts as crashed may only have lost contact with the store. Rewriting its record
  * first takes the run from that call, which would not see the change.
  */

@@ -1,4 +1,6 @@
 /*
+ * Holds a run and its steps in memory, and derives their hashes and IDs.
+ *
  * The random ID of the run salts all hashes, and the ID of each step is derived from it. A step
  * therefore keeps its ID even if a failover of the store loses the step's record.
  */

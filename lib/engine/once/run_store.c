@@ -1,4 +1,6 @@
 /*
+ * Reads and writes the steps, logs, key bindings and index entry of a run in its store.
+ *
  * Each write of a step is a transaction that is conditional on the record of the run, on that of
  * the step, or on both. A call that has been taken over can therefore start no further step.
  */

@@ -1,4 +1,6 @@
 /*
+ * Serves all step connections during one execution of a run's script.
+ *
  * A script may start a step as soon as another has failed or died, and the two connections have no
  * order. So after an ENTER, and before the decision, all connections are read once more.
  */

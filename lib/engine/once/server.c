@@ -1,4 +1,7 @@
 /*
+ * Accepts and authenticates the connections of steps, and transfers their messages without
+ * blocking.
+ *
  * All descriptors are in one edge-triggered epoll set, which the run's own poll(2) can wait for.
  */
 #include "engine/once/server.h"

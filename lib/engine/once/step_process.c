@@ -1,5 +1,7 @@
 /*
- * Implements the step's side of codec/protocol/step_message.h.
+ * Asks the run what a step is to do, runs the step's command if so told, and reports the outcome.
+ *
+ * This is the step's side of codec/protocol/step_message.h.
  */
 #include "engine/once/step_process.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Finds the environment variables that a step names, directly or through exported functions.
+ *
  * bash exports a function NAME as the variable BASH_FUNC_NAME%%.
  */
 #include "engine/once/variables.h"

@@ -1,4 +1,6 @@
 /*
+ * Sends and receives the frames of the call protocol on one connection, for clients and servers.
+ *
  * Frames are batched into one write per loop iteration. The input buffer and a large output buffer
  * are released when they are empty, so an idle connection uses little memory.
  */

@@ -1,4 +1,6 @@
 /*
+ * Builds the refusals of calls, and defines in one table what each of them means.
+ *
  * rpc(1) documents the exit statuses in this table.
  */
 #include "engine/rpc/refusal.h"

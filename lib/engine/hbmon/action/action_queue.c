@@ -1,4 +1,6 @@
 /*
+ * Queues the runs of the hook for each subject, retries them, and restores them from the journal.
+ *
  * Each subject has a FIFO of events. A ready list holds the subjects whose first event can start.
  */
 #include "engine/hbmon/action/action_queue.h"

@@ -1,4 +1,6 @@
 /*
+ * Checks the syntax and the program of a configured shell command without running it.
+ *
  * The shell itself parses the command and looks up its first word, so built-in commands and
  * reserved words need no list here.
  */

@@ -1,4 +1,6 @@
 /*
+ * Runs the hook's shell command for each queued event, and applies the --hook options.
+ *
  * The monitor's standard output is reserved for events, so a command's output is captured and
  * included in the event that reports its result.
  *

@@ -1,4 +1,6 @@
 /*
+ * Feeds events and shared state to core/alert, and sends the resulting messages to receivers.
+ *
  * Inputs only pass information to the core and set the timer. Messages are sent, and the events of
  * receivers are posted, from the timer, so the core is never entered from one of its own callbacks.
  */

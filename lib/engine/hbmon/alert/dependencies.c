@@ -1,4 +1,6 @@
 /*
+ * Lists the subjects that a depends-on key names, and rejects unknown names and cycles.
+ *
  * Only declared subjects can be dependencies, so only their sections can form a cycle.
  */
 #include "engine/hbmon/alert/dependencies.h"

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the description of an incident that the monitors share.
+ *
  * Strings are stored with their NUL, so that a decoded incident can point into the encoding.
  */
 #include "engine/hbmon/alert/incident_details.h"

@@ -1,4 +1,6 @@
 /*
+ * Translates a subject's event into an observation for core/alert.
+ *
  * An event carries its subject's complete state, so the result does not depend on earlier events.
  */
 #include "engine/hbmon/alert/subject_health.h"

@@ -1,4 +1,6 @@
 /*
+ * Sends the messages of hbmon test-alert, and serves its requests on the control socket.
+ *
  * A test goes straight to the receiver. It opens no incident, is not retried, and is not shared
  * with other monitors.
  */

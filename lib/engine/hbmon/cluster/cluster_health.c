@@ -1,4 +1,6 @@
 /*
+ * Reports the health of the other monitors, this monitor's own faults, and the loss of quorum.
+ *
  * Each link has a deadline by which its monitor must be live again. The deadline is long after this
  * monitor's start and after the other's orderly stop, so that monitors can be started and restarted
  * one after another.

@@ -1,4 +1,6 @@
 /*
+ * Shares an operator's decision to acknowledge or forget a failure with all monitors.
+ *
  * A mark is an entry of the topic SHARED_OPERATOR. Of a subject's entries, the latest counts.
  *
  *	key	's' and the subject's key

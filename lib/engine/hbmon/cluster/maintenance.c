@@ -1,4 +1,6 @@
 /*
+ * Stores maintenance requests as shared rules, and applies them to the subjects they select.
+ *
  * A rule is an entry of the topic SHARED_OPERATOR:
  *
  *	key	'n' and a plain name, or 'p' and any other selector

@@ -1,4 +1,6 @@
 /*
+ * Numbers the events of a monitor, and delivers them to all subscribers in order.
+ *
  * Events are delivered at the end of the loop iteration, so that subscribers do not run in the
  * middle of a state change.
  */

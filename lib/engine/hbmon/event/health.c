@@ -1,4 +1,6 @@
 /*
+ * Derives a subject's health from its event, and maps health to levels and availability.
+ *
  * Health depends only on the latest event, so stored events give the same results as live ones.
  */
 #include "engine/hbmon/event/health.h"

@@ -1,4 +1,6 @@
 /*
+ * Validates and looks up the labels of subjects, and matches selectors against them.
+ *
  * A type of section has the same name as the type of subject that it declares.
  */
 #include "engine/hbmon/event/subject_labels.h"

@@ -1,4 +1,6 @@
 /*
+ * Holds the last event and the conditions of each subject, and posts an event for each change.
+ *
  * Every event carries its subject's complete state, so the last event suffices to restore it.
  */
 #include "engine/hbmon/event/subject_table.h"

@@ -1,4 +1,6 @@
 /*
+ * Gathers the evidence from which core/detect/locate decides why a sender is silent.
+ *
  * One pass over all senders counts the silent hosts, and its result is reused for COUNT_MS. Hosts
  * are counted in a bitmap indexed by a hash of the address, so colliding hosts count as one.
  */

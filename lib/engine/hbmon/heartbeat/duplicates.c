@@ -1,4 +1,6 @@
 /*
+ * Tracks additional processes that answer under a sender's name, and reports duplicates.
+ *
  * The length of an overlap is measured on the clock of the untracked process, with send times that
  * must increase. Neither replayed nor delayed pongs can therefore turn a handover into a duplicate.
  */

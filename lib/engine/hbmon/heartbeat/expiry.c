@@ -1,4 +1,6 @@
 /*
+ * Marks senders as down that have been absent for too long, and forgets those that have expired.
+ *
  * Periodic passes need no timer per sender, and let the tables close all gaps at once. The age of
  * a state comes from the subject's last event, so it includes the time before a restart.
  */

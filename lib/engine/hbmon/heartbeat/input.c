@@ -1,4 +1,6 @@
 /*
+ * Creates, reloads and stops the components through which a monitor receives heartbeats.
+ *
  * Each component is created before the components that use it, and stopped after them.
  */
 #include "engine/hbmon/heartbeat/input.h"

@@ -1,4 +1,7 @@
 /*
+ * Looks up in hbmon.conf which senders are expected, how long they may be absent, and when they
+ * expire.
+ *
  * A sender is declared by a section with its exact name. A pattern only supplies settings.
  */
 #include "engine/hbmon/heartbeat/inventory.h"

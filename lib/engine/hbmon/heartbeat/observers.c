@@ -1,5 +1,5 @@
 /*
- * The protocol between observers.
+ * Exchanges views of suspect senders with the other monitors, in signed datagrams.
  *
  * An answer echoes the number of its question, so stale answers are ignored. Each question is
  * answered only once, and the answer is no longer than the question, so replays cannot amplify

@@ -1,4 +1,6 @@
 /*
+ * Tests whether a remote UDP port is closed by sending a datagram to it.
+ *
  * Only a connected UDP socket receives the ICMP error. For a local port, the error is pending as
  * soon as the send returns.
  */

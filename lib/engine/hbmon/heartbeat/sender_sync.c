@@ -1,4 +1,6 @@
 /*
+ * Reconciles the state of each sender with the other monitors through shared notes.
+ *
  * A note is an entry of the topic SHARED_SENDER.
  *
  *	key	the sender's name

@@ -1,4 +1,6 @@
 /*
+ * Accepts and authenticates the TCP connections of senders and jobs, and reads their frames.
+ *
  * A connection must authenticate within AUTH_TIMEOUT_MS. When PENDING_MAX connections are
  * unauthenticated, a new one evicts the oldest, so a flood cannot lock senders out for long.
  *

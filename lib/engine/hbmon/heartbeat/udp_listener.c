@@ -1,4 +1,6 @@
 /*
+ * Receives the datagrams of senders and observers, and dispatches them with their arrival times.
+ *
  * Each address has a socket with a large receive buffer, so that no heartbeats are lost while the
  * monitor is stalled. The socket is drained before timers run, and kernel timestamps keep queued
  * heartbeats from appearing late.

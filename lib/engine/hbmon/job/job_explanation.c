@@ -1,4 +1,6 @@
 /*
+ * Describes in words a job failure that has no output of its own, such as a missed run.
+ *
  * The text depends only on the shared records and the declaration, so all monitors write the same.
  */
 #include "engine/hbmon/job/job_explanation.h"

@@ -1,5 +1,5 @@
 /*
- * The keys of a [job] section.
+ * Defines the keys of a [job] section.
  */
 #include "engine/hbmon/job/job_section.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Reads and writes the records of jobs in the shared state.
+ *
  * The key of a record is the job's name. Records never expire, because a job that has stopped
  * running must stay down.
  */

@@ -1,4 +1,7 @@
 /*
+ * Records the reports of periodic jobs, and derives each job's state from the records of all
+ * monitors.
+ *
  * The tracker holds no state of its own about runs, apart from their connections. After any change,
  * update() corrects this monitor's record, evaluates the merged records, and posts an event if the
  * result differs from what the subject table shows. Restarts and reloads take the same path.

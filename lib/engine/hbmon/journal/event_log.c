@@ -1,4 +1,6 @@
 /*
+ * Appends lines to a rotated log on a background thread, and reads them back after a restart.
+ *
  * When the current file grows too large, it is replaced by one that starts with a checkpoint. The
  * new file is synced before it is renamed, so a readable file always exists.
  *

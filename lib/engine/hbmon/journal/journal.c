@@ -1,4 +1,6 @@
 /*
+ * Makes events durable before it delivers them to subscribers, and replays them at start-up.
+ *
  * The first character of a log line gives its type:
  *
  * - E: an event

@@ -1,4 +1,6 @@
 /*
+ * Formats and parses the journal lines that record when the monitor was not running.
+ *
  * A line is "UFROM<tab>TO", with times in milliseconds.
  */
 #include "engine/hbmon/journal/uptime.h"

@@ -1,4 +1,6 @@
 /*
+ * Formats a notification as alerts for the API of Prometheus Alertmanager.
+ *
  * Alertmanager identifies an alert by its labels. They therefore contain nothing that differs
  * between monitors or changes during an incident; all of that goes into annotations.
  *

@@ -1,4 +1,6 @@
 /*
+ * Delivers a message to the standard input of a shell command.
+ *
  * The end of the command's output becomes part of the error message.
  */
 #include "engine/hbmon/notify/command_delivery.h"

@@ -1,4 +1,6 @@
 /*
+ * Warns about secrets, patterns and alert routes in hbmon.conf that are probably mistakes.
+ *
  * A configuration may have thousands of subjects, so similar findings share one warning.
  */
 #include "engine/hbmon/notify/config_warnings.h"

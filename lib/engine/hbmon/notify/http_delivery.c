@@ -1,4 +1,6 @@
 /*
+ * Sends a message to a receiver's URL, with the receiver's headers and TLS settings.
+ *
  * URLs and headers may contain secrets, so messages show only the host.
  */
 #include "engine/hbmon/notify/http_delivery.h"

@@ -1,4 +1,6 @@
 /*
+ * Formats a notification as a MIME mail for sendmail.
+ *
  * Every mail refers to a message ID for each of its incidents. No mail has those IDs, but mail
  * readers put all mails that refer to one into the same thread. A recovery or reminder about the
  * same incidents as the original alert is also a reply to it.

@@ -1,4 +1,6 @@
 /*
+ * Opens a receiver of any type from its section, and makes single delivery attempts to it.
+ *
  * An attempt consists of one command, or of one request for each URL. Its result is always reported
  * from a timer, so that the callback may free the receiver and its HTTP client.
  *

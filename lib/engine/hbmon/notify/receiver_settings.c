@@ -1,5 +1,5 @@
 /*
- * The option table of [receiver] sections, and the checks that need no file.
+ * Defines the keys of a [receiver] section, and makes the checks that need no file.
  */
 #include "engine/hbmon/notify/receiver_settings.h"
 

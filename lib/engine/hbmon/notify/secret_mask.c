@@ -1,4 +1,6 @@
 /*
+ * Hides the secrets of a request wherever a server's response repeats them.
+ *
  * The text is searched three times: as it is, without JSON escapes, and also without percent
  * escapes. Each of these views knows where its bytes came from.
  */

@@ -1,4 +1,6 @@
 /*
+ * Creates, renews and deletes this monitor's silences in Alertmanager.
+ *
  * Posting a silence with its ID extends it if its matchers and starting second are the same.
  * Otherwise Alertmanager replaces it without a gap, and returns a new ID. A silence also hides the
  * recovery of its alerts, so it is replaced or deleted as soon as an incident leaves the set.

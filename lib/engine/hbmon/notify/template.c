@@ -1,4 +1,6 @@
 /*
+ * Validates webhook templates, and replaces their placeholders with escaped values.
+ *
  * Templates are short and rarely used, so each expansion parses the text again.
  */
 #include "engine/hbmon/notify/template.h"

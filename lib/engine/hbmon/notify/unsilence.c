@@ -1,4 +1,6 @@
 /*
+ * Removes resolved incidents from the Alertmanager silences of all monitors.
+ *
  * The silences are listed, and then changed one at a time. A silence that also covers other
  * incidents is replaced by one with the same end, so that those stay silenced without a gap.
  */

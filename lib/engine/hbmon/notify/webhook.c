@@ -1,4 +1,6 @@
 /*
+ * Builds, signs and sends the request of a webhook receiver.
+ *
  * The built-in templates use only what a section can specify too; see docs/reference/hbmon.md.
  */
 #include "engine/hbmon/notify/webhook.h"

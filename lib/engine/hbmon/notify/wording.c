@@ -1,4 +1,6 @@
 /*
+ * Writes the English summary and text of a notification.
+ *
  * The first incidents of a notification are described in full if there are few, and otherwise with
  * one line each. Both the summary and the text begin with the most important incident.
  */

@@ -1,4 +1,6 @@
 /*
+ * Derives the secret IDs in ping URLs, and maps them to the names of jobs.
+ *
  * The table is indexed by a cryptographic hash of each ID. The timing of a lookup can therefore
  * reveal only parts of a hash, from which no ID can be computed.
  */

@@ -1,4 +1,6 @@
 /*
+ * Receives job reports over HTTP, and passes them to the job tracker.
+ *
  * A request waits for its response until the report is durable. The connection limit bounds the
  * number of waiting requests. No part of a URL is ever logged, because a mistyped ID is still
  * mostly secret.

@@ -1,4 +1,6 @@
 /*
+ * Parses a ping URL into the job's ID, the action and the ID of the run.
+ *
  * No valid URL needs percent-encoding, so none is decoded.
  */
 #include "engine/hbmon/ping/ping_url.h"

@@ -1,4 +1,6 @@
 /*
+ * Runs network and command checks under a timeout, and consults the canary about network failures.
+ *
  * While any check runs, a timer ticks, and its lateness measures how long this process was stalled:
  * stopped, swapped out, suspended or busy. That time is not held against the target.
  */

@@ -1,4 +1,6 @@
 /*
+ * Checks one address with a TCP connection, a ping, a TLS handshake or an HTTP request.
+ *
  * The process is blamed whenever its host has answered, even if only to refuse the connection.
  *
  * An HTTP or TLS check connects as a TCP check does, and then passes the socket to libcurl, which

@@ -1,4 +1,6 @@
 /*
+ * Resolves a check's target, tries all its addresses, follows redirects, and combines the results.
+ *
  * The first redirect from any address of a URL starts the next hop, without waiting for the other
  * addresses. All addresses that redirect share the result of that hop, so a check makes at most one
  * request per address and hop.

@@ -1,4 +1,6 @@
 /*
+ * Derives the state of a probe from this monitor's checks and the other monitors' votes.
+ *
  * A shared vote is "passing", "unconfirmed", or "failing" followed by the number of the blame, the
  * cause and the detail, separated by tabs.
  */

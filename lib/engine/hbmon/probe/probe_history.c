@@ -1,4 +1,6 @@
 /*
+ * Sums the checks of a probe in time buckets, and saves and restores those buckets.
+ *
  * Each range is a ring, in which a bucket's start time determines its place.
  *
  * A saved line is "checks NAME RANGE START TOTAL CHECKS FAILED MAX LOST", separated by tabs, with

@@ -1,4 +1,6 @@
 /*
+ * Builds the request text of HTTP and STARTTLS checks, and matches expected HTTP statuses.
+ *
  * Requests follow RFC 9112.
  */
 #include "engine/hbmon/probe/probe_http.h"

@@ -1,4 +1,6 @@
 /*
+ * Defines the keys of a [probe] section.
+ *
  * Values are validated by probe_spec, whose messages never quote a secret.
  */
 #include "engine/hbmon/probe/probe_settings.h"

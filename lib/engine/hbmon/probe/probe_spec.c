@@ -1,4 +1,6 @@
 /*
+ * Validates a probe's settings, and loads them and their files into an immutable spec.
+ *
  * A setting that cannot apply to the target is an error, because ignoring it would promise a test
  * that is never made.
  */

@@ -1,4 +1,6 @@
 /*
+ * Schedules the checks of a monitor's probes, shares its votes, and reports state changes.
+ *
  * The first checks of new probes follow each other closely, so that results appear quickly. Each
  * probe then moves to its own phase within its interval. Multiples of the golden ratio spread any
  * number of phases evenly, so a reload never has to move an existing one.

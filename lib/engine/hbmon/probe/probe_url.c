@@ -1,4 +1,6 @@
 /*
+ * Parses the URLs of probes, resolves redirects, and decides which of them are trusted.
+ *
  * Paths are not normalized, except for the leading dot segments of a relative redirect.
  */
 #include "engine/hbmon/probe/probe_url.h"

@@ -1,4 +1,6 @@
 /*
+ * Forwards a job's output through pipes, and keeps its end for the report.
+ *
  * A pipe is closed early only if its destination is a broken pipe. The job then gets the SIGPIPE
  * that it would get without the wrapper.
  */

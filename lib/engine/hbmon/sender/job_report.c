@@ -1,4 +1,6 @@
 /*
+ * Delivers the reports of a job to one monitor over TCP, and reconnects after a failure.
+ *
  * An attempt consists of a name lookup, a connection to the first address that works, a handshake,
  * and the reports. Reports may be repeated, because monitors recognize runs by their IDs.
  */

@@ -1,4 +1,6 @@
 /*
+ * Receives the sd_notify(3) messages of a command, and detects when the command hangs.
+ *
  * The socket has a path, which a sandbox can hide. It accepts messages from this user, root and
  * descendants. Without a writable TMPDIR, it gets an abstract name, which any process can reach,
  * and then accepts only descendants. That loses the message of a sender that exits at once.

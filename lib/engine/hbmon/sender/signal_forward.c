@@ -1,5 +1,7 @@
 /*
- * Signal forwarding. A signal that was inherited as ignored stays ignored, as nohup(1) requires.
+ * Forwards termination signals to the running command.
+ *
+ * A signal that was inherited as ignored stays ignored, as nohup(1) requires.
  */
 #include "engine/hbmon/sender/signal_forward.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Writes events to standard output without blocking, and drops them if the reader is too slow.
+ *
  * The report of dropped events is written before any later event, so it marks the position of the
  * gap.
  */

@@ -1,4 +1,6 @@
 /*
+ * Parses the requests of hbmon set, ack and forget, and applies them to the selected subjects.
+ *
  * A request is parsed completely before it is applied to any subject.
  */
 #include "engine/hbmon/status/operator_request.h"

@@ -1,4 +1,6 @@
 /*
+ * Renders the content of the status page as JSON.
+ *
  * A missing value is null. Times are RFC 3339 timestamps in UTC.
  */
 #include "engine/hbmon/status/status_json.h"

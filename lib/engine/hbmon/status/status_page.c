@@ -1,4 +1,6 @@
 /*
+ * Renders the status overview and the page of each subject as HTML.
+ *
  * The pages work without their script, so everything that a reader can select is a link with a
  * query string. Links are relative, so that they work behind a proxy under any path.
  */

@@ -1,4 +1,6 @@
 /*
+ * Serves the status page and the metrics over HTTP, and feeds events to the page's timeline.
+ *
  * Responses are rendered on demand and not cached, because requests are rare.
  */
 #include "engine/hbmon/status/status_server.h"

@@ -1,4 +1,6 @@
 /*
+ * Lists a monitor's subjects with their details, including those that have had no event yet.
+ *
  * A type of section has the same name as the type of subject that it declares.
  */
 #include "engine/hbmon/status/status_source.h"

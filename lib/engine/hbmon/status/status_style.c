@@ -1,4 +1,6 @@
 /*
+ * Provides the style sheet, script, icons and content security policy of the status page.
+ *
  * The page never relies on color alone. Each health has its own icon, and its own height or pattern
  * in the history bars. The class of an element is the name of a health, and sets the color --c.
  */

@@ -1,4 +1,6 @@
 /*
+ * Selects, groups and counts the subjects that a query of the status page asks for.
+ *
  * One sort puts the subjects in order of group and urgency, so each group is a slice of one array.
  */
 #include "engine/hbmon/status/status_view.h"

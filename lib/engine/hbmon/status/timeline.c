@@ -1,4 +1,6 @@
 /*
+ * Records each subject's health as a bounded list of segments, and computes its availability.
+ *
  * Most senders never change state, so each row's array grows on demand. The monitor's own uptime is
  * one more row, by which the others are weighted; a restart thus costs no memory per subject.
  *

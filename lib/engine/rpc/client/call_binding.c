@@ -1,4 +1,6 @@
 /*
+ * Binds the idempotency key of a call inside a step to the scope in which the server remembers it.
+ *
  * A step may use one key on many servers, so each server has its own binding. It is found by the
  * server's ID, because another caller may have another name for the server.
  */

@@ -1,4 +1,6 @@
 /*
+ * Connects to one server on demand, and makes one request at a time.
+ *
  * A request can be sent only after the server has greeted the client. When the connection fails,
  * the request ends, and the next request makes a new connection.
  *

@@ -1,4 +1,6 @@
 /*
+ * Parses the names of servers, and looks up their addresses and credentials in rpc-hosts.conf(5).
+ *
  * Each file has its own set of sections, so that the user's file can repeat a section of the
  * system's. Their results are merged for each name. The credentials all come from one file.
  */

@@ -1,4 +1,6 @@
 /*
+ * Sends one job request to a server, and resumes it after a lost connection.
+ *
  * q->request always describes what is still missing: the output after the last byte received, or
  * the jobs after the last one listed. Every request may therefore be sent again as it is.
  */

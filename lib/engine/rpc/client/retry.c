@@ -1,4 +1,6 @@
 /*
+ * Runs one call to completion, with failover and backoff wherever repeating the call is safe.
+ *
  * One attempt runs at a time. Up to 1 MiB of input is retained, so that a later attempt can send it
  * again; a call that has read more is not retried.
  */

@@ -1,4 +1,6 @@
 /*
+ * Logs finished and refused calls, and counts them by method and outcome.
+ *
  * A client chooses the name of the method, so only names that exist become label values, and their
  * number is limited. Counts are kept until the server exits, even if a reload removes the method.
  */

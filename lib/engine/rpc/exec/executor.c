@@ -1,4 +1,6 @@
 /*
+ * Runs the commands of calls in a limited number of slots, and queues the calls that must wait.
+ *
  * Running and queued commands share one list, in order of arrival.
  */
 #include "engine/rpc/exec/executor.h"

@@ -1,4 +1,6 @@
 /*
+ * Gives the command of a method its user, working directory and environment.
+ *
  * `rpc --launch` is internal, and has no privileges beyond those of the process that runs it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

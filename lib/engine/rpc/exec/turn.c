@@ -1,4 +1,6 @@
 /*
+ * Limits the concurrent runs of each method by granting turns in order of arrival.
+ *
  * A method has a queue only while it has turns. Empty queues are removed by the timer, so that a
  * callback cannot free the queue that is being served.
  */

@@ -1,4 +1,6 @@
 /*
+ * Writes each host's output and status files for rpc fleet --output-dir.
+ *
  * Every file is created with O_EXCL, so a link that was planted in the directory is never followed.
  */
 #include "engine/rpc/fleet/fleet_files.h"

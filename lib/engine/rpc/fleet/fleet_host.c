@@ -1,4 +1,6 @@
 /*
+ * Derives the state of a fleet's host from the result of its call.
+ *
  * A command can exit with any status, so the state is never derived from the status of a command.
  */
 #include "engine/rpc/fleet/fleet_host.h"

@@ -1,4 +1,6 @@
 /*
+ * Presents each host's output and outcome as prefixed lines, grouped results, JSON or files.
+ *
  * Results are grouped by the SHA-256 of their complete streams, so two results that differ only
  * after the retained part are still told apart.
  */

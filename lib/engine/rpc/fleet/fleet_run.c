@@ -1,4 +1,6 @@
 /*
+ * Calls one method on a list of hosts, within a concurrency window and a failure limit.
+ *
  * Servers are told apart by the ID in their greeting, not by their names. A second name of a server
  * is refused before its call is sent.
  */

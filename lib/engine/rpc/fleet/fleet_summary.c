@@ -1,4 +1,6 @@
 /*
+ * Prints the summary of a fleet run, chooses its exit status, and writes its retry file.
+ *
  * A list of hosts can exceed the limit of a log message, so the summary is written directly.
  */
 #include "engine/rpc/fleet/fleet_summary.h"

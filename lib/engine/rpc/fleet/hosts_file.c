@@ -1,4 +1,6 @@
 /*
+ * Parses the list of hosts for rpc fleet.
+ *
  * Only the syntax of the file is checked here. The caller decides whether a name can be resolved.
  */
 #include "engine/rpc/fleet/hosts_file.h"

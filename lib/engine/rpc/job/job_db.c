@@ -1,4 +1,6 @@
 /*
+ * Opens, queries, syncs and checkpoints the SQLite database of the job table.
+ *
  * With synchronous = NORMAL, SQLite syncs only in a checkpoint and in the first write after it. A
  * second connection does both, so that the loop does not wait for the disk.
  */

@@ -1,4 +1,6 @@
 /*
+ * Starts the commands of queued jobs, watches their runners, and collects their results.
+ *
  * The output file, and not the database, decides whether the command of a job has started; see
  * job_runner.h. Starting a runner therefore needs no sync in the server.
  */

@@ -1,4 +1,7 @@
 /*
+ * Starts and implements the runner, the process that runs one job's command and stores its output
+ * and result.
+ *
  * The server opens all files and both FIFOs before it starts the runner, which inherits them. A job
  * thus has a live runner exactly while its events FIFO has a writer, and no process ID is trusted
  * across a restart.

@@ -1,4 +1,6 @@
 /*
+ * Reads and writes the spool files that hold a job's input, output and result.
+ *
  * One process writes an output file while others read it, so a reader accepts only whole pieces.
  */
 #include "engine/rpc/job/job_spool.h"

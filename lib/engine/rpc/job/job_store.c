@@ -1,4 +1,7 @@
 /*
+ * Keeps jobs durable in the state directory, recovers them at start-up, and enforces their
+ * retention.
+ *
  * The loop writes records to the page cache, and another thread syncs them. All records that arrive
  * during one sync share the next. A checkpoint runs on that thread too, and holds back writes.
  */

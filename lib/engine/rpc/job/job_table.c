@@ -1,4 +1,6 @@
 /*
+ * Submits, finds, cancels and reruns the jobs of a server, and advances them through their states.
+ *
  * See job_private.h for the division of the work.
  */
 #include "engine/rpc/job/job_table.h"

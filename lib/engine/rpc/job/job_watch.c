@@ -1,4 +1,6 @@
 /*
+ * Delivers the acceptance, output and result of a job to its subscribers.
+ *
  * A released subscription is only marked. The next pass frees it, so a callback can release any.
  */
 #include <fcntl.h>

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes a job's database record and the result that its runner stores.
+ *
  * All integers are big-endian, and texts have a 32-bit length; see codec/wire.h.
  */
 #include "engine/rpc/job/stored_job.h"

@@ -1,4 +1,7 @@
 /*
+ * Decides whether a call may run its method, from its caller, its arguments and the method's
+ * program.
+ *
  * The caller is checked first, so that only authorized callers learn the conditions of a method or
  * make the server evaluate them.
  */

@@ -1,4 +1,6 @@
 /*
+ * Parses and evaluates the conditions on call arguments and webhook fields.
+ *
  * A regular expression is validated when it is parsed, and compiled again for each call.
  */
 #include "engine/rpc/method/condition.h"

@@ -1,4 +1,6 @@
 /*
+ * Builds a server's methods from its [method] sections and --method options.
+ *
  * Values are copied into the arena of the methods, so that they can outlive the sections.
  */
 #include "engine/rpc/method/method_section.h"

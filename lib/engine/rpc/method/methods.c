@@ -1,4 +1,6 @@
 /*
+ * Holds the methods that a server offers, and decides which callers may use each of them.
+ *
  * The methods form a list in the order of their definition, and all of them live in one arena.
  */
 #include "engine/rpc/method/methods.h"

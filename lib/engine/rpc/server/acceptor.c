@@ -1,4 +1,6 @@
 /*
+ * Accepts a server's connections, authenticates them, and hands each to its protocol.
+ *
  * A connection waits here for its first byte, which identifies the protocol. After a TLS handshake
  * it waits again, for the first decrypted byte, so clients that do not use ALPN work too.
  *

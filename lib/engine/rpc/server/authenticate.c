@@ -1,4 +1,6 @@
 /*
+ * Identifies the caller on a new connection from its Unix or TLS credentials, or as anonymous.
+ *
  * A caller's name begins with the kind of its credential, so a certificate cannot impersonate a
  * local user.
  */

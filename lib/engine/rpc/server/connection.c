@@ -1,4 +1,6 @@
 /*
+ * Serves the calls of one native connection, and relays their input and output.
+ *
  * Flow control uses credits. Each output stream of a call may be one window ahead of its reader, so
  * a slow reader blocks only its own command.
  */

@@ -1,4 +1,6 @@
 /*
+ * Serves /livez, /readyz and /metrics on the addresses of --listen.
+ *
  * The acceptor has authenticated the caller. Metrics name every method, so they also require trust.
  */
 #include "engine/rpc/server/http_routes.h"

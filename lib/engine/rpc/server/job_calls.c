@@ -1,4 +1,6 @@
 /*
+ * Serves the job submissions and job requests of one native connection.
+ *
  * A submission is collected in memory and reaches the job table only at the end of its input, so a
  * job never runs with partial input. The job table decides which jobs a caller may see.
  */

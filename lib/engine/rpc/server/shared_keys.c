@@ -1,4 +1,6 @@
 /*
+ * Lists a server's named shared keys from its [key] sections and --key-file.
+ *
  * The name of a key exists only on the server. A client offers an identity that is derived from the
  * secret, and net/tls finds the name that belongs to it.
  */

@@ -1,4 +1,6 @@
 /*
+ * Decides whether an authenticated delivery runs its method, and chooses its arguments and key.
+ *
  * A delivery that fails `webhook-event` or `match` is a mismatch: it was not meant for the method.
  * One that passes them but has no valid arguments is invalid.
  */

@@ -1,4 +1,6 @@
 /*
+ * Logs and counts webhook deliveries by outcome.
+ *
  * Only a delivery's admission is recorded here. The job table logs and counts its result.
  */
 #include "engine/rpc/webhook/delivery_log.h"

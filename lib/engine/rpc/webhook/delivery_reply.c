@@ -1,4 +1,6 @@
 /*
+ * Submits the job of a webhook delivery, and turns its output and result into the HTTP response.
+ *
  * An HTTP status precedes the body, but an exit status follows the output. Output is therefore held
  * back briefly, and a command that ends meanwhile determines the HTTP status. Otherwise the output
  * is streamed with status 200, and a failure aborts the stream. Either way, a complete response

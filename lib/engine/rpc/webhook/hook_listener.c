@@ -1,4 +1,6 @@
 /*
+ * Receives webhook requests on --hook-listen, and routes and authenticates them.
+ *
  * A request whose body arrives after its headers is routed and authenticated twice. Only the second
  * time admits it, so a reload in between takes effect.
  */

@@ -1,4 +1,6 @@
 /*
+ * Builds the routes of the methods that accept webhooks, and reads their secrets.
+ *
  * No message repeats the value of `webhook` unless it names an existing file, because a user may
  * have written the secret itself there.
  */

@@ -1,4 +1,6 @@
 /*
+ * Extracts fields by path from the JSON or form-encoded body of a webhook delivery.
+ *
  * A lookup narrows the text to the value of one path component at a time. An object is always read
  * to its end, to detect a second member with the same name.
  */

@@ -1,4 +1,6 @@
 /*
+ * Verifies the signature or token of a webhook delivery, and extracts its ID and event name.
+ *
  * The formats are defined by "Validating webhook deliveries" (GitHub), "Webhooks" (GitLab), the
  * Standard Webhooks specification 1.0.0, and RFC 6750, section 2.1.
  *
