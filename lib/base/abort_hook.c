@@ -1,4 +1,6 @@
 /*
+ * Reports the reason for an immediate exit, through the installed writer if there is one.
+ *
  * The writer is global because a failed assertion has no context in which to look it up.
  */
 #include "base/abort_hook.h"

@@ -1,4 +1,6 @@
 /*
+ * Allocates objects from large blocks that are freed together.
+ *
  * The arena is a list of blocks, newest first, and allocates only from the newest. If a request
  * does not fit, the remainder of that block is unused until the next reset.
  */

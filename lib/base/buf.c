@@ -1,4 +1,6 @@
 /*
+ * Appends bytes and formatted text to a growable buffer with a size limit.
+ *
  * The capacity doubles until it reaches the limit, so n appends cost O(n) in total.
  *
  * Invariants: size < cap unless both are 0; size <= max; data[size] == 0 unless data is NULL.

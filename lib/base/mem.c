@@ -1,7 +1,7 @@
 /*
- * The only module that calls malloc. As in git, Postfix and util-linux, memory exhaustion
- * terminates the process, which simplifies every caller. The limits in base/limit.h keep input from
- * causing it.
+ * Allocates and frees heap memory, and is the only module that calls malloc. As in git, Postfix and
+ * util-linux, memory exhaustion terminates the process, which simplifies every caller. The limits
+ * in base/limit.h keep input from causing it.
  */
 #define BANNED_HOME_OF_MEMORY
 #define BANNED_HOME_OF_EXIT

@@ -1,4 +1,6 @@
 /*
+ * Parses and formats numbers, sizes and durations, and checks arithmetic for overflow.
+ *
  * The C library's parsers are not used because they accept whitespace, signs and trailing text,
  * which would hide typing errors, and report overflow only through errno.
  */

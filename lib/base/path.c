@@ -1,4 +1,6 @@
 /*
+ * Joins, splits and compares paths as strings.
+ *
  * POSIX dirname(3) and basename(3) are not used because they modify their argument and differ
  * between systems.
  */

@@ -1,4 +1,6 @@
 /*
+ * Escapes control characters and invalid UTF-8 in text that is to be displayed.
+ *
  * Escaping consumes one byte at a time. The remaining bytes of an escaped character are invalid
  * UTF-8 on their own, so they are escaped in turn.
  */

@@ -1,4 +1,6 @@
 /*
+ * Finds the passwords in URLs and connection strings, and hides or removes them.
+ *
  * Only redact_keywords allocates memory, so error paths can always use the other functions.
  */
 #include "base/redact.h"

@@ -1,4 +1,6 @@
 /*
+ * Quotes words for the POSIX shell, and formats hints that are safe to paste.
+ *
  * Single quotes preserve every byte except the quote itself (POSIX.1-2017, XCU 2.2.2).
  *
  * The words of a hint must also survive being displayed. Truncation and escaping could

@@ -1,5 +1,5 @@
 /*
- * Operations on spans. They never allocate memory or read past the end of a span.
+ * Compares, searches, trims and splits spans, without allocating memory or reading past their ends.
  */
 #include "base/span.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Parses and normalizes URLs, and applies and removes percent-encoding.
+ *
  * The parsers of libcurl and uriparser reject a list of hosts with ports, which store URLs have,
  * and loading a library would slow down every store call.
  */

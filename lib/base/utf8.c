@@ -1,4 +1,6 @@
 /*
+ * Validates and encodes UTF-8, recognizes byte order marks, and converts from UTF-16.
+ *
  * Validation follows the table in RFC 3629, section 4. The first byte determines the length, and
  * the range of the second byte excludes overlong forms, surrogates and values that are too large.
  */

@@ -1,4 +1,6 @@
 /*
+ * Parses the value of an option into a config struct, and copies and compares such values.
+ *
  * The type of an option's member in the config struct follows from its kind; see enum opt_kind.
  */
 #include "cli/opt_value.h"

@@ -1,4 +1,6 @@
 /*
+ * Counts the bytes that workers have read, limits their rate, and draws the progress line.
+ *
  * The drawing thread sleeps in poll on an eventfd, so progress_end can wake it immediately. After
  * each line it requests a file name, which the next call to progress_add supplies. At most one name
  * is therefore copied per line.

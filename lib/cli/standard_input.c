@@ -1,4 +1,7 @@
 /*
+ * Determines whether a path refers to standard input, and whether reading it would consume that
+ * input.
+ *
  * Files are compared by device and inode, because a descriptor has many names.
  */
 #include "cli/standard_input.h"

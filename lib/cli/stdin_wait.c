@@ -1,4 +1,6 @@
 /*
+ * Reads standard input to its end, and warns if the wait is long.
+ *
  * After the warning, or near the limit of the buffer, file_read_fd reads the rest.
  */
 #include "cli/stdin_wait.h"

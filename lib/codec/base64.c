@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes base64.
+ *
  * A fast loop decodes complete groups of four digits. A slower loop handles the rest, starting at
  * the first padding, line break or invalid character. Error offsets match those of Go's decoder,
  * because API clients see them in error messages.

@@ -1,4 +1,6 @@
 /*
+ * Buffers input from a callback, so that a parser can peek, skip and seek.
+ *
  * Unconsumed bytes are moved to the front of the buffer before each read, so a record is always
  * contiguous. After a seek, the read-ahead starts small and doubles, which keeps random access
  * cheap.

@@ -1,4 +1,6 @@
 /*
+ * Splits a byte stream into batches of records at a separator byte.
+ *
  * Each step compares 64 bytes with the separator to build a bit mask, and then iterates over the
  * set bits, as in stage 1 of simdjson (Langdale and Lemire, VLDB 2019). On short lines, calling
  * memchr for each record costs about 50% more.

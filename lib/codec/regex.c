@@ -1,4 +1,6 @@
 /*
+ * Matches regular expressions with PCRE2, within limits on time and memory.
+ *
  * The regexec of the C library cannot be interrupted, and its memory grows with the input. The
  * match limit of PCRE2 is not sufficient either, because it starts again at each position of the
  * text. PCRE2 therefore calls back before every item of the pattern, and the callback watches the

@@ -1,4 +1,6 @@
 /*
+ * Finds the statements, directives and parameter references in the SQL work of a transaction.
+ *
  * Directives divide the work into sections, and codec/sql_text splits each section into statements.
  * A directive applies to the last statement of the section that it ends. The time is linear in the
  * size of the work.

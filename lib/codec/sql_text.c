@@ -1,4 +1,6 @@
 /*
+ * Splits SQL text into tokens and statements, and recognizes statements that end a transaction.
+ *
  * Implements the lexical rules that determine where a statement ends (PostgreSQL 15, section 4.1;
  * MariaDB, "Comment Syntax" and "String Literals"; SQLite, "Keywords" and "Comment Syntax"). An
  * unterminated string or comment extends the statement to the end of the text.

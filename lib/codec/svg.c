@@ -1,5 +1,5 @@
 /*
- * SVG 1.1 output.
+ * Writes the start, the end and the text elements of an SVG 1.1 document.
  */
 #include "codec/svg.h"
 

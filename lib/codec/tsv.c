@@ -1,4 +1,6 @@
 /*
+ * Escapes and unescapes the fields of tab-separated records.
+ *
  * The format is IANA's text/tab-separated-values, extended with the backslash escapes that
  * PostgreSQL's COPY and most other readers support.
  */

@@ -1,4 +1,6 @@
 /*
+ * Reads and writes big-endian integers and length-prefixed byte strings.
+ *
  * A failure sets the remaining input or space to zero. The bounds check that every field needs
  * anyway then makes the error sticky at no extra cost.
  */

@@ -1,4 +1,6 @@
 /*
+ * Creates a wire writer that appends to a growable buffer.
+ *
  * This is separate from codec/wire because it allocates. The consensus code may link only the part
  * that does not.
  */

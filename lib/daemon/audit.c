@@ -1,4 +1,6 @@
 /*
+ * Logs and counts authentication failures, refusals and administrative actions.
+ *
  * Each kind of event has a range of slots in the limiter, which its texts claim for one period.
  */
 #include "daemon/audit.h"

@@ -1,4 +1,6 @@
 /*
+ * Hashes the files that reloadable options name, to detect which of them have changed.
+ *
  * The hashes only decide what is logged: a reload loads every file whether or not it has changed.
  */
 #include "daemon/config_contents.h"

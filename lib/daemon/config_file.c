@@ -1,4 +1,6 @@
 /*
+ * Loads a daemon's settings, and reloads them while it runs.
+ *
  * Keeps two generations of settings. Those from start-up live as long as the daemon, so a module
  * may keep pointers to any setting that cannot be reloaded.
  */

@@ -1,4 +1,6 @@
 /*
+ * Merges the assignments of configuration files with the options of the command line.
+ *
  * Each assignment is stored in a scratch copy of the config struct as it is read, so an invalid
  * value is an error even if something overrides it. The values that remain at the end are then
  * stored on top of the command line.

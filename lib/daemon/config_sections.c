@@ -1,4 +1,6 @@
 /*
+ * Collects the named sections of a configuration, and resolves the settings of each name.
+ *
  * A pattern may follow the sections that it matches, so assignments are validated and recorded as
  * they are read, and the values are computed at the end. The records also provide the line numbers
  * of later errors, and the settings of names that no section declares.

@@ -1,4 +1,6 @@
 /*
+ * Reads a configuration file and its fragments, and checks that they are trusted.
+ *
  * Each source keeps the mode of its file, because only the parser finds out if it holds a password.
  */
 #include "daemon/config_sources.h"

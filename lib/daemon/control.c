@@ -1,5 +1,6 @@
 /*
- * Both ends of the control protocol. See unix(7) for the passing of descriptors.
+ * Implements the server and the client of a daemon's control socket. See unix(7) for the passing of
+ * descriptors.
  */
 #include "daemon/control.h"
 

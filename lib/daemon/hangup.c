@@ -1,4 +1,6 @@
 /*
+ * Blocks and unblocks SIGHUP, so that a reload waits until the daemon can handle it.
+ *
  * Linux keeps a blocked signal pending even if it is ignored, so this also works under nohup(1).
  */
 #include "daemon/hangup.h"

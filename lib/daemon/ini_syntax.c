@@ -1,4 +1,6 @@
 /*
+ * Splits the text of a configuration file into section headers and assignments.
+ *
  * The syntax is strict, because a misread line could change a command. Long lines, control
  * characters, text after a section header and "key: value" are all errors.
  */

@@ -1,4 +1,6 @@
 /*
+ * Detects invalid and conflicting listening addresses without binding them.
+ *
  * The rules are those of bind(2) on Linux, where [::] also covers IPv4 by default.
  */
 #include "daemon/listen_check.h"

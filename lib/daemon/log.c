@@ -1,4 +1,6 @@
 /*
+ * Formats a daemon's events as lines of text or JSON, and writes them to its log.
+ *
  * Each line is assembled first and then written with a single write of at most PIPE_BUF bytes, so
  * that lines from several threads or daemons do not interleave. Write errors are ignored, because
  * there is nowhere else to report them.

@@ -1,4 +1,6 @@
 /*
+ * Limits the number of log lines per period for each slot of events.
+ *
  * All slots share one period, which starts with the first event and ends by a timer. An idle daemon
  * therefore never wakes up for its log.
  */

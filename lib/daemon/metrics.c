@@ -1,4 +1,6 @@
 /*
+ * Records histograms, and writes metrics in the Prometheus text format.
+ *
  * The format is specified at prometheus.io/docs/instrumenting/exposition_formats.
  */
 #include "daemon/metrics.h"

@@ -1,4 +1,6 @@
 /*
+ * Responds to HTTP requests for /metrics, /livez and /readyz.
+ *
  * Every response is computed at once from the daemon's memory, so no request ever waits.
  */
 #include "daemon/metrics_routes.h"

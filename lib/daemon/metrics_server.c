@@ -1,5 +1,6 @@
 /*
- * An HTTP server with small limits. All requests are anonymous, so any connection may be evicted.
+ * Serves the monitoring routes at the --metrics address, on an HTTP server with small limits. All
+ * requests are anonymous, so any connection may be evicted.
  */
 #include "daemon/metrics_server.h"
 

@@ -1,5 +1,5 @@
 /*
- * The tables that DAEMON_OPTIONS refers to.
+ * Defines the tables that DAEMON_OPTIONS refers to.
  */
 #include "daemon/options.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Writes this process's CPU time, memory, descriptors and start time as Prometheus metrics.
+ *
  * The names are specified at prometheus.io/docs/instrumenting/writing_clientlibs, and the files in
  * proc(5).
  */

@@ -1,4 +1,6 @@
 /*
+ * Notifies the service manager of the daemon's state, such as ready or reloading.
+ *
  * A leading "@" in NOTIFY_SOCKET denotes an abstract socket name; see sd_notify(3).
  */
 #include "daemon/readiness.h"

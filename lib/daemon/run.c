@@ -1,4 +1,6 @@
 /*
+ * Runs a daemon's event loop, handles its signals, and maps its failures to exit statuses.
+ *
  * Signal handlers are installed before readiness is announced, so a service manager that stops the
  * daemon immediately still gets a graceful shutdown.
  */

@@ -1,4 +1,6 @@
 /*
+ * Tries the addresses of a host in turn, and collects their connection errors.
+ *
  * The position in the address list is kept from one round to the next.
  */
 #include "net/dial.h"

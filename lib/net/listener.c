@@ -1,4 +1,6 @@
 /*
+ * Accepts connections on a set of listening sockets, on the event loop.
+ *
  * All sockets of a listener pause together when accept fails.
  */
 #include "net/listener.h"

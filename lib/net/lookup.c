@@ -1,4 +1,6 @@
 /*
+ * Resolves a host's addresses asynchronously, and passes them to a callback.
+ *
  * Each lookup is the only request of its own resolver.
  */
 #include "net/lookup.h"

@@ -1,7 +1,7 @@
 /*
- * A thin layer over libuv. libuv's timers are relative and stop during system suspend, so timers
- * are kept in our own heap, and a single timerfd on CLOCK_BOOTTIME wakes the loop. The timerfd is
- * armed lazily: postponing a deadline costs only one spurious wakeup.
+ * Runs the event loop, as a thin layer over libuv. libuv's timers are relative and stop during
+ * system suspend, so timers are kept in our own heap, and a single timerfd on CLOCK_BOOTTIME wakes
+ * the loop. The timerfd is armed lazily: postponing a deadline costs only one spurious wakeup.
  *
  * libuv closes handles asynchronously, so each object embeds its handle and is freed in the close
  * callback.

@@ -1,4 +1,6 @@
 /*
+ * Resolves host names in a thread, and signals completion on a descriptor.
+ *
  * getaddrinfo cannot be interrupted, so a query belongs to both its caller and its thread, and the
  * last of the two to finish frees it.
  */

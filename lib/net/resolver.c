@@ -1,4 +1,6 @@
 /*
+ * Resolves host names for an event loop, sharing one query among the requests for a name.
+ *
  * A job is one query of net/name_query, with the requests that wait for it.
  */
 #include "net/resolver.h"

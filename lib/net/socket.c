@@ -1,5 +1,5 @@
 /*
- * TCP sockets over IPv4 and IPv6.
+ * Opens, reads, writes and inspects non-blocking TCP sockets over IPv4 and IPv6.
  */
 #include "net/socket.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Reads and writes a connected socket on the event loop, with or without TLS.
+ *
  * Without TLS, every call passes straight to the socket. With TLS, the socket's readiness is not
  * the stream's: the handshake and buffered output need events that the owner does not see, and
  * buffered input needs an event that the socket does not give, for which a timer stands in.

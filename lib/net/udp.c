@@ -1,5 +1,5 @@
 /*
- * UDP sockets over IPv4 and IPv6.
+ * Opens UDP sockets over IPv4 and IPv6, sends datagrams, and receives them in batches.
  */
 #include "net/udp.h"
 

@@ -1,5 +1,5 @@
 /*
- * Unix domain stream sockets and the credentials of their peers; see unix(7).
+ * Opens Unix domain stream sockets, and reads the credentials of their peers; see unix(7).
  */
 #include "net/unix_socket.h"
 

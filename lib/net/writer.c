@@ -1,4 +1,6 @@
 /*
+ * Queues the event loop's output for a descriptor that may block, and writes it in another thread.
+ *
  * Double buffering: one buffer fills while the other is written. Everything added during a write is
  * therefore batched into one write, and into one sync if write_out syncs.
  */

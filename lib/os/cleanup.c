@@ -1,4 +1,6 @@
 /*
+ * Registers temporary files, and removes them if a signal terminates the process.
+ *
  * The signal handler removes the files itself, using only async-signal-safe calls, so it works even
  * if every thread is blocked in a read.
  */

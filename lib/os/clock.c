@@ -1,5 +1,5 @@
 /*
- * The only module that calls clock_gettime.
+ * Reads the system clocks, computes deadlines, and sleeps. No other module calls clock_gettime.
  */
 #define BANNED_HOME_OF_CLOCK
 #include "os/clock.h"

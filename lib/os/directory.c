@@ -1,4 +1,6 @@
 /*
+ * Lists the entries of directories, and removes directory trees.
+ *
  * Each level of a removal holds its directory open, so renaming a directory cannot redirect it.
  */
 #include "os/directory.h"

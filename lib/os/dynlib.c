@@ -1,4 +1,6 @@
 /*
+ * Loads a shared library once, and fills a table with its functions.
+ *
  * dlsym returns an object pointer. POSIX guarantees that it can be converted to a function pointer.
  */
 #include "os/dynlib.h"

@@ -1,5 +1,5 @@
 /*
- * System calls on file descriptors, with the loops that handle EINTR and short transfers.
+ * Wraps the system calls on file descriptors in loops that handle EINTR and short transfers.
  */
 #define BANNED_HOME_OF_FILES
 #include "os/fd.h"

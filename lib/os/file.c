@@ -1,4 +1,6 @@
 /*
+ * Reads whole files, creates temporary files, and replaces files atomically.
+ *
  * Atomic replacement depends on the order of operations: sync the data, rename the file, and then
  * sync its directory (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
  */

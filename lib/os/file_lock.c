@@ -1,4 +1,6 @@
 /*
+ * Takes exclusive locks on files and directories that only their writers can hold.
+ *
  * A new file starts without read permission for other users, because a descriptor that was opened
  * before a change of mode keeps working.
  */

@@ -1,4 +1,6 @@
 /*
+ * Reads a key, a password or a token from a trusted file.
+ *
  * A secret passes through a buffer on the stack, which is erased afterwards.
  */
 #include "os/key_file.h"

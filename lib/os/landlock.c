@@ -1,4 +1,6 @@
 /*
+ * Restricts where this process may write, if the kernel supports Landlock.
+ *
  * The interface is declared here, because the build host's kernel headers may be older than
  * Landlock. The numbers of the system calls are the same on x86-64 and arm64.
  */

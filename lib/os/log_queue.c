@@ -1,4 +1,6 @@
 /*
+ * Writes log lines to standard error, and queues those that it does not accept immediately.
+ *
  * The writer thread exists only while the queue is not empty. A daemon whose reader keeps up has
  * therefore written each line by the time it continues, and loses none if it is killed.
  */

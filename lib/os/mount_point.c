@@ -1,4 +1,6 @@
 /*
+ * Determines whether a directory entry is a mount point.
+ *
  * statx reports mount points since Linux 5.8, unless a sandbox forbids it. Otherwise the mount IDs
  * of the entry and its directory are compared, or as a last resort their devices.
  */

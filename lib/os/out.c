@@ -1,4 +1,6 @@
 /*
+ * Buffers a tool's results, writes them to a descriptor, and keeps the first write error.
+ *
  * stdio is not used because it costs three times as much per record and hides which write failed.
  */
 #include "os/out.h"

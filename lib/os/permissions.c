@@ -1,4 +1,6 @@
 /*
+ * Copies the owner, group, mode and ACL of a file to its replacement.
+ *
  * In the mode of a file with an ACL, the group bits are the ACL's mask and not the rights of the
  * owning group (acl(5)). Copying the mode without the ACL would hand the mask to that group.
  */

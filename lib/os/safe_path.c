@@ -1,4 +1,6 @@
 /*
+ * Resolves and opens paths without being redirected by another user's symbolic link.
+ *
  * Walks a path one component at a time with O_NOFOLLOW. The owner and the target of a link are read
  * from the same descriptor, so the link cannot be exchanged between the check and its use.
  */

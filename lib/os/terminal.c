@@ -1,4 +1,6 @@
 /*
+ * Writes text so that its control characters cannot drive a terminal.
+ *
  * Escapes text piece by piece through a buffer on the stack, so that it never allocates.
  */
 #include "os/terminal.h"

@@ -1,4 +1,6 @@
 /*
+ * Runs jobs on worker threads, and delivers their results in submission order.
+ *
  * Jobs are stored in a ring buffer with three positions, which satisfy delivered <= taken <=
  * submitted and submitted - delivered <= window. Workers take the oldest queued job, and the
  * submitter delivers the oldest job once it is finished.

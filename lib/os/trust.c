@@ -1,4 +1,6 @@
 /*
+ * Checks the owners and modes of configuration files, secrets, state directories and programs.
+ *
  * Each step along a path is made in a directory that has already passed the check, so no untrusted
  * user can change the result afterwards. The group bits of a mode also cover an ACL, because they
  * hold its mask.

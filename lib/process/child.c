@@ -1,4 +1,6 @@
 /*
+ * Starts a command, signals it, enforces its timeout, and collects its exit status.
+ *
  * The command is not reaped until all work on it is done. Its process ID, which may also be its
  * process group ID, therefore cannot be reused while signals may still be sent to it.
  */

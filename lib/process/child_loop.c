@@ -1,4 +1,6 @@
 /*
+ * Runs commands concurrently on the event loop, and reports their output and results to callbacks.
+ *
  * SIGCHLD does not identify the child, so all commands are polled. Callbacks never run inside a
  * public function: the function sets the task's timer, which then handles the change.
  */

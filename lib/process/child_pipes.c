@@ -1,4 +1,6 @@
 /*
+ * Creates the pipes for a command's standard streams, and reads its output from them.
+ *
  * This process keeps the command's ends of the output pipes open while the command runs. Otherwise
  * each would cause an extra wakeup just before the exit is reported.
  */

@@ -1,4 +1,6 @@
 /*
+ * Runs one command to its end, and forwards termination signals to it.
+ *
  * A signalfd reports both the termination signals and the command's exit.
  */
 #include "process/child_run.h"

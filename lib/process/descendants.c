@@ -1,4 +1,6 @@
 /*
+ * Finds the descendants of this process in /proc, and describes, signals or kills them.
+ *
  * Processes can fork while /proc is being read, so killing all of them takes repeated rounds. No
  * process can leave the tree: an orphan's new parent is one of its ancestors, and the calling
  * process is an ancestor of them all.

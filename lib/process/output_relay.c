@@ -1,4 +1,6 @@
 /*
+ * Forwards and captures a command's standard output and standard error without blocking.
+ *
  * A pipe is read only while its sink has nothing pending, except that an inserted line first takes
  * what precedes it.
  */

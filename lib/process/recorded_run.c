@@ -1,4 +1,6 @@
 /*
+ * Runs a supervised command, captures its output, and determines whether it was cut short.
+ *
  * A single poll(2) covers the signals, the supervisor, the output and the caller's descriptor.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

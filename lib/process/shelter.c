@@ -1,4 +1,7 @@
 /*
+ * Turns this process into a shelter, which keeps a command's remaining processes from enclosing
+ * supervisors.
+ *
  * A shelter is recognized by its process name together with an RLIMIT_RSS of 0, because any program
  * may have the name. Linux does not enforce that limit, always allows lowering it, and shows it to
  * all users in the file that every scan of /proc reads anyway. Unlike a comparison of executables,

@@ -1,7 +1,7 @@
 /*
- * The owner's side of the supervisor. The deadline is in memory shared by all three processes, so
- * extending it needs no message. Everything else goes through pipes, and the end of a pipe shows
- * that the process on its other side has died.
+ * Starts a supervisor on behalf of its owner, extends its deadline, and collects the result. The
+ * deadline is in memory shared by all three processes, so extending it needs no message. Everything
+ * else goes through pipes, and the end of a pipe shows that the process on its other side has died.
  */
 #include "process/supervisor.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Runs the supervisor's guard process, which terminates the command and its descendants.
+ *
  * The guard sleeps in its own session, out of reach of the terminal and of signals to the owner's
  * process group. It wakes at the deadline, when the owner dies, and when the parent exits.
  */

@@ -1,4 +1,6 @@
 /*
+ * Runs the supervisor's parent process, which starts the command and reaps its processes.
+ *
  * The command's parent is in the owner's process group, so the command can use the terminal as if
  * the owner had started it. The parent blocks all signals. It adopts the command's orphans, so when
  * it has no child left, all processes of the command have exited.

@@ -1,4 +1,6 @@
 /*
+ * Locates another executable of this installation.
+ *
  * This program's own location comes from /proc/self/exe.
  */
 #include "process/tool_path.h"

@@ -1,4 +1,6 @@
 /*
+ * Registers a daemon's commands with a watchdog process, which terminates them if the daemon dies.
+ *
  * The watchdog learns of the daemon's exit from the end of a socket. A new child holds that socket
  * open until it calls exec, and stores its own process ID before that, so no command can be missed.
  *

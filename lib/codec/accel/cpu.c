@@ -1,4 +1,6 @@
 /*
+ * Detects the processor's instruction set extensions, and lets tests restrict them.
+ *
  * Uses glibc's cached CPUID results, which also reflect whether the operating system saves the
  * vector registers. GCC's __builtin_cpu_supports runs CPUID again at every program start, so it is
  * used only with a glibc that does not export its results.

@@ -1,4 +1,6 @@
 /*
+ * Loads libcrypto on first use, and resolves the functions that the codecs call.
+ *
  * The header determines the libcrypto version at compile time, and the soname enforces it at run
  * time.
  */

@@ -1,6 +1,5 @@
 /*
- * ISA-L is loaded on first use, because loading it would take a third of a typical invocation's
- * time.
+ * Loads ISA-L on first use, because loading it would take a third of a typical invocation's time.
  */
 #include "codec/accel/isal.h"
 

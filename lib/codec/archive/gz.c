@@ -1,4 +1,6 @@
 /*
+ * Compresses and decompresses gzip data in memory.
+ *
  * Prefers ISA-L, which takes a fraction of zlib's time. This matters because a cluster member
  * repeatedly compresses its whole store while it serves requests, and decompresses it to start.
  */

@@ -1,4 +1,6 @@
 /*
+ * Verifies deflate streams by decompressing them with ISA-L or zlib.
+ *
  * Both libraries verify the checksum of a zlib stream. The caller handles the gzip wrapper, because
  * ISA-L 2.30 wrongly rejects a gzip header that has a CRC and arrives in two pieces.
  *

@@ -1,4 +1,6 @@
 /*
+ * Verifies the chunks and the compressed image data of a PNG file.
+ *
  * A chunk consists of a length, a type, data, and a CRC-32 of the type and data (W3C PNG
  * specification, section 5.3). The concatenated data of all IDAT chunks is one zlib stream.
  */

@@ -1,4 +1,6 @@
 /*
+ * Reads the central directory of a zip archive, and verifies each entry against it.
+ *
  * The format is defined in PKWARE's APPNOTE.TXT 6.3, sections 4.3 to 4.5.
  *
  * Data before the first entry, as in a self-extracting archive, shifts all offsets. The shift can

@@ -1,4 +1,6 @@
 /*
+ * Validates a bbolt file in memory, and iterates over its buckets and keys.
+ *
  * Walks the tree depth first with an explicit stack. The keys in branch pages only guide searches,
  * so they are not read; the order is checked on the keys of the leaves.
  */

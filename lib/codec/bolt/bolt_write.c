@@ -1,4 +1,6 @@
 /*
+ * Writes a bbolt file sequentially from items that arrive in key order.
+ *
  * Builds each tree from the bottom up. A finished page gets the next page number and is added to
  * the unfinished page of the level above. The file has no free list, like those of etcd.
  */

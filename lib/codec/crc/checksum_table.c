@@ -1,6 +1,7 @@
 /*
- * The simple sums, and the CRCs in Greg Cook's catalog (CRC RevEng). CRC parameters follow the
- * model in Ross Williams, "A painless guide to CRC error detection algorithms".
+ * Lists the named checksums: the simple sums, and the CRCs in Greg Cook's catalog (CRC RevEng). CRC
+ * parameters follow the model in Ross Williams, "A painless guide to CRC error detection
+ * algorithms".
  */
 #include "codec/crc/checksum_table.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Computes CRC-32 and CRC-32C, and combines the CRCs of adjacent parts.
+ *
  * ISA-L does the work if it is installed. A portable loop, which processes four bits at a time,
  * serves hosts without it. That loop also handles the first bytes of each process, because loading
  * ISA-L takes longer than most processes spend on CRCs.

@@ -1,4 +1,6 @@
 /*
+ * Creates and verifies bcrypt password hashes.
+ *
  * libcrypt is loaded on first use, because only a cluster with passwords needs it.
  */
 #include "codec/digest/bcrypt.h"

@@ -1,4 +1,6 @@
 /*
+ * Hashes several independent pieces of data at once by scheduling them on SIMD lanes.
+ *
  * Each piece occupies a lane until it ends, and the next piece then takes that lane. All lanes
  * advance by the length of the shortest, so the kernels see only whole blocks. The padded final
  * blocks are processed from a separate buffer.

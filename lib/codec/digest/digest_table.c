@@ -1,6 +1,6 @@
 /*
- * The names and sizes of the algorithms. They are kept apart from the implementations, so that a
- * program that only parses manifests can be built without libcrypto.
+ * Lists the names and sizes of the digest algorithms. They are kept apart from the implementations,
+ * so that a program that only parses manifests can be built without libcrypto.
  */
 #include "codec/digest/digest.h"
 

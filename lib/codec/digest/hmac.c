@@ -1,4 +1,6 @@
 /*
+ * Computes and compares HMAC-SHA256 authentication codes.
+ *
  * A key is stored as the two SHA-256 states that follow its inner and outer pad blocks (RFC 2104,
  * section 4). A MAC then costs only one block more than a plain hash of the message.
  */

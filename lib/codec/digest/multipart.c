@@ -1,4 +1,6 @@
 /*
+ * Computes the digests of S3 multipart uploads, and guesses their part sizes.
+ *
  * The digest of each part is added to the outer digest as soon as the part is complete, so memory
  * use does not depend on the number of parts.
  */

@@ -1,4 +1,6 @@
 /*
+ * Computes BLAKE3 incrementally, or from parts that were hashed separately.
+ *
  * BLAKE3 is a binary hash tree whose leaves are 1024-byte chunks. Complete chunks are hashed in
  * parallel in SIMD lanes.
  */

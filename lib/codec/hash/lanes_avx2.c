@@ -1,6 +1,6 @@
 /*
- * The eight-lane hash kernels for AVX2. On x86-64 the Makefile compiles every *_avx2.c for AVX2.
- * Call these kernels only if the processor supports it.
+ * Instantiates the eight-lane hash kernels for AVX2. On x86-64 the Makefile compiles every *_avx2.c
+ * for AVX2. Call these kernels only if the processor supports it.
  */
 #ifdef __AVX2__
 

@@ -1,6 +1,6 @@
 /*
- * The sixteen-lane hash kernels for AVX-512. On x86-64 the Makefile compiles every *_avx512.c for
- * AVX-512. Call these kernels only if the processor supports it.
+ * Instantiates the sixteen-lane hash kernels for AVX-512. On x86-64 the Makefile compiles every
+ * *_avx512.c for AVX-512. Call these kernels only if the processor supports it.
  */
 #ifdef __AVX512F__
 

@@ -1,5 +1,5 @@
 /*
- * The four-lane hash kernels for the target's baseline instruction set.
+ * Instantiates the four-lane hash kernels for the target's baseline instruction set.
  */
 #define LANES 4
 #define KERNEL lanes_generic

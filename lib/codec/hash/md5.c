@@ -1,4 +1,6 @@
 /*
+ * Computes the MD5 of one key or of a batch of keys.
+ *
  * A batch hashes keys that fit in one block in SIMD lanes, and longer keys with scalar code. Short
  * keys are gathered across long ones, so that one long key does not slow down its neighbors.
  */

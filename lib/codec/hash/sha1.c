@@ -1,5 +1,5 @@
 /*
- * Scalar SHA-1, instantiated from the template in sha1_lanes.h.
+ * Computes SHA-1 with scalar code, instantiated from the template in sha1_lanes.h.
  */
 #include "codec/hash/sha1.h"
 

@@ -1,6 +1,6 @@
 /*
- * Implements FIPS 180-4, section 6.2. The x86-64 SHA extensions, which are six times as fast as the
- * portable code, are used if available.
+ * Computes SHA-256 (FIPS 180-4, section 6.2). The x86-64 SHA extensions, which are six times as
+ * fast as the portable code, are used if available.
  */
 #include "codec/hash/sha256.h"
 

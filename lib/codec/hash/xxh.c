@@ -1,4 +1,6 @@
 /*
+ * Computes the xxHash variants, in one call or incrementally.
+ *
  * xxHash is inlined from its header, because a call into the shared library costs more than hashing
  * a short key.
  */

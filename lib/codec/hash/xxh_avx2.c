@@ -1,6 +1,6 @@
 /*
- * XXH3 for AVX2. The Makefile compiles every *_avx2.c for AVX2, and the xxHash header selects its
- * implementation from the compiler flags.
+ * Updates an XXH3 state with AVX2 instructions. The Makefile compiles every *_avx2.c for AVX2, and
+ * the xxHash header selects its implementation from the compiler flags.
  */
 #include "codec/hash/xxh_kernel.h"
 

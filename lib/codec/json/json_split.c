@@ -1,4 +1,6 @@
 /*
+ * Extracts top-level objects from lines of JSON or EDN.
+ *
  * Finds the end of an object by counting braces outside strings. The caller validates its contents.
  */
 #include "codec/json/json_split.h"

@@ -1,5 +1,5 @@
 /*
- * The two escaping styles: the minimal one of the tools, and that of Go's encoding/json.
+ * Escapes JSON strings in two styles: the minimal one of the tools, and that of Go's encoding/json.
  */
 #include "codec/json/json_string.h"
 

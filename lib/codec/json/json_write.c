@@ -1,4 +1,6 @@
 /*
+ * Writes JSON objects, arrays and values in compact form.
+ *
  * Nesting needs no stack: a comma precedes every value that does not follow an opening bracket.
  */
 #include "codec/json/json_write.h"

@@ -1,4 +1,6 @@
 /*
+ * Parses the manifest lines of hashdeep and cksum.
+ *
  * Only one digest of a hashdeep line is verified: the one with the lowest enum digest_id, which
  * prefers SHA-256 to SHA-1 and MD5. File names are not escaped and can contain commas.
  */

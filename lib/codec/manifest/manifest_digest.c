@@ -1,4 +1,6 @@
 /*
+ * Parses and formats the textual forms of a digest, such as hexadecimal and base64.
+ *
  * Hexadecimal digits are also valid base64, so text that is hexadecimal, or nearly so, is never
  * decoded as base64.
  */

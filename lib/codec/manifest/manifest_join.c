@@ -1,4 +1,6 @@
 /*
+ * Joins manifest entries that span several lines into single records.
+ *
  * gpg does not name the algorithm, and half of a SHA-512 looks like a SHA-256. An entry is
  * therefore complete only at the next line that is not made of digits. manifest_read judges
  * whether the digits form a digest.

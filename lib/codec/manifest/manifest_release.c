@@ -1,4 +1,6 @@
 /*
+ * Reads the checksum entries of a Debian Release file, and skips its other fields.
+ *
  * A Release file has no header, and its fields may be in any order. It is recognized by a first
  * line that is one of the standard fields.
  */

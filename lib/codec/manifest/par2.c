@@ -1,4 +1,6 @@
 /*
+ * Reads PAR2 packets into a recovery set, and writes a set as packets.
+ *
  * Implements the Parity Volume Set Specification 2.0. Files are sorted by ID, compared as 128-bit
  * little-endian integers, and slices are numbered in that order.
  */

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the header and the table of a parity file.
+ *
  * Counts in a table are validated before memory is allocated for them, so a malicious file cannot
  * cause allocations of more than a few times its own size.
  */

@@ -1,4 +1,6 @@
 /*
+ * Encodes, decodes and validates the frames of rpc's wire protocol.
+ *
  * Frames are encoded with codec/wire: integers are big-endian, and strings are length-prefixed.
  */
 #include "codec/protocol/call.h"

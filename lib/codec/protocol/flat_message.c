@@ -1,4 +1,6 @@
 /*
+ * Reads and writes the fields of a protobuf message without a schema.
+ *
  * The encoding is described at https://protobuf.dev/programming-guides/encoding/.
  */
 #include "codec/protocol/flat_message.h"

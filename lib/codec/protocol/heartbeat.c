@@ -1,4 +1,6 @@
 /*
+ * Encodes, decodes and authenticates heartbeat frames, and derives their keys.
+ *
  * Every beat carries the sender's name. A monitor that has just started can therefore derive the
  * key to verify it, and a response is never longer than its request, which prevents amplification.
  */

@@ -1,4 +1,6 @@
 /*
+ * Writes ICMP echo requests, and recognizes their replies.
+ *
  * An echo message has a type, a code, a checksum, an identifier, a sequence number and data that
  * the reply repeats (RFC 792 and RFC 4443). The kernel computes the ICMPv6 checksum, and may
  * replace the identifier.

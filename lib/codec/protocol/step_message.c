@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the messages between `once step` and its run.
+ *
  * The version matters if a runbook upgrades holdfast itself, so that its later steps are newer.
  */
 #include "codec/protocol/step_message.h"

@@ -1,6 +1,6 @@
 /*
- * A token bucket over the frame headers of RFC 9113, 4.1. They are read here because libnghttp2 has
- * no callback for the frames that it discards.
+ * Limits a client's HTTP/2 frames with a token bucket over the frame headers of RFC 9113, 4.1. They
+ * are read here because libnghttp2 has no callback for the frames that it discards.
  */
 #include "net/grpc/grpc_meter.h"
 

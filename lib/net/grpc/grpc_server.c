@@ -1,4 +1,6 @@
 /*
+ * Runs the gRPC server, and provides the functions with which handlers respond to calls.
+ *
  * The functions for handlers only queue work. Frames are written by a before-sleep hook. Deferred
  * callbacks run from a timer, so that the hooks of other modules see what they have started.
  */

@@ -1,4 +1,6 @@
 /*
+ * Receives and queues the messages of one gRPC call, and applies flow control to its stream.
+ *
  * A message that arrives in one piece is delivered from the read buffer. Output is copied once into
  * the stream's queue, and once more into the connection's write. An idle stream holds no buffer.
  *

@@ -1,4 +1,6 @@
 /*
+ * Encodes gRPC's message prefixes and status texts, and decompresses its messages.
+ *
  * Decompression uses zlib, and stops at the limit of the output buffer.
  */
 #include "net/grpc/grpc_wire.h"

@@ -1,4 +1,6 @@
 /*
+ * Loads libcurl on first use, creates transfers, and describes their errors.
+ *
  * curl_global_init is not thread-safe in older versions of libcurl, hence pthread_once.
  */
 #include "net/http/curl_library.h"

@@ -1,4 +1,6 @@
 /*
+ * Applies TLS credentials to a libcurl transfer, and explains its TLS failures.
+ *
  * The usual libcurl uses the same libssl as net/tls, and lets the caller configure the context of
  * each connection. Certificates are then verified by the same code as everywhere else, except for
  * the host name, which only libcurl knows after a redirect.

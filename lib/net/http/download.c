@@ -1,4 +1,6 @@
 /*
+ * Downloads a file in the background, and resumes the transfer if it is interrupted.
+ *
  * Each transfer has a thread that writes into a pipe. A transfer is resumed only with If-Range (RFC
  * 9110, 13.1.5), so that parts of two versions of a file are never joined.
  */

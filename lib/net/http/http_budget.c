@@ -1,4 +1,6 @@
 /*
+ * Accounts for an HTTP server's connections and buffered bytes by source address.
+ *
  * Sources are kept in a chained hash table, keyed by address_network.
  */
 #include "net/http/http_budget.h"

@@ -1,4 +1,6 @@
 /*
+ * Runs the HTTP requests of stores on a pool of connections, and enforces their timeouts.
+ *
  * Each connection is in one of three lists: busy, finished (`over`) or idle (`kept`). A finished
  * request is reported only after the whole batch of events, because its on_done may cancel any
  * other.

@@ -1,4 +1,6 @@
 /*
+ * Reads and dispatches the requests on one connection of the HTTP server, and queues its output.
+ *
  * Most requests arrive in one read and are parsed in the shared read buffer; only leftover bytes
  * are copied. The socket is still read during a response, in order to detect a disconnect.
  */

@@ -1,4 +1,6 @@
 /*
+ * Hands connections of the HTTP server over to an HTTP/2 module, and carries their output.
+ *
  * A connection that has been handed over stays in the state HTTP_HANDED_OVER until it ends.
  */
 #include "net/http/http_handover.h"

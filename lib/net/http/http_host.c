@@ -1,4 +1,6 @@
 /*
+ * Decides whether a Host header names this host, as a defense against DNS rebinding.
+ *
  * Every name in /etc/hosts is trusted, whatever its address, because the file takes precedence over
  * DNS. Debian lists the host's fully qualified name there with a loopback address.
  */

@@ -1,4 +1,6 @@
 /*
+ * Sends HTTP requests from the event loop.
+ *
  * Drives libcurl's multi interface. Its sockets are in one epoll descriptor, which the loop polls.
  *
  * Each request gets a new connection, on which libcurl never resends it. libcurl's pre-request

@@ -1,4 +1,6 @@
 /*
+ * Parses HTTP/1.x requests incrementally.
+ *
  * Wraps the parser library and records offsets instead of pointers. A request that arrives in one
  * read is never copied, and one that arrives in pieces can live in a buffer that moves.
  */

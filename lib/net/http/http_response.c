@@ -1,4 +1,6 @@
 /*
+ * Parses HTTP/1.x responses incrementally, and passes each body to a callback.
+ *
  * The parser library removes the framing from the body.
  */
 #include "net/http/http_response.h"

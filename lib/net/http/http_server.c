@@ -1,5 +1,5 @@
 /*
- * Listening, connection management and responses.
+ * Listens for HTTP clients, manages their connections, and writes responses.
  *
  * A closed connection may still be in use further up the stack, so it is freed at the end of the
  * loop iteration. Pipelined requests are resumed at the same point.

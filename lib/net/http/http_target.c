@@ -1,4 +1,6 @@
 /*
+ * Parses the URL of a request to a store, and formats the request's header.
+ *
  * The URLs of stores have neither user information nor a fragment.
  */
 #include "net/http/http_target.h"

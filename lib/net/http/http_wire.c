@@ -1,4 +1,6 @@
 /*
+ * Connects to an HTTP server, writes one request at a time, and reads its response.
+ *
  * The request is written directly after connect(2): on the same host that succeeds immediately, and
  * otherwise epoll reports when to continue.
  *

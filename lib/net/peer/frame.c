@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the frames and the hellos that cluster members exchange.
+ *
  * The CRC covers the frame's sequence number, header and payload.
  */
 #include "net/peer/frame.h"

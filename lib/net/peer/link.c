@@ -1,4 +1,6 @@
 /*
+ * Performs the handshake on one connection between cluster members, and then carries its frames.
+ *
  * The handshake:
  *
  * - With a key, TLS proves that both sides know it. TLS does not say which member the peer is, and

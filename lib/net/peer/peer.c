@@ -1,4 +1,6 @@
 /*
+ * Maintains the sessions with the other cluster members, and sends messages over their links.
+ *
  * Decides which links should exist. Members connect to those with lower IDs, so two rarely connect
  * to each other simultaneously. A new link replaces an older one to the same member, which may have
  * restarted before its old connection was seen to close.

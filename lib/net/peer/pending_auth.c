@@ -1,4 +1,6 @@
 /*
+ * Selects the unauthenticated link to close when a new connection exceeds a limit.
+ *
  * A linear scan is sufficient, because there are few links.
  */
 #include "net/peer/pending_auth.h"

@@ -1,4 +1,6 @@
 /*
+ * Probes for another process that runs with this member's identity.
+ *
  * The probe has its own loop, so that the caller's timers cannot contact a peer in the meantime.
  */
 #include "net/peer/probe.h"

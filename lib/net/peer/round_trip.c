@@ -1,6 +1,6 @@
 /*
- * RFC 6298, section 2, with alpha = 1/8 and beta = 1/4. The mean is stored multiplied by 8 and the
- * variation by 4, to avoid rounding losses.
+ * Estimates round-trip times as in RFC 6298, section 2, with alpha = 1/8 and beta = 1/4. The mean
+ * is stored multiplied by 8 and the variation by 4, to avoid rounding losses.
  */
 #include "net/peer/round_trip.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Checks that the option and service files of the database client libraries are trusted.
+ *
  * The libraries open these files by name, on every connection. The check covers the whole path, so
  * no other user can change its result afterwards.
  */

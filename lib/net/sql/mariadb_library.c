@@ -1,5 +1,5 @@
 /*
- * The library is loaded at run time, so that only users of MariaDB and MySQL need to install it.
+ * Loads libmariadb at run time, so that only users of MariaDB and MySQL need to install it.
  */
 #include "net/sql/mariadb_library.h"
 

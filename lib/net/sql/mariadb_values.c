@@ -1,4 +1,6 @@
 /*
+ * Binds the parameters of MariaDB statements, and passes their rows and warnings to the session.
+ *
  * MariaDB does not infer the type of a parameter, so the client must choose one:
  *
  * - Text is a string, even if it consists of digits. The server compares a string with an integer

@@ -1,4 +1,6 @@
 /*
+ * Loads libpq on first use, and checks connection strings with it.
+ *
  * The library is shared by the participants of tpc-coord and by postgres:// stores.
  */
 #include "net/sql/pq_library.h"

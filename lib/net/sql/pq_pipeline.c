@@ -1,4 +1,6 @@
 /*
+ * Sends commands and their parameters to PostgreSQL as a pipeline, and passes on their results.
+ *
  * The server infers the type of each parameter, and parses a value in text format as that type. For
  * bytea, it would remove escapes and convert the encoding, and text format cannot carry NUL. Binary
  * format is exact for bytea, but would reinterpret the bytes for a number.

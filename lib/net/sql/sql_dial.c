@@ -1,4 +1,6 @@
 /*
+ * Establishes a database connection in a thread, and reports the result on the event loop.
+ *
  * All steps run in one thread, because libmariadb's coroutine must not move between threads. A
  * lookup cannot be interrupted, so the last of the loop and the thread frees a cancelled dial.
  */

@@ -1,6 +1,6 @@
 /*
- * The driver for MariaDB and MySQL, using libmariadb's non-blocking API. Each operation is a pair,
- * x_start and x_cont, which return the events to wait for, or 0 when the result is ready. All
+ * Runs SQL sessions on MariaDB and MySQL, using libmariadb's non-blocking API. Each operation is a
+ * pair, x_start and x_cont, which return the events to wait for, or 0 when the result is ready. All
  * statements of a text are sent as one message, and the server stops at the first that fails.
  *
  * Commands run one at a time, because the next would discard the warnings:

@@ -1,7 +1,7 @@
 /*
- * The driver for PostgreSQL, using libpq in non-blocking mode. The statements of a call are sent as
- * one message, or as a pipeline if they are commands (pq_pipeline.h). The server stops at the first
- * that fails.
+ * Runs SQL sessions on PostgreSQL, using libpq in non-blocking mode. The statements of a call are
+ * sent as one message, or as a pipeline if they are commands (pq_pipeline.h). The server stops at
+ * the first that fails.
  *
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */

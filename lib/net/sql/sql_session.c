@@ -1,6 +1,6 @@
 /*
- * The protocol-independent part of a session. on_answer always runs from the loop, never inside
- * `run`, so callers need not handle reentrancy.
+ * Tracks the current call of a database session, and delivers its rows and result for any driver.
+ * on_answer always runs from the loop, never inside `run`, so callers need not handle reentrancy.
  */
 #include "net/sql/sql_session.h"
 

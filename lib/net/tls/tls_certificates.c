@@ -1,4 +1,6 @@
 /*
+ * Loads certificates, private keys and revocation lists, and checks for expiry and revocation.
+ *
  * Each file is read once and parsed from memory, which gives precise error messages and allows a
  * shell's <(...). Files that would make every handshake fail are refused here, so that a reload
  * keeps the working credentials instead.

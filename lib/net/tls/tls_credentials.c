@@ -1,4 +1,6 @@
 /*
+ * Builds TLS contexts from certificates or pre-shared keys, and binds sessions to them.
+ *
  * A shared key is a TLS 1.3 external pre-shared key (RFC 8446, 4.2.11), which libssl models as a
  * resumed session. Its identity is derived from the key, so that a server can select among several.
  * The handshake includes a Diffie-Hellman exchange, so a stolen key does not decrypt past traffic.

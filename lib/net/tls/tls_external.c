@@ -1,4 +1,6 @@
 /*
+ * Applies a client's TLS credentials to a connection that another library makes.
+ *
  * The other library reduces libssl's errors to a few codes, and frees the connection before it
  * reports them. A failure is therefore recorded as it happens, in libssl's info callback.
  */

@@ -1,4 +1,6 @@
 /*
+ * Translates the errors of libssl into messages that say what to fix.
+ *
  * A failure is one of three kinds: this side refused the peer's certificate, the peer sent an
  * alert, or libssl found a protocol error. Each message continues "the client" or "the server".
  */

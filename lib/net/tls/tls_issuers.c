@@ -1,4 +1,6 @@
 /*
+ * Maintains the table that counts a server's clients by certificate issuer.
+ *
  * A server has few CAs, so a linear search costs nothing beside a handshake.
  */
 #include "net/tls/tls_issuers.h"

@@ -1,4 +1,6 @@
 /*
+ * Loads libssl on first use, and resolves the functions that net/tls calls.
+ *
  * Loading libssl also loads libcrypto, on which it depends.
  */
 #include "net/tls/tls_library.h"

@@ -1,5 +1,5 @@
 /*
- * The only module that reads the TLS variables from the environment.
+ * Merges the TLS options with their environment variables, which no other module reads.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "net/tls/tls_options.h"

@@ -1,4 +1,6 @@
 /*
+ * Performs the TLS handshake on a non-blocking socket, and encrypts and decrypts its data.
+ *
  * libssl reads from and writes to a memory BIO over two buffers of the session. Unlike those of
  * BIO_s_mem, the buffers are released whenever they are empty, so an idle session holds none.
  *
