@@ -1,5 +1,7 @@
 /*
- * The option table of paxosd. settings.c validates the values.
+ * Defines the options of paxosd.
+ *
+ * settings.c validates the values.
  */
 #include "options.h"
 

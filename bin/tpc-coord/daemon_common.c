@@ -1,4 +1,6 @@
 /*
+ * Loads and validates the settings that serve and recover --every share.
+ *
  * Both daemons read one file, so each accepts the other's keys.
  */
 #include "daemon_common.h"

@@ -1,4 +1,6 @@
 /*
+ * Prints the failures and warnings of participants, and merges repeated warnings.
+ *
  * Two warnings are the same if they differ only in their participant.
  */
 #include "diagnostics.h"

@@ -1,4 +1,6 @@
 /*
+ * Binds the name of a transaction to its log directory or store, within a run of once(1).
+ *
  * A log directory is identified by the random contents of DIR/identity, which is created on first
  * use. Its path would not do: the directory can move, and each CI runner has its own at one path.
  */

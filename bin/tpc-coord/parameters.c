@@ -1,4 +1,6 @@
 /*
+ * Loads the parameters that -v and --literal supply, from the command line or from files.
+ *
  * Values may be confidential, so messages show only the names of parameters and files.
  */
 #include "parameters.h"

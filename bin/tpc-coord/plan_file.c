@@ -1,4 +1,6 @@
 /*
+ * Reads a plan with its lists and work files, and hashes the source files that it names.
+ *
  * Lists and work files are read before the transaction begins, so the hash of a named transaction
  * covers exactly what the participants receive. Entries that name one file get the same bytes.
  */

@@ -1,4 +1,6 @@
 /*
+ * Prints the result of a transaction with its reason and hints, and chooses the exit status.
+ *
  * Every result is converted to a txn_reply first, so that the output and the exit status are the
  * same for a transaction of this process, of a server, or in a log.
  */

@@ -1,5 +1,5 @@
 /*
- * Independent parts: the outcome of a name, abandoned transactions, and resolve --store.
+ * Looks up, abandons and resolves the transactions in a store that this process is not running.
  */
 #include "store_query.h"
 

@@ -1,4 +1,7 @@
 /*
+ * Finds the namespace in a store URL, adds its prefix to the keys of requests, and removes it from
+ * those of replies.
+ *
  * A name cannot contain a slash, so no namespace's prefix starts with that of another. The prefix
  * keeps the order of keys, so a range in a namespace is a single range in the store.
  */

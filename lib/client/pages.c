@@ -1,4 +1,6 @@
 /*
+ * Reads a range of keys in pages that all come from one revision.
+ *
  * Item sizes are unknown until they are read. The first page therefore has a limit that always
  * fits, and each later limit is estimated from the size of the previous page. A page that the store
  * refuses as too much work is halved.

@@ -1,4 +1,6 @@
 /*
+ * Parses the text form of a transaction into a program.
+ *
  * A program starts with its transaction operation, which holds the numbers of conditions and
  * operations. The parser adds that operation first and updates its counts as it reads each line.
  */

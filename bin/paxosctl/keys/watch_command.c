@@ -1,5 +1,5 @@
 /*
- * Runs one shell command at a time.
+ * Runs the shell command of paxosctl watch --exec for one change at a time.
  */
 #include "watch_command.h"
 

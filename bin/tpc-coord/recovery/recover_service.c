@@ -1,4 +1,6 @@
 /*
+ * Runs the daemon of tpc-coord recover --every, which repeats recovery passes.
+ *
  * A pass blocks on stores, participants and the disk, so it runs in its
  * own thread, while the main thread handles signals and serves metrics. The threads share nothing:
  * a pass works on a copy of the settings, and its results are read after the thread has ended.

@@ -1,4 +1,6 @@
 /*
+ * Sends requests through a database driver, and retries those that cannot be applied twice.
+ *
  * A write whose reply is lost has an unknown outcome, so it must not be sent on a connection that
  * is already dead. A server that has closed the connection makes its socket readable. A firewall
  * that has forgotten it gives no sign, so a connection that was idle is tested with a read first.

@@ -1,4 +1,6 @@
 /*
+ * Decodes the fields of a database store's reply into results, changes and status information.
+ *
  * The results of a program have no tags. The decoder follows the branches that the server reports,
  * and so knows which operation each result belongs to.
  */

@@ -1,4 +1,6 @@
 /*
+ * Encodes commands and programs as the fields of a request to a database store.
+ *
  * A program is already in preorder, so its operations become instructions one by one. The target of
  * a jump is filled in when the list that it skips has ended.
  */

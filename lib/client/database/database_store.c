@@ -1,4 +1,6 @@
 /*
+ * Implements the store backend for PostgreSQL and Redis on top of a driver.
+ *
  * Each function of the store interface is one request of the protocol in docs/PROTOCOLS.md.
  */
 #include "client/database/database_store.h"

@@ -1,4 +1,6 @@
 /*
+ * Watches a range of keys in a database store for changes.
+ *
  * A watch polls, because notifications need a session, which a connection pooler does not provide.
  * The interval depends on what the caller waits for:
  *

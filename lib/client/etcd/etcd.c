@@ -1,4 +1,6 @@
 /*
+ * Converts programs to requests of the etcd v3 API, and its responses to replies.
+ *
  * Both conversions recurse into nested transactions. The depth is bounded by LIMIT_KV_TXN_DEPTH for
  * programs, and by the JSON parser's limit for responses.
  */

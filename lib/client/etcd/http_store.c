@@ -1,5 +1,5 @@
 /*
- * The store backend for the etcd v3 JSON API, as served by paxosd and etcd.
+ * Implements the store backend for the etcd v3 JSON API, as served by paxosd and etcd.
  */
 #include "client/etcd/http_store.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Watches a range of keys through the etcd v3 JSON API, and reconnects after failures.
+ *
  * A watch is one streaming response with a JSON object per line. A large revision arrives in
  * fragments, which are collected and returned together. After a disconnection, the watch resumes
  * after the last complete revision, on another server if necessary, so no change is lost or

@@ -1,4 +1,6 @@
 /*
+ * Asks all servers of a store URL for their cluster ID, and determines which cluster to use.
+ *
  * The request is /v3/maintenance/status, which a server answers without a quorum. The response also
  * identifies the leader, where a first write is least likely to be lost.
  */

@@ -1,5 +1,7 @@
 /*
- * Checks only the syntax of server URLs; host names are not resolved here.
+ * Splits a store URL into the URLs of its servers.
+ *
+ * Only their syntax is checked; host names are not resolved here.
  */
 #include "client/etcd/server_urls.h"
 

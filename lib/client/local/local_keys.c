@@ -1,4 +1,6 @@
 /*
+ * Reads and writes the rows that hold a local store's keys, their past versions and their changes.
+ *
  * Replacing or deleting a key moves its version to a row of kind LOCAL_PAST, so reads of the
  * present never step over history. A large value is in a blob, to which the moved row still refers,
  * so deleting a key needs little disk space.

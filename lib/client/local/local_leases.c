@@ -1,4 +1,6 @@
 /*
+ * Starts and ends the leases of a local store, and finds those that are over.
+ *
  * A reboot changes no lease row, so that its cost does not depend on their number. A lease from an
  * earlier boot keeps its old place in the index of deadlines, which is never later than its new
  * deadline, and is moved when that place comes due.

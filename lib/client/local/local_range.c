@@ -1,4 +1,6 @@
 /*
+ * Reads a range of keys from a local store, and applies the request's filters, order and limit.
+ *
  * A range in key order stops at the first key beyond its limit. Any other order has to read the
  * whole range, but keeps little more than `limit` keys in memory.
  */

@@ -1,4 +1,6 @@
 /*
+ * Rebuilds a corrupt local store by copying its readable keys to a new one.
+ *
  * A scan cannot step over a damaged page. The copy therefore jumps ahead by increasing distances
  * until it finds a readable key, and reads backward from there to the other side of the damage.
  */

@@ -1,4 +1,7 @@
 /*
+ * Runs a request on a local store as a transaction, and repeats it after ending any leases that it
+ * found to be over.
+ *
  * Leases are ended in transactions of their own. Those need not be synced, and a request that only
  * reads takes the write lock only if it has found a lease that is over.
  */

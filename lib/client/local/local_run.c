@@ -1,4 +1,6 @@
 /*
+ * Evaluates the conditions of a program and executes its operations on a local store.
+ *
  * All conditions see the store as it was before the program, and all errors are found before the
  * first operation runs. Each operation then sees the writes of the earlier ones.
  */

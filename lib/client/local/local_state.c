@@ -1,4 +1,6 @@
 /*
+ * Opens a local store, begins and commits its transactions, and maintains its head row.
+ *
  * Revisions are fencing tokens and must never be issued twice, but a power failure can lose an
  * unsynced commit. Revisions are therefore reserved durably in blocks. After a reboot, the store
  * skips to the end of the last block, as a cluster does when it is restored from a snapshot.

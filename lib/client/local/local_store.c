@@ -1,7 +1,9 @@
 /*
- * The store backend for a single host, which needs no daemon. Each request is one transaction on
- * the indexed rows of a file (client/local/local_state), and reads only the rows that it needs.
- * Revisions, transactions, leases and watches behave as they do in core/kv.
+ * Implements the store backend for a single host, which needs no daemon.
+ *
+ * Each request is one transaction on the indexed rows of a file (client/local/local_state), and
+ * reads only the rows that it needs. Revisions, transactions, leases and watches behave as they do
+ * in core/kv.
  *
  * Leases owned by a process or the host do not survive a reboot, so they and their keys are not
  * synced to disk. Everything else is. The grant of a lease that has an owner is written together

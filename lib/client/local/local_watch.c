@@ -1,6 +1,8 @@
 /*
- * Watches on a local store. A watch reads the change rows as other processes add them. It is woken
- * by each commit or, when it waits for a deletion, by the termination of the key's owner.
+ * Watches a range of keys in a local store for changes.
+ *
+ * A watch reads the change rows as other processes add them. It is woken by each commit or, when it
+ * waits for a deletion, by the termination of the key's owner.
  */
 #include "base/buf.h"
 #include "base/mem.h"

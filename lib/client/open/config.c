@@ -1,4 +1,6 @@
 /*
+ * Loads and parses one holdfast.conf(5) file.
+ *
  * A lock in the wrong store provides no mutual exclusion. The parser therefore rejects anything
  * that could select an unintended store: unknown names, repeated names and relative paths.
  */

@@ -1,4 +1,6 @@
 /*
+ * Locates the user's and the host's holdfast.conf(5), and looks up settings in them.
+ *
  * Each setting comes from the user's file if that has it, and otherwise from the host's file.
  */
 #define BANNED_HOME_OF_ENVIRONMENT

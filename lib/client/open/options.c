@@ -1,5 +1,8 @@
 /*
- * The only module that reads the store's URL from the environment. The order of precedence is the
+ * Chooses and opens a tool's store from its options, the environment and the configuration files,
+ * and reports the store's failures.
+ *
+ * No other module reads the store's URL from the environment. The order of precedence is the
  * option, the environment variable, the user's file and the host's file. Without the option, the
  * --store of an enclosing wrapper applies, and the other sources must agree with it.
  */

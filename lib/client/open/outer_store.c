@@ -1,4 +1,6 @@
 /*
+ * Passes a wrapper's store to nested tools through the environment, and compares it with theirs.
+ *
  * The comparison of URLs is strict: two names of one server count as different stores, which costs
  * the user an error, whereas the opposite mistake would go unnoticed.
  */

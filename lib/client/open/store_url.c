@@ -1,4 +1,6 @@
 /*
+ * Validates the parameters of a store URL, and separates the shared ones from the backend's.
+ *
  * Each backend is asked which parameters it knows, so a newer libpq needs no change here.
  */
 #include "client/open/store_url.h"

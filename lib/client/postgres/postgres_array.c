@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes PostgreSQL's type bytea[] in its binary format.
+ *
  * An array is five big-endian 32-bit numbers (dimensions, a flag for nulls, the element type, the
  * number of elements and the first index), followed by the length and the bytes of each element.
  */

@@ -1,4 +1,6 @@
 /*
+ * Connects to the primary among the servers of a postgres:// URL.
+ *
  * libpq tries the servers of a URL in order, but in non-blocking mode it has no timeout, so a
  * server that hangs would hide those after it. This module therefore limits the time of each
  * attempt, and starts the next with the lists of servers rotated.

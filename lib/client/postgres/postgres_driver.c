@@ -1,4 +1,7 @@
 /*
+ * Sends the requests of a store to PostgreSQL as calls of stored functions, and creates the schema
+ * when it is needed.
+ *
  * A statement that takes too long is never canceled. Canceling a commit that waits for a
  * synchronous standby makes it succeed without the standby. The driver closes the connection
  * instead, and the outcome is unknown.

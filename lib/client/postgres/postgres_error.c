@@ -1,4 +1,6 @@
 /*
+ * Classifies the errors of PostgreSQL connections and statements, and adds hints to them.
+ *
  * Errors are recognized by their SQLSTATE, because the server's messages may be translated. Those
  * of libpq have no SQLSTATE, and PgBouncer uses 08P01 for all of its own, so their text is matched.
  */

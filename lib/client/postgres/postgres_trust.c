@@ -1,4 +1,6 @@
 /*
+ * Defines the SQL that checks that only trusted roles can have defined the store's functions.
+ *
  * The trusted roles are the current role, the owner of the database, superusers, and the roles of
  * which the current role is a member. Membership does not count in two cases:
  *

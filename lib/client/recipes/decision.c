@@ -1,4 +1,6 @@
 /*
+ * Records and reads the decisions, names and participants of two-phase commits in a store.
+ *
  * Each operation is one store transaction whose comparisons make a repetition harmless.
  */
 #include "client/recipes/decision.h"

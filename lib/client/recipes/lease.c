@@ -1,4 +1,6 @@
 /*
+ * Obtains and renews a lease, and tracks how long its owner may rely on it.
+ *
  * A lease is renewed after a third of its TTL, which leaves time to retry. A short lease is renewed
  * sooner, so that the remaining time still covers an election in the store.
  */

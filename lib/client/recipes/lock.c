@@ -1,4 +1,6 @@
 /*
+ * Acquires and releases distributed locks by queuing in a store.
+ *
  * An entry holds the lock when it is compatible with all entries before it. Entries are ordered by
  * creation, so once that is true it stays true, and clients need not communicate with each other.
  * The deciding read also returns the client's own entry, so a waiter whose lease has expired cannot

@@ -1,4 +1,6 @@
 /*
+ * Tries to acquire a lock within a time limit, and retries after failures of the store.
+ *
  * Retries are made here and not with store_set_wait, because the deadline of a lease is counted
  * from the request that granted it.
  */

@@ -1,4 +1,6 @@
 /*
+ * Tells a waiting user which process holds the lock or leads the election.
+ *
  * The notice costs one extra request, which is sent only if standard error is a terminal.
  */
 #include "client/recipes/lock_notice.h"

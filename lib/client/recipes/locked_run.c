@@ -1,4 +1,6 @@
 /*
+ * Acquires a lock, runs a command while renewing the lease, and then releases the lock.
+ *
  * A single thread sleeps in the store's waits, which a signal or the command's exit interrupts.
  * Lease renewal, signal forwarding and exit detection therefore never block each other, and nothing
  * polls.

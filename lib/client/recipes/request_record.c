@@ -1,4 +1,6 @@
 /*
+ * Claims an idempotency key in a store, and saves and reads the result of its request.
+ *
  * Each change is a transaction conditional on the record's last modification revision. If two
  * processes start concurrently, or one resumes after a takeover, only one of them succeeds.
  */

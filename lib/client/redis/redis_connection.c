@@ -1,4 +1,6 @@
 /*
+ * Connects to a Redis server or a sentinel, sends pipelined commands, and reads their replies.
+ *
  * No function but redis_connection_wait waits for the network, so that several sentinels can be
  * asked concurrently.
  */

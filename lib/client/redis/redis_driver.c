@@ -1,4 +1,6 @@
 /*
+ * Sends the requests of a store to the Redis primary as calls of the script store.lua.
+ *
  * A new connection first gets AUTH, SELECT and INFO in one pipeline. The script is sent only after
  * all three have succeeded: a server runs the rest of a pipeline even after an error, and would run
  * it as the default user or in database 0.

@@ -1,4 +1,6 @@
 /*
+ * Translates the error replies of Redis into outcomes and messages with hints.
+ *
  * An error starts with a code, such as LOADING. Errors with the general code ERR can only be told
  * apart by their text.
  */

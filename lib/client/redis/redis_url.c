@@ -1,4 +1,6 @@
 /*
+ * Parses a redis:// or rediss:// URL into its servers, credentials, database and parameters.
+ *
  * The parser rejects whatever it could misread, because a URL that selects another server or
  * database than was intended opens a store in which every lock is free.
  */

@@ -1,4 +1,6 @@
 /*
+ * Encodes commands and incrementally decodes replies in RESP2, the protocol of Redis.
+ *
  * The protocol is specified at https://redis.io/docs/latest/develop/reference/protocol-spec/.
  *
  * An element is a line that starts with its type; a bulk string's bytes follow its line. The reader

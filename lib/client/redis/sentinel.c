@@ -1,4 +1,6 @@
 /*
+ * Finds the Redis primary by querying all sentinels and choosing the answer with the highest epoch.
+ *
  * Each sentinel gets one pipeline: AUTH, SENTINEL MASTER for the epoch, and then SENTINEL
  * GET-MASTER-ADDR-BY-NAME. Only the last names the new primary while a failover is finishing. In
  * this order, an address is never older than its epoch.

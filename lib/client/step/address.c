@@ -1,4 +1,6 @@
 /*
+ * Formats and parses the address of a run in ONCE_RUN, and authenticates both ends of its socket.
+ *
  * An abstract socket needs no writable directory and vanishes with its run. It has no permissions,
  * and any user can bind its name afterwards, so each side checks the other's user and secret.
  */

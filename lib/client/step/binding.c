@@ -1,4 +1,6 @@
 /*
+ * Asks the enclosing run to bind an idempotency key to the log or store that remembers it.
+ *
  * Only the run knows the IDs of the enclosing steps, so it is asked about every key that could
  * contain one. Each request has its own connection.
  */

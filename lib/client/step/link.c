@@ -1,4 +1,6 @@
 /*
+ * Connects a step to its enclosing run of once(1), and exchanges messages with the run.
+ *
  * The socket is blocking, because a step has no lease to renew, and its supervisor enforces the
  * time limit.
  */

@@ -1,4 +1,6 @@
 /*
+ * Issues tokens, authenticates and authorizes callers, and writes the audit log.
+ *
  * A token has the form NAME.SINCE.EXPIRY.HMAC, with the name and the HMAC in hexadecimal and the
  * numbers in decimal. Expiry uses the log's clock, which all members share.
  */

@@ -1,6 +1,8 @@
 /*
- * The lock and election routes, which save clients from building a queue out of transactions and
- * watches. As in etcd, these routes report store errors with code 2.
+ * Serves the lock and election routes, which save clients from building a queue out of transactions
+ * and watches.
+ *
+ * As in etcd, these routes report store errors with code 2.
  */
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /*
- * The GET routes for monitoring: the API version, the member's health, and Prometheus metrics.
+ * Serves the GET routes for monitoring: the API version, the member's health, and Prometheus
+ * metrics.
  *
  * Requests are counted under the names of etcd's gRPC methods, as etcd does for its JSON gateway.
  */

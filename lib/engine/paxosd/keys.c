@@ -1,6 +1,7 @@
 /*
- * The routes that write keys, compact history and skip revisions. Each proposes the request,
- * and builds the response from the store's reply.
+ * Serves the routes that write keys, compact history and skip revisions.
+ *
+ * Each proposes the request, and builds the response from the store's reply.
  *
  * The work per log entry is limited. A larger deletion is split into several entries, so that it
  * does not block other requests, or is refused if the client wants the deleted values.

@@ -1,4 +1,6 @@
 /*
+ * Converts API requests to the store's programs, and its replies and events to API responses.
+ *
  * Both directions recurse into nested transactions. The depth is bounded, because the JSON reader
  * stops at LIMIT_JSON_DEPTH and a reply has the same shape as its request.
  */

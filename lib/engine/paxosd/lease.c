@@ -1,6 +1,8 @@
 /*
- * The lease routes. Every request, including a renewal, goes through the log or waits for it. A
- * successful response therefore means that a quorum knows the lease, whichever member leads next.
+ * Serves the routes that grant, renew, revoke and inspect leases.
+ *
+ * Every request, including a renewal, goes through the log or waits for it. A successful response
+ * therefore means that a quorum knows the lease, whichever member leads next.
  */
 #include "engine/paxosd/lease.h"
 

@@ -1,5 +1,5 @@
 /*
- * Logins: exchanges a user name and password for a token.
+ * Exchanges a user name and password for a token, caches logins, and throttles failed ones.
  *
  * Every call of a shell tool is a new process that logs in, so a repeated login must be cheap,
  * while guessing must stay slow. State is kept per account, which here means a user name as seen

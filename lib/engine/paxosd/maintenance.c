@@ -1,5 +1,5 @@
 /*
- * The maintenance routes for status, alarms and hashes.
+ * Serves the maintenance routes for status, alarms and hashes.
  */
 #include <string.h>
 

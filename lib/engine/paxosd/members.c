@@ -1,6 +1,8 @@
 /*
- * The membership routes. A change is validated against the current members before it is proposed.
- * Errors match those of etcd.
+ * Serves the routes that list and change the members of the cluster.
+ *
+ * A change is validated against the current members before it is proposed. Errors match those of
+ * etcd.
  */
 #include <string.h>
 

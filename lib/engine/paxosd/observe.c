@@ -1,4 +1,6 @@
 /*
+ * Streams the leaders of an election to its observers.
+ *
  * An observer gets every leader and every value that a leader proclaims, in order: for each
  * revision that changed a key under the name, the leader at that revision is looked up.
  *

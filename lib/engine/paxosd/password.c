@@ -1,5 +1,5 @@
 /*
- * The queue of password hashes, and the routes that set a password.
+ * Queues password hashes for worker threads, and serves the routes that set a password.
  */
 #include "engine/paxosd/password.h"
 

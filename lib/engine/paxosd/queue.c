@@ -1,4 +1,6 @@
 /*
+ * Queues the callers of the lock and election routes in the store, and detects their turn.
+ *
  * A waiter obtains a lease if it has none, writes its key, and then waits for its turn. If the
  * client disconnects during a write, the waiter stays until the write completes and then deletes
  * its key.

@@ -1,6 +1,8 @@
 /*
- * The range route. A linearizable range first waits until this member has applied all acknowledged
- * writes; a serializable range is read immediately.
+ * Serves the route that reads a range of keys.
+ *
+ * A linearizable range first waits until this member has applied all acknowledged writes; a
+ * serializable range is read immediately.
  *
  * A small range is answered in one step. A larger one is pinned at its revision (core/kv/pin.h) and
  * read one piece per loop iteration, so that it does not block other requests. A range that is not

@@ -1,6 +1,7 @@
 /*
- * Queries about users and roles. A user may query its own account and roles; all other queries
- * require the role root.
+ * Answers queries about users and roles.
+ *
+ * A user may query its own account and roles; all other queries require the role root.
  */
 #include "base/assert.h"
 #include "core/kv/kv.h"

@@ -1,4 +1,6 @@
 /*
+ * Serves the two timer-driven routes, which stream a backup and transfer leadership.
+ *
  * A backup is a snapshot of the store, in holdfast's format (core/kv/snapshot.h) or etcd's
  * (core/kv/etcd/export.h). It is read incrementally while the member keeps serving. The next piece
  * is read once the client has consumed most of the pending data. Only one backup runs at a time,

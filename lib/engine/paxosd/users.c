@@ -1,6 +1,9 @@
 /*
- * Changes to users and roles, except those that set a password (engine/paxosd/password.c). Like all
- * writes, they are authorized again when they are applied. Their responses contain only a header.
+ * Serves the routes that change users and roles, except those that set a password
+ * (engine/paxosd/password.c).
+ *
+ * Like all writes, they are authorized again when they are applied. Their responses contain only a
+ * header.
  */
 #include "base/limit.h"
 #include "core/kv/limit.h"

@@ -1,4 +1,6 @@
 /*
+ * Counts latencies in a logarithmic histogram, and computes their percentiles.
+ *
  * A value's bucket is determined by its highest set bit and the five bits below it.
  */
 #include "engine/paxosctl/bench/latency.h"

@@ -1,7 +1,9 @@
 /*
- * Schedules requests. Without a rate, a client sends its next request as soon as the previous one
- * completes. With a rate, requests are due at even intervals, and time spent waiting for a free
- * client counts as latency.
+ * Runs the clients of a benchmark, and schedules their requests.
+ *
+ * Without a rate, a client sends its next request as soon as the previous one completes. With a
+ * rate, requests are due at even intervals, and time spent waiting for a free client counts as
+ * latency.
  */
 #include "engine/paxosctl/bench/load.h"
 

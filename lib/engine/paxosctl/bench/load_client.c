@@ -1,4 +1,6 @@
 /*
+ * Chooses and sends the requests of one benchmark client, and records their results.
+ *
  * Requests are built by the regular client code. To save time, a successful response is parsed only
  * if a history or a lease needs its contents.
  */

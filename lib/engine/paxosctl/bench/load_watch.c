@@ -1,5 +1,6 @@
 /*
- * Reads streams line by line, and measures each event whose value is a timestamp.
+ * Opens the watch streams of a benchmark, and measures the latency of each event whose value is a
+ * timestamp.
  */
 #include "engine/paxosctl/bench/load_watch.h"
 

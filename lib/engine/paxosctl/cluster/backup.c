@@ -1,4 +1,6 @@
 /*
+ * Downloads a snapshot of a running cluster's store to a file.
+ *
  * A server streams the snapshot as lines of JSON. Another server is tried only until data arrives.
  */
 #include "engine/paxosctl/cluster/backup.h"

@@ -1,4 +1,6 @@
 /*
+ * Finds the leader of a cluster, chooses its successor, and requests the transfer.
+ *
  * Only the leader can transfer leadership, and the store URL may not include it, so every member is
  * also queried at its advertised URL. The responses show which member has the most complete log.
  */

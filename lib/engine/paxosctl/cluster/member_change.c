@@ -1,4 +1,6 @@
 /*
+ * Adds, removes, updates, promotes and replaces the members of a cluster.
+ *
  * The cluster assigns a member's ID. paxosd records a new member's name at once, and etcd only when
  * the member joins. Names are resolved to IDs here, using the current member list.
  */

@@ -1,5 +1,7 @@
 /*
- * Queries each server individually, so that failover cannot hide a faulty one.
+ * Checks whether a server has a quorum, and whether the cluster keeps it without a given member.
+ *
+ * Each server is queried individually, so that failover cannot hide a faulty one.
  */
 #include "engine/paxosctl/cluster/quorum.h"
 

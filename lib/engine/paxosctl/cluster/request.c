@@ -1,5 +1,7 @@
 /*
- * Opens each server as a separate cluster, so that no other server can respond in its place.
+ * Sends a request to one specific server, or to each server of a cluster.
+ *
+ * Each server is opened as a separate cluster, so that no other server can respond in its place.
  */
 #include "engine/paxosctl/cluster/request.h"
 

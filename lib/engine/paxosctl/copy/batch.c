@@ -1,4 +1,6 @@
 /*
+ * Collects changes to the destination of a copy, and writes them as one conditional transaction.
+ *
  * The conditions make a transaction safe to send again after a lost response. If the repetition
  * fails, the first key shows whether the earlier attempt took effect.
  */

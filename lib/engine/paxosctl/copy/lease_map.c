@@ -1,4 +1,6 @@
 /*
+ * Maps the leases of a copy's source to leases of its destination, and grants the missing ones.
+ *
  * The remaining time is read before the new lease is granted, so a copied key never expires earlier
  * than its original, however long the process is paused in between.
  */

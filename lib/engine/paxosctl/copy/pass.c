@@ -1,4 +1,6 @@
 /*
+ * Compares the keys of two stores in one ordered pass, and copies or reports those that differ.
+ *
  * Keys that only the destination has are ignored, except for the main key of a counter of which the
  * source has only shards. That key would change the value permanently, so it is a difference.
  *

@@ -1,4 +1,6 @@
 /*
+ * Reads, measures and scans the source or the destination of a copy.
+ *
  * Unlike client/pages, a scan reads each page at the current revision. Leases keep expiring in a
  * store that has no clients, so the first page's revision could be compacted during a long copy.
  */

@@ -1,4 +1,7 @@
 /*
+ * Directs a copy between two stores: checks both, raises the destination's revision, and runs the
+ * passes.
+ *
  * The revision is raised before the first key is written, so tokens are safe wherever the copy is
  * interrupted, and a compare-and-swap with a revision of the source cannot succeed by accident.
  */

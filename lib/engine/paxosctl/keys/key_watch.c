@@ -1,5 +1,7 @@
 /*
- * Remembers the revision of each reported key, so that a read can replace the missed events.
+ * Reports the changes to a range of keys, and can resynchronize after a compaction or a restore.
+ *
+ * The revision of each reported key is remembered, so that a read can replace the missed events.
  */
 #include "engine/paxosctl/keys/key_watch.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Proposes a value for a write-once register, and reads or awaits the decided value.
+ *
  * The value is written to a key only if the key does not exist. This is idempotent, so a proposal
  * whose response was lost is retried and then finds its own value.
  */

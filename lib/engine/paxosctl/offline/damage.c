@@ -1,5 +1,6 @@
 /*
- * Reads the metadata, the member lists, every snapshot, and then the log.
+ * Finds damage in a stopped member's data directory by reading the metadata, the member lists,
+ * every snapshot, and then the log.
  */
 #include "engine/paxosctl/offline/damage.h"
 

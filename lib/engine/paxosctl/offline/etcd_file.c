@@ -1,4 +1,6 @@
 /*
+ * Opens an etcd snapshot or database file, and loads a store from it.
+ *
  * The file is mapped, because its pages are read in the order of the tree.
  */
 #include "engine/paxosctl/offline/etcd_file.h"

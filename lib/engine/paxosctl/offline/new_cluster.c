@@ -1,4 +1,6 @@
 /*
+ * Creates the data directories of a new cluster from a backup or from a stopped member's data.
+ *
  * The directories are built under a temporary name and renamed once all are complete and on disk.
  */
 #include "engine/paxosctl/offline/new_cluster.h"

@@ -1,5 +1,5 @@
 /*
- * Loads the newest intact snapshot and applies the log entries that follow it.
+ * Recovers a stopped member's store from its newest intact snapshot and the log entries after it.
  */
 #include "engine/paxosctl/offline/salvage.h"
 

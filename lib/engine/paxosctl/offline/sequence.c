@@ -1,5 +1,6 @@
 /*
- * Updates each sequence by applying an ordinary write entry to the store.
+ * Advances the sequences of `dcount next` in a restored store, by applying an ordinary write entry
+ * for each.
  */
 #include "engine/paxosctl/offline/sequence.h"
 

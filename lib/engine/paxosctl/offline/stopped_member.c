@@ -1,5 +1,5 @@
 /*
- * Polls the directory's lock.
+ * Opens a stopped member's data directory for reading, and polls its lock while it is in use.
  */
 #include "engine/paxosctl/offline/stopped_member.h"
 

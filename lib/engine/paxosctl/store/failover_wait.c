@@ -1,5 +1,7 @@
 /*
- * Compares the replicas' position with the primary's position after the write.
+ * Sets the failover wait of a database store, and waits for the change to reach the replicas.
+ *
+ * The replicas' position is compared with the primary's position after the write.
  */
 #include "engine/paxosctl/store/failover_wait.h"
 

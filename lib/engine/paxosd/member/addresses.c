@@ -1,4 +1,6 @@
 /*
+ * Combines the recorded and the configured peer addresses of members, and listens at this member's.
+ *
  * Entries of --cluster are matched by name, because a member that joined has a random ID.
  */
 #include "engine/paxosd/member/addresses.h"

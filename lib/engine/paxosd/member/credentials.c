@@ -1,4 +1,6 @@
 /*
+ * Loads and replaces a member's TLS credentials for its clients and its peers.
+ *
  * TLS variables in the environment may be meant for clients, so without a certificate they are
  * ignored, whereas the same settings as options are an error.
  */

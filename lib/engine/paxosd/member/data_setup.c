@@ -1,4 +1,6 @@
 /*
+ * Opens or creates a member's data directory, and checks it against the options.
+ *
  * An existing data directory determines the member's identity. For a new directory, the identity
  * comes from the options or from the cluster being joined.
  */

@@ -1,4 +1,6 @@
 /*
+ * Starts and supervises the member processes of a development cluster (paxosd --dev).
+ *
  * Ports are reserved before any member starts, so they stay the same across restarts. The
  * supervisor has no event loop; it only waits for signals, including SIGCHLD.
  */

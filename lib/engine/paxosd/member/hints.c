@@ -1,4 +1,6 @@
 /*
+ * Logs advice for the operator of a member that cannot start or is degraded.
+ *
  * A member with irrecoverable damage is replaced by a new member of the same name, which copies the
  * data from the others. That needs a quorum, so a cluster that has lost the data of a majority can
  * only be restored.

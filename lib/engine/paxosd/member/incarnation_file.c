@@ -1,4 +1,6 @@
 /*
+ * Loads and saves a member's table of incarnations.
+ *
  * DIR/incarnations is a mirrored file (storage/mirrored_file). It contains a u32 count, followed by
  * the four u64 fields of each record.
  */

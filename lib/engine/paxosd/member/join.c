@@ -1,6 +1,8 @@
 /*
- * Polls /v3/cluster/member/list. The request is linearizable, because a lagging member might list a
- * member as unstarted although it has already joined and voted.
+ * Asks a running cluster for its member list, and finds the joining member in it.
+ *
+ * The member polls /v3/cluster/member/list. The request is linearizable, because a lagging member
+ * might list a member as unstarted although it has already joined and voted.
  */
 #include "engine/paxosd/member/join.h"
 

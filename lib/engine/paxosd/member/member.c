@@ -1,4 +1,6 @@
 /*
+ * Runs one member from startup to shutdown, and connects its replica, peer links and API.
+ *
  * Components are opened in dependency order. Shutdown stops accepting clients, lets pending
  * responses drain, and then closes the remaining connections.
  */

@@ -1,4 +1,6 @@
 /*
+ * Collects and writes the metrics of a member's replica, store and peer links.
+ *
  * A metric has etcd's name and labels if it has the same meaning, so that dashboards made for etcd
  * work. The etcd_debugging_* names are not used, because etcd does not keep them stable.
  */

@@ -1,4 +1,6 @@
 /*
+ * Logs a member's progress while it loads its data directory or catches up with the leader.
+ *
  * Loading blocks the main thread, so a second thread reports on it. The store is kept in memory,
  * which makes the size of the process a measure of progress for both the snapshot and the log.
  */

@@ -1,4 +1,6 @@
 /*
+ * Marks a data directory as untrustworthy, and refuses a directory that has the mark.
+ *
  * The mark is the file DIR/quarantine. Only its existence matters; its text is for the operator.
  */
 #include "engine/paxosd/member/quarantine.h"

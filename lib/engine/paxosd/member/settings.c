@@ -1,5 +1,5 @@
 /*
- * Resolves and validates names, addresses and keys.
+ * Turns the options into a member's settings by resolving and validating names, addresses and keys.
  */
 #include "engine/paxosd/member/settings.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Carries the API's requests and responses as protobuf messages over gRPC.
+ *
  * A request holds at most one unread message. A message that the handler receives at once is
  * decoded from the connection's buffer. Any other is copied, and pauses the call's input.
  */

@@ -1,4 +1,8 @@
-/* Encodes responses as grpc-gateway does, because some clients compare the bytes. */
+/*
+ * Carries the API's requests and responses as JSON over HTTP/1.1.
+ *
+ * Responses are encoded as by grpc-gateway, because some clients compare the bytes.
+ */
 #include "engine/paxosd/transport/json.h"
 
 #include <errno.h>

@@ -1,4 +1,6 @@
 /*
+ * Indexes idle watches by their key ranges, and wakes those that a change concerns.
+ *
  * Watches of equal keys share a range. A range is in the interval tree only while it has idle
  * watches, so a scan visits it at most once, however many of the changes it contains.
  */

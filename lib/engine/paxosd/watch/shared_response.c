@@ -1,4 +1,6 @@
 /*
+ * Caches an encoded watch response, and sends it to other watches that have the same events.
+ *
  * The fields of a protobuf message may come in any order, so a response is sent as the watch ID
  * followed by the shared rest.
  */

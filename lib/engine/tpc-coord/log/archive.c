@@ -1,4 +1,6 @@
 /*
+ * Writes, searches and expires the files that retain finished transactions outside the log.
+ *
  * A file is a hash table on the gid. Numbers are big-endian, and hashes and checksums are XXH3.
  *
  *	header	earliest expiry, latest expiry, number of buckets, checksum of the header

@@ -1,4 +1,6 @@
 /*
+ * Replays, appends to and compacts a coordinator's decision log, and looks up decisions in it.
+ *
  * Each record is an entry of storage/wal. The record type and the transaction number are stored in
  * the entry's kind and epoch fields, which the WAL writes twice, so a decision survives the
  * corruption of its body.

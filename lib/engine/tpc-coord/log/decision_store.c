@@ -1,4 +1,6 @@
 /*
+ * Runs requests to the stores that hold decisions in a worker thread, on behalf of the event loop.
+ *
  * Each store has a queue. Only the worker thread uses the connection, and only the loop changes the
  * queue. The first request belongs to the worker until it is done.
  */

@@ -1,4 +1,6 @@
 /*
+ * Finds and opens the decision logs of a directory, and locks transaction names across them.
+ *
  * The ID of a log includes a hash of its host, path and number. If the log is lost, its successor
  * at the same location can therefore recognize its branches.
  */

@@ -1,4 +1,6 @@
 /*
+ * Writes and reads the notes that say why a transaction is pending.
+ *
  * Notes are overwritten in place, so a concurrent reader may briefly find one empty.
  */
 #include "engine/tpc-coord/log/pending_note.h"

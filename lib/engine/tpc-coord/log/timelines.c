@@ -1,4 +1,6 @@
 /*
+ * Tracks the timeline of each PostgreSQL participant's commits, and decides when an audit is due.
+ *
  * The state follows from the records that end transactions, so a commit needs no additional record.
  * Only an audit and a compaction write it explicitly.
  */

@@ -1,4 +1,7 @@
 /*
+ * Loads the list of participants that this host may use with a store, and checks addresses against
+ * it.
+ *
  * The list is separate from tpc-coord.conf, because every verb and every user needs it.
  */
 #include "engine/tpc-coord/participant/allow_list.h"

@@ -1,5 +1,5 @@
 /*
- * The table of participant types, and operations on their addresses.
+ * Looks up participant types, normalizes and validates addresses, and passes on reports and hints.
  */
 #include "engine/tpc-coord/participant/participant.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Serializes the reports of participants into a buffer, and delivers them from it later.
+ *
  * A queue is a sequence of reports. A C string is stored with its NUL, so that the decoded
  * report can point into the queue; a NULL string is stored as no bytes.
  */

@@ -1,4 +1,6 @@
 /*
+ * Prints a result row of an SQL statement as TSV or JSON.
+ *
  * cli/row is not used because it writes a missing value as "-", which is also a valid text. \N is
  * unambiguous, since a backslash in a text is doubled.
  */

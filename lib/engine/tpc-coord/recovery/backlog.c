@@ -1,4 +1,6 @@
 /*
+ * Counts the transactions that are in doubt or have a mixed outcome, for metrics.
+ *
  * Logs are read without locking them, so counting never delays a transaction.
  */
 #include "engine/tpc-coord/recovery/backlog.h"

@@ -1,4 +1,6 @@
 /*
+ * Finds and records the commits that a PostgreSQL participant has lost in a promotion.
+ *
  * The audit alternates between reading a part of the log into a list of candidates, and sending
  * them to the server in batches. It has a session of its own, so it never delays a transaction.
  */

@@ -1,4 +1,6 @@
 /*
+ * Finishes the overdue transactions of other hosts, using the decisions in a store.
+ *
  * Each transaction gets its own participant pool, because a pool serves a single coordinator. No
  * local log is written: the store holds the decision and records the end.
  */

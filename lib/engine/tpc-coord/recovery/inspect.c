@@ -1,4 +1,7 @@
 /*
+ * Reads all logs of a directory and lists their participants' prepared branches, without changing
+ * either.
+ *
  * The logs are read before the participants are queried. A listed branch that is in no log may
  * therefore belong to a transaction that began in between.
  */

@@ -1,4 +1,6 @@
 /*
+ * Finishes a single branch directly at its participant, without a log.
+ *
  * The participant and its event loop are created for this one call.
  */
 #include "engine/tpc-coord/recovery/manual_resolve.h"

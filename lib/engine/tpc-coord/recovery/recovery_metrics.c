@@ -1,4 +1,6 @@
 /*
+ * Counts recovery passes, and writes the recovery metrics of serve and recover --every.
+ *
  * Both daemons export the same recovery metrics, so that one set of alerting rules covers them.
  */
 #include "engine/tpc-coord/recovery/recovery_metrics.h"

@@ -1,5 +1,7 @@
 /*
- * Opens all free logs on one event loop, so that a participant that hangs delays only its own
+ * Runs one recovery pass, which resolves the transactions that crashed coordinators left in doubt.
+ *
+ * All free logs are opened on one event loop, so that a participant that hangs delays only its own
  * transactions.
  */
 #include "engine/tpc-coord/recovery/resolve_in_doubt.h"

@@ -1,4 +1,6 @@
 /*
+ * Removes a permanently lost participant from the logs, unless a transaction still needs it.
+ *
  * Each log is inspected first, and checked again after it has been locked, so a transaction that
  * begins in between keeps its participant.
  */

@@ -1,5 +1,6 @@
 /*
- * Lists the branches of each shared participant, and looks up their outcomes in the store.
+ * Resolves the prepared branches of shared participants whose transactions have already ended in
+ * the store.
  */
 #include "engine/tpc-coord/recovery/store_orphan_sweep.h"
 

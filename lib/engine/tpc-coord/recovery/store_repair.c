@@ -1,4 +1,7 @@
 /*
+ * Checks and applies an operator's changes to a store: deciding or forgetting a transaction, and
+ * retiring a participant.
+ *
  * A decision never changes, so a check of it stays valid. The only decision that is made here goes
  * through decision_make, which lets the first writer win.
  */

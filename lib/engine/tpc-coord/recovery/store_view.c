@@ -1,4 +1,6 @@
 /*
+ * Reads the transactions of all hosts, and the addresses of their participants, from a store.
+ *
  * The lists of a store supply only IDs. Each transaction is then read in one request, so that its
  * state is consistent.
  */

@@ -1,4 +1,6 @@
 /*
+ * Serves the requests of interactive transactions on the socket of tpc-coord serve.
+ *
  * Each request waits until its transaction reaches the required state; advance_request checks this
  * after every change. A finished transaction is freed when no request waits for it, and later
  * requests are answered from the log.

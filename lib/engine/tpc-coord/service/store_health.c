@@ -1,4 +1,6 @@
 /*
+ * Probes the store of tpc-coord serve, and reports its health in the log, the metrics and /readyz.
+ *
  * A failure is logged when it begins, and at most once a minute while it lasts.
  */
 #include "engine/tpc-coord/service/store_health.h"

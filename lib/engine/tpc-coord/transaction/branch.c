@@ -1,4 +1,6 @@
 /*
+ * Calls one participant on behalf of a transaction, confirms its vote, and keeps its evidence.
+ *
  * Each call has its own allocation, because a rollback may overtake an unanswered call.
  */
 #include "engine/tpc-coord/transaction/branch.h"

@@ -1,4 +1,6 @@
 /*
+ * Validates and generates the names of transactions, including those of dry runs.
+ *
  * A random name has 16 hexadecimal digits.
  */
 #include "engine/tpc-coord/transaction/gid.h"

@@ -1,4 +1,6 @@
 /*
+ * Keeps one open participant for each address, and verifies votes against its list of branches.
+ *
  * Each participant runs one list at a time. A query that arrives during a list waits for the next
  * one, because the running list may predate its branch.
  */

@@ -1,4 +1,6 @@
 /*
+ * Checks a plan and its parameters for errors before the transaction begins.
+ *
  * Databases, directories and hooks find their other errors as they work or prepare. That can be
  * rolled back, and is part of a dry run.
  */

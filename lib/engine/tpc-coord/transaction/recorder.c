@@ -1,4 +1,6 @@
 /*
+ * Writes the records of one transaction to the decision log and to its store, if it has one.
+ *
  * A store learns the participants before any of them prepares, and it makes the decision; the log
  * only keeps a copy. Any host can therefore finish the transaction, and no host commits what
  * another has rolled back. An unanswered request may have been decided, so it is retried.

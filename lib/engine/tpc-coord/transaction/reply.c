@@ -1,4 +1,6 @@
 /*
+ * Builds the reply that describes a transaction's result, from its live state or its log entry.
+ *
  * A log entry yields fewer details than a running transaction.
  */
 #include "engine/tpc-coord/transaction/reply.h"

@@ -1,4 +1,6 @@
 /*
+ * Opens and closes the event loop, decision log and participant pool in which transactions run.
+ *
  * Unfinished transactions are restored as soon as the log is opened, because their branches may
  * hold locks that new transactions need.
  */

@@ -1,6 +1,7 @@
 /*
- * The file:DIR participant, which changes files in a directory. File operations block, so they run
- * in the threads of a file_worker; file_stage.c implements them.
+ * Implements the file:DIR participant, which changes files in a directory.
+ *
+ * File operations block, so they run in the threads of a file_worker; file_stage.c implements them.
  *
  * A job is a call or a list, and belongs to the loop. An operation is what a thread does for one
  * job, or for a batch of commits, and owns copies of its inputs. An overdue job is answered with

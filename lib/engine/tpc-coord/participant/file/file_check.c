@@ -1,4 +1,6 @@
 /*
+ * Detects during prepare the conditions that would keep commit from replacing or deleting a file.
+ *
  * The conditions are those that rename(2) lists under EPERM, EBUSY, EISDIR and EROFS.
  */
 #include "engine/tpc-coord/participant/file/file_check.h"

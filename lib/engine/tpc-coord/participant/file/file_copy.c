@@ -1,4 +1,6 @@
 /*
+ * Copies the new contents of a file to its staging file, and sets the copy's owner and permissions.
+ *
  * The copy has mode 0600 until it is complete. Cancellation is checked before each block.
  */
 #include "engine/tpc-coord/participant/file/file_copy.h"

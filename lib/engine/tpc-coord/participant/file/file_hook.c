@@ -1,4 +1,6 @@
 /*
+ * Prepares, commits and rolls back the file changes that a remote-file: participant sends.
+ *
  * A rollback creates its marker before it waits for the lock. A running prepare polls for that
  * marker, so a slow validator does not delay the rollback.
  */

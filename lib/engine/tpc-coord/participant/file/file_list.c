@@ -1,4 +1,6 @@
 /*
+ * Writes and reads the list of changes that a branch has prepared in a directory.
+ *
  * The format is a count, the kind, the name, the requested owner and the identity of each change,
  * and an XXH64 checksum. A delete also records missing=ok.
  */

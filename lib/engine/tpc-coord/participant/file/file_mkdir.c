@@ -1,4 +1,6 @@
 /*
+ * Stages a new directory with its contents, and installs or discards it as a whole.
+ *
  * Entries of a new directory get their final names immediately. They need no locks, because the
  * lock of the directory covers them.
  */

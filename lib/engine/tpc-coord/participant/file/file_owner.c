@@ -1,4 +1,6 @@
 /*
+ * Resolves user and group names, and sets the owner and mode of a staged file or directory.
+ *
  * Some file systems accept chown and chmod but ignore them, so the result is read back.
  */
 #include "engine/tpc-coord/participant/file/file_owner.h"

@@ -1,4 +1,6 @@
 /*
+ * Reads the source files of a transaction, and detects a file that changes between two reads.
+ *
  * Only hashes are kept, because a transaction may have more sources than there are descriptors,
  * and larger ones than fit in memory or in the temporary directory.
  */

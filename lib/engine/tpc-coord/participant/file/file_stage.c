@@ -1,4 +1,6 @@
 /*
+ * Locks and stages changes to the files of a directory, and then commits them or rolls them back.
+ *
  * A lock is a symbolic link to the list of its transaction, which identifies its owner. A dangling
  * lock is stale: its transaction was lost in a crash before it was prepared.
  *

@@ -1,4 +1,6 @@
 /*
+ * Opens paths and visits entries below a directory without following symbolic links.
+ *
  * Each level of a walk holds its directory open, so renaming a directory cannot redirect the walk.
  */
 #include "engine/tpc-coord/participant/file/file_tree.h"

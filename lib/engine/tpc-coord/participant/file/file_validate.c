@@ -1,4 +1,6 @@
 /*
+ * Builds a private copy of a directory with the staged changes, and runs validators in it.
+ *
  * Files are cloned where the file system supports it, and copied otherwise. Hard links would be
  * cheaper, but would let the command write to the originals.
  */

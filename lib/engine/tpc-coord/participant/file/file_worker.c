@@ -1,4 +1,6 @@
 /*
+ * Runs blocking file operations in threads that belong to one directory and can be abandoned.
+ *
  * A task moves from the queue of its path to a thread, and then to the queue of its worker, which
  * an eventfd announces to the loop. A thread exits when the queue of its path is empty.
  */

@@ -1,7 +1,9 @@
 /*
- * The remote-file:COMMAND participant: a hook whose prepare receives a bundle of the changes and
- * the contents of their sources (core/txn/file_bundle.h). COMMAND leads to tpc-coord file-hook on
- * another host. Reading the sources blocks, so a worker thread builds the bundle.
+ * Implements the remote-file:COMMAND participant: a hook whose prepare receives a bundle of the
+ * changes and the contents of their sources (core/txn/file_bundle.h).
+ *
+ * COMMAND leads to tpc-coord file-hook on another host. Reading the sources blocks, so a worker
+ * thread builds the bundle.
  */
 #include <errno.h>
 #include <stdatomic.h>

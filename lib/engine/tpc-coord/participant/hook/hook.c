@@ -1,4 +1,6 @@
 /*
+ * Queues, batches and starts the calls of a hook, and turns their results into answers.
+ *
  * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
  * Other answers are a marked line on standard output (core/txn/hook_output.h).
  *

@@ -1,4 +1,6 @@
 /*
+ * Builds the parameter variables and the standard input for a call of a hook.
+ *
  * Inherited TPC_VAR_ variables are removed, so that a hook cannot mistake them for parameters.
  */
 #include "engine/tpc-coord/participant/hook/hook_data.h"

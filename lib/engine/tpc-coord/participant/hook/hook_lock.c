@@ -1,4 +1,6 @@
 /*
+ * Serializes a hook's calls for one branch with a lock file, even across a coordinator's crash.
+ *
  * Only the process that owns a decision log makes calls for its branches, so the files need no
  * protection against concurrent coordinators. They need no sync either, because no call survives a
  * reboot. The branches of a batch are hard links to one file.

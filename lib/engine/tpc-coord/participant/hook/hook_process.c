@@ -1,4 +1,6 @@
 /*
+ * Starts and stops the process for one call of a hook, under the lock of its branch.
+ *
  * A full disk must not keep branches prepared. If the lock cannot be created, a second-phase call
  * therefore runs without it; only a call that starts new work is refused.
  */

@@ -1,5 +1,7 @@
 /*
- * Runs each participant call as a task: a sequence of steps, each of which is one message to the
+ * Implements two-phase commit for PostgreSQL and MariaDB participants, with the SQL of a dialect.
+ *
+ * Each participant call runs as a task: a sequence of steps, each of which is one message to the
  * server. Work and prepare need the session in which the branch began; other steps can use any.
  *
  *	work	   work; if refused: undo

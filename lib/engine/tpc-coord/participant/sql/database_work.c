@@ -1,4 +1,6 @@
 /*
+ * Translates the SQL work of a branch into commands for a driver, and their results into reports.
+ *
  * Each statement becomes one command, and each reference to a parameter becomes a placeholder of
  * its own, so that the server can give it its own type.
  *

@@ -1,4 +1,6 @@
 /*
+ * Samples a database server to find out what blocks a branch that waits for a lock.
+ *
  * A sample is one query on PostgreSQL, where a session shows its tag. On MariaDB a tag is the name
  * of a lock, and names cannot be listed. A second query therefore asks which of the likely tags the
  * blocker holds: those of this transaction's branches, and those of the prepared branches.

@@ -1,5 +1,7 @@
 /*
- * The mysql:DEFAULTS-FILE participant, for MariaDB and MySQL. A branch is an XA transaction.
+ * Implements the mysql:DEFAULTS-FILE participant, for MariaDB and MySQL.
+ *
+ * A branch is an XA transaction.
  *
  * While the session that prepared a branch exists, the server reports the branch as unknown to all
  * other sessions. The branch must therefore be finished in its own session, or that session must be

@@ -1,5 +1,7 @@
 /*
- * The pg:CONNINFO participant, for PostgreSQL. A branch is a prepared transaction.
+ * Implements the pg:CONNINFO participant, for PostgreSQL.
+ *
+ * A branch is a prepared transaction.
  *
  * In a failed transaction, PREPARE TRANSACTION rolls back without reporting an error, so a vote
  * counts only if the branch is listed. When a client dies, its session still executes what it has

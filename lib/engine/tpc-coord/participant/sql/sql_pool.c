@@ -1,4 +1,6 @@
 /*
+ * Pools a limited number of sessions with one database server, and queues the requests for them.
+ *
  * Idle sessions form a stack, so that surplus sessions stay idle until the server closes them.
  */
 #include "engine/tpc-coord/participant/sql/sql_pool.h"

@@ -1,6 +1,8 @@
 /*
- * The sqlite:FILE participant. SQLite cannot prepare, so it is the last agent: it commits after all
- * other branches are prepared, and its commit is the decision. The same commit inserts a row:
+ * Implements the sqlite:FILE participant.
+ *
+ * SQLite cannot prepare, so it is the last agent: it commits after all other branches are prepared,
+ * and its commit is the decision. The same commit inserts a row:
  *
  *	holdfast_tpc: id (the branch), is_committed, time
  *
