@@ -1,6 +1,9 @@
 /*
- * A treap (Seidel and Aragon, 1996) ordered by the first key, in which each node also records the
- * highest end in its subtree (Cormen et al., Introduction to Algorithms, "Interval trees").
+ * Stores intervals of byte strings, and finds one that contains a given key.
+ *
+ * The tree is a treap (Seidel and Aragon, 1996) ordered by the first key, in which each node also
+ * records the highest end in its subtree (Cormen et al., Introduction to Algorithms, "Interval
+ * trees").
  */
 #include "collections/interval_tree.h"
 

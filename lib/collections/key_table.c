@@ -1,7 +1,9 @@
 /*
- * Open addressing with linear probing and a load factor of at most 3/4. Keys come from files and
- * sockets, so the hash is keyed to resist flooding: SipHash-1-3 (Aumasson and Bernstein, 2012, with
- * the reduced rounds that are usual for hash tables).
+ * Implements a hash index over an array that the caller owns.
+ *
+ * The table uses open addressing with linear probing and a load factor of at most 3/4. Keys come
+ * from files and sockets, so the hash is keyed to resist flooding: SipHash-1-3 (Aumasson and
+ * Bernstein, 2012, with the reduced rounds that are usual for hash tables).
  */
 #include "collections/key_table.h"
 

@@ -1,5 +1,5 @@
 /*
- * The map is a dense array of entries, indexed by a key_table.
+ * Maps byte strings to integers with a dense array of entries, indexed by a key_table.
  */
 #include "collections/map.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Sorts strings into strcmp order with an MSD radix sort.
+ *
  * Each step takes a range of strings with a common prefix and distributes them into buckets by the
  * first byte in which they differ. Each bucket is a new range, which is pushed on an explicit
  * stack.

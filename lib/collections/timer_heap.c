@@ -1,4 +1,6 @@
 /*
+ * Orders deadlines in a binary min-heap.
+ *
  * Each deadline records its position in the heap, so rescheduling it needs no search.
  */
 #include "collections/timer_heap.h"

@@ -1,6 +1,8 @@
 /*
- * An AVL tree (Adelson-Velsky and Landis, 1962) with parent pointers, so that no operation recurses
- * and iteration needs only a node.
+ * Implements an ordered map from byte strings to pointers.
+ *
+ * The map is an AVL tree (Adelson-Velsky and Landis, 1962) with parent pointers, so that no
+ * operation recurses and iteration needs only a node.
  *
  * An AVL tree is shallower than a red-black tree or a treap, and rebalancing touches only nodes on
  * the search path, which are already cached. A B+tree would cause fewer cache misses, but it moves

@@ -1,4 +1,7 @@
 /*
+ * Watches the sync times and free space of the log's disk, and hands over leadership if the disk
+ * stalls.
+ *
  * A leader hands over only after the others have promptly committed an entry without its disk. An
  * election needs quick syncs on a majority. If the other disks are slow too, or a member is down,
  * handing over would leave the cluster without any leader.

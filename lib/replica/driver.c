@@ -1,4 +1,7 @@
 /*
+ * Passes events to the consensus core, and carries out its effects once the records that they
+ * depend on are durable.
+ *
  * A consensus message is sent as one frame, without first copying its parts together:
  *
  *	u16 size of the head, u16 count, u32 size of each payload, head, payloads

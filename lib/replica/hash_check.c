@@ -1,4 +1,7 @@
 /*
+ * Compares the hashes of the members' stores, and decides by majority vote which store has
+ * diverged.
+ *
  * After the same log entries, all stores must have the same hash. Each batch carries its sender's
  * hash. A member whose own hash differs asks all members for theirs at that index:
  *

@@ -1,5 +1,6 @@
 /*
- * A ring of store hashes, indexed by log index modulo its size.
+ * Remembers the store's hash after each recent entry, in a ring indexed by log index modulo its
+ * size.
  */
 #include "replica/hash_history.h"
 

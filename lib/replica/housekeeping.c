@@ -1,6 +1,8 @@
 /*
- * Lease expiry, compaction and the quota. A proposal that is lost is not tracked; a later run
- * finds the same work and proposes it again.
+ * Proposes the entries with which the leader expires leases, compacts history and enforces the
+ * quota.
+ *
+ * A proposal that is lost is not tracked; a later run finds the same work and proposes it again.
  */
 #include "replica/housekeeping.h"
 

@@ -1,6 +1,7 @@
 /*
- * The entry cache, and the queue of records for the write-ahead log. The body of an applied entry
- * may be evicted from memory, and is read from disk again when needed.
+ * Caches recent log entries, and appends and syncs queued records to the write-ahead log.
+ *
+ * The body of an applied entry may be evicted from memory, and is read from disk again when needed.
  */
 #include "replica/log.h"
 

@@ -1,6 +1,8 @@
 /*
- * Membership changes. The member that receives a request computes the new configuration from its
- * applied one, and sends it to the leader:
+ * Carries out membership changes, and tracks whether this member has joined or been removed.
+ *
+ * The member that receives a request computes the new configuration from its applied one, and sends
+ * it to the leader:
  *
  *	u64 index of the base configuration, the complete new configuration
  *

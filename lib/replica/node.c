@@ -1,5 +1,6 @@
 /*
- * The table of links to other members, and the encoding of frames.
+ * Keeps the table of links to other members, sends frames over them, and records a fatal error of
+ * the replica.
  */
 #include "replica/node.h"
 

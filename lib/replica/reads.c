@@ -1,5 +1,6 @@
 /*
- * Rounds of local reads, and the leader's handling of read index requests from other members.
+ * Serves linearizable reads in rounds, and answers the read index requests of other members on the
+ * leader.
  */
 #include "replica/reads.h"
 

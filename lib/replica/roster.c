@@ -1,4 +1,6 @@
 /*
+ * Saves and loads a member's initial member list.
+ *
  * The list is in DIR/members (see storage/mirrored_file), encoded like a configuration entry.
  */
 #include "replica/roster.h"

@@ -1,4 +1,6 @@
 /*
+ * Writes a member's data directory for a new cluster that starts from an existing store.
+ *
  * A seeded directory looks like the directory of a member that has just installed a snapshot: it
  * has the snapshot and a log with only a base record. The snapshot is written last, because
  * finishing it syncs the directory.

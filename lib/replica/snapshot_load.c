@@ -1,4 +1,6 @@
 /*
+ * Loads the replicated state from a member's snapshot file.
+ *
  * The file's first piece is the encoded cluster_state. The remaining pieces are the store.
  */
 #include "replica/snapshot_load.h"

@@ -1,7 +1,9 @@
 /*
- * The snapshot transfer protocol. The sender offers a file by index and size. The receiver requests
- * each chunk by offset, so a transfer resumes where it stopped after a link failure. The receiver
- * validates the complete file by loading it, and only then notifies the core.
+ * Sends snapshots to lagging members, and receives and installs the snapshots of other members.
+ *
+ * The sender offers a file by index and size. The receiver requests each chunk by offset, so a
+ * transfer resumes where it stopped after a link failure. The receiver validates the complete file
+ * by loading it, and only then notifies the core.
  *
  *	offer: u64 index, u64 size
  *	want:  u64 index, u64 offset (UINT64_MAX: loaded; otherwise at least size: failed)

@@ -1,6 +1,7 @@
 /*
- * An array of callbacks. Completed calls keep their position, so that positions match batch
- * items.
+ * Keeps the calls that wait for a result in an array, and completes, expires or cancels them.
+ *
+ * Completed calls keep their position, so that positions match batch items.
  */
 #include "replica/waiters.h"
 

@@ -1,5 +1,6 @@
 /*
- * Batching, submission and expiry of writes.
+ * Admits writes into batches, proposes or forwards the batches, and resubmits or expires those that
+ * stay pending.
  */
 #include "replica/writes.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Reads, writes and checks the mark that reveals commits missing from an SQLite database.
+ *
  * The file holds two identical copies of the mark, each with a checksum, so that one damaged copy
  * is harmless. Both fit in one sector, which a power failure does not tear.
  */

@@ -1,4 +1,6 @@
 /*
+ * Creates, locks and inspects a data directory, and verifies its identity.
+ *
  * The identity of the directory is stored in DIR/meta, using storage/mirrored_file.
  */
 #include "storage/data_directory.h"

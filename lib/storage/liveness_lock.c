@@ -1,4 +1,6 @@
 /*
+ * Holds, tests and waits for the byte locks that show whether a process on this host is alive.
+ *
  * Locks are open file description locks (F_OFD_SETLK). They are tested with the process-based
  * F_GETLK, which conflicts with a lock on any descriptor, including this process's own.
  *

@@ -1,4 +1,6 @@
 /*
+ * Saves and loads small files that survive the corruption of one copy of their contents.
+ *
  * The file consists of two identical copies, each in this format:
  *
  *	u32 CRC-32C of the rest, u32 size, contents, zero padding to a multiple of 4 KiB

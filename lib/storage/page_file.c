@@ -1,4 +1,6 @@
 /*
+ * Adds a checksum to each page that SQLite writes, and verifies each page that it reads.
+ *
  * This is an SQLite VFS that wraps the default one (https://www.sqlite.org/vfs.html). Each
  * connection registers its own instance, so there is no global state. Only the database file and
  * the WAL are wrapped, and neither is mapped into memory, so every page passes through xRead.

@@ -1,4 +1,7 @@
 /*
+ * Computes and verifies the checksum at the end of an SQLite page, without changing the checksum of
+ * its WAL frame.
+ *
  * The checksum of a WAL frame reads the page as pairs of 32-bit words (x, y), and for each pair
  * computes s0 += x + s1 and then s1 += y + s0. That is linear. Adding (a, b) to one pair adds
  * (a, a + b) to the sums, and subtracting (2a + b, a + b) from the next pair restores them.

@@ -1,4 +1,7 @@
 /*
+ * Reserves disk blocks beyond the end of a file, so that the file can still grow when the disk is
+ * full.
+ *
  * fallocate with FALLOC_FL_KEEP_SIZE changes neither the size nor the contents of a file. A small
  * write may consume some spare blocks, which the next call replenishes. A large write is refused in
  * advance, because on a full disk its first part would consume them all.

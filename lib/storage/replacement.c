@@ -1,4 +1,6 @@
 /*
+ * Replaces a file of storage/rows with a new one, in steps that can be resumed after a crash.
+ *
  * The marker file is never replaced, because running processes hold locks on it. While a
  * replacement is pending, the identity in its mark is one of these:
  *

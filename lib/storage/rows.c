@@ -1,4 +1,7 @@
 /*
+ * Implements a transactional, ordered table of byte strings in a file that the processes of one
+ * host share.
+ *
  * The file is an SQLite database in WAL mode, so readers do not wait for the writer, and a commit
  * costs one append and one sync. Most processes make only two or three small changes, and spend
  * most of that time compiling SQL. The schema therefore has one ordered table, which three

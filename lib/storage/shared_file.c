@@ -1,4 +1,7 @@
 /*
+ * Locates or creates a shared file and its marker, checks their file system, and sets their
+ * permissions.
+ *
  * The file is created before PATH-made, so a crash in between leaves a new store rather than one
  * that appears to be lost.
  */

@@ -1,4 +1,7 @@
 /*
+ * Writes, reads, finds and removes snapshot files, which consist of compressed and checksummed
+ * pieces.
+ *
  * Each piece has this format:
  *
  *	u32 CRC-32C, u32 size, u32 compressed size, u32 piece number, u64 snapshot index, gzip data

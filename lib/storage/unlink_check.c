@@ -1,4 +1,7 @@
 /*
+ * Detects that open files have been removed or replaced, and warns about files in temporary
+ * directories.
+ *
  * Comparing inode numbers is sufficient, because a number cannot be reused while its file is open.
  */
 #include "storage/unlink_check.h"

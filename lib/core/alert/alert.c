@@ -1,5 +1,7 @@
 /*
- * The entry points of the alert core. alert_state.h defines the terms and the data structures.
+ * Implements the entry points of the alert core, and runs its modules on each tick.
+ *
+ * alert_state.h defines the terms and the data structures.
  *
  * Most inputs only note what has changed. alert_tick then does the work, in this order:
  *

@@ -1,4 +1,6 @@
 /*
+ * Requests, confirms and releases the tickets that let one monitor at a time send to a receiver.
+ *
  * A monitor keeps the tickets for all receivers in one entry. It can therefore confirm the tickets
  * for receivers that its own configuration lacks.
  */

@@ -1,4 +1,6 @@
 /*
+ * Holds or suppresses the alerts of a subject while one of its dependencies is down.
+ *
  * Suppression passes down a chain of dependencies by at least one link per tick. An incident that
  * it has not reached yet is held, because its dependency's alert has not been sent.
  */

@@ -1,4 +1,6 @@
 /*
+ * Removes the oldest finished incidents when there are too many.
+ *
  * An incident must be removable at two consecutive reviews. That gives the other monitors,
  * including one that has just returned, the time to receive its final entries.
  */

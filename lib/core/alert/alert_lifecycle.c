@@ -1,4 +1,6 @@
 /*
+ * Opens, joins and ends incidents as this monitor observes failures and recoveries.
+ *
  * Monitors observe the same failure at different times, so a failure that this monitor observes may
  * belong to an incident that is open, to one that has just ended, or to none. Where that is in
  * doubt, the monitor waits, and opens a new incident if the failure persists.

@@ -1,4 +1,6 @@
 /*
+ * Selects and batches the next messages for each receiver, and records the result of each attempt.
+ *
  * The last message about an incident must be its recovery, even if monitors that cannot talk send
  * in any order. Every attempt to send a firing message therefore raises the monitor's stamp, and a
  * recovery notice records the sum of the stamps that it follows. Whenever the sum is higher than

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the incident records and claims that monitors share.
+ *
  * Times, stamps and tickets are limited when they are read, so that sums of them cannot overflow.
  */
 #include "core/alert/alert_record.h"

@@ -1,4 +1,6 @@
 /*
+ * Keeps the tables of subjects and incidents, and merges the monitors' records of each incident.
+ *
  * The store is the source of truth. A struct alert_incident only caches what its records add up to,
  * so that a tick does not have to decode them.
  */

@@ -1,5 +1,5 @@
 /*
- * Encodes and decodes batches.
+ * Encodes and decodes the batches of requests that log entries carry.
  */
 #include "core/cluster/batch.h"
 

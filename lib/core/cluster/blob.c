@@ -1,5 +1,5 @@
 /*
- * Reference-counted payloads.
+ * Counts the references to the payloads of log entries, and evicts and reloads their bytes.
  */
 #include "core/cluster/blob.h"
 

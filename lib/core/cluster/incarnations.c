@@ -1,4 +1,7 @@
 /*
+ * Records the incarnation and generation of each peer's data directory, to detect one that was lost
+ * or rolled back.
+ *
  * Invariant: the generation that a peer has recorded for a member never exceeds the own_generation
  * for that peer in the member's current directory.
  */

@@ -1,4 +1,6 @@
 /*
+ * Tracks when each lease expires on this member's clock.
+ *
  * Timers are kept in a min-heap by deadline and in a tree by lease ID.
  */
 #include "core/cluster/lease_timers.h"

@@ -1,8 +1,9 @@
 /*
- * Counts confirmations. A member's past votes mattered only as part of a majority, whose other
- * members remember it. With n voters, those are at least floor(n/2) of the n - 1 peers, so any
- * ceil(n/2) peers include one. A confirming peer that has lost its own directory counts as one of
- * the tolerated failures.
+ * Counts the peers' confirmations that a member with an empty data directory is new.
+ *
+ * A member's past votes mattered only as part of a majority, whose other members remember it. With
+ * n voters, those are at least floor(n/2) of the n - 1 peers, so any ceil(n/2) peers include one. A
+ * confirming peer that has lost its own directory counts as one of the tolerated failures.
  */
 #include "core/cluster/newcomer.h"
 

@@ -1,5 +1,5 @@
 /*
- * Keeps a sliding-window bitmap of batch numbers for each origin.
+ * Records which batches have been applied, in a sliding-window bitmap for each origin.
  */
 #include "core/cluster/origins.h"
 

@@ -1,6 +1,8 @@
 /*
- * The log's ring buffer. Invariants: base <= first - 1 <= last, epochs never decrease along the
- * log, and entry i is stored at i modulo window.
+ * Keeps the most recent entries of a Raft or Zab log in a ring buffer.
+ *
+ * Invariants: base <= first - 1 <= last, epochs never decrease along the log, and entry i is stored
+ * at i modulo window.
  */
 #include "core/consensus/log.h"
 

@@ -1,6 +1,8 @@
 /*
- * Configuration encoding and majority arithmetic. An encoded configuration is a u8 count followed
- * by a u64 ID and a u8 role for each member, in ascending order of ID.
+ * Encodes and changes configurations, and computes their majorities.
+ *
+ * An encoded configuration is a u8 count followed by a u64 ID and a u8 role for each member, in
+ * ascending order of ID.
  */
 #include "core/consensus/core.h"
 

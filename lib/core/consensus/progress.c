@@ -1,6 +1,8 @@
 /*
- * Flow control for one follower. Invariant: match < next, unless the follower has requested a lost
- * body again.
+ * Tracks how far one follower's log matches the leader's, and limits the messages in flight to that
+ * follower.
+ *
+ * Invariant: match < next, unless the follower has requested a lost body again.
  */
 #include "core/consensus/progress.h"
 

@@ -1,5 +1,7 @@
 /*
- * The protocol registry, which is the only reference to a protocol from outside its directory.
+ * Lists the consensus protocols.
+ *
+ * This registry is the only reference to a protocol from outside its directory.
  */
 #include <stddef.h>
 

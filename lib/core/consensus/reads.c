@@ -1,5 +1,5 @@
 /*
- * A FIFO queue of reads, in nondecreasing order of round.
+ * Queues linearizable reads, in order of round, until a quorum has confirmed their round.
  */
 #include "core/consensus/reads.h"
 

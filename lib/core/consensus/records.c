@@ -1,5 +1,5 @@
 /*
- * A ring buffer of records in ascending order of seq.
+ * Tracks the records that are not yet durable, in a ring buffer in ascending order of seq.
  */
 #include "core/consensus/records.h"
 

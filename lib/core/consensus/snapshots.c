@@ -1,5 +1,5 @@
 /*
- * Snapshot handling that is common to all protocols.
+ * Queues and emits the effects that trim the log and install a snapshot, for all protocols.
  */
 #include "core/consensus/snapshots.h"
 

@@ -1,5 +1,5 @@
 /*
- * Text formatting without printf, which the cores must not call.
+ * Formats words and numbers for traces without printf, which the cores must not call.
  */
 #include "core/consensus/text.h"
 

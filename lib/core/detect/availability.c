@@ -1,4 +1,6 @@
 /*
+ * Sums the uptime, downtime and failures of a period from a sequence of state changes.
+ *
  * Only the up state ends a failure. A failure that is reported again, or continues after
  * maintenance, is counted once.
  */

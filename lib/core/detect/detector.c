@@ -1,4 +1,7 @@
 /*
+ * Estimates when a sender's heartbeats should arrive, and derives the deadline for suspecting the
+ * sender.
+ *
  * The mean delay cannot be separated from the unknown clock offset, so only their sum is estimated.
  */
 #include "core/detect/detector.h"

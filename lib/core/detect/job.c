@@ -1,4 +1,7 @@
 /*
+ * Maintains the history of a periodic job's runs, and evaluates it against the job's schedule and
+ * time limits.
+ *
  * Every choice among runs breaks ties by start time and ID, so that it does not depend on their
  * order in the history.
  */

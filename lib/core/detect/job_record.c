@@ -1,4 +1,6 @@
 /*
+ * Encodes, decodes and merges the records that monitors keep about a job.
+ *
  * The encoding has the members of struct job_record in order, in the format of codec/wire.
  */
 #include "core/detect/job_record.h"

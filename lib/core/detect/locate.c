@@ -1,4 +1,7 @@
 /*
+ * Decides from the observers' views whether a sender's process, its host, a link or the monitor has
+ * failed.
+ *
  * Evidence is considered in order of strength: an observer that knows how the sender exited, one
  * that still receives its heartbeats, and one that reaches its host. Silence counts last, and only
  * if a quorum confirms it.

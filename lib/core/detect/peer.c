@@ -1,4 +1,7 @@
 /*
+ * Updates the state of one sender on heartbeats, replies, timeouts and verdicts, and decides when
+ * to ping it.
+ *
  * A sender is suspected after two fifths of the detection time, and pinged PINGS times during the
  * rest. With 30% loss in each direction, all pings fail for about one suspicion in 3000.
  */

@@ -1,4 +1,6 @@
 /*
+ * Decides which state changes are announced, and withholds them during maintenance and flapping.
+ *
  * Flap suppression works like BGP route flap damping (RFC 2439): each change adds to a penalty that
  * decays exponentially. A reboot (down, up) is announced normally, and a third change within
  * minutes starts flapping. The penalty is capped, so four half-lives without a change always end

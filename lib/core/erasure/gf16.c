@@ -1,4 +1,7 @@
 /*
+ * Implements arithmetic in GF(2^16) and the portable kernel, and lists the kernels that the
+ * processor supports.
+ *
  * Scalar products are rare and use shift-and-add. Region products use lookup tables built for each
  * factor, because the product of a word is the XOR of the products of its bytes.
  */

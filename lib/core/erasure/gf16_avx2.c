@@ -1,5 +1,5 @@
 /*
- * The GF(2^16) kernel for AVX2.
+ * Multiplies regions in GF(2^16) by direct table lookups with AVX2.
  *
  * A word has four nibbles, and the product of each nibble has a low and a high byte. That gives
  * eight 16-byte lookup tables for PSHUFB. A register holds sixteen words, with their low bytes in

@@ -1,5 +1,5 @@
 /*
- * The GF(2^16) kernel for GFNI.
+ * Multiplies regions in GF(2^16) with the affine transformations of GFNI.
  *
  * Multiplication by a constant is linear in the bits of a word. It can be written as four 8x8 bit
  * matrices, which map the word's low and high byte to those of the product. GF2P8AFFINEQB applies

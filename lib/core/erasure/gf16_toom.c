@@ -1,4 +1,6 @@
 /*
+ * Builds the lookup tables for Toom-Cook multiplication in GF(2^16).
+ *
  * Evaluation and interpolation are linear in the bits of their argument, so all tables follow from
  * the images of single bits.
  */

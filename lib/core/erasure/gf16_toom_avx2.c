@@ -1,6 +1,8 @@
 /*
- * The AVX2 kernel that uses the method of gf16_toom.h. On x86-64 the Makefile compiles every
- * *_avx2.c for that instruction set. Call this kernel only if the processor supports it.
+ * Multiplies regions in GF(2^16) with AVX2, by the Toom-Cook method of gf16_toom.h.
+ *
+ * On x86-64 the Makefile compiles every *_avx2.c for that instruction set. Call this kernel only if
+ * the processor supports it.
  *
  * The regions are processed in steps. The innermost loops work on one point at a time, so that the
  * values of all inputs stay in the L1 cache while every output uses them.

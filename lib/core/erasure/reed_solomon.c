@@ -1,4 +1,6 @@
 /*
+ * Computes the factors of PAR2's Reed-Solomon code, and builds and inverts the matrix for a repair.
+ *
  * See "Reed-Solomon" in the Parity Volume Set Specification 2.0. The constants are the powers of
  * two that have the full order 65535, in order of increasing exponent.
  *

@@ -1,7 +1,9 @@
 /*
- * An open-addressing hash table with a linked list of bit sets for each key. Keys are already
- * hashes, and equal keys are assumed to mean equal configurations. Among 2^40 keys, the probability
- * of a collision is 2^-49.
+ * Records the configurations that the linearizability search has visited.
+ *
+ * The cache is an open-addressing hash table with a linked list of bit sets for each key. Keys are
+ * already hashes, and equal keys are assumed to mean equal configurations. Among 2^40 keys, the
+ * probability of a collision is 2^-49.
  */
 #include "core/history/cache.h"
 

@@ -1,6 +1,7 @@
 /*
- * Implements the models. An operation's kind determines its semantics, so a model only selects
- * which operations exist.
+ * Applies operations to the sequential object models against which histories are checked.
+ *
+ * An operation's kind determines its semantics, so a model only selects which operations exist.
  */
 #include "core/history/model.h"
 

@@ -1,7 +1,9 @@
 /*
- * Marks each operation with the revision at which it took effect. A change with an unknown outcome
- * gets its revision from a read that observed its value, so clients must write each value only
- * once.
+ * Checks a history against the revisions that the store returned, without a search.
+ *
+ * Each operation is marked with the revision at which it took effect. A change with an unknown
+ * outcome gets its revision from a read that observed its value, so clients must write each value
+ * only once.
  */
 #include "core/history/revisions.h"
 

@@ -1,5 +1,7 @@
 /*
- * Finds the two ends of the window by binary search, which is valid because both properties are
+ * Narrows a history that is not linearizable to a minimal counterexample, or window.
+ *
+ * The two ends of the window are found by binary search, which is valid because both properties are
  * monotonic:
  *
  * - Extending a non-linearizable prefix cannot make it linearizable.

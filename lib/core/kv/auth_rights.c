@@ -1,6 +1,8 @@
 /*
- * Permission checks. A range is allowed if the permissions of the user's roles together cover it
- * without a gap. A single-key permission covers only that key and never counts toward a range.
+ * Checks whether a user may access keys, use a lease or apply an entry.
+ *
+ * A range is allowed if the permissions of the user's roles together cover it without a gap. A
+ * single-key permission covers only that key and never counts toward a range.
  */
 #include "base/assert.h"
 #include "core/kv/auth.h"

@@ -1,6 +1,7 @@
 /*
- * Bumps the revision. The compaction is applied as ordinary entries, which preserves the store's
- * invariants.
+ * Advances the revision of a restored store, and compacts its history.
+ *
+ * The compaction is applied as ordinary entries, which preserves the store's invariants.
  */
 #include "core/kv/bump_revision.h"
 

@@ -1,4 +1,6 @@
 /*
+ * Queues the store's uncompacted changes in revision order.
+ *
  * The queue is a ring of fixed-size chunks. A store may have millions of changes, and growing a
  * single array would stall an entry for tens of milliseconds.
  */

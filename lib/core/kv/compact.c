@@ -1,4 +1,7 @@
 /*
+ * Compacts the store's history, and incrementally frees the versions that reads can no longer
+ * reach.
+ *
  * A compaction at revision C walks the changes up to C in order and frees the earlier versions of
  * each changed key, which are invisible from C onward. It also frees tombstones before C and keys
  * that have no versions left.

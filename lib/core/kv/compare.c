@@ -1,4 +1,6 @@
 /*
+ * Evaluates one condition of a transaction against a key.
+ *
  * Numbers are compared as signed, as in the etcd API.
  */
 #include "core/kv/compare.h"

@@ -1,6 +1,8 @@
 /*
- * The message and gRPC status code of each error. Messages that start with "etcdserver: " are from
- * etcd's rpctypes/error.go. Clients match on all of these messages, so do not change them.
+ * Maps each of the store's errors to its message and gRPC status code.
+ *
+ * Messages that start with "etcdserver: " are from etcd's rpctypes/error.go. Clients match on all
+ * of these messages, so do not change them.
  */
 #include "core/kv/error.h"
 

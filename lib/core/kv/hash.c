@@ -1,4 +1,6 @@
 /*
+ * Computes the hashes of the store and its items, with which members detect divergence.
+ *
  * Each item is hashed with XXH3 over its big-endian fields, with variable-length fields replaced by
  * their own hashes. Each kind of item has its own seed, so that different kinds do not collide.
  */

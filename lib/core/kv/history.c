@@ -1,4 +1,6 @@
 /*
+ * Stores the versions of one key, and finds the version at a given revision.
+ *
  * Most keys have only one version, so the node points directly to a single record and uses an array
  * only for two or more. The lowest bit of the pointer, which alignment leaves free, marks an array.
  *

@@ -1,4 +1,6 @@
 /*
+ * Grants, renews and ends leases, and tracks the keys that are attached to them.
+ *
  * Leases are kept in a tree by ID. A second tree, `attached`, is keyed by (lease, key), so the keys
  * of a lease form a contiguous range, in the order in which a revocation deletes them. That tree is
  * only an index; the newest version of each key determines its lease.

@@ -1,4 +1,6 @@
 /*
+ * Keeps a range readable at one revision, by copying the versions that compaction removes.
+ *
  * A pin's copies form a tree of the same shape as the store's keys, with one record per key. A
  * cursor merges the two trees. Compaction removes versions oldest first, so once it has removed the
  * version that was live at the pinned revision, the store has none at or before that revision.

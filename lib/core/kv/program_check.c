@@ -1,5 +1,5 @@
 /*
- * Validation that does not depend on the store's contents (etcd,
+ * Validates a program against the rules that do not depend on the store's contents (etcd,
  * server/etcdserver/api/v3rpc/key.go).
  *
  * One rule is stricter than etcd's. If sibling transactions contain a put and a delete range that

@@ -1,6 +1,8 @@
 /*
- * Range reads (etcd, server/etcdserver/txn: executeRange). A result's count includes all keys in
- * the range, regardless of the limit and the revision filters.
+ * Reads, filters, sorts and counts the keys of a range (etcd, server/etcdserver/txn: executeRange).
+ *
+ * A result's count includes all keys in the range, regardless of the limit and the revision
+ * filters.
  *
  * If the sort target is not the key and no order is given, etcd applies the limit before it sorts.
  * Here the whole range is sorted first, as it is with an explicit order.

@@ -1,6 +1,9 @@
 /*
- * Client sessions (Ongaro's thesis, 6.3). A session is opened by its first request. A separate
- * registration would cost short-lived commands a second round of consensus.
+ * Caches each client's recent results in a session, so that a repeated request is applied only once
+ * (Ongaro's thesis, 6.3).
+ *
+ * A session is opened by its first request. A separate registration would cost short-lived commands
+ * a second round of consensus.
  */
 #include "core/kv/session.h"
 

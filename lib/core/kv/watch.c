@@ -1,4 +1,6 @@
 /*
+ * Reads the events of a watched key range in revision order.
+ *
  * A read scans the change queue from the watch's revision, so the cost of catching up depends on
  * the number of changes, not on the size of the store.
  */

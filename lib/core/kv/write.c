@@ -1,6 +1,8 @@
 /*
- * Creates all versions. Until a revision is ended, kv->revision does not include it, but reads of
- * the newest version already see its changes, as the later operations of a transaction must.
+ * Creates a version for each put and deletion, and ends or rolls back the revision that they form.
+ *
+ * Until a revision is ended, kv->revision does not include it, but reads of the newest version
+ * already see its changes, as the later operations of a transaction must.
  */
 #include "core/kv/write.h"
 

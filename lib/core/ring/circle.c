@@ -1,6 +1,8 @@
 /*
- * Builds and searches the bucket index. A lookup falls back to binary search if the hash has the
- * same 16 bits as an arc's end, or if the bucket has overflowed.
+ * Builds and searches the bucket index that maps a hash to its arc of the circle.
+ *
+ * A lookup falls back to binary search if the hash has the same 16 bits as an arc's end, or if the
+ * bucket has overflowed.
  */
 #include "core/ring/circle.h"
 

@@ -1,7 +1,9 @@
 /*
- * The table of layouts and their capabilities. The first hash of each layout is its default. Hash
- * names follow the original program's configuration, so one name can mean different functions in
- * different layouts.
+ * Lists the hashes and settings that each layout supports, and validates a specification against
+ * them.
+ *
+ * The first hash of each layout is its default. Hash names follow the original program's
+ * configuration, so one name can mean different functions in different layouts.
  */
 #include "core/ring/layout.h"
 

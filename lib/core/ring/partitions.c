@@ -1,4 +1,6 @@
 /*
+ * Assigns equal partitions of the hash space to nodes, for the "balanced" layout.
+ *
  * Each node claims all partitions, one at a time, in its own pseudorandom order. The earliest claim
  * on a partition determines its owner, and the next claims its replicas. A node's claim times
  * depend only on that node, so adding or removing it moves only the partitions that it gains or

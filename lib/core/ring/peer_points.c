@@ -1,6 +1,8 @@
 /*
- * Reproduces each program's point generation. Calculations use float wherever the original does.
- * Fusing or widening those operations would move keys, which is why the Makefile sets
+ * Generates points exactly as memcached clients, proxies and clusters do.
+ *
+ * Calculations use float wherever the original does. Fusing or widening those operations would move
+ * keys, which is why the Makefile sets
  * -ffp-contract=off.
  */
 #include "core/ring/peer_points.h"

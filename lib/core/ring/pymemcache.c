@@ -1,4 +1,6 @@
 /*
+ * Ranks the servers for a key as pymemcache's rendezvous hashing does.
+ *
  * pymemcache hashes a Python string, taking the low byte of each code point. Names and keys are
  * therefore decoded from UTF-8 first. The hash state after "HOST:PORT-" is computed once per
  * server.

@@ -1,4 +1,6 @@
 /*
+ * Chooses the replicas of each point on a circle so that they are spread across zones.
+ *
  * A point's replicas are the next node of each zone, in the order in which the zones appear along
  * the circle. If there are too few zones, the second node of each zone follows, and so on.
  *

@@ -1,4 +1,6 @@
 /*
+ * Selects a key's nodes in the rendezvous and tree layouts by drawing weighted pseudorandom straws.
+ *
  * A straw's length is -ln(u) / weight, where u is between 0 and 1 and depends on the key and the
  * item. Each item therefore wins in proportion to its weight, and changing one weight moves keys
  * only to or from that item.

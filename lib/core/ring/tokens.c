@@ -1,4 +1,6 @@
 /*
+ * Parses Cassandra tokens, and assigns them to nodes.
+ *
  * Tokens are signed 64-bit integers. They are stored with an offset of 2^63, so that they sort like
  * unsigned points.
  */

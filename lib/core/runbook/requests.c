@@ -1,5 +1,5 @@
 /*
- * What may be asked of a run: to finish it, and to mark or forget a step.
+ * Decides the requests to finish a run, and to mark or forget a step.
  */
 #include "base/assert.h"
 #include "core/runbook/internal.h"

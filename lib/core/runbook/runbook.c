@@ -1,5 +1,5 @@
 /*
- * The states of a run and its steps, the transitions between them, and the queue of writes.
+ * Moves a run and its steps between states, and queues the writes that record them.
  */
 #include "core/runbook/runbook.h"
 

@@ -1,6 +1,8 @@
 /*
- * The rules for steps. A call must retrace the recorded steps, with the done ones
- * unchanged, and nothing starts after a step that has not succeeded.
+ * Decides whether a step runs, is skipped or is refused, and handles its outcome.
+ *
+ * A call must retrace the recorded steps, with the done ones unchanged, and nothing starts after a
+ * step that has not succeeded.
  */
 #include <stddef.h>
 

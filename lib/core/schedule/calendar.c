@@ -1,4 +1,6 @@
-/* Counts days by counting the leap years that precede a date. */
+/*
+ * Converts between Gregorian dates and day numbers, by counting the leap years that precede a date.
+ */
 #include "core/schedule/calendar.h"
 
 #include "base/assert.h"

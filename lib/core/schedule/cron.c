@@ -1,4 +1,8 @@
-/* Each field becomes a bit set, and a search tests one day after another. */
+/*
+ * Parses the time fields of a cron expression, and finds the local times that match them.
+ *
+ * Each field becomes a bit set, and a search tests one day after another.
+ */
 #include "core/schedule/cron.h"
 
 #include <errno.h>

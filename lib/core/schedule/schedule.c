@@ -1,4 +1,8 @@
-/* Combines core/schedule/cron.h, which works in local time, with the offsets of a zone. */
+/*
+ * Predicts when cron next starts a job in a given time zone.
+ *
+ * The search combines core/schedule/cron.h, which works in local time, with the offsets of a zone.
+ */
 #include "core/schedule/schedule.h"
 
 #include <errno.h>

@@ -1,4 +1,6 @@
 /*
+ * Parses TZif files and POSIX TZ strings, and finds a zone's UTC offset at a given time.
+ *
  * A zone is a table of transitions, followed by a yearly rule that applies from the last transition
  * on. "Slim" files, which zic writes by default, rely on the rule even for the current year.
  */

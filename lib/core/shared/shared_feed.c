@@ -1,4 +1,7 @@
 /*
+ * Sends the changes of a shared table to one monitor in acknowledged batches, and reassembles
+ * fragmented records.
+ *
  * A batch stores only a range of change numbers, and is encoded from the table each time it is
  * sent. An entry that changes in the meantime leaves its batch for a later one, so a batch can only
  * shrink.

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the messages with which monitors replicate their shared table.
+ *
  * A probe is padded to the largest size of a status, so a replayed probe cannot amplify traffic.
  * The padding also makes a path that drops large datagrams count as broken.
  */

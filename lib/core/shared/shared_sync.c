@@ -1,4 +1,7 @@
 /*
+ * Exchanges probes and table changes with the other monitors, and determines which of them are
+ * live.
+ *
  * Only responses are trusted to say anything about a link, because only they can be proven recent.
  * A request is processed without regard to its age, and leaves no state except in the table and in
  * the fixed-size assembler.

@@ -1,4 +1,6 @@
 /*
+ * Stores, merges and expires the entries in one monitor's copy of the shared table.
+ *
  * One tree maps the topic and key to a list with one item per writer. A second tree orders the
  * items by the number of their change. An item is immutable: a change replaces it.
  *

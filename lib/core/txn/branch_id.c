@@ -1,4 +1,6 @@
 /*
+ * Formats and parses the IDs under which participants know their branches.
+ *
  * The parser accepts only the canonical form from branch_id_write, so each branch has exactly one
  * ID.
  */

@@ -1,4 +1,6 @@
 /*
+ * Splits the command in a participant's address into words, and quotes words for such a command.
+ *
  * No word is longer than its source, so all words fit into one allocation of the same size.
  */
 #include "core/txn/command_words.h"

@@ -1,4 +1,6 @@
 /*
+ * Encodes, decodes and copies the description of a transaction, and derives its branch IDs.
+ *
  * The encoding is: format version, flags, epoch, start time, retention period, plan hash, store,
  * takeover time, gid and participant count. Each participant then has its capabilities, name,
  * address, server and evidence.

@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes a participant's report of the failure that aborted a transaction.
+ *
  * The encoding is the sequence of the fields.
  */
 #include "core/txn/failure.h"

@@ -1,4 +1,7 @@
 /*
+ * Encodes and decodes the bundle in which remote-file: sends changes and the contents of their
+ * sources.
+ *
  * A broken connection can look like the end of the input. The checksum at the end therefore also
  * proves that the bundle is complete.
  */

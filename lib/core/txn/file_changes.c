@@ -1,5 +1,5 @@
 /*
- * Splits each line into words, and validates the words as a change.
+ * Parses and validates the work of a file: participant, which has one change per line.
  */
 #include "core/txn/file_changes.h"
 

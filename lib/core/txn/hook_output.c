@@ -1,4 +1,6 @@
 /*
+ * Separates a hook's "tpc-answer:" line from the rest of its standard output.
+ *
  * The marker's first letter occurs only once in it, so a failed match never needs backtracking.
  */
 #include "core/txn/hook_output.h"

@@ -1,4 +1,6 @@
 /*
+ * Validates, merges and encodes the parameters of a transaction, and checks their declared types.
+ *
  * Lists of parameters are short, so they are searched linearly.
  */
 #include "core/txn/parameter.h"

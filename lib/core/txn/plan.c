@@ -1,5 +1,5 @@
 /*
- * A line-based parser for plans and lists, and the redaction of passwords in addresses.
+ * Parses plans, expands their lists of participants, and redacts the passwords in addresses.
  */
 #include "core/txn/plan.h"
 

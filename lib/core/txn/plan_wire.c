@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the loaded plan that a client passes to tpc-coord serve.
+ *
  * The encoding is the plan's path, declarations, jobs and participant count. Each participant then
  * has joins_previous, its name and its address. The first member of an entry also has what all
  * members share: the line, the work file, the work and the line map.

@@ -1,4 +1,7 @@
 /*
+ * Checks that the whitespace and comment lines dropped from a plan's inline SQL do not change its
+ * meaning.
+ *
  * The check reads the work as the server will, and consults the line map for what was dropped. A
  * line that would have continued a string in the first column ends the work, so the string is open.
  */

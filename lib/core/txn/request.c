@@ -1,4 +1,6 @@
 /*
+ * Encodes and decodes the requests and replies of tpc-coord serve.
+ *
  * Each message is a version byte followed by its fields.
  */
 #include "core/txn/request.h"

@@ -1,4 +1,6 @@
 /*
+ * Runs the coordinator's two-phase commit state machine for one transaction.
+ *
  * A transaction without a logged decision counts as aborted (presumed abort), so an abort record is
  * forced only if the user may ask for the outcome by name. txn_next derives each effect from the
  * branch states, so there is no queue that could become inconsistent with them.

@@ -1,4 +1,6 @@
 /*
+ * Reconstructs the state of transactions by applying log records to a table.
+ *
  * Transactions are indexed by number and by name. Numbers are stored as 8-byte big-endian keys, so
  * that the tree sorts them numerically.
  */

@@ -1,7 +1,8 @@
 /*
- * The acceptor's side of phase 2 (simple, 2.2). An acceptor accepts a value in any slot within
- * reach of its chosen prefix, even if it lacks earlier slots, and responds once the record is
- * durable.
+ * Implements the acceptor's side of phase 2 (simple, 2.2).
+ *
+ * An acceptor accepts a value in any slot within reach of its chosen prefix, even if it lacks
+ * earlier slots, and responds once the record is durable.
  */
 #include "core/consensus/paxos/paxos.h"
 

@@ -1,5 +1,5 @@
 /*
- * Leader election: phase 1, run once for all future slots (simple, 3).
+ * Elects a leader by running phase 1 once for all future slots (simple, 3).
  *
  * A candidate first asks whether the other members have also lost the leader (a pre-vote), and
  * acceptors make no new promise while their leader is alive. A member that rejoins after a

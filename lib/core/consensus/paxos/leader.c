@@ -1,7 +1,10 @@
 /*
- * The leader: pipelined phase 2 (simple, 3). A slot is chosen when a quorum has accepted it under
- * the current ballot, regardless of earlier slots. A read needs one round trip to confirm that a
- * quorum has promised no higher ballot; concurrent reads share a round.
+ * Serves proposals, reads and leadership transfers on the leader, with a pipelined phase 2 (simple,
+ * 3).
+ *
+ * A slot is chosen when a quorum has accepted it under the current ballot, regardless of earlier
+ * slots. A read needs one round trip to confirm that a quorum has promised no higher ballot;
+ * concurrent reads share a round.
  */
 #include "core/consensus/paxos/paxos.h"
 

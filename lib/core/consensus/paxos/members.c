@@ -1,5 +1,5 @@
 /*
- * Membership and quorums.
+ * Tracks the Paxos configuration and the peer table, and validates and counts quorums.
  *
  * A configuration takes effect when it is known to be chosen. The leader announces that only after
  * every slot that could have been proposed without it is also chosen (leader.c), so a single

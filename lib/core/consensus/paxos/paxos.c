@@ -1,6 +1,7 @@
 /*
- * The entry points of the Multi-Paxos core. Each step handles the event, runs the timers, and then
- * emits the pending effects.
+ * Implements the entry points of the Multi-Paxos core.
+ *
+ * Each step handles the event, runs the timers, and then emits the pending effects.
  */
 #include "core/consensus/paxos/paxos.h"
 

@@ -1,6 +1,9 @@
 /*
- * The acceptor's slots and the chosen prefix. A ring holds the last `window` slots. Every slot up
- * to `chosen` is chosen, and later slots may be filled in any order.
+ * Maintains the acceptor's slots and the chosen prefix, and restores them from records and
+ * snapshots.
+ *
+ * A ring holds the last `window` slots. Every slot up to `chosen` is chosen, and later slots may be
+ * filled in any order.
  *
  *	disk_floor .. floor .. chosen .. accepted .. last
  *	snapshot      disk     ring      ring, with holes

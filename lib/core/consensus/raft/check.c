@@ -1,5 +1,5 @@
 /*
- * Raft's invariants, which hold between steps regardless of the input.
+ * Asserts Raft's invariants, which hold between steps regardless of the input.
  *
  * raft_check asserts the cheap ones after every step in every build, because a core that has
  * violated one must not send another message. raft_check_invariants adds the checks that scan the

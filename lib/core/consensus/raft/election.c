@@ -1,7 +1,8 @@
 /*
- * Leader election (paper 5.2 and 5.4.1). Pre-vote (thesis 9.6) keeps a member that rejoins after a
- * partition from deposing the leader. A leader steps down when it loses contact with a quorum
- * (thesis 6.2).
+ * Elects a leader by requesting and granting votes (paper 5.2 and 5.4.1).
+ *
+ * Pre-vote (thesis 9.6) keeps a member that rejoins after a partition from deposing the leader. A
+ * leader steps down when it loses contact with a quorum (thesis 6.2).
  */
 #include "core/consensus/raft/raft.h"
 

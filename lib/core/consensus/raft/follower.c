@@ -1,5 +1,6 @@
 /*
- * The follower: AppendEntries, heartbeats, log truncation and snapshots (paper 5.3 and 7).
+ * Implements the follower's side of AppendEntries, heartbeats, log truncation and snapshots (paper
+ * 5.3 and 7).
  *
  * An entry whose body is corrupt on disk stays in the log. It still counts in elections, but the
  * follower does not acknowledge it again until the leader has resent the body (Alagappan et al.,

@@ -1,6 +1,6 @@
 /*
- * The leader: proposals, replication and commitment (paper 5.3 and 5.4.2), ReadIndex reads (thesis
- * 6.4), and leadership transfer (thesis 3.10).
+ * Implements the leader's side of proposals, replication and commitment (paper 5.3 and 5.4.2),
+ * ReadIndex reads (thesis 6.4), and leadership transfer (thesis 3.10).
  */
 #include "core/consensus/raft/raft.h"
 

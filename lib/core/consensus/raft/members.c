@@ -1,5 +1,5 @@
 /*
- * Membership queries, the peer table, and quorum counting.
+ * Answers membership queries, maintains the peer table, and counts quorums for Raft.
  */
 #include "core/consensus/raft/raft.h"
 

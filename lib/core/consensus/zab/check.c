@@ -1,5 +1,5 @@
 /*
- * Zab's invariants, which hold between steps regardless of the input.
+ * Asserts Zab's invariants, which hold between steps regardless of the input.
  *
  * zab_check asserts the cheap ones after every step in every build, because a core that has
  * violated one must not send another message. zab_check_invariants adds the checks that scan the

@@ -1,8 +1,9 @@
 /*
- * Fast Leader Election (Medeiros, 3.3). A member in the LOOKING state broadcasts a vote for the
- * most recent history that it knows of, and finishes when a quorum votes the same way. The result
- * is only a prospective leader, which discovery verifies, so votes are not persisted and may change
- * at any time.
+ * Chooses a leader by Fast Leader Election (Medeiros, 3.3).
+ *
+ * A member in the LOOKING state broadcasts a vote for the most recent history that it knows of, and
+ * finishes when a quorum votes the same way. The result is only a prospective leader, which
+ * discovery verifies, so votes are not persisted and may change at any time.
  *
  * A session delivers messages in order or closes, so votes are never retransmitted and only a
  * peer's latest vote counts. Round numbers distinguish successive elections.

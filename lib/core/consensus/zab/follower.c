@@ -1,5 +1,6 @@
 /*
- * The follower's side of discovery, synchronization and broadcast (paper, algorithms 1 to 3).
+ * Implements the follower's side of discovery, synchronization and broadcast (paper, algorithms 1
+ * to 3).
  *
  * All messages of a synchronization carry its number and arrive in order over one session. An
  * inconsistent message aborts the synchronization and starts a new election.

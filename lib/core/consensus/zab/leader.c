@@ -1,5 +1,6 @@
 /*
- * The leader's side of discovery, synchronization and commitment (paper, algorithms 1 to 3).
+ * Implements the leader's side of discovery, synchronization and commitment (paper, algorithms 1 to
+ * 3).
  */
 #include "core/consensus/zab/zab.h"
 

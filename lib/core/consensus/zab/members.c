@@ -1,6 +1,7 @@
 /*
- * Membership queries, the peer table, and quorum counting. zab.h explains which configuration is in
- * effect and why single-voter changes are safe.
+ * Answers membership queries, maintains the peer table, and counts quorums for Zab.
+ *
+ * zab.h explains which configuration is in effect and why single-voter changes are safe.
  */
 #include "core/consensus/zab/zab.h"
 

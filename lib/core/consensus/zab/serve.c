@@ -1,5 +1,5 @@
 /*
- * Client requests on the leader: proposals, reads and leadership transfer.
+ * Serves client requests on the leader: proposals, reads and leadership transfer.
  *
  * ZooKeeper serves reads locally and may return stale data. Here, a round of PING and PONG confirms
  * that no quorum had promised a later epoch when the read began (as in ReadIndex, Ongaro's thesis,

@@ -1,7 +1,9 @@
 /*
- * Snapshot handling. A local snapshot allows the log to be trimmed. A snapshot from the leader
- * replaces a history that is too old to update with entries (ZooKeeper's SNAP). Snapshots contain
- * only committed entries, so a delayed one is harmless.
+ * Handles the snapshots that a Zab member takes, receives and installs.
+ *
+ * A local snapshot allows the log to be trimmed. A snapshot from the leader replaces a history that
+ * is too old to update with entries (ZooKeeper's SNAP). Snapshots contain only committed entries,
+ * so a delayed one is harmless.
  */
 #include "core/consensus/zab/zab.h"
 

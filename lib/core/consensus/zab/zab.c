@@ -1,6 +1,7 @@
 /*
- * The entry points of the Zab core, and replay. Each step handles the event, runs the timers, and
- * then emits the pending effects.
+ * Implements the entry points of the Zab core, and replays its stored records at startup.
+ *
+ * Each step handles the event, runs the timers, and then emits the pending effects.
  */
 #include "core/consensus/zab/zab.h"
 

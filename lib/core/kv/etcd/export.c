@@ -1,4 +1,6 @@
 /*
+ * Writes the store as an etcd snapshot, in short steps.
+ *
  * The store is ordered by key and etcd's history by revision, so an export collects pointers to the
  * versions in a heap and sorts them. Heapsort is used because it can pause after any element. The
  * open kv_snapshot is never read; it only keeps compaction from freeing the versions.

@@ -1,5 +1,8 @@
 /*
- * Reads the buckets in the order of their dependencies, and then checks the store's invariants.
+ * Builds a store from an etcd snapshot.
+ *
+ * The import reads the buckets in the order of their dependencies, and then checks the store's
+ * invariants.
  *
  * etcd compacts in the background, so a file may hold any part of the versions that its compacted
  * revision has made invisible. The import completes that compaction, as etcd does when it starts.

@@ -1,4 +1,6 @@
 /*
+ * Reads the servers and hash settings of the backends in a haproxy configuration.
+ *
  * Each line of a haproxy configuration is a keyword with arguments. A backend inherits from the
  * "defaults" section that it names with "from", or else from the most recent one (configuration
  * manual, section 4).

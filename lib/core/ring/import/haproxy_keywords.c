@@ -1,4 +1,6 @@
 /*
+ * Lists the haproxy keywords that import recognizes but does not interpret.
+ *
  * See the haproxy configuration manual, sections 4.1 and 5.2.
  */
 #include "core/ring/import/haproxy_keywords.h"

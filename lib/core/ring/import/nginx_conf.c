@@ -1,6 +1,7 @@
 /*
- * A tokenizer for nginx configurations. Words are quoted or separated by whitespace, and comments
- * extend to the end of the line.
+ * Splits an nginx configuration into directives and their words.
+ *
+ * Words are quoted or separated by whitespace, and comments extend to the end of the line.
  */
 #include "core/ring/import/nginx_conf.h"
 

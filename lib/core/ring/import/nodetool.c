@@ -1,5 +1,7 @@
 /*
- * Parses lines of the form ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and state serve as
+ * Parses the output of Cassandra's "nodetool ring".
+ *
+ * Lines have the form ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and state serve as
  * anchors, because a rack name may contain spaces, and one of 12 or more characters is not followed
  * by a space.
  */

@@ -1,6 +1,8 @@
 /*
- * Reads the subset of YAML that pools are written in: block mappings, a block sequence of servers,
- * and scalars that fit on one line.
+ * Reads the servers and hash settings of the pools in a twemproxy configuration.
+ *
+ * The parser accepts the subset of YAML that pools are written in: block mappings, a block sequence
+ * of servers, and scalars that fit on one line.
  */
 #include "core/ring/import/twemproxy_conf.h"
 
