@@ -1,7 +1,8 @@
 /*
  * Human-readable error messages. A function returns 0 or a negative errno for its caller to act on,
- * and describes the failure in a struct err. By convention err is the last parameter, may be NULL,
- * and is printed once, by main.
+ * and describes the failure in a struct err. By convention err is the last parameter; it may be
+ * NULL. The common library returns its errors in this way. The code that handles an error prints
+ * it, and may be a tool or its engine; see "Errors" in docs/STYLE.md.
  *
  *	r = file_read(path, &text, &err);
  *	if (r < 0)
