@@ -109,7 +109,7 @@ make_tree()
 	cp -r A B
 	rm B/secret
 	chmod 0 A/secret
-	"${plain[@]}" test ! -r A/secret || skip_denied 'cannot drop the privilege to read any file'
+	"${plain[@]}" test ! -r A/secret || skip_denied capabilities
 	run -74 --separate-stderr "${plain[@]}" ckcheck diff A B
 	assert_output_is $'UNREADABLE\tsecret'
 	rm -f A/secret A/z

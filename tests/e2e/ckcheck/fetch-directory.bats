@@ -73,7 +73,7 @@ load fetch
 
 @test "ckcheck fetch: --repair leaves the file of another user alone" {
 	echo edit >dst/a
-	chown 65534 dst/a || skip_denied 'changes of owner'
+	chown 65534 dst/a || skip_denied 'other users'
 	fetch 1 --repair S src
 	assert_file_is dst/a edit
 }
@@ -121,7 +121,7 @@ load fetch
 @test "ckcheck fetch: the mask of an ACL does not become the group's rights" {
 	needs_program setfacl
 	chmod go= src/a src/sub
-	setfacl -m u:65534:rwx src/a src/sub || skip 'the file system has no ACLs'
+	setfacl -m u:65534:rwx src/a src/sub || skip 'needs ACLs'
 	fetch 0 S src
 	[ "$(stat -c %a dst/{a,sub} | xargs)" = '600 700' ]
 }
@@ -195,7 +195,7 @@ load fetch
 	serve
 	publish_large
 	kill_download
-	chown 65534 "$partial" || skip_denied 'changes of owner'
+	chown 65534 "$partial" || skip_denied 'other users'
 	fetch 0 S "$url/good"
 	[ -O dst/large ]
 	run -1 grep bytes= requests

@@ -39,7 +39,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	chmod +t to
 	echo edit >to/key
 	mkdir to/.holdfast-replaced
-	chown 65534 to/.holdfast-replaced || skip_denied chown
+	chown 65534 to/.holdfast-replaced || skip_denied 'other users'
 	run -1 ckcheck fetch --repair -C to SUMS from
 	[[ $output == *'.holdfast-replaced belongs to another user'* ]]
 	[ "$(cat to/key)" = edit ]

@@ -9,7 +9,7 @@ setup()
 {
 	setup_directory
 	[ "$EUID" -eq 0 ] || CONTAIN+=(--map-current-user)
-	"${CONTAIN[@]}" true 2>/dev/null || skip 'needs PID namespaces'
+	"${CONTAIN[@]}" true 2>/dev/null || skip_denied namespaces
 	export HOLDFAST_STORE=local:$PWD/store
 	mkfifo gate
 	exec 8<>gate

@@ -13,7 +13,7 @@ load ../../lib/hbmon
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	needs_program nginx ip
-	unshare -n ip link add type veth 2>/dev/null || skip_denied 'network namespaces'
+	unshare -n ip link add type veth 2>/dev/null || skip_denied namespaces
 	"$HOLDFAST_SOURCE/tests/lib/web-farm" . 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s nginx.pid

@@ -205,7 +205,7 @@ needs_second_user()
 }
 
 @test "tpc-coord: a validator that leaves its mount namespace is refused" {
-	unshare -m nsenter -m -t $$ true 2>/dev/null || skip 'needs mount namespaces'
+	unshare -m nsenter -m -t $$ true 2>/dev/null || skip_denied mounts
 	refused 'no validator opened the new conf' 'put conf source' \
 		"validate nsenter -m -t $$ cat $PWD/app/conf"
 	change 'put f source' 'put unread source' 'link l f' 'delete conf' "validate cat $PWD/app/l"
