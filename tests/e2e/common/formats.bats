@@ -219,6 +219,7 @@ check_monitor()
 	ckcheck check --hmac hmac.key SIGNED
 	# Only the state has the sizes. Its times of verification do not apply to this copy.
 	run_tool soon_after ckcheck status --json SHA256SUMS
+	assert_status 1
 	jq -e '[.files, .bytes, .sets, .redundancy_left_percent] == [2, 8898, 1, 100]' <<<"$output"
 
 	overwrite files/a 0 00
