@@ -28,7 +28,7 @@
 struct check_config {
 	struct verify_config verify; /* must be first: the shared options use its offsets */
 	const char *expected; /* the digest of the only operand, or NULL */
-	char *manifest; /* lists the operands, or NULL */
+	const char *manifest; /* lists the operands, or NULL */
 };
 
 static const char *verdict_of(enum file_state state)
@@ -248,7 +248,8 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 static enum exit_code check_named_files(const struct check_config *options,
 					struct opt_operands files, struct out *out)
 {
-	const struct opt_operands manifest = { .items = &options->manifest, .count = 1 };
+	char *const paths[] = { (char *)(uintptr_t)options->manifest, NULL }; /* only read */
+	const struct opt_operands manifest = { .items = paths, .count = 1 };
 	struct verify_config config = options->verify;
 	enum exit_code code;
 
@@ -312,25 +313,22 @@ static struct check_config check_config = {
 
 static const struct opt check_options[] = {
 	{ .name = "expect",
-	  .kind = OPT_TEXT,
+	  OPT_BIND(OPT_TEXT, struct check_config, expected),
 	  .argument = "DIGEST",
 	  .conflicts = "recursive only ignore-missing basename directory hmac base",
-	  .offset = offsetof(struct check_config, expected),
 	  .help = "verify the operand itself against this checksum" },
 	{ .name = "manifest",
-	  .kind = OPT_TEXT,
+	  OPT_BIND(OPT_TEXT, struct check_config, manifest),
 	  .argument = "FILE",
 	  .hint = OPT_HINT_FILE,
 	  .conflicts = "expect recursive only ignore-missing basename directory base",
-	  .offset = offsetof(struct check_config, manifest),
 	  .help = "verify the operands themselves against this manifest" },
 	DIGEST(verify_config, "require this algorithm on every line (default: detect it)"),
 	{ .name = "recursive",
 	  .letter = 'r',
-	  .kind = OPT_FLAG,
+	  OPT_BIND(OPT_FLAG, struct verify_config, is_recursive),
 	  .value = 1,
 	  .conflicts = "directory base",
-	  .offset = offsetof(struct verify_config, is_recursive),
 	  .help = "check all manifests and sets below the given directories" },
 	WALKING,
 	ONLY("recursive"),
@@ -347,14 +345,13 @@ static const struct opt check_options[] = {
 	ZERO(verify_config, "end each record with NUL and do not escape names"),
 	VERIFYING,
 	{ .name = "base",
-	  .kind = OPT_TEXT,
+	  OPT_BIND(OPT_TEXT, struct verify_config, base),
 	  .argument = "URL",
-	  .offset = offsetof(struct verify_config, base),
 	  .help = "download the files from this base URL" },
 	MAX_SIZE(verify_config, "1T, or 1G if its length is unknown"),
 	PART_SIZE(verify_config, "part size of S3 multipart checksums (default: try common sizes)"),
 	HASHING(verify_config),
-	TLS_OPTIONS(offsetof(struct verify_config, tls)),
+	TLS_OPTIONS(struct verify_config, tls),
 	{ .name = NULL },
 };
 

@@ -20,62 +20,55 @@
 #define FLAG(config, member, number, long_name, short_name, text) \
 	{ .name = (long_name), \
 	  .letter = (short_name), \
-	  .kind = OPT_FLAG, \
+	  OPT_BIND(OPT_FLAG, struct config, member), \
 	  .value = (number), \
-	  .offset = offsetof(struct config, member), \
 	  .help = (text) }
 /* --algorithm, for verbs that take a single algorithm. */
 #define DIGEST(config, text) \
 	{ .name = "algorithm", \
 	  .letter = 'a', \
-	  .kind = OPT_CHOICE, \
+	  OPT_BIND(OPT_CHOICE, struct config, alg), \
 	  .argument = "ALG", \
 	  .choices = digest_names, \
-	  .offset = offsetof(struct config, alg), \
 	  .help = (text) }
 #define OUTPUT(config, text) \
 	{ .name = "output", \
 	  .letter = 'o', \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, output), \
 	  .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(struct config, output), \
 	  .help = (text) }
 /* --only. others is a string literal: the options that it excludes. */
 #define ONLY(others) \
 	{ .name = "only", \
-	  .kind = OPT_TEXTS, \
+	  OPT_BIND(OPT_TEXTS, struct verify_config, only), \
 	  .argument = "PATH", \
 	  .hint = OPT_HINT_FILE, \
 	  .conflicts = (others), \
-	  .offset = offsetof(struct verify_config, only), \
 	  .help = "verify only the listed files at or below PATH" }
 #define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
 	{ .name = "status", \
 	  .letter = 's', \
-	  .kind = OPT_FLAG, \
+	  OPT_BIND(OPT_FLAG, struct config, is_status), \
 	  .value = 1, \
 	  .conflicts = "json", \
-	  .offset = offsetof(struct config, is_status), \
 	  .help = "print no verdicts; only set the exit status" }
 /* --zero, with the hidden alias -0 that other tools use. */
 #define ZERO(config, text) \
 	FLAG(config, is_zero, 1, "zero", 'z', text), { .name = "null", \
 						       .letter = '0', \
-						       .kind = OPT_FLAG, \
+						       OPT_BIND(OPT_FLAG, struct config, is_zero), \
 						       .value = 1, \
 						       .is_hidden = true, \
-						       .offset = offsetof(struct config, is_zero), \
 						       .help = "as --zero" }
 #define JOBS(config) \
 	{ .name = "jobs", \
 	  .letter = 'j', \
-	  .kind = OPT_NUMBER, \
+	  OPT_BIND(OPT_NUMBER, struct config, jobs), \
 	  .argument = "N", \
 	  .min = 1, \
 	  .max = LIMIT_JOBS, \
-	  .offset = offsetof(struct config, jobs), \
 	  .help = "number of threads (default: one per processor)" }
 #define JSON(config) FLAG(config, is_json, 1, "json", 0, "print one JSON object per line")
 /* --json, for verbs that write files. */
@@ -84,17 +77,15 @@
 /* --state. end is a string literal: the suffix of the default state file's name. */
 #define STATE(config, end) \
 	{ .name = "state", \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, state), \
 	  .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(struct config, state), \
 	  .help = "keep the state in FILE (default: MANIFEST" end ")" }
 #define RECOVERY_DIR(config) \
 	{ .name = "recovery-dir", \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, recovery), \
 	  .argument = "DIR", \
 	  .hint = OPT_HINT_DIR, \
-	  .offset = offsetof(struct config, recovery), \
 	  .help = "directory of the recovery data (default: MANIFEST.recovery)" }
 #define PROGRESS(config) \
 	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
@@ -119,20 +110,18 @@
 		WALK_LIMITS(verify_config, limits)
 #define PART_SIZE(config, text) \
 	{ .name = "part-size", \
-	  .kind = OPT_SIZE, \
+	  OPT_BIND(OPT_SIZE, struct config, part_size), \
 	  .argument = "SIZE", \
 	  .min = 1, \
 	  .max = INT64_MAX, \
-	  .offset = offsetof(struct config, part_size), \
 	  .help = (text) }
 /* --max-size. usual is a string literal that describes the default. */
 #define MAX_SIZE(config, usual) \
 	{ .name = "max-size", \
-	  .kind = OPT_SIZE, \
+	  OPT_BIND(OPT_SIZE, struct config, size_max), \
 	  .argument = "SIZE", \
 	  .min = 1, \
 	  .max = INT64_MAX, \
-	  .offset = offsetof(struct config, size_max), \
 	  .help = "maximum size of a download (default: " usual ")" }
 
 #endif

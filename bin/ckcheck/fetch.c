@@ -30,14 +30,13 @@ static const struct opt fetch_options[] = {
 	PROGRESS(verify_config),
 	{ .name = "jobs",
 	  .letter = 'j',
-	  .kind = OPT_NUMBER,
+	  OPT_BIND(OPT_NUMBER, struct verify_config, jobs),
 	  .argument = "N",
 	  .min = 1,
 	  .max = LIMIT_JOBS,
-	  .offset = offsetof(struct verify_config, jobs),
 	  .help = "number of files to transfer at once (default: 4)" },
 	MAX_SIZE(verify_config, "1G if its length is unknown"),
-	TLS_OPTIONS(offsetof(struct verify_config, tls)),
+	TLS_OPTIONS(struct verify_config, tls),
 	{ .name = NULL },
 };
 

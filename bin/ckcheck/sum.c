@@ -36,11 +36,10 @@ static struct sum_config sum_config = { .size_max = LIMIT_DOWNLOAD_BYTES };
 static const struct opt sum_options[] = {
 	{ .name = "algorithm",
 	  .letter = 'a',
-	  .kind = OPT_TEXT,
+	  OPT_BIND(OPT_TEXT, struct sum_config, algorithm),
 	  .argument = "ALG,...",
 	  .choices = digest_names,
 	  .validate = validate_algorithm,
-	  .offset = offsetof(struct sum_config, algorithm),
 	  .help = "sha256 (default), sha512, sha384, sha224, sha3-256 (or -224, -384, -512), sha1, "
 		  "md5, blake2b, blake3, crc32, crc32c, crc64nvme, xxh3, xxh32, xxh64, xxh128, or "
 		  "crc:NAME and other checksums (see the manual)" },
@@ -51,17 +50,15 @@ static const struct opt sum_options[] = {
 	WALK_LIMITS(sum_config, limits),
 	{ .name = "format",
 	  .conflicts = "json",
-	  .kind = OPT_CHOICE,
+	  OPT_BIND(OPT_CHOICE, struct sum_config, format),
 	  .argument = "FORMAT",
 	  .choices = sum_formats,
-	  .offset = offsetof(struct sum_config, format),
 	  .help = "manifest format: gnu (default), tag, openssl, reversed, sfv, bagit, "
 		  "hashdeep, cksum or integrity" },
 	{ .name = "tag",
-	  .kind = OPT_FLAG,
+	  OPT_BIND(OPT_FLAG, struct sum_config, format),
 	  .value = SUM_FORMAT_TAG,
 	  .conflicts = "json",
-	  .offset = offsetof(struct sum_config, format),
 	  .help = "write BSD lines: SHA256 (NAME) = HEX" },
 	FLAG(sum_config, is_base64, 1, "base64", 0, "write checksums in base64, as S3 shows them"),
 	PART_SIZE(sum_config, "write the S3 ETags or checksums of an upload in parts of this size"),
@@ -71,7 +68,7 @@ static const struct opt sum_options[] = {
 	MAC_OPTION(sum_config, hmac, "with -o, authenticate the manifest by appending an HMAC"),
 	MAX_SIZE(sum_config, "1T"),
 	HASHING(sum_config),
-	TLS_OPTIONS(offsetof(struct sum_config, tls)),
+	TLS_OPTIONS(struct sum_config, tls),
 	{ .name = NULL },
 };
 

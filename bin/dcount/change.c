@@ -27,16 +27,15 @@ static struct change_config del_config = CHANGE_DEFAULTS;
 
 /* clang-format off */
 #define CALL_OPTIONS \
-	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY", \
-	  .offset = offsetof(struct change_config, call), \
+	{ .name = "id", .letter = 'i', OPT_BIND(OPT_TEXT, struct change_config, call), \
+	  .argument = "KEY", \
 	  .help = "idempotency key: apply the change only once per KEY" }, \
-	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME", \
-	  .max = (uint64_t)LIMIT_LEASE_S * 1000, \
-	  .offset = offsetof(struct change_config, kept_ms), \
+	{ .name = "keep-for", OPT_BIND(OPT_DURATION, struct change_config, kept_ms), \
+	  .argument = "TIME", .max = (uint64_t)LIMIT_LEASE_S * 1000, \
 	  .help = "how long to remember KEY (default: 24h; 0: forever)" }
 #define TTL_OPTION \
-	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1000, \
-	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct change_config, ttl_ms), \
+	{ .name = "ttl", .letter = 'T', OPT_BIND(OPT_SECONDS, struct change_config, ttl_ms), \
+	  .argument = "TIME", .min = 1000, .max = (uint64_t)LIMIT_LEASE_S * 1000, \
 	  .help = "delete the counter after this time" }
 /* clang-format on */
 
@@ -52,8 +51,8 @@ static const struct opt sum_options[] = {
 /* clang-format off */
 static const struct opt limit_options[] = {
 	CALL_OPTIONS,
-	{ .name = "per", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
-	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct change_config, per_ms),
+	{ .name = "per", OPT_BIND(OPT_DURATION, struct change_config, per_ms), .argument = "TIME",
+	  .min = 1000, .max = (uint64_t)LIMIT_LEASE_S * 1000,
 	  .help = "limit the rate to MAX in any window of this length" },
 	COMMON_OPTIONS,
 	{ .name = NULL },

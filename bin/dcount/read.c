@@ -22,8 +22,8 @@ static struct read_config watch_config = { .common = COMMON_DEFAULTS };
 
 /* clang-format off */
 static const struct opt read_options[] = {
-	{ .name = "stale", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct read_config, common.store.may_be_stale),
+	{ .name = "stale", OPT_BIND(OPT_FLAG, struct read_config, common.store.may_be_stale),
+	  .value = 1,
 	  .help = "allow a possibly stale response from a single server" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -32,11 +32,11 @@ static const struct opt read_options[] = {
 
 /* clang-format off */
 static const struct opt watch_options[] = {
-	{ .name = "until", .letter = 'u', .kind = OPT_TEXT, .argument = "CONDITION",
-	  .offset = offsetof(struct read_config, until),
+	{ .name = "until", .letter = 'u', OPT_BIND(OPT_TEXT, struct read_config, until),
+	  .argument = "CONDITION",
 	  .help = "exit when the condition holds, as in 'ge 3' (eq, ne, lt, le, gt or ge)" },
-	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct read_config, wait_ms),
+	{ .name = "wait", .letter = 'w', OPT_BIND(OPT_SECONDS, struct read_config, wait_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .help = "exit with status 124 after this time" },
 	COMMON_OPTIONS,
 	{ .name = NULL },

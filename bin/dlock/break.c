@@ -16,8 +16,7 @@ static struct break_config config = { .store = STORE_OPTIONS_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "if-token", .kind = OPT_TEXT, .argument = "TOKEN",
-	  .offset = offsetof(struct break_config, token),
+	{ .name = "if-token", OPT_BIND(OPT_TEXT, struct break_config, token), .argument = "TOKEN",
 	  .help = "break only the holder with this token (default: all holders)" },
 	STORE_OPTIONS,
 	{ .name = NULL },

@@ -22,8 +22,8 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
  */
 /* clang-format off */
 #define NO_WAIT_OPTION(config, long_name, short_name, hides) \
-	{ .name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, is_try), .is_hidden = hides, \
+	{ .name = long_name, .letter = short_name, OPT_BIND(OPT_FLAG, struct config, is_try), \
+	  .value = 1, .is_hidden = hides, \
 	  .conflicts = "wait", \
 	  .help = "exit with status 75 if the lock is held" }
 #define NO_WAIT_OPTIONS(config) \
@@ -33,8 +33,8 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 
 /* The option table row for --also. struct config must have a struct opt_texts member also. */
 #define ALSO_OPTION(config) \
-	{ .name = "also", .kind = OPT_TEXTS, .argument = "NAME", .max = LOCK_NAMES_MAX - 1, \
-	  .offset = offsetof(struct config, also), \
+	{ .name = "also", OPT_BIND(OPT_TEXTS, struct config, also), .argument = "NAME", \
+	  .max = LOCK_NAMES_MAX - 1, \
 	  .help = "take this lock too, without risk of deadlock (repeatable)" }
 /* clang-format on */
 

@@ -36,30 +36,26 @@ struct replica_choice {
  */
 #define RING_OPTIONS(config) \
 	{ .name = "ring", \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, ring.path), \
 	  .argument = "RING", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(struct config, ring.path), \
 	  .help = "read a ring file, or a server list of ADDRESS [WEIGHT] lines" }, \
 		{ .name = "nodes", \
 		  .letter = 'N', \
-		  .kind = OPT_TEXT, \
+		  OPT_BIND(OPT_TEXT, struct config, ring.nodes), \
 		  .argument = "NODES", \
-		  .offset = offsetof(struct config, ring.nodes), \
 		  .help = "specify the nodes inline: n1,n2:weight,10.0.0.1:11211:weight" }, \
 		{ .name = "vnodes", \
-		  .kind = OPT_NUMBER, \
+		  OPT_BIND(OPT_NUMBER, struct config, ring.vnodes), \
 		  .argument = "N", \
 		  .min = 1, \
 		  .max = LIMIT_RING_VNODES, \
-		  .offset = offsetof(struct config, ring.vnodes), \
 		  .help = "virtual nodes per unit of weight, for layout ring (default: 160)" }, \
 		{ .name = "layout", \
 		  .letter = 'l', \
-		  .kind = OPT_CHOICE, \
+		  OPT_BIND(OPT_CHOICE, struct config, ring.layout), \
 		  .argument = "LAYOUT", \
 		  .choices = ring_layout_names, \
-		  .offset = offsetof(struct config, ring.layout), \
 		  .help = "layout for -N or a server list (default: ring)" }
 
 /*
@@ -69,21 +65,18 @@ struct replica_choice {
 #define RECORD_OPTIONS(config) \
 	{ .name = "zero", \
 	  .letter = '0', \
-	  .kind = OPT_FLAG, \
+	  OPT_BIND(OPT_FLAG, struct config, records.is_zero), \
 	  .value = 1, \
-	  .offset = offsetof(struct config, records.is_zero), \
 	  .help = "use NUL instead of newline to terminate input and output records" }, \
 		{ .name = "null", \
 		  .letter = 'z', \
-		  .kind = OPT_FLAG, \
+		  OPT_BIND(OPT_FLAG, struct config, records.is_zero), \
 		  .value = 1, \
 		  .is_hidden = true, \
-		  .offset = offsetof(struct config, records.is_zero), \
 		  .help = "as --zero" }, \
 		{ .name = "crlf", \
-		  .kind = OPT_FLAG, \
+		  OPT_BIND(OPT_FLAG, struct config, records.is_crlf), \
 		  .value = 1, \
-		  .offset = offsetof(struct config, records.is_crlf), \
 		  .help = "strip a trailing carriage return from each line" }
 
 /*
@@ -93,17 +86,15 @@ struct replica_choice {
 #define REPLICA_OPTIONS(config) \
 	{ .name = "replicas", \
 	  .letter = 'R', \
-	  .kind = OPT_NUMBER, \
+	  OPT_BIND(OPT_NUMBER, struct config, replicas.count), \
 	  .argument = "R", \
 	  .min = 1, \
 	  .max = LIMIT_RING_REPLICAS, \
-	  .offset = offsetof(struct config, replicas.count), \
 	  .help = "place R replicas of each key, as map does (default: 1)" }, \
 		{ .name = "spread", \
-		  .kind = OPT_CHOICE, \
+		  OPT_BIND(OPT_CHOICE, struct config, replicas.spread), \
 		  .argument = "RULE", \
 		  .choices = zones_rule_names, \
-		  .offset = offsetof(struct config, replicas.spread), \
 		  .help = "put replicas in different zones: zone (best effort) or zone=strict" }
 
 /*
@@ -113,23 +104,20 @@ struct replica_choice {
 #define KEY_OPTIONS(config) \
 	{ .name = "key", \
 	  .letter = 'k', \
-	  .kind = OPT_NUMBER, \
+	  OPT_BIND(OPT_NUMBER, struct config, key.field), \
 	  .argument = "FIELD", \
 	  .min = 1, \
 	  .max = 65535, \
-	  .offset = offsetof(struct config, key.field), \
 	  .help = "use this field as the key; the whole record is still printed" }, \
 		{ .name = "separator", \
 		  .letter = 't', \
-		  .kind = OPT_CHAR, \
+		  OPT_BIND(OPT_CHAR, struct config, key.separator), \
 		  .argument = "SEP", \
-		  .offset = offsetof(struct config, key.separator), \
 		  .help = "field separator (default: tab)" }, \
 		{ .name = "manifest", \
-		  .kind = OPT_FLAG, \
+		  OPT_BIND(OPT_FLAG, struct config, key.is_manifest), \
 		  .value = 1, \
 		  .conflicts = "key separator", \
-		  .offset = offsetof(struct config, key.is_manifest), \
 		  .help = "read a checksum manifest, and use each line's path as the key" }
 
 #endif

@@ -22,8 +22,7 @@ static struct key_config config;
 /* clang-format off */
 static const struct opt options[] = {
 	KEY_FILES_OPTION(struct key_config, "the monitor's key"),
-	{ .name = "ping", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct key_config, is_ping),
+	{ .name = "ping", OPT_BIND(OPT_FLAG, struct key_config, is_ping), .value = 1,
 	  .help = "print the ID with which the job NAME reports over HTTP" },
 	{ .name = NULL },
 };

@@ -40,8 +40,8 @@ static struct live_config wait_config = {
 };
 
 #define SOURCE_OPTIONS \
-	{ .name = "probe", .kind = OPT_TEXT, .argument = "TEMPLATE", \
-	  .offset = PROBE_OFFSET(target), .conflicts = "listen control", \
+	{ .name = "probe", PROBE_BIND(OPT_TEXT, target), .argument = "TEMPLATE", \
+	  .conflicts = "listen control", \
 	  .help = "check this URL or exec:COMMAND, with the name in place of {}" }, \
 	CONTROL_OPTIONS(struct live_config)
 
@@ -50,12 +50,11 @@ static struct live_config wait_config = {
 /* The order matters: the options that require a command, or probes, are ranges for find_given. */
 static const struct opt live_options[] = {
 	SOURCE_OPTIONS,
-	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME",
-	  .min = 10, .max = 365 * (uint64_t)PROBE_DAY_MS,
-	  .offset = offsetof(struct live_config, schedule.every_ms),
+	{ .name = "every", OPT_BIND(OPT_DURATION, struct live_config, schedule.every_ms),
+	  .argument = "TIME", .min = 10, .max = 365 * (uint64_t)PROBE_DAY_MS,
 	  .help = "repeat COMMAND after this time without a change (default: 1m)" },
-	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000000,
-	  .offset = offsetof(struct live_config, schedule.retries),
+	{ .name = "retries", OPT_BIND(OPT_NUMBER, struct live_config, schedule.retries),
+	  .argument = "N", .max = 1000000,
 	  .help = "exit if COMMAND still fails after N retries (default: no limit)" },
 	INTERVAL_OPTION,
 	PROBE_TIMEOUT_OPTION("time limit for a check (default: 3s) or a monitor's verdict (1m)"),
@@ -67,9 +66,8 @@ static const struct opt live_options[] = {
 
 static const struct opt wait_options[] = {
 	SOURCE_OPTIONS,
-	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
-	  .min = 1, .max = 365 * (uint64_t)PROBE_DAY_MS,
-	  .offset = offsetof(struct live_config, wait_ms),
+	{ .name = "wait", .letter = 'w', OPT_BIND(OPT_SECONDS, struct live_config, wait_ms),
+	  .argument = "TIME", .min = 1, .max = 365 * (uint64_t)PROBE_DAY_MS,
 	  .help = "give up after this time, with status 124 (default: 1m)" },
 	INTERVAL_OPTION,
 	PROBE_TIMEOUT_OPTION("time limit for each check (default: 3s)"),

@@ -32,8 +32,7 @@ static struct probe_config config = { .settings = PROBE_SETTINGS_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "once", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct probe_config, is_once),
+	{ .name = "once", OPT_BIND(OPT_FLAG, struct probe_config, is_once), .value = 1,
 	  .help = "check once, with the output and exit status of a Nagios plugin" },
 	OPT_JSON(probe_config),
 	PROBE_OPTIONS,

@@ -36,8 +36,8 @@ static struct status_config config;
 /* clang-format off */
 static const struct opt options[] = {
 	CONTROL_OPTIONS(struct status_config),
-	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1, .conflicts = "json",
-	  .offset = offsetof(struct status_config, is_plugin),
+	{ .name = "exit-code", OPT_BIND(OPT_FLAG, struct status_config, is_plugin), .value = 1,
+	  .conflicts = "json",
 	  .help = "print a summary and exit like a Nagios plugin" },
 	OPT_JSON(status_config),
 	{ .name = NULL },

@@ -46,15 +46,16 @@ static struct test_alert_config config = { .resolve_after_ms = UINT64_MAX };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "config", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct test_alert_config, config),
+	{ .name = "config", OPT_BIND(OPT_TEXT, struct test_alert_config, config),
+	  .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "read settings from FILE instead of the file in /etc/holdfast" },
 	CONTROL_OPTIONS(struct test_alert_config),
-	{ .name = "no-monitor", .kind = OPT_FLAG, .value = 1, .conflicts = "listen control",
-	  .offset = offsetof(struct test_alert_config, is_direct),
+	{ .name = "no-monitor", OPT_BIND(OPT_FLAG, struct test_alert_config, is_direct), .value = 1,
+	  .conflicts = "listen control",
 	  .help = "send from this process even if the monitor is running" },
-	{ .name = "resolve-after", .kind = OPT_DURATION, .argument = "TIME", .max = 3600000,
-	  .offset = offsetof(struct test_alert_config, resolve_after_ms),
+	{ .name = "resolve-after",
+	  OPT_BIND(OPT_DURATION, struct test_alert_config, resolve_after_ms), .argument = "TIME",
+	  .max = 3600000,
 	  .help = "wait this long before the recovery (default: 45s with Alertmanager, else 0)" },
 	OPT_JSON(test_alert_config),
 	{ .name = NULL },

@@ -10,34 +10,32 @@
 /* Option table rows for a struct `config` whose member `command` is a struct command_options. */
 /* clang-format off */
 #define COMMAND_OPTIONS(config) \
-	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000, \
-	  .offset = offsetof(struct config, command.retries), \
+	{ .name = "retries", OPT_BIND(OPT_NUMBER, struct config, command.retries), \
+	  .argument = "N", .max = 1000, \
 	  .help = "retry a failed command up to N times (default: 0)" }, \
-	{ .name = "retry-delay", .kind = OPT_DURATION, .argument = "TIME", \
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct config, command.retry_delay_ms), \
+	{ .name = "retry-delay", OPT_BIND(OPT_DURATION, struct config, command.retry_delay_ms), \
+	  .argument = "TIME", .max = (uint64_t)1 << 40, \
 	  .help = "delay before the first retry, doubled for each further one (default: 1s)" }, \
-	{ .name = "retry-on", .kind = OPT_TEXT, .argument = "STATUS,...", \
-	  .validate = command_validate_statuses, \
-	  .offset = offsetof(struct config, command.retry_on), \
+	{ .name = "retry-on", OPT_BIND(OPT_TEXT, struct config, command.retry_on), \
+	  .argument = "STATUS,...", .validate = command_validate_statuses, \
 	  .help = "retry only after these exit statuses" }, \
-	{ .name = "time-limit", .kind = OPT_DURATION, .argument = "TIME", .min = 1, \
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct config, command.limit_ms), \
+	{ .name = "time-limit", OPT_BIND(OPT_DURATION, struct config, command.limit_ms), \
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40, \
 	  .help = "terminate an attempt after this long, with status 124" }, \
-	{ .name = "on-crash", .kind = OPT_TEXT, .argument = "POLICY", \
-	  .validate = command_validate_policy, .choices = command_policies, \
-	  .offset = offsetof(struct config, command.on_crash), \
+	{ .name = "on-crash", OPT_BIND(OPT_TEXT, struct config, command.on_crash), \
+	  .argument = "POLICY", .validate = command_validate_policy, .choices = command_policies, \
 	  .help = "what to do if the outcome of the previous attempt is unknown: refuse " \
 		  "(default), rerun or ask:COMMAND" }, \
-	{ .name = "stdin", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, command.reads_input), \
+	{ .name = "stdin", OPT_BIND(OPT_FLAG, struct config, command.reads_input), .value = 1, \
 	  .help = "read all of standard input first, and compare it like an argument" }, \
-	{ .name = "max-out", .kind = OPT_SIZE, .argument = "SIZE", .max = 700 << 10, \
-	  .offset = offsetof(struct config, command.output_max), \
+	{ .name = "max-out", OPT_BIND(OPT_SIZE, struct config, command.output_max), \
+	  .argument = "SIZE", .max = 700 << 10, \
 	  .help = "maximum size of each stored output (default: 256K; 0: store none)" }, \
-	{ .name = "crash-at", .kind = OPT_CHOICE, .argument = "STEP", .is_hidden = true, \
+	{ .name = "crash-at", OPT_BIND(OPT_CHOICE, struct config, command.crash_at), \
+	  .argument = "STEP", .is_hidden = true, \
 	  .choices = (const char *const[]){ "nowhere", "leased", "claimed", "running", "ran", \
 					      "kept", NULL }, \
-	  .offset = offsetof(struct config, command.crash_at), .help = "for tests: crash here" }
+	  .help = "for tests: crash here" }
 /* clang-format on */
 
 #endif

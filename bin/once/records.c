@@ -295,23 +295,23 @@ static const struct opt show_options[] = {
 };
 
 static const struct opt forget_options[] = {
-	{ .name = "if-process", .kind = OPT_TEXT, .argument = "HOST:PID",
-	  .offset = offsetof(struct records_config, where),
+	{ .name = "if-process", OPT_BIND(OPT_TEXT, struct records_config, where),
+	  .argument = "HOST:PID",
 	  .help = "forget the key only if this process made its latest run" },
-	{ .name = "unfinished", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct records_config, takes_unfinished),
+	{ .name = "unfinished", OPT_BIND(OPT_FLAG, struct records_config, takes_unfinished),
+	  .value = 1,
 	  .help = "forget even an unfinished runbook that has done steps" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
 
 static const struct opt gc_options[] = {
-	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
-	  .offset = offsetof(struct records_config, gc.older_ms),
+	{ .name = "older", OPT_BIND(OPT_DURATION, struct records_config, gc.older_ms),
+	  .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .help = "delete all results of this age (default: after 30d, those without "
 		  "--keep-for or --slot)" },
-	{ .name = "crashed", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct records_config, gc.takes_crashed),
+	{ .name = "crashed", OPT_BIND(OPT_FLAG, struct records_config, gc.takes_crashed),
+	  .value = 1,
 	  .help = "also delete crashed runs and unfinished runbooks, which can then run again" },
 	STORE_OPTIONS,
 	{ .name = NULL },

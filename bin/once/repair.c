@@ -200,11 +200,11 @@ static struct mark_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS
 
 /* clang-format off */
 static const struct opt mark_options[] = {
-	{ .name = "note", .kind = OPT_TEXT, .argument = "TEXT", .validate = validate_note,
-	  .offset = offsetof(struct mark_config, note),
+	{ .name = "note", OPT_BIND(OPT_TEXT, struct mark_config, note), .argument = "TEXT",
+	  .validate = validate_note,
 	  .help = "the reason, which is stored with your user name (required)" },
-	{ .name = "result", .kind = OPT_TEXT, .argument = "TEXT", .validate = validate_result,
-	  .offset = offsetof(struct mark_config, result),
+	{ .name = "result", OPT_BIND(OPT_TEXT, struct mark_config, result), .argument = "TEXT",
+	  .validate = validate_result,
 	  .help = "the value of a step that has --value" },
 	STORE_OPTIONS,
 	{ .name = NULL },

@@ -31,8 +31,8 @@ struct paxosctl_options {
 #define COMMON_OPTIONS \
 	STORE_OPTIONS, \
 	OPT_JSON(paxosctl_options), \
-	{ .name = "hex", .letter = 'x', .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct paxosctl_options, is_hex), \
+	{ .name = "hex", .letter = 'x', OPT_BIND(OPT_FLAG, struct paxosctl_options, is_hex), \
+	  .value = 1, \
 	  .help = "read and print keys and values in hexadecimal" }
 /* clang-format on */
 

@@ -23,20 +23,18 @@ static const char *check_cluster(const char *text)
 	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text : NULL;
 }
 
-#define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct paxosd_config, field)
-#define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct paxosd_config, field)
-#define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct paxosd_config, field)
+#define TEXT(field) OPT_BIND(OPT_TEXT, struct paxosd_config, field)
+#define TEXTS(field) OPT_BIND(OPT_TEXTS, struct paxosd_config, field)
+#define FLAG(field) OPT_BIND(OPT_FLAG, struct paxosd_config, field), .value = 1
 #define NUMBER(field, least, most) \
-	.kind = OPT_NUMBER, .min = (least), .max = (most), \
-	.offset = offsetof(struct paxosd_config, field)
+	OPT_BIND(OPT_NUMBER, struct paxosd_config, field), .min = (least), .max = (most)
 #define SIZE(field, least) \
-	.kind = OPT_SIZE, .argument = "SIZE", .min = (least), .max = (uint64_t)1 << 50, \
-	.offset = offsetof(struct paxosd_config, field)
+	OPT_BIND(OPT_SIZE, struct paxosd_config, field), .argument = "SIZE", .min = (least), \
+		.max = (uint64_t)1 << 50
 #define TIME(field, least) \
-	.kind = OPT_DURATION, .argument = "TIME", .min = (least), .max = UINT64_MAX / 2, \
-	.offset = offsetof(struct paxosd_config, field)
-#define CHOICE(field, names) \
-	.kind = OPT_CHOICE, .choices = (names), .offset = offsetof(struct paxosd_config, field)
+	OPT_BIND(OPT_DURATION, struct paxosd_config, field), .argument = "TIME", .min = (least), \
+		.max = UINT64_MAX / 2
+#define CHOICE(field, names) OPT_BIND(OPT_CHOICE, struct paxosd_config, field), .choices = (names)
 #define RELOADABLE .is_reloadable = true
 
 static const char *const auto_compact_names[] = {
@@ -68,12 +66,12 @@ const struct opt run_options[] = {
 	{ .name = "max-txn-ops", .argument = "N",
 	  .help = "maximum operations in a transaction, up to 4096 (default: 128)",
 	  NUMBER(txn_ops_max, LIMIT_KV_TXN_OPS, LIMIT_KV_TXN_OPS_CEILING) },
-	{ .name = "max-request-bytes", .kind = OPT_SIZE, .argument = "SIZE",
+	{ .name = "max-request-bytes", OPT_BIND(OPT_SIZE, struct paxosd_config, request_bytes_max),
+	  .argument = "SIZE",
 	  .help = "maximum size of a request, up to 4M (default: 1536K)",
-	  .min = LIMIT_REQUEST_BYTES, .max = LIMIT_REQUEST_BYTES_CEILING,
-	  .offset = offsetof(struct paxosd_config, request_bytes_max) },
-	TLS_OPTIONS(offsetof(struct paxosd_config, tls)),
-	TLS_CLIENT_AUTH_OPTION(offsetof(struct paxosd_config, tls_client_auth)),
+	  .min = LIMIT_REQUEST_BYTES, .max = LIMIT_REQUEST_BYTES_CEILING },
+	TLS_OPTIONS(struct paxosd_config, tls),
+	TLS_CLIENT_AUTH_OPTION(struct paxosd_config, tls_client_auth),
 	{ .name = "allow-plaintext", .help = "also serve clients without TLS, for a migration",
 	  FLAG(allows_plaintext), RELOADABLE },
 	{ .name = "listen-peer", .argument = "ADDRESS", .validate = settings_check_address,
@@ -120,7 +118,7 @@ const struct opt run_options[] = {
 	{ .name = "dev", .argument = "N", .is_command_line_only = true, .conflicts = "config",
 	  .help = "run a development cluster of N members on this host",
 	  NUMBER(dev_members, 1, 9) },
-	DAEMON_OPTIONS(offsetof(struct paxosd_config, daemon)),
+	DAEMON_OPTIONS(struct paxosd_config, daemon),
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -40,8 +40,8 @@ static const struct opt jobs_options[] = {
 };
 
 static const struct opt attach_options[] = {
-	{ .name = "tail", .kind = OPT_SIZE, .argument = "SIZE", .max = (uint64_t)1 << 60,
-	  .offset = offsetof(struct jobs_config, tail_bytes),
+	{ .name = "tail", OPT_BIND(OPT_SIZE, struct jobs_config, tail_bytes), .argument = "SIZE",
+	  .max = (uint64_t)1 << 60,
 	  .help = "skip all but the last SIZE bytes of the output so far" },
 	TARGET_OPTIONS(struct jobs_config, target),
 	{ .name = NULL },

@@ -27,10 +27,10 @@ struct target_options {
 
 /* clang-format off */
 #define TARGET_OPTIONS(config, field) \
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
-	  .max = (uint64_t)1 << 40, .offset = offsetof(config, field.timeout_ms), \
+	{ .name = "timeout", .letter = 't', OPT_BIND(OPT_SECONDS, config, field.timeout_ms), \
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40, \
 	  .help = "deadline for the whole call, including connecting (default: none)" }, \
-	HOST_CREDENTIAL_OPTIONS(offsetof(config, field.credentials))
+	HOST_CREDENTIAL_OPTIONS(config, field.credentials)
 /* clang-format on */
 
 /* Return the reason why key is not a valid idempotency key (--id), or NULL if it is valid. */

@@ -43,12 +43,11 @@ static struct client_config config = { .timeout_ms = 30000,
 /* clang-format off */
 static const struct opt begin_options[] = {
 	PARAMETERS_OPTIONS(client_config),
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct client_config, timeout_ms),
+	{ .name = "timeout", .letter = 't', OPT_BIND(OPT_SECONDS, struct client_config, timeout_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
 	LOCK_TIMEOUT_OPTION(client_config),
-	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
-	  .offset = offsetof(struct client_config, gid),
+	{ .name = "gid", OPT_BIND(OPT_TEXT, struct client_config, gid), .argument = "GID",
 	  .help = "transaction name; must be unused (default: random)" },
 	JOBS_OPTION(client_config),
 	LOG_OPTION(client_config),
@@ -57,8 +56,8 @@ static const struct opt begin_options[] = {
 
 static const struct opt exec_options[] = {
 	PARAMETERS_OPTIONS(client_config),
-	{ .name = "file", .letter = 'f', .kind = OPT_TEXT, .argument = "FILE",
-	  .hint = OPT_HINT_FILE, .offset = offsetof(struct client_config, file),
+	{ .name = "file", .letter = 'f', OPT_BIND(OPT_TEXT, struct client_config, file),
+	  .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "read the work from this file, byte for byte" },
 	LOG_OPTION(client_config),
 	OPT_JSON(client_config),

@@ -15,11 +15,12 @@ struct parameters_options {
 /* The option table rows. The config struct must have a struct parameters_options `parameters`. */
 /* clang-format off */
 #define PARAMETERS_OPTIONS(config) \
-	{ .name = "variable", .letter = 'v', .kind = OPT_TEXTS, .argument = "NAME=VALUE", \
-	  .max = TXN_PARAMETERS_MAX, .offset = offsetof(struct config, parameters.variables), \
+	{ .name = "variable", .letter = 'v', \
+	  OPT_BIND(OPT_TEXTS, struct config, parameters.variables), .argument = "NAME=VALUE", \
+	  .max = TXN_PARAMETERS_MAX, \
 	  .help = "set the parameter :NAME; NAME=@FILE reads the value from a file" }, \
-	{ .name = "literal", .kind = OPT_TEXTS, .argument = "NAME=VALUE", \
-	  .max = TXN_PARAMETERS_MAX, .offset = offsetof(struct config, parameters.literals), \
+	{ .name = "literal", OPT_BIND(OPT_TEXTS, struct config, parameters.literals), \
+	  .argument = "NAME=VALUE", .max = TXN_PARAMETERS_MAX, \
 	  .help = "like -v, but never read a file; use this for untrusted values" }
 /* clang-format on */
 

@@ -32,19 +32,19 @@ static struct serve_config config = { .timeout_ms = 30000,
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, timeout_ms),
+	{ .name = "timeout", .letter = 't', OPT_BIND(OPT_SECONDS, struct serve_config, timeout_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .is_reloadable = true,
 	  .help = "timeout for each call to a participant during recovery (default: 30s)" },
-	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, every_ms),
+	{ .name = "every", OPT_BIND(OPT_SECONDS, struct serve_config, every_ms), .argument = "TIME",
+	  .min = 1, .max = (uint64_t)1 << 40,
 	  .is_reloadable = true,
 	  .help = "look for reappeared branches at this interval (default: 10s)" },
 	LOG_OPTION(serve_config),
 	STORE_OPTION(serve_config, false),
-	TLS_OPTIONS(offsetof(struct serve_config, tls)),
+	TLS_OPTIONS(struct serve_config, tls),
 	RETAIN_OPTION(serve_config),
-	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
+	DAEMON_OPTIONS(struct serve_config, daemon),
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -14,38 +14,39 @@ enum {
 /* The shared options are macros because static initializers cannot call functions. */
 /* clang-format off */
 #define LOG_OPTION(config) \
-	{ .name = "log", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR, \
-	  .offset = offsetof(struct config, log), .help = "directory of the decision logs" }
+	{ .name = "log", OPT_BIND(OPT_TEXT, struct config, log), .argument = "DIR", \
+	  .hint = OPT_HINT_DIR, \
+	  .help = "directory of the decision logs" }
 
 /*
  * A store adds latency, so it must be requested explicitly. HOLDFAST_STORE and the configuration
  * file do not enable it.
  */
 #define STORE_OPTION(config, reloadable) \
-	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
+	{ .name = "store", .letter = 's', OPT_BIND(OPT_TEXT, struct config, store), \
+	  .argument = "URL", .validate = decision_store_url_validate, \
 	  .is_reloadable = (reloadable), \
 	  .help = "keep decisions in postgres://..., redis://... or a cluster" }
 
 /* For the verbs that work on either the logs or a store; see store_query_check_source. */
 #define STORE_SOURCE_OPTION(config) \
-	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
+	{ .name = "store", .letter = 's', OPT_BIND(OPT_TEXT, struct config, store), \
+	  .argument = "URL", .validate = decision_store_url_validate, \
 	  .help = "use the transactions of all hosts in this store instead of the logs" }
 
 #define LOCK_TIMEOUT_OPTION(config) \
-	{ .name = "lock-timeout", .kind = OPT_SECONDS, .argument = "TIME", .max = INT32_MAX, \
-	  .offset = offsetof(struct config, lock_timeout_ms), \
+	{ .name = "lock-timeout", OPT_BIND(OPT_SECONDS, struct config, lock_timeout_ms), \
+	  .argument = "TIME", .max = INT32_MAX, \
 	  .help = "abort after waiting this long for a database lock; 0: no limit (default: 5s)" }
 
 #define JOBS_OPTION(config) \
-	{ .name = "jobs", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = TXN_BRANCHES_MAX, \
-	  .offset = offsetof(struct config, jobs), \
+	{ .name = "jobs", OPT_BIND(OPT_NUMBER, struct config, jobs), .argument = "N", .min = 1, \
+	  .max = TXN_BRANCHES_MAX, \
 	  .help = "how many members of a list work at a time (default: 64)" }
 
 #define RETAIN_OPTION(config) \
-	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \
-	  .max = TXN_RETAIN_MS_MAX, .offset = offsetof(struct config, retain_ms), \
+	{ .name = "retain", OPT_BIND(OPT_DURATION, struct config, retain_ms), .argument = "TIME", \
+	  .min = 1000, .max = TXN_RETAIN_MS_MAX, \
 	  .is_reloadable = true, \
 	  .help = "keep names and commit decisions for this long (default: 30d)" }
 /* clang-format on */

@@ -5,8 +5,8 @@
  *
  *	static struct map_config map = { .separator = '\t' };
  *	static const struct opt map_options[] = {
- *		{ .name = "field", .letter = 'k', .kind = OPT_NUMBER, .argument = "FIELD",
- *		  .min = 1, .max = 65535, .offset = offsetof(struct map_config, field),
+ *		{ .name = "field", .letter = 'k', OPT_BIND(OPT_NUMBER, struct map_config, field),
+ *		  .argument = "FIELD", .min = 1, .max = 65535,
  *		  .help = "hash this field of the line" },
  *		{ .name = NULL },
  *	};
@@ -95,7 +95,7 @@ typedef enum exit_code opt_run(const void *config, struct opt_operands operands,
 struct opt {
 	const char *name; /* long name without dashes; NULL ends a table */
 	char letter; /* 0: none */
-	enum opt_kind kind;
+	enum opt_kind kind; /* set by OPT_BIND, together with offset */
 	/* The argument's name in help, such as FILE. If it is PERCENT, a number may end in %. */
 	const char *argument;
 	const char *help; /* one phrase, in lower case, without a period */
@@ -124,11 +124,32 @@ struct opt {
 	opt_run *answer;
 };
 
-/* The option table row for --json. The config struct must have an int member is_json. */
+/*
+ * Set .kind and .offset of a row whose value is stored in `member` of the struct `type`. The row
+ * does not compile unless the member has the type that the kind stores; see enum opt_kind.
+ */
 /* clang-format off */
+#define OPT_BIND(opt_kind, type, member) \
+	.kind = (opt_kind), \
+	.offset = _Generic(&((type *)0)->member, opt_kind##_TARGET(offsetof(type, member)))
+
+/* The _Generic associations of each kind, for OPT_BIND. */
+#define OPT_FLAG_TARGET(at) int *: (at)
+#define OPT_TEXT_TARGET(at) const char **: (at)
+#define OPT_CHAR_TARGET(at) char *: (at)
+#define OPT_NUMBER_TARGET(at) uint64_t *: (at)
+#define OPT_DECIMAL_TARGET(at) uint64_t *: (at)
+#define OPT_SIZE_TARGET(at) uint64_t *: (at)
+#define OPT_DURATION_TARGET(at) uint64_t *: (at)
+#define OPT_SECONDS_TARGET(at) uint64_t *: (at)
+#define OPT_CHOICE_TARGET(at) int *: (at)
+#define OPT_TEXTS_TARGET(at) struct opt_texts *: (at), struct opt_few_texts *: (at)
+#define OPT_FD_TARGET(at) int *: (at)
+
+/* The option table row for --json. The config struct must have an int member is_json. */
 #define OPT_JSON(config) \
-	{ .name = "json", .letter = 'j', .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, is_json), .help = "print one JSON object per line" }
+	{ .name = "json", .letter = 'j', OPT_BIND(OPT_FLAG, struct config, is_json), .value = 1, \
+	  .help = "print one JSON object per line" }
 /* clang-format on */
 
 /* A heading in a list of verbs or options in --help. Groups are in the order of that list. */

@@ -3,7 +3,7 @@
  *
  *	struct serve_config { struct daemon_options daemon; ... };
  *	static const struct opt options[] = {
- *		DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
+ *		DAEMON_OPTIONS(struct serve_config, daemon),
  *		...
  *	};
  */
@@ -25,24 +25,21 @@ struct daemon_options {
 /* The arguments of --log-format, in the order of enum daemon_log_format. */
 extern const char *const daemon_options_log_formats[];
 
-/* Option table rows for the struct daemon_options at offset `at` of the verb's config. */
+/* Option table rows for `field`, a struct daemon_options in `type`. */
 /* clang-format off */
-#define DAEMON_OPTIONS(at) \
-	{ .name = "config", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = (at) + offsetof(struct daemon_options, config), .is_command_line_only = true, \
+#define DAEMON_OPTIONS(type, field) \
+	{ .name = "config", OPT_BIND(OPT_TEXT, type, field.config), .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, .is_command_line_only = true, \
 	  .help = "read settings from FILE instead of the file in /etc/holdfast" }, \
-	{ .name = "check-config", .kind = OPT_FLAG, .value = 1, .is_command_line_only = true, \
-	  .offset = (at) + offsetof(struct daemon_options, is_check), \
+	{ .name = "check-config", OPT_BIND(OPT_FLAG, type, field.is_check), .value = 1, \
+	  .is_command_line_only = true, \
 	  .help = "validate the configuration and exit" }, \
-	{ .name = "log-format", .kind = OPT_CHOICE, .argument = "FORMAT", \
-	  .choices = daemon_options_log_formats, .is_reloadable = true, \
-	  .offset = (at) + offsetof(struct daemon_options, log_format), \
+	{ .name = "log-format", OPT_BIND(OPT_CHOICE, type, field.log_format), \
+	  .argument = "FORMAT", .choices = daemon_options_log_formats, .is_reloadable = true, \
 	  .help = "log format: text (default) or json" }, \
-	{ .name = "metrics", .kind = OPT_TEXT, .argument = "ADDRESS", \
-	  .offset = (at) + offsetof(struct daemon_options, metrics), \
+	{ .name = "metrics", OPT_BIND(OPT_TEXT, type, field.metrics), .argument = "ADDRESS", \
 	  .help = "serve /metrics, /livez and /readyz at this address, without a key" }, \
-	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD", \
-	  .offset = (at) + offsetof(struct daemon_options, ready_fd), \
+	{ .name = "ready-fd", OPT_BIND(OPT_FD, type, field.ready_fd), .argument = "FD", \
 	  .help = "write a newline to FD and close it when the daemon is ready" }
 /* clang-format on */
 

@@ -15,7 +15,7 @@
 struct demo_config {
 	const char *name, *hook, *key_file;
 	struct opt_texts listen, methods;
-	uint64_t slots;
+	uint64_t slots, every_ms;
 	int is_insecure;
 	struct daemon_options daemon;
 };
@@ -38,44 +38,44 @@ struct demo_task {
 static const struct demo_task demo_task_defaults = { .slots = 8, .is_loud = 1 };
 
 /* clang-format off */
-#define DEMO_AT(member) .offset = offsetof(struct demo_config, member)
+#define DEMO_BIND(kind, member) OPT_BIND(kind, struct demo_config, member)
 
 static const struct opt demo_serve_options[] = {
-	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", DEMO_AT(name) },
-	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND", DEMO_AT(hook),
+	{ .name = "name", DEMO_BIND(OPT_TEXT, name), .argument = "NAME" },
+	{ .name = "hook", DEMO_BIND(OPT_TEXT, hook), .argument = "COMMAND",
 	  .is_reloadable = true },
-	{ .name = "key-file", .kind = OPT_TEXT, .argument = "FILE", DEMO_AT(key_file),
+	{ .name = "key-file", DEMO_BIND(OPT_TEXT, key_file), .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .is_reloadable = true },
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
-	  DEMO_AT(is_insecure) },
-	{ .name = "listen", .kind = OPT_TEXTS, .argument = "ADDRESS", DEMO_AT(listen) },
-	{ .name = "method", .kind = OPT_TEXTS, .argument = "NAME=COMMAND", DEMO_AT(methods),
+	{ .name = "insecure", DEMO_BIND(OPT_FLAG, is_insecure), .value = 1,
+	  .conflicts = "key-file" },
+	{ .name = "listen", DEMO_BIND(OPT_TEXTS, listen), .argument = "ADDRESS" },
+	{ .name = "method", DEMO_BIND(OPT_TEXTS, methods), .argument = "NAME=COMMAND",
 	  .max = OPT_TEXTS_CAPACITY, .validate = demo_validate_method, .is_reloadable = true },
-	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100,
-	  DEMO_AT(slots), .is_reloadable = true },
-	DAEMON_OPTIONS(offsetof(struct demo_config, daemon)),
+	{ .name = "slots", DEMO_BIND(OPT_NUMBER, slots), .argument = "N", .min = 1, .max = 100,
+	  .is_reloadable = true },
+	DAEMON_OPTIONS(struct demo_config, daemon),
 	{ .name = NULL },
 };
 
 static const struct opt demo_recover_options[] = {
-	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100 },
-	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .max = 1000 },
+	{ .name = "slots", DEMO_BIND(OPT_NUMBER, slots), .argument = "N", .min = 1, .max = 100 },
+	{ .name = "every", DEMO_BIND(OPT_DURATION, every_ms), .argument = "TIME", .max = 1000 },
 	{ .name = NULL },
 };
 
-#define DEMO_TASK_AT(member) .offset = offsetof(struct demo_task, member)
+#define DEMO_TASK_BIND(kind, member) OPT_BIND(kind, struct demo_task, member)
 
 static const struct opt demo_task_options[] = {
-	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND", DEMO_TASK_AT(hook) },
-	{ .name = "token", .kind = OPT_TEXT, .argument = "NAME=SECRET", DEMO_TASK_AT(token),
+	{ .name = "hook", DEMO_TASK_BIND(OPT_TEXT, hook), .argument = "COMMAND" },
+	{ .name = "token", DEMO_TASK_BIND(OPT_TEXT, token), .argument = "NAME=SECRET",
 	  .validate = demo_validate_method },
-	{ .name = "method", .kind = OPT_TEXTS, .argument = "NAME=COMMAND", DEMO_TASK_AT(methods),
+	{ .name = "method", DEMO_TASK_BIND(OPT_TEXTS, methods), .argument = "NAME=COMMAND",
 	  .max = 2, .validate = demo_validate_method },
-	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100,
-	  DEMO_TASK_AT(slots) },
-	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = 1000,
-	  .conflicts = "hook", DEMO_TASK_AT(every_ms) },
-	{ .name = "loud", .kind = OPT_FLAG, .value = 1, DEMO_TASK_AT(is_loud) },
+	{ .name = "slots", DEMO_TASK_BIND(OPT_NUMBER, slots), .argument = "N", .min = 1,
+	  .max = 100 },
+	{ .name = "every", DEMO_TASK_BIND(OPT_DURATION, every_ms), .argument = "TIME", .min = 1,
+	  .max = 1000, .conflicts = "hook" },
+	{ .name = "loud", DEMO_TASK_BIND(OPT_FLAG, is_loud), .value = 1 },
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -63,14 +63,14 @@ static struct export_config config = { .name = "cache", .layout = -1 };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
-	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
+	{ .name = "layout", .letter = 'l', OPT_BIND(OPT_CHOICE, struct export_config, layout),
+	  .argument = "LAYOUT", .choices = ring_layout_names,
 	  .help = "layout for a server list (default: ring)" },
-	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME", .validate = name_validate,
-	  .offset = offsetof(struct export_config, name),
+	{ .name = "section", OPT_BIND(OPT_TEXT, struct export_config, name), .argument = "NAME",
+	  .validate = name_validate,
 	  .help = "name of the upstream, backend, pool or datacenter (default: cache)" },
-	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .validate = key_validate,
-	  .offset = offsetof(struct export_config, key),
+	{ .name = "hash-key", OPT_BIND(OPT_TEXT, struct export_config, key),
+	  .argument = "EXPRESSION", .validate = key_validate,
 	  .help = "nginx hash key (default: $request_uri) or haproxy balance method (uri)" },
 	{ .name = NULL },
 };

@@ -63,11 +63,10 @@ static struct import_config import_config = { .format = -1, .section = "" };
 
 /* clang-format off */
 static const struct opt import_options[] = {
-	{ .name = "from", .kind = OPT_CHOICE, .argument = "FORMAT", .choices = ring_import_names,
-	  .offset = offsetof(struct import_config, format),
+	{ .name = "from", OPT_BIND(OPT_CHOICE, struct import_config, format), .argument = "FORMAT",
+	  .choices = ring_import_names,
 	  .help = "input format: nginx, haproxy, twemproxy, redis, cassandra or ketama" },
-	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME",
-	  .offset = offsetof(struct import_config, section),
+	{ .name = "section", OPT_BIND(OPT_TEXT, struct import_config, section), .argument = "NAME",
 	  .help = "upstream, backend, pool or datacenter to import, if there are several" },
 	{ .name = NULL },
 };

@@ -95,8 +95,8 @@ static struct grep_config grep_config = { .ring = { .layout = -1 },
 /* clang-format off */
 static const struct opt grep_options[] = {
 	RING_OPTIONS(grep_config),
-	{ .name = "invert-match", .letter = 'v', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct grep_config, is_inverted),
+	{ .name = "invert-match", .letter = 'v',
+	  OPT_BIND(OPT_FLAG, struct grep_config, is_inverted), .value = 1,
 	  .help = "print the records that do not belong to NODE" },
 	KEY_OPTIONS(grep_config),
 	REPLICA_OPTIONS(grep_config),

@@ -170,9 +170,8 @@ static struct split_config split_config = { .ring = { .layout = -1 },
 /* clang-format off */
 static const struct opt split_options[] = {
 	RING_OPTIONS(split_config),
-	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
-	  .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
-	  .offset = offsetof(struct split_config, output),
+	{ .name = "output", .letter = 'o', OPT_BIND(OPT_TEXT, struct split_config, output),
+	  .argument = "PATTERN", .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
 	  .help = "output file names; %n is replaced by the node" },
 	KEY_OPTIONS(split_config),
 	REPLICA_OPTIONS(split_config),

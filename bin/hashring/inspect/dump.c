@@ -61,8 +61,8 @@ static struct dump_config dump_config = { .ring = { .layout = -1 } };
 /* clang-format off */
 static const struct opt dump_options[] = {
 	RING_OPTIONS(dump_config),
-	{ .name = "json", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct dump_config, is_json), .help = "print JSON objects" },
+	{ .name = "json", OPT_BIND(OPT_FLAG, struct dump_config, is_json), .value = 1,
+	  .help = "print JSON objects" },
 	{ .name = NULL },
 };
 /* clang-format on */

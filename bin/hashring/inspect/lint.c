@@ -532,8 +532,8 @@ static struct lint_config lint_config = { .ring = { .layout = -1 }, .replicas = 
 static const struct opt lint_options[] = {
 	RING_OPTIONS(lint_config),
 	REPLICA_OPTIONS(lint_config),
-	{ .name = "json", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct lint_config, is_json), .help = "print JSON objects" },
+	{ .name = "json", OPT_BIND(OPT_FLAG, struct lint_config, is_json), .value = 1,
+	  .help = "print JSON objects" },
 	{ .name = NULL },
 };
 /* clang-format on */

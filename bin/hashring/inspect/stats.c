@@ -318,9 +318,8 @@ static struct stats_config stats_config = { .ring = { .layout = -1 },
 
 #define FLAG(long_name, member, text) \
 	{ .name = (long_name), \
-	  .kind = OPT_FLAG, \
+	  OPT_BIND(OPT_FLAG, struct stats_config, member), \
 	  .value = 1, \
-	  .offset = offsetof(struct stats_config, member), \
 	  .help = (text) }
 
 /* clang-format off */

@@ -137,11 +137,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 /* clang-format off */
 static const struct opt options[] = {
 	RING_OPTIONS(tune_config),
-	{ .name = "above", .kind = OPT_NUMBER, .argument = "PERCENT", .min = 1, .max = 1000,
-	  .offset = offsetof(struct tune_config, percent),
+	{ .name = "above", OPT_BIND(OPT_NUMBER, struct tune_config, percent), .argument = "PERCENT",
+	  .min = 1, .max = 1000,
 	  .help = "how far a node may exceed its fair share (default: 10)" },
-	{ .name = "json", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct tune_config, is_json), .help = "print JSON objects" },
+	{ .name = "json", OPT_BIND(OPT_FLAG, struct tune_config, is_json), .value = 1,
+	  .help = "print JSON objects" },
 	{ .name = NULL },
 };
 /* clang-format on */

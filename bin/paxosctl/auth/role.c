@@ -22,9 +22,8 @@ static struct role_config config = { .common = COMMON_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "prefix",
 	  .letter = 'p',
-	  .kind = OPT_FLAG,
+	  OPT_BIND(OPT_FLAG, struct role_config, has_prefix),
 	  .value = 1,
-	  .offset = offsetof(struct role_config, has_prefix),
 	  .help = "select all keys that start with KEY; '' selects every key" },
 	COMMON_OPTIONS,
 	{ .name = NULL },

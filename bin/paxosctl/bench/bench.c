@@ -41,47 +41,44 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 
 #define BENCH_NUMBER(field, long_name, low, high, text) \
 	{ .name = long_name, \
-	  .kind = OPT_NUMBER, \
+	  OPT_BIND(OPT_NUMBER, struct bench_config, field), \
 	  .argument = "N", \
 	  .min = low, \
 	  .max = high, \
-	  .offset = offsetof(struct bench_config, field), \
 	  .help = text }
 #define BENCH_FLAG(field, long_name, short_name, number, text) \
 	{ .name = long_name, \
 	  .letter = short_name, \
-	  .kind = OPT_FLAG, \
+	  OPT_BIND(OPT_FLAG, struct bench_config, field), \
 	  .value = number, \
-	  .offset = offsetof(struct bench_config, field), \
 	  .help = text }
 
 /* clang-format off */
 static const struct opt options[] = {
 	BENCH_NUMBER(clients, "clients", 1, LIMIT_BENCH_CLIENTS,
 		"number of concurrent clients (default: 64)"),
-	{ .name = "duration", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
-	  .max = 86400000, .offset = offsetof(struct bench_config, time_ms),
+	{ .name = "duration", OPT_BIND(OPT_DURATION, struct bench_config, time_ms),
+	  .argument = "TIME", .min = 1, .max = 86400000,
 	  .help = "run for this time (default: 10s, or until --count)" },
 	BENCH_NUMBER(count, "count", 1, INT64_MAX, "stop after N requests"),
 	BENCH_NUMBER(keys, "key-count", 1, LIMIT_BENCH_KEYS,
 		"use N keys (default: 1000, or 5 for mix)"),
-	{ .name = "value-size", .kind = OPT_SIZE, .argument = "SIZE",
-	  .max = LIMIT_REQUEST_BYTES, .offset = offsetof(struct bench_config, value_bytes),
+	{ .name = "value-size", OPT_BIND(OPT_SIZE, struct bench_config, value_bytes),
+	  .argument = "SIZE", .max = LIMIT_REQUEST_BYTES,
 	  .help = "size of each value (default: 256)" },
 	BENCH_NUMBER(rate, "rate", 1, 10000000,
 		"start N requests per second, regardless of responses"),
 	BENCH_FLAG(finds_capacity, "find-capacity", 'F', 1,
 		"find the highest rate that meets the --p99 target"),
-	{ .name = "p99", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = 3600000,
-	  .offset = offsetof(struct bench_config, p99_ms),
+	{ .name = "p99", OPT_BIND(OPT_DURATION, struct bench_config, p99_ms), .argument = "TIME",
+	  .min = 1, .max = 3600000,
 	  .help = "99th percentile latency target for --find-capacity (default: 20ms)" },
 	BENCH_FLAG(has_histogram, "histogram", 'H', 1, "also print a latency histogram"),
 	BENCH_FLAG(is_stale, "stale", 0, 1, "allow stale reads from each server's local state"),
-	{ .name = "history", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct bench_config, history),
+	{ .name = "history", OPT_BIND(OPT_TEXT, struct bench_config, history), .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
 	  .help = "record the history of mix in FILE, for check-history and lincheck" },
-	{ .name = "key-prefix", .kind = OPT_TEXT, .argument = "TEXT",
-	  .offset = offsetof(struct bench_config, prefix),
+	{ .name = "key-prefix", OPT_BIND(OPT_TEXT, struct bench_config, prefix), .argument = "TEXT",
 	  .help = "key prefix, deleted before and after the run (default: a unique one)" },
 	BENCH_FLAG(progress, "progress", 0, PROGRESS_ON, "show progress on standard error"),
 	BENCH_FLAG(progress, "no-progress", 0, PROGRESS_OFF, "do not show progress"),

@@ -26,8 +26,8 @@ static struct health_config health_config = { .common = COMMON_DEFAULTS };
 
 /* clang-format off */
 static const struct opt health_options[] = {
-	{ .name = "without", .kind = OPT_TEXTS, .argument = "MEMBER", .max = 1,
-	  .offset = offsetof(struct health_config, without),
+	{ .name = "without", OPT_BIND(OPT_TEXTS, struct health_config, without),
+	  .argument = "MEMBER", .max = 1,
 	  .help = "succeed only if this member can be stopped now" },
 	COMMON_OPTIONS,
 	{ .name = NULL },

@@ -23,17 +23,15 @@ static struct decide_config config = { .common = COMMON_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct decide_config, wait_ms),
+	{ .name = "wait", .letter = 'w', OPT_BIND(OPT_SECONDS, struct decide_config, wait_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .help = "without a value, wait up to this time for a decision" },
-	{ .name = "input", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct decide_config, is_input),
+	{ .name = "input", OPT_BIND(OPT_FLAG, struct decide_config, is_input), .value = 1,
 	  .help = "propose standard input, without its trailing newline" },
-	{ .name = "exit-code", .letter = 'e', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct decide_config, has_status),
+	{ .name = "exit-code", .letter = 'e', OPT_BIND(OPT_FLAG, struct decide_config, has_status),
+	  .value = 1,
 	  .help = "exit with status 1 if a different value was decided" },
-	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct decide_config, is_raw),
+	{ .name = "raw", OPT_BIND(OPT_FLAG, struct decide_config, is_raw), .value = 1,
 	  .help = "print the value unchanged, without adding a newline" },
 	COMMON_OPTIONS,
 	{ .name = NULL },

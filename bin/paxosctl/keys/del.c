@@ -21,15 +21,15 @@ static struct del_config config = { .common = COMMON_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
-	  .conflicts = "if-rev if-value",
-	  .offset = offsetof(struct del_config, has_prefix),
+	{ .name = "prefix", .letter = 'p', OPT_BIND(OPT_FLAG, struct del_config, has_prefix),
+	  .value = 1, .conflicts = "if-rev if-value",
 	  .help = "delete all keys that start with KEY; '' selects every key" },
-	{ .name = "if-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
-	  .max = INT64_MAX, .offset = offsetof(struct del_config, revision),
+	{ .name = "if-rev", OPT_BIND(OPT_NUMBER, struct del_config, revision), .argument = "REV",
+	  .min = 1, .max = INT64_MAX,
 	  .help = "only if the key was last changed at this revision" },
-	{ .name = "if-value", .letter = 'v', .kind = OPT_TEXT, .argument = "VALUE",
-	  .offset = offsetof(struct del_config, value), .help = "only if the key has this value" },
+	{ .name = "if-value", .letter = 'v', OPT_BIND(OPT_TEXT, struct del_config, value),
+	  .argument = "VALUE",
+	  .help = "only if the key has this value" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };

@@ -30,18 +30,17 @@ static struct elect_config config = {
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct elect_config, wait_ms),
+	{ .name = "wait", .letter = 'w', OPT_BIND(OPT_SECONDS, struct elect_config, wait_ms),
+	  .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .help = "give up with status 75 after this time (default: never)" },
-	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1000,
-	  .max = 86400000, .offset = offsetof(struct elect_config, ttl_ms),
+	{ .name = "ttl", .letter = 'T', OPT_BIND(OPT_SECONDS, struct elect_config, ttl_ms),
+	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .help = "lease time, after which a failed leader is replaced (default: 15s)" },
-	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
-	  .offset = offsetof(struct elect_config, grace_ms),
+	{ .name = "grace", OPT_BIND(OPT_DURATION, struct elect_config, grace_ms),
+	  .argument = "TIME", .max = 86400000,
 	  .help = "time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
-	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT",
-	  .choices = locked_run_leftovers,
-	  .offset = offsetof(struct elect_config, leftovers),
+	{ .name = "leftovers", OPT_BIND(OPT_CHOICE, struct elect_config, leftovers),
+	  .argument = "WHAT", .choices = locked_run_leftovers,
 	  .help = "for processes that outlive the command: wait, leave them, or kill them "
 		  "(default: leave daemons, wait for others)" },
 	STORE_PASS_CREDENTIALS_OPTION,

@@ -32,36 +32,34 @@ static struct copy_config config = { .timeout_ms = 30000 };
 
 /* clang-format off */
 #define SIDE_OPTIONS(side, text) \
-	{ .name = #side "-credentials", .kind = OPT_TEXT, .argument = "FILE", \
-	  .hint = OPT_HINT_FILE, .offset = offsetof(struct copy_config, side.credentials), \
+	{ .name = #side "-credentials", OPT_BIND(OPT_TEXT, struct copy_config, side.credentials), \
+	  .argument = "FILE", .hint = OPT_HINT_FILE, \
 	  .help = "read NAME:PASSWORD for " text " from FILE" }, \
-	TLS_FILE_OPTION(#side "-tls-ca", offsetof(struct copy_config, side.tls), ca, \
+	TLS_FILE_OPTION(#side "-tls-ca", struct copy_config, side.tls, ca, \
 			"CA certificates for verifying " text), \
-	TLS_FILE_OPTION(#side "-tls-cert", offsetof(struct copy_config, side.tls), cert, \
+	TLS_FILE_OPTION(#side "-tls-cert", struct copy_config, side.tls, cert, \
 			"certificate to present to " text), \
-	TLS_FILE_OPTION(#side "-tls-key", offsetof(struct copy_config, side.tls), key, \
+	TLS_FILE_OPTION(#side "-tls-key", struct copy_config, side.tls, key, \
 			"private key for --" #side "-tls-cert"), \
-	TLS_FILE_OPTION(#side "-tls-crl", offsetof(struct copy_config, side.tls), crl, \
+	TLS_FILE_OPTION(#side "-tls-crl", struct copy_config, side.tls, crl, \
 			"certificate revocation lists for " text)
 
 static const struct opt options[] = {
-	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct copy_config, is_dry_run),
+	{ .name = "dry-run", OPT_BIND(OPT_FLAG, struct copy_config, is_dry_run), .value = 1,
 	  .help = "compare the stores, and change nothing" },
-	{ .name = "overwrite", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct copy_config, may_overwrite),
+	{ .name = "overwrite", OPT_BIND(OPT_FLAG, struct copy_config, may_overwrite), .value = 1,
 	  .help = "replace keys that differ, but never undo a sequence or result" },
-	{ .name = "allow-lower-tokens", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct copy_config, allows_lower_tokens),
+	{ .name = "allow-lower-tokens", OPT_BIND(OPT_FLAG, struct copy_config, allows_lower_tokens),
+	  .value = 1,
 	  .help = "copy even if fencing tokens go backwards, as on etcd" },
 	SIDE_OPTIONS(from, "the source"),
 	SIDE_OPTIONS(to, "the destination"),
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = 86400000, .offset = offsetof(struct copy_config, timeout_ms),
+	{ .name = "timeout", .letter = 't', OPT_BIND(OPT_SECONDS, struct copy_config, timeout_ms),
+	  .argument = "TIME", .min = 1, .max = 86400000,
 	  .help = "timeout for each store request (default: 30s)" },
 	OPT_JSON(copy_config),
-	{ .name = "hex", .letter = 'x', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct copy_config, is_hex), .help = "print keys in hexadecimal" },
+	{ .name = "hex", .letter = 'x', OPT_BIND(OPT_FLAG, struct copy_config, is_hex), .value = 1,
+	  .help = "print keys in hexadecimal" },
 	{ .name = NULL },
 };
 /* clang-format on */

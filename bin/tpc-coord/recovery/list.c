@@ -26,15 +26,14 @@ static struct list_config config = { .timeout_ms = 2000 };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "all", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct list_config, has_all),
+	{ .name = "all", OPT_BIND(OPT_FLAG, struct list_config, has_all), .value = 1,
 	  .help = "also list finished transactions whose names are retained" },
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME",
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct list_config, timeout_ms),
+	{ .name = "timeout", .letter = 't', OPT_BIND(OPT_SECONDS, struct list_config, timeout_ms),
+	  .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .help = "timeout for each participant; 0 queries none (default: 2s)" },
 	LOG_OPTION(list_config),
 	STORE_SOURCE_OPTION(list_config),
-	TLS_OPTIONS(offsetof(struct list_config, tls)),
+	TLS_OPTIONS(struct list_config, tls),
 	OPT_JSON(list_config),
 	{ .name = NULL },
 };

@@ -33,18 +33,18 @@ static struct orphans_config config = { .timeout_ms = 5000, .older_ms = 300000 }
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
-	  .offset = offsetof(struct orphans_config, older_ms),
+	{ .name = "older", OPT_BIND(OPT_DURATION, struct orphans_config, older_ms),
+	  .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .help = "report transactions and branches older than this (default: 5m)" },
-	{ .name = "list", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct orphans_config, is_plain),
+	{ .name = "list", OPT_BIND(OPT_FLAG, struct orphans_config, is_plain), .value = 1,
 	  .help = "print each orphaned branch and its participant instead of a summary" },
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct orphans_config, timeout_ms),
+	{ .name = "timeout", .letter = 't',
+	  OPT_BIND(OPT_SECONDS, struct orphans_config, timeout_ms), .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40,
 	  .help = "timeout for each participant (default: 5s)" },
 	LOG_OPTION(orphans_config),
 	STORE_SOURCE_OPTION(orphans_config),
-	TLS_OPTIONS(offsetof(struct orphans_config, tls)),
+	TLS_OPTIONS(struct orphans_config, tls),
 	{ .name = NULL },
 };
 /* clang-format on */

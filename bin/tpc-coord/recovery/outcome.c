@@ -23,7 +23,7 @@ static struct outcome_config config;
 static const struct opt options[] = {
 	LOG_OPTION(outcome_config),
 	STORE_SOURCE_OPTION(outcome_config),
-	TLS_OPTIONS(offsetof(struct outcome_config, tls)),
+	TLS_OPTIONS(struct outcome_config, tls),
 	OPT_JSON(outcome_config),
 	{ .name = NULL },
 };

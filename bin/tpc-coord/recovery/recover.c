@@ -22,19 +22,19 @@ static struct recover_config config = { .timeout_ms = 30000 };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, every_ms),
+	{ .name = "every", OPT_BIND(OPT_SECONDS, struct recover_config, every_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .is_reloadable = true,
 	  .help = "keep running, and wait this long between recovery passes" },
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, timeout_ms),
-	  .is_reloadable = true,
+	{ .name = "timeout", .letter = 't',
+	  OPT_BIND(OPT_SECONDS, struct recover_config, timeout_ms), .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40, .is_reloadable = true,
 	  .help = "timeout for each call to a participant (default: 30s)" },
 	LOG_OPTION(recover_config),
 	STORE_OPTION(recover_config, true),
-	TLS_OPTIONS(offsetof(struct recover_config, tls)),
+	TLS_OPTIONS(struct recover_config, tls),
 	OPT_JSON(recover_config),
-	DAEMON_OPTIONS(offsetof(struct recover_config, daemon)),
+	DAEMON_OPTIONS(struct recover_config, daemon),
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -44,19 +44,18 @@ static struct resolve_config config = { .timeout_ms = 30000 };
 
 /* clang-format off */
 #define COMMON \
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct resolve_config, timeout_ms), \
+	{ .name = "timeout", .letter = 't', \
+	  OPT_BIND(OPT_SECONDS, struct resolve_config, timeout_ms), .argument = "TIME", .min = 1, \
+	  .max = (uint64_t)1 << 40, \
 	  .help = "timeout for locking the log and for each participant (default: 30s)" }, \
 	LOG_OPTION(resolve_config), \
 	STORE_SOURCE_OPTION(resolve_config), \
-	TLS_OPTIONS(offsetof(struct resolve_config, tls))
+	TLS_OPTIONS(struct resolve_config, tls)
 
 static const struct opt resolve_options[] = {
-	{ .name = "reason", .kind = OPT_TEXT, .argument = "TEXT",
-	  .offset = offsetof(struct resolve_config, reason),
+	{ .name = "reason", OPT_BIND(OPT_TEXT, struct resolve_config, reason), .argument = "TEXT",
 	  .help = "justification to record (required)" },
-	{ .name = "at", .kind = OPT_TEXT, .argument = "ADDRESS",
-	  .offset = offsetof(struct resolve_config, address),
+	{ .name = "at", OPT_BIND(OPT_TEXT, struct resolve_config, address), .argument = "ADDRESS",
 	  .help = "treat GID as an orphaned branch at this participant" },
 	COMMON,
 	OPT_JSON(resolve_config),
@@ -64,11 +63,11 @@ static const struct opt resolve_options[] = {
 };
 
 static const struct opt forget_options[] = {
-	{ .name = "unfinished", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct resolve_config, has_unfinished),
+	{ .name = "unfinished", OPT_BIND(OPT_FLAG, struct resolve_config, has_unfinished),
+	  .value = 1,
 	  .help = "also discard a transaction that has pending participants" },
-	{ .name = "participant", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct resolve_config, is_participant),
+	{ .name = "participant", OPT_BIND(OPT_FLAG, struct resolve_config, is_participant),
+	  .value = 1,
 	  .help = "treat GID as the address of a participant to retire" },
 	COMMON,
 	{ .name = NULL },

@@ -35,29 +35,28 @@ struct store_options {
 /* Option table rows for the members of struct store_options. */
 /* clang-format off */
 #define STORE_OPTIONS \
-	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .validate = store_url_validate, .offset = offsetof(struct store_options, url), \
+	{ .name = "store", .letter = 's', OPT_BIND(OPT_TEXT, struct store_options, url), \
+	  .argument = "URL", .validate = store_url_validate, \
 	  .topic = OPT_TOPIC_STORE, \
 	  .help = "postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH " \
 		  "(default: HOLDFAST_STORE, or this host)" }, \
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
-	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \
-	  .topic = OPT_TOPIC_STORE, \
+	{ .name = "timeout", .letter = 't', \
+	  OPT_BIND(OPT_SECONDS, struct store_options, timeout_ms), .argument = "TIME", .min = 1, \
+	  .max = 86400000, .topic = OPT_TOPIC_STORE, \
 	  .help = "timeout for each store request (default: 5s)" }, \
-	{ .name = "new-store", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct store_options, is_new), \
+	{ .name = "new-store", OPT_BIND(OPT_FLAG, struct store_options, is_new), .value = 1, \
 	  .topic = OPT_TOPIC_STORE, \
 	  .help = "continue if the file of local:PATH is missing or corrupt" }, \
-	{ .name = "show-store", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct store_options, is_shown), .answer = store_options_show, \
+	{ .name = "show-store", OPT_BIND(OPT_FLAG, struct store_options, is_shown), .value = 1, \
+	  .answer = store_options_show, \
 	  .topic = OPT_TOPIC_STORE, \
 	  .help = "print the selected store and its source, then exit" }, \
-	TLS_OPTIONS(offsetof(struct store_options, tls))
+	TLS_OPTIONS(struct store_options, tls)
 
 /* For verbs that run a command; see store_options_hide_credentials. */
 #define STORE_PASS_CREDENTIALS_OPTION \
-	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct store_options, passes_credentials), \
+	{ .name = "pass-credentials", \
+	  OPT_BIND(OPT_FLAG, struct store_options, passes_credentials), .value = 1, \
 	  .help = "let the command inherit the store password in HOLDFAST_USER or --store" }
 /* clang-format on */
 

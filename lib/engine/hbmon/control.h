@@ -21,10 +21,9 @@ bool control_port(struct span address, uint16_t *out);
 
 #define CONTROL_PATH_OPTION(config, member) \
 	{ .name = "control", \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, config, member), \
 	  .argument = "PATH", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, member), \
 	  .help = "the monitor's control socket (default: named after the port)" }
 
 /*
@@ -63,8 +62,8 @@ const char *control_validate_address(const char *address);
 
 /* clang-format off */
 #define CONTROL_OPTIONS(config) \
-	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS", \
-	  .offset = offsetof(config, monitor.address), .validate = control_validate_address, \
+	{ .name = "listen", .letter = 'l', OPT_BIND(OPT_TEXT, config, monitor.address), \
+	  .argument = "ADDRESS", .validate = control_validate_address, \
 	  .help = "the address of a monitor on this host (default: 127.0.0.1:7788)" }, \
 	CONTROL_PATH_OPTION(config, monitor.path)
 /* clang-format on */

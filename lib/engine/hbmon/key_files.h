@@ -13,10 +13,9 @@
 #define KEY_FILES_OPTION(config, text) \
 	{ .name = "key-file", \
 	  .letter = 'k', \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, config, key_file), \
 	  .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, key_file), \
 	  .help = text }
 
 /*

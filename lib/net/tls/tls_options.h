@@ -2,7 +2,7 @@
  * The TLS options that all tools share, and their environment variables.
  *
  *	struct probe_config { struct tls_options tls; ... };
- *	const struct opt options[] = { TLS_OPTIONS(offsetof(struct probe_config, tls)), ... };
+ *	const struct opt options[] = { TLS_OPTIONS(struct probe_config, tls), ... };
  */
 #ifndef NET_TLS_TLS_OPTIONS_H
 #define NET_TLS_TLS_OPTIONS_H
@@ -33,26 +33,28 @@ enum tls_client_auth {
 extern const char *const tls_client_auth_names[];
 
 /* clang-format off */
-#define TLS_FILE_ROW(long_name, at, member, text, help_topic) \
-	{ .name = (long_name), .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = (at) + offsetof(struct tls_options, member), .is_reloadable = true, \
+#define TLS_FILE_ROW(long_name, type, field, member, text, help_topic) \
+	{ .name = (long_name), OPT_BIND(OPT_TEXT, type, field.member), .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, .is_reloadable = true, \
 	  .help = (text), .topic = (help_topic) }
 
 /* A row that is specific to one verb, whose help describes it in full. */
-#define TLS_FILE_OPTION(long_name, at, member, text) \
-	TLS_FILE_ROW(long_name, at, member, text, OPT_TOPIC_NONE)
+#define TLS_FILE_OPTION(long_name, type, field, member, text) \
+	TLS_FILE_ROW(long_name, type, field, member, text, OPT_TOPIC_NONE)
 
-/* Option table rows for the struct tls_options at offset `at` of the verb's config. */
-#define TLS_OPTIONS(at) \
-	TLS_FILE_ROW("tls-ca", at, ca, "CA certificates for verifying TLS peers", OPT_TOPIC_TLS), \
-	TLS_FILE_ROW("tls-cert", at, cert, "certificate to present to TLS peers", OPT_TOPIC_TLS), \
-	TLS_FILE_ROW("tls-key", at, key, "private key for --tls-cert", OPT_TOPIC_TLS), \
-	TLS_FILE_ROW("tls-crl", at, crl, "certificate revocation lists", OPT_TOPIC_TLS)
+/* Option table rows for `field`, a struct tls_options in `type`. */
+#define TLS_OPTIONS(type, field) \
+	TLS_FILE_ROW("tls-ca", type, field, ca, "CA certificates for verifying TLS peers", \
+		     OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-cert", type, field, cert, "certificate to present to TLS peers", \
+		     OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-key", type, field, key, "private key for --tls-cert", OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-crl", type, field, crl, "certificate revocation lists", OPT_TOPIC_TLS)
 
-/* The row for servers. The int at offset `at` receives an enum tls_client_auth. */
-#define TLS_CLIENT_AUTH_OPTION(at) \
-	{ .name = "tls-client-auth", .kind = OPT_CHOICE, .argument = "MODE", \
-	  .choices = tls_client_auth_names, .offset = (at), .is_reloadable = true, \
+/* The row for servers. The int `field` of `type` receives an enum tls_client_auth. */
+#define TLS_CLIENT_AUTH_OPTION(type, field) \
+	{ .name = "tls-client-auth", OPT_BIND(OPT_CHOICE, type, field), .argument = "MODE", \
+	  .choices = tls_client_auth_names, .is_reloadable = true, \
 	  .help = "client certificates: required (default with --tls-ca), optional or none" }
 /* clang-format on */
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Tests the source checks: dev/check/check-layers, dev/check/check-pure, dev/check/check-headers,
-# base/banned.h, dev/check/tidy and dev/check/lint. Each test violates a rule in a copy of the tree.
+# base/banned.h, OPT_BIND, dev/check/tidy and dev/check/lint. Each test violates a rule
+# in a copy of the tree.
 # bats file_tags=slow
 
 load ../../lib/dev
@@ -248,6 +249,30 @@ compile()
 	[[ $output == *'bin/hashring/filter/map.c'*'poisoned "malloc"'* ]]
 }
 
+# --- cli/opt.h
+
+# compile_option KIND TYPE: compile an option of that kind whose member has that type.
+compile_option()
+{
+	printf '%s\n' '#include "cli/opt.h"' "struct config { $2 member; };" \
+		"const struct opt row = { OPT_BIND(OPT_$1, struct config, member) };" |
+		gcc "${cc_flags[@]}" -fsyntax-only -x c -
+}
+
+@test "an option compiles only if its member has the type of its kind" {
+	local row kind right wrong
+
+	copy_tree lib
+	for row in {FLAG,CHOICE,FD}:int:bool 'FLAG:int:const int' CHAR:char:int \
+		{NUMBER,DECIMAL,SIZE,DURATION,SECONDS}:uint64_t:uint32_t \
+		'TEXT:const char *:uint64_t' 'TEXTS:struct opt_'{,few_}'texts:const char *'; do
+		IFS=: read -r kind right wrong <<<"$row"
+		compile_option "$kind" "$right"
+		run compile_option "$kind" "$wrong"
+		assert_status 1
+	done
+}
+
 # --- dev/check/tidy. Banned words are assembled from pieces, so that tidy does not flag this file.
 
 tidy_tree()
@@ -353,6 +378,15 @@ lines()
 	refuses 'tests/unit/a.c:2: a unit test reads the real clock' dev/check/tidy tests/unit/a.c
 	sed -i '1a #include "unit/fake_clock.h"' tests/unit/a.c
 	accepts dev/check/tidy tests/unit/a.c
+}
+
+@test "tidy: an option is bound with OPT_BIND" {
+	tidy_tree
+	printf '/* x */\n{ OPT_BIND(OPT_FLAG, struct a, b) },\n' >lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
+	append lib/base/a.c '{ .kind = OPT_FLAG },' '{ .offset = (at) + offsetof(struct a, b) },'
+	refuses 'lib/base/a.c:3: an unchecked option' dev/check/tidy lib/base/a.c
+	refuses 'lib/base/a.c:4: an unchecked option' dev/check/tidy lib/base/a.c
 }
 
 # --- dev/check/check-glibc

@@ -23,10 +23,9 @@
 /* The option table row for --hmac. */
 #define MAC_OPTION(config, member, text) \
 	{ .name = "hmac", \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, member), \
 	  .argument = "KEYFILE", \
 	  .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(struct config, member), \
 	  .help = (text) }
 
 /*

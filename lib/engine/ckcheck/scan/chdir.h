@@ -18,10 +18,9 @@ struct chdir_scope {
 #define CHDIR_OPTION(config, member) \
 	{ .name = "directory", \
 	  .letter = 'C', \
-	  .kind = OPT_TEXT, \
+	  OPT_BIND(OPT_TEXT, struct config, member), \
 	  .argument = "DIR", \
 	  .hint = OPT_HINT_DIR, \
-	  .offset = offsetof(struct config, member), \
 	  .help = "resolve file names relative to DIR" }
 
 /*

@@ -34,15 +34,13 @@ struct walk_limits {
 /* The option table rows for struct walk_limits. */
 #define WALK_LIMITS(config, member) \
 	{ .name = "exclude", \
-	  .kind = OPT_TEXTS, \
+	  OPT_BIND(OPT_TEXTS, struct config, member.excluded), \
 	  .argument = "PATTERN", \
-	  .offset = offsetof(struct config, member.excluded), \
 	  .help = "skip files and directories that match PATTERN (up to 16 times)" }, \
 		{ .name = "one-file-system", \
 		  .letter = 'x', \
-		  .kind = OPT_FLAG, \
+		  OPT_BIND(OPT_FLAG, struct config, member.stays_on_device), \
 		  .value = 1, \
-		  .offset = offsetof(struct config, member.stays_on_device), \
 		  .help = "skip directories on other file systems" }
 
 struct walk_config {

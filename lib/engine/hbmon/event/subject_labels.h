@@ -31,22 +31,21 @@ const char *subject_labels_validate_title(const char *text);
 /* The option table rows for a struct subject_labels at offset 0. */
 /* clang-format off */
 #define SUBJECT_LABEL_OPTIONS \
-	{ .name = "title", .kind = OPT_TEXT, .argument = "TEXT", \
-	  .offset = offsetof(struct subject_labels, title), \
+	{ .name = "title", OPT_BIND(OPT_TEXT, struct subject_labels, title), .argument = "TEXT", \
 	  .validate = subject_labels_validate_title, \
 	  .help = "readable name for the status page and for alerts" }, \
-	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", \
-	  .offset = offsetof(struct subject_labels, group), .validate = subject_labels_validate, \
+	{ .name = "group", OPT_BIND(OPT_TEXT, struct subject_labels, group), .argument = "NAME", \
+	  .validate = subject_labels_validate, \
 	  .help = "group for routing alerts and for the status page" }, \
-	{ .name = "zone", .kind = OPT_TEXT, .argument = "NAME", \
-	  .offset = offsetof(struct subject_labels, zone), .validate = subject_labels_validate, \
+	{ .name = "zone", OPT_BIND(OPT_TEXT, struct subject_labels, zone), .argument = "NAME", \
+	  .validate = subject_labels_validate, \
 	  .help = "failure domain, such as a rack or a data center" }, \
-	{ .name = "severity", .kind = OPT_CHOICE, .argument = "SEVERITY", \
-	  .offset = offsetof(struct subject_labels, severity), .choices = severity_names, \
+	{ .name = "severity", OPT_BIND(OPT_CHOICE, struct subject_labels, severity), \
+	  .argument = "SEVERITY", .choices = severity_names, \
 	  .help = "severity of a failure (default: critical)" }
 #define SUBJECT_DEPENDS_ON_OPTION \
-	{ .name = "depends-on", .kind = OPT_TEXT, .argument = "NAME,...", \
-	  .offset = offsetof(struct subject_labels, depends_on), \
+	{ .name = "depends-on", OPT_BIND(OPT_TEXT, struct subject_labels, depends_on), \
+	  .argument = "NAME,...", \
 	  .help = "send no alert while one of these senders, jobs or probes is down" }
 /* clang-format on */
 

@@ -25,11 +25,11 @@ static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX 
 static const struct opt sender_options[] = {
 	SUBJECT_LABEL_OPTIONS,
 	SUBJECT_DEPENDS_ON_OPTION,
-	{ .name = "expire", .kind = OPT_DURATION, .argument = "TIME", .max = 3650ULL * 86400000,
-	  .offset = offsetof(struct sender_settings, expire_ms),
+	{ .name = "expire", OPT_BIND(OPT_DURATION, struct sender_settings, expire_ms),
+	  .argument = "TIME", .max = 3650ULL * 86400000,
 	  .help = "forget an undeclared sender that has been down or gone for this long" },
-	{ .name = "absence", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
-	  .max = 3650ULL * 86400000, .offset = offsetof(struct sender_settings, absence_ms),
+	{ .name = "absence", OPT_BIND(OPT_DURATION, struct sender_settings, absence_ms),
+	  .argument = "TIME", .min = 1000, .max = 3650ULL * 86400000,
 	  .help = "a sender is down this long after it has left (default: 10m if declared)" },
 	{ .name = NULL },
 };

@@ -17,7 +17,7 @@ struct job_settings {
 	uint64_t max_run_ms; /* 0 for the default */
 	uint64_t fall;
 	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
-	bool ping_needs_post;
+	int ping_needs_post;
 };
 
 extern const struct config_section_type job_section;

@@ -63,7 +63,7 @@ static int add_id(struct ping_ids *ids, const struct config_section *job, struct
 				config_section_error(job, "ping-id", err,
 						     "job %s has the same ping ID", owner),
 				"give each job its own ping-id");
-	map_add(&ids->names, span_str(job->name), settings->ping_needs_post);
+	map_add(&ids->names, span_str(job->name), settings->ping_needs_post != 0);
 	map_add(&ids->jobs, hash_id(ids, id, sum), ids->names.count - 1);
 	return 0;
 }

@@ -11,10 +11,10 @@ static const struct probe_settings defaults = PROBE_SETTINGS_DEFAULTS;
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "target", .kind = OPT_TEXT, .argument = "TARGET", .offset = PROBE_OFFSET(target),
+	{ .name = "target", PROBE_BIND(OPT_TEXT, target), .argument = "TARGET",
 	  .conflicts = "target-file", .help = "the URL or command to check" },
-	{ .name = "target-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = PROBE_OFFSET(target_file), .conflicts = "target",
+	{ .name = "target-file", PROBE_BIND(OPT_TEXT, target_file), .argument = "FILE",
+	  .hint = OPT_HINT_FILE, .conflicts = "target",
 	  .help = "read a secret target from FILE" },
 	PROBE_OPTIONS,
 	SUBJECT_LABEL_OPTIONS,

@@ -43,7 +43,7 @@ struct probe_settings {
 #define PROBE_CHECK_DEFAULTS \
 	.redirects = PROBE_REDIRECTS_UNSET, .certificate_warning_ms = PROBE_WARN_BY_LIFETIME
 
-#define PROBE_OFFSET(member) offsetof(struct probe_settings, member)
+#define PROBE_BIND(kind, member) OPT_BIND(kind, struct probe_settings, member)
 
 /* The option table rows for a struct probe_settings at offset 0, without target and labels. */
 #define PROBE_OPTIONS \
@@ -55,56 +55,50 @@ struct probe_settings {
 
 /* The parts of PROBE_OPTIONS, for verbs whose timing has other defaults. */
 #define PROBE_INTERVAL_OPTION(text) \
-	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME", \
-	  .min = 10, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(interval_ms), .help = (text) }
+	{ .name = "interval", PROBE_BIND(OPT_DURATION, interval_ms), .argument = "TIME", \
+	  .min = 10, .max = PROBE_DAY_MS, .help = (text) }
 #define PROBE_TIMEOUT_OPTION(text) \
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
-	  .min = 1, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(timeout_ms), .help = (text) }
+	{ .name = "timeout", .letter = 't', PROBE_BIND(OPT_SECONDS, timeout_ms), \
+	  .argument = "TIME", .min = 1, .max = PROBE_DAY_MS, .help = (text) }
 #define PROBE_RISE_OPTION(text) \
-	{ .name = "rise", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
-	  .offset = PROBE_OFFSET(rise), .help = (text) }
+	{ .name = "rise", PROBE_BIND(OPT_NUMBER, rise), .argument = "N", .min = 1, .max = 1000000, \
+	  .help = (text) }
 #define PROBE_FALL_OPTION(text) \
-	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
-	  .offset = PROBE_OFFSET(fall), .help = (text) }
+	{ .name = "fall", PROBE_BIND(OPT_NUMBER, fall), .argument = "N", .min = 1, .max = 1000000, \
+	  .help = (text) }
 #define PROBE_CHECK_OPTIONS \
-	{ .name = "max-latency", .kind = OPT_DURATION, .argument = "TIME", .max = PROBE_DAY_MS, \
-	  .offset = PROBE_OFFSET(max_latency_ms), \
+	{ .name = "max-latency", PROBE_BIND(OPT_DURATION, max_latency_ms), .argument = "TIME", \
+	  .max = PROBE_DAY_MS, \
 	  .help = "warn if a check takes longer than this" }, \
-	{ .name = "http-method", .kind = OPT_TEXT, .argument = "METHOD", \
-	  .offset = PROBE_OFFSET(method), \
+	{ .name = "http-method", PROBE_BIND(OPT_TEXT, method), .argument = "METHOD", \
 	  .help = "HTTP method (default: GET, or POST with a body)" }, \
-	{ .name = "header", .kind = OPT_TEXTS, .argument = "HEADER", \
-	  .offset = PROBE_OFFSET(headers), \
+	{ .name = "header", PROBE_BIND(OPT_TEXTS, headers), .argument = "HEADER", \
 	  .help = "request header, as NAME: VALUE (repeatable)" }, \
-	{ .name = "header-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = PROBE_OFFSET(header_file), \
+	{ .name = "header-file", PROBE_BIND(OPT_TEXT, header_file), .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, \
 	  .help = "read secret request headers from FILE, one per line" }, \
-	{ .name = "body", .kind = OPT_TEXT, .argument = "TEXT", .offset = PROBE_OFFSET(body), \
+	{ .name = "body", PROBE_BIND(OPT_TEXT, body), .argument = "TEXT", \
 	  .conflicts = "body-file", .help = "request body" }, \
-	{ .name = "body-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = PROBE_OFFSET(body_file), .conflicts = "body", \
+	{ .name = "body-file", PROBE_BIND(OPT_TEXT, body_file), .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, .conflicts = "body", \
 	  .help = "read the request body from FILE" }, \
-	{ .name = "http-status", .kind = OPT_TEXT, .argument = "LIST", \
-	  .offset = PROBE_OFFSET(status), \
+	{ .name = "http-status", PROBE_BIND(OPT_TEXT, status), .argument = "LIST", \
 	  .help = "expected HTTP statuses, such as 200,401-403 (default: 200-299)" }, \
-	{ .name = "body-match", .kind = OPT_TEXTS, .argument = "REGEX", \
-	  .offset = PROBE_OFFSET(body_matches), \
+	{ .name = "body-match", PROBE_BIND(OPT_TEXTS, body_matches), .argument = "REGEX", \
 	  .help = "require the response body to match REGEX (repeatable)" }, \
-	{ .name = "redirects", .kind = OPT_NUMBER, .argument = "N", .max = PROBE_REDIRECTS_MAX, \
-	  .offset = PROBE_OFFSET(redirects), \
+	{ .name = "redirects", PROBE_BIND(OPT_NUMBER, redirects), .argument = "N", \
+	  .max = PROBE_REDIRECTS_MAX, \
 	  .help = "follow at most N redirects (default: 10)" }, \
-	{ .name = "proxy", .kind = OPT_TEXT, .argument = "URL", .offset = PROBE_OFFSET(proxy), \
+	{ .name = "proxy", PROBE_BIND(OPT_TEXT, proxy), .argument = "URL", \
 	  .help = "send requests through this HTTP proxy" }, \
-	{ .name = "certificate-warning", .kind = OPT_DURATION, .argument = "TIME", \
-	  .max = 36500 * (uint64_t)PROBE_DAY_MS, .offset = PROBE_OFFSET(certificate_warning_ms), \
+	{ .name = "certificate-warning", PROBE_BIND(OPT_DURATION, certificate_warning_ms), \
+	  .argument = "TIME", .max = 36500 * (uint64_t)PROBE_DAY_MS, \
 	  .help = "warn this long before a certificate expires (default: up to 14d)" }, \
-	{ .name = "tls-name", .kind = OPT_TEXT, .argument = "NAME", \
-	  .offset = PROBE_OFFSET(tls_name), \
+	{ .name = "tls-name", PROBE_BIND(OPT_TEXT, tls_name), .argument = "NAME", \
 	  .help = "expect a certificate for NAME instead of the target's host" }, \
-	{ .name = "tls-pin", .kind = OPT_TEXT, .argument = "PIN", \
-	  .offset = PROBE_OFFSET(tls_pin), \
+	{ .name = "tls-pin", PROBE_BIND(OPT_TEXT, tls_pin), .argument = "PIN", \
 	  .help = "accept only the public key with this hash, as sha256//BASE64" }, \
-	TLS_OPTIONS(PROBE_OFFSET(tls))
+	TLS_OPTIONS(struct probe_settings, tls)
 /* clang-format on */
 
 /* The [probe] section, whose values are a struct probe_settings. */

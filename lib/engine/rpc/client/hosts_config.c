@@ -158,16 +158,16 @@ static const char *address_validate(const char *text)
 
 /* clang-format off */
 static const struct opt host_keys[] = {
-	{ .name = "address", .kind = OPT_TEXT, .argument = "ADDRESS", .validate = address_validate,
-	  .offset = offsetof(struct host_values, address),
+	{ .name = "address", OPT_BIND(OPT_TEXT, struct host_values, address), .argument = "ADDRESS",
+	  .validate = address_validate,
 	  .help = "connect to HOST, HOST:PORT or unix:PATH (default: the name itself)" },
-	{ .name = "port", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = UINT16_MAX,
-	  .offset = offsetof(struct host_values, port),
+	{ .name = "port", OPT_BIND(OPT_NUMBER, struct host_values, port), .argument = "N", .min = 1,
+	  .max = UINT16_MAX,
 	  .help = "TCP port, unless the name or the address has one (default: 7070)" },
-	{ .name = "timeout", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct host_values, timeout_ms),
+	{ .name = "timeout", OPT_BIND(OPT_SECONDS, struct host_values, timeout_ms),
+	  .argument = "TIME", .min = 1, .max = (uint64_t)1 << 40,
 	  .help = "deadline for each call, including connecting (default: none)" },
-	HOST_CREDENTIAL_OPTIONS(offsetof(struct host_values, credentials)),
+	HOST_CREDENTIAL_OPTIONS(struct host_values, credentials),
 	{ .name = NULL },
 };
 /* clang-format on */

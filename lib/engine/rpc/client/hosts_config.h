@@ -33,20 +33,18 @@ struct host_credentials {
 };
 
 /* clang-format off */
-/* Option table rows for the struct host_credentials at offset `at`. */
-#define HOST_CREDENTIAL_OPTIONS(at) \
-	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
-	  .hint = OPT_HINT_FILE, .offset = (at) + offsetof(struct host_credentials, key_file), \
+/* Option table rows for `field`, a struct host_credentials in `type`. */
+#define HOST_CREDENTIAL_OPTIONS(type, field) \
+	{ .name = "key-file", .letter = 'k', OPT_BIND(OPT_TEXT, type, field.key_file), \
+	  .argument = "FILE", .hint = OPT_HINT_FILE, \
 	  .conflicts = "tls no-tls tls-ca tls-cert tls-key tls-crl", \
 	  .help = "authenticate with the shared key in FILE" }, \
-	{ .name = "tls", .kind = OPT_FLAG, .value = HOST_TLS, \
-	  .offset = (at) + offsetof(struct host_credentials, transport), \
+	{ .name = "tls", OPT_BIND(OPT_FLAG, type, field.transport), .value = HOST_TLS, \
 	  .help = "use TLS and verify the server's certificate" }, \
-	{ .name = "no-tls", .kind = OPT_FLAG, .value = HOST_NO_TLS, \
-	  .offset = (at) + offsetof(struct host_credentials, transport), \
+	{ .name = "no-tls", OPT_BIND(OPT_FLAG, type, field.transport), .value = HOST_NO_TLS, \
 	  .conflicts = "tls-ca tls-cert tls-key tls-crl", \
 	  .help = "use plain text even if a key or certificates are configured" }, \
-	TLS_OPTIONS((at) + offsetof(struct host_credentials, tls))
+	TLS_OPTIONS(type, field.tls)
 /* clang-format on */
 
 struct host_settings {

@@ -35,7 +35,7 @@ static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 
 /* clang-format off */
 #define KEY(key, type, member, placeholder, text) \
-	.name = key, .kind = type, .offset = offsetof(struct values, member), \
+	.name = key, OPT_BIND(type, struct values, member), \
 	.argument = placeholder, .help = text
 
 static const struct opt method_keys[] = {

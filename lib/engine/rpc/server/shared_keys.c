@@ -24,8 +24,8 @@ struct key_values {
 
 /* clang-format off */
 static const struct opt key_keys[] = {
-	{ .name = "file", .kind = OPT_TEXTS, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct key_values, files), .is_reloadable = true,
+	{ .name = "file", OPT_BIND(OPT_TEXTS, struct key_values, files), .argument = "FILE",
+	  .hint = OPT_HINT_FILE, .is_reloadable = true,
 	  .help = "accept the shared key in FILE under this name; repeatable" },
 	{ .name = NULL },
 };
