@@ -57,6 +57,9 @@ static int check_name(const struct live_names *names, struct span text, struct e
 		return refuse(err, "URLs cannot be mixed with other names",
 			      "write a port as tcp://HOST:PORT");
 	if (names->source == LIVE_BY_URL) {
+		if (span_find(text, ' ') < text.len)
+			return refuse(err, "the URL contains a space",
+				      "give each URL separately, or write the space as %20");
 		why = probe_url_parse(text, &url);
 		return why == NULL ? 0 : refuse(err, why, command_hint);
 	}
