@@ -6,8 +6,6 @@
 #include "net/dial.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "net/socket.h"
 
@@ -40,15 +38,16 @@ const struct address *dial_address(const struct dial *d)
 
 void dial_failed(struct dial *d, int error)
 {
-	size_t used = strlen(d->why.text);
+	const struct err earlier = d->why;
 	char text[ADDRESS_TEXT_BYTES];
 	struct err reason;
 
 	if (d->left == 0)
 		return;
 	d->error = err_set_errno(&reason, error);
-	(void)snprintf(d->why.text + used, sizeof(d->why.text) - used, "%s%s: %s",
-		       used == 0 ? "" : ", ", address_text(&d->list.all[d->at], text), reason.text);
+	(void)err_set(&d->why, error, "%s%s%s: %s", earlier.text,
+		      earlier.text[0] == '\0' ? "" : ", ", address_text(&d->list.all[d->at], text),
+		      reason.text);
 	d->at = (d->at + 1) % d->list.count;
 	d->left--;
 }

@@ -274,7 +274,8 @@ enum exit_code command_probe(struct once_command *c)
 {
 	char shell[] = "/bin/sh", flag[] = "-c";
 	char script[] = "exec /bin/sh -c \"$0\" </dev/null"; /* the input is for the command */
-	char *const argv[] = { shell, flag, script, strchr(c->options->on_crash, ':') + 1, NULL };
+	const char *command = strchr(c->options->on_crash, ':') + 1;
+	char *const argv[] = { shell, flag, script, (char *)(uintptr_t)command, NULL };
 	struct once_command probe;
 	bool has_answer;
 

@@ -92,9 +92,12 @@ static bool add_normalized(struct buf *to, struct span component)
 	uint8_t result[NFD_GROWTH_MAX * COMPONENT_BYTES_MAX + 1];
 	size_t size = sizeof(result);
 
-	/* u8_normalize would map all invalid bytes to the same character. */
+	/*
+	 * u8_normalize would map all invalid bytes to the same character. u8_check is in
+	 * parentheses because libunistring 1.4 also defines it as a macro.
+	 */
 	if (component.len > COMPONENT_BYTES_MAX || !load_library() ||
-	    unistring.u8_check(bytes, component.len) != NULL)
+	    (unistring.u8_check)(bytes, component.len) != NULL)
 		return false;
 	/* The result always fits, so the library allocates none. */
 	if (unistring.u8_normalize(unistring.uninorm_nfd, bytes, component.len, result, &size) !=

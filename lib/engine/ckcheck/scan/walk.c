@@ -19,6 +19,7 @@
 #include <string.h>
 #include <sys/sysmacros.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -345,6 +346,7 @@ static bool add_size(void *context, const char *path, const struct stat *st)
 	struct sum *s = context;
 
 	(void)path;
+	assert(st != NULL); /* needs_names_only is not set */
 	s->bytes += (uint64_t)st->st_size;
 	return !*s->is_canceled;
 }
