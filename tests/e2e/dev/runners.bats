@@ -268,7 +268,7 @@ unit_test()
 	mkdir -p tests/unit bin
 	cat >"tests/unit/$1.c"
 	"$dev/test/unit-main" "tests/unit/$1.c" >"$1.main.c"
-	gcc -D_GNU_SOURCE -I. -o "bin/$1" "$1.main.c" -lcmocka
+	gcc -D_GNU_SOURCE -I. -I"$HOLDFAST_SOURCE/tests" -o "bin/$1" "$1.main.c" -lcmocka
 }
 
 @test "unit: all tests of a file run between its setup and teardown, and failures are counted" {
