@@ -79,3 +79,15 @@ make_crl()
 	done
 	openssl ca -config "$1.ca/config" -gencrl -out "$1.crl" 2>>openssl.log
 }
+
+# Make the tools load the flavor of libcurl that uses GnuTLS, or skip the test.
+use_gnutls()
+{
+	local library
+
+	library=$(/sbin/ldconfig -p | awk '$1 == "libcurl-gnutls.so.4" { print $NF; exit }')
+	[ -n "$library" ] || skip 'libcurl-gnutls is not installed'
+	mkdir flavor
+	ln -s "$library" flavor/libcurl.so.4
+	export LD_LIBRARY_PATH=$PWD/flavor
+}

@@ -40,10 +40,12 @@ static bool shares_libssl(const struct curl_library *curl)
 static void set_files(struct curl_transfer *transfer, const struct tls_options *files)
 {
 	const char *ca = files->ca != NULL ? files->ca : tls_options_default_ca();
-	const char *directory = files->ca != NULL ? NULL : tls_options_default_ca_directory();
+	/* Some versions of libcurl replace a null path with their default directory. */
+	const char *directory =
+		files->ca != NULL ? "/dev/null" : tls_options_default_ca_directory();
 
 	/* This fails if the TLS library does not support directories, and so trusts none. */
-	if (files->ca != NULL || directory != NULL)
+	if (directory != NULL)
 		(void)CURL_TRY(transfer, CURLOPT_CAPATH, directory);
 	if (ca != NULL)
 		CURL_REQUIRE(transfer, CURLOPT_CAINFO, ca);
@@ -75,8 +77,11 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
 		return;
 	}
 	CURL_REQUIRE(transfer, CURLOPT_SSL_CTX_DATA, t);
-	CURL_REQUIRE(transfer, CURLOPT_CAINFO, NULL);
-	CURL_REQUIRE(transfer, CURLOPT_CAPATH, NULL);
+	/*
+	 * on_context makes libssl verify the chain and abort the handshake. Only this option keeps
+	 * every version of libcurl from loading its default CAs. It still verifies the host name.
+	 */
+	CURL_REQUIRE(transfer, CURLOPT_SSL_VERIFYPEER, 0L);
 }
 
 static int find_failure(const struct curl_tls *t, CURLcode code, const char **reason)

@@ -234,13 +234,7 @@ start_nginx()
 }
 
 @test "tls clients: another libcurl flavor uses the same files" {
-	local library
-
-	library=$(/sbin/ldconfig -p | awk '$1 == "libcurl-gnutls.so.4" { print $NF; exit }')
-	[ -n "$library" ] || skip 'libcurl-gnutls is not installed'
-	mkdir flavor
-	ln -s "$library" flavor/libcurl.so.4
-	export LD_LIBRARY_PATH=$PWD/flavor
+	use_gnutls
 	serve server -Verify 2 -verify_return_error -CAfile ca.pem
 	all_accept "${alice[@]}"
 	serve revoked
