@@ -25,6 +25,9 @@
 #if LIBCURL_VERSION_NUM < 0x075700
 #define CURLOPT_QUICK_EXIT ((CURLoption)(CURLOPTTYPE_LONG + 322))
 #endif
+#if LIBCURL_VERSION_NUM < 0x081400
+#define CURLMOPT_QUICK_EXIT ((CURLMoption)(CURLOPTTYPE_LONG + 21))
+#endif
 
 /* One list generates both the function pointers and the symbol names. */
 #define CURL_FUNCTIONS(X) \

@@ -85,6 +85,15 @@ monitor_prints_events()
 	wait_until 30 grep -qw up out
 }
 
+# libcurl looks up the name of a receiver.
+monitor_runs_probes()
+{
+	printf '%s\n' '[probe web]' 'target = exec:false' 'interval = 100ms' \
+		'[receiver r]' 'type = webhook' 'url = http://a.test/' 'timeout = 1s' >conf
+	start_blocked hbmon watch --control socket --listen "$address" --config conf
+	wait_until 30 grep -qw down out
+}
+
 sender_reaches_other_monitor()
 {
 	hbmon watch --control socket --listen "$address" >events 3>&- &
@@ -151,8 +160,8 @@ has_ended()
 
 	needs_program curl
 	compile_preload silent_names
-	for row in monitor_prints_events sender_reaches_other_monitor member_commits \
-		coordinator_serves_metrics recovery_serves_metrics \
+	for row in monitor_prints_events monitor_runs_probes sender_reaches_other_monitor \
+		member_commits coordinator_serves_metrics recovery_serves_metrics \
 		coordinator_commits_beside_{postgres,mariadb}; do
 		echo "$row"
 		mkdir "$row"

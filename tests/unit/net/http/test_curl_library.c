@@ -231,7 +231,10 @@ static void test_curl_library__a_download_needs_every_option_but_no_new_one(void
 
 static sem_t name_server;
 
-/* Replace libc's function, so that a lookup of silent.test waits until name_server is posted. */
+/*
+ * Replace libc's function, so that lookups of silent.test wait until name_server is posted. libcurl
+ * may make one for each address family.
+ */
 __attribute__((visibility("default"))) int getaddrinfo(const char *host, const char *port,
 						       const struct addrinfo *hints,
 						       struct addrinfo **out)
@@ -239,7 +242,8 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *host, const c
 	__typeof__(&getaddrinfo) resolve;
 
 	if (strcmp(host, "silent.test") == 0)
-		return sem_wait(&name_server) == 0 ? EAI_AGAIN : EAI_SYSTEM;
+		return sem_wait(&name_server) == 0 && sem_post(&name_server) == 0 ? EAI_AGAIN
+										  : EAI_SYSTEM;
 	*(void **)&resolve = dlsym(RTLD_NEXT, "getaddrinfo");
 	return resolve(host, port, hints, out);
 }
