@@ -14,8 +14,14 @@ odd_names() {
 	: >odd/empty
 }
 
-@test "ckcheck: the output of sum is identical to the output of coreutils" {
+# The Rust coreutils mangle a name that is not UTF-8, so they cannot judge it.
+odd_names_for_coreutils() {
 	odd_names
+	sha256sum odd/$'\xff\xfe' | LC_ALL=C grep -q $'\xff\xfe' || rm odd/$'\xff\xfe'
+}
+
+@test "ckcheck: the output of sum is identical to the output of coreutils" {
+	odd_names_for_coreutils
 	cd odd
 	for alg in sha256 sha512 sha1 md5; do
 		ckcheck sum -a $alg -- * | cmp - <(${alg}sum -- *)
@@ -30,7 +36,7 @@ odd_names() {
 }
 
 @test "ckcheck: coreutils can verify the output of sum" {
-	odd_names
+	odd_names_for_coreutils
 	ckcheck sum odd/* | sha256sum -c --strict --status
 	ckcheck sum --tag odd/* | sha256sum -c --strict --status
 	ckcheck sum -a blake2b odd/* | b2sum -c --strict --status
