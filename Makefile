@@ -21,6 +21,8 @@ $(error PREFIX must be an absolute path; for your home directory, write $$(HOME)
 endif
 INSTALL     ?= install
 PKG_CONFIG  ?= pkg-config
+# protobuf-c has deprecated protoc-c in favor of protoc, but Debian's package does not install that.
+PROTOC      ?= $(if $(shell command -v protoc-c),protoc-c,protoc)
 ifeq ($(origin CC),default)
 CC          := gcc
 endif
@@ -51,7 +53,7 @@ ifneq ($(if $(TOOLS),$(filter-out $(ALL_TOOLS),$(TOOLS)),none),)
 $(error TOOLS must be some of: $(ALL_TOOLS))
 endif
 OMITTED   := $(filter-out $(TOOLS),$(ALL_TOOLS))
-PACKAGES  := TOOLS='$(TOOLS)' CC='$(CC)' CPPFLAGS='$(CPPFLAGS)' PKG_CONFIG='$(PKG_CONFIG)' dev/deps/packages
+PACKAGES  := TOOLS='$(TOOLS)' CC='$(CC)' AR='$(AR)' CPPFLAGS='$(CPPFLAGS)' PKG_CONFIG='$(PKG_CONFIG)' dev/deps/packages
 NEEDED    := $(shell $(PACKAGES) --list build)
 # $(call needed,LIBRARY,TEXT): TEXT if one of the tools needs the library.
 needed     = $(if $(filter $(1),$(NEEDED)),$(2))
@@ -99,7 +101,10 @@ X86           := $(findstring x86_64,$(MACHINE))
 # Older versions of clang have no stack clash protection for arm64, and warn about the option.
 STACK_CLASH   := $(shell $(CC) -Werror -fstack-clash-protection -fsyntax-only -x c /dev/null 2>/dev/null && \
                          echo -fstack-clash-protection)
-MODE_release  := -fPIE -D_FORTIFY_SOURCE=2 -fstack-protector-strong $(STACK_CLASH) $(if $(X86),-fcf-protection) \
+# Keep the level that the packager's flags or the compiler have chosen.
+FORTIFY       := $(shell $(CC) $(CPPFLAGS) $(CFLAGS) -dM -E -x c /dev/null 2>/dev/null | \
+                         grep -q ' _FORTIFY_SOURCE ' || echo -D_FORTIFY_SOURCE=2)
+MODE_release  := -fPIE $(FORTIFY) -fstack-protector-strong $(STACK_CLASH) $(if $(X86),-fcf-protection) \
                  $(if $(findstring aarch64,$(MACHINE)),-mbranch-protection=standard)
 LINK_release  := -pie -Wl,-z,relro,-z,noexecstack
 # The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
@@ -170,7 +175,7 @@ $(B)/%.o: %.c $(B)/flags | $(PROTO:%=%.h)
 $(B)/proto/%.pb-c.c $(B)/proto/%.pb-c.h &: proto/%.proto | need-libraries
 	@mkdir -p $(@D)
 	$(say) PROTO $<
-	$(Q)protoc-c -Iproto --c_out=$(B)/proto $<
+	$(Q)$(PROTOC) -Iproto --c_out=$(B)/proto $<
 $(B)/proto/%.pb-c.o: $(B)/proto/%.pb-c.c $(B)/flags
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) -w -fdata-sections -ffunction-sections -c -o $@ $<
@@ -184,7 +189,7 @@ $(EMBEDDED:%=$(B)/%.o): %.o: %.c $(B)/flags
 
 $(LIB): $(LIB_SRC:%.c=$(B)/%.o) $(EMBEDDED:%=$(B)/%.o) $(PROTO:%=%.o)
 	$(say) AR $@
-	$(Q)rm -f $@ && ar rcs $@ $^
+	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
 define TOOL_RULES
 $(BIN)/$(1): $(patsubst %.c,$(B)/%.o,$(call find,bin/$(1),%.c)) $(LIB)

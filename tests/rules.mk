@@ -26,7 +26,7 @@ HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
 define TOOL_TEST_RULES
 $(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))
 	$$(say) AR $$@
-	$$(Q)rm -f $$@ && ar rcs $$@ $$^
+	$$(Q)rm -f $$@ && $(AR) rcs $$@ $$^
 $(filter $(B)/tests/unit/bin/$(1)/%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
 endef
 $(foreach t,$(TOOLS),$(eval $(call TOOL_TEST_RULES,$(t))))
@@ -36,7 +36,7 @@ $(B)/tests/unit/%.main.c: tests/unit/%.c dev/test/unit-main
 # Without optimization, the tests themselves compile in half the time.
 $(B)/tests/unit/%.main.o: $(B)/tests/unit/%.main.c $(B)/flags
 	$(say) CC $<
-	$(Q)$(CC) $(ALL_CFLAGS) -O0 -U_FORTIFY_SOURCE $(UNKNOWN) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(ALL_CFLAGS) -O0 -Wp,-U_FORTIFY_SOURCE $(UNKNOWN) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
 $(B)/tests/unit/%: $(B)/tests/unit/%.main.o $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $(filter-out $(LIB),$^) $(LIB) -lcmocka -lcrypto $(PKG_LIBS)
@@ -165,14 +165,14 @@ check-quickstart: all
 	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
 .PHONY: test-debian13
 test-debian13:
-	@tests/system/debian13
+	@tests/system/readme-commands trixie
 
 # --- The main test targets, which CONTRIBUTING.md describes, and their stages.
 # dev/test/test-long.txt lists those of make test-long.
-USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
-                  $(if $(filter release,$(MODE)),check-hardening)
+USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim
 SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
-FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci \
+FULL_STAGES    := $(SOURCE_STAGES) check-glibc $(if $(filter release,$(MODE)),check-hardening) \
+                  check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci \
                   runbook-model-ci test-debian13
 MINUTES        ?= 60
 .PHONY: check test test-full test-long

@@ -9,7 +9,7 @@ release:
 	@dev/release/make-release $(ARCHS)
 
 # --- The tests of a release, which are in tests/system
-RELEASE_STAGES := test-minimal test-package test-archives test-partial-build test-container \
+RELEASE_STAGES := test-minimal test-debian-testing test-package test-archives test-partial-build test-container \
                   test-units test-upgrade test-production test-production-archive test-mysql test-senders \
                   test-patroni test-kubernetes
 .PHONY: test-release $(RELEASE_STAGES)
@@ -63,3 +63,6 @@ test-container:
 	@tests/system/container
 test-minimal:
 	@tests/system/minimal
+# This is not part of CI, because Debian testing changes daily.
+test-debian-testing:
+	@tests/system/readme-commands testing

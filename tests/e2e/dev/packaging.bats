@@ -163,10 +163,18 @@ with_manuals()
 	[ ! -e "$root" ]
 }
 
+@test "build: uses the packager's archiver and level of fortification" {
+	run -0 make -n -C "$HOLDFAST_SOURCE" B="$PWD/objects" BIN="$PWD/tools" TOOLS=hashring \
+		AR=gcc-ar CPPFLAGS=-D_FORTIFY_SOURCE=3
+	assert_output_has '&& gcc-ar rcs'
+	assert_output_has -D_FORTIFY_SOURCE=3
+	[[ $output != *-D_FORTIFY_SOURCE=2* ]]
+}
+
 @test "version: the changelogs start with the version of the tools" {
 	version=$(paxosd --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+.*')
 	head -n 1 "$HOLDFAST_SOURCE/debian/changelog" | grep -F "(${version/-/\~})"
-	grep -m 1 '^## ' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -Fx "## $version"
+	grep -m 1 '^## [0-9]' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -Fx "## $version"
 }
 
 # accepts_nghttp2 VERSION: succeed if that version satisfies the package's dependencies on it.
