@@ -147,7 +147,8 @@ scrub_backup()
 	assert_output_is $'REPAIRED\tp/1\nFAILED\tp/3'
 	assert_stderr_has 'cannot repair p/3 from ../b/p/3: that file does not match'
 	[ "$(find ../b -printf '%p %C@\n')" = "$before" ]
-	[ ! -e p/4 ] && [ -s S.damaged/p/1 ]
+	[ ! -e p/4 ]
+	[ -s S.damaged/p/1 ]
 	run -1 --separate-stderr scrub_backup --repair --from .
 	assert_output_is $'REPAIRED\tp/2\nFAILED\tp/3'
 	cmp ../good/1 p/1

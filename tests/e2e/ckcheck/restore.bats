@@ -169,5 +169,6 @@ while_repairing()
 	ln -s disk same
 	run -64 ckcheck parity -o p a hard b
 	run -64 ckcheck parity -o disk/p -o same/p a b
-	[ ! -e p ] && [ ! -e disk/p ]
+	[ ! -e p ]
+	[ ! -e disk/p ]
 }

@@ -372,6 +372,29 @@ lines()
 	refuses 'tests/e2e/a.bats:6: wait without operands' dev/check/tidy tests/e2e/a.bats
 }
 
+@test "tidy: a statement may not be an AND list that ends in a test" {
+	local list message='the left side of && cannot fail the test'
+
+	tidy_tree
+	for list in '[ a ] && [ b ]' '[[ a || b ]] && [[ c ]]' 'test a && test b' '((a)) && ((b))' \
+		'a && ! [ "b || c" ] # d' $'[ a ] &&\n[ b ]' 'for a; do [ a ] && [ b ]; done'; do
+		printf '%s\n' '# x' '@test "a" {' "	$list" '}' >tests/e2e/a.bats
+		refuses "tests/e2e/a.bats:3: $message" dev/check/tidy tests/e2e/a.bats
+		printf '%s\n' '# x' 'f()' '{' "	$list" '	g' '}' >tests/e2e/a.bash
+		refuses "tests/e2e/a.bash:4: $message" dev/check/tidy tests/e2e/a.bash
+	done
+}
+
+@test "tidy: an AND list of tests may be a condition, or the result of a function" {
+	tidy_tree
+	printf '%s\n' '# x' 'f()' '{' '[ a ] && [ b ]' '}' '@test "a" {' \
+		'g() { [ a ] && [ b ]; }' 'if [ a ] && [ b ]; then :; fi' \
+		'until [ a ] &&' '[ b ]; do :; done' '[ a ] && [ b ] ||' fail \
+		'[[ a && b ]]' '[ a ] && continue' 'eval "[ a ] && [ b ]"' \
+		'sh <''<END' '[ a ] && [ b ]' END '}' >tests/e2e/a.bats
+	accepts dev/check/tidy tests/e2e/a.bats
+}
+
 @test "tidy: banned calls are refused in tests and scripts, which base/banned.h does not cover" {
 	tidy_tree
 	printf '/* x */\nint f(void) { return sys%s("x"); }\n' tem >tests/unit/a.c

@@ -463,7 +463,8 @@ shared()
 	[ ! -e alone ]
 	echo >go2
 	wait_for_jobs
-	[ -e alone ] && [ ! -e ran ]
+	[ -e alone ]
+	[ ! -e ran ]
 }
 
 @test "dlock: shared holders run together, but cannot overtake an exclusive waiter" {

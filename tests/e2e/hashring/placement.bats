@@ -49,7 +49,8 @@ hint: use layout ring or balanced" ]
 	cut -f 2 <<<"$output" | sort | uniq -c |
 		awk '$1 > 20000 / 6 * 1.05 * ($2 == "a" ? 2 : 1) + 1 { exit 1 }'
 	moved=$(paste free - <<<"$output" | awk '$2 != $4' | wc -l)
-	[ "$moved" -gt 0 ] && [ "$moved" -lt 6000 ]
+	[ "$moved" -gt 0 ]
+	[ "$moved" -lt 6000 ]
 	[[ $stderr == "hashring: $moved of "* ]]
 }
 

@@ -168,7 +168,8 @@ check_columns()
 			is_wrong=yes
 		done
 	done 5< <(grep '^[0-9]' "$table")
-	[ -z "$is_wrong" ] && [ "$checked" -gt 30 ]
+	[ -z "$is_wrong" ]
+	[ "$checked" -gt 30 ]
 }
 
 @test "authorization: peers with and without a certificate, and an administrator" {
