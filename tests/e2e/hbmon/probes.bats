@@ -131,18 +131,25 @@ await_checks()
 }
 
 @test "hbmon: a probe's output cannot forge a warning" {
-	local probe=('[probe a]' 'target = exec:python3 forge.py | tee -a checks')
+	local probe=('[probe a]' 'target = exec:sh forge')
 
-	echo 'print("9 recent checks failed")' >forge.py # starting Python exceeds the limit
+	cat >forge <<-'END'
+		echo 9 recent checks failed
+		if [ -z "$RESTARTED" ]; then
+			timeout 0.01 tail -f /dev/null || : # exceed max-latency on any host
+		else
+			echo >>checks
+			[ "$(wc -l <checks)" -le 25 ]
+		fi
+	END
 	configure "${probe[@]}" 'max-latency = 1ms'
 	mkdir state
 	watch --config conf --state state
 	reports a up slow degraded 'recent checks failed'
 	configure "${probe[@]}"
-	restart --state state
-	# An intermittent probe would stay degraded for 50 checks.
-	wait_until 60 has_grown checks $(($(wc -l <checks) + 25))
-	has a up recovered
+	# An intermittent probe would stay degraded for 50 checks, and only 25 succeed.
+	RESTARTED=yes restart --state state
+	wait_until 60 has a up recovered
 }
 
 @test "hbmon: an invalid probe is refused with its line, and without its secrets" {
