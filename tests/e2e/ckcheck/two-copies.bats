@@ -20,7 +20,8 @@ copies_recipe()
 	for name in heal publish; do
 		sed -n "/^\$ cat >$name /,/^> END/s/^[\$>] //p" <<<"$page" | env -C "$1/copies" sh
 	done
-	sed -n '/^hbmon live.*\\$/{N;s/^/exec /p}' <<<"$page" >"$1/copies/controller"
+	sed -n '/^hbmon live.*\\$/{N;s/hbmon run/& --spool spool/;s/^/exec /p}' <<<"$page" \
+		>"$1/copies/controller"
 	grep '^hbmon live.*| ./heal$' <<<"$page" >"$1/copies/heal-now"
 	chmod +x "$1"/copies/*
 	configure_nginx "$1" 'return 404;' "$(grep '^server {' <<<"$page")"
@@ -41,7 +42,7 @@ setup()
 	write_script at <<-'END'
 		#!/bin/sh -e
 		cd "$1/copies"
-		export HOSTNAME=$1 XDG_STATE_HOME=$PWD
+		export HOSTNAME=$1
 		exec nsenter --net=../net unshare -m \
 			sh -c 'mount --bind ../../hosts /etc/hosts && exec "$@"' "$@" 3>&- 4>&-
 	END

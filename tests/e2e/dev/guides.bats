@@ -11,7 +11,7 @@ setup()
 	setup_directory
 	only_in_release
 	copy_tree dev/deps/environment.sh dev/test/run-guide dev/test/check-guides \
-		dev/check/check-links
+		dev/test/private-state dev/check/check-links
 }
 
 teardown()

@@ -106,6 +106,19 @@ stages_make()
 }
 
 # bats test_tags=ci
+@test "e2e: a test neither sees nor changes the host's /var/lib/holdfast" {
+	needs_root
+	unshare -m mount -t tmpfs none /var/lib 2>/dev/null || skip_denied mounts
+	mkdir -p lib/{holdfast/old,other}
+	cp -r "$dev" dev # the source tree may be below /var/lib
+	printf '%s\n' '@test "a" {' '[ ! -e /var/lib/holdfast/old ]' \
+		'mkdir -p /var/lib/{holdfast,other}/new' '}' >x.bats
+	run -0 unshare -m sh -c 'mount --bind lib /var/lib && exec "$@"' sh \
+		env -i HOME="$PWD" PATH=/usr/bin:/bin dev/test/run-bats x.bats
+	[ "$(echo lib/*/*)" = 'lib/holdfast/old lib/other/new' ]
+}
+
+# bats test_tags=ci
 @test "stages: exits 0 if all tests pass" {
 	stages_make 'check-pure:' '	@echo ok - a'
 	run "$dev/test/stages" check-pure

@@ -217,7 +217,7 @@ transitions()
 	watch --config hbmon.conf
 	echo given >file
 	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
-	[ "$(hbmon run -n b --to "$monitor" --retry-for 0 -- \
+	[ "$(hbmon run -n b --to "$monitor" --spool . --retry-for 0 -- \
 		sh -c 'cat <&7' 7<file)" = given ]
 }
 
