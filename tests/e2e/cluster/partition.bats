@@ -102,6 +102,7 @@ leader_cut_off()
 	assert_linearizable
 }
 
+# bats test_tags=ci
 @test "partition: an isolated leader is replaced, serves no stale data and later rejoins" {
 	for_each_protocol leader_cut_off
 }
