@@ -140,7 +140,7 @@ load fetch
 	assert_files large
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch: a damaged, complete or overlong partial file does no harm" {
 	serve
 	publish_large
@@ -153,7 +153,7 @@ load fetch
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch: a broken download ends well with any source, even one without ranges" {
 	serve
 	publish_large
@@ -257,7 +257,7 @@ load fetch
 	[ "$(find dst -type f | wc -l)" = 101 ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch: a full disk loses nothing, and the next run finishes" {
 	unshare -m mount -t tmpfs none dst || skip_denied mounts
 	serve

@@ -24,7 +24,7 @@ load fetch
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch: a manifest whose download ends after a whole line is refused" {
 	serve
 	publish_many 2

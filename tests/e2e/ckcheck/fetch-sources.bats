@@ -57,7 +57,7 @@ load fetch
 	[ "$(grep -c ^/503 requests)" -lt 30 ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch, check --base: three failures in a row drop a source" {
 	serve
 	publish_many 100
@@ -70,7 +70,7 @@ load fetch
 	[ "$(grep -c ^/504 requests)" -lt 50 ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch, check --base: Retry-After is respected" {
 	publish a
 	for command in 'fetch -C dst S' 'check S --base'; do
@@ -81,7 +81,7 @@ load fetch
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch, check --base: a source that sends 3 bytes a second is abandoned" {
 	serve
 	publish a
@@ -101,7 +101,7 @@ load fetch
 	assert_intact
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "ckcheck fetch, check --base: data without a length is limited by default" {
 	serve
 	(cd src && md5sum a) >S

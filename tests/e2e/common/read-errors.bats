@@ -38,7 +38,7 @@ load ../../lib/rpc
 	has_count started 2
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "rpc: a command whose server is killed does not treat partial input as complete" {
 	echo 'trap "" TERM; echo $$ >pid; echo "$RPC_KEY" >key' >save
 	echo 'cat >partial && mv partial target' >>save

@@ -212,6 +212,7 @@ start_nginx()
 	END
 }
 
+# bats test_tags=ci
 @test "tls clients: TLS options never result in plain text, and plain text needs no libssl" {
 	start_store paxosd
 	for url in "$store_url" "https://127.0.0.1:1,$store_url"; do

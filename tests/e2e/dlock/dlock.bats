@@ -360,7 +360,7 @@ revoked()
 	[ ! -e ran ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: a lock stays exclusive whichever holder process is killed or stopped" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	export HOLDFAST_STORE=local:$PWD/store.db

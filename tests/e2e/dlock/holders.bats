@@ -125,7 +125,7 @@ broken_by_token()
 	rm first second third
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: break --if-token terminates one of several holders and spares the others" {
 	on_each_store broken_by_token
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Heartbeats between processes on one host.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

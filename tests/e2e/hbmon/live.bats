@@ -230,7 +230,7 @@ has_exited()
 	[ -e interrupted ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "hbmon wait: a deadline during a round does not blame the live names" {
 	run -124 hbmon wait "${FAST[@]}" -w 10s \
 		--probe 'exec:mkdir {} || tail -f /dev/null; test {} = a' a b

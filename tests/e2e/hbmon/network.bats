@@ -112,6 +112,7 @@ set_nat_ports()
 	run -1 grep -w gone mon
 }
 
+# bats test_tags=ci
 @test "hbmon: observers overrule a rejecting firewall and a proxy that exits" {
 	start_hosts mon1 mon2 walled proxied
 	for name in mon1 mon2; do

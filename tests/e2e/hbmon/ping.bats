@@ -132,7 +132,7 @@ has_running()
 	curl -fsS --retry 3 "$other/4"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "hbmon: another run's success does not resolve a hung run with a rid" {
 	start '[job b*]' 'max-run-time = 100ms'
 	responds 200 "$url/start?rid=a"
@@ -218,7 +218,7 @@ has_running()
 	responds 200 --cacert ca.pem "${url/http/https}"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "hbmon: a ping is answered only once it is on disk" {
 	local client disk
 

@@ -174,6 +174,7 @@ backup()
 	[ "$(tail -n 1 job | jq -r '.headers["webhook-signature"]')" = "v1,$(cat expected)" ]
 }
 
+# bats test_tags=ci
 @test "hbmon: a rejected message does not block newer ones" {
 	start_server
 	echo '400 no such channel' >"$port.response"

@@ -117,7 +117,7 @@ add_stranger()
 	steps_are outer:done outer/inner:done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: steps use the run's password, which their commands do not get" {
 	any_store_start paxosd
 	echo secret | paxosctl user add root

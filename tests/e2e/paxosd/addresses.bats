@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Members whose address in --cluster differs from the address that the log records.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Runs authorization.table, and checks that it covers every way of making a request.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by serve; each test has its own pids
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

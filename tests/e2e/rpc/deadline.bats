@@ -47,6 +47,7 @@ assert_not_sent()
 	assert_stderr_has 'before the deadline'
 }
 
+# bats test_tags=ci
 @test "rpc: a call that was never sent ends at its deadline with status 69" {
 	full_listener "$server"
 	assert_not_sent call "$server" mark
@@ -80,6 +81,7 @@ assert_not_sent()
 	assert_output_is hello
 }
 
+# bats test_tags=ci
 @test "rpc: --via skips any number of servers that are silent or down" {
 	silent=127.0.0.1:$(free_port)
 	full_listener "$silent"

@@ -171,6 +171,7 @@ start_dying()
 	((n > 4 && n < 20))
 }
 
+# bats test_tags=ci
 @test "jobs: a queued job is authorized again after a restart" {
 	make_key ci.key
 	make_key other.key
@@ -346,6 +347,7 @@ start_dying()
 	assert_job "$first" 0 $'start a\nend a'
 }
 
+# bats test_tags=ci
 @test "jobs: the state directory is private, locked and checked" {
 	configure
 	start_hooks

@@ -76,7 +76,7 @@ documented_grants()
 
 # --- Roles and settings.
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "postgres: concurrent clients create the store and use it, also through PgBouncer" {
 	count_together "$STORE"
 	postgres_reset
@@ -116,7 +116,7 @@ documented_grants()
 	[ "$(paxosctl get -t 60s key)" = value ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "postgres: a second role needs the documented privileges, and no others" {
 	paxosctl put -t 60s key value
 	run_tool paxosctl get -s "$GUEST" -t 60s key
@@ -225,7 +225,7 @@ documented_grants()
 	[ "$(paxosctl get -t 60s key)" = value ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
 	within_ideal_time 60 run_tool paxosctl put -s "$STORE?sslmode=require" -t 3s key value
 	assert_fails 69 'server does not support SSL'
@@ -256,7 +256,7 @@ documented_grants()
 	assert_fails 69 'database "missing" does not exist'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "postgres: a standby refuses requests, and a list of hosts leads to the primary" {
 	paxosctl put -t 60s key value
 	postgres_sql "$(documented_grants)"

@@ -97,6 +97,7 @@ reuse_transaction_ids()
 	pg "$(printf 'begin; insert into other values (1); commit;%.0s' {1..20})"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: a branch that the promoted standby never received is a mixed outcome" {
 	start_standby
 	cut_replication

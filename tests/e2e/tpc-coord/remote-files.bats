@@ -100,7 +100,7 @@ roll_out()
 	roll_out "rpc call unix:$PWD/socket a" "rpc call unix:$PWD/socket b"
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "tpc-coord: files are rolled out through ssh, and recovered after a kill" {
 	needs_program sshd
 	port=$(free_port)

@@ -2,7 +2,7 @@
 # A PostgreSQL database whose search path hides the built-in objects.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 # shellcheck disable=SC2016 # SQL contains literal dollar signs
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
