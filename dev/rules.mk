@@ -18,6 +18,7 @@ check-hardening: all
 check-docs: all $(B)/tests/figures/figures
 	@dev/check/check-docs
 	@dev/check/check-links
+	@dev/check/check-cited-tests
 	@dev/docs/figures $(B)
 check-headers: $(PROTO:%=%.h)
 	@dev/check/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
-# Tests the documentation tools: dev/check/check-docs, dev/docs/gen-completions and
-# dev/test/man-examples. Each test violates a rule in the files of a small demo tool.
+# Tests the documentation tools: dev/check/check-docs, dev/check/check-cited-tests,
+# dev/docs/gen-completions and dev/test/man-examples. Each test violates a rule in the files of a
+# small demo tool.
 # bats file_tags=slow
 
 load ../../lib/dev
@@ -261,6 +262,17 @@ check_options()
 @test "docs: a build dependency missing from INSTALL fails" {
 	echo gcc >INSTALL
 	refuses 'INSTALL does not name libisal-dev' dev/check/check-docs
+}
+
+@test "docs: a slow case in a file that SECURITY.md cites must be in CI" {
+	mkdir -p docs tests/e2e/demo
+	echo "| \`demo/a.bats\` |" >docs/SECURITY.md
+	refuses 'demo/a.bats, which does not exist' dev/check/check-cited-tests
+	printf '%s\n' '# bats file_tags=slow' '# bats test_tags=ci' '@test "a" {' '}' \
+		>tests/e2e/demo/a.bats
+	accepts dev/check/check-cited-tests
+	append tests/e2e/demo/a.bats '@test "b" {' '}'
+	refuses 'demo/a.bats:5: docs/SECURITY.md cites this file' dev/check/check-cited-tests
 }
 
 @test "docs: a mandoc warning fails" {
