@@ -203,6 +203,8 @@ static void set_options(struct http_get *g, const char *url)
 	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
 	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);
 	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+	/* Before 7.87, a timeout waits until the resolver has given up too. */
+	(void)CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_LIMIT, (long)SLOW_BYTES_PER_S);
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_TIME, (long)SLOW_S);
 	CURL_REQUIRE(t, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);

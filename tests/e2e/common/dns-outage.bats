@@ -39,6 +39,15 @@ has_asked_twice()
 	assert_stderr_has 'the name lookup timed out'
 }
 
+# bats test_tags=slow
+@test "a download ends after its connect timeout although the name server is silent" {
+	compile_preload silent_names
+	run_tool timeout -s KILL 280 env LD_PRELOAD="$PWD/silent_names.so" \
+		ckcheck sum http://a.test/file
+	assert_status 74
+	assert_stderr_has 'timed out'
+}
+
 @test "paxosd exits with status 69" {
 	local cluster=a=a.test:1,b=b.test:1,c=c.test:1
 
@@ -86,7 +95,7 @@ monitor_prints_events()
 }
 
 # libcurl looks up the name of a receiver.
-monitor_runs_probes()
+monitor_has_a_receiver()
 {
 	printf '%s\n' '[probe web]' 'target = exec:false' 'interval = 100ms' \
 		'[receiver r]' 'type = webhook' 'url = http://a.test/' 'timeout = 1s' >conf
@@ -160,7 +169,7 @@ has_ended()
 
 	needs_program curl
 	compile_preload silent_names
-	for row in monitor_prints_events monitor_runs_probes sender_reaches_other_monitor \
+	for row in monitor_prints_events monitor_has_a_receiver sender_reaches_other_monitor \
 		member_commits coordinator_serves_metrics recovery_serves_metrics \
 		coordinator_commits_beside_{postgres,mariadb}; do
 		echo "$row"

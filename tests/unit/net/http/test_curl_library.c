@@ -225,7 +225,7 @@ static void test_curl_library__a_download_needs_every_option_but_no_new_one(void
 	assert_true(seen_count > 10);
 	for (size_t i = 0; i < seen_count; i++) {
 		rejected = seen[i];
-		assert_int_equal(download(), -ELIBACC);
+		assert_int_equal(download(), rejected == CURLOPT_QUICK_EXIT ? 0 : -ELIBACC);
 	}
 }
 
