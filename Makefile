@@ -21,7 +21,7 @@ $(error PREFIX must be an absolute path; for your home directory, write $$(HOME)
 endif
 INSTALL     ?= install
 PKG_CONFIG  ?= pkg-config
-# protobuf-c has deprecated protoc-c in favor of protoc, but Debian's package does not install that.
+# protobuf-c has deprecated protoc-c in favor of protoc, which protobuf-c-compiler does not install.
 PROTOC      ?= $(if $(shell command -v protoc-c),protoc-c,protoc)
 ifeq ($(origin CC),default)
 CC          := gcc

@@ -7,7 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Version 1 lacks the successors of assert_in_range, and in 2.0 they fail -Wsign-conversion. */
+/*
+ * Version 2 deprecates assert_in_range. Its replacements are missing in version 1, and trigger
+ * -Wsign-conversion in 2.0.
+ */
 #define CMOCKA_DISABLE_DEPRECATION_WARNINGS
 #include <cmocka.h>
 

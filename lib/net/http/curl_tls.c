@@ -78,8 +78,9 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
 	}
 	CURL_REQUIRE(transfer, CURLOPT_SSL_CTX_DATA, t);
 	/*
-	 * on_context makes libssl verify the chain and abort the handshake. Only this option keeps
-	 * every version of libcurl from loading its default CAs. It still verifies the host name.
+	 * Disable libcurl's verification of the chain, because 8.22 otherwise loads its default
+	 * CAs. on_context makes libssl verify the chain, and abort the handshake if that fails.
+	 * libcurl still verifies the host name.
 	 */
 	CURL_REQUIRE(transfer, CURLOPT_SSL_VERIFYPEER, 0L);
 }

@@ -690,7 +690,7 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 		http_loop_free(c);
 		return err_set(err, -ENOSPC, "cannot watch the sockets of libcurl");
 	}
-	/* Since 8.20, which added this option, the cleanup would otherwise wait for name lookups. */
+	/* Keep curl_multi_cleanup from waiting for name lookups, as it does since 8.20. */
 	(void)curl->curl_multi_setopt(c->multi, CURLMOPT_QUICK_EXIT, 1L);
 	loop_poll_set(c->poll, LOOP_READABLE);
 	*out = c;

@@ -14,7 +14,7 @@ odd_names() {
 	: >odd/empty
 }
 
-# The Rust coreutils mangle a name that is not UTF-8, so they cannot judge it.
+# Omit the name that is not UTF-8 if sha256sum mangles it, as that of the Rust coreutils does.
 odd_names_for_coreutils() {
 	odd_names
 	sha256sum odd/$'\xff\xfe' | LC_ALL=C grep -q $'\xff\xfe' || rm odd/$'\xff\xfe'
