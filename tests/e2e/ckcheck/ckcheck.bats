@@ -14,10 +14,14 @@ odd_names() {
 	: >odd/empty
 }
 
-# Omit the name that is not UTF-8 if sha256sum mangles it, as that of the Rust coreutils does.
+# Omit the names for which sha256sum cannot verify its own output. That of the Rust coreutils
+# mangles a name that is not UTF-8, and rejects escaped names.
 odd_names_for_coreutils() {
 	odd_names
-	sha256sum odd/$'\xff\xfe' | LC_ALL=C grep -q $'\xff\xfe' || rm odd/$'\xff\xfe'
+	for name in odd/*; do
+		sha256sum "$name" | sha256sum -c --strict --status || rm "$name"
+	done
+	[ -e odd/plain ]
 }
 
 @test "ckcheck: the output of sum is identical to the output of coreutils" {
