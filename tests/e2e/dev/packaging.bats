@@ -192,7 +192,7 @@ accepts_nghttp2()
 	for version in 1.52.0-1+deb12u3 1.64.0-1.1+deb13u1 1.68.1-1; do
 		accepts_nghttp2 "$version"
 	done
-	for version in 1.52.0-1+deb12u2 1.64.0-1.1; do
+	for version in 1.52.0-1+deb12u2 1.64.0-1.1 1.68.0-1; do
 		run -1 accepts_nghttp2 "$version"
 	done
 }
