@@ -1,0 +1,108 @@
+/*
+ * Calls sync(2) in a child process, which confirms the flush with one byte on a pipe.
+ *
+ * syncfs(2) would not do: the files that a command has written are unknown, and may be on mounts
+ * that this process cannot open.
+ */
+#include "process/flush.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/shelter.h"
+
+#include "base/banned.h"
+
+enum {
+	WARN_AFTER_MS = 10000
+};
+
+static _Noreturn void run_child(int confirm_fd)
+{
+	sigset_t all;
+
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* a shutdown signals every process */
+	shelter_enter();
+	for (int fd = 0; fd <= 2; fd++)
+		if (fd != confirm_fd)
+			(void)fd_close(fd); /* the parent still has it open */
+	fd_close_others(&confirm_fd, 1);
+	(void)!chdir("/"); /* do not keep a file system busy */
+	sync();
+	_exit(fd_write(confirm_fd, SPAN_LITERAL("y")) < 0);
+}
+
+void flush_start(struct flush *f, const char *opt_out)
+{
+	int ends[2] = { -1, -1 };
+
+	*f = (struct flush){ .state = FLUSH_RUNNING,
+			     .warn_ms = clock_now_ms() + WARN_AFTER_MS,
+			     .opt_out = opt_out };
+	f->child = pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : fork();
+	if (f->child == 0)
+		run_child(ends[1]);
+	(void)fd_close(ends[1]); /* nothing was written */
+	f->fd = ends[0];
+	if (f->child > 0)
+		return;
+	flush_release(f);
+	sync();
+	f->state = FLUSH_DONE;
+}
+
+enum flush_state flush_check(struct flush *f)
+{
+	char byte;
+	int64_t n;
+
+	if (f->state != FLUSH_RUNNING)
+		return f->state;
+	n = fd_read(f->fd, &byte, 1);
+	if (n != -EAGAIN) {
+		f->state = n == 1 ? FLUSH_DONE : FLUSH_UNCONFIRMED;
+		flush_release(f);
+		while (waitpid(f->child, NULL, 0) < 0 && errno == EINTR)
+			; /* the child is exiting */
+	} else if (flush_due_ms(f) == 0) {
+		f->warn_ms = UINT64_MAX;
+		log_warning_hint("waiting for the file systems to be flushed",
+				 "look for a slow disk or a dead network mount; %s skips the flush",
+				 f->opt_out);
+	}
+	return f->state;
+}
+
+uint64_t flush_due_ms(const struct flush *f)
+{
+	if (f->warn_ms == UINT64_MAX)
+		return UINT64_MAX;
+	return f->warn_ms - num_min(f->warn_ms, clock_now_ms());
+}
+
+void flush_release(struct flush *f)
+{
+	(void)fd_close(f->fd); /* it was only read */
+	f->fd = -1;
+}
+
+bool flush_run(const char *opt_out)
+{
+	struct flush f;
+
+	flush_start(&f, opt_out);
+	while (flush_check(&f) == FLUSH_RUNNING)
+		(void)poll(&(struct pollfd){ .fd = f.fd, .events = POLLIN }, 1,
+			   (int)num_min(flush_due_ms(&f), INT_MAX));
+	return f.state == FLUSH_DONE;
+}

@@ -1,0 +1,49 @@
+/*
+ * Flushes all file systems, so that a stored result cannot outlive the work in a power failure.
+ *
+ * No signal interrupts sync(2), and a slow disk delays it without limit. It therefore runs in a
+ * child process, while the caller remains free to renew a lease, or to give up. The child is a
+ * shelter (process/shelter.h) without the caller's descriptors, so no supervisor, lock or pipe
+ * waits for it. sync(2) reports no write errors.
+ */
+#ifndef PROCESS_FLUSH_H
+#define PROCESS_FLUSH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+enum flush_state {
+	FLUSH_RUNNING,
+	FLUSH_DONE,
+	FLUSH_UNCONFIRMED /* the child was killed */
+};
+
+struct flush {
+	int fd; /* becomes readable when the flush ends; -1 after that */
+	/* Private. */
+	enum flush_state state;
+	pid_t child;
+	uint64_t warn_ms;
+	const char *opt_out;
+};
+
+/*
+ * Start a flush. If no child can be created, flush in this process before returning.
+ * opt_out is the setting that disables the flush, for a hint; it must outlive f.
+ */
+void flush_start(struct flush *f, const char *opt_out);
+
+/* Return the state without blocking. Log one warning if the flush has run for ten seconds. */
+enum flush_state flush_check(struct flush *f);
+
+/* Return the time after which flush_check is due even if fd is not readable, or UINT64_MAX. */
+uint64_t flush_due_ms(const struct flush *f);
+
+/* Stop waiting. A child that is still running exits by itself, and is not reaped. */
+void flush_release(struct flush *f);
+
+/* Flush, and wait without limit. Return whether the flush was confirmed. */
+bool flush_run(const char *opt_out) __attribute__((warn_unused_result));
+
+#endif
