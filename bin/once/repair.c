@@ -11,6 +11,7 @@
 #include "engine/once/progress.h"
 #include "engine/once/repair.h"
 #include "os/log.h"
+#include "process/flush.h"
 #include "hint.h"
 
 #include "base/banned.h"
@@ -42,6 +43,7 @@ static enum exit_code refuse(struct once_run *run, struct runbook_decision d)
 struct mark_config {
 	struct once_options common;
 	const char *note, *result;
+	int skips_flush;
 };
 
 /* The login name survives sudo, so it identifies the operator better than the user ID. */
@@ -109,6 +111,11 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 	if (c->note == NULL) {
 		log_error("--note is required: say why the step counts as done");
 		return EXIT_USAGE;
+	}
+	/* Flush first, so that no delay lies between reading the run and writing it. */
+	if (!c->skips_flush && !flush_run("--no-sync")) {
+		log_error("cannot mark the step: the flush of the file systems was killed");
+		return EXIT_IO;
 	}
 	code = once_open(&run, &c->common.store, operands.items[0]);
 	if (code != EXIT_YES)
@@ -206,6 +213,8 @@ static const struct opt mark_options[] = {
 	{ .name = "result", OPT_BIND(OPT_TEXT, struct mark_config, result), .argument = "TEXT",
 	  .validate = validate_result,
 	  .help = "the value of a step that has --value" },
+	{ .name = "no-sync", OPT_BIND(OPT_FLAG, struct mark_config, skips_flush), .value = 1,
+	  .help = "do not flush the file systems before storing the mark" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };

@@ -33,7 +33,7 @@ struct run_config {
 	const char *text, *slot, *match; /* NULL: none */
 	const char *keep;
 	struct opt_texts exemptions;
-	int never_waits, is_quiet;
+	int never_waits, is_quiet, skips_flush;
 	int status_fd; /* 0: none */
 };
 
@@ -94,6 +94,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 				  .keeps_failure = strcmp(c->keep, "always") == 0,
 				  .final_code = final_code_of(c->keep),
 				  .is_quiet = c->is_quiet,
+				  .skips_flush = c->skips_flush,
 				  .argv = operands.items + 1,
 				  .base_key = c->slot == NULL ? NULL : operands.items[0],
 				  .wait_ms = has_wait ? c->wait_ms : 0,
@@ -180,6 +181,8 @@ static const struct opt run_options[] = {
 	  .help = "results to replay: ok (status 0, the default), a STATUS besides 0, or always" },
 	{ .name = "match", OPT_BIND(OPT_TEXT, struct run_config, match), .argument = "TEXT",
 	  .help = "text that must match the first call's, in addition to the command" },
+	{ .name = "no-sync", OPT_BIND(OPT_FLAG, struct run_config, skips_flush), .value = 1,
+	  .help = "do not flush the file systems before storing the result of the run or a step" },
 	{ .name = "quiet", .letter = 'q', OPT_BIND(OPT_FLAG, struct run_config, is_quiet),
 	  .value = 1,
 	  .help = "report only failures, and neither replays nor the progress of steps" },

@@ -1,7 +1,8 @@
 /*
  * Runs a supervised command, captures its output, and determines whether it was cut short.
  *
- * A single poll(2) covers the signals, the supervisor, the output and the caller's descriptor.
+ * A single poll(2) covers the signals, the supervisor, the output, the flush and the caller's
+ * descriptor.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "process/recorded_run.h"
@@ -19,6 +20,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/flush.h"
 #include "process/supervisor.h"
 
 #include "base/banned.h"
@@ -30,6 +32,7 @@ enum {
 struct run_context {
 	const struct recorded_run *run;
 	struct supervisor *supervisor; /* NULL unless the command is running */
+	struct flush flush;
 	int signals; /* a signalfd */
 	int end_signal;
 	uint64_t give_up_ms; /* the end of the wait for is_busy */
@@ -62,6 +65,7 @@ static void handle_events(struct run_context *r, uint64_t limit_ms)
 		{ .fd = r->run->event_fd == 0 ? -1 : r->run->event_fd, .events = POLLIN },
 		{ .fd = r->supervisor == NULL ? -1 : supervisor_fd(r->supervisor),
 		  .events = POLLIN },
+		{ .fd = r->flush.fd, .events = POLLIN },
 	};
 
 	(void)poll(fds, sizeof(fds) / sizeof(fds[0]), (int)num_min(wait_ms, INT_MAX));
@@ -95,6 +99,29 @@ static void finish_output(struct run_context *r, enum recorded_end end)
 	/* on_wait may write the rest, which leaves no event to wait for. */
 	while (!output_relay_drain(relay, end != RECORDED_TIMED_OUT && r->end_signal == 0))
 		handle_events(r, CHILD_LINGER_MS);
+}
+
+/* Return whether the flush was confirmed. After a signal or the deadline, the wait is limited. */
+static bool await_flush(struct run_context *r)
+{
+	/* A slow reader may have used up the time. */
+	uint64_t stop_ms = num_max(r->run->deadline_ms, clock_now_ms());
+	enum flush_state state;
+
+	flush_start(&r->flush, "--no-sync");
+	while ((state = flush_check(&r->flush)) == FLUSH_RUNNING) {
+		uint64_t now_ms = clock_now_ms(), left_ms = UINT64_MAX;
+
+		if (r->end_signal != 0)
+			stop_ms = num_min(stop_ms, now_ms);
+		if (stop_ms != UINT64_MAX && now_ms >= stop_ms + r->run->grace_ms)
+			break;
+		if (stop_ms != UINT64_MAX)
+			left_ms = stop_ms + r->run->grace_ms - now_ms;
+		handle_events(r, num_min(left_ms, flush_due_ms(&r->flush)));
+	}
+	flush_release(&r->flush);
+	return state == FLUSH_DONE;
 }
 
 /* --- The command. */
@@ -199,7 +226,7 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 
 int recorded_run(const struct recorded_run *run, struct recorded_result *out, struct err *err)
 {
-	struct run_context r = { .run = run, .give_up_ms = UINT64_MAX };
+	struct run_context r = { .run = run, .flush = { .fd = -1 }, .give_up_ms = UINT64_MAX };
 	int error = start(&r, err);
 
 	*out = (struct recorded_result){ .code = 0 };
@@ -207,6 +234,12 @@ int recorded_run(const struct recorded_run *run, struct recorded_result *out, st
 		error = await_command(&r, out, err);
 	if (error == 0)
 		finish_output(&r, out->end);
+	if (error == 0 && out->end == RECORDED_EXITED && !run->skips_flush && !await_flush(&r)) {
+		log_error("the command exited with status %u, but its files have not been flushed",
+			  out->code);
+		/* A failure would let the work be repeated. */
+		*out = (struct recorded_result){ .end = RECORDED_KILLED, .code = EXIT_UNKNOWN };
+	}
 	out->end_signal = r.end_signal;
 	(void)fd_close(r.signals); /* it holds no data */
 	return error;

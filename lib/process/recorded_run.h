@@ -7,6 +7,9 @@
  * success are left running. After a failure, those in this session are waited for, so that they do
  * not overlap with a retry. Sheltered processes (process/shelter.h) are exempt from all of this.
  * Termination signals are forwarded, as by process/child_run.
+ *
+ * After a command has ended by itself, all file systems are flushed (process/flush.h), so that the
+ * record cannot become durable before the work. Without a confirmed flush, the outcome is unknown.
  */
 #ifndef PROCESS_RECORDED_RUN_H
 #define PROCESS_RECORDED_RUN_H
@@ -24,6 +27,7 @@ struct recorded_run {
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL */
 	int liveness_fd; /* held open until the command is gone, even if this process dies; or -1 */
 	bool shelters; /* put the processes that are left running in a shelter */
+	bool skips_flush; /* --no-sync */
 	struct output_relay *relay; /* open */
 	child_wait_fn *on_wait;
 	int event_fd; /* on_wait is also called when this is readable; 0: none */

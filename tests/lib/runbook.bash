@@ -55,7 +55,7 @@ runbook()
 # call STATUS [OPTION...]: call the runbook, and assert its exit status.
 call()
 {
-	run_tool once "${@:2}" r -- ./runbook 3>&-
+	run_tool once --no-sync "${@:2}" r -- ./runbook 3>&-
 	assert_status "$1"
 }
 
@@ -63,7 +63,7 @@ call()
 # to the files out and errors.
 start_call()
 {
-	setsid env --default-signal=INT once "$@" r -- ./runbook >out 2>errors 3>&- &
+	setsid env --default-signal=INT once --no-sync "$@" r -- ./runbook >out 2>errors 3>&- &
 	run_pid=$!
 }
 

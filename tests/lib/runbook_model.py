@@ -49,7 +49,7 @@ FAULTS = ["failure", "failure", "rival", "SIGKILL", "SIGTERM", "SIGINT", "killed
           "killed step", "terminated step", "killed host", "frozen host", "stopped server",
           "killed server"]
 FAILURE = 3  # the exit status of a command that fails
-ONCE = "once -q --wait 10m --lost-after 10m --keep-for 0"
+ONCE = "once -q --no-sync --wait 10m --lost-after 10m --keep-for 0"
 WRAPPERS = {
     "timeout": "sh timeout.sh",  # an enclosing once must see the same command in every round
     "dlock": "dlock --wait 10m --ttl 10m {name} --",
@@ -332,7 +332,7 @@ class Runbook:
             if step.results():
                 log(f"operator: mark {step.path}")
                 # A request of a killed once can still arrive, and complete the step first.
-                tool("once", "mark", self.key, step.path, "--note", "checked",
+                tool("once", "mark", "--no-sync", self.key, step.path, "--note", "checked",
                      *["--result", step.results()[-1]] * step.has_value, statuses=(0, 1))
             else:
                 self.forget(step.path)

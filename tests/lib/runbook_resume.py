@@ -233,7 +233,7 @@ class Trial:
         """Call the runbook and follow its hints until it succeeds, and return the result."""
         counts["trials"] += 1
         self.write(self.construct.script)
-        argv = ["once", "--lost-after", "10m", "book", "--", *self.command]
+        argv = ["once", "--no-sync", "--lost-after", "10m", "book", "--", *self.command]
         for _ in range(3 * self.faults_left() + 4):
             before = self.faults_left()
             status, messages = self.call(argv)

@@ -36,7 +36,7 @@ enum step_message_type {
 	STEP_SAY, /* text, value (the hint), flags */
 	STEP_BIND, /* token, key, value (the place), text (its description), time_ms */
 	STEP_UNBIND, /* token, key */
-	STEP_START, /* key (for ONCE_KEY), text (the ID), attempt, token, grace_ms */
+	STEP_START, /* key (for ONCE_KEY), text (the ID), attempt, token, grace_ms, flags */
 	STEP_PROBE, /* likewise */
 	STEP_RESULT /* code, flags, value */
 };
@@ -55,7 +55,9 @@ enum step_message_flag {
 	STEP_HAS_VALUE = 1 << 8, /* it is complete */
 	STEP_MAY_RETRY = 1 << 9,
 	/* SAY */
-	STEP_IS_WARNING = 1 << 10
+	STEP_IS_WARNING = 1 << 10,
+	/* START and PROBE */
+	STEP_SKIPS_FLUSH = 1 << 11
 };
 
 struct step_message {

@@ -229,7 +229,8 @@ static bool run_command(struct attempts *a)
 					       .argv = a->call->argv,
 					       .base_key = a->call->base_key,
 					       .base_print = a->call->base_print,
-					       .grace_ms = c->run.grace_ms });
+					       .grace_ms = c->run.grace_ms,
+					       .skips_flush = c->run.skips_flush });
 	c->attempt = a->record->attempt;
 	c->address = s->server.address;
 	c->run.event_fd = s->server.event_fd;
@@ -448,6 +449,7 @@ static void init_command(struct attempts *a)
 					.grace_ms = GRACE_MS_MAX,
 					.liveness_fd = store_options_liveness(options,
 									      STORE_DEFAULT_LOCAL),
+					.skips_flush = a->call->skips_flush,
 					.on_wait = on_wait,
 					.is_busy = has_steps_left,
 					.arg = a };

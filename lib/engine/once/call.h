@@ -31,7 +31,7 @@ struct once_call {
 	uint64_t lost_ms; /* --lost-after; 0: not set */
 	bool has_default_wait; /* no option was given: wait for a recovery, and to store a result */
 	unsigned final_code; /* --keep STATUS: it finishes the run, as 0 does; 0: not set */
-	bool keeps_failure, is_quiet;
+	bool keeps_failure, is_quiet, skips_flush;
 	/* Results. */
 	struct once_command *command; /* while the observer may be called; or NULL */
 	enum once_result result;

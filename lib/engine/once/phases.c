@@ -122,6 +122,7 @@ static uint64_t hand_over(struct step_connection *c, enum step_message_type type
 	m.attempt = step->details.attempts;
 	m.token = c->token = ++c->script->last_token;
 	m.grace_ms = c->script->config.grace_ms;
+	m.flags = c->script->config.skips_flush ? STEP_SKIPS_FLUSH : 0U;
 	step_peer_send(&c->peer, &m);
 	return move(c, PHASE_RUNNING);
 }

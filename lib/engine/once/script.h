@@ -21,6 +21,7 @@ struct script_config {
 	const char *base_key; /* the key without its slot; NULL: there is no --slot */
 	uint64_t base_print; /* as in struct run_header */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL, for the commands of steps */
+	bool skips_flush; /* --no-sync, which the steps inherit */
 };
 
 struct script {

@@ -80,6 +80,7 @@ static void adopt(struct step *s, const struct step_message *start)
 	c->address = s->link->address;
 	c->address.token = start->token;
 	c->run.grace_ms = start->grace_ms;
+	c->run.skips_flush = (start->flags & STEP_SKIPS_FLUSH) != 0;
 	s->log_total = s->log_count = 0;
 	s->log_due_ms = clock_now_ms() + LIVE_LOG_MS;
 }

@@ -43,7 +43,7 @@ shows()
 		==> build
 		FAILED build: status 1 (TIME)
 		once: r: stopped at build; 1 done
-		hint: to resume, run: once r -- ./runbook
+		hint: to resume, run: once --no-sync r -- ./runbook
 	END
 	rm build.fail
 	call 0

@@ -23,10 +23,10 @@ load ../../lib/runbook
 	runbook <<<'once step a -- act a; once step b --stdin -c "act b; grep rigth" <<<wrong'
 	call 1
 	sed -i s/rigth/right/ runbook
-	follow 1 'once r -- ./runbook'
+	follow 1 'once --no-sync r -- ./runbook'
 	assert_stderr_has 'step b: its command or input has changed'
 	sed -i s/wrong/right/ runbook
-	follow 0 'once r -- ./runbook'
+	follow 0 'once --no-sync r -- ./runbook'
 	effects_are a b b b
 	ids_count 1 b.ids
 }
@@ -70,7 +70,7 @@ load ../../lib/runbook
 	[[ $stderr != *staging* ]]
 	touch ready
 	sh -c "$(hint TARGET=)" 2>&1 | grep 'TARGET: parameter'
-	TARGET=staging follow 0 'TARGET=${TARGET?} once r'
+	TARGET=staging follow 0 'TARGET=${TARGET?} once --no-sync r'
 	effects_are staging
 }
 

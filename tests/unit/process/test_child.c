@@ -66,6 +66,7 @@ static void run(struct output *o, const char *shell)
 					  .variables = (const char *const[]){ "A=new", NULL },
 					  .deadline_ms = UINT64_MAX,
 					  .liveness_fd = -1,
+					  .skips_flush = true,
 					  .relay = &o->relay,
 					  .on_wait = never };
 	const struct output_relay_config output = { .out_fd = null,
