@@ -90,6 +90,18 @@ load fetch
 	done
 }
 
+@test "ckcheck fetch: an intact file that cannot be synced is not OK" {
+	needs_strace
+	serve
+	for prepare in : 'publish_many 70'; do
+		$prepare
+		ckcheck fetch -C dst S "$url/good"
+		run -1 strace -f -o trace -e inject=fsync,syncfs:error=EIO \
+			ckcheck fetch -C dst S "$url/good"
+		[[ $output = *'cannot sync'* && $output != *$'OK\t'* ]]
+	done
+}
+
 @test "ckcheck fetch: names are synced before the exit" {
 	needs_strace
 	serve

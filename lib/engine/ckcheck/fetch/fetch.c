@@ -5,7 +5,8 @@
  *
  * 1. Fetch the absent files.
  * 2. Verify the others, and repair them if that was requested.
- * 3. Confirm that no file has changed since its verification.
+ * 3. Confirm that no file has changed since its verification, and sync those that were found
+ *    intact: the program that wrote them may have left them in the page cache.
  */
 #include "engine/ckcheck/fetch/fetch.h"
 
@@ -20,6 +21,7 @@
 #include "engine/ckcheck/fetch/replace.h"
 #include "engine/ckcheck/fetch/rules.h"
 #include "engine/ckcheck/fetch/sources.h"
+#include "engine/ckcheck/repair/file_batch.h"
 #include "engine/ckcheck/scan/download_setup.h"
 #include "engine/ckcheck/scan/failure_sample.h"
 #include "os/fd.h"
@@ -51,6 +53,7 @@ struct worker {
 	pthread_t thread;
 	struct sources_reader *reader;
 	struct hasher *hasher;
+	dev_t synced_device; /* the file system that it has synced in the last pass, or 0 */
 };
 
 static void set_intact(struct plan_file *file, enum plan_state state, int fd)
@@ -164,18 +167,50 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 	f->progress.files++;
 }
 
+/* Make a file and its name durable. `count` estimates how many files the sync could serve. */
+static void sync_found_file(struct worker *w, struct plan_file *file, size_t count)
+{
+	const struct fetch *f = w->fetch;
+	struct stat st;
+	struct err err;
+	const int fd = place_open_regular(&f->place, file->name, &st);
+	bool uses_syncfs = fd >= 0 && file_batch_prefers_syncfs(fd, count);
+	int r = fd < 0 ? fd : 0;
+
+	if (r == 0 && !uses_syncfs) {
+		r = fd_sync(fd);
+		if (r == 0)
+			r = place_sync_parents(&f->place, file->name);
+		uses_syncfs = r == -EACCES; /* a directory can be searched, but not opened */
+	}
+	if (uses_syncfs) {
+		r = file_batch_syncfs(fd);
+		w->synced_device = r == 0 ? st.st_dev : 0;
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	if (r == 0 || r == -EINVAL) /* a file system such as squashfs has nothing to sync */
+		return;
+	file->state = PLAN_MISSING;
+	(void)subtree_explain(&err, r);
+	log_error_cause(&err, "cannot sync %s", file->name);
+}
+
 /* A new hard link or mode also changes the fingerprint, so the contents decide. */
 static void confirm_if_intact(struct worker *w, struct plan_file *file)
 {
 	struct stat st;
+	bool exists, is_same;
 
 	if (file->state >= PLAN_MISSING)
 		return;
-	if (place_lstat(&w->fetch->place, file->name, &st) == 0 &&
-	    (rules_fingerprint(&st) == file->fingerprint || verify_again(w, file)))
-		return;
-	file->state = PLAN_FAILED;
-	log_error("%s: changed after it was verified", file->name);
+	exists = place_lstat(&w->fetch->place, file->name, &st) == 0;
+	is_same = exists && rules_fingerprint(&st) == file->fingerprint;
+	if (!is_same && !(exists && verify_again(w, file))) {
+		file->state = PLAN_FAILED;
+		log_error("%s: changed after it was verified", file->name);
+	} else if (!is_same || (file->state == PLAN_OK && st.st_dev != w->synced_device)) {
+		sync_found_file(w, file, is_same ? w->fetch->plan.count : 1);
+	}
 }
 
 static void *run_worker(void *arg)

@@ -104,3 +104,21 @@ int place_make_parent(const struct fetch_place *p, const char *name,
 	mem_free(prefix);
 	return r < 0 ? r : place_open_parent(p, name);
 }
+
+int place_sync_parents(const struct fetch_place *p, const char *name)
+{
+	char *prefix = mem_copy(name, strlen(name)), *end;
+	int r;
+
+	do {
+		const int fd = place_open_parent(p, prefix);
+
+		r = fd < 0 ? fd : fd_sync(fd);
+		(void)fd_close(fd); /* read-only descriptor */
+		end = strrchr(prefix, '/');
+		if (end != NULL)
+			*end = '\0';
+	} while (r == 0 && end != NULL);
+	mem_free(prefix);
+	return r;
+}

@@ -36,4 +36,7 @@ int place_open_parent(const struct fetch_place *p, const char *name);
 int place_make_parent(const struct fetch_place *p, const char *name,
 		      const struct fetch_place *model);
 
+/* Sync the directories that lead to `name`, including the place itself. */
+int place_sync_parents(const struct fetch_place *p, const char *name);
+
 #endif

@@ -46,17 +46,17 @@ bool file_batch_accepts(const struct file_replace *file)
 	return file->temp == NULL;
 }
 
-static bool has_durable_syncfs(int fd)
+bool file_batch_prefers_syncfs(int fd, size_t count)
 {
 	struct statfs fs;
 
-	return fstatfs(fd, &fs) == 0 &&
+	return count >= SYNCFS_FILES_MIN && fstatfs(fd, &fs) == 0 &&
 	       (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
 		(uint32_t)fs.f_type == BTRFS_SUPER_MAGIC);
 }
 
 /* The fsync reports a failed journal, which the syncfs of older kernels does not. */
-static int sync_file_system(int fd)
+int file_batch_syncfs(int fd)
 {
 	return syncfs(fd) < 0 ? -errno : fd_sync(fd);
 }
@@ -71,8 +71,8 @@ static int link_file(const struct file_replace *f)
 
 void file_batch_commit(struct file_batch_item *items, size_t count)
 {
-	const bool uses_syncfs = count >= SYNCFS_FILES_MIN && has_durable_syncfs(items[0].file->fd);
-	int r = uses_syncfs ? sync_file_system(items[0].file->fd) : 0;
+	const bool uses_syncfs = file_batch_prefers_syncfs(items[0].file->fd, count);
+	int r = uses_syncfs ? file_batch_syncfs(items[0].file->fd) : 0;
 
 	for (size_t i = 0; i < count; i++) {
 		const int fd = items[i].file->fd;
@@ -84,7 +84,7 @@ void file_batch_commit(struct file_batch_item *items, size_t count)
 		if (items[i].error == 0)
 			items[i].error = link_file(items[i].file);
 	if (uses_syncfs && r == 0)
-		r = sync_file_system(items[0].file->dir_fd);
+		r = file_batch_syncfs(items[0].file->dir_fd);
 	for (size_t i = 0; i < count; i++)
 		if (items[i].error == 0)
 			items[i].error = uses_syncfs ? r : fd_sync(items[i].file->dir_fd);

@@ -21,6 +21,12 @@ size_t file_batch_reserve(void);
 /* Return whether a file can be part of a batch. That requires a file system with O_TMPFILE. */
 bool file_batch_accepts(const struct file_replace *file);
 
+/* Return whether to sync `count` files on the file system of fd all at once. */
+bool file_batch_prefers_syncfs(int fd, size_t count);
+
+/* Sync the whole file system of fd. Return 0 or a negative errno. */
+int file_batch_syncfs(int fd) __attribute__((warn_unused_result));
+
 /*
  * Commit files that are all on one file system, and set each item's error. It is -EEXIST if the
  * name is taken. After another error, the name is either absent or leads to the complete file.
