@@ -18,12 +18,12 @@ new_key='key=$(date +%s%N)'
 
 # The peer is the usual shell idiom: under flock(1), run the command unless a marker file exists.
 # Unlike once, it syncs nothing and does not keep the output.
-# marker_row TITLE KEY
+# marker_row TITLE KEY [OPTION]
 marker_row() {
 	marker=$bench_dir/done.$2
 	guarded="flock $bench_dir/lock sh -c '[ -e \$0 ] || { $peer_job && : >\$0; }' $marker"
 	row wall - "$once_calls $1" \
-		"$new_key; $(repeated "$once_calls" "once -q -s $once_store $2 -- $our_job")" \
+		"$new_key; $(repeated "$once_calls" "once -q ${3:-} -s $once_store $2 -- $our_job")" \
 		'flock and a marker file' "$new_key; $(repeated "$once_calls" "$guarded")"
 }
 
@@ -31,6 +31,9 @@ if uses flock; then
 	once_store=local:$bench_dir/once.db
 	# shellcheck disable=SC2016 # expanded in each round
 	marker_row 'first runs of once' '$key.$i'
+	expect_jobs "$((row_runs * once_calls))"
+	# shellcheck disable=SC2016 # expanded in each round
+	marker_row 'first runs of once with --no-sync' '$key.$i' --no-sync
 	expect_jobs "$((row_runs * once_calls))"
 	marker_row 'runs of once with a stored result' known # the warm-up stores it
 	expect_jobs 1
@@ -93,14 +96,20 @@ if [ "$mode" = --write ]; then
 	server_rows redis Redis
 fi
 
-# The worker of docs/guide/howto/process-items.md, on one host.
-if uses parallel; then
-	row wall 0.83 "$once_items items with xargs, four at a time, on a local store" \
-		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q --wait 1h \
+# items_row CLAIM [OPTION]: the worker of docs/guide/howto/process-items.md, on one host.
+items_row() {
+	row wall "$1" "$once_items items with xargs, four at a time, on a local store${2:+, with $2}" \
+		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q ${2:-} --wait 1h \
 			-s local:$bench_dir/items.db --keep always --keep-for 0 \
 			\$key/{} -- $our_job {}" \
 		'parallel --joblog --resume' \
 		"$new_key; seq $once_items | PARALLEL_HOME=$bench_dir PARALLEL_SHELL=/bin/sh \
 			parallel -j 4 --joblog $bench_dir/joblog.\$key --resume $peer_job"
 	expect_jobs "$((row_runs * once_items))"
+}
+
+# The peer flushes no files, so the target applies to --no-sync.
+if uses parallel; then
+	items_row -
+	items_row 0.83 --no-sync
 fi

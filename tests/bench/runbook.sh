@@ -3,7 +3,8 @@
 #
 # Every step is a child process, and its result is synced before the next step starts. once and DBOS
 # use the same PostgreSQL server, and Temporal's development server uses SQLite. The peers' workers
-# are warm, whereas once starts and connects in every round.
+# are warm, whereas once starts and connects in every round. The peers flush none of the files that
+# a step has written, so once is also measured with --no-sync.
 #
 # $HOLDFAST_WORKFLOW_PEERS names a directory like that of dev/deps/fetch-workflow-peers. Without it,
 # --write downloads the peers, and the smoke run skips the suite.
@@ -127,16 +128,19 @@ numbered() {
 	echo "echo >>$book_dir/$1.runs"
 }
 
-# runbook_row TITLE PEER-NAME run|resume
+# runbook_row TITLE PEER-NAME run|resume [OPTION]
 runbook_row() {
 	row wall - "$1" \
-		"$(numbered ours); once -q -s $empty_url $engine-$3-\$n -- sh $book_dir/runbook" \
-		"$2" "$(numbered peer); $request $3 $3-\$n"
+		"$(numbered ours); once -q ${4:-} -s $empty_url $engine-$3${4:-}-\$n -- \
+			sh $book_dir/runbook" \
+		"$2" "$(numbered peer); $request $3 $3${4:-}-\$n"
 }
 
 # engine_rows PEER-NAME
 engine_rows() {
 	runbook_row "a runbook of $book_steps steps" "$1" run
+	expect_steps 1
+	runbook_row "a runbook of $book_steps steps, with --no-sync" "$1" run --no-sync
 	expect_steps 1
 
 	# For each round, prepare a run whose last step has failed.
