@@ -49,6 +49,7 @@ issue() {
 	shift 2
 	create "$name" "$name.new" "$name.new" -CA ca.pem -CAkey ca.key -days 365 \
 		-addext basicConstraints=CA:FALSE -addext "extendedKeyUsage=$usage" "$@"
+	sync "$name.new"
 	mv "$name.new" "$name.pem"
 }
 

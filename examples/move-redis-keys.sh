@@ -7,7 +7,8 @@
 # The nodes of the rings are Unix sockets of Redis servers. Clients must already use the new ring.
 # They must read a missing key from its old server, and delete a key from the old server before
 # writing it to the new one. If the two servers hold different values for a key, the script keeps
-# both and exits with a nonzero status.
+# both and exits with a nonzero status. A key is only as durable as its new server makes it, so for
+# data that is more than a cache, set appendfsync always there.
 set -eu
 
 fail() {

@@ -42,7 +42,8 @@ put() {
 			echo '$host: another user can write to $dir or its paxosd.conf.d' >&2
 			exit 1
 		fi
-		rm -f './$1.new' && cat >'./$1.new' && mv -T './$1.new' './$1'"
+		rm -f './$1.new' && cat >'./$1.new' && sync './$1.new' &&
+			mv -T './$1.new' './$1'"
 }
 
 # each_member FUNCTION [ARG...]: change and reload one member at a time, and stop at any problem.
