@@ -51,7 +51,7 @@ enum {
 	POLL_MS = 1000, /* longest wait without an inotify event */
 	NAMES_MS = 100, /* minimum interval between checks for removed files */
 	TURN = 0,
-	FORMAT = 0x68667301, /* SQLite's application_id: "hfs" and the version of the format */
+	FORMAT = 0x68667302, /* SQLite's application_id: "hfs" and the version of the format */
 	PRAGMA_BYTES = 64,
 	CHECKPOINT_PAGES = 128, /* WAL size that triggers a checkpoint */
 	LARGE_WAL_BYTES = 1 << 20, /* a WAL file is cut back to this size after a checkpoint */

@@ -235,7 +235,7 @@ has_both_monitors()
 
 	printf '%s\n' '[method copy]' 'command = cat' 'allow = any' >rpc.conf
 	for build in old new; do
-		HOLDFAST_STORE=local:$PWD/store STATE_DIRECTORY=$PWD/$build.state \
+		HOLDFAST_STORE=local:$PWD/$build.store STATE_DIRECTORY=$PWD/$build.state \
 			spawn "$build" "$build.log" rpc serve --config rpc.conf -k key \
 			--listen "$net.$((++n)):7000"
 		wait_until 60 with "$build" rpc call --no-input -k key "$net.$n:7000" copy

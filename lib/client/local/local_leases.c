@@ -1,9 +1,5 @@
 /*
  * Starts and ends the leases of a local store, and finds those that are over.
- *
- * A reboot changes no lease row, so that its cost does not depend on their number. A lease from an
- * earlier boot keeps its old place in the index of deadlines, which is never later than its new
- * deadline, and is moved when that place comes due.
  */
 #include "client/local/local_leases.h"
 
@@ -18,7 +14,7 @@
 #include "base/banned.h"
 
 enum {
-	LEASE_BYTES = 4 * sizeof(uint64_t) + 1,
+	LEASE_BYTES = 3 * sizeof(uint64_t) + 1,
 	COLLECTED_MAX = 4, /* per request and index; more than a request creates */
 	TESTED_MAX = 32, /* owners per transaction; a sweep covers the others */
 	SWEEP_MS = 1000
@@ -38,7 +34,7 @@ static int decode_lease(uint64_t id, struct span bytes, struct local_lease *out,
 	out->id = id;
 	out->ttl_s = wire_u64(&w);
 	out->deadline_ms = wire_u64(&w);
-	out->boot_count = wire_u64(&w);
+	out->is_stored = true;
 	out->is_ephemeral = wire_bool(&w);
 	out->liveness = wire_u64(&w);
 	return wire_done(&w) < 0 || out->ttl_s > KV_LEASE_TTL_MAX_S ? fail_missing(err) : 0;
@@ -81,39 +77,13 @@ static int read_lease(struct local_state *l, uint64_t id, struct local_lease *ou
 	return r < 0 ? r : 1;
 }
 
-/* Write a lease with a new deadline. A new lease has no boot_count yet. */
-static int write_lease(struct local_state *l, struct local_lease lease, uint64_t deadline_ms,
-		       struct err *err)
-{
-	char room[LEASE_BYTES];
-	struct wire_writer w = wire_writer(room, sizeof(room));
-	int r;
-
-	start_deadline_key(l, &lease);
-	r = lease.boot_count == 0 ? 0 : local_state_remove(l, err);
-	lease.deadline_ms = deadline_ms;
-	wire_put_u64(&w, lease.ttl_s);
-	wire_put_u64(&w, lease.deadline_ms);
-	wire_put_u64(&w, l->head.boot_count);
-	wire_put_bool(&w, lease.is_ephemeral);
-	wire_put_u64(&w, lease.liveness);
-	start_deadline_key(l, &lease);
-	if (r == 0)
-		r = local_state_set(l, span_of(room, lease.is_ephemeral ? w.used : 0), err);
-	start_lease_key(l, lease.id);
-	return r < 0 ? r : local_state_set(l, span_of(room, w.used), err);
-}
-
 /* --- Finding the leases that are over. */
 
 uint64_t local_leases_left_ms(const struct local_leases *s, const struct local_lease *lease)
 {
-	const struct local_state *l = s->state;
-	uint64_t deadline_ms = lease->deadline_ms;
+	uint64_t now_ms = s->state->now_ms;
 
-	if (lease->boot_count != l->head.boot_count)
-		deadline_ms = lease->is_ephemeral ? 0 : l->head.boot_ms + lease->ttl_s * 1000;
-	return deadline_ms > l->now_ms ? deadline_ms - l->now_ms : 0;
+	return lease->deadline_ms > now_ms ? lease->deadline_ms - now_ms : 0;
 }
 
 static bool is_over(const struct local_leases *s, const struct local_lease *lease, bool tests_owner)
@@ -253,7 +223,23 @@ int local_leases_sweep(struct local_leases *s, struct err *err)
 
 int local_leases_start(struct local_leases *s, struct local_lease lease, struct err *err)
 {
-	return write_lease(s->state, lease, s->state->now_ms + lease.ttl_s * 1000, err);
+	struct local_state *l = s->state;
+	char room[LEASE_BYTES];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+	int r;
+
+	start_deadline_key(l, &lease);
+	r = lease.is_stored ? local_state_remove(l, err) : 0;
+	lease.deadline_ms = l->now_ms + lease.ttl_s * 1000;
+	wire_put_u64(&w, lease.ttl_s);
+	wire_put_u64(&w, lease.deadline_ms);
+	wire_put_bool(&w, lease.is_ephemeral);
+	wire_put_u64(&w, lease.liveness);
+	start_deadline_key(l, &lease);
+	if (r == 0)
+		r = local_state_set(l, span_of(room, lease.is_ephemeral ? w.used : 0), err);
+	start_lease_key(l, lease.id);
+	return r < 0 ? r : local_state_set(l, span_of(room, w.used), err);
 }
 
 /* Delete the first key of a lease. Return 1, or 0 if it has none. `key` is scratch space. */
@@ -302,15 +288,10 @@ int local_leases_end(struct local_leases *s, const struct local_lease *lease, st
 
 int local_leases_end_if_over(struct local_leases *s, uint64_t id, struct err *err)
 {
-	struct local_state *l = s->state;
 	struct local_lease lease;
-	int r = read_lease(l, id, &lease, err);
+	int r = read_lease(s->state, id, &lease, err);
 
 	if (r <= 0)
 		return r;
-	if (is_over(s, &lease, true))
-		return local_leases_end(s, &lease, err);
-	if (lease.boot_count == l->head.boot_count)
-		return 0;
-	return write_lease(l, lease, l->now_ms + local_leases_left_ms(s, &lease), err);
+	return is_over(s, &lease, true) ? local_leases_end(s, &lease, err) : 0;
 }

@@ -17,10 +17,11 @@
 
 struct local_lease {
 	uint64_t id, ttl_s;
-	bool is_ephemeral; /* a reboot ends it; other leases start their TTL again */
+	bool is_ephemeral; /* it belongs to a process or the host, and is not synced */
 	/* The inode in which the owner has locked byte `id`; 0: the lease outlives its owner. */
 	uint64_t liveness;
-	uint64_t deadline_ms, boot_count; /* private: see local_leases_left_ms */
+	uint64_t deadline_ms; /* private: see local_leases_left_ms */
+	bool is_stored; /* it was read from this store, and has a deadline row */
 };
 
 struct local_leases {

@@ -55,7 +55,7 @@ static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 	if (r != 0 || !read_key(s, &v, &lease))
 		return r < 0 ? r : 0;
 	r = lease.id == 0 ? 1 : local_leases_find(&s->to, lease.id, &copied, err);
-	lease.boot_count = 0; /* it is new in this store */
+	lease.is_stored = false; /* it is new in this store */
 	if (r == 0)
 		r = local_leases_start(&s->to, lease, err);
 	if (v.item.mod_revision > l->head.revision)

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/wire.h"
 #include "core/kv/clock_revision.h"
 #include "core/kv/limit.h"
@@ -27,7 +28,7 @@
 enum {
 	RESERVED = 100000, /* revisions per reserved block */
 	RESERVED_LEAST = 1000, /* revisions that one transaction may use */
-	HEAD_NUMBERS = 12,
+	HEAD_NUMBERS = 10,
 	ROW_KEY_BYTES = 2 * LIMIT_KV_KEY_BYTES + 64 /* escaping can double a key */
 };
 
@@ -124,13 +125,12 @@ struct head_numbers {
 	uint64_t *items[HEAD_NUMBERS];
 };
 
-/* Return the numbers of a head in their stored order. */
+/* Return the unsigned numbers of a head in their stored order. */
 static struct head_numbers numbers_of(struct local_head *h)
 {
 	return (struct head_numbers){ { &h->store_id, &h->revision, &h->compacted, &h->trimmed,
 					&h->reserved, &h->history_count, &h->history_bytes,
-					&h->blob_count, &h->commit_ms, &h->boot_count, &h->boot_ms,
-					&h->clock_offset_ms } };
+					&h->blob_count, &h->clock.commit_ms, &h->clock.commit_wall_ms } };
 }
 
 /* Read the head, which is all zero in a store without rows. */
@@ -157,17 +157,18 @@ static int read_head(struct local_state *l, struct err *err)
 		if (*numbers.items[i] > LOCAL_NUMBER_MAX)
 			wire_fail(&w);
 	}
-	boot_id = wire_raw(&w, LOCAL_BOOT_ID_BYTES);
+	l->head.clock.offset_ms = (int64_t)wire_u64(&w);
+	boot_id = wire_raw(&w, STORE_CLOCK_BOOT_ID_BYTES);
 	if (wire_done(&w) < 0 || l->head.revision == 0 || l->head.compacted > l->head.revision ||
 	    l->head.trimmed > l->head.compacted)
 		return err_set(err, -EBADMSG, "the header is malformed");
-	memcpy(l->head.boot_id, boot_id.data, boot_id.len);
+	memcpy(l->head.clock.boot_id, boot_id.data, boot_id.len);
 	return 0;
 }
 
 static int write_head(struct local_state *l, struct err *err)
 {
-	char room[HEAD_NUMBERS * sizeof(uint64_t) + LOCAL_BOOT_ID_BYTES];
+	char room[(HEAD_NUMBERS + 1) * sizeof(uint64_t) + STORE_CLOCK_BOOT_ID_BYTES];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 	struct head_numbers numbers = numbers_of(&l->head);
 
@@ -176,7 +177,8 @@ static int write_head(struct local_state *l, struct err *err)
 			return err_set(err, -EBADMSG, "a number in the header is too large");
 		wire_put_u64(&w, *numbers.items[i]);
 	}
-	wire_put_raw(&w, span_of(l->head.boot_id, LOCAL_BOOT_ID_BYTES));
+	wire_put_u64(&w, (uint64_t)l->head.clock.offset_ms);
+	wire_put_raw(&w, span_of(l->head.clock.boot_id, STORE_CLOCK_BOOT_ID_BYTES));
 	(void)local_state_key(l, LOCAL_HEAD);
 	return local_state_set(l, span_of(room, w.used), err);
 }
@@ -189,7 +191,9 @@ static int begin(struct local_state *l, enum rows_mode mode, struct err *err)
 
 	if (r == 0)
 		r = read_head(l, err);
-	l->now_ms = clock_now_ms() + l->head.clock_offset_ms;
+	l->host.uptime_ms = (clock_now_ms() - (uint64_t)l->namespace_offset_ms) & LOCAL_NUMBER_MAX;
+	l->host.wall_ms = clock_wall_ms();
+	l->now_ms = store_clock_now_ms(&l->head.clock, &l->host);
 	l->change_count = l->added_bytes = 0;
 	l->has_written = false;
 	l->is_synced = mode == ROWS_WRITE;
@@ -225,8 +229,7 @@ int local_state_commit(struct local_state *l, struct err *err)
 		return 0;
 	if (l->is_synced && !has_reserved(l))
 		l->head.reserved = l->head.revision + RESERVED;
-	if (l->now_ms > l->head.commit_ms)
-		l->head.commit_ms = l->now_ms;
+	store_clock_record(&l->head.clock, &l->host);
 	r = write_head(l, err);
 	if (r < 0)
 		return r;
@@ -255,7 +258,7 @@ const struct liveness_lock *local_state_liveness(struct local_state *l)
 
 /* --- Opening. */
 
-static int read_boot_id(char out[LOCAL_BOOT_ID_BYTES], struct err *err)
+static int read_boot_id(char out[STORE_CLOCK_BOOT_ID_BYTES], struct err *err)
 {
 	static const char path[] = "/proc/sys/kernel/random/boot_id";
 	struct buf boot = BUF_INIT(LIMIT_NAME_BYTES);
@@ -263,7 +266,7 @@ static int read_boot_id(char out[LOCAL_BOOT_ID_BYTES], struct err *err)
 
 	if (r == 0 && boot.size > 0)
 		memcpy(out, boot.data,
-		       boot.size < LOCAL_BOOT_ID_BYTES ? boot.size : LOCAL_BOOT_ID_BYTES);
+		       boot.size < STORE_CLOCK_BOOT_ID_BYTES ? boot.size : STORE_CLOCK_BOOT_ID_BYTES);
 	buf_release(&boot);
 	if (r == -ENOENT && access("/proc/self", F_OK) < 0)
 		return err_hint(err, err_set(err, r, "cannot detect reboots: /proc is not mounted"),
@@ -271,29 +274,57 @@ static int read_boot_id(char out[LOCAL_BOOT_ID_BYTES], struct err *err)
 	return r < 0 ? err_wrap(err, r, "cannot detect reboots: %s", path) : 0;
 }
 
-/*
- * systemd-nspawn and LXC give each container its own boot ID, so a new ID does not prove a reboot.
- * The live owner of a lease disproves it, because that process has opened the store in this boot.
- */
-static bool is_same_boot(struct local_state *l, const char *boot_id)
+/* Parse the second line, "boottime SECONDS NANOSECONDS". Only the seconds can be negative. */
+static bool parse_namespace_offset(struct span text, int64_t *ms_out)
 {
-	return l->head.revision > 0 &&
-	       (memcmp(l->head.boot_id, boot_id, LOCAL_BOOT_ID_BYTES) == 0 ||
-		liveness_lock_is_any_held(local_state_liveness(l), LOCAL_LEASE_ID_MIN));
+	struct span line, name, seconds, nanoseconds;
+	uint64_t whole, fraction;
+	bool is_negative;
+
+	for (int i = 0; i < 2; i++)
+		if (!span_cut(&text, '\n', &line))
+			return false;
+	if (!span_word(&line, &name) || !span_word(&line, &seconds) ||
+	    !span_word(&line, &nanoseconds))
+		return false;
+	is_negative = span_starts(seconds, SPAN_LITERAL("-"));
+	if (num_parse(span_from(seconds, is_negative), 0, INT64_MAX / 2000, &whole) < 0 ||
+	    num_parse(nanoseconds, 0, 999999999, &fraction) < 0)
+		return false;
+	*ms_out = (int64_t)whole * (is_negative ? -1000 : 1000) + (int64_t)(fraction / 1000000);
+	return true;
+}
+
+static int read_namespace_offset(int64_t *ms_out, struct err *err)
+{
+	static const char path[] = "/proc/self/timens_offsets";
+	struct buf text = BUF_INIT(LIMIT_NAME_BYTES);
+	int r = file_read(path, &text, err);
+
+	if (r == 0 && !parse_namespace_offset(buf_span(&text), ms_out))
+		r = err_set(err, -EIO, "unknown format");
+	buf_release(&text);
+	if (r == -ENOENT) /* the kernel has no time namespaces */
+		return 0;
+	return r < 0 ? err_wrap(err, r, "cannot read %s", path) : 0;
 }
 
 /*
- * Continue the store's clock from its last commit. Leases notice the new boot when they are read.
+ * Return whether the store is new, or the host may have rebooted since the last commit. If so,
+ * adapt the clock of the current transaction.
  */
-static void start_boot(struct local_state *l, const char *boot_id)
+static bool resume_clock(struct local_state *l)
 {
-	uint64_t uptime_ms = clock_now_ms();
+	struct store_clock *clock = &l->head.clock;
+	bool is_new = l->head.revision == 0;
+	/* The owners are tested only if they matter, because that opens a file. */
+	bool has_live_owner =
+		!is_new && memcmp(clock->boot_id, l->host.boot_id, sizeof(clock->boot_id)) != 0 &&
+		liveness_lock_is_any_held(local_state_liveness(l), LOCAL_LEASE_ID_MIN);
+	bool has_resumed = store_clock_resume(clock, &l->host, has_live_owner);
 
-	l->now_ms = l->head.commit_ms > uptime_ms ? l->head.commit_ms : uptime_ms;
-	l->head.clock_offset_ms = l->now_ms - uptime_ms;
-	l->head.boot_ms = l->now_ms;
-	l->head.boot_count++;
-	memcpy(l->head.boot_id, boot_id, LOCAL_BOOT_ID_BYTES);
+	l->now_ms = store_clock_now_ms(clock, &l->host);
+	return has_resumed || is_new;
 }
 
 /*
@@ -312,7 +343,7 @@ static uint64_t first_revision(const struct local_state *l, bool may_replace)
  * Write the head of a new file, or update it after a reboot. Lost unsynced commits cannot have
  * exceeded the reserved revision, so skip to it.
  */
-static int recover(struct local_state *l, const char *boot_id, bool may_replace, struct err *err)
+static int recover(struct local_state *l, bool may_replace, struct err *err)
 {
 	struct local_head *head = &l->head;
 
@@ -324,7 +355,6 @@ static int recover(struct local_state *l, const char *boot_id, bool may_replace,
 	} else if (head->reserved > head->revision) {
 		head->revision = head->compacted = head->reserved;
 	}
-	start_boot(l, boot_id);
 	l->has_written = true;
 	return local_state_commit(l, err);
 }
@@ -340,33 +370,31 @@ static int begin_first(struct local_state *l, enum rows_mode mode, struct err *e
 	return r;
 }
 
-static int check_head(struct local_state *l, const char *boot_id, bool may_replace, struct err *err)
+static int check_head(struct local_state *l, bool may_replace, struct err *err)
 {
 	int r = begin_first(l, ROWS_READ, err);
 
 	rows_end(l->rows);
-	if (r == 0 && !is_same_boot(l, boot_id)) {
+	if (r == 0 && resume_clock(l)) {
 		r = begin_first(l, ROWS_WRITE, err);
-		if (r == 0 && !is_same_boot(l, boot_id)) /* another process may have been first */
-			r = recover(l, boot_id, may_replace, err);
+		if (r == 0 && resume_clock(l)) /* another process may have been first */
+			r = recover(l, may_replace, err);
 		rows_end(l->rows);
 	}
 	l->store_id = l->head.store_id;
 	return r;
 }
 
-/* Without a head, treat every lease as one from an earlier boot. */
-static void begin_salvage(struct local_state *l, const char *boot_id)
+/* Without a head, the clock starts at 0, so no lease counts as expired. */
+static void begin_salvage(struct local_state *l)
 {
 	if (begin(l, ROWS_READ, NULL) < 0)
-		l->head = (struct local_head){ .boot_count = LOCAL_NUMBER_MAX };
-	if (!is_same_boot(l, boot_id))
-		start_boot(l, boot_id);
+		l->head = (struct local_head){ .revision = 0 };
+	(void)resume_clock(l); /* nothing is written */
 }
 
 int local_state_open(struct local_state *l, const struct rows_config *config, struct err *err)
 {
-	char boot_id[LOCAL_BOOT_ID_BYTES] = { 0 };
 	int r;
 
 	l->path = mem_copy(config->path, strlen(config->path));
@@ -374,11 +402,13 @@ int local_state_open(struct local_state *l, const struct rows_config *config, st
 	buf_init(&l->row_key, ROW_KEY_BYTES);
 	r = rows_open(&l->rows, config, err);
 	if (r == 0)
-		r = read_boot_id(boot_id, err);
+		r = read_boot_id(l->host.boot_id, err);
+	if (r == 0)
+		r = read_namespace_offset(&l->namespace_offset_ms, err);
 	if (r == 0 && config->is_salvage)
-		begin_salvage(l, boot_id);
+		begin_salvage(l);
 	else if (r == 0)
-		r = check_head(l, boot_id, config->may_replace, err);
+		r = check_head(l, config->may_replace, err);
 	return r;
 }
 

@@ -7,7 +7,7 @@
  *
  *	c REVISION NUMBER	a change, for watches and for trimming the history
  *	d DEADLINE LEASE	the deadline of a durable lease
- *	e DEADLINE LEASE	the deadline of an ephemeral lease, which a reboot ends
+ *	e DEADLINE LEASE	the deadline of an ephemeral lease, which is not synced
  *	h			the head
  *	k KEY			the current version of a key
  *	l LEASE			a lease
@@ -25,6 +25,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "core/kv/store_clock.h"
 #include "storage/liveness_lock.h"
 #include "storage/rows.h"
 
@@ -42,14 +43,9 @@ enum local_kind {
 };
 
 enum {
-	LOCAL_BOOT_ID_BYTES = 36,
 	LOCAL_LEASE_ID_MIN = 3 /* storage/ locks the lower bytes of the marker file */
 };
 
-/*
- * Times are on the store's clock: CLOCK_BOOTTIME plus an offset, which keeps the clock from going
- * backward at a reboot.
- */
 struct local_head {
 	uint64_t store_id; /* random */
 	uint64_t revision, compacted;
@@ -57,10 +53,7 @@ struct local_head {
 	uint64_t reserved; /* no commit that a power failure can undo has a higher revision */
 	uint64_t history_count, history_bytes; /* revisions that have change rows, and their size */
 	uint64_t blob_count; /* the last blob number in use */
-	uint64_t commit_ms; /* time of the last commit */
-	uint64_t boot_count, boot_ms; /* number of the current boot, and time of its first use */
-	uint64_t clock_offset_ms;
-	char boot_id[LOCAL_BOOT_ID_BYTES];
+	struct store_clock clock;
 };
 
 /* Allocations that are freed together. */
@@ -75,13 +68,15 @@ struct local_state {
 	struct rows *rows;
 	struct liveness_lock liveness; /* see local_state_liveness */
 	uint64_t store_id; /* as of the opening */
+	int64_t namespace_offset_ms; /* what this process's time namespace adds to the uptime */
 	struct buf row_key; /* see local_state_key */
 	uint64_t access_count; /* a scan of storage/rows continues only while this is unchanged */
 	struct local_memory reply; /* the keys and values that the latest request returned */
 
 	/* The current transaction. */
 	struct local_head head;
-	uint64_t now_ms;
+	struct host_time host;
+	uint64_t now_ms; /* on the store's clock, like all stored times */
 	uint64_t change_count; /* changes in the revision after head.revision */
 	uint64_t added_bytes; /* growth of the history */
 	bool has_written, is_synced;

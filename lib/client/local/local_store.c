@@ -5,9 +5,9 @@
  * reads only the rows that it needs. Revisions, transactions, leases and watches behave as they do
  * in core/kv.
  *
- * Leases owned by a process or the host do not survive a reboot, so they and their keys are not
- * synced to disk. Everything else is. The grant of a lease that has an owner is written together
- * with the next change, which usually uses it.
+ * Leases owned by a process or the host protect nothing after a power failure, so they and their
+ * keys are not synced to disk. Everything else is. The grant of a lease that has an owner is
+ * written together with the next change, which usually uses it.
  */
 #include "client/local/local_store.h"
 
@@ -279,12 +279,18 @@ static enum store_result call_lease(struct local_store *l, enum rows_mode mode,
 	return result;
 }
 
-/* A renewal needs no sync, because a reboot restarts the TTL anyway. */
+/* Return the mode in which to renew or revoke a lease. */
+static enum rows_mode mode_of_lease(const struct local_store *l, uint64_t lease)
+{
+	return is_own_ephemeral(l, lease) ? ROWS_WRITE_NO_SYNC : ROWS_WRITE;
+}
+
 static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				     struct err *err)
 {
 	struct lease_call call = { .id = lease, .action = LEASE_RENEW };
-	enum store_result result = call_lease(as_local_store(s), ROWS_WRITE_NO_SYNC, &call, err);
+	struct local_store *l = as_local_store(s);
+	enum store_result result = call_lease(l, mode_of_lease(l, lease), &call, err);
 
 	*ttl_s_out = result == STORE_DONE ? call.ttl_s : 0;
 	return result == STORE_REFUSED ? STORE_DONE : result;
@@ -295,8 +301,7 @@ static enum store_result revoke_lease(struct store *s, uint64_t lease, struct er
 	struct lease_call call = { .id = lease, .action = LEASE_REVOKE };
 	struct local_store *l = as_local_store(s);
 
-	return call_lease(l, is_own_ephemeral(l, lease) ? ROWS_WRITE_NO_SYNC : ROWS_WRITE, &call,
-			  err);
+	return call_lease(l, mode_of_lease(l, lease), &call, err);
 }
 
 static enum store_result lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,

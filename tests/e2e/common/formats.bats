@@ -485,8 +485,8 @@ page_checksum()
 	END
 }
 
-@test "formats: a newer local store is refused" {
-	for application_id in 68667302 11223344; do
+@test "formats: an older or newer local store is refused" {
+	for application_id in 68667301 68667303 11223344; do
 		unpack local
 		sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
 		: >store.db-wal

@@ -158,10 +158,9 @@ static void pass_time(struct fixture *f, uint64_t time_s, bool reboots)
 
 	assert_int_equal(local_state_open(&l, &config, NULL), 0);
 	assert_int_equal(local_state_begin(&l, ROWS_WRITE, NULL), 0);
-	l.head.clock_offset_ms += time_s * 1000;
-	l.now_ms += time_s * 1000;
+	l.head.clock.offset_ms += (int64_t)time_s * 1000;
 	if (reboots)
-		l.head.boot_id[0] ^= 1;
+		l.head.clock.boot_id[0] ^= 1;
 	l.has_written = true;
 	assert_int_equal(local_state_commit(&l, NULL), 0);
 	local_state_release(&l);
@@ -340,7 +339,7 @@ static void test_local_rows__a_paged_read_shows_no_lock_of_a_dead_owner(void **s
 	stop(&f);
 }
 
-static void test_local_rows__a_reboot_restarts_durable_leases_and_ends_the_others(void **state)
+static void test_local_rows__a_reboot_changes_no_deadline(void **state)
 {
 	uint64_t lease, ttl_s, left_s;
 	struct fixture f;
@@ -350,15 +349,15 @@ static void test_local_rows__a_reboot_restarts_durable_leases_and_ends_the_other
 	lease = grant(&f, STORE_NOBODY);
 	put(&f, "durable", SPAN_LITERAL("1"), lease);
 	put(&f, "host", SPAN_LITERAL("1"), grant(&f, STORE_HOST));
-	pass_time(&f, TTL_S * 3 / 4, true);
-	assert_false(has_key(&f, "host"));
-	pass_time(&f, TTL_S / 2, false);
+	pass_time(&f, TTL_S / 2, true);
+	assert_true(has_key(&f, "host"));
 	assert_true(has_key(&f, "durable"));
 	assert_int_equal(store_lease_remaining(f.store, lease, &ttl_s, &left_s, NULL), STORE_DONE);
 	assert_int_equal(ttl_s, TTL_S);
 	assert_in_range(left_s, TTL_S / 3, TTL_S / 2);
 	pass_time(&f, TTL_S / 2, false);
 	assert_false(has_key(&f, "durable"));
+	assert_false(has_key(&f, "host"));
 	assert_int_equal(store_lease_remaining(f.store, lease, &ttl_s, &left_s, NULL),
 			 STORE_REFUSED);
 	stop(&f);

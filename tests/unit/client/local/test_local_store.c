@@ -289,7 +289,7 @@ static void restart_host(const struct shared *shared)
 
 	assert_int_equal(local_state_open(&l, &config, NULL), 0);
 	assert_int_equal(local_state_begin(&l, ROWS_WRITE, NULL), 0);
-	l.head.boot_id[0] ^= 1;
+	l.head.clock.boot_id[0] ^= 1;
 	l.has_written = true;
 	assert_int_equal(local_state_commit(&l, NULL), 0);
 	local_state_release(&l);
