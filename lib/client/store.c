@@ -262,6 +262,11 @@ enum store_result store_inspect(struct store *s, struct store_info *out, struct 
 	return result;
 }
 
+bool store_is_local(const struct store *s)
+{
+	return span_starts(span_str(s->label), SPAN_LITERAL("local:"));
+}
+
 bool store_has_failover_wait(const struct store *s)
 {
 	return s->backend->set_failover_wait != NULL;

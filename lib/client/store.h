@@ -198,6 +198,9 @@ struct store_info {
 	size_t warning_count;
 };
 
+/* Return whether the store is a file on this host. */
+bool store_is_local(const struct store *s);
+
 /* Return whether this kind of store has a failover wait. The store is not contacted. */
 bool store_has_failover_wait(const struct store *s);
 

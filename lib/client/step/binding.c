@@ -148,7 +148,7 @@ enum exit_code key_binding_bind_store(struct key_binding *b, struct store *store
 	struct key_place place = {
 		.identity = { .data = identity, .len = sizeof(identity) },
 		.description = text,
-		.is_local = span_starts(span_str(store->label), span_str(STORE_DEFAULT_LOCAL)),
+		.is_local = store_is_local(store),
 		.kept_ms = kept_ms,
 	};
 	struct kv_reply reply;

@@ -9,7 +9,8 @@
  * exactly one counter.
  *
  * Each shard is a temporary change (limit --per), with its own lease and a number of at least
- * COUNTER_TEMPORARY.
+ * COUNTER_TEMPORARY. It holds "VALUE until END MARK", where END is the end of its window in seconds
+ * since the epoch, by the writer's clock. A shard without an END lasts as long as its lease.
  */
 #ifndef ENGINE_DCOUNT_COUNTER_H
 #define ENGINE_DCOUNT_COUNTER_H

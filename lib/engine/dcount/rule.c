@@ -20,6 +20,8 @@
 #include "base/backoff.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/mem.h"
+#include "base/num.h"
 #include "client/open/options.h"
 #include "client/step/binding.h"
 #include "client/store_loss.h"
@@ -33,7 +35,8 @@
 
 enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
-	VALUE_BYTES = 48,
+	VALUE_BYTES = 80,
+	OVERDUE_S = 60, /* by how much the clocks of the clients may differ */
 	PAUSE_MS_MAX = 64
 };
 
@@ -107,6 +110,52 @@ static enum exit_code read_counter(struct change_context *c)
 	return read_range(c, &c->reply.results[0]) ? EXIT_YES : EXIT_MALFORMED;
 }
 
+/* Return whether item is a temporary change whose window ended well before now_s. */
+static bool is_overdue(const struct kv_item *item, uint64_t now_s)
+{
+	struct span rest = item->value, amount, word, end;
+	uint64_t end_s;
+
+	return item->lease != 0 && span_word(&rest, &amount) && span_word(&rest, &word) &&
+	       span_equal(word, SPAN_LITERAL("until")) && span_word(&rest, &end) &&
+	       num_parse(end, 0, INT64_MAX, &end_s) == 0 && end_s + OVERDUE_S < now_s;
+}
+
+/*
+ * Read the counter for a limit, after revoking its overdue changes. An election or a restart of a
+ * server prolongs all leases, which is right for locks, but would keep a rate limit closed.
+ */
+static enum exit_code read_without_overdue(struct change_context *c)
+{
+	enum exit_code code = read_counter(c);
+	enum store_result result = STORE_DONE;
+	uint64_t now_s = clock_wall_ms() / 1000, *leases = NULL;
+	size_t count = 0, cap = 0;
+
+	for (size_t i = 0; code == EXIT_YES && i < c->reply.item_count; i++) {
+		if (!is_overdue(&c->reply.items[i], now_s))
+			continue;
+		leases = mem_room(leases, count, &cap, sizeof(leases[0]));
+		leases[count++] = c->reply.items[i].lease;
+	}
+	for (size_t i = 0; result == STORE_DONE && i < count; i++) {
+		result = store_lease_revoke(c->store, leases[i], &c->err);
+		if (result == STORE_REFUSED) /* the lease is gone already */
+			result = STORE_DONE;
+	}
+	mem_free(leases);
+	if (result != STORE_DONE) /* the change itself has certainly not been applied */
+		return store_report(result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result, &c->err);
+	return count > 0 ? read_counter(c) : code;
+}
+
+/* A local store never prolongs a lease, and its clock is more reliable than the wall clock. */
+static enum exit_code read_first(struct change_context *c)
+{
+	return c->rule->has_most && !store_is_local(c->store) ? read_without_overdue(c)
+							      : read_counter(c);
+}
+
 /* Compute the new value. Return EXIT_NO if a condition of the rule fails. */
 static enum exit_code compute_new(struct change_context *c, int64_t *out)
 {
@@ -173,6 +222,17 @@ static uint32_t add_conditions(struct change_context *c, struct kv_program *p, b
 	return count;
 }
 
+/* Format the new value of this change's key, as counter.h describes it. */
+static void format_value(const struct change_context *c, char text[static VALUE_BYTES])
+{
+	if (c->rule->is_temporary)
+		(void)snprintf(text, VALUE_BYTES, "%" PRId64 " until %" PRIu64 " %016" PRIx64,
+			       c->own_after, clock_wall_ms() / 1000 + c->rule->ttl_s, c->mark);
+	else
+		(void)snprintf(text, VALUE_BYTES, "%" PRId64 "%s %016" PRIx64, c->own_after,
+			       c->rule->is_sequence ? " next" : "", c->mark);
+}
+
 /*
  * Run one transaction: if nothing has changed, write the value and the idempotency key. Both
  * branches then read the counter.
@@ -186,8 +246,7 @@ static enum store_result attempt(struct change_context *c, int64_t value)
 	char text[VALUE_BYTES], total[VALUE_BYTES];
 	enum store_result result;
 
-	(void)snprintf(text, sizeof(text), "%" PRId64 "%s %016" PRIx64, c->own_after,
-		       c->rule->is_sequence ? " next" : "", c->mark);
+	format_value(c, text);
 	(void)snprintf(total, sizeof(total), "%" PRId64 " %016" PRIx64, value, c->mark);
 	txn.compare_count = add_conditions(c, &p, is_free(c, value));
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = txn });
@@ -397,13 +456,13 @@ static enum exit_code prepare(struct change_context *c, struct counter_change *o
 	enum store_result result;
 
 	if (c->rule->call == NULL)
-		return read_counter(c);
+		return read_first(c);
 	result = store_run_op(c->store, op, &c->reply, &c->err);
 	if (result != STORE_DONE)
 		return store_report(result, &c->err);
 	*is_done = c->reply.item_count > 0;
 	if (!*is_done)
-		return read_counter(c);
+		return read_first(c);
 	return counter_value(c->reply.items[0].value, &out->after) ? EXIT_YES : EXIT_MALFORMED;
 }
 

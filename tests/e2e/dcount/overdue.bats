@@ -1,0 +1,50 @@
+#!/usr/bin/env bats
+# A rate limit opens on time, although elections and restarts of a server prolong its leases.
+# shellcheck disable=SC2154 # set by the libraries
+
+load ../../lib/common
+load ../../lib/member
+load ../../lib/redis
+
+teardown()
+{
+	kill_all
+	[ -z "${redis_dir:-}" ] || redis_stop
+}
+
+# limit_at SECONDS: call the limit of 2 per hour at that time.
+limit_at()
+{
+	FIXED_CLOCK=$((1800000000 + $1)) with_clock fixed_clock \
+		dcount limit -t 60s --per 1h alerts 2
+}
+
+# opens_despite COMMAND...
+opens_despite()
+{
+	[ "$(limit_at 0)" = 1 ]
+	[ "$(limit_at 1000)" = 2 ]
+	"$@"
+	run -1 limit_at 3660 # the clocks of the clients may differ by a minute
+	[ "$(limit_at 3662)" = 2 ]
+	run -1 limit_at 3662
+	[ "$(limit_at 90000)" = 1 ]
+}
+
+restart_member()
+{
+	finish
+	start_joined --data data -l 127.0.0.1:0
+}
+
+@test "dcount: a rate limit opens on time after an election" {
+	start --data data
+	opens_despite restart_member
+}
+
+@test "dcount: a rate limit opens on time after a restart of Redis" {
+	needs_program redis-server
+	redis_start
+	export HOLDFAST_STORE=$STORE
+	opens_despite redis_restart primary
+}
