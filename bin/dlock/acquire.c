@@ -56,7 +56,6 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.command = "acquire",
 					.ttl_s = WAITER_TTL_S,
 					.is_ttl_default = true,
-					.is_renewed_by_token = true,
 					.is_try = c->is_try };
 	struct lock_attempt attempt = {
 		.options = options,

@@ -23,7 +23,7 @@ struct run_config {
 	struct store_options store;
 	struct opt_texts also;
 	int is_try, mode, is_reentrant, stops_on_failure, keeps_running, leftovers;
-	uint64_t wait_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
+	uint64_t wait_ms, grace_ms, delay_ms, slots, busy_code;
 	uint64_t ttl_ms; /* 0: the default */
 	const char *on_lost, *command;
 	int status_fd; /* 0: none */
@@ -72,9 +72,6 @@ static const struct opt options[] = {
 	{ .name = "delay", OPT_BIND(OPT_DURATION, struct run_config, delay_ms), .argument = "TIME",
 	  .max = 86400000,
 	  .help = "extra time to keep the lock if this host fails to release it" },
-	{ .name = "min-hold", OPT_BIND(OPT_DURATION, struct run_config, least_ms),
-	  .argument = "TIME", .max = 86400000,
-	  .help = "minimum time to keep the lock" },
 	{ .name = "keep-running", OPT_BIND(OPT_FLAG, struct run_config, keeps_running), .value = 1,
 	  .conflicts = "slots delay",
 	  .help = "let the command continue while the store is unreachable, even if another "
@@ -261,7 +258,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			   .wait_ms = c->is_try ? 0 : c->wait_ms,
 			   .warn_ms = common_given_timeout_ms(&run_verb, operands, &c->store),
 			   .grace_ms = c->grace_ms,
-			   .least_ms = c->least_ms,
 			   .keeps_running = c->keeps_running,
 			   .leftovers = c->leftovers,
 			   .argv = c->command == NULL ? operands.items + 1 : by_shell });

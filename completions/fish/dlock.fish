@@ -29,9 +29,9 @@ complete -c dlock -n __fish_use_subcommand -a who -d 'Show the holders of a lock
 complete -c dlock -n __fish_use_subcommand -a list -d 'List the holders and waiters of one or all locks.'
 complete -c dlock -n __fish_use_subcommand -a check -d 'Test whether a token belongs to a current holder.'
 complete -c dlock -n __fish_use_subcommand -a break -d 'Terminate the command that holds a lock, or clear its failure.'
-complete -c dlock -n '__dlock_types run -eq 0 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
-complete -c dlock -n '__dlock_types run -eq 1 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
-complete -c dlock -n '__dlock_types run -ge 2 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c dlock -n '__dlock_types run -eq 0 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
+complete -c dlock -n '__dlock_types run -eq 1 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
+complete -c dlock -n '__dlock_types run -ge 2 "*" --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c dlock -n '__dlock_types run -ge 0' -l also -x -d 'take this lock too, without risk of deadlock (repeatable)'
 complete -c dlock -n '__dlock_types run -ge 0' -s n -l no-wait -d 'exit with status 75 if the lock is held'
 complete -c dlock -n '__dlock_types run -ge 0' -l shared -d 'take a shared lock'
@@ -45,7 +45,6 @@ complete -c dlock -n '__dlock_types run -ge 0' -s E -l conflict-exit-code -x -d 
 complete -c dlock -n '__dlock_types run -ge 0' -l grace -x -d 'time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)'
 complete -c dlock -n '__dlock_types run -ge 0' -l leftovers -x -a 'wait leave kill' -d 'wait, leave or kill: how to treat processes that outlive the command (default: leave daemons, wait for others)'
 complete -c dlock -n '__dlock_types run -ge 0' -l delay -x -d 'extra time to keep the lock if this host fails to release it'
-complete -c dlock -n '__dlock_types run -ge 0' -l min-hold -x -d 'minimum time to keep the lock'
 complete -c dlock -n '__dlock_types run -ge 0' -l keep-running -d 'let the command continue while the store is unreachable, even if another host may then take the lock'
 complete -c dlock -n '__dlock_types run -ge 0' -l on-lost -x -d 'shell command to run if the lock is lost'
 complete -c dlock -n '__dlock_types run -ge 0' -l reentrant -d 'do not acquire the lock if an enclosing dlock already holds it'

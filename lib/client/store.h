@@ -143,8 +143,7 @@ enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *t
  * caller that has just read the lease's key, but has no deadline of its own.
  *
  * *is_held_out is false if the lease is gone. A failover can bring back an expired lease, so one
- * that is past its deadline in a recovery period gives STORE_UNAVAILABLE; see store_recovery_ms. A
- * renewal for longer than the failover wait gives STORE_REFUSED.
+ * that is past its deadline in a recovery period gives STORE_UNAVAILABLE; see store_recovery_ms.
  */
 enum store_result store_lease_confirm(struct store *s, uint64_t lease, bool renews,
 				      bool *is_held_out, struct err *err);

@@ -130,7 +130,8 @@ static struct head_numbers numbers_of(struct local_head *h)
 {
 	return (struct head_numbers){ { &h->store_id, &h->revision, &h->compacted, &h->trimmed,
 					&h->reserved, &h->history_count, &h->history_bytes,
-					&h->blob_count, &h->clock.commit_ms, &h->clock.commit_wall_ms } };
+					&h->blob_count, &h->clock.commit_ms,
+					&h->clock.commit_wall_ms } };
 }
 
 /* Read the head, which is all zero in a store without rows. */
@@ -266,7 +267,8 @@ static int read_boot_id(char out[STORE_CLOCK_BOOT_ID_BYTES], struct err *err)
 
 	if (r == 0 && boot.size > 0)
 		memcpy(out, boot.data,
-		       boot.size < STORE_CLOCK_BOOT_ID_BYTES ? boot.size : STORE_CLOCK_BOOT_ID_BYTES);
+		       boot.size < STORE_CLOCK_BOOT_ID_BYTES ? boot.size
+							     : STORE_CLOCK_BOOT_ID_BYTES);
 	buf_release(&boot);
 	if (r == -ENOENT && access("/proc/self", F_OK) < 0)
 		return err_hint(err, err_set(err, r, "cannot detect reboots: /proc is not mounted"),

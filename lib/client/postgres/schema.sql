@@ -720,17 +720,13 @@ BEGIN
     RETURN ARRAY['ok', holdfast.field(coalesce(l.ttl_s, 0))];
 END $$;
 
--- Confirm a lease, and renew it if the failover wait covers its TTL.
+-- Confirm a lease, and renew it.
 CREATE FUNCTION holdfast.extend(INOUT h holdfast.head, lease bigint, clock timestamptz,
                                 cutoff timestamptz, OUT answer bytea[])
 LANGUAGE plpgsql AS $$
 BEGIN
     answer := holdfast.confirm(h, lease, clock, cutoff);
-    IF answer[1] <> 'ok' THEN
-        RETURN;
-    ELSIF holdfast.number(answer[2]) > h.failover_wait_s THEN
-        answer := ARRAY['ttl', holdfast.field(h.failover_wait_s)];
-    ELSE
+    IF answer[1] = 'ok' THEN
         h := (holdfast.renew(h, lease, clock, cutoff)).h;
     END IF;
 END $$;

@@ -686,10 +686,9 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 
 /* --- Releasing. */
 
-/* Move the entries to a new lease that is never renewed, then revoke the old lease. */
+/* Move the entries to a new lease without an owner, then revoke the old lease. */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 {
-	enum store_owner owner = l->options.is_renewed_by_token ? STORE_HOLDER : STORE_KEYS;
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
 	uint32_t count = (uint32_t)l->part_count;
 	struct kv_program p = { 0 };
@@ -697,10 +696,9 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	uint64_t lease = 0;
 
 	end_watch(l);
-	store_wake_on(l->store, -1);
 	l->options.kind = LOCK_KEPT;
 	write_value(l, &value);
-	result = store_lease_grant(l->store, owner, &time_s, &lease, err);
+	result = store_lease_grant(l->store, STORE_HOLDER, &time_s, &lease, err);
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });
 	for (size_t i = 0; i < count; i++)
 		kv_program_add_compare(&p,

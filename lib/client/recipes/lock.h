@@ -48,7 +48,6 @@ struct lock_options {
 	bool is_ttl_default; /* lock_attempt_step may lower ttl_s to the store's failover wait */
 	bool is_try; /* do not queue behind others; only LOCK_EXCLUSIVE honors this */
 	bool outlives_process; /* a local store must not release it when this process exits */
-	bool is_renewed_by_token; /* after lock_detach, other processes renew the lock */
 	bool is_election; /* use the key layout of etcd's elections; needs LOCK_EXCLUSIVE */
 	struct span value; /* for an election: the value that the leader publishes */
 };
@@ -154,12 +153,9 @@ enum store_result lock_remove_marker(struct lock *l, struct err *err);
 enum store_result lock_confirm_marker(struct lock *l, struct err *err);
 
 /*
- * Leave the lock held for time_s seconds without renewal, and free l's resources. Return
- * STORE_REFUSED if the lock has already been lost. The resources are freed after any result. A slot
- * number is not kept, and the store's store_wake_on descriptor is turned off.
- *
- * This works during a recovery period. Without is_renewed_by_token, time_s may exceed the store's
- * failover wait, and a store that forgets the lock can then grant it again before time_s is over.
+ * Leave the lock held for time_s seconds, which other processes may renew, and free l's resources.
+ * Return STORE_REFUSED if the lock has already been lost, or if time_s exceeds the store's failover
+ * wait. The resources are freed after any result. Not for LOCK_SLOTS.
  */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 

@@ -438,16 +438,12 @@ static void record_outcome(struct run_context *h)
 
 static void release_lock(struct run_context *h)
 {
-	uint64_t held_ms = clock_now_ms() - h->lock.held_ms, least_ms = h->options->least_ms;
 	uint64_t deadline_ms = h->lock.lease.deadline_ms, now_ms;
 	struct locked_run_result *result = h->result;
 
 	/* A killed command's requests may still be in flight, so keep the lock for the delay. */
 	if (result->end == LOCKED_RUN_LOST && result->token != 0 && h->options->lock.delay_s > 0)
 		lock_release(&h->lock);
-	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms && !result->has_halted)
-		result->is_released = lock_detach(&h->lock, (least_ms - held_ms + 999) / 1000,
-						  &result->kept_err) == STORE_DONE;
 	else
 		result->is_released = lock_leave(&h->lock, &result->kept_err) == STORE_DONE;
 	now_ms = clock_now_ms();

@@ -42,7 +42,6 @@ struct locked_run_options {
 	uint64_t wait_ms; /* limit on waiting for the lock and the store; see locked_run */
 	uint64_t warn_ms; /* see struct lock_attempt */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL; at most a quarter of the TTL on expiry */
-	uint64_t least_ms; /* minimum time to keep the lock, even if the command exits sooner */
 	bool keeps_running; /* see locked_run; not with LOCK_SLOTS or lock.delay_s */
 	int leftovers; /* index into locked_run_leftovers, or -1 for the default */
 	char *const *argv; /* the command and its arguments, terminated by NULL */

@@ -1147,9 +1147,6 @@ end
 function verbs.extend(results)
 	local lease = take_digits()
 	local ttl = confirmed_ttl(lease)
-	if ttl and tonumber(ttl) > head.failover_wait_s then
-		refuse('ttl', text(head.failover_wait_s))
-	end
 	append(results, ttl or '0')
 	return renewal(lease, ttl)
 end

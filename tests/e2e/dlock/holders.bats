@@ -495,11 +495,6 @@ slots()
 
 holds_on()
 {
-	dlock --min-hold 1h "$k" -- true
-	run -75 dlock -n "$k" -- touch ran
-	places_are 1
-	dlock break "$k"
-	dlock -n "$k" -- true
 	# --delay applies after a lost lock, but not after a normal exit.
 	dlock --delay 1h "$k" -- true
 	dlock -T 2s --delay 1h --on-lost 'echo "$DLOCK_TOKEN" >lost; exit 3' "$k" -- \
@@ -518,7 +513,7 @@ holds_on()
 }
 
 # bats test_tags=slow
-@test "dlock: --min-hold and --delay keep a lock held after its command has ended" {
+@test "dlock: --delay keeps a lost lock held after its command has ended" {
 	on_each_store holds_on
 }
 

@@ -114,14 +114,14 @@ detached()
 	dlock renew "$k-b" "$token"
 	dlock release "$k-b" "$token"
 	run -1 dlock who "$k"
-	dlock -n --min-hold 1h "$k" --also "$k-b" -- true
+	dlock acquire -n -T 60s "$k" --also "$k-b"
 	run -75 dlock -n "$k" -- true
 	run -75 dlock -n "$k-b" -- true
 	dlock break "$k-b"
 	dlock -n "$k" --also "$k-b" -- true
 }
 
-@test "several: acquire and --min-hold keep all locks, and any name releases them" {
+@test "several: acquire keeps all locks, and any name releases them" {
 	on_each_store detached
 }
 

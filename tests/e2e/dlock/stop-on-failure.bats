@@ -110,7 +110,7 @@ halted()
 	assert_output_is ''
 	run -1 dlock --slots 2 "$k" -- false # records nothing
 	hold_slot 2
-	run -127 dlock --slots 2 --stop-on-failure --min-hold 1h "$k" -- ./missing
+	run -127 dlock --slots 2 --stop-on-failure "$k" -- ./missing
 	states_are 'holds failed'
 	token=$(dlock who -j "$k" | jq 'select(.state == "failed").token')
 	run -1 dlock check "$k" "$token"
@@ -138,7 +138,7 @@ halted()
 stays_halted()
 {
 	hold_slot 2
-	run -1 dlock --slots 2 --stop-on-failure --min-hold 1h "$k" -- false
+	run -1 dlock --slots 2 --stop-on-failure "$k" -- false
 	dlock break "$k"
 	assert_job_status "$holder" 121
 	[ "$(dlock who "$k" | cut -f 2,3)" = "failed"$'\t'"$(cat held)" ]
@@ -159,13 +159,10 @@ no_failure()
 	run -75 dlock -n --slots 1 --stop-on-failure "$k" -- true
 	echo 0 >wake
 	assert_job_status "$holder" 0
-	dlock --slots 1 --stop-on-failure --min-hold 1h "$k" -- true
-	states_are holds
-	dlock break "$k"
 	states_are ''
 }
 
-@test "stop-on-failure: a waiter that gives up and a lock that is kept are not failures" {
+@test "stop-on-failure: a waiter that gives up is not a failure" {
 	on_each_store no_failure
 }
 

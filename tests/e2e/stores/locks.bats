@@ -47,8 +47,6 @@ ttl_limit()
 	run -64 paxosctl elect --ttl 2m "$k" me -- touch ran
 	run -64 dlock acquire --ttl 61s "$k"
 	[ ! -e ran ]
-	dlock --min-hold 1h kept -- true
-	run -75 dlock -n kept -- true
 
 	paxosctl failover-wait 9s
 	dlock "$k" -- true
@@ -114,7 +112,7 @@ refused_by_recovery()
 	HOLDFAST_STORE=$(postgres_url primary standby)
 	paxosctl failover-wait 1h
 	mkfifo wake
-	dlock -T 1h --min-hold 2h known -- sh -c 'touch held; read -r x <wake' &
+	dlock -T 1h known -- sh -c 'touch held; read -r x <wake' &
 	holder=$!
 	wait_until 60 test -e held
 	token=$(dlock acquire --ttl 1h "$k")
@@ -139,8 +137,8 @@ refused_by_recovery()
 	for name in forgotten acquire elect; do
 		wait_until 60 grep -q 'waiting for the store: .*failover' "$name.err"
 	done
-	let_go # --min-hold needs a new lease
 	dlock who known | grep -q holds
+	let_go
 	dlock release "$k" "$token"
 	[ ! -e token ]
 

@@ -47,11 +47,6 @@ acquired_lock()
 {
 	local token
 
-	# shellcheck disable=SC2016 # the command expands its own variable
-	token=$(dlock -t 60s -T 60s --min-hold 2h kept -- sh -c 'echo "$DLOCK_TOKEN"')
-	run -1 dlock renew -t 60s kept "$token"
-	[[ $output = *'failover wait'* ]]
-
 	token=$(dlock acquire -t 60s -T 10m job)
 	run -1 paxosctl failover-wait -t 60s 9m
 	dlock check -t 60s job "$token"

@@ -40,7 +40,6 @@ static void test_lock__a_failed_try_lock_preserves_the_wake_descriptor(void **st
 	unit_dir_remove(&dir);
 }
 
-/* --min-hold is measured from the acquisition, so rereading the queue must not reset held_ms. */
 static void test_lock__rereading_the_queue_keeps_the_acquisition_time(void **state)
 {
 	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60 };
