@@ -91,15 +91,18 @@ installation_does_not_affect_daemons_run_by_hand()
 	done
 }
 
-unconfigured_units_fail_without_restarting()
+unconfigured_units_fail()
 {
 	local unit
 
-	for unit in paxosd rpc-serve hbmon-send@web-1 ckcheck-scrub@photos; do
+	for unit in paxosd hbmon-send@web-1 ckcheck-scrub@photos; do
 		fails systemctl start "$unit"
 		has "$unit" ActiveState failed
 	done
 	has_logged ckcheck-scrub@photos 'DIRECTORY: is not set in .*/photos.env'
+	fails systemctl start rpc-serve
+	eventually fails has rpc-serve NRestarts 0
+	systemctl stop rpc-serve
 	systemctl reset-failed
 }
 

@@ -48,6 +48,20 @@ into_root()
 	assert_status 1
 }
 
+@test "units: a service that needs mounts, users or the time waits for them, and keeps retrying" {
+	cd "$HOLDFAST_SOURCE"
+	run grep -L '^After=.*time-sync.target' contrib/systemd/*.service.in
+	assert_output_is ''
+	for unit in contrib/systemd/{hbmon-watch,rpc-serve,tpc-coord-recover}.service.in; do
+		grep '^After=.*remote-fs.target.*nss-user-lookup.target' "$unit"
+		run grep ^RestartPreventExitStatus= "$unit"
+		assert_status 1
+	done
+	grep -rl ^Restart=always contrib/systemd examples docs/guide | while read -r unit; do
+		grep -x StartLimitIntervalSec=0 "$unit"
+	done
+}
+
 # A drop-in may set User= to an account that also runs a database. DynamicUser implies RemoveIPC.
 @test "units: stopping a service does not delete the shared memory of its user" {
 	run grep -rE '^(RemoveIPC|DynamicUser)=' "$HOLDFAST_SOURCE"/{contrib,examples}
