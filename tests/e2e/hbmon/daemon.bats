@@ -104,6 +104,14 @@ start_tls_receiver()
 	[ ! -e ran ]
 }
 
+@test "hbmon: a shell that succeeds after its timeout does not make a hook invalid" {
+	compile_preload late_shell
+	LD_PRELOAD=$PWD/late_shell.so run_tool hbmon watch --config /dev/null --check-config \
+		--hook true
+	assert_status 0
+	[ -e timed-out ]
+}
+
 @test "hbmon: the monitor logs that it is ready, and a reload refuses a malformed hook" {
 	start 'name = m' 'hook = true'
 	grep -q "info daemon: ready name=m address=$monitor version=" log

@@ -29,7 +29,7 @@ static const char lookup_script[] = "case $1 in */*) test -f \"$1\" && test -x \
 
 /*
  * Run a shell, and store the first line of its standard error. Return whether it reported a
- * failure. A shell that cannot start or is killed says nothing about the command.
+ * failure. A shell that cannot start, times out or is killed says nothing about the command.
  */
 static bool shell_fails(const char *const *words, char message[static MESSAGE_BYTES])
 {
@@ -51,7 +51,7 @@ static bool shell_fails(const char *const *words, char message[static MESSAGE_BY
 	n = child_pipes_read(&child.pipes, STDERR_FILENO, message, MESSAGE_BYTES - 1);
 	message[n > 0 ? n : 0] = '\0';
 	message[strcspn(message, "\n")] = '\0';
-	has_failed = child.result.code != 0 && child.result.killed_by == 0;
+	has_failed = child.result.code != 0 && child.result.killed_by == 0 && !child.result.is_late;
 	child_release(&child);
 	return has_failed;
 }
