@@ -121,6 +121,43 @@ has_exited()
 	assert_runs 'a b b'
 }
 
+# shut_down KEY: signal a job's runner and its command together, as systemd does at a shutdown.
+shut_down()
+{
+	local runner
+
+	runner=$(cat "$1.runner")
+	kill -STOP "$runner"
+	kill -TERM "$runner"
+	kill -TERM -- "-$(cat "$1.pid")"
+	pkill -P "$(cat "$1.pid")" || : # timeout has its own process group
+	wait_until 30 has_exited "$(cat "$1.pid")"
+	rm "$1.hold"
+	kill -CONT "$runner"
+	wait_until 30 has_exited "$runner"
+}
+
+# bats test_tags=ci
+@test "jobs: a runner that is signaled stores no result, even if its command exits with 0" {
+	configure
+	sed -i '1i trap "exit 0" TERM' step
+	start_hooks
+	hold a
+	shut_down a
+	assert_job "$job" 120
+
+	stop_server
+	echo 'idempotent = yes' >>rpc.conf
+	start_hooks
+	hold b
+	stop_server
+	shut_down b
+	start_hooks
+	assert_job "$job" 0
+	assert_output_has 'end b'
+	assert_runs 'a b b'
+}
+
 # start_dying NAME N: start a server in which the program NAME dies before its Nth write or sync.
 start_dying()
 {

@@ -585,7 +585,7 @@ void command_stop(struct command *c)
 {
 	c->is_stopped = true;
 	if (c->task != NULL && c->key != NULL)
-		child_task_signal(c->task, SIGTERM);
+		child_task_signal(c->task, KEY_KEEPER_STOP_SIGNAL);
 	else if (c->task != NULL)
 		child_task_stop(c->task);
 	if (c->has_started)

@@ -5,9 +5,16 @@
 #ifndef ENGINE_RPC_EXEC_KEY_KEEPER_H
 #define ENGINE_RPC_EXEC_KEY_KEEPER_H
 
+#include <signal.h>
+
 #include "base/arena.h"
 #include "engine/rpc/exec/executor.h"
 #include "process/child.h"
+
+/* This is not SIGTERM, so that a request of the server differs from a shutdown of the host. */
+enum {
+	KEY_KEEPER_STOP_SIGNAL = SIGUSR1
+};
 
 struct keyed_call;
 
@@ -25,8 +32,8 @@ struct key_keeper {
 	/* Return whether the claim is durable, and still holds. */
 	bool (*may_start)(const struct keyed_call *k);
 	/*
-	 * Make `child` start a process that runs the command and records its result. SIGTERM makes
-	 * that process terminate the command. Return 0 or a negative errno.
+	 * Make `child` start a process that runs the command and records its result. That process
+	 * terminates the command on KEY_KEEPER_STOP_SIGNAL. Return 0 or a negative errno.
 	 */
 	int (*prepare)(struct keyed_call *k, struct child_config *child, struct arena *a);
 	/* Learn whether the process has started. This directly follows every call of prepare. */

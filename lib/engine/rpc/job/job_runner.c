@@ -27,6 +27,7 @@
 #include "base/assert.h"
 #include "base/exit.h"
 #include "base/mem.h"
+#include "engine/rpc/exec/key_keeper.h"
 #include "engine/rpc/job/job_spool.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -208,6 +209,7 @@ struct runner {
 	struct child child;
 	pid_t pid;
 	bool is_canceled, is_withdrawn, forwards_output;
+	bool is_signaled; /* by another process than the server */
 	struct buf unsent[3]; /* by stream: output that the server has not taken yet */
 	char piece[JOB_OUTPUT_PIECE_BYTES];
 };
@@ -345,12 +347,12 @@ static void read_requests(struct runner *r)
 		r->is_withdrawn |= byte == JOB_RUNNER_WITHDRAW;
 	}
 	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
-		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ ||
-		    info.ssi_signo == SIGPIPE || r->is_canceled)
+		r->is_signaled |= info.ssi_signo == SIGTERM || info.ssi_signo == SIGINT ||
+				  info.ssi_signo == SIGHUP;
+		if (info.ssi_signo != KEY_KEEPER_STOP_SIGNAL || r->is_canceled)
 			continue;
 		r->is_canceled = true;
-		(void)snprintf(r->info.reason, sizeof(r->info.reason),
-			       "its runner received signal %u", info.ssi_signo);
+		(void)snprintf(r->info.reason, sizeof(r->info.reason), "its call was interrupted");
 	}
 }
 
@@ -389,7 +391,7 @@ static void await_command(struct runner *r)
 			read_requests(r);
 			reap_orphans(r);
 		}
-		if (r->is_canceled)
+		if (r->is_canceled || r->is_signaled)
 			child_stop(&r->child);
 	}
 	if (r->child.result.is_late)
@@ -430,6 +432,8 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 		job_info_set_refusal(&r->info, CALL_DENIED, CALLER_WITHDRAWN);
 		return;
 	}
+	if (r->is_signaled)
+		return;
 	error = child_start(&r->child, &(struct child_config){
 					       .argv = argv,
 					       .streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE },
@@ -454,7 +458,9 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 /* Prepare everything that can fail, and then record that the command may be running. */
 static int prepare(struct runner *r)
 {
-	static const int caught[] = { SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ, SIGPIPE };
+	static const int caught[] = {
+		SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ, SIGPIPE, KEY_KEEPER_STOP_SIGNAL
+	};
 	sigset_t signals;
 	int error;
 
@@ -482,6 +488,17 @@ static int prepare(struct runner *r)
 	return error < 0 ? error : store_result(r);
 }
 
+/*
+ * Return whether the outcome is known. A shutdown signals the runner and the command together, and
+ * the command may then exit with any status, even 0, halfway through its work.
+ */
+static bool has_result(struct runner *r)
+{
+	read_requests(r);
+	return !r->is_signaled || r->info.state == CALL_JOB_CANCELED ||
+	       r->info.state == CALL_JOB_REFUSED;
+}
+
 static int run(struct runner *r, char **argv)
 {
 	struct watchdog *watchdog;
@@ -499,6 +516,8 @@ static int run(struct runner *r, char **argv)
 	watchdog_free(watchdog);
 	if (error < 0)
 		return error;
+	if (!has_result(r))
+		return -EINTR;
 	spool_tail(r);
 	r->info.ended_ms = clock_wall_ms();
 	r->info.output_bytes = r->end.bytes;

@@ -6,6 +6,9 @@
  *
  * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
  * command. If that file has no result and no runner is alive, the command has therefore not run.
+ *
+ * After SIGTERM, SIGINT or SIGHUP, the runner terminates the command and leaves that state, as a
+ * power failure would.
  */
 #ifndef ENGINE_RPC_JOB_JOB_RUNNER_H
 #define ENGINE_RPC_JOB_JOB_RUNNER_H

@@ -485,7 +485,7 @@ enum job_key_state job_key_state_of(const struct job_info *job)
 {
 	if (!job_state_is_final(job->state))
 		return JOB_KEY_PENDING;
-	if (job->state == CALL_JOB_CANCELED && job->reason[0] == '\0') /* and not by a signal */
+	if (job->state == CALL_JOB_CANCELED && job->reason[0] == '\0') /* by rpc cancel */
 		return JOB_KEY_CANCELED;
 	if (job->state != CALL_JOB_UNKNOWN && job->started_ms == 0)
 		return JOB_KEY_UNUSED;
