@@ -64,6 +64,17 @@ uint64_t clock_wall_ms(void)
 	return clock_wall_us() / 1000;
 }
 
+/* Read both clocks, again if the process was paused between the two. */
+uint64_t clock_wall_offset_ms(void)
+{
+	for (;;) {
+		uint64_t before_ms = clock_now_ms(), wall_ms = clock_wall_ms();
+
+		if (clock_now_ms() - before_ms < CLOCK_STEP_MS / 10)
+			return wall_ms - before_ms;
+	}
+}
+
 const char *clock_text(uint64_t wall_ms, char text[static CLOCK_TEXT_BYTES])
 {
 	time_t seconds = (time_t)(wall_ms / 1000);

@@ -31,6 +31,13 @@ uint64_t clock_wall_ms(void);
 uint64_t clock_wall_us(void);
 
 enum {
+	CLOCK_STEP_MS = 1000 /* the smallest change of the offset below that counts as a step */
+};
+
+/* Return clock_wall_ms minus clock_now_ms, modulo 2^64. It changes when the clock is set. */
+uint64_t clock_wall_offset_ms(void);
+
+enum {
 	CLOCK_TEXT_BYTES = 40
 };
 

@@ -140,22 +140,44 @@ uint64_t job_record_latest_ms(const struct job_record *r)
 	return latest_ms;
 }
 
-static void shift(uint64_t *time_ms, int64_t step_ms)
-{
-	int64_t shifted_ms = (int64_t)*time_ms + step_ms;
+/* Times up to last_early_ms move by early_ms, and the others by late_ms. */
+struct shift {
+	int64_t last_early_ms, early_ms, late_ms;
+};
 
+static void shift_time(uint64_t *time_ms, const struct shift *s)
+{
+	int64_t shifted_ms = (int64_t)*time_ms;
+
+	shifted_ms += shifted_ms <= s->last_early_ms ? s->early_ms : s->late_ms;
 	if (*time_ms != 0)
 		*time_ms = shifted_ms < 1 ? 1 : (uint64_t)shifted_ms;
 }
 
+static void shift_record(struct job_record *r, const struct shift *s)
+{
+	shift_time(&r->declared_ms, s);
+	shift_time(&r->success_ms, s);
+	shift_time(&r->host_since_ms, s);
+	shift_time(&r->history.dropped_ms, s);
+	for (size_t i = 0; i < r->history.count; i++) {
+		shift_time(&r->history.runs[i].start_ms, s);
+		shift_time(&r->history.runs[i].phase_ms, s);
+	}
+}
+
 void job_record_shift(struct job_record *r, int64_t step_ms)
 {
-	shift(&r->declared_ms, step_ms);
-	shift(&r->success_ms, step_ms);
-	shift(&r->host_since_ms, step_ms);
-	shift(&r->history.dropped_ms, step_ms);
-	for (size_t i = 0; i < r->history.count; i++) {
-		shift(&r->history.runs[i].start_ms, step_ms);
-		shift(&r->history.runs[i].phase_ms, step_ms);
-	}
+	shift_record(r, &(struct shift){ .late_ms = step_ms });
+}
+
+void job_record_follow_step(struct job_record *r, struct job_record_origin *origin, int64_t step_ms)
+{
+	int64_t wanted_ms =
+		origin->stored_ms < origin->start_ms ? origin->stored_ms : origin->start_ms;
+
+	shift_record(r, &(struct shift){ .last_early_ms = origin->moved_ms,
+					 .early_ms = wanted_ms - origin->moved_ms,
+					 .late_ms = step_ms });
+	origin->moved_ms = wanted_ms;
 }

@@ -53,4 +53,18 @@ uint64_t job_record_latest_ms(const struct job_record *r);
 /* Add step_ms to every time in the record, because the clock has been set. */
 void job_record_shift(struct job_record *r, int64_t step_ms);
 
+/* Separates the times that an earlier process has stored in a record from those of this process. */
+struct job_record_origin {
+	int64_t stored_ms; /* the latest of the earlier times, as it was stored */
+	int64_t moved_ms; /* that time, as it is now in the record */
+	int64_t start_ms; /* when this process started, according to the present clock */
+};
+
+/*
+ * Add step_ms to the times of this process. The earlier times were not read from the clock that has
+ * been set, so they return to their stored values, as far as they stay before origin->start_ms.
+ */
+void job_record_follow_step(struct job_record *r, struct job_record_origin *origin,
+			    int64_t step_ms);
+
 #endif

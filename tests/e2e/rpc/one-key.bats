@@ -74,6 +74,19 @@ assert_run_count()
 	wait_until 60 use call k b /dev/null
 }
 
+# bats test_tags=slow
+@test "rpc: a key expires although the server started with a clock that was behind" {
+	start
+	run -0 use call k a /dev/null
+	stop_server
+	compile_preload old_clock
+	touch behind
+	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so start --job-retention 1s
+	rm behind
+	# shellcheck disable=SC2016 # expanded by eval
+	wait_until 30 eval '[ -z "$(rpc jobs "$server")" ]'
+}
+
 @test "rpc: a call with a key is not sent before the end of its input" {
 	start
 	mkfifo endless

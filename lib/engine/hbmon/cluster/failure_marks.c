@@ -311,7 +311,8 @@ struct failure_marks *failure_marks_new(struct loop *loop, struct shared_state *
 	review(f);
 	shared_state_each_prefix(shared, SHARED_OPERATOR, SPAN_LITERAL("s"), on_entry, f);
 	shared_state_subscribe(shared, SHARED_OPERATOR,
-			       &(struct shared_subscriber){ .on_entry = on_entry, .arg = f });
+			       &(struct shared_subscriber){
+				       .on_entry = on_entry, .on_clock_step = review, .arg = f });
 	return f;
 }
 

@@ -210,7 +210,8 @@ struct maintenance *maintenance_new(struct loop *loop, struct shared_state *shar
 	m->timer = loop_timer_new(loop, on_timer, m);
 	shared_state_each(shared, SHARED_OPERATOR, on_restored, m);
 	shared_state_subscribe(shared, SHARED_OPERATOR,
-			       &(struct shared_subscriber){ .on_entry = on_entry, .arg = m });
+			       &(struct shared_subscriber){
+				       .on_entry = on_entry, .on_clock_step = on_timer, .arg = m });
 	maintenance_refresh(m);
 	return m;
 }

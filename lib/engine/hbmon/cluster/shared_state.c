@@ -15,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/path.h"
 #include "codec/base64.h"
 #include "engine/hbmon/journal/event_log.h"
@@ -27,6 +28,7 @@
 
 enum {
 	FULL_REPORT_MS = 600000, /* between errors about the same full topic */
+	STEP_CHECK_MS = 1000, /* between checks for a step of the wall clock */
 	FILE_BYTES = 8 << 20,
 	LINE_BYTES = (SHARED_RECORD_BYTES + 2) / 3 * 4,
 	DETECT_MS_MIN = 500 /* a shorter time would make monitors fail whenever a host is busy */
@@ -69,6 +71,7 @@ struct shared_state {
 	struct shared_view announced_view;
 	uint32_t announced_live; /* a bit for each live link */
 	uint64_t announced_stall_ms;
+	uint64_t offset_ms; /* clock_wall_offset_ms at the last tick */
 	uint64_t reported_refusals[SHARED_TOPICS], next_report_ms[SHARED_TOPICS];
 	struct shared_sync sync;
 };
@@ -333,6 +336,21 @@ static void announce_view(struct shared_state *s, uint64_t now_ms)
 	}
 }
 
+static void announce_clock_step(struct shared_state *s)
+{
+	uint64_t before_ms = s->offset_ms;
+
+	s->offset_ms = clock_wall_offset_ms();
+	if ((int64_t)(s->offset_ms - before_ms) < CLOCK_STEP_MS)
+		return;
+	for (size_t i = 0; i < s->subscription_count; i++) {
+		const struct shared_subscriber *to = &s->subscriptions[i].subscriber;
+
+		if (to->on_clock_step != NULL)
+			to->on_clock_step(to->arg);
+	}
+}
+
 static void tick(void *arg)
 {
 	struct shared_state *s = arg;
@@ -340,8 +358,9 @@ static void tick(void *arg)
 
 	if (s->send == NULL && s->sync.link_count > 0)
 		return; /* shutting down */
-	loop_timer_set(s->timer, shared_sync_tick(&s->sync, now));
+	loop_timer_set(s->timer, num_min(shared_sync_tick(&s->sync, now), now.ms + STEP_CHECK_MS));
 	announce_view(s, now.ms);
+	announce_clock_step(s);
 }
 
 static void send_message(void *arg, uint32_t link, struct span message)
@@ -413,6 +432,7 @@ int shared_state_open(struct shared_state **out, const struct shared_state_confi
 	assert(strlen(config->name) <= SHARED_NAME_BYTES);
 	memcpy(s->name, config->name, strlen(config->name));
 	s->loop = config->loop;
+	s->offset_ms = clock_wall_offset_ms();
 	s->timer = loop_timer_new(s->loop, tick, s);
 	random_fill(&sync.seed, sizeof(sync.seed));
 	shared_sync_init(&s->sync, &sync);

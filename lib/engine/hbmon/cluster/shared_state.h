@@ -62,6 +62,11 @@ struct shared_subscriber {
 	 */
 	shared_entry_fn *on_entry;
 	loop_fn *on_view; /* shared_state_view, or the set of live monitors, has changed */
+	/*
+	 * The wall clock has been set forward, so derive deadlines from the entries again. A step
+	 * backward is not announced, because a deadline that has passed must not return.
+	 */
+	loop_fn *on_clock_step;
 	loop_fn *on_durable; /* more puts are durable, or the disk has stalled or failed */
 	void *arg;
 };

@@ -107,21 +107,16 @@ static void set_last(struct subject *s, const struct event *e)
 
 /* --- Time. Suppression uses the loop's clock, and events use the wall clock. */
 
-static uint64_t wall_offset_ms(void)
-{
-	return clock_wall_ms() - clock_now_ms();
-}
-
 static uint64_t until_wall_ms(const struct suppression *o)
 {
 	return o->maintenance_until_ms == 0 || o->maintenance_until_ms == UINT64_MAX
 		       ? o->maintenance_until_ms
-		       : o->maintenance_until_ms + wall_offset_ms();
+		       : o->maintenance_until_ms + clock_wall_offset_ms();
 }
 
 static uint64_t until_loop_ms(uint64_t until_ms)
 {
-	uint64_t offset_ms = wall_offset_ms();
+	uint64_t offset_ms = clock_wall_offset_ms();
 
 	if (until_ms == 0 || until_ms == UINT64_MAX)
 		return until_ms;

@@ -31,7 +31,6 @@
 
 enum {
 	TICK_MS = 1000, /* between checks for clock steps and stalls */
-	STEP_MS = 1000, /* the smallest change of the wall clock that counts as a step */
 	CATCH_UP_MS = 2000, /* allowed for delayed reports, such as after a start or a stall */
 	TIMEOUT_MIN_MS = 1000, /* well above the delay of a TCP acknowledgment */
 	REPORT_INTERVAL_MS = 100, /* the sustained rate of one job's reports */
@@ -65,6 +64,7 @@ struct job_entry {
 	uint64_t quiet_until_ms; /* no warning about the rate until this time */
 	uint64_t ping_ms; /* Unix time that was given to the last ping */
 	uint64_t set_back_ms; /* how far backward clock steps have moved the record */
+	struct job_record_origin origin; /* its latest times are valid if is_written */
 	/* The output of recent runs, newest first. A record has only that of its last run. */
 	struct {
 		uint64_t run;
@@ -91,17 +91,6 @@ struct job_tracker {
 
 /* --- Time. */
 
-/* Read both clocks, again if the process was paused between the two. */
-static uint64_t read_offset_ms(void)
-{
-	for (;;) {
-		uint64_t before_ms = clock_now_ms(), wall_ms = clock_wall_ms();
-
-		if (clock_now_ms() - before_ms < STEP_MS / 10)
-			return wall_ms - before_ms;
-	}
-}
-
 static void schedule_all(const struct job_tracker *j)
 {
 	for (size_t i = 0; i < j->names.count; i++)
@@ -118,7 +107,12 @@ static struct job_store_query query_of(const struct job_entry *e, uint64_t now_m
 static uint64_t write_own(struct job_entry *e, struct job_record *own)
 {
 	struct job_store_query query = query_of(e, clock_now_ms() + e->owner->offset_ms);
+	struct job_record old;
 
+	if (!e->is_written) {
+		job_store_read_own(e->owner->config.shared, query.name, &old);
+		e->origin.stored_ms = e->origin.moved_ms = (int64_t)job_record_latest_ms(&old);
+	}
 	e->is_written = true;
 	return job_store_write_own(e->owner->config.shared, &query, own);
 }
@@ -152,10 +146,11 @@ static void follow_step(struct job_tracker *j, int64_t step_ms)
 			e->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
 		for (struct job_link *link = e->links; link != NULL; link = link->next)
 			link->run.start_ms += (uint64_t)shift_ms;
+		e->origin.start_ms += shift_ms;
 		if (!e->is_written || shift_ms == 0)
 			continue;
 		job_store_read_own(j->config.shared, span_str(e->name), &own);
-		job_record_shift(&own, shift_ms);
+		job_record_follow_step(&own, &e->origin, shift_ms);
 		(void)write_own(e, &own); /* nothing waits for it */
 	}
 	schedule_all(j);
@@ -164,10 +159,10 @@ static void follow_step(struct job_tracker *j, int64_t step_ms)
 /* Return the Unix time, after dealing with a clock step or a stall since the last call. */
 static uint64_t read_clock(struct job_tracker *j)
 {
-	int64_t step_ms = (int64_t)(read_offset_ms() - j->offset_ms);
+	int64_t step_ms = (int64_t)(clock_wall_offset_ms() - j->offset_ms);
 	uint64_t now_ms = clock_now_ms();
 
-	if (step_ms >= STEP_MS || step_ms <= -STEP_MS)
+	if (step_ms >= CLOCK_STEP_MS || step_ms <= -CLOCK_STEP_MS)
 		follow_step(j, step_ms);
 	if (now_ms > j->ticked_ms + TICK_MS + CATCH_UP_MS && j->names.count > 0) {
 		j->stalled_ms = j->ticked_ms;
@@ -243,19 +238,20 @@ static struct subject *find_subject(const struct job_entry *e)
 static void correct_own(struct job_entry *e, uint64_t now_ms)
 {
 	struct job_record own;
+	int64_t shift_ms = 0;
 	bool is_changed;
 
 	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
 	is_changed = correct_runs(e, &own.history);
 	/* The clock was set back while the monitor was not running. */
 	if (job_record_latest_ms(&own) > now_ms + JOB_STORE_SKEW_MS) {
-		job_record_shift(
-			&own,
-			shift_for_step(e, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own)));
+		shift_ms = shift_for_step(e, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own));
+		job_record_shift(&own, shift_ms);
 		is_changed = true;
 	}
 	if (is_changed)
 		(void)write_own(e, &own); /* nothing waits for it */
+	e->origin.moved_ms += shift_ms;
 }
 
 /* --- Evaluating. */
@@ -597,6 +593,7 @@ static struct job_entry *find_or_add(struct job_tracker *j, struct span name)
 		on_tick(j); /* a monitor without jobs needs no timer */
 	e = mem_zalloc(1, sizeof(*e));
 	e->owner = j;
+	e->origin.start_ms = (int64_t)(clock_now_ms() + j->offset_ms);
 	memcpy(e->name, name.data, name.len);
 	e->timer = loop_timer_new(j->config.loop, update, e);
 	await_reconnection(e);
@@ -908,7 +905,7 @@ struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
 	j->config = *config;
 	map_init(&j->names, 0); /* no seed: the names are authenticated */
 	j->tick_timer = loop_timer_new(config->loop, on_tick, j);
-	j->offset_ms = read_offset_ms();
+	j->offset_ms = clock_wall_offset_ms();
 	shared_state_subscribe(
 		config->shared, SHARED_JOB,
 		&(struct shared_subscriber){ .on_entry = on_entry, .on_view = on_view, .arg = j });

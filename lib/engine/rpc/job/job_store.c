@@ -204,7 +204,8 @@ uint64_t job_table_retention_ms(const struct job_table *t)
 static void plan_sweep(struct job_table *t, uint64_t ended_ms)
 {
 	uint64_t retention_ms = t->config.limits.retention_ms, wall_ms = clock_wall_ms();
-	uint64_t at_ms = ended_ms + 1 + retention_ms;
+	/* An end in the future counts as now, because the clock may be behind until it is set. */
+	uint64_t at_ms = (ended_ms < wall_ms ? ended_ms : wall_ms) + 1 + retention_ms;
 	uint64_t delay_ms = at_ms > wall_ms ? at_ms - wall_ms : 0;
 
 	delay_ms += retention_ms / 10 < SWEEP_MS_MAX ? retention_ms / 10 : SWEEP_MS_MAX;
