@@ -1,6 +1,7 @@
 # Benchmarks of the webhooks of rpc serve against adnanh/webhook. Sourced by dev/bench/bench, which
 # defines row. Both servers verify a GitHub signature, match the branch, pass the commit to echo and
-# respond with its output. Only rpc also records each delivery ID on disk.
+# respond with its output. Only rpc also records each delivery ID on disk, and flushes the file
+# systems before it does so unless the method has `sync = no`.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 hooks_dir=$bench_dir/hooks
@@ -92,6 +93,25 @@ compare_hook_memory() {
 		}' "/proc/$hooks_peer/smaps_rollup" $hooks_files
 }
 
+start_our_hooks() {
+	rpc serve --config "$hooks_dir/rpc.conf" --listen "unix:$hooks_dir/socket" \
+		--state-dir "$hooks_dir/state" 2>/dev/null &
+	hooks_ours=$!
+}
+
+# await_hooks PORT
+await_hooks() {
+	curl -s -o /dev/null --retry 30 --retry-delay 1 --retry-connrefused \
+		"http://127.0.0.1:$1/livez" || failed 'starting a webhook server'
+}
+
+# compare_hook_time CLAIM TITLE
+compare_hook_time() {
+	prepare_hooks "$((rounds + 1))" "$hooks_count"
+	row wall "$1" "$2" "sh $hooks_dir/send $hooks_our_port $hooks_count" \
+		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
+}
+
 if uses webhook; then
 	for_tool rpc
 	mkdir "$hooks_dir"
@@ -100,24 +120,25 @@ if uses webhook; then
 	write_hook_configurations
 	write_hook_sender
 	prepare_hooks 1 1
-	rpc serve --config "$hooks_dir/rpc.conf" --listen "unix:$hooks_dir/socket" \
-		--state-dir "$hooks_dir/state" 2>/dev/null &
-	hooks_ours=$!
+	start_our_hooks
 	webhook -hooks "$hooks_dir/hooks.json" -ip 127.0.0.1 -port "$hooks_peer_port" &
 	hooks_peer=$!
 	for hooks_port in "$hooks_our_port" "$hooks_peer_port"; do
-		curl -s -o /dev/null --retry 30 --retry-delay 1 --retry-connrefused \
-			"http://127.0.0.1:$hooks_port/livez" || failed 'starting a webhook server'
+		await_hooks "$hooks_port"
 		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
 	done
 	# RSS counts the pages that our two processes share twice, and PSS divides them.
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
 	hooks_count=$((bench_files / 4))
-	prepare_hooks "$((rounds + 1))" "$hooks_count"
-	row wall 1 "$hooks_count signed webhooks, answered with the output of their command" \
-		"sh $hooks_dir/send $hooks_our_port $hooks_count" \
-		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
+	hooks_title="$hooks_count signed webhooks, answered with the output of their command"
+	compare_hook_time - "$hooks_title, with sync = yes (the peer flushes no files)"
+	kill "$hooks_ours"
+	wait "$hooks_ours" || :
+	echo 'sync = no' >>"$hooks_dir/rpc.conf"
+	start_our_hooks
+	await_hooks "$hooks_our_port"
+	compare_hook_time 1 "$hooks_title, with sync = no"
 	kill "$hooks_ours" "$hooks_peer"
 	wait "$hooks_ours" "$hooks_peer" 2>/dev/null || :
 	rm -r "$hooks_dir"

@@ -15,10 +15,10 @@ teardown()
 }
 
 # offer NAME COMMAND [LINE...]: give the next server a [method] section with these further lines.
-# Unless one of them is an allow key, every TCP client may call the method.
+# Unless one of them is an allow key, every TCP client may call the method. It flushes no disks.
 offer()
 {
-	printf '%s\n' "[method $1]" "command = $2" "${@:3}" >>offered.conf
+	printf '%s\n' "[method $1]" "command = $2" "${@:3}" 'sync = no' >>offered.conf
 	[[ $* == *'allow = '* ]] || echo 'allow = any' >>offered.conf
 	chmod 600 offered.conf
 }

@@ -23,7 +23,7 @@ configure()
 	END
 	[ -e secret ] || make_key secret
 	printf '%s\n' 'hook-listen = 127.0.0.1:0' ${settings:+"$settings"} '[method deploy]' \
-		'command = sh step' 'webhook = bearer secret' "$@" >rpc.conf
+		'command = sh step' 'webhook = bearer secret' 'sync = no' "$@" >rpc.conf
 }
 
 # submit KEY [INPUT]: submit a job, and set $job.

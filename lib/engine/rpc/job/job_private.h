@@ -18,6 +18,7 @@
 #include "engine/rpc/exec/key_keeper.h"
 #include "engine/rpc/job/job_db.h"
 #include "engine/rpc/job/stored_job.h"
+#include "process/flush.h"
 
 enum {
 	JOB_RETRY_MS = 1000 /* after a failure that may be temporary */
@@ -81,6 +82,8 @@ struct live_job {
 	struct job_watch *submitter; /* receives the output; may be NULL */
 	size_t input_sent, input_consumed;
 	bool is_feeding;
+	bool has_flush; /* its command has exited, and `poll` watches `flush` until the job ends */
+	struct flush flush;
 	bool is_starting; /* it has waited, and its state CALL_JOB_RUNNING is not durable yet */
 };
 

@@ -109,14 +109,58 @@ static bool on_direct_output(void *arg, int stream, struct span piece)
 	return j->submitter == NULL || job_watch_pass(j->submitter, stream, piece);
 }
 
-static void on_direct_end(void *arg, const struct call_end *end)
+static void on_flush_event(void *arg, unsigned events)
 {
 	struct live_job *j = arg;
 
-	j->record.info.state =
-		j->record.is_canceled && end->code != 0 ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
+	(void)events;
+	loop_poll_free(j->poll);
+	j->poll = NULL;
+	job_table_wake(j->table, 0);
+}
+
+/* End a direct job when its work has been flushed, or when it is canceled. */
+static void await_flush(struct live_job *j)
+{
+	struct loop *loop = j->table->config.loop;
+	enum flush_state state;
+
+	if (j->poll == NULL || flush_due_ms(&j->flush) == 0 || j->record.is_canceled) {
+		loop_poll_free(j->poll); /* flush_check may close the descriptor */
+		j->poll = NULL;
+		state = flush_check(&j->flush);
+		if (state == FLUSH_DONE) {
+			j->record.info.state = CALL_JOB_EXITED;
+			job_finish(j, true);
+			return;
+		}
+		if (state == FLUSH_UNCONFIRMED || j->record.is_canceled) {
+			finish_unknown(j, "the file systems were not flushed");
+			return;
+		}
+		j->poll = loop_poll_new(loop, j->flush.fd, on_flush_event, j);
+		if (j->poll != NULL)
+			loop_poll_set(j->poll, LOOP_READABLE);
+	}
+	job_table_wake(j->table, loop_now_ms(loop) + JOB_RETRY_MS);
+}
+
+static void on_direct_end(void *arg, const struct call_end *end)
+{
+	struct live_job *j = arg;
+	const struct method *m = method_of(j);
+	bool is_canceled = j->record.is_canceled && end->code != 0;
+
 	j->record.info.end = *end;
-	job_finish(j, true);
+	if (is_canceled || end->is_late || (m != NULL && m->skips_sync)) {
+		j->record.info.state = is_canceled ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
+		job_finish(j, true);
+		return;
+	}
+	j->command = NULL;
+	j->has_flush = true;
+	flush_start(&j->flush, JOB_SYNC_OPT_OUT);
+	job_table_wake(j->table, 0);
 }
 
 /* End a direct job that its server could not complete. */
@@ -349,6 +393,7 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 					    .id = r->info.id,
 					    .has_input = r->input_bytes > 0,
 					    .timeout_ms = r->timeout_ms,
+					    .skips_sync = m->skips_sync,
 					    .output_max = t->config.limits.output_max,
 					    .argv = launch_argv(t->rpc, m, argv, a) };
 	struct launch_call call = { .method = m->name,
@@ -538,6 +583,8 @@ void job_run_advance(struct live_job *j)
 		job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
 		check_runner(j); /* the loop could not watch it, or its result could not be read */
 	}
+	if (j->phase == JOB_PHASE_RUNNING && j->has_flush)
+		await_flush(j);
 	if (j->is_starting && j->command != NULL && job_await_sync(j)) {
 		j->is_starting = false;
 		command_retry(j->command);

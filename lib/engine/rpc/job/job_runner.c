@@ -32,6 +32,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/flush.h"
 #include "process/watchdog.h"
 
 #include "base/banned.h"
@@ -46,6 +47,7 @@ enum {
 	TIMEOUT_MS = FDS,
 	OUTPUT_MAX,
 	FORWARDS_OUTPUT,
+	SKIPS_SYNC,
 	NUMBERS
 };
 
@@ -57,7 +59,8 @@ static char **runner_argv(const struct job_runner_config *config, const int *fds
 {
 	uint64_t numbers[NUMBERS] = { [TIMEOUT_MS] = config->timeout_ms,
 				      [OUTPUT_MAX] = config->output_max,
-				      [FORWARDS_OUTPUT] = config->forwards_output };
+				      [FORWARDS_OUTPUT] = config->forwards_output,
+				      [SKIPS_SYNC] = config->skips_sync };
 	const char *const head[] = { config->rpc, JOB_RUNNER_OPTION, config->id };
 	size_t count = 0, used = sizeof(head) / sizeof(head[0]);
 	char **argv;
@@ -203,12 +206,13 @@ struct runner {
 	int fds[FDS];
 	int signal_fd;
 	uint64_t timeout_ms, output_max;
+	uint64_t deadline_ms; /* of the command, or UINT64_MAX */
 	struct job_info info;
 	struct job_cursor end;
 	struct output_tail tail;
 	struct child child;
 	pid_t pid;
-	bool is_canceled, is_withdrawn, forwards_output;
+	bool is_canceled, is_withdrawn, forwards_output, skips_sync;
 	bool is_signaled; /* by another process than the server */
 	struct buf unsent[3]; /* by stream: output that the server has not taken yet */
 	char piece[JOB_OUTPUT_PIECE_BYTES];
@@ -450,6 +454,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 		return;
 	}
 	r->pid = watched->pid;
+	r->deadline_ms = r->timeout_ms == 0 ? UINT64_MAX : clock_now_ms() + r->timeout_ms;
 	await_command(r);
 	judge(r);
 	child_release(&r->child);
@@ -489,11 +494,51 @@ static int prepare(struct runner *r)
 }
 
 /*
- * Return whether the outcome is known. A shutdown signals the runner and the command together, and
- * the command may then exit with any status, even 0, halfway through its work.
+ * Flush the work of the command, and return whether that was confirmed. After a cancellation or the
+ * deadline, wait only for the grace period.
  */
-static bool has_result(struct runner *r)
+static bool flush_work(struct runner *r)
 {
+	enum flush_state state;
+	struct flush f;
+
+	flush_start(&f, JOB_SYNC_OPT_OUT);
+	for (;;) {
+		struct pollfd fds[] = { { .fd = f.fd, .events = POLLIN },
+					{ .fd = r->signal_fd, .events = POLLIN },
+					{ .fd = r->fds[CONTROL_FD], .events = POLLIN } };
+		uint64_t now_ms = clock_now_ms(), end_ms;
+
+		read_requests(r);
+		if (r->is_canceled)
+			r->deadline_ms = num_min(r->deadline_ms, now_ms);
+		end_ms =
+			num_min(r->deadline_ms, UINT64_MAX - EXECUTOR_GRACE_MS) + EXECUTOR_GRACE_MS;
+		if (flush_due_ms(&f) == 0 && !r->forwards_output) /* its own stream is /dev/null */
+			(void)spool_output(
+				r, STDERR_FILENO,
+				SPAN_LITERAL("rpc: warning: waiting for the file systems to "
+					     "be flushed\nhint: " JOB_SYNC_OPT_OUT
+					     " skips the flush\n"));
+		state = flush_check(&f);
+		if (state != FLUSH_RUNNING || r->is_signaled || now_ms >= end_ms)
+			break;
+		(void)poll(fds, 3,
+			   (int)num_min(num_min(flush_due_ms(&f), end_ms - now_ms), INT_MAX));
+	}
+	flush_release(&f);
+	return state == FLUSH_DONE;
+}
+
+/*
+ * Return whether the result may be stored. A shutdown signals the runner and the command together,
+ * and the command may then exit with any status, even 0, halfway through its work.
+ */
+static bool may_store_result(struct runner *r)
+{
+	if (r->info.state == CALL_JOB_EXITED && !r->child.result.is_late && !r->skips_sync &&
+	    !flush_work(r))
+		return false;
 	read_requests(r);
 	return !r->is_signaled || r->info.state == CALL_JOB_CANCELED ||
 	       r->info.state == CALL_JOB_REFUSED;
@@ -516,7 +561,7 @@ static int run(struct runner *r, char **argv)
 	watchdog_free(watchdog);
 	if (error < 0)
 		return error;
-	if (!has_result(r))
+	if (!may_store_result(r))
 		return -EINTR;
 	spool_tail(r);
 	r->info.ended_ms = clock_wall_ms();
@@ -535,8 +580,8 @@ int job_runner_main(int count, char **args)
 	for (int i = 0; is_valid && i < NUMBERS; i++)
 		is_valid = num_parse(span_str(args[1 + i]), 0, i < FDS ? INT_MAX : UINT64_MAX,
 				     &numbers[i]) == 0;
+	log_open("rpc");
 	if (!is_valid) {
-		log_open("rpc");
 		log_error("%s is for internal use by rpc serve", JOB_RUNNER_OPTION);
 		return EXIT_USAGE;
 	}
@@ -547,6 +592,7 @@ int job_runner_main(int count, char **args)
 	r->timeout_ms = numbers[TIMEOUT_MS];
 	r->output_max = numbers[OUTPUT_MAX];
 	r->forwards_output = numbers[FORWARDS_OUTPUT] != 0;
+	r->skips_sync = numbers[SKIPS_SYNC] != 0;
 	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
 	(void)snprintf(r->info.id, sizeof(r->info.id), "%s", args[0]);
 	error = run(r, args + 1 + NUMBERS);

@@ -7,6 +7,7 @@
  * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
  * command. If that file has no result and no runner is alive, the command has therefore not run.
  *
+ * It flushes all file systems before it stores the result of a command that has exited by itself.
  * After SIGTERM, SIGINT or SIGHUP, the runner terminates the command and leaves that state, as a
  * power failure would.
  */
@@ -20,6 +21,7 @@
 #include "process/child.h"
 
 #define JOB_RUNNER_OPTION "--run-job"
+#define JOB_SYNC_OPT_OUT "sync = no in the method's section"
 
 struct job_runner_config {
 	const char *rpc; /* the path of this program */
@@ -30,6 +32,7 @@ struct job_runner_config {
 	char *const *argv; /* of the command */
 	const struct child_variable *variables; /* added to the server's environment */
 	bool forwards_output; /* also write all output to the runner's own streams */
+	bool skips_sync; /* as in struct method */
 };
 
 enum {

@@ -72,6 +72,8 @@ void job_free(struct live_job *j)
 	LIST_UNLINK(j);
 	loop_poll_free(j->poll);
 	(void)fd_close(j->events_fd); /* it was only read */
+	if (j->has_flush)
+		flush_release(&j->flush);
 	buf_release(&j->arguments);
 	buf_release(&j->input);
 	mem_free(j);
@@ -155,7 +157,7 @@ void job_finish(struct live_job *j, bool is_settled)
 	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
 		job_spool_read_progress(t->spool_fd, info); /* a runner may have been lost */
 	t->outcomes[outcome_of(info)] += !j->is_attached;
-	if (j->command == NULL && !j->is_attached) /* otherwise the executor logs the call */
+	if (j->command == NULL && !j->has_flush && !j->is_attached) /* or the executor logs it */
 		log_end(t, info);
 	j->command = NULL;
 	turn_free(j->turn);

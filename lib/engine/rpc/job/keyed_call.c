@@ -19,6 +19,7 @@ struct keyed_call {
 	struct command *command;
 	struct job_watch *watch; /* NULL after its last callback */
 	char own_id[JOB_ID_BYTES + 1]; /* of the job that this call has created, or empty */
+	bool skips_sync;
 	struct job_runner_files files; /* between prepare and on_spawn */
 };
 
@@ -123,7 +124,9 @@ static struct keyed_call *open_call(void *table, struct key_claim *claim, struct
 		.on_accepted = on_accepted, .on_refused = on_refused, .on_end = on_end, .arg = k
 	};
 
-	*k = (struct keyed_call){ .table = table, .command = claim->command };
+	*k = (struct keyed_call){ .table = table,
+				  .command = claim->command,
+				  .skips_sync = claim->method->skips_sync };
 	if (!job_submit(table, &request, &calls, &k->watch, why)) {
 		mem_free(k);
 		return NULL;
@@ -147,6 +150,7 @@ static int prepare(struct keyed_call *k, struct child_config *child, struct aren
 						  .spool_fd = t->spool_fd,
 						  .id = k->own_id,
 						  .forwards_output = true,
+						  .skips_sync = k->skips_sync,
 						  .timeout_ms = child->timeout_ms,
 						  .output_max = t->config.limits.output_max,
 						  .argv = child->argv };

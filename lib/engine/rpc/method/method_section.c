@@ -24,12 +24,14 @@ struct values {
 	const char *command, *user, *directory;
 	struct opt_few_texts env, allow, operators, arguments, webhooks, matches, events;
 	uint64_t timeout_ms, concurrency;
-	int is_idempotent, webhook_reply, ignores_mismatch;
+	int is_idempotent, skips_sync, webhook_reply, ignores_mismatch;
 };
 
 static const char *const webhook_replies[] = {
 	[METHOD_REPLY_ACCEPTED] = "accepted", [METHOD_REPLY_OUTPUT] = "output", NULL
 };
+
+static const char *const sync_choices[] = { "yes", "no", NULL };
 
 static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 
@@ -49,6 +51,8 @@ static const struct opt method_keys[] = {
 	  .min = 1, .max = CONCURRENCY_MAX },
 	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"),
 	  .value = 1 },
+	{ KEY("sync", OPT_CHOICE, skips_sync, "yes|no",
+	      "flush all file systems before storing a result"), .choices = sync_choices },
 	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") },
 	{ KEY("operator", OPT_TEXTS, operators, "CALLER", "let a caller manage all its jobs") },
 	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") },
@@ -169,6 +173,7 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 	m->timeout_ms = v->timeout_ms;
 	m->concurrency = v->concurrency;
 	m->is_idempotent = v->is_idempotent != 0;
+	m->skips_sync = v->skips_sync != 0;
 	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
 		return fail_at(s, "user", -EINVAL, err);
 	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)

@@ -50,6 +50,7 @@ struct method {
 	struct conditions arguments;
 	uint64_t concurrency; /* maximum number of simultaneous runs; 0: no limit */
 	bool is_idempotent; /* may run twice for one call */
+	bool skips_sync; /* store results without flushing the file systems first */
 	uint64_t timeout_ms; /* limit on the run time of the command; 0: none */
 	struct method_grant grants[METHOD_ALLOWED_MAX];
 	size_t grant_count; /* see method_allows */

@@ -1,0 +1,54 @@
+#!/usr/bin/env bats
+# A result waits for the flush of the file systems, and is unknown without it.
+# shellcheck disable=SC2154 # set by run and setup
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/webhook
+
+# start LINE...: serve the method `deploy`. A flush hangs while the file `hung` exists.
+start()
+{
+	compile_preload hung_sync
+	touch hung
+	make_key secret
+	printf '%s\n' 'hook-listen = 127.0.0.1:0' '[method deploy]' 'command = true' \
+		'webhook = bearer secret' "$@" >rpc.conf
+	HUNG_SYNC=$PWD/hung LD_PRELOAD=$PWD/hung_sync.so start_hooks
+}
+
+teardown()
+{
+	rm -f hung
+	end_jobs "${pids[@]}"
+}
+
+@test "slow flush: a job says what it is waiting for, and then succeeds" {
+	start
+	bearer k -d ''
+	rpc attach "$server" "$job" 2>err 3>&- &
+	wait_until 60 grep -q 'sync = no' err
+	rm hung
+	wait "$!"
+}
+
+@test "slow flush: a job is unknown after its deadline" {
+	start 'timeout = 5s'
+	bearer k -d ''
+	run -120 rpc attach "$server" "$job"
+}
+
+@test "slow flush: a canceled job is unknown, with or without a runner" {
+	for reply in accepted output; do
+		start "webhook-reply = $reply"
+		bearer "$reply" -d '' 3>&- &
+		wait_until 30 test -s hung
+		id=$(rpc jobs "$server" | grep -w running | cut -f 1)
+		rpc cancel "$server" "$id" || :
+		run -120 rpc attach "$server" "$id"
+		stop_server
+		rm hung secret
+	done
+}
