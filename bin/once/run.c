@@ -182,7 +182,7 @@ static const struct opt run_options[] = {
 	{ .name = "match", OPT_BIND(OPT_TEXT, struct run_config, match), .argument = "TEXT",
 	  .help = "text that must match the first call's, in addition to the command" },
 	{ .name = "no-sync", OPT_BIND(OPT_FLAG, struct run_config, skips_flush), .value = 1,
-	  .help = "do not flush the file systems before storing the result of the run or a step" },
+	  .help = "do not flush the file systems before storing results; all steps inherit this" },
 	{ .name = "quiet", .letter = 'q', OPT_BIND(OPT_FLAG, struct run_config, is_quiet),
 	  .value = 1,
 	  .help = "report only failures, and neither replays nor the progress of steps" },

@@ -109,7 +109,7 @@ struct kv_keys store_prefix(struct span prefix, struct buf *b);
 
 /*
  * The owner of a lease. A local store revokes a lease when its owner terminates for any reason;
- * other stores only let it expire. Leases that cannot outlive the host are not synced to disk.
+ * other stores only let it expire. Those of STORE_HOST and STORE_PROCESS are not synced to disk.
  */
 enum store_owner {
 	STORE_NOBODY, /* the lease ends only by expiry or revocation */
