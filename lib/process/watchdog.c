@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -23,17 +24,19 @@
 #include "os/clock.h"
 #include "os/compat/linux.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "process/descendants.h"
 
 #include "base/banned.h"
 
 enum {
 	CHECK_MS = 50,
+	STATUS_BYTES = 1 << 20, /* the status of a process lists all its groups */
 	STOP_MS = 1000
 };
 
 struct watchdog {
-	struct watchdog_entry *entries; /* shared with the watchdog process */
+	struct watchdog_entry *entries; /* shared with the watchdog, whose own entry follows them */
 	size_t capacity;
 	uint64_t grace_ms;
 	int fd; /* the daemon's end of the socket, or -1 */
@@ -160,6 +163,7 @@ static int start(struct watchdog *w)
 		pid = fork();
 		if (pid == 0)
 			watch(w, ends[0]);
+		w->entries[w->capacity].pid = pid;
 		_exit(pid < 0);
 	}
 	r = pid < 0 || waitpid(pid, &status, 0) < 0 ? -errno : 0;
@@ -169,8 +173,8 @@ static int start(struct watchdog *w)
 
 int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
 {
-	void *entries = mmap(NULL, capacity * sizeof(struct watchdog_entry), PROT_READ | PROT_WRITE,
-			     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	void *entries = mmap(NULL, (capacity + 1) * sizeof(struct watchdog_entry),
+			     PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	struct watchdog *w;
 	int r;
 
@@ -194,7 +198,7 @@ void watchdog_free(struct watchdog *w)
 	if (w == NULL)
 		return;
 	(void)fd_close(w->fd); /* nothing was written */
-	(void)munmap(w->entries, w->capacity * sizeof(w->entries[0])); /* it was mapped */
+	(void)munmap(w->entries, (w->capacity + 1) * sizeof(w->entries[0])); /* it was mapped */
 	mem_free(w);
 }
 
@@ -203,6 +207,25 @@ void watchdog_stop(struct watchdog *w)
 	if (w != NULL && shutdown(w->fd, SHUT_WR) == 0)
 		(void)poll(&(struct pollfd){ .fd = w->fd, .events = POLLIN }, 1, STOP_MS);
 	watchdog_free(w);
+}
+
+/* The watchdog blocks the signal, so it stays pending, and shows as soon as it has been sent. */
+bool watchdog_was_signaled(const struct watchdog *w)
+{
+	struct buf status = BUF_INIT(STATUS_BYTES);
+	char path[sizeof("/proc/-2147483648/status")];
+	struct span rest, line;
+	bool is_pending = false;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)w->entries[w->capacity].pid);
+	rest = file_read(path, &status, NULL) < 0 ? SPAN_LITERAL("") : buf_span(&status);
+	while (span_cut(&rest, '\n', &line)) {
+		/* SIGTERM is bit 2 of the fourth hexadecimal digit from the end. */
+		if (span_starts(line, SPAN_LITERAL("ShdPnd:")))
+			is_pending = strchr("4567cdef", line.data[line.len - 4]) != NULL;
+	}
+	buf_release(&status);
+	return is_pending;
 }
 
 struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms)

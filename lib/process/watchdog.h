@@ -50,6 +50,12 @@ void watchdog_free(struct watchdog *w);
 void watchdog_stop(struct watchdog *w);
 
 /*
+ * Return whether the watchdog has ever been sent SIGTERM. A shutdown that signals the daemon and
+ * its commands does that, unlike a signal to the daemon alone. Without /proc, return false.
+ */
+bool watchdog_was_signaled(const struct watchdog *w);
+
+/*
  * Reserve an entry; one must be free. The command may outlive the daemon until until_ms, a value of
  * clock_now_ms: 0 means not at all, and UINT64_MAX means without a limit.
  */

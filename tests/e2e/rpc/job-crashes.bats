@@ -130,7 +130,7 @@ shut_down()
 	kill -STOP "$runner"
 	kill -TERM "$runner"
 	kill -TERM -- "-$(cat "$1.pid")"
-	pkill -P "$(cat "$1.pid")" || : # timeout has its own process group
+	pgrep -P "$(cat "$1.pid")" | xargs -r kill || : # timeout has its own process group
 	wait_until 30 has_exited "$(cat "$1.pid")"
 	rm "$1.hold"
 	kill -CONT "$runner"
@@ -284,6 +284,37 @@ start_dying()
 	bearer a -d ''
 	assert_reply 500 'result was lost'
 	assert_runs a
+}
+
+# bats test_tags=ci
+@test "jobs: a synchronous delivery is unknown after a shutdown, but not after a drain" {
+	local key guard
+
+	configure 'webhook-reply = output'
+	sed -i '1i trap "exit 0" TERM' step
+	for key in drain shutdown; do
+		mkfifo $key.hold
+		start_hooks
+		bearer $key -d '' 3>&- &
+		wait_until 30 test -s $key.runner
+		kill "$served"
+		if [ $key = drain ]; then
+			wait_until 30 eval '! rpc ping -r 0 "$server"'
+			echo >drain.hold
+		else
+			for guard in $(pgrep -x holdfast-guard); do
+				[ ! "/proc/$guard/cwd" -ef . ] || kill "$guard" || :
+			done
+			wait_until 30 pgrep -P "$(cat shutdown.pid)"
+			pgrep -s "$(cat shutdown.pid)" | xargs kill || : # some may have exited
+		fi
+		wait "$served"
+	done
+	start_hooks
+	bearer drain -d ''
+	assert_reply 200 'exited with status 0'
+	bearer shutdown -d ''
+	assert_reply 500 'result was lost'
 }
 
 @test "jobs: a slow sync blocks no call, and a failed sync acknowledges nothing" {

@@ -616,6 +616,11 @@ bool executor_is_draining(const struct executor *c)
 	return c->is_draining;
 }
 
+bool executor_saw_shutdown(const struct executor *c)
+{
+	return watchdog_was_signaled(c->config.watchdog);
+}
+
 struct turns *executor_turns(const struct executor *c)
 {
 	return c->turns;

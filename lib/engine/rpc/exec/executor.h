@@ -116,6 +116,9 @@ void command_detach(struct command *c);
 void executor_drain(struct executor *c, loop_fn *on_idle, void *arg);
 bool executor_is_draining(const struct executor *c);
 
+/* Return whether all processes of the server have been signaled; see watchdog_was_signaled. */
+bool executor_saw_shutdown(const struct executor *c);
+
 /* Return the queues that enforce `concurrency`, so that jobs count together with calls. */
 struct turns *executor_turns(const struct executor *c);
 

@@ -82,6 +82,7 @@ struct live_job {
 	struct job_watch *submitter; /* receives the output; may be NULL */
 	size_t input_sent, input_consumed;
 	bool is_feeding;
+	bool began_after_shutdown; /* the server has outlived it, so it was a stray signal */
 	bool has_flush; /* its command has exited, and `poll` watches `flush` until the job ends */
 	struct flush flush;
 	bool is_starting; /* it has waited, and its state CALL_JOB_RUNNING is not durable yet */

@@ -151,6 +151,12 @@ static void on_direct_end(void *arg, const struct call_end *end)
 	const struct method *m = method_of(j);
 	bool is_canceled = j->record.is_canceled && end->code != 0;
 
+	/* A signaled command may exit with any status, even 0, halfway through its work. */
+	if (!is_canceled && !j->began_after_shutdown &&
+	    executor_saw_shutdown(j->table->config.executor)) {
+		finish_unknown(j, "a shutdown interrupted it");
+		return;
+	}
 	j->record.info.end = *end;
 	if (is_canceled || end->is_late || (m != NULL && m->skips_sync)) {
 		j->record.info.state = is_canceled ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
@@ -221,6 +227,7 @@ static void start_direct(struct live_job *j)
 						 .event = j->record.info.event };
 	struct call_refused why;
 
+	j->began_after_shutdown = executor_saw_shutdown(j->table->config.executor);
 	if (!executor_add(j->table->config.executor, method_of(j), &start, &j->caller, &calls,
 			  &j->command, &why)) {
 		refuse(j, why.why, why.text);
