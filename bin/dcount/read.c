@@ -53,7 +53,7 @@ static enum exit_code run_get(const void *given, struct opt_operands operands, s
 	enum exit_code code = counter_open_store(&c->common.store, name, &s);
 
 	if (code == EXIT_YES)
-		code = counter_read(s, name, 0, &value, &revision);
+		code = counter_read(s, name, 0, counter_now_s(s), &value, &revision);
 	if (code == EXIT_YES)
 		common_print(&c->common, out, span_str(name), value, false);
 	store_free(s);

@@ -11,11 +11,13 @@
 #include "client/open/options.h"
 #include "client/pages.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
+	OVERDUE_S = 60, /* by how much the clocks of the clients may differ */
 	LOST_MAX = 5 /* consecutive lost responses */
 };
 
@@ -87,12 +89,33 @@ bool counter_value(struct span value, int64_t *out)
 	return false;
 }
 
-bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, int64_t *out)
+/* A local store never prolongs a lease, and its clock is more reliable than the wall clock. */
+uint64_t counter_now_s(const struct store *s)
+{
+	return store_is_local(s) ? 0 : clock_wall_ms() / 1000;
+}
+
+bool counter_is_overdue(struct span value, uint64_t now_s)
+{
+	struct span amount, word, end;
+	uint64_t end_s;
+
+	return span_word(&value, &amount) && span_word(&value, &word) &&
+	       span_equal(word, SPAN_LITERAL("until")) && span_word(&value, &end) &&
+	       num_parse(end, 0, INT64_MAX, &end_s) == 0 && end_s + OVERDUE_S < now_s;
+}
+
+bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, uint64_t now_s,
+		 int64_t *out)
 {
 	int64_t sum = 0, value;
 
 	for (size_t i = 0; i < result->item_count; i++) {
-		if (!counter_value(reply->items[result->first_item + i].value, &value))
+		struct span text = reply->items[result->first_item + i].value;
+
+		if (counter_is_overdue(text, now_s))
+			continue;
+		if (!counter_value(text, &value))
 			return false;
 		if (__builtin_add_overflow(sum, value, &sum)) {
 			log_error("cannot sum the shards of the counter: 64-bit overflow");
@@ -103,7 +126,7 @@ bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, i
 	return true;
 }
 
-enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
+enum exit_code counter_read(struct store *s, const char *name, uint64_t revision, uint64_t now_s,
 			    int64_t *value_out, uint64_t *revision_out)
 {
 	struct buf ends = BUF_INIT(2 * LIMIT_KV_KEY_BYTES);
@@ -115,7 +138,7 @@ enum exit_code counter_read(struct store *s, const char *name, uint64_t revision
 	op.range.keys = counter_keys(&ends, name);
 	kv_reply_init(&reply);
 	code = store_report(store_run_op(s, op, &reply, &err), &err);
-	if (code == EXIT_YES && !counter_sum(&reply, &reply.results[0], value_out))
+	if (code == EXIT_YES && !counter_sum(&reply, &reply.results[0], now_s, value_out))
 		code = EXIT_MALFORMED;
 	if (code == EXIT_YES)
 		*revision_out = reply.revision;
@@ -133,7 +156,8 @@ static struct span name_of(const struct kv_item *item)
 }
 
 /* Report each counter's sum. Shards sort directly after their counter's main key. */
-static enum exit_code sum_each(const struct kv_reply *reply, counter_fn *each, void *arg)
+static enum exit_code sum_each(const struct kv_reply *reply, uint64_t now_s, counter_fn *each,
+			       void *arg)
 {
 	struct kv_result part = { 0 };
 	int64_t value;
@@ -146,7 +170,7 @@ static enum exit_code sum_each(const struct kv_reply *reply, counter_fn *each, v
 		while (i + part.item_count < reply->item_count &&
 		       span_equal(name_of(&reply->items[i + part.item_count]), name))
 			part.item_count++;
-		if (!counter_sum(reply, &part, &value))
+		if (!counter_sum(reply, &part, now_s, &value))
 			return EXIT_MALFORMED;
 		each(arg, name, value);
 	}
@@ -167,7 +191,7 @@ enum exit_code counter_list(struct store *s, const char *prefix, counter_fn *eac
 	keys = store_prefix(buf_span(&key), &end);
 	code = store_report(pages_read_all(s, keys, &copies, &reply, &err), &err);
 	if (code == EXIT_YES)
-		code = sum_each(&reply, each, arg);
+		code = sum_each(&reply, counter_now_s(s), each, arg);
 	arena_release(&copies);
 	kv_reply_release(&reply);
 	buf_release(&key);

@@ -58,18 +58,25 @@ bool counter_parse(struct span text, int64_t *out);
 /* Parse the number in a stored value. Log an error and return false if it is malformed. */
 bool counter_value(struct span value, int64_t *out);
 
+/* Return the time by which to judge the temporary changes in s. At 0, none is overdue. */
+uint64_t counter_now_s(const struct store *s);
+
+/* Return whether a stored value is a temporary change whose window ended well before now_s. */
+bool counter_is_overdue(struct span value, uint64_t now_s);
+
 /*
- * Sum the items of result; no items give 0. Log an error and return false if a value is malformed
- * or the sum overflows.
+ * Sum the items of result that are not overdue at now_s; no items give 0. Log an error and return
+ * false if a value is malformed or the sum overflows.
  */
-bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, int64_t *out);
+bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, uint64_t now_s,
+		 int64_t *out);
 
 /*
  * Read a counter at revision, or its current value if revision is 0. A missing counter reads as 0.
- * *revision_out is the store's current revision. On failure, log the reason and return the exit
- * status.
+ * now_s is as for counter_sum, and *revision_out is the store's current revision. On failure, log
+ * the reason and return the exit status.
  */
-enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
+enum exit_code counter_read(struct store *s, const char *name, uint64_t revision, uint64_t now_s,
 			    int64_t *value_out, uint64_t *revision_out);
 
 /* Receives a counter's value. name is valid only during the call. */

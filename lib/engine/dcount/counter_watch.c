@@ -20,6 +20,7 @@ static bool condition_holds(const struct wait_condition *c, int64_t value)
 struct watch_context {
 	const struct counter_watch *config;
 	int64_t value;
+	uint64_t read_s; /* value lacks the changes that were overdue at this time */
 	bool is_shown, is_over;
 };
 
@@ -36,9 +37,11 @@ static bool add_event(struct watch_context *w, const struct kv_event *event)
 {
 	int64_t now = 0, before = 0;
 
-	if (!event->is_deletion && !counter_value(event->item.value, &now))
+	if (!event->is_deletion && !counter_is_overdue(event->item.value, w->read_s) &&
+	    !counter_value(event->item.value, &now))
 		return false;
-	if (event->has_prev && !counter_value(event->prev.value, &before))
+	if (event->has_prev && !counter_is_overdue(event->prev.value, w->read_s) &&
+	    !counter_value(event->prev.value, &before))
 		return false;
 	return !__builtin_sub_overflow(w->value, before, &w->value) &&
 	       !__builtin_add_overflow(w->value, now, &w->value);
@@ -73,7 +76,8 @@ static enum exit_code start_watch(struct watch_context *w, struct store *s,
 	struct err err;
 
 	store_wake_on(s, -1);
-	code = counter_read(s, w->config->name, 0, &w->value, &wanted.from_revision);
+	w->read_s = counter_now_s(s);
+	code = counter_read(s, w->config->name, 0, w->read_s, &w->value, &wanted.from_revision);
 	wanted.from_revision++;
 	if (code == EXIT_YES && (!w->is_shown || w->value != before))
 		code = show(w);
@@ -90,7 +94,7 @@ static enum exit_code report_timeout(const struct watch_context *w, struct store
 {
 	uint64_t revision;
 	int64_t value;
-	enum exit_code code = counter_read(s, w->config->name, 0, &value, &revision);
+	enum exit_code code = counter_read(s, w->config->name, 0, 0, &value, &revision);
 
 	return code == EXIT_YES ? EXIT_DEADLINE : code;
 }

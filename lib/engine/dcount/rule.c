@@ -21,7 +21,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "client/open/options.h"
 #include "client/step/binding.h"
 #include "client/store_loss.h"
@@ -36,7 +35,6 @@
 enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
 	VALUE_BYTES = 80,
-	OVERDUE_S = 60, /* by how much the clocks of the clients may differ */
 	PAUSE_MS_MAX = 64
 };
 
@@ -97,7 +95,7 @@ static bool read_range(struct change_context *c, const struct kv_result *result)
 		if (!counter_value(item->value, &c->own))
 			return false;
 	}
-	return counter_sum(&c->reply, result, &c->now);
+	return counter_sum(&c->reply, result, 0, &c->now);
 }
 
 static enum exit_code read_counter(struct change_context *c)
@@ -110,17 +108,6 @@ static enum exit_code read_counter(struct change_context *c)
 	return read_range(c, &c->reply.results[0]) ? EXIT_YES : EXIT_MALFORMED;
 }
 
-/* Return whether item is a temporary change whose window ended well before now_s. */
-static bool is_overdue(const struct kv_item *item, uint64_t now_s)
-{
-	struct span rest = item->value, amount, word, end;
-	uint64_t end_s;
-
-	return item->lease != 0 && span_word(&rest, &amount) && span_word(&rest, &word) &&
-	       span_equal(word, SPAN_LITERAL("until")) && span_word(&rest, &end) &&
-	       num_parse(end, 0, INT64_MAX, &end_s) == 0 && end_s + OVERDUE_S < now_s;
-}
-
 /*
  * Read the counter for a limit, after revoking its overdue changes. An election or a restart of a
  * server prolongs all leases, which is right for locks, but would keep a rate limit closed.
@@ -129,11 +116,12 @@ static enum exit_code read_without_overdue(struct change_context *c)
 {
 	enum exit_code code = read_counter(c);
 	enum store_result result = STORE_DONE;
-	uint64_t now_s = clock_wall_ms() / 1000, *leases = NULL;
+	uint64_t now_s = counter_now_s(c->store), *leases = NULL;
 	size_t count = 0, cap = 0;
 
 	for (size_t i = 0; code == EXIT_YES && i < c->reply.item_count; i++) {
-		if (!is_overdue(&c->reply.items[i], now_s))
+		if (c->reply.items[i].lease == 0 ||
+		    !counter_is_overdue(c->reply.items[i].value, now_s))
 			continue;
 		leases = mem_room(leases, count, &cap, sizeof(leases[0]));
 		leases[count++] = c->reply.items[i].lease;
@@ -149,11 +137,9 @@ static enum exit_code read_without_overdue(struct change_context *c)
 	return count > 0 ? read_counter(c) : code;
 }
 
-/* A local store never prolongs a lease, and its clock is more reliable than the wall clock. */
 static enum exit_code read_first(struct change_context *c)
 {
-	return c->rule->has_most && !store_is_local(c->store) ? read_without_overdue(c)
-							      : read_counter(c);
+	return c->rule->has_most ? read_without_overdue(c) : read_counter(c);
 }
 
 /* Compute the new value. Return EXIT_NO if a condition of the rule fails. */
@@ -305,7 +291,7 @@ static enum exit_code find_own_change(struct change_context *c, int64_t *value_o
 	}
 	store_watch_free(w);
 	if (found > 0)
-		return counter_read(c->store, c->name, found, value_out, &seen);
+		return counter_read(c->store, c->name, found, 0, value_out, &seen);
 	if (result == STORE_DONE && until > c->unsure_from)
 		return EXIT_NO;
 	if (until <= c->unsure_from)
@@ -359,7 +345,7 @@ static enum exit_code read_final_value(struct change_context *c, struct counter_
 {
 	if (!c->rule->is_temporary)
 		c->old_lease = wants_lease(c) ? c->lease : c->new_lease;
-	return counter_sum(&c->reply, &c->reply.results[c->reply.result_count - 1], &out->after)
+	return counter_sum(&c->reply, &c->reply.results[c->reply.result_count - 1], 0, &out->after)
 		       ? EXIT_YES
 		       : EXIT_MALFORMED;
 }

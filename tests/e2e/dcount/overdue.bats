@@ -12,11 +12,16 @@ teardown()
 	[ -z "${redis_dir:-}" ] || redis_stop
 }
 
+# dcount_at SECONDS VERB ARGUMENT...
+dcount_at()
+{
+	FIXED_CLOCK=$((1800000000 + $1)) with_clock fixed_clock dcount "$2" -t 60s "${@:3}"
+}
+
 # limit_at SECONDS: call the limit of 2 per hour at that time.
 limit_at()
 {
-	FIXED_CLOCK=$((1800000000 + $1)) with_clock fixed_clock \
-		dcount limit -t 60s --per 1h alerts 2
+	dcount_at "$1" limit --per 1h alerts 2
 }
 
 # opens_despite COMMAND...
@@ -26,7 +31,16 @@ opens_despite()
 	[ "$(limit_at 1000)" = 2 ]
 	"$@"
 	run -1 limit_at 3660 # the clocks of the clients may differ by a minute
+	[ "$(dcount_at 3660 get alerts)" = 2 ]
+	[ "$(dcount_at 3662 get alerts)" = 1 ]
+	[ "$(dcount_at 3662 list)" = $'alerts\t1' ]
+	dcount_at 3662 watch --until 'eq 2' alerts >watched 3>&- &
+	watcher=$!
+	wait_until 60 test -s watched
+	assert_file_is watched 1
 	[ "$(limit_at 3662)" = 2 ]
+	wait "$watcher"
+	[ "$(uniq watched | xargs)" = '1 2' ] || fail "$(cat watched)"
 	run -1 limit_at 3662
 	[ "$(limit_at 90000)" = 1 ]
 }
