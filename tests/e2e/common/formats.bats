@@ -61,6 +61,14 @@ check_store()
 	run -1 soon_after dcount limit -s local:store.db --per 1h requests 1
 }
 
+@test "formats: a local store of 1.0.0-rc.3 keeps its records and leases, and is upgraded" {
+	tar -xzf "$HOLDFAST_SOURCE/tests/fixtures/1.0.0-rc.3/local.tar.gz" --no-same-owner
+	export HOLDFAST_STORE=local:store.db
+	soon_after check_store
+	run -1 soon_after dcount limit --per 1h requests 1
+	sqlite3 store.db 'PRAGMA application_id' | grep -qx $((0x68667302))
+}
+
 @test "formats: runbooks resume with their values, answers, IDs, statuses and approvals" {
 	unpack runbooks
 	export HOLDFAST_STORE=local:store.db
@@ -485,8 +493,8 @@ page_checksum()
 	END
 }
 
-@test "formats: an older or newer local store is refused" {
-	for application_id in 68667301 68667303 11223344; do
+@test "formats: a newer local store is refused" {
+	for application_id in 68667303 11223344; do
 		unpack local
 		sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
 		: >store.db-wal
