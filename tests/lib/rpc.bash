@@ -37,7 +37,7 @@ start_server()
 	rpc serve "$@" --ready-fd 9 9>ready 2>>log 3>&- 4>&- &
 	served=$!
 	pids+=("$served")
-	read -r _ <ready
+	read -r _ <ready || fail "the server did not start: $(tail -n 5 log)"
 }
 
 # serve [OPTION...]: start a server at $server. A TCP server that is given neither a key nor a
