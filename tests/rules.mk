@@ -161,8 +161,8 @@ check-guides: test-programs
 	@dev/test/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 	@dev/test/run-fuzz $^
-check-quickstart: all
-	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
+check-quickstart: all $(B)/tests/lib/no_sync
+	@PATH="$$HOLDFAST_BIN:$$PATH" $(B)/tests/lib/no_sync examples/quickstart.sh >/dev/null
 .PHONY: test-debian13
 test-debian13:
 	@tests/system/readme-commands trixie

@@ -106,6 +106,15 @@ stages_make()
 }
 
 # bats test_tags=ci
+@test "e2e: sync(2) does nothing in a test" {
+	needs_strace
+	# A call that an earlier filter has answered does not reach the filter of strace.
+	strace -f --seccomp-bpf -o trace -e trace=sync sync 2>warning
+	[ ! -s warning ] || skip_denied 'seccomp filters'
+	run -1 grep 'sync(' trace
+}
+
+# bats test_tags=ci
 @test "e2e: a test neither sees nor changes the host's /var/lib/holdfast" {
 	needs_root
 	unshare -m mount -t tmpfs none /var/lib 2>/dev/null || skip_denied mounts
