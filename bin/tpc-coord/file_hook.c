@@ -21,7 +21,7 @@
 #include "base/banned.h"
 
 struct file_hook_config {
-	struct opt_texts validators, trusted, allowed;
+	struct opt_texts validators, unchecked, allowed;
 };
 
 static struct file_hook_config config;
@@ -47,12 +47,11 @@ static const struct opt options[] = {
 	  .max = FILE_VALIDATORS_MAX,
 	  .validate = check_command,
 	  .help = "check a copy of the changed directory before voting (repeatable)" },
-	{ .name = "validate-trusted",
-	  OPT_BIND(OPT_TEXTS, struct file_hook_config, trusted),
-	  .argument = "COMMAND",
-	  .max = FILE_VALIDATORS_MAX,
-	  .validate = check_command,
-	  .help = "like --validate, but it need not open the new files (repeatable)" },
+	{ .name = "unchecked",
+	  OPT_BIND(OPT_TEXTS, struct file_hook_config, unchecked),
+	  .argument = "GLOB",
+	  .max = FILE_UNCHECKED_MAX,
+	  .help = "accept matching changes that no validator has seen (repeatable)" },
 	{ .name = "allow",
 	  OPT_BIND(OPT_TEXTS, struct file_hook_config, allowed),
 	  .argument = "OPTION",
@@ -138,34 +137,21 @@ static bool is_optional(const char *verb)
 	       strcmp(verb, "commit-many") == 0 || strcmp(verb, "rollback-many") == 0;
 }
 
-static void list_validators(const struct file_hook_config *c, struct file_validator *out)
-{
-	for (size_t i = 0; i < c->validators.count; i++)
-		*out++ = (struct file_validator){ .command = c->validators.items[i] };
-	for (size_t i = 0; i < c->trusted.count; i++)
-		*out++ = (struct file_validator){ .command = c->trusted.items[i],
-						  .is_trusted = true };
-}
-
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct file_hook_config *c = given;
 	const char *verb = operands.items[1];
-	struct file_validator validators[FILE_VALIDATORS_MAX];
 	const struct file_hook hook = { .dir = operands.items[0],
 					.id = operands.count > 2 ? operands.items[2] : "",
-					.validators = validators,
-					.validator_count = c->validators.count + c->trusted.count,
+					.validators = c->validators.items,
+					.validator_count = c->validators.count,
+					.unchecked = c->unchecked.items,
+					.unchecked_count = c->unchecked.count,
 					.allowed = c->allowed.items,
 					.allowed_count = c->allowed.count };
 	struct err why = { .text = "" };
 	struct branch_id id;
 
-	if (hook.validator_count > FILE_VALIDATORS_MAX) {
-		log_error("too many validators (at most %d)", FILE_VALIDATORS_MAX);
-		return EXIT_USAGE;
-	}
-	list_validators(c, validators);
 	if (strcmp(verb, "list") == 0)
 		return list(hook.dir, out);
 	if (is_optional(verb))

@@ -28,7 +28,7 @@ enum {
 };
 
 struct file_bundle {
-	struct file_changes changes; /* each put has contents; there are no validators */
+	struct file_changes changes; /* each put has contents; no validators or patterns */
 	uint64_t timeout_ms; /* the time that prepare may take */
 };
 

@@ -183,32 +183,52 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 			fault = read_option(words[j], out);
 		return fault != NULL ? fault : file_change_check(out);
 	}
-	return "expected put, mkdir, delete, link, validate or validate-trusted";
+	return "expected put, mkdir, delete, link, validate or unchecked";
+}
+
+static const char *add_validator(struct span command, struct arena *arena,
+				 struct file_changes *changes)
+{
+	if (command.len == 0)
+		return "expected validate COMMAND";
+	if (changes->validator_count == FILE_VALIDATORS_MAX)
+		return "too many validate lines (at most 16)";
+	changes->validators[changes->validator_count++] = arena_copy(arena, command);
+	return NULL;
+}
+
+static const char *add_unchecked(struct span glob, struct arena *arena,
+				 struct file_changes *changes)
+{
+	/* Users quote a pattern as they must on the command line of file-hook. */
+	if (glob.len >= 2 && (glob.data[0] == '\'' || glob.data[0] == '"') &&
+	    glob.data[glob.len - 1] == glob.data[0])
+		glob = span_of(glob.data + 1, glob.len - 2);
+	if (glob.len == 0)
+		return "expected unchecked GLOB";
+	if (glob.len > FILE_NAME_BYTES)
+		return "the pattern is too long";
+	if (changes->unchecked_count == FILE_UNCHECKED_MAX)
+		return "too many unchecked lines (at most 64)";
+	changes->unchecked[changes->unchecked_count++] = arena_copy(arena, glob);
+	return NULL;
 }
 
 /* Add a line that is neither empty nor a comment. Return NULL on success, or an error message. */
 static const char *add_line(struct span line, struct arena *arena, struct file_changes *changes)
 {
-	struct span command = line, verb;
-	bool has_verb = span_word(&command, &verb);
-	bool is_trusted = has_verb && span_equal(verb, SPAN_LITERAL("validate-trusted"));
+	struct span rest = line, verb;
+	bool has_verb = span_word(&rest, &verb);
 
 	if (span_find(line, '\0') < line.len)
 		return "the line contains a NUL byte";
-	if (!has_verb || (!is_trusted && !span_equal(verb, SPAN_LITERAL("validate")))) {
-		if (changes->count == FILE_CHANGES_MAX)
-			return "too many changes (at most 10000)";
-		return read_line(line, arena, &changes->items[changes->count++]);
-	}
-	if (span_trim(command).len == 0)
-		return is_trusted ? "expected validate-trusted COMMAND"
-				  : "expected validate COMMAND";
-	if (changes->validator_count == FILE_VALIDATORS_MAX)
-		return "too many validate lines (at most 16)";
-	changes->validators[changes->validator_count++] =
-		(struct file_validator){ .command = arena_copy(arena, span_trim(command)),
-					 .is_trusted = is_trusted };
-	return NULL;
+	if (has_verb && span_equal(verb, SPAN_LITERAL("validate")))
+		return add_validator(span_trim(rest), arena, changes);
+	if (has_verb && span_equal(verb, SPAN_LITERAL("unchecked")))
+		return add_unchecked(span_trim(rest), arena, changes);
+	if (changes->count == FILE_CHANGES_MAX)
+		return "too many changes (at most 10000)";
+	return read_line(line, arena, &changes->items[changes->count++]);
 }
 
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,

@@ -6,8 +6,9 @@
  *	delete NAME [missing=ok]	delete NAME, which by default must exist
  *	link NAME TARGET		make NAME a symbolic link
  *	validate COMMAND		check the result; COMMAND is the rest of the line, verbatim
- *	validate-trusted COMMAND	the same, whichever files COMMAND opens
+ *	unchecked GLOB			validators need not see the changes whose names match
  *
+ * GLOB is also the rest of the line, without a pair of quotes that encloses it.
  * The options are mode=OCTAL, and owner=USER, owner=USER:GROUP or owner=:GROUP.
  *
  * Empty lines and lines that start with # are ignored. Words are separated by spaces or tabs. A
@@ -30,7 +31,8 @@
 enum {
 	FILE_CHANGES_MAX = 10000,
 	FILE_VALIDATORS_MAX = 16,
-	FILE_NAME_BYTES = 4095, /* maximum length of a name, a source or a link target */
+	FILE_UNCHECKED_MAX = 64,
+	FILE_NAME_BYTES = 4095, /* maximum length of a name, source, link target or pattern */
 	FILE_OWNER_BYTES = 255
 };
 
@@ -58,16 +60,13 @@ struct file_change {
 	uint64_t identity; /* of the staged file, once the change is prepared */
 };
 
-struct file_validator {
-	const char *command; /* for the shell */
-	bool is_trusted; /* its success counts without evidence that it read the new files */
-};
-
 struct file_changes {
 	struct file_change *items;
 	size_t count;
-	struct file_validator validators[FILE_VALIDATORS_MAX];
+	const char *validators[FILE_VALIDATORS_MAX]; /* shell commands */
 	size_t validator_count;
+	const char *unchecked[FILE_UNCHECKED_MAX]; /* patterns for fnmatch(3) without flags */
+	size_t unchecked_count;
 };
 
 /* Return why the name, link target or options of a change are invalid, or NULL if all are valid. */

@@ -77,7 +77,7 @@ hides_descriptors()
 @test "without a parent-death signal, tpc-coord does not start a validator" {
 	mkdir site
 	printf '%s\n' "files file:$PWD/site" '	put plan plan' \
-		"	validate-trusted touch $PWD/ran" >plan
+		"	validate cp plan $PWD/ran" >plan
 	run_tool without prctl:error=EINVAL tpc-coord run --log log plan
 	assert_status 1
 	[ ! -e ran ]
@@ -85,14 +85,14 @@ hides_descriptors()
 	[ -e ran ]
 }
 
-@test "without inotify, tpc-coord accepts only a trusted validator" {
+@test "without inotify, tpc-coord validates only if every name is unchecked" {
 	mkdir site
 	for fault in inotify_init1:error=EMFILE inotify_add_watch:error=ENOSPC; do
 		printf '%s\n' 'files file:site' ' put plan plan' ' validate cat plan' >plan
 		run_tool without $fault tpc-coord run --log log plan
 		assert_status 1
 		assert_stderr_has 'with inotify'
-		sed -i s/validate/validate-trusted/ plan
+		echo ' unchecked *' >>plan
 		run -0 without $fault tpc-coord run --log log plan
 	done
 }

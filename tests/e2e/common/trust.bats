@@ -78,7 +78,8 @@ create_files()
 	printf '%s\n' '[receiver a]' 'type = command' 'command = top/program' >receiver.conf
 	printf '%s\n' '[probe a]' 'target = exec:top/program' >probe.conf
 	printf '%s\n' '[method a]' 'command = top/program' >method.conf
-	printf '%s\n' 'a file:files' ' put x plan' ' validate-trusted ../top/program' >validate.plan
+	printf '%s\n' 'a file:files' ' put x plan' ' validate ../top/program' ' unchecked *' \
+		>validate.plan
 }
 
 # all_refuse KINDS FAULT TEXT: after the command FAULT, each use of those kinds fails with TEXT.

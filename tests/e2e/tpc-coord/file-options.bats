@@ -159,7 +159,8 @@ needs_second_user()
 	ln -s ../app/conf app/around
 	ln -s ../outside app/out
 	changes=('put conf source' 'delete gone' 'mkdir d' 'put d/f source' 'link l d/f'
-		'validate-trusted [ ! -e gone ] && [ "$(cat conf absolute around l | uniq)" = new ]'
+		'unchecked gone' 'unchecked l'
+		'validate [ ! -e gone ] && [ "$(cat conf absolute around l | uniq)" = new ]'
 		'validate for f in conf kept absolute around l; do echo bad >$f; done; chmod 0 d'
 		'validate [ "$(cat kept out)" = "$(printf "kept\nkept")" ]')
 	# Without this capability there is no mount namespace.
@@ -177,7 +178,8 @@ needs_second_user()
 	needs_root
 	ln -s /etc/shadow app/link
 	chown -h 12345:12346 app/link
-	change 'put conf source' 'validate-trusted [ "$(stat -c %u:%g link)" = 12345:12346 ]'
+	change 'put conf source' 'unchecked *' \
+		'validate [ "$(stat -c %u:%g link)" = 12345:12346 ]'
 	assert_status 0
 }
 
@@ -186,50 +188,6 @@ needs_second_user()
 	change 'put conf source' "validate grep new $PWD/app/conf && touch $PWD/app/litter"
 	assert_status 0
 	[ ! -e app/litter ]
-}
-
-@test "tpc-coord: each validator must open a file of its copy, and one of them a new file" {
-	mkdir app/sub
-	echo kept >app/sub/kept
-	refused 'opened no file' 'put conf source' 'validate cat conf' 'validate ls -lR >listing'
-	refused 'opened no file' 'put conf source' 'validate-trusted true' 'validate rm conf'
-	refused 'opened the new a, b, c and 2 more:' 'put '{a..e}' source' 'validate cat conf'
-	assert_stderr_has validate-trusted
-	refused 'failed with status 1' 'put conf source' 'validate-trusted false'
-	change 'mkdir d' 'validate cat sub/kept'
-	assert_status 0
-	change 'put conf source' 'validate cat conf' 'validate cat sub/kept'
-	assert_status 0
-	change 'put f source' 'validate-trusted true' 'validate cat sub/kept'
-	assert_status 0
-}
-
-@test "tpc-coord: a validator that leaves its mount namespace is refused" {
-	unshare -m nsenter -m -t $$ true 2>/dev/null || skip_denied mounts
-	refused 'no validator opened the new conf' 'put conf source' \
-		"validate nsenter -m -t $$ cat $PWD/app/conf"
-	change 'put f source' 'put unread source' 'link l f' 'delete conf' "validate cat $PWD/app/l"
-	assert_status 0
-}
-
-@test "tpc-coord: without a mount namespace, validators must open every changed file" {
-	[ "$(id -u)" != 0 ] || as='setpriv --bounding-set -sys_admin'
-	refused "cannot validate 'link l'" 'link l conf' 'validate cat l'
-	refused "cannot validate 'delete conf'" 'put f source' 'delete conf' 'validate cat f'
-	changes=('put conf source' 'mkdir d' 'put d/f source' 'validate cat conf')
-	refused 'no validator opened the new d/f:' "${changes[@]}"
-	change "${changes[@]}" 'validate tar c . | tar xO ./d/f | grep new'
-	assert_status 0
-	[ "$stderr" = '' ]
-}
-
-@test "tpc-coord: a broken nginx site that is included by its absolute path is refused" {
-	needs_program nginx
-	[ "$(id -u)" != 0 ] || as='setpriv --bounding-set -sys_admin'
-	echo "pid nginx.pid; error_log stderr; include $PWD/app/conf;" >app/nginx.conf
-	echo 'events {}' >app/conf
-	refused 'no validator opened the new conf:' 'put conf source' \
-		'validate nginx -p . -e stderr -c nginx.conf -tq'
 }
 
 @test "tpc-coord: a validator is stopped at the deadline" {

@@ -92,7 +92,8 @@ roll_out()
 @test "tpc-coord: files are rolled out through rpc, and recovered after a kill" {
 	printf '#!/bin/sh\n! grep bad conf\n' >check
 	chmod +x check
-	hook="$(command -v tpc-coord) file-hook --validate-trusted $PWD/check $PWD"
+	hook="$(command -v tpc-coord) file-hook --validate $PWD/check"
+	hook+=" --unchecked 'd/*' --unchecked l $PWD"
 	printf '%s\n' '[method *]' 'argument = word... any' \
 		'[method a]' "command = $hook/a" '[method b]' "command = $hook/b" >rpc.conf
 	rpc serve -l "unix:$PWD/socket" --config rpc.conf 2>rpc.log 3>&- &
@@ -106,7 +107,8 @@ roll_out()
 	port=$(free_port)
 	ssh-keygen -q -t ed25519 -N '' -f host_key
 	ssh-keygen -q -t ed25519 -N '' -f key
-	hook="$(command -v tpc-coord) file-hook --validate-trusted '! grep bad conf' $PWD"
+	hook="$(command -v tpc-coord) file-hook --validate '! grep bad conf'"
+	hook+=" --unchecked 'd/*' --unchecked l $PWD"
 	echo "restrict,command=\"set -f; $hook/b \$SSH_ORIGINAL_COMMAND\" $(cat key.pub)" >keys
 	"$HOLDFAST_SOURCE/tests/lib/sshd.sh" -D -e -f /dev/null -p "$port" -h "$PWD/host_key" \
 		-o ListenAddress=127.0.0.1 \
@@ -154,18 +156,20 @@ roll_out()
 }
 
 @test "tpc-coord: only file-hook's own option waives the evidence of validation" {
-	plan 'tpc-coord file-hook --validate true a' 'put conf source'
+	local hook="tpc-coord file-hook --validate 'cat conf'"
+
+	plan "$hook a" 'put conf source' 'put key source'
 	run -1 tpc-coord run --log log plan
-	[[ $output == *'opened the new conf'*--validate-trusted* ]] || fail "$output"
-	plan 'tpc-coord file-hook a' 'put conf source' 'validate-trusted true'
+	[[ $output == *'opened the new key'*--unchecked* ]] || fail "$output"
+	plan "$hook a" 'put conf source' 'put key source' 'unchecked key'
 	run -1 tpc-coord run --log log plan
-	assert_output_has '--validate-trusted COMMAND'
+	assert_output_has 'unchecked is not allowed'
 	assert_file_is a/conf old
-	plan 'tpc-coord file-hook --validate-trusted true a' 'put conf source'
+	plan "$hook --unchecked 'k*' a" 'put conf source' 'put key source'
 	tpc-coord run --log log plan
-	assert_file_is a/conf new
-	run -64 tpc-coord file-hook --validate={1..16} --validate-trusted true a list
-	assert_output_has 'too many validators'
+	assert_file_is a/key new
+	run -64 tpc-coord file-hook --validate={1..17} a list
+	run -64 tpc-coord file-hook --unchecked={1..65} a list
 }
 
 @test "tpc-coord: only a prepare or file-hook's rollback creates .tpc" {

@@ -17,6 +17,7 @@ static void check(struct span bytes)
 
 	if (file_bundle_read(&bundle, bytes, &arena, NULL) == 0) {
 		fuzz_require(bundle.changes.validator_count == 0);
+		fuzz_require(bundle.changes.unchecked_count == 0);
 		for (size_t i = 0; i < bundle.changes.count; i++) {
 			const struct file_change *c = &bundle.changes.items[i];
 

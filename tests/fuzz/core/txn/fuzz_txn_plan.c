@@ -43,6 +43,11 @@ static void check_participant(const struct txn_plan *plan, uint32_t index, struc
 		return;
 	for (size_t i = 0; i < changes.count; i++)
 		fuzz_require(changes.items[i].name[0] != '/' && changes.items[i].name[0] != '\0');
+	fuzz_require(changes.unchecked_count <= FILE_UNCHECKED_MAX);
+	for (size_t i = 0; i < changes.unchecked_count; i++) {
+		fuzz_require(changes.unchecked[i][0] != '\0');
+		fuzz_require(strlen(changes.unchecked[i]) <= FILE_NAME_BYTES);
+	}
 }
 
 static void check_encoding(const struct txn_plan *plan, struct arena *arena)

@@ -9,20 +9,29 @@
 
 static void test_file_changes__options_and_validators_are_parsed(void **state)
 {
-	static const char *const bad[] = { "put a b mode=2755",   "put a b mode=8",
-					   "put a b mode=",       "put a b mode=600 mode=600",
-					   "put a b owner=",      "put a b owner=x:",
-					   "put a b owner=x:y:z", "mkdir a mode=555",
-					   "mkdir a mode=4755",   "link a b mode=600",
-					   "mkdir a b",           "validate ",
-					   "validate-trusted ",   "put a b mode=600 owner=x y" };
+	static const char *const bad[] = { "put a b mode=2755",
+					   "put a b mode=8",
+					   "put a b mode=",
+					   "put a b mode=600 mode=600",
+					   "put a b owner=",
+					   "put a b owner=x:",
+					   "put a b owner=x:y:z",
+					   "mkdir a mode=555",
+					   "mkdir a mode=4755",
+					   "link a b mode=600",
+					   "mkdir a b",
+					   "validate ",
+					   "unchecked ",
+					   "unchecked ''",
+					   "put a b mode=600 owner=x y" };
 	struct arena arena = ARENA_INIT;
 	struct file_changes c;
 
 	(void)state;
 	assert_int_equal(file_changes_read(&c,
 					   SPAN_LITERAL("mkdir ./a//b owner=:g mode=2750\n"
-							" validate  grep 'a\\ b'  c \n"),
+							" validate  grep 'a\\ b'  c \n"
+							"unchecked a\\*  b \nunchecked '*'"),
 					   &arena, NULL),
 			 0);
 	assert_int_equal(c.count, 1);
@@ -30,10 +39,31 @@ static void test_file_changes__options_and_validators_are_parsed(void **state)
 	assert_string_equal(c.items[0].owner, ":g");
 	assert_int_equal(c.items[0].mode, 02750);
 	assert_int_equal(c.validator_count, 1);
-	assert_string_equal(c.validators[0].command, "grep 'a\\ b'  c");
-	assert_false(c.validators[0].is_trusted);
+	assert_string_equal(c.validators[0], "grep 'a\\ b'  c");
+	assert_int_equal(c.unchecked_count, 2);
+	assert_string_equal(c.unchecked[0], "a\\*  b");
+	assert_string_equal(c.unchecked[1], "*");
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		assert_int_equal(file_changes_read(&c, span_str(bad[i]), &arena, NULL), -EBADMSG);
+	arena_release(&arena);
+}
+
+static void test_file_changes__patterns_are_limited(void **state)
+{
+	struct buf text = BUF_INIT(1 << 20);
+	struct arena arena = ARENA_INIT;
+	struct file_changes c;
+
+	(void)state;
+	for (int i = 0; i < FILE_UNCHECKED_MAX; i++)
+		buf_addf(&text, "unchecked %0*d\n", FILE_NAME_BYTES, i);
+	assert_int_equal(file_changes_read(&c, buf_span(&text), &arena, NULL), 0);
+	buf_add_str(&text, "unchecked x");
+	assert_int_equal(file_changes_read(&c, buf_span(&text), &arena, NULL), -EBADMSG);
+	buf_reset(&text);
+	buf_addf(&text, "unchecked %0*d", FILE_NAME_BYTES + 1, 0);
+	assert_int_equal(file_changes_read(&c, buf_span(&text), &arena, NULL), -EBADMSG);
+	buf_release(&text);
 	arena_release(&arena);
 }
 

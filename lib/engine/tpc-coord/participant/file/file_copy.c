@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -46,6 +47,51 @@ int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
 		r = n < 0 ? (int)n : write_block(&output, span_of(block, (size_t)n));
 	mem_free(block);
 	return r;
+}
+
+/* Open a regular file for reading. Return a descriptor or a negative errno. */
+static int open_regular(int dir_fd, const char *name, struct stat *st)
+{
+	int fd;
+
+	if (fstatat(dir_fd, name, st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st->st_mode))
+		return -ENOENT;
+	/* Use the status of the opened file, because another user may have replaced the entry. */
+	fd = fd_open_at(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	if (fd < 0 || (fd_stat(fd, st) == 0 && S_ISREG(st->st_mode)))
+		return fd;
+	(void)fd_close(fd); /* it was not used */
+	return -ENOENT;
+}
+
+static bool has_same_bytes(int a, int b, const struct file_cancel *cancel)
+{
+	char *block = mem_alloc(COPY_BYTES), *other = mem_alloc(COPY_BYTES);
+	bool is_same = true;
+
+	for (int64_t n = COPY_BYTES; is_same && n == COPY_BYTES;) {
+		n = fd_read_full(a, block, COPY_BYTES);
+		is_same = n >= 0 && fd_read_full(b, other, COPY_BYTES) == n &&
+			  memcmp(block, other, (size_t)n) == 0 &&
+			  !cancel->is_requested(cancel->arg);
+	}
+	mem_free(block);
+	mem_free(other);
+	return is_same;
+}
+
+bool file_copy_is_identical(int dir_fd, const char *staged, const char *target,
+			    const struct file_cancel *cancel)
+{
+	struct stat a, b;
+	int a_fd = open_regular(dir_fd, staged, &a), b_fd = open_regular(dir_fd, target, &b);
+	bool is_same = a_fd >= 0 && b_fd >= 0 && a.st_mode == b.st_mode && a.st_uid == b.st_uid &&
+		       a.st_gid == b.st_gid && a.st_size == b.st_size &&
+		       has_same_bytes(a_fd, b_fd, cancel);
+
+	(void)fd_close(a_fd); /* both were only read */
+	(void)fd_close(b_fd);
+	return is_same;
 }
 
 /* Return whether the permissions of `target` admit a reader that those of `source` do not. */

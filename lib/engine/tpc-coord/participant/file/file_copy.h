@@ -50,4 +50,11 @@ struct file_copy {
  */
 int file_copy(const struct file_copy *c, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Return whether two entries of dir_fd are regular files with the same contents, mode and owner.
+ * Return false after any error, or if the comparison is canceled.
+ */
+bool file_copy_is_identical(int dir_fd, const char *staged, const char *target,
+			    const struct file_cancel *cancel);
+
 #endif

@@ -1,15 +1,18 @@
 /*
- * Records with inotify(7) which files of a view are opened.
+ * Records with inotify(7) which files of a view are opened, and which directories are listed.
  *
- * Files are watched instead of directories, so that a file that the validator creates, such as its
- * log, does not count. Each watch fires once, which bounds the number of events.
+ * Each file has its own watch, so that a file that the validator creates, such as its log, does not
+ * count. The kernel numbers watches consecutively, and the view is walked depth first, so the files
+ * at or below any entry have a contiguous range of watch descriptors.
  */
 #include "engine/tpc-coord/participant/file/file_evidence.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
@@ -20,31 +23,65 @@
 
 #include "base/banned.h"
 
-#define WAIVER "to waive this check, use validate-trusted (file-hook: --validate-trusted)"
+#define NAMESPACE_HINT \
+	"to get a mount namespace, use 'remote-file:sudo tpc-coord file-hook --validate COMMAND " \
+	"DIR'; in a container, that needs CAP_SYS_ADMIN"
+#define UNCHECKED_HINT \
+	"if no validator is meant to see a change, exempt it with 'unchecked GLOB' (file-hook: " \
+	"--unchecked GLOB)"
+#define COPY_HINT "read the files from the working directory; 'docker exec' sees the live ones"
+
+#define INODE_KEY(st) span_of((uint64_t[]){ (st).st_dev, (st).st_ino }, 2 * sizeof(uint64_t))
 
 enum {
 	SHOWN_NAMES = 3,
-	SHOWN_NAME_BYTES = 80
+	SHOWN_NAME_BYTES = 80,
+	EVENT_BYTES_MAX = sizeof(struct inotify_event) + NAME_MAX + 1
+};
+
+/* The watch descriptors that are greater than `after`, up to and including `last`. */
+struct watch_range {
+	int after, last;
+};
+
+struct change_evidence {
+	bool is_exempt, is_seen;
+	/* These describe the current view. */
+	const struct watch_range *files; /* opening one of these is evidence; or NULL */
+	int directory_watch; /* listing this directory is evidence; or 0 */
 };
 
 void file_evidence_init(struct file_evidence *e, const struct file_changes *changes,
 			struct arena *arena)
 {
-	*e = (struct file_evidence){ .changes = changes, .arena = arena, .inotify_fd = -1 };
-	e->is_read = arena_zalloc(arena, changes->count, sizeof(e->is_read[0]));
-	e->watches = arena_zalloc(arena, changes->count, sizeof(e->watches[0]));
+	*e = (struct file_evidence){ .changes = changes,
+				     .arena = arena,
+				     .is_waived = changes->validator_count == 0,
+				     .inotify_fd = -1,
+				     .targets = TREE_INIT };
+	for (size_t i = 0; i < changes->unchecked_count; i++)
+		e->is_waived |= strcmp(changes->unchecked[i], "*") == 0;
+	e->items = arena_zalloc(arena, changes->count, sizeof(e->items[0]));
+	for (size_t i = 0; i < changes->count && !e->is_waived; i++) {
+		const struct file_change *c = &changes->items[i];
+		bool is_exempt = c->kind == FILE_MKDIR;
+
+		for (size_t j = 0; j < changes->unchecked_count && !is_exempt; j++)
+			is_exempt = fnmatch(changes->unchecked[j], c->name, 0) == 0;
+		e->items[i].is_exempt = is_exempt;
+	}
 }
 
 /* --- Watching. */
 
-/* Return the file's new or existing watch, 0 if the file is unreadable, or a negative errno. */
-static int watch_file(struct file_evidence *e, int dir_fd, const char *name)
+/* Return the entry's new or existing watch, 0 if it is unreadable, or a negative errno. */
+static int add_watch(struct file_evidence *e, int dir_fd, const char *name, uint32_t events)
 {
 	char path[32 + NAME_MAX];
 	int watch;
 
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir_fd, name); /* always fits */
-	watch = inotify_add_watch(e->inotify_fd, path, IN_OPEN | IN_ONESHOT | IN_DONT_FOLLOW);
+	watch = inotify_add_watch(e->inotify_fd, path, events | IN_DONT_FOLLOW);
 	if (watch < 0)
 		return errno == EACCES ? 0 : -errno;
 	if (watch > e->last_watch)
@@ -52,27 +89,52 @@ static int watch_file(struct file_evidence *e, int dir_fd, const char *name)
 	return watch;
 }
 
+/*
+ * Return the range that the walk will fill in for the entry that `path` leads to, or NULL if there
+ * is no such entry. The range stays empty if a link leads out of the view.
+ */
+static const struct watch_range *add_target(struct file_evidence *e, int view_fd, const char *path)
+{
+	struct tree_node *node;
+	struct stat st;
+
+	if (fstatat(view_fd, path, &st, 0) < 0)
+		return NULL;
+	node = tree_add(&e->targets, INODE_KEY(st));
+	if (node->value == NULL)
+		node->value = arena_zalloc(e->arena, 1, sizeof(struct watch_range));
+	return node->value;
+}
+
 /* The recursion is bounded, because a view is at most FILE_TREE_DEPTH_MAX levels deep. */
 static int watch_entry(void *arg, int dir_fd, const char *name)
 {
+	struct file_evidence *e = arg;
+	const struct tree_node *node;
+	int after = e->last_watch, r = 0;
 	struct stat st;
-	int r = fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 
-	if (r == 0 && S_ISREG(st.st_mode)) {
-		r = watch_file(arg, dir_fd, name);
-	} else if (r == 0 && S_ISDIR(st.st_mode)) {
+	if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == EACCES ? 0 : -errno;
+	if (S_ISREG(st.st_mode)) {
+		r = add_watch(e, dir_fd, name, IN_OPEN | IN_ONESHOT);
+	} else if (S_ISDIR(st.st_mode)) {
 		int fd = file_tree_open(dir_fd, name);
 
-		r = fd < 0 ? fd : file_tree_each(fd, watch_entry, arg);
+		r = fd < 0 ? fd : file_tree_each(fd, watch_entry, e);
 		(void)fd_close(fd); /* it was only read */
 	}
+	node = tree_find(&e->targets, INODE_KEY(st));
+	if (node != NULL)
+		*(struct watch_range *)node->value = (struct watch_range){ after, e->last_watch };
 	return r > 0 || r == -EACCES ? 0 : r;
 }
 
-static int watch_path(struct file_evidence *e, int view_fd, const char *path)
+/* This watch cannot be IN_ONESHOT, because it also reports reads of the directory's entries. */
+static int watch_parent(struct file_evidence *e, int view_fd, const char *path)
 {
 	int fd = file_tree_open_parent(view_fd, path);
-	int r = fd < 0 ? fd : watch_file(e, fd, path_name(path));
+	int r = fd < 0 ? fd : add_watch(e, fd, ".", IN_ACCESS);
 
 	(void)fd_close(fd); /* it was only read */
 	return r;
@@ -81,38 +143,60 @@ static int watch_path(struct file_evidence *e, int view_fd, const char *path)
 static int describe_inotify_failure(int error, struct err *err)
 {
 	err_wrap(err, err_set_errno(err, error), "cannot watch the validator's files with inotify");
-	return err_hint(err, error, "check /proc and the limits in 'sysctl fs.inotify'; " WAIVER);
+	return err_hint(err, error, "check /proc and the limits in 'sysctl fs.inotify'");
 }
 
 int file_evidence_watch(struct file_evidence *e, int view_fd, struct err *err)
 {
+	const struct file_change *changes = e->changes->items;
 	int r;
 
+	if (e->is_waived)
+		return 0;
 	e->last_watch = 0;
 	e->has_opened_any = false;
+	for (size_t i = 0; i < e->changes->count; i++)
+		if (!e->items[i].is_exempt && changes[i].kind != FILE_DELETE)
+			e->items[i].files = add_target(e, view_fd, changes[i].name);
 	e->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	r = e->inotify_fd < 0 ? -errno : file_tree_each(view_fd, watch_entry, e);
+	r = e->inotify_fd < 0 ? -errno : watch_entry(e, view_fd, ".");
+	/* The walk lists every directory, so these watches must come after it. */
 	for (size_t i = 0; i < e->changes->count && r >= 0; i++)
-		if (e->changes->items[i].kind == FILE_PUT)
-			r = e->watches[i] = watch_path(e, view_fd, e->changes->items[i].name);
-	e->is_opened = arena_zalloc(e->arena, (size_t)e->last_watch + 1, sizeof(e->is_opened[0]));
+		if (!e->items[i].is_exempt && changes[i].kind != FILE_PUT)
+			r = e->items[i].directory_watch = watch_parent(e, view_fd, changes[i].name);
+	e->has_fired = arena_zalloc(e->arena, (size_t)e->last_watch + 1, sizeof(e->has_fired[0]));
 	return r < 0 ? describe_inotify_failure(r, err) : 0;
+}
+
+static void record_event(struct file_evidence *e, const struct inotify_event *event)
+{
+	if ((event->mask & IN_Q_OVERFLOW) != 0) {
+		e->error = -ENOBUFS;
+	} else if ((event->mask & IN_OPEN) != 0) {
+		e->has_opened_any = e->has_fired[event->wd] = true;
+	} else if ((event->mask & IN_ACCESS) != 0 && event->len == 0) {
+		/* An event without a name is about the directory itself. */
+		e->has_fired[event->wd] = true;
+		(void)inotify_rm_watch(e->inotify_fd, event->wd); /* it may be gone already */
+	}
 }
 
 void file_evidence_collect(struct file_evidence *e)
 {
-	while (e->inotify_fd >= 0 && e->error == 0) {
-		struct inotify_event event; /* the event of a watched file has no name */
-		int64_t n = fd_read(e->inotify_fd, &event, sizeof(event));
+	bool may_have_more = e->inotify_fd >= 0;
 
-		if (n == -EAGAIN)
-			return;
-		if (n != (int64_t)sizeof(event))
-			e->error = n < 0 ? (int)n : -EIO;
-		else if ((event.mask & IN_Q_OVERFLOW) != 0)
-			e->error = -ENOBUFS;
-		else if ((event.mask & IN_OPEN) != 0)
-			e->has_opened_any = e->is_opened[event.wd] = true;
+	while (may_have_more && e->error == 0) {
+		char events[64 * EVENT_BYTES_MAX];
+		struct inotify_event event;
+		int64_t n = fd_read(e->inotify_fd, events, sizeof(events));
+
+		if (n < 0 && n != -EAGAIN)
+			e->error = (int)n;
+		for (int64_t at = 0; at < n; at += (int64_t)(sizeof(event) + event.len)) {
+			memcpy(&event, events + at, sizeof(event));
+			record_event(e, &event);
+		}
+		may_have_more = n > (int64_t)sizeof(events) - EVENT_BYTES_MAX;
 	}
 }
 
@@ -120,79 +204,88 @@ void file_evidence_unwatch(struct file_evidence *e)
 {
 	(void)fd_close(e->inotify_fd); /* it was only read */
 	e->inotify_fd = -1;
+	tree_release(&e->targets);
 }
 
 /* --- The rules. */
 
-/* Prepend the names of the unread files, if any, to the reason in err. Return -EPERM. */
-static int name_unread(const struct file_evidence *e, struct err *err)
+static void mark_seen(struct file_evidence *e)
+{
+	/* For each watch descriptor: the greatest one up to it that has fired, or 0. */
+	int *latest = arena_zalloc(e->arena, (size_t)e->last_watch + 1, sizeof(latest[0]));
+
+	for (int watch = 1; watch <= e->last_watch; watch++)
+		latest[watch] = e->has_fired[watch] ? watch : latest[watch - 1];
+	for (size_t i = 0; i < e->changes->count; i++) {
+		struct change_evidence *item = &e->items[i];
+
+		if (e->has_fired[item->directory_watch] ||
+		    (item->files != NULL && latest[item->files->last] > item->files->after))
+			item->is_seen = true;
+	}
+}
+
+int file_evidence_check_validator(struct file_evidence *e, const char *command, struct err *err)
+{
+	if (e->is_waived)
+		return 0;
+	file_evidence_collect(e);
+	if (e->error < 0)
+		return describe_inotify_failure(e->error, err);
+	mark_seen(e);
+	if (e->has_opened_any)
+		return 0;
+	err_set(err, 0, "validator '%.60s' opened no file in its copy of the directory", command);
+	return err_hint(err, -EPERM, "%s",
+			e->lacks_namespace ? COPY_HINT "; " NAMESPACE_HINT : COPY_HINT);
+}
+
+/* Refuse the changes of one kind that `names` lists. Return -EPERM. */
+static int refuse(const struct file_evidence *e, enum file_change_kind kind, const char *names,
+		  struct err *err)
+{
+	const char *subject = kind == FILE_LINK ? "the link" : "the deletion of";
+
+	if (kind == FILE_PUT)
+		err_set(err, 0, "no validator opened the new %s%s", names,
+			e->lacks_namespace ? ": without a mount namespace, absolute paths lead to "
+					     "the live files"
+					   : "");
+	else if (e->lacks_namespace)
+		err_set(err, 0, "cannot validate %s %s without a mount namespace", subject, names);
+	else
+		err_set(err, 0, "cannot validate %s %s: no validator listed its directory%s",
+			subject, names, kind == FILE_LINK ? " or opened its target" : "");
+	return err_hint(err, -EPERM, "%s; " UNCHECKED_HINT,
+			e->lacks_namespace ? NAMESPACE_HINT : COPY_HINT);
+}
+
+int file_evidence_check_all(const struct file_evidence *e, file_unchanged_fn *is_unchanged,
+			    void *arg, struct err *err)
 {
 	struct buf names = BUF_INIT(LIMIT_ERR_BYTES);
+	enum file_change_kind kind = FILE_PUT;
 	size_t count = 0;
+	int r;
 
-	for (size_t i = 0; i < e->changes->count; i++) {
+	/* Name the changes without evidence that are of the same kind as the first. */
+	for (size_t i = 0; i < e->changes->count && !e->is_waived; i++) {
 		const struct file_change *c = &e->changes->items[i];
+		bool is_seen = e->items[i].is_seen;
 
-		if (c->kind == FILE_PUT && !e->is_read[i] && ++count <= SHOWN_NAMES)
+		if (e->items[i].is_exempt || (count > 0 && c->kind != kind))
+			continue;
+		if (c->kind == FILE_PUT ? is_seen || is_unchanged(arg, c)
+					: is_seen && !e->lacks_namespace)
+			continue;
+		kind = c->kind;
+		if (++count <= SHOWN_NAMES)
 			buf_addf(&names, "%s%.*s", count > 1 ? ", " : "", SHOWN_NAME_BYTES,
 				 c->name);
 	}
 	if (count > SHOWN_NAMES)
 		buf_addf(&names, " and %zu more", count - SHOWN_NAMES);
-	if (count > 0)
-		err_wrap(err, 0, "no validator opened the new %s", names.data);
+	r = count == 0 ? 0 : refuse(e, kind, names.data, err);
 	buf_release(&names);
-	return err_hint(err, -EPERM, "read the files from the working directory; " WAIVER);
-}
-
-int file_evidence_check_validator(struct file_evidence *e, const char *command, struct err *err)
-{
-	file_evidence_collect(e);
-	if (e->error < 0)
-		return describe_inotify_failure(e->error, err);
-	for (size_t i = 0; i < e->changes->count; i++)
-		e->is_read[i] |= e->is_opened[e->watches[i]];
-	if (e->has_opened_any)
-		return 0;
-	err_set(err, 0, "validator '%.60s' opened no file in its copy of the directory", command);
-	return name_unread(e, err);
-}
-
-static bool needs_evidence(const struct file_changes *changes)
-{
-	for (size_t i = 0; i < changes->validator_count; i++)
-		if (changes->validators[i].is_trusted)
-			return false;
-	return changes->validator_count > 0;
-}
-
-int file_evidence_check_all(const struct file_evidence *e, struct err *err)
-{
-	const struct file_change *unobservable = NULL;
-	size_t put_count = 0, read_count = 0;
-
-	if (!needs_evidence(e->changes))
-		return 0;
-	for (size_t i = 0; i < e->changes->count; i++) {
-		const struct file_change *c = &e->changes->items[i];
-
-		put_count += c->kind == FILE_PUT;
-		read_count += e->is_read[i];
-		if (unobservable == NULL && (c->kind == FILE_LINK || c->kind == FILE_DELETE))
-			unobservable = c;
-	}
-	if (read_count < put_count && e->lacks_namespace) {
-		err_set(err, 0, "without a mount namespace, absolute paths lead to the live files");
-		return name_unread(e, err);
-	}
-	if (read_count == 0 && put_count > 0) {
-		err_set(err, 0, "only unchanged files were checked");
-		return name_unread(e, err);
-	}
-	if (unobservable == NULL || !e->lacks_namespace)
-		return 0;
-	err_set(err, 0, "cannot validate '%s %.*s' without a mount namespace",
-		unobservable->kind == FILE_LINK ? "link" : "delete", SHOWN_NAME_BYTES,
-		unobservable->name);
-	return err_hint(err, -EPERM, "absolute paths would lead to the live files; " WAIVER);
+	return r;
 }

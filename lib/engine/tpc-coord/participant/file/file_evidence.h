@@ -1,15 +1,20 @@
 /*
- * Checks that validators looked at their view (file_validate.h), and not at the live files:
+ * Checks that validators looked at each change in their view (file_validate.h), and not at the live
+ * files. Each validator must open a regular file in the view, and each change needs its own
+ * evidence from one of them:
  *
- * - Each validator must open a regular file in the view.
- * - Together they must open one of the files that are put, if there are any.
- * - Without a mount namespace they must open all of those, and nothing may be linked or deleted.
+ *	put	the file was opened, or it is unchanged
+ *	delete	its directory was listed
+ *	link	its directory was listed, or a file at or below its target was opened
+ *	mkdir	none
  *
- * A trusted validator is exempt from the first rule, and waives the others. The rules catch
- * mistakes; they do not prove that a file was checked.
+ * A deletion or a link also needs a mount namespace, because a validator can list the view and
+ * still load the live files by their absolute paths. A change that matches an `unchecked` pattern
+ * needs neither, and the pattern "*" waives all rules. The rules catch mistakes; they do not prove
+ * that a file was checked.
  *
- * For each validator that is not trusted, call file_evidence_watch, file_evidence_collect while it
- * runs, file_evidence_check_validator and file_evidence_unwatch. Then call file_evidence_check_all.
+ * For each validator, call file_evidence_watch, file_evidence_collect while it runs,
+ * file_evidence_check_validator and file_evidence_unwatch. Then call file_evidence_check_all.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_EVIDENCE_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_EVIDENCE_H
@@ -18,6 +23,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "collections/tree.h"
 #include "core/txn/file_changes.h"
 
 struct file_evidence {
@@ -25,21 +31,24 @@ struct file_evidence {
 	/* The other members are private. */
 	const struct file_changes *changes;
 	struct arena *arena;
-	bool *is_read; /* for each change: a validator has opened the file */
+	bool is_waived;
+	struct change_evidence *items; /* for each change */
 	/* These describe the current view. */
 	int inotify_fd, error, last_watch;
-	int *watches; /* for each change: its watch descriptor, or 0 */
-	bool *is_opened; /* for each watch descriptor */
+	struct tree
+		targets; /* a struct watch_range for the inode of each new file or link target */
+	bool *has_fired; /* for each watch descriptor */
 	bool has_opened_any;
 };
 
-/* Start without evidence. The changes and the arena, which holds all memory, must outlive e. */
+/* Start without evidence. The changes and the arena must outlive e, which needs no release. */
 void file_evidence_init(struct file_evidence *e, const struct file_changes *changes,
 			struct arena *arena);
 
 /*
- * Watch a complete view, using one inotify watch for each regular file. Return 0 or a negative
- * errno. In both cases the caller calls file_evidence_unwatch.
+ * Watch a complete view, using one inotify watch for each regular file, and for each directory with
+ * a deletion or a new link. Return 0 or a negative errno. In both cases the caller calls
+ * file_evidence_unwatch.
  */
 int file_evidence_watch(struct file_evidence *e, int view_fd, struct err *err)
 	__attribute__((warn_unused_result));
@@ -48,8 +57,8 @@ int file_evidence_watch(struct file_evidence *e, int view_fd, struct err *err)
 void file_evidence_collect(struct file_evidence *e);
 
 /*
- * Record what the finished validator `command` has opened. Return 0, -EPERM if it opened nothing,
- * or another negative errno if events were lost.
+ * Record what the finished validator `command` has opened and listed. Return 0, -EPERM if it opened
+ * nothing, or another negative errno if events were lost.
  */
 int file_evidence_check_validator(struct file_evidence *e, const char *command, struct err *err)
 	__attribute__((warn_unused_result));
@@ -57,8 +66,14 @@ int file_evidence_check_validator(struct file_evidence *e, const char *command, 
 /* Stop watching the view, if there is one. */
 void file_evidence_unwatch(struct file_evidence *e);
 
-/* Return 0 if there are no validators or if together they satisfy the rules, or else -EPERM. */
-int file_evidence_check_all(const struct file_evidence *e, struct err *err)
-	__attribute__((warn_unused_result));
+/* Return whether a put leaves the contents, mode and owner of an existing file as they are. */
+typedef bool file_unchanged_fn(void *arg, const struct file_change *put);
+
+/*
+ * Return 0 if there are no validators or if every change has its evidence, or else -EPERM.
+ * is_unchanged is called only for files that no validator has opened.
+ */
+int file_evidence_check_all(const struct file_evidence *e, file_unchanged_fn *is_unchanged,
+			    void *arg, struct err *err) __attribute__((warn_unused_result));
 
 #endif

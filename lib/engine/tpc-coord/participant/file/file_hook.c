@@ -274,6 +274,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 	int r = open_records(&records, hook, true, err);
 
 	assert(hook->validator_count <= FILE_VALIDATORS_MAX);
+	assert(hook->unchecked_count <= FILE_UNCHECKED_MAX);
 	if (r == 0)
 		r = file_bundle_read(&bundle, bytes, &arena, err);
 	if (r == 0)
@@ -282,6 +283,9 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 		for (size_t i = 0; i < hook->validator_count && bundle.changes.count > 0; i++)
 			bundle.changes.validators[bundle.changes.validator_count++] =
 				hook->validators[i];
+		for (size_t i = 0; i < hook->unchecked_count; i++)
+			bundle.changes.unchecked[bundle.changes.unchecked_count++] =
+				hook->unchecked[i];
 		if (!num_add(clock_now_ms(), bundle.timeout_ms, &records.deadline_ms))
 			records.deadline_ms = UINT64_MAX;
 		answer = prepare_locked(&records, &bundle.changes, err);

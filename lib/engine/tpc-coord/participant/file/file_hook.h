@@ -24,8 +24,10 @@
 struct file_hook {
 	const char *dir;
 	const char *id; /* must satisfy branch_id_read */
-	const struct file_validator *validators; /* at most FILE_VALIDATORS_MAX */
+	const char *const *validators; /* at most FILE_VALIDATORS_MAX */
 	size_t validator_count;
+	const char *const *unchecked; /* at most FILE_UNCHECKED_MAX patterns */
+	size_t unchecked_count;
 	const char *const *allowed; /* restricted options that the caller may use, as NAME=VALUE */
 	size_t allowed_count;
 };

@@ -30,6 +30,7 @@
 
 #include "base/arena.h"
 #include "base/path.h"
+#include "base/shell_quote.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"
 #include "core/txn/branch_id.h"
@@ -109,11 +110,15 @@ static int check_lists(const struct root *root, struct err *err)
 
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
-	if (st.st_uid != geteuid() || trust_check_fd(root->lists_fd, LISTS, NULL) < 0)
-		return err_set(err, -EACCES,
-			       "%s/" LISTS " must belong to uid %u and not be writable by others",
-			       root->path, (unsigned)geteuid());
-	return 0;
+	if (st.st_uid == geteuid() && trust_check_fd(root->lists_fd, LISTS, NULL) == 0)
+		return 0;
+	err_set(err, 0, "%s/" LISTS " must belong to uid %u and not be writable by others",
+		root->path, (unsigned)geteuid());
+	if (st.st_uid != geteuid())
+		err_hint(err, 0,
+			 "if uid %u has no unfinished transaction there, run: sudo rm -r %s/" LISTS,
+			 (unsigned)st.st_uid, HINT_PATH(root->path));
+	return -EACCES;
 }
 
 /* Create and open DIR/.tpc. Return 0, or -ENOENT with the reason why it is still missing. */
@@ -492,10 +497,25 @@ static int create_view(struct root *root, const struct preparation *work, struct
 	return r < 0 ? err_wrap(err, r, "cannot copy %s for validation", root->path) : 0;
 }
 
+struct comparison {
+	struct root *root;
+	const struct file_cancel *cancel;
+};
+
+static bool is_unchanged(void *arg, const struct file_change *put)
+{
+	const struct comparison *c = arg;
+	struct change_paths p;
+
+	return open_change(c->root, put->name, &p, NULL) == 0 &&
+	       file_copy_is_identical(p.dir_fd, p.staged, p.target, c->cancel);
+}
+
 /* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
 static int validate(struct root *root, const struct preparation *work, struct err *err)
 {
 	const struct file_stage *s = work->stage;
+	struct comparison comparison = { root, &s->cancel };
 	struct file_evidence evidence;
 	struct file_view view = {
 		.dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel, .evidence = &evidence
@@ -506,13 +526,13 @@ static int validate(struct root *root, const struct preparation *work, struct er
 	for (size_t i = 0; i < work->all.validator_count && r == 0; i++) {
 		r = create_view(root, work, &view, err);
 		if (r == 0)
-			r = file_validate(&view, &work->all.validators[i], s->hides_credentials,
+			r = file_validate(&view, work->all.validators[i], s->hides_credentials,
 					  err);
 		file_view_close(&view);
 		if (remove_view(root, s->id) < 0 && r == 0)
 			r = err_set(err, -EIO, "cannot remove the files that the validator left");
 	}
-	return r < 0 ? r : file_evidence_check_all(&evidence, err);
+	return r < 0 ? r : file_evidence_check_all(&evidence, is_unchanged, &comparison, err);
 }
 
 /* Read the identity of the directory into name->text. */

@@ -372,18 +372,15 @@ static int run_validator(const struct file_view *view, const char *command, bool
 	return r;
 }
 
-int file_validate(const struct file_view *view, const struct file_validator *validator,
-		  bool hides_credentials, struct err *err)
+int file_validate(const struct file_view *view, const char *command, bool hides_credentials,
+		  struct err *err)
 {
-	int r;
+	int r = file_evidence_watch(view->evidence, view->fd, err);
 
-	if (validator->is_trusted)
-		return run_validator(view, validator->command, hides_credentials, err);
-	r = file_evidence_watch(view->evidence, view->fd, err);
 	if (r == 0)
-		r = run_validator(view, validator->command, hides_credentials, err);
+		r = run_validator(view, command, hides_credentials, err);
 	if (r == 0)
-		r = file_evidence_check_validator(view->evidence, validator->command, err);
+		r = file_evidence_check_validator(view->evidence, command, err);
 	file_evidence_unwatch(view->evidence);
 	return r;
 }

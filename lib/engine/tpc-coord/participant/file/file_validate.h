@@ -46,10 +46,10 @@ void file_view_close(struct file_view *view);
 
 /*
  * Run a validator in the view, and wait until it exits or is canceled. If it fails, return a
- * negative errno with the end of its output in err. Otherwise return 0 or, unless it is trusted,
- * an error of file_evidence_watch or file_evidence_check_validator.
+ * negative errno with the end of its output in err. Otherwise return 0, or an error of
+ * file_evidence_watch or file_evidence_check_validator.
  */
-int file_validate(const struct file_view *view, const struct file_validator *validator,
-		  bool hides_credentials, struct err *err) __attribute__((warn_unused_result));
+int file_validate(const struct file_view *view, const char *command, bool hides_credentials,
+		  struct err *err) __attribute__((warn_unused_result));
 
 #endif

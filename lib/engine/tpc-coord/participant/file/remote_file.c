@@ -119,8 +119,12 @@ static void build(void *arg)
 		u->error = err_hint(
 			&u->err,
 			err_set(&u->err, -EPERM, "validators are not allowed with remote-file:"),
-			"run file-hook with --validate%s COMMAND",
-			bundle.changes.validators[0].is_trusted ? "-trusted" : "");
+			"run file-hook with --validate COMMAND");
+	if (u->error == 0 && bundle.changes.unchecked_count > 0)
+		u->error = err_hint(
+			&u->err,
+			err_set(&u->err, -EPERM, "unchecked is not allowed with remote-file:"),
+			"run file-hook with --unchecked GLOB");
 	if (u->error == 0)
 		u->error = write_bundle(u, &bundle);
 	arena_release(&arena);
