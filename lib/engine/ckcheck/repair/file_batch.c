@@ -71,7 +71,7 @@ static int link_file(const struct file_replace *f)
 
 void file_batch_commit(struct file_batch_item *items, size_t count)
 {
-	const bool uses_syncfs = file_batch_prefers_syncfs(items[0].file->fd, count);
+	const bool uses_syncfs = count > 0 && file_batch_prefers_syncfs(items[0].file->fd, count);
 	int r = uses_syncfs ? file_batch_syncfs(items[0].file->fd) : 0;
 
 	for (size_t i = 0; i < count; i++) {
