@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs the nightly jobs of an archive and its backup through a random history, and checks them.
 
-    nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY
+    nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY SLEEP_CLOCK_LIBRARY
 
 Each day, people edit, move, copy, link and delete files, and disks damage both copies and the
 recovery data. Sometimes a whole disk is lost. Each night, these jobs run, and are sometimes killed:
@@ -27,6 +27,12 @@ decide which damage is within the redundancy. It requires that:
 - once the jobs succeed, every file is protected again;
 - all jobs are silent unless something is damaged.
 
+For each seed and each unit of a budget, a second history checks the coverage of a backup that gets
+more new and rewritten data than the budget on most nights. It requires that:
+
+- every run reads an old file, and every old file is read again within a bounded number of nights;
+- new files get their share, and no run reads much more than its budgets allow.
+
 The history is logged to standard output. The exit status is 1 at the first contradiction.
 Modification times come from a simulated clock.
 
@@ -46,6 +52,7 @@ import shutil
 import struct
 import subprocess
 import sys
+import time
 
 TREE, MANIFEST, STATE = pathlib.Path("photos"), "SUMS", pathlib.Path("SUMS.state")
 RECOVERY = pathlib.Path("SUMS.recovery")
@@ -781,6 +788,95 @@ class History:
                 self.ordinary_night()
 
 
+class Coverage:
+    """Scrubs a backup with a budget, while files arrive and are rewritten in place."""
+
+    OLD_FILES, SIZE_MAX, SHARE = 24, 3072, 4  # the budget is about 1 / SHARE of the old files
+    RATE = 1024  # bytes per second of the simulated clock
+
+    def __init__(self, seed, unit, sleep_clock_library):
+        self.random = random.Random(seed)
+        self.unit = unit
+        self.environment = dict(os.environ, LD_PRELOAD=sleep_clock_library)
+        self.contents = {}
+        self.unverified = set()
+        (BACKUP / TREE).mkdir(parents=True)
+        for number in range(self.OLD_FILES):
+            self.write(f"old{number}", self.random.randint(self.RATE, self.SIZE_MAX))
+        self.old = set(self.contents)
+        self.budget = self.size(self.old) // self.SHARE // self.RATE * self.RATE
+
+    def size(self, paths):
+        return sum(len(self.contents[path]) for path in paths)
+
+    def write(self, name, size):
+        """An existing file keeps its inode and birth time, as with `rsync --inplace`."""
+        path = TREE / name
+        self.contents[path] = self.random.randbytes(size)
+        self.unverified.add(path)
+        (BACKUP / path).write_bytes(self.contents[path])
+
+    def replace_dumps(self, night):
+        """Write one dump that exceeds the budget, or many small ones, or on some days none."""
+        count = self.random.choice([0, 1, 1, 1, 12, 12])
+        is_in_place = self.random.random() < 0.5
+        names = [f"dump{n}" if is_in_place else f"dump{n}-{night}" for n in range(count)]
+        for path in self.contents.keys() - self.old - {TREE / name for name in names}:
+            (BACKUP / path).unlink()
+            del self.contents[path]
+            self.unverified.discard(path)
+        for name in names:
+            self.write(name, 2 * self.budget // count)
+
+    def scrub(self):
+        """Return the files that the run has read."""
+        pathlib.Path(MANIFEST).write_text(
+            "".join(f"{sha256(data)}  {path}\n" for path, data in self.contents.items()))
+        budget = {"share": f"{100 // self.SHARE}%", "size": f"{self.budget // 1024}K",
+                  "time": f"{self.budget // self.RATE}s"}[self.unit]
+        command = ["ckcheck", "scrub", "-C", str(BACKUP), "--state", str(BACKUP_STATE), "-j1",
+                   f"--limit-rate={self.RATE}", "-b", budget, MANIFEST]
+        result = subprocess.run(command, env=self.environment, text=True, check=False,
+                                stdout=subprocess.PIPE)
+        read = [parse_path(line.split("\t")[1]) for line in result.stdout.splitlines()]
+        print(*command, "->", result.returncode, *(path.name for path in read))
+        require(result.returncode == 0, "a false alarm")
+        return read
+
+    def check_shares(self, read):
+        """The last file of each share may exceed it."""
+        waiting = self.unverified - self.old
+        new, old = [p for p in read if p in waiting], [p for p in read if p not in waiting]
+        budget = self.size(self.contents) // self.SHARE if self.unit == "share" else self.budget
+        require(old, "no old file was read")
+        require(new or not waiting, "no new file was read")
+        if self.unit == "time":
+            slack = self.RATE // 2  # for rounding, and the waits for racy timestamps
+            require(self.size(read[:-1]) - slack <= budget <= self.size(read) + slack,
+                    "wrong duration")
+            require(self.size(new[:-1]) - slack <= budget / 2 <= self.size(old) + slack,
+                    "wrong share of time")
+        else:
+            require(self.size(old[:-1]) <= budget <= self.size(old), "wrong amount of old files")
+            require(self.size(new[:-1]) <= budget, "too many new files were read")
+            require(self.size(new) >= min(budget, self.size(waiting)), "too few new files")
+
+    def live(self, nights):
+        self.unverified -= set(self.scrub())
+        time.sleep(1.02 - time.time() % 1)  # verifications have a resolution of one second
+        last_read = dict.fromkeys(self.old, 0)
+        least = (self.budget - self.RATE) // 2 if self.unit == "time" else self.budget
+        limit = -(-self.size(self.old) // least)
+        for night in range(1, max(nights, 2 * limit) + 1):
+            self.replace_dumps(night)
+            read = self.scrub()
+            self.check_shares(read)
+            self.unverified -= set(read)
+            last_read.update((path, night) for path in read if path in self.old)
+            require_none([path for path in self.old if night - last_read[path] >= limit],
+                         f"not read for {limit} nights")
+
+
 def can_rot():
     probe = pathlib.Path("probe")
     probe.write_bytes(b"a")
@@ -792,7 +888,7 @@ def can_rot():
 
 def main():
     first, seeds, nights = map(int, sys.argv[1:4])
-    library = os.path.abspath(sys.argv[4])
+    library, sleep_clock_library = map(os.path.abspath, sys.argv[4:6])
     counts = collections.Counter()
     if not can_rot():
         print("a write through a mapping changes the timestamps in this directory")
@@ -802,6 +898,12 @@ def main():
         os.mkdir(f"seed{seed}")
         os.chdir(f"seed{seed}")
         try:
+            for unit in "share", "size", "time":
+                os.mkdir(unit)
+                os.chdir(unit)
+                Coverage(seed, unit, sleep_clock_library).live(nights)
+                os.chdir("..")
+                shutil.rmtree(unit)
             History(seed, library, counts).live(nights)
         except Contradiction as contradiction:
             print(f"CONTRADICTION in seed {seed}: {contradiction}")

@@ -181,7 +181,7 @@ needs_overlay()
 		attach one/new ../b; unverified 4'
 }
 
-@test "ckcheck disks: a budget reads a replaced file first, and finds its damage" {
+@test "ckcheck disks: a budget reads a replaced file at once, and finds its damage" {
 	on tmpfs ramfs 'backup ../b; copy scrub -q; rm ../b/p/3; tick; cp -p p/3 ../b/p
 		tamper ../b/p/3; copy status; unverified 1; exits 1 copy scrub -q -b 1%'
 }

@@ -32,10 +32,11 @@ run_model()
 
 @test "ckcheck: the nightly jobs keep an archive and its backup intact through damage and kills" {
 	compile_preload die_at
+	compile_preload sleep_clock
 	# The model needs tmpfs to corrupt a file without changing its ctime.
 	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
 	run env -C "$tmpfs" "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
-		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so"
+		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so" "$PWD/sleep_clock.so"
 	[ "$status" -ne 77 ] || skip "$output"
 	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
 	echo "# ${lines[-1]}" >&3

@@ -39,6 +39,34 @@ in_days()
 	done
 }
 
+@test "ckcheck scrub: a nightly dump does not keep rot in an old file from being found" {
+	compile_preload fixed_clock
+	for budget in 5% 1K 1ms; do
+		rm -rf p S*
+		mkdir p
+		add a
+		ckcheck sum -r -o S p
+		in_days -1 ckcheck scrub -q S
+		rot p/a
+		head -c 100K /dev/urandom >p/dump
+		sha256sum p/dump >>S
+		run -1 ckcheck scrub -q -b $budget S
+		assert_output_has $'FAILED\tp/a'
+	done
+}
+
+@test "ckcheck scrub: new hard links do not make old files wait for their turn at random" {
+	make_archive
+	ckcheck scrub -q S
+	for wanted in a b sub/c sub/d; do
+		copy=copy-${wanted#*/}
+		cp -al p "$copy"
+		find "$copy" -type f -exec sha256sum {} + >>S
+		run -0 ckcheck scrub -b 1% S
+		[ "${lines[0]}" = $'OK\tp/'"$wanted" ]
+	done
+}
+
 @test "ckcheck scrub: progress survives a kill" {
 	compile_preload during_read
 	compile_preload fast_clock

@@ -53,9 +53,10 @@ struct scrub {
 	struct other_copy *others; /* those of --from that could be opened */
 	size_t other_count;
 	struct scrub_file *files; /* parallel to lines.items */
-	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
+	uint32_t *queue; /* a first line for each existing inode: rechecks, old files, arrivals */
 	size_t queue_count;
 	size_t recheck_count; /* files at the start of the queue that were not OK before */
+	size_t arrival_count; /* files at its end that have a budget of their own */
 	uint64_t bytes; /* total size of the files in the queue */
 	enum budget_unit unit; /* never UNIT_SHARE once the queue is built */
 	uint64_t budget;

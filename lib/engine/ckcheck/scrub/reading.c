@@ -197,14 +197,12 @@ void reading_run_queue(struct scrub *s)
 	const uint64_t rate = s->config->rate_max;
 	const uint64_t wait_bytes = rate > 0 && rate < WAIT_BYTES ? rate : WAIT_BYTES;
 	uint64_t spent = 0, waited = 0, waiting_files = 0;
-	bool is_first = true;
+	struct schedule_cursor cursor = { 0 };
+	size_t index;
 
-	for (size_t i = 0; i < s->queue_count && s->out->error == 0; i++) {
-		if (!schedule_allows(s, i, spent, is_first))
-			continue;
-		is_first = i < s->recheck_count;
-		spent += s->files[s->queue[i]].size;
-		reading_submit(s, s->queue[i]);
+	while (s->out->error == 0 && schedule_pick(s, &cursor, &index)) {
+		spent += s->files[index].size;
+		reading_submit(s, index);
 		if (s->unit == UNIT_MS && ++waiting_files >= threads &&
 		    spent - waited >= wait_bytes) {
 			hash_pool_drain(s->pool);

@@ -3,11 +3,14 @@
  *
  * Files that were not OK are rechecked first, so that they do not stay marked after they have been
  * dealt with. They may use at most half of the budget, which guarantees progress on the others.
- * Those follow in the order of their last verification. A new file was verified when update hashed
- * it, so a growing manifest never keeps an old file waiting.
+ * The old files follow in the order of their last verification. Those that have none come first,
+ * in random order, so that runs that lose their verifications still reach every file eventually.
  *
- * With a budget, the unverified files are read in random order, so that runs that lose their
- * verifications still reach every file eventually.
+ * Arrivals never stop the rereading of old files. An arrival is an unverified file whose ctime is
+ * later than the oldest verification; the birth time would miss a file that is rewritten in place.
+ * Arrivals have a size budget of their own, or the second half of the remaining time, so that even
+ * a huge one takes nothing from the old files. An arrival that no run reaches becomes an old file
+ * once all others have been verified again.
  */
 #include "engine/ckcheck/scrub/schedule.h"
 
@@ -113,7 +116,8 @@ struct place {
 enum {
 	GROUP_FAILED,
 	GROUP_CHANGED,
-	GROUP_GOOD
+	GROUP_OLD,
+	GROUP_UNVERIFIED /* after group_unverified, only the arrivals */
 };
 
 /* Among rechecks, the most recently changed file is the most likely to have been dealt with. */
@@ -121,7 +125,7 @@ static struct place place_of(const struct scrub *s, size_t index)
 {
 	const struct manifest_edit_line *line = &s->lines.items[index];
 	enum file_condition condition = line_verdict_worst(&s->lines, line)->condition;
-	struct place p = { .group = GROUP_GOOD, .time = line->verified_s, .line = (uint32_t)index };
+	struct place p = { .group = GROUP_OLD, .time = line->verified_s, .line = (uint32_t)index };
 
 	if (condition != CONDITION_GOOD) {
 		p.group = line_verdict_is_failure(condition) ? GROUP_FAILED : GROUP_CHANGED;
@@ -132,6 +136,8 @@ static struct place place_of(const struct scrub *s, size_t index)
 	for (size_t i = line->next; i != 0; i = s->lines.items[i].next)
 		if (s->lines.items[i].verified_s > p.time)
 			p.time = s->lines.items[i].verified_s;
+	if (p.time == 0)
+		p.group = GROUP_UNVERIFIED;
 	return p;
 }
 
@@ -171,14 +177,35 @@ static void add_place(struct scrub *s, struct place *places, struct map *inodes,
 	}
 }
 
-static void shuffle_unverified(struct place *places, size_t count)
+/* Return the time after which an unverified file is an arrival, or UINT64_MAX if none is. */
+static uint64_t find_arrival_time(const struct scrub *s, const struct place *places)
 {
+	const uint64_t created_s = s->lines.history.created_s;
+	uint64_t oldest_s = UINT64_MAX;
+
+	for (size_t i = 0; i < s->queue_count; i++)
+		if (places[i].group == GROUP_OLD)
+			oldest_s = num_min(oldest_s, places[i].time);
+	/* No verification precedes the state, although make_room_in_time can make it seem so. */
+	return created_s <= clock_wall_ms() / 1000 ? num_max(oldest_s, created_s) : oldest_s;
+}
+
+/* Shuffle the unverified files, and move all but the arrivals to the old files. */
+static void group_unverified(const struct scrub *s, struct place *places)
+{
+	const bool has_budget = s->unit != UNIT_NONE;
+	const uint64_t arrival_s = has_budget ? find_arrival_time(s, places) : UINT64_MAX;
 	uint64_t seed;
 
 	random_fill(&seed, sizeof(seed));
-	for (size_t i = 0; i < count; i++)
-		if (places[i].time == 0)
+	for (size_t i = 0; i < s->queue_count; i++) {
+		if (places[i].group != GROUP_UNVERIFIED)
+			continue;
+		if (has_budget)
 			places[i].shuffle = (uint32_t)splitmix_next(&seed);
+		if (s->files[places[i].line].ctime_s <= arrival_s)
+			places[i].group = GROUP_OLD;
+	}
 }
 
 void schedule_build(struct scrub *s)
@@ -203,38 +230,65 @@ void schedule_build(struct scrub *s)
 	map_release(&inodes);
 	subtree_cursor_release(&cursor);
 	set_budget(s);
-	if (s->unit != UNIT_NONE)
-		shuffle_unverified(places, s->queue_count);
+	group_unverified(s, places);
 	if (s->queue_count > 0)
 		qsort(places, s->queue_count, sizeof(*places), compare_places);
 	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));
 	for (size_t i = 0; i < s->queue_count; i++) {
 		s->queue[i] = places[i].line;
-		s->recheck_count += places[i].group != GROUP_GOOD;
+		s->recheck_count += places[i].group < GROUP_OLD;
+		s->arrival_count += places[i].group == GROUP_UNVERIFIED;
 	}
 	mem_free(places);
 }
 
 uint64_t schedule_estimate(const struct scrub *s)
 {
-	uint64_t spent = 0;
-	bool is_first = true;
+	struct schedule_cursor cursor = { 0 };
+	uint64_t bytes = 0;
+	size_t index;
 
-	for (size_t i = 0; i < s->queue_count && s->unit != UNIT_MS; i++) {
-		if (!schedule_allows(s, i, spent, is_first))
-			continue;
-		spent += s->files[s->queue[i]].size;
-		is_first = i < s->recheck_count;
-	}
-	return spent;
+	while (s->unit != UNIT_MS && schedule_pick(s, &cursor, &index))
+		bytes += s->files[index].size;
+	return bytes;
 }
 
-bool schedule_allows(const struct scrub *s, size_t position, uint64_t spent, bool is_first)
+/* Return how much of a budget is used once `bytes` have been charged to it. */
+static uint64_t spent_of(const struct scrub *s, uint64_t bytes)
 {
-	if (s->unit == UNIT_NONE || position == 0)
+	return s->unit == UNIT_MS ? clock_now_ms() - s->start_ms : bytes;
+}
+
+/* Return whether the next recheck or old file may be read. Skip the rechecks that may not. */
+static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
+{
+	const uint64_t spent = spent_of(s, c->bytes);
+
+	if (s->unit == UNIT_NONE)
+		return c->position < s->queue_count;
+	if (c->position > 0 && c->position < s->recheck_count && spent >= (s->budget + 1) / 2)
+		c->position = s->recheck_count;
+	if (c->position == s->queue_count - s->arrival_count)
+		return false;
+	if (c->position <= s->recheck_count) {
+		c->recheck_spent = spent;
 		return true;
-	if (s->unit == UNIT_MS)
-		spent = clock_now_ms() - s->start_ms;
-	return position < s->recheck_count ? spent < (s->budget + 1) / 2
-					   : spent < s->budget || is_first;
+	}
+	if (s->unit == UNIT_MS && c->arrivals < s->arrival_count)
+		return spent < (c->recheck_spent + s->budget) / 2;
+	return spent < s->budget;
+}
+
+bool schedule_pick(const struct scrub *s, struct schedule_cursor *c, size_t *index_out)
+{
+	if (allows_old(s, c)) {
+		*index_out = s->queue[c->position++];
+		c->bytes += s->files[*index_out].size;
+		return true;
+	}
+	if (c->arrivals == s->arrival_count || spent_of(s, c->arrival_bytes) >= s->budget)
+		return false;
+	*index_out = s->queue[s->queue_count - s->arrival_count + c->arrivals++];
+	c->arrival_bytes += s->files[*index_out].size;
+	return true;
 }

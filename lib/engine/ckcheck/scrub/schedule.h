@@ -16,10 +16,15 @@ void schedule_build(struct scrub *s);
 /* Return the number of bytes that the run will probably read, or 0 if that is not known. */
 uint64_t schedule_estimate(const struct scrub *s);
 
-/*
- * Return whether the file at this position in the queue may be read, after `spent` bytes.
- * `is_first` is set until a file that is not a recheck has been read.
- */
-bool schedule_allows(const struct scrub *s, size_t position, uint64_t spent, bool is_first);
+/* A run's progress through the queue. Start with zeros; all members are private. */
+struct schedule_cursor {
+	size_t position; /* of the next recheck or old file */
+	size_t arrivals; /* the number that has been returned */
+	uint64_t bytes, arrival_bytes; /* charged to each of the two size budgets */
+	uint64_t recheck_spent; /* the part of the budget that the rechecks have used */
+};
+
+/* Get the first line of the next file to read. Return false if the budget allows no more. */
+bool schedule_pick(const struct scrub *s, struct schedule_cursor *c, size_t *index_out);
 
 #endif
