@@ -16,6 +16,8 @@
 #     redirected by links that the service's user has planted.
 #  3. The command RELOAD runs.
 #
+# A value that CHECK rejects is skipped. After any other failure, these steps are retried.
+#
 # Keep this script running, for example with Restart=always in systemd, and publish with
 # `paxosctl put KEY - <nginx.conf`.
 set -eu
@@ -29,7 +31,7 @@ directory=$(realpath -s -- "$2")
 name=$(printf '%s\n' "$3" | sed 's/[\\ ]/\\&/g')
 export CHECK="$4" RELOAD="$5" PLAN="service file:$directory
 	put $name value
-	validate sh -c \"\$CHECK\""
+	validate sh -c \"\$CHECK\" || { touch \"\$REJECTED\"; false; }"
 # shellcheck disable=SC2016 # expanded by the command's shell
 exec paxosctl watch --now --exec '
 	set -e
@@ -37,5 +39,10 @@ exec paxosctl watch --now --exec '
 	work=$(mktemp -d)
 	trap "rm -r \"\$work\"" EXIT
 	cat >"$work/value"
-	printf "%s\n" "$PLAN" | (cd "$work" && tpc-coord run - >/dev/null)
+	export REJECTED="$work/rejected"
+	if ! printf "%s\n" "$PLAN" | (cd "$work" && tpc-coord run - >/dev/null); then
+		[ -e "$REJECTED" ] || exit 1
+		echo "rejected revision $PAXOSCTL_REVISION" >&2
+		exit 0
+	fi
 	sh -c "$RELOAD" </dev/null' "$1"

@@ -34,7 +34,7 @@ static const struct opt options[] = {
 	  .conflicts = "from-rev",
 	  .help = "report existing keys first, and resync after a compaction or restore" },
 	{ .name = "exec", OPT_BIND(OPT_TEXT, struct watch_config, command), .argument = "COMMAND",
-	  .help = "run this shell command for each change, one at a time" },
+	  .help = "run this shell command for each change, and retry it if it fails" },
 	STORE_PASS_CREDENTIALS_OPTION,
 	{ .name = "from-rev", OPT_BIND(OPT_NUMBER, struct watch_config, revision),
 	  .argument = "REV", .min = 1, .max = INT64_MAX,
@@ -57,7 +57,6 @@ static const struct opt options[] = {
 struct watch_context {
 	const struct watch_config *config;
 	struct out *out;
-	unsigned status; /* exit status of the last command */
 };
 
 static void print(const struct watch_config *c, const struct kv_event *event, struct out *out)
@@ -78,9 +77,9 @@ static void print(const struct watch_config *c, const struct kv_event *event, st
  * Run the command with the value, or with --json the event, as its input. The input is a memory
  * file rather than a pipe, so that a command that does not read it cannot block the watch.
  */
-static enum exit_code run_command(struct watch_context *w, const struct kv_event *event)
+static enum exit_code run_command(const struct watch_config *c, const struct kv_event *event,
+				  unsigned *status_out)
 {
-	const struct watch_config *c = w->config;
 	int fd = memfd_create("change", MFD_CLOEXEC), r = fd < 0 ? -errno : 0;
 	enum exit_code code = EXIT_IO;
 	struct out input;
@@ -97,7 +96,7 @@ static enum exit_code run_command(struct watch_context *w, const struct kv_event
 	}
 	r = r < 0 ? r : out_finish(&input);
 	if (r == 0) {
-		code = watch_command_run(c->command, event, fd, &w->status);
+		code = watch_command_run(c->command, event, fd, status_out);
 	} else {
 		err_set_errno(&err, r);
 		log_error_cause(&err, "--exec: cannot prepare the command's input");
@@ -106,12 +105,12 @@ static enum exit_code run_command(struct watch_context *w, const struct kv_event
 	return code;
 }
 
-static enum exit_code on_change(void *arg, const struct kv_event *event)
+static enum exit_code on_change(void *arg, const struct kv_event *event, unsigned *status_out)
 {
 	struct watch_context *w = arg;
 
 	if (w->config->command != NULL)
-		return run_command(w, event);
+		return run_command(w->config, event, status_out);
 	print(w->config, event, w->out);
 	return EXIT_YES;
 }
@@ -146,7 +145,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	store_free(s);
 	buf_release(&bytes);
 	buf_release(&end);
-	return code == EXIT_YES ? (enum exit_code)w.status : code;
+	return code;
 }
 
 const struct opt_verb watch_verb = {

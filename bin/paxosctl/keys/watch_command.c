@@ -4,7 +4,6 @@
 #include "watch_command.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -56,9 +55,5 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 	if (result.end_signal != 0)
 		(void)raise(result.end_signal); /* returns if the signal is ignored */
 	*status_out = result.code;
-	if (result.code != 0)
-		log_error("--exec: revision %" PRIu64 " of %.*s: the command exited with status %u",
-			  event->item.mod_revision, (int)event->item.key.len, event->item.key.data,
-			  result.code);
 	return EXIT_YES;
 }

@@ -13,8 +13,8 @@
 
 /*
  * Run command and wait for it. The descriptor input, which must be seekable, is rewound and becomes
- * its standard input. Store the exit status in *status_out, and log it if it is not 0. Return
- * EXIT_YES, or EXIT_IO if the command cannot be started.
+ * its standard input. Store the exit status in *status_out. Return EXIT_YES, or EXIT_IO if the
+ * command cannot be started.
  *
  * A termination signal is forwarded to the command, and terminates this process once the command
  * has exited.

@@ -248,11 +248,12 @@ configured()
 	paxosctl get "$k" | cmp - file
 	ctl watch --now --count 1 "$k"
 	[[ $output == *$'\tput\t'"$k"$'\ta = 1\\nb = 2' ]]
-	# The commands run one at a time, and a failing command does not stop the watch.
+	# The commands run one at a time.
 	mkfifo go
 	# shellcheck disable=SC2016
 	paxosctl watch --now --count 3 --exec 'echo "$PAXOSCTL_TYPE" >>types; cat >got
-		[ ! -p go ] || { read -r _ <go; rm go; }; exit 3' "$k" 2>printed 3>&- 4>&- &
+		[ ! -p go ] || { read -r _ <go; rm go; }
+		[ "$PAXOSCTL_TYPE" = put ] || exit 3' "$k" 2>printed 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 cmp file got
 	paxosctl put "$k" 2
@@ -264,12 +265,57 @@ configured()
 	assert_status 3
 	[ "$(paste -s types)" = $'put\tput\tdel' ]
 	[ ! -s got ]
-	[ "$(grep -c "of $k: the command exited with status 3" printed)" = 3 ]
+	[ "$(grep -c "of $k: the command exited with status 3" printed)" = 1 ]
 	rm types got
 }
 
 @test "paxosctl: watch --exec passes each new value to a command" {
 	on_each_store configured
+}
+
+# shellcheck disable=SC2016
+retried()
+{
+	first=$(paxosctl put "$k/gone" 1)
+	paxosctl del "$k/gone"
+	paxosctl put "$k/a" old
+	paxosctl put "$k/a" new
+	paxosctl put "$k/b" bad
+	paxosctl put "$k/b" good
+	: >applied
+	paxosctl watch -p --from-rev "$first" --count 7 --exec 'value=$(cat)
+		[ "$value" = good ] || [ -e repaired ] || exit 3
+		echo "${PAXOSCTL_KEY##*/}:$PAXOSCTL_TYPE:$value" >>applied' "$k/" 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 grep -q good applied
+	touch repaired
+	wait_until 20 grep -q a:put applied
+	wait_until 20 grep -q gone: applied
+	paxosctl put "$k/c" last
+	wait "$watcher"
+	[ "$(sort applied | paste -s -d ' ')" = 'a:put:new b:put:good c:put:last gone:del:' ]
+	rm repaired
+}
+
+# bats test_tags=slow,ci
+@test "paxosctl: watch --exec retries the latest event of each failed key" {
+	on_each_store retried
+}
+
+# shellcheck disable=SC2016
+@test "paxosctl: watch --exec ends with a failure while a key has not succeeded" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	paxosctl put a 3
+	paxosctl put b 0
+	run -3 paxosctl watch -p --now --count 2 --exec 'exit "$(cat)"' ''
+}
+
+# bats test_tags=slow
+@test "paxosctl: the retries of watch --exec are not changes for --idle and --count" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	paxosctl put a 1
+	run -124 paxosctl watch --now --count 2 --idle 2s --exec 'echo >>runs; false' a
+	[ "$(wc -l <runs)" -ge 2 ]
 }
 
 compacted()

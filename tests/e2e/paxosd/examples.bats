@@ -170,6 +170,18 @@ configure()
 	wait_until 60 assert_no_temporary_files
 }
 
+@test "examples: configure-service.sh retries a failed installation, but not a rejected value" {
+	paxosctl put conf bad
+	mkdir app
+	configure app d/conf 'grep good d/conf' 'cat app/d/conf'
+	wait_until 60 grep -q aborted errors # d is missing
+	mkdir app/d
+	wait_until 60 grep -q 'rejected revision' errors
+	paxosctl put conf good
+	wait_until 60 grep -q good log
+	run -1 grep retrying <(sed -n '/rejected revision/,$p' errors)
+}
+
 @test "examples: configure-service.sh follows no link of the service's user" {
 	needs_root
 	install -m 600 <(echo secret) secret

@@ -2,20 +2,27 @@
  * Reports the changes to a range of keys, and can resynchronize after a compaction or a restore.
  *
  * The revision of each reported key is remembered, so that a read can replace the missed events.
+ *
+ * Retries alternate with waits for changes, so that failing keys do not block the others.
  */
 #include "engine/paxosctl/keys/key_watch.h"
 
+#include <inttypes.h>
+
+#include "base/num.h"
 #include "client/open/options.h"
 #include "client/pages.h"
 #include "collections/tree.h"
 #include "core/kv/limit.h"
+#include "engine/paxosctl/keys/key_retries.h"
 #include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	AGAIN_MS = 100
+	AGAIN_MS = 100,
+	WAIT_MIN_MS = 100 /* between retries, because a watch connects and reads only in a wait */
 };
 
 struct watch_context {
@@ -24,7 +31,49 @@ struct watch_context {
 	struct store_watch_options wanted;
 	struct tree known; /* with --now: maps each reported key to its revision */
 	uint64_t left; /* changes left before exiting */
+	struct key_retries retries;
 };
+
+/* Pass an event to the callback, and schedule a retry if its command fails. */
+static enum exit_code deliver(struct watch_context *w, const struct kv_event *event)
+{
+	unsigned status = 0;
+	enum exit_code code = w->config->on_change(w->config->arg, event, &status);
+	char delay[NUM_TEXT_BYTES];
+	uint64_t delay_ms;
+
+	if (status == 0) {
+		key_retries_remove(&w->retries, event->item.key);
+		return code;
+	}
+	delay_ms = key_retries_add(&w->retries, event, status, clock_now_ms());
+	if (delay_ms == 0) {
+		log_error("--exec: cannot retry the command: the failed changes exceed %d MiB",
+			  KEY_RETRIES_BYTES_MAX >> 20);
+		return EXIT_RETRY;
+	}
+	log_error("--exec: revision %" PRIu64 " of %.*s: the command exited with status %u%s%s",
+		  event->item.mod_revision, (int)event->item.key.len, event->item.key.data, status,
+		  w->left > 0 ? "; retrying after " : "",
+		  w->left > 0 ? num_duration_text(delay_ms, delay) : "");
+	return code;
+}
+
+/* Retry one event, if any is due and --count has not been reached. */
+static enum exit_code retry_one(struct watch_context *w)
+{
+	const struct kv_event *event = key_retries_due(&w->retries, clock_now_ms());
+
+	return event == NULL || w->left == 0 ? EXIT_YES : deliver(w, event);
+}
+
+/* Return how long to wait for changes before the next retry, or UINT64_MAX if there is none. */
+static uint64_t retry_wait_ms(const struct watch_context *w)
+{
+	const uint64_t due_ms = key_retries_next_ms(&w->retries), now_ms = clock_now_ms();
+
+	return due_ms == UINT64_MAX ? UINT64_MAX : num_max(due_ms, now_ms + WAIT_MIN_MS) - now_ms;
+}
 
 /* Report one change, unless --count has been reached. */
 static enum exit_code report_event(struct watch_context *w, const struct kv_event *event)
@@ -42,7 +91,8 @@ static enum exit_code report_event(struct watch_context *w, const struct kv_even
 		node = tree_add(&w->known, event->item.key);
 		node->value = (void *)(uintptr_t)event->item.mod_revision;
 	}
-	return w->config->on_change(w->config->arg, event);
+	key_retries_remove(&w->retries, event->item.key);
+	return deliver(w, event);
 }
 
 /* Report a deletion for each previously reported key that is not in there. */
@@ -107,21 +157,29 @@ static enum store_result resynchronize(struct watch_context *w, enum exit_code *
 static enum store_result follow_changes(struct watch_context *w, enum exit_code *code,
 					struct err *err)
 {
-	uint64_t idle_ms = w->config->idle_ms == 0 ? UINT64_MAX : w->config->idle_ms;
+	const uint64_t idle_ms = w->config->idle_ms;
+	uint64_t waited_ms = 0; /* since the last change */
 	struct store_watch *watch = NULL;
 	struct store_events events;
 	enum store_result result = store_watch_open(w->store, &w->wanted, &watch, err);
 
 	while (result == STORE_DONE && *code == EXIT_YES && w->left > 0) {
+		const uint64_t idle_left_ms = idle_ms == 0 ? UINT64_MAX : idle_ms - waited_ms;
+		const uint64_t wait_ms = num_min(idle_left_ms, retry_wait_ms(w));
+
 		if (out_flush(w->config->out) < 0)
 			*code = EXIT_IO; /* main reports the write error */
 		else
-			result = store_watch_next(watch, idle_ms, &events, err);
-		if (*code == EXIT_YES && result == STORE_DONE && events.count == 0)
+			result = store_watch_next(watch, wait_ms, &events, err);
+		if (*code != EXIT_YES || result != STORE_DONE)
+			break;
+		if (events.count == 0 && wait_ms == idle_left_ms)
 			*code = out_has_no_reader(w->config->out) ? EXIT_IO : EXIT_DEADLINE;
-		for (size_t i = 0; *code == EXIT_YES && result == STORE_DONE && i < events.count;
-		     i++)
+		waited_ms = events.count == 0 ? waited_ms + wait_ms : 0;
+		for (size_t i = 0; *code == EXIT_YES && i < events.count; i++)
 			*code = report_event(w, &events.items[i]);
+		if (*code == EXIT_YES)
+			*code = retry_one(w);
 	}
 	store_watch_free(watch);
 	return result;
@@ -149,6 +207,8 @@ static enum exit_code watch(struct watch_context *w)
 		if (result == STORE_DONE || !starts_now || !has_begun ||
 		    (result != STORE_REFUSED && result != STORE_UNAVAILABLE))
 			break;
+		if (code == EXIT_YES)
+			code = retry_one(w);
 		clock_pause(AGAIN_MS);
 	}
 	if (result == STORE_REFUSED)
@@ -167,6 +227,9 @@ enum exit_code key_watch_run(const struct key_watch *c, struct store *s)
 				   .left = c->count == 0 ? UINT64_MAX : c->count };
 	enum exit_code code = watch(&w);
 
+	if (code == EXIT_YES)
+		code = (enum exit_code)key_retries_status(&w.retries);
+	key_retries_release(&w.retries);
 	tree_release(&w.known);
 	return code;
 }

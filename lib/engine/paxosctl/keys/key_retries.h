@@ -1,0 +1,50 @@
+/*
+ * The events whose command has failed, and when to retry them.
+ *
+ * Each key keeps a copy of its latest event only, and has its own backoff, which is that of hbmon
+ * live: it doubles from one second up to a minute, and a new event resets it.
+ */
+#ifndef ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H
+#define ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "collections/timer_heap.h"
+#include "collections/tree.h"
+#include "core/kv/watch.h"
+
+enum {
+	KEY_RETRIES_BYTES_MAX = 256 << 20
+};
+
+/* A zeroed struct is empty. All members are private. */
+struct key_retries {
+	struct tree keys;
+	struct timer_heap timers;
+	size_t bytes;
+};
+
+void key_retries_release(struct key_retries *r);
+
+/* Forget the event of a key, if it has one. */
+void key_retries_remove(struct key_retries *r, struct span key);
+
+/*
+ * Record that the command for an event has failed with `status`, and return the delay until its
+ * retry. The event is either the result of key_retries_due, or that of a key that has none. Return
+ * 0 and record nothing if the events would exceed KEY_RETRIES_BYTES_MAX.
+ */
+uint64_t key_retries_add(struct key_retries *r, const struct kv_event *event, unsigned status,
+			 uint64_t now_ms);
+
+/* Return the time of the next retry, or UINT64_MAX if there is none. */
+uint64_t key_retries_next_ms(const struct key_retries *r);
+
+/* Return the event that has been due longest, or NULL. It is valid until its key is removed. */
+const struct kv_event *key_retries_due(const struct key_retries *r, uint64_t now_ms);
+
+/* Return the latest status of the first key that has an event, or 0 if no key has one. */
+unsigned key_retries_status(const struct key_retries *r);
+
+#endif
