@@ -37,6 +37,17 @@ const struct curl_library *curl_library_load(struct err *err)
 	return NULL;
 }
 
+/* Only the trace shows a body before it is decoded. This callback cannot end the transfer. */
+static int on_trace(CURL *easy, curl_infotype type, char *data, size_t size, void *arg)
+{
+	struct curl_transfer *t = arg;
+
+	(void)easy, (void)data;
+	if (type == CURLINFO_DATA_IN)
+		(void)response_limit_add_received(&t->limit, size); /* the refusal is kept */
+	return 0;
+}
+
 void curl_transfer_open(struct curl_transfer *t, const struct curl_library *loaded, const char *url,
 			const char *proxy)
 {
@@ -47,12 +58,25 @@ void curl_transfer_open(struct curl_transfer *t, const struct curl_library *load
 	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
 	CURL_REQUIRE(t, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
 	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, t->reason);
+	CURL_REQUIRE(t, CURLOPT_DEBUGFUNCTION, on_trace);
+	CURL_REQUIRE(t, CURLOPT_DEBUGDATA, t);
+	CURL_REQUIRE(t, CURLOPT_VERBOSE, 1L);
 	/* A proxy's response to CONNECT must not be mistaken for the server's. */
 	CURL_REQUIRE(t, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 	if (proxy != NULL) {
 		CURL_REQUIRE(t, CURLOPT_PROXY, proxy);
 		CURL_REQUIRE(t, CURLOPT_NOPROXY, "");
 	}
+}
+
+bool curl_transfer_add_header(struct curl_transfer *t, struct span line)
+{
+	long status = 0;
+
+	if (line.len == 0 || (line.data[0] != '\r' && line.data[0] != '\n'))
+		return response_limit_add_fields(&t->limit, line);
+	t->curl->curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+	return response_limit_end_head(&t->limit, (unsigned)status);
 }
 
 const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code)

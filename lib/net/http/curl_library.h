@@ -13,6 +13,7 @@
 #include <curl/curl.h>
 #include <stdbool.h>
 
+#include "net/http/response_limit.h"
 #include "os/dynlib.h"
 
 /* The optional features of later versions, so that a build with older headers can use them. */
@@ -62,6 +63,8 @@ struct curl_transfer {
 	const struct curl_library *curl;
 	CURL *easy;
 	const char *refusal; /* a static message that names a rejected option; or NULL */
+	/* The caller adds the headers and the body. Its progress callback aborts on a refusal. */
+	struct response_limit limit;
 	char reason[CURL_ERROR_SIZE]; /* private */
 };
 
@@ -71,6 +74,9 @@ struct curl_transfer {
  */
 void curl_transfer_open(struct curl_transfer *t, const struct curl_library *loaded, const char *url,
 			const char *proxy);
+
+/* Pass a line from the header callback to t->limit, and return whether it is acceptable. */
+bool curl_transfer_add_header(struct curl_transfer *t, struct span line);
 
 /* Return the message for a transfer that has failed with code. It contains no password. */
 const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code);

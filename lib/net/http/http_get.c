@@ -28,7 +28,6 @@ enum {
 	SLOW_S = 30,
 	SILENCE_MS = CONNECT_MS + SLOW_S * 1000, /* without a byte of the file */
 	ADVANCE_BYTES = SLOW_BYTES_PER_S * SLOW_S,
-	HEADER_BYTES = 1 << 20, /* libcurl stores trailers, and may not limit them */
 	ERROR_PAGE_BYTES = 8 << 10,
 	BUFFER_BYTES = 256 << 10
 };
@@ -41,7 +40,6 @@ struct http_get {
 	const struct http_get_request *request;
 	uint64_t size, size_max; /* both include the offset */
 	uint64_t active_ms; /* when it started, or delivered its latest piece */
-	size_t header_bytes; /* including trailers and redirects */
 	size_t page_bytes; /* discarded */
 	bool has_begun;
 	int error;
@@ -53,11 +51,8 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	struct http_get *g = arg;
 	struct span line = span_of(data, size * count), name;
 
-	g->header_bytes += line.len;
-	if (g->header_bytes > HEADER_BYTES) {
-		g->error = err_set(&g->err, -EIO, "the response's headers are too large");
+	if (!curl_transfer_add_header(&g->t, line))
 		return 0;
-	}
 	if (g->size > 0)
 		return line.len; /* keep the version of the first part */
 	if (span_starts(line, SPAN_LITERAL("HTTP/")))
@@ -135,6 +130,7 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 	const struct span piece = span_of(data, size * count);
 	curl_off_t length = -1;
 
+	g->t.limit.body_bytes += piece.len;
 	if (!g->has_begun && has_error_page(g)) {
 		g->page_bytes += piece.len;
 		return g->page_bytes > ERROR_PAGE_BYTES ? 0 : piece.len;
@@ -161,7 +157,7 @@ static int on_progress(void *arg, curl_off_t in_total, curl_off_t in, curl_off_t
 	(void)in;
 	(void)out_total;
 	(void)out;
-	return clock_now_ms() - g->active_ms > SILENCE_MS;
+	return g->t.limit.refusal != NULL || clock_now_ms() - g->active_ms > SILENCE_MS;
 }
 
 static CURLcode perform(struct http_get *g)
@@ -289,11 +285,14 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 	g->request = request;
 	g->size = request->offset;
 	g->active_ms = start_ms;
-	g->header_bytes = g->page_bytes = 0;
+	g->t.limit = (struct response_limit){ .refusal = NULL };
+	g->page_bytes = 0;
 	g->has_begun = false;
 	g->error = 0;
 	code = perform(g);
-	if (g->error == 0 && code == CURLE_ABORTED_BY_CALLBACK) {
+	if (g->error == 0 && g->t.limit.refusal != NULL) {
+		g->error = err_set(&g->err, -EIO, "%s", g->t.limit.refusal);
+	} else if (g->error == 0 && code == CURLE_ABORTED_BY_CALLBACK) {
 		*result = classify(g, CURLE_OPERATION_TIMEDOUT, SILENCE_MS);
 		g->error = err_set(&g->err, -EIO, "no data of the file for %d seconds",
 				   SILENCE_MS / 1000);

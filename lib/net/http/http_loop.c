@@ -40,7 +40,6 @@
 
 enum {
 	READY_MAX = 64, /* events handled per iteration */
-	RESPONSE_HEAD_BYTES = 256 << 10, /* web sites send as much as browsers accept */
 	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
 };
 
@@ -155,7 +154,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	long status = 0;
 
 	r->head_size += line.len;
-	if (r->head_size > RESPONSE_HEAD_BYTES)
+	if (!curl_transfer_add_header(&r->t, line))
 		return 0;
 	line.len = span_find(line, '\n');
 	line.len = span_find(line, '\r');
@@ -179,7 +178,17 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 {
 	struct request *r = arg;
 
+	r->t.limit.body_bytes += size * count;
 	return http_exchange_add(&r->x, span_of(data, size * count)) ? size * count : 0;
+}
+
+static int on_progress(void *arg, curl_off_t in_total, curl_off_t in, curl_off_t out_total,
+		       curl_off_t out)
+{
+	const struct request *r = arg;
+
+	(void)in_total, (void)in, (void)out_total, (void)out;
+	return r->t.limit.refusal != NULL;
 }
 
 static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
@@ -341,6 +350,9 @@ static void set_options(struct request *r)
 	CURL_REQUIRE(t, CURLOPT_HEADERDATA, r);
 	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
 	CURL_REQUIRE(t, CURLOPT_WRITEDATA, r);
+	CURL_REQUIRE(t, CURLOPT_NOPROGRESS, 0L);
+	CURL_REQUIRE(t, CURLOPT_XFERINFOFUNCTION, on_progress);
+	CURL_REQUIRE(t, CURLOPT_XFERINFODATA, r);
 	r->reports_sends =
 		CURL_TRY(t, CURLOPT_PREREQDATA, r) && CURL_TRY(t, CURLOPT_PREREQFUNCTION, on_send);
 	CURL_REQUIRE(t, CURLOPT_OPENSOCKETFUNCTION, on_open);
@@ -458,6 +470,8 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 	err_hint(err, 0, "%s", r->t.refusal != NULL ? CURL_REFUSAL_HINT : "");
 	if (r->t.refusal != NULL)
 		return r->t.refusal;
+	if (r->t.limit.refusal != NULL)
+		return r->t.limit.refusal;
 	if (error < 0) {
 		(void)err_set_errno(err, error);
 		if (r->peer.size > 0)
@@ -470,7 +484,7 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 							: "connection timed out";
 	if (result == CURLE_PARTIAL_FILE)
 		return "the server closed the connection without a complete response";
-	if (buf_error(&r->x.body) < 0 || r->head_size > RESPONSE_HEAD_BYTES)
+	if (buf_error(&r->x.body) < 0)
 		return "the response is too large";
 	if (!r->is_https && r->head_size == 0 &&
 	    (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR)) {

@@ -19,12 +19,34 @@ static http_parser *parser_of(struct http_response *r)
 	return (http_parser *)(void *)r->parser;
 }
 
+/* Restore the separators, which the library removes. */
+static int add_field(struct http_response *r, bool is_value, struct span text)
+{
+	if (is_value != r->is_in_value &&
+	    !response_limit_add_fields(&r->limit, span_str(is_value ? ":" : "\n")))
+		return -1;
+	r->is_in_value = is_value;
+	return response_limit_add_fields(&r->limit, text) ? 0 : -1;
+}
+
+static int on_name(http_parser *parser, const char *at, size_t size)
+{
+	return add_field(parser->data, false, span_of(at, size));
+}
+
+static int on_value(http_parser *parser, const char *at, size_t size)
+{
+	return add_field(parser->data, true, span_of(at, size));
+}
+
 static int on_head(http_parser *parser)
 {
 	struct http_response *r = parser->data;
 
 	if (parser->status_code == HTTP_STATUS_SWITCHING_PROTOCOLS)
 		return -1; /* no upgrade was requested */
+	if (!response_limit_end_head(&r->limit, parser->status_code))
+		return -1;
 	if (parser->status_code >= HTTP_STATUS_OK)
 		r->status = parser->status_code;
 	return 0;
@@ -34,6 +56,7 @@ static int on_body(http_parser *parser, const char *at, size_t size)
 {
 	struct http_response *r = parser->data;
 
+	r->limit.body_bytes += size;
 	return r->take(r->arg, span_of(at, size)) ? 0 : -1;
 }
 
@@ -47,7 +70,9 @@ static int on_end(http_parser *parser)
 	return http_library_pause(parser);
 }
 
-static const http_parser_settings settings = { .on_headers_complete = on_head,
+static const http_parser_settings settings = { .on_header_field = on_name,
+					       .on_header_value = on_value,
+					       .on_headers_complete = on_head,
 					       .on_body = on_body,
 					       .on_message_complete = on_end };
 
@@ -67,6 +92,8 @@ enum http_parse_result http_response(struct http_response *r, struct span *bytes
 	r->take = take;
 	r->arg = arg;
 	result = http_library_run(parser_of(r), &settings, bytes);
+	if (!response_limit_add_received(&r->limit, given - bytes->len))
+		return HTTP_PARSE_BAD;
 	if (r->status == 0)
 		r->head_size += given - bytes->len;
 	return r->head_size > LIMIT_HTTP_HEAD_BYTES ? HTTP_PARSE_BAD : result;

@@ -17,6 +17,7 @@
 
 #include "base/span.h"
 #include "net/http/http_parse.h"
+#include "net/http/response_limit.h"
 
 /* Receive a nonempty piece of the body. Return false to stop with HTTP_PARSE_BAD. */
 typedef bool http_response_fn(void *arg, struct span piece);
@@ -24,9 +25,11 @@ typedef bool http_response_fn(void *arg, struct span piece);
 struct http_response {
 	unsigned status; /* 0 until it is known */
 	bool is_kept; /* after HTTP_PARSE_DONE: the connection is persistent */
+	struct response_limit limit; /* after HTTP_PARSE_BAD, it may have the reason */
 	/* private */
 	uint64_t parser[14];
 	size_t head_size; /* header bytes seen so far */
+	bool is_in_value; /* of a header or trailer */
 	http_response_fn *take;
 	void *arg;
 };

@@ -298,6 +298,8 @@ static bool read_answer(struct http_wire *w)
 		on_disconnect(w, (int)n);
 	} else if (result == HTTP_PARSE_BAD) {
 		if (w->reason == NULL)
+			w->reason = w->response.limit.refusal;
+		if (w->reason == NULL)
 			w->reason = "the response is not valid HTTP";
 		w->is_over = true;
 	}

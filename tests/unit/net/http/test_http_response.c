@@ -126,3 +126,56 @@ static void test_http_response__endless_headers_are_rejected(void **state)
 	}
 	assert_int_equal(result, HTTP_PARSE_BAD);
 }
+
+static void test_http_response__at_most_one_encoding_is_accepted(void **state)
+{
+	static const struct answer answers[] = {
+		{ "HTTP/1.1 200 OK\r\nContent-Encoding: identity, gzip\r\nVary: a, b\r\n"
+		  "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n",
+		  "a", "", HTTP_PARSE_DONE, 200, true },
+		{ "HTTP/1.1 200 OK\r\nContent-Encoding: gzip,br\r\n\r\n", "", "", HTTP_PARSE_BAD, 0,
+		  false },
+		{ "HTTP/1.1 200 OK\r\ncontent-encoding: gzip\r\nEmpty:\r\n"
+		  "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
+		  "", "", HTTP_PARSE_BAD, 0, false },
+	};
+
+	(void)state;
+	check_all(answers, sizeof(answers) / sizeof(answers[0]));
+}
+
+static bool discard(void *arg, struct span piece)
+{
+	(void)arg, (void)piece;
+	return true;
+}
+
+/* Return the result after the start of a chunked body and 4 MiB of the repeated text. */
+static enum http_parse_result repeat(const char *start, const char *repeated)
+{
+	struct span piece = SPAN_LITERAL("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
+	enum http_parse_result result;
+	struct http_response r;
+
+	http_response_start(&r);
+	result = http_response(&r, &piece, discard, NULL);
+	piece = span_str(start);
+	for (size_t size = 0; result == HTTP_PARSE_MORE && size < 4 << 20;) {
+		size += piece.len;
+		result = http_response(&r, &piece, discard, NULL);
+		piece = span_str(repeated);
+	}
+	return result;
+}
+
+static void test_http_response__only_the_body_may_be_endless(void **state)
+{
+	char padded[1024];
+
+	(void)state;
+	(void)snprintf(padded, sizeof(padded), "1;%01000d\r\na\r\n", 0);
+	assert_int_equal(repeat("1\r\na\r\n", "1\r\na\r\n"), HTTP_PARSE_MORE);
+	assert_int_equal(repeat(padded, padded), HTTP_PARSE_BAD);
+	assert_int_equal(repeat("1;", "extension"), HTTP_PARSE_BAD);
+	assert_int_equal(repeat("0\r\n", "Trailer: a\r\n"), HTTP_PARSE_BAD);
+}

@@ -1,0 +1,77 @@
+/*
+ * Counts the encodings, header bytes and padding of an HTTP response.
+ *
+ * The count must never be lower than libcurl's, so a space also separates encodings, and those of
+ * an interim response carry over to the final one.
+ */
+#include "net/http/response_limit.h"
+
+#include "base/banned.h"
+
+enum {
+	FIELD_BYTES = 256 << 10, /* web sites send as much as browsers accept */
+	PADDING_BYTES = 1 << 20,
+	EXPANSION = 16, /* enough for a body whose every byte is compressed into its own chunk */
+	STATUS_FINAL = 200
+};
+
+static bool word_is(const struct response_limit *l, const char *text)
+{
+	return span_case_equal(span_of(l->word, l->word_size), span_str(text));
+}
+
+static void end_word(struct response_limit *l)
+{
+	if (l->state == RESPONSE_LIMIT_ENCODINGS && l->word_size > 0 && !word_is(l, "chunked") &&
+	    !word_is(l, "identity"))
+		l->encodings++;
+	l->word_size = 0;
+}
+
+static void add_byte(struct response_limit *l, char c)
+{
+	bool is_blank = c == ' ' || c == '\t';
+
+	/* A line that begins with a blank continues the previous one. */
+	if (l->has_ended_line && !is_blank)
+		l->state = RESPONSE_LIMIT_NAME;
+	l->has_ended_line = c == '\n';
+	if (l->state == RESPONSE_LIMIT_NAME && c == ':') {
+		l->state = word_is(l, "Transfer-Encoding") || word_is(l, "Content-Encoding")
+				   ? RESPONSE_LIMIT_ENCODINGS
+				   : RESPONSE_LIMIT_OTHER_VALUE;
+		l->word_size = 0;
+	} else if (is_blank || c == ',' || c == '\r' || c == '\n') {
+		end_word(l);
+	} else if (l->word_size < sizeof(l->word)) {
+		l->word[l->word_size++] = c;
+	}
+}
+
+bool response_limit_add_fields(struct response_limit *l, struct span text)
+{
+	l->field_bytes += text.len;
+	if (l->field_bytes > FIELD_BYTES)
+		l->refusal = "the response's headers are too large";
+	for (size_t i = 0; i < text.len; i++)
+		add_byte(l, text.data[i]);
+	return l->refusal == NULL;
+}
+
+bool response_limit_end_head(struct response_limit *l, unsigned status)
+{
+	add_byte(l, '\n');
+	if (l->encodings > 1)
+		l->refusal = "the response has more than one encoding";
+	if (status >= STATUS_FINAL)
+		l->encodings = 0; /* a redirect may follow */
+	return l->refusal == NULL;
+}
+
+bool response_limit_add_received(struct response_limit *l, size_t bytes)
+{
+	l->received += bytes;
+	if (l->received > PADDING_BYTES + EXPANSION * l->body_bytes)
+		l->refusal = "the response is mostly padding";
+	return l->refusal == NULL;
+}

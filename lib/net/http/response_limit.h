@@ -1,0 +1,48 @@
+/*
+ * Bounds the work that a server can cause with one response. Every HTTP client applies these rules:
+ *
+ * - A response has at most one encoding besides chunked, in all lines of Transfer-Encoding and
+ *   Content-Encoding together. libcurl would decode all layers without returning to its caller.
+ * - Headers and trailers have at most 256 KiB, including those of interim responses and redirects.
+ * - The bytes received exceed 16 times the delivered body by at most 1 MiB. This ends padding that
+ *   decodes to nothing, such as empty gzip blocks or chunk extensions.
+ *
+ * The size of the body is the caller's concern. The functions return false once a rule is broken.
+ */
+#ifndef NET_HTTP_RESPONSE_LIMIT_H
+#define NET_HTTP_RESPONSE_LIMIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+
+enum response_limit_state {
+	RESPONSE_LIMIT_NAME,
+	RESPONSE_LIMIT_ENCODINGS,
+	RESPONSE_LIMIT_OTHER_VALUE
+};
+
+/* Zero it for each request. */
+struct response_limit {
+	const char *refusal; /* a static message that names the broken rule; or NULL */
+	uint64_t body_bytes; /* the caller adds what it has received after decoding */
+	/* private */
+	uint64_t received;
+	size_t field_bytes, word_size;
+	unsigned encodings;
+	enum response_limit_state state;
+	bool has_ended_line;
+	char word[24]; /* the start of the current name or encoding */
+};
+
+/* Add the text of headers or trailers, which may be split anywhere. A newline ends each line. */
+bool response_limit_add_fields(struct response_limit *l, struct span text);
+
+/* Judge the complete headers of a response with this status, before its body is decoded. */
+bool response_limit_end_head(struct response_limit *l, unsigned status);
+
+/* Count bytes as they arrive, before decoding. Pass well under 1 MiB at a time. */
+bool response_limit_add_received(struct response_limit *l, size_t bytes);
+
+#endif

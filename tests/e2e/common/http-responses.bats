@@ -1,0 +1,50 @@
+#!/usr/bin/env bats
+# Probes and downloads refuse a response that costs much more work than it delivers.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+start_server()
+{
+	local port
+
+	port=$(free_port)
+	url=http://127.0.0.1:$port
+	python3 "$HOLDFAST_SOURCE/tests/lib/encoding_server.py" "$port" >server 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 grep -qs ready server
+}
+
+# all_refuse RESPONSE TEXT. The limit of CPU time ends a client that would read forever.
+all_refuse()
+{
+	run -2 prlimit --cpu=5 hbmon probe --once -t 1h --body-match x "$url/$1/f"
+	assert_output_has "$2"
+	run ! prlimit --cpu=5 ckcheck sum "$url/$1/f"
+	assert_output_has "$2"
+}
+
+@test "http clients: a response has at most one encoding" {
+	start_server
+	for response in transfer content lines both interim; do
+		all_refuse $response 'more than one encoding'
+	done
+	run -2 hbmon probe --once -t 60 "$url/disguised/f"
+	run ! ckcheck sum "$url/disguised/f"
+	hbmon probe --once -t 60 --body-match '^x$' "$url/single/f"
+	run -0 ckcheck sum "$url/moved/f"
+	assert_output_has "$(echo x | sha256sum | cut -c -64)"
+}
+
+@test "http clients: one layer of gzip around empty blocks is limited" {
+	start_server
+	all_refuse empty 'mostly padding'
+}
+
+@test "http clients: chunk extensions and trailers are limited" {
+	start_server
+	all_refuse extension 'mostly padding'
+	all_refuse trailers 'headers are too large'
+}
