@@ -668,6 +668,7 @@ static void close_monitor(struct watch_context *w)
 static enum exit_code watch(struct daemon_settings *settings, const struct watch_config *c,
 			    int output_fd)
 {
+	const struct daemon_manager manager = daemon_manager_claim();
 	struct watch_context w = { .config = c, .settings = settings, .loop = loop_new() };
 	struct err err;
 	int r;
@@ -701,7 +702,8 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 						    .settings = settings,
 						    .apply = reload,
 						    .on_reloaded = update_faults,
-						    .log = &w.log });
+						    .log = &w.log,
+						    .manager = &manager });
 		check_written(&w);
 		warn_pending_actions(&w);
 	}

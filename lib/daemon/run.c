@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "base/num.h"
 #include "daemon/hangup.h"
 #include "daemon/readiness.h"
 #include "os/log.h"
@@ -20,6 +21,7 @@
 struct run_state {
 	const struct daemon_config *config;
 	const char *notify_socket;
+	struct loop_timer *watchdog;
 	bool is_stopping;
 };
 
@@ -53,16 +55,45 @@ static void on_hangup(void *arg)
 	readiness_notify(state->notify_socket, "READY=1");
 }
 
+static void feed_watchdog(void *arg)
+{
+	const struct run_state *state = arg;
+	const struct daemon_config *c = state->config;
+
+	readiness_notify(state->notify_socket, "WATCHDOG=1");
+	loop_timer_set(state->watchdog, loop_now_ms(c->loop) + c->manager->watchdog_us / 2000);
+}
+
+/* WATCHDOG_PID is not compared, because it names process 1 if that relays the messages. */
+struct daemon_manager daemon_manager_claim(void)
+{
+	struct daemon_manager manager = { .socket = getenv("NOTIFY_SOCKET") };
+	const char *period = getenv("WATCHDOG_USEC");
+
+	if (period != NULL && num_parse(span_str(period), 1, INT64_MAX, &manager.watchdog_us) < 0)
+		log_warning("ignoring WATCHDOG_USEC, which is not a positive number");
+	(void)unsetenv("NOTIFY_SOCKET"); /* these cannot fail for a valid name */
+	(void)unsetenv("WATCHDOG_USEC");
+	(void)unsetenv("WATCHDOG_PID");
+	return manager;
+}
+
 void daemon_run(const struct daemon_config *config)
 {
-	struct run_state state = { .config = config, .notify_socket = getenv("NOTIFY_SOCKET") };
+	const struct daemon_manager *manager = config->manager;
+	struct run_state state = { .config = config };
 
+	state.notify_socket = manager != NULL ? manager->socket : getenv("NOTIFY_SOCKET");
+	state.watchdog = loop_timer_new(config->loop, feed_watchdog, &state);
+	if (manager != NULL && manager->watchdog_us > 0)
+		loop_timer_set(state.watchdog, loop_now_ms(config->loop));
 	loop_signal(config->loop, SIGTERM, on_terminate, &state);
 	loop_signal(config->loop, SIGINT, on_terminate, &state);
 	loop_signal(config->loop, SIGHUP, on_hangup, &state);
 	hangup_unblock();
 	readiness_announce(config->ready_fd, state.notify_socket);
 	(void)loop_run(config->loop); /* callbacks report their own errors */
+	loop_timer_free(state.watchdog);
 	loop_signal_discard(config->loop, &state);
 	hangup_block(); /* loop_free restores the default action */
 	announce_stop(&state);

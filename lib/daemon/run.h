@@ -19,6 +19,18 @@
 #include "daemon/log.h"
 #include "net/loop.h"
 
+/* The service manager's settings. The socket points into the original environment. */
+struct daemon_manager {
+	const char *socket; /* NOTIFY_SOCKET, or NULL */
+	uint64_t watchdog_us; /* WATCHDOG_USEC, or 0 */
+};
+
+/*
+ * Read the service manager's variables, and remove them, so that children do not inherit them. Call
+ * it before any thread or child is started.
+ */
+struct daemon_manager daemon_manager_claim(void);
+
 struct daemon_config {
 	struct loop *loop;
 	/* Called for each SIGTERM and SIGINT; must eventually stop the loop. */
@@ -29,6 +41,8 @@ struct daemon_config {
 	daemon_apply_fn *apply;
 	loop_fn *on_reloaded; /* optional; called after each SIGHUP, whatever the result */
 	struct daemon_log *log;
+	/* Optional. With it, the loop also sends WATCHDOG=1 twice in each watchdog period. */
+	const struct daemon_manager *manager;
 };
 
 /*

@@ -357,3 +357,18 @@ start_tls_receiver()
 	grep -q '^\[sender' conf
 	hbmon watch --config conf --check-config --key-file key --state .
 }
+
+@test "hbmon watch: feeds the service manager's watchdog, and hides it from children" {
+	perl -MIO::Socket::UNIX -e '$| = 1; $s = IO::Socket::UNIX->new(Local => "manager",
+		Type => SOCK_DGRAM) or die; print "$_\n" while defined $s->recv($_, 4096)' \
+		>messages 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -S manager
+	printf '%s\n' '[probe p]' 'target = exec:env >new && mv new probe.env' >conf
+	NOTIFY_SOCKET=$PWD/manager WATCHDOG_USEC=50000 WATCHDOG_PID=1 \
+		watch --config conf --hook 'env >next && mv next hook.env'
+	wait_until 60 awk '$0 == "WATCHDOG=1" { n++ } END { exit n < 3 }' messages
+	wait_until 60 test -e hook.env
+	run -1 grep -E '^(NOTIFY_SOCKET|WATCHDOG_USEC|WATCHDOG_PID)=' probe.env hook.env
+	grep -x READY=1 messages
+}
