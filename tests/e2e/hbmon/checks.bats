@@ -149,16 +149,29 @@ last_request()
 	compile_preload listed_names
 	hbmon() { LD_PRELOAD=$PWD/listed_names.so command hbmon "$@"; }
 	for target in {tcp,http}"://a.test:$port"; do
-		ADDRESSES='127.0.0.1 127.0.0.2' check 1 \
-			"1 of 2 addresses failed: 127.0.0.2:$port: connection refused" "$target"
+		ADDRESSES='::1 127.0.0.1 127.0.0.2' check 0 'PROBE OK' "$target"
+		ADDRESSES='127.0.0.1 127.0.0.2 224.0.0.1' check 1 \
+			"1 of 2 addresses failed: 224.0.0.1:$port: " "$target"
 	done
 	ADDRESSES='127.0.0.2 127.0.0.3' check 2 \
 		"127.0.0.2:$port: connection refused; 127.0.0.3:$port: connection refused" "$target"
-	ADDRESSES='127.0.0.2 127.0.0.1' check 1 "127.0.0.2:$port" "$url/redirect/302?$target"
+	ADDRESSES='224.0.0.1 127.0.0.1' check 1 "224.0.0.1:$port" "$url/redirect/302?$target"
 	ADDRESSES='ff0e::1 127.0.0.1' check 0 'status 200' "$target"
 	ADDRESSES='ff0e::1 127.0.0.2' check 2 'connection refused' "$target"
 	ADDRESSES='224.0.0.1 127.0.0.1' check 1 "224.0.0.1:$port" "$target"
 	ADDRESSES='ff0e::1' check 3 'PROBE UNKNOWN' "$target"
+}
+
+@test "hbmon probe: a refused address that is not a loopback address is a warning" {
+	needs_program ip
+	unshare -n true 2>/dev/null || skip_denied namespaces
+	compile_preload listed_names
+	run -1 unshare -n sh -c 'ip link set lo up && ip address add 192.0.2.1 dev lo &&
+		exec "$@"' sh perl -MIO::Socket::INET -e '
+		$s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:80", Listen => 1) or die;
+		exit system(@ARGV) >> 8' env LD_PRELOAD="$PWD/listed_names.so" \
+		ADDRESSES='127.0.0.1 192.0.2.1' hbmon probe --once -t 60 tcp://a.test:80
+	assert_output_has '1 of 2 addresses failed: 192.0.2.1:80: connection refused'
 }
 
 # start_prober URL: start a single check in the background, and set prober to its process ID.

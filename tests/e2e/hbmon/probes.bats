@@ -110,7 +110,7 @@ await_checks()
 	make_certificate ca soon server DNS:a.test -days 3 -startdate 20200101000000Z
 	serve requests soon ca
 	compile_preload listed_names
-	ADDRESSES=$(echo 127.0.0.{1..16})
+	ADDRESSES=$(echo 127.0.0.1 224.0.0.{2..16}) # TCP has no route to a multicast address
 	export ADDRESSES
 	hbmon() { LD_PRELOAD=$PWD/listed_names.so exec hbmon "$@"; }
 	probe=('[probe web]' "target = https://a.test:$port/" 'tls-ca = ca.pem')

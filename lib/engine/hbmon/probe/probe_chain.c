@@ -239,6 +239,20 @@ static bool is_success(const struct probe_result *r)
 	return r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
 }
 
+/* Return whether another address passes in place of a refused loopback address, such as ::1. */
+static bool is_unused_loopback(const struct hop *h, const struct probe_attempt *a)
+{
+	if (a->result.cause.kind != CAUSE_REFUSED || !address_is_loopback(&a->address))
+		return false;
+	for (size_t i = 0; i < h->count; i++) {
+		const struct probe_result *r = result_of(h, &h->attempts[i]);
+
+		if (r != NULL && is_success(r))
+			return true;
+	}
+	return false;
+}
+
 /* Combine the results of the addresses. The following hop must have been judged. */
 static void judge_hop(struct hop *h)
 {
@@ -248,7 +262,7 @@ static void judge_hop(struct hop *h)
 
 	for (size_t i = 0; i < h->count; i++) {
 		const struct probe_attempt *a = &h->attempts[i];
-		const struct probe_result *r = result_of(h, a);
+		const struct probe_result *r = is_unused_loopback(h, a) ? NULL : result_of(h, a);
 
 		tried += r != NULL;
 		if (r == NULL)
