@@ -183,7 +183,7 @@ load fetch
 	assert_stderr_has 'HTTP status 403'
 }
 
-@test "ckcheck fetch: an https mirror needs a trusted CA, and --tls-ca overrides the store's" {
+@test "ckcheck fetch: an https mirror needs a trusted CA, and --tls-ca overrides the variable" {
 	make_ca public
 	make_ca private
 	make_certificate public server localhost
@@ -191,8 +191,7 @@ load fetch
 	env -C src openssl s_server -accept "127.0.0.1:$port" -key ../server.key \
 		-cert ../server.pem -WWW -quiet </dev/null >/dev/null 3>&- 4>&- &
 	wait_until 60 curl -f --cacert public.pem "https://localhost:$port/a"
-	export XDG_CONFIG_HOME=$PWD
-	echo "tls-ca = $PWD/private.pem" >holdfast.conf
+	export HOLDFAST_TLS_CA=$PWD/private.pem
 	fetch 1 S "https://localhost:$port/"
 	assert_stderr_has 'untrusted CA'
 	assert_files

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "base/url.h"
-#include "client/open/config_search.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -30,11 +29,9 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 	}
 	if (url_scheme(path) != URL_HTTPS || tls->credentials != NULL)
 		return EXIT_YES;
-	r = config_search_tls(&tls->files, given, &err);
-	if (r == 0)
-		r = tls_credentials_open(&tls->credentials,
-					 &(struct tls_credentials_config){ .files = tls->files },
-					 &err);
+	tls->files = tls_options_copy(tls_options_with_environment(given));
+	r = tls_credentials_open(&tls->credentials,
+				 &(struct tls_credentials_config){ .files = tls->files }, &err);
 	if (r == 0)
 		return EXIT_YES;
 	log_failure(&err);

@@ -8,7 +8,7 @@
 
 /*
  * Like probe_spec_open, but err names the option at fault, and a target with TLS also takes its TLS
- * files from the environment and holdfast.conf.
+ * files from the environment. Those of holdfast.conf belong to the store, and are ignored.
  */
 int probe_command_line_open(struct probe_spec **out, const struct probe_settings *given,
 			    struct probe_tls_pool *pool, struct err *err)
