@@ -115,6 +115,11 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 	return r;
 }
 
+bool curl_tls_is_self_signed(const struct curl_tls *t)
+{
+	return tls_external_is_self_signed(t->connection);
+}
+
 /* Return a date of a certificate, or 0. OpenSSL has the first form, and the others the second. */
 static uint64_t find_date_s(const struct curl_slist *field, const char *label)
 {

@@ -36,6 +36,9 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
  */
 int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason, struct err *err);
 
+/* Return whether the server's certificate is known to have been refused as self-signed. */
+bool curl_tls_is_self_signed(const struct curl_tls *t);
+
 /* Return the Unix time at which the first of the server's certificates expires, or 0. */
 uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
 

@@ -55,6 +55,7 @@ struct http_answer {
 	int connect_error; /* why connect failed, as a negative errno; otherwise 0 */
 	const char *peer; /* the address that connect_error refers to, or NULL */
 	bool is_tls_failure;
+	bool is_self_signed; /* the server's certificate was refused for that reason */
 	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
 	uint64_t overdue_expiry_s; /* likewise, of the certificates that are overdue for renewal */
 	uint64_t certificate_start_s; /* with a pin, which checks no dates; 0 if unknown */

@@ -535,6 +535,7 @@ static void finish(struct request *r, CURLcode result)
 			answer.peer = address_text(&r->peer, peer);
 		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
 					result == CURLE_USE_SSL_FAILED;
+		answer.is_self_signed = curl_tls_is_self_signed(&r->tls);
 		answer.is_denied = error == -EKEYREJECTED && (r->head_size == 0 || r->is_handshake);
 		/* In TLS 1.3 a refusal arrives after the request, which the server never read. */
 		answer.outcome = r->is_sent && !answer.is_denied ? HTTP_UNKNOWN : HTTP_NOT_SENT;

@@ -19,6 +19,7 @@ struct tls_external {
 	SSL_CTX *context; /* holds a reference, and points back to this struct */
 	uint64_t expiry_s, overdue_expiry_s;
 	int error;
+	bool is_self_signed;
 	char failure[TLS_FAILURE_BYTES];
 };
 
@@ -65,6 +66,8 @@ static void on_progress(const SSL *ssl, int where, int value)
 		error = lib->ERR_peek_last_error();
 	if (ERR_GET_LIB(error) == ERR_LIB_SSL)
 		x->error = tls_failure_explain(&binding, error, x->failure);
+	x->is_self_signed =
+		lib->SSL_get_verify_result(ssl) == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 }
 
 int tls_external_open(struct tls_external **out, const struct tls_credentials *credentials,
@@ -101,6 +104,11 @@ int tls_external_error(const struct tls_external *x, const char **text_out)
 	if (x->error != 0)
 		*text_out = x->failure;
 	return x->error;
+}
+
+bool tls_external_is_self_signed(const struct tls_external *x)
+{
+	return x != NULL && x->is_self_signed;
 }
 
 uint64_t tls_external_expiry_s(const struct tls_external *x)

@@ -28,6 +28,9 @@ void tls_external_free(struct tls_external *x);
  */
 int tls_external_error(const struct tls_external *x, const char **text_out);
 
+/* Return whether the server's certificate was refused as self-signed. x may be NULL. */
+bool tls_external_is_self_signed(const struct tls_external *x);
+
 /*
  * Return the Unix time at which the first certificate of the server's verified chain expires, or 0
  * if x is NULL or the handshake is incomplete.

@@ -113,6 +113,33 @@ pin()
 	check 2 'another name' "$@" "$url/redirect/302?$other/"
 }
 
+@test "certificates: the error for a self-signed certificate names --tls-pin where it applies" {
+	make_self_signed_certificate own own
+	serve requests own own
+	check 2 'trust it with --tls-pin' "$url"
+	own=$url
+	serve plain
+	check 2 'is self-signed |' "$url/redirect/302?$own/"
+}
+
+@test "certificates: probes and downloads ignore the TLS keys of holdfast.conf" {
+	make_ca public
+	make_ca store
+	make_certificate public web web
+	make_certificate public me me
+	serve requests web public
+	printf '%s\n' "tls-ca = $PWD/store.pem" "tls-cert = $PWD/me.pem" \
+		"tls-key = $PWD/me.key" "tls-crl = $PWD/missing" >holdfast.conf
+	chmod 644 holdfast.conf
+	for command in 'hbmon probe --once -t 60' 'hbmon live --fall 1 -t 60' 'ckcheck sum'; do
+		read -ra words <<<"$command $url/"
+		XDG_CONFIG_HOME=$PWD SSL_CERT_FILE=public.pem "${words[@]}"
+		XDG_CONFIG_HOME=$PWD HOLDFAST_TLS_CA=public.pem "${words[@]}"
+		SSL_CERT_FILE=public.pem HOLDFAST_TLS_CA=store.pem run ! "${words[@]}"
+	done
+	run -1 grep client=me requests
+}
+
 @test "certificates: settings that cannot apply are refused" {
 	check 3 'expected a port' tls://a
 	check 3 'can have a user or a path' smtp://me@a
