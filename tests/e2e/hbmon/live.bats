@@ -221,6 +221,24 @@ has_exited()
 	assert_output_has 'is not live: no route to host'
 }
 
+@test "hbmon live: a name with a prohibit route is dropped" {
+	needs_program ip
+	unshare -n true 2>/dev/null || skip_denied namespaces
+	run -1 unshare -n sh -c 'ip link set lo up && ip route add prohibit 192.0.2.1 &&
+		hbmon live --fall 1 tcp://192.0.2.1:80 http://192.0.2.1/'
+	assert_output_has 'is not live: permission denied'
+}
+
+@test "hbmon live: a forbidden connection drops a name, but a forbidden socket gives no verdict" {
+	needs_program strace
+	strace -o trace true 2>/dev/null || skip 'needs ptrace'
+	set -- hbmon live --fall 1
+	run -1 strace -o trace -e inject=connect:error=EPERM "$@" "tcp://$monitor"
+	assert_output_has 'is not live: operation not permitted'
+	run -69 strace -o trace -e inject=socket:error=EPERM "$@" "tcp://$monitor"
+	run -69 strace -o trace -e inject=socket:error=EPERM "$@" icmp://127.0.0.1
+}
+
 @test "hbmon live: Ctrl-C reaches a command that has its own process group" {
 	touch a
 	echo 'echo $$ >child; exec tail -f /dev/null' >hang

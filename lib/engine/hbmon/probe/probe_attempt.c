@@ -95,17 +95,33 @@ static bool is_shortage(int error)
 	       error == -ENOSPC || error == -EAGAIN;
 }
 
+/* Return whether this process may create a TCP socket for the attempt's address. */
+static bool may_open_socket(const struct probe_attempt *a)
+{
+	int fd = socket(address_sockaddr(&a->address)->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd >= 0)
+		(void)fd_close(fd); /* it was not used */
+	return fd >= 0;
+}
+
 /* Handle an error that occurred before any packet left this host. */
 static void fail_to_start(struct probe_attempt *a, int error)
 {
+	bool is_denied = error == -EPERM || error == -EACCES;
+	bool is_ping = kind_of(a)->goal == PROBE_GOAL_ECHO;
+	/* A prohibit route or a firewall forbids only this address. */
+	bool is_prohibited = is_denied && !is_ping && may_open_socket(a);
+
 	if (error == -EINVAL) /* from a blackhole route */
 		error = -EHOSTUNREACH;
 	if (error == -ECONNREFUSED)
 		fail_to_connect(a, error);
 	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
-		 error == -EADDRNOTAVAIL || (a->step->is_redirected && !is_shortage(error)))
+		 error == -EADDRNOTAVAIL || is_prohibited ||
+		 (a->step->is_redirected && !is_shortage(error)))
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
-	else if ((error == -EPERM || error == -EACCES) && kind_of(a)->goal == PROBE_GOAL_ECHO)
+	else if (is_denied && is_ping)
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
 		    "this user may not send pings (see net.ipv4.ping_group_range)");
 	else
