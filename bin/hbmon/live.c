@@ -46,6 +46,8 @@ static struct live_config wait_config = {
 	CONTROL_OPTIONS(struct live_config)
 
 #define INTERVAL_OPTION PROBE_INTERVAL_OPTION("time between checks (default: 1s)")
+#define CHECK_OPTIONS \
+	PROBE_CHECK_OPTIONS("follow N redirects to any host (default: 10, on the same host)")
 
 /* The order matters: the options that require a command, or probes, are ranges for find_given. */
 static const struct opt live_options[] = {
@@ -57,10 +59,11 @@ static const struct opt live_options[] = {
 	  .argument = "N", .max = 1000000,
 	  .help = "exit if COMMAND still fails after N retries (default: no limit)" },
 	INTERVAL_OPTION,
-	PROBE_TIMEOUT_OPTION("time limit for a check (default: 3s) or a monitor's verdict (1m)"),
+	PROBE_TIMEOUT_OPTION('t',
+			     "time limit for a check (default: 3s) or a monitor's verdict (1m)"),
 	PROBE_RISE_OPTION("list a dropped name again after N successes (default: 2)"),
 	PROBE_FALL_OPTION("drop a name after N consecutive failures (default: 3)"),
-	PROBE_CHECK_OPTIONS,
+	CHECK_OPTIONS,
 	{ .name = NULL },
 };
 
@@ -70,9 +73,10 @@ static const struct opt wait_options[] = {
 	  .argument = "TIME", .min = 1, .max = 365 * (uint64_t)PROBE_DAY_MS,
 	  .help = "give up after this time, with status 124 (default: 1m)" },
 	INTERVAL_OPTION,
-	PROBE_TIMEOUT_OPTION("time limit for each check (default: 3s)"),
+	/* There is no -t, which is the total time in wait-for-it and similar programs. */
+	PROBE_TIMEOUT_OPTION(0, "time limit for each check (default: 3s)"),
 	PROBE_RISE_OPTION("require N consecutive successes (default: 1)"),
-	PROBE_CHECK_OPTIONS,
+	CHECK_OPTIONS,
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -182,6 +186,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		live_names_release(&names);
 		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
+	/* A backend that redirects to a maintenance page elsewhere is not live. */
+	c.settings.stays_on_host = true;
 	if (c.settings.timeout_ms == 0)
 		c.settings.timeout_ms = has_monitor ? MINUTE_MS : CHECK_TIMEOUT_MS;
 	c.schedule.rise = has_monitor ? 1 : c.settings.rise;

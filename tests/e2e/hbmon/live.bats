@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
+load ../../lib/probes
 
 FAST=(--interval 10ms --timeout 60s)
 FILES=("${FAST[@]}" --probe 'exec:test -e {}')
@@ -66,6 +67,39 @@ has_exited()
 	[ ! -e checked ]
 }
 
+@test "hbmon live: a name has brackets only around an IPv6 address" {
+	for name in 'web[1-3]:80' '[a:b]' 'web[::1]' '[::1' 'a:1]' '[::1]:[12]' '[::1%[a]'; do
+		run -64 hbmon live "${FAST[@]}" --probe 'exec:: {}' "$name"
+	done
+	hbmon wait "${FAST[@]}" --probe 'exec:: {}' '[::1]' 'me@[::1]:22' '[fe80::1%eth0]:80'
+}
+
+@test "hbmon wait: -t is refused, and exec: is offered only where it is accepted" {
+	run -64 hbmon wait -t 120 --probe exec:true a
+	run -64 hbmon wait postgres://db/app
+	[[ $output != *' exec:'* ]]
+	assert_output_has "--probe 'exec:COMMAND'"
+	run -3 hbmon probe --once postgres://db/app
+	assert_output_has ' or exec:COMMAND'
+}
+
+@test "hbmon live: a redirect to another host name fails, unless --redirects is given" {
+	local other
+
+	serve others
+	other=$port
+	serve requests
+	hbmon live "${FAST[@]}" "$url/redirect/302?http://127.0.0.1:$other/"
+	set -- "${FAST[@]}" "$url/redirect/302?/redirect/302?http://localhost:$other/away"
+	run -1 hbmon live "$@"
+	assert_output_has 'another host, localhost; --redirects N'
+	start hbmon wait -w 5m "$@"
+	wait_until 60 grep -q 'another host, localhost' err
+	run -1 grep away others
+	hbmon live --redirects 2 "$@"
+	hbmon probe --once "$@"
+}
+
 @test "hbmon live: a command that no name can run gives no verdict" {
 	run -69 hbmon live "${FAST[@]}" --probe 'exec:no-such-program {}' a b -- touch ran
 	assert_output_has no-such-program
@@ -100,7 +134,7 @@ has_exited()
 	touch a
 	run -124 hbmon wait "${FAST[@]}" -w 300ms --probe 'exec:rm {} || ! touch {}' a b
 	assert_output_has 'is not live after 300ms'
-	run -124 hbmon wait -t 1h -w 100ms --probe 'exec:tail -f /dev/null' a
+	run -124 hbmon wait --timeout 1h -w 100ms --probe 'exec:tail -f /dev/null' a
 }
 
 @test "hbmon wait: suggests tcp:// at once, and waits for a port and for a monitor" {

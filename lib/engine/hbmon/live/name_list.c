@@ -3,7 +3,10 @@
  */
 #include "engine/hbmon/live/name_list.h"
 
+#include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -27,11 +30,43 @@ static bool fits_template(struct span text)
 	return text.len > 0;
 }
 
-/* Brackets are allowed for IPv6 addresses. */
+/* The address may have a zone, as in fe80::1%eth0. */
+static bool is_ipv6_address(struct span text)
+{
+	size_t size = span_find(text, '%');
+	char copy[INET6_ADDRSTRLEN];
+	struct in6_addr address;
+
+	if (size >= sizeof(copy) || span_find(text, '[') < text.len)
+		return false;
+	(void)snprintf(copy, sizeof(copy), "%.*s", (int)size, text.data);
+	return inet_pton(AF_INET6, copy, &address) == 1;
+}
+
+/* Return whether a bracket does anything but enclose an IPv6 address. */
+static bool has_stray_bracket(struct span text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		struct span rest = span_from(text, i + 1);
+		size_t size;
+
+		if (text.data[i] == ']')
+			return true;
+		if (text.data[i] != '[')
+			continue;
+		size = span_find(rest, ']');
+		if (size == rest.len || !is_ipv6_address(span_of(rest.data, size)) ||
+		    (i > 0 && isalnum((unsigned char)text.data[i - 1])))
+			return true;
+		i += size + 1;
+	}
+	return false;
+}
+
 static bool is_pattern(struct span text)
 {
 	return span_find(text, '*') < text.len || span_find(text, '{') < text.len ||
-	       (span_find(text, '[') < text.len && span_find(text, ':') == text.len);
+	       has_stray_bracket(text);
 }
 
 static bool is_url(struct span text)
@@ -69,7 +104,7 @@ static int check_name(const struct live_names *names, struct span text, struct e
 	if (names->source == LIVE_BY_TEMPLATE && !fits_template(text))
 		return refuse(
 			err, "it cannot be inserted into a template",
-			"use letters, digits and _./:[ and, after the first character, ]@%+,-");
+			"use letters, digits, _./: or [IPV6], and after the first character @%+,-");
 	if (names->source == LIVE_BY_MONITOR && !heartbeat_name_is_valid(text))
 		return refuse(err, "no sender, job or probe can have this name", "");
 	return 0;

@@ -149,8 +149,8 @@ static bool may_have_logged_in(const struct probe_spec *spec)
 	       (tls != NULL && tls_client_options(tls)->cert != NULL);
 }
 
-/* Start the next hop, unless another address has. Return NULL, or the reason for not following. */
-static const char *follow(struct hop *h, const struct probe_attempt *a, struct buf *text)
+/* Start the next hop, unless another address has. Return 0, or -EPERM if it is not followed. */
+static int follow(struct hop *h, const struct probe_attempt *a, struct buf *text, struct err *err)
 {
 	const struct probe_spec *spec = h->step.spec;
 	unsigned status = a->result.cause.status;
@@ -161,15 +161,20 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 	struct url url;
 
 	if (h->index == spec->redirects)
-		return h->index == 0 ? "redirects are turned off" : "too many redirects";
+		return err_set(err, -EPERM,
+			       h->index == 0 ? "redirects are turned off" : "too many redirects");
 	probe_url_resolve(&h->step.url, span_trim(buf_span(&a->location)), text);
 	if (buf_error(text) < 0 || probe_url_parse(buf_span(text), &url) != NULL ||
 	    !url_scheme_is_http(url.scheme))
-		return "the Location header is not a valid http or https URL";
+		return err_set(err, -EPERM, "the Location header is not a valid http or https URL");
+	if (spec->stays_on_host && !span_case_equal(url.host.name, spec->url.host.name))
+		return err_set(err, -EPERM,
+			       "a redirect to another host, %.*s; --redirects N follows it",
+			       (int)url.host.name.len, url.host.name.data);
 	if (becomes_get)
 		body.len = 0;
 	if (body.len > 0 && !probe_url_is_trusted(&spec->url, &url))
-		return "the request body is not sent to another server";
+		return err_set(err, -EPERM, "the request body is not sent to another server");
 	if (h->index + 1 == h->chain->count) {
 		struct hop *next =
 			add_hop(h->chain, &url, becomes_get ? "GET" : h->step.method, body);
@@ -179,18 +184,17 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 		if (next->step.is_trusted == h->step.is_trusted || !may_have_logged_in(spec))
 			next->step.cookies = buf_span(&a->cookies);
 	}
-	return NULL;
+	return 0;
 }
 
 static void on_attempt_done(void *arg, struct probe_attempt *a)
 {
 	struct hop *h = arg;
 	struct buf text = BUF_INIT(PROBE_URL_BYTES);
-	const char *why = a->is_redirect ? follow(h, a, &text) : NULL;
 
-	if (why != NULL) {
+	if (a->is_redirect && follow(h, a, &text, &a->result.detail) < 0) {
 		a->is_redirect = false;
-		(void)err_set(&a->result.detail, 0, "status %u: %s", a->result.cause.status, why);
+		(void)err_wrap(&a->result.detail, 0, "status %u", a->result.cause.status);
 	}
 	buf_release(&text);
 	report_if_done(h->chain);

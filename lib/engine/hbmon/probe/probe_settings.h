@@ -29,6 +29,7 @@ struct probe_settings {
 	uint64_t max_latency_ms; /* 0: no limit */
 	const char *method, *header_file, *body, *body_file, *status, *proxy;
 	uint64_t redirects;
+	bool stays_on_host; /* unless redirects is set, a redirect to another host name fails */
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	/* The value comes from a pattern or is built in, and so need not apply to this target. */
 	bool inherits_redirects, inherits_certificate_warning;
@@ -48,17 +49,17 @@ struct probe_settings {
 /* The option table rows for a struct probe_settings at offset 0, without target and labels. */
 #define PROBE_OPTIONS \
 	PROBE_INTERVAL_OPTION("time between checks (default: 10s)"), \
-	PROBE_TIMEOUT_OPTION("time limit for each check (default: 3s)"), \
+	PROBE_TIMEOUT_OPTION('t', "time limit for each check (default: 3s)"), \
 	PROBE_RISE_OPTION("report up after N consecutive successes (default: 2)"), \
 	PROBE_FALL_OPTION("report down after N consecutive failures (default: 3)"), \
-	PROBE_CHECK_OPTIONS
+	PROBE_CHECK_OPTIONS("follow at most N redirects (default: 10)")
 
-/* The parts of PROBE_OPTIONS, for verbs whose timing has other defaults. */
+/* The parts of PROBE_OPTIONS, for verbs that have other defaults. */
 #define PROBE_INTERVAL_OPTION(text) \
 	{ .name = "interval", PROBE_BIND(OPT_DURATION, interval_ms), .argument = "TIME", \
 	  .min = 10, .max = PROBE_DAY_MS, .help = (text) }
-#define PROBE_TIMEOUT_OPTION(text) \
-	{ .name = "timeout", .letter = 't', PROBE_BIND(OPT_SECONDS, timeout_ms), \
+#define PROBE_TIMEOUT_OPTION(short_name, text) \
+	{ .name = "timeout", .letter = (short_name), PROBE_BIND(OPT_SECONDS, timeout_ms), \
 	  .argument = "TIME", .min = 1, .max = PROBE_DAY_MS, .help = (text) }
 #define PROBE_RISE_OPTION(text) \
 	{ .name = "rise", PROBE_BIND(OPT_NUMBER, rise), .argument = "N", .min = 1, .max = 1000000, \
@@ -66,7 +67,7 @@ struct probe_settings {
 #define PROBE_FALL_OPTION(text) \
 	{ .name = "fall", PROBE_BIND(OPT_NUMBER, fall), .argument = "N", .min = 1, .max = 1000000, \
 	  .help = (text) }
-#define PROBE_CHECK_OPTIONS \
+#define PROBE_CHECK_OPTIONS(redirects_text) \
 	{ .name = "max-latency", PROBE_BIND(OPT_DURATION, max_latency_ms), .argument = "TIME", \
 	  .max = PROBE_DAY_MS, \
 	  .help = "warn if a check takes longer than this" }, \
@@ -87,8 +88,7 @@ struct probe_settings {
 	{ .name = "body-match", PROBE_BIND(OPT_TEXTS, body_matches), .argument = "REGEX", \
 	  .help = "require the response body to match REGEX (repeatable)" }, \
 	{ .name = "redirects", PROBE_BIND(OPT_NUMBER, redirects), .argument = "N", \
-	  .max = PROBE_REDIRECTS_MAX, \
-	  .help = "follow at most N redirects (default: 10)" }, \
+	  .max = PROBE_REDIRECTS_MAX, .help = (redirects_text) }, \
 	{ .name = "proxy", PROBE_BIND(OPT_TEXT, proxy), .argument = "URL", \
 	  .help = "send requests through this HTTP proxy" }, \
 	{ .name = "certificate-warning", PROBE_BIND(OPT_DURATION, certificate_warning_ms), \

@@ -172,6 +172,8 @@ static const char *parse_target(const char *target, struct url *url)
 		url->scheme = URL_NO_SCHEME;
 		return strcmp(target, COMMAND_PREFIX) == 0 ? "expected exec:COMMAND" : NULL;
 	}
+	if (probe_kind_of(url_scheme(target))->goal == PROBE_GOAL_NONE)
+		return "expected " PROBE_URL_FORMS " or exec:COMMAND";
 	why = probe_url_parse(text, url);
 	return why == NULL && url_scheme_is_http(url->scheme) ? http_loop_validate_url(target)
 							      : why;
@@ -410,6 +412,7 @@ int probe_spec_open(struct probe_spec **out, const struct probe_settings *settin
 						       : settings->redirects,
 				  .certificate_warning_ms = settings->certificate_warning_ms,
 				  .references = 1 };
+	s->stays_on_host = settings->stays_on_host && settings->redirects == PROBE_REDIRECTS_UNSET;
 	r = set_target(&b);
 	if (r == 0)
 		r = url_scheme_is_http(s->url.scheme) ? set_http(&b) : refuse_http_keys(&b);

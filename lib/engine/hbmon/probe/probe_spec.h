@@ -32,6 +32,7 @@ struct probe_spec {
 	char *proxy; /* may be NULL, and may contain secrets */
 	struct url proxy_url; /* views of proxy */
 	struct buf headers, body;
+	bool stays_on_host; /* a redirect to another host name fails */
 	uint64_t redirects, certificate_warning_ms;
 	/* The certificate of the target itself. Both may be NULL. */
 	char *tls_authority; /* NAME:PORT, which replaces the authority of url in a request */

@@ -37,8 +37,7 @@ const char *probe_url_parse(struct span text, struct url *out)
 	const char *why;
 
 	if (goal == PROBE_GOAL_NONE)
-		return "expected http[s]://HOST/PATH, {tcp,tls}://HOST:PORT, "
-		       "{smtp,imap,pop3,ftp,ldap,icmp}://HOST or exec:COMMAND";
+		return "expected " PROBE_URL_FORMS;
 	if (text.len > PROBE_URL_BYTES)
 		return "the URL is too long";
 	why = url_parse(text, out);

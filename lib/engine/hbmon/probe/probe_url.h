@@ -14,6 +14,9 @@ enum {
 	PROBE_URL_BYTES = 8192
 };
 
+#define PROBE_URL_FORMS \
+	"http[s]://HOST/PATH, {tcp,tls}://HOST:PORT, {smtp,imap,pop3,ftp,ldap,icmp}://HOST"
+
 /* Parse a target. Return NULL, or the reason why text is invalid, which never quotes it. */
 const char *probe_url_parse(struct span text, struct url *out);
 
