@@ -20,10 +20,11 @@ new_key='key=$(date +%s%N)'
 # Unlike once, it syncs nothing and does not keep the output.
 # marker_row TITLE KEY [OPTION]
 marker_row() {
+	ours="once -q ${3:-} -s $once_store $2 -- $our_job"
 	marker=$bench_dir/done.$2
 	guarded="flock $bench_dir/lock sh -c '[ -e \$0 ] || { $peer_job && : >\$0; }' $marker"
 	row wall - "$once_calls $1" \
-		"$new_key; $(repeated "$once_calls" "once -q ${3:-} -s $once_store $2 -- $our_job")" \
+		"$new_key; $(repeated "$once_calls" "$ours")" \
 		'flock and a marker file' "$new_key; $(repeated "$once_calls" "$guarded")"
 }
 
@@ -98,7 +99,8 @@ fi
 
 # items_row CLAIM [OPTION]: the worker of docs/guide/howto/process-items.md, on one host.
 items_row() {
-	row wall "$1" "$once_items items with xargs, four at a time, on a local store${2:+, with $2}" \
+	row wall "$1" \
+		"$once_items items with xargs, four at a time, on a local store${2:+, with $2}" \
 		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q ${2:-} --wait 1h \
 			-s local:$bench_dir/items.db --keep always --keep-for 0 \
 			\$key/{} -- $our_job {}" \

@@ -36,7 +36,7 @@ the_units_start()
 	install /dev/stdin job <<-'END'
 		#!/bin/sh
 		trap 'exit 0' TERM
-		[ ! -e /run/hold-job ] || { rm /run/hold-job; sleep infinity; }
+		[ ! -e /run/hold-job ] || { rm /run/hold-job; tail -f /dev/null; }
 		echo finished >>/root/job.log
 	END
 	install /dev/stdin participant <<-'END'
@@ -45,7 +45,7 @@ the_units_start()
 		case $1 in
 		prepare) cat >"$2"; sync "$2" . ;;
 		commit)
-			[ ! -e /run/hold-commit ] || { rm /run/hold-commit; sleep infinity; }
+			[ ! -e /run/hold-commit ] || { rm /run/hold-commit; tail -f /dev/null; }
 			[ ! -e "$2" ] || mv "$2" committed
 			sync . ;;
 		rollback) rm -f "$2" ;;
@@ -131,7 +131,7 @@ copy_by()
 	step)
 		# The runbook does not end, so only the step can have flushed the copy.
 		once --wait 2m --lost-after 1h runbook -- sh -ec \
-			'once step copy -- cp orders step; touch /run/copied; sleep infinity' &
+			'once step copy -- cp orders step; touch /run/copied; tail -f /dev/null' &
 		eventually test -e /run/copied
 		;;
 	slot) once --slot month --lost-after 1h monthly -- cp orders slot ;;

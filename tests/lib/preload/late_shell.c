@@ -3,6 +3,7 @@
  * its parent is about to signal it, and the signal is sent only when it has exited.
  */
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -12,7 +13,7 @@
 __attribute__((constructor)) static void await_timeout(int count, char **args)
 {
 	while (count > 1 && strcmp(args[1], "-n") == 0 && access("timed-out", F_OK) < 0)
-		usleep(10000);
+		poll(NULL, 0, 10);
 }
 
 int kill(pid_t pid, int number)
