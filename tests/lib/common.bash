@@ -144,6 +144,13 @@ assert_file_is()
 	diff -u <(printf '%s\n' "$2") "$1" || fail "$1 differs"
 }
 
+# doc_block PAGE 'TEXT': print the only code block of PAGE.md that contains TEXT. Write both
+# arguments literally, so that make check knows that the block is tested.
+doc_block()
+{
+	"$HOLDFAST_SOURCE/dev/test/doc-block" "$@"
+}
+
 # make_key FILE: create a random key that only its owner can read.
 make_key()
 {
