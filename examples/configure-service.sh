@@ -16,7 +16,7 @@
 #     redirected by links that the service's user has planted.
 #  3. The command RELOAD runs.
 #
-# A value that CHECK rejects is skipped. After any other failure, these steps are retried.
+# A value that CHECK rejects is skipped. After any other failure, all three steps are retried.
 #
 # Keep this script running, for example with Restart=always in systemd, and publish with
 # `paxosctl put KEY - <nginx.conf`.

@@ -64,7 +64,7 @@ static void feed_watchdog(void *arg)
 	loop_timer_set(state->watchdog, loop_now_ms(c->loop) + c->manager->watchdog_us / 2000);
 }
 
-/* WATCHDOG_PID is not compared, because it names process 1 if that relays the messages. */
+/* WATCHDOG_PID is not checked: it names process 1 when that process relays the notifications. */
 struct daemon_manager daemon_manager_claim(void)
 {
 	struct daemon_manager manager = { .socket = getenv("NOTIFY_SOCKET") };

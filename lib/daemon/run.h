@@ -26,8 +26,8 @@ struct daemon_manager {
 };
 
 /*
- * Read the service manager's variables, and remove them, so that children do not inherit them. Call
- * it before any thread or child is started.
+ * Read the service manager's variables, and remove them from the environment, so that children do
+ * not inherit them. Call this function before any thread or child is started.
  */
 struct daemon_manager daemon_manager_claim(void);
 

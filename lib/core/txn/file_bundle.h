@@ -28,7 +28,7 @@ enum {
 };
 
 struct file_bundle {
-	struct file_changes changes; /* each put has contents; no validators or patterns */
+	struct file_changes changes; /* each put has contents; no validate or unchecked lines */
 	uint64_t timeout_ms; /* the time that prepare may take */
 };
 

@@ -200,7 +200,7 @@ static const char *add_validator(struct span command, struct arena *arena,
 static const char *add_unchecked(struct span glob, struct arena *arena,
 				 struct file_changes *changes)
 {
-	/* Users quote a pattern as they must on the command line of file-hook. */
+	/* Accept quotes, because the same pattern needs them on the command line of file-hook. */
 	if (glob.len >= 2 && (glob.data[0] == '\'' || glob.data[0] == '"') &&
 	    glob.data[glob.len - 1] == glob.data[0])
 		glob = span_of(glob.data + 1, glob.len - 2);

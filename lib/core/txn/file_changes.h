@@ -8,7 +8,7 @@
  *	validate COMMAND		check the result; COMMAND is the rest of the line, verbatim
  *	unchecked GLOB			validators need not see the changes whose names match
  *
- * GLOB is also the rest of the line, without a pair of quotes that encloses it.
+ * GLOB is the rest of the line. If it is enclosed in quotes, they are removed.
  * The options are mode=OCTAL, and owner=USER, owner=USER:GROUP or owner=:GROUP.
  *
  * Empty lines and lines that start with # are ignored. Words are separated by spaces or tabs. A

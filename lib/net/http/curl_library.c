@@ -37,7 +37,10 @@ const struct curl_library *curl_library_load(struct err *err)
 	return NULL;
 }
 
-/* Only the trace shows a body before it is decoded. This callback cannot end the transfer. */
+/*
+ * Count the body's bytes before decoding, which libcurl shows only to its debug callback. That
+ * callback cannot abort the transfer, so the progress callback does.
+ */
 static int on_trace(CURL *easy, curl_infotype type, char *data, size_t size, void *arg)
 {
 	struct curl_transfer *t = arg;

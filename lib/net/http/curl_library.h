@@ -63,7 +63,10 @@ struct curl_transfer {
 	const struct curl_library *curl;
 	CURL *easy;
 	const char *refusal; /* a static message that names a rejected option; or NULL */
-	/* The caller adds the headers and the body. Its progress callback aborts on a refusal. */
+	/*
+	 * The caller must call curl_transfer_add_header, add to limit.body_bytes, and abort from
+	 * its progress callback once limit.refusal is set.
+	 */
 	struct response_limit limit;
 	char reason[CURL_ERROR_SIZE]; /* private */
 };

@@ -19,7 +19,7 @@ static http_parser *parser_of(struct http_response *r)
 	return (http_parser *)(void *)r->parser;
 }
 
-/* Restore the separators, which the library removes. */
+/* Pass part of a header to the limit, restoring the colon or newline that the parser removed. */
 static int add_field(struct http_response *r, bool is_value, struct span text)
 {
 	if (is_value != r->is_in_value &&

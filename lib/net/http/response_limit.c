@@ -1,8 +1,8 @@
 /*
  * Counts the encodings, header bytes and padding of an HTTP response.
  *
- * The count must never be lower than libcurl's, so a space also separates encodings, and those of
- * an interim response carry over to the final one.
+ * The count of encodings must never be lower than libcurl's, so a space also separates encodings,
+ * and those of an interim response carry over to the final one.
  */
 #include "net/http/response_limit.h"
 

@@ -4,7 +4,7 @@
  * - A response has at most one encoding besides chunked, in all lines of Transfer-Encoding and
  *   Content-Encoding together. libcurl would decode all layers without returning to its caller.
  * - Headers and trailers have at most 256 KiB, including those of interim responses and redirects.
- * - The bytes received exceed 16 times the delivered body by at most 1 MiB. This ends padding that
+ * - The bytes received are at most 1 MiB plus 16 times the decoded body. This limits padding that
  *   decodes to nothing, such as empty gzip blocks or chunk extensions.
  *
  * The size of the body is the caller's concern. The functions return false once a rule is broken.
@@ -39,7 +39,7 @@ struct response_limit {
 /* Add the text of headers or trailers, which may be split anywhere. A newline ends each line. */
 bool response_limit_add_fields(struct response_limit *l, struct span text);
 
-/* Judge the complete headers of a response with this status, before its body is decoded. */
+/* Check the complete headers of a response with this status, before its body is decoded. */
 bool response_limit_end_head(struct response_limit *l, unsigned status);
 
 /* Count bytes as they arrive, before decoding. Pass well under 1 MiB at a time. */

@@ -6,11 +6,11 @@
  * The old files follow in the order of their last verification. Those that have none come first,
  * in random order, so that runs that lose their verifications still reach every file eventually.
  *
- * Arrivals never stop the rereading of old files. An arrival is an unverified file whose ctime is
- * later than the oldest verification; the birth time would miss a file that is rewritten in place.
- * Arrivals have a size budget of their own, or the second half of the remaining time, so that even
- * a huge one takes nothing from the old files. An arrival that no run reaches becomes an old file
- * once all others have been verified again.
+ * An arrival (a "new file" in the manual) is an unverified file whose ctime is later than the
+ * oldest verification; the birth time would miss a file that is rewritten in place. Arrivals never
+ * stop the rereading of old files: they have a size budget of their own, or get the second half of
+ * the time that the rechecks leave. An arrival that no run reaches becomes an old file once all old
+ * files have been verified again.
  */
 #include "engine/ckcheck/scrub/schedule.h"
 
@@ -186,7 +186,7 @@ static uint64_t find_arrival_time(const struct scrub *s, const struct place *pla
 	for (size_t i = 0; i < s->queue_count; i++)
 		if (places[i].group == GROUP_OLD)
 			oldest_s = num_min(oldest_s, places[i].time);
-	/* No verification precedes the state, although make_room_in_time can make it seem so. */
+	/* make_room_in_time can backdate a verification to before the state was created. */
 	return created_s <= clock_wall_ms() / 1000 ? num_max(oldest_s, created_s) : oldest_s;
 }
 
@@ -259,7 +259,10 @@ static uint64_t spent_of(const struct scrub *s, uint64_t bytes)
 	return s->unit == UNIT_MS ? clock_now_ms() - s->start_ms : bytes;
 }
 
-/* Return whether the next recheck or old file may be read. Skip the rechecks that may not. */
+/*
+ * Return whether the budget allows the next recheck or old file. Once the rechecks have used their
+ * half of the budget, this also advances the cursor past the remaining rechecks.
+ */
 static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
 {
 	const uint64_t spent = spent_of(s, c->bytes);

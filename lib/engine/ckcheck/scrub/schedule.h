@@ -19,12 +19,15 @@ uint64_t schedule_estimate(const struct scrub *s);
 /* A run's progress through the queue. Start with zeros; all members are private. */
 struct schedule_cursor {
 	size_t position; /* of the next recheck or old file */
-	size_t arrivals; /* the number that has been returned */
+	size_t arrivals; /* the number of arrivals picked so far */
 	uint64_t bytes, arrival_bytes; /* charged to each of the two size budgets */
 	uint64_t recheck_spent; /* the part of the budget that the rechecks have used */
 };
 
-/* Get the first line of the next file to read. Return false if the budget allows no more. */
+/*
+ * Pick the next file to read, and set *index_out to the index of its first manifest line. Return
+ * false if the queue or the budget is exhausted.
+ */
 bool schedule_pick(const struct scrub *s, struct schedule_cursor *c, size_t *index_out);
 
 #endif

@@ -30,7 +30,7 @@ static bool fits_template(struct span text)
 	return text.len > 0;
 }
 
-/* The address may have a zone, as in fe80::1%eth0. */
+/* Return whether text is an IPv6 address, with an optional zone as in fe80::1%eth0. */
 static bool is_ipv6_address(struct span text)
 {
 	size_t size = span_find(text, '%');

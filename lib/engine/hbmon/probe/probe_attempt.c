@@ -110,7 +110,7 @@ static void fail_to_start(struct probe_attempt *a, int error)
 {
 	bool is_denied = error == -EPERM || error == -EACCES;
 	bool is_ping = kind_of(a)->goal == PROBE_GOAL_ECHO;
-	/* A prohibit route or a firewall forbids only this address. */
+	/* If a socket can be created, the denial came from a route or firewall for this address. */
 	bool is_prohibited = is_denied && !is_ping && may_open_socket(a);
 
 	if (error == -EINVAL) /* from a blackhole route */

@@ -243,7 +243,7 @@ static bool is_success(const struct probe_result *r)
 	return r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
 }
 
-/* Return whether another address passes in place of a refused loopback address, such as ::1. */
+/* Return whether a is a refused attempt on a loopback address, and another address has passed. */
 static bool is_unused_loopback(const struct hop *h, const struct probe_attempt *a)
 {
 	if (a->result.cause.kind != CAUSE_REFUSED || !address_is_loopback(&a->address))

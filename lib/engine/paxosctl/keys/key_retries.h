@@ -1,8 +1,8 @@
 /*
- * The events whose command has failed, and when to retry them.
+ * Stores the events whose command has failed, and schedules their retries.
  *
- * Each key keeps a copy of its latest event only, and has its own backoff, which is that of hbmon
- * live: it doubles from one second up to a minute, and a new event resets it.
+ * Each key has at most one stored event, and its own backoff, which doubles from one second up to a
+ * minute. To replace a key's event and reset its backoff, the caller first removes the key.
  */
 #ifndef ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H
 #define ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H
@@ -32,8 +32,8 @@ void key_retries_remove(struct key_retries *r, struct span key);
 
 /*
  * Record that the command for an event has failed with `status`, and return the delay until its
- * retry. The event is either the result of key_retries_due, or that of a key that has none. Return
- * 0 and record nothing if the events would exceed KEY_RETRIES_BYTES_MAX.
+ * retry in milliseconds. The event is copied, unless its key already has a stored event, which is
+ * then kept. Return 0 and record nothing if the events would exceed KEY_RETRIES_BYTES_MAX.
  */
 uint64_t key_retries_add(struct key_retries *r, const struct kv_event *event, unsigned status,
 			 uint64_t now_ms);
@@ -44,7 +44,7 @@ uint64_t key_retries_next_ms(const struct key_retries *r);
 /* Return the event that has been due longest, or NULL. It is valid until its key is removed. */
 const struct kv_event *key_retries_due(const struct key_retries *r, uint64_t now_ms);
 
-/* Return the latest status of the first key that has an event, or 0 if no key has one. */
+/* Return the last exit status recorded for the first key in sort order, or 0 if r is empty. */
 unsigned key_retries_status(const struct key_retries *r);
 
 #endif

@@ -22,7 +22,8 @@
 
 enum {
 	AGAIN_MS = 100,
-	WAIT_MIN_MS = 100 /* between retries, because a watch connects and reads only in a wait */
+	/* The minimum wait between retries. The watch connects and reads only while it waits. */
+	WAIT_MIN_MS = 100
 };
 
 struct watch_context {

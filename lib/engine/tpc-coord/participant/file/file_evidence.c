@@ -211,7 +211,7 @@ void file_evidence_unwatch(struct file_evidence *e)
 
 static void mark_seen(struct file_evidence *e)
 {
-	/* For each watch descriptor: the greatest one up to it that has fired, or 0. */
+	/* latest[w] is the greatest watch descriptor <= w that has fired, or 0. */
 	int *latest = arena_zalloc(e->arena, (size_t)e->last_watch + 1, sizeof(latest[0]));
 
 	for (int watch = 1; watch <= e->last_watch; watch++)

@@ -35,8 +35,7 @@ struct file_evidence {
 	struct change_evidence *items; /* for each change */
 	/* These describe the current view. */
 	int inotify_fd, error, last_watch;
-	struct tree
-		targets; /* a struct watch_range for the inode of each new file or link target */
+	struct tree targets; /* maps the inode of each put file or link target to a watch_range */
 	bool *has_fired; /* for each watch descriptor */
 	bool has_opened_any;
 };
