@@ -17,8 +17,14 @@ whose body is "x" and a newline. An endless response never gets to deliver it.
 /single     one layer of gzip, which is harmless
 /moved      a compressed redirect to /labeled
 /labeled    the plain body, labeled as compressed
+
+As a proxy, it selects an endless response to CONNECT by the host name.
+
+headers.test    endless headers
+page.test       status 407 with an endless page
 """
 import gzip
+import re
 import socketserver
 import sys
 
@@ -55,12 +61,14 @@ RESPONSES = {
     b"single": whole(OK + CONTENT, 1),
     b"moved": whole(b"HTTP/1.1 302 Found\r\nLocation: /labeled/f\r\n" + CONTENT, 1),
     b"labeled": whole(OK + CONTENT, 0),
+    b"headers": (OK, b"a: b\r\n" * 10000),
+    b"page": (b"HTTP/1.1 407 Log in\r\nContent-Length: 99999999999\r\n\r\n", b"a" * 50000),
 }
 
 
 class Handler(socketserver.BaseRequestHandler):
     def handle(self):
-        start, repeated = RESPONSES[self.request.recv(65536).split(b"/")[1]]
+        start, repeated = RESPONSES[re.search(b"[a-z]+", self.request.recv(65536))[0]]
         self.request.sendall(start)
         while repeated:
             self.request.sendall(repeated)

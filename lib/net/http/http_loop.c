@@ -40,6 +40,7 @@
 
 enum {
 	READY_MAX = 64, /* events handled per iteration */
+	TUNNEL_BYTES = 64 << 10, /* of a proxy's response to CONNECT */
 	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
 };
 
@@ -59,6 +60,7 @@ struct request {
 	int socket; /* that socket, until libcurl takes it; otherwise -1 */
 	struct address peer; /* of the latest attempt to connect */
 	size_t head_size; /* bytes of response headers so far */
+	size_t early_calls; /* of on_progress, before the first header */
 	unsigned status; /* 0 until the headers of the final response are complete */
 	bool has_bad_status_line;
 	struct buf location;
@@ -182,12 +184,18 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 	return http_exchange_add(&r->x, span_of(data, size * count)) ? size * count : 0;
 }
 
+/*
+ * libcurl reads a proxy's response to CONNECT without returning while more is available. No other
+ * callback sees all of it, but this one is called for each byte.
+ */
 static int on_progress(void *arg, curl_off_t in_total, curl_off_t in, curl_off_t out_total,
 		       curl_off_t out)
 {
-	const struct request *r = arg;
+	struct request *r = arg;
 
 	(void)in_total, (void)in, (void)out_total, (void)out;
+	if (!r->is_sent && r->head_size == 0 && ++r->early_calls > TUNNEL_BYTES)
+		r->t.limit.refusal = "the proxy's response is too large";
 	return r->t.limit.refusal != NULL;
 }
 

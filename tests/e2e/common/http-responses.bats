@@ -48,3 +48,11 @@ all_refuse()
 	all_refuse extension 'mostly padding'
 	all_refuse trailers 'headers are too large'
 }
+
+@test "http clients: a proxy's response to CONNECT is limited" {
+	start_server
+	for host in headers.test page.test; do
+		run -2 prlimit --cpu=5 hbmon probe --once -t 1h --proxy "$url" "https://$host/"
+	done
+	assert_output_has "the proxy's response is too large"
+}
