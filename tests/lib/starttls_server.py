@@ -7,6 +7,7 @@ PROTOCOL is tls, smtp, imap, pop3, ftp or ldap. MODE is one of:
     tls     offer STARTTLS, and make the handshake with CERTIFICATE.pem and CERTIFICATE.key
     plain   neither offer nor accept STARTTLS
     hang    accept STARTTLS, and then send nothing
+    blank   send endless empty lines instead of a greeting
 """
 
 import socketserver
@@ -44,6 +45,8 @@ def respond(request):
 class Handler(socketserver.BaseRequestHandler):
     def handle(self):
         peer, starts = self.request, PROTOCOL == "tls" and OFFERS
+        while MODE == "blank":
+            peer.sendall(b"\n" * 50000)
         peer.sendall(GREETINGS.get(PROTOCOL, "" if OFFERS or PROTOCOL == "ldap" else "hello\r\n")
                      .encode())
         while True:

@@ -76,8 +76,11 @@ bool curl_transfer_add_header(struct curl_transfer *t, struct span line)
 {
 	long status = 0;
 
+	/* Empty lines count too, because a mail server can send any number of them. */
+	if (!response_limit_add_fields(&t->limit, line))
+		return false;
 	if (line.len == 0 || (line.data[0] != '\r' && line.data[0] != '\n'))
-		return response_limit_add_fields(&t->limit, line);
+		return true;
 	t->curl->curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
 	return response_limit_end_head(&t->limit, (unsigned)status);
 }

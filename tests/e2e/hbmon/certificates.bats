@@ -78,6 +78,12 @@ pin()
 	run -2 hbmon probe --once -t 100ms "$url"
 }
 
+@test "certificates: endless empty lines count as headers" {
+	make_self_signed_certificate own own
+	listen smtp blank own
+	check 2 "the response's headers are too large" "$url"
+}
+
 @test "certificates: a pin accepts one key, until its certificate expires" {
 	make_ca ca
 	make_certificate ca box box DNS:nonsense
