@@ -382,3 +382,19 @@ scrub_backup()
 	run -0 ckcheck update S .
 	assert_output_is $'MOVED\tp/one\tp/1'
 }
+
+@test "ckcheck status: --accept is offered for the original, but not for a copy" {
+	make_archive
+	mkdir copy
+	cp -a p copy
+	ckcheck scrub -q -C copy --state copy.state S
+	tamper copy/p/1
+	run -1 ckcheck scrub -q -C copy --state copy.state S
+	run ckcheck status -C copy --state copy.state S
+	assert_output_has '--restore PATH'
+	[[ $output != *--accept* ]]
+	tamper p/1
+	run -1 ckcheck scrub -q S
+	run ckcheck status S
+	assert_output_has '--accept PATH'
+}

@@ -18,6 +18,13 @@
 
 #include "base/banned.h"
 
+#define ACCEPT_HINT \
+	"to keep a file, add --accept PATH to the usual update command once, or --accept-from " \
+	"FILE for many"
+#define RESTORE_HINT \
+	"to restore a file, run the scrub with --restore PATH and without -b, and with --from " \
+	"DIR if there is another copy"
+
 enum {
 	DAY_S = 24 * 3600,
 	CYCLE_MAX_AGES = 40, /* the longest scrub cycle, as a multiple of --max-age */
@@ -116,6 +123,7 @@ static struct status_problem *add_problem(struct archive_status *s, enum nagios 
 static void check_counts(struct archive_status *s, bool expects_sets)
 {
 	const uint64_t missing = s->conditions[CONDITION_MISSING];
+	const bool is_copy = s->lines->history.updated_s == 0;
 	const struct {
 		uint64_t count;
 		enum nagios level;
@@ -125,12 +133,10 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 		  "run the usual scrub command with --repair, and restore what it cannot repair "
 		  "from a backup" },
 		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
-		  "to keep a file, add --accept PATH to the usual update command once, or "
-		  "--accept-from FILE for many; to restore it, run the scrub with --restore PATH "
-		  "and without -b, and with --from DIR if there is another copy" },
+		  is_copy ? RESTORE_HINT : ACCEPT_HINT "; " RESTORE_HINT },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
-		{ s->lines->history.updated_s == 0 ? missing : 0, NAGIOS_CRITICAL, "missing file",
+		{ is_copy ? missing : 0, NAGIOS_CRITICAL, "missing file",
 		  "copy the files again, or run the scrub with --restore PATH and --from DIR" },
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
 		  "restore the files, or add --delete to the usual update command to remove "
