@@ -102,6 +102,9 @@ start_daemon()
 	refused 'unknown directive "broken"' 'put available/new.conf bad' "${others[@]}"
 	others+=('put available/new.conf good' 'put .htpasswd good')
 	refused 'no validator opened the new .htpasswd' "${others[@]}"
+	assert_stderr_has 'hint: if no validator is meant to see a change'
+	refused 'the new .htpasswd; cannot validate the deletion of available/site.conf' \
+		"${others[@]}" 'delete available/site.conf'
 	committed "${others[@]}" 'unchecked .htpasswd'
 	$check
 }

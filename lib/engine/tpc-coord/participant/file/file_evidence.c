@@ -240,52 +240,60 @@ int file_evidence_check_validator(struct file_evidence *e, const char *command, 
 			e->lacks_namespace ? COPY_HINT "; " NAMESPACE_HINT : COPY_HINT);
 }
 
-/* Refuse the changes of one kind that `names` lists. Return -EPERM. */
-static int refuse(const struct file_evidence *e, enum file_change_kind kind, const char *names,
-		  struct err *err)
+/* Append the reason for refusing the changes of one kind, which `names` lists. */
+static void add_reason(const struct file_evidence *e, enum file_change_kind kind, const char *names,
+		       struct buf *text)
 {
 	const char *subject = kind == FILE_LINK ? "the link" : "the deletion of";
 
+	if (text->size > 0)
+		buf_add_str(text, "; ");
 	if (kind == FILE_PUT)
-		err_set(err, 0, "no validator opened the new %s%s", names,
-			e->lacks_namespace ? ": without a mount namespace, absolute paths lead to "
-					     "the live files"
-					   : "");
+		buf_addf(text, "no validator opened the new %s%s", names,
+			 e->lacks_namespace ? ": without a mount namespace, absolute paths lead to "
+					      "the live files"
+					    : "");
 	else if (e->lacks_namespace)
-		err_set(err, 0, "cannot validate %s %s without a mount namespace", subject, names);
+		buf_addf(text, "cannot validate %s %s without a mount namespace", subject, names);
 	else
-		err_set(err, 0, "cannot validate %s %s: no validator listed its directory%s",
-			subject, names, kind == FILE_LINK ? " or opened its target" : "");
-	return err_hint(err, -EPERM, "%s; " UNCHECKED_HINT,
-			e->lacks_namespace ? NAMESPACE_HINT : COPY_HINT);
+		buf_addf(text, "cannot validate %s %s: no validator listed its directory%s",
+			 subject, names, kind == FILE_LINK ? " or opened its target" : "");
 }
 
 int file_evidence_check_all(const struct file_evidence *e, file_unchanged_fn *is_unchanged,
 			    void *arg, struct err *err)
 {
-	struct buf names = BUF_INIT(LIMIT_ERR_BYTES);
-	enum file_change_kind kind = FILE_PUT;
-	size_t count = 0;
-	int r;
+	static const enum file_change_kind kinds[] = { FILE_PUT, FILE_DELETE, FILE_LINK };
+	struct buf names = BUF_INIT(LIMIT_ERR_BYTES), text = BUF_INIT(3 * LIMIT_ERR_BYTES);
+	int r = 0;
 
-	/* Name the changes without evidence that are of the same kind as the first. */
-	for (size_t i = 0; i < e->changes->count && !e->is_waived; i++) {
-		const struct file_change *c = &e->changes->items[i];
-		bool is_seen = e->items[i].is_seen;
+	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]) && !e->is_waived; k++) {
+		size_t count = 0;
 
-		if (e->items[i].is_exempt || (count > 0 && c->kind != kind))
-			continue;
-		if (c->kind == FILE_PUT ? is_seen || is_unchanged(arg, c)
-					: is_seen && !e->lacks_namespace)
-			continue;
-		kind = c->kind;
-		if (++count <= SHOWN_NAMES)
-			buf_addf(&names, "%s%.*s", count > 1 ? ", " : "", SHOWN_NAME_BYTES,
-				 c->name);
+		buf_reset(&names);
+		for (size_t i = 0; i < e->changes->count; i++) {
+			const struct file_change *c = &e->changes->items[i];
+			bool is_seen = e->items[i].is_seen;
+
+			if (e->items[i].is_exempt || c->kind != kinds[k])
+				continue;
+			if (c->kind == FILE_PUT ? is_seen || is_unchanged(arg, c)
+						: is_seen && !e->lacks_namespace)
+				continue;
+			if (++count <= SHOWN_NAMES)
+				buf_addf(&names, "%s%.*s", count > 1 ? ", " : "", SHOWN_NAME_BYTES,
+					 c->name);
+		}
+		if (count > SHOWN_NAMES)
+			buf_addf(&names, " and %zu more", count - SHOWN_NAMES);
+		if (count > 0)
+			add_reason(e, kinds[k], names.data, &text);
 	}
-	if (count > SHOWN_NAMES)
-		buf_addf(&names, " and %zu more", count - SHOWN_NAMES);
-	r = count == 0 ? 0 : refuse(e, kind, names.data, err);
+	if (text.size > 0)
+		r = err_hint(err, err_set(err, -EPERM, "%s", text.data), "%s",
+			     e->lacks_namespace ? NAMESPACE_HINT "; " UNCHECKED_HINT
+						: UNCHECKED_HINT "; otherwise " COPY_HINT);
 	buf_release(&names);
+	buf_release(&text);
 	return r;
 }
