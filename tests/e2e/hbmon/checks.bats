@@ -156,6 +156,11 @@ last_request()
 	ADDRESSES='127.0.0.2 127.0.0.3' check 2 \
 		"127.0.0.2:$port: connection refused; 127.0.0.3:$port: connection refused" "$target"
 	ADDRESSES='224.0.0.1 127.0.0.1' check 1 "224.0.0.1:$port" "$url/redirect/302?$target"
+	for path in status/503 "redirect/302?$target/status/503"; do
+		ADDRESSES='127.0.0.2 127.0.0.1' check 2 'status 503' "$target/$path"
+		[[ $output != *refused* ]]
+	done
+	ADDRESSES='127.0.0.2 224.0.0.1' check 2 'connection refused' "$target"
 	ADDRESSES='ff0e::1 127.0.0.1' check 0 'status 200' "$target"
 	ADDRESSES='ff0e::1 127.0.0.2' check 2 'connection refused' "$target"
 	ADDRESSES='224.0.0.1 127.0.0.1' check 1 "224.0.0.1:$port" "$target"

@@ -169,7 +169,8 @@ static int follow(struct hop *h, const struct probe_attempt *a, struct buf *text
 		return err_set(err, -EPERM, "the Location header is not a valid http or https URL");
 	if (spec->stays_on_host && !span_case_equal(url.host.name, spec->url.host.name))
 		return err_set(err, -EPERM,
-			       "a redirect to another host, %.*s; --redirects N follows it",
+			       "redirected to %.*s, which is another host; to follow the redirect, "
+			       "add --redirects 10",
 			       (int)url.host.name.len, url.host.name.data);
 	if (becomes_get)
 		body.len = 0;
@@ -243,15 +244,16 @@ static bool is_success(const struct probe_result *r)
 	return r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
 }
 
-/* Return whether a is a refused attempt on a loopback address, and another address has passed. */
+/* Return whether a is a refused loopback address, such as ::1, and another has answered. */
 static bool is_unused_loopback(const struct hop *h, const struct probe_attempt *a)
 {
 	if (a->result.cause.kind != CAUSE_REFUSED || !address_is_loopback(&a->address))
 		return false;
 	for (size_t i = 0; i < h->count; i++) {
-		const struct probe_result *r = result_of(h, &h->attempts[i]);
+		const struct probe_result *r = &h->attempts[i].result;
 
-		if (r != NULL && is_success(r))
+		if (h->attempts[i].is_redirect || is_success(r) ||
+		    (r->blame == PROBE_BLAME_PROCESS && r->cause.kind != CAUSE_REFUSED))
 			return true;
 	}
 	return false;
