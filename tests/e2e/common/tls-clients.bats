@@ -221,7 +221,7 @@ start_nginx()
 		assert_stderr_has 'TLS options require an https:// URL'
 	done
 	run -64 ckcheck sum --tls-ca ca.pem "$store_url/version"
-	run -3 hbmon probe --once --tls-ca ca.pem "$store_url/version"
+	run -3 hbmon probe --once --tls-ca ca.pem --header 'Authorization: a' "$store_url/version"
 	for host in "${hosts[@]}"; do
 		run_tool paxosctl put -s "https://$host:${store_url##*:}" --tls-ca ca.pem a 1
 		assert_status 69

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
 load ../../lib/probes
+load ../../lib/tls
 
 FAST=(--interval 10ms --timeout 60s)
 FILES=("${FAST[@]}" --probe 'exec:test -e {}')
@@ -92,12 +93,42 @@ has_exited()
 	hbmon live "${FAST[@]}" "$url/redirect/302?http://127.0.0.1:$other/"
 	set -- "${FAST[@]}" "$url/redirect/302?/redirect/302?http://localhost:$other/away"
 	run -1 hbmon live "$@"
-	assert_output_has 'another host, localhost; --redirects N'
+	assert_output_has 'redirected to localhost, which is another host'
 	start hbmon wait -w 5m "$@"
-	wait_until 60 grep -q 'another host, localhost' err
+	wait_until 60 grep -q 'localhost, which is another host' err
 	run -1 grep away others
 	hbmon live --redirects 2 "$@"
 	hbmon probe --once "$@"
+}
+
+@test "hbmon live: a private CA applies after a redirect, and beside names without TLS" {
+	local secure live=(hbmon live "${FAST[@]}" --fall 1)
+
+	make_ca ca
+	make_certificate ca server server
+	make_certificate ca me me
+	cat me.key >>me.pem
+	chmod 600 me.pem
+	serve secure server ca
+	secure=$url
+	serve plain
+	set -- "$url/redirect/301?$secure/"
+	run -1 "${live[@]}" "$@"
+	"${live[@]}" --tls-ca ca.pem "$@"
+	HOLDFAST_TLS_CA=ca.pem HOLDFAST_TLS_CERT=me.pem "${live[@]}" "$@"
+	run -1 grep client=me secure
+	HOLDFAST_TLS_CA=missing "${live[@]}" "$url"
+	HOLDFAST_TLS_CA=missing run ! "${live[@]}" "$@"
+	assert_output_has 'missing: no such file'
+	hbmon wait "${FAST[@]}" -w 1m --tls-ca ca.pem --tls-cert me.pem "tcp://127.0.0.1:$port" "$secure"
+	grep client=me secure
+	run -64 "${live[@]}" --tls-ca ca.pem "tcp://127.0.0.1:$port"
+	for option in --tls-cert=me.pem --header=A:b --header-file=me.key --body=a --body-file=me.key; do
+		run -64 "${live[@]}" --tls-ca ca.pem "$option" "$url/secret" "$secure"
+		assert_output_has 'require an https:// URL'
+	done
+	run -64 "${live[@]}" --tls-ca ca.pem "http://a:b@127.0.0.1:$port/secret"
+	run -1 grep secret plain
 }
 
 @test "hbmon live: a command that no name can run gives no verdict" {

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "engine/hbmon/probe/probe_command_line.h"
+#include "engine/hbmon/probe/probe_kind.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -44,6 +45,7 @@ struct probe_round {
 	size_t count, running, limit, limit_max;
 	size_t undecided;
 	size_t unrunnable; /* verdicts for which the shell could not run the command */
+	bool has_tls_user; /* a name can use the TLS options, so those that cannot ignore them */
 	bool has_failed;
 	struct err failure;
 };
@@ -162,6 +164,11 @@ static int check_template(const char *template, size_t count, struct err *err)
 	return 0;
 }
 
+static bool may_use_tls(const char *url)
+{
+	return probe_kind_uses_curl(probe_kind_of(url_scheme(url)));
+}
+
 static int open_target(struct target *t, struct probe_settings settings,
 		       struct probe_tls_pool *pool, struct err *err)
 {
@@ -176,6 +183,8 @@ static int open_target(struct target *t, struct probe_settings settings,
 	}
 	buf_add_str(&text, rest);
 	settings.target = text.data;
+	if (t->round->has_tls_user && !may_use_tls(t->name->text))
+		settings.tls = (struct tls_options){ .ca = NULL };
 	error = buf_error(&text) < 0 ? err_set(err, -EINVAL, "the target is too long")
 				     : probe_command_line_open(&t->spec, &settings, pool, err);
 	buf_release(&text);
@@ -207,6 +216,8 @@ int probe_round_open(struct probe_round **out, const struct probe_round_config *
 	probe_runner_contain_commands(r->runner, config->watchdog);
 	r->dispatch = loop_timer_new(r->loop, dispatch, r);
 	r->targets = mem_zalloc(names->count, sizeof(r->targets[0]));
+	for (size_t i = 0; i < names->count && template == NULL; i++)
+		r->has_tls_user |= may_use_tls(names->items[i]->text);
 	for (; error == 0 && r->count < names->count; r->count++) {
 		struct target *t = &r->targets[r->count];
 

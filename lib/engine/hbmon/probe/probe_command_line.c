@@ -8,22 +8,39 @@
 
 #include "base/banned.h"
 
+/* Return whether the request may contain a secret, or is meant to be authenticated. */
+static bool has_credentials(const struct probe_settings *s, const struct url *url)
+{
+	return s->tls.cert != NULL || s->tls.key != NULL || s->headers.count > 0 ||
+	       s->header_file != NULL || s->body != NULL || s->body_file != NULL ||
+	       url->user.data != NULL;
+}
+
 int probe_command_line_open(struct probe_spec **out, const struct probe_settings *given,
 			    struct probe_tls_pool *pool, struct err *err)
 {
 	struct probe_settings settings = *given;
+	const bool has_option = tls_options_is_specified(given->tls);
 	struct url url;
 	const char *key;
-	bool has_tls;
 	int r;
 
-	has_tls = probe_url_parse(span_str(settings.target), &url) == NULL &&
-		  probe_kind_of(url.scheme)->has_tls;
-	/* As in the other tools, a TLS option on the command line never results in plain text. */
-	if (!has_tls && tls_options_is_specified(settings.tls))
+	if (probe_url_parse(span_str(settings.target), &url) != NULL)
+		url.scheme = URL_NO_SCHEME;
+	if (probe_kind_of(url.scheme)->has_tls) {
+		settings.tls = tls_options_with_environment(given->tls);
+	} else if (url.scheme == URL_HTTP) {
+		if (has_option && has_credentials(given, &url))
+			return err_set(err, -EINVAL,
+				       "TLS options require an https:// URL if the request has a "
+				       "client certificate, a user, a header or a body");
+		/* A redirect in plain text can be forged, so it gets no client certificate. */
+		settings.tls = tls_options_with_environment(given->tls);
+		settings.tls.cert = settings.tls.key = NULL;
+		settings.inherits_tls = !has_option;
+	} else if (has_option) {
 		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");
-	if (has_tls)
-		settings.tls = tls_options_with_environment(settings.tls);
+	}
 	r = probe_spec_open(out, &settings, pool, &key, err);
 	if (r < 0 && strcmp(key, "target") != 0 &&
 	    !span_starts(span_str(key), SPAN_LITERAL("tls-")))

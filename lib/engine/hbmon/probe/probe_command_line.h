@@ -8,7 +8,8 @@
 
 /*
  * Like probe_spec_open, but err names the option at fault, and a target with TLS also takes its TLS
- * files from the environment. Those of holdfast.conf belong to the store, and are ignored.
+ * files from the environment. An http target takes only the CA and the CRL, for redirects. The
+ * files of holdfast.conf belong to the store, and are ignored.
  */
 int probe_command_line_open(struct probe_spec **out, const struct probe_settings *given,
 			    struct probe_tls_pool *pool, struct err *err)

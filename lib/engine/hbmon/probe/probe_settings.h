@@ -34,6 +34,7 @@ struct probe_settings {
 	/* The value comes from a pattern or is built in, and so need not apply to this target. */
 	bool inherits_redirects, inherits_certificate_warning;
 	struct tls_options tls;
+	bool inherits_tls; /* an http target reads the files only when a redirect needs them */
 	const char *tls_name, *tls_pin;
 	struct opt_few_texts headers, body_matches;
 };

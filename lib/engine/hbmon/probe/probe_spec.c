@@ -156,7 +156,7 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 	if (s->tls == NULL)
 		s->tls = new_tls(pool, o);
 	s->tls->references++;
-	if (!kind->has_tls && !tls_options_is_specified(*o))
+	if (!kind->has_tls && (b->settings->inherits_tls || !tls_options_is_specified(*o)))
 		return 0;
 	return tls_client_credentials(s->tls->client, &credentials, b->err);
 }
