@@ -5,14 +5,9 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
+load ../lib/console
 load ../lib/rpc
 load ../lib/webhook
-
-# guide_lines SED-SCRIPT: print a part of the guide.
-guide_lines()
-{
-	sed -n "$1" "$HOLDFAST_SOURCE/docs/guide/howto/deploy-on-push.md"
-}
 
 # Serve the configuration on standard input, with a command that records its arguments.
 serve_recorder()
@@ -89,7 +84,8 @@ push_commit()
 @test "senders: Gitea deploys each push to main once, even if it is replayed" {
 	find_gitea
 	export HOME=$PWD
-	serve_recorder < <(guide_lines '/^\$ cat >rpc.conf/,/^> END/ { /^> END/d; s/^> //p; }')
+	eval "$(console_command deploy-on-push 'cat >rpc.conf')"
+	serve_recorder <<<"$(cat rpc.conf)"
 	start_gitea
 	api user/repos '{"name":"app","default_branch":"main"}'
 	api repos/dev/app/hooks '{"type":"gitea","active":true,"events":["push"],"config":{
@@ -117,11 +113,11 @@ push_commit()
 	local address
 
 	needs_program prometheus-alertmanager
-	serve_recorder < <(echo 'hook-listen = *:9000' && guide_lines '/^\[method remedy/,/^arg/p')
+	serve_recorder < <(echo 'hook-listen = *:9000' && doc_block deploy-on-push 'method remedy')
 	{
 		echo 'route: {receiver: remedy, group_by: [alertname], group_wait: 0s}'
 		echo 'receivers:'
-		guide_lines '/^- name: remedy/,/credentials_file/p' |
+		doc_block deploy-on-push 'name: remedy' |
 			sed "s,https://HOST:9000,$hooks,; s,/etc/.*,$PWD/secret,"
 	} >alertmanager.yml
 	address=127.0.0.1:$(free_port)

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/console
 load ../../lib/rpc
 load ../../lib/tls
 load ../../lib/webhook
@@ -18,16 +19,10 @@ push_body()
 	printf '{"ref":"refs/%s","after":"%s","deleted":%s}' "$1" "${2:-$commit}" "${3:-false}"
 }
 
-# Print the configuration that the guide creates.
-guide_configuration()
-{
-	sed -n "/^\$ cat >rpc.conf/,/^> END/ { /^> END/d; s/^> //p; }" \
-		"$HOLDFAST_SOURCE/docs/guide/howto/deploy-on-push.md"
-}
-
 @test "webhooks: the guide's seven lines deploy pushes to main, and nothing else" {
-	[ "$(guide_configuration | wc -l)" -le 7 ]
-	guide_configuration | sed 's/\*:9000/127.0.0.1:0/; s/github\.secret/secret/' >rpc.conf
+	eval "$(console_command deploy-on-push 'cat >rpc.conf')"
+	[ "$(wc -l <rpc.conf)" -le 7 ]
+	sed -i 's/\*:9000/127.0.0.1:0/; s/github\.secret/secret/' rpc.conf
 	printf '%s\n' '#!/bin/sh' 'echo "$RPC_CALLER $RPC_EVENT $* $(cat)" >>runs' >deploy
 	chmod 755 deploy
 	make_key secret
