@@ -14,10 +14,10 @@ load ../../lib/common
 
 @test "examples: a copy runs no program from a neighboring directory" {
 	mkdir -p copy build/bin
-	printf '#!/bin/sh\n: >planted\n' >build/bin/paxosctl
-	chmod +x build/bin/paxosctl
-	cp "$HOLDFAST_SOURCE/examples/agree.sh" copy
-	env -u HOLDFAST_BIN HOLDFAST_STORE="local:$PWD/store" copy/agree.sh primary a
+	printf '#!/bin/sh\n: >planted\n' >build/bin/openssl
+	chmod +x build/bin/openssl
+	cp "$HOLDFAST_SOURCE/examples/make-credentials.sh" copy
+	env -u HOLDFAST_BIN copy/make-credentials.sh db1
 	[ ! -e planted ]
 	run -1 grep -rw PATH= "$HOLDFAST_SOURCE/examples"
 }

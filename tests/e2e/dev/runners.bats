@@ -683,8 +683,10 @@ into_root()
 # bats test_tags=ci
 @test "install: an installed example runs with the installed tools" {
 	into_root install
+	mkdir "$BATS_TEST_TMPDIR/tree"
+	echo text >"$BATS_TEST_TMPDIR/tree/file"
 	run env -u HOLDFAST_BIN PATH="$root/usr/bin:/usr/bin:/bin" \
-		HOLDFAST_STORE="local:$BATS_TEST_TMPDIR/store" "$docs/examples/agree.sh" primary a
+		"$docs/examples/quickstart.sh" "$BATS_TEST_TMPDIR/tree"
 	assert_status 0
 }
 

@@ -143,62 +143,6 @@ assert_no_temporary_files()
 	assert_no_temporary_files
 }
 
-# configure DIR NAME CHECK RELOAD: follow the key "conf", with a decision log of the test's own.
-configure()
-{
-	mkdir bin
-	printf '#!/bin/sh\nexec "%s" "$@" --log "%s"\n' "$(command -v tpc-coord)" "$PWD/decisions" \
-		>bin/tpc-coord
-	chmod +x bin/tpc-coord
-	umask 022
-	PATH=$PWD/bin:$PATH "$examples/configure-service.sh" conf "$@" >log 2>errors 3>&- &
-}
-
-@test "examples: configure-service.sh applies each configuration, except a bad one" {
-	mkdir -p 'my app/d'
-	paxosctl put conf 'workers = 4'
-	configure 'my app' 'd/a b' 'grep -qx "workers = [0-9]*" "d/a b"' 'cat "my app/d/a b"'
-	wait_until 60 grep -q 'workers = 4' log
-	paxosctl put conf 'workers = many'
-	wait_until 60 grep -q aborted errors
-	assert_file_is 'my app/d/a b' 'workers = 4'
-	paxosctl del conf
-	paxosctl put conf 'workers = 8'
-	wait_until 60 grep -q 'workers = 8' log
-	assert_file_is log $'workers = 4\nworkers = 8'
-	[ "$(ls -A 'my app/d')" = 'a b' ]
-	wait_until 60 assert_no_temporary_files
-}
-
-@test "examples: configure-service.sh retries a failed installation, but not a rejected value" {
-	paxosctl put conf bad
-	mkdir app
-	configure app d/conf 'grep good d/conf' 'cat app/d/conf'
-	wait_until 60 grep -q aborted errors # d is missing
-	mkdir app/d
-	wait_until 60 grep -q 'rejected revision' errors
-	paxosctl put conf good
-	wait_until 60 grep -q good log
-	run -1 grep retrying <(sed -n '/rejected revision/,$p' errors)
-}
-
-@test "examples: configure-service.sh follows no link of the service's user" {
-	needs_root
-	install -m 600 <(echo secret) secret
-	mkdir app
-	install -m 640 /dev/null app/conf
-	ln -s ../secret app/conf.new
-	chown -hR 12345 app
-	paxosctl put conf first
-	configure app conf 'cat conf' 'cat app/conf'
-	wait_until 60 sh -c 'grep -q first log secret'
-	[ "$(stat -c %u:%a secret app/conf)" = $'0:600\n12345:640' ]
-	mv app/conf.new app/conf
-	paxosctl put conf second
-	wait_until 60 grep -q 'is a symbolic link' errors
-	assert_file_is secret secret
-}
-
 @test "examples: make-credentials.sh uses no key that another user could have planted" {
 	needs_root
 	needs_program openssl
@@ -250,18 +194,4 @@ configure()
 	done
 	chmod g+w etc
 	run -1 "${trust[@]}"
-}
-
-@test "examples: agree.sh gives all hosts the same answer" {
-	paxosctl decide --wait 1m primary >d 3>&- &
-	hosts=("$!")
-	for host in a b c; do
-		"$examples/agree.sh" primary "$host" >$host 3>&- &
-		hosts+=("$!")
-	done
-	wait "${hosts[@]}"
-	[ "$(cat a b c d | wc -l)" = 4 ]
-	[[ $(sort -u a b c d) == [abc] ]]
-	run -0 "$examples/agree.sh" primary late
-	assert_output_is "$(cat a)"
 }
