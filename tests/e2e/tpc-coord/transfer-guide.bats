@@ -23,7 +23,7 @@ follow()
 	local postgres="PGHOST=$db_dir PGPORT=5439 PGUSER=test PGDATABASE=postgres"
 
 	cp "$db_dir/my.cnf" .my.cnf
-	"$HOLDFAST_SOURCE/dev/test/run-guide" \
+	"$HOLDFAST_SOURCE/dev/test/private-state" "$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "app=env HOME=$PWD $postgres MYSQL_UNIX_PORT=$db_dir/my.sock" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
