@@ -206,10 +206,12 @@ class Store:
         return wait_until(f"{self.name} has a leader", leader)
 
 
+def doc_block(page, text):
+    return run(str(ROOT / "dev/test/doc-block"), page, text)
+
+
 class Guide:
     """Runs blocks of the guide, with the variables and functions that the guide defines."""
-
-    VARIABLES = f"pki=$PWD/{PKI} old=https://10.0.0.11:2379 db1=10.0.0.1 db2=10.0.0.2 db3=10.0.0.3"
 
     def __init__(self):
         lines = run(str(ROOT / "dev/test/run-guide"), "--extract", str(GUIDE)).splitlines()
@@ -225,12 +227,13 @@ class Guide:
     def follow(self, text):
         """Run the block that contains text, and stop at the first command that fails."""
         # The last command of the definitions waits for etcd, which may not be running.
-        commands = [self.VARIABLES, *self.block("objects()")[:-1], *self.block(text)]
+        commands = [doc_block("move-kubernetes", "db1=10.0.0.1"), f"pki=$PWD/{PKI}",
+                    *self.block("objects()")[:-1], *self.block(text)]
         run("bash", "-c", "".join(f"{{ {command}\n}} || exit\n" for command in commands))
 
     @staticmethod
     def kubeadm_section():
-        return re.search(r"```yaml\n(.*?)```", GUIDE.read_text("utf-8"), re.S)[1]
+        return doc_block("move-kubernetes", "external:")
 
 
 def kubeadm(phase, etcd_section=""):
