@@ -337,3 +337,37 @@ follow()
 	postgres_sql 'CREATE DATABASE shop OWNER app'
 	follow recover-lost-coordinator
 }
+
+@test "tpc-coord: the guide's service commits, and its forget clears a mixed outcome" {
+	any_store_start postgres
+	doc_block recover-lost-coordinator 'recover --every' >service
+	doc_block recover-lost-coordinator 'tpc-coord forget' >forget
+	sed -i "s|postgres://[^ ]*|'$HOLDFAST_STORE'|; s/^/exec /" service forget
+	lose_host 'COMMIT PREPARED' --gid invoice-17
+	run -1 sh forget
+	pg "rollback prepared '$(pg 'select gid from pg_prepared_xacts')'"
+	XDG_STATE_HOME=$PWD "$HOLDFAST_SOURCE/dev/test/private-state" sh service 3>&- &
+	wait_until 120 expect 123 outcome invoice-17
+	has 1000 1001
+	expect 2 orphans -t 60
+	sh forget
+	expect 0 orphans -t 60
+}
+
+@test "tpc-coord: the guide's commands commit the branches of a host that had no store" {
+	local branch address
+	local new_host=(env "XDG_STATE_HOME=$PWD" "$HOLDFAST_SOURCE/dev/test/private-state" sh)
+
+	doc_block recover-lost-coordinator 'orphans --list' | sed 's/ADDRESS\.\.\./"$@"/' >list
+	# shellcheck disable=SC2016 # expanded by the script
+	doc_block recover-lost-coordinator 'resolve --at' |
+		sed 's/BRANCH/"$1"/; s/ADDRESS/"$2"/' >resolve
+	DIE_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so run -137 tpc-coord run --log log plan
+	rm -r log
+	"${new_host[@]}" list "$pg_address" "$my_address" >branches
+	[ "$(grep -c other-log branches)" = 2 ]
+	while IFS=$'\t' read -r branch address _; do
+		"${new_host[@]}" resolve "$branch" "$address"
+	done <branches
+	has 999 1001
+}
