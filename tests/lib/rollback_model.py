@@ -210,8 +210,9 @@ class Upgrade(Recipe):
 
     def __init__(self):
         super().__init__()
-        # Otherwise, Ctrl-C does not reach a paused check, and the trial waits for the timeout.
+        # Otherwise, Ctrl-C does not reach a paused check or restart, and the trial waits for it.
         edit("upgrade", "timeout", "timeout --foreground")
+        edit("upgrade", "setsid -w ", "")
 
     def reset(self, scenario):
         super().reset(scenario)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Runs the guide to dumping and restoring against a real PostgreSQL server.
+# Runs the guides to dumping, restoring and rolling back against a real PostgreSQL server.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -81,6 +81,45 @@ follow()
 	./convert 813
 	[ "$(databases)" = 'shop|-1 shop_old|0' ]
 	[ "$(psql -XAt shop -c 'SELECT count(*) FROM customer')" = 50001 ]
+}
+
+@test "once: a conversion leaves no row of a superuser behind" {
+	prepare
+	stop_at_approval 812
+	run -1 psql -Xq shop -c "INSERT INTO customer VALUES (0, 'Bob')"
+	once mark convert-812 approve --note checked --result yes
+	./convert 812
+	psql -Xq shop -c "INSERT INTO customer VALUES (0, 'Bob')"
+	[ "$(psql -XAt shop -c 'SELECT count(*) FROM customer')" = 50001 ]
+}
+
+@test "once: a failed migration restores the data, but not the store in the same database" {
+	export HOLDFAST_STORE=$STORE PGUSER=app PGDATABASE=app
+	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "${guide%/*}/roll-back-script.md" |
+		jq -r '.command | select(test("^cat >migrate"))' | bash -e
+	doc_block roll-back-script 'pg_dump' | bash -e
+	psql -Xq -c 'CREATE TABLE item (price int PRIMARY KEY); INSERT INTO item VALUES (30)'
+	echo true | tee pull-release >check-db
+	cat >migrate-db <<-'END'
+		psql -Xq -c 'UPDATE item SET price = price * 100'
+		once other-job -- sh -c 'echo ran >>other-job'
+		[ -e repaired ]
+	END
+	chmod +x migrate pull-release ./*-db
+	run -1 once migrate-1 -- ./migrate
+	[ "$(psql -XAt -c 'TABLE item')" = 30 ]
+	touch repaired
+	once migrate-1 -- ./migrate
+	[ "$(psql -XAt -c 'TABLE item')" = 3000 ]
+	assert_file_is other-job ran
+
+	# A restore that cannot succeed changes nothing, and stops the run for a person.
+	echo "psql -Xq -c 'CREATE VIEW new AS TABLE item'; exit 1" >migrate-db
+	run -120 once migrate-2 -- ./migrate
+	[ -L unfinished ]
+	[ "$(psql -XAt -c 'TABLE item')" = 3000 ]
+	: >empty
+	run ! ./restore-db empty
 }
 
 @test "once: a conversion is not resumed on another server" {

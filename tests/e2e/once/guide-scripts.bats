@@ -1,0 +1,122 @@
+#!/usr/bin/env bats
+# Runs the scripts of the guides with commands that behave like those of real services.
+# shellcheck disable=SC2016 # the scripts expand their own variables
+# bats file_tags=slow,ci
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	export HOLDFAST_STORE=local:$PWD/store.db
+}
+
+teardown()
+{
+	# shellcheck disable=SC2046 # a list of process IDs
+	end_jobs $(cat pids 2>/dev/null)
+}
+
+# type_commands PAGE PATTERN: run the matching commands of a guide's console blocks.
+type_commands()
+{
+	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$HOLDFAST_SOURCE/docs/guide/howto/$1.md" |
+		jq -r --arg pattern "$2" '.command | select(test($pattern))' | bash -e
+}
+
+prepare_upgrade()
+{
+	type_commands roll-back-script '^(mkdir|echo.*(-schema|-app)$|cat >upgrade|chmod.*upgrade)'
+}
+
+@test "once: an upgrade fails if its restart is only replayed" {
+	prepare_upgrade
+	echo 'once "$ONCE_ID-$(readlink current)" -- sh -c "readlink current >running"' >restart-app
+	run -1 once upgrade -- ./upgrade v2
+	touch v2/healthy
+	run -1 once upgrade -- ./upgrade v2
+	assert_file_is running v1
+	[ "$(readlink good)" = v1 ]
+}
+
+@test "once: an upgrade with the guide's key restarts the service in each attempt" {
+	prepare_upgrade
+	cat >rpc.conf <<-'END'
+		[method restart]
+		command = sh -c 'readlink current >running'
+	END
+	rpc serve -l "unix:$PWD/socket" --state-dir state --config rpc.conf 2>rpc.log 3>&- &
+	printf '%s\n' '[host app1]' "address = unix:$PWD/socket" >hosts.conf
+	chmod 600 hosts.conf
+	export RPC_HOSTS_FILE=$PWD/hosts.conf
+	wait_until 60 rpc ping app1
+	doc_block roll-back-script 'rpc call' >restart-app
+	run -1 once upgrade -- ./upgrade v2
+	assert_file_is running v1
+	touch v2/healthy
+	once upgrade -- ./upgrade v2
+	assert_file_is running v2
+}
+
+@test "once: a rollback ends although its restart leaves the service in the background" {
+	prepare_upgrade
+	echo 'nohup sleep 1h >/dev/null 2>&1 3>&- 4>&- & echo $! >>pids' >>restart-app
+	run -1 timeout -k 5 30 once upgrade -- ./upgrade v2
+	assert_file_is running v1
+	kill -0 "$(tail -n 1 pids)"
+}
+
+@test "once: an upgrade fails if good is a directory instead of a link" {
+	prepare_upgrade
+	rm good
+	cp -r v1 good
+	touch v2/healthy
+	run -1 once upgrade -- ./upgrade v2
+	[ ! -L good/v2 ]
+}
+
+@test "once: a worker without its list of items fails" {
+	type_commands process-items '^cat >worker'
+	chmod +x worker
+	run -1 ./worker
+}
+
+@test "once: the guide's probe repeats a payment only if the ledger has answered" {
+	port=$(free_port)
+	doc_block recover-crashed-job 'curl' |
+		sed "s|https://ledger.example.com|http://127.0.0.1:$port/\$MIRROR|" >is-paid
+	chmod +x is-paid
+	echo order-170 >payments
+	pay() { once --on-crash "ask:./is-paid $1" "$1" -- sh pay "$1" >&2; }
+	echo 'kill -9 $$' >pay
+	run -120 pay order-17
+	echo 'echo "$1" >>payments; kill -9 $$' >pay
+	run -120 pay order-18
+	echo 'echo "$1" >>payments' >pay
+	MIRROR=good run -120 pay order-18
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/mirror_server.py" . "$port" >requests 3>&- &
+	wait_until 60 curl -f "http://127.0.0.1:$port/good/payments"
+	for mirror in 503 away cut; do
+		MIRROR=$mirror run -120 pay order-18
+	done
+	MIRROR=good pay order-18
+	MIRROR=good pay order-17
+	assert_file_is payments $'order-170\norder-18\norder-17'
+}
+
+@test "once: a script starts and resumes its own run with the guide's line" {
+	{
+		echo '#!/bin/sh -e'
+		doc_block resume-script 'exec once "release-'
+		echo 'once step migrate -c "echo $1 >>migrations"'
+		echo 'once step deploy -- test -e ready'
+	} >release
+	chmod +x release
+	run ! ./release
+	run -1 ./release 812
+	touch ready
+	"$PWD/release" 812
+	./release 813
+	assert_file_is migrations $'812\n813'
+}
