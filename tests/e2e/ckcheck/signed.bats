@@ -113,6 +113,36 @@ is_harmless()
 	run -1 check_signed stable/InRelease -C stable
 }
 
+@test "ckcheck: the guide's line for a Debian mirror fails for a changed index or signature" {
+	needs_program apt-ftparchive
+	doc_block verify-downloads 'InRelease' | sed 's|/usr/share/keyrings/[^ ]*|./KEYRING|' >line
+	mkdir -p dists/stable/main
+	echo 'Package: a' >dists/stable/main/Packages
+	apt-ftparchive release dists/stable | gpg --clear-sign >InRelease
+	cp InRelease dists/stable
+	run -0 sh line
+	echo 'Package: b' >dists/stable/main/Packages
+	run -1 sh line
+	rm dists/stable/main/Packages
+	run ! sh line
+	echo 'Package: a' >dists/stable/main/Packages
+	sed 's/^Date:/Suite:/' InRelease >dists/stable/InRelease
+	run -1 sh line
+}
+
+@test "ckcheck: the guide's line for a detached signature fails for a changed file or manifest" {
+	doc_block verify-downloads 'SHA256SUMS.sig' >line
+	cp KEYRING publisher.gpg
+	cp good install.sh
+	sha256sum install.sh >SHA256SUMS
+	gpg --detach-sign SHA256SUMS
+	run -0 sh line
+	cp evil install.sh
+	run -1 sh line
+	sha256sum install.sh >SHA256SUMS
+	run -1 sh line
+}
+
 @test "check -r: a signed manifest is refused unless an unsigned version is next to it" {
 	for names in SHA256SUMS.asc:SHA256SUMS InRelease:Release SHA256:SHA256; do
 		mkdir t

@@ -157,3 +157,20 @@ hint: use --base $url/ to download the files"
 		[[ $output != *SECRET* ]]
 	done
 }
+
+@test "ckcheck: the guide's line for a lock file fails unless it has verified every package" {
+	doc_block verify-downloads 'package-lock.json' | sed "s|https://registry.npmjs.org|$url|" >line
+	run ! sh line
+	integrity=sha512-$(openssl dgst -sha512 -binary ../served/large | base64 -w 0)
+	jq -n --arg integrity "$integrity" --arg resolved "$url/large" \
+		'{packages: {"": {}, a: {$integrity, $resolved}}}' >lock
+	cp lock package-lock.json
+	run_tool sh line
+	assert_status 0
+	assert_output_is "OK	$url/large"
+	jq '.packages.b = .packages.a + {resolved: "http://localhost:1/b.tgz"}' lock >package-lock.json
+	run ! sh line
+	cp lock package-lock.json
+	echo other >../served/large
+	run -1 sh line
+}
