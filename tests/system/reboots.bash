@@ -98,19 +98,12 @@ the_interrupted_rpc_job_runs_again()
 	[ "$(cat job.log)" = finished ]
 }
 
-# guide_block LANGUAGE: print this code block of the guide's section on reboots.
-guide_block()
-{
-	sed -n '/^## Reboot the host$/,/^## /p' resume-script.md |
-		sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" | grep -v '^```'
-}
-
 the_runbook_of_the_guide_is_installed()
 {
 	local program
 
-	guide_block sh | install /dev/stdin /usr/local/sbin/maintain
-	guide_block ini >/etc/systemd/system/maintain@.service
+	install maintain /usr/local/sbin/maintain
+	cp maintain@.service /etc/systemd/system
 	for program in install-updates check-services; do
 		printf '#!/bin/sh\necho "%s $(date +%%F)" >>/root/runbook.log\n' "$program" |
 			install /dev/stdin "/usr/local/sbin/$program"
