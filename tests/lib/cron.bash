@@ -5,9 +5,11 @@
 #
 #	make_cron_host [NAME...]	create the host, or skip; each NAME resolves to 127.0.0.1
 #	install_crontab <FILE		install root's crontab; or write host/etc/cron.d/NAME
+#	manual_crontab once.1		print the example of a manual that has a cron line
 #	install_job NAME <FILE		install a shell script as /usr/local/bin/NAME
 #	run_cron 'Mon 02:30'		run the jobs of that minute now, and print what cron mails
 #	in_cron_host COMMAND...		run COMMAND on the host, in /root
+#	start_cron_host_sshd		let root log in to the host with ssh, under any name
 #	cron_host_pids [PROGRAM]	print the IDs of the host's processes, or fail
 #	stop_cron_host			kill those processes, for use in teardown
 #
@@ -69,6 +71,13 @@ install_crontab()
 	in_cron_host crontab -
 }
 
+manual_crontab()
+{
+	awk '/^\.Bd/ { block = ""; next }
+		/^\.Ed/ && block ~ /(^|\n)[0-9]+ [0-9]+ \* / { printf "%s", block }
+		{ gsub(/\\e/, "\\"); block = block $0 "\n" }' "$HOLDFAST_SOURCE/man/$1"
+}
+
 install_job()
 {
 	{ echo '#!/bin/sh' && cat; } >"$cron_host/local/bin/$1"
@@ -80,6 +89,23 @@ run_cron()
 {
 	CRON_MINUTE=$(date -u -d "$1" +%s) TZ=UTC with_clock cron_clock in_cron_host \
 		sh -ec ': >/run/mail; cron -f -L 0 </dev/null; cat /run/mail'
+}
+
+start_cron_host_sshd()
+{
+	local port keys=$cron_host/root/.ssh
+
+	needs_program sshd ssh ssh-keygen
+	port=$(free_port)
+	mkdir -m 700 "$keys"
+	ssh-keygen -q -t ed25519 -N '' -f "$keys/id_ed25519"
+	cp "$keys/id_ed25519.pub" "$keys/authorized_keys"
+	printf '%s\n' 'HostName 127.0.0.1' "Port $port" 'StrictHostKeyChecking no' \
+		'LogLevel ERROR' 'KexAlgorithms curve25519-sha256' >"$keys/config"
+	in_cron_host "$HOLDFAST_SOURCE/tests/lib/sshd.sh" -D -e -f /dev/null -p "$port" \
+		-h /root/.ssh/id_ed25519 -o ListenAddress=127.0.0.1 -o PidFile=none \
+		-o StrictModes=no -o UsePAM=no >sshd.log 2>&1 3>&- 4>&- &
+	wait_until 60 grep -q listening sshd.log
 }
 
 cron_host_pids()
