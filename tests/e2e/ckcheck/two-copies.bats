@@ -1,31 +1,29 @@
 # Runs the production lines of keep-two-copies.md on four hosts. For a longer search with
 # tests/lib/copies_model.py, set SEED and MODEL_ROUNDS.
 # bats file_tags=slow
+# shellcheck disable=SC2154 # hosts.bash sets host_address
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
-guide=$HOLDFAST_SOURCE/docs/guide/howto/keep-two-copies.md
-
 # copies_recipe HOST: install the guide's lines. The host's directory stands for /srv.
 copies_recipe()
 {
-	local name page
+	local name paths="s,/srv/,$PWD/$1/,g" probe='s/^hbmon live/& --interval 300ms --timeout 20s/'
 
-	page=$(sed "s,/srv/,$PWD/$1/,g; s/^hbmon live/& --interval 300ms --timeout 20s/" "$guide")
 	mkdir -p "$1"/{copies,disk/node/data}
 	touch "$1"/disk/node/{alive,SUMS}
 	for name in heal publish; do
-		sed -n "/^\$ cat >$name /,/^> END/s/^[\$>] //p" <<<"$page" | env -C "$1/copies" sh
+		script_from_guide keep-two-copies "$name" | sed "$paths" >"$1/copies/$name"
 	done
-	sed -n '/^hbmon live.*\\$/{N;s/hbmon run/& --spool spool/;s/^/exec /p}' <<<"$page" \
-		>"$1/copies/controller"
-	grep '^hbmon live.*| ./heal$' <<<"$page" >"$1/copies/heal-now"
+	doc_block keep-two-copies '--every 24h' |
+		sed "$probe; 1s/^/exec /; s/hbmon run/& --spool spool/" >"$1/copies/controller"
+	doc_block keep-two-copies '| ./heal' | sed "$probe" >"$1/copies/heal-now"
 	chmod +x "$1"/copies/*
-	configure_nginx "$1" 'return 404;' "$(grep '^server {' <<<"$page")"
-	sed -n "/^\[job/{N;N;s/node1/$1/p}" <<<"$page" >>monitor/hbmon.conf
+	configure_nginx "$1" 'return 404;' "$(doc_block keep-two-copies 'server {' | sed "$paths")"
+	doc_block keep-two-copies '[job' | sed "s/node1/$1/" >>monitor/hbmon.conf
 	(umask 077 && hbmon key -k monitor/key "copies-$1" >"$1/copies/copies.key")
 }
 
@@ -266,7 +264,17 @@ stall_publisher()
 	ln -s "$PWD/hosts" node1/disk/node/link
 	./at node2 curl -f http://node1/SUMS
 	run -22 ./at node2 curl -f http://node1/link
-	run -22 ./at node1 curl -f -H 'Host: node1' http://127.0.0.1/SUMS
+	on node1 ip address add 192.0.2.1/32 dev lo
+	run -22 ./at node1 curl -f -H 'Host: node1' http://192.0.2.1/SUMS
+}
+
+# bats test_tags=ci
+@test "two copies: a host heals if its own name has Debian's address 127.0.1.1" {
+	spread_files
+	rm -r node2/disk/node/data
+	sed -i 's/.* node2$/127.0.1.1 node2/' hosts
+	./at node2 ./heal-now
+	have_two_copies node{1..4}
 }
 
 @test "two copies: no random history loses a copy, succeeds falsely or fails to converge" {
