@@ -11,9 +11,13 @@ job()
 {
 	local line
 
+	case $1 in
+	back-up-with-restic) line=$(doc_block back-up-with-restic '* * *') ;;
+	heal-copies) line=$(doc_block heal-copies '* * *') ;;
+	protect-archive) line=$(doc_block protect-archive '* * *') ;;
+	esac
 	# shellcheck disable=SC2016 # the inner shell expands $top
-	line=$(sed -n "s/^0 $2 \* \* \* //p" "$HOLDFAST_SOURCE/docs/guide/howto/$1.md" |
-		sed -E 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g')
+	line=$(sed -nE 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g'"; s/^0 $2 \* \* \* //p" <<<"$line")
 	top=$PWD sh -c "${line:?}"
 }
 
