@@ -24,16 +24,15 @@ watch_section()
 	watch --config hbmon.conf -k hbmon.key --ping-listen "$ping" --flap-half-life 0
 }
 
-# install_line GUIDE LANGUAGE: write that block of the guide to `nightly`, adapted to this host.
+# install_line <BLOCK: write a block of a guide to `nightly`, adapted to this host.
 install_line()
 {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	sed -n "/^\`\`\`$2\$/,/^\`\`\`\$/p" "$BATS_TEST_DIRNAME/../../../docs/guide/howto/$1.md" |
-		sed -E -e '/^(```|PATH=)/d; s/^([-0-9*]+ ){5}/exec /' \
-			-e 's,/etc/holdfast/,,; s,/usr/local/bin/backup,sh backup.sh,' \
-			-e "s/--to [^ ]+/--to $monitor --spool ./" \
-			-e "s,https://mon1:7789/ping/ID,http://$ping/ping/$(
-				hbmon key --ping -k hbmon.key backup)," >nightly
+	sed -E -e '/^PATH=/d; s/^([-0-9*]+ ){5}/exec /' \
+		-e 's,/etc/holdfast/,,; s,/usr/local/bin/backup,sh backup.sh,' \
+		-e "s/--to [^ ]+/--to $monitor --spool ./" \
+		-e "s,https://mon1:7789/ping/ID,http://$ping/ping/$(
+			hbmon key --ping -k hbmon.key backup)," >nightly
 	grep -q backup.sh nightly
 }
 
@@ -69,14 +68,14 @@ check_failures()
 # bats test_tags=slow
 @test "bad days: the crontab line reports runs that never end, without max-run-time" {
 	watch_section '[job backup]' 'every = 1s' 'grace = 2s'
-	install_line watch-cron-job crontab
+	install_line < <(doc_block watch-cron-job 'hbmon run')
 	wait_until 20 pile_up
 }
 
 # bats test_tags=slow
 @test "bad days: the line for several hosts reports runs that never end" {
 	watch_section '[job backup]' 'every = 1s' 'deadline = 2s'
-	install_line cron-on-one-host crontab
+	install_line < <(doc_block cron-on-one-host 'hbmon run')
 	wait_until 20 pile_up
 }
 
@@ -84,27 +83,27 @@ check_failures()
 @test "bad days: the curl script reports runs that never end" {
 	needs_program curl
 	watch_section '[job backup]' 'every = 1s' 'grace = 2s'
-	install_line watch-cron-job sh
+	install_line < <(doc_block watch-cron-job 'curl')
 	wait_until 20 pile_up
 }
 
 @test "bad days: the crontab line reports each kind of failure" {
 	watch_section '[job backup]' 'every = 1h'
-	install_line watch-cron-job crontab
+	install_line < <(doc_block watch-cron-job 'hbmon run')
 	check_failures
 }
 
 @test "bad days: the curl script reports each kind of failure" {
 	needs_program curl
 	watch_section '[job backup]' 'every = 1h'
-	install_line watch-cron-job sh
+	install_line < <(doc_block watch-cron-job 'curl')
 	check_failures
 }
 
 # bats test_tags=slow
 @test "bad days: the crontab line survives a job that starts a daemon, and a lost key" {
 	watch_section '[job backup]' 'every = 1s' 'grace = 2s'
-	install_line watch-cron-job crontab
+	install_line < <(doc_block watch-cron-job 'hbmon run')
 	echo 'tail -f /dev/null & echo $! >>children' >backup.sh
 	timeout 60 sh nightly >nightly.log 2>&1 3>&- 4>&-
 	wait_until 60 has backup up heard

@@ -1,0 +1,179 @@
+# The cron lines of the documents for once, hbmon run and paxosctl, run by cron.
+# bats file_tags=slow
+# shellcheck disable=SC2016 # expanded by the jobs
+# shellcheck disable=SC2154 # hbmon.bash sets monitor
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cron
+load ../../lib/hbmon
+
+teardown()
+{
+	stop_cron_host
+	end_jobs "${pids[@]}"
+}
+
+# Create a host whose backup fails once. Its local time is noon, so no day ends during a test.
+make_host()
+{
+	make_cron_host mon mon1 mon2 monitor
+	echo 'store = local:/srv/store.db' >host/etc/holdfast.conf
+	cp "/usr/share/zoneinfo/Etc/GMT$(printf %+d $((10#$(date -u +%H) - 12)))" host/etc/localtime
+	install_job backup <<-'END'
+		[ -e failed ] || { touch failed; echo 'disk full' >&2; exit 3; }
+		echo saved >>saved
+	END
+}
+
+# start_monitor [OPTION...]: watch the job, and give its key to the host.
+start_monitor()
+{
+	make_key hbmon.key
+	(umask 077 && hbmon key -k hbmon.key backup |
+		tee host/root/backup.key >host/etc/holdfast/backup.key)
+	add_job backup
+	watch --config hbmon.conf -k hbmon.key "$@"
+}
+
+# Install a crontab from standard input, with the port of the monitor.
+install_with_port()
+{
+	sed "s/:7788/:${monitor#*:}/g" | install_crontab
+}
+
+# fails_and_recovers TIME [STATE]: cron mails the failure, and nothing for the next run. With a
+# STATE, the monitor also learns of both.
+fails_and_recovers()
+{
+	run -0 run_cron "$1"
+	assert_output_has 'disk full'
+	[ -z "${2:-}" ] || wait_until 60 has backup "$2" exit:3
+	run -0 run_cron "$1"
+	assert_output_is ''
+	assert_file_is host/root/saved saved
+	[ -z "${2:-}" ] || wait_until 60 has_succeeded
+}
+
+has_succeeded()
+{
+	[ "$(hbmon status -l "$monitor" backup | cut -f 2,3)" = $'up\theard' ]
+}
+
+# is_not_repeated TIME
+is_not_repeated()
+{
+	run -0 run_cron "$1"
+	assert_file_is host/root/saved saved
+}
+
+# console_crontab PAGE NAME: install the file of /etc/cron.d that a page writes in a console block.
+console_crontab()
+{
+	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$HOLDFAST_SOURCE/docs/guide/$1.md" |
+		jq -rs --arg start "cat >/etc/cron.d/$2 " \
+			'map(.command | select(startswith($start)))[0]' | in_cron_host sh -e
+}
+
+@test "cron: the line of cron-on-one-host repeats a failed backup, but not a successful one" {
+	make_host
+	start_monitor
+	doc_block cron-on-one-host 'hbmon run' | install_with_port
+	fails_and_recovers 01:30 down
+	is_not_repeated 01:30
+	assert_output_is ''
+	HOLDFAST_STORE=local:/exported run -0 in_cron_host sh -c \
+		"$(doc_block cron-on-one-host '--show-store')"
+	assert_output_has /srv/store.db
+}
+
+@test "cron: the line of watch-cron-job reports a failed backup, and rests on Sunday" {
+	make_host
+	start_monitor
+	doc_block watch-cron-job 'hbmon run' | install_with_port
+	run_cron 'Sun 02:30'
+	[ ! -e host/root/failed ]
+	fails_and_recovers 'Mon 02:30' down
+}
+
+@test "cron: the curl script of watch-cron-job reports a failed backup through TLS" {
+	make_host
+	port=$(free_port)
+	mkdir -p host/etc/ssl/certs
+	(umask 077 && openssl req -x509 -newkey ed25519 -nodes -subj /CN=mon1 -keyout mon1.key \
+		-addext subjectAltName=DNS:mon1 -out mon1.pem)
+	cp mon1.pem host/etc/ssl/certs/ca-certificates.crt
+	printf '%s\n' 'tls-cert = mon1.pem' 'tls-key = mon1.key' >hbmon.conf
+	start_monitor --ping-listen "127.0.0.1:$port"
+	doc_block watch-cron-job 'curl' |
+		sed "s,7789/ping/ID,$port/ping/$(hbmon key --ping -k hbmon.key backup)," |
+		install_job nightly
+	install_crontab <<<'30 2 * * * /usr/local/bin/nightly'
+	run -0 run_cron 02:30
+	wait_until 60 has backup down exit:3
+	run -0 run_cron 02:30
+	assert_output_is ''
+	wait_until 60 has_succeeded
+}
+
+@test "cron: the line of hbmon-jobs(5) reports a failed backup" {
+	make_host
+	start_monitor
+	manual_crontab hbmon-jobs.5 | install_with_port
+	fails_and_recovers 'Mon 02:30' down
+}
+
+@test "cron: the line of hbmon-send(1) reports a failed backup" {
+	make_host
+	start_monitor
+	manual_crontab hbmon-send.1 | install_with_port
+	fails_and_recovers 02:00 down
+}
+
+@test "cron: the line of once(1) retries a failed backup, but does not repeat a successful one" {
+	make_host
+	manual_crontab once.1 | install_crontab
+	run -0 run_cron 01:30
+	assert_output_has 'disk full'
+	assert_file_is host/root/saved saved
+	is_not_repeated 01:30
+}
+
+@test "cron: the nightly line of the production guide repeats only a failed backup" {
+	make_host
+	doc_block production '--slot day' >host/etc/cron.d/nightly
+	fails_and_recovers 01:30
+	is_not_repeated 01:30
+	assert_output_is ''
+}
+
+@test "cron: the report of the production guide mails a failure, and then succeeds" {
+	make_host
+	console_crontab production report
+	mkdir host/var/log/report.log
+	run -0 run_cron 12:00
+	assert_output_has report.log
+	rmdir host/var/log/report.log
+	run -0 run_cron 12:01
+	assert_output_is ''
+	[ -s host/var/log/report.log ]
+}
+
+@test "cron: the nightly snapshot mails a failure, and keeps the existing file" {
+	make_host
+	console_crontab backup holdfast-backup
+	mkdir -p host/var/backups/holdfast
+	url=http://127.0.0.1:$(free_port)
+	echo "store = $url" >host/etc/holdfast.conf
+	paxosd --new -d data -l "${url#*//}" 2>paxosd.log 3>&- 4>&- &
+	server=$!
+	wait_until 60 paxosctl put -s "$url" key value
+	run -0 run_cron 03:15
+	assert_output_is ''
+	sha256sum host/var/backups/holdfast/???.snapshot >before
+	kill "$server"
+	wait "$server"
+	run -0 run_cron 03:15
+	assert_output_has "${url#*//}"
+	sha256sum -c before
+}
