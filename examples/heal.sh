@@ -1,7 +1,7 @@
 #!/bin/sh
 # Keep two copies of each file in ./SUMS on the directories node? that standard input lists.
 # docs/guide/tutorial.md explains it. For real hosts, see docs/guide/howto/keep-two-copies.md.
-cat >ring && test -s SUMS || exit
+sort >ring && test -s SUMS || exit
 status=0
 while read -r node; do
 	hashring grep --ring=ring --replicas=2 --manifest "$node" SUMS >share

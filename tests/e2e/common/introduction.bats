@@ -71,6 +71,9 @@ run_attacked()
 	printf '%s\n' node{1..3} >all
 	"$heal" <all
 	[ "$(cat node?/file | wc -l)" -ge 2 ]
+	rm -f node2/file
+	printf 'node1\nnode2' | "$heal" # without a final newline
+	cmp node{1,2}/file
 	run ! "$heal" </dev/null
 	run ! "$heal" <<<node1
 	run ! "$heal" <<<$'node1\nnode4'
