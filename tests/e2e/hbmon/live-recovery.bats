@@ -6,11 +6,9 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
-GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/recover-service.md
-
 recovery_recipe()
 {
-	script_from_guide recover-service recover
+	script_from_guide recover-service recover | sed "s|//standby|//${host_address[standby]}|"
 }
 
 # Starting a server needs the network, as ssh does. Fencing does not, like a power switch.
@@ -55,7 +53,7 @@ setup()
 	for name in mon1 mon2 mon3; do
 		recovery_recipe | write_script "$name/recover"
 		control_script | write_script "$name/control"
-		grep -xF '[sender primary]' "$GUIDE" >"$name/hbmon.conf"
+		doc_block recover-service '[sender primary]' | head -n 1 >"$name/hbmon.conf"
 	done
 	export HOLDFAST_STORE=http://${host_address[store]}:2379
 	start_on store paxosd --new -d data -l "${HOLDFAST_STORE#*//}" --insecure
@@ -74,7 +72,7 @@ declare_probe()
 	local name
 
 	for name; do
-		sed -n '/^\[probe primary]/,/^target/p' "$GUIDE" |
+		doc_block recover-service '[probe primary]' | grep -v '^.sender\|^interval' |
 			sed "s|//primary|//${host_address[primary]}|" >>"$name/hbmon.conf"
 		printf '%s\n' 'interval = 200ms' 'timeout = 2s' >>"$name/hbmon.conf"
 	done
@@ -103,7 +101,7 @@ start_controller()
 {
 	local line options="--interval 100ms --every 300ms ${*:2}"
 
-	line=$(grep '^dlock ' "$GUIDE")
+	line=$(doc_block recover-service 'dlock --pass-credentials')
 	start_on "$1" sh -c "exec ${line/primary --/$options primary -- ../record}"
 }
 
@@ -174,6 +172,38 @@ assert_hands_over()
 	start_all
 	on primary ip route flush dev eth0
 	assert_failed_over
+}
+
+# bats test_tags=ci
+@test "recovery: a fenced primary that serves again is a failure" {
+	start_all
+	on primary ip route flush dev eth0
+	assert_failed_over
+	on primary ip route add 10.0.0.0/24 dev eth0
+	echo primary >starter
+	wait_until 90 grep -q primary mon1/runs
+	answers store primary
+	answers store standby
+	[ "$(tail -n 1 mon1/runs)" = '1 primary' ]
+}
+
+# bats test_tags=ci
+@test "recovery: a standby that answers 500 is a failure, during the failover and after it" {
+	configure_nginx standby 'return 500;'
+	sed -Ei 's/wait (--wait \w+ )?http/wait --wait 500ms http/' mon1/recover
+	start_site
+	start_primary
+	./nginx-on primary KILL
+	on mon1 dcount incr failovers
+	wait_until 60 has_event mon1 primary down
+	for _ in during after; do
+		: >mon1/runs
+		start_controller mon1
+		wait_until 90 test -s mon1/runs
+		[ "$(cat mon1/runs)" = 124 ]
+		assert_job_status "$!" 124
+	done
+	[ "$(xargs <actions)" = 'fence primary start standby' ]
 }
 
 @test "recovery: 5% packet loss causes no action, and a crash then causes one" {
