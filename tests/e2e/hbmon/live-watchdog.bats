@@ -8,11 +8,10 @@ load ../../lib/hosts
 load ../../lib/web_hosts
 
 ALIVE=http://127.0.0.1:8080/alive
-GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/restart-hung-service.md
 
 watchdog_recipe()
 {
-	sed -n '/^. cat >revive/,/^> END/s/^> //p' "$GUIDE" | sed "/^END/d; s|local:|&$PWD/store|"
+	script_from_guide restart-hung-service revive | sed "s|local:|&$PWD/store|"
 }
 
 setup()
@@ -40,8 +39,13 @@ setup()
 
 start_controller()
 {
-	start_on web sh -c "$(sed -n '/^hbmon live/{s| -- |&../record |
-		s/live/& --interval 100ms --every 300ms --timeout 1s/p}' "$GUIDE")"
+	start_on web sh -c "$(doc_block restart-hung-service '-- ./revive' |
+		sed 's| -- |&../record |; s/live/& --interval 100ms --every 300ms --timeout 1s/')"
+}
+
+monitor_configuration()
+{
+	doc_block restart-hung-service '[job revive-web1]' | sed "s|//web1|//${host_address[web]}|"
 }
 
 has_restarts()
@@ -70,6 +74,22 @@ assert_serves_after()
 	await_run web 1
 	run ! answers client web
 	has_restarts 3
+}
+
+# tests/system/monitors runs a whole crash loop, under systemd.
+# bats test_tags=ci
+@test "watchdog: the monitor reports a crash that the service manager repairs" {
+	script_from_guide restart-hung-service revive | sed 's/30s/1h/' >web/revive
+	monitor_configuration | sed 's/^interval.*/interval = 100ms/' >client/hbmon.conf
+	./nginx-on web start
+	start_monitor client
+	start_controller
+	assert_serves_after 0
+	./nginx-on web KILL
+	wait_until 60 has_event client web1 down
+	./nginx-on web start
+	assert_serves_after 0
+	wait_until 60 has_event client web1 up
 }
 
 @test "watchdog: a restart that does not help is a failure" {
@@ -145,14 +165,15 @@ assert_serves_after()
 
 	(umask 077 && openssl rand -hex 32 >client/key &&
 		hbmon key -k client/key revive-web1 >web/revive.key)
-	sed -n '/^\[job/,/^grace/p' "$GUIDE" >client/hbmon.conf
+	monitor_configuration >client/hbmon.conf
 	start_on client hbmon watch -l 0.0.0.0:7788 -k key --config hbmon.conf
 	monitor=$!
 	wait_until 60 on client hbmon status
 	touch web/inactive
-	start_on web sh -c "$(sed -n '/^ExecStart=/{N; s/ExecStart=/exec /; s|/etc/holdfast/||
+	start_on web sh -c "$(doc_block restart-hung-service 'ExecStart=' |
+		sed -n '/^ExecStart=/{N; s/ExecStart=/exec /; s|/etc/holdfast/||
 		s|/usr/local/sbin|../record .|
-		s/mon1:7788/10.0.0.2:7788 --spool state/p}' "$GUIDE")"
+		s/mon1:7788/10.0.0.2:7788 --spool state/p}')"
 	controller=$!
 	wait_until 60 has_event client revive-web1 down
 	./nginx-on web start
