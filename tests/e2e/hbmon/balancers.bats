@@ -7,8 +7,6 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
-GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/route-to-live-backends.md
-
 # nginx's own failover is off, because it would hide a wrong list.
 configure_balancer()
 {
@@ -19,7 +17,7 @@ configure_balancer()
 		write_script "$1/nginx"
 	script_from_guide route-to-live-backends reload | sed 's|/etc/nginx|.|' |
 		write_script "$1/reload"
-	sed -n '/^listen = /,/^command.*reload/p' "$GUIDE" |
+	doc_block route-to-live-backends '[key route]' |
 		sed "s|/etc/nginx|.|; s|/etc/holdfast|$PWD|; s|^command =|& $PWD/gate|" \
 			>"$1/rpc.conf"
 	echo "${host_address[$1]} $1" >>hosts
@@ -74,7 +72,7 @@ start_controller()
 {
 	local line
 
-	line=$(grep -x 'hbmon live .* \./route-all' "$GUIDE")
+	line=$(doc_block route-to-live-backends './route-all')
 	line=${line/'{11..13}:8080'/'{1..3}:80'}
 	start_on admin unshare -m bash -c "mount --bind ../hosts /etc/hosts &&
 		exec ${line/ -- / --interval 100ms --every $1 -- ../record }"

@@ -6,7 +6,6 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 
-GUIDE=$HOLDFAST_SOURCE/docs/guide/howto/route-to-live-backends.md
 WEB1=10.0.0.1:80 WEB2=10.0.0.2:80 WEB3=10.0.0.3:80
 
 routing_recipe()
@@ -160,7 +159,7 @@ assert_survives_loss()
 
 # bats test_tags=ci
 @test "routing by probes: a backend never started, answers 500, or dies" {
-	line=$(grep -x 'hbmon live .* \./route' "$GUIDE")
+	line=$(doc_block route-to-live-backends ':8080 -- ./route')
 	line=${line/'{11..13}:8080 --'/'{1..3}:80 -- ../record'}
 	start_on lb bash -c "${line/live/live --interval 100ms --every 300ms}"
 	assert_follows_failures
@@ -190,6 +189,27 @@ assert_survives_loss()
 	on lb env -C lb ./nginx -tq
 	rm web2/broken
 	assert_routes_to web2
+}
+
+# bats test_tags=ci
+@test "routing by probes: a local user cannot confirm a reload" {
+	local address id line
+
+	# The scripts for two balancers must use the same address.
+	address=$(for name in route route-all reload; do
+		script_from_guide route-to-live-backends "$name"
+	done | grep -o '127.0.0.1:[0-9]*' | sort -u)
+	[[ $address != *$'\n'* ]]
+	id=$(printf '%s\n' "$WEB1" "$WEB2" |
+		hashring export -l nginx-consistent --section live - | cksum)
+	RESPONSE=$'HTTP/1.0 200 OK\r\n\r\n'$id start_on lb env -C / \
+		setpriv --reuid=65534 --clear-groups socat -dd "TCP-LISTEN:${address#*:},fork" \
+		"SYSTEM:sed -n '/^.\$/q'; printenv RESPONSE"
+	wait_until 60 grep -E 'listening|exit' lb/log
+	line=$(doc_block route-to-live-backends ':8080 -- ./route')
+	start_on lb bash -c "${line/'{11..13}:8080 --'/'{1..2}:80 -- ../record'}"
+	wait_until 90 grep -q '^0 ' lb/runs
+	assert_requests_reach web1 web2
 }
 
 @test "routing by probes: runs fail for as long as nginx refuses to reload" {
