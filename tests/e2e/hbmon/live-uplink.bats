@@ -36,12 +36,10 @@ plug_in()
 
 start_controller()
 {
-	local guide=$GUIDES/switch-uplink.md
-
 	on router sysctl -q net.ipv4.conf.all.rp_filter=2
-	sed -n '/^> END/q; s/^> //p' "$guide" | write_script router/switch
-	start_on router sh -c "$(sed -n '/^hbmon live/{s| -- |&../record |
-		s/live/& --interval 100ms --every 300ms/p}' "$guide")"
+	script_from_guide switch-uplink switch | write_script router/switch
+	start_on router sh -c "$(doc_block switch-uplink 'hbmon live' |
+		sed 's| -- |&../record |; s/live/& --interval 100ms --every 300ms/')"
 	await_run router 0 wan1 wan2
 }
 
@@ -83,9 +81,23 @@ follow()
 	uses isp1
 }
 
-@test "second uplink: without a live uplink, the run fails and the routes stay" {
+# bats test_tags=ci
+@test "second uplink: a new gateway is used while the spare uplink is down" {
 	start_controller
+	on router ip link delete wan2
+	on isp1 ip address flush dev line
+	await_run router 1
+	on isp1 ip address add 10.1.0.9/24 dev line
+	on router ip neighbor flush dev wan1
+	on router ip route replace default via 10.1.0.9 metric 100
+	uses isp1
+	await_run router 0 wan1
+	uses isp1
+}
+
+@test "second uplink: without a live uplink, the run fails and the configured routes stay" {
 	on router ip route show default >before
+	start_controller
 	cut_off isp2
 	wait_until 90 grep -qx '0 wan1' router/runs
 	cut_off isp1
