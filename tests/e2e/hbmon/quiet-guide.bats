@@ -1,0 +1,65 @@
+#!/usr/bin/env bats
+# Runs the deploy script and the cron line of the guide "Stay quiet during the Sunday window".
+# shellcheck disable=SC2154 # hbmon.bash sets monitor and pids
+# bats file_tags=slow,ci
+
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/cron
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+	stop_cron_host
+}
+
+# start_monitor [OPTION...]: watch a server in each of two zones.
+start_monitor()
+{
+	printf '[probe %s]\ntarget = exec:true\nzone = %s\n' web1 office web2 cloud >hbmon.conf
+	watch --config hbmon.conf "$@"
+}
+
+in_maintenance()
+{
+	hbmon status "$@" --json | jq -r 'select(.health == "maintenance").name' | xargs
+}
+
+@test "quiet guide: a deploy runs in its window, shortens it, and keeps its exit status" {
+	local code
+
+	start_monitor
+	cat >script <<-END
+		quiet_for() {
+			hbmon set -l $monitor 'web*' maintenance=on "until=+\$1s" &&
+				echo "\$1" >>steps
+		}
+		$(doc_block stay-quiet './deploy')
+	END
+	for code in 0 3; do
+		printf '#!/bin/sh\necho deploy >>steps; exit %s\n' "$code" >deploy
+		chmod +x deploy
+		for shell in sh 'bash -e'; do
+			: >steps
+			# shellcheck disable=SC2086 # a list of words
+			run "-$code" $shell script
+			[ "$(xargs <steps)" = '900 deploy 60' ]
+		done
+	done
+	[ "$(in_maintenance -l "$monitor")" = 'web1 web2' ]
+}
+
+@test "quiet guide: cron opens the Sunday window, also if the tools are in /usr/bin" {
+	make_cron_host
+	start_monitor --control "$PWD/control"
+	{
+		echo "HBMON_CONTROL=$PWD/control"
+		doc_block stay-quiet '* * sun' | sed "/^PATH=/s|:/usr/bin|:$HOLDFAST_BIN&|"
+	} >host/etc/cron.d/quiet
+	rm host/local/bin/hbmon
+	run -0 run_cron 'Sat 02:00'
+	[ -z "$(in_maintenance --control "$PWD/control")" ]
+	run -0 run_cron 'Sun 02:00'
+	assert_output_is ''
+	[ "$(in_maintenance --control "$PWD/control")" = web1 ]
+}
