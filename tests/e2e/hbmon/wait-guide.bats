@@ -18,12 +18,6 @@ teardown()
 	postgres_stop
 }
 
-# wait_recipe SCRIPT: print the line that runs this script.
-wait_recipe()
-{
-	grep "^hbmon wait .*/$1\$" "$HOLDFAST_SOURCE/docs/guide/howto/wait-for-service.md"
-}
-
 @test "wait guide: outwaits a PostgreSQL whose port is open before it accepts queries" {
 	local waiter
 
@@ -38,7 +32,8 @@ wait_recipe()
 	echo "psql -XAt -c 'SELECT 42' $STORE" | write_script migrate
 	run ! sh migrate
 
-	sh -c "$(wait_recipe migrate | sed 's/ db / 127.0.0.1 /')" >result 2>log 3>&- &
+	sh -c "$(doc_block wait-for-service './migrate' | sed 's/ db / 127.0.0.1 /')" \
+		>result 2>log 3>&- &
 	waiter=$!
 	wait_until 60 test -s log
 	(postgres_exec pg_ctl promote -D "$POSTGRES_DIR/primary")
@@ -57,7 +52,7 @@ wait_recipe()
 	touch client/hosts
 	unshare -m mount --bind client/hosts /etc/hosts || skip_denied namespaces
 	start_on client unshare -m sh -c "mount --bind hosts /etc/hosts &&
-		$(wait_recipe smoke-test)"
+		$(doc_block wait-for-service './smoke-test')"
 	waiter=$!
 	wait_until 60 test -s client/log
 	echo "${host_address[app]} app" >>client/hosts
