@@ -11,7 +11,7 @@ release:
 # --- The tests of a release, which are in tests/system
 RELEASE_STAGES := test-minimal test-debian-testing test-package test-archives test-partial-build test-container \
                   test-units test-reboots test-upgrade test-production test-production-archive test-mysql \
-                  test-senders test-patroni test-kubernetes
+                  test-senders test-patroni test-kubernetes test-monitors
 .PHONY: test-release $(RELEASE_STAGES)
 test-release: export STAGE_SECONDS ?= 3600
 test-release: need-release-packages
@@ -53,6 +53,9 @@ test-package: deb
 test-units: test-programs deb
 	@tests/system/units $(DEB)
 	@grep -q trixie /etc/os-release || HOSTS_SUITE=trixie tests/system/units $(DEB)
+# Follow the guides of hbmon that need systemd. This needs root and a Debian mirror.
+test-monitors: all
+	@tests/system/monitors
 # Reboot Debian's kernel in QEMU, and cut its power. This needs root and a Debian mirror.
 test-reboots: all
 	+@$(WITH_PEERS) tests/system/reboots

@@ -14,6 +14,7 @@
 #
 #	HOSTS_SUITE  the Debian release (default: that of this machine, which builds the package)
 #	HOSTS_CACHE  the directory for root file systems (default: build/system)
+#	HOSTS_GRANT  further capabilities of the hosts' services, such as CAP_NET_ADMIN
 
 HOSTS_INSTALLED=systemd,systemd-sysv,dbus,cron,iproute2,procps,openssl,openssh-server,openssh-client
 HOSTS_DOWNLOADED='libcurl4 libhttp-parser2.9 libisal2 libprotobuf-c1
@@ -142,7 +143,7 @@ host_start()
 		SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec setsid systemd-nspawn --boot --quiet \
 			--directory="$(host_path "$1")" --machine="$HOSTS_ID-$1" --hostname="$1" \
 			--register=no --keep-unit --link-journal=no --resolv-conf=off \
-			--timezone=off --console=pipe \
+			--timezone=off --console=pipe ${HOSTS_GRANT:+--capability="$HOSTS_GRANT"} \
 			--network-namespace-path="/run/netns/$HOSTS_ID-$1"
 	) </dev/null >>"$HOSTS_DIR/$1.console" 2>&1 &
 	disown
