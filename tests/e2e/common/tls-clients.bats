@@ -169,15 +169,23 @@ start_nginx()
 }
 
 @test "tls clients: options override the environment, which overrides holdfast.conf" {
-	serve server -Verify 2 -verify_return_error -CAfile ca.pem
+	start_store paxosd
+	start_nginx
 	printf '%s\n' "tls-ca = $PWD/ca.pem" "tls-cert = $PWD/alice.pem" \
 		"tls-key = $PWD/alice.key" "tls-crl = $PWD/ca.crl" >holdfast.conf
 	chmod 644 holdfast.conf
-	all_accept
-	export HOLDFAST_TLS_CERT=self.pem HOLDFAST_TLS_KEY=self.key
-	all_refuse 'the server refused our certificate'
 	cat alice.pem alice.key >both
 	chmod 600 both
+	run -0 paxosctl put -s "https://localhost:$port" a 1
+	export HOLDFAST_TLS_CERT=self.pem HOLDFAST_TLS_KEY=self.key
+	run ! paxosctl put -s "https://localhost:$port" a 2
+	run -0 paxosctl get -s "https://localhost:$port" --tls-cert both a
+	assert_output_is 1
+
+	# Probes and downloads ignore holdfast.conf.
+	serve server -Verify 2 -verify_return_error -CAfile ca.pem
+	export HOLDFAST_TLS_CA=ca.pem
+	all_refuse 'the server refused our certificate'
 	all_accept --tls-cert both
 }
 
