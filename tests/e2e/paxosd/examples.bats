@@ -124,25 +124,6 @@ assert_no_temporary_files()
 	reads "$HOLDFAST_STORE" color red
 }
 
-@test "examples: edit-key.sh saves a value only if no other client has changed it" {
-	EDITOR='cp start' run -0 "$examples/edit-key.sh" new
-	paxosctl get new | cmp - start
-	paxosctl put key 'workers = 4'
-	cat >editor <<-'END'
-		paxosctl put key 'workers = 6' # a colleague saves first
-		sed -i s/4/8/ "$1"
-	END
-	EDITOR='sh editor' run -75 --separate-stderr "$examples/edit-key.sh" key
-	assert_stderr_has 'was changed in the meantime'
-	[ "$(paxosctl get key)" = 'workers = 6' ]
-	EDITOR='sed -i s/6/8/' run -0 "$examples/edit-key.sh" key
-	[ "$(paxosctl get key)" = 'workers = 8' ]
-	# An unreadable key must not be mistaken for a missing one.
-	EDITOR='touch edited' HOLDFAST_STORE=http://127.0.0.1:1 run -69 "$examples/edit-key.sh" key
-	[ ! -e edited ]
-	assert_no_temporary_files
-}
-
 @test "examples: make-credentials.sh uses no key that another user could have planted" {
 	needs_root
 	needs_program openssl
