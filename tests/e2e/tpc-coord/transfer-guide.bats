@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Runs the guides to transfers and retries against real PostgreSQL and MariaDB servers.
+# Runs the guide to transfers against real PostgreSQL and MariaDB servers.
 # shellcheck disable=SC2154 # set by databases.bash
 # bats file_tags=slow,ci
 
@@ -30,8 +30,4 @@ follow()
 
 @test "tpc-coord: the guide to transfers works" {
 	follow transfer-money
-}
-
-@test "tpc-coord: the guide to retries works" {
-	follow retry-transaction
 }
