@@ -46,7 +46,7 @@ start_line()
 {
 	local line i
 
-	line=$(grep -m 1 -E "^(dlock|once) .*$1 -- \./$1 +#" "$HOLDFAST_SOURCE/README.md")
+	line=$(doc_block README 'HOLDFAST_STORE=postgres:' | grep -F -- "-- ./$1 ")
 	for ((i = 0; i < $2; i++)); do
 		HOLDFAST_STORE=$3 sh -c "exec $line" 2>>clients.log 3>&- 4>&- &
 		pids+=($!)

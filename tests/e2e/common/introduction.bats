@@ -10,13 +10,6 @@ teardown()
 	end_jobs
 }
 
-# readme_block LANGUAGE: print the blocks of README.md that have this language.
-readme_block()
-{
-	awk -v fence="\`\`\`$1" '/^```/ { inside = $0 == fence; next } inside' \
-		"$HOLDFAST_SOURCE/README.md"
-}
-
 tutorial_commands()
 {
 	sed -n 's/^[$>] //p' "$HOLDFAST_SOURCE/docs/guide/tutorial.md"
@@ -34,8 +27,8 @@ run_attacked()
 
 # bats test_tags=slow,ci
 @test "README: the pipeline prints what the page shows" {
-	run -0 bash -e -o pipefail -c "$(readme_block bash)"
-	assert_output_is "$(readme_block text)"
+	run -0 bash -e -o pipefail -c "$(doc_block README 'three disks')"
+	assert_output_is "$(doc_block README 'FETCHED')"
 }
 
 @test "README: the one-line jobs do what their comments say" {
@@ -50,7 +43,7 @@ run_attacked()
 	done
 	port=$(free_port)
 	python3 -m http.server -b 127.0.0.1 -d www "$port" &>log 3>&- &
-	readme_block sh | sed -n '/^hbmon wait/,/^ckcheck fetch/p' |
+	doc_block README 'once invoice-42' |
 		sed -E "s|https://(.*).example.com|http://localhost:8080/\1|
 			s|localhost:8080|127.0.0.1:$port|" >lines
 	for _ in 1 2 3 4; do bash -e lines; done

@@ -39,8 +39,7 @@ follow()
 }
 
 @test "stores: the README's example for several hosts needs only a database URL" {
-	sed -n '/^export HOLDFAST_STORE=postgres:/,/^```/p' "$HOLDFAST_SOURCE/README.md" |
-		sed '$d' >example
+	doc_block README 'HOLDFAST_STORE=postgres:' >example
 	# shellcheck disable=SC2016 # expanded by the scripts
 	printf '#!/bin/sh\nbasename "$0" >>ran\n' | tee deploy >backup
 	chmod +x deploy backup
