@@ -152,27 +152,3 @@ assert_no_temporary_files()
 	install -d -m 775 -g 12346 keys
 	run -1 "${create[@]}"
 }
-
-@test "examples: secure-cluster.sh writes through no planted link" {
-	needs_root
-	mkdir -m 755 bin etc
-	printf '#!/bin/sh\nexec sh -c "$2"\n' >bin/ssh
-	printf '#!/bin/sh\n' | tee bin/systemctl >bin/paxosctl
-	chmod +x bin/*
-	echo secret >secret
-	echo CA >ca.pem
-	ln -s ../secret etc/ca.pem.new
-	trust=(env "PATH=$PWD/bin:$PATH" HOSTS=db1 CONFIG_DIR=etc
-		"$examples/secure-cluster.sh" trust ca.pem)
-	"${trust[@]}"
-	assert_file_is secret secret
-	assert_file_is etc/ca.pem CA
-	for directory in etc etc/paxosd.conf.d; do
-		chown 12345 "$directory"
-		run -1 "${trust[@]}"
-		assert_output_has 'another user'
-		chown 0 "$directory"
-	done
-	chmod g+w etc
-	run -1 "${trust[@]}"
-}

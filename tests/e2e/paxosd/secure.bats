@@ -1,4 +1,5 @@
-# A whole cluster under TLS: examples/secure-cluster.sh under load, and what the network reveals.
+# A whole cluster under TLS: the migrations of holdfast-tls(7) under load, and what the network
+# reveals. tests/system/production runs the guide that rotates the key.
 # shellcheck disable=SC2016 # commands are expanded by their own shells
 # shellcheck disable=SC2030,SC2031,SC2154 # each test has its own environment; choose_net sets net
 # bats file_tags=slow
@@ -21,32 +22,21 @@ teardown()
 
 # --- Migration
 
-# Give each host a directory, in which the stand-ins for ssh and systemctl run.
+# Give each host a directory with its configuration.
 launch_hosts()
 {
 	local name host=0
 
-	mkdir bin
-	cat >bin/ssh <<-'END'
-		#!/bin/sh
-		cd "$1" && shift && exec sh -c "$*"
-	END
-	cat >bin/systemctl <<-'END'
-		#!/bin/sh
-		paxosd --config paxosd.conf --check-config && kill -HUP "$(cat pid)"
-	END
-	chmod +x bin/*
 	for name in a b c; do
 		mkdir -m 755 "$net.$((++host))"
 		cd "$net.$host" || return 1
-		cp ../old.key .
+		cp ../{old,new}.key .
 		printf '%s\n' "name = $name" "cluster = $(list_of a b c)" 'key-file = old.key' \
 			"protocol = $1" >paxosd.conf
 		launch "$name" "$host" --new --config paxosd.conf
 		tee pid <pids >>../pids
 		cd ..
 	done
-	export PATH=$PWD/bin:$PATH CONFIG_DIR=. HOSTS="$net.1 $net.2 $net.3"
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
 	wait_until 120 paxosctl health
 }
@@ -64,8 +54,8 @@ issue()
 	make_certificate "$1" "$1.client" client
 }
 
-# give_clients FILE SOURCE...: replace a file that running clients use.
-give_clients()
+# replace FILE SOURCE...: replace a file that running programs use.
+replace()
 {
 	(umask 077 && cat "${@:2}" >"$1.new")
 	mv "$1.new" "$1"
@@ -134,43 +124,97 @@ has_lost_a_link()
 	[[ "$(log_since_reload "$1")" == *'link lost'* ]]
 }
 
-secure()
+has_reloaded()
 {
-	timeout 120 "$HOLDFAST_SOURCE/examples/secure-cluster.sh" "$@"
+	(($(grep -c reloaded "$1"/*.log) > $2))
+}
+
+# change_members COMMAND...: run a command in each host's directory, and reload its member.
+change_members()
+{
+	local host count
+
+	for host in "$net".{1,2,3}; do
+		count=$(grep -c reloaded "$host"/*.log) || :
+		(cd "$host" && "$@")
+		kill -HUP "$(<"$host/pid")"
+		wait_until 60 has_reloaded "$host" "$count"
+	done
+}
+
+# install_certificate CA
+install_certificate()
+{
+	replace server.pem "../$1.certs/$host".{pem,key}
+}
+
+enable_tls()
+{
+	replace ca.pem ../first.pem
+	install_certificate first
+	printf '%s\n' 'tls-ca = ca.pem' 'tls-cert = server.pem' 'allow-plaintext = yes' \
+		>>paxosd.conf
+}
+
+# use_keys FILE...
+use_keys()
+{
+	sed -i /^key-file/d paxosd.conf
+	printf 'key-file = %s\n' "$@" >>paxosd.conf
+}
+
+links()
+{
+	ss -Htn state established dst "$net.0/24" dport = 2380 | awk '{ print $3, $4 }'
+}
+
+has_renewed_links()
+{
+	! links | grep -xFf old.links
+}
+
+metrics()
+{
+	curl -fsS -m 30 --cacert trusted.pem --cert client.pem "https://$net".{1,2,3}:2379/metrics
 }
 
 has_no_plaintext_clients()
 {
-	[ "$(secure clients | grep -c ' paxosd_plaintext_connections 0$')" = 3 ]
+	[ "$(metrics | grep -c '^paxosd_plaintext_connections 0$')" = 3 ]
 }
 
 @test "secure: a cluster moves to TLS and rotates its CA and its key, and no request fails" {
+	needs_program ss curl
 	make_key old.key
 	make_key new.key
 	issue first
 	issue second
 	launch_hosts paxos
 	start_clients plain
-	secure enable-tls first.pem first.certs
-	give_clients trusted.pem first.pem
-	give_clients client.pem first.client.{pem,key}
+	change_members enable_tls
+	replace trusted.pem first.pem
+	replace client.pem first.client.{pem,key}
 	export HOLDFAST_STORE=${HOLDFAST_STORE//http:/https:}
 	export HOLDFAST_TLS_CA=$PWD/trusted.pem HOLDFAST_TLS_CERT=$PWD/client.pem
 	start_clients tls
-	secure clients | grep ' paxosd_plaintext_connections [1-9]'
+	metrics | grep '^paxosd_plaintext_connections [1-9]'
 	stop_clients plain
 	wait_until 60 has_no_plaintext_clients
-	secure require-tls
+	change_members sed -i /^allow-plaintext/d paxosd.conf
 
-	secure trust first.pem second.pem
-	give_clients trusted.pem first.pem second.pem
-	give_clients client.pem second.client.{pem,key}
-	secure install-certs second.certs
-	secure clients | grep ' paxosd_tls_client_connections{issuer="second"} [1-9]'
-	secure trust second.pem
-	give_clients trusted.pem second.pem
+	change_members replace ca.pem ../{first,second}.pem
+	replace trusted.pem first.pem second.pem
+	replace client.pem second.client.{pem,key}
+	change_members install_certificate second
+	metrics | grep '^paxosd_tls_client_connections{issuer="second"} [1-9]'
+	change_members replace ca.pem ../second.pem
+	replace trusted.pem second.pem
 
-	secure rotate-key old.key new.key
+	change_members use_keys old.key new.key
+	links >old.links
+	change_members use_keys new.key old.key
+	wait_until 60 has_renewed_links
+	change_members use_keys new.key
 	stop_clients tls
 	log_since_reload "$net".{1,2,3} >migration.log
 	grep -q reloaded migration.log
@@ -196,34 +240,14 @@ has_no_plaintext_clients()
 	make_key new.key
 	launch_hosts zab
 	start_clients load
-	for host in $HOSTS; do
-		cp new.key "$host"
-		echo 'key-file = new.key' >>"$host/paxosd.conf"
-		ssh "$host" systemctl reload paxosd
-		wait_until 60 grep -q reloaded "$host"/*.log
-	done
+	change_members use_keys old.key new.key
 	sed -i '/old.key/d' "$net".?/paxosd.conf
-	for host in $HOSTS; do
-		ssh "$host" systemctl reload paxosd
-	done
-	for host in $HOSTS; do
+	xargs kill -HUP <pids
+	for host in "$net".{1,2,3}; do
 		wait_until 60 has_lost_a_link "$host"
 	done
 	wait_until 120 paxosctl health
 	stop_clients load
-}
-
-@test "examples: secure-cluster.sh stops at the first member that refuses its files" {
-	make_key old.key
-	issue first
-	cp first.key "first.certs/$net.2.key"
-	launch_hosts raft
-	run ! secure enable-tls first.pem first.certs
-	assert_output_has 'the private key does not match the certificate'
-	[ ! -e "$net.3/server.pem" ]
-	paxosctl health
-	run -64 secure rotate-key old.key ./old.key
-	run -64 secure trust
 }
 
 # --- Packet capture
