@@ -19,6 +19,7 @@ check-docs: all $(B)/tests/figures/figures
 	@dev/check/check-docs
 	@dev/check/check-links
 	@dev/check/check-cited-tests
+	@dev/test/doc-block --check
 	@dev/docs/figures $(B)
 check-headers: $(PROTO:%=%.h)
 	@dev/check/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
