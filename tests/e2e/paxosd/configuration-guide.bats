@@ -77,6 +77,26 @@ install_site()
 	[ "$(ls "$TMPDIR")" = "" ]
 }
 
+@test "install-site: a value is retried if nginx cannot test it" {
+	mkdir ../killed
+	# shellcheck disable=SC2016 # the wrapper expands it
+	printf '#!/bin/sh\n! grep -q new site.conf || kill -9 $$\nexec "%s" "$@"\n' \
+		"$(command -v nginx)" >../killed/nginx
+	chmod +x ../killed/nginx
+	PATH=${PWD%/*}/killed:$PATH run -1 install_site 2 'return 200 new;'
+	echo 'include certificates.conf;' >>nginx.conf
+	run -1 install_site 2 'return 200 new;'
+	touch certificates.conf
+	run -0 install_site 2 'return 200 new;'
+	wait_until 60 serves new
+}
+
+@test "install-site: a good value replaces a file that nginx no longer accepts" {
+	echo 'broken;' >site.conf
+	run -0 install_site 2 'return 200 new;'
+	wait_until 60 serves new
+}
+
 @test "install-site: follows no link of the service's user" {
 	needs_root
 	install -m 600 <(echo secret) ../secret
