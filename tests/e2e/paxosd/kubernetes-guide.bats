@@ -15,6 +15,25 @@ load ../../lib/console
 	assert_output_has 'objects $new | cmp'
 }
 
+@test "move-kubernetes: neither store accepts a change after its last listing" {
+	local late='! etcdctl --endpoints $store del /registry/configmaps/default/before 2>/dev/null'
+
+	needs_program etcd etcdctl
+	run_edited_guide move-kubernetes "/^\$ kill .etcd; wait/i $ store=\$old; $late
+		/^\$ kill ..{pids/i $ store=\$new; $late"
+	assert_status 0
+}
+
+@test "move-kubernetes: the guide's line unlocks etcd for another attempt" {
+	local unlock
+
+	needs_program etcd etcdctl
+	unlock=$(doc_block move-kubernetes 'auth disable')
+	run_edited_guide move-kubernetes "/^\$ etcdctl .* save etcd.snapshot/i \\
+$ { freeze \$old && $unlock; } >/dev/null"
+	assert_status 0
+}
+
 @test "move-kubernetes: the API server starts again only with the new servers" {
 	mkdir -p node/manifests
 	touch node/manifests/{etcd,kube-controller-manager,kube-scheduler}.yaml
