@@ -82,6 +82,16 @@ prepare_upgrade()
 	run -1 ./worker
 }
 
+@test "once: the reload of a release fails if the host keeps its old version" {
+	type_commands release '^cat >reload'
+	mkdir etc
+	echo 'version 18' >etc/app.conf
+	ln -s /dev/null served
+	run -1 sh reload 18
+	rm served
+	sh reload 18
+}
+
 @test "once: the guide's probe repeats a payment only if the ledger has answered" {
 	port=$(free_port)
 	doc_block recover-crashed-job 'curl' |
