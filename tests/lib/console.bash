@@ -10,6 +10,18 @@ console_command()
 			if length == 1 then .[0] else error("\(length) commands have \($text)") end'
 }
 
+# type_commands PAGE PATTERN: run the commands in the console blocks that match a regular
+# expression. Fail if one of them fails, or if none matches.
+type_commands()
+{
+	local commands
+
+	commands=$("$HOLDFAST_SOURCE/dev/test/run-guide" --extract \
+		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md" |
+		jq -r --arg pattern "$2" '.command | select(test($pattern))')
+	bash -ec "${commands:?}"
+}
+
 # run_edited_guide PAGE SED-SCRIPT: run a changed copy of the page, and set $status and $output.
 run_edited_guide()
 {

@@ -274,3 +274,9 @@ host_remove()
 	ip netns delete "$HOSTS_ID-$1" || :
 	umount "$(host_path "$1")" && rm -rf --one-file-system "${HOSTS_DIR:?}/hosts/$1"
 }
+
+# doc_block PAGE 'TEXT': print the only code block of PAGE.md that contains TEXT.
+doc_block()
+{
+	dev/test/doc-block "$@"
+}

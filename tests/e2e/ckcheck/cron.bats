@@ -1,4 +1,4 @@
-# The cron lines of the documents for ckcheck, run by cron. nightly.bats has more bad days.
+# The cron lines of the documents for ckcheck, run by cron. nightly.bats covers more failures.
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0

@@ -11,11 +11,7 @@ job()
 {
 	local line
 
-	case $1 in
-	back-up-with-restic) line=$(doc_block back-up-with-restic '* * *') ;;
-	heal-copies) line=$(doc_block heal-copies '* * *') ;;
-	protect-archive) line=$(doc_block protect-archive '* * *') ;;
-	esac
+	line=$(doc_block "$1" '* * *')
 	# shellcheck disable=SC2016 # the inner shell expands $top
 	line=$(sed -nE 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g'"; s/^0 $2 \* \* \* //p" <<<"$line")
 	top=$PWD sh -c "${line:?}"

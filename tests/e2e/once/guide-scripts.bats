@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/console
 
 setup()
 {
@@ -16,13 +17,6 @@ teardown()
 {
 	# shellcheck disable=SC2046 # a list of process IDs
 	end_jobs $(cat pids 2>/dev/null)
-}
-
-# type_commands PAGE PATTERN: run the matching commands of a guide's console blocks.
-type_commands()
-{
-	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$HOLDFAST_SOURCE/docs/guide/howto/$1.md" |
-		jq -r --arg pattern "$2" '.command | select(test($pattern))' | bash -e
 }
 
 prepare_upgrade()

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/console
 load ../../lib/postgres
 
 setup()
@@ -37,9 +38,7 @@ stop_at_approval()
 # Create the guide's database, without the invalid name, and its runbook.
 prepare()
 {
-	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$guide" |
-		jq -r '.command | select(test("^(create|cat|chmod)|CREATE TABLE"))' >prepare
-	bash -e prepare
+	type_commands dump-and-restore '^(create|cat|chmod)|CREATE TABLE'
 }
 
 # Print the guide's databases with their connection limits.
@@ -95,8 +94,7 @@ follow()
 
 @test "once: a failed migration restores the data, but not the store in the same database" {
 	export HOLDFAST_STORE=$STORE PGUSER=app PGDATABASE=app
-	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "${guide%/*}/roll-back-script.md" |
-		jq -r '.command | select(test("^cat >migrate"))' | bash -e
+	type_commands roll-back-script '^cat >migrate'
 	doc_block roll-back-script 'pg_dump' | bash -e
 	psql -Xq -c 'CREATE TABLE item (price int PRIMARY KEY); INSERT INTO item VALUES (30)'
 	echo true | tee pull-release >check-db
