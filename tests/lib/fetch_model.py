@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Kill ckcheck fetch at random points, and let sha256sum judge what it leaves behind.
 
-    fetch_model.py SEED ROUNDS DIE_AT_LIBRARY
+    fetch_model.py SEED ROUNDS DIE_AT_LIBRARY CLOCK_LIBRARY
 
 Each round publishes files with odd names, and fetches them from faulty sources into a directory
 that has intact, edited and unlisted files. Some runs overlap. After every run:
@@ -11,6 +11,7 @@ that has intact, edited and unlisted files. Some runs overlap. After every run:
 - Status 0 means that sha256sum accepts all files.
 
 The last run of a round is not killed. It must succeed, and leave no partial file.
+Some sources fail temporarily, so ckcheck runs with CLOCK_LIBRARY, on which pauses take no time.
 """
 
 import os
@@ -32,8 +33,9 @@ NAMES = ["plain", "a b", " lead", "trail ", "-n", "new\nline", "tab\there", "bac
          "\udcff\udcfe", "\x1b[31m", "cr\rx", "...", ".hidden", "x" * 255]
 DIRECTORIES = ["", "", "d/", "d/e f/", "%2F/", "dir\n?/"]
 SIZES = [0, 1, 100, 100, 4096, 4096, 70000, 1 << 20, 9 << 20]
-FAULTY = ["corrupt", "404", "403", "endless", "huge"]
-WORKING = ["good", "good", "whole", "unsized", "gzip", "away"]
+FAULTY = ["corrupt", "404", "403", "endless", "huge", "500", "503", "cut", "page"]
+WORKING = ["good", "good", "whole", "unsized", "gzip", "away", "flaky", "flaky", "flaky"]
+CLOCK = sys.argv[4]
 
 
 def require(condition, *details):
@@ -76,9 +78,10 @@ class Round:
         command = ["ckcheck", "fetch", "--max-size", "10M", "-C", "target"]
         command += ["--repair"] * repair + ["SUMS"]
         command += [s if os.path.isdir(s) else f"{self.url}/{s}/" for s in sources]
-        fault = {"LD_PRELOAD": self.library, "DIE_AT": str(die_at)} if die_at else {}
+        fault = {"LD_PRELOAD": f"{self.library}:{CLOCK}", "DIE_AT": str(die_at)} if die_at else {}
         print(f"DIE_AT={die_at}", *command, flush=True)
-        return subprocess.Popen(command, env=os.environ | fault, stdout=subprocess.DEVNULL)
+        return subprocess.Popen(command, env=os.environ | {"LD_PRELOAD": CLOCK} | fault,
+                                stdout=subprocess.DEVNULL)
 
     def judge(self, statuses, repair):
         before, self.state = self.state, digests("target")
@@ -114,7 +117,7 @@ class Round:
 
 
 def main():
-    seed, rounds, library = sys.argv[1:]
+    seed, rounds, library = sys.argv[1:4]
     server, statuses = Server("origin"), Counter()
     threading.Thread(target=server.serve_forever, daemon=True).start()
     for number in range(int(rounds)):

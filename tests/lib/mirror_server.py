@@ -18,6 +18,10 @@ with its query, Range, Authorization, the client's port, and the time in seconds
     slow      sends 3 bytes a second
     gzip      labels the file with Content-Encoding: gzip
     busy      answers the first request with 503 and Retry-After: 3
+    flaky     fails two of every four requests, with a 500, a 503 or a closed connection
+    outage    answers the first five requests with 503
+    picky     answers with 500 if the name starts with "xa"
+    page      answers with status 200 and a short page, without a length
     away      redirects to the good mirror under another host name
     local     redirects to a file: URL
     NNN       answers with that status and a short page
@@ -25,6 +29,7 @@ with its query, Range, Authorization, the client's port, and the time in seconds
 """
 
 import contextlib
+import itertools
 import os
 import sys
 import time
@@ -67,6 +72,18 @@ class Mirror(BaseHTTPRequestHandler):
         elif mirror == "busy" and self.server.is_busy:
             self.server.is_busy = False
             self.begin(503, 0, {"Retry-After": 3})
+        elif mirror == "flaky" and self.server.count(mirror) % 4 in (1, 2):
+            if sum(path) % 3 == 0:
+                self.close_connection = True
+            else:
+                self.begin(500 if sum(path) % 3 == 1 else 503)
+        elif mirror == "outage" and self.server.count(mirror) <= 5:
+            self.begin(503)
+        elif mirror == "picky" and name.startswith("xa"):
+            self.begin(500)
+        elif mirror == "page":
+            self.begin(200, None)
+            self.wfile.write(PAGE)
         elif mirror == "away":
             port = self.server.server_port
             self.begin(302, 0, {"Location": f"http://localhost:{port}/good/{name}"})
@@ -115,6 +132,11 @@ class Server(ThreadingHTTPServer):
     def __init__(self, root, port=0, log=lambda line: None):
         super().__init__(("127.0.0.1", port), Mirror)
         self.root, self.log = os.fsencode(os.path.abspath(root)), log
+        self.counters = {}
+
+    def count(self, key):
+        """Return how often this has been called with the key."""
+        return next(self.counters.setdefault(key, itertools.count(1)))
 
 
 if __name__ == "__main__":

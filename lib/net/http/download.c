@@ -26,6 +26,7 @@
 struct download {
 	struct http_get *client;
 	struct mirror *mirror, own_mirror; /* the latter is used if the caller shares none */
+	struct mirror_patience *patience;
 	char *url;
 	uint64_t size_max, size; /* size: bytes received */
 	pthread_t thread;
@@ -86,20 +87,23 @@ static void *run(void *arg)
 		.piece = on_piece,
 		.context = d,
 	};
-	struct mirror_outcome outcome;
 	struct http_get_result result;
 	unsigned failures = 0;
+	uint64_t round;
 
 	d->error = err_set(&d->err, -EIO, "not requested, because the server keeps failing");
-	while (failures < MIRROR_FAILURES_MAX && mirror_wait(d->mirror, &outcome.round)) {
+	while (mirror_wait(d->mirror, &round)) {
+		struct mirror_outcome outcome;
+
 		request.offset = d->size;
 		d->error = http_get_run(d->client, &request, &result, &d->err);
-		outcome.is_failure =
-			(result.is_temporary || result.is_unreachable) && !result.has_advanced;
-		outcome.retry_after_ms = result.retry_after_ms;
+		outcome = mirror_outcome_of(&result, round);
 		(void)mirror_record(d->mirror, outcome); /* the caller reports each file */
 		failures = outcome.is_failure ? failures + 1 : 0;
-		if (!result.is_temporary || (d->size > 0 && !result.has_version))
+		if (d->patience != NULL && !outcome.is_failure)
+			mirror_patience_renew(d->patience);
+		if (outcome.is_final || (d->size > 0 && !result.has_version) ||
+		    !mirror_may_retry(d->mirror, d->patience, failures))
 			break;
 	}
 	(void)fd_close(d->ends[1]); /* signals the end of file */
@@ -129,6 +133,8 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 	d->client = client;
 	d->size_max = size_max;
 	mirror_init(&d->own_mirror, "");
+	d->patience = tls->patience;
+	d->own_mirror.health.is_patient = d->patience != NULL;
 	d->mirror = tls->mirror != NULL ? tls->mirror : &d->own_mirror;
 	d->url = mirror_add_query(d->mirror, url);
 	r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;

@@ -21,12 +21,14 @@
 
 struct download;
 struct mirror;
+struct mirror_patience;
 
 /* The TLS settings and the server of downloads. Concurrent downloads may share them. */
 struct download_tls {
 	struct tls_options files; /* from tls_options_copy */
 	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
 	struct mirror *mirror; /* borrowed; if set, all URLs are below it, and get its query */
+	struct mirror_patience *patience; /* borrowed by one download at a time; may be NULL */
 };
 
 /* Free the members and reset tls. */

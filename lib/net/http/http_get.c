@@ -8,6 +8,7 @@
 #include "net/http/http_get.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -213,18 +214,40 @@ static void set_options(struct http_get *g, const char *url)
 	CURL_REQUIRE(t, CURLOPT_WRITEDATA, g);
 }
 
+/* libcurl has one code for every failure of the resolver, so ask the resolver again. */
+static bool host_may_exist(const struct http_get *g)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found;
+	char *text = NULL, *host;
+	struct url url;
+	int r;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_EFFECTIVE_URL, &text);
+	if (text == NULL || url_parse(span_str(text), &url) != NULL)
+		return false;
+	host = mem_copy(url.host.name.data, url.host.name.len);
+	r = getaddrinfo(host, NULL, &hints, &found);
+	mem_free(host);
+	if (r == 0)
+		freeaddrinfo(found);
+	return r == 0 || r == EAI_AGAIN;
+}
+
 /* Return whether a retry might succeed. */
 static bool is_transient(const struct http_get *g, CURLcode code)
 {
 	static const CURLcode broken[] = {
 		CURLE_COULDNT_CONNECT, CURLE_PARTIAL_FILE, CURLE_OPERATION_TIMEDOUT,
 		CURLE_GOT_NOTHING,     CURLE_SEND_ERROR,   CURLE_RECV_ERROR,
-		CURLE_HTTP2,           CURLE_HTTP2_STREAM
+		CURLE_HTTP2,           CURLE_HTTP2_STREAM, CURLE_SSL_CONNECT_ERROR
 	};
 	const long status = status_of(g);
 
 	if (curl_tls_failure(&g->tls, code, "", NULL) == -EKEYREJECTED)
 		return false;
+	if (code == CURLE_COULDNT_RESOLVE_HOST)
+		return host_may_exist(g);
 	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
 		if (code == broken[i])
 			return true;
@@ -268,6 +291,7 @@ static struct http_get_result classify(const struct http_get *g, CURLcode code, 
 		.is_unreachable = code == CURLE_COULDNT_RESOLVE_HOST ||
 				  code == CURLE_COULDNT_RESOLVE_PROXY ||
 				  curl_tls_failure(&g->tls, code, "", NULL) < 0,
+		.may_serve_others = code == CURLE_HTTP_RETURNED_ERROR && status_of(g) == 500,
 		.has_advanced = code != CURLE_OPERATION_TIMEDOUT && received >= ADVANCE_BYTES &&
 				received / SLOW_BYTES_PER_S >= elapsed_ms / 1000,
 		.has_version = g->version.size > 0,

@@ -38,6 +38,7 @@ struct http_get_request {
 struct http_get_result {
 	bool is_temporary; /* the request failed, and a retry might succeed */
 	bool is_unreachable; /* it failed for a reason that affects all files, such as TLS */
+	bool may_serve_others; /* the failure is often caused by one file: status 500 */
 	bool has_advanced; /* enough data arrived, and fast enough, to excuse an interruption */
 	bool has_version; /* a later request may set needs_same_version */
 	uint64_t retry_after_ms; /* as requested by the server, or 0 */

@@ -10,32 +10,82 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
 bool mirror_health_is_dropped(struct mirror_health h)
 {
-	return h.failures >= MIRROR_FAILURES_MAX;
+	return h.strikes >= MIRROR_FAILURES_MAX;
+}
+
+struct mirror_outcome mirror_outcome_of(const struct http_get_result *result, uint64_t round)
+{
+	return (struct mirror_outcome){
+		.round = round,
+		.is_failure =
+			(result->is_temporary || result->is_unreachable) && !result->has_advanced,
+		.is_final = !result->is_temporary,
+		.may_serve_others = result->may_serve_others,
+		.retry_after_ms = result->retry_after_ms,
+	};
 }
 
 void mirror_health_record(struct mirror_health *h, struct mirror_outcome outcome, uint64_t now_ms)
 {
-	uint64_t pause_ms = num_min(outcome.retry_after_ms, MIRROR_PAUSE_MAX_MS);
+	const uint64_t asked_ms = now_ms + num_min(outcome.retry_after_ms, MIRROR_PATIENCE_MS);
+	uint64_t pause_ms = MIRROR_PAUSE_MS;
 
 	if (mirror_health_is_dropped(*h))
 		return;
 	if (!outcome.is_failure) {
-		h->failures = 0;
+		h->failures = h->strikes = 0;
+		/* A server that limits connections now has a free one. */
+		if (h->is_patient)
+			h->ready_ms = h->asked_ms;
 		return;
 	}
 	if (outcome.round == h->round) {
-		pause_ms = num_max(pause_ms,
-				   backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, h->failures));
+		pause_ms = backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, h->failures);
 		h->failures++;
+		h->strikes += outcome.is_final || !h->is_patient;
 		h->round++;
 		h->failed_ms = now_ms;
 	}
-	h->ready_ms = num_max(h->ready_ms, now_ms + pause_ms);
+	if (outcome.is_final)
+		return;
+	h->may_serve_others = outcome.may_serve_others;
+	h->asked_ms = num_max(h->asked_ms, asked_ms);
+	h->ready_ms = num_max(h->ready_ms, num_max(asked_ms, now_ms + pause_ms));
+}
+
+uint64_t mirror_health_due_ms(struct mirror_health h, bool is_retry)
+{
+	return h.may_serve_others && !is_retry ? h.asked_ms : h.ready_ms;
+}
+
+void mirror_patience_renew(struct mirror_patience *p)
+{
+	p->end_ms = 0;
+}
+
+bool mirror_patience_wait(struct mirror_patience *p, uint64_t due_ms)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (p->end_ms == 0)
+		p->end_ms = now_ms + MIRROR_PATIENCE_MS;
+	if (now_ms >= p->end_ms) {
+		log_warning("giving up after a minute without progress");
+		return false;
+	}
+	if (now_ms < due_ms && !p->is_announced) {
+		log_warning("waiting to retry, until a minute passes without progress");
+		p->is_announced = true;
+	}
+	for (; now_ms < due_ms; now_ms = clock_now_ms())
+		clock_pause(due_ms - now_ms);
+	return true;
 }
 
 void mirror_init(struct mirror *m, const char *url)
@@ -87,6 +137,12 @@ bool mirror_wait(struct mirror *m, uint64_t *round)
 			return true;
 		clock_pause(health.ready_ms - now_ms);
 	}
+}
+
+bool mirror_may_retry(struct mirror *m, struct mirror_patience *patience, unsigned failures)
+{
+	return patience == NULL ? failures < MIRROR_FAILURES_MAX
+				: mirror_patience_wait(patience, mirror_health(m).ready_ms);
 }
 
 bool mirror_record(struct mirror *m, struct mirror_outcome outcome)

@@ -58,14 +58,9 @@ load fetch
 }
 
 # bats test_tags=slow,ci
-@test "ckcheck fetch, check --base: three failures in a row drop a source" {
+@test "ckcheck check --base: three failures in a row drop a source" {
 	serve
 	publish_many 100
-	fetch 1 --only xaa S "$url/503"
-	[ "$(wc -l <requests)" = 3 ]
-	awk 'NR > 1 && $NF - last < 0.1 { exit 1 } { last = $NF }' requests
-	fetch 1 S "$url/502"
-	[ "$(grep -c ^/502 requests)" -lt 50 ]
 	run ! ckcheck check --base "$url/504" S
 	[ "$(grep -c ^/504 requests)" -lt 50 ]
 }

@@ -35,6 +35,15 @@ setup()
 	unshare -m mount --bind /etc/hosts /etc/hosts 2>/dev/null || skip_denied mounts
 	start_web_hosts node{1..4} monitor
 	export HOLDFAST_STORE=local:$PWD/store
+	# A run that lacks a file waits a minute for a dead host. Let that take no real time.
+	compile_preload sleep_clock
+	mkdir quick
+	write_script quick/ckcheck <<-END
+		#!/bin/sh
+		export ASAN_OPTIONS=\$ASAN_OPTIONS:verify_asan_link_order=0
+		LD_PRELOAD='$PWD/sleep_clock.so'\${LD_PRELOAD:+:\$LD_PRELOAD} exec '$(command -v ckcheck)' "\$@"
+	END
+	PATH=$PWD/quick:$PATH
 	make_key monitor/key
 	for name in node{1..4} monitor; do echo "${host_address[$name]} $name"; done >hosts
 	write_script at <<-'END'

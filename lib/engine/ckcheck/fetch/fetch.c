@@ -7,6 +7,8 @@
  * 2. Verify the others, and repair them if that was requested.
  * 3. Confirm that no file has changed since its verification, and sync those that were found
  *    intact: the program that wrote them may have left them in the page cache.
+ *
+ * A file that only a failing source could deliver is deferred, and its pass is repeated for it.
  */
 #include "engine/ckcheck/fetch/fetch.h"
 
@@ -44,6 +46,8 @@ struct fetch {
 	char *saved; /* the directory for old versions */
 	/* The current pass: */
 	pass_fn *pass;
+	struct plan_file **files; /* those that it has yet to finish */
+	size_t file_count;
 	atomic_size_t next; /* index of the first file that no worker has taken */
 	struct commit_queue *queue;
 };
@@ -96,10 +100,10 @@ static void fetch_if_absent(struct worker *w, struct plan_file *file)
 		r = is_anonymous ? draft_set_permissions(&draft, &err) : draft_commit(&draft, &err);
 	if (r == 0 && is_anonymous)
 		commit_queue_add(f->queue, file, &draft);
-	else
+	else if (!file->is_deferred)
 		finish_new_file(file, &draft, r, &err);
 	draft_release(&draft);
-	f->progress.files++;
+	f->progress.files += !file->is_deferred && r != -EEXIST;
 }
 
 /* Return whether the file that now has the name matches the manifest, and note its fingerprint. */
@@ -131,6 +135,8 @@ static void repair_file(struct worker *w, struct plan_file *file, int old_fd,
 		r = replace_commit(&draft, old_fd, f->saved, &err);
 	if (r == 0)
 		set_intact(file, PLAN_REPAIRED, draft.fd);
+	else if (file->is_deferred)
+		file->state = PLAN_PENDING;
 	else if ((r == -EEXIST || r == -EBUSY) && verify_again(w, file))
 		file->state = PLAN_OK; /* another run has repaired it */
 	else
@@ -155,6 +161,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 		file->state = PLAN_OK;
 		file->fingerprint = rules_fingerprint(&st);
 		draft_remove_abandoned(&f->place, file->name);
+		mirror_patience_renew(&f->sources.patience);
 	} else if (fd >= 0 && r == -EILSEQ) {
 		file->state = PLAN_FAILED;
 		if (f->config->is_repairing)
@@ -164,7 +171,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 		log_error_cause(&err, "%s", file->name);
 	}
 	(void)fd_close(fd); /* read-only descriptor */
-	f->progress.files++;
+	f->progress.files += !file->is_deferred;
 }
 
 /* Make a file and its name durable. `count` estimates how many files the sync could serve. */
@@ -218,8 +225,16 @@ static void *run_worker(void *arg)
 	struct worker *w = arg;
 	struct fetch *f = w->fetch;
 
-	for (size_t i = f->next++; i < f->plan.count; i = f->next++)
-		f->pass(w, &f->plan.files[i]);
+	for (size_t i = f->next++; i < f->file_count; i = f->next++) {
+		struct plan_file *file = f->files[i];
+
+		if (!sources_is_due(&f->sources, file))
+			continue;
+		file->is_deferred = false;
+		f->pass(w, file);
+		if (!file->is_deferred)
+			sources_forget(file);
+	}
 	commit_queue_leave(f->queue);
 	return NULL;
 }
@@ -247,6 +262,31 @@ static int run_pass(struct fetch *f, pass_fn *pass, struct worker *workers, size
 	return started > 0 ? 0 : r;
 }
 
+/* Run a pass over all files, and repeat it until none is deferred. Return as run_pass does. */
+static int complete_pass(struct fetch *f, pass_fn *pass, struct worker *workers, size_t count)
+{
+	int r = 0;
+
+	f->files = mem_zalloc(f->plan.count, sizeof(struct plan_file *));
+	for (f->file_count = 0; f->file_count < f->plan.count; f->file_count++)
+		f->files[f->file_count] = &f->plan.files[f->file_count];
+	while (r == 0 && f->file_count > 0) {
+		size_t deferred = 0;
+
+		r = run_pass(f, pass, workers, count);
+		for (size_t i = 0; i < f->file_count; i++)
+			if (f->files[i]->is_deferred)
+				f->files[deferred++] = f->files[i];
+		f->file_count = deferred;
+		if (r == 0 && deferred > 0)
+			sources_wait(&f->sources, f->files, deferred);
+	}
+	for (size_t i = 0; i < f->file_count; i++)
+		sources_forget(f->files[i]);
+	mem_free(f->files);
+	return r;
+}
+
 static enum exit_code run_passes(struct fetch *f)
 {
 	pass_fn *const passes[] = { fetch_if_absent, verify_if_pending, confirm_if_intact };
@@ -263,7 +303,7 @@ static enum exit_code run_passes(struct fetch *f)
 					      .hasher = hasher_new(&hashing) };
 	progress_start(&f->progress, (enum progress_mode)f->config->check.progress);
 	for (size_t i = 0; i < sizeof(passes) / sizeof(passes[0]) && r == 0; i++)
-		r = run_pass(f, passes[i], workers, count);
+		r = complete_pass(f, passes[i], workers, count);
 	progress_end(&f->progress);
 	for (size_t i = 0; i < count; i++) {
 		sources_reader_free(workers[i].reader);
@@ -366,6 +406,7 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 				      .size_max = config->check.size_max,
 				      .umask = mask };
 	code = prepare_urls(&f, operands);
+	f.tls.patience = &f.sources.patience;
 	if (code == EXIT_YES)
 		code = open_directory(&f);
 	if (code == EXIT_YES)

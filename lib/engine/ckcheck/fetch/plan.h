@@ -35,6 +35,8 @@ enum plan_state {
 struct plan_file {
 	const char *name; /* satisfies path_is_inside */
 	bool lacks_source; /* it is missing because no source has delivered it */
+	bool is_deferred; /* sources_fill must be called again */
+	struct sources_history *history; /* of a deferred file */
 	struct plan_line *lines;
 	uint64_t fingerprint; /* of its metadata when it was verified */
 	enum plan_state state;

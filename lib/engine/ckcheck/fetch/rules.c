@@ -45,15 +45,21 @@ enum rules_name rules_classify_name(struct span name, struct buf *normal)
 									  : RULES_NAME_OUTSIDE;
 }
 
-size_t rules_next_source(const struct rules_candidate *candidates, size_t count)
+uint64_t rules_due_ms(const struct rules_candidate *c)
+{
+	return c->is_exhausted || mirror_health_is_dropped(c->health)
+		       ? UINT64_MAX
+		       : mirror_health_due_ms(c->health, c->has_failed);
+}
+
+size_t rules_next_source(const struct rules_candidate *candidates, size_t count, uint64_t now_ms)
 {
 	size_t best = count;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct rules_candidate *c = &candidates[i];
 
-		if (c->is_exhausted || c->failures >= MIRROR_FAILURES_MAX ||
-		    mirror_health_is_dropped(c->health))
+		if (rules_due_ms(c) > now_ms)
 			continue;
 		if (best == count || c->health.failed_ms < candidates[best].health.failed_ms)
 			best = i;

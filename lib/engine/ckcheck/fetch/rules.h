@@ -25,13 +25,16 @@ enum rules_name rules_classify_name(struct span name, struct buf *normal);
 /* What the search for one file knows about a source. */
 struct rules_candidate {
 	struct mirror_health health;
-	unsigned failures; /* consecutive temporary failures for this file */
+	bool has_failed; /* temporarily, for this file */
 	bool is_postponed; /* it could not continue the partial file */
 	bool is_exhausted; /* the source has no intact copy */
 };
 
-/* Return the index of the source to try next, or `count` if none is left. */
-size_t rules_next_source(const struct rules_candidate *candidates, size_t count);
+/* Return the index of the source to try next, or `count` if none may be asked now. */
+size_t rules_next_source(const struct rules_candidate *candidates, size_t count, uint64_t now_ms);
+
+/* Return the earliest time at which a source may be asked, or UINT64_MAX if it is of no use. */
+uint64_t rules_due_ms(const struct rules_candidate *candidate);
 
 /* Return a number that changes when a file is written or replaced. */
 uint64_t rules_fingerprint(const struct stat *st);

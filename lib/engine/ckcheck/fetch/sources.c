@@ -5,17 +5,25 @@
 #include "engine/ckcheck/fetch/sources.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "engine/ckcheck/fetch/rules.h"
 #include "net/http/http_get.h"
 #include "net/http/mirror.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/permissions.h"
 
 #include "base/banned.h"
+
+enum {
+	PAGE_BYTES = 1 << 20 /* a longer response is not taken for a maintenance page */
+};
 
 struct source {
 	bool is_mirror;
@@ -23,8 +31,15 @@ struct source {
 	struct fetch_place place;
 };
 
+/* What the search for a deferred file continues with. */
+struct sources_history {
+	uint64_t turn, size_reached; /* as in struct search */
+	bool lacks_space, is_abandoned;
+	struct rules_candidate candidates[];
+};
+
 struct sources_reader {
-	const struct sources *sources;
+	struct sources *sources;
 	struct http_get **clients; /* for each source; created on first use */
 	struct rules_candidate *candidates; /* for each source */
 	atomic_int idle;
@@ -42,6 +57,9 @@ struct search {
 	uint64_t offset; /* at which the current transfer started */
 	uint64_t expected; /* bytes that it has announced to the progress meter, and not sent */
 	uint64_t size_reached; /* by any transfer */
+	uint64_t turn; /* number of its latest request among those of the run, or 0 */
+	struct buf page; /* the start of a response that would overwrite the partial file */
+	bool is_holding; /* the current transfer goes to `page` */
 	bool has_written; /* in the current transfer */
 	bool may_restart; /* every source has had its chance to continue the partial file */
 	bool lacks_space; /* for any transfer */
@@ -62,6 +80,7 @@ void sources_open(struct sources *s, struct opt_operands operands)
 			mirror_init(&source->mirror, operands.items[i]);
 		else
 			r = place_open(&source->place, operands.items[i]);
+		source->mirror.health.is_patient = true;
 		if (r >= 0) {
 			s->count++;
 			continue;
@@ -83,7 +102,7 @@ void sources_release(struct sources *s)
 	mem_free(s->items);
 }
 
-struct sources_reader *sources_reader_new(const struct sources *s)
+struct sources_reader *sources_reader_new(struct sources *s)
 {
 	struct sources_reader *reader = mem_zalloc(1, sizeof(*reader));
 
@@ -124,16 +143,46 @@ static int begin_transfer(void *context, uint64_t length, struct err *err)
 
 	s->expected = length == HTTP_GET_NO_LENGTH ? 0 : length;
 	progress_expect(s->reader->sources->progress, s->expected);
+	s->is_holding = s->model == NULL && s->offset == 0 && s->draft->size > 0 &&
+			(length == HTTP_GET_NO_LENGTH || length <= PAGE_BYTES);
+	if (s->is_holding)
+		return 0;
 	return note_draft_result(s, draft_begin(s->draft, s->offset, length, s->model, err));
+}
+
+/* Replace the partial file with the response so far. */
+static int write_page(struct search *s, struct err *err)
+{
+	const int r = draft_begin(s->draft, 0, HTTP_GET_NO_LENGTH, NULL, err);
+
+	s->is_holding = false;
+	s->has_written = true;
+	return note_draft_result(s, r < 0 ? r : draft_append(s->draft, buf_span(&s->page), err));
+}
+
+/* Accept a complete response that is still held, if it is the file. */
+static int verify_page(struct search *s)
+{
+	const int fd = memfd_create("page", MFD_CLOEXEC);
+	int r = fd < 0 ? -errno : fd_write_at(fd, buf_span(&s->page), 0);
+
+	r = r < 0 ? err_set_errno(&s->err, r)
+		  : plan_verify(s->file, s->reader->hasher, fd, &s->err);
+	(void)fd_close(fd); /* only a copy */
+	return r < 0 ? r : write_page(s, &s->err);
 }
 
 static int add_piece(void *context, struct span bytes, struct err *err)
 {
 	struct search *s = context;
 
-	s->has_written = true;
 	s->expected -= num_min(s->expected, bytes.len);
 	progress_add(s->reader->sources->progress, s->file->name, bytes.len);
+	if (s->is_holding) {
+		buf_add(&s->page, bytes);
+		return s->page.size > PAGE_BYTES ? write_page(s, err) : 0;
+	}
+	s->has_written = true;
 	return note_draft_result(s, draft_append(s->draft, bytes, err));
 }
 
@@ -223,6 +272,7 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	struct http_get **client = &s->reader->clients[index];
 	int r = -ELIBACC;
 
+	buf_init(&s->page, SIZE_MAX);
 	s->model = NULL;
 	s->offset = offset;
 	s->draft->mode = 0666;
@@ -233,6 +283,10 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 		r = http_get_run(*client, &request, result, &s->err);
 	if (r == -EFBIG && plan_size(s->file) == UINT64_MAX)
 		(void)err_hint(&s->err, r, DOWNLOAD_SIZE_HINT);
+	if (r == 0 && s->is_holding)
+		r = verify_page(s);
+	s->is_holding = false;
+	buf_release(&s->page);
 	mem_free(url);
 	mem_free(plain);
 	/* If the server has no more than the partial file does, that file may be complete. */
@@ -245,11 +299,9 @@ static int try_mirror(struct search *s, size_t index)
 	struct rules_candidate *candidate = &s->reader->candidates[index];
 	struct mirror_outcome outcome;
 	struct http_get_result result;
-	bool has_advanced;
 	int r;
 
-	if (!mirror_wait(mirror, &outcome.round))
-		return -EAGAIN;
+	s->turn = ++s->reader->sources->requests;
 	r = download_from(s, index, s->draft->size, &result);
 	/* The earlier part may be the wrong one, or the server may not support ranges. */
 	if (s->error == 0 && s->offset > 0 && (r == -EILSEQ || r == -EAGAIN || r == -EFBIG)) {
@@ -259,12 +311,15 @@ static int try_mirror(struct search *s, size_t index)
 		}
 		r = download_from(s, index, 0, &result);
 	}
-	has_advanced = result.has_advanced && s->draft->size > s->size_reached;
-	s->size_reached = num_max(s->size_reached, s->draft->size);
-	candidate->is_exhausted = !result.is_temporary && !result.is_unreachable;
-	outcome.is_failure = !candidate->is_exhausted && !has_advanced;
-	outcome.retry_after_ms = result.retry_after_ms;
-	candidate->failures = outcome.is_failure ? candidate->failures + 1 : 0;
+	if (s->draft->size > s->size_reached) {
+		s->size_reached = s->draft->size;
+		mirror_patience_renew(&s->reader->sources->patience);
+	} else {
+		result.has_advanced = false;
+	}
+	outcome = mirror_outcome_of(&result, candidate->health.round);
+	candidate->is_exhausted = outcome.is_final;
+	candidate->has_failed = outcome.is_failure;
 	if (mirror_record(mirror, outcome))
 		log_warning_cause(&s->err, "the source %s is failing", mirror->directory);
 	else if (r < 0 && r != -ENOENT && s->error == 0 && candidate->is_exhausted)
@@ -277,25 +332,72 @@ static size_t next_source(struct search *s)
 {
 	struct rules_candidate *candidates = s->reader->candidates;
 	const size_t count = s->reader->sources->count;
+	const uint64_t now_ms = clock_now_ms();
 
-	if (!s->may_restart && rules_next_source(candidates, count) == count) {
+	if (!s->may_restart && rules_next_source(candidates, count, now_ms) == count) {
 		s->may_restart = true;
 		for (size_t i = 0; i < count; i++)
 			if (candidates[i].is_postponed)
-				candidates[i].is_exhausted = false;
+				candidates[i].is_postponed = candidates[i].is_exhausted = false;
 	}
-	return rules_next_source(candidates, count);
+	return rules_next_source(candidates, count, now_ms);
 }
 
-int sources_fill(struct sources_reader *reader, const struct plan_file *file,
-		 struct fetch_draft *draft, struct err *err)
+/* Return when the first source may be asked, or UINT64_MAX if none is left. */
+static uint64_t earliest_due_ms(const struct sources *all, const struct rules_candidate *candidates)
 {
-	const struct sources *all = reader->sources;
-	struct search s = { .reader = reader, .file = file, .draft = draft };
+	uint64_t due_ms = UINT64_MAX;
+
+	for (size_t i = 0; i < all->count; i++) {
+		struct rules_candidate candidate = candidates[i];
+
+		if (all->items[i].is_mirror)
+			candidate.health = mirror_health(&all->items[i].mirror);
+		due_ms = num_min(due_ms, rules_due_ms(&candidate));
+	}
+	return due_ms;
+}
+
+static int explain_absence(bool lacks_space, struct err *err)
+{
+	return lacks_space ? err_set(err, -ENOSPC, "not enough space for what a source offers")
+			   : err_set(err, -ENODATA, "no source has delivered an intact copy");
+}
+
+static int defer(const struct search *s, struct plan_file *file, struct err *err)
+{
+	const size_t size = s->reader->sources->count * sizeof(s->reader->candidates[0]);
+
+	if (file->history == NULL)
+		file->history = mem_zalloc(1, sizeof(*file->history) + size);
+	file->history->turn = s->turn;
+	file->history->lacks_space = s->lacks_space;
+	file->history->size_reached = s->size_reached;
+	memcpy(file->history->candidates, s->reader->candidates, size);
+	file->is_deferred = true;
+	return err_set(err, -EINPROGRESS, "waiting for a source");
+}
+
+int sources_fill(struct sources_reader *reader, struct plan_file *file, struct fetch_draft *draft,
+		 struct err *err)
+{
+	struct sources *all = reader->sources;
+	const struct sources_history *history = file->history;
+	struct search s = {
+		.reader = reader, .file = file, .draft = draft, .size_reached = draft->size
+	};
 	int r;
 
-	for (size_t i = 0; i < all->count; i++)
-		reader->candidates[i] = (struct rules_candidate){ .failures = 0 };
+	memset(reader->candidates, 0, all->count * sizeof(reader->candidates[0]));
+	if (history != NULL) {
+		if (history->is_abandoned)
+			return explain_absence(history->lacks_space, err);
+		s.lacks_space = history->lacks_space;
+		s.turn = history->turn;
+		s.size_reached = num_max(s.size_reached, history->size_reached);
+		memcpy(reader->candidates, history->candidates,
+		       all->count * sizeof(reader->candidates[0]));
+	}
 	do {
 		size_t next;
 
@@ -303,12 +405,60 @@ int sources_fill(struct sources_reader *reader, const struct plan_file *file,
 			if (all->items[i].is_mirror)
 				reader->candidates[i].health = mirror_health(&all->items[i].mirror);
 		next = next_source(&s);
-		if (next == all->count && s.lacks_space)
-			return err_set(err, -ENOSPC, "not enough space for what a source offers");
+		if (next == all->count && earliest_due_ms(all, reader->candidates) < UINT64_MAX)
+			return defer(&s, file, err);
 		if (next == all->count)
-			return err_set(err, -ENODATA, "no source has delivered an intact copy");
+			return explain_absence(s.lacks_space, err);
 		r = all->items[next].is_mirror ? try_mirror(&s, next) : try_directory(&s, next);
 	} while (r < 0 && s.error == 0);
+	if (r == 0)
+		mirror_patience_renew(&all->patience);
 	draft->mode &= ~all->umask;
 	return r < 0 ? err_copy(err, s.error, &s.err) : 0;
+}
+
+/* --- Deferred files. */
+
+/* A file whose sources have all been dropped is due, so that it can fail. */
+static uint64_t file_due_ms(const struct sources *s, const struct plan_file *file)
+{
+	uint64_t due_ms;
+
+	if (file->history == NULL || file->history->is_abandoned)
+		return 0;
+	due_ms = earliest_due_ms(s, file->history->candidates);
+	return due_ms == UINT64_MAX ? 0 : due_ms;
+}
+
+bool sources_is_due(const struct sources *s, const struct plan_file *file)
+{
+	return file->history == NULL || file_due_ms(s, file) <= clock_now_ms();
+}
+
+void sources_forget(struct plan_file *file)
+{
+	mem_free(file->history);
+	file->history = NULL;
+}
+
+static int compare_turns(const void *left, const void *right)
+{
+	const struct plan_file *a = *(struct plan_file *const *)left;
+	const struct plan_file *b = *(struct plan_file *const *)right;
+
+	if (a->history->turn != b->history->turn)
+		return a->history->turn < b->history->turn ? -1 : 1;
+	return (a > b) - (a < b);
+}
+
+void sources_wait(struct sources *s, struct plan_file **files, size_t count)
+{
+	uint64_t due_ms = UINT64_MAX;
+
+	qsort(files, count, sizeof(struct plan_file *), compare_turns);
+	for (size_t i = 0; i < count; i++)
+		due_ms = num_min(due_ms, file_due_ms(s, files[i]));
+	if (!mirror_patience_wait(&s->patience, due_ms))
+		for (size_t i = 0; i < count; i++)
+			files[i]->history->is_abandoned = true;
 }

@@ -7,6 +7,7 @@
 #include "cli/progress.h"
 #include "engine/ckcheck/fetch/draft.h"
 #include "engine/ckcheck/fetch/plan.h"
+#include "net/http/mirror.h"
 
 /* What all threads share. The caller sets the first four members, and zeroes the others. */
 struct sources {
@@ -14,8 +15,10 @@ struct sources {
 	struct progress *progress;
 	uint64_t size_max; /* of a download, in bytes; 0: the default */
 	mode_t umask;
-	struct source *items; /* private, like count */
+	struct mirror_patience patience;
+	struct source *items; /* private, like the rest */
 	size_t count;
+	_Atomic uint64_t requests;
 };
 
 /* Open the sources, whose names are borrowed. An unusable directory is omitted with a warning. */
@@ -25,14 +28,30 @@ void sources_release(struct sources *s);
 /* The connections and buffers of one thread. */
 struct sources_reader;
 
-struct sources_reader *sources_reader_new(const struct sources *s);
+struct sources_reader *sources_reader_new(struct sources *s);
 void sources_reader_free(struct sources_reader *reader);
 
 /*
  * Fill an open draft with verified contents, and set its mode. Faults of sources are logged as
  * warnings. Return 0, -ENODATA if no source has delivered the file, or an error of the draft.
+ *
+ * This never waits for a failing source. If one may still have the file, set file->is_deferred and
+ * return -EINPROGRESS.
  */
-int sources_fill(struct sources_reader *reader, const struct plan_file *file,
-		 struct fetch_draft *draft, struct err *err) __attribute__((warn_unused_result));
+int sources_fill(struct sources_reader *reader, struct plan_file *file, struct fetch_draft *draft,
+		 struct err *err) __attribute__((warn_unused_result));
+
+/* Return whether a file is worth a call of sources_fill now. */
+bool sources_is_due(const struct sources *s, const struct plan_file *file);
+
+/* Free the history of a file that is no longer deferred. */
+void sources_forget(struct plan_file *file);
+
+/*
+ * Sort deferred files so that those most recently requested come last, and wait until one is due.
+ * If the run has been without progress for too long, all are due, and sources_fill fails for them.
+ * No other thread may be using the sources.
+ */
+void sources_wait(struct sources *s, struct plan_file **files, size_t count);
 
 #endif

@@ -36,20 +36,22 @@ static void test_fetch_rules__names_are_normalized_and_classified(void **state)
 
 static void test_fetch_rules__a_failing_source_moves_to_the_end(void **state)
 {
-	struct rules_candidate c[3] = { { .failures = 0 } };
+	struct rules_candidate c[3] = { { .has_failed = false } };
 
 	(void)state;
-	assert_int_equal(rules_next_source(c, 3), 0);
+	assert_int_equal(rules_next_source(c, 3, 30), 0);
 	c[0].health.failed_ms = 20;
-	assert_int_equal(rules_next_source(c, 3), 1);
+	assert_int_equal(rules_next_source(c, 3, 30), 1);
 	c[1].health.failed_ms = 10;
-	assert_int_equal(rules_next_source(c, 3), 2);
+	assert_int_equal(rules_next_source(c, 3, 30), 2);
 	c[2].is_exhausted = true;
-	assert_int_equal(rules_next_source(c, 3), 1);
-	c[1].failures = MIRROR_FAILURES_MAX;
-	assert_int_equal(rules_next_source(c, 3), 0);
-	c[0].health.failures = MIRROR_FAILURES_MAX;
-	assert_int_equal(rules_next_source(c, 3), 3);
+	assert_int_equal(rules_next_source(c, 3, 30), 1);
+	c[1].health.ready_ms = 31;
+	assert_int_equal(rules_next_source(c, 3, 30), 0);
+	c[0].health.strikes = MIRROR_FAILURES_MAX;
+	assert_int_equal(rules_next_source(c, 3, 30), 3);
+	assert_int_equal(rules_due_ms(&c[1]), 31);
+	assert_true(rules_due_ms(&c[0]) == UINT64_MAX);
 }
 
 static void test_fetch_rules__the_fingerprint_shows_a_write_that_kept_the_mtime(void **state)
