@@ -80,6 +80,8 @@ static void draw(struct progress *p, uint64_t now_ms)
 	bool has_total = total > bytes && total <= INT64_MAX; /* progress_skip may wrap it */
 	char text[NUM_TEXT_BYTES];
 
+	if (files + 1 < p->files_total)
+		has_total = false;
 	if (atomic_load(&p->name_state) == NAME_READY) {
 		memcpy(p->drawer->name, p->name, sizeof(p->name));
 		atomic_store(&p->name_state, NAME_WANTED);
@@ -87,7 +89,11 @@ static void draw(struct progress *p, uint64_t now_ms)
 	buf_add_str(&line, num_format_size(bytes, text));
 	if (has_total)
 		buf_addf(&line, " of %s", num_format_size(total, text));
-	if (files > 0)
+	if (p->files_total > 1)
+		buf_addf(&line, ", %llu of %llu files",
+			 (unsigned long long)num_min(files, p->files_total),
+			 (unsigned long long)p->files_total);
+	else if (files > 0)
 		buf_addf(&line, ", %llu files", (unsigned long long)files);
 	buf_addf(&line, ", %s/s", num_format_size(rate, text));
 	if (has_total && rate > 0)

@@ -35,6 +35,7 @@ typedef uint64_t progress_count(const void *context, int directory_fd,
 struct progress {
 	_Atomic uint64_t bytes_total; /* 0: unknown */
 	_Atomic uint64_t files; /* completed files, if the caller counts them */
+	uint64_t files_total; /* if set, bytes_total covers only the files that were begun */
 	progress_count *count; /* may be NULL */
 	const void *context; /* passed to count */
 	_Atomic uint64_t bytes; /* this and the following members are private */

@@ -110,3 +110,12 @@ assert_no_wait()
 	assert_intact
 	assert_files large
 }
+
+@test "ckcheck fetch: progress counts the files, and estimates no time from some of them" {
+	serve
+	publish_large
+	publish large a sub/b
+	ckcheck fetch --progress -j 1 -C dst S "$url/held" 2>shown 3>&- 4>&- &
+	wait_until 60 grep -q '^[^,]*M[^,]*, 0 of 3 files' shown
+	run -1 grep left shown
+}

@@ -301,6 +301,7 @@ static enum exit_code run_passes(struct fetch *f)
 		workers[i] = (struct worker){ .fetch = f,
 					      .reader = sources_reader_new(&f->sources),
 					      .hasher = hasher_new(&hashing) };
+	f->progress.files_total = f->plan.count;
 	progress_start(&f->progress, (enum progress_mode)f->config->check.progress);
 	for (size_t i = 0; i < sizeof(passes) / sizeof(passes[0]) && r == 0; i++)
 		r = complete_pass(f, passes[i], workers, count);
