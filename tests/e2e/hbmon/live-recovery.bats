@@ -188,6 +188,28 @@ assert_hands_over()
 }
 
 # bats test_tags=ci
+@test "recovery: a standby that was started by hand is a failure, until the primary is fenced" {
+	start_site
+	start_primary
+	echo standby >starter
+	on mon1 hbmon wait --interval 100ms standby
+	run -1 on mon1 env -C mon1 ./recover <<<primary
+	./nginx-on primary KILL
+	wait_until 60 has_event mon1 primary down
+	on mon1 hbmon set primary maintenance=on
+	on mon1 env -C mon1 ./recover </dev/null
+	[ ! -s actions ]
+	on mon1 hbmon set primary maintenance=off
+	touch mon1/powerless
+	run -1 on mon1 env -C mon1 ./recover </dev/null
+	rm mon1/powerless
+	on mon1 env -C mon1 ./recover </dev/null
+	on mon1 env -C mon1 ./recover </dev/null
+	assert_file_is actions 'fence primary'
+	[ "$(on mon1 dcount get failovers)" = 1 ]
+}
+
+# bats test_tags=ci
 @test "recovery: a standby that answers 500 is a failure, during the failover and after it" {
 	configure_nginx standby 'return 500;'
 	sed -Ei 's/wait (--wait \w+ )?http/wait --wait 500ms http/' mon1/recover
