@@ -59,6 +59,29 @@ prepare_upgrade()
 	run -1 timeout -k 5 30 once upgrade -- ./upgrade v2
 	assert_file_is running v1
 	kill -0 "$(tail -n 1 pids)"
+	flock -n . true
+}
+
+# Succeed if the second upgrade has ended, or waits for the lock on this directory.
+second_has_ended_or_waits()
+{
+	[ -e ended ] || grep -q -- "-> FLOCK.*:$(stat -c %i .) " /proc/locks
+}
+
+@test "once: a failing upgrade does not undo one that overlaps it" {
+	prepare_upgrade
+	mkdir v3
+	touch v2/healthy
+	sed -i '1i [ "$1" != v2 ] || until touch checking; [ -e resume ]; do sleep 0.1; done' check-app
+	once first -- ./upgrade v2 3>&- &
+	first=$!
+	wait_until 60 test -e checking
+	{ once second -- ./upgrade v3 || touch ended; } 3>&- &
+	wait_until 60 second_has_ended_or_waits
+	touch resume
+	assert_job_status "$first" 0
+	wait_until 60 test -e ended
+	assert_file_is running v2
 }
 
 @test "once: an upgrade fails if good is a directory instead of a link" {
