@@ -166,6 +166,15 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 		file->state = PLAN_FAILED;
 		if (f->config->is_repairing)
 			repair_file(w, file, fd, &st);
+	} else if (r == -EIO && (fd >= 0 || (place_lstat(&f->place, file->name, &st) == 0 &&
+					     S_ISREG(st.st_mode)))) {
+		/* Btrfs and ZFS report corruption in this way. */
+		file->state = PLAN_UNREADABLE;
+		if (!file->has_read_error) /* a deferred repair comes here again */
+			log_warning_cause(&err, "%s", file->name);
+		file->has_read_error = true;
+		if (f->config->is_repairing)
+			repair_file(w, file, fd, &st);
 	} else {
 		file->state = r == -ENOENT ? PLAN_MISSING : PLAN_UNREADABLE;
 		log_error_cause(&err, "%s", file->name);
@@ -342,6 +351,8 @@ static enum exit_code report(const struct fetch *f, struct out *out)
 		if (file->state == PLAN_FAILED && !f->config->is_repairing)
 			hint = "a FAILED file may be an edit; --repair replaces it, and "
 			       "saves the old version";
+		else if (file->has_read_error && !f->config->is_repairing)
+			hint = "check the disk; --repair replaces a file that gives an I/O error";
 		else if (file->lacks_source && hint[0] == '\0')
 			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";
 	}

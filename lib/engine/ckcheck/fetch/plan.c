@@ -254,8 +254,10 @@ static int verify_line(const struct plan_line *line, char *label, struct hasher 
 		job.checksum = *line->checksum;
 	memcpy(job.expected, line->digest, line->digest_size);
 	hasher_run(hasher, &job);
-	if (job.verdict != HASH_DONE)
+	if (job.verdict == HASH_UNREADABLE && !job.is_denied)
 		return err_copy(err, -EIO, &job.err);
+	if (job.verdict != HASH_DONE)
+		return err_copy(err, -ECANCELED, &job.err);
 	return hash_match_name(&job) != NULL ? 0
 					     : err_set(err, -EILSEQ, "differs from the manifest");
 }

@@ -37,6 +37,7 @@ struct plan_file {
 	bool lacks_source; /* it is missing because no source has delivered it */
 	bool is_deferred; /* sources_fill must be called again */
 	struct sources_history *history; /* of a deferred file */
+	bool has_read_error; /* the existing file gave EIO */
 	struct plan_line *lines;
 	uint64_t fingerprint; /* of its metadata when it was verified */
 	enum plan_state state;
@@ -59,8 +60,8 @@ enum exit_code plan_load(struct plan *p, const struct verify_config *config, con
 void plan_release(struct plan *p);
 
 /*
- * Hash the regular file `fd`. Return 0 if it matches all lines of `file`, -EILSEQ if it differs, or
- * -EIO if that cannot be determined.
+ * Hash the regular file `fd`. Return 0 if it matches all lines of `file`, -EILSEQ if it differs,
+ * -EIO after a read error, or -ECANCELED if there is no result for another reason.
  */
 int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, struct err *err)
 	__attribute__((warn_unused_result));

@@ -9,11 +9,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "engine/ckcheck/recovery/damaged_copy.h"
 #include "engine/ckcheck/repair/writers.h"
 #include "engine/ckcheck/scan/sidecars.h"
 #include "os/clock.h"
@@ -22,10 +22,6 @@
 #include "os/random.h"
 
 #include "base/banned.h"
-
-enum {
-	COPY_BYTES = 1 << 30
-};
 
 char *replace_directory_name(void)
 {
@@ -54,19 +50,18 @@ int replace_check(const struct fetch_place *place, const char *name, const struc
 	return r;
 }
 
-static int save_copy(int old_fd, int dir_fd, const char *name)
+static int save_copy(const struct fetch_draft *d, int old_fd, int dir_fd)
 {
-	const int fd = fd_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
-	off_t offset = 0;
-	ssize_t n;
+	const char *name = path_name(d->name);
+	const int fd =
+		old_fd < 0 ? old_fd : fd_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
 	int r;
 
 	if (fd < 0)
 		return fd;
-	do
-		n = sendfile(fd, old_fd, &offset, COPY_BYTES);
-	while (n > 0);
-	r = n < 0 ? -errno : fd_sync(fd);
+	r = damaged_copy_write(old_fd, fd, (uint64_t)d->old.st_size);
+	if (r == 0)
+		r = fd_sync(fd);
 	if (r < 0)
 		(void)unlinkat(dir_fd, name, 0); /* the original stays */
 	(void)fd_close(fd); /* already synced */
@@ -121,12 +116,14 @@ static int save_and_commit(struct fetch_draft *d, int old_fd, int dir_fd, struct
 	const char *name = path_name(d->name);
 	const bool is_linked = dir_fd >= 0 && d->old.st_nlink == 1 &&
 			       linkat(d->dir_fd, name, dir_fd, name, 0) == 0;
-	int r = dir_fd < 0 ? dir_fd : is_linked ? 0 : save_copy(old_fd, dir_fd, name);
+	int r = dir_fd < 0 ? dir_fd : is_linked ? 0 : save_copy(d, old_fd, dir_fd);
 
 	if (dir_fd == -EEXIST)
 		return err_hint(err,
 				err_set(err, -EPERM, SIDECAR_REPLACED " belongs to another user"),
 				"move that directory elsewhere, and repeat the repair");
+	if (r == -EAGAIN)
+		return err_set(err, -EEXIST, "another process has changed it");
 	if (r == 0)
 		r = fd_sync(dir_fd);
 	if (r < 0)

@@ -132,17 +132,11 @@ static int read_piece(int fd, char *piece, size_t size, uint64_t offset)
 	return 0;
 }
 
-static int copy_contents(const struct subtree *tree, const char *name, const struct stat *seen,
-			 int to)
+int damaged_copy_write(int from, int to, uint64_t size)
 {
-	const struct timespec times[2] = { seen->st_atim, seen->st_mtim };
-	const uint64_t size = (uint64_t)seen->st_size;
 	char *piece = mem_alloc(PIECE_BYTES);
-	struct stat st;
-	int from = subtree_open_regular(tree, name, &st), r = from < 0 ? from : 0;
+	int r = 0;
 
-	if (r == 0 && restore_has_changed(seen, &st))
-		r = -EAGAIN;
 	for (uint64_t at = 0; at < size && r == 0; at += PIECE_BYTES) {
 		size_t part = size - at < PIECE_BYTES ? (size_t)(size - at) : PIECE_BYTES;
 
@@ -150,9 +144,23 @@ static int copy_contents(const struct subtree *tree, const char *name, const str
 		if (r == 0)
 			r = fd_write(to, span_of(piece, part));
 	}
+	mem_free(piece);
+	return r;
+}
+
+static int copy_contents(const struct subtree *tree, const char *name, const struct stat *seen,
+			 int to)
+{
+	const struct timespec times[2] = { seen->st_atim, seen->st_mtim };
+	struct stat st;
+	int from = subtree_open_regular(tree, name, &st), r = from < 0 ? from : 0;
+
+	if (r == 0 && restore_has_changed(seen, &st))
+		r = -EAGAIN;
+	if (r == 0)
+		r = damaged_copy_write(from, to, (uint64_t)seen->st_size);
 	(void)futimens(to, times); /* the mtime is only informative */
 	(void)fd_close(from); /* read-only descriptor */
-	mem_free(piece);
 	return r < 0 ? r : fd_sync(to);
 }
 

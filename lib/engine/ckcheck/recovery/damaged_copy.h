@@ -9,6 +9,7 @@
 #define ENGINE_CKCHECK_RECOVERY_DAMAGED_COPY_H
 
 #include <limits.h>
+#include <stdint.h>
 #include <sys/stat.h>
 
 #include "base/buf.h"
@@ -30,6 +31,12 @@ struct damaged_copy {
 int damaged_copy_save(struct damaged_copy *c, const char *directory, const struct subtree *tree,
 		      const char *name, const struct stat *seen, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Write the first `size` bytes of `from` to `to`, with zeros for unreadable sectors. Return 0,
+ * -EAGAIN if the file is shorter, or another negative errno.
+ */
+int damaged_copy_write(int from, int to, uint64_t size) __attribute__((warn_unused_result));
 
 /* Remove the copy, if there is one, because the file was not replaced after all. */
 void damaged_copy_remove(struct damaged_copy *c);

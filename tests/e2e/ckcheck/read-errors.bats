@@ -1,0 +1,87 @@
+# Every repair replaces a file that gives EIO, which is how Btrfs and ZFS report corruption.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	compile_preload during_read
+	mkdir src dst
+	seq 10000 | tee src/a >dst/a
+	(cd src && sha256sum a) >S
+	inode=$(stat -c %i dst/a)
+}
+
+# rotten COMMAND...: run COMMAND while the first sector of the original dst/a cannot be read.
+rotten()
+{
+	during_read /dst/a "[ \$2 -ge 4096 ] || [ \$(stat -c %i \"\$1\") != $inode ]" "$@"
+}
+
+assert_replaced()
+{
+	[ "$(stat -c %i dst/a)" != "$inode" ]
+	cmp src/a dst/a
+}
+
+@test "ckcheck fetch: --repair replaces a file that gives EIO, and saves it" {
+	run -1 rotten ckcheck fetch -C dst S src
+	[[ $output == *$'UNREADABLE\ta'* && $output == *--repair* ]]
+	run -1 rotten ckcheck fetch --repair -C dst S absent
+	[[ $output == *$'UNREADABLE\ta'* ]]
+	run -0 rotten ckcheck fetch --repair -C dst S src
+	assert_replaced
+	[ "$(stat -c %i dst/.holdfast-replaced/*/a)" = "$inode" ]
+}
+
+@test "ckcheck fetch: --repair saves the readable sectors of a file with another link" {
+	ln dst/a link
+	run -0 rotten ckcheck fetch --repair -C dst S src
+	assert_replaced
+	cmp dst/.holdfast-replaced/*/a <(head -c 4096 /dev/zero && tail -c +4097 src/a)
+}
+
+@test "ckcheck fetch: --repair does not take a file that keeps changing for a corrupt one" {
+	run -1 during_read /dst/a "[ \$2 != 0 ] || echo more >>\"\$1\"" \
+		ckcheck fetch --repair -C dst S src
+	[ "$(stat -c %i dst/a)" = "$inode" ]
+}
+
+@test "ckcheck scrub: --repair replaces a file that gives EIO from another copy" {
+	ckcheck update -C dst M .
+	run -0 rotten ckcheck scrub --repair --from "$PWD/src" -C dst M
+	assert_replaced
+}
+
+@test "ckcheck scrub: --restore replaces a file that gives EIO from another copy" {
+	ckcheck update -C dst M .
+	run -0 rotten ckcheck scrub --restore a --from "$PWD/src" -C dst M
+	assert_replaced
+}
+
+@test "ckcheck scrub: --repair replaces a file that gives EIO from its recovery set" {
+	ckcheck update --protect 100 M dst
+	run -0 rotten ckcheck scrub --repair M
+	assert_replaced
+}
+
+@test "ckcheck repair: a PAR2 set replaces a file that gives EIO" {
+	ckcheck protect --redundancy 100 -o set dst/a
+	run -0 rotten ckcheck repair set.par2
+	assert_replaced
+}
+
+@test "ckcheck repair: a parity file replaces a file that gives EIO" {
+	ckcheck parity -o P dst/a S
+	run -0 rotten ckcheck repair P
+	assert_replaced
+}
+
+@test "ckcheck fetch: --repair replaces a file that cannot even be opened" {
+	needs_strace
+	# The fault recurs in each thread, so the final confirmation fails, too.
+	run strace -f -o trace -P a -e inject=openat2:error=EIO:when=1 \
+		ckcheck fetch --repair -C dst S src
+	assert_replaced
+}
