@@ -106,12 +106,14 @@ int file_open_temporary(void)
 	return fd;
 }
 
-int file_set_default_mode(int fd, struct err *err)
+int file_set_default_mode(const struct file_replace *f, struct err *err)
 {
 	mode_t mask = umask(0);
 
 	umask(mask);
-	return fchmod(fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
+	/* Unlike open(2), keep the umask despite a default ACL: it may protect a secret. */
+	mask |= permissions_creation_mask(f->dir_fd, mask);
+	return fchmod(f->fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
 /*
@@ -228,7 +230,7 @@ static int open_replacement(struct file_replace *f, const char *path, bool is_se
 	if (r < 0)
 		return r;
 	if (target.st_nlink == 0 || (is_secret && trust_check_fd(f->dir_fd, ".", NULL) < 0))
-		return file_set_default_mode(f->fd, err);
+		return file_set_default_mode(f, err);
 	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
 }
 

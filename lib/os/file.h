@@ -54,7 +54,7 @@ struct file_replace {
  * file has no name until it is committed, so even kill -9 leaves nothing behind.
  *
  * Symbolic links are followed as os/safe_path.h describes. An existing target keeps its owner, mode
- * and ACL as os/permissions.h describes; a new file gets mode 0666 less the umask. Return 0,
+ * and ACL as os/permissions.h describes; a new file gets file_set_default_mode. Return 0,
  * -EINVAL for standard output, "-" or a target that is not a regular file, -ENOENT for a dangling
  * link, -EACCES for an untrusted link or a planted file, or another negative errno. Call
  * file_replace_release after a failure too.
@@ -82,8 +82,12 @@ int file_replace_open_private(struct file_replace *f, const char *path, struct e
 int file_replace_open_at(struct file_replace *f, int dir_fd, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Give an open file the mode 0666 less the umask. Return 0 or a negative errno. */
-int file_set_default_mode(int fd, struct err *err) __attribute__((warn_unused_result));
+/*
+ * Give the new file the mode 0666, less the umask and less what the default ACL of its directory
+ * denies. Return 0 or a negative errno.
+ */
+int file_set_default_mode(const struct file_replace *f, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Sync the new file, rename it over the target, and sync the directory. Return 0 or a negative

@@ -23,6 +23,7 @@
 #include "base/banned.h"
 
 #define ACL_ATTRIBUTE "system.posix_acl_access"
+#define DEFAULT_ACL_ATTRIBUTE "system.posix_acl_default"
 
 bool permissions_is_planted(int dir_fd, const struct stat *st)
 {
@@ -88,6 +89,44 @@ mode_t permissions_plain_mode(int fd, mode_t mode)
 	mode = size < 0 ? mode & ~077u : limit_to_acl(mode, acl, (size_t)size);
 	mem_free(acl);
 	return mode;
+}
+
+/* Return the mode of an ACL. Its mask comes after the owning group, and replaces that entry. */
+static mode_t mode_of_acl(const char *acl, size_t size)
+{
+	struct posix_acl_xattr_entry entry;
+	mode_t mode = 0;
+
+	for (size_t at = sizeof(struct posix_acl_xattr_header); at + sizeof(entry) <= size;
+	     at += sizeof(entry)) {
+		mode_t rights;
+		unsigned tag;
+
+		memcpy(&entry, acl + at, sizeof(entry));
+		tag = le16toh(entry.e_tag);
+		rights = le16toh(entry.e_perm) & 07;
+		if (tag == ACL_USER_OBJ)
+			mode |= rights << 6;
+		else if (tag == ACL_GROUP_OBJ || tag == ACL_MASK)
+			mode = (mode & 0707) | rights << 3;
+		else if (tag == ACL_OTHER)
+			mode |= rights;
+	}
+	return mode;
+}
+
+mode_t permissions_creation_mask(int dir_fd, mode_t mask)
+{
+	ssize_t size = fgetxattr(dir_fd, DEFAULT_ACL_ATTRIBUTE, NULL, 0);
+	char *acl;
+
+	if (size == 0 || (size < 0 && (errno == ENODATA || errno == ENOTSUP || errno == ENOSYS)))
+		return mask;
+	acl = mem_alloc(XATTR_SIZE_MAX);
+	size = fgetxattr(dir_fd, DEFAULT_ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+	mask = size <= 0 ? mask | 077 : 0777 & ~mode_of_acl(acl, (size_t)size);
+	mem_free(acl);
+	return mask;
 }
 
 int permissions_copy_mode(int fd, const char *model, mode_t mode)

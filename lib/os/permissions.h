@@ -34,6 +34,14 @@ int permissions_remove_acl(int fd) __attribute__((warn_unused_result));
 mode_t permissions_plain_mode(int fd, mode_t mode);
 
 /*
+ * Return the permission bits that open(2) would withhold from a new file in a directory: those that
+ * its default ACL denies, or the umask `mask` if it has none. Use this when a private file gets its
+ * final mode. dir_fd must not be an O_PATH descriptor. If the ACL cannot be read, only the owner
+ * gets access.
+ */
+mode_t permissions_creation_mask(int dir_fd, mode_t mask);
+
+/*
  * Give the private file `fd` the ACL of the trusted path `model`, or else `mode` and no ACL. The
  * model is not opened, because closing it would release its locks. Return 0 or a negative errno.
  */

@@ -413,7 +413,7 @@ int sources_fill(struct sources_reader *reader, struct plan_file *file, struct f
 	} while (r < 0 && s.error == 0);
 	if (r == 0)
 		mirror_patience_renew(&all->patience);
-	draft->mode &= ~all->umask;
+	draft->mode &= ~permissions_creation_mask(draft->dir_fd, all->umask);
 	return r < 0 ? err_copy(err, s.error, &s.err) : 0;
 }
 

@@ -243,7 +243,7 @@ int restore_access_apply(const struct file_replace *file, const char *path, cons
 		set_access(file->fd, path, file_access_of(evidence->renamed), false);
 		break;
 	case RULE_LIKE_SET:
-		if (file_set_default_mode(file->fd, NULL) < 0 ||
+		if (file_set_default_mode(file, NULL) < 0 ||
 		    restrict_mode(file->fd, evidence->set) < 0)
 			warn(path, "cannot set the permissions of");
 		break;

@@ -235,7 +235,7 @@ static int open_output(struct parity_context *m, size_t index, struct err *err)
 
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
 	if (r == 0)
-		r = file_set_default_mode(file->fd, err);
+		r = file_set_default_mode(file, err);
 	if (r == 0)
 		restore_access_restrict(file->fd, path, m->stats, m->set->data_count);
 	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0) {
