@@ -47,3 +47,49 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	run -0 ckcheck fetch --repair -C to SUMS from
 	[ "$(cat to/.holdfast-replaced/*/key)" = edit ]
 }
+
+@test "ckcheck: fetch accepts no file that another user has planted in a sticky directory" {
+	needs_root
+	make_source
+	chmod +t to
+	cp from/key to
+	chown 65534 to/key || skip_denied 'other users'
+	run -1 ckcheck fetch --repair -C to SUMS from
+	[[ $output == *$'UNREADABLE\tkey'* && $output == *'another user in a sticky'* ]]
+	# The owner of the directory is trusted, and so is everyone who can write a plain one.
+	chown 65534 to
+	run -0 ckcheck fetch -C to SUMS from
+	chown 0 to
+	chmod -t to
+	run -0 ckcheck fetch -C to SUMS from
+}
+
+@test "ckcheck: fetch uses no planted directory, whether below or above its own" {
+	needs_root
+	make_source
+	chmod +t to
+	mkdir -p {from,to}/theirs/sub
+	cp from/key from/theirs/sub
+	(cd from && sha256sum theirs/sub/key) >DEEP
+	chown 65534 to/theirs || skip_denied 'other users'
+	run -1 ckcheck fetch -C to DEEP from
+	run -77 ckcheck fetch -C to/theirs SUMS from
+	run -77 env -C to/theirs/sub ckcheck fetch "$PWD/SUMS" "$PWD/from"
+	[ -z "$(find to -type f)" ]
+	cp from/key to/theirs/sub
+	run -1 ckcheck fetch -C to DEEP from
+}
+
+@test "ckcheck: fetch notices a directory that is planted during the run" {
+	needs_root
+	compile_preload during_read
+	make_source
+	chmod +t to
+	mkdir from/sub
+	mv from/key from/sub
+	(cd from && sha256sum sub/key) >SUMS
+	chown 65534 SUMS || skip_denied 'other users'
+	run -1 during_read /from/sub/key "install -d -o 65534 '$PWD/to/sub'" \
+		ckcheck fetch -C to SUMS from
+	[[ $output == *'another user in a sticky'* ]]
+}

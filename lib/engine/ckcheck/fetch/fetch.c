@@ -85,12 +85,11 @@ static void fetch_if_absent(struct worker *w, struct plan_file *file)
 {
 	struct fetch *f = w->fetch;
 	struct fetch_draft draft;
-	struct stat st;
 	struct err err;
 	bool is_anonymous;
 	int r;
 
-	if (place_lstat(&f->place, file->name, &st) != -ENOENT)
+	if (place_check_name(&f->place, file->name, &err) != -ENOENT)
 		return;
 	r = draft_open(&draft, &f->place, file->name, NULL, &err);
 	if (r == 0)
@@ -153,10 +152,12 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 
 	if (file->state != PLAN_PENDING)
 		return;
-	fd = place_open_regular(&f->place, file->name, &st);
+	r = place_check_name(&f->place, file->name, &err);
+	fd = r < 0 ? r : place_open_regular(&f->place, file->name, &st);
 	if (fd >= 0)
 		progress_expect(&f->progress, (uint64_t)st.st_size);
-	r = fd < 0 ? subtree_explain(&err, fd) : plan_verify(file, w->hasher, fd, &err);
+	if (r == 0)
+		r = fd < 0 ? subtree_explain(&err, fd) : plan_verify(file, w->hasher, fd, &err);
 	if (r == 0) {
 		file->state = PLAN_OK;
 		file->fingerprint = rules_fingerprint(&st);
@@ -215,11 +216,19 @@ static void sync_found_file(struct worker *w, struct plan_file *file, size_t cou
 static void confirm_if_intact(struct worker *w, struct plan_file *file)
 {
 	struct stat st;
+	struct err err;
 	bool exists, is_same;
+	int r;
 
 	if (file->state >= PLAN_MISSING)
 		return;
-	exists = place_lstat(&w->fetch->place, file->name, &st) == 0;
+	r = place_check_name(&w->fetch->place, file->name, &err);
+	if (r == -EPERM) {
+		file->state = PLAN_UNREADABLE;
+		log_error_cause(&err, "%s", file->name);
+		return;
+	}
+	exists = r == 0 && place_lstat(&w->fetch->place, file->name, &st) == 0;
 	is_same = exists && rules_fingerprint(&st) == file->fingerprint;
 	if (!is_same && !(exists && verify_again(w, file))) {
 		file->state = PLAN_FAILED;
@@ -394,12 +403,13 @@ static enum exit_code prepare_urls(struct fetch *f, struct opt_operands operands
 static enum exit_code open_directory(struct fetch *f)
 {
 	const char *path = f->config->check.directory != NULL ? f->config->check.directory : ".";
-	const int r = place_open(&f->place, path);
+	int r = place_open(&f->place, path);
 	struct err err;
 
-	if (r >= 0)
+	r = r < 0 ? subtree_explain(&err, r) : place_check_ancestors(&f->place, &err);
+	if (r == 0)
 		return EXIT_YES;
-	if (subtree_explain(&err, r) == -ENOENT)
+	if (r == -ENOENT)
 		(void)err_hint(&err, r, "check that the disk is mounted, or create the directory");
 	log_error_cause(&err, "cannot use the directory %s", path);
 	return exit_from_errno(r);

@@ -105,6 +105,71 @@ int place_make_parent(const struct fetch_place *p, const char *name,
 	return r < 0 ? r : place_open_parent(p, name);
 }
 
+static int check_entry(int dir_fd, const struct stat *st, const char *label, struct err *err)
+{
+	if (!permissions_is_planted(dir_fd, st))
+		return 0;
+	return err_hint(
+		err,
+		err_set(err, -EPERM, "%s belongs to another user in a sticky directory", label),
+		"use a directory of your own, for example from mktemp -d");
+}
+
+int place_check_ancestors(const struct fetch_place *p, struct err *err)
+{
+	int fd = subtree_open(&p->tree, p->path, O_PATH | O_DIRECTORY), r = 0;
+	const char *label = "it";
+	struct stat st, below = { .st_ino = 0 };
+
+	/* The root is its own parent. A directory that cannot be searched also ends the ascent. */
+	while (r == 0 && fd >= 0 && fd_stat(fd, &st) == 0 &&
+	       (st.st_dev != below.st_dev || st.st_ino != below.st_ino)) {
+		const int parent_fd = fd_open_at(fd, "..", O_PATH | O_DIRECTORY, 0);
+
+		if (parent_fd >= 0)
+			r = check_entry(parent_fd, &st, label, err);
+		(void)fd_close(fd); /* O_PATH descriptor */
+		fd = parent_fd;
+		below = st;
+		label = "a directory above it";
+	}
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return r;
+}
+
+static int check_component(const struct fetch_place *p, const char *name, struct err *err)
+{
+	char *path = place_path(p, name);
+	const int dir_fd = subtree_open_parent(&p->tree, path);
+	struct stat st;
+	int r;
+
+	if (dir_fd < 0)
+		r = subtree_explain(err, dir_fd);
+	else if (fstatat(dir_fd, path_name(name), &st, AT_SYMLINK_NOFOLLOW) < 0)
+		r = subtree_explain(err, -errno);
+	else
+		r = check_entry(dir_fd, &st, name, err);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	mem_free(path);
+	return r;
+}
+
+/* Go from the top down: only a trusted user can exchange a component that has passed. */
+int place_check_name(const struct fetch_place *p, const char *name, struct err *err)
+{
+	char *prefix = mem_copy(name, strlen(name));
+	int r = 0;
+
+	for (char *end = strchr(prefix, '/'); end != NULL && r == 0; end = strchr(end + 1, '/')) {
+		*end = '\0';
+		r = check_component(p, prefix, err);
+		*end = '/';
+	}
+	mem_free(prefix);
+	return r < 0 ? r : check_component(p, name, err);
+}
+
 int place_sync_parents(const struct fetch_place *p, const char *name)
 {
 	char *prefix = mem_copy(name, strlen(name)), *end;

@@ -36,6 +36,17 @@ int place_open_parent(const struct fetch_place *p, const char *name);
 int place_make_parent(const struct fetch_place *p, const char *name,
 		      const struct fetch_place *model);
 
+/*
+ * Return -EPERM if another user may have planted (os/permissions.h) the place itself or a directory
+ * above it, and otherwise 0.
+ */
+int place_check_ancestors(const struct fetch_place *p, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Likewise for the components of `name`. Return another error if one cannot be examined. */
+int place_check_name(const struct fetch_place *p, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Sync the directories that lead to `name`, including the place itself. */
 int place_sync_parents(const struct fetch_place *p, const char *name);
 
