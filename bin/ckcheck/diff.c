@@ -75,6 +75,10 @@ static enum exit_code diff_run(const void *arg, struct opt_operands operands, st
 	}
 	if (is_directory)
 		return manifest_diff_directories(config, operands, out);
+	if (config->limits.excluded.count > 0 || config->limits.stays_on_device) {
+		log_error("--exclude and --one-file-system require directories, not manifests");
+		return EXIT_USAGE;
+	}
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
 	if (refuse_data_files(config, old, new))
@@ -85,6 +89,7 @@ static enum exit_code diff_run(const void *arg, struct opt_operands operands, st
 static struct verify_config diff_config = { .alg = -1, .progress = PROGRESS_OFF };
 
 static const struct opt diff_options[] = {
+	WALK_LIMITS(verify_config, limits),
 	STATUS(verify_config),
 	ZERO(verify_config, "end each record with NUL and do not escape names"),
 	MAC_OPTION(verify_config, hmac, "require both manifests to have a valid HMAC for this key"),

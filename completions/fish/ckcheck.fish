@@ -114,7 +114,9 @@ complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-key -r -F -d 'privat
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l version -d 'show the version'
-complete -c ckcheck -n '__ckcheck_types diff -ge 0 "*" --hmac' -F
+complete -c ckcheck -n '__ckcheck_types diff -ge 0 "*" --exclude --hmac' -F
+complete -c ckcheck -n '__ckcheck_types diff -ge 0' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
+complete -c ckcheck -n '__ckcheck_types diff -ge 0' -s x -l one-file-system -d 'skip directories on other file systems'
 complete -c ckcheck -n '__ckcheck_types diff -ge 0' -s s -l status -d 'print no verdicts; only set the exit status'
 complete -c ckcheck -n '__ckcheck_types diff -ge 0' -s z -l zero -d 'end each record with NUL and do not escape names'
 complete -c ckcheck -n '__ckcheck_types diff -ge 0' -l hmac -r -F -d 'require both manifests to have a valid HMAC for this key'

@@ -153,3 +153,53 @@ make_tree()
 	cp a ../copy
 	sh -c "$hint"
 }
+
+@test "ckcheck: no name hides a file from diff or audit" {
+	make_tree
+	cp -r p q
+	for name in .holdfast-replaced{,/x} .holdfast-1.tmp{,/x}; do
+		mkdir -p "$(dirname "p/$name")"
+		echo hidden >"p/$name"
+		run -1 --separate-stderr ckcheck diff q p
+		assert_output_is $'NEW\t'"$name"
+		run -1 --separate-stderr ckcheck audit -q OLD p
+		assert_output_is $'NEW\tp/'"$name"
+		ckcheck diff --exclude '.holdfast-*' q p
+		rm -r p/.holdfast-*
+	done
+}
+
+@test "ckcheck: sum -r says that it skips saved versions, and skips no other directory" {
+	mkdir -p p/.holdfast-{replaced,1.tmp}
+	touch p/.holdfast-{replaced,1.tmp}/x
+	run -0 --separate-stderr ckcheck sum -r p
+	[[ $output == *' p/.holdfast-1.tmp/x' && $output != *replaced* ]]
+	assert_stderr_has 'p/.holdfast-replaced: skipped'
+	run -0 --separate-stderr ckcheck sum -r --exclude .holdfast-replaced p
+	assert_stderr_is ''
+}
+
+@test "ckcheck: diff excludes the same names from both directories" {
+	local plain=()
+
+	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	mkdir -p {A,disk/B}/d/cache
+	touch {A,disk/B}/f A/d/cache/old disk/B/d/cache/new
+	mkdir -m 0 A/lost+found
+	"${plain[@]}" test ! -r A/lost+found || skip_denied capabilities
+	run -74 "${plain[@]}" ckcheck diff --exclude d/cache A disk/B
+	run -0 "${plain[@]}" ckcheck diff --exclude lost+found --exclude 'd/cache/*' A/ ./disk/B
+	run -0 env -C A ckcheck diff --exclude lost+found/ --exclude ./d/cache/ . ../disk/B
+	rmdir A/lost+found
+	ckcheck sum -r -o S A
+	run -64 ckcheck diff --exclude f S S
+	run -64 ckcheck diff -x S S
+}
+
+@test "ckcheck: diff -x skips other file systems" {
+	make_tree
+	cp -r p q
+	mkdir q/mnt
+	unshare -m mount -t tmpfs none q/mnt || skip_denied mounts
+	unshare -m sh -ec 'mount -t tmpfs none q/mnt; touch q/mnt/x; ckcheck diff -x p q'
+}

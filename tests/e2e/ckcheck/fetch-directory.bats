@@ -55,7 +55,7 @@ load fetch
 	assert_intact
 	[ "$(grep -rl edit dst | xargs stat -c %a | xargs)" = '600 600 600' ]
 	[ "$(ckcheck sum -r dst | wc -l)" = 2 ]
-	ckcheck audit -C dst S .
+	ckcheck audit --exclude .holdfast-replaced -C dst S .
 }
 
 @test "ckcheck fetch: --repair saves nothing through a link" {

@@ -190,8 +190,8 @@ has_open()
 	# Each checkpoint gives the manifest and the state new inodes.
 	run -0 env LD_PRELOAD="$PWD/../fast_clock.so" ckcheck update -j 1 S .
 	assert_output_is $'NEW\t./0'
-	run -0 ckcheck audit -q S
-	assert_output_is ''
+	run -1 --separate-stderr ckcheck audit -q S
+	assert_output_is $'NEW\t./d/.holdfast-1-0.tmp'
 	ckcheck sum -r -o S .
 	[ "$(cut -c 67- S | xargs)" = './0 ./a ./d/S.state' ]
 	rm S.recovery

@@ -159,6 +159,7 @@ static void walk_directories(struct tree_audit *a, struct opt_operands directori
 				      .context = a,
 				      .limits = &a->config->limits,
 				      .sidecars = &a->sidecars,
+				      .is_exhaustive = true,
 				      .follows_links = a->config->follows_links != 0 };
 
 	for (size_t i = 0; i == 0 || i < directories.count; i++) {

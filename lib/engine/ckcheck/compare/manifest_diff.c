@@ -296,7 +296,8 @@ enum exit_code manifest_diff_directories(const struct verify_config *config,
 
 	for (enum side side = SIDE_OLD; side < SIDE_COUNT; side++) {
 		d.side = side;
-		is_complete[side] = tree_digests_read(operands.items[side], out, on_tree_entry, &d);
+		is_complete[side] = tree_digests_read(operands.items[side], config->limits, out,
+						      on_tree_entry, &d);
 	}
 	name_index_release(&d.names);
 	if (d.count > 0) {

@@ -72,12 +72,14 @@ static bool deliver_link(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
-bool tree_digests_read(const char *directory, struct out *out, tree_digests_fn *fn, void *context)
+bool tree_digests_read(const char *directory, struct walk_limits limits, struct out *out,
+		       tree_digests_fn *fn, void *context)
 {
 	char *root = mem_copy(directory, strlen(directory));
 	struct tree_reader t = { .root_len = strlen(root), .fn = fn, .context = context };
 	const struct walk_sizes sizes = { .tree = &t.tree,
-					  .paths = { .items = &root, .count = 1 } };
+					  .paths = { .items = &root, .count = 1 },
+					  .limits = &limits };
 	const struct hash_pool_config hashing = { .job_size = sizeof(struct hash_job),
 						  .done = deliver_file,
 						  .out = out,
@@ -88,8 +90,11 @@ bool tree_digests_read(const char *directory, struct out *out, tree_digests_fn *
 				       .fn = submit_file,
 				       .link_fn = deliver_link,
 				       .context = &t,
+				       .limits = &limits,
+				       .is_exhaustive = true,
 				       .needs_names_only = true };
 
+	limits.is_relative = true; /* so that a pattern means the same in both directories */
 	while (t.root_len > 0 && root[t.root_len - 1] == '/')
 		t.root_len--;
 	subtree_init(&t.tree, SUBTREE_NO_LINKS);

@@ -14,9 +14,11 @@ typedef void tree_digests_fn(void *context, const struct manifest_entry *entry);
 
 /*
  * Pass the entries below `directory` to fn, in the order of walk.h. No link below it is followed.
+ * The patterns of `limits` are relative to the directory.
  * Log each file or directory that cannot be read, and return whether there was none.
  */
-bool tree_digests_read(const char *directory, struct out *out, tree_digests_fn *fn, void *context);
+bool tree_digests_read(const char *directory, struct walk_limits limits, struct out *out,
+		       tree_digests_fn *fn, void *context);
 
 /* Return whether `directory` certainly has no regular file or link with this relative name. */
 bool tree_digests_lacks(const char *directory, const char *name);

@@ -132,8 +132,7 @@ bool sidecars_has_name(const struct sidecars *o, const char *path)
 					    SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 
-	if (is_named(o, path, name) || (span_starts(name, SPAN_LITERAL(".holdfast-")) &&
-					span_ends(name, SPAN_LITERAL(".tmp"))))
+	if (is_named(o, path, name))
 		return true;
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
 		size_t cut = strlen(ends[i]);
@@ -144,6 +143,12 @@ bool sidecars_has_name(const struct sidecars *o, const char *path)
 			return true;
 	}
 	return false;
+}
+
+bool sidecars_is_temporary(const char *name)
+{
+	return span_starts(span_str(name), SPAN_LITERAL(".holdfast-")) &&
+	       span_ends(span_str(name), SPAN_LITERAL(".tmp"));
 }
 
 bool sidecars_has(const struct sidecars *o, const struct stat *st)

@@ -38,7 +38,7 @@ struct sidecars {
 #define SIDECAR_PENDING ".new" /* likewise */
 #define SIDECAR_LOG ".log"
 
-/* The directory in which fetch --repair saves old versions. Every walk skips it. */
+/* The directory in which fetch --repair saves old versions. */
 #define SIDECAR_REPLACED ".holdfast-replaced"
 
 /* The names of the backup copies in the recovery directory. */
@@ -64,10 +64,12 @@ void sidecars_add_state(struct sidecars *o, const char *state);
  * Return whether a walk must skip `path` because of its name. Such a name is one of these:
  *
  * - that of an added manifest or state file;
- * - that of any added file, followed by the suffix of a sidecar;
- * - that of a temporary file from os/file.h, which a killed process may have left.
+ * - that of any added file, followed by the suffix of a sidecar.
  */
 bool sidecars_has_name(const struct sidecars *o, const char *path);
+
+/* Return whether `name` is that of a temporary file, which a killed process may have left. */
+bool sidecars_is_temporary(const char *name);
 
 /* Return whether the file with this device and inode has been added. */
 bool sidecars_has(const struct sidecars *o, const struct stat *st);

@@ -166,8 +166,14 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 	return does_fit;
 }
 
-static bool matches_any(const struct walk_limits *limits, const char *path, bool is_directory)
+static bool matches_any(const struct walker *w, const char *path, bool is_directory)
 {
+	const struct walk_limits *limits = w->config->limits;
+
+	if (limits != NULL && limits->is_relative) {
+		path += strlen(w->stack[0].path);
+		path += strspn(path, "/");
+	}
 	for (size_t i = 0; limits != NULL && i < limits->excluded.count; i++)
 		if (matches_pattern(limits->excluded.items[i], path, is_directory))
 			return true;
@@ -199,8 +205,18 @@ static bool is_excluded(const struct walker *w, const char *path, const struct s
 
 	if (w->config->sidecars != NULL && sidecars_has(w->config->sidecars, st))
 		return true;
-	return matches_any(limits, path, true) ||
+	return matches_any(w, path, true) ||
 	       (limits != NULL && limits->stays_on_device && st->st_dev != w->stack[0].device);
+}
+
+/* Return whether the name belongs to a sidecar or a temporary file that the walk must skip. */
+static bool is_own_name(const struct walker *w, const char *path, bool is_directory)
+{
+	const struct walk_config *c = w->config;
+
+	return c->sidecars != NULL &&
+	       (sidecars_has_name(c->sidecars, path) ||
+		(!c->is_exhaustive && !is_directory && sidecars_is_temporary(path_name(path))));
 }
 
 static int examine(struct walker *w, const char *path, struct stat *st)
@@ -222,9 +238,7 @@ static bool visit(struct walker *w, const char *name)
 	struct stat st = { .st_mode = 0 };
 	int r;
 
-	if (strcmp(name, SIDECAR_REPLACED) == 0 ||
-	    (w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) ||
-	    matches_any(w->config->limits, path, name[-1] == DT_DIR)) {
+	if (is_own_name(w, path, name[-1] == DT_DIR) || matches_any(w, path, name[-1] == DT_DIR)) {
 		; /* skipped without a stat call, which may fail or block on a mount point */
 	} else if (w->config->needs_names_only && name[-1] == DT_REG) {
 		continues = w->config->fn(w->config->context, path, NULL);
@@ -234,6 +248,9 @@ static bool visit(struct walker *w, const char *name)
 			report_failure(w, path, -r);
 	} else if (S_ISDIR(st.st_mode) && is_excluded(w, path, &st)) {
 		; /* skipped silently */
+	} else if (S_ISDIR(st.st_mode) && !w->config->is_exhaustive &&
+		   strcmp(name, SIDECAR_REPLACED) == 0) {
+		report_skipped(w, path, "old versions from fetch --repair");
 	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
 		report_skipped(w, path, why);
 	} else if (S_ISDIR(st.st_mode)) {

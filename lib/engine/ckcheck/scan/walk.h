@@ -29,6 +29,7 @@ typedef bool walk_fn(void *context, const char *path, const struct stat *st);
 struct walk_limits {
 	struct opt_texts excluded; /* glob patterns */
 	int stays_on_device; /* skip directories on other file systems */
+	bool is_relative; /* the patterns omit the starting path; walk_excludes ignores this */
 };
 
 /* The option table rows for struct walk_limits. */
@@ -51,6 +52,11 @@ struct walk_config {
 	void *context;
 	const struct walk_limits *limits; /* or NULL */
 	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */
+	/*
+	 * Skip nothing for a name that any user can choose. Otherwise, SIDECAR_REPLACED is skipped
+	 * with a warning, and temporary files are skipped along with the sidecars.
+	 */
+	bool is_exhaustive;
 	bool follows_links;
 	bool needs_names_only; /* fn accepts a NULL st, which saves a stat call per file */
 	bool ignores_vanished; /* an entry that is removed during the walk is no failure */
