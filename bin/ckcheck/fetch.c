@@ -18,6 +18,18 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 static struct fetch_config fetch_config = { .check = { .alg = -1, .jobs = 4 } };
 
 static const struct opt fetch_options[] = {
+	{ .name = "expect",
+	  OPT_BIND(OPT_TEXT, struct fetch_config, expected),
+	  .argument = "DIGEST",
+	  .conflicts = "hmac only basename",
+	  .help = "download one file with this checksum; all operands are its URLs" },
+	{ .name = "output",
+	  .letter = 'o',
+	  OPT_BIND(OPT_TEXT, struct fetch_config, output),
+	  .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
+	  .conflicts = "directory",
+	  .help = "with --expect, the file to create (default: the name in the URL)" },
 	VERIFYING,
 	ONLY(NULL),
 	FLAG(verify_config, is_basename, 1, "basename", 0,
@@ -41,7 +53,7 @@ static const struct opt fetch_options[] = {
 };
 
 static const struct opt_group option_groups[] = {
-	{ .title = "Files", .first = "directory" },
+	{ .title = "Files", .first = "expect" },
 	{ .title = "Output", .first = "quiet" },
 	{ .title = "Transfers", .first = "jobs" },
 	{ .title = NULL },
@@ -49,11 +61,11 @@ static const struct opt_group option_groups[] = {
 
 const struct opt_verb fetch_verb = {
 	.name = "fetch",
-	.summary = "Download or copy the files of a manifest, and verify them.",
+	.summary = "Download one file, or the files of a manifest, and verify them.",
 	.page = "ckcheck-fetch",
-	.operands = "MANIFEST SOURCE...",
+	.operands = "MANIFEST SOURCE... | URL...",
 	.hint = OPT_HINT_FILE,
-	.operands_min = 2,
+	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.options = fetch_options,
 	.groups = option_groups,

@@ -45,6 +45,7 @@ static const struct opt_tool tool = {
 	.summary = "Verify downloads, compare directories, detect bit rot, and repair files.\n\n"
 		   "  ckcheck check --expect DIGEST debian.iso\n"
 		   "  ckcheck check --manifest SHA256SUMS Downloads/debian.iso\n"
+		   "  ckcheck fetch --expect DIGEST https://example.org/tool.tar.gz\n"
 		   "  ckcheck fetch -C v2 v2.sums https://example.org/v2/\n"
 		   "  ckcheck diff photos /mnt/backup/photos",
 	.verbs = verbs,

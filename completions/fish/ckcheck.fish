@@ -22,7 +22,7 @@ function __ckcheck_types
 end
 complete -c ckcheck -n __fish_use_subcommand -a sum -d 'Print the checksums of files in sha256sum format.'
 complete -c ckcheck -n __fish_use_subcommand -a check -d 'Verify files against a checksum, a manifest or a recovery set.'
-complete -c ckcheck -n __fish_use_subcommand -a fetch -d 'Download or copy the files of a manifest, and verify them.'
+complete -c ckcheck -n __fish_use_subcommand -a fetch -d 'Download one file, or the files of a manifest, and verify them.'
 complete -c ckcheck -n __fish_use_subcommand -a diff -d 'Compare two directories by content, or two manifests.'
 complete -c ckcheck -n __fish_use_subcommand -a test -d 'Verify the embedded checksums of gzip, zlib, zip and PNG files.'
 complete -c ckcheck -n __fish_use_subcommand -a pipe -d 'Copy standard input to standard output only if its checksum matches.'
@@ -95,7 +95,9 @@ complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-key -r -F -d 'privat
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l version -d 'show the version'
-complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --directory -C --hmac --only --jobs -j --max-size --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --expect --output -o --directory -C --hmac --only --jobs -j --max-size --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l expect -x -d 'download one file with this checksum; all operands are its URLs'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s o -l output -r -F -d 'with --expect, the file to create (default: the name in the URL)'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l hmac -r -F -d 'require the manifest to have a valid HMAC for this key'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l only -r -F -d 'verify only the listed files at or below PATH'

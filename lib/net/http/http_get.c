@@ -294,6 +294,7 @@ static struct http_get_result classify(const struct http_get *g, CURLcode code, 
 		.may_serve_others = code == CURLE_HTTP_RETURNED_ERROR && status_of(g) == 500,
 		.has_advanced = code != CURLE_OPERATION_TIMEDOUT && received >= ADVANCE_BYTES &&
 				received / SLOW_BYTES_PER_S >= elapsed_ms / 1000,
+		.status = (unsigned)status_of(g),
 		.has_version = g->version.size > 0,
 		.retry_after_ms = after_s > 0 ? num_min((uint64_t)after_s, UINT32_MAX) * 1000 : 0,
 	};

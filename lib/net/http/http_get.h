@@ -41,6 +41,7 @@ struct http_get_result {
 	bool may_serve_others; /* the failure is often caused by one file: status 500 */
 	bool has_advanced; /* enough data arrived, and fast enough, to excuse an interruption */
 	bool has_version; /* a later request may set needs_same_version */
+	unsigned status; /* of the response that the request failed with, or 0 */
 	uint64_t retry_after_ms; /* as requested by the server, or 0 */
 };
 

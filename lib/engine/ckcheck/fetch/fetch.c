@@ -17,9 +17,11 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/path.h"
 #include "base/redact.h"
 #include "base/url.h"
 #include "engine/ckcheck/fetch/commit_queue.h"
+#include "engine/ckcheck/fetch/operands.h"
 #include "engine/ckcheck/fetch/replace.h"
 #include "engine/ckcheck/fetch/rules.h"
 #include "engine/ckcheck/fetch/sources.h"
@@ -44,6 +46,7 @@ struct fetch {
 	struct sources sources;
 	struct progress progress;
 	char *saved; /* the directory for old versions */
+	char *output_directory; /* of config->output, or NULL */
 	/* The current pass: */
 	pass_fn *pass;
 	struct plan_file **files; /* those that it has yet to finish */
@@ -362,7 +365,7 @@ static enum exit_code report(const struct fetch *f, struct out *out)
 			       "saves the old version";
 		else if (file->has_read_error && !f->config->is_repairing)
 			hint = "check the disk; --repair replaces a file that gives an I/O error";
-		else if (file->lacks_source && hint[0] == '\0')
+		else if (file->lacks_source && !file->is_expected && hint[0] == '\0')
 			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";
 	}
 	if (bad.count == 0)
@@ -402,7 +405,9 @@ static enum exit_code prepare_urls(struct fetch *f, struct opt_operands operands
 
 static enum exit_code open_directory(struct fetch *f)
 {
-	const char *path = f->config->check.directory != NULL ? f->config->check.directory : ".";
+	const char *given =
+		f->output_directory != NULL ? f->output_directory : f->config->check.directory;
+	const char *path = given != NULL ? given : ".";
 	int r = place_open(&f->place, path);
 	struct err err;
 
@@ -427,15 +432,17 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 				      .progress = &f.progress,
 				      .size_max = config->check.size_max,
 				      .umask = mask };
-	code = prepare_urls(&f, operands);
 	f.tls.patience = &f.sources.patience;
+	f.sources.is_literal = config->expected != NULL;
+	f.output_directory = config->output != NULL ? path_dir(config->output) : NULL;
+	code = operands_check(config, operands);
+	if (code == EXIT_YES)
+		code = prepare_urls(&f, operands);
 	if (code == EXIT_YES)
 		code = open_directory(&f);
 	if (code == EXIT_YES)
-		code = plan_load(&f.plan, &config->check, operands.items[0], &f.tls);
+		code = operands_plan(config, &operands, &f.tls, &f.plan);
 	if (code == EXIT_YES) {
-		operands.items++;
-		operands.count--;
 		sources_open(&f.sources, operands);
 		code = run_passes(&f);
 	}
@@ -446,5 +453,6 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 	place_release(&f.place);
 	download_tls_release(&f.tls);
 	mem_free(f.saved);
+	mem_free(f.output_directory);
 	return code;
 }

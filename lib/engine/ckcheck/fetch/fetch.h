@@ -9,12 +9,15 @@
 struct fetch_config {
 	struct verify_config check; /* must be first: the shared options use its offsets */
 	int is_repairing;
+	const char *expected; /* the digest of a single file, or NULL */
+	const char *output; /* the path of that file, or NULL */
 };
 
 /*
  * Fetch the files of the manifest operands[0] from the other operands, on check.jobs threads (at
  * least 1), and write a verdict for each. Return EXIT_YES if all were verified, EXIT_NO if some
  * were not, or another status if the work could not start. Errors are logged.
+ * With config->expected, there is no manifest, and the operands are the URLs of one file.
  */
 enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands operands,
 			 struct out *out);

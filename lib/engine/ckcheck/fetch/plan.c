@@ -15,6 +15,7 @@
 #include "engine/ckcheck/manifest/verify_edits.h"
 #include "engine/ckcheck/recovery/identity.h"
 #include "engine/ckcheck/scan/name_index.h"
+#include "engine/ckcheck/single/expected.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -52,7 +53,8 @@ static struct plan_file *file_named(struct loader *l, struct span name)
 	return &p->files[*number - 1];
 }
 
-static void add_line(struct loader *l, struct plan_file *file, const struct manifest_entry *e)
+static void add_line(struct loader *l, struct plan_file *file, const struct manifest_entry *e,
+		     uint32_t algs_guess)
 {
 	struct arena *arena = &l->plan->arena;
 	struct plan_line *line = arena_alloc(arena, 1, sizeof(*line) + e->digest_size);
@@ -62,7 +64,7 @@ static void add_line(struct loader *l, struct plan_file *file, const struct mani
 				    .part_count = e->part_count,
 				    .algs = e->algs,
 				    .algs_fallback = e->algs_fallback,
-				    .algs_guess = verify_guess_algs(l->config, &l->reader, e),
+				    .algs_guess = algs_guess,
 				    .has_size = e->has_size,
 				    .digest_size = (uint8_t)e->digest_size };
 	memcpy(line->digest, e->digest, e->digest_size);
@@ -111,7 +113,8 @@ static void add_entry(struct loader *l, const struct manifest_entry *entry, cons
 		refuse_line(l, LOG_TEXT("%s is a hidden name", l->normal.data),
 			    "if you trust the manifest, name the directory with -C DIR");
 	else
-		add_line(l, file_named(l, buf_span(&l->normal)), entry);
+		add_line(l, file_named(l, buf_span(&l->normal)), entry,
+			 verify_guess_algs(l->config, &l->reader, entry));
 }
 
 static bool add_record(void *context, struct span record, uint64_t number)
@@ -231,6 +234,33 @@ enum exit_code plan_load(struct plan *p, const struct verify_config *config, con
 	return code;
 }
 
+enum exit_code plan_expect(struct plan *p, struct span name, const char *digest)
+{
+	struct expected_digests expected = { .count = 0 };
+	const enum exit_code code = expected_parse(digest, -1, &expected);
+	struct loader l = { .plan = p };
+	struct plan_file *file;
+	struct err err;
+
+	if (code != EXIT_YES)
+		return code;
+	file = file_named(&l, name);
+	name_index_release(&l.index);
+	file->is_expected = true;
+	for (size_t i = 0; i < expected.count; i++)
+		add_line(&l, file, &expected.lines[i],
+			 expected.lines[i].part_count == 0 ? expected.algs_guess : 0);
+	if (!file->has_cryptographic_hash) {
+		log_error_hint("the digest is not a cryptographic hash, so a source could forge it",
+			       "use a SHA-256 checksum");
+		return EXIT_USAGE;
+	}
+	if (hash_probe(l.algs, &err) == 0)
+		return EXIT_YES;
+	log_failure(&err);
+	return EXIT_UNAVAILABLE;
+}
+
 void plan_release(struct plan *p)
 {
 	arena_release(&p->arena);
@@ -266,11 +296,14 @@ int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, str
 {
 	const char *name = strcmp(file->name, "-") == 0 ? "./-" : file->name;
 	char *label = mem_copy(name, strlen(name));
-	int r = 0;
+	const int undecided = file->is_expected ? -EILSEQ : 0;
+	int r = undecided;
 
-	for (const struct plan_line *line = file->lines; line != NULL && r == 0; line = line->next)
-		r = verify_line(line, label, hasher, fd, err);
+	for (const struct plan_line *l = file->lines; l != NULL && r == undecided; l = l->next)
+		r = verify_line(l, label, hasher, fd, err);
 	mem_free(label);
+	if (r == -EILSEQ && file->is_expected)
+		return err_set(err, r, "does not have the expected digest");
 	return r;
 }
 

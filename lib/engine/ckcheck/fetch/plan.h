@@ -42,6 +42,7 @@ struct plan_file {
 	uint64_t fingerprint; /* of its metadata when it was verified */
 	enum plan_state state;
 	bool has_cryptographic_hash;
+	bool is_expected; /* its lines come from plan_expect, and one match suffices */
 };
 
 struct plan {
@@ -57,6 +58,9 @@ struct plan {
  */
 enum exit_code plan_load(struct plan *p, const struct verify_config *config, const char *manifest,
 			 const struct download_tls *tls);
+
+/* Like plan_load, for one file and a digest in the syntax of single/expected.h. */
+enum exit_code plan_expect(struct plan *p, struct span name, const char *digest);
 void plan_release(struct plan *p);
 
 /*

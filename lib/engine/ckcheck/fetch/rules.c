@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/path.h"
+#include "base/url.h"
 #include "codec/hash/sha256.h"
 #include "engine/ckcheck/scan/sidecars.h"
 
@@ -43,6 +44,21 @@ enum rules_name rules_classify_name(struct span name, struct buf *normal)
 	}
 	return buf_error(normal) == 0 && path_is_inside(buf_span(normal)) ? kind
 									  : RULES_NAME_OUTSIDE;
+}
+
+bool rules_name_of_url(struct span url, struct buf *name)
+{
+	const struct span path = url_split(url).path;
+	size_t start = path.len;
+
+	while (start > 0 && path.data[start - 1] != '/')
+		start--;
+	(void)url_decode(span_from(path, start), name); /* a stray '%' stands for itself */
+	for (size_t i = 0; i < name->size; i++)
+		if (name->data[i] == '/' || (unsigned char)name->data[i] < ' ' ||
+		    name->data[i] == 0x7f)
+			return false;
+	return buf_error(name) == 0 && name->size > 0 && name->data[0] != '.';
 }
 
 uint64_t rules_due_ms(const struct rules_candidate *c)

@@ -22,6 +22,12 @@ enum rules_name {
 /* Classify a listed name, and store it in `normal` without empty and "." components. */
 enum rules_name rules_classify_name(struct span name, struct buf *normal);
 
+/*
+ * Store the decoded last component of a URL's path in `name`, which must be empty. Return false if
+ * it is empty or hidden, or contains a slash or a control character.
+ */
+bool rules_name_of_url(struct span url, struct buf *name);
+
 /* What the search for one file knows about a source. */
 struct rules_candidate {
 	struct mirror_health health;

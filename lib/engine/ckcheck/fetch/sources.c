@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/url.h"
 #include "engine/ckcheck/fetch/rules.h"
 #include "net/http/http_get.h"
 #include "net/http/mirror.h"
@@ -34,6 +35,7 @@ struct source {
 /* What the search for a deferred file continues with. */
 struct sources_history {
 	uint64_t turn, size_reached; /* as in struct search */
+	char *tried;
 	bool lacks_space, is_abandoned;
 	struct rules_candidate candidates[];
 };
@@ -65,6 +67,7 @@ struct search {
 	bool lacks_space; /* for any transfer */
 	int error; /* a local failure, which ends the search */
 	struct err err; /* of the latest failure */
+	struct err tried; /* the latest URL that has failed, and why; or empty */
 };
 
 void sources_open(struct sources *s, struct opt_operands operands)
@@ -251,6 +254,15 @@ static int try_directory(struct search *s, size_t index)
 
 /* --- Mirrors. */
 
+/* `url` has no query. */
+static void note_failed_url(struct search *s, const char *url, unsigned status)
+{
+	const char *why = status >= 400 ? LOG_TEXT("HTTP status %u", status) : s->err.text;
+
+	(void)err_set(&s->tried, -ENODATA, "%s%s: %s", url_scheme_prefix(url_scheme(url)),
+		      url_split(span_str(url)).authority.data, why);
+}
+
 static int download_from(struct search *s, size_t index, uint64_t offset,
 			 struct http_get_result *result)
 {
@@ -258,7 +270,8 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	const struct mirror *mirror = &all->items[index].mirror;
 	const uint64_t size_max =
 		num_min(plan_size(s->file), all->size_max > 0 ? all->size_max : UINT64_MAX);
-	char *plain = download_url(mirror->directory, span_str(s->file->name));
+	char *plain = all->is_literal ? mem_copy(mirror->directory, strlen(mirror->directory))
+				      : download_url(mirror->directory, span_str(s->file->name));
 	char *url = mirror_add_query(mirror, plain);
 	const struct http_get_request request = {
 		.url = url,
@@ -287,10 +300,13 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 		r = verify_page(s);
 	s->is_holding = false;
 	buf_release(&s->page);
+	/* If the server has no more than the partial file does, that file may be complete. */
+	r = end_transfer(s, r == -ERANGE ? 0 : r, result->is_temporary);
+	if (r < 0)
+		note_failed_url(s, plain, result->status);
 	mem_free(url);
 	mem_free(plain);
-	/* If the server has no more than the partial file does, that file may be complete. */
-	return end_transfer(s, r == -ERANGE ? 0 : r, result->is_temporary);
+	return r;
 }
 
 static int try_mirror(struct search *s, size_t index)
@@ -358,10 +374,12 @@ static uint64_t earliest_due_ms(const struct sources *all, const struct rules_ca
 	return due_ms;
 }
 
-static int explain_absence(bool lacks_space, struct err *err)
+static int report_absence(const struct search *s, struct err *err)
 {
-	return lacks_space ? err_set(err, -ENOSPC, "not enough space for what a source offers")
-			   : err_set(err, -ENODATA, "no source has delivered an intact copy");
+	if (s->tried.text[0] != '\0')
+		log_error("cannot fetch %s: %s", s->file->name, s->tried.text);
+	return s->lacks_space ? err_set(err, -ENOSPC, "not enough space for what a source offers")
+			      : err_set(err, -ENODATA, "no source has delivered an intact copy");
 }
 
 static int defer(const struct search *s, struct plan_file *file, struct err *err)
@@ -370,6 +388,8 @@ static int defer(const struct search *s, struct plan_file *file, struct err *err
 
 	if (file->history == NULL)
 		file->history = mem_zalloc(1, sizeof(*file->history) + size);
+	mem_free(file->history->tried);
+	file->history->tried = mem_copy(s->tried.text, strlen(s->tried.text));
 	file->history->turn = s->turn;
 	file->history->lacks_space = s->lacks_space;
 	file->history->size_reached = s->size_reached;
@@ -390,9 +410,10 @@ int sources_fill(struct sources_reader *reader, struct plan_file *file, struct f
 
 	memset(reader->candidates, 0, all->count * sizeof(reader->candidates[0]));
 	if (history != NULL) {
-		if (history->is_abandoned)
-			return explain_absence(history->lacks_space, err);
 		s.lacks_space = history->lacks_space;
+		(void)err_set(&s.tried, -ENODATA, "%s", history->tried);
+		if (history->is_abandoned)
+			return report_absence(&s, err);
 		s.turn = history->turn;
 		s.size_reached = num_max(s.size_reached, history->size_reached);
 		memcpy(reader->candidates, history->candidates,
@@ -408,7 +429,7 @@ int sources_fill(struct sources_reader *reader, struct plan_file *file, struct f
 		if (next == all->count && earliest_due_ms(all, reader->candidates) < UINT64_MAX)
 			return defer(&s, file, err);
 		if (next == all->count)
-			return explain_absence(s.lacks_space, err);
+			return report_absence(&s, err);
 		r = all->items[next].is_mirror ? try_mirror(&s, next) : try_directory(&s, next);
 	} while (r < 0 && s.error == 0);
 	if (r == 0)
@@ -437,6 +458,8 @@ bool sources_is_due(const struct sources *s, const struct plan_file *file)
 
 void sources_forget(struct plan_file *file)
 {
+	if (file->history != NULL)
+		mem_free(file->history->tried);
 	mem_free(file->history);
 	file->history = NULL;
 }

@@ -9,12 +9,13 @@
 #include "engine/ckcheck/fetch/plan.h"
 #include "net/http/mirror.h"
 
-/* What all threads share. The caller sets the first four members, and zeroes the others. */
+/* What all threads share. The caller sets the public members, and zeroes the others. */
 struct sources {
 	const struct download_tls *tls;
 	struct progress *progress;
 	uint64_t size_max; /* of a download, in bytes; 0: the default */
 	mode_t umask;
+	bool is_literal; /* each URL names the file itself, and not its directory */
 	struct mirror_patience patience;
 	struct source *items; /* private, like the rest */
 	size_t count;

@@ -1,0 +1,17 @@
+/*
+ * Interprets the operands of fetch: a manifest and its sources, or the URLs of one file.
+ */
+#ifndef ENGINE_CKCHECK_FETCH_OPERANDS_H
+#define ENGINE_CKCHECK_FETCH_OPERANDS_H
+
+#include "engine/ckcheck/fetch/fetch.h"
+#include "engine/ckcheck/fetch/plan.h"
+
+/* Return EXIT_YES if the operands (at least one) suit the options; otherwise log the reason. */
+enum exit_code operands_check(const struct fetch_config *config, struct opt_operands operands);
+
+/* Fill a zeroed plan as plan_load does, and leave only the sources in *operands. */
+enum exit_code operands_plan(const struct fetch_config *config, struct opt_operands *operands,
+			     const struct download_tls *tls, struct plan *plan);
+
+#endif

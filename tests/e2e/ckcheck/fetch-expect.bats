@@ -1,0 +1,74 @@
+# ckcheck fetch --expect: one file with a known digest.
+# shellcheck disable=SC2154 # serve sets url, and run sets stderr
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load fetch
+
+sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
+
+@test "ckcheck fetch --expect: the URLs are literal mirrors, and the first one names the file" {
+	serve
+	fetch 0 --expect "sha256:$sum" "$url/404/my%20name?x=/y#z" "$url/corrupt/a" "$url/away/a?k=1"
+	assert_output_is $'FETCHED\tmy name'
+	assert_stderr_has 'does not have the expected digest'
+	cmp src/a 'dst/my name'
+	[ "$(cut -f 1 requests | xargs)" = '/404/my%20name?x=/y /corrupt/a /away/a?k=1 /good/a' ]
+}
+
+@test "ckcheck fetch --expect: a matching file needs no request, and an upgrade needs --repair" {
+	serve
+	cp src/a dst/.tool
+	run -0 ckcheck fetch --expect "$sum" -o dst/.tool "$url/good/a"
+	assert_output_is $'OK\t.tool'
+	new=$(sha256sum <src/sub/b | cut -c -64)
+	run -1 ckcheck fetch --expect "$new" -o dst/.tool "$url/good/sub/b"
+	assert_output_has --repair
+	[ ! -s requests ]
+	run -0 ckcheck fetch --expect "$new" -o "$PWD/dst/.tool" --repair "$url/good/sub/b"
+	cmp src/sub/b dst/.tool
+}
+
+@test "ckcheck fetch --expect: any alternative of an integrity value suffices" {
+	serve
+	list=$(for name in a sub/b; do
+		echo "sha256-$(openssl sha256 -binary "src/$name" | base64)"
+	done | xargs)
+	fetch 0 --expect "$list" "$url/good/a"
+	fetch 0 --expect "$list" "$url/good/sub/b"
+	fetch 1 --expect "$list" "$url/200/c"
+	assert_files a b
+}
+
+@test "ckcheck fetch --expect: an unsafe name, a weak digest or a misuse makes no request" {
+	serve
+	for path in '' / '/good/?a' /.bashrc /%2ebashrc /.. /sub%2Fb /a%00b /a%0Ab; do
+		fetch 64 --expect "$sum" "$url$path" "$url/good/a"
+		assert_stderr_has '-o FILE'
+	done
+	for digest in '' ' ' sha256: "md5:$sum" crc32:f817a89f f817a89f; do
+		fetch 64 --expect "$digest" "$url/good/a"
+	done
+	for name in - '' dst/ dst/. dst/.. dst/.holdfast-1.tmp; do
+		run -64 ckcheck fetch --expect "$sum" -o "$name" "$url/good/a"
+	done
+	run -66 ckcheck fetch --expect "$sum" -o absent/a "$url/good/a"
+	run -64 ckcheck fetch -o a S "$url/good/"
+	fetch 64 --expect "$sum" -o a "$url/good/a"
+	fetch 64 --expect "$sum" "$url/good/a" src
+	fetch 64 "$url/good/a"
+	assert_stderr_has --expect
+	assert_files
+	[ ! -s requests ]
+}
+
+@test "ckcheck fetch: a MISSING file shows its status and URL, without the user or the query" {
+	serve
+	fetch 1 --expect "$sum" "http://secret:secret@${url#*//}/good/c?secret"
+	assert_output_is $'MISSING\tc'
+	assert_stderr_has "cannot fetch c: $url/good/c: HTTP status 404"
+	[[ $stderr != *secret* ]]
+	fetch 1 S "$url/403/?secret"
+	assert_stderr_has "cannot fetch sub/b: $url/403/sub/b: HTTP status 403"
+	[[ $stderr != *secret* ]]
+}
