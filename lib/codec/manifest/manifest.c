@@ -44,7 +44,7 @@ static uint32_t bit(enum digest_id id)
 	return (uint32_t)1 << id;
 }
 
-static uint32_t alg_of_tag(struct span tag)
+uint32_t manifest_alg_of_tag(struct span tag)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if (span_case_equal(tag, span_str(digest_alg(id)->tag)))
@@ -163,7 +163,7 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 	is_little = cut_little_endian(&tag);
 	has_digest = manifest_digest_parse(digits, e) && e->encoding != MANIFEST_INTEGRITY;
 	e->name = span_of(line.data + left + 1, right - left - 2);
-	e->algs = alg_of_tag(tag);
+	e->algs = manifest_alg_of_tag(tag);
 	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why)) {
 		why = refuse_tag(tag, names);
 		e->is_unsupported =
@@ -196,7 +196,7 @@ static bool read_last(const struct manifest_reader *reader, struct span line,
 	while (at > 0 && !isspace((unsigned char)line.data[at - 1]))
 		at--;
 	if (line.len - at < 8 || !manifest_digest_parse(span_from(line, at), &e) ||
-	    alg_of_tag(span_trim(span_of(line.data, span_find(line, '(')))) != 0)
+	    manifest_alg_of_tag(span_trim(span_of(line.data, span_find(line, '(')))) != 0)
 		return false;
 	set_untagged(reader, &e);
 	e.name = at == 0 ? reader->subject : span_trim(span_of(line.data, at));
@@ -270,6 +270,29 @@ static const char *read_prefixed_xxh3(const struct manifest_reader *reader, stru
 	e->name = span_from(rest, 2);
 	e->style = MANIFEST_TAGGED;
 	return NULL;
+}
+
+/* Parse "ALG:HEX  NAME", or "ALG:HEX" alone. On failure, *out is unchanged. */
+static bool read_prefixed(const struct manifest_reader *reader, struct span line,
+			  struct manifest_entry *out)
+{
+	const size_t colon = span_find(line, ':'), end = find_space(line);
+	const struct span rest = span_from(line, end);
+	struct manifest_entry e = *out;
+
+	if (colon >= end || (rest.len > 0 && !span_starts(rest, SPAN_LITERAL("  ")) &&
+			     !span_starts(rest, SPAN_LITERAL(" *"))))
+		return false;
+	if (!manifest_digest_parse(span_of(line.data + colon + 1, end - colon - 1), &e) ||
+	    e.encoding == MANIFEST_INTEGRITY || e.part_count > 0)
+		return false;
+	e.algs = algs_that_fit(manifest_alg_of_tag(span_of(line.data, colon)), e.digest_size);
+	if (e.algs == 0 || (reader->algs_only != 0 && (reader->algs_only & e.algs) == 0))
+		return false;
+	e.name = rest.len == 0 ? reader->subject : span_from(rest, 2);
+	e.style = MANIFEST_TAGGED;
+	*out = e;
+	return true;
 }
 
 /* Decode \\, \n and \r into names. Return false for any other escape, or if names overflows. */
@@ -426,6 +449,8 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 		return NULL;
 	if (span_starts(line, SPAN_LITERAL("XXH3_")) && looks_untagged(span_from(line, 5)))
 		return read_prefixed_xxh3(reader, span_from(line, 5), e);
+	if (read_prefixed(reader, line, e))
+		return NULL;
 	if (digits < 8 || digits == line.len ||
 	    !manifest_digest_parse(span_of(line.data, digits), e))
 		return looks_untagged(line) ? "not a digest" : read_tagged(reader, line, names, e);

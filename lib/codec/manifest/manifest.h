@@ -146,6 +146,9 @@ uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size);
  */
 uint32_t manifest_algs_of_name(struct span file_name);
 
+/* Return the mask of the algorithm with a tag such as "SHA256" or "sha-256", or 0. */
+uint32_t manifest_alg_of_tag(struct span tag);
+
 /*
  * Return the name of the unsupported algorithm that a manifest's file name suggests for digests of
  * this size, such as "SM3" for SM3SUMS. Return NULL if there is none.

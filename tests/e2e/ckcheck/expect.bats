@@ -64,3 +64,20 @@ digest()
 	run -0 ckcheck --help
 	[[ ${lines[*]:0:8} == *'check --expect'*'ckcheck fetch'* ]]
 }
+
+@test "ckcheck: a publisher's prefix selects the algorithm of an argument and of a manifest line" {
+	echo a >a
+	for pair in md5=md5 MD5=md5 SHA-1=sha1 SHA-256=sha256 sha2-512=sha512 SHA3-256=sha3-256; do
+		text=${pair%=*}:$(digest -a "${pair#*=}" a)
+		run -0 ckcheck check --expect "$text" a
+		run -0 ckcheck check --expect "${text/:/: }" a
+		run -0 ckcheck pipe "$text" <a
+		run -0 ckcheck check <<<"$text  a"
+		echo "$text" >a.sha256
+		run -0 ckcheck check a.sha256
+	done
+	run -1 ckcheck check --expect "SHA-256:$(digest -a blake3 a)" a
+	run -1 ckcheck check <<<"SHA-256:$(digest -a blake3 a)  a"
+	run -65 ckcheck check <<<"md5:$(digest a)  a"
+	run -65 ckcheck check -a md5 <<<"sha256:$(digest a)  a"
+}

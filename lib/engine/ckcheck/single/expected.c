@@ -12,11 +12,14 @@
 
 #include "base/banned.h"
 
-/* Return the algorithm with this name, ignoring case, or DIGEST_COUNT. */
+/* Return the algorithm with this name or tag, ignoring case, or DIGEST_COUNT. */
 static int find_algorithm(struct span name)
 {
+	const uint32_t tagged = manifest_alg_of_tag(name);
 	int id = 0;
 
+	if (tagged != 0)
+		return __builtin_ctz(tagged);
 	if (span_equal(name, SPAN_LITERAL("blake2b512"))) /* as in OpenSSL */
 		return DIGEST_BLAKE2B;
 	while (id < DIGEST_COUNT && !span_case_equal(name, span_str(digest_names[id])))
