@@ -115,6 +115,22 @@ static void hide_redis_users(char *text, const char *name)
 	}
 }
 
+/* In https://NAME@HOST and https://NAME:@HOST, NAME is usually a token. */
+static void hide_http_tokens(char *text)
+{
+	for (char *p = strcasestr(text, "http"); p != NULL; p = strcasestr(p + 1, "http")) {
+		char *user, *at, *colon;
+
+		if (strncasecmp(p, "http://", 7) != 0 && strncasecmp(p, "https://", 8) != 0)
+			continue;
+		user = strchr(p, ':') + strlen("://");
+		at = memrchr(user, '@', strcspn(user, "/?#" WHITESPACE));
+		colon = at == NULL ? NULL : memchr(user, ':', (size_t)(at - user));
+		if (at != NULL && (colon == NULL || colon + 1 == at))
+			(void)hide(user - 1, colon == NULL ? at : colon, 3);
+	}
+}
+
 /* Hide the passwords that precede an '@'. */
 static void hide_in_authorities(char *text, size_t stars_max)
 {
@@ -138,6 +154,7 @@ static void hide_all(char *text, size_t stars_max)
 void redact_urls(char *text)
 {
 	hide_all(text, 3);
+	hide_http_tokens(text);
 	hide_redis_users(text, "redis");
 	hide_redis_users(text, "valkey");
 }
@@ -202,6 +219,7 @@ struct redacted redact_address(struct span address)
 	size_t shown = find_keyword_value(address), size;
 	struct redacted r = hide_before_at(span_of(address.data, shown));
 
+	hide_http_tokens(r.text);
 	size = strlen(r.text);
 	if (shown < address.len)
 		(void)snprintf(r.text + size, sizeof(r.text) - size, "***");

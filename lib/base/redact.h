@@ -18,7 +18,8 @@
  * with up to three asterisks. The string is changed in place and never grows. The form without a
  * scheme is recognized only if it contains no slash or whitespace. The query parameters password
  * and sslpassword are hidden too, up to the next ampersand or whitespace. So is NAME in
- * redis://NAME@HOST, which may be meant as a password; the next two functions treat it as a user.
+ * redis://NAME@HOST and http[s]://NAME[:]@HOST, which may be a password or a token; the next two
+ * functions treat it as a user.
  */
 void redact_urls(char *text);
 
@@ -35,7 +36,7 @@ struct redacted {
 /*
  * Return a copy of a rejected address for an error message, truncated if necessary. Everything from
  * the first colon (not counting that of "://") to the last '@' is hidden, whatever it contains.
- * So is everything after "password=".
+ * So is everything after "password=", and NAME in http[s]://NAME[:]@HOST.
  */
 struct redacted redact_address(struct span address);
 

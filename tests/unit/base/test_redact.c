@@ -46,6 +46,14 @@ static void test_redact__hides_passwords_in_queries(void **state)
 	assert_redacted("redis://db?password_file=/etc/x", "redis://db?password_file=/etc/x");
 }
 
+static void test_redact__hides_an_http_user_without_a_password(void **state)
+{
+	(void)state;
+	assert_redacted("HTTPS://token@h/a@b, http://to@ken:@h:1",
+			"HTTPS://***@h/a@b, http://***:@h:1");
+	assert_string_equal(redact_address(span_str("http://token@db:1")).text, "http://***@db:1");
+}
+
 static void test_redact__leaves_other_text_alone(void **state)
 {
 	static const char *const texts[] = { "",
@@ -53,7 +61,8 @@ static void test_redact__leaves_other_text_alone(void **state)
 					     "http://",
 					     "http://db:8080/icon@2x.png",
 					     "http://[::1]:80/a@b",
-					     "http://me@db:1",
+					     "postgres://me@db:1",
+					     "https://db?to=me@example.org",
 					     "http://db:2379: user me@example.org is unknown",
 					     "photos/12:30@2x.png: no such file",
 					     "local:/home/me@example.org/store",
@@ -62,6 +71,5 @@ static void test_redact__leaves_other_text_alone(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		assert_redacted(texts[i], texts[i]);
-	assert_string_equal(redact_address(span_str("http://me@db:1")).text, "http://me@db:1");
 	assert_string_equal(redact_address(span_str("")).text, "");
 }
