@@ -20,32 +20,6 @@ enum {
 
 /* --- The request. */
 
-bool probe_http_is_token(struct span text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (!isgraph((unsigned char)text.data[i]) ||
-		    strchr("\"(),/:;<=>?@[\\]{}", text.data[i]) != NULL)
-			return false;
-	return text.len > 0;
-}
-
-const char *probe_http_add_header(struct buf *headers, struct span line)
-{
-	size_t colon = span_find(line, ':');
-
-	if (colon == line.len || !probe_http_is_token(span_of(line.data, colon)))
-		return "expected NAME: VALUE";
-	for (size_t i = 0; i < line.len; i++)
-		if (iscntrl((unsigned char)line.data[i]) && line.data[i] != '\t')
-			return "the value contains a control character";
-	if (span_case_starts(line, SPAN_LITERAL("Content-Length:")) ||
-	    span_case_starts(line, SPAN_LITERAL("Transfer-Encoding:")))
-		return "Content-Length and Transfer-Encoding cannot be specified";
-	buf_add(headers, line);
-	buf_add_str(headers, "\r\n");
-	return buf_error(headers) < 0 ? "the headers are too long" : NULL;
-}
-
 /* Append part of a URL, with the reserved character, spaces and non-ASCII bytes percent-encoded. */
 static void write_encoded(struct span text, char reserved, struct buf *out)
 {

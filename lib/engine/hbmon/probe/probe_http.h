@@ -16,12 +16,6 @@ enum {
 	PROBE_HTTP_READ_BYTES = 1 << 20 /* the rest of a response body is ignored */
 };
 
-/* Return whether text is a token (RFC 9110, section 5.6.2), as methods and header names are. */
-bool probe_http_is_token(struct span text);
-
-/* Append a line "NAME: VALUE" to headers. Return NULL, or the reason why it is invalid. */
-const char *probe_http_add_header(struct buf *headers, struct span line);
-
 /* Append url in the form that libcurl accepts, with the user of login, which may be NULL. */
 void probe_http_write_url(const struct url *url, const struct url *login, struct buf *out);
 

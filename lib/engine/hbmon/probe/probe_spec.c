@@ -13,6 +13,7 @@
 #include "codec/hash/xxh.h"
 #include "codec/regex.h"
 #include "engine/hbmon/probe/probe_http.h"
+#include "net/http/header_list.h"
 #include "net/http/http_loop.h"
 #include "os/key_file.h"
 #include "os/trust.h"
@@ -259,17 +260,9 @@ static int add_header_file(struct builder *b, const char *path)
 {
 	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	int r = read_secret(b, "header-file", path, &text);
-	struct span rest = buf_span(&text), line;
 
-	for (unsigned number = 1; r == 0 && span_cut(&rest, '\n', &line); number++) {
-		const char *why = NULL;
-
-		line = span_trim(line);
-		if (line.len > 0 && line.data[0] != '#')
-			why = probe_http_add_header(&b->spec->headers, line);
-		if (why != NULL)
-			r = err_set(b->err, -EINVAL, "%s:%u: %s", path, number, why);
-	}
+	if (r == 0)
+		r = header_list_add_file(&b->spec->headers, path, buf_span(&text), b->err);
 	buf_release(&text);
 	return r;
 }
@@ -279,8 +272,7 @@ static int set_headers(struct builder *b)
 	const struct probe_settings *c = b->settings;
 
 	for (size_t i = 0; i < c->headers.count; i++) {
-		const char *why =
-			probe_http_add_header(&b->spec->headers, span_str(c->headers.items[i]));
+		const char *why = header_list_add(&b->spec->headers, span_str(c->headers.items[i]));
 
 		if (why != NULL)
 			return refuse(b, "header", why);
@@ -341,7 +333,7 @@ static int set_http(struct builder *b)
 
 	s->method = copy_text(c->method != NULL ? c->method : has_body ? "POST" : "GET");
 	s->status = copy_text(c->status != NULL ? c->status : "200-299");
-	if (!probe_http_is_token(span_str(s->method)) || strlen(s->method) > METHOD_BYTES)
+	if (!header_list_is_token(span_str(s->method)) || strlen(s->method) > METHOD_BYTES)
 		return refuse(b, "http-method",
 			      "expected an HTTP method, such as GET, HEAD or POST");
 	if (probe_http_status_is_listed(s->status, 0) < 0)

@@ -41,7 +41,6 @@ static void follow(struct span location)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buf headers = BUF_INIT(PROBE_HTTP_HEADERS_BYTES);
 	struct span input = span_of(data, size), request;
 	struct probe_result failure;
 	char *text;
@@ -51,9 +50,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	follow(input);
 	(void)probe_http_starttls(PROBE_DIALOG_FTP, input, &request);
 	(void)probe_http_starttls(PROBE_DIALOG_LDAP, input, &request);
-	if (probe_http_add_header(&headers, input) == NULL)
-		fuzz_require(strchr(headers.data, '\n') == headers.data + headers.size - 1);
-	buf_release(&headers);
 	if (probe_health_read_vote(input, &failure) == PROBE_VOTE_FAILING)
 		fuzz_require(strpbrk(failure.detail.text, "\t\n") == NULL);
 	text = mem_copy(data, size);
