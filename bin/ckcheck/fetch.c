@@ -48,6 +48,11 @@ static const struct opt fetch_options[] = {
 	  .max = LIMIT_JOBS,
 	  .help = "number of files to transfer at once (default: 4)" },
 	MAX_SIZE(verify_config, "1G if its length is unknown"),
+	{ .name = "header-file",
+	  OPT_BIND(OPT_TEXT, struct fetch_config, header_file),
+	  .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
+	  .help = "read secret request headers from FILE, one per line" },
 	TLS_OPTIONS(struct verify_config, tls),
 	{ .name = NULL },
 };

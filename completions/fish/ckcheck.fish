@@ -95,7 +95,7 @@ complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-key -r -F -d 'privat
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types check -ge 0' -l version -d 'show the version'
-complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --expect --output -o --directory -C --hmac --only --jobs -j --max-size --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0 "*" --expect --output -o --directory -C --hmac --only --jobs -j --max-size --header-file --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l expect -x -d 'download one file with this checksum; all operands are its URLs'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s o -l output -r -F -d 'with --expect, the file to create (default: the name in the URL)'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
@@ -110,6 +110,7 @@ complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l progress -d 'show progre
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l no-progress -d 'do not show progress'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s j -l jobs -x -d 'number of files to transfer at once (default: 4)'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l max-size -x -d 'maximum size of a download (default: 1G if its length is unknown)'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l header-file -r -F -d 'read secret request headers from FILE, one per line'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-cert -r -F -d 'certificate to present to TLS peers'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l tls-key -r -F -d 'private key for --tls-cert'

@@ -229,6 +229,12 @@ uint16_t url_port(const struct url *url)
 	return url->host.port;
 }
 
+bool url_has_same_origin(const struct url *a, const struct url *b)
+{
+	return a->scheme == b->scheme && span_case_equal(a->host.name, b->host.name) &&
+	       url_port(a) == url_port(b);
+}
+
 /* --- Percent-encoding. */
 
 /* Return the byte that the %XX at the start of text stands for, or -1. */

@@ -97,6 +97,9 @@ const char *url_parse_host(struct span text, struct url_host *out)
 /* Return the port of a parsed URL. The default is the usual one, but 0 for databases. */
 uint16_t url_port(const struct url *url);
 
+/* Return whether two parsed URLs have the same scheme, host and port (RFC 6454). */
+bool url_has_same_origin(const struct url *a, const struct url *b);
+
 /*
  * Append text with all bytes percent-encoded, except letters, digits and the characters in keep. A
  * final dot is always encoded, because programs that find URLs in prose would omit it.

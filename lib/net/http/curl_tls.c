@@ -49,10 +49,9 @@ static void set_files(struct curl_transfer *transfer, const struct tls_options *
 		(void)CURL_TRY(transfer, CURLOPT_CAPATH, directory);
 	if (ca != NULL)
 		CURL_REQUIRE(transfer, CURLOPT_CAINFO, ca);
-	if (files->cert != NULL)
-		CURL_REQUIRE(transfer, CURLOPT_SSLCERT, files->cert);
-	if (files->key != NULL)
-		CURL_REQUIRE(transfer, CURLOPT_SSLKEY, files->key);
+	/* A null path removes the one from an earlier call. */
+	CURL_REQUIRE(transfer, CURLOPT_SSLCERT, files->cert);
+	CURL_REQUIRE(transfer, CURLOPT_SSLKEY, files->key);
 	if (files->crl != NULL)
 		CURL_REQUIRE(transfer, CURLOPT_CRLFILE, files->crl);
 }

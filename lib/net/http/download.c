@@ -39,7 +39,10 @@ struct download {
 void download_tls_release(struct download_tls *tls)
 {
 	tls_credentials_free(tls->credentials);
-	tls->credentials = NULL;
+	tls_credentials_free(tls->anonymous);
+	tls->credentials = tls->anonymous = NULL;
+	mem_free(tls->headers);
+	tls->headers = NULL;
 	tls_options_release(&tls->files);
 }
 
@@ -123,7 +126,7 @@ static void free_download(struct download *d)
 int download_open(struct download **out, const char *url, uint64_t size_max,
 		  const struct download_tls *tls, struct err *err)
 {
-	struct http_get *client = http_get_new(url, &tls->files, tls->credentials, err);
+	struct http_get *client = http_get_new(url, tls, err);
 	struct download *d;
 	int r;
 

@@ -23,10 +23,15 @@ struct download;
 struct mirror;
 struct mirror_patience;
 
-/* The TLS settings and the server of downloads. Concurrent downloads may share them. */
+/*
+ * The credentials and the server of downloads. Concurrent downloads may share them. The client
+ * certificate and the headers go only to the origin of the requested URL.
+ */
 struct download_tls {
 	struct tls_options files; /* from tls_options_copy */
 	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
+	struct tls_credentials *anonymous; /* the same without files.cert; NULL if there is none */
+	char *headers; /* secret lines from net/http/header_list, or NULL */
 	struct mirror *mirror; /* borrowed; if set, all URLs are below it, and get its query */
 	struct mirror_patience *patience; /* borrowed by one download at a time; may be NULL */
 };

@@ -4,6 +4,9 @@
  * CURLOPT_FAILONERROR closes the connection, so a mirror that lacks many files would cost a
  * handshake for each. A short error page is therefore read and discarded instead. Only a range
  * request uses the option, or libcurl would report an error page as a lack of range support.
+ *
+ * libcurl would take most headers and the client certificate to any host. A client that has either
+ * therefore allows libcurl no redirect, and requests each new location itself.
  */
 #include "net/http/http_get.h"
 
@@ -36,6 +39,7 @@ enum {
 struct http_get {
 	struct curl_transfer t;
 	struct curl_tls tls;
+	const struct download_tls *settings;
 	struct buf version; /* ETag or Last-Modified; empty if the server sent neither */
 	/* The current request: */
 	const struct http_get_request *request;
@@ -161,9 +165,58 @@ static int on_progress(void *arg, curl_off_t in_total, curl_off_t in, curl_off_t
 	return g->t.limit.refusal != NULL || clock_now_ms() - g->active_ms > SILENCE_MS;
 }
 
-static CURLcode perform(struct http_get *g)
+static bool has_secrets(const struct http_get *g)
 {
+	return g->settings->headers != NULL || g->settings->files.cert != NULL;
+}
+
+static bool is_own_origin(const struct http_get *g, const char *url)
+{
+	struct url own, other;
+
+	return url_parse(span_str(g->request->url), &own) == NULL &&
+	       url_parse(span_str(url), &other) == NULL && url_has_same_origin(&own, &other);
+}
+
+/* Return a copy of a redirect's URL. Within the origin, it inherits the user and the password. */
+static char *copy_location(const struct http_get *g, const char *location)
+{
+	const char *own = g->request->url;
+	const struct url next = url_split(span_str(location));
+	struct buf url = BUF_INIT(SIZE_MAX);
+
+	if (next.user.data != NULL || !is_own_origin(g, location))
+		return mem_copy(location, strlen(location));
+	buf_add(&url, span_of(own, (size_t)(url_split(span_str(own)).authority.data - own)));
+	buf_add_str(&url, next.authority.data);
+	return buf_detach(&url, NULL);
+}
+
+/* Select the client certificate, and return the headers, that a request for `url` may carry. */
+static struct curl_slist *select_secrets(struct http_get *g, const char *url)
+{
+	const struct download_tls *s = g->settings;
+	const struct tls_options anonymous = { .ca = s->files.ca, .crl = s->files.crl };
+	const bool is_own = url == g->request->url || is_own_origin(g, url);
+	struct span rest = span_str(is_own && s->headers != NULL ? s->headers : ""), line;
 	struct curl_slist *headers = NULL;
+
+	if (s->files.cert != NULL) {
+		g->tls.credentials = is_own ? s->credentials : s->anonymous;
+		curl_tls_apply(&g->tls, &g->t, is_own ? &s->files : &anonymous);
+	}
+	while (rest.len > 0 && span_cut(&rest, '\n', &line)) {
+		char *text = mem_copy(line.data, span_find(line, '\r'));
+
+		headers = g->t.curl->curl_slist_append(headers, text);
+		mem_free(text);
+	}
+	return headers;
+}
+
+static CURLcode perform_at(struct http_get *g, const char *url)
+{
+	struct curl_slist *headers = select_secrets(g, url);
 	CURLcode code = CURLE_OK;
 
 	if (g->size > 0 && g->request->needs_same_version) {
@@ -171,10 +224,10 @@ static CURLcode perform(struct http_get *g)
 
 		buf_add_str(&line, "If-Range: ");
 		buf_add(&line, buf_span(&g->version));
-		headers = g->t.curl->curl_slist_append(NULL, line.data);
+		headers = g->t.curl->curl_slist_append(headers, line.data);
 		buf_release(&line);
 	}
-	CURL_REQUIRE(&g->t, CURLOPT_URL, g->request->url);
+	CURL_REQUIRE(&g->t, CURLOPT_URL, url);
 	CURL_REQUIRE(&g->t, CURLOPT_HTTPHEADER, headers);
 	CURL_REQUIRE(&g->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)g->size);
 	CURL_REQUIRE(&g->t, CURLOPT_FAILONERROR, (long)(g->size > 0));
@@ -191,6 +244,23 @@ static CURLcode perform(struct http_get *g)
 	return code;
 }
 
+static CURLcode perform(struct http_get *g)
+{
+	CURLcode code = perform_at(g, g->request->url);
+
+	for (int i = 0; i < REDIRECTS && code == CURLE_TOO_MANY_REDIRECTS && has_secrets(g); i++) {
+		char *location = NULL;
+
+		g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_REDIRECT_URL, &location);
+		if (location == NULL)
+			break;
+		location = copy_location(g, location);
+		code = perform_at(g, location);
+		mem_free(location);
+	}
+	return code;
+}
+
 static void set_options(struct http_get *g, const char *url)
 {
 	struct curl_transfer *t = &g->t;
@@ -198,7 +268,7 @@ static void set_options(struct http_get *g, const char *url)
 	if (url_scheme(url) == URL_HTTPS) /* this also limits redirects */
 		CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
 	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
-	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);
+	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, has_secrets(g) ? 0L : (long)REDIRECTS);
 	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
 	/* Before 7.87, a timeout waits until the resolver has given up too. */
 	(void)CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
@@ -270,6 +340,8 @@ static void check_result(struct http_get *g, CURLcode code)
 				   "changed, or the server does not support ranges");
 	else if (code == CURLE_HTTP_RETURNED_ERROR && status == 416 && g->request->offset > 0)
 		g->error = err_set(&g->err, -ERANGE, "%s", reason);
+	else if (code == CURLE_TOO_MANY_REDIRECTS)
+		g->error = err_set(&g->err, -EIO, "more than %d redirects", REDIRECTS);
 	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
 		g->error = err_set(&g->err, -EIO, "cannot follow a redirect to another protocol");
 	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
@@ -330,8 +402,7 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 	return g->error < 0 ? err_copy(err, g->error, &g->err) : 0;
 }
 
-struct http_get *http_get_new(const char *url, const struct tls_options *files,
-			      struct tls_credentials *credentials, struct err *err)
+struct http_get *http_get_new(const char *url, const struct download_tls *tls, struct err *err)
 {
 	const struct curl_library *curl = curl_library_load(err);
 	struct http_get *g;
@@ -341,9 +412,10 @@ struct http_get *http_get_new(const char *url, const struct tls_options *files,
 	g = mem_zalloc(1, sizeof(*g));
 	buf_init(&g->version, LIMIT_ERR_BYTES / 2);
 	curl_transfer_open(&g->t, curl, url, NULL);
+	g->settings = tls;
 	set_options(g, url);
-	g->tls.credentials = credentials;
-	curl_tls_apply(&g->tls, &g->t, files);
+	g->tls.credentials = tls->credentials;
+	curl_tls_apply(&g->tls, &g->t, &tls->files);
 	return g;
 }
 

@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
-#include "net/tls/tls_credentials.h"
+#include "net/http/download.h"
 
 #define HTTP_GET_NO_LENGTH UINT64_MAX
 
@@ -46,11 +46,10 @@ struct http_get_result {
 };
 
 /*
- * Create a client for URLs with the same scheme, host and user as `url`. `files` and `credentials`
- * are borrowed; the latter may be NULL. Return NULL and set err if libcurl is unavailable.
+ * Create a client for URLs with the same scheme, host and user as `url`. `tls` is borrowed.
+ * Return NULL and set err if libcurl is unavailable.
  */
-struct http_get *http_get_new(const char *url, const struct tls_options *files,
-			      struct tls_credentials *credentials, struct err *err);
+struct http_get *http_get_new(const char *url, const struct download_tls *tls, struct err *err);
 void http_get_free(struct http_get *g);
 
 /*

@@ -439,6 +439,8 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 	if (code == EXIT_YES)
 		code = prepare_urls(&f, operands);
 	if (code == EXIT_YES)
+		code = operands_read_headers(config, operands, &f.tls);
+	if (code == EXIT_YES)
 		code = open_directory(&f);
 	if (code == EXIT_YES)
 		code = operands_plan(config, &operands, &f.tls, &f.plan);

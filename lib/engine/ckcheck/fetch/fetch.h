@@ -11,6 +11,7 @@ struct fetch_config {
 	int is_repairing;
 	const char *expected; /* the digest of a single file, or NULL */
 	const char *output; /* the path of that file, or NULL */
+	const char *header_file; /* or NULL */
 };
 
 /*

@@ -8,7 +8,10 @@
 #include <string.h>
 
 #include "base/path.h"
+#include "base/url.h"
 #include "engine/ckcheck/fetch/rules.h"
+#include "net/http/header_list.h"
+#include "os/key_file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -36,6 +39,56 @@ enum exit_code operands_check(const struct fetch_config *config, struct opt_oper
 			return refuse("with --expect, every operand must be an HTTP(S) URL",
 				      single);
 	return EXIT_YES;
+}
+
+/* Mirrors are not trusted, so one must not get the headers that are meant for another. */
+static enum exit_code check_one_origin(struct opt_operands operands)
+{
+	struct url first = { .scheme = URL_NO_SCHEME }, url;
+
+	for (size_t i = 0; i < operands.count; i++) {
+		if (url_parse(span_str(operands.items[i]), &url) != NULL)
+			continue; /* a local path; invalid URLs have been refused */
+		if (url.user.data != NULL)
+			return refuse("with --header-file, a URL cannot have a user or a password",
+				      "");
+		if (first.scheme != URL_NO_SCHEME && !url_has_same_origin(&first, &url))
+			return refuse("with --header-file, all URLs must have one origin",
+				      "run fetch once for each scheme, host and port");
+		first = url;
+	}
+	if (first.scheme == URL_HTTP)
+		log_warning("the headers of --header-file are not encrypted over http://");
+	return EXIT_YES;
+}
+
+enum exit_code operands_read_headers(const struct fetch_config *config,
+				     struct opt_operands operands, struct download_tls *tls)
+{
+	const char *path = config->header_file;
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct buf headers = BUF_INIT(2 * LIMIT_KEY_FILE_BYTES);
+	struct err err;
+	int r;
+
+	if (path == NULL)
+		return EXIT_YES;
+	if (strcmp(path, "-") == 0 && strcmp(operands.items[0], "-") == 0)
+		return refuse("the manifest and the headers cannot both be standard input", "");
+	if (check_one_origin(operands) != EXIT_YES)
+		return EXIT_USAGE;
+	r = key_file_check_exists(path, &err);
+	if (r == 0)
+		r = key_file_read(path, 1, &text, &err);
+	if (r == 0 && header_list_add_file(&headers, path, buf_span(&text), &err) < 0)
+		r = -EBADMSG;
+	if (r == 0)
+		tls->headers = buf_detach(&headers, NULL);
+	else
+		log_error_cause(&err, "cannot use --header-file");
+	buf_release(&text);
+	buf_release(&headers);
+	return r == 0 ? EXIT_YES : exit_from_errno(r);
 }
 
 static enum exit_code choose_name(const char *output, const char *url, struct buf *name)

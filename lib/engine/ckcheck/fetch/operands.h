@@ -10,6 +10,10 @@
 /* Return EXIT_YES if the operands (at least one) suit the options; otherwise log the reason. */
 enum exit_code operands_check(const struct fetch_config *config, struct opt_operands operands);
 
+/* Read config->header_file, if any, into tls->headers, unless an operand must not get them. */
+enum exit_code operands_read_headers(const struct fetch_config *config,
+				     struct opt_operands operands, struct download_tls *tls);
+
 /* Fill a zeroed plan as plan_load does, and leave only the sources in *operands. */
 enum exit_code operands_plan(const struct fetch_config *config, struct opt_operands *operands,
 			     const struct download_tls *tls, struct plan *plan);

@@ -28,6 +28,7 @@ enum {
 
 struct source {
 	bool is_mirror;
+	atomic_bool is_unauthorized; /* it has answered with status 401 */
 	struct mirror mirror;
 	struct fetch_place place;
 };
@@ -291,7 +292,7 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	s->draft->mode = 0666;
 	*result = (struct http_get_result){ .is_unreachable = true };
 	if (*client == NULL)
-		*client = http_get_new(url, &all->tls->files, all->tls->credentials, &s->err);
+		*client = http_get_new(url, all->tls, &s->err);
 	if (*client != NULL)
 		r = http_get_run(*client, &request, result, &s->err);
 	if (r == -EFBIG && plan_size(s->file) == UINT64_MAX)
@@ -302,11 +303,24 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	buf_release(&s->page);
 	/* If the server has no more than the partial file does, that file may be complete. */
 	r = end_transfer(s, r == -ERANGE ? 0 : r, result->is_temporary);
-	if (r < 0)
+	if (r < 0 && result->status != 401)
 		note_failed_url(s, plain, result->status);
 	mem_free(url);
 	mem_free(plain);
 	return r;
+}
+
+/* End a mirror that has answered 401, because repeated attempts could lock the account. */
+static int end_unauthorized(struct search *s, size_t index)
+{
+	struct source *source = &s->reader->sources->items[index];
+
+	if (!atomic_exchange(&source->is_unauthorized, true))
+		log_error_hint(LOG_TEXT("cannot use the source %s: HTTP status 401",
+					source->mirror.directory),
+			       "give it valid credentials with --header-file");
+	s->reader->candidates[index].is_exhausted = true;
+	return -EACCES;
 }
 
 static int try_mirror(struct search *s, size_t index)
@@ -317,6 +331,8 @@ static int try_mirror(struct search *s, size_t index)
 	struct http_get_result result;
 	int r;
 
+	if (s->reader->sources->items[index].is_unauthorized)
+		return end_unauthorized(s, index);
 	s->turn = ++s->reader->sources->requests;
 	r = download_from(s, index, s->draft->size, &result);
 	/* The earlier part may be the wrong one, or the server may not support ranges. */
@@ -327,6 +343,8 @@ static int try_mirror(struct search *s, size_t index)
 		}
 		r = download_from(s, index, 0, &result);
 	}
+	if (r < 0 && result.status == 401)
+		return end_unauthorized(s, index);
 	if (s->draft->size > s->size_reached) {
 		s->size_reached = s->draft->size;
 		mirror_patience_renew(&s->reader->sources->patience);

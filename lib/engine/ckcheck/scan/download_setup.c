@@ -32,6 +32,13 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 	tls->files = tls_options_copy(tls_options_with_environment(given));
 	r = tls_credentials_open(&tls->credentials,
 				 &(struct tls_credentials_config){ .files = tls->files }, &err);
+	if (r == 0 && tls->files.cert != NULL) {
+		const struct tls_credentials_config anonymous = {
+			.files = { .ca = tls->files.ca, .crl = tls->files.crl }
+		};
+
+		r = tls_credentials_open(&tls->anonymous, &anonymous, &err);
+	}
 	if (r == 0)
 		return EXIT_YES;
 	log_failure(&err);
