@@ -58,6 +58,20 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	cmp file data/3000001
 }
 
+@test "ckcheck: the sum of a small file does not load libcrypto, on any processor" {
+	local algorithm
+
+	echo a >a
+	export HOLDFAST_CPU=generic
+	run -0 --separate-stderr env LD_DEBUG=files ckcheck sum -a sha512 a
+	assert_stderr_has 'dynamically loaded'
+	for algorithm in sha256 sha1 md5; do
+		run -0 --separate-stderr env LD_DEBUG=files ckcheck sum -a "$algorithm" a
+		assert_output_is "$("${algorithm}sum" a)"
+		[[ $stderr != *'dynamically loaded'* ]]
+	done
+}
+
 @test "ckcheck: files that need a missing library are UNKNOWN, and hide no damage" {
 	mkdir none
 	: >none/libcrypto.so.3

@@ -61,8 +61,12 @@ int hash_probe(uint32_t algs, struct err *err)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
 		struct digest *d = NULL;
-		int r = (algs >> id & 1) != 0 ? digest_open(&d, id, err) : 0;
+		int r;
 
+		/* A built-in digest may load libcrypto when opened; small files do not need it. */
+		if ((algs >> id & 1) == 0 || digest_many_has(id))
+			continue;
+		r = digest_open(&d, id, err);
 		digest_free(d);
 		if (r < 0)
 			return r;
