@@ -78,6 +78,14 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	[ -z "$(find to -type f)" ]
 	cp from/key to/theirs/sub
 	run -1 ckcheck fetch -C to DEEP from
+	# Neither a similar name that has passed nor an earlier refusal lets a file through.
+	mkdir {from,to}/theirs2
+	cp from/key from/theirs2
+	cp from/key to/theirs2
+	cp from/key from/theirs/other
+	(cd from && sha256sum theirs2/key theirs/sub/key theirs/other) >DEEP
+	run -1 --separate-stderr ckcheck fetch -j 1 -C to DEEP from
+	assert_output_is $'OK\ttheirs2/key\nUNREADABLE\ttheirs/sub/key\nUNREADABLE\ttheirs/other'
 }
 
 @test "ckcheck: fetch notices a directory that is planted during the run" {

@@ -60,6 +60,7 @@ struct worker {
 	pthread_t thread;
 	struct sources_reader *reader;
 	struct hasher *hasher;
+	struct place_check check; /* of the current pass */
 	dev_t synced_device; /* the file system that it has synced in the last pass, or 0 */
 };
 
@@ -92,7 +93,7 @@ static void fetch_if_absent(struct worker *w, struct plan_file *file)
 	bool is_anonymous;
 	int r;
 
-	if (place_check_name(&f->place, file->name, &err) != -ENOENT)
+	if (place_check_name(&f->place, file->name, &w->check, &err) != -ENOENT)
 		return;
 	r = draft_open(&draft, &f->place, file->name, NULL, &err);
 	if (r == 0)
@@ -155,7 +156,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 
 	if (file->state != PLAN_PENDING)
 		return;
-	r = place_check_name(&f->place, file->name, &err);
+	r = place_check_name(&f->place, file->name, &w->check, &err);
 	fd = r < 0 ? r : place_open_regular(&f->place, file->name, &st);
 	if (fd >= 0)
 		progress_expect(&f->progress, (uint64_t)st.st_size);
@@ -218,25 +219,25 @@ static void sync_found_file(struct worker *w, struct plan_file *file, size_t cou
 /* A new hard link or mode also changes the fingerprint, so the contents decide. */
 static void confirm_if_intact(struct worker *w, struct plan_file *file)
 {
-	struct stat st;
+	const struct stat *st = &w->check.st;
 	struct err err;
 	bool exists, is_same;
 	int r;
 
 	if (file->state >= PLAN_MISSING)
 		return;
-	r = place_check_name(&w->fetch->place, file->name, &err);
+	r = place_check_name(&w->fetch->place, file->name, &w->check, &err);
 	if (r == -EPERM) {
 		file->state = PLAN_UNREADABLE;
 		log_error_cause(&err, "%s", file->name);
 		return;
 	}
-	exists = r == 0 && place_lstat(&w->fetch->place, file->name, &st) == 0;
-	is_same = exists && rules_fingerprint(&st) == file->fingerprint;
+	exists = r == 0;
+	is_same = exists && rules_fingerprint(st) == file->fingerprint;
 	if (!is_same && !(exists && verify_again(w, file))) {
 		file->state = PLAN_FAILED;
 		log_error("%s: changed after it was verified", file->name);
-	} else if (!is_same || (file->state == PLAN_OK && st.st_dev != w->synced_device)) {
+	} else if (!is_same || (file->state == PLAN_OK && st->st_dev != w->synced_device)) {
 		sync_found_file(w, file, is_same ? w->fetch->plan.count : 1);
 	}
 }
@@ -246,6 +247,7 @@ static void *run_worker(void *arg)
 	struct worker *w = arg;
 	struct fetch *f = w->fetch;
 
+	w->check = (struct place_check){ .passed = NULL };
 	for (size_t i = f->next++; i < f->file_count; i = f->next++) {
 		struct plan_file *file = f->files[i];
 

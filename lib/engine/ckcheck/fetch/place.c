@@ -137,37 +137,44 @@ int place_check_ancestors(const struct fetch_place *p, struct err *err)
 	return r;
 }
 
-static int check_component(const struct fetch_place *p, const char *name, struct err *err)
+static int check_component(const struct fetch_place *p, const char *name, struct stat *st,
+			   struct err *err)
 {
 	char *path = place_path(p, name);
 	const int dir_fd = subtree_open_parent(&p->tree, path);
-	struct stat st;
 	int r;
 
 	if (dir_fd < 0)
 		r = subtree_explain(err, dir_fd);
-	else if (fstatat(dir_fd, path_name(name), &st, AT_SYMLINK_NOFOLLOW) < 0)
+	else if (fstatat(dir_fd, path_name(name), st, AT_SYMLINK_NOFOLLOW) < 0)
 		r = subtree_explain(err, -errno);
 	else
-		r = check_entry(dir_fd, &st, name, err);
+		r = check_entry(dir_fd, st, name, err);
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
 	mem_free(path);
 	return r;
 }
 
 /* Go from the top down: only a trusted user can exchange a component that has passed. */
-int place_check_name(const struct fetch_place *p, const char *name, struct err *err)
+int place_check_name(const struct fetch_place *p, const char *name, struct place_check *check,
+		     struct err *err)
 {
 	char *prefix = mem_copy(name, strlen(name));
 	int r = 0;
 
 	for (char *end = strchr(prefix, '/'); end != NULL && r == 0; end = strchr(end + 1, '/')) {
+		if (check->passed != NULL &&
+		    strncmp(check->passed, name, (size_t)(end - prefix) + 1) == 0)
+			continue;
 		*end = '\0';
-		r = check_component(p, prefix, err);
+		r = check_component(p, prefix, &check->st, err);
 		*end = '/';
 	}
 	mem_free(prefix);
-	return r < 0 ? r : check_component(p, name, err);
+	if (r < 0)
+		return r;
+	check->passed = name;
+	return check_component(p, name, &check->st, err);
 }
 
 int place_sync_parents(const struct fetch_place *p, const char *name)

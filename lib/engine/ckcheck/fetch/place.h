@@ -43,9 +43,18 @@ int place_make_parent(const struct fetch_place *p, const char *name,
 int place_check_ancestors(const struct fetch_place *p, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Likewise for the components of `name`. Return another error if one cannot be examined. */
-int place_check_name(const struct fetch_place *p, const char *name, struct err *err)
-	__attribute__((warn_unused_result));
+/* A series of calls of place_check_name on one thread. Zero it to start a series. */
+struct place_check {
+	struct stat st; /* of the latest name, if the call succeeded */
+	const char *passed; /* private: a name whose directories need no further check */
+};
+
+/*
+ * Like place_check_ancestors, for the components of `name`, which must outlive the series. Return
+ * another error if one cannot be examined.
+ */
+int place_check_name(const struct fetch_place *p, const char *name, struct place_check *check,
+		     struct err *err) __attribute__((warn_unused_result));
 
 /* Sync the directories that lead to `name`, including the place itself. */
 int place_sync_parents(const struct fetch_place *p, const char *name);
