@@ -18,15 +18,14 @@
  * with up to three asterisks. The string is changed in place and never grows. The form without a
  * scheme is recognized only if it contains no slash or whitespace. The query parameters password
  * and sslpassword are hidden too, up to the next ampersand or whitespace. So is NAME in
- * redis://NAME@HOST and http[s]://NAME[:]@HOST, which may be a password or a token; the next two
- * functions treat it as a user.
+ * redis://NAME@HOST and http[s]://NAME[:]@HOST, which may be a password or a token.
  */
 void redact_urls(char *text);
 
-/* Like redact_urls, but leave each password empty, so that a URL remains usable. */
+/* Like redact_urls, but leave each password empty and keep NAME, so that a URL remains usable. */
 void redact_remove_passwords(char *text);
 
-/* Return whether redact_urls would hide anything in the first LIMIT_ERR_BYTES of text. */
+/* Return whether the first LIMIT_ERR_BYTES of text hold a password. NAME@HOST does not count. */
 bool redact_has_password(const char *text);
 
 struct redacted {

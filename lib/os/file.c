@@ -111,7 +111,7 @@ int file_set_default_mode(const struct file_replace *f, struct err *err)
 	mode_t mask = umask(0);
 
 	umask(mask);
-	/* Unlike open(2), keep the umask despite a default ACL: it may protect a secret. */
+	/* Unlike open(2), apply the umask even under a default ACL: the file may be secret. */
 	mask |= permissions_creation_mask(f->dir_fd, mask);
 	return fchmod(f->fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
 }

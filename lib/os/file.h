@@ -54,7 +54,7 @@ struct file_replace {
  * file has no name until it is committed, so even kill -9 leaves nothing behind.
  *
  * Symbolic links are followed as os/safe_path.h describes. An existing target keeps its owner, mode
- * and ACL as os/permissions.h describes; a new file gets file_set_default_mode. Return 0,
+ * and ACL as os/permissions.h describes; for a new file, see file_set_default_mode. Return 0,
  * -EINVAL for standard output, "-" or a target that is not a regular file, -ENOENT for a dangling
  * link, -EACCES for an untrusted link or a planted file, or another negative errno. Call
  * file_replace_release after a failure too.

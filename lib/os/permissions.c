@@ -91,7 +91,7 @@ mode_t permissions_plain_mode(int fd, mode_t mode)
 	return mode;
 }
 
-/* Return the mode of an ACL. Its mask comes after the owning group, and replaces that entry. */
+/* Return an ACL's mode bits. The mask entry, if any, follows the group entry and overrides it. */
 static mode_t mode_of_acl(const char *acl, size_t size)
 {
 	struct posix_acl_xattr_entry entry;

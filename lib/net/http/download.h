@@ -30,7 +30,7 @@ struct mirror_patience;
 struct download_tls {
 	struct tls_options files; /* from tls_options_copy */
 	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
-	struct tls_credentials *anonymous; /* the same without files.cert; NULL if there is none */
+	struct tls_credentials *anonymous; /* without the client certificate; NULL if none is set */
 	char *headers; /* secret lines from net/http/header_list, or NULL */
 	struct mirror *mirror; /* borrowed; if set, all URLs are below it, and get its query */
 	struct mirror_patience *patience; /* borrowed by one download at a time; may be NULL */

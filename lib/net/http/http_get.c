@@ -5,8 +5,8 @@
  * handshake for each. A short error page is therefore read and discarded instead. Only a range
  * request uses the option, or libcurl would report an error page as a lack of range support.
  *
- * libcurl would take most headers and the client certificate to any host. A client that has either
- * therefore allows libcurl no redirect, and requests each new location itself.
+ * On a redirect, libcurl would send most headers and the client certificate to any host. If either
+ * is configured, this module therefore follows redirects itself.
  */
 #include "net/http/http_get.h"
 

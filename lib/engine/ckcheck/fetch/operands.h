@@ -10,7 +10,10 @@
 /* Return EXIT_YES if the operands (at least one) suit the options; otherwise log the reason. */
 enum exit_code operands_check(const struct fetch_config *config, struct opt_operands operands);
 
-/* Read config->header_file, if any, into tls->headers, unless an operand must not get them. */
+/*
+ * Read config->header_file, if any, into tls->headers. Return EXIT_USAGE if the URL operands differ
+ * in origin or contain credentials. Errors are logged.
+ */
 enum exit_code operands_read_headers(const struct fetch_config *config,
 				     struct opt_operands operands, struct download_tls *tls);
 

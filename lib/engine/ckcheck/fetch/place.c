@@ -155,7 +155,10 @@ static int check_component(const struct fetch_place *p, const char *name, struct
 	return r;
 }
 
-/* Go from the top down: only a trusted user can exchange a component that has passed. */
+/*
+ * Check from the top down: once an entry of a sticky directory has passed, an untrusted user cannot
+ * replace it.
+ */
 int place_check_name(const struct fetch_place *p, const char *name, struct place_check *check,
 		     struct err *err)
 {

@@ -43,15 +43,16 @@ int place_make_parent(const struct fetch_place *p, const char *name,
 int place_check_ancestors(const struct fetch_place *p, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* A series of calls of place_check_name on one thread. Zero it to start a series. */
+/* Lets one thread skip the directories that place_check_name has just checked. Zero it first. */
 struct place_check {
 	struct stat st; /* of the latest name, if the call succeeded */
 	const char *passed; /* private: a name whose directories need no further check */
 };
 
 /*
- * Like place_check_ancestors, for the components of `name`, which must outlive the series. Return
- * another error if one cannot be examined.
+ * Check each component of `name`, and store the status of the last one in check->st. Return 0,
+ * -EPERM if another user may have planted a component, or the error from examining one, such as
+ * -ENOENT. `name` must remain valid for as long as `check` is used.
  */
 int place_check_name(const struct fetch_place *p, const char *name, struct place_check *check,
 		     struct err *err) __attribute__((warn_unused_result));

@@ -42,7 +42,7 @@ struct plan_file {
 	uint64_t fingerprint; /* of its metadata when it was verified */
 	enum plan_state state;
 	bool has_cryptographic_hash;
-	bool is_expected; /* its lines come from plan_expect, and one match suffices */
+	bool is_expected; /* from --expect: it must match any one of its lines, not all */
 };
 
 struct plan {
@@ -64,8 +64,8 @@ enum exit_code plan_expect(struct plan *p, struct span name, const char *digest)
 void plan_release(struct plan *p);
 
 /*
- * Hash the regular file `fd`. Return 0 if it matches all lines of `file`, -EILSEQ if it differs,
- * -EIO after a read error, or -ECANCELED if there is no result for another reason.
+ * Hash the regular file `fd`. Return 0 if it matches all lines of `file` (any line, if is_expected
+ * is set), -EILSEQ if it differs, -EIO after a read error, or -ECANCELED after any other failure.
  */
 int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, struct err *err)
 	__attribute__((warn_unused_result));

@@ -15,8 +15,8 @@ int replace_check(const struct fetch_place *place, const char *name, const struc
 
 /*
  * Save the old version, which is open as old_fd, durably below `directory` in d->place, and then
- * commit the draft. Return 0 or a negative errno. The name exists at all times. If old_fd is the
- * error from opening the file, the old version can only be saved as a hard link.
+ * commit the draft. Return 0 or a negative errno. The name exists at all times. If the file could
+ * not be opened, old_fd is that negative errno, and the old version can only be hard-linked.
  */
 int replace_commit(struct fetch_draft *d, int old_fd, const char *directory, struct err *err)
 	__attribute__((warn_unused_result));

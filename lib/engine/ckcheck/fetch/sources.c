@@ -255,7 +255,7 @@ static int try_directory(struct search *s, size_t index)
 
 /* --- Mirrors. */
 
-/* `url` has no query. */
+/* Record a failed URL, without its user, for report_absence. `url` must have no query. */
 static void note_failed_url(struct search *s, const char *url, unsigned status)
 {
 	const char *why = status >= 400 ? LOG_TEXT("HTTP status %u", status) : s->err.text;
@@ -310,7 +310,7 @@ static int download_from(struct search *s, size_t index, uint64_t offset,
 	return r;
 }
 
-/* End a mirror that has answered 401, because repeated attempts could lock the account. */
+/* Stop using a mirror that has answered 401, because repeated attempts could lock the account. */
 static int end_unauthorized(struct search *s, size_t index)
 {
 	struct source *source = &s->reader->sources->items[index];

@@ -63,7 +63,7 @@ int hash_probe(uint32_t algs, struct err *err)
 		struct digest *d = NULL;
 		int r;
 
-		/* A built-in digest may load libcrypto when opened; small files do not need it. */
+		/* A built-in digest is always available, and opening it may load libcrypto. */
 		if ((algs >> id & 1) == 0 || digest_many_has(id))
 			continue;
 		r = digest_open(&d, id, err);

@@ -29,7 +29,7 @@ typedef bool walk_fn(void *context, const char *path, const struct stat *st);
 struct walk_limits {
 	struct opt_texts excluded; /* glob patterns */
 	int stays_on_device; /* skip directories on other file systems */
-	bool is_relative; /* the patterns omit the starting path; walk_excludes ignores this */
+	bool is_relative; /* match paths below the starting path (not in walk_excludes) */
 };
 
 /* The option table rows for struct walk_limits. */
@@ -53,8 +53,9 @@ struct walk_config {
 	const struct walk_limits *limits; /* or NULL */
 	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */
 	/*
-	 * Skip nothing for a name that any user can choose. Otherwise, SIDECAR_REPLACED is skipped
-	 * with a warning, and temporary files are skipped along with the sidecars.
+	 * If set, also visit SIDECAR_REPLACED and temporary files, because any user could hide
+	 * files under those names. If not, skip that directory with a warning, and skip temporary
+	 * files silently unless `sidecars` is NULL.
 	 */
 	bool is_exhaustive;
 	bool follows_links;
