@@ -9,7 +9,7 @@
 #include "base/err.h"
 
 enum {
-	LIMIT_KEY_FILE_BYTES = 4096,
+	LIMIT_KEY_FILE_BYTES = 16 << 10, /* a bearer token can have many kilobytes */
 	KEY_FILE_BYTES_MIN = 16 /* minimum length of a key that must resist guessing */
 };
 

@@ -114,6 +114,15 @@ assert_confined()
 	[ ! -s requests ]
 }
 
+@test "ckcheck and hbmon: a header file can hold a large token" {
+	token="Bearer $(printf '%012000d' 0)"
+	(umask 077 && echo "Authorization: $token" >headers)
+	serve
+	fetch 0 --header-file headers S "$url/good/"
+	run -0 hbmon probe --once --header-file headers "$url/good/a"
+	[ "$(cut -f 3 requests | grep -cxF "$token")" = 3 ]
+}
+
 @test "ckcheck fetch: status 401 ends a source with one message" {
 	publish_many 20
 	serve
