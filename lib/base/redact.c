@@ -115,19 +115,18 @@ static void hide_redis_users(char *text, const char *name)
 	}
 }
 
-/* In https://NAME@HOST and https://NAME:@HOST, NAME is usually a token. */
+/* The user of an HTTP URL is often a token, also if a password follows it. */
 static void hide_http_tokens(char *text)
 {
 	for (char *p = strcasestr(text, "http"); p != NULL; p = strcasestr(p + 1, "http")) {
-		char *user, *at, *colon;
+		char *user, *at;
 
 		if (strncasecmp(p, "http://", 7) != 0 && strncasecmp(p, "https://", 8) != 0)
 			continue;
 		user = strchr(p, ':') + strlen("://");
 		at = memrchr(user, '@', strcspn(user, "/?#" WHITESPACE));
-		colon = at == NULL ? NULL : memchr(user, ':', (size_t)(at - user));
-		if (at != NULL && (colon == NULL || colon + 1 == at))
-			(void)hide(user - 1, colon == NULL ? at : colon, 3);
+		if (at != NULL)
+			(void)hide(user - 1, at, 3);
 	}
 }
 
@@ -182,12 +181,17 @@ static struct redacted hide_before_at(struct span address)
 {
 	const char *at = address.len == 0 ? NULL : memrchr(address.data, '@', address.len);
 	struct span head = span_of(address.data, at == NULL ? 0 : (size_t)(at - address.data));
+	const struct url url = url_split(address);
 	size_t colon = span_find(head, ':');
 	struct redacted r;
 
 	if (span_starts(span_from(head, colon), SPAN_LITERAL("://")))
 		colon += 3 + span_find(span_from(head, colon + 3), ':');
-	if (colon + 1 >= head.len)
+	/* A long token must be hidden before the truncation removes its '@'. */
+	if (url_scheme_is_http(url.scheme) && url.user.len > 0)
+		(void)snprintf(r.text, sizeof(r.text), "%s***%.*s", url_scheme_prefix(url.scheme),
+			       (int)(address.len - head.len), at);
+	else if (colon + 1 >= head.len)
 		(void)snprintf(r.text, sizeof(r.text), "%.*s", (int)address.len,
 			       address.len == 0 ? "" : address.data);
 	else

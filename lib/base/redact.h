@@ -18,7 +18,7 @@
  * with up to three asterisks. The string is changed in place and never grows. The form without a
  * scheme is recognized only if it contains no slash or whitespace. The query parameters password
  * and sslpassword are hidden too, up to the next ampersand or whitespace. So is NAME in
- * redis://NAME@HOST and http[s]://NAME[:]@HOST, which may be a password or a token.
+ * redis://NAME@HOST and http[s]://NAME[:PASSWORD]@HOST, which may be a password or a token.
  */
 void redact_urls(char *text);
 
@@ -35,7 +35,7 @@ struct redacted {
 /*
  * Return a copy of a rejected address for an error message, truncated if necessary. Everything from
  * the first colon (not counting that of "://") to the last '@' is hidden, whatever it contains.
- * So is everything after "password=", and NAME in http[s]://NAME[:]@HOST.
+ * So is everything after "password=", and the user of an HTTP URL.
  */
 struct redacted redact_address(struct span address);
 

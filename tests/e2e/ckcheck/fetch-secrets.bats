@@ -135,7 +135,8 @@ assert_confined()
 
 @test "ckcheck and hbmon: a token in place of a URL's user is never printed" {
 	serve
-	for login in secret secret:; do
+	# The last one is longer than a message.
+	for login in secret secret: secret:x-oauth-basic "$(printf 'secret%.0s' {1..120})"; do
 		target=http://$login@${url#*//}/403/a
 		for command in 'ckcheck fetch S' 'ckcheck sum' 'ckcheck check' 'ckcheck check S --base' \
 			'hbmon wait --wait 0.05' 'hbmon probe --once' 'hbmon live'; do

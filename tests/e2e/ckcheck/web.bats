@@ -140,7 +140,7 @@ hint: use --base $url/ to download the files"
 	run ! grep secret sums
 	run_tool ckcheck check sums --base "${url/localhost/me:secret@localhost}"
 	assert_status 0
-	assert_output_is "OK	${url/localhost/me:***@localhost}/large"
+	assert_output_is "OK	${url/localhost/***@localhost}/large"
 }
 
 @test "ckcheck: check prints the query of neither the base URL nor the manifest's" {

@@ -27,11 +27,13 @@ static void test_redact__hides_passwords_with_any_characters(void **state)
 		char text[200];
 
 		(void)snprintf(text, sizeof(text), "store http://me:%s@db:1/x: down", passwords[i]);
-		assert_redacted(text, "store http://me:***@db:1/x: down");
+		assert_redacted(text, "store http://***@db:1/x: down");
+		(void)snprintf(text, sizeof(text), "store redis://me:%s@db: down", passwords[i]);
+		assert_redacted(text, "store redis://me:***@db: down");
 		(void)snprintf(text, sizeof(text), "me:%s@db", passwords[i]);
 		assert_string_equal(redact_address(span_str(text)).text, "me:***@db");
 	}
-	assert_redacted("http://a:1,http://me:secret@b:2", "http://a:1,http://me:***@b:2");
+	assert_redacted("http://a:1,http://me:secret@b:2", "http://a:1,http://***@b:2");
 	assert_redacted("at me:secret@db:1: down", "at me:***@db:1: down");
 	assert_redacted("redis://:x@db", "redis://:*@db");
 }
@@ -46,11 +48,12 @@ static void test_redact__hides_passwords_in_queries(void **state)
 	assert_redacted("redis://db?password_file=/etc/x", "redis://db?password_file=/etc/x");
 }
 
-static void test_redact__hides_an_http_user_without_a_password(void **state)
+static void test_redact__hides_the_user_of_an_http_url(void **state)
 {
 	(void)state;
 	assert_redacted("HTTPS://token@h/a@b, http://to@ken:@h:1",
-			"HTTPS://***@h/a@b, http://***:@h:1");
+			"HTTPS://***@h/a@b, http://***@h:1");
+	assert_redacted("https://token:x-oauth-basic@h", "https://***@h");
 	assert_string_equal(redact_address(span_str("http://token@db:1")).text, "http://***@db:1");
 }
 

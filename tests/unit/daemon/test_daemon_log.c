@@ -83,7 +83,7 @@ static void test_daemon_log__a_password_in_a_url_is_hidden(void **state)
 {
 	(void)state;
 	expect_line(say_text, "https://u:secret@h/", 24,
-		    " warning disk: slow file=https://u:***@h/ ms=12\n");
+		    " warning disk: slow file=https://***@h/ ms=12\n");
 }
 
 /* Open a log with JOURNAL_STREAM naming the file at fd. */
