@@ -304,6 +304,21 @@ static bool host_may_exist(const struct http_get *g)
 	return r == 0 || r == EAI_AGAIN;
 }
 
+static bool is_transient_status(long status)
+{
+	return status == 408 || status == 429 || status == 500 || status == 502 || status == 503 ||
+	       status == 504;
+}
+
+/* libcurl reports a proxy's definite answer to CONNECT as a broken connection. */
+static bool is_tunnel_refused(const struct http_get *g)
+{
+	long status = 0;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_HTTP_CONNECTCODE, &status);
+	return status >= 400 && !is_transient_status(status);
+}
+
 /* Return whether a retry might succeed. */
 static bool is_transient(const struct http_get *g, CURLcode code)
 {
@@ -312,18 +327,15 @@ static bool is_transient(const struct http_get *g, CURLcode code)
 		CURLE_GOT_NOTHING,     CURLE_SEND_ERROR,   CURLE_RECV_ERROR,
 		CURLE_HTTP2,           CURLE_HTTP2_STREAM, CURLE_SSL_CONNECT_ERROR
 	};
-	const long status = status_of(g);
 
-	if (curl_tls_failure(&g->tls, code, "", NULL) == -EKEYREJECTED)
+	if (curl_tls_failure(&g->tls, code, "", NULL) == -EKEYREJECTED || is_tunnel_refused(g))
 		return false;
 	if (code == CURLE_COULDNT_RESOLVE_HOST)
 		return host_may_exist(g);
 	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
 		if (code == broken[i])
 			return true;
-	return code == CURLE_HTTP_RETURNED_ERROR &&
-	       (status == 408 || status == 429 || status == 500 || status == 502 || status == 503 ||
-		status == 504);
+	return code == CURLE_HTTP_RETURNED_ERROR && is_transient_status(status_of(g));
 }
 
 static void check_result(struct http_get *g, CURLcode code)
@@ -361,7 +373,7 @@ static struct http_get_result classify(const struct http_get *g, CURLcode code, 
 	return (struct http_get_result){
 		.is_temporary = is_transient(g, code),
 		.is_unreachable = code == CURLE_COULDNT_RESOLVE_HOST ||
-				  code == CURLE_COULDNT_RESOLVE_PROXY ||
+				  code == CURLE_COULDNT_RESOLVE_PROXY || is_tunnel_refused(g) ||
 				  curl_tls_failure(&g->tls, code, "", NULL) < 0,
 		.may_serve_others = code == CURLE_HTTP_RETURNED_ERROR && status_of(g) == 500,
 		.has_advanced = code != CURLE_OPERATION_TIMEDOUT && received >= ADVANCE_BYTES &&

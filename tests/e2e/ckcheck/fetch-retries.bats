@@ -67,6 +67,21 @@ assert_no_wait()
 	assert_stderr_has 'giving up'
 }
 
+@test "ckcheck fetch: a proxy's refusal to open a tunnel is not retried" {
+	port=$(free_port)
+	printf '%s\n' "Port $port" 'Listen 127.0.0.1' 'BasicAuth me right' 'ConnectPort 443' >proxy.conf
+	tinyproxy -d -c proxy.conf >proxy.log 3>&- 4>&- &
+	wait_until 60 hbmon probe --once "tcp://127.0.0.1:$port"
+	publish_many 40
+	# The first gives status 407, and the second 403.
+	for login in '' me:right@; do
+		no_proxy='' NO_PROXY='' https_proxy=http://${login}127.0.0.1:$port \
+			fetch_at_once 1 -j 1 S https://a.test:1/
+		assert_no_wait
+	done
+	[ "$(grep -c ': Request ' proxy.log)" -lt 40 ]
+}
+
 @test "ckcheck fetch: a broken TLS handshake is retried, but not a rejected certificate" {
 	make_self_signed_certificate server localhost
 	make_ca other
