@@ -32,6 +32,7 @@ struct download_tls {
 	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
 	struct tls_credentials *anonymous; /* without the client certificate; NULL if none is set */
 	char *headers; /* secret lines from net/http/header_list, or NULL */
+	const char *login_hint; /* borrowed; for status 401 from the requested origin, or NULL */
 	struct mirror *mirror; /* borrowed; if set, all URLs are below it, and get its query */
 	struct mirror_patience *patience; /* borrowed by one download at a time; may be NULL */
 };
@@ -76,7 +77,7 @@ int download_fd(const struct download *d);
  * or a negative errno:
  *
  *	-ENOENT	the server has no such file
- *	-EACCES	one side refused the other's certificate
+ *	-EACCES	one side refused the other's certificate, or the status was 401 or 403
  *	-EFBIG	the file exceeds size_max
  *	-EAGAIN	resuming failed: the file has changed, or the server does not support ranges
  *	-ELIBACC libcurl rejects an option

@@ -338,6 +338,23 @@ static bool is_transient(const struct http_get *g, CURLcode code)
 	return code == CURLE_HTTP_RETURNED_ERROR && is_transient_status(status_of(g));
 }
 
+/* Explain status 401 or 403. Another origin has not seen the credentials, so it gets the blame. */
+static int explain_denial(struct http_get *g, long status)
+{
+	char *text = NULL;
+	struct url url;
+
+	g->t.curl->curl_easy_getinfo(g->t.easy, CURLINFO_EFFECTIVE_URL, &text);
+	if (text != NULL && url_parse(span_str(text), &url) == NULL && !is_own_origin(g, text))
+		return err_set(&g->err, -EACCES, "HTTP status %ld after a redirect to %s%.*s",
+			       status, url_scheme_prefix(url.scheme), (int)url.authority.len,
+			       url.authority.data);
+	(void)err_set(&g->err, -EACCES, "HTTP status %ld", status);
+	if (status == 401 && g->settings->login_hint != NULL)
+		(void)err_hint(&g->err, -EACCES, "%s", g->settings->login_hint);
+	return -EACCES;
+}
+
 static void check_result(struct http_get *g, CURLcode code)
 {
 	const char *reason = curl_transfer_reason(&g->t, code);
@@ -358,6 +375,8 @@ static void check_result(struct http_get *g, CURLcode code)
 		g->error = err_set(&g->err, -EIO, "cannot follow a redirect to another protocol");
 	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
 		g->error = err_set(&g->err, -ENOENT, "no such file on the server");
+	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 401 || status == 403))
+		g->error = explain_denial(g, status);
 	else if (code == CURLE_HTTP_RETURNED_ERROR)
 		g->error = err_set(&g->err, -EIO, "HTTP status %ld", status);
 	else

@@ -133,6 +133,38 @@ assert_confined()
 	assert_intact
 }
 
+@test "ckcheck fetch: status 401 gets one fitting hint, and exit status 77 for a manifest" {
+	write_headers
+	serve
+	fetch 77 "$url/401/S" src
+	assert_stderr_has 'hint: send valid credentials with --header-file'
+	fetch 77 "$url/403/S" src
+	fetch 1 S "$url/401/"
+	[ "$(grep hint: <<<"$stderr")" = 'hint: send valid credentials with --header-file' ]
+	fetch 1 --header-file headers S "$url/401/"
+	[ "$(grep hint: <<<"$stderr")" = 'hint: check the credentials in the header file' ]
+}
+
+@test "ckcheck fetch: a denial after a redirect names the other origin, and not the credentials" {
+	write_headers
+	start_nginx <<-'END'
+		location ~ ^/away(/...) { return 302 $other_port$1/secret?secret; }
+		location /401 { return 401; }
+		location /403 { return 403; }
+	END
+	for code in 401 403; do
+		for arguments in "S $origin/away/$code/" "$origin/away/$code/S src"; do
+			for option in -q --header-file=headers; do
+				# shellcheck disable=SC2086 # two operands
+				run ! ckcheck fetch -C dst "$option" $arguments
+				assert_output_has "status $code after a redirect to $other_port"
+				[[ $output != *secret* ]]
+				[[ $output != *credentials* ]]
+			done
+		done
+	done
+}
+
 @test "ckcheck and hbmon: a token in place of a URL's user is never printed" {
 	serve
 	# The last one is longer than a message.

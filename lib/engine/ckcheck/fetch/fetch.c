@@ -367,7 +367,8 @@ static enum exit_code report(const struct fetch *f, struct out *out)
 			       "saves the old version";
 		else if (file->has_read_error && !f->config->is_repairing)
 			hint = "check the disk; --repair replaces a file that gives an I/O error";
-		else if (file->lacks_source && !file->is_expected && hint[0] == '\0')
+		else if (file->lacks_source && !file->is_expected && !f->sources.has_unauthorized &&
+			 hint[0] == '\0')
 			hint = "a MISSING file needs a source with an intact copy at SOURCE/NAME";
 	}
 	if (bad.count == 0)
@@ -435,6 +436,8 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 				      .size_max = config->check.size_max,
 				      .umask = mask };
 	f.tls.patience = &f.sources.patience;
+	f.tls.login_hint = config->header_file == NULL ? "send valid credentials with --header-file"
+						       : "check the credentials in the header file";
 	f.sources.is_literal = config->expected != NULL;
 	f.output_directory = config->output != NULL ? path_dir(config->output) : NULL;
 	code = operands_check(config, operands);

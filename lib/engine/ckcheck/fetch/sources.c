@@ -258,7 +258,8 @@ static int try_directory(struct search *s, size_t index)
 /* Record a failed URL, without its user, for report_absence. `url` must have no query. */
 static void note_failed_url(struct search *s, const char *url, unsigned status)
 {
-	const char *why = status >= 400 ? LOG_TEXT("HTTP status %u", status) : s->err.text;
+	const char *why =
+		status >= 400 && status != 403 ? LOG_TEXT("HTTP status %u", status) : s->err.text;
 
 	(void)err_set(&s->tried, -ENODATA, "%s%s: %s", url_scheme_prefix(url_scheme(url)),
 		      url_split(span_str(url)).authority.data, why);
@@ -316,9 +317,8 @@ static int end_unauthorized(struct search *s, size_t index)
 	struct source *source = &s->reader->sources->items[index];
 
 	if (!atomic_exchange(&source->is_unauthorized, true))
-		log_error_hint(LOG_TEXT("cannot use the source %s: HTTP status 401",
-					source->mirror.directory),
-			       "give it valid credentials with --header-file");
+		log_error_cause(&s->err, "cannot use the source %s", source->mirror.directory);
+	s->reader->sources->has_unauthorized = true;
 	s->reader->candidates[index].is_exhausted = true;
 	return -EACCES;
 }

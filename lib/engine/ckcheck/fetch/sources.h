@@ -17,6 +17,7 @@ struct sources {
 	mode_t umask;
 	bool is_literal; /* each URL names the file itself, and not its directory */
 	struct mirror_patience patience;
+	atomic_bool has_unauthorized; /* a source has answered with status 401 */
 	struct source *items; /* private, like the rest */
 	size_t count;
 	_Atomic uint64_t requests;

@@ -86,7 +86,7 @@ struct verifier {
 	struct buf key; /* HMAC key; empty without --hmac */
 	struct download_tls tls;
 	struct download_tls base_tls; /* borrows from tls, and adds the mirror of --base */
-	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
+	uint64_t denied; /* unreadable files of this manifest whose download was denied */
 	bool has_mac, is_bagit;
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
 	char *site; /* directory of the first missing file whose name is a URL, or NULL */
