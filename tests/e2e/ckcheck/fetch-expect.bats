@@ -72,3 +72,16 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	assert_stderr_has "cannot fetch sub/b: $url/403/sub/b: HTTP status 403"
 	[[ $stderr != *secret* ]]
 }
+
+@test "ckcheck fetch --expect: a mismatch shows the size and the digest that were received, once" {
+	serve
+	for alg in sha256 sha512 md5; do
+		digest=$("${alg}sum" <src/a | cut -d ' ' -f 1)
+		received=$("${alg}sum" <src/sub/b | cut -d ' ' -f 1)
+		for prefix in '' "$alg:"; do
+			fetch 1 --expect "$prefix$digest" "$url/good/sub/b"
+			assert_stderr_has "received 4 bytes with $alg:$received"
+			[ "$(grep -c 'expected digest' <<<"$stderr")" = 1 ]
+		done
+	done
+}

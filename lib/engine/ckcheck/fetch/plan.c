@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "codec/hex.h"
 #include "engine/ckcheck/fetch/rules.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/mac.h"
@@ -267,8 +268,26 @@ void plan_release(struct plan *p)
 	mem_free(p->files);
 }
 
-static int verify_line(const struct plan_line *line, char *label, struct hasher *hasher, int fd,
-		       struct err *err)
+/* Describe a file that does not match the digest of --expect, and return -EILSEQ. */
+static int explain_mismatch(const struct plan_line *line, const struct hash_job *job,
+			    struct err *err)
+{
+	char digits[2 * LIMIT_DIGEST_BYTES + 1] = "";
+	const char *digest = "";
+
+	if (line->algs != 0 && line->part_count == 0) {
+		const enum digest_id id = (enum digest_id)__builtin_ctz(line->algs);
+
+		hex_encode(span_of(job->digests[id], digest_alg(id)->size), digits);
+		digest = digest_alg(id)->name;
+	}
+	return err_set(err, -EILSEQ, "does not have the expected digest: received %llu bytes%s",
+		       (unsigned long long)job->size,
+		       digest[0] != '\0' ? LOG_TEXT(" with %s:%s", digest, digits) : "");
+}
+
+static int verify_line(const struct plan_file *file, const struct plan_line *line, char *label,
+		       struct hasher *hasher, int fd, struct err *err)
 {
 	struct hash_job job = { .path = label,
 				.source = HASH_OPEN,
@@ -288,8 +307,10 @@ static int verify_line(const struct plan_line *line, char *label, struct hasher 
 		return err_copy(err, -EIO, &job.err);
 	if (job.verdict != HASH_DONE)
 		return err_copy(err, -ECANCELED, &job.err);
-	return hash_match_name(&job) != NULL ? 0
-					     : err_set(err, -EILSEQ, "differs from the manifest");
+	if (hash_match_name(&job) != NULL)
+		return 0;
+	return file->is_expected ? explain_mismatch(line, &job, err)
+				 : err_set(err, -EILSEQ, "differs from the manifest");
 }
 
 int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, struct err *err)
@@ -300,10 +321,8 @@ int plan_verify(const struct plan_file *file, struct hasher *hasher, int fd, str
 	int r = undecided;
 
 	for (const struct plan_line *l = file->lines; l != NULL && r == undecided; l = l->next)
-		r = verify_line(l, label, hasher, fd, err);
+		r = verify_line(file, l, label, hasher, fd, err);
 	mem_free(label);
-	if (r == -EILSEQ && file->is_expected)
-		return err_set(err, r, "does not have the expected digest");
 	return r;
 }
 

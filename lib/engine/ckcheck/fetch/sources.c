@@ -358,6 +358,8 @@ static int try_mirror(struct search *s, size_t index)
 		log_warning_cause(&s->err, "the source %s is failing", mirror->directory);
 	else if (r < 0 && r != -ENOENT && s->error == 0 && candidate->is_exhausted)
 		log_warning_cause(&s->err, "%s from %s", s->file->name, mirror->directory);
+	if (r == -EILSEQ && s->file->is_expected)
+		s->tried.text[0] = '\0'; /* the warning has shown the URL and the reason */
 	return r;
 }
 
