@@ -37,6 +37,8 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 	int r = fd < 0 ? fd : read_contents(fd, out, err);
 
 	(void)fd_close(fd); /* read-only, so no data can be lost */
+	if (r == 0 && out->size == 0 && size_min == 1) /* a token or headers, not a random key */
+		r = err_set(err, -EBADMSG, "the file is empty");
 	if (r == 0 && out->size < size_min)
 		r = err_hint(err,
 			     err_set(err, -EBADMSG, "the key is shorter than %zu bytes", size_min),

@@ -106,6 +106,9 @@ assert_confined()
 	fetch 64 --header-file - - "$url/good/" <headers
 	fetch 66 --header-file 'Private-Token: secret' S "$url/good/"
 	[[ $stderr != *secret* ]]
+	fetch 65 --header-file - S "$url/good/" </dev/null
+	assert_stderr_has 'the file is empty'
+	[[ $stderr != *openssl* ]]
 	echo secret >>headers
 	fetch 65 --header-file headers S "$url/good/"
 	assert_stderr_has 'headers:5: expected NAME: VALUE'
