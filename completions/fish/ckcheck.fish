@@ -102,7 +102,7 @@ complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s C -l directory -x -a '(_
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l hmac -r -F -d 'require the manifest to have a valid HMAC for this key'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l only -r -F -d 'verify only the listed files at or below PATH'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l basename -d 'ignore the directory part of each name'
-complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l repair -d 'replace files that differ, and save their old versions'
+complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l repair -d 'replace files that differ or give I/O errors; save the old versions'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s q -l quiet -d 'list only repairs and failures'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -s z -l zero -d 'end each record with NUL and do not escape names'
 complete -c ckcheck -n '__ckcheck_types fetch -ge 0' -l json -d 'print one JSON object per line'
