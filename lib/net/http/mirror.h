@@ -2,8 +2,8 @@
  * A directory on a web server, with the record of failures that concurrent downloads from it share.
  *
  * This module decides when a request is repeated, and when a run stops trying. A failure pauses the
- * mirror, and three in a row drop it. In a run that has a struct mirror_patience, temporary failures
- * drop no mirror; the run instead stops waiting after a minute without progress.
+ * mirror, and three in a row drop it. In a run that has a struct mirror_patience, temporary
+ * failures drop no mirror; the run instead stops waiting after a minute without progress.
  */
 #ifndef NET_HTTP_MIRROR_H
 #define NET_HTTP_MIRROR_H
@@ -51,7 +51,7 @@ void mirror_health_record(struct mirror_health *h, struct mirror_outcome outcome
 
 bool mirror_health_is_dropped(struct mirror_health h);
 
-/* Return the earliest time for a request. `is_retry`: the file has already failed at this mirror. */
+/* Return the earliest time for a request. `is_retry`: the file has failed at this mirror. */
 uint64_t mirror_health_due_ms(struct mirror_health h, bool is_retry);
 
 /* The time that a run has spent without progress, shared by all its mirrors. It starts zeroed. */

@@ -9,7 +9,8 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 
 @test "ckcheck fetch --expect: the URLs are literal mirrors, and the first one names the file" {
 	serve
-	fetch 0 --expect "sha256:$sum" "$url/404/my%20name?x=/y#z" "$url/corrupt/a" "$url/away/a?k=1"
+	fetch 0 --expect "sha256:$sum" "$url/404/my%20name?x=/y#z" "$url/corrupt/a" \
+		"$url/away/a?k=1"
 	assert_output_is $'FETCHED\tmy name'
 	assert_stderr_has 'does not have the expected digest'
 	cmp src/a 'dst/my name'

@@ -62,7 +62,8 @@ has_logged()
 	publish x{1..6}
 	cp S src/SHA256SUMS
 	start_site
-	doc_block download-from-mirrors '--header-file' | sed "s,https://example.org,$origin,g" >lines
+	doc_block download-from-mirrors '--header-file' |
+		sed "s,https://example.org,$origin,g" >lines
 	TOKEN=wrong run ! sh lines
 	assert_output_has 'status 401'
 	# Other clients hold both connections, and later one of them.

@@ -69,7 +69,8 @@ assert_no_wait()
 
 @test "ckcheck fetch: a proxy's refusal to open a tunnel is not retried" {
 	port=$(free_port)
-	printf '%s\n' "Port $port" 'Listen 127.0.0.1' 'BasicAuth me right' 'ConnectPort 443' >proxy.conf
+	printf '%s\n' "Port $port" 'Listen 127.0.0.1' 'BasicAuth me right' 'ConnectPort 443' \
+		>proxy.conf
 	tinyproxy -d -c proxy.conf >proxy.log 3>&- 4>&- &
 	wait_until 60 hbmon probe --once "tcp://127.0.0.1:$port"
 	publish_many 40

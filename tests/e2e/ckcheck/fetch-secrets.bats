@@ -173,8 +173,9 @@ assert_confined()
 	# The last one is longer than a message.
 	for login in secret secret: secret:x-oauth-basic "$(printf 'secret%.0s' {1..120})"; do
 		target=http://$login@${url#*//}/403/a
-		for command in 'ckcheck fetch S' 'ckcheck sum' 'ckcheck check' 'ckcheck check S --base' \
-			'hbmon wait --wait 0.05' 'hbmon probe --once' 'hbmon live'; do
+		for command in 'ckcheck fetch S' 'ckcheck sum' 'ckcheck check' \
+			'ckcheck check S --base' 'hbmon wait --wait 0.05' 'hbmon probe --once' \
+			'hbmon live'; do
 			# shellcheck disable=SC2086 # a command with its arguments
 			run ! $command "$target"
 			assert_output_has 127.0.0.1

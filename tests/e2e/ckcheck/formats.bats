@@ -206,8 +206,8 @@ corrupt()
 	openssl dgst -sha3-256 a >TAGGED
 	sha256sum a >SUMS
 	corrupt a
-	run -69 env LD_LIBRARY_PATH=$PWD/none ckcheck check TAGGED
-	run -1 env LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
+	run -69 env LD_LIBRARY_PATH="$PWD/none" ckcheck check TAGGED
+	run -1 env LD_LIBRARY_PATH="$PWD/none" ckcheck check SUMS
 }
 
 @test "ckcheck: check and pipe report an unsupported algorithm as such" {

@@ -47,7 +47,7 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	for algorithm in md5 sha1; do
 		"${algorithm}sum" data/* >SUMS
 		LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
-		run -0 env LD_LIBRARY_PATH=$PWD/none ckcheck sum -a "$algorithm" <data/3000001
+		run -0 env LD_LIBRARY_PATH="$PWD/none" ckcheck sum -a "$algorithm" <data/3000001
 		assert_output_has "$("${algorithm}sum" <data/3000001 | cut -d ' ' -f 1)"
 	done
 	cp data/3000001 file
@@ -78,17 +78,17 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	echo a >a
 	echo b >b
 	{ sha512sum a; sha256sum a b; } >SUMS
-	run -69 --separate-stderr env LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
+	run -69 --separate-stderr env LD_LIBRARY_PATH="$PWD/none" ckcheck check SUMS
 	assert_output_is $'UNKNOWN\ta\nOK\ta\nOK\tb'
 	assert_stderr_has \
 		'SUMS: libcrypto.so.3 is not installed (Debian: libssl3, Fedora: openssl-libs)'
 	echo damage >b
 	for verb in check audit scrub; do
-		run -1 env LD_LIBRARY_PATH=$PWD/none ckcheck "$verb" -q SUMS
+		run -1 env LD_LIBRARY_PATH="$PWD/none" ckcheck "$verb" -q SUMS
 		assert_output_has $'UNKNOWN\ta\nFAILED\tb'
 	done
 	cp SUMS old
-	run -69 env LD_LIBRARY_PATH=$PWD/none ckcheck update SUMS
+	run -69 env LD_LIBRARY_PATH="$PWD/none" ckcheck update SUMS
 	cmp SUMS old
 }
 

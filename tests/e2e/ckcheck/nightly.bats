@@ -13,7 +13,8 @@ job()
 
 	line=$(doc_block "$1" '* * *')
 	# shellcheck disable=SC2016 # the inner shell expands $top
-	line=$(sed -nE 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g'"; s/^0 $2 \* \* \* //p" <<<"$line")
+	line=$(sed -nE 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g'"; s/^0 $2 \* \* \* //p" \
+		<<<"$line")
 	top=$PWD sh -c "${line:?}"
 }
 

@@ -11,7 +11,8 @@ load ../../lib/web_hosts
 # copies_recipe HOST: install the guide's lines. The host's directory stands for /srv.
 copies_recipe()
 {
-	local name paths="s,/srv/,$PWD/$1/,g" probe='s/^hbmon live/& --interval 300ms --timeout 20s/'
+	local name paths="s,/srv/,$PWD/$1/,g"
+	local probe='s/^hbmon live/& --interval 300ms --timeout 20s/'
 
 	mkdir -p "$1"/{copies,disk/node/data}
 	touch "$1"/disk/node/{alive,SUMS}
@@ -41,7 +42,8 @@ setup()
 	write_script quick/ckcheck <<-END
 		#!/bin/sh
 		export ASAN_OPTIONS=\$ASAN_OPTIONS:verify_asan_link_order=0
-		LD_PRELOAD='$PWD/sleep_clock.so'\${LD_PRELOAD:+:\$LD_PRELOAD} exec '$(command -v ckcheck)' "\$@"
+		export LD_PRELOAD='$PWD/sleep_clock.so'\${LD_PRELOAD:+:\$LD_PRELOAD}
+		exec '$(command -v ckcheck)' "\$@"
 	END
 	PATH=$PWD/quick:$PATH
 	make_key monitor/key

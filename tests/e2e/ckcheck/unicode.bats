@@ -117,10 +117,10 @@ compose()
 	touch none/libunistring.so.{2,5} "$nfd" plain
 	sha256sum "$nfd" plain >SUMS
 	rm plain
-	run -1 --separate-stderr env LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
+	run -1 --separate-stderr env LD_LIBRARY_PATH="$PWD/none" ckcheck check SUMS
 	[[ $stderr != *libunistring* ]]
 	mv "$nfd" "$nfc"
-	run -1 --separate-stderr env LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
+	run -1 --separate-stderr env LD_LIBRARY_PATH="$PWD/none" ckcheck check SUMS
 	[[ $stderr == *'libunistring.so.5 is not installed'* ]]
 }
 

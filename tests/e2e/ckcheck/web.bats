@@ -159,7 +159,8 @@ hint: use --base $url/ to download the files"
 }
 
 @test "ckcheck: the guide's line for a lock file fails unless it has verified every package" {
-	doc_block verify-downloads 'package-lock.json' | sed "s|https://registry.npmjs.org|$url|" >line
+	doc_block verify-downloads 'package-lock.json' |
+		sed "s|https://registry.npmjs.org|$url|" >line
 	run ! sh line
 	integrity=sha512-$(openssl dgst -sha512 -binary ../served/large | base64 -w 0)
 	jq -n --arg integrity "$integrity" --arg resolved "$url/large" \
@@ -168,7 +169,8 @@ hint: use --base $url/ to download the files"
 	run_tool sh line
 	assert_status 0
 	assert_output_is "OK	$url/large"
-	jq '.packages.b = .packages.a + {resolved: "http://localhost:1/b.tgz"}' lock >package-lock.json
+	jq '.packages.b = .packages.a + {resolved: "http://localhost:1/b.tgz"}' lock \
+		>package-lock.json
 	run ! sh line
 	cp lock package-lock.json
 	echo other >../served/large

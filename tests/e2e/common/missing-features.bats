@@ -195,7 +195,7 @@ hides_descriptors()
 @test "a library that lacks a function is reported as too old" {
 	mkdir old
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -
-	run_tool env LD_LIBRARY_PATH=$PWD/old dcount incr -s postgres://127.0.0.1:1/db x
+	run_tool env LD_LIBRARY_PATH="$PWD/old" dcount incr -s postgres://127.0.0.1:1/db x
 	assert_status 69
 	assert_stderr_has 'libpq.so.5 is too old: it lacks PQconndefaults'
 	assert_stderr_has '(Debian: libpq5, Fedora: libpq)'
@@ -206,7 +206,7 @@ hides_descriptors()
 	echo 'int nothing;' | cc -shared -fPIC -o old/libcurl.so.4 -x c -
 	ln old/libcurl.so.4 old/libcurl-gnutls.so.4
 	ln old/libcurl.so.4 old/libcurl-nss.so.4
-	run_tool env LD_LIBRARY_PATH=$PWD/old ckcheck check http://127.0.0.1:1/SHA256SUMS
+	run_tool env LD_LIBRARY_PATH="$PWD/old" ckcheck check http://127.0.0.1:1/SHA256SUMS
 	assert_status 69
 	assert_stderr_has libcurl4
 }

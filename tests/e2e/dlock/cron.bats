@@ -45,7 +45,7 @@ survives_a_tunnel()
 	start_cron_host_sshd
 	install_job "$1" <<-'END'
 		ssh -N -L "$PWD/tunnel:/nowhere" files &
-		until [ -S tunnel ]; do sleep 0.05; done
+		hbmon wait --probe 'exec:test -S {}' tunnel >/dev/null 2>&1
 		echo 'cannot copy the files' >&2
 		echo $$ >>failed
 		exit 1

@@ -50,8 +50,8 @@ teardown()
 	# This holder does not notice that it has lost the lock, like one whose host is paused.
 	sed '1s/^dlock report -- //' publish >publish-old
 	token=$(dlock acquire --ttl 1h report)
-	REPORT='echo old; until [ -e resume ]; do sleep 0.1; done' DLOCK_TOKEN=$token \
-		sh publish-old 3>&- &
+	REPORT='echo old; hbmon wait --wait 5m --probe "exec:test -e {}" resume >&2' \
+		DLOCK_TOKEN=$token sh publish-old 3>&- &
 	old=$!
 	wait_until 60 grep -rqx old files
 	dlock break report

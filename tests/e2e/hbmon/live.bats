@@ -120,10 +120,12 @@ has_exited()
 	HOLDFAST_TLS_CA=missing "${live[@]}" "$url"
 	HOLDFAST_TLS_CA=missing run ! "${live[@]}" "$@"
 	assert_output_has 'missing: no such file'
-	hbmon wait "${FAST[@]}" -w 1m --tls-ca ca.pem --tls-cert me.pem "tcp://127.0.0.1:$port" "$secure"
+	hbmon wait "${FAST[@]}" -w 1m --tls-ca ca.pem --tls-cert me.pem "tcp://127.0.0.1:$port" \
+		"$secure"
 	grep client=me secure
 	run -64 "${live[@]}" --tls-ca ca.pem "tcp://127.0.0.1:$port"
-	for option in --tls-cert=me.pem --header=A:b --header-file=me.key --body=a --body-file=me.key; do
+	for option in --tls-cert=me.pem --header=A:b --header-file=me.key --body=a \
+		--body-file=me.key; do
 		run -64 "${live[@]}" --tls-ca ca.pem "$option" "$url/secret" "$secure"
 		assert_output_has 'require an https:// URL'
 	done

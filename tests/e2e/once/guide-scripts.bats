@@ -55,7 +55,7 @@ prepare_upgrade()
 
 @test "once: a rollback ends although its restart leaves the service in the background" {
 	prepare_upgrade
-	echo 'nohup sleep 1h >/dev/null 2>&1 3>&- 4>&- & echo $! >>pids' >>restart-app
+	echo 'nohup tail -f /dev/null >/dev/null 2>&1 3>&- 4>&- & echo $! >>pids' >>restart-app
 	run -1 timeout -k 5 30 once upgrade -- ./upgrade v2
 	assert_file_is running v1
 	kill -0 "$(tail -n 1 pids)"
@@ -72,7 +72,9 @@ second_has_ended_or_waits()
 	prepare_upgrade
 	mkdir v3
 	touch v2/healthy
-	sed -i '1i [ "$1" != v2 ] || until touch checking; [ -e resume ]; do sleep 0.1; done' check-app
+	sed -i -e '1i [ "$1" != v2 ] || touch checking' \
+		-e '1i [ "$1" != v2 ] || hbmon wait -w 5m --probe "exec:test -e {}" resume' \
+		check-app
 	once first -- ./upgrade v2 3>&- &
 	first=$!
 	wait_until 60 test -e checking

@@ -135,10 +135,10 @@ post()
 	for flavour in '' -gnutls -nss; do
 		: >"none/libcurl$flavour.so.4"
 	done
-	run_tool env LD_LIBRARY_PATH=$PWD/none paxosctl put -s "$store_url" a 1
+	run_tool env LD_LIBRARY_PATH="$PWD/none" paxosctl put -s "$store_url" a 1
 	assert_status 0
 	url=${store_url/127.0.0.1/localhost}
-	run_tool env LD_LIBRARY_PATH=$PWD/none paxosctl put -s "$url" a 1
+	run_tool env LD_LIBRARY_PATH="$PWD/none" paxosctl put -s "$url" a 1
 	assert_status 0
 	stop_store "$store_pid"
 }

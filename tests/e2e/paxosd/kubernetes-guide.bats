@@ -16,7 +16,8 @@ load ../../lib/console
 }
 
 @test "move-kubernetes: neither store accepts a change after its last listing" {
-	local late='! etcdctl --endpoints $store del /registry/configmaps/default/before 2>/dev/null'
+	local key=/registry/configmaps/default/before
+	local late="! etcdctl --endpoints \$store del $key 2>/dev/null"
 
 	needs_program etcd etcdctl
 	run_edited_guide move-kubernetes "/^\$ kill .etcd; wait/i $ store=\$old; $late
