@@ -67,7 +67,9 @@ assert_no_wait()
 	assert_stderr_has 'giving up'
 }
 
+# bats test_tags=slow
 @test "ckcheck fetch: a proxy's refusal to open a tunnel is not retried" {
+	needs_program tinyproxy
 	port=$(free_port)
 	printf '%s\n' "Port $port" 'Listen 127.0.0.1' 'BasicAuth me right' 'ConnectPort 443' \
 		>proxy.conf
