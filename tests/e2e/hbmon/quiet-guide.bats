@@ -18,6 +18,9 @@ start_monitor()
 {
 	printf '[probe %s]\ntarget = exec:true\nzone = %s\n' web1 office web2 cloud >hbmon.conf
 	watch --config hbmon.conf "$@"
+	# A subject is listed only after its first check.
+	wait_until 60 grep -w web1 events
+	wait_until 60 grep -w web2 events
 }
 
 in_maintenance()
@@ -31,7 +34,7 @@ in_maintenance()
 	start_monitor
 	cat >script <<-END
 		quiet_for() {
-			hbmon set -l $monitor 'web*' maintenance=on "until=+\$1s" &&
+			hbmon set -l $monitor 'web*' maintenance=on "until=+\$1m" &&
 				echo "\$1" >>steps
 		}
 		$(doc_block stay-quiet './deploy')
