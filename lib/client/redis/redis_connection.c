@@ -215,6 +215,8 @@ static int explain(const struct redis_connection *c, int error, struct err *err)
 
 	if (c->session != NULL && tls_session_error(c->session)[0] != '\0') {
 		tls_client_explain(c->tls, tls_session_error(c->session), err);
+		if (tls_session_is_untrusted(c->session) && tls_client_options(c->tls)->ca == NULL)
+			tls_options_explain_missing_cas(err);
 		return error;
 	}
 	if (error != 0 && error != -ECONNRESET && error != -EPIPE)

@@ -39,16 +39,16 @@ static bool shares_libssl(const struct curl_library *curl)
 
 static void set_files(struct curl_transfer *transfer, const struct tls_options *files)
 {
-	const char *ca = files->ca != NULL ? files->ca : tls_options_default_ca();
 	/* Some versions of libcurl replace a null path with their default directory. */
-	const char *directory =
-		files->ca != NULL ? "/dev/null" : tls_options_default_ca_directory();
+	const struct tls_system_cas cas =
+		files->ca != NULL ? (struct tls_system_cas){ files->ca, "/dev/null" }
+				  : tls_options_system_cas();
 
 	/* This fails if the TLS library does not support directories, and so trusts none. */
-	if (directory != NULL)
-		(void)CURL_TRY(transfer, CURLOPT_CAPATH, directory);
-	if (ca != NULL)
-		CURL_REQUIRE(transfer, CURLOPT_CAINFO, ca);
+	if (cas.directory != NULL)
+		(void)CURL_TRY(transfer, CURLOPT_CAPATH, cas.directory);
+	if (cas.file != NULL)
+		CURL_REQUIRE(transfer, CURLOPT_CAINFO, cas.file);
 	/* A null path removes the one from an earlier call. */
 	CURL_REQUIRE(transfer, CURLOPT_SSLCERT, files->cert);
 	CURL_REQUIRE(transfer, CURLOPT_SSLKEY, files->key);
@@ -59,6 +59,7 @@ static void set_files(struct curl_transfer *transfer, const struct tls_options *
 void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
 		    const struct tls_options *files)
 {
+	t->uses_system_cas = files->ca == NULL && t->pin == NULL;
 	CURL_REQUIRE(transfer, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	/* A resumed session would skip the verification of both certificates. */
 	CURL_REQUIRE(transfer, CURLOPT_SSL_SESSIONID_CACHE, 0L);
@@ -111,6 +112,8 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 		err_set(err, r, "%s", reason);
 	if (r < 0 && r == t->error)
 		err_hint(err, r, "%s", t->err.hint);
+	else if (r == -EKEYREJECTED && t->uses_system_cas)
+		tls_options_explain_missing_cas(err);
 	return r;
 }
 

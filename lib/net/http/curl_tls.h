@@ -19,6 +19,7 @@ struct curl_tls {
 	bool needs_expiry; /* set it in order to use curl_tls_expiry_s */
 	/* private */
 	struct tls_external *connection; /* the latest one that this transfer opened */
+	bool uses_system_cas;
 	int error; /* from preparing that connection */
 	struct err err;
 };

@@ -62,12 +62,15 @@ static bool is_tls_error(const struct http_wire *w, int64_t result)
 
 static void fail_tls(struct http_wire *w, int error, const char *reason)
 {
+	const bool is_untrusted = w->session != NULL && tls_session_is_untrusted(w->session);
 	struct err err;
 
 	tls_client_explain(w->tls, reason, &err);
+	if (is_untrusted && tls_client_options(w->tls)->ca == NULL)
+		tls_options_explain_missing_cas(&err);
 	http_wire_fail(w, error, err.text);
 	*w->failure = err;
-	w->is_untrusted = w->session != NULL && tls_session_is_untrusted(w->session);
+	w->is_untrusted = is_untrusted;
 	if (error == -EKEYREJECTED && !w->is_resent)
 		w->outcome = HTTP_NOT_SENT;
 }

@@ -10,8 +10,12 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "os/directory.h"
 
 #include "base/banned.h"
+
+#define SYSTEM_CA_DIRECTORY "/etc/ssl/certs"
+#define SYSTEM_CA_FILE SYSTEM_CA_DIRECTORY "/ca-certificates.crt"
 
 const char *const tls_client_auth_names[] = { "auto", "required", "optional", "none", NULL };
 
@@ -45,14 +49,79 @@ struct tls_options tls_options_with_environment(struct tls_options options)
 						       .crl = variable("HOLDFAST_TLS_CRL") });
 }
 
+/* Return the system's bundle of CA certificates, or NULL. */
+static const char *find_system_ca(void)
+{
+	static const char *const paths[] = { SYSTEM_CA_FILE, "/etc/pki/tls/certs/ca-bundle.crt",
+					     "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem" };
+
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+		if (access(paths[i], R_OK) == 0)
+			return paths[i];
+	return NULL;
+}
+
+#ifdef HOLDFAST_STATIC
+/*
+ * The paths that OpenSSL has built in exist only on Debian, so the linker redirects these two
+ * functions here. That also covers libpq and libmariadb. libcurl is built without default paths.
+ */
+const char *__wrap_X509_get_default_cert_file(void);
+const char *__wrap_X509_get_default_cert_file(void)
+{
+	const char *path = find_system_ca();
+
+	return path != NULL ? path : SYSTEM_CA_FILE;
+}
+
+const char *__wrap_X509_get_default_cert_dir(void);
+const char *__wrap_X509_get_default_cert_dir(void)
+{
+	return SYSTEM_CA_DIRECTORY;
+}
+#endif
+
 const char *tls_options_default_ca(void)
 {
 	return variable("SSL_CERT_FILE");
 }
 
-const char *tls_options_default_ca_directory(void)
+struct tls_system_cas tls_options_system_cas(void)
 {
-	return variable("SSL_CERT_DIR");
+	struct tls_system_cas cas = { tls_options_default_ca(), variable("SSL_CERT_DIR") };
+
+#ifdef HOLDFAST_STATIC
+	if (cas.file == NULL)
+		cas.file = find_system_ca();
+	if (cas.directory == NULL)
+		cas.directory = SYSTEM_CA_DIRECTORY;
+#endif
+	return cas;
+}
+
+static bool has_system_cas(void)
+{
+	struct directory d;
+	bool has_entry;
+
+	if (tls_options_default_ca() != NULL || variable("SSL_CERT_DIR") != NULL ||
+	    find_system_ca() != NULL)
+		return true;
+	d = directory_open(AT_FDCWD, SYSTEM_CA_DIRECTORY);
+	has_entry = directory_next(&d);
+	(void)directory_close(&d); /* libssl cannot use an unreadable directory either */
+	return has_entry;
+}
+
+void tls_options_explain_missing_cas(struct err *err)
+{
+	struct err refusal;
+
+	if (err == NULL || has_system_cas())
+		return;
+	refusal = *err;
+	err_set(err, 0, "%s; no CA certificates are installed", refusal.text);
+	err_hint(err, 0, "install the package ca-certificates, or specify a CA with --tls-ca");
 }
 
 enum exit_code tls_options_exit(int error)

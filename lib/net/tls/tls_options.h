@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/err.h"
 #include "cli/opt.h"
 
 /* Paths of PEM files, which are borrowed. NULL: not specified. */
@@ -70,9 +71,21 @@ struct tls_options tls_options_merge(struct tls_options options, struct tls_opti
  */
 struct tls_options tls_options_with_environment(struct tls_options options);
 
-/* Return SSL_CERT_FILE or SSL_CERT_DIR, which a client uses if no CA is specified, or NULL. */
+/* Return SSL_CERT_FILE, which a client uses if no CA is specified, or NULL. */
 const char *tls_options_default_ca(void);
-const char *tls_options_default_ca_directory(void);
+
+struct tls_system_cas {
+	const char *file, *directory; /* NULL: libcurl's own default */
+};
+
+/* Return the paths to give to libcurl if no CA is specified. */
+struct tls_system_cas tls_options_system_cas(void);
+
+/*
+ * Extend the error of a client that has refused a certificate and has no CA specified: if the
+ * system has no CA certificates either, say so.
+ */
+void tls_options_explain_missing_cas(struct err *err);
 
 /*
  * Return the exit status for an error from loading the files, such as tls_credentials_open gives.

@@ -58,3 +58,23 @@ assert_only_the_named_ca_is_trusted()
 	run -0 with_system_cas hbmon probe --once -t 60 --tls-ca ca.pem "$url"
 	run -0 with_system_cas ckcheck sum --tls-ca ca.pem "$url"
 }
+
+@test "system CAs: a client says that there are none, unless it was given a CA" {
+	local command missing='no CA certificates are installed'
+
+	rm system/*
+	for command in "hbmon probe --once -t 60 $url" "ckcheck sum $url" \
+		"paxosctl get -t 60 -s ${url%/*} key" \
+		"dcount get -t 60 -s rediss://127.0.0.1:$port n"; do
+		# shellcheck disable=SC2086 # a list of words
+		{
+			run ! with_system_cas $command
+			assert_output_has "$missing"
+			run ! with_system_cas $command --tls-ca other.pem
+			[[ $output == *'untrusted CA'* && $output != *"$missing"* ]]
+		}
+	done
+	cp other.pem system/ca-certificates.crt
+	run -77 with_system_cas ckcheck sum "$url"
+	[[ $output != *"$missing"* ]]
+}
