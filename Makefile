@@ -72,21 +72,11 @@ PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags $(filter lib% zlib sqlite3,$(NEE
 # Use llhttp if it is installed, and otherwise its predecessor http-parser.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))
-# Shared libraries receive the system's security updates. STATIC=1 links static ones where they exist,
-# which saves a fraction of a millisecond in each call.
-ifeq ($(STATIC),1)
-library        = $(if $(findstring /,$(shell $(CC) -print-file-name=lib$(or $(2),$(1)).a)),-l:lib$(or $(2),$(1)).a,-l$(1))
-else
-library        = -l$(1)
-endif
 PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L $(filter libuv libprotobuf-c libnghttp2 zlib sqlite3,$(NEEDED)) \
                          $(if $(LLHTTP),libllhttp) 2>/dev/null) \
-                 $(call needed,libuv,$(call library,uv,uv_a)) \
-                 $(call needed,llhttp.h,$(call library,$(or $(LLHTTP),http_parser))) \
-                 $(call needed,libprotobuf-c,$(call library,protobuf-c)) \
-                 $(call needed,zlib,$(call library,z)) \
-                 $(call needed,sqlite3,$(call library,sqlite3)) \
-                 $(call needed,libnghttp2,$(call library,nghttp2)) -lm -ldl
+                 $(call needed,libuv,-luv) $(call needed,llhttp.h,-l$(or $(LLHTTP),http_parser)) \
+                 $(call needed,libprotobuf-c,-lprotobuf-c) $(call needed,zlib,-lz) \
+                 $(call needed,sqlite3,-lsqlite3) $(call needed,libnghttp2,-lnghttp2) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)
@@ -107,6 +97,16 @@ FORTIFY       := $(shell $(CC) $(CPPFLAGS) $(CFLAGS) -dM -E -x c /dev/null 2>/de
 MODE_release  := -fPIE $(FORTIFY) -fstack-protector-strong $(STACK_CLASH) $(if $(X86),-fcf-protection) \
                  $(if $(findstring aarch64,$(MACHINE)),-mbranch-protection=standard)
 LINK_release  := -pie -Wl,-z,relro,-z,noexecstack
+# Self-contained executables, for dev/release/build-static, which supplies the libraries. The
+# replacements of the wrapped functions are in os/dynlib and net/tls/tls_options.
+ifeq ($(SELF_CONTAINED),1)
+WRAPPED       := dlopen X509_get_default_cert_file X509_get_default_cert_dir
+MODE_release  += -DHOLDFAST_STATIC -DHAVE_LLHTTP -ffunction-sections -fdata-sections
+LINK_release  := -static-pie $(filter-out -pie,$(LINK_release)) $(if $(X86),-z pack-relative-relocs) \
+                 $(foreach f,$(WRAPPED),-Wl,--wrap=$(f),--undefined=__wrap_$(f))
+PKG_LIBS      := -lcurl -lpq -lpgcommon_shlib -lpgport_shlib -lmariadb -lssl -lcrypto -lisal -lpcre2-8 -lunistring \
+                 -lcrypt -luv -lllhttp -lprotobuf-c -lsqlite3 -lnghttp2 -lzstd -lz -lm
+endif
 # The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
 # two warnings then give false positives.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation

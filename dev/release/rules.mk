@@ -63,7 +63,7 @@ test-reboots: all
 test-production: deb
 	@$(WITH_PEERS) tests/system/production $(DEB)
 test-production-archive: release
-	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.gz
+	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.xz
 # These need root and a Debian mirror.
 test-container:
 	@tests/system/container

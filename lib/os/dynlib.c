@@ -7,11 +7,46 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <nss.h>
 #include <stdbool.h>
 #include <string.h>
 
 #include "base/banned.h"
 
+#ifdef HOLDFAST_STATIC
+/*
+ * A shared object of the host would bring a second C library into the process, and crash it. So
+ * the linker redirects dlopen here, with which OpenSSL and libmariadb load their modules.
+ */
+void *__wrap_dlopen(const char *file, int flags);
+void *__wrap_dlopen(const char *file, int flags)
+{
+	(void)file, (void)flags;
+	return NULL;
+}
+
+/* For the same reason, ignore nsswitch.conf and use only the services that glibc has built in. */
+__attribute__((constructor)) static void use_builtin_name_services(void)
+{
+	static const char *const databases[] = { "passwd", "group", "initgroups", "services" };
+
+	/* These calls fail only if out of memory. */
+	for (size_t i = 0; i < sizeof(databases) / sizeof(databases[0]); i++)
+		(void)__nss_configure_lookup(databases[i], "files");
+	(void)__nss_configure_lookup("hosts", "files dns");
+}
+
+static bool load(struct dynlib *l, const char *file)
+{
+	size_t count = 0;
+
+	(void)file;
+	while (l->names[count] != NULL)
+		count++;
+	memcpy(l->functions, l->names, count * sizeof(l->names[0]));
+	return true;
+}
+#else
 /* Return whether the file exists and has all functions. */
 static bool load(struct dynlib *l, const char *file)
 {
@@ -30,6 +65,7 @@ static bool load(struct dynlib *l, const char *file)
 	}
 	return handle != NULL;
 }
+#endif
 
 int dynlib_load_once(struct dynlib *l, struct err *err)
 {

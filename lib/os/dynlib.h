@@ -1,7 +1,8 @@
 /*
  * Loads shared libraries on first use. Loading a library takes longer than most invocations of a
  * tool, and not every host has all of them installed. A library stays loaded until the process
- * exits.
+ * exits. In a self-contained executable (HOLDFAST_STATIC), the libraries are linked, the list of
+ * names holds the addresses of the functions instead, and loading cannot fail.
  *
  *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // keeps both lists in sync
  *	static struct { Z_FUNCTIONS(DYNLIB_MEMBER) } z;
@@ -30,7 +31,11 @@ struct dynlib {
 };
 
 #define DYNLIB_MEMBER(name) __typeof__(&(name)) name;
+#ifdef HOLDFAST_STATIC
+#define DYNLIB_NAME(name) __extension__(const char *) & (name),
+#else
 #define DYNLIB_NAME(name) #name,
+#endif
 #define DYNLIB_INIT(function_names, table, debian, fedora, ...) \
 	{ .names = (function_names), \
 	  .functions = (table), \

@@ -1,10 +1,13 @@
 #!/usr/bin/env bats
 # Tests the archives that make release has left in build/archives (make test-archives).
-# shellcheck disable=SC2154 # stderr is set by run
+# shellcheck disable=SC2153,SC2154,SC2030,SC2031 # set by run and by helpers, in the same shell
 
 load ../lib/common
+load ../lib/postgres
+load ../lib/tls
 
 ARCHIVES=$HOLDFAST_SOURCE/build/archives
+BUILT=$ARCHIVES/work/root/build
 ARCHS=(x86_64 aarch64)
 # The system calls that Linux 4.18 lacks, or that older sandboxes forbid. clone3 is not among them,
 # because glibc creates no thread if it fails with EPERM.
@@ -16,7 +19,7 @@ setup_file()
 
 	for arch in "${ARCHS[@]}"; do
 		mkdir "$BATS_FILE_TMPDIR/$arch"
-		tar -x -f "$ARCHIVES"/holdfast-*-linux-"$arch".tar.gz --strip-components=1 \
+		tar -x -f "$ARCHIVES"/holdfast-*-linux-"$arch".tar.xz --strip-components=1 \
 			-C "$BATS_FILE_TMPDIR/$arch"
 	done
 }
@@ -28,26 +31,77 @@ setup()
 	PATH=$native/bin:$PATH
 }
 
-# use_old_glibc ARCH: put wrappers in PATH that run the tools with no libraries but those of
-# glibc 2.28, under qemu-user if the host has another architecture.
-use_old_glibc()
+teardown()
 {
-	local libraries=$ARCHIVES/work/$1/sysroot/lib64 emulator='' tool
+	end_jobs
+	[ -z "${POSTGRES_DIR:-}" ] || postgres_stop
+}
 
-	if [ "$1" != "$(uname -m)" ]; then
-		# The emulator of Debian 12 refuses PR_SET_CHILD_SUBREAPER. That of 13 is static.
-		"$HOLDFAST_SOURCE/dev/deps/fetch-packages" "$ARCHIVES/work/qemu" trixie \
-			"$(dpkg --print-architecture)" qemu-user
-		emulator=$ARCHIVES/work/qemu/usr/bin/qemu-$1
-	fi
+# use_architecture ARCH: put its tools in PATH, under qemu-user if the host has another one.
+use_architecture()
+{
+	local tool
+
+	[ "$1" != "$(uname -m)" ] || return 0
+	# The emulator of Debian 12 refuses PR_SET_CHILD_SUBREAPER. That of 13 is static.
+	"$HOLDFAST_SOURCE/dev/deps/fetch-packages" "$ARCHIVES/work/qemu" trixie \
+		"$(dpkg --print-architecture)" qemu-user
 	mkdir wrappers
 	for tool in "$BATS_FILE_TMPDIR/$1"/bin/*; do
-		printf '#!/bin/sh\nexec %s "%s" --inhibit-cache --library-path "%s" "%s" "$@"\n' \
-			"$emulator" "$libraries/ld-2.28.so" "$libraries" "$tool" \
-			>"wrappers/${tool##*/}"
+		printf '#!/bin/sh\nexec "%s" "%s" "$@"\n' "$ARCHIVES/work/qemu/usr/bin/qemu-$1" \
+			"$tool" >"wrappers/${tool##*/}"
 	done
 	chmod +x wrappers/*
 	PATH=$PWD/wrappers:$PATH
+}
+
+# Serve the file `page` with a certificate of ca.pem, and set url.
+serve_https()
+{
+	local port
+
+	unset SSL_CERT_FILE SSL_CERT_DIR "${!HOLDFAST_TLS_@}"
+	make_ca ca
+	make_certificate ca server server
+	echo hello >page
+	port=$(free_port)
+	url=https://localhost:$port/page
+	openssl s_server -accept "127.0.0.1:$port" -cert server.pem -key server.key -WWW \
+		>server.log 2>&1 3>&- 4>&- &
+	wait_until 60 grep ACCEPT server.log
+}
+
+# Use TLS as a client and as a server, and the libraries that a dynamic build loads on first use.
+smoke_libraries()
+{
+	local port store
+
+	serve_https
+	run -0 ckcheck sum -a sha512 --tls-ca ca.pem "$url"
+	assert_output_has "$(sha512sum <page | cut -d ' ' -f 1)"
+	run -77 ckcheck sum "$url"
+	hbmon probe --once -t 60 --tls-ca ca.pem --body-match '^hel+o' "$url"
+	run -2 hbmon probe --once -t 60 --tls-ca ca.pem --body-match '^bye' "$url"
+
+	seq 100000 >large # ISA-L is used only for large inputs
+	run -0 ckcheck sum -a crc32 large
+	assert_output_has "$(gzip <large | tail -c 8 | od -An -N4 -tx4 | tr -d ' ')"
+
+	port=$(free_port)
+	paxosd --new --data member --listen-client "127.0.0.1:$port" --tls-cert server.pem \
+		--tls-key server.key 2>paxosd.log 3>&- 4>&- &
+	run -0 dlock --wait 5m --ttl 1m --store "https://localhost:$port" --tls-ca ca.pem lock -- \
+		echo locked
+	assert_output_has locked
+
+	postgres_start
+	install -o nobody -m 600 server.pem server.key "$POSTGRES_DIR"
+	postgres_set ssl_cert_file "$POSTGRES_DIR/server.pem"
+	postgres_set ssl_key_file "$POSTGRES_DIR/server.key"
+	postgres_set ssl on
+	store="$STORE?sslmode=verify-full&sslrootcert=system"
+	SSL_CERT_FILE=ca.pem run -0 dcount incr -t 60 --store "$store" hits
+	run ! dcount incr -t 60 --store "$store" hits
 }
 
 # smoke [COMMAND...]: run the smoke test, under COMMAND if there is one.
@@ -94,40 +148,55 @@ smoke_with_error()
 		for source in "$HOLDFAST_SOURCE"/contrib/systemd/*.in; do
 			ls "lib/systemd/system/$(basename "$source" .in)"
 		done
-		for name in libuv1 libhttp-parser libprotobuf-c zlib1g libsqlite3 libnghttp2 \
-			libxxhash; do
+		for name in libc6 libgcc libssl libcrypt libpcre2 libunistring libuv1 libllhttp \
+			libprotobuf-c zlib1g libzstd libsqlite3 libnghttp2 libxxhash curl \
+			postgresql-17 mariadb libisal; do
 			grep -qi copyright "share/doc/holdfast/licenses/$name"
+			[ "$name" = libgcc ] || grep -q "$name.* [0-9]" share/doc/holdfast/BUILDINFO
 		done
+		ls share/doc/holdfast/licenses/common-licenses/{LGPL-2.1,LGPL-3,GPL-3,Apache-2.0}
 		[ -z "$(find . -name '*.so' -o -name '*.so.*')" ]
 	done
 }
 
-@test "release: the tools are hardened, link only glibc, and contain no path of the build" {
+@test "release: no tool exceeds 14 MB, and no archive 15 MB" {
+	run -0 find "$BATS_FILE_TMPDIR"/*/bin -type f -size +14000000c
+	assert_output_is ''
+	run -0 find "$ARCHIVES"/holdfast-*.tar.xz -size +15000000c
+	assert_output_is ''
+}
+
+@test "release: the tools are hardened, need no library, and contain no path of the build" {
 	local arch
 
 	for arch in "${ARCHS[@]}"; do
 		cd "$BATS_FILE_TMPDIR/$arch"
 		# This check needs the symbols, which the archive does not have.
 		OBJDUMP=$arch-linux-gnu-objdump "$HOLDFAST_SOURCE/dev/check/check-hardening" \
-			"$ARCHIVES/work/$arch"/source/build/bin/*
-		readelf --dynamic bin/* >"$BATS_TEST_TMPDIR/dynamic"
-		run -1 grep -P 'R(UN)?PATH|NEEDED(?!.*\[(lib(c|m|dl|pthread)\.so|ld-linux))' \
-			"$BATS_TEST_TMPDIR/dynamic"
-		run -1 grep -rlF "$HOLDFAST_SOURCE/" .
+			"$BUILT/$arch"/source/build/bin/*
+		# glibc alone would satisfy two of those checks.
+		readelf --wide --syms "$BUILT/$arch/source/build/release/libholdfast.a" \
+			>"$BATS_TEST_TMPDIR/symbols"
+		grep -q 'UND __stack_chk_fail' "$BATS_TEST_TMPDIR/symbols"
+		grep -q 'UND __snprintf_chk' "$BATS_TEST_TMPDIR/symbols"
+		readelf --dynamic --segments bin/* >"$BATS_TEST_TMPDIR/headers"
+		run -1 grep -E 'R(UN)?PATH|NEEDED|INTERP' "$BATS_TEST_TMPDIR/headers"
+		run -1 grep -rlF -e "$HOLDFAST_SOURCE/" -e "/build/$arch/" .
 	done
 }
 
 # The linker reports such a clash only if it needs both object files.
 @test "release: the project defines no name that a linked library defines" {
-	local work=$ARCHIVES/work/x86_64
+	local debian=$ARCHIVES/work/root/usr/lib/x86_64-linux-gnu
 
 	names()
 	{
 		x86_64-linux-gnu-nm --quiet --extern-only --defined-only "$@" |
 			awk 'NF == 3 { print $3 }' | sort -u
 	}
-	names "$work/source/build/release/libholdfast.a" >ours
-	names "$work"/debian/usr/lib/*/lib{uv_a,http_parser,protobuf-c,z,sqlite3,nghttp2}.a >theirs
+	names "$BUILT/x86_64/source/build/release/libholdfast.a" >ours
+	names "$BUILT"/x86_64/libraries/*/lib/*.a "$debian"/lib{ssl,crypto,pcre2-8,unistring}.a \
+		"$debian"/lib{c,crypt,uv,llhttp,protobuf-c,sqlite3,nghttp2,zstd,z}.a >theirs
 	grep -qx crc32c ours
 	grep -qx crc32 theirs
 	run comm -12 ours theirs
@@ -139,7 +208,7 @@ smoke_with_error()
 
 	commands=$(grep -A 1 -F 'sha256sum --check' "$HOLDFAST_SOURCE/INSTALL" |
 		sed 's/VERSION/*/; s|/usr/local|prefix|')
-	cp "$ARCHIVES"/SHA256SUMS "$ARCHIVES"/holdfast-*.tar.gz .
+	cp "$ARCHIVES"/SHA256SUMS "$ARCHIVES"/holdfast-*.tar.xz .
 	mkdir prefix programs
 	ln -s ../programs prefix/bin
 	eval "$commands"
@@ -162,31 +231,57 @@ smoke_with_error()
 	systemd-analyze verify --man=no moved/lib/systemd/system/*.service
 }
 
-@test "release: the tools work with the libraries of the host" {
-	smoke
-	PATH=$native/bin:$PATH timeout -k 10 600 "$HOLDFAST_SOURCE/examples/quickstart.sh" \
-		"$native/share/man" 3>&- 4>&-
+@test "release: the demonstration works" {
+	timeout -k 10 600 "$HOLDFAST_SOURCE/examples/quickstart.sh" "$native/share/man" 3>&- 4>&-
 }
 
-@test "release: the x86-64 tools work with glibc 2.28 alone" {
-	use_old_glibc x86_64
+@test "release: the x86-64 tools work, also with TLS" {
+	use_architecture x86_64
 	smoke
+	smoke_libraries
 }
 
-@test "release: the arm64 tools work with glibc 2.28 alone" {
-	use_old_glibc aarch64
+@test "release: the arm64 tools work, also with TLS" {
+	use_architecture aarch64
 	smoke
+	smoke_libraries
 }
 
-@test "release: a feature whose library is absent names the package" {
-	use_old_glibc "$(uname -m)"
-	run_tool dcount get --store postgres://127.0.0.1:1/none hits
-	assert_status 69
-	assert_stderr_has libpq5
-	make_key key
-	run_tool rpc ping --key-file key 127.0.0.1:1
-	assert_status 69
-	assert_stderr_has libssl3
+@test "release: an otherwise empty root needs only the CA certificates of some distribution" {
+	local bundle
+
+	serve_https
+	url=${url/localhost/127.0.0.1}
+	mkdir empty
+	cp "$native"/bin/{ckcheck,hbmon} empty
+	run -77 chroot empty /ckcheck sum "$url"
+	assert_output_has 'no CA certificates are installed'
+	for bundle in ssl/certs/ca-certificates.crt pki/tls/certs/ca-bundle.crt ssl/ca-bundle.pem \
+		ssl/cert.pem; do
+		install -D ca.pem "empty/etc/$bundle"
+		chroot empty /ckcheck sum "$url"
+		chroot empty /hbmon probe --once -t 60 "$url"
+		rm -r empty/etc
+	done
+}
+
+@test "release: the tools load no module that nsswitch.conf or openssl.cnf names" {
+	serve_https
+	printf '%s: compat files\n' passwd group hosts services >nsswitch.conf
+	printf '%s\n' 'openssl_conf = init' '[init]' 'providers = providers' '[providers]' \
+		'default = active' 'legacy = active' '[active]' 'activate = 1' >openssl.cnf
+	traced()
+	{
+		OPENSSL_CONF=openssl.cnf unshare --mount sh -c \
+			'mount --bind nsswitch.conf /etc/nsswitch.conf && exec "$@"' sh \
+			strace -f -A -o trace -e trace=openat "$@"
+	}
+	traced ckcheck sum --tls-ca ca.pem "$url"
+	run -69 traced dcount get -t 1 --store postgres://localhost:1/none hits
+	grep -q openssl.cnf trace
+	grep -q /etc/passwd trace
+	grep -q /etc/hosts trace
+	run -1 grep -E '[.]so[."]' trace
 }
 
 @test "release: the tools work if the newer system calls fail with ENOSYS" {
@@ -197,7 +292,8 @@ smoke_with_error()
 	STATX_IS_FORBIDDEN=1 smoke_with_error EPERM "$NEWER_CALLS"
 	assert_output_has 'a sandbox forbids the system call statx'
 }
-# The copy has other times, permissions and settings, but the same sysroots.
+
+# The copy has other times, permissions and settings, and builds its own root and libraries.
 @test "release: a build in another directory gives the same archives" {
 	local epoch
 
@@ -206,8 +302,7 @@ smoke_with_error()
 	tar -c -C "$HOLDFAST_SOURCE" --exclude=./build --exclude=./.git . |
 		tar -x --touch --no-same-permissions
 	echo 'CFLAGS := -O0' >config.mk
-	SYSROOT_X86_64=$ARCHIVES/work/x86_64/sysroot \
-		SYSROOT_AARCH64=$ARCHIVES/work/aarch64/sysroot SOURCE_DATE_EPOCH=$epoch \
-		TZ=Asia/Tokyo CPPFLAGS=-DNDEBUG CC_WRAPPER='' dev/release/make-release
+	SOURCE_DATE_EPOCH=$epoch TZ=Asia/Tokyo CPPFLAGS=-DNDEBUG CC_WRAPPER='' \
+		dev/release/make-release
 	diff "$ARCHIVES/SHA256SUMS" build/archives/SHA256SUMS
 }
