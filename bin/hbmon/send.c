@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -19,7 +20,6 @@
 #include "engine/hbmon/sender/signal_forward.h"
 #include "engine/hbmon/sender/target.h"
 #include "os/clock.h"
-#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "verbs.h"

@@ -19,7 +19,6 @@
 #include "base/backoff.h"
 #include "base/num.h"
 #include "os/clock.h"
-#include "os/compat/linux.h"
 
 #include "base/banned.h"
 

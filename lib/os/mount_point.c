@@ -12,7 +12,6 @@
 
 #include "base/limit.h"
 #include "base/num.h"
-#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/file.h"
 

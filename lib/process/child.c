@@ -17,7 +17,6 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "os/compat/linux.h"
 
 #include "base/banned.h"
 

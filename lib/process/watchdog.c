@@ -16,13 +16,13 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "os/clock.h"
-#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "process/descendants.h"

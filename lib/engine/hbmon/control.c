@@ -27,7 +27,6 @@
 #include "net/interface.h"
 #include "net/unix_socket.h"
 #include "os/clock.h"
-#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "storage/shared_file.h"

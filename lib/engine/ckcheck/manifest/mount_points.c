@@ -17,7 +17,6 @@
 #include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
 #include "engine/ckcheck/scan/path_aliases.h"
-#include "os/compat/linux.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -62,7 +61,7 @@ static enum answer is_mount_point(const struct subtree *tree, const char *path)
 		return ANSWER_YES;
 	if ((own.stx_mask & above.stx_mask & STATX_MNT_ID) == 0)
 		return ANSWER_UNKNOWN;
-	return statx_mount_id(&own) != statx_mount_id(&above) ? ANSWER_YES : ANSWER_NO;
+	return own.stx_mnt_id != above.stx_mnt_id ? ANSWER_YES : ANSWER_NO;
 }
 
 /* Call is_mount_point once for each name in `cache`. */
