@@ -17,6 +17,7 @@
 #	HOSTS_GRANT  further capabilities of the hosts' services, such as CAP_NET_ADMIN
 
 HOSTS_INSTALLED=systemd,systemd-sysv,dbus,cron,iproute2,procps,openssl,openssh-server,openssh-client
+HOSTS_INSTALLED+=,xz-utils
 HOSTS_DOWNLOADED='libcurl4 libhttp-parser2.9 libisal2 libprotobuf-c1
 	libnghttp2-14 libsqlite3-0 libuv1 curl prometheus'
 
