@@ -150,11 +150,12 @@ check-threads: $(UNITS:%=$(B)/tests/unit/%)
 .PHONY: check-e2e-quick check-e2e-ci check-guides
 TEST_SECONDS ?= 300
 BATS          = BATS_TEST_TIMEOUT=$(TEST_SECONDS) dev/test/run-bats
+QUICK_E2E     = --tags '!slow' $$(grep -L file_tags=slow $(E2E))
 comma        := ,
 check-e2e: test-programs
 	@$(BATS) $(if $(TAGS),--tags '$(TAGS)') $(or $(subst $(comma), ,$(ONLY)),$(E2E))
 check-e2e-quick: test-programs
-	@$(BATS) $(or $(ONLY),--tags '!slow' $$(grep -L file_tags=slow $(E2E)))
+	@$(BATS) $(or $(ONLY),$(QUICK_E2E))
 check-e2e-ci: test-programs
 	@$(BATS) $(or $(ONLY),--tags ci $$(grep -l '_tags=.*ci$$' $(E2E)))
 check-guides: test-programs

@@ -25,6 +25,14 @@ need-release-packages:
 test-archives: test-programs
 	@dev/release/make-release
 	@dev/test/run-bats tests/system/release.bats
+	+@$(MAKE) check-e2e-archive
+# Run the quick end-to-end tests, or those in ONLY, on the static tools of an existing archive.
+ARCHIVE = $(or $(HOLDFAST_ARCHIVE),build/archives/holdfast-$(VERSION)-linux-$(shell uname -m).tar.xz)
+.PHONY: check-e2e-archive
+check-e2e-archive: test-programs
+	@rm -rf build/static-tools && mkdir build/static-tools
+	@tar -xf '$(ARCHIVE)' -C build/static-tools --strip-components=1
+	@HOLDFAST_BIN="$$PWD/build/static-tools/bin" $(BATS) $(or $(ONLY),$(QUICK_E2E))
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@$(WITH_PEERS) tests/system/etcdctl-check

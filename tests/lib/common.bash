@@ -28,17 +28,21 @@ setup_directory()
 {
 	[ -z "${BATS_TEST_TIMEOUT:-}" ] || disown -a
 	cd "$BATS_TEST_TMPDIR" || return 1
-	can_run setup_file setup "$BATS_TEST_NAME" || skip "$missing_program is not installed"
+	can_run setup_file setup "$BATS_TEST_NAME" || skip "$skip_reason"
 }
 
-# can_run FUNCTION...: fail, and set missing_program, if these functions or their helpers name
-# a program in HOLDFAST_MISSING. Those are the programs that `make test` requires but could not
-# provide. bats cannot skip in setup_file, which must start with `can_run setup_file || return 0`.
+# can_run FUNCTION...: fail, and set skip_reason, if these functions or their helpers name:
+#
+# - a program in HOLDFAST_MISSING, which `make test` requires but could not provide;
+# - a variable of the dynamic loader or compile_preload, while the tools are static and ignore them.
+#
+# This is decided before the test starts, because a skip within `run` or a job ends only a subshell.
+# bats cannot skip in setup_file, which must start with `can_run setup_file || return 0`.
 can_run()
 {
 	local words=$* previous=
 
-	[ -n "${HOLDFAST_MISSING:-}" ] || return 0
+	[ -n "${HOLDFAST_MISSING:-}${HOLDFAST_IS_STATIC:-}" ] || return 0
 	while [ "$words" != "$previous" ]; do
 		previous=$words
 		# shellcheck disable=SC2086 # a list of words
@@ -46,7 +50,14 @@ can_run()
 			grep -oE '[[:alpha:]_][[:alnum:]_-]*' | grep -vx 'can_run\|bats_.*' |
 			sort -u)
 	done
-	! missing_program=$(grep -m 1 -xF -e "$HOLDFAST_MISSING" <<<"$words")
+	if [ -n "${HOLDFAST_IS_STATIC:-}" ] &&
+		grep -qxE 'LD_[A-Z_]+|compile_preload' <<<"$words"; then
+		skip_reason='needs dynamically linked tools'
+		return 1
+	fi
+	words=$(grep -m 1 -xF -e "$HOLDFAST_MISSING" <<<"$words") || return 0
+	skip_reason="$words is not installed"
+	return 1
 }
 
 # as_server_user COMMAND...: replace the shell with COMMAND, as nobody if the test runs as root.

@@ -221,7 +221,7 @@ start_nginx()
 }
 
 # bats test_tags=ci
-@test "tls clients: TLS options never result in plain text, and plain text needs no libssl" {
+@test "tls clients: TLS options never result in plain text" {
 	start_store paxosd
 	for url in "$store_url" "https://127.0.0.1:1,$store_url"; do
 		run_tool paxosctl put -s "$url" --tls-ca ca.pem a 1
@@ -235,6 +235,11 @@ start_nginx()
 		assert_status 69
 		assert_stderr_has 'the server does not use TLS'
 	done
+}
+
+# bats test_tags=ci
+@test "tls clients: plain text needs no libssl" {
+	start_store paxosd
 	HOLDFAST_TLS_CA=missing LD_DEBUG=files run_tool paxosctl put -s "$store_url" a 1
 	assert_status 0
 	[[ $stderr != *libssl* && $stderr != *libcurl* ]]

@@ -650,6 +650,26 @@ make_package()
 }
 
 # bats test_tags=ci
+@test "e2e: a test that needs the loader, even in a subshell, is skipped only on static tools" {
+	local skipped='# skip needs dynamically linked tools'
+
+	mkdir -p static dynamic dev/deps
+	: >dev/deps/packages.txt
+	ln -s "$HOLDFAST_SOURCE/tests" .
+	echo 'void _start(void) {}' | cc -nostdlib -static-pie -o static/dlock -x c -
+	echo 'int main(void) { return 0; }' | cc -o dynamic/dlock -x c -
+	printf '%s\n' "load '$HOLDFAST_SOURCE/tests/lib/common'" \
+		'@test "a" {' 'run within_ideal_time 1 true' '}' \
+		'@test "b" {' 'compile_preload old_clock' '}' \
+		'@test "c" {' 'LD_LIBRARY_PATH=none true' '}' '@test "d" {' : '}' >x.bats
+	set -- env -i HOME="$PWD" PATH=/usr/bin:/bin HOLDFAST_ROOT="$PWD"
+	run -0 "$@" HOLDFAST_BIN="$PWD/static" "$dev/test/run-bats" x.bats
+	assert_output_is "$(printf '%s\n' 1..4 "ok "{'1 a','2 b','3 c'}" $skipped" 'ok 4 d')"
+	run -0 "$@" HOLDFAST_BIN="$PWD/dynamic" "$dev/test/run-bats" x.bats
+	assert_output_is $'1..4\nok 1 a\nok 2 b\nok 3 c\nok 4 d'
+}
+
+# bats test_tags=ci
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
 		$1 !~ /^(build|test|full|long|bench|release|site|pictures)$/ ||
