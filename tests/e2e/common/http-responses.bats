@@ -17,13 +17,19 @@ start_server()
 	wait_until 60 grep -qs ready server
 }
 
+# Recent versions of libcurl refuse a transfer encoding of gzip before the tools count it.
+assert_reason_is()
+{
+	[[ ${output,,} == *'unsolicited transfer-encoding (gzip)'* ]] || assert_output_has "$1"
+}
+
 # all_refuse RESPONSE TEXT. The limit of CPU time ends a client that would read forever.
 all_refuse()
 {
 	run -2 prlimit --cpu=5 hbmon probe --once -t 1h --body-match x "$url/$1/f"
-	assert_output_has "$2"
+	assert_reason_is "$2"
 	run ! prlimit --cpu=5 ckcheck sum "$url/$1/f"
-	assert_output_has "$2"
+	assert_reason_is "$2"
 }
 
 @test "http clients: a response has at most one encoding" {
