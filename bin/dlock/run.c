@@ -164,7 +164,7 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	number[num_put(token, number)] = '\0';
 	r = child_run(&run, &result);
 	if (r < 0) {
-		err_set_errno(&err, r);
+		child_explain(NULL, r, &err);
 		log_warning_cause(&err, "--on-lost: cannot run the command");
 	} else if (result.code != 0) {
 		log_warning("--on-lost: the command exited with status %u", result.code);

@@ -454,7 +454,7 @@ static enum exit_code start_command(struct run_context *r, char *const *argv)
 	job_output_close_writers(r->output);
 	if (error == 0)
 		return EXIT_YES;
-	(void)err_set_errno(&err, error);
+	(void)child_explain(argv[0], error, &err);
 	log_error_cause(&err, "%s", argv[0]);
 	(void)err_wrap(&err, error, "cannot run %s", argv[0]);
 	job_output_append(r->output, span_str(err.text));
@@ -510,7 +510,7 @@ static enum exit_code run_unmonitored(char *const *argv)
 
 	if (error == 0)
 		return child_cut_short_code(result.code, result.end_signal);
-	(void)err_set_errno(&err, error);
+	(void)child_explain(argv[0], error, &err);
 	log_error_cause(&err, "%s", argv[0]);
 	return exit_not_run(error);
 }

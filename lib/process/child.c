@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "os/clock.h"
+#include "os/trust.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -199,6 +200,26 @@ int child_start(struct child *c, const struct child_config *config)
 		child_release(c);
 	}
 	return r;
+}
+
+int child_explain(const char *program, int error, struct err *err)
+{
+	char *file;
+
+	(void)err_set_errno(err, error);
+	if (error != -ENOENT)
+		return error;
+	file = trust_find_program(program == NULL ? "/bin/sh" : program);
+	if (program == NULL && file == NULL)
+		return err_wrap(err, error, "/bin/sh");
+	if (program != NULL && file != NULL) {
+		(void)err_set(err, error, "its interpreter is missing");
+		(void)err_hint(err, error,
+			       "install the program in its #! line, or the C library that it was "
+			       "built for");
+	}
+	mem_free(file);
+	return error;
 }
 
 /* --- Exit and termination. */

@@ -23,6 +23,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/err.h"
 #include "process/child_pipes.h"
 #include "process/descendants.h"
 
@@ -106,6 +107,12 @@ int child_start(struct child *c, const struct child_config *config)
  */
 int child_exec(char *const *argv, const struct child_variable *variables)
 	__attribute__((warn_unused_result));
+
+/*
+ * Describe the negative errno with which `program` could not be started, and return it. NULL stands
+ * for the shell. The kernel reports a missing interpreter as if the program itself were missing.
+ */
+int child_explain(const char *program, int error, struct err *err);
 
 /* Kill the command if it is still running, wait for it, and close the pipes. */
 void child_release(struct child *c);

@@ -20,6 +20,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/child.h"
 #include "process/flush.h"
 #include "process/supervisor.h"
 
@@ -221,7 +222,8 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 						 r->end_signal != 0 ? r->end_signal : SIGTERM);
 	supervisor_free(r->supervisor);
 	r->supervisor = NULL;
-	return ended.end == SUPERVISOR_NOT_RUN ? err_set_errno(err, ended.error) : 0;
+	return ended.end == SUPERVISOR_NOT_RUN ? child_explain(r->run->argv[0], ended.error, err)
+					       : 0;
 }
 
 int recorded_run(const struct recorded_run *run, struct recorded_result *out, struct err *err)

@@ -48,7 +48,7 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 	struct err err;
 
 	if (r < 0) {
-		err_set_errno(&err, r);
+		child_explain(NULL, r, &err);
 		log_error_cause(&err, "--exec: cannot run the command");
 		return EXIT_IO;
 	}

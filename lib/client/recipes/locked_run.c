@@ -26,6 +26,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/child.h"
 #include "process/supervisor.h"
 
 #include "base/banned.h"
@@ -526,7 +527,7 @@ static enum exit_code report_end(const struct locked_run_options *options,
 			       ? EXIT_UNAVAILABLE
 			       : store_exit(result->store);
 	case LOCKED_RUN_NOT_RUN:
-		err_set_errno(&err, result->error);
+		child_explain(options->argv[0], result->error, &err);
 		log_error_cause(&err, "%s: cannot run %s", options->lock.name, options->argv[0]);
 		return exit_not_run(result->error);
 	case LOCKED_RUN_LOST:

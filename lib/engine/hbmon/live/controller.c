@@ -142,7 +142,7 @@ static enum exit_code alternate(struct controller *c, struct live_schedule *sche
 			continue;
 		r = run_command(c);
 		if (r < 0) {
-			(void)err_set_errno(&err, r);
+			(void)child_explain(c->argv[0], r, &err);
 			log_error_cause(&err, "cannot run %s", c->argv[0]);
 			return exit_not_run(r);
 		}

@@ -103,7 +103,7 @@ int command_delivery_start(struct command_delivery **out,
 	r = child_loop_start(config->children, &child, &calls, &d->task);
 	if (r < 0) {
 		mem_free(d);
-		return err_wrap(err, err_set_errno(err, r), "cannot start the command");
+		return err_wrap(err, child_explain(NULL, r, err), "cannot start the command");
 	}
 	write_input(d);
 	*out = d;

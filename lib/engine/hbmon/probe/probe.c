@@ -417,7 +417,7 @@ static bool start_command(struct probe *p)
 		error = child_loop_start(r->children, &command, &calls, &p->task);
 	if (error < 0) {
 		set_unchecked(&p->unstarted);
-		(void)err_set_errno(&p->unstarted.detail, error);
+		(void)child_explain(NULL, error, &p->unstarted.detail);
 		(void)err_wrap(&p->unstarted.detail, 0, "cannot start the command");
 	}
 	return error == 0;

@@ -280,7 +280,7 @@ static int launch(char **args, struct arena *a)
 	add_settings(set, a);
 	fd_close_others(NULL, 0);
 	r = child_exec(argv, launch_environment(set, names, a));
-	(void)err_set_errno(&err, r);
+	(void)child_explain(argv[0], r, &err);
 	log_error_cause(&err, "cannot run %s", argv[0]);
 	return (int)exit_not_run(r);
 }

@@ -276,7 +276,7 @@ static int start_validator(struct child *child, struct child_config *config,
 		config->before_exec = enter_view;
 		r = child_start(child, config);
 	}
-	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot run the validator") : 0;
+	return r < 0 ? err_wrap(err, child_explain(NULL, r, err), "cannot run the validator") : 0;
 }
 
 /* The end of the command's output. */

@@ -134,9 +134,10 @@ static int spawn(struct hook_process *p, struct err *err)
 	arena_release(&arena);
 	if (r == 0)
 		return 0;
-	err_set_errno(err, r);
 	if (p->is_unrecorded)
-		return err_wrap(err, r, "cannot write a lock in %s", p->directory);
+		return err_wrap(err, err_set_errno(err, r), "cannot write a lock in %s",
+				p->directory);
+	child_explain(p->config.command->items[0], r, err);
 	return err_wrap(err, r, "cannot run %s", p->config.command->items[0]);
 }
 
