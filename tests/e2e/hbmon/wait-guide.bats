@@ -6,6 +6,7 @@ load ../../lib/common
 load ../../lib/hosts
 load ../../lib/web_hosts
 load ../../lib/postgres
+load ../../lib/tls
 
 setup()
 {
@@ -14,8 +15,15 @@ setup()
 
 teardown()
 {
+	[ -z "${server:-}" ] || kill "$server" || :
 	stop_web_hosts
 	postgres_stop
+}
+
+# row TEXT: print the command in the row of "Other conditions" that starts with TEXT.
+row()
+{
+	grep "^| $1" "$BATS_TEST_DIRNAME/../../../docs/guide/howto/wait-for-service.md" | cut -d '`' -f 2
 }
 
 @test "wait guide: outwaits a PostgreSQL whose port is open before it accepts queries" {
@@ -58,4 +66,26 @@ teardown()
 	echo "${host_address[app]} app" >>client/hosts
 	wait "$waiter"
 	[ "$(cat client/events)" = ready ]
+}
+
+@test "wait guide: waits for a self-signed server, a file, and a port that closes" {
+	local port command
+
+	port=$(free_port)
+	make_ca ca
+	openssl req -x509 -key ca.key -subj /CN=localhost -addext subjectAltName=DNS:localhost \
+		-out app.pem
+	openssl s_server -accept "127.0.0.1:$port" -cert app.pem -key ca.key -www &>log 3>&- &
+	server=$!
+	sh -exc "$(row 'a server with a self-signed' | sed "s/app:8443/localhost:$port/")"
+
+	command=$(row 'a file' | sed 's|/run/|./|')
+	run -124 sh -c "$command --wait 1s"
+	touch app.sock
+	sh -c "$command"
+
+	command=$(row 'a port' | sed "s/8080/$port/")
+	run -124 sh -c "$command --wait 1s"
+	kill "$server"
+	sh -c "$command"
 }
