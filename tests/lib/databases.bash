@@ -26,7 +26,9 @@ start_databases()
 	pg_address="pg:host=$db_dir port=5439 user=test dbname=postgres"
 	my_address=mysql:$db_dir/my.cnf
 	export db_dir pg_bin pg_address my_address
-	printf '[client]\nsocket=%s\nuser=root\n' "$db_dir/my.sock" >"$db_dir/my.cnf"
+	# Newer versions of libmariadb require TLS by default, which an older server lacks.
+	printf '%s\n' '[tpc-coord]' ssl-verify-server-cert=0 '[client]' "socket=$db_dir/my.sock" \
+		user=root >"$db_dir/my.cnf"
 	chmod 1775 "$db_dir" # root trusts my.cnf only if the servers' user cannot replace it
 	[ "$(id -u)" -ne 0 ] || chgrp "$(id -g nobody)" "$db_dir"
 	make_pg &

@@ -77,7 +77,7 @@ entries()
 }
 
 @test "tpc-coord: a lost session and a connection limit are retryable, a refused login is not" {
-	printf '[client]\nsocket=%s\nuser=root\npassword=wrong\n' "$db_dir/my.sock" >wrong.cnf
+	sed '$a password=wrong' "$db_dir/my.cnf" >wrong.cnf
 	while IFS='|' read -r expected address work; do
 		printf 'db %s\n\t%s\n' "$address" "$work" >plan
 		coordinator plan

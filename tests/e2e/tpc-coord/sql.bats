@@ -241,7 +241,7 @@ has_open()
 
 	my "create role clerk; create user teller@localhost identified by 'secret';
 		grant all on *.* to teller@localhost; grant clerk to teller@localhost"
-	printf '[client]\nsocket=%s\nuser=teller\npassword=secret\n' "$db_dir/my.sock" >none.cnf
+	sed 's/^user=.*/user=teller\npassword=secret/' "$db_dir/my.cnf" >none.cnf
 	printf 'database=books\n' | cat none.cnf - >books.cnf
 	start_serve --log log
 	for file in none books; do
