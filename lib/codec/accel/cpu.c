@@ -2,19 +2,15 @@
  * Detects the processor's instruction set extensions, and lets tests restrict them.
  *
  * Uses glibc's cached CPUID results, which also reflect whether the operating system saves the
- * vector registers. GCC's __builtin_cpu_supports runs CPUID again at every program start, so it is
- * used only with a glibc that does not export its results.
+ * vector registers. GCC's __builtin_cpu_supports runs CPUID again at every program start.
  */
 #include "codec/accel/cpu.h"
 
 #include <errno.h>
 #include <stdatomic.h>
 
-#if defined(__x86_64__) && __GLIBC_PREREQ(2, 34)
+#ifdef __x86_64__
 #include <sys/platform/x86.h>
-#define HAS(glibc_name, gcc_name) CPU_FEATURE_ACTIVE(glibc_name)
-#else
-#define HAS(glibc_name, gcc_name) __builtin_cpu_supports(gcc_name)
 #endif
 
 #include "os/log.h"
@@ -41,13 +37,13 @@ static unsigned detect_extensions(void)
 {
 	unsigned there = 0;
 #ifdef __x86_64__
-	if (HAS(SHA, "sha") && HAS(SSE4_1, "sse4.1")) /* the kernels use both */
+	if (CPU_FEATURE_ACTIVE(SHA) && CPU_FEATURE_ACTIVE(SSE4_1)) /* the kernels use both */
 		there |= CPU_SHA;
-	if (HAS(AVX2, "avx2"))
+	if (CPU_FEATURE_ACTIVE(AVX2))
 		there |= CPU_AVX2;
-	if (HAS(AVX512F, "avx512f") && HAS(AVX512BW, "avx512bw"))
+	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512BW))
 		there |= CPU_AVX512;
-	if ((there & CPU_AVX512) != 0 && HAS(GFNI, "gfni"))
+	if ((there & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
 		there |= CPU_GFNI;
 #endif
 	return there;
