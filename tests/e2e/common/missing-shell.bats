@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A small image may lack /bin/sh or the interpreter of a script. The error must name what is missing.
+# A small image may lack /bin/sh or the interpreter of a script. The error must name that file.
 
 load ../../lib/common
 

@@ -23,7 +23,8 @@ teardown()
 # row TEXT: print the command in the row of "Other conditions" that starts with TEXT.
 row()
 {
-	grep "^| $1" "$BATS_TEST_DIRNAME/../../../docs/guide/howto/wait-for-service.md" | cut -d '`' -f 2
+	grep "^| $1" "$BATS_TEST_DIRNAME/../../../docs/guide/howto/wait-for-service.md" |
+		cut -d '`' -f 2
 }
 
 @test "wait guide: outwaits a PostgreSQL whose port is open before it accepts queries" {
