@@ -97,11 +97,11 @@ if [ "$mode" = --write ]; then
 	server_rows redis Redis
 fi
 
-# items_row CLAIM [OPTION]: the worker of docs/guide/howto/process-items.md, on one host.
+# items_row [OPTION]: the worker of docs/guide/howto/process-items.md, on one host.
 items_row() {
-	row wall "$1" \
-		"$once_items items with xargs, four at a time, on a local store${2:+, with $2}" \
-		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q ${2:-} --wait 1h \
+	row wall 0.83 \
+		"$once_items items with xargs, four at a time, on a local store${1:+, with $1}" \
+		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q ${1:-} --wait 1h \
 			-s local:$bench_dir/items.db --keep always --keep-for 0 \
 			\$key/{} -- $our_job {}" \
 		'parallel --joblog --resume' \
@@ -110,8 +110,8 @@ items_row() {
 	expect_jobs "$((row_runs * once_items))"
 }
 
-# The peer flushes no files, so the target applies to --no-sync.
+# The peer flushes no files.
 if uses parallel; then
-	items_row -
-	items_row 0.83 --no-sync
+	items_row
+	items_row --no-sync
 fi

@@ -105,10 +105,10 @@ await_hooks() {
 		"http://127.0.0.1:$1/livez" || failed 'starting a webhook server'
 }
 
-# compare_hook_time CLAIM TITLE
+# compare_hook_time TITLE
 compare_hook_time() {
 	prepare_hooks "$((rounds + 1))" "$hooks_count"
-	row wall "$1" "$2" "sh $hooks_dir/send $hooks_our_port $hooks_count" \
+	row wall 1 "$1" "sh $hooks_dir/send $hooks_our_port $hooks_count" \
 		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
 }
 
@@ -132,13 +132,13 @@ if uses webhook; then
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
 	hooks_count=$((bench_files / 4))
 	hooks_title="$hooks_count signed webhooks, answered with the output of their command"
-	compare_hook_time - "$hooks_title, with sync = yes (the peer flushes no files)"
+	compare_hook_time "$hooks_title, with sync = yes (the peer flushes no files)"
 	kill "$hooks_ours"
 	wait "$hooks_ours" || :
 	echo 'sync = no' >>"$hooks_dir/rpc.conf"
 	start_our_hooks
 	await_hooks "$hooks_our_port"
-	compare_hook_time 1 "$hooks_title, with sync = no"
+	compare_hook_time "$hooks_title, with sync = no"
 	kill "$hooks_ours" "$hooks_peer"
 	wait "$hooks_ours" "$hooks_peer" 2>/dev/null || :
 	rm -r "$hooks_dir"
