@@ -120,6 +120,8 @@ pin()
 }
 
 @test "certificates: the error for a self-signed certificate names --tls-pin where it applies" {
+	make_ca public
+	export SSL_CERT_FILE=public.pem # a host without CAs would add another hint
 	make_self_signed_certificate own own
 	serve requests own own
 	check 2 'trust it with --tls-pin' "$url"
