@@ -13,11 +13,29 @@ setup()
 	cp -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs
 	export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 	git init -q root
+	fake_host
+}
+
+# Replace /proc/stat and sleep. Each call of sleep consumes one line of the file `load`, and adds
+# that percentage of a processor to the user time. Without a line, the host is idle.
+fake_host()
+{
+	export HOLDFAST_PROC_STAT=$PWD/stat
+	echo 'cpu 0 0 0 0 0 0 0 0' >stat
+	: >load
+	mkdir clock
+	cat >clock/sleep <<-END
+		#!/bin/sh
+		cd "$PWD" && read -r _ user rest <stat && read -r percent <load || exit 0
+		echo "cpu \$((user + percent * \$1)) \$rest" >stat
+		sed -i 1d load
+	END
+	chmod +x clock/sleep
 }
 
 record()
 {
-	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench" --write "$1"
+	PATH=$PWD/clock:$PATH HOLDFAST_ROOT=$PWD/root "$dev/bench/bench" --write "$1"
 }
 
 # measure SUITE LINE...: commit a suite that consists of these lines, and record its results.
@@ -83,6 +101,18 @@ fake_program()
 	echo : >>root/tests/bench/dcount.sh
 	run -1 record dcount
 	[[ $output == *'uncommitted changes'*dcount.sh ]]
+}
+
+@test "bench: a busy host is awaited, and refused if it stays busy" {
+	yes 50 | head -n 22 >load
+	run -1 measure dcount 'touch ../has-run' 'row wall - race true rival true'
+	assert_output_has 'other work uses 50% of a processor'
+	[ ! -e has-run ]
+	diff -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
+
+	echo 4 >>load
+	record dcount
+	grep -q '^Machine: .*Suite .dcount.* 4% of a processor busy' root/docs/BENCHMARKS.md
 }
 
 @test "bench: a suite records its peers, and fails for a missing or old one" {
