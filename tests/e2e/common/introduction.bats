@@ -33,22 +33,22 @@ run_attacked()
 
 @test "README: the one-line jobs do what their comments say" {
 	export HOLDFAST_STORE=local:$PWD/store
-	mkdir -p www/{eu,us}
-	echo intact | tee www/health >www/us/file
-	echo rotten >www/eu/file
-	ckcheck sum -C www/us -o SUMS file
+	mkdir www
+	echo intact | tee www/health >www/file
+	echo rotten >www/other
 	for name in test report send-invoice alert; do
 		printf '#!/bin/sh\necho %s >>ran\n' $name >$name
 		chmod +x $name
 	done
 	port=$(free_port)
 	python3 -m http.server -b 127.0.0.1 -d www "$port" &>log 3>&- &
-	doc_block README 'once invoice-42' |
-		sed -E "s|https://(.*).example.com|http://localhost:8080/\1|
-			s|localhost:8080|127.0.0.1:$port|" >lines
-	for _ in 1 2 3 4; do bash -e lines; done
+	doc_block README 'once invoice-42' | sed "s|localhost:8080|127.0.0.1:$port|" >lines
+	read -r sum _ < <(sha256sum www/file)
+	for _ in 1 2 3 4; do SHA256=$sum URL=http://127.0.0.1:$port/file bash -e lines; done
 	[ "$(sort ran | uniq -c | xargs)" = '3 alert 4 report 1 send-invoice 4 test' ]
 	assert_file_is file intact
+	SHA256=$sum URL=http://127.0.0.1:$port/other run -1 bash -e lines
+	[ ! -e other ]
 }
 
 @test "examples: heal.sh is the tutorial's script, and has at most ten lines of code" {
