@@ -6,8 +6,10 @@
  */
 #include "check.h"
 
+#include <stddef.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/discover.h"
 #include "engine/ckcheck/manifest/verify.h"
@@ -26,10 +28,12 @@
 #include "base/banned.h"
 
 struct check_config {
-	struct verify_config verify; /* must be first: the shared options use its offsets */
+	struct verify_config verify;
 	const char *expected; /* the digest of the only operand, or NULL */
 	const char *manifest; /* lists the operands, or NULL */
 };
+
+static_assert(offsetof(struct check_config, verify) == 0, "shared options use its offsets");
 
 static const char *verdict_of(enum file_state state)
 {

@@ -7,8 +7,10 @@
 #include "status.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "cli/row.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
@@ -29,13 +31,15 @@ enum status_format {
 };
 
 struct status_config {
-	struct verify_config check; /* must be first: shared option rows use its offsets */
+	struct verify_config check;
 	const char *state, *recovery; /* NULL: next to the manifest */
 	const char *output; /* NULL: standard output */
 	uint64_t max_age_ms;
 	int format; /* enum status_format */
 	int lists_sets;
 };
+
+static_assert(offsetof(struct status_config, check) == 0, "shared options use its offsets");
 
 struct loaded_archive {
 	struct manifest_edit lines;

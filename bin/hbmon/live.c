@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "cli/opt_value.h"
 #include "engine/hbmon/live/controller.h"
 #include "os/file.h"
@@ -22,11 +23,13 @@ enum {
 };
 
 struct live_config {
-	struct probe_settings settings; /* must be first; see PROBE_OPTIONS */
+	struct probe_settings settings;
 	struct control_target monitor;
 	struct live_schedule schedule;
 	uint64_t wait_ms;
 };
+
+static_assert(offsetof(struct live_config, settings) == 0, "shared options use its offsets");
 
 /* clang-format off */
 static struct live_config live_config = {

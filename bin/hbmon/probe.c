@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/printable.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -24,9 +25,11 @@
 #include "base/banned.h"
 
 struct probe_config {
-	struct probe_settings settings; /* must be first; see PROBE_OPTIONS */
+	struct probe_settings settings;
 	int is_once, is_json;
 };
+
+static_assert(offsetof(struct probe_config, settings) == 0, "shared options use its offsets");
 
 static struct probe_config config = { .settings = PROBE_SETTINGS_DEFAULTS };
 

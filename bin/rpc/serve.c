@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "client/open/options.h"
 #include "daemon/listen_check.h"
@@ -38,7 +39,7 @@ static struct serve_config config = {
 };
 
 struct serve_context {
-	struct rpc_server server; /* must be first: call_builtin casts it back */
+	struct rpc_server server;
 	struct daemon_settings *settings;
 	struct daemon_log log;
 	struct opt_texts origins; /* read by the HTTP server; a copy of the current setting */
@@ -51,6 +52,8 @@ struct serve_context {
 	struct loop_timer *timer; /* stops the loop after FLUSH_MS */
 	bool is_draining, are_calls_idle, are_jobs_idle;
 };
+
+static_assert(offsetof(struct serve_context, server) == 0, "call_builtin casts it back");
 
 /* --- Built-in methods: rpc.list, rpc.stat, rpc.ping and rpc.drain. See admin.c for the client. */
 

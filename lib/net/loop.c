@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/timerfd.h>
@@ -59,10 +60,12 @@ struct loop {
 };
 
 struct loop_timer {
-	struct deadline due; /* in milliseconds; must be first: see run_timers */
+	struct deadline due; /* in milliseconds */
 	struct loop *loop;
 	struct sleep_hook hook;
 };
+
+static_assert(offsetof(struct loop_timer, due) == 0, "the heap returns its address");
 
 struct loop_poll {
 	uv_poll_t handle;

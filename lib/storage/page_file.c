@@ -10,9 +10,11 @@
 #include <endian.h>
 #include <errno.h>
 #include <sqlite3.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "os/fd.h"
 #include "os/permissions.h"
@@ -38,7 +40,7 @@ struct index_header {
 };
 
 struct page_file {
-	sqlite3_vfs vfs; /* must be first */
+	sqlite3_vfs vfs;
 	sqlite3_vfs *real_vfs;
 	char name[NAME_BYTES];
 	sqlite3_file *db, *wal; /* files of real_vfs; NULL unless open */
@@ -52,6 +54,8 @@ struct page_file {
 	bool has_first_page;
 	uint8_t first_page[PAGE_BYTES]; /* held back until the end of a checkpoint */
 };
+
+static_assert(offsetof(struct page_file, vfs) == 0, "the two are cast to each other");
 
 /* A wrapped file. The file of the real VFS follows it in memory. */
 struct wrapper {

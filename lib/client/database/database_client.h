@@ -13,9 +13,11 @@
 #define CLIENT_DATABASE_DATABASE_CLIENT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/assert.h"
 #include "client/backend.h"
 #include "client/database/database_reply.h"
 #include "client/database/database_request.h"
@@ -29,7 +31,7 @@ enum database_effect {
 };
 
 struct database_client {
-	struct store store; /* must be first: the two are cast to each other */
+	struct store store;
 	struct database_driver *driver;
 	uint64_t timeout_ms;
 	uint64_t seen; /* the highest revision received */
@@ -49,6 +51,8 @@ struct database_client {
 	uint64_t waiting_since_ms; /* when a deletion was first awaited outside a queue, or 0 */
 	uint64_t next_grant_ms; /* during recovery, no grant is sent before this time */
 };
+
+static_assert(offsetof(struct database_client, store) == 0, "the two are cast to each other");
 
 /* Start c->request, and with it the timeout. */
 void database_client_begin(struct database_client *c, const char *verb);

@@ -17,8 +17,10 @@
 #include "client/database/database_watch.h"
 
 #include <inttypes.h>
+#include <stddef.h>
 
 #include "base/arena.h"
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/database/database_client.h"
@@ -43,7 +45,7 @@ enum {
 };
 
 struct database_watch {
-	struct store_watch watch; /* must be first: the two are cast to each other */
+	struct store_watch watch;
 	struct database_client *client;
 	struct store_watch_options options; /* from_revision advances with each poll */
 	struct arena keys; /* the bytes of the ranges in options */
@@ -52,6 +54,8 @@ struct database_watch {
 	uint64_t poll_ms; /* when the next poll is due; 0: at once */
 	uint64_t other_replies; /* the client's replies to other requests at the last poll */
 };
+
+static_assert(offsetof(struct database_watch, watch) == 0, "the two are cast to each other");
 
 static uint64_t clamp(uint64_t value, uint64_t min, uint64_t max)
 {

@@ -4,7 +4,10 @@
 #ifndef CLIENT_ETCD_HTTP_STORE_H
 #define CLIENT_ETCD_HTTP_STORE_H
 
+#include <stddef.h>
+
 #include "base/arena.h"
+#include "base/assert.h"
 #include "client/backend.h"
 #include "client/etcd/endpoints.h"
 
@@ -13,6 +16,8 @@ struct http_store {
 	struct endpoints *cluster;
 	struct arena arena; /* holds the latest request and response; reply items point into it */
 };
+
+static_assert(offsetof(struct http_store, store) == 0, "the two are cast to each other");
 
 /* Return a store that uses these servers. It takes ownership of cluster. */
 struct store *http_store_new(struct endpoints *cluster);

@@ -15,9 +15,11 @@
  */
 #include "client/etcd/http_store.h"
 
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "core/kv/limit.h"
@@ -58,6 +60,8 @@ struct http_watch {
 	size_t event_cap;
 	size_t fragment_events, fragment_bytes; /* collected so far for an incomplete revision */
 };
+
+static_assert(offsetof(struct http_watch, watch) == 0, "the two are cast to each other");
 
 static struct http_client *client_of(const struct http_watch *w)
 {

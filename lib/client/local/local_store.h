@@ -4,6 +4,9 @@
 #ifndef CLIENT_LOCAL_LOCAL_STORE_H
 #define CLIENT_LOCAL_LOCAL_STORE_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "client/backend.h"
 #include "client/local/local_leases.h"
 #include "client/local/local_state.h"
@@ -21,6 +24,8 @@ struct local_store {
 	struct local_grant *grants;
 	size_t grant_count, grant_cap;
 };
+
+static_assert(offsetof(struct local_store, store) == 0, "the two are cast to each other");
 
 /*
  * Open the store in the file at path. timeout_ms limits how long a write waits for other writers.

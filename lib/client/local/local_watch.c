@@ -4,6 +4,9 @@
  * A watch reads the change rows as other processes add them. It is woken by each commit or, when it
  * waits for a deletion, by the termination of the key's owner.
  */
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "client/local/local_request.h"
@@ -32,6 +35,8 @@ struct local_watch {
 	uint64_t quiet_ms; /* time until an expiry may cause an event */
 	struct local_lease lease; /* of the single watched key; id 0: none */
 };
+
+static_assert(offsetof(struct local_watch, watch) == 0, "the two are cast to each other");
 
 static struct local_store *as_local_watch(struct store *s)
 {

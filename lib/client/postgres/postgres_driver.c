@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -80,7 +81,7 @@ enum {
 };
 
 struct postgres_driver {
-	struct database_driver driver; /* must be first: the two are cast to each other */
+	struct database_driver driver;
 	struct postgres_connection connection;
 	char name[NAME_BYTES];
 	PGresult *result; /* the first error of the last statement, or else its last rows */
@@ -91,6 +92,8 @@ struct postgres_driver {
 	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
+
+static_assert(offsetof(struct postgres_driver, driver) == 0, "the two are cast to each other");
 
 /* --- Statements. */
 

@@ -11,9 +11,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/redis/redis_connection.h"
@@ -46,6 +48,8 @@ struct redis_driver {
 	char appendfsync[SETTING_BYTES]; /* of this connection's server; empty: not asked yet */
 	struct resp_reply reply;
 };
+
+static_assert(offsetof(struct redis_driver, base) == 0, "the two are cast to each other");
 
 static void disconnect(struct database_driver *base, bool is_inherited)
 {

@@ -3,6 +3,7 @@
  */
 #include "core/cluster/blob.h"
 
+#include <stddef.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -11,9 +12,11 @@
 #include "base/banned.h"
 
 struct blob {
-	struct core_blob core; /* must be first, so that the pointers are interchangeable */
+	struct core_blob core;
 	uint32_t users;
 };
+
+static_assert(offsetof(struct blob, core) == 0, "the two are cast to each other");
 
 static const struct core_blob empty = { .data = (const uint8_t *)"", .size = 0 };
 

@@ -5,6 +5,9 @@
  */
 #include "core/cluster/lease_timers.h"
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "base/mem.h"
 #include "collections/timer_heap.h"
 #include "collections/tree.h"
@@ -12,9 +15,11 @@
 #include "base/banned.h"
 
 struct timer {
-	struct deadline deadline; /* must be first: the two are cast to each other */
+	struct deadline deadline;
 	uint64_t lease;
 };
+
+static_assert(offsetof(struct timer, deadline) == 0, "the two are cast to each other");
 
 struct lease_timers {
 	struct tree by_lease; /* values: struct timer */

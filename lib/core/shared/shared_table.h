@@ -13,6 +13,9 @@
 #ifndef CORE_SHARED_SHARED_TABLE_H
 #define CORE_SHARED_SHARED_TABLE_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "codec/wire.h"
 #include "collections/timer_heap.h"
 #include "collections/tree.h"
@@ -48,7 +51,7 @@ bool shared_record_read(struct wire *w, struct shared_record *out);
 
 /* A stored record. It is valid until its entry is changed or removed. */
 struct shared_item {
-	struct deadline removal; /* private; must be first */
+	struct deadline removal; /* private */
 	struct shared_record record; /* the writer is followed by a NUL */
 	struct shared_item *next; /* the same key's entry from the next writer, in order of name */
 	uint64_t number; /* of the change */
@@ -57,6 +60,8 @@ struct shared_item {
 	uint8_t restamps_left; /* private */
 	char bytes[]; /* private */
 };
+
+static_assert(offsetof(struct shared_item, removal) == 0, "the heap returns its address");
 
 /* Each topic has its own limit, so that it cannot take the room of another. */
 struct shared_quota {

@@ -6,6 +6,9 @@
 #ifndef NET_GRPC_GRPC_STREAM_H
 #define NET_GRPC_GRPC_STREAM_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "net/grpc/grpc_connection.h"
 
 enum grpc_input_state {
@@ -21,7 +24,7 @@ enum grpc_output_state {
 };
 
 struct grpc_stream {
-	struct grpc_stream *next, **prev_next; /* in the connection; must be first */
+	struct grpc_stream *next, **prev_next; /* in the connection */
 	struct grpc_stream *next_notified, **prev_notified; /* NULL: not in that list */
 	struct grpc_connection *connection;
 	struct grpc_call call;
@@ -50,6 +53,8 @@ struct grpc_stream {
 	uint64_t started_ms, input_due_ms, output_due_ms;
 	char metadata[]; /* the path and the token */
 };
+
+static_assert(offsetof(struct grpc_stream, next) == 0, "prev_next is cast to the previous stream");
 
 /* Create a stream from the connection's headers. The handler does not have it yet. */
 struct grpc_stream *grpc_stream_new(struct grpc_connection *c, int32_t id);

@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stddef.h>
 #include <string.h>
 #include <sys/epoll.h>
 
@@ -45,7 +46,7 @@ enum {
 };
 
 struct request {
-	struct http_exchange x; /* must be first: the two are cast to each other */
+	struct http_exchange x;
 	struct http_loop *owner;
 	struct curl_transfer t;
 	struct curl_slist *headers, *route;
@@ -66,6 +67,8 @@ struct request {
 	struct buf location;
 	bool (*on_status)(void *arg, unsigned status);
 };
+
+static_assert(offsetof(struct request, x) == 0, "the two are cast to each other");
 
 struct http_loop {
 	const struct curl_library *curl;

@@ -9,6 +9,7 @@
 #include "net/http/http_server.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -47,6 +48,8 @@ struct http_server {
 	bool requires_tls;
 	struct loop_timer *sweep, *later;
 };
+
+static_assert(offsetof(struct http_server, owner) == 0, "the two are cast to each other");
 
 static struct http_server *server_of(const struct http_connection *c)
 {

@@ -5,6 +5,9 @@
 #ifndef NET_HTTP_HTTP_WIRE_H
 #define NET_HTTP_HTTP_WIRE_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "net/dial.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_response.h"
@@ -20,7 +23,7 @@ enum http_wire_phase {
 };
 
 struct http_wire {
-	struct http_exchange x; /* must be first: the two are cast to each other */
+	struct http_exchange x;
 	char *server; /* owned; HOST:PORT */
 	struct name_query *query; /* NULL unless the name is being resolved */
 	struct dial dial;
@@ -51,6 +54,8 @@ struct http_wire {
 	/* The request timed out; the connection is idle in the pool. */
 	bool is_late, is_kept;
 };
+
+static_assert(offsetof(struct http_wire, x) == 0, "the two are cast to each other");
 
 /*
  * Connect if necessary, and send as much of the request as possible without blocking. The request

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -52,7 +53,7 @@ enum step {
 };
 
 struct mariadb {
-	struct sql_session s; /* must be first: the two are cast to each other */
+	struct sql_session s;
 	MYSQL *db, *connected;
 	MYSQL_RES *rows;
 	MYSQL_ROW row;
@@ -73,6 +74,8 @@ struct mariadb {
 	bool has_lasting_changes; /* a write to a non-transactional table is already known */
 	bool is_done; /* the first step completed inside run; continue from the loop */
 };
+
+static_assert(offsetof(struct mariadb, s) == 0, "the two are cast to each other");
 
 /* Check that the option file is readable, because the library treats a missing file as empty. */
 static int check(const char *address, struct err *err)

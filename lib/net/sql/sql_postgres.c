@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <poll.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,12 +25,14 @@ enum {
 };
 
 struct postgres {
-	struct sql_session s; /* must be first: the two are cast to each other */
+	struct sql_session s;
 	char *address;
 	PGconn *db;
 	struct pq_pipeline pipeline;
 	char encoding[ENCODING_BYTES]; /* the client encoding when the session began */
 };
+
+static_assert(offsetof(struct postgres, s) == 0, "the two are cast to each other");
 
 /* --- Results. */
 

@@ -4,15 +4,20 @@
 #ifndef ENGINE_CKCHECK_FETCH_FETCH_H
 #define ENGINE_CKCHECK_FETCH_FETCH_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "engine/ckcheck/manifest/verify.h"
 
 struct fetch_config {
-	struct verify_config check; /* must be first: the shared options use its offsets */
+	struct verify_config check;
 	int is_repairing;
 	const char *expected; /* the digest of a single file, or NULL */
 	const char *output; /* the path of that file, or NULL */
 	const char *header_file; /* or NULL */
 };
+
+static_assert(offsetof(struct fetch_config, check) == 0, "shared options use its offsets");
 
 /*
  * Fetch the files of the manifest operands[0] from the other operands, on check.jobs threads (at

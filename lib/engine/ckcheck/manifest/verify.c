@@ -7,9 +7,11 @@
 #include "engine/ckcheck/manifest/verify.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -50,12 +52,14 @@ struct deferred_entry {
 };
 
 struct verify_job {
-	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct hash_job hash;
 	uint64_t key; /* identifies the line in the state file */
 	uint32_t algs; /* all candidates of the line, in whatever order they are tried */
 	bool is_untagged; /* neither the line nor -a names the algorithm */
 	bool has_target; /* a symbolic link has the recorded target */
 };
+
+static_assert(offsetof(struct verify_job, hash) == 0, "hash_pool requires it");
 
 struct verifier {
 	const struct verify_config *config;

@@ -9,6 +9,7 @@
 #include "engine/ckcheck/recovery/set_write.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -47,9 +48,11 @@ struct input {
 };
 
 struct input_job {
-	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct hash_job hash;
 	struct input *input;
 };
+
+static_assert(offsetof(struct input_job, hash) == 0, "hash_pool requires it");
 
 struct set_writer {
 	struct recovery *r;

@@ -8,8 +8,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stddef.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/scrub/schedule.h"
@@ -29,10 +31,12 @@ enum {
 };
 
 struct scrub_job {
-	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct hash_job hash;
 	struct stamp stamp; /* taken before the file is read */
 	size_t line;
 };
+
+static_assert(offsetof(struct scrub_job, hash) == 0, "hash_pool requires it");
 
 void reading_save(struct scrub *s)
 {

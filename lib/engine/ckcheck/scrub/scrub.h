@@ -5,11 +5,14 @@
 #ifndef ENGINE_CKCHECK_SCRUB_SCRUB_H
 #define ENGINE_CKCHECK_SCRUB_SCRUB_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "cli/opt.h"
 #include "engine/ckcheck/manifest/verify.h"
 
 struct scrub_config {
-	struct verify_config check; /* must be first: shared option rows use its offsets */
+	struct verify_config check;
 	const char *budget; /* accepted by scrub_validate_budget; NULL: all files */
 	uint64_t rate_max; /* bytes per second; 0: no limit */
 	const char *state; /* NULL: next to the manifest */
@@ -19,6 +22,8 @@ struct scrub_config {
 	struct opt_texts
 		restored; /* if not empty, only restore the files at or below these paths */
 };
+
+static_assert(offsetof(struct scrub_config, check) == 0, "shared options use its offsets");
 
 /* Return NULL if `text` is a budget such as 5%, 20G or 2h, and otherwise what is wrong with it. */
 const char *scrub_validate_budget(const char *text);

@@ -5,8 +5,10 @@
 #define ENGINE_CKCHECK_UPDATE_CONTEXT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "collections/map.h"
 #include "engine/ckcheck/manifest/manifest_edit.h"
 #include "engine/ckcheck/manifest/move_detect.h"
@@ -21,7 +23,7 @@
 #include "engine/ckcheck/update/origins.h"
 
 struct update_config {
-	struct verify_config check; /* must be first: shared option rows use its offsets */
+	struct verify_config check;
 	int is_deleting; /* remove the entries of missing files */
 	int is_dry_run; /* write nothing */
 	int is_forced; /* disable the guard */
@@ -32,6 +34,8 @@ struct update_config {
 	const char *recovery; /* the recovery directory; NULL: next to the manifest */
 	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
 };
+
+static_assert(offsetof(struct update_config, check) == 0, "shared options use its offsets");
 
 struct update {
 	const struct update_config *config;

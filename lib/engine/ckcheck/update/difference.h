@@ -7,17 +7,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "engine/ckcheck/scan/hash_file.h"
 #include "engine/ckcheck/state/stamp.h"
 
 #define NO_LINE SIZE_MAX /* line index of an unlisted file */
 
 struct update_job {
-	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct hash_job hash;
 	struct stamp stamp; /* taken before the file is read */
 	bool is_racy; /* the file could still be written without a change in its stamp */
 	size_t line;
 };
+
+static_assert(offsetof(struct update_job, hash) == 0, "hash_pool requires it");
 
 struct difference {
 	const char *path;

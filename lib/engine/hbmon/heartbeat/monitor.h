@@ -7,6 +7,9 @@
 #ifndef ENGINE_HBMON_HEARTBEAT_MONITOR_H
 #define ENGINE_HBMON_HEARTBEAT_MONITOR_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "codec/protocol/heartbeat.h"
 #include "collections/timer_heap.h"
 #include "core/detect/locate.h"
@@ -37,7 +40,7 @@ enum sender_standing {
 
 /* The state of one sender. Keep it small: a monitor holds up to LIMIT_HEARTBEAT_SENDERS. */
 struct sender {
-	struct deadline due; /* private: next check, in ms; must be the first member */
+	struct deadline due; /* private: next check, in ms */
 	struct peer peer;
 	struct address address; /* source address of its datagrams */
 	uint64_t heard_us; /* time of its last heartbeat or pong; 0 if it was only adopted */
@@ -66,6 +69,8 @@ struct sender {
 	enum locate_blame blame; /* blame for the last state change */
 	char name[];
 };
+
+static_assert(offsetof(struct sender, due) == 0, "the heap returns its address");
 
 /* What a monitor tells the others about the last process of a sender; see sender_sync.h. */
 struct sender_evidence {

@@ -3,6 +3,9 @@
  */
 #include "engine/paxosctl/keys/key_retries.h"
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "base/mem.h"
 #include "core/detect/live.h"
 
@@ -13,12 +16,14 @@ enum {
 };
 
 struct retry {
-	struct deadline due; /* must be first: the heap returns its address */
+	struct deadline due;
 	struct live_schedule schedule;
 	struct kv_event event;
 	char *value, *previous; /* the event points to these, and to the key of the tree's node */
 	unsigned status;
 };
+
+static_assert(offsetof(struct retry, due) == 0, "the heap returns its address");
 
 static size_t size_of(const struct kv_event *event)
 {

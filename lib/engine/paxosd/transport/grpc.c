@@ -7,6 +7,7 @@
 #include "engine/paxosd/transport/grpc.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -22,7 +23,7 @@ enum {
 };
 
 struct grpc_request {
-	struct api_request request; /* must be first */
+	struct api_request request;
 	struct grpc_call *call;
 	struct api_grpc_method method;
 	struct span input; /* the unread message, if has_input */
@@ -33,6 +34,8 @@ struct grpc_request {
 	bool *is_released; /* tells on_message that the request has ended; or NULL */
 	struct loop_timer *deadline; /* NULL if the client has set none */
 };
+
+static_assert(offsetof(struct grpc_request, request) == 0, "the two are cast to each other");
 
 static struct grpc_request *grpc_of(struct api_request *request)
 {

@@ -6,6 +6,7 @@
 #include "engine/paxosd/transport/json.h"
 
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -17,13 +18,15 @@
 #include "base/banned.h"
 
 struct json_request {
-	struct api_request request; /* must be first */
+	struct api_request request;
 	struct http_request *http;
 	struct buf *scratch;
 	struct span input; /* the unread part of the body */
 	char *held; /* storage for the token and the input, or NULL */
 	bool is_streaming; /* the response headers have been sent */
 };
+
+static_assert(offsetof(struct json_request, request) == 0, "the two are cast to each other");
 
 static const char content_type[] = "application/json";
 

@@ -6,6 +6,7 @@
  */
 #include "engine/paxosd/watch/index.h"
 
+#include <stddef.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -18,11 +19,13 @@ enum {
 };
 
 struct api_watch_range {
-	struct interval interval; /* must be first */
+	struct interval interval;
 	struct tree_node *node; /* in api_watches.ranges; its key is the storage for all spans */
 	size_t watch_count;
 	struct fifo idle; /* watches */
 };
+
+static_assert(offsetof(struct api_watch_range, interval) == 0, "the two are cast to each other");
 
 /* Find or add the node whose key is the size of keys->key, keys->key, a NUL and keys->end. */
 static struct tree_node *node_of(struct api_watches *all, const struct kv_keys *keys)

@@ -4,15 +4,20 @@
 #ifndef UNIT_CLIENT_RECIPES_LOSSY_STORE_H
 #define UNIT_CLIENT_RECIPES_LOSSY_STORE_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "client/backend.h"
 
 /* A local store accessed through a simulated connection that loses writes or their responses. */
 struct lossy {
-	struct store store; /* must be the first member */
+	struct store store;
 	struct store *file;
 	unsigned losses; /* number of writes still to fail */
 	bool is_late; /* apply the write and lose only its response */
 };
+
+static_assert(offsetof(struct lossy, store) == 0, "the two are cast to each other");
 
 static enum store_result lossy_run(struct store *s, const struct kv_program *program,
 				   struct kv_reply *reply, struct err *err)
