@@ -4,6 +4,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "core/kv/limit.h"
 #include "engine/dcount/counter.h"
 #include "engine/dcount/rule.h"
@@ -17,6 +18,8 @@ struct change_config {
 	const char *call;
 	uint64_t kept_ms, ttl_ms, per_ms;
 };
+
+static_assert(offsetof(struct change_config, common) == 0, "shared options use its offsets");
 
 #define CHANGE_DEFAULTS { .common = COMMON_DEFAULTS, .kept_ms = 86400000 }
 

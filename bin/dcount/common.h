@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "base/exit.h"
 #include "cli/opt.h"
 #include "client/open/options.h"
@@ -19,6 +20,8 @@ struct dcount_options {
 	struct store_options store;
 	int is_json;
 };
+
+static_assert(offsetof(struct dcount_options, store) == 0, "shared options use its offsets");
 
 /* The option table rows that every verb has. */
 /* clang-format off */

@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "core/kv/limit.h"
 #include "engine/dcount/sequence.h"
 #include "os/log.h"
@@ -15,6 +16,8 @@ struct next_config {
 	uint64_t block, kept_ms;
 	const char *file, *call;
 };
+
+static_assert(offsetof(struct next_config, common) == 0, "shared options use its offsets");
 
 static struct next_config config = { .common = COMMON_DEFAULTS, .block = 100, .kept_ms = 86400000 };
 

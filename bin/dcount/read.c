@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "engine/dcount/counter.h"
 #include "engine/dcount/counter_watch.h"
 #include "os/log.h"
@@ -15,6 +16,8 @@ struct read_config {
 	const char *until;
 	uint64_t wait_ms;
 };
+
+static_assert(offsetof(struct read_config, common) == 0, "shared options use its offsets");
 
 static struct read_config get_config = { .common = COMMON_DEFAULTS };
 static struct read_config list_config = { .common = COMMON_DEFAULTS };

@@ -2,8 +2,10 @@
  * Implements dlock acquire, renew and release, for scripts whose work is not a single command.
  */
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/num.h"
 #include "engine/dlock/detached.h"
 #include "common.h"
@@ -22,6 +24,8 @@ struct acquire_config {
 	uint64_t wait_ms;
 	uint64_t ttl_ms; /* 0: the default */
 };
+
+static_assert(offsetof(struct acquire_config, store) == 0, "shared options use its offsets");
 
 static struct acquire_config config = { .store = STORE_OPTIONS_DEFAULTS, .wait_ms = UINT64_MAX };
 

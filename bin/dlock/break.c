@@ -2,6 +2,9 @@
  * Implements dlock break, which terminates the command that holds a lock, and clears the failures
  * that --stop-on-failure has recorded.
  */
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "engine/dlock/lock_break.h"
 #include "common.h"
 
@@ -11,6 +14,8 @@ struct break_config {
 	struct store_options store;
 	const char *token;
 };
+
+static_assert(offsetof(struct break_config, store) == 0, "shared options use its offsets");
 
 static struct break_config config = { .store = STORE_OPTIONS_DEFAULTS };
 

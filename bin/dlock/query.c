@@ -1,6 +1,9 @@
 /*
  * Implements dlock who, list and check, which report the holders, waiters and failures of locks.
  */
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "base/mem.h"
 #include "cli/row.h"
 #include "client/recipes/lock_queue.h"
@@ -14,6 +17,8 @@ struct query_config {
 	struct store_options store;
 	int is_json;
 };
+
+static_assert(offsetof(struct query_config, store) == 0, "shared options use its offsets");
 
 static struct query_config config = { .store = STORE_OPTIONS_DEFAULTS };
 

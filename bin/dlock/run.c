@@ -3,9 +3,11 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/num.h"
 #include "base/shell_quote.h"
@@ -28,6 +30,8 @@ struct run_config {
 	const char *on_lost, *command;
 	int status_fd; /* 0: none */
 };
+
+static_assert(offsetof(struct run_config, store) == 0, "shared options use its offsets");
 
 static struct run_config config = { .store = STORE_OPTIONS_DEFAULTS,
 				    .wait_ms = UINT64_MAX,

@@ -4,6 +4,9 @@
 #ifndef ONCE_COMMON_H
 #define ONCE_COMMON_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "cli/row.h"
 #include "engine/once/run_store.h"
 
@@ -11,6 +14,8 @@ struct once_options {
 	struct store_options store;
 	int is_json;
 };
+
+static_assert(offsetof(struct once_options, store) == 0, "shared options use its offsets");
 
 /* Unless they return EXIT_YES, these functions log the reason. */
 

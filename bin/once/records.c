@@ -3,9 +3,11 @@
  */
 #include "records.h"
 
+#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "cli/row.h"
 #include "codec/tsv.h"
 #include "engine/once/gc.h"
@@ -23,6 +25,8 @@ struct records_config {
 	int takes_unfinished; /* forget: also an unfinished runbook with done steps */
 	struct gc_policy gc;
 };
+
+static_assert(offsetof(struct records_config, common) == 0, "shared options use its offsets");
 
 /* An operation on an existing run, or on its step unless that is RUNBOOK_SCRIPT. */
 typedef enum exit_code record_fn(const struct records_config *c, struct once_run *run,

@@ -4,10 +4,12 @@
 #include "repair.h"
 
 #include <pwd.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "engine/once/progress.h"
 #include "engine/once/repair.h"
 #include "os/log.h"
@@ -45,6 +47,8 @@ struct mark_config {
 	const char *note, *result;
 	int skips_flush;
 };
+
+static_assert(offsetof(struct mark_config, common) == 0, "shared options use its offsets");
 
 /* The login name survives sudo, so it identifies the operator better than the user ID. */
 static const char *sign_note(struct once_run *run, const char *note)

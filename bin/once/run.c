@@ -3,8 +3,10 @@
  */
 #include "run.h"
 
+#include <stddef.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/num.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
@@ -36,6 +38,8 @@ struct run_config {
 	int never_waits, is_quiet, skips_flush;
 	int status_fd; /* 0: none */
 };
+
+static_assert(offsetof(struct run_config, common) == 0, "shared options use its offsets");
 
 /* Make the input the same for all attempts, and compute the fingerprints. */
 static enum exit_code prepare_input(const struct run_config *c, struct once_call *call)

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/exit.h"
 #include "base/span.h"
@@ -25,6 +26,8 @@ struct paxosctl_options {
 	struct store_options store;
 	int is_json, is_hex;
 };
+
+static_assert(offsetof(struct paxosctl_options, store) == 0, "shared options use its offsets");
 
 /* The last rows of every option table, before the terminator. */
 /* clang-format off */

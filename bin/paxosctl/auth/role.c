@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "account.h"
@@ -16,6 +17,8 @@ struct role_config {
 	struct paxosctl_options common;
 	int has_prefix;
 };
+
+static_assert(offsetof(struct role_config, common) == 0, "shared options use its offsets");
 
 static struct role_config config = { .common = COMMON_DEFAULTS };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "account.h"
@@ -18,6 +19,8 @@ struct user_config {
 	const char *role;
 	const char *allowed_prefix;
 };
+
+static_assert(offsetof(struct user_config, common) == 0, "shared options use its offsets");
 
 static struct user_config config = { .common = COMMON_DEFAULTS };
 

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "cli/progress.h"
@@ -34,6 +35,8 @@ struct bench_config {
 	int finds_capacity, has_histogram, is_stale, progress;
 	const char *history, *prefix;
 };
+
+static_assert(offsetof(struct bench_config, common) == 0, "shared options use its offsets");
 
 static struct bench_config config = { .common = COMMON_DEFAULTS,
 				      .clients = 64,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
 #include "engine/paxosctl/cluster/quorum.h"
@@ -21,6 +22,8 @@ struct health_config {
 	struct paxosctl_options common;
 	struct opt_texts without; /* the member that the caller wants to stop, if any */
 };
+
+static_assert(offsetof(struct health_config, common) == 0, "shared options use its offsets");
 
 static struct health_config health_config = { .common = COMMON_DEFAULTS };
 

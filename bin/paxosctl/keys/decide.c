@@ -4,6 +4,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "core/kv/limit.h"
 #include "engine/paxosctl/keys/write_once.h"
@@ -18,6 +19,8 @@ struct decide_config {
 	int is_input, is_raw, has_status;
 	uint64_t wait_ms;
 };
+
+static_assert(offsetof(struct decide_config, common) == 0, "shared options use its offsets");
 
 static struct decide_config config = { .common = COMMON_DEFAULTS };
 

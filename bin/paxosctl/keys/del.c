@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
@@ -16,6 +17,8 @@ struct del_config {
 	uint64_t revision;
 	const char *value;
 };
+
+static_assert(offsetof(struct del_config, common) == 0, "shared options use its offsets");
 
 static struct del_config config = { .common = COMMON_DEFAULTS };
 

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "client/recipes/locked_run.h"
 #include "core/kv/limit.h"
@@ -20,6 +21,8 @@ struct elect_config {
 	uint64_t ttl_ms; /* 0: the default */
 	int leftovers;
 };
+
+static_assert(offsetof(struct elect_config, common) == 0, "shared options use its offsets");
 
 static struct elect_config config = {
 	.common = COMMON_DEFAULTS,

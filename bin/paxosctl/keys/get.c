@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "client/pages.h"
 #include "bin/paxosctl/common.h"
@@ -15,6 +16,8 @@ struct get_config {
 	int has_prefix, is_long, is_raw, is_count, is_keys;
 	uint64_t limit, revision;
 };
+
+static_assert(offsetof(struct get_config, common) == 0, "shared options use its offsets");
 
 static struct get_config config = { .common = COMMON_DEFAULTS };
 

@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "base/limit.h"
 #include "core/kv/limit.h"
 #include "bin/paxosctl/common.h"
@@ -17,6 +18,8 @@ struct put_config {
 	uint64_t revision, ttl_ms, lease;
 	const char *value;
 };
+
+static_assert(offsetof(struct put_config, common) == 0, "shared options use its offsets");
 
 static struct put_config config = { .common = COMMON_DEFAULTS, .revision = UINT64_MAX };
 

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <sys/mman.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/limit.h"
 #include "engine/paxosctl/keys/key_watch.h"
@@ -22,6 +23,8 @@ struct watch_config {
 	uint64_t revision, count, idle_ms;
 	const char *command; /* NULL: print a line */
 };
+
+static_assert(offsetof(struct watch_config, common) == 0, "shared options use its offsets");
 
 static struct watch_config config = { .common = COMMON_DEFAULTS };
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stddef.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "engine/paxosctl/offline/new_cluster.h"
 #include "os/log.h"
@@ -20,6 +21,8 @@ struct restore_config {
 	uint64_t raise;
 	int may_lack_hash;
 };
+
+static_assert(offsetof(struct restore_config, common) == 0, "shared options use its offsets");
 
 static struct restore_config config = { .common = COMMON_DEFAULTS, .protocol = -1 };
 

@@ -6,6 +6,10 @@
  */
 #include "engine/hbmon/heartbeat/inventory.h"
 
+#include <stddef.h>
+
+#include "base/assert.h"
+
 #include "base/banned.h"
 
 enum {
@@ -18,6 +22,8 @@ struct sender_settings {
 	uint64_t expire_ms; /* 0: never; UINT64_MAX: not specified */
 	uint64_t absence_ms; /* 0: not specified */
 };
+
+static_assert(offsetof(struct sender_settings, labels) == 0, "shared options use its offsets");
 
 static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX };
 

@@ -4,6 +4,9 @@
 #ifndef ENGINE_HBMON_JOB_JOB_SECTION_H
 #define ENGINE_HBMON_JOB_JOB_SECTION_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "engine/hbmon/event/subject_labels.h"
 
 /* The values of a [job] section. */
@@ -19,6 +22,8 @@ struct job_settings {
 	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
 	int ping_needs_post;
 };
+
+static_assert(offsetof(struct job_settings, labels) == 0, "shared options use its offsets");
 
 extern const struct config_section_type job_section;
 

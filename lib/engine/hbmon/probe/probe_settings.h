@@ -5,6 +5,9 @@
 #ifndef ENGINE_HBMON_PROBE_PROBE_SETTINGS_H
 #define ENGINE_HBMON_PROBE_PROBE_SETTINGS_H
 
+#include <stddef.h>
+
+#include "base/assert.h"
 #include "cli/opt.h"
 #include "engine/hbmon/event/subject_labels.h"
 #include "net/tls/tls_options.h"
@@ -38,6 +41,8 @@ struct probe_settings {
 	const char *tls_name, *tls_pin;
 	struct opt_few_texts headers, body_matches;
 };
+
+static_assert(offsetof(struct probe_settings, labels) == 0, "shared options use its offsets");
 
 /* clang-format off */
 #define PROBE_SETTINGS_DEFAULTS \
