@@ -1,9 +1,9 @@
 /*
  * A common interface for computing message digests and checksums incrementally.
  *
- * CRCs, xxHash, BLAKE3 and SHA-256 are built in. MD5, BLAKE2b and the other SHA variants come from
- * OpenSSL's libcrypto, which is loaded on first use. SHA-256 also prefers libcrypto if the
- * processor lacks the SHA extensions.
+ * CRCs, xxHash, BLAKE3, SHA-256, SHA-1 and MD5 are built in. BLAKE2b and the other SHA variants
+ * come from OpenSSL's libcrypto, which is loaded on first use. SHA-1 and MD5 prefer libcrypto if it
+ * is installed, and so does SHA-256 if the processor lacks the SHA extensions.
  *
  *	r = digest_open(&d, DIGEST_SHA256, &err);
  *	digest_add(d, piece);
