@@ -22,6 +22,7 @@ E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)
 HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
 
 # --- Test programs. Each unit test file is one program, with a generated list of its cases.
+# A crash or a sanitizer report thus names the file, and ThreadSanitizer can skip most programs.
 # The tests in tests/unit/bin/TOOL are also linked with the modules of that tool.
 define TOOL_TEST_RULES
 $(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))

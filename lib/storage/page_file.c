@@ -4,6 +4,10 @@
  * This is an SQLite VFS that wraps the default one (https://www.sqlite.org/vfs.html). Each
  * connection registers its own instance, so there is no global state. Only the database file and
  * the WAL are wrapped, and neither is mapped into memory, so every page passes through xRead.
+ *
+ * SQLite trusts its files, and a checksum in each row could not reveal a row that a damaged index
+ * hides. SQLite's own checksum extension is not in Debian's library, and would not cover lost
+ * commits.
  */
 #include "storage/page_file.h"
 

@@ -7,7 +7,8 @@
  * collects them in `over`, and client/local/local_request ends them and repeats the request.
  *
  * A *sweep* tests the owners of all ephemeral leases. Its cost depends only on the number of locks
- * that are held or waited for.
+ * that are held or waited for. A process sweeps after it has found an ephemeral lease that is over,
+ * and at most once a second while it lists or watches a range.
  */
 #ifndef CLIENT_LOCAL_LOCAL_LEASES_H
 #define CLIENT_LOCAL_LOCAL_LEASES_H

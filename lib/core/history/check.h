@@ -4,6 +4,8 @@
  * The search looks for a sequential order that the model allows, and in which each operation
  * follows all operations that returned before it was called. The problem is NP-complete (Gibbons
  * and Korach 1997), but the search is fast for typical histories, in which few operations overlap.
+ * It reports success only if it has found such an order, and failure only if it has ruled out every
+ * order.
  *
  *	struct history_slice slice = { .part = part, .initial = initial, .end = HISTORY_NEVER };
  *	struct history_answer a = history_check(&slice, &limits);

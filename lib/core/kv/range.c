@@ -12,6 +12,8 @@
  * been created or deleted since, which the tree finds by their stamps (kv_history_summarize). Only
  * these keys are charged to the work budget. They are the same on every member, whatever the shape
  * of its tree, and compaction does not affect them while the revision is readable.
+ *
+ * These summaries cost 12 bytes per key, and no time when a key is overwritten.
  */
 #include "core/kv/range.h"
 

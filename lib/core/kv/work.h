@@ -9,6 +9,9 @@
  * Every member must reach the same verdict, so a charge may depend only on the replicated state:
  * not on whether the reply is discarded, not on the shape of the key tree, and not on versions that
  * only an open snapshot retains.
+ *
+ * A very large range is therefore deleted in several revisions (kv_limit_delete_range), read in
+ * pieces (struct kv_cursor), and compacted in steps (core/kv/compact).
  */
 #ifndef CORE_KV_WORK_H
 #define CORE_KV_WORK_H

@@ -20,6 +20,9 @@
  *
  * Lookups return only active nodes (takes_keys in the code), which are those that are up and have
  * enough weight to get a point.
+ *
+ * A lookup gives the same result for every batching of keys and every instruction set. The order of
+ * the nodes matters only in jump, and in layouts whose peer depends on it.
  */
 #ifndef CORE_RING_RING_H
 #define CORE_RING_RING_H

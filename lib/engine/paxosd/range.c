@@ -8,9 +8,9 @@
  * read one piece per loop iteration, so that it does not block other requests. A range that is not
  * sorted by key produces its first piece only after all keys have been read and sorted.
  *
- * If the transport needs the size of the response first, the range is read twice: once to measure
- * it, which does not touch the values, and once to send it. Otherwise up to BUFFERED_BYTES_MAX are
- * buffered, so that most responses are sent whole.
+ * If the transport needs the size of the response first, as gRPC does, the range is read twice:
+ * once to measure it, which does not touch the values, and once to send it. Otherwise up to
+ * BUFFERED_BYTES_MAX are buffered, so that most responses are sent whole.
  *
  * A response in pieces proceeds at the client's pace and is never held in memory as a whole. Once
  * it has started, an error can only be reported by breaking it off.

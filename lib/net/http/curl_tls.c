@@ -4,6 +4,9 @@
  * The usual libcurl uses the same libssl as net/tls, and lets the caller configure the context of
  * each connection. Certificates are then verified by the same code as everywhere else, except for
  * the host name, which only libcurl knows after a redirect.
+ *
+ * A libcurl that is not built with OpenSSL 3 reads the files itself, and reports errors in its own
+ * words.
  */
 #include "net/http/curl_tls.h"
 

@@ -4,6 +4,8 @@
  * Each connection is in one of three lists: busy, finished (`over`) or idle (`kept`). A finished
  * request is reported only after the whole batch of events, because its on_done may cancel any
  * other.
+ *
+ * Stores do not use libcurl, with or without TLS, because loading it takes longer than most calls.
  */
 #include "net/http/http_client.h"
 

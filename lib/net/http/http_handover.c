@@ -2,6 +2,9 @@
  * Hands connections of the HTTP server over to an HTTP/2 module, and carries their output.
  *
  * A connection that has been handed over stays in the state HTTP_HANDED_OVER until it ends.
+ *
+ * The server keeps the socket, so that one set of connection limits and budgets covers both
+ * protocols. It calls the module through a table, so that other tools do not link libnghttp2.
  */
 #include "net/http/http_handover.h"
 

@@ -1,8 +1,9 @@
 /*
  * Caches a client's TLS credentials, and reloads them when their files change.
  *
- * Changes are detected by hashing the files, which costs far less than a handshake. Timestamps
- * would miss a certificate that is rewritten within one tick of the file system's clock.
+ * Clients have no reload signal. Changes are detected by hashing the files before each new
+ * connection, which costs far less than a handshake. Timestamps would miss a certificate that is
+ * rewritten within one tick of the file system's clock.
  */
 #include "net/tls/tls_client.h"
 

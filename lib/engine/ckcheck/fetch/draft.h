@@ -2,7 +2,8 @@
  * The data of a file that does not have its name yet.
  *
  * A small new file is anonymous, so that it can join a batch. Any other is a locked partial file
- * with mode 600 next to its target, which a later run of the same user resumes.
+ * with mode 600 next to its target, which a later run of the same user resumes. Partial files are
+ * the only state that fetch keeps between runs.
  *
  * Functions return 0 or a negative errno. -EEXIST means that another process has created or
  * changed the target.

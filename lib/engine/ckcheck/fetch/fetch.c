@@ -8,7 +8,8 @@
  * 3. Confirm that no file has changed since its verification, and sync those that were found
  *    intact: the program that wrote them may have left them in the page cache.
  *
- * A file that only a failing source could deliver is deferred, and its pass is repeated for it.
+ * A file that only a failing source could deliver is deferred, and its pass is repeated for it. No
+ * thread therefore waits for a failing server. net/http/mirror decides when to give up.
  */
 #include "engine/ckcheck/fetch/fetch.h"
 

@@ -1,6 +1,7 @@
 /*
  * Recognizes a listed file by its birth time, or by its ctime if it has none. A verification counts
  * only while that time is unchanged, so it does not pass to a copy or to a file on another disk.
+ * Disks therefore need no identity.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_LINE_BIRTH_H
 #define ENGINE_CKCHECK_MANIFEST_LINE_BIRTH_H

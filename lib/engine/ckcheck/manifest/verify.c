@@ -2,7 +2,8 @@
  * Verifies the files that manifests list, and prints a verdict for each.
  *
  * Each manifest gets its own result. A manifest without entries is malformed, because a check that
- * verified nothing must not succeed.
+ * verified nothing must not succeed. A malformed line also fails the check, unless --lenient
+ * accepts it as sha256sum does.
  */
 #include "engine/ckcheck/manifest/verify.h"
 
