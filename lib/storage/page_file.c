@@ -67,6 +67,8 @@ struct wrapper {
 	struct page_file *pages;
 };
 
+static_assert(offsetof(struct wrapper, base) == 0, "the two are cast to each other");
+
 static sqlite3_file *real_of(sqlite3_file *file)
 {
 	return (sqlite3_file *)((struct wrapper *)file + 1);

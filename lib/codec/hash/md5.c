@@ -4,8 +4,7 @@
  * A batch hashes keys that fit in one block in SIMD lanes, and longer keys with scalar code. Short
  * keys are gathered across long ones, so that one long key does not slow down its neighbors.
  *
- * Rings and PAR2 use this code and codec/digest/digest_many, because no library in Debian hashes
- * many inputs in parallel.
+ * MD5 is built in because no library in Debian hashes many inputs in parallel.
  */
 #include "codec/hash/md5.h"
 

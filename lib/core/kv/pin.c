@@ -7,7 +7,7 @@
  *
  * Versions are copied rather than hidden, as they are for a snapshot, because only the oldest
  * versions of a key can be hidden: a reader would also retain every version written after its own.
- * Compaction thus never waits for a reader, and stays identical on all members.
+ * Compaction thus never waits for a reader.
  */
 #include "core/kv/pin.h"
 

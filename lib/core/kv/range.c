@@ -13,7 +13,7 @@
  * these keys are charged to the work budget. They are the same on every member, whatever the shape
  * of its tree, and compaction does not affect them while the revision is readable.
  *
- * These summaries cost 12 bytes per key, and no time when a key is overwritten.
+ * These summaries cost 12 bytes per key.
  */
 #include "core/kv/range.h"
 

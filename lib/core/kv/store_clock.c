@@ -1,8 +1,5 @@
 /*
  * Computes the time of a local store from the clocks of its host.
- *
- * The time is the uptime plus a stored offset. The wall clock is not used within a boot, because
- * setting it forward would expire the lock of a running command.
  */
 #include "core/kv/store_clock.h"
 

@@ -22,7 +22,7 @@
  * enough weight to get a point.
  *
  * A lookup gives the same result for every batching of keys and every instruction set. The order of
- * the nodes matters only in jump, and in layouts whose peer depends on it.
+ * the nodes matters only in jump and modulo, and in layouts whose peer depends on it.
  */
 #ifndef CORE_RING_RING_H
 #define CORE_RING_RING_H

@@ -3,8 +3,7 @@
  *
  * A connection that has been handed over stays in the state HTTP_HANDED_OVER until it ends.
  *
- * The server keeps the socket, so that one set of connection limits and budgets covers both
- * protocols. It calls the module through a table, so that other tools do not link libnghttp2.
+ * The server calls the module through a table, so that other tools do not link libnghttp2.
  */
 #include "net/http/http_handover.h"
 

@@ -8,9 +8,6 @@
  *   call tls_session_flush.
  * - While tls_session_has_input is true, read again without waiting for the socket.
  *
- * Bytes count as written only once the kernel has their ciphertext. A protocol therefore keeps its
- * own queues, budgets and timeouts, and behaves the same with and without TLS.
- *
  * After an error, tls_session_error describes it, and every further call fails with it, except that
  * input can still be read after the socket has refused a write:
  *

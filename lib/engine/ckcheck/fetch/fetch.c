@@ -9,7 +9,7 @@
  *    intact: the program that wrote them may have left them in the page cache.
  *
  * A file that only a failing source could deliver is deferred, and its pass is repeated for it. No
- * thread therefore waits for a failing server. net/http/mirror decides when to give up.
+ * worker therefore waits for a failing server. net/http/mirror decides when to give up.
  */
 #include "engine/ckcheck/fetch/fetch.h"
 
