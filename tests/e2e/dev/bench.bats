@@ -115,6 +115,12 @@ fake_program()
 	grep -q '^Machine: .*Suite .dcount.* 4% of a processor busy' root/docs/BENCHMARKS.md
 }
 
+@test "bench: a suite is not recorded if the host has become busy meanwhile" {
+	run -1 measure dcount 'row wall - race true rival true' 'yes 50 | head -n 20 >../load'
+	assert_output_has 'other work uses 50% of a processor'
+	diff -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
+}
+
 @test "bench: a suite records its peers, and fails for a missing or old one" {
 	fake_program rival 'rival 1.2'
 	fake_program etcd 'etcd Version: 3.6.1'
