@@ -433,7 +433,8 @@ has_prepared()
 	assert_stderr_has "$(my 'xa recover' | cut -f 4)"
 	assert_stderr_has 'tpc-coord orphans --list'
 	other=tpc.0123456789abcdef.1.1.1.0.x
-	my "xa start '$other'; insert into books.account values (99, 0); xa end '$other';
+	my 'create table books.other(id int)' # MySQL keeps the gap locks of a prepared branch
+	my "xa start '$other'; insert into books.other values (1); xa end '$other';
 		xa prepare '$other'"
 	assert_blocked 75 'one of 2 branches' credit
 	my "xa rollback '$other'"
