@@ -66,7 +66,7 @@ test-monitors: all
 	@tests/system/monitors
 # Reboot Debian's kernel in QEMU, and cut its power. This needs root and a Debian mirror.
 test-reboots: all
-	@$(WITH_PEERS) tests/system/reboots
+	+@$(WITH_PEERS) tests/system/reboots
 # Follow the production guides on hosts with systemd. This needs root.
 test-production: deb
 	@$(WITH_PEERS) tests/system/production $(DEB)

@@ -50,7 +50,8 @@ hosts_root()
 		[ ! -d "$root" ] || exit 0
 		rm -rf --one-file-system "$root.new"
 		# The private mount namespace keeps an interrupted build from leaving mounts behind.
-		unshare --mount mmdebstrap --quiet --variant=apt --include="$HOSTS_INSTALLED" \
+		unshare --mount dev/deps/bootstrap --quiet --variant=apt \
+			--include="$HOSTS_INSTALLED" \
 			--aptopt='APT::Install-Recommends "false"' --dpkgopt=force-unsafe-io \
 			--skip=cleanup/apt --customize-hook="chroot \"\$1\" sh -c 'apt-get clean &&
 				apt-get install -qq --download-only ${HOSTS_DOWNLOADED//$'\n'/ }'" \
