@@ -8,7 +8,7 @@
  * not overlap with a retry. Sheltered processes (process/shelter.h) are exempt from all of this.
  * Termination signals are forwarded, as by process/child_run.
  *
- * After a command has ended by itself, all file systems are flushed (process/flush.h), so that the
+ * After a command has ended by itself, the file systems are flushed (process/flush.h), so that the
  * record cannot become durable before the work. Without a confirmed flush, the outcome is unknown.
  */
 #ifndef PROCESS_RECORDED_RUN_H

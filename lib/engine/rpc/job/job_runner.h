@@ -7,7 +7,7 @@
  * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
  * command. If that file has no result and no runner is alive, the command has therefore not run.
  *
- * It flushes all file systems before it stores the result of a command that has exited by itself.
+ * It flushes the file systems before it stores the result of a command that has exited by itself.
  * After SIGTERM, SIGINT or SIGHUP, the runner terminates the command and leaves that state, as a
  * power failure would.
  */

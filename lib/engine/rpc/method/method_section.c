@@ -46,7 +46,7 @@ static const struct opt method_keys[] = {
 		   "limit on simultaneous runs"),
 	OPT_FLAG("idempotent", 0, values, is_idempotent, "the command may safely run twice"),
 	OPT_CHOICE("sync", 0, values, skips_sync, "yes|no", sync_choices,
-		   "flush all file systems before storing a result"),
+		   "flush the file systems before storing a result"),
 	OPT_TEXTS("allow", 0, values, allow, "CALLER", "authorize a caller"),
 	OPT_TEXTS("operator", 0, values, operators, "CALLER", "let a caller manage all its jobs"),
 	OPT_TEXTS("argument", 0, values, arguments, "CONDITION", "accept an argument"),
