@@ -146,7 +146,7 @@ fake_program()
 	grep -qx 'peers	rival (version unknown)' root/docs/benchmarks/dcount.tsv
 }
 
-@test "bench: the chart shows times, also for a loss, and reports the jobs that have no row" {
+@test "bench: the chart shows the fastest peer, also for a loss, and reports jobs without a row" {
 	rm root/docs/benchmarks/*
 	printf 'rpc\t20 encrypted calls\t%s\twall\t-\t%s\t%s\t1\t0\n' \
 		'ssh with defaults' 5 20 'ssh with ControlMaster' 2 0.5 telnet 3 4 \
@@ -154,9 +154,27 @@ fake_program()
 	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
 	sed -n '/^<line/,$s/.*>\(.*\)<.text>/\1/p' chart.svg >texts
 	assert_file_is texts "$(printf '%s\n' 'run 20 remote commands' rpc '2.00 s' \
-		'ssh with defaults †' '20.00 s' 'ssh with ControlMaster †' '500 ms')"
+		'ssh with ControlMaster †' '500 ms')"
 	grep -q '"bold".*>500 ms<' chart.svg
 	grep -q 'no row of dlock' warnings
+}
+
+@test "bench: the chart says that a higher rate is better" {
+	rm root/docs/benchmarks/*
+	printf 'paxosd\tgRPC puts, 64 clients\t%s\tper s\t-\t3000\t%s\t1\t0\n' slow 900 fast 2000 \
+		>root/docs/benchmarks/grpc.tsv
+	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
+	sed -n '/^<line/,$s/.*"bold".*>\(.*\)<.text>/\1/p' chart.svg >bold
+	assert_file_is bold "$(printf '%s\n' 'throughput: longer is better' '3,000 per s')"
+	grep -q '>2,000 per s<' chart.svg
+}
+
+@test "bench: the chart has the tools of the README's table, in the same order" {
+	rm root/docs/benchmarks/* # so that every job is reported
+	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
+	sed 's/.*no row of \([^ ]*\) .*/\1/' warnings | uniq >charted
+	sed -n 's/^| \[.\([a-z-]*\).\](man.*/\1/p' "$HOLDFAST_SOURCE/README.md" |
+		grep -vx lincheck | diff - charted # lincheck has no measured peer
 }
 
 @test "bench: unequal rows are marked and counted, and only a loss is explained" {
