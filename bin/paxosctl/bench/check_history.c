@@ -29,9 +29,9 @@ static int load(struct history *h, struct span text, uint64_t *line_out, struct 
 	history_event_reader_release(&reader);
 	if (r == 0)
 		r = history_end(h, line_out, err);
-	if (r == 0 && history_called(h) == 0) {
+	if (r == 0) {
 		*line_out = 0;
-		r = err_set(err, -EBADMSG, "no operation found");
+		r = history_require_success(h, err);
 	}
 	return r;
 }

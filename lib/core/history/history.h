@@ -85,6 +85,10 @@ struct history_state history_initial(const struct history *h);
 /* Return the number of operations called, including those that were dropped. */
 uint64_t history_called(const struct history *h);
 
+/* Return -EBADMSG if no operation succeeded, because any system passes the check of such a history. */
+int history_require_success(const struct history *h, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Return the name for a history_op's process number, as a view that is owned by the history. */
 struct span history_process(const struct history *h, uint32_t process);
 

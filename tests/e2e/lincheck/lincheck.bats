@@ -152,6 +152,16 @@ endless()
 	assert_stderr_is "lincheck: kv: line 1: model register has no operation put"
 }
 
+@test "lincheck and paxosctl: a history in which no operation succeeded is refused" {
+	for end in '0 fail put x' '0 info put x' '1 invoke get x'; do
+		tsv '0 invoke put x 1' "$end" >history
+		run -65 lincheck -m kv history
+		assert_output_has 'no operation succeeded'
+		run -65 paxosctl check-history history
+		assert_output_has 'no operation succeeded'
+	done
+}
+
 @test "lincheck: an operation with an unknown outcome takes effect at most once" {
 	tsv '0 invoke write x 1' '0 info write x' '1 invoke write x 2' '1 ok write x' \
 		'1 invoke read x' '1 ok read x 1' >once
@@ -275,7 +285,8 @@ END
 	make_history ops=3000 values=3 info=0 clients=3 >long
 	run -0 lincheck --svg long.svg long
 	[ "$(grep -c '<path' long.svg)" = 200 ]
-	tsv $'\x1b[2J\xff&<a>]]> invoke write k<\xff '"$(printf 'v%.0s' {1..100})" >odd
+	tsv $'\x1b[2J\xff&<a>]]> invoke write k<\xff '"$(printf 'v%.0s' {1..100})" \
+		'1 invoke write y 1' '1 ok write y' >odd
 	run -0 lincheck --svg odd.svg odd
 	run ! grep -q $'\x1b\|\xff\|<a>' odd.svg
 	grep -q 'vvvv\.\.\.' odd.svg
