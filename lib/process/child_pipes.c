@@ -23,7 +23,7 @@ int child_pipes_open(struct child_pipes *p, const int streams[static 3])
 {
 	int ends[2];
 
-	*p = (struct child_pipes){ .fds = { -1, -1, -1 }, .child_fds = { -1, -1, -1 } };
+	*p = (struct child_pipes)CHILD_PIPES_INIT;
 	for (int i = 0; i < 3; i++) {
 		int ours = i == STDIN_FILENO ? 1 : 0;
 

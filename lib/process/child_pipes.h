@@ -39,6 +39,8 @@ struct child_pipes {
 	size_t unread[3]; /* bytes that are left to read once has_ended is set */
 };
 
+#define CHILD_PIPES_INIT { .fds = { -1, -1, -1 }, .child_fds = { -1, -1, -1 } }
+
 /*
  * Create a pipe for each stream that is CHILD_PIPE. Return 0 or a negative errno. Call
  * child_pipes_release in either case.

@@ -39,6 +39,32 @@ is_gone()
 	run -74 sh -c 'hbmon until -- echo a >/dev/full'
 }
 
+@test "hbmon until: opening /dev/stdout or /dev/stderr keeps the earlier output" {
+	"${UNTIL[@]}" -c 'echo 1; echo 2 >/dev/stdout; echo 3 >&2; echo 4 >/dev/stderr' >out 2>err
+	assert_file_is out $'1\n2'
+	[ "$(grep -v ^hbmon: err)" = $'3\n4' ]
+	run -0 "${UNTIL[@]}" -c 'echo 1; echo 2 >/dev/stderr'
+	assert_output_has $'1\n2'
+}
+
+@test "hbmon until: output that does not fit in TMPDIR gives 74, but a full TMPDIR is avoided" {
+	unshare -rm mount -t tmpfs none . || skip_denied mounts
+	mkdir small
+	set -- unshare -rm sh -c 'mount -t tmpfs -o size=64k none small &&
+		head -c "$0" /dev/zero >small/filler && TMPDIR=$PWD/small "$@"'
+	run -74 "$@" 0 "${UNTIL[@]}" -c 'seq 100000; true'
+	assert_output_has 'cannot buffer the output'
+	[ "$("$@" 65536 "${UNTIL[@]}" -- echo a)" = a ]
+}
+
+@test "hbmon until: output after the check's exit is discarded with a warning, without SIGPIPE" {
+	mkfifo gate
+	run -0 "${UNTIL[@]}" -c '(cat gate && seq 100000 && touch survived) 3>&- 4>&- &' 3>&- 4>&-
+	echo >gate
+	wait_until 60 test -e survived
+	assert_output_has 'the rest is discarded'
+}
+
 @test "hbmon until: refuses anything but one command" {
 	run -64 hbmon until
 	run -64 hbmon until --

@@ -1,9 +1,4 @@
-/*
- * Stores, delivers and quotes the output of a check.
- *
- * A process of the check may still be writing, so the files are read at explicit offsets, and only
- * up to the size that they had at first.
- */
+/* Stores, delivers and quotes the output of a check. */
 #include "engine/hbmon/live/check_output.h"
 
 #include <errno.h>
@@ -14,6 +9,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -21,6 +17,7 @@
 #include "base/banned.h"
 
 enum {
+	PIECE_BYTES = 1 << 16, /* the default capacity of a pipe */
 	END_BYTES = 2048,
 	END_LINES = 5
 };
@@ -33,16 +30,7 @@ static bool has_one_destination(void)
 	       output.st_dev == error.st_dev && output.st_ino == error.st_ino;
 }
 
-/* Return -ENOSPC or -EDQUOT if the file is known to have no room for another byte, or else 0. */
-static int check_room(int fd)
-{
-	struct stat st;
-
-	if (fd_stat(fd, &st) < 0 || fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, 1) == 0)
-		return 0;
-	return errno == ENOSPC || errno == EDQUOT ? -errno : 0;
-}
-
+/* A check may be waiting for disk space, so a full disk must not prevent it. */
 static int open_file(int *fd)
 {
 	int r = file_open_temporary();
@@ -50,35 +38,75 @@ static int open_file(int *fd)
 	if (r < 0)
 		return r;
 	*fd = r;
-	if (check_room(*fd) < 0) {
-		(void)fd_close(*fd); /* it is empty */
-		*fd = memfd_create("check", MFD_CLOEXEC);
-		if (*fd < 0)
-			return -errno;
-	}
-	/* The check may also write through /dev/stdout, which has an offset of its own. */
-	return fcntl(*fd, F_SETFL, O_APPEND) < 0 ? -errno : 0;
+	if (fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0 || (errno != ENOSPC && errno != EDQUOT))
+		return 0;
+	(void)fd_close(*fd); /* it is empty */
+	*fd = memfd_create("check", MFD_CLOEXEC);
+	return *fd < 0 ? -errno : 0;
 }
 
 int check_output_open(struct check_output *o)
 {
+	bool is_shared = has_one_destination();
+	const int streams[] = { CHILD_INHERIT, is_shared ? CHILD_INHERIT : CHILD_PIPE, CHILD_PIPE };
 	int r;
 
 	*o = (struct check_output)CHECK_OUTPUT_INIT;
-	r = open_file(&o->error_fd);
-	return r < 0 || has_one_destination() ? r : open_file(&o->output_fd);
+	r = child_pipes_open(&o->pipes, streams);
+	if (r == 0)
+		r = open_file(&o->error_fd);
+	return r < 0 || is_shared ? r : open_file(&o->output_fd);
+}
+
+/* Return the stream whose pipe carries standard output. */
+static int output_stream(const struct check_output *o)
+{
+	return o->output_fd < 0 ? STDERR_FILENO : STDOUT_FILENO;
 }
 
 int check_output_redirect(const struct check_output *o)
 {
-	int null = fd_open("/dev/null", O_RDONLY, 0); /* closed by exec */
+	const int streams[] = { CHILD_DEV_NULL, o->pipes.child_fds[output_stream(o)], CHILD_PIPE };
 
-	if (null < 0)
-		return null;
-	if (dup2(null, STDIN_FILENO) < 0 || dup2(o->error_fd, STDERR_FILENO) < 0 ||
-	    dup2(o->output_fd < 0 ? o->error_fd : o->output_fd, STDOUT_FILENO) < 0)
-		return -errno;
-	return 0;
+	return child_pipes_connect(&o->pipes, streams);
+}
+
+struct pollfd check_output_event(const struct check_output *o, int stream)
+{
+	return (struct pollfd){ .fd = o->pipes.fds[stream], .events = POLLIN };
+}
+
+static bool store_piece(struct check_output *o, int stream, int fd)
+{
+	char piece[PIECE_BYTES];
+	int64_t n = child_pipes_read(&o->pipes, stream, piece, sizeof(piece));
+	int r = n > 0 ? fd_write(fd, span_of(piece, (size_t)n)) : 0;
+
+	if (r < 0 && stream == output_stream(o))
+		o->write_error = r;
+	return n > 0;
+}
+
+bool check_output_advance(struct check_output *o)
+{
+	bool had_output = store_piece(o, STDOUT_FILENO, o->output_fd);
+
+	return store_piece(o, STDERR_FILENO, o->error_fd) || had_output;
+}
+
+void check_output_end(struct check_output *o, bool lingers)
+{
+	uint64_t end_ms = clock_now_ms() + CHILD_LINGER_MS;
+
+	child_pipes_end(&o->pipes, lingers);
+	while (child_pipes_linger(&o->pipes, clock_now_ms() < end_ms))
+		if (!check_output_advance(o))
+			(void)poll(NULL, 0, CHILD_LINGER_POLL_MS); /* the loop checks the time */
+	while (check_output_advance(o))
+		continue;
+	if (o->pipes.is_held)
+		log_warning_hint(CHILD_HELD_WARNING, CHILD_HELD_HINT);
+	child_pipes_release(&o->pipes);
 }
 
 static int copy_file(int from, int to)
@@ -99,7 +127,7 @@ static int copy_file(int from, int to)
 
 int check_output_verify(const struct check_output *o)
 {
-	return check_room(o->output_fd < 0 ? o->error_fd : o->output_fd);
+	return o->write_error;
 }
 
 int check_output_deliver(const struct check_output *o)
@@ -150,6 +178,7 @@ void check_output_show_end(const struct check_output *o)
 
 void check_output_release(struct check_output *o)
 {
+	child_pipes_release(&o->pipes);
 	(void)fd_close(o->error_fd); /* the contents are no longer needed */
 	(void)fd_close(o->output_fd);
 	*o = (struct check_output)CHECK_OUTPUT_INIT;

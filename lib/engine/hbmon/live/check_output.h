@@ -1,31 +1,46 @@
 /*
- * Holds the output of one check of hbmon until, in temporary files without names. Unlike pipes,
- * files need no reader, so a daemon that inherits them neither delays the tool nor gets SIGPIPE.
+ * Holds the output of one check of hbmon until, in temporary files without names. The check writes
+ * to pipes, because it would truncate a file by opening /dev/stdout.
  */
 #ifndef ENGINE_HBMON_LIVE_CHECK_OUTPUT_H
 #define ENGINE_HBMON_LIVE_CHECK_OUTPUT_H
 
+#include <poll.h>
+
+#include "process/child_pipes.h"
+
 /* All members are private. */
 struct check_output {
+	struct child_pipes pipes;
 	int error_fd;
 	int output_fd; /* -1 if both streams have one destination, and so share error_fd */
+	int write_error;
 };
 
-#define CHECK_OUTPUT_INIT { .error_fd = -1, .output_fd = -1 }
+#define CHECK_OUTPUT_INIT { .pipes = CHILD_PIPES_INIT, .error_fd = -1, .output_fd = -1 }
 
-/* Create the files. Return 0 or a negative errno. Release the output in either case. */
+/* Create the pipes and files. Return 0 or a negative errno. Release the output in either case. */
 int check_output_open(struct check_output *o) __attribute__((warn_unused_result));
 
 /*
- * In the check's process, redirect the standard streams to /dev/null and the files. It does not
+ * In the check's process, redirect the standard streams to /dev/null and the pipes. It does not
  * allocate. Return 0 or a negative errno.
  */
 int check_output_redirect(const struct check_output *o) __attribute__((warn_unused_result));
 
+/* Return the event of stream 1 or 2 after which to call check_output_advance. */
+struct pollfd check_output_event(const struct check_output *o, int stream);
+
+/* Store one piece of each stream, without blocking. Return false if there was none. */
+bool check_output_advance(struct check_output *o);
+
 /*
- * Return -ENOSPC or -EDQUOT if a full disk may have truncated standard output, and otherwise 0. The
- * status of the check does not tell, because programs such as getent ignore write errors.
+ * Store the rest once the check has exited, and close the pipes. With lingers, background processes
+ * may write for CHILD_LINGER_MS, and a warning is logged if one still holds a pipe.
  */
+void check_output_end(struct check_output *o, bool lingers);
+
+/* Return a negative errno if standard output could not be stored completely, and otherwise 0. */
 int check_output_verify(const struct check_output *o) __attribute__((warn_unused_result));
 
 /* Copy all output so far to this process's streams. Return 0 or a negative errno. */

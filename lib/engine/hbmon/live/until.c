@@ -2,7 +2,7 @@
  * Runs the checks of hbmon until.
  *
  * Each check has its own supervisor, which enforces the deadline even if this process is killed,
- * and its own output files, to which a daemon of an earlier check cannot write. Messages never
+ * and its own output pipes, to which a daemon of an earlier check cannot write. Messages never
  * contain the arguments or the shell text, because those may hold a password.
  */
 #include "engine/hbmon/live/until.h"
@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -133,18 +134,21 @@ static enum exit_code report_not_run(const struct until *u, int error)
 
 /* --- Checks. */
 
-/* Sleep until fd (which may be -1) is readable, a signal arrives, or at most limit_ms. */
+/* Sleep until fd (which may be -1) is readable, output or a signal arrives, or for limit_ms. */
 static void await_event(struct until *u, int fd, uint64_t limit_ms)
 {
 	struct pollfd fds[] = { { .fd = u->signal_fd, .events = POLLIN },
-				{ .fd = fd, .events = POLLIN } };
+				{ .fd = fd, .events = POLLIN },
+				check_output_event(&u->output, STDOUT_FILENO),
+				check_output_event(&u->output, STDERR_FILENO) };
 	uint64_t now_ms = clock_now_ms();
 
 	if (wait_notice_is_due(&u->notice, now_ms) && u->stop_signal == 0 &&
 	    now_ms < u->deadline_ms)
 		announce(u);
 	limit_ms = num_min(limit_ms, wait_notice_left_ms(&u->notice, now_ms));
-	(void)poll(fds, 2, (int)num_min(limit_ms, INT32_MAX)); /* the callers check again */
+	(void)poll(fds, 4, (int)num_min(limit_ms, INT32_MAX)); /* the callers check again */
+	(void)check_output_advance(&u->output); /* poll reports any rest */
 	read_signals(u);
 }
 
@@ -196,7 +200,8 @@ static int run_check(struct until *u, struct supervisor_result *result, struct e
 	check_output_release(&u->output);
 	r = check_output_open(&u->output);
 	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "cannot create a temporary file");
+		return err_wrap(err, err_set_errno(err, r),
+				"cannot create a pipe or a temporary file");
 	r = supervisor_open(&s, &config, err);
 	if (r < 0)
 		return r;
@@ -205,6 +210,7 @@ static int run_check(struct until *u, struct supervisor_result *result, struct e
 	supervisor_run(s, (const char *const[]){ NULL });
 	follow_check(u, s, term_ms, result);
 	supervisor_free(s);
+	check_output_end(&u->output, result->end == SUPERVISOR_DONE && result->code == 0);
 	reap_exited();
 	read_signals(u); /* a signal to the process group may have ended the check first */
 	return 0;
