@@ -174,7 +174,7 @@ fake_program()
 	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
 	sed 's/.*no row of \([^ ]*\) .*/\1/' warnings | uniq >charted
 	sed -n 's/^| \[.\([a-z-]*\).\](man.*/\1/p' "$HOLDFAST_SOURCE/README.md" |
-		grep -vx lincheck | diff - charted # lincheck has no measured peer
+		diff - charted
 }
 
 @test "bench: unequal rows are marked and counted, and only a loss is explained" {
