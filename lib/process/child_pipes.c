@@ -144,6 +144,7 @@ static void discard_rest(int pipe_fd)
 	(void)posix_spawn_file_actions_init(&actions);
 	if (fcntl(pipe_fd, F_SETFL, 0) == 0 &&
 	    posix_spawn_file_actions_adddup2(&actions, pipe_fd, STDIN_FILENO) == 0 &&
+	    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1) == 0 &&
 	    posix_spawn(&pid, shell, &actions, &attributes, (char *[]){ shell, flag, script, NULL },
 			(char *[]){ path, NULL }) == 0)
 		(void)waitpid(pid, NULL, 0);
