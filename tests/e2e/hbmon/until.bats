@@ -54,15 +54,28 @@ is_gone()
 		head -c "$0" /dev/zero >small/filler && TMPDIR=$PWD/small "$@"'
 	run -74 "$@" 0 "${UNTIL[@]}" -c 'seq 100000; true'
 	assert_output_has 'cannot buffer the output'
+	"$@" 0 "${UNTIL[@]}" -c 'seq 100000 >&2' 2>err
+	grep -q 'warning: cannot buffer' err
 	[ "$("$@" 65536 "${UNTIL[@]}" -- echo a)" = a ]
 }
 
 @test "hbmon until: output after the check's exit is discarded with a warning, without SIGPIPE" {
 	mkfifo gate
-	run -0 "${UNTIL[@]}" -c '(cat gate && seq 100000 && touch survived) 3>&- 4>&- &' 3>&- 4>&-
+	run -0 "${UNTIL[@]}" -c '(cat gate && seq 100000 && touch survived) 3>&- 4>&- &'
 	echo >gate
 	wait_until 60 test -e survived
 	assert_output_has 'the rest is discarded'
+}
+
+@test "hbmon until and once: discarding a daemon's output does not keep the caller's lock" {
+	for tool in "${UNTIL[*]}" 'once try --retries 1'; do
+		[ ! -s daemon ] || kill "$(<daemon)"
+		{
+			flock 9
+			$tool -c 'exec 3>&- 4>&- 9>&-; tail -f /dev/null & echo $! >daemon' >out
+		} 9>lock
+		flock -w 30 lock true
+	done
 }
 
 @test "hbmon until: refuses anything but one command" {

@@ -82,8 +82,8 @@ static bool store_piece(struct check_output *o, int stream, int fd)
 	int64_t n = child_pipes_read(&o->pipes, stream, piece, sizeof(piece));
 	int r = n > 0 ? fd_write(fd, span_of(piece, (size_t)n)) : 0;
 
-	if (r < 0 && stream == output_stream(o))
-		o->write_error = r;
+	if (r < 0)
+		o->write_errors[stream] = r;
 	return n > 0;
 }
 
@@ -127,13 +127,15 @@ static int copy_file(int from, int to)
 
 int check_output_verify(const struct check_output *o)
 {
-	return o->write_error;
+	return o->write_errors[output_stream(o)];
 }
 
 int check_output_deliver(const struct check_output *o)
 {
 	if (o->output_fd < 0)
 		return copy_file(o->error_fd, STDOUT_FILENO);
+	if (o->write_errors[STDERR_FILENO] < 0)
+		log_warning("cannot buffer all of the check's standard error in TMPDIR");
 	(void)copy_file(o->error_fd, STDERR_FILENO); /* lost diagnostics do not void the result */
 	return copy_file(o->output_fd, STDOUT_FILENO);
 }
