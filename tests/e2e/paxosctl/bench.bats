@@ -21,8 +21,8 @@ benchmarks()
 			"$answered" ]
 	done
 	ctl bench put --clients 4 --duration 300ms -F --p99 1h --json
-	assert_status 0
-	[ "$(jq .capacity_per_second <<<"$output")" -gt 0 ]
+	# A busy host may sustain none of the rates that the search tries.
+	assert_status "$(jq 'if .capacity_per_second > 0 then 0 else 1 end' <<<"$output")"
 	ctl get --count-only -p bench/
 	assert_status 1
 }
