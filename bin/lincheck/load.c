@@ -89,13 +89,13 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 		r = history_event_end(&l.reader, &l.err);
 	if (r == 0)
 		r = history_end(h, &l.line, &l.err);
-	if (r == 0) {
+	if (r == 0)
 		l.line = 0;
-		r = history_called(h) > 0
-			    ? history_require_success(h, &l.err)
-			    : err_set(&l.err, -EBADMSG, "no operation found (read as %s)",
-				      history_event_format_names[l.reader.format]);
-	}
+	if (r == 0 && history_called(h) == 0)
+		r = err_set(&l.err, -EBADMSG, "no operation found (read as %s)",
+			    history_event_format_names[l.reader.format]);
+	if (r == 0)
+		r = history_require_success(h, &l.err);
 	history_event_reader_release(&l.reader);
 	if (r == -ECANCELED)
 		return EXIT_IO; /* interrupted by a signal, which needs no message */

@@ -29,11 +29,12 @@ static int load(struct history *h, struct span text, uint64_t *line_out, struct 
 	history_event_reader_release(&reader);
 	if (r == 0)
 		r = history_end(h, line_out, err);
-	if (r == 0) {
-		*line_out = 0;
-		r = history_require_success(h, err);
-	}
-	return r;
+	if (r < 0)
+		return r;
+	*line_out = 0;
+	if (history_called(h) == 0)
+		return err_set(err, -EBADMSG, "no operation found");
+	return history_require_success(h, err);
 }
 
 static void print_op(const struct paxosctl_options *c, const struct history *h,
