@@ -22,6 +22,10 @@ if uses_etcd; then
 	trap 'stop_store; rm -rf "$bench_dir"' EXIT
 	if start_store etcd && find_leader; then
 		put_row
+		# The tests cannot require this, because only an idle host sustains a rate.
+		[ "$mode" != --write ] ||
+			paxosctl bench put -s "$leader_url" -F --duration 1s --p99 1h >/dev/null ||
+			failed 'paxosctl bench --find-capacity has found no rate'
 	else
 		unavailable 'etcd does not respond' || :
 	fi
