@@ -30,7 +30,7 @@ static bool has_one_destination(void)
 	       output.st_dev == error.st_dev && output.st_ino == error.st_ino;
 }
 
-/* A check may be waiting for disk space, so a full disk must not prevent it. */
+/* Create a temporary file, in memory if the disk is full. */
 static int open_file(int *fd)
 {
 	int r = file_open_temporary();

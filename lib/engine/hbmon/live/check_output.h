@@ -14,7 +14,7 @@ struct check_output {
 	struct child_pipes pipes;
 	int error_fd;
 	int output_fd; /* -1 if both streams have one destination, and so share error_fd */
-	int write_errors[3]; /* of the file of stream 1 or 2 */
+	int write_errors[3]; /* negative errno for each stream, or 0 */
 };
 
 #define CHECK_OUTPUT_INIT { .pipes = CHILD_PIPES_INIT, .error_fd = -1, .output_fd = -1 }
