@@ -224,7 +224,9 @@ follow()
 	HOLDFAST_USER=name:secret start_recipe a \
 		'echo >>runs; echo "user=$HOLDFAST_USER." >&2; pgrep -s 0 -f no-such-service'
 	wait_until 60 awk 'END { exit NR < 3 }' runs
-	[ "$(cat a.log)" = "virtual-ip: $VIP: the health check failed: status 1: user=." ]
+	# ip also prints an error for each entry of the host's /run/netns that is not mounted here.
+	run -0 grep '^virtual-ip:' a.log
+	[ "$output" = "virtual-ip: $VIP: the health check failed: status 1: user=." ]
 }
 
 @test "virtual-ip: a database can be the store, but a local file cannot" {
