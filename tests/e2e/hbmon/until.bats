@@ -67,6 +67,16 @@ is_gone()
 	assert_output_has 'the rest is discarded'
 }
 
+@test "hbmon until: a daemon of a failed check can still write" {
+	mkfifo gate
+	echo 'touch started; cat gate && seq 100000 && touch survived' >server
+	"${UNTIL[@]}" -c '[ ! -e started ] || exit 0
+		setsid sh server 3>&- 4>&- &
+		hbmon until --wait 1m --interval 0.05 -- test -e started; false'
+	echo >gate
+	wait_until 60 test -e survived
+}
+
 @test "hbmon until and once: discarding a daemon's output does not keep the caller's lock" {
 	for tool in "${UNTIL[*]}" 'once try --retries 1'; do
 		[ ! -s daemon ] || kill "$(<daemon)"

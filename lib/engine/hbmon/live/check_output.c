@@ -94,17 +94,17 @@ bool check_output_advance(struct check_output *o)
 	return store_piece(o, STDERR_FILENO, o->error_fd) || had_output;
 }
 
-void check_output_end(struct check_output *o, bool lingers)
+void check_output_end(struct check_output *o, bool has_succeeded)
 {
-	uint64_t end_ms = clock_now_ms() + CHILD_LINGER_MS;
+	uint64_t end_ms = has_succeeded ? clock_now_ms() + CHILD_LINGER_MS : 0;
 
-	child_pipes_end(&o->pipes, lingers);
+	child_pipes_end(&o->pipes, true);
 	while (child_pipes_linger(&o->pipes, clock_now_ms() < end_ms))
 		if (!check_output_advance(o))
 			(void)poll(NULL, 0, CHILD_LINGER_POLL_MS); /* the loop checks the time */
 	while (check_output_advance(o))
 		continue;
-	if (o->pipes.is_held)
+	if (has_succeeded && o->pipes.is_held)
 		log_warning_hint(CHILD_HELD_WARNING, CHILD_HELD_HINT);
 	child_pipes_release(&o->pipes);
 }

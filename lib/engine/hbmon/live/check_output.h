@@ -28,17 +28,18 @@ int check_output_open(struct check_output *o) __attribute__((warn_unused_result)
  */
 int check_output_redirect(const struct check_output *o) __attribute__((warn_unused_result));
 
-/* Return the event of stream 1 or 2 after which to call check_output_advance. */
+/* Return the poll entry for stream 1 or 2. Call check_output_advance when it is ready. */
 struct pollfd check_output_event(const struct check_output *o, int stream);
 
 /* Store one piece of each stream, without blocking. Return false if there was none. */
 bool check_output_advance(struct check_output *o);
 
 /*
- * Store the rest once the check has exited, and close the pipes. With lingers, background processes
- * may write for CHILD_LINGER_MS, and a warning is logged if one still holds a pipe.
+ * Store the rest once the check has exited, and close the pipes. If it has succeeded, first wait up
+ * to CHILD_LINGER_MS for background processes, and warn if one still holds a pipe. Later output is
+ * discarded, without SIGPIPE.
  */
-void check_output_end(struct check_output *o, bool lingers);
+void check_output_end(struct check_output *o, bool has_succeeded);
 
 /* Return a negative errno if standard output could not be stored completely, and otherwise 0. */
 int check_output_verify(const struct check_output *o) __attribute__((warn_unused_result));

@@ -148,7 +148,7 @@ static void await_event(struct until *u, int fd, uint64_t limit_ms)
 		announce(u);
 	limit_ms = num_min(limit_ms, wait_notice_left_ms(&u->notice, now_ms));
 	(void)poll(fds, 4, (int)num_min(limit_ms, INT32_MAX)); /* the callers check again */
-	(void)check_output_advance(&u->output); /* poll reports any rest */
+	(void)check_output_advance(&u->output); /* the next poll reports any more output */
 	read_signals(u);
 }
 
