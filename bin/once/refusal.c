@@ -254,7 +254,7 @@ static bool check_words(const struct step_line *line)
 	for (char **word = once_command_line; *word != NULL; word++) {
 		if (!refusal_check_text(line, span_str(*word)))
 			return false;
-		if (command_substituted_pipe(*word) >= 0) {
+		if (command_names_pipe(*word)) {
 			log_error_hint(
 				LOG_TEXT("step %s: its process substitution runs outside the step",
 					 line->name),

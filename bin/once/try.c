@@ -31,7 +31,7 @@ static bool check_usage(const struct try_config *c, struct opt_operands operands
 	else if (command == NULL || command[0] == '\0')
 		log_error_hint("missing command", "add -- COMMAND or -c TEXT");
 	else if (command_check_text(c->text, operands.items, &err) < 0 ||
-		 command_check_repeatable(&c->command, operands.items, &err) < 0)
+		 command_check_repeatable(&c->command, c->text, operands.items, &err) < 0)
 		log_failure(&err);
 	else
 		return true;

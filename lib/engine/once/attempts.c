@@ -396,7 +396,7 @@ static bool pause_before_retry(struct attempts *a)
 	bool is_in_doubt = a->command.result.end == RECORDED_KILLED;
 
 	if (!command_wants_retry(&a->command) || a->script.is_finished || a->is_claim_lost ||
-	    (is_in_doubt && !once_call_may_rerun(a->call)))
+	    (is_in_doubt && !once_call_may_rerun(a->call)) || !command_has_same_input(&a->command))
 		return false;
 	/* Record the failure, so that a crash during the pause does not leave it in doubt. */
 	if (!is_in_doubt && store_state(a, REQUEST_RETRYING) != EXIT_YES)

@@ -161,30 +161,50 @@ int command_check_text(const char *text, char *const *args, struct err *err)
 	return err_hint(err, -EINVAL, "put the whole command in the text, or use \"$@\" there");
 }
 
-int command_substituted_pipe(const char *word)
+/* Return the descriptor of the next pipe that *text names, and move past that name, or return -1. */
+static int next_named_pipe(const char **text)
 {
-	const char *path = strstr(word, "/dev/fd/");
-	struct stat st;
-	uint64_t fd;
+	for (; **text != '\0'; ++*text) {
+		struct span digits;
+		struct stat st;
+		uint64_t fd;
 
-	if (path == NULL)
-		path = strstr(word, "/proc/self/fd/");
-	if (path == NULL || num_parse(span_str(strrchr(path, '/') + 1), 3, INT_MAX, &fd) < 0)
-		return -1;
-	return fd_stat((int)fd, &st) == 0 && S_ISFIFO(st.st_mode) ? (int)fd : -1;
+		if (strncmp(*text, "/dev/fd/", strlen("/dev/fd/")) != 0 &&
+		    strncmp(*text, "/proc/self/fd/", strlen("/proc/self/fd/")) != 0)
+			continue;
+		*text = strstr(*text, "fd/") + strlen("fd");
+		digits = span_of(*text + 1, strspn(*text + 1, "0123456789"));
+		if (num_parse(digits, 3, INT_MAX, &fd) == 0 && fd_stat((int)fd, &st) == 0 &&
+		    S_ISFIFO(st.st_mode))
+			return (int)fd;
+	}
+	return -1;
 }
 
-int command_check_repeatable(const struct command_options *o, char *const *args, struct err *err)
+bool command_names_pipe(const char *text)
 {
-	for (; o->retries > 0 && *args != NULL; args++) {
-		int fd = command_substituted_pipe(*args);
+	return next_named_pipe(&text) >= 0;
+}
 
-		if (fd < 0 || (fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY)
-			continue;
-		err_set(err, 0, "--retries cannot repeat input from a process substitution");
-		return err_hint(err, -EINVAL, "move it inside, as in: -c 'COMMAND <(PRODUCER)'");
-	}
-	return 0;
+static bool names_input_pipe(const char *text)
+{
+	for (int fd; (fd = next_named_pipe(&text)) >= 0;)
+		if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY)
+			return true;
+	return false;
+}
+
+int command_check_repeatable(const struct command_options *o, const char *text, char *const *args,
+			     struct err *err)
+{
+	bool has_pipe = text != NULL && names_input_pipe(text);
+
+	for (; *args != NULL; args++)
+		has_pipe = has_pipe || names_input_pipe(*args);
+	if (o->retries == 0 || !has_pipe)
+		return 0;
+	err_set(err, 0, "--retries cannot repeat input from a process substitution");
+	return err_hint(err, -EINVAL, "move it inside, as in: -c 'COMMAND <(PRODUCER)'");
 }
 
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args)
@@ -226,6 +246,14 @@ enum exit_code command_exit(enum exit_code code)
 
 /* --- Attempts. */
 
+/* Return the offset of an inherited descriptor that is a read-only file, and otherwise -1. */
+static int64_t input_file_offset(int fd)
+{
+	bool is_input = fcntl(fd, F_GETFD) == 0 && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY;
+
+	return is_input ? lseek(fd, 0, SEEK_CUR) : -1;
+}
+
 void command_init(struct once_command *c, const struct command_options *options, const char *name)
 {
 	*c = (struct once_command){
@@ -234,8 +262,10 @@ void command_init(struct once_command *c, const struct command_options *options,
 		.output = { .out_fd = STDOUT_FILENO, .out = &c->out, .err = &c->err },
 		.out = { .kept = BUF_INIT(options->output_max) },
 		.err = { .kept = BUF_INIT(options->output_max), .keeps_end = true },
-		.input_offset = lseek(STDIN_FILENO, 0, SEEK_CUR),
+		.input_offsets[STDIN_FILENO] = lseek(STDIN_FILENO, 0, SEEK_CUR),
 	};
+	for (int fd = STDERR_FILENO + 1; fd < COMMAND_INPUT_FDS && options->retries > 0; fd++)
+		c->input_offsets[fd] = input_file_offset(fd);
 }
 
 void command_release(struct once_command *c)
@@ -300,8 +330,8 @@ bool command_attempt(struct once_command *c)
 	int error = output_relay_open(&c->relay, c->output);
 	struct err err;
 
-	if (c->retry > 0 && c->input_offset >= 0 &&
-	    lseek(STDIN_FILENO, c->input_offset, SEEK_SET) < 0)
+	if (c->retry > 0 && c->input_offsets[STDIN_FILENO] >= 0 &&
+	    lseek(STDIN_FILENO, c->input_offsets[STDIN_FILENO], SEEK_SET) < 0)
 		error = -errno;
 	c->is_running = true;
 	error = error < 0 ? err_set_errno(&err, error) : run_with_variables(c, &err);
@@ -353,6 +383,22 @@ bool command_wants_retry(const struct once_command *c)
 	return r->code != 0 && c->retry < o->retries && r->end_signal == 0 &&
 	       r->end != RECORDED_INTERRUPTED &&
 	       (o->retry_on == NULL || command_options_retry_on(o, r->code));
+}
+
+bool command_has_same_input(const struct once_command *c)
+{
+	for (int fd = STDERR_FILENO + 1; fd < COMMAND_INPUT_FDS; fd++) {
+		if (c->input_offsets[fd] < 0 || input_file_offset(fd) == c->input_offsets[fd])
+			continue;
+		log_error_hint(LOG_TEXT("%s: not retried: it exited with status %u, and the file "
+					"on descriptor %d has been read",
+					c->name, c->result.code, fd),
+			       "if the command needs that input, open it inside the text of -c; "
+			       "otherwise, add %d<&-",
+			       fd);
+		return false;
+	}
+	return true;
 }
 
 bool command_pause(struct once_command *c)

@@ -31,7 +31,8 @@ struct command_options {
 };
 
 enum {
-	COMMAND_RETRY_DELAY_MS = 1000
+	COMMAND_RETRY_DELAY_MS = 1000,
+	COMMAND_INPUT_FDS = 64 /* the descriptors below this number are checked for input files */
 };
 
 #define COMMAND_OPTIONS_DEFAULTS \
@@ -79,12 +80,15 @@ uint64_t command_fingerprint(char *const *argv, const char *match, struct span i
 int command_check_text(const char *text, char *const *args, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return the descriptor of the pipe that a word names, as after <(...) or >(...), or -1. */
-int command_substituted_pipe(const char *word);
+/* Return whether a text contains the path of an inherited pipe, as after <(...) or >(...). */
+bool command_names_pipe(const char *text);
 
-/* Return -EINVAL if an argument names a pipe that a retry would find empty, and otherwise 0. */
-int command_check_repeatable(const struct command_options *o, char *const *args, struct err *err)
-	__attribute__((warn_unused_result));
+/*
+ * Return -EINVAL if an argument or the text of -c, which may be NULL, names a pipe that a retry
+ * would find empty, and otherwise 0.
+ */
+int command_check_repeatable(const struct command_options *o, const char *text, char *const *args,
+			     struct err *err) __attribute__((warn_unused_result));
 
 /* Return the words that run text in a strict bash, with name as $0 and args from $1 on. */
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args);
@@ -115,7 +119,7 @@ struct once_command {
 	struct recorded_result result;
 	int output_error; /* negative errno from forwarding the output, or 0 */
 	uint64_t retry; /* the number of retries so far */
-	int64_t input_offset; /* private */
+	int64_t input_offsets[COMMAND_INPUT_FDS]; /* private; by descriptor, and -1 if not a file */
 };
 
 /* Initialize c, which must not move afterwards. The arguments must outlive it. */
@@ -132,6 +136,13 @@ enum exit_code command_probe(struct once_command *c);
 
 /* Return whether the options ask for a retry after c->result, provided that one is safe. */
 bool command_wants_retry(const struct once_command *c);
+
+/*
+ * Return whether the inherited files other than standard input are unread, so that a retry gets the
+ * same input. If not, log that the command is not retried. Such a file is not rewound, because the
+ * caller may be reading it too.
+ */
+bool command_has_same_input(const struct once_command *c);
 
 /* Announce the retry, and sleep. If a signal arrives, record it in c->result and return false. */
 bool command_pause(struct once_command *c);

@@ -171,7 +171,8 @@ static struct step_message run_attempts(struct step *s)
 		reply = reply.type == STEP_PROBE ? probe(s) : attempt(s);
 		command_crash_if_requested(c, CRASH_KEPT);
 		c->result.code = reply.code;
-		if ((reply.flags & STEP_MAY_RETRY) == 0 || !command_wants_retry(c))
+		if ((reply.flags & STEP_MAY_RETRY) == 0 || !command_wants_retry(c) ||
+		    !command_has_same_input(c))
 			continue;
 		if (!command_pause(c))
 			return (struct step_message){ .type = STEP_RESULT,

@@ -80,7 +80,7 @@ static bool may_retry(const struct keyless_call *k)
 			"if the command needs that input, add --stdin; otherwise, add </dev/null");
 		return false;
 	}
-	return true;
+	return command_has_same_input(c);
 }
 
 enum exit_code once_try(const struct command_options *options, const char *name, char *const *argv)

@@ -211,3 +211,30 @@ from_socket()
 	once try --retries 0 -- grep -q data <(echo data)
 	try -- tee >(cat >/dev/null) <<<data
 }
+
+@test "once: a process substitution is also refused inside the text of -c" {
+	refused() { run -64 "$1" -c "cat $2; true" </dev/null; }
+	refused try <(echo data)
+	refused keyed <(echo data)
+	echo 'step() { once step a -c "cat $1; true"; }; step <(echo data)' >book
+	run ! once --no-sync book -- bash book
+	assert_output_has 'runs outside the step'
+}
+
+@test "once: a command that has read a file on another descriptor is not retried" {
+	local loop='echo >>runs; while read -r host <&7; do test "$host" != b; done'
+
+	printf '%s\n' a b c >hosts
+	run -1 try -c "$loop" 7<hosts
+	assert_output_has 'add 7<&-'
+	runs_were 1
+	run -1 keyed -c "$loop" 7<hosts
+	runs_were 1
+	run -1 once --no-sync book -- once step a --retries 2 --retry-delay 0 -c "$loop" 7<hosts
+	runs_were 1
+	# A file that only the caller reads, or that the command writes, prevents no retry.
+	while read -r _ <&7; do
+		try -c "echo >&8; $FLAKY" 8>log
+		runs_were 2
+	done 7<hosts
+}
