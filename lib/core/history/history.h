@@ -85,7 +85,7 @@ struct history_state history_initial(const struct history *h);
 /* Return the number of operations called, including those that were dropped. */
 uint64_t history_called(const struct history *h);
 
-/* Return -EBADMSG if no operation succeeded, because any system passes the check of such a history. */
+/* Return -EBADMSG if no operation succeeded, because any system would pass the check. */
 int history_require_success(const struct history *h, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -161,7 +161,7 @@ int command_check_text(const char *text, char *const *args, struct err *err)
 	return err_hint(err, -EINVAL, "put the whole command in the text, or use \"$@\" there");
 }
 
-/* Return the descriptor of the next pipe that *text names, and move past that name, or return -1. */
+/* Return the descriptor of the next pipe that *text names, or -1. Advance *text to find more. */
 static int next_named_pipe(const char **text)
 {
 	for (; **text != '\0'; ++*text) {
