@@ -54,3 +54,9 @@ keeps_old_tool()
 	[ "$(stat -c %a prefix/bin/dlock elsewhere/man{,/dlock.1})" = $'755\n755\n644' ]
 	prefix/bin/dlock --version
 }
+
+@test "reinstall: an archive's empty directories are installed, such as paxosd.conf.d" {
+	mkdir -p archive/share/holdfast/etc/paxosd.conf.d
+	"${archive[@]}"
+	[ -d prefix/share/holdfast/etc/paxosd.conf.d ]
+}
