@@ -47,10 +47,11 @@ leaves_nothing()
 		declare -f start_daemon stop_daemon exits wait_until fail
 		cat
 	} >script
-	timeout -s KILL 120 "${CONTAIN[@]}" perl -MPOSIX -e '
+	timeout -s KILL 120 "${CONTAIN[@]}" perl -e '
 		system("bash", "-ex", "script") == 0 or exit 1;
-		sigprocmask(SIG_BLOCK, POSIX::SigSet->new(SIGCHLD)); # ps would abort
-		open STDOUT, ">left"; exec qw(ps -N -p 1 -o comm=)' </dev/null 3>&- || [ -e left ]
+		open STDOUT, ">left" or die;
+		@ARGV = grep { !m{/1/} } glob "/proc/[0-9]*/comm";
+		print while <>' </dev/null 3>&-
 	! grep -vx "${1:-}" left || fail 'these processes were left to process 1'
 }
 
