@@ -5,6 +5,7 @@ Sends heartbeat frames to a monitor that has observers and no key. Fails if it s
 large  every type of frame, over UDP and both kinds of stream, with the longest name and fields
 flood  valid frames without end, on both kinds of stream
 """
+import concurrent.futures
 import contextlib
 import itertools
 import socket
@@ -60,19 +61,28 @@ def open_link(udp, incarnation, link):
     return tcp
 
 
-def send_forever(tcp, frames):
-    while True:
-        tcp.sendall(frames)
+def flood_link(link, kind, started, stop):
+    """Keep a stream full. Reopen it if the monitor resets it for lack of heartbeats."""
+    frames = frame(kind, 1, bytes(8), size=136) * 10000
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.connect(MONITOR)
+        while not stop.is_set():
+            with open_link(udp, 1, link) as tcp, contextlib.suppress(ConnectionError):
+                while not stop.is_set():
+                    tcp.sendall(frames)
+                    started.set()
 
 
 def flood(udp):
-    for link, kind in (OF_PROCESS, PONG), (OF_JOB, JOB_BEGIN):
-        tcp = open_link(udp, 1, link)
-        frames = frame(kind, 1, bytes(8), size=136) * 10000
-        tcp.sendall(frames)
-        threading.Thread(target=send_forever, args=(tcp, frames), daemon=True).start()
-        for _ in range(20):
-            await_monitor(udp, 1)
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(2) as pool, contextlib.ExitStack() as cleanup:
+        for link, kind in (OF_PROCESS, PONG), (OF_JOB, JOB_BEGIN):
+            started = threading.Event()
+            cleanup.callback(pool.submit(flood_link, link, kind, started, stop).result)
+            cleanup.callback(stop.set)
+            assert started.wait(socket.getdefaulttimeout()), "the monitor accepts no flood"
+            for _ in range(20):
+                await_monitor(udp, 1)
 
 
 def large(udp):

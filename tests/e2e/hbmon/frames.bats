@@ -9,7 +9,6 @@ load ../../lib/hbmon
 # survives MODE. The limit of CPU time ends a monitor that would read forever.
 survives()
 {
-	add_job "$(printf 'n%.0s' {1..64})"
 	watch --config hbmon.conf --name mon1 --observers "127.0.0.1:$(free_port)"
 	prlimit --cpu=5 --pid "$watcher"
 	run python3 "$HOLDFAST_SOURCE/tests/lib/hostile_sender.py" "${monitor#*:}" "$1"
@@ -20,9 +19,11 @@ survives()
 }
 
 @test "hbmon: a monitor with observers survives every type of frame at its largest size" {
+	add_job "$(printf 'n%.0s' {1..64})"
 	survives large
 }
 
 @test "hbmon: a monitor responds while a sender and a job flood their streams" {
+	add_job other # a declared job would exceed its rate limit, and be disconnected at once
 	survives flood
 }
