@@ -20,12 +20,12 @@ import shutil
 import signal
 import subprocess
 import sys
-import threading
 import time
 from collections import Counter
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import background
 from mirror_server import Server
 
 NAMES = ["plain", "a b", " lead", "trail ", "-n", "new\nline", "tab\there", "back\\slash", "100%",
@@ -119,7 +119,7 @@ class Round:
 def main():
     seed, rounds, library = sys.argv[1:4]
     server, statuses = Server("origin"), Counter()
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    background.start(server.serve_forever)
     for number in range(int(rounds)):
         print(f"seed {seed}, round {number}", flush=True)
         rng = random.Random(f"{seed} {number}")
@@ -131,4 +131,4 @@ def main():
     require(statuses[-signal.SIGKILL] > 0, "no run was killed")
 
 
-main()
+background.run_main(main)

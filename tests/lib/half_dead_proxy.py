@@ -13,6 +13,9 @@ import threading
 import urllib.error
 import urllib.request
 
+sys.dont_write_bytecode = True
+import background
+
 failed_servers = []
 
 
@@ -36,7 +39,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 threading.Event().wait()
 
 
+def serve(first, second):
+    background.start(first.serve_forever)
+    second.serve_forever()
+
+
 servers = [http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) for _ in range(2)]
 print(",".join(f"http://127.0.0.1:{server.server_port}" for server in servers), flush=True)
-threading.Thread(target=servers[0].serve_forever, daemon=True).start()
-servers[1].serve_forever()
+background.run_main(serve, *servers)

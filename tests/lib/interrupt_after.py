@@ -12,7 +12,9 @@ import itertools
 import os
 import subprocess
 import sys
-import threading
+
+sys.dont_write_bytecode = True
+import background
 
 requests = itertools.count(1)
 
@@ -33,9 +35,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+def serve_client():
+    background.start(server.serve_forever)
+    status = client.wait()
+    return 128 - status if status < 0 else status
+
+
 server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
 os.environ["HOLDFAST_STORE"] = f"http://127.0.0.1:{server.server_port}"
 client = subprocess.Popen(sys.argv[3:])
-threading.Thread(target=server.serve_forever, daemon=True).start()
-status = client.wait()
-sys.exit(128 - status if status < 0 else status)
+background.run_main(serve_client)

@@ -10,6 +10,7 @@ import threading
 import time
 import traceback
 
+import background
 from kubernetes_cluster import NETWORK_ERRORS, ResponseError, wait_until
 
 NAMESPACE = "/api/v1/namespaces/load"
@@ -92,10 +93,8 @@ class Workload:
         self.stopping.clear()
         steps = [(self.write_map, 0.3)] * 3 + [(self.roll_out, 3), (self.compare_with_store, 2),
                                                (self.write_secret, 10), (self.page_events, 10)]
-        self.threads = [threading.Thread(target=self.repeat, args=step, daemon=True) for step in steps]
-        for thread in self.threads:
-            thread.start()
-        threading.Thread(target=self.watch, args=(self.threads,), daemon=True).start()
+        self.threads = [background.start(self.repeat, *step) for step in steps]
+        background.start(self.watch, self.threads)
 
     def stop(self):
         """Stop the threads, and wait until the watch has reached the last write."""

@@ -22,9 +22,11 @@ import socket
 import subprocess
 import sys
 import tempfile
-import threading
 from contextlib import suppress
 from pathlib import Path
+
+sys.dont_write_bytecode = True
+import background
 
 FAILURES = [1, 1, 1, 2, 75, 124, 126, 127, 255]
 CRASHES = [120, 137, 143]
@@ -131,7 +133,7 @@ def open_input(case):
                 stream.write(case.input[start:start + case.chunk_size])
                 stream.flush()
 
-    threading.Thread(target=produce, daemon=True).start()
+    background.start(produce)
     return open(reader, "rb", buffering=0)
 
 
@@ -227,4 +229,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    background.run_main(main)

@@ -21,10 +21,10 @@ import shutil
 import signal
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 
+import background
 from release_model import SOURCE, TOP, adopt_orphans, kill_descendants, lines, output
 
 HANG_SECONDS = 120
@@ -252,7 +252,7 @@ class Order(Recipe):
         self.shop = {"print": lambda _id, path, body, flush: self.requests.append(f"{path} {body}")}
         exec("\n".join(lines(Path("shop.py"))[:-1]), self.shop)
         server = self.shop["http"].server.HTTPServer(("127.0.0.1", 0), self.shop["Shop"])
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        background.start(server.serve_forever)
         edit("post", ":8470", f":{server.server_port}")
 
     def reset(self, scenario):
@@ -380,4 +380,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    background.run_main(main)

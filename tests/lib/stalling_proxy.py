@@ -9,8 +9,10 @@ until the file `resume` exists. If OLD and NEW are given, it replaces that text 
 import pathlib
 import socket
 import sys
-import threading
 import time
+
+sys.dont_write_bytecode = True
+import background
 
 
 def forward_requests():
@@ -21,18 +23,21 @@ def forward_requests():
     server.shutdown(socket.SHUT_WR)
 
 
+def forward():
+    background.start(forward_requests)
+    received = 0
+    while reply := server.recv(65536):
+        client.sendall(reply)
+        received += len(reply)
+        while received > 65536 and not pathlib.Path("resume").exists():
+            pathlib.Path("stalled").touch()
+            time.sleep(0.05)
+
+
 listener = socket.create_server(("127.0.0.1", 0))
 print(listener.getsockname()[1], flush=True)
 client = listener.accept()[0]
 listener.close()
 server = socket.socket(socket.AF_UNIX)
 server.connect(sys.argv[1])
-threading.Thread(target=forward_requests, daemon=True).start()
-
-received = 0
-while reply := server.recv(65536):
-    client.sendall(reply)
-    received += len(reply)
-    while received > 65536 and not pathlib.Path("resume").exists():
-        pathlib.Path("stalled").touch()
-        time.sleep(0.05)
+background.run_main(forward)

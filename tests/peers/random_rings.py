@@ -120,11 +120,13 @@ def backends(nodes, reply):
                 selector.unregister(key.fileobj)
                 key.fileobj.close()
 
-    thread = threading.Thread(target=serve, daemon=True)
+    thread = threading.Thread(target=serve)
     thread.start()
-    yield
-    stopper.close()
-    thread.join()
+    try:
+        yield
+    finally:
+        stopper.close()
+        thread.join()
     for key in list(selector.get_map().values()):
         key.fileobj.close()
 

@@ -504,6 +504,15 @@ lines()
 	grep -F 'dev/bad line 3' <<<"$output"
 }
 
+@test "lint: a Python program may not exit normally with daemon threads" {
+	copy_tree dev/check/lint tests/lib/background.py
+	printf 'Thread(target=f, daemon=%s).start()\n' True >tests/explicit.bats
+	printf 'Threading%s(a, b).handle_request()\n' HTTPServer >tests/implicit.py
+	refuses 'daemon threads' dev/check/lint
+	assert_output_has 'tests/explicit.bats:1:Thread'
+	assert_output_has 'tests/implicit.py: a threading server'
+}
+
 @test "lint: a tool that is not installed is reported as skipped" {
 	copy_tree dev/check/lint dev/check/tidy
 	mkdir -p lib/base bin tests path

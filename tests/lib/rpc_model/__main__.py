@@ -24,6 +24,8 @@ import sys
 import threading
 import time
 
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
+import background
 import clients
 import hosts
 import invariants
@@ -247,7 +249,7 @@ def audit_jobs(world):
 
 
 def play(world, seed, step_count):
-    threading.Thread(target=world.release_blocked_commands, daemon=True).start()
+    background.start(world.release_blocked_commands)
     # Without faults nothing may fail, so this prelude shows that every scenario can succeed.
     for scenario in Actor(world, seed, "p", fault_rate=0).scenarios():
         scenario()
@@ -310,4 +312,4 @@ def main(seed, step_count):
 
 
 if __name__ == "__main__":
-    sys.exit(main(int(sys.argv[1]), int(sys.argv[2])))
+    background.run_main(main, int(sys.argv[1]), int(sys.argv[2]))

@@ -9,8 +9,8 @@ import json
 import pathlib
 import re
 import subprocess
-import threading
 
+import background
 from history import FAILURE_STATUS, NOT_RETRIED_REASON, Claim, FleetRun
 from hosts import PATIENCE_SECONDS, WEBHOOK_SECRET
 
@@ -46,9 +46,7 @@ def run_rpc(verb, operands, disturbance=Disturbance(), stdin=b"", timeout_option
     process = subprocess.Popen(command + operands, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE)
     outputs = []
-    reader = threading.Thread(target=lambda: outputs.extend(process.communicate(stdin)),
-                              daemon=True)
-    reader.start()
+    reader = background.start(lambda: outputs.extend(process.communicate(stdin)))
     disturbance.strike()
     if disturbance.signal:
         process.send_signal(disturbance.signal)

@@ -12,6 +12,8 @@ import subprocess
 import threading
 import time
 
+import background
+
 RECORD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "record")
 WEBHOOK_SECRET = "a-secret-that-only-the-model-and-the-servers-know"
 PR_SET_CHILD_SUBREAPER = 36
@@ -116,7 +118,7 @@ class Proxy:
         self.cuts = []
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
+        background.start(self.accept)
 
     def cut_next(self, is_reply, passed_chunks, failed_retries=0):
         """Cut the next connection after this many chunks from one side, and then some at once."""
@@ -126,14 +128,13 @@ class Proxy:
         while True:
             client, _ = self.listener.accept()
             cut = self.cuts.pop() if self.cuts else (None, None)
-            threading.Thread(target=self.serve, args=(client, *cut), daemon=True).start()
+            background.start(self.serve, client, *cut)
 
     def serve(self, client, is_reply, passed_chunks):
         with client, contextlib.suppress(OSError), socket.socket() as server:
             server.connect(("127.0.0.1", self.server_port))
-            replies = threading.Thread(target=self.copy, daemon=True,
-                                       args=(server, client, passed_chunks if is_reply else None))
-            replies.start()
+            replies = background.start(self.copy, server, client,
+                                       passed_chunks if is_reply else None)
             self.copy(client, server, None if is_reply else passed_chunks)
             replies.join()
 
