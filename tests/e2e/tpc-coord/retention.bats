@@ -112,6 +112,16 @@ assert_orphan()
 	[ "$(ls state)" = '' ]
 }
 
+@test "tpc-coord: an archive file does not expire because it cannot be read" {
+	compile_preload during_read
+	compile_preload fixed_clock
+	tpc-coord run --log log --keep-for 90d --id paid plan
+	compact_log
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) DURING_PATH=archive.0 DURING_COMMAND=false \
+		LD_PRELOAD=$PWD/fixed_clock.so:$PWD/during_read.so compact_log
+	tpc-coord outcome --log log paid
+}
+
 @test "tpc-coord: a compacted log is not compacted again by each call" {
 	compact_log
 	compact_log

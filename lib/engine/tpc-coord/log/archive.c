@@ -232,26 +232,35 @@ static void close_file(const struct archive_file *f)
 		(void)fd_close(f->fd); /* it was only read */
 }
 
-/* Open a file and verify its header. The caller calls close_file, also after a failure. */
-static bool open_file(const struct archive *a, uint64_t number, struct archive_file *f)
+/*
+ * Open a file and verify its header. Return 0, -EBADMSG if it is missing or corrupt, or another
+ * negative errno. The caller calls close_file, also after a failure.
+ */
+static int open_file(const struct archive *a, uint64_t number, struct archive_file *f)
 {
 	uint8_t header[HEADER_BYTES];
 	char *path = path_of(a, number);
 	struct stat st;
 	struct wire w;
+	int64_t n;
 
 	*f = (struct archive_file){ .fd = fd_open(path, O_RDONLY, 0), .number = number };
 	mem_free(path);
-	if (f->fd < 0 || fstat(f->fd, &st) < 0 ||
-	    fd_read_at(f->fd, header, sizeof(header), 0) != HEADER_BYTES)
-		return false;
+	if (f->fd < 0)
+		return file_is_absent(f->fd) ? -EBADMSG : f->fd;
+	if (fstat(f->fd, &st) < 0)
+		return -errno;
+	n = fd_read_at(f->fd, header, sizeof(header), 0);
+	if (n != HEADER_BYTES)
+		return n < 0 ? (int)n : -EBADMSG;
 	f->size = (uint64_t)st.st_size;
 	w = wire_reader(span_of(header, sizeof(header)));
 	f->earliest_s = wire_u64(&w);
 	f->latest_s = wire_u64(&w);
 	f->bucket_count = wire_u64(&w);
-	return wire_u64(&w) == xxh3(span_of(header, HEADER_BYTES - sizeof(uint64_t)), number) &&
-	       f->bucket_count > 0 && f->bucket_count <= f->size / SLOT_BYTES;
+	if (wire_u64(&w) != xxh3(span_of(header, HEADER_BYTES - sizeof(uint64_t)), number))
+		return -EBADMSG;
+	return f->bucket_count > 0 && f->bucket_count <= f->size / SLOT_BYTES ? 0 : -EBADMSG;
 }
 
 static bool is_selected(const struct query *q, const struct txn_description *d, bool is_commit)
@@ -335,7 +344,7 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
 		struct archive_file f;
 
-		if (!open_file(a, number, &f) ||
+		if (open_file(a, number, &f) < 0 ||
 		    (may_contain(&f, q) && !load_bucket(&f, q->hash % f.bucket_count, q, out)))
 			r = -EBADMSG;
 		close_file(&f);
@@ -367,7 +376,7 @@ static bool load_file(const struct archive *a, uint64_t number, const struct que
 		      struct txn_table *out)
 {
 	struct archive_file f;
-	bool has_header = open_file(a, number, &f), is_intact = has_header;
+	bool has_header = open_file(a, number, &f) == 0, is_intact = has_header;
 
 	for (uint64_t i = 0; has_header && i < f.bucket_count; i++)
 		is_intact = load_bucket(&f, i, q, out) && is_intact;
@@ -424,12 +433,12 @@ void archive_expire(struct archive *a, uint64_t now_s)
 {
 	for (uint64_t number = a->first; number < a->next; number++) {
 		struct archive_file f;
-		bool has_header = open_file(a, number, &f);
+		int r = open_file(a, number, &f);
 
 		close_file(&f);
-		if (!has_header)
+		if (r == -EBADMSG)
 			continue;
-		if (f.latest_s >= now_s)
+		if (r < 0 || f.latest_s >= now_s)
 			return;
 		/* A damaged file may have had a longer retention period than this one. */
 		archive_raise_horizon(a, number == a->first ? f.latest_s
