@@ -396,8 +396,7 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
 	ctx->should_repeat = false;
-	log_error_hint("the log was lost or replaced by an old copy",
-		       "see DAMAGED LOGS in tpc-coord-recover(1)");
+	log_error_hint("the log was lost or replaced by an old copy", DECISION_LOG_DAMAGE_HINT);
 	return EXIT_MALFORMED;
 }
 

@@ -17,6 +17,7 @@
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/file_lock.h"
 #include "os/random.h"
 #include "storage/mirrored_file.h"
@@ -91,14 +92,14 @@ static int lock(struct data_directory *f, const char *dir, int flags, struct err
 	return 0;
 }
 
-static bool has_file(const char *dir, const char *name)
+/* Return 1, 0 or a negative errno, like file_exists. */
+static int has_file(const char *dir, const char *name, struct err *err)
 {
 	char *path = path_join(span_str(dir), span_str(name));
-	struct stat st;
-	bool is_there = stat(path, &st) == 0;
+	int r = file_exists(path, err);
 
 	mem_free(path);
-	return is_there;
+	return r;
 }
 
 /*
@@ -109,8 +110,11 @@ static int read_meta_unless_new(struct data_directory *f, const char *dir, struc
 {
 	int r = read_meta(f, dir, err);
 
-	if (r != -ENOENT || !has_file(dir, "log"))
+	if (r != -ENOENT)
 		return r;
+	r = has_file(dir, "log", err);
+	if (r <= 0)
+		return r == 0 ? -ENOENT : r;
 	/* Unless the caller holds the lock, another process may have just created both. */
 	r = read_meta(f, dir, err);
 	return r == -ENOENT ? err_set(err, -EBADMSG, "the meta file is missing") : r;
@@ -224,7 +228,8 @@ static int inspect(struct data_directory *f, const char *dir, int r, struct err 
 int data_directory_inspect(struct data_directory *f, const char *dir, struct err *err)
 {
 	/* Recreate the lock file, which an operator may have deleted as stale. */
-	const int flags = has_file(dir, "meta") || has_file(dir, "log") ? O_CREAT : 0;
+	const int flags =
+		has_file(dir, "meta", NULL) != 0 || has_file(dir, "log", NULL) != 0 ? O_CREAT : 0;
 	int r;
 
 	*f = (struct data_directory){ .lock_fd = -1 };

@@ -112,6 +112,9 @@ struct wal_report {
 /*
  * Replay the log, fill in the report, and prepare for appending. A read-only log may only be read
  * and closed. Data loss is not an error, so check report->is_forgetful.
+ *
+ * A log may be opened read-only while its owner adds and deletes segments, which looks like a loss.
+ * In that case the result is -EAGAIN: discard the replayed records, and open the log again.
  */
 int wal_open(struct wal **out, const struct wal_config *config, struct wal_report *report,
 	     struct err *err) __attribute__((warn_unused_result));

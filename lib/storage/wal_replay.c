@@ -239,8 +239,8 @@ static bool continues_log(struct wal_replay *p, bool is_valid)
 }
 
 /*
- * Replay all segments. The numbers of the segments to discard are moved to the front of the array,
- * and counted in *void_out.
+ * Replay all segments. Unless the log is read-only, the numbers of the segments to discard are
+ * moved to the front of the array, and counted in *void_out.
  */
 static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, size_t *void_out)
 {
@@ -257,7 +257,8 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 			return r;
 		if (!continues_log(p, is_valid)) {
 			(void)fd_close(p->segment.fd); /* the segment is discarded */
-			numbers[gone++] = numbers[i];
+			if (!p->config->is_read_only)
+				numbers[gone++] = numbers[i];
 			continue;
 		}
 		if (p->w->segment_count == 0) {
@@ -355,6 +356,20 @@ static int open_dir(struct wal *w, const struct wal_config *config)
 	return w->dir_fd < 0 ? w->dir_fd : 0;
 }
 
+/* Return 0 if the directory still has exactly these segments, -EAGAIN if not, or an error. */
+static int confirm_segments(const struct wal *w, const uint64_t *listed, size_t listed_count)
+{
+	uint64_t *numbers = NULL;
+	size_t count = 0;
+	int r = wal_list(w, &numbers, &count);
+
+	if (r == 0 && !span_equal(span_of(numbers, count * sizeof(*numbers)),
+				  span_of(listed, listed_count * sizeof(*listed))))
+		r = -EAGAIN;
+	mem_free(numbers);
+	return r;
+}
+
 int wal_open(struct wal **out, const struct wal_config *config, struct wal_report *report,
 	     struct err *err)
 {
@@ -376,6 +391,11 @@ int wal_open(struct wal **out, const struct wal_config *config, struct wal_repor
 	if (w->next == 0)
 		w->next = 1;
 	assess_damage(&p);
+	if (config->is_read_only && (r == -ENOENT || (r == 0 && report->is_forgetful))) {
+		const int change = confirm_segments(w, numbers, count);
+
+		r = change < 0 ? change : r;
+	}
 	/* Do not clean up a log that has lost data, so that the next open reports the loss too. */
 	if (r == 0 && !config->is_read_only && !report->is_forgetful)
 		r = finish(&p, numbers, void_count);

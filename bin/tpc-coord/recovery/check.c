@@ -101,14 +101,33 @@ static enum exit_code summarize(struct check_context *r, const struct decision_l
 	row_open(&row, r->out, r->config->is_json ? ROW_JSON : ROW_TSV);
 	row_number(&row, "log", r->number);
 	row_text(&row, "state",
-		 health.lost > 0      ? SPAN_LITERAL("lost")
-		 : health.damaged > 0 ? SPAN_LITERAL("damaged")
-				      : SPAN_LITERAL("good"));
+		 health.may_have_lost_decisions ? SPAN_LITERAL("lost")
+		 : health.damaged > 0           ? SPAN_LITERAL("damaged")
+						: SPAN_LITERAL("good"));
 	row_number(&row, "records", health.records);
 	row_number(&row, "damaged", health.damaged);
 	row_number(&row, "lost", health.lost);
 	row_close(&row);
-	return health.lost + health.damaged > 0 ? EXIT_MALFORMED : EXIT_YES;
+	return health.damaged > 0 ? EXIT_MALFORMED : EXIT_YES;
+}
+
+static enum exit_code read_log(struct check_context *r, const char *path)
+{
+	enum exit_code code = EXIT_YES;
+	struct decision_log *log;
+	struct err err;
+	int error = decision_log_peek(&log, path, r->on_record, r, &err);
+
+	if (error < 0)
+		return error == -ENOENT ? EXIT_YES : log_directory_fail(error, &err);
+	if (r->on_record == NULL)
+		code = summarize(r, log);
+	if (decision_log_check_complete(log, &err) < 0) {
+		log_error_cause(&err, "%s", path);
+		code = EXIT_MALFORMED;
+	}
+	decision_log_close(log);
+	return code;
 }
 
 static enum exit_code read_logs(struct check_context *r)
@@ -124,16 +143,8 @@ static enum exit_code read_logs(struct check_context *r)
 	}
 	for (r->number = 0; r->number < LOG_DIRECTORY_LOGS_MAX; r->number++) {
 		char *path = log_directory_path(&directory, r->number);
-		struct decision_log *log;
 
-		if (log_directory_has_log(&directory, r->number)) {
-			error = decision_log_peek(&log, path, r->on_record, r, &err);
-			code = exit_worse(code, error < 0 ? log_directory_fail(error, &err)
-						: r->on_record == NULL ? summarize(r, log)
-								       : EXIT_YES);
-			if (error == 0)
-				decision_log_close(log);
-		}
+		code = exit_worse(code, read_log(r, path));
 		mem_free(path);
 	}
 	log_directory_release(&directory);

@@ -137,7 +137,7 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
 			log_error_hint(LOG_TEXT("the archive of log %u is damaged", log->number),
-				       "see DAMAGED LOGS in tpc-coord-recover(1)");
+				       DECISION_LOG_DAMAGE_HINT);
 			s.unreadable++;
 		}
 		for (; t != NULL; t = txn_table_next(t)) {

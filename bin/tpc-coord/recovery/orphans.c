@@ -160,16 +160,6 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 		count_branch(n, owner_of(s, tree_key(n)), c, list);
 	c->unreachable = s->unreachable.count;
 	c->bad_logs = s->unreadable;
-	for (size_t i = 0; i < s->count; i++) {
-		struct decision_log_health health;
-
-		decision_log_health(s->logs[i].log, &health);
-		if (!health.may_have_lost_decisions)
-			continue;
-		log_error_hint(LOG_TEXT("log %u has lost records", s->logs[i].number),
-			       "see DAMAGED LOGS in tpc-coord-recover(1)");
-		c->bad_logs++;
-	}
 }
 
 static void warn_foreign(const struct counts *c)

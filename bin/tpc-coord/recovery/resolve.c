@@ -20,6 +20,7 @@
 #include "engine/tpc-coord/transaction/gid.h"
 #include "engine/tpc-coord/transaction/session.h"
 #include "os/clock.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "bin/tpc-coord/client.h"
 #include "bin/tpc-coord/report.h"
@@ -320,10 +321,20 @@ static enum exit_code check_branch(const struct resolve_config *c, const char *i
 	struct branch_id branch;
 	enum branch_verdict verdict;
 	struct inspection s;
+	struct err err;
+	int r;
 
-	if (!branch_id_read(span_str(id), &branch) || inspect_logs(&s, c->log, NULL, 0, NULL) < 0)
+	if (!branch_id_read(span_str(id), &branch))
 		return EXIT_YES;
+	r = inspect_logs(&s, c->log, NULL, 0, &err);
+	if (r < 0)
+		return file_is_absent(r) ? EXIT_YES : log_directory_fail(r, &err);
 	log = inspection_find_log(&s, &branch);
+	if (log == NULL && s.read_error < 0) {
+		log_error_hint(LOG_TEXT("%s: an unreadable log may have the decision", id),
+			       DECISION_LOG_DAMAGE_HINT);
+		code = log_directory_exit_code(s.read_error);
+	}
 	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, &origin);
 	if (verdict == VERDICT_UNFINISHED)
 		t = txn_table_find_branch(decision_log_table(log->log), &branch);

@@ -313,7 +313,7 @@ leave_prepared()
 	: >log/1/log
 	run_tool tpc-coord run --log log --id second plan
 	[[ $stderr == *'second: cannot search log 1: '* ]] || fail "$(show_run)"
-	[ "$status" = 66 ]
+	[ "$status" = 65 ]
 	run_tool tpc-coord resolve --log log --reason test second commit
 	[[ $stderr == *'cannot search log 1: '* ]] || fail "$(show_run)"
 	tpc-coord run --log log plan # a generated name cannot be in use
@@ -409,4 +409,67 @@ is_all_ended()
 		tpc-coord dump --log "$PWD/log"
 	grep -q INJECTED trace
 	assert_status 0
+}
+
+@test "tpc-coord: every reader reports a log that has lost its records" {
+	local loss verb
+
+	tpc-coord run --log log --id paid plan
+	mv log/0 log/1 # so that run opens another log
+	rm state/*
+	for loss in log/1/log/*.wal log/1/log; do
+		rm -r "$loss"
+		for verb in 'run --id paid plan' 'outcome paid' list recover dump check; do
+			# shellcheck disable=SC2086 # a verb with its arguments
+			run_tool tpc-coord $verb --log log
+			assert_status 65
+			assert_stderr_has 'hint: see DAMAGED LOGS'
+		done
+		[[ $output == 1$'\tlost\t'* ]]
+		run -3 tpc-coord orphans --log log
+	done
+	[ "$(ls state)" = '' ]
+	mv log/1 damaged # as the manual says
+	tpc-coord recover --log log
+	tpc-coord run --log log --id new plan
+}
+
+# bats test_tags=slow,ci
+@test "tpc-coord: every reader gets the truth while the owner adds or deletes segments" {
+	local count verb
+
+	compile_preload during_read
+	write_large
+	tpc-coord run --log first --id paid plan
+	rm state/*
+	for count in 2 12; do # 2 start a segment, and 12 also delete the first
+		for verb in 'run --id paid plan' 'outcome paid' 'list --all' orphans check dump; do
+			rm -rf log written
+			cp -a first log
+			# shellcheck disable=SC2086 # a verb with its arguments
+			run_tool during_read .wal "[ -e written ] || for i in \$(seq $count); do
+				'$HOLDFAST_BIN/tpc-coord' run --log log large; done >written" \
+				tpc-coord $verb --log log
+			assert_status 0
+			[ "$(grep -c committed written)" = $count ]
+			[ "$(ls state)" = '' ]
+			# shellcheck disable=SC2086
+			[ "$(cut -f -2 <<<"$output")" = "$(tpc-coord $verb --log log | cut -f -2)" ]
+		done
+	done
+}
+
+@test "tpc-coord: a log that cannot be looked up is not skipped" {
+	local branch verb
+
+	needs_strace
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
+	branch=$(cd state && echo tpc.*.0.x)
+	for verb in recover check "resolve $branch abort --at exec:./hook --reason test"; do
+		# shellcheck disable=SC2086 # a verb with its arguments
+		run_tool strace -o trace -P "$PWD/log/0" -P "$PWD/log/0/meta" \
+			-e inject=%file:error=EIO tpc-coord $verb --log "$PWD/log"
+		assert_status 74
+	done
+	[ -e "state/$branch" ]
 }

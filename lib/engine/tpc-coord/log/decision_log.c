@@ -23,6 +23,7 @@
 #include "base/path.h"
 #include "codec/wire.h"
 #include "os/clock.h"
+#include "os/file.h"
 #include "storage/data_directory.h"
 #include "storage/wal.h"
 
@@ -36,8 +37,15 @@ struct waiter {
 	void *arg;
 };
 
+struct kept_record {
+	struct txn_log_record record;
+	char *body; /* the copy to which the record points */
+	bool is_good;
+};
+
 enum {
 	STATE_BYTES = 49,
+	PEEK_ATTEMPTS = 100,
 	RECORD_BYTES = 128, /* overhead of a record, excluding its body */
 	COMPACT_BYTES = 4 << 20 /* minimum amount written between compactions */
 };
@@ -64,8 +72,9 @@ struct decision_log {
 	bool has_new_file; /* a new WAL file needs a sync before it can survive a crash */
 	uint32_t transactions; /* number of transactions begun since this start */
 	struct decision_log_health health;
-	decision_log_record_fn *on_record; /* used during replay; may be NULL */
-	void *record_arg;
+	bool keeps_records; /* for the caller of decision_log_peek */
+	struct kept_record *kept;
+	size_t kept_count, kept_cap;
 	int error;
 	struct wal_sync sync;
 	uint64_t sync_us; /* duration of that sync; written by the thread that runs it */
@@ -103,6 +112,15 @@ static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 	txn_table_remove(&l->table, t);
 }
 
+static void keep_record(struct decision_log *l, const struct txn_log_record *r, bool is_good)
+{
+	struct kept_record kept = { *r, mem_copy(r->body.data, r->body.len), is_good };
+
+	kept.record.body.data = kept.body;
+	l->kept = mem_room(l->kept, l->kept_count, &l->kept_cap, sizeof(kept));
+	l->kept[l->kept_count++] = kept;
+}
+
 static void apply(struct decision_log *l, const struct txn_log_record *r)
 {
 	bool is_good = txn_table_apply(&l->table, r);
@@ -111,8 +129,8 @@ static void apply(struct decision_log *l, const struct txn_log_record *r)
 	if (r->kind == TXN_LOG_TIMELINE)
 		is_good = timelines_apply(&l->timelines, r->body);
 	l->health.damaged += !is_good;
-	if (l->on_record != NULL)
-		l->on_record(l->record_arg, r, is_good);
+	if (l->keeps_records)
+		keep_record(l, r, is_good);
 	t = txn_table_find(&l->table, r->number);
 	if (t != NULL && (r->kind == TXN_RECORD_END || r->kind == TXN_RECORD_MIXED))
 		timelines_add_commits(&l->timelines, t);
@@ -392,17 +410,17 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	mem_free(path);
 	l->health.records = report.records;
 	l->health.lost = report.lost_records;
+	/* The meta file says that the log exists, so a file that is absent has been lost. */
+	if (file_is_absent(r) && l->directory.has_log) {
+		report.is_forgetful = true;
+		r = 0;
+	}
 	/* The oldest files are missing, and no compaction has copied their records. */
 	if (r == 0 && report.gone_index > l->base)
 		report.is_forgetful = true;
 	l->health.may_have_lost_decisions = r == 0 && report.is_forgetful;
-	if (r == 0 && report.is_forgetful && !is_read_only)
-		return err_hint(err,
-				err_set(err, -EBADMSG,
-					"%s: %" PRIu64
-					" log records are lost and may include decisions",
-					dir, report.lost_records),
-				"see DAMAGED LOGS in tpc-coord-recover(1)");
+	if (!is_read_only && decision_log_check_complete(l, err) < 0)
+		return err_wrap(err, -EBADMSG, "%s", dir);
 	if (r == 0 && !l->directory.has_log && !is_read_only)
 		r = data_directory_mark_log_created(&l->directory, dir, err);
 	return r;
@@ -486,17 +504,25 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
 		      void *arg, struct err *err)
 {
-	struct decision_log *l = new_log(NULL, dir);
-	int r = data_directory_peek(&l->directory, dir, err);
+	struct decision_log *l = NULL;
+	int r = -EAGAIN;
 
-	l->on_record = on_record;
-	l->record_arg = arg;
-	if (r == 0)
-		r = open_wal(l, dir, true, err);
+	for (int i = 0; r == -EAGAIN && i < PEEK_ATTEMPTS; i++) {
+		decision_log_close(l);
+		l = new_log(NULL, dir);
+		l->keeps_records = on_record != NULL;
+		r = data_directory_peek(&l->directory, dir, err);
+		if (r == 0)
+			r = open_wal(l, dir, true, err);
+	}
+	if (r == -EAGAIN)
+		r = err_set(err, -EBUSY, "cannot read %s: its files keep changing", dir);
 	if (r < 0) {
 		decision_log_close(l);
 		return r;
 	}
+	for (size_t i = 0; i < l->kept_count; i++)
+		on_record(arg, &l->kept[i].record, l->kept[i].is_good);
 	wal_close(l->wal); /* the table now has all of its contents */
 	l->wal = NULL;
 	*out = l;
@@ -517,6 +543,9 @@ void decision_log_close(struct decision_log *l)
 		sync_now(l);
 	if (l->wal != NULL)
 		wal_close(l->wal);
+	for (size_t i = 0; i < l->kept_count; i++)
+		mem_free(l->kept[i].body);
+	mem_free(l->kept);
 	txn_table_release(&l->table);
 	txn_table_release(&l->found);
 	archive_release(&l->archive);
@@ -629,7 +658,7 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG) {
 		clear_found(l);
 		return err_hint(err, err_set(err, -EBADMSG, "the archive is damaged"),
-				"see DAMAGED LOGS in tpc-coord-recover(1)");
+				DECISION_LOG_DAMAGE_HINT);
 	}
 	*out = txn_table_find_gid(&l->found, gid);
 	return 0;
@@ -687,6 +716,14 @@ uint64_t decision_log_last_number(const struct decision_log *l)
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
 {
 	*out = l->health;
+}
+
+int decision_log_check_complete(const struct decision_log *l, struct err *err)
+{
+	if (!l->health.may_have_lost_decisions)
+		return 0;
+	return err_hint(err, err_set(err, -EBADMSG, "records are lost, and may include decisions"),
+			DECISION_LOG_DAMAGE_HINT);
 }
 
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,

@@ -44,7 +44,9 @@ typedef void decision_log_record_fn(void *arg, const struct txn_log_record *reco
 /*
  * Open a log read-only, even if it has lost records. If another process is writing to it, the
  * latest records may be missing. on_record may be NULL. Close the log with decision_log_close.
- * Return 0, -ENOENT if there is no log, or another negative errno.
+ *
+ * Return 0, -ENOENT only if no log has been created, -EBUSY if the writer replaced its files during
+ * every attempt to read them, or another negative errno.
  */
 int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
 		      void *arg, struct err *err) __attribute__((warn_unused_result));
@@ -57,6 +59,12 @@ struct decision_log_health {
 	bool may_have_lost_decisions; /* the missing records may include decisions */
 };
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out);
+
+/* Return 0, or -EBADMSG if the log may have lost decisions, and with them their names. */
+int decision_log_check_complete(const struct decision_log *l, struct err *err)
+	__attribute__((warn_unused_result));
+
+#define DECISION_LOG_DAMAGE_HINT "see DAMAGED LOGS in tpc-coord-recover(1)"
 
 /* Close the log after the loop has stopped. Pending callbacks are dropped. NULL is accepted. */
 void decision_log_close(struct decision_log *l);

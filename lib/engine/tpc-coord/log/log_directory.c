@@ -167,23 +167,21 @@ int log_directory_peek(const struct log_directory *d, unsigned number, struct de
 		       struct err *err)
 {
 	char *path = log_directory_path(d, number);
-	int r = access(path, F_OK) < 0 ? -errno : 0;
+	int r = file_exists(path, err); /* cheaper than an attempt to read an unused number */
 
-	if (r == 0)
-		r = decision_log_peek(out, path, NULL, NULL, err);
-	else
-		r = err_wrap(err, err_set_errno(err, r), "%s", path);
+	if (r >= 0)
+		r = r == 0 ? -ENOENT : decision_log_peek(out, path, NULL, NULL, err);
 	mem_free(path);
 	return r;
 }
 
-bool log_directory_has_log(const struct log_directory *d, unsigned number)
+int log_directory_has_log(const struct log_directory *d, unsigned number, struct err *err)
 {
 	char *path = log_directory_path(d, number);
-	bool is_there = access(path, F_OK) == 0;
+	int r = file_exists(path, err);
 
 	mem_free(path);
-	return is_there;
+	return r;
 }
 
 /*
@@ -234,6 +232,8 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 			decision_log_health(l, &health);
 			r = decision_log_find(l, span_str(gid), &t, failure < 0 ? NULL : err);
 		}
+		if (r == 0)
+			r = decision_log_check_complete(l, failure < 0 ? NULL : err);
 		has_damage = has_damage || health.damaged > 0;
 		if (t != NULL && txn_entry_rank(t) > best_rank) {
 			best_rank = txn_entry_rank(t);
@@ -248,7 +248,7 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 	}
 	if (has_damage && !is_held)
 		log_warning_hint(LOG_TEXT("%s: %s", gid, LOG_DIRECTORY_DAMAGE_WARNING),
-				 LOG_DIRECTORY_DAMAGE_HINT);
+				 DECISION_LOG_DAMAGE_HINT);
 	return is_held ? 0 : failure;
 }
 

@@ -93,7 +93,9 @@ char *log_directory_path(const struct log_directory *d, unsigned number);
 /* Return whether a process has this log open for writing. */
 bool log_directory_is_used(const struct log_directory *d, unsigned number);
 
-bool log_directory_has_log(const struct log_directory *d, unsigned number);
+/* Return 1 if the directory of a log exists, 0 if not, or a negative errno. */
+int log_directory_has_log(const struct log_directory *d, unsigned number, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Announce the time of this process's next recovery pass, in milliseconds since 1970. Errors are
@@ -107,7 +109,6 @@ uint64_t log_directory_next_recovery(const struct log_directory *d);
 /* The warning that log_directory_find logs if a name is free and a log has corrupt records. */
 #define LOG_DIRECTORY_DAMAGE_WARNING \
 	"a log has corrupt records, which may hide an earlier use of this name"
-#define LOG_DIRECTORY_DAMAGE_HINT "see DAMAGED LOGS in tpc-coord-recover(1)"
 
 /* The transaction that answers for a name; see txn_entry_rank. */
 struct log_match {
@@ -118,8 +119,8 @@ struct log_match {
 
 /*
  * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name.
- * Return 0, or a negative errno if the name seems free but some log could not be read. *out is set
- * in either case.
+ * Return 0, or a negative errno if the name seems free but some log could not be read or has lost
+ * records. *out is set in either case.
  */
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
 		       struct log_match *out, struct err *err) __attribute__((warn_unused_result));

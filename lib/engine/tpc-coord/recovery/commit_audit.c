@@ -375,8 +375,7 @@ static void finish(struct commit_audit *a)
 	const struct txn_log_record record = timelines_record(address_of(a), a->timeline, room);
 
 	if (a->is_damaged)
-		fail(a, EXIT_MALFORMED, "the archive is damaged",
-		     "see DAMAGED LOGS in tpc-coord-recover(1)");
+		fail(a, EXIT_MALFORMED, "the archive is damaged", DECISION_LOG_DAMAGE_HINT);
 	else if (!timelines_is_audit_outdated(decision_log_timelines(a->log), address_of(a)))
 		decision_log_write(a->log, &record, on_durable, a);
 	else if (a->repeats++ < REPEATS_MAX)

@@ -146,10 +146,15 @@ static void read_logs(struct inspection *s, const struct log_directory *director
 		s->location_ids[i] = log_directory_location_id(directory, i);
 		if (r < 0 && r != -ENOENT) {
 			s->unreadable++;
+			s->read_error = r == -EBADMSG ? s->read_error : r;
 			log_failure(&err);
 		}
 		if (r < 0)
 			continue;
+		if (decision_log_check_complete(log->log, &err) < 0) {
+			s->unreadable++;
+			log_error_cause(&err, "%s/%u", s->dir, i);
+		}
 		log->number = i;
 		log->is_used = log_directory_is_used(directory, i);
 		log->coordinator = decision_log_coordinator(log->log);

@@ -118,7 +118,7 @@ static bool has_work(const struct inspection *s, const struct inspected_log *log
 	for (; t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			return true;
-	if (inspection_needs_audit(s, log))
+	if (inspection_needs_audit(s, log) || decision_log_check_complete(log->log, NULL) < 0)
 		return true;
 	branch_id_prefix(log->coordinator, prefix);
 	branch = tree_first_from(&s->branches, span_str(prefix));
@@ -150,8 +150,12 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LO
 
 	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
 		enum exit_code code;
+		struct err err;
+		int r = is_idle[i] ? 0 : log_directory_has_log(p->config->directory, i, &err);
 
-		if (is_idle[i] || !log_directory_has_log(p->config->directory, i))
+		if (r < 0)
+			p->code = exit_worse(p->code, log_directory_fail(r, &err));
+		if (r <= 0)
 			continue;
 		code = session_open_log(&p->sessions[p->count], &session, &p->host,
 					p->config->directory, i);

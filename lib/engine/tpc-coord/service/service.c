@@ -494,7 +494,7 @@ static void warn_if_damaged(struct request *req, const char *gid)
 {
 	static const struct participant_report warning = { .kind = PARTICIPANT_WARNING,
 							   .message = LOG_DIRECTORY_DAMAGE_WARNING,
-							   .hint = LOG_DIRECTORY_DAMAGE_HINT };
+							   .hint = DECISION_LOG_DAMAGE_HINT };
 	struct decision_log_health health;
 
 	decision_log_health(session_coordinator(req->owner->session)->log, &health);
