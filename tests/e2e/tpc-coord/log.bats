@@ -442,7 +442,7 @@ is_all_ended()
 	write_large
 	tpc-coord run --log first --id paid plan
 	rm state/*
-	for count in 2 12; do # 2 start a segment, and 12 also delete the first
+	for count in 2 6; do # 2 start a segment, and 6 also delete the first
 		for verb in 'run --id paid plan' 'outcome paid' 'list --all' orphans check dump; do
 			rm -rf log written
 			cp -a first log

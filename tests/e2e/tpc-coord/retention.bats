@@ -125,7 +125,7 @@ assert_orphan()
 @test "tpc-coord: a compacted log is not compacted again by each call" {
 	compact_log
 	compact_log
-	(($(find log/0 -name 'archive.*' | wc -l) <= 6)) # one for each 4 MiB
+	(($(find log/0 -name 'archive.*' | wc -l) <= 24)) # one for each MiB
 }
 
 @test "tpc-coord: abort is presumed only during the retention period" {

@@ -38,7 +38,7 @@ enum {
 	/* Enough for what reduce_participant keeps. */
 	BODY_BYTES = 1024 + STORE_BYTES + TXN_BRANCHES_MAX * 256,
 	END_BYTES = 8 + TXN_BRANCHES_MAX + 1,
-	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 1 MB */
+	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 250 kB */
 };
 
 struct archive_file {

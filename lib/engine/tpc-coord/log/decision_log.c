@@ -47,7 +47,8 @@ enum {
 	STATE_BYTES = 49,
 	PEEK_ATTEMPTS = 100,
 	RECORD_BYTES = 128, /* overhead of a record, excluding its body */
-	COMPACT_BYTES = 4 << 20 /* minimum amount written between compactions */
+	SEGMENT_BYTES = 1 << 20, /* small, because every call replays whole segments */
+	COMPACT_BYTES = 1 << 20 /* minimum amount written between compactions */
 };
 
 struct decision_log {
@@ -398,6 +399,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
 	struct wal_config config = { .dir = path,
 				     .seed = l->directory.secret,
+				     .segment_bytes = SEGMENT_BYTES,
 				     .was_begun = l->directory.has_log,
 				     .snapshot_index = l->directory.has_log ? UINT64_MAX : 0,
 				     .is_read_only = is_read_only,

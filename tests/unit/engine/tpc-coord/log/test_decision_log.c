@@ -306,7 +306,7 @@ static uint64_t count_syncs(void)
 
 static void test_decision_log__an_unforced_record_is_synced_only_in_a_new_file(void **state)
 {
-	static char large[2 << 20];
+	static char large[(1 << 20) - 500]; /* fills a file, but starts no compaction */
 	struct txn_log_record record = { .kind = TXN_LOG_RESOLVED };
 
 	(void)state;
