@@ -43,6 +43,7 @@
 #include "engine/tpc-coord/participant/report.h"
 #include "os/directory.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/file_lock.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
@@ -223,16 +224,23 @@ static const char *list_name(struct root *root, const char *id, const char *suff
 	return arena_join(&root->arena, id, "", suffix);
 }
 
-/* Compare only the id, because the directory may have had another path when it was locked. */
-static bool is_ours(const char *id, const struct change_paths *p)
+/*
+ * Return 1 if `id` holds the lock, 0 if not, or a negative errno. Compare only the id, because the
+ * directory may have had another path when it was locked.
+ */
+static int holds_lock(const char *id, const struct change_paths *p, struct err *err)
 {
 	char owner[PATH_MAX] = "";
 	struct stat st;
+	int r = fstatat(p->dir_fd, p->lock, &st, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 
-	return fstatat(p->dir_fd, p->lock, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-	       st.st_uid == geteuid() &&
-	       readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) > 0 &&
-	       strcmp(path_name(owner), id) == 0;
+	if (r == 0 && (st.st_uid != geteuid() || !S_ISLNK(st.st_mode)))
+		return 0;
+	if (r == 0 && readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) < 0)
+		r = -errno;
+	if (r < 0)
+		return file_is_absent(r) ? 0 : err_set_errno(err, r);
+	return strcmp(path_name(owner), id) == 0;
 }
 
 /* Open the place of a change. Return 1 if `id` holds its lock, 0 if not, or a negative errno. */
@@ -241,9 +249,11 @@ static int open_locked_change(struct root *root, const char *id, const char *nam
 {
 	int r = open_change(root, name, p, err);
 
-	if (r == -ENOENT || r == -ENOTDIR)
+	if (file_is_absent(r))
 		return 0;
-	return r < 0 ? err_wrap(err, r, "%s", name) : is_ours(id, p);
+	if (r == 0)
+		r = holds_lock(id, p, err);
+	return r < 0 ? err_wrap(err, r, "%s", name) : r;
 }
 
 /*
@@ -296,7 +306,7 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 		(void)unlinkat(p->dir_fd, p->lock, 0); /* another process may have removed it */
 		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 	}
-	if (r == -EEXIST && is_ours(id, p))
+	if (r == -EEXIST && holds_lock(id, p, NULL) > 0)
 		return err_set(err, r, "the file appears twice in the work");
 	if (r == -EEXIST)
 		return fail_locked(p, err);
@@ -672,10 +682,12 @@ static int install(const struct change_paths *p, const struct file_change *c)
 	if (fstatat(p->dir_fd, p->staged, &staged, AT_SYMLINK_NOFOLLOW) < 0)
 		return -errno;
 	if (permissions_is_planted(p->dir_fd, &staged) &&
-	    !(c->has_uid && staged.st_uid == c->uid) &&
-	    (fstatat(p->dir_fd, p->target, &target, AT_SYMLINK_NOFOLLOW) < 0 ||
-	     target.st_uid != staged.st_uid))
-		return -ENOENT;
+	    !(c->has_uid && staged.st_uid == c->uid)) {
+		if (fstatat(p->dir_fd, p->target, &target, AT_SYMLINK_NOFOLLOW) < 0)
+			return -errno;
+		if (target.st_uid != staged.st_uid)
+			return -ENOENT;
+	}
 	return renameat(p->dir_fd, p->staged, p->dir_fd, p->target) < 0 ? -errno : 0;
 }
 
@@ -820,16 +832,23 @@ static enum txn_answer classify_commit(struct file_commit *c, int r)
 	return TXN_HEURISTIC_MIXED;
 }
 
-/* Return whether an earlier attempt found changes missing, and if so explain that in c->err. */
-static bool was_mixed(struct root *root, struct file_commit *c)
+/* Classify a repeated commit that has succeeded. An earlier attempt may have missed changes. */
+static enum txn_answer classify_repeated(struct root *root, struct file_commit *c)
 {
+	const char *mixed = arena_join(&root->arena, MIXED_PREFIX, c->id, "");
 	struct stat st;
+	int r = root->fd < 0 ? root->fd : root->lists_fd;
 
-	if (fstatat(root->lists_fd, arena_join(&root->arena, MIXED_PREFIX, c->id, ""), &st,
-		    AT_SYMLINK_NOFOLLOW) < 0)
-		return false;
+	if (r >= 0)
+		r = fstatat(root->lists_fd, mixed, &st, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+	if (file_is_absent(r))
+		return TXN_DONE;
+	if (r < 0) {
+		err_wrap(&c->err, err_set_errno(&c->err, r), LISTS "/%s", mixed);
+		return TXN_UNKNOWN;
+	}
 	err_set(&c->err, 0, "some staged changes were missing");
-	return true;
+	return TXN_HEURISTIC_MIXED;
 }
 
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
@@ -866,8 +885,8 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 			r = end_commit(&root, c);
 		c->answer = r == -ENOENT && !c->is_first ? classify_missing(&root, c)
 							 : classify_commit(c, r);
-		if (c->answer == TXN_DONE && !c->is_first && was_mixed(&root, c))
-			c->answer = TXN_HEURISTIC_MIXED;
+		if (c->answer == TXN_DONE && !c->is_first)
+			c->answer = classify_repeated(&root, c);
 		(void)fd_close(c->lock_fd); /* nothing was written */
 	}
 	tree_release(&directories);
