@@ -48,3 +48,12 @@ plan_two_files()
 		assert_file_is site/second new
 	done
 }
+
+@test "tpc-coord: put does not change the mode of a file that it cannot look up" {
+	plan_two_files
+	chmod 755 site/second
+	run_failing /fstatat:when=1 second tpc-coord run --log log plan
+	[ "$(stat -c %a site/second)" = 755 ]
+	assert_status 1
+	assert_stderr_has 'second: input/output error'
+}

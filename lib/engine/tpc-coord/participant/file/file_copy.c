@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "engine/tpc-coord/participant/file/file_owner.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/permissions.h"
 #include "os/trust.h"
@@ -205,12 +206,13 @@ static int set_new(const struct file_copy *c, int to, const struct stat *source,
 static int set_permissions(const struct file_copy *c, int to, struct stat *source, struct err *err)
 {
 	bool is_shared = trust_check_fd(c->dir_fd, ".", NULL) < 0, allow_acl;
-	struct stat old, wanted;
+	struct stat old = { .st_mode = 0 }, wanted;
 	struct err lost;
 
 	apply_options(c->change, source); /* the readers that the options name are intended */
-	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0)
-		old.st_mode = 0;
+	if (c->target != NULL && fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 &&
+	    !file_is_absent(-errno))
+		return err_set_errno(err, -errno);
 	if (!S_ISREG(old.st_mode)) {
 		int r = set_new(c, to, source, err);
 
