@@ -57,3 +57,18 @@ plan_two_files()
 	assert_status 1
 	assert_stderr_has 'second: input/output error'
 }
+
+@test "paxosd: a member does not start if it cannot look for its quarantine mark" {
+	mkfifo ready
+	paxosd --new --data data -l 127.0.0.1:0 --ready-fd 9 9>ready 3>&- 4>&- &
+	read -r <ready
+	kill "$!"
+	wait "$!"
+	touch data/quarantine
+	for call in /access %%stat; do
+		# Only one of these calls need be in use.
+		run_failing "$call:when=1" data/quarantine \
+			timeout 20 paxosd --data data -l 127.0.0.1:0 || :
+		[[ $status = 65 || $status = 74 ]] || fail "$(show_run)"
+	done
+}

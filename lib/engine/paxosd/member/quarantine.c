@@ -6,7 +6,6 @@
 #include "engine/paxosd/member/quarantine.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/path.h"
@@ -28,9 +27,9 @@ int quarantine_mark(const char *dir, const char *why, struct err *err)
 int quarantine_check(const char *dir, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("quarantine"));
-	int r = 0;
+	int r = file_exists(path, err);
 
-	if (access(path, F_OK) == 0)
+	if (r > 0)
 		r = err_set(err, -EBADMSG,
 			    "this member's data cannot be trusted, for the reason in %s; if the "
 			    "others have a quorum, use 'paxosctl member replace'",

@@ -11,7 +11,7 @@
 int quarantine_mark(const char *dir, const char *why, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return -EBADMSG if dir is marked, and 0 otherwise. */
+/* Return 0 if dir is not marked, -EBADMSG if it is, or another negative errno. */
 int quarantine_check(const char *dir, struct err *err) __attribute__((warn_unused_result));
 
 #endif
