@@ -72,6 +72,16 @@ int commit_mark_read(int fd, struct commit_mark *out, struct err *err)
 	return err_set(err, -EBADMSG, "the record of the last commit is unreadable");
 }
 
+int commit_mark_read_or_unset(int fd, struct commit_mark *out, struct err *err)
+{
+	int r = commit_mark_read(fd, out, err);
+
+	if (r != -EBADMSG)
+		return r;
+	*out = (struct commit_mark){ .is_set = false };
+	return 0;
+}
+
 int commit_mark_write(int fd, const struct commit_mark *mark)
 {
 	char bytes[COPIES * COPY_BYTES];

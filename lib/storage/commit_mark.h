@@ -33,6 +33,10 @@ uint64_t commit_mark_boot(void);
 int commit_mark_read(int fd, struct commit_mark *out, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Like commit_mark_read, but a corrupt mark is unset. */
+int commit_mark_read_or_unset(int fd, struct commit_mark *out, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Write the mark. The caller must exclude other writers. Return 0 or a negative errno. */
 int commit_mark_write(int fd, const struct commit_mark *mark) __attribute__((warn_unused_result));
 

@@ -38,28 +38,19 @@ bool replacement_is_pending(const struct commit_mark *mark)
 	return mark->identity == BUILDING || mark->identity == RENAMING;
 }
 
-/* Read a mark, which is unset if it is unreadable. */
-static struct commit_mark mark_of(int fd)
-{
-	struct commit_mark mark;
-
-	if (commit_mark_read(fd, &mark, NULL) < 0)
-		mark = (struct commit_mark){ .is_set = false };
-	return mark;
-}
-
 int replacement_block(const struct liveness_lock *marker, uint64_t timeout_ms, struct err *err)
 {
 	struct commit_mark mark;
+	int r;
 
 	if (liveness_lock_share_within(marker, LOCK_BYTE, timeout_ms) == -EBUSY)
 		return err_hint(err, err_set(err, -EBUSY, "another process is repairing the store"),
 				"try again later");
-	mark = mark_of(marker->fd);
-	if (!replacement_is_pending(&mark))
+	r = commit_mark_read_or_unset(marker->fd, &mark, NULL);
+	if (r == 0 && !replacement_is_pending(&mark))
 		return 0;
 	replacement_allow(marker);
-	return err_set(err, -EBADMSG, "a repair was interrupted");
+	return r < 0 ? err_set_errno(err, r) : err_set(err, -EBADMSG, "a repair was interrupted");
 }
 
 void replacement_allow(const struct liveness_lock *marker)
@@ -124,7 +115,9 @@ int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_m
 			"try again later");
 	if (r < 0)
 		return err_set_errno(err, r);
-	mark = mark_of(p->marker.fd);
+	r = commit_mark_read_or_unset(p->marker.fd, &mark, NULL);
+	if (r < 0)
+		return err_set_errno(err, r);
 	p->floor = mark.floor;
 	p->is_begun = replacement_is_pending(&mark);
 	p->is_built = mark.identity == RENAMING;
@@ -153,7 +146,7 @@ static void remove_new_files(const struct replacement *p)
 int replacement_begin(struct replacement *p, struct err *err)
 {
 	char *marker = shared_file_sibling_path(p->path, "-made");
-	const char *model = access(p->path, F_OK) == 0 ? p->path : marker;
+	const char *model = file_exists(p->path, NULL) != 0 ? p->path : marker;
 	int r = save_mark(p, (struct commit_mark){ .identity = BUILDING });
 
 	remove_new_files(p);
@@ -215,15 +208,19 @@ static int rename_files(const struct replacement *p)
 
 	if (stat(p->new_path, &built) < 0)
 		return errno == ENOENT ? 0 : -errno;
-	r = access(p->path, F_OK) == 0 ? set_aside(p, built.st_mtim) : 0;
+	r = file_exists(p->path, NULL);
+	if (r > 0)
+		r = set_aside(p, built.st_mtim);
 	return r < 0 ? r : move_files(p, p->new_path, p->path);
 }
 
 int replacement_finish(struct replacement *p, struct err *err)
 {
 	int fd = shared_file_open_marker(p->new_path), r = file_sync_parent(p->new_path);
-	struct commit_mark mark = mark_of(fd);
+	struct commit_mark mark = { .is_set = false };
 
+	if (r == 0 && !file_is_absent(fd))
+		r = fd < 0 ? fd : commit_mark_read_or_unset(fd, &mark, NULL);
 	(void)fd_close(fd); /* nothing was written */
 	p->is_built = true;
 	if (r == 0)

@@ -31,6 +31,7 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "storage/commit_mark.h"
 #include "storage/liveness_lock.h"
 #include "storage/page_file.h"
@@ -462,23 +463,14 @@ void rows_raise_floor(struct rows *rows, uint64_t floor)
 	rows->floor = floor > rows->floor ? floor : rows->floor;
 }
 
-uint64_t rows_floor(const struct rows *rows)
-{
-	struct commit_mark mark;
-
-	return commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ? 0 : mark.floor;
-}
-
 void rows_set_identity(struct rows *rows, uint64_t identity)
 {
 	rows->identity = identity;
 }
 
-uint64_t rows_identity(const struct rows *rows)
+int rows_read_mark(const struct rows *rows, struct commit_mark *out, struct err *err)
 {
-	struct commit_mark mark;
-
-	return commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ? 0 : mark.identity;
+	return commit_mark_read_or_unset(rows->turn.fd, out, err);
 }
 
 int rows_verify(struct rows *rows, struct err *err)
@@ -659,20 +651,29 @@ static int read_format(struct rows *rows, int *out, struct err *err)
 	return code == SQLITE_ROW ? 0 : rows_fail(rows, code, err);
 }
 
-/* Return whether the marker file shows that the store has had a commit. */
-static bool has_commits(const struct rows *rows)
+/* Return 1 if the marker file shows that the store has had a commit, 0, or a negative errno. */
+static int has_commits(const struct rows *rows)
 {
 	struct stat marker;
 
-	return rows->turn.fd >= 0 && fstat(rows->turn.fd, &marker) == 0 && marker.st_size > 0;
+	if (rows->turn.fd < 0)
+		return 0;
+	return fstat(rows->turn.fd, &marker) < 0 ? -errno : marker.st_size > 0;
 }
 
-/* Replace the mark of a lost file, and keep only its floor. */
+/* Replace the mark of a lost file, if there is one, and keep only its floor. */
 static int reset_mark(struct rows *rows, struct err *err)
 {
-	struct commit_mark mark = { .is_set = true, .floor = rows_floor(rows) };
-	int r = commit_mark_write(rows->turn.fd, &mark);
+	struct commit_mark old = { .floor = 0 };
+	int r = has_commits(rows);
 
+	if (r == 0)
+		return 0;
+	if (r > 0)
+		r = rows_read_mark(rows, &old, NULL);
+	if (r == 0)
+		r = commit_mark_write(rows->turn.fd,
+				      &(struct commit_mark){ .is_set = true, .floor = old.floor });
 	if (r == 0)
 		r = fd_sync_data(rows->turn.fd);
 	return r < 0 ? err_set_errno(err, r) : 0;
@@ -701,7 +702,7 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 		clock_pause(BEGUN_MS);
 	if (r == 0)
 		r = rows_execute(rows, tables, err);
-	if (r == 0 && config->may_replace && has_commits(rows))
+	if (r == 0 && config->may_replace)
 		r = reset_mark(rows, err);
 	if (r == 0)
 		r = set_pragma(rows, "application_id", FORMAT, err);
@@ -717,11 +718,15 @@ static int fail_alone(struct err *err)
 /* Validate the file, or initialize it if it is empty. */
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
-	bool had_rows = config->is_salvage || (has_commits(rows) && !config->may_replace);
-	bool is_alone = rows->turn.fd < 0 && shared_file_is_alone(config->path);
-	int format = 0, r = read_format(rows, &format, err);
+	int committed = has_commits(rows);
+	int alone = rows->turn.fd < 0 ? shared_file_is_alone(config->path) : 0;
+	bool had_rows = config->is_salvage || (committed > 0 && !config->may_replace);
+	int format = 0, r;
 
-	if (r == 0 && (format == 0 || format == FORMAT) && is_alone)
+	if (committed < 0 || alone < 0)
+		return err_set_errno(err, committed < 0 ? committed : alone);
+	r = read_format(rows, &format, err);
+	if (r == 0 && (format == 0 || format == FORMAT) && alone > 0)
 		r = fail_alone(err);
 	else if (r == 0 && format == 0 && had_rows)
 		r = err_set(err, -EBADMSG, "the database has lost all its contents");
@@ -758,8 +763,18 @@ static int open_file(struct rows *rows, const struct rows_config *config, struct
 	return check_file(rows, config, err);
 }
 
+/* Fail if the marker file may exist but is not open, because only it can reveal lost commits. */
+static int check_marker(const struct rows *rows, struct err *err)
+{
+	int fd = rows->turn.fd;
+
+	if (fd >= 0 || file_is_absent(fd))
+		return 0;
+	return err_wrap(err, err_set_errno(err, fd), "cannot open its -made file");
+}
+
 /* Open the marker file, which carries the liveness locks. Without it, only SQLite's locks apply. */
-static void open_marker(struct rows *rows, const char *path)
+static int open_marker(struct rows *rows, const char *path, struct err *err)
 {
 	int fd = shared_file_open_marker(path);
 
@@ -767,6 +782,7 @@ static void open_marker(struct rows *rows, const char *path)
 	    shared_file_create_marker(path, NULL) == 0) /* copied without its marker */
 		fd = shared_file_open_marker(path);
 	liveness_lock_init(&rows->turn, fd);
+	return check_marker(rows, err);
 }
 
 static void remember_names(struct rows *rows)
@@ -826,9 +842,11 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 	if (r == 0)
 		r = shared_file_find(config->path, config->may_replace, err);
 	if (r == 0)
+		r = check_marker(rows, err);
+	if (r == 0)
 		r = open_file(rows, config, err);
 	if (r == 0 && rows->turn.fd < 0 && !config->is_salvage)
-		open_marker(rows, config->path);
+		r = open_marker(rows, config->path, err);
 	if (r < 0) {
 		rows_free(rows);
 		return r;

@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
+#include "storage/commit_mark.h"
 
 struct rows;
 
@@ -71,17 +72,18 @@ int rows_commit(struct rows *rows, struct err *err) __attribute__((warn_unused_r
  */
 void rows_raise_floor(struct rows *rows, uint64_t floor);
 
-/* Return the highest floor that was written, or 0 if it is unknown. */
-uint64_t rows_floor(const struct rows *rows);
-
 /*
  * Set the identity, from 1 to INT64_MAX, which is kept like the floor. A caller that also keeps it
  * in a row can detect that the file was exchanged for another.
  */
 void rows_set_identity(struct rows *rows, uint64_t identity);
 
-/* Return the identity that was written, or 0 if it is unknown or the file has been recreated. */
-uint64_t rows_identity(const struct rows *rows);
+/*
+ * Read the mark with the floor and the identity that were written. Each is 0 if it is unknown, and
+ * the identity also if the file has been recreated. Return 0 or a negative errno.
+ */
+int rows_read_mark(const struct rows *rows, struct commit_mark *out, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Read every page that is in use. Return -EBADMSG if any is damaged. */
 int rows_verify(struct rows *rows, struct err *err) __attribute__((warn_unused_result));

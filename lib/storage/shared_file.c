@@ -21,6 +21,7 @@
 #include "base/path.h"
 #include "base/shell_quote.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/mount_point.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
@@ -192,7 +193,7 @@ static void explain_missing_dir(const char *path, struct err *err)
 int shared_file_find(const char *path, bool may_replace, struct err *err)
 {
 	char *note = marker_path(path);
-	bool has_existed = access(note, F_OK) == 0; /* first, as both may be created meanwhile */
+	int marked = file_exists(note, NULL); /* first, as both may be created meanwhile */
 	struct safe_path at;
 	int r = safe_path_resolve(&at, path, err);
 
@@ -202,7 +203,9 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 		r = check_file_system(at.dir_fd, err);
 	if (r == 0 && access(path, R_OK | W_OK) < 0)
 		r = errno == ENOENT ? 1 : err_set_errno(err, -errno);
-	if (r == 1 && !may_replace && has_existed)
+	if (r == 1 && marked < 0)
+		r = err_wrap(err, err_set_errno(err, marked), "%s", note);
+	if (r == 1 && !may_replace && marked > 0)
 		r = err_hint(
 			err, err_set(err, -ENOENT, "the file is missing"),
 			"if the store was moved, update the configuration; otherwise restore it, "
@@ -230,22 +233,32 @@ int shared_file_create_like(const char *path, const char *model)
 	return fd;
 }
 
-/* Return the size of an auxiliary file, or -1 if it is missing. */
+/* Return the size of an auxiliary file, or a negative errno. */
 static int64_t sibling_size(const char *path, const char *suffix)
 {
 	char *name = shared_file_sibling_path(path, suffix);
 	struct stat info;
-	int64_t size = stat(name, &info) == 0 ? info.st_size : -1;
+	int64_t size = stat(name, &info) == 0 ? info.st_size : -errno;
 
 	mem_free(name);
 	return size;
 }
 
-bool shared_file_is_alone(const char *path)
+int shared_file_is_alone(const char *path)
 {
 	/* In this order, a file that is being created is not mistaken for one that is alone. */
-	return sibling_size(path, "") > 0 && sibling_size(path, "-made") < 0 &&
-	       sibling_size(path, "-wal") <= 0;
+	int64_t size = sibling_size(path, "");
+
+	if (size <= 0)
+		return file_is_absent((int)size) ? 0 : (int)size;
+	size = sibling_size(path, "-made");
+	if (size >= 0)
+		return 0;
+	if (file_is_absent((int)size))
+		size = sibling_size(path, "-wal");
+	if (size >= 0)
+		return size == 0;
+	return file_is_absent((int)size) ? 1 : (int)size;
 }
 
 int shared_file_create_marker(const char *path, struct err *err)

@@ -48,10 +48,11 @@ int shared_file_create_like(const char *path, const char *model)
 	__attribute__((warn_unused_result));
 
 /*
- * Return whether the file has contents but neither a marker file nor a WAL, as after a copy of the
- * file alone. The marker file must be created before the first write to the file.
+ * Return 1 if the file has contents but neither a marker file nor a WAL, as after a copy of the
+ * file alone, and otherwise 0 or a negative errno. The marker file must be created before the first
+ * write to the file.
  */
-bool shared_file_is_alone(const char *path);
+int shared_file_is_alone(const char *path);
 
 /* Create the marker file unless it exists. Return 0 or a negative errno. */
 int shared_file_create_marker(const char *path, struct err *err)

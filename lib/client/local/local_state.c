@@ -333,9 +333,8 @@ static bool resume_clock(struct local_state *l)
  * Return the revision at which a new file starts. If it may replace a lost one, that is the
  * revision of the wall clock, or the lost file's reservation if that is known and higher.
  */
-static uint64_t first_revision(const struct local_state *l, bool may_replace)
+static uint64_t first_revision(uint64_t floor, bool may_replace)
 {
-	uint64_t floor = rows_floor(l->rows);
 	uint64_t least = may_replace ? kv_clock_revision(clock_wall_ms()) : 1;
 
 	return floor > least ? floor : least;
@@ -350,9 +349,14 @@ static int recover(struct local_state *l, bool may_replace, struct err *err)
 	struct local_head *head = &l->head;
 
 	if (head->revision == 0) {
+		struct commit_mark mark;
+		int r = rows_read_mark(l->rows, &mark, err);
+
+		if (r < 0)
+			return r;
 		random_fill(&head->store_id, sizeof(head->store_id));
 		head->store_id = (head->store_id & LOCAL_NUMBER_MAX) | 1;
-		head->revision = first_revision(l, may_replace);
+		head->revision = first_revision(mark.floor, may_replace);
 		head->compacted = head->revision > 1 ? head->revision : 0;
 	} else if (head->reserved > head->revision) {
 		head->revision = head->compacted = head->reserved;
@@ -364,10 +368,12 @@ static int recover(struct local_state *l, bool may_replace, struct err *err)
 /* Begin a transaction on a file that has not been validated yet. */
 static int begin_first(struct local_state *l, enum rows_mode mode, struct err *err)
 {
-	uint64_t identity = rows_identity(l->rows);
-	int r = begin(l, mode, err);
+	struct commit_mark mark;
+	int r = rows_read_mark(l->rows, &mark, err);
 
-	if (r == 0 && identity != 0 && identity != l->head.store_id)
+	if (r == 0)
+		r = begin(l, mode, err);
+	if (r == 0 && mark.identity != 0 && mark.identity != l->head.store_id)
 		return err_set(err, -EBADMSG, "the file was replaced by that of another store");
 	return r;
 }

@@ -72,3 +72,67 @@ plan_two_files()
 		[[ $status = 65 || $status = 74 ]] || fail "$(show_run)"
 	done
 }
+
+@test "local store: a lost store does not start afresh if its marker cannot be read" {
+	dcount incr -s "local:$PWD/s.db" n
+	rm s.db s.db-wal s.db-shm
+	run_failing /access,%%stat "$PWD/s.db-made" dcount incr -s "local:$PWD/s.db" n
+	assert_stderr_has 'input/output error'
+	[ ! -e s.db ]
+}
+
+@test "local store: the file of another store is refused if the marker cannot be opened" {
+	dcount incr -s "local:$PWD/s.db" n
+	mkdir other
+	dcount incr -s local:other/s.db n
+	cp other/s.db{,-wal,-shm} .
+	run_failing openat s.db-made dcount incr -s "local:$PWD/s.db" n
+	assert_stderr_has 'input/output error'
+	assert_status 69
+}
+
+# fail_each CHECK OPTION...: fail each lookup and read of store/s.db and its marker in turn, while
+# dcount increments a counter. Run CHECK after each call, and then restore the directory.
+fail_each()
+{
+	local call n file=$PWD/store/s.db
+
+	mv store saved
+	for call in /access fstat /fstatat pread64; do
+		for ((n = 1; ; n++)); do
+			rm -rf store
+			cp -a saved store
+			ASAN_OPTIONS=detect_leaks=0 run_tool strace -o trace -P "$file" \
+				-P "$file-made" -e "inject=$call:error=EIO:when=$n" \
+				dcount incr "${@:2}" -s "local:$file" n
+			eval "$1" || fail "$(grep INJECTED trace)" "$(show_run)"
+			grep -q INJECTED trace || break
+		done
+	done
+}
+
+# bats test_tags=slow
+@test "local store: a copy without its log is refused whichever lookup fails" {
+	mkdir store
+	dcount incr -s local:s.db n
+	cp s.db store
+	fail_each '((status != 0))'
+}
+
+# bats test_tags=slow
+@test "local store: the file of another store is refused whichever lookup fails" {
+	mkdir store
+	dcount incr -s local:store/s.db n
+	dcount incr -s local:s.db n
+	cp s.db s.db-wal s.db-shm store
+	fail_each '((status != 0))'
+}
+
+# bats test_tags=slow
+@test "local store: a repair keeps the damaged file whichever lookup fails" {
+	mkdir store
+	dcount incr -s local:store/s.db n
+	rm store/s.db-wal store/s.db-shm
+	echo precious >store/s.db
+	fail_each 'grep -rq precious store' --new-store
+}
