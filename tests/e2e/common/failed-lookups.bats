@@ -136,3 +136,11 @@ fail_each()
 	echo precious >store/s.db
 	fail_each 'grep -rq precious store' --new-store
 }
+
+@test "rpc: fleet does not delete earlier output that it cannot look up" {
+	mkdir results
+	echo unix:a >hosts
+	echo precious >results/unix:a.out
+	run_failing %%stat unix:a.out rpc fleet -r 0 --output-dir results hosts work
+	assert_file_is results/unix:a.out precious
+}

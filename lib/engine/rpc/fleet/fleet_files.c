@@ -15,6 +15,7 @@
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
@@ -103,13 +104,15 @@ static int remove_files(int dir_fd, const char *host, const char *const list[sta
 	return r;
 }
 
-static bool has_file(int dir_fd, const char *host, const char *suffix)
+/* Return 1 if the file exists, 0 if not, or a negative errno. */
+static int has_file(int dir_fd, const char *host, const char *suffix, struct err *err)
 {
 	char name[FLEET_FILES_NAME_BYTES];
 	struct stat info;
 
-	return fstatat(dir_fd, fleet_files_name(host, suffix, name), &info, AT_SYMLINK_NOFOLLOW) ==
-	       0;
+	if (fstatat(dir_fd, fleet_files_name(host, suffix, name), &info, AT_SYMLINK_NOFOLLOW) == 0)
+		return 1;
+	return file_is_absent(-errno) ? 0 : file_error(err, -errno, name);
 }
 
 /*
@@ -119,8 +122,12 @@ static bool has_file(int dir_fd, const char *host, const char *suffix)
 static int set_aside(int dir_fd, const char *host, struct err *err)
 {
 	char from[FLEET_FILES_NAME_BYTES], to[FLEET_FILES_NAME_BYTES];
+	int current = has_file(dir_fd, host, suffixes[0], err);
+	int old = current > 0 ? has_file(dir_fd, host, old_suffixes[0], err) : current;
 
-	if (!has_file(dir_fd, host, suffixes[0]) || has_file(dir_fd, host, old_suffixes[0]))
+	if (old < 0)
+		return old;
+	if (current == 0 || old > 0)
 		return remove_files(dir_fd, host, suffixes, err);
 	for (int i = 2; i >= 0; i--)
 		if (renameat(dir_fd, fleet_files_name(host, suffixes[i], from), dir_fd,
