@@ -144,3 +144,11 @@ fail_each()
 	run_failing %%stat unix:a.out rpc fleet -r 0 --output-dir results hosts work
 	assert_file_is results/unix:a.out precious
 }
+
+@test "rpc: the hosts file is not skipped if its directory cannot be looked up" {
+	mkdir holdfast
+	echo malformed >holdfast/rpc-hosts.conf
+	RPC_HOSTS_FILE='' XDG_CONFIG_HOME=$PWD run_failing /access "$PWD/holdfast" \
+		rpc call -r 0 --no-input localhost work
+	assert_stderr_has rpc-hosts.conf
+}

@@ -21,6 +21,7 @@
 #include "client/open/config_search.h"
 #include "daemon/config_sources.h"
 #include "net/address.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
@@ -247,8 +248,9 @@ static int load_file(struct hosts_config *c, const char *path, bool is_optional,
 static int load_default_file(struct hosts_config *c, const char *path, struct err *err)
 {
 	char *directory = path_dir(path);
-	int r = access(directory, X_OK) == 0 ? load_file(c, path, true, err) : 0;
+	int r = access(directory, X_OK) < 0 ? -errno : 0;
 
+	r = r == -EACCES || file_is_absent(r) ? 0 : load_file(c, path, true, err);
 	if (r == -EACCES && access(path, R_OK) < 0 && errno == EACCES)
 		(void)err_hint(err, err_set(err, r, "cannot load %s: permission denied", path),
 			       "to call without it, set RPC_HOSTS_FILE=/dev/null");
