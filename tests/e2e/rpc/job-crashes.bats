@@ -548,3 +548,15 @@ start_dying()
 	mv new program
 	assert_job "$job" 0
 }
+
+@test "jobs: a result that cannot be read at first is not lost" {
+	compile_preload during_read
+	configure
+	during_read .out '! rm fault 2>/dev/null' start_hooks
+	hold one
+	touch fault
+	echo >one.hold
+	wait_until 30 test ! -e fault
+	assert_job "$job" 0
+	assert_file_is runs one
+}

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -268,15 +269,17 @@ static int collect(struct live_job *j)
 {
 	struct job_info result = j->record.info;
 	int fd = job_spool_open(j->table->spool_fd, result.id, JOB_FILE_OUTPUT, O_RDONLY);
-	int r = fd < 0 ? fd : job_spool_read_result(fd, &result);
+	struct stat st = { .st_size = 0 };
+	int opened = fd < 0 ? fd : fd_stat(fd, &st);
+	int r = opened < 0 ? opened : job_spool_read_result(fd, &result);
 	/* The file has its whole head before a runner starts, so a shorter one has been damaged. */
-	bool is_whole = job_spool_size(j->table->spool_fd, result.id, JOB_FILE_OUTPUT) >=
-			JOB_OUTPUT_HEAD_BYTES;
+	bool is_whole = st.st_size >= JOB_OUTPUT_HEAD_BYTES;
 	bool is_unstarted =
 		(r == -ENODATA || r == -ENOENT) && (is_whole || result.state == CALL_JOB_QUEUED);
 
-	if (fd < 0 && fd != -ENOENT)
-		return fd;
+	(void)fd_close(fd); /* it was only read */
+	if (r < 0 && r != -ENOENT && r != -ENODATA && r != -EBADMSG)
+		return r;
 	if (r == 0 && job_state_is_final(result.state)) {
 		j->record.info = result;
 		job_finish(j, true);
@@ -297,7 +300,6 @@ static int collect(struct live_job *j)
 		if (j->record.info.state != CALL_JOB_QUEUED)
 			queue_again(j);
 	}
-	(void)fd_close(fd); /* it was only read */
 	return 0;
 }
 
