@@ -270,3 +270,20 @@ store()
 	[ "$(grep -oi '<script' dom | wc -l)" = 1 ] # the page's own
 	run -1 grep -iE '<img|url\(|@import|href="(https?:)?//' dom
 }
+
+@test "hbmon: report is complete if the journal is rotated meanwhile" {
+	compile_preload during_read
+	mkdir state
+	now=$(date +%s)
+	store "$(event "$((now - 40))000" up 1)"
+	mv state/events state/events.1
+	store "$(event "$((now - 20))000" up 3)"
+	mv state/events state/events.new
+	store "$(event "$((now - 30))000" down 2)" "$(event "$((now - 20))000" up 3)"
+	run_tool during_read /events.1 \
+		'cd state; [ -e events.2 ] || { ln events events.2 && mv events.new events; }' \
+		hbmon report --state state
+	assert_status 0
+	[ -e state/events.2 ]
+	[ "$(cut -f 1,3 <<<"$output")" = $'db\t1' ]
+}

@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -58,7 +59,7 @@ struct event_log {
 	_Atomic uint64_t sync_us; /* duration of a sync that is not in config.syncs yet, or 0 */
 	_Atomic bool is_disk_full; /* the spare blocks could not be replenished */
 	/* The writer thread owns these fields while it is busy. */
-	int fd; /* -1 if the next write starts a new file */
+	int fd; /* negative if the next write starts a new file */
 	uint64_t file_bytes;
 	uint64_t last_number; /* highest number of a rotated file */
 };
@@ -118,19 +119,25 @@ static int check_format(struct span line, struct err *err)
 			"an empty state directory");
 }
 
+struct reader {
+	event_log_fn *each;
+	void *arg;
+	uint64_t size; /* of the last file, without a partial last line */
+	bool is_damaged;
+};
+
 /*
- * Call each for every line with a valid checksum. *size_out excludes a partial last line. Return 0,
- * EVENT_LOG_DAMAGED or a negative errno.
+ * Pass on every line with a valid checksum. fd is the result of opening path. Return 0 or a
+ * negative errno.
  */
-static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
-		      struct err *err)
+static int read_lines(struct reader *reader, int fd, const char *path, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-	int r = file_read(path, &text, err);
+	int r = fd < 0 ? err_set_errno(err, fd) : file_read_fd(fd, &text, err);
 	struct span rest = buf_span(&text);
 	size_t end, bad = 0, first_bad = 1;
 
-	*size_out = 0;
+	reader->size = 0;
 	while (r == 0 && (end = span_find(rest, '\n')) < rest.len) {
 		struct span line = span_of(rest.data, end);
 		uint32_t crc = end <= CRC_DIGITS ? 0 : crc32c(0, span_from(line, CRC_DIGITS));
@@ -141,50 +148,77 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 			bad += end > 0;
 		else if (span_starts(span_from(line, CRC_DIGITS), SPAN_LITERAL("format ")))
 			r = check_format(span_from(line, CRC_DIGITS), err);
-		else if (*size_out == 0)
+		else if (reader->size == 0)
 			r = check_format(SPAN_LITERAL("format 1"), err);
 		else
-			each(arg, span_from(line, CRC_DIGITS));
+			reader->each(reader->arg, span_from(line, CRC_DIGITS));
 		first_bad += bad == 0;
 		rest = span_from(rest, end + 1);
-		*size_out += end + 1;
+		reader->size += end + 1;
 	}
 	if (bad > 0)
 		log_warning("%s: skipped %zu corrupt lines, beginning with line %zu", path, bad,
 			    first_bad);
 	buf_release(&text);
-	return r == 0 && bad > 0 ? EVENT_LOG_DAMAGED : r;
+	reader->is_damaged |= bad > 0;
+	return r;
 }
 
-int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
+/* Return 1 if both descriptors refer to the same file, 0 if not, or a negative errno. */
+static int compare_files(int a_fd, int b_fd, struct err *err)
 {
-	uint64_t first, last, size;
+	struct stat a, b;
+	int r = fd_stat(a_fd, &a);
+
+	if (r == 0)
+		r = fd_stat(b_fd, &b);
+	return r != 0 ? err_set_errno(err, r) : a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* Read the rotated files that precede current_fd, which may have become one of them. */
+static int read_rotated(struct reader *reader, const char *directory, int current_fd,
+			struct err *err)
+{
+	uint64_t first, last;
 	int r = find_files(directory, &first, &last);
-	char *path = path_of(directory, "events");
-	bool is_damaged = false;
 
 	if (r < 0)
-		r = err_wrap(err, err_set_errno(err, r), "%s", directory);
+		return err_wrap(err, err_set_errno(err, r), "%s", directory);
 	for (uint64_t i = first; r == 0 && i <= last; i++) {
-		char name[NAME_BYTES];
-		char *older;
+		char name[NAME_BYTES], *path;
+		int fd;
 
 		(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)i);
-		older = path_of(directory, name);
-		r = read_lines(older, each, arg, &size, err);
-		if (r < 0 && r != -ENOENT)
-			(void)err_wrap(err, r, "%s", older);
-		is_damaged |= r == EVENT_LOG_DAMAGED;
-		r = r == -ENOENT || r == EVENT_LOG_DAMAGED ? 0 : r;
-		mem_free(older);
+		path = path_of(directory, name);
+		fd = fd_open(path, O_RDONLY, 0);
+		if (fd >= 0 && current_fd >= 0)
+			r = compare_files(fd, current_fd, err);
+		if (r == 0 && !file_is_absent(fd))
+			r = read_lines(reader, fd, path, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "%s", path);
+		(void)fd_close(fd); /* it was only read */
+		mem_free(path);
 	}
+	return r < 0 ? r : 0;
+}
+
+/* The current file is opened before the others are listed, so that a rotation cannot hide it. */
+int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
+{
+	struct reader reader = { .each = each, .arg = arg };
+	char *path = path_of(directory, "events");
+	int fd = fd_open(path, O_RDONLY, 0);
+	int r = read_rotated(&reader, directory, fd, err);
+
 	if (r == 0) {
-		r = read_lines(path, each, arg, &size, err);
+		r = read_lines(&reader, fd, path, err);
 		if (r < 0)
 			(void)err_wrap(err, r, "%s", path);
 	}
+	(void)fd_close(fd); /* it was only read */
 	mem_free(path);
-	return r == 0 && is_damaged ? EVENT_LOG_DAMAGED : r;
+	return r == 0 && reader.is_damaged ? EVENT_LOG_DAMAGED : r;
 }
 
 /* --- The writer thread. */
@@ -431,13 +465,16 @@ static int open_file(struct event_log *l, struct err *err)
 	uint64_t first;
 	int r = find_files(l->config.directory, &first, &l->last_number);
 
-	if (r == 0)
-		r = read_lines(path, l->config.load, l->config.arg, &l->file_bytes, err);
-	if (r >= 0) {
-		l->fd = fd_open(path, O_WRONLY | O_APPEND, 0);
-		r = l->fd < 0 ? l->fd : 0;
+	if (r == 0) {
+		struct reader reader = { .each = l->config.load, .arg = l->config.arg };
+
+		l->fd = fd_open(path, O_RDWR | O_APPEND, 0);
+		r = read_lines(&reader, l->fd, path, err);
+		l->file_bytes = reader.size;
+	}
+	if (r == 0) {
 		/* Even a truncation to the same size would release the spare blocks. */
-		if (r == 0 && lseek(l->fd, 0, SEEK_END) != (off_t)l->file_bytes &&
+		if (lseek(l->fd, 0, SEEK_END) != (off_t)l->file_bytes &&
 		    ftruncate(l->fd, (off_t)l->file_bytes) < 0)
 			r = -errno;
 		if (r == 0)

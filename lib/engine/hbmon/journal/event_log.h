@@ -80,6 +80,9 @@ bool event_log_is_idle(const struct event_log *l);
 /*
  * Call each for every line of every file, oldest first. Checkpoints repeat earlier lines. Return 0,
  * EVENT_LOG_DAMAGED if corrupt lines were skipped, or a negative errno.
+ *
+ * A monitor may write and rotate the log meanwhile. Only lines that it writes or expires during the
+ * call can be missed.
  */
 int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
 	__attribute__((warn_unused_result));
