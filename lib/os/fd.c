@@ -111,12 +111,15 @@ static void wait_for(int fd, short events)
 	(void)poll(&wanted, 1, -1); /* the next read or write reports any error */
 }
 
-bool fd_is_at(int fd, const char *path)
+int fd_is_at(int fd, const char *path)
 {
 	struct stat open_one, named;
 
-	return fstat(fd, &open_one) == 0 && stat(path, &named) == 0 &&
-	       open_one.st_ino == named.st_ino && open_one.st_dev == named.st_dev;
+	if (fstat(fd, &open_one) < 0)
+		return -errno;
+	if (stat(path, &named) < 0)
+		return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+	return open_one.st_ino == named.st_ino && open_one.st_dev == named.st_dev;
 }
 
 int64_t fd_read(int fd, void *bytes, size_t size)

@@ -44,8 +44,8 @@ void fd_limit_lease_waits(int64_t total_ms);
  */
 int fd_stat(int fd, struct stat *st) __attribute__((warn_unused_result));
 
-/* Return whether path still refers to the file that is open as fd. */
-bool fd_is_at(int fd, const char *path);
+/* Return 1 if path refers to the open file fd, 0 if to another or none, or a negative errno. */
+int fd_is_at(int fd, const char *path) __attribute__((warn_unused_result));
 
 /*
  * Read up to size bytes, and return 0 at end of file. Standard input always blocks, even if another

@@ -245,13 +245,15 @@ int data_directory_peek(struct data_directory *f, const char *dir, struct err *e
 	return inspect(f, dir, 0, err);
 }
 
-bool data_directory_is_unchanged(const struct data_directory *f, const char *dir)
+int data_directory_check_unchanged(const struct data_directory *f, const char *dir, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL(FILE_LOCK_NAME));
-	bool is_there = fd_is_at(f->lock_fd, path);
+	const int r = fd_is_at(f->lock_fd, path);
 
 	mem_free(path);
-	return is_there;
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot examine the data directory");
+	return r > 0 ? 0 : err_set(err, -ESTALE, "the data directory was removed or replaced");
 }
 
 void data_directory_release(struct data_directory *f)

@@ -77,10 +77,11 @@ int data_directory_peek(struct data_directory *f, const char *dir, struct err *e
 	__attribute__((warn_unused_result));
 
 /*
- * Return whether dir is still the directory that f has locked. If it was removed or replaced,
+ * Fail unless dir is still the directory that f has locked. If it was removed or replaced,
  * another process could start at the same path.
  */
-bool data_directory_is_unchanged(const struct data_directory *f, const char *dir);
+int data_directory_check_unchanged(const struct data_directory *f, const char *dir, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Release the lock. A structure that was never opened is accepted if lock_fd is -1. */
 void data_directory_release(struct data_directory *f);

@@ -44,8 +44,14 @@ static enum exit_code acquire_locks(struct manifest_edit *l)
 	char *first = sidecars_path(l->path, SIDECAR_STATE SIDECAR_LOCK);
 	char *second = sidecars_path(l->state, SIDECAR_LOCK);
 	enum exit_code code = state_lock_acquire(&l->locks[0], first);
+	const int same = l->locks[0].path == NULL ? 0 : fd_is_at(l->locks[0].fd, second);
+	struct err err;
 
-	if (code == EXIT_YES && (l->locks[0].path == NULL || !fd_is_at(l->locks[0].fd, second)))
+	if (subtree_is_unknown(same)) {
+		code = exit_from_errno(err_set_errno(&err, same));
+		log_error_cause(&err, "cannot lock %s", second);
+	}
+	if (code == EXIT_YES && same <= 0)
 		return state_lock_acquire(&l->locks[1], second);
 	mem_free(second);
 	return code;

@@ -179,7 +179,7 @@ static bool resolve_directory(const char *dir, char real[static PATH_MAX])
 	/* A link is judged by the directory that holds the last component. */
 	char *inside = path_join(span_str(dir), SPAN_LITERAL("."));
 	const int fd = subtree_open(&subtree_own, inside, O_PATH);
-	const bool is_resolved = fd >= 0 && realpath(dir, real) != NULL && fd_is_at(fd, real);
+	const bool is_resolved = fd >= 0 && realpath(dir, real) != NULL && fd_is_at(fd, real) > 0;
 
 	(void)fd_close(fd); /* O_PATH descriptor */
 	mem_free(inside);

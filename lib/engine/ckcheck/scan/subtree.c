@@ -22,6 +22,7 @@
 #include "base/path.h"
 #include "engine/ckcheck/scan/path_aliases.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/landlock.h"
 #include "os/log.h"
 #include "os/safe_path.h"
@@ -412,6 +413,13 @@ int subtree_read_symlink(const struct subtree *t, const char *name, struct subtr
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
 	mem_free(directory);
 	return r;
+}
+
+bool subtree_is_unknown(int result)
+{
+	return result < 0 && !file_is_absent(result) && result != -ENAMETOOLONG &&
+	       result != SUBTREE_NOT_REGULAR && result != SUBTREE_LINK &&
+	       result != SUBTREE_UNTRUSTED_LINK && result != SUBTREE_OUTSIDE;
 }
 
 bool subtree_has(const struct subtree *t, const char *name)

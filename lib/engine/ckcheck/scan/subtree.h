@@ -130,7 +130,13 @@ struct subtree_symlink {
 int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
 	__attribute__((warn_unused_result));
 
-/* Return whether a name exists, if only as a dangling link. */
+/*
+ * Return whether the result of a lookup leaves it unknown what the name refers to. An absent file,
+ * an impossible name and a refusal by the tree are answers; any other error is not.
+ */
+bool subtree_is_unknown(int result);
+
+/* Return whether a name is known to exist, if only as a dangling link. */
 bool subtree_has(const struct subtree *t, const char *name);
 
 /* Like unlink(2) and mkdir(2). */

@@ -192,6 +192,14 @@ static void on_failure(void *arg, const char *why)
 	exit_after_failure(arg, why, "");
 }
 
+static void check_directory(struct member_context *m)
+{
+	struct err err;
+
+	if (data_directory_check_unchanged(&m->data.directory, m->settings->data, &err) < 0)
+		on_failure(m, err.text);
+}
+
 static void on_snapshot_failure(void *arg, int error)
 {
 	struct member_context *m = arg;
@@ -466,8 +474,7 @@ static void check_members(void *arg)
 	struct replica_status status;
 	char epoch[NUM_TEXT_BYTES];
 
-	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
-		on_failure(m, "the data directory was removed or replaced");
+	check_directory(m);
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	if (status.is_removed && m->drain_until_ms == 0) {
@@ -752,8 +759,7 @@ static int open_all(struct member_context *m, struct err *err)
 	r = open_replica(m, err);
 	if (r < 0)
 		return r;
-	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
-		on_failure(m, "the data directory was removed or replaced");
+	check_directory(m);
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	hints_corrupt_records(status.damaged, m->log);

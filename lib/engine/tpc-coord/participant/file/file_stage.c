@@ -152,8 +152,15 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 
 	if (r == 0 && realpath(address, dir) == NULL)
 		r = err_set_errno(err, -errno);
-	if (r == 0 && !fd_is_at(root.fd, dir))
-		r = err_set(err, -ESTALE, "the directory was replaced while it was being opened");
+	if (r == 0) {
+		const int same = fd_is_at(root.fd, dir);
+
+		if (same < 0)
+			r = err_set_errno(err, same);
+		else if (same == 0)
+			r = err_set(err, -ESTALE,
+				    "the directory was replaced while it was being opened");
+	}
 	close_root(&root);
 	return r;
 }

@@ -1,0 +1,42 @@
+# ckcheck: a file that cannot be examined never counts as absent.
+# shellcheck disable=SC2154 # status and output are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+make_archive()
+{
+	mkdir p
+	printf '%-1000s' a >p/a
+	printf '%-1000s' b >p/b
+	touch -d '2020-01-01 12:00:00.123456789' p/*
+	ckcheck update -q "$@" S p
+}
+
+# fail_each CALLS FILE ARGUMENT...: run ckcheck once for each of these system calls on FILE, and
+# fail that call. Each run has a new directory, and comes between "prepare" and "verify".
+fail_each()
+{
+	local call n count=0
+
+	needs_strace
+	for call in ${1/stat/fstat newfstatat statx}; do
+		for ((n = 1; ; n++)); do
+			cd "$(mktemp -d "$BATS_TEST_TMPDIR/run.XXXXXX")" || return
+			prepare
+			run strace -f -o trace -P "$PWD/$2" -P "$2" -P "${2##*/}" \
+				-e "inject=?$call:error=EIO:when=$n" timeout 20 ckcheck "${@:3}"
+			grep INJECTED trace || break
+			verify
+			count=$((count + 1))
+		done
+	done
+	((count > 0))
+}
+
+@test "ckcheck update: does not wait for its own lock after a failed lookup" {
+	prepare() { make_archive; }
+	verify() { ((status == 0 || status == 74)); }
+	fail_each stat S.state.lock update S p
+}
