@@ -40,3 +40,20 @@ fail_each()
 	verify() { ((status == 0 || status == 74)); }
 	fail_each stat S.state.lock update S p
 }
+
+@test "ckcheck status: a truncated, missing or unreadable state is not OK" {
+	prepare()
+	{
+		make_archive --protect 5%
+		rot p/b 1
+		run -1 ckcheck scrub -q S
+	}
+	verify() { ((status != 0)); }
+	prepare
+	for damage in 'truncate -s -1' 'truncate -s 20' 'truncate -s 0' rm; do
+		$damage S.state
+		run -1 ckcheck status --exit-code S
+		assert_output_has 'the state file is damaged or missing'
+	done
+	fail_each pread64 S.state status S
+}

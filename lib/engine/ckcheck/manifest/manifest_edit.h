@@ -104,6 +104,7 @@ struct manifest_edit {
 	bool has_recovery_option; /* the caller named the recovery directory */
 	bool has_state; /* a state file or its backup copy was loaded */
 	bool has_state_header; /* the state file itself had an intact header */
+	bool is_state_damaged; /* the state file could not be read completely */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_copied_state; /* verifications of another copy have been forgotten */
 	bool is_foreign; /* the state was saved for a manifest with other contents */
