@@ -57,3 +57,16 @@ fail_each()
 	done
 	fail_each pread64 S.state status S
 }
+
+@test "ckcheck scrub: a failed lookup does not make a corrupt file MISSING" {
+	prepare() { make_archive && rot p/a 1; }
+	verify() { [[ $status != 0 && $output != *MISSING* ]]; }
+	fail_each stat p/a scrub -j 1 S
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck update --protect: a failed lookup does not leave a file unprotected" {
+	prepare() { make_archive; }
+	verify() { ((status != 0)) || ckcheck status S; }
+	fail_each stat p/a update -j 1 --protect 5% S p
+}

@@ -6,6 +6,7 @@
  */
 #include "engine/ckcheck/manifest/line_verdict.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 
 #include "base/banned.h"
@@ -58,29 +59,45 @@ static enum change_kind judge(const struct manifest_edit *l, const struct manife
 	return is_replaced_by_move(l, line, now) ? CHANGE_EDIT : kind;
 }
 
-/* Get the current stamp of a line's file, with its access. Return false if there is no file. */
-static bool examine(const struct manifest_edit *l, const struct manifest_edit_line *line,
-		    struct stamp *now)
+/* Get the current stamp of a line's file, with its access. Return 0 or a negative errno. */
+static int examine(const struct manifest_edit *l, const struct manifest_edit_line *line,
+		   struct stamp *now)
 {
 	struct stat st;
+	int r;
 
-	if (line->name == NULL || line->is_symlink ||
-	    subtree_stat_regular(&l->tree, line->name, &st) < 0)
-		return false;
+	if (line->name == NULL || line->is_symlink)
+		return -ENOENT;
+	r = subtree_stat_regular(&l->tree, line->name, &st);
+	if (r < 0)
+		return r;
 	*now = stamp_of(&st);
 	now->access = file_access_of(&st);
-	return true;
+	return 0;
+}
+
+void line_verdict_fail_job(struct hash_job *job, int error)
+{
+	job->verdict = subtree_is_unknown(error) ? HASH_UNREADABLE : HASH_MISSING;
+	job->is_denied = error == -EACCES || error == -EPERM;
+	(void)subtree_explain(&job->err, error);
 }
 
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
-					const struct hash_job *job, const struct stamp *before)
+					struct hash_job *job, const struct stamp *before)
 {
 	enum change_kind kind;
-	struct stamp now;
+	struct stamp now = { .size = 0 };
 
 	if (job->verdict == HASH_DONE && hash_match_name(job) != NULL) {
 		record_match(l, line, job, before);
 		return CONDITION_GOOD;
+	}
+	if (job->verdict != HASH_MISSING && job->verdict != HASH_UNREADABLE) {
+		const int r = examine(l, line, &now);
+
+		if (r < 0)
+			line_verdict_fail_job(job, r);
 	}
 	if (job->verdict == HASH_MISSING)
 		return set_condition(l, line, CONDITION_MISSING);
@@ -88,8 +105,6 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 		line_verdict_set_unreadable(l, line, job);
 		return CONDITION_UNREADABLE;
 	}
-	if (!examine(l, line, &now))
-		return set_condition(l, line, CONDITION_MISSING);
 	kind = judge(l, line, &now, NULL);
 	if (kind == CHANGE_EDIT)
 		return set_condition(l, line, CONDITION_EDITED);
@@ -109,7 +124,7 @@ static void count_files(const struct manifest_edit *l, struct copy_evidence *cop
 		struct stamp now;
 		uint8_t marks;
 
-		if (line->first != i || !examine(l, line, &now))
+		if (line->first != i || examine(l, line, &now) < 0)
 			continue;
 		marks = copy_evidence_marks(&now, &line->stamp, true);
 		copy_evidence_count(copies, line->name, marks != 0 ? marks : line->marks);
@@ -132,7 +147,7 @@ void line_verdict_settle_edits(struct manifest_edit *l)
 		struct manifest_edit_line *line = &l->items[i];
 		struct stamp now;
 
-		if (line->condition == CONDITION_EDITED && examine(l, line, &now) &&
+		if (line->condition == CONDITION_EDITED && examine(l, line, &now) == 0 &&
 		    judge(l, line, &now, &copies) == CHANGE_IN_COPY)
 			line_verdict_set_failed(l, line, &now, CHANGE_IN_COPY);
 	}

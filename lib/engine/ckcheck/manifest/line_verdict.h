@@ -16,10 +16,13 @@
  * Record the result of a job from manifest_edit_prepare_job, whose verdict must not be
  * HASH_UNKNOWN. `before` is the file's stamp from before the read, as racy_stamp returns it.
  * Return what was found: a file that changed during the read is CONDITION_EDITED if it counts as
- * edited, and otherwise CONDITION_UNREADABLE.
+ * edited, and otherwise CONDITION_UNREADABLE. A failed lookup is recorded in the job.
  */
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
-					const struct hash_job *job, const struct stamp *before);
+					struct hash_job *job, const struct stamp *before);
+
+/* Turn a job into HASH_MISSING or HASH_UNREADABLE, because a later lookup returned `error`. */
+void line_verdict_fail_job(struct hash_job *job, int error);
 
 /*
  * Judge the files that are CONDITION_EDITED again, now that the other files show whether they are

@@ -125,10 +125,10 @@ static void on_hashed(void *context, void *arg)
 	struct input_job *job = arg;
 	struct input *in = job->input;
 	struct wire crc = wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(in->crc)));
+	const int r = subtree_stat_regular(job->hash.tree, in->path, &in->st);
 
-	if (subtree_stat_regular(job->hash.tree, in->path, &in->st) < 0 &&
-	    job->hash.verdict == HASH_DONE)
-		job->hash.verdict = HASH_MISSING;
+	if (r < 0 && job->hash.verdict == HASH_DONE)
+		line_verdict_fail_job(&job->hash, r);
 	if (job->hash.verdict == HASH_DONE && matches(w, job)) {
 		memcpy(&in->md5, job->hash.digests[DIGEST_MD5], sizeof(in->md5));
 		in->crc = wire_u32(&crc);

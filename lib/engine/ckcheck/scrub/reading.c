@@ -93,7 +93,7 @@ static bool is_unknown(struct scrub *s, const struct hash_job *job)
 	return true;
 }
 
-static enum finding record_job(struct scrub *s, const struct scrub_job *job)
+static enum finding record_job(struct scrub *s, struct scrub_job *job)
 {
 	struct manifest_edit_line *line = &s->lines.items[job->line];
 	enum finding finding;
@@ -122,7 +122,7 @@ static bool is_target(const struct scrub *s, enum finding finding)
 static void on_result(void *context, void *arg)
 {
 	struct scrub *s = context;
-	const struct scrub_job *job = arg;
+	struct scrub_job *job = arg;
 	const struct manifest_edit_line *line = &s->lines.items[job->line];
 	struct scrub_file *file = &s->files[line->first];
 	enum finding finding = record_job(s, job);
