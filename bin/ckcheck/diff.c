@@ -35,13 +35,23 @@ static enum exit_code refuse_mixed(const char *directory, const char *other)
 }
 
 /* A backup that is only a link to its original would otherwise pass. */
-static bool is_same_directory(const char *old, const char *new)
+static enum exit_code check_distinct(const char *old, const char *new)
 {
-	struct stat a, b;
+	const char *const paths[] = { old, new };
+	struct stat st[2];
 
-	return subtree_stat(&subtree_anywhere, old, &a) == 0 &&
-	       subtree_stat(&subtree_anywhere, new, &b) == 0 && a.st_dev == b.st_dev &&
-	       a.st_ino == b.st_ino;
+	for (size_t i = 0; i < 2; i++) {
+		const int r = subtree_stat(&subtree_anywhere, paths[i], &st[i]);
+
+		if (r < 0) {
+			subtree_log_error(paths[i], r);
+			return exit_from_errno(r);
+		}
+	}
+	if (st[0].st_dev != st[1].st_dev || st[0].st_ino != st[1].st_ino)
+		return EXIT_YES;
+	log_error("%s and %s are the same directory", old, new);
+	return EXIT_USAGE;
 }
 
 /* Log an error, and return true, if both operands are files other than manifests. */
@@ -69,12 +79,11 @@ static enum exit_code diff_run(const void *arg, struct opt_operands operands, st
 		log_error("--hmac requires manifests, not directories");
 		return EXIT_USAGE;
 	}
-	if (is_directory && is_same_directory(old, new)) {
-		log_error("%s and %s are the same directory", old, new);
-		return EXIT_USAGE;
+	if (is_directory) {
+		const enum exit_code code = check_distinct(old, new);
+
+		return code != EXIT_YES ? code : manifest_diff_directories(config, operands, out);
 	}
-	if (is_directory)
-		return manifest_diff_directories(config, operands, out);
 	if (config->limits.excluded.count > 0 || config->limits.stays_on_device) {
 		log_error("--exclude and --one-file-system require directories, not manifests");
 		return EXIT_USAGE;

@@ -70,3 +70,46 @@ fail_each()
 	verify() { ((status != 0)) || ckcheck status S; }
 	fail_each stat p/a update -j 1 --protect 5% S p
 }
+
+# bats test_tags=slow,ci
+@test "ckcheck update: a failed lookup does not change the mode of the manifest" {
+	umask 022
+	prepare() { make_archive && chmod 600 S && cp -p p/a p/c; }
+	verify() { [[ $(stat -c %a S) == 600 ]]; }
+	fail_each stat S update S p
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck update: a failed lookup does not hide the backup of a lost manifest" {
+	prepare() { make_archive --protect 5% && rm S; }
+	verify() { [[ $status != 0 && ! -e S ]]; }
+	fail_each stat S.recovery/manifest update S p
+}
+
+@test "ckcheck update: a failed read does not let --state overwrite another file" {
+	prepare() { make_archive && echo precious >other; }
+	verify() { [[ $(<other) == precious ]]; }
+	fail_each pread64 other update --state other S p
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck update: a failed lookup does not give away a recovery directory" {
+	prepare() { make_archive --protect 5% --recovery-dir R; cp S T; }
+	verify() { ((status != 0)); }
+	fail_each stat S update --protect 5% --recovery-dir R T p
+	fail_each stat R/owner update --protect 5% --recovery-dir R T p
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck parity: a failed lookup does not let it overwrite another file" {
+	prepare() { echo a >a && echo b >b && echo precious >other; }
+	verify() { [[ $(<other) == precious ]]; }
+	fail_each stat other parity -o other a b
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck diff: a failed lookup does not let a directory pass as its own copy" {
+	prepare() { make_archive && ln -s p link; }
+	verify() { ((status != 0)); }
+	fail_each stat link diff p link
+}

@@ -39,7 +39,7 @@ int authority_check_file(const char *path, struct err *err)
 		return 0;
 	directory = path_dir(path);
 	r = trust_check_path(directory, err);
-	if (r == 0 && lstat(path, &st) == 0)
+	if (r == 0 && (lstat(path, &st) == 0 || subtree_is_unknown(-errno)))
 		r = trust_check_path(path, err);
 	mem_free(directory);
 	return without_hint(r, err);
@@ -56,7 +56,7 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 		return 0;
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && r == 0; i++)
 		r = authority_check_file(paths[i], err);
-	if (r == 0 && access(l->recovery, F_OK) == 0)
+	if (r == 0 && (access(l->recovery, F_OK) == 0 || subtree_is_unknown(-errno)))
 		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
 	return without_hint(r, err);
 }

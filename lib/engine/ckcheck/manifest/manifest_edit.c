@@ -62,6 +62,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 {
 	const char *manifest = options->manifest, *state = options->state;
 	enum exit_code code;
+	int lookup, r;
 
 	*l = (struct manifest_edit){ .name = manifest,
 				     .mode = options->mode,
@@ -75,7 +76,8 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	l->recovery = options->recovery == NULL ? sidecars_path(manifest, SIDECAR_RECOVERY)
 						: sidecars_path(options->recovery, "");
 	l->style = l->is_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
-	l->exists = subtree_stat(&subtree_own, l->path, &l->before) == 0;
+	lookup = subtree_stat(&subtree_own, l->path, &l->before);
+	l->exists = lookup == 0;
 	if (strcmp(manifest, "-") == 0 || (!l->exists && download_is_url(manifest))) {
 		log_error("cannot %s %.*s: the manifest must be a local file",
 			  l->mode == EDIT_MANIFEST ? "update" : "use", (int)strcspn(manifest, "?"),
@@ -90,16 +92,22 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		return authority_refuse_protect(l);
 	if (authority_refuses_path(manifest) || (state != NULL && authority_refuses_path(state)))
 		return EXIT_DENIED;
-	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_PREFIX))
-		return EXIT_USAGE;
+	r = state == NULL ? 0 : sidecars_check_state(state, STATE_FILE_PREFIX);
+	if (r < 0)
+		return r == -EEXIST ? EXIT_USAGE : exit_from_errno(r);
 	code = mac_read_key(options->hmac, &l->key);
 	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;
 	if (code == EXIT_YES && l->is_writing) {
 		fd_limit_lease_waits(LEASE_WAITS_MS);
 		code = acquire_locks(l);
 		l->is_locked = code == EXIT_YES;
-		l->exists = subtree_stat(&subtree_own, l->path, &l->before) ==
-			    0; /* it may have been replaced meanwhile */
+		/* The manifest may have been replaced meanwhile. */
+		lookup = subtree_stat(&subtree_own, l->path, &l->before);
+		l->exists = lookup == 0;
+	}
+	if (code == EXIT_YES && subtree_is_unknown(lookup)) {
+		subtree_log_error(manifest, lookup);
+		code = exit_from_errno(lookup);
 	}
 	l->is_trusted = l->mode != EDIT_NOTHING && authority_check(l, options, &l->distrust) == 0;
 	l->is_private = authority_trusts_manifest(l);
@@ -413,7 +421,7 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 	const struct verify_listener listener = { .record = on_record, .context = l };
 	enum exit_code code;
 	struct err err;
-	struct state_source source;
+	struct state_source source = { .fd = -1, .backup_fd = -1 };
 
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;

@@ -45,12 +45,14 @@ static bool are_most_members_live(const struct recovery *r)
 static bool may_take_over(const struct recovery *r, const char *owner)
 {
 	struct stat st;
+	int error;
 
 	if (is_next_to_manifest(r))
 		return true;
-	if (subtree_stat(&subtree_own, owner, &st) == 0)
+	error = subtree_stat(&subtree_own, owner, &st);
+	if (error == 0)
 		return sidecars_are_same(owner, r->lines->path);
-	return are_most_members_live(r);
+	return !subtree_is_unknown(error) && are_most_members_live(r);
 }
 
 enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
@@ -58,14 +60,18 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 	char *path = path_join(span_str(r->directory), SPAN_LITERAL(RECOVERY_OWNER_FILE));
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
 	enum exit_code code = EXIT_YES;
+	const int error = set_files_read(path, &text);
 	char *owner;
 
-	if (set_files_read(path, &text) < 0)
+	if (error < 0)
 		buf_reset(&text);
 	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
 	buf_reset(&text);
 	buf_addf(&text, "%s\n", r->lines->path);
-	if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
+	if (subtree_is_unknown(error) && !is_next_to_manifest(r)) {
+		subtree_log_error(path, error);
+		code = exit_from_errno(error);
+	} else if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
 		log_error_hint(LOG_TEXT("cannot write to %s: it holds the recovery data of %s",
 					r->directory,
 					owner[0] == '\0' ? "another manifest" : owner),

@@ -246,7 +246,9 @@ static int keep_copy(struct restore *r, struct err *err)
 			error = -errno;
 		/* Without hard links, rename instead. The original name is then briefly missing. */
 		if ((error == -EPERM || error == -ENOTSUP) && faccessat(dir_fd, name, F_OK, 0) < 0)
-			error = renameat(dir_fd, r->file.name, dir_fd, name) < 0 ? -errno : 0;
+			error = errno != ENOENT || renameat(dir_fd, r->file.name, dir_fd, name) < 0
+					? -errno
+					: 0;
 		if (error == 0)
 			r->copy = mem_copy(path.data, path.size);
 		buf_release(&path);
@@ -286,8 +288,11 @@ int restore_commit(struct restore *r, struct err *err)
 		error = fd_stat(r->file.fd, &r->written);
 	if (error < 0)
 		return err_set_errno(err, error);
-	if (fstatat(r->file.dir_fd, r->file.name, &now, AT_SYMLINK_NOFOLLOW) < 0)
+	if (fstatat(r->file.dir_fd, r->file.name, &now, AT_SYMLINK_NOFOLLOW) < 0) {
+		if (!file_is_absent(-errno))
+			return err_set_errno(err, -errno);
 		memset(&now, 0, sizeof(now));
+	}
 	if (restore_has_changed(&r->old, &now))
 		return err_hint(err, err_set(err, -EAGAIN, "it changed during the repair"),
 				"run the repair again");

@@ -7,6 +7,7 @@
  */
 #include "engine/ckcheck/scan/sidecars.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -159,15 +160,24 @@ bool sidecars_has(const struct sidecars *o, const struct stat *st)
 	return false;
 }
 
-bool sidecars_may_hold_state(const char *path, const char *head)
+int sidecars_check_state(const char *path, const char *head)
 {
 	char start[HEAD_BYTES];
-	const struct span found = subtree_read_head(&subtree_own, path, start, sizeof(start));
-	const bool is_state = found.len == 0 || span_starts(found, span_str(head));
+	const int fd = subtree_open_regular(&subtree_own, path, NULL);
+	const int n = fd < 0 ? fd : (int)fd_read_at(fd, start, sizeof(start), 0);
+	struct err err;
 
-	if (!is_state)
-		log_error("cannot use %s for --state: it exists and is not a state file", path);
-	return is_state;
+	(void)fd_close(fd); /* read-only descriptor */
+	if (subtree_is_unknown(n) && n != -EACCES) { /* loading the state reports EACCES */
+		(void)err_hint(&err, subtree_explain(&err, n),
+			       "if it is a damaged state file, remove it");
+		log_error_cause(&err, "cannot read %s", path);
+		return n;
+	}
+	if (n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head)))
+		return 0;
+	log_error("cannot use %s for --state: it exists and is not a state file", path);
+	return -EEXIST;
 }
 
 /*

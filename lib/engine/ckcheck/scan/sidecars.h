@@ -75,10 +75,11 @@ bool sidecars_is_temporary(const char *name);
 bool sidecars_has(const struct sidecars *o, const struct stat *st);
 
 /*
- * Return whether the file named by --state may be replaced, because it is missing, unreadable or
- * empty, or starts with `head` (at most 16 bytes). If not, log an error.
+ * Return 0 if the file named by --state may be replaced, because it is missing, unreadable or
+ * empty, or starts with `head` (at most 16 bytes). If not, log an error, and return -EEXIST
+ * or the error of the read.
  */
-bool sidecars_may_hold_state(const char *path, const char *head);
+int sidecars_check_state(const char *path, const char *head);
 
 /*
  * Return `path` with `end` appended, made absolute so that it stays valid after -C. Its directory

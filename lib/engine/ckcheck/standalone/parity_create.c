@@ -154,6 +154,7 @@ static enum exit_code add_outputs(struct parity_context *m)
 	for (size_t i = 0; i < outputs->count; i++) {
 		enum exit_code code = check_name(m, outputs->items[i]);
 		struct stat st;
+		int r;
 
 		if (code == EXIT_YES)
 			code = raid_file_check_version(&m->tree, outputs->items[i]);
@@ -164,8 +165,12 @@ static enum exit_code add_outputs(struct parity_context *m)
 				  outputs->items[i]);
 			return EXIT_USAGE;
 		}
-		if (subtree_stat(&m->tree, outputs->items[i], &st) == 0 &&
-		    !may_replace(m, outputs->items[i], &st))
+		r = subtree_stat(&m->tree, outputs->items[i], &st);
+		if (subtree_is_unknown(r)) {
+			subtree_log_error(outputs->items[i], r);
+			return exit_from_errno(r);
+		}
+		if (r == 0 && !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
 		parity_add(m->set, path_strip_dot(outputs->items[i]), parity_length(m->set), true);
 	}

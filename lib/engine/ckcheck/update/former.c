@@ -43,8 +43,9 @@ static void load(struct update *u, char *manifest, const char *state)
 	char *const items[] = { manifest, NULL };
 	const struct opt_operands operands = { .items = items, .count = 1 };
 	struct stat st;
+	const int r = subtree_stat(&subtree_own, manifest, &st);
 
-	if (subtree_stat(&subtree_own, manifest, &st) < 0 || !S_ISREG(st.st_mode))
+	if (r == 0 ? !S_ISREG(st.st_mode) : !subtree_is_unknown(r))
 		return;
 	if (manifest_edit_open(&u->former, &options) != EXIT_YES ||
 	    manifest_edit_read(&u->former, &u->config->check, operands, u->out) != EXIT_YES)
@@ -58,8 +59,10 @@ void former_load(struct update *u)
 	char *copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
 	char *state_copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
 	char *previous = sidecars_path(l->path, SIDECAR_PREVIOUS);
+	struct stat st;
+	const int r = subtree_lstat(&subtree_own, copy, &st);
 
-	if (subtree_has(&subtree_own, copy)) {
+	if (r == 0 || subtree_is_unknown(r)) {
 		if (l->is_foreign || is_other_version(l, state_copy))
 			load(u, copy, state_copy);
 	} else if (l->is_foreign) {

@@ -91,9 +91,12 @@ static void find_moved(struct update *u, struct opt_operands directories)
 static bool has_failed(const struct update *u, const struct manifest_edit_line *l)
 {
 	struct stat st;
+	int r;
 
-	return (l->condition == CONDITION_CORRUPT || l->condition == CONDITION_DOUBTFUL) &&
-	       subtree_stat_regular(&u->lines.tree, l->name, &st) == 0 && st.st_size > 0;
+	if (l->condition != CONDITION_CORRUPT && l->condition != CONDITION_DOUBTFUL)
+		return false;
+	r = subtree_stat_regular(&u->lines.tree, l->name, &st);
+	return r == 0 ? st.st_size > 0 : subtree_is_unknown(r);
 }
 
 /* A mistaken pattern ends the protection of files that exist, so this warns even with --quiet. */
