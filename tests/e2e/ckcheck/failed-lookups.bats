@@ -113,3 +113,9 @@ fail_each()
 	verify() { ((status != 0)); }
 	fail_each stat link diff p link
 }
+
+@test "ckcheck protect: a failed listing does not let it overwrite a set" {
+	prepare() { mkdir d && echo a >d/a && echo precious >d/set.par2; }
+	verify() { grep -q precious d/set.par2; }
+	fail_each getdents64 d protect -o d/set.par2 d/a
+}

@@ -80,7 +80,7 @@ char *volumes_stem(const char *path)
 	return mem_copy(stem.data, stem.len);
 }
 
-char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)
+char **volumes_list(const struct subtree *tree, const char *stem, size_t *count, int *error)
 {
 	char *directory = path_dir(stem);
 	const char *start = path_name(stem);
@@ -103,7 +103,7 @@ char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)
 					    ? mem_copy(dir.name, size)
 					    : path_join(span_str(directory), span_str(dir.name));
 	}
-	(void)directory_close(&dir); /* unlisted volumes count as missing */
+	*error = directory_close(&dir);
 	mem_free(directory);
 	if (*count > 0)
 		qsort(paths, *count, sizeof(*paths), compare_strings);
@@ -282,12 +282,13 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	char *stem = volumes_stem(path);
 	char **others;
 	size_t other_count;
+	int ignored; /* unlisted volumes count as missing */
 	struct stat named = { .st_ino = 0 }, other;
 	int r = subtree_stat(v->volume_tree, path, &named);
 
 	v->set = par2_new();
 	v->directory = repair_base_directory(directory, path);
-	others = volumes_list(v->volume_tree, stem, &other_count);
+	others = volumes_list(v->volume_tree, stem, &other_count, &ignored);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
 	if (r == 0) {

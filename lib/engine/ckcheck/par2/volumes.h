@@ -78,11 +78,11 @@ char *volumes_path(const struct volumes *v, const char *name);
 char *volumes_stem(const char *path);
 
 /*
- * Return the sorted paths of all volumes with this stem, or NULL if there are none or the directory
- * cannot be read. Store their number in *count. The caller frees each path and the array with
- * mem_free.
+ * Return the sorted paths of all volumes with this stem, or NULL if there are none. Store their
+ * number in *count, and in *error 0 or the negative errno that left the list incomplete. The
+ * caller frees each path and the array with mem_free.
  */
-char **volumes_list(const struct subtree *tree, const char *stem, size_t *count);
+char **volumes_list(const struct subtree *tree, const char *stem, size_t *count, int *error);
 
 /* Report that the set at `path` has no usable recovery block. */
 void volumes_log_no_recovery(const char *path);

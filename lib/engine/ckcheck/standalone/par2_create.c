@@ -290,11 +290,13 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	return code;
 }
 
-/* Return whether no volume with this stem exists yet. Otherwise, log an error. */
-static bool are_names_unused(const char *stem)
+/* Return EXIT_YES if no volume with this stem exists yet. Otherwise, log an error. */
+static enum exit_code check_names_unused(const char *stem)
 {
 	size_t count;
-	char **there = volumes_list(&subtree_own, stem, &count);
+	int r;
+	struct err err;
+	char **there = volumes_list(&subtree_own, stem, &count, &r);
 
 	if (count > 0)
 		log_error_hint(
@@ -303,7 +305,12 @@ static bool are_names_unused(const char *stem)
 	for (size_t i = 0; i < count; i++)
 		mem_free(there[i]);
 	mem_free(there);
-	return count == 0;
+	/* After EACCES, creating the set fails too, and gives the precise reason. */
+	if (count > 0 || !subtree_is_unknown(r) || r == -EACCES)
+		return count > 0 ? EXIT_NO : EXIT_YES;
+	(void)subtree_explain(&err, r);
+	log_error_cause(&err, "cannot list the directory of %s", stem);
+	return exit_from_errno(r);
 }
 
 static enum exit_code protect_operands(struct protect *p, struct opt_operands operands,
@@ -376,9 +383,9 @@ enum exit_code par2_create(const struct protect_config *config, struct opt_opera
 
 	p.set = par2_new();
 	map_init(&p.names, 0);
-	if (stem != NULL && !are_names_unused(stem)) {
-		code = EXIT_NO;
-	} else if (stem != NULL) {
+	if (stem != NULL)
+		code = check_names_unused(stem);
+	if (code == EXIT_YES) {
 		code = EXIT_NO_INPUT;
 		if (chdir_enter(&visit, p.config->directory, &subtree_named) &&
 		    open_base(&p, p.config->directory != NULL ? "." : directory))
