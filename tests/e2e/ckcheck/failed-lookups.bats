@@ -119,3 +119,10 @@ fail_each()
 	verify() { grep -q precious d/set.par2; }
 	fail_each getdents64 d protect -o d/set.par2 d/a
 }
+
+# bats test_tags=slow,ci
+@test "ckcheck scrub: a failed lookup does not excuse a corrupt file in a copy" {
+	prepare() { make_archive && rot p/a 1 && mv p old && cp -r old p; }
+	verify() { ((status != 0)); }
+	fail_each stat p/a scrub -j 1 S
+}

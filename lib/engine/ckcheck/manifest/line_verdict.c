@@ -146,10 +146,18 @@ void line_verdict_settle_edits(struct manifest_edit *l)
 	for (size_t i = 0; i < l->count && has_edits; i++) {
 		struct manifest_edit_line *line = &l->items[i];
 		struct stamp now;
+		int r;
 
-		if (line->condition == CONDITION_EDITED && examine(l, line, &now) == 0 &&
-		    judge(l, line, &now, &copies) == CHANGE_IN_COPY)
+		if (line->condition != CONDITION_EDITED)
+			continue;
+		r = examine(l, line, &now);
+		if (subtree_is_unknown(r)) {
+			subtree_log_error(line->name, r);
+			(void)set_condition(l, line, CONDITION_UNREADABLE);
+			line->is_denied = r == -EACCES || r == -EPERM;
+		} else if (r == 0 && judge(l, line, &now, &copies) == CHANGE_IN_COPY) {
 			line_verdict_set_failed(l, line, &now, CHANGE_IN_COPY);
+		}
 	}
 	copy_evidence_release(&copies);
 }
