@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/limit.h"
 #include "base/mem.h"
@@ -301,6 +302,23 @@ static void write_rows(const struct write_context *w, const char *index)
 	protect_write_row(c->json, index, 0, c->set->slice_size);
 }
 
+/* Name all files or none. A partial set would block the next attempt, or look damaged. */
+static int name_files(struct write_context *w, struct file_replace *index, struct err *err)
+{
+	struct file_replace *files[VOLUMES_MAX + 1];
+	size_t count = 0;
+	int r = 0;
+
+	for (; count <= w->volume_count && r == 0; count++) {
+		files[count] = count < w->volume_count ? &w->volumes[count].file : index;
+		r = file_replace_commit(files[count], err);
+	}
+	/* The commit that failed may or may not have named its file. */
+	while (r < 0 && count-- > 0)
+		(void)unlinkat(files[count]->dir_fd, files[count]->name, 0);
+	return r;
+}
+
 /*
  * Commit the volumes and then the index file. Sync all volumes first, because that is the slow
  * step, and an interruption during it then leaves no files.
@@ -322,10 +340,8 @@ static int commit(struct write_context *w, struct err *err)
 		r = fd_sync(w->volumes[i].file.fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
-	for (size_t i = 0; i < w->volume_count && r == 0; i++)
-		r = file_replace_commit(&w->volumes[i].file, err);
 	if (r == 0)
-		r = file_replace_commit(&index, err);
+		r = name_files(w, &index, err);
 	if (r == 0 && w->config->json != NULL)
 		write_rows(w, name.data);
 	file_replace_release(&index);
