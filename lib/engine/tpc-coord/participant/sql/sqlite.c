@@ -156,8 +156,9 @@ static void work(struct sqlite_branch *b)
 }
 
 /*
- * Insert the row of this branch. An existing row makes a commit fail, and is left in place for an
- * inquiry.
+ * Insert the row of this branch. An existing row makes a commit fail, and keeps its outcome in an
+ * inquiry. The inquiry changes its time, so that SQLite syncs the database: a commit whose last
+ * sync failed or was interrupted is visible, but a power failure could still undo it.
  */
 static int write_row(struct sqlite_branch *b, bool is_commit)
 {
@@ -168,8 +169,9 @@ static int write_row(struct sqlite_branch *b, bool is_commit)
 		 "is_committed INTEGER, time INTEGER) WITHOUT ROWID;"
 		 "CREATE INDEX IF NOT EXISTS holdfast_tpc_time ON holdfast_tpc (time);"
 		 "DELETE FROM holdfast_tpc WHERE time < strftime('%%s', 'now', '-90 days') + 0;"
-		 "INSERT %s INTO holdfast_tpc VALUES ('%s', %d, strftime('%%s', 'now') + 0);",
-		 is_commit ? "" : "OR IGNORE", b->call->id, is_commit);
+		 "INSERT INTO holdfast_tpc VALUES ('%s', %d, strftime('%%s', 'now') + 0) %s;",
+		 b->call->id, is_commit,
+		 is_commit ? "" : "ON CONFLICT (id) DO UPDATE SET time = time + 1");
 	assert(buf_error(&text) == 0);
 	b->has_row = execute(b, text.data, NULL) == SQLITE_OK;
 	buf_release(&text);
