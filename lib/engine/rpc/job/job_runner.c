@@ -555,6 +555,27 @@ static bool may_store_result(struct runner *r)
 	       r->info.state == CALL_JOB_REFUSED;
 }
 
+/*
+ * Store the result of the command. After an error, write it once more, with a warning: the server
+ * accepts even an unsynced result, and a second sync proves nothing about the earlier output.
+ */
+static int store_final_result(struct runner *r)
+{
+	const uint64_t dropped_bytes = r->info.dropped_bytes;
+	int error = store_result(r);
+	struct err err;
+
+	if (error == 0)
+		return 0;
+	(void)err_set_errno(&err, error);
+	log_redirect(spool_warning, &r);
+	log_warning("the stored output may not survive a power failure: %s", err.text);
+	log_redirect(NULL, NULL);
+	r->info.output_bytes = r->end.bytes;
+	r->info.dropped_bytes = dropped_bytes; /* the warning is not the command's output */
+	return store_result(r);
+}
+
 static int run(struct runner *r, char **argv)
 {
 	struct watchdog *watchdog;
@@ -578,7 +599,7 @@ static int run(struct runner *r, char **argv)
 	r->info.ended_ms = clock_wall_ms();
 	r->info.output_bytes = r->end.bytes;
 	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
-	return store_result(r);
+	return store_final_result(r);
 }
 
 int job_runner_main(int count, char **args)
