@@ -785,7 +785,7 @@ static int open_marker(struct rows *rows, const char *path, struct err *err)
 	return check_marker(rows, err);
 }
 
-static void remember_names(struct rows *rows)
+static int remember_names(struct rows *rows, struct err *err)
 {
 	static const char *const suffixes[] = { "", "-wal", "-shm", "-made" };
 	struct span file = span_str(rows->wal_path);
@@ -799,8 +799,8 @@ static void remember_names(struct rows *rows)
 		buf_add_str(&path, suffixes[i]);
 		paths[i] = buf_detach(&path, NULL);
 	}
-	unlink_check_set(&rows->names, paths);
 	rows->checked_ms = clock_now_ms();
+	return unlink_check_set(&rows->names, paths, err);
 }
 
 /*
@@ -847,11 +847,12 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 		r = open_file(rows, config, err);
 	if (r == 0 && rows->turn.fd < 0 && !config->is_salvage)
 		r = open_marker(rows, config->path, err);
+	if (r == 0)
+		r = remember_names(rows, err);
 	if (r < 0) {
 		rows_free(rows);
 		return r;
 	}
-	remember_names(rows);
 	allow_replacement(rows);
 	if (!config->is_salvage)
 		shrink_wal(rows);

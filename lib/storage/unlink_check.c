@@ -17,25 +17,34 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/span.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
-/* Return the inode number at path, or 0 if the file does not exist. */
-static uint64_t file_at(const char *path)
+/* Store the inode number at path, or 0 if the file does not exist. Return 0 or a negative errno. */
+static int find_inode(const char *path, uint64_t *out, struct err *err)
 {
-	struct stat info;
+	struct stat info = { .st_ino = 0 };
+	int r = stat(path, &info) < 0 ? -errno : 0;
 
-	return stat(path, &info) < 0 ? 0 : (uint64_t)info.st_ino;
+	if (r < 0 && !file_is_absent(r))
+		return err_wrap(err, err_set_errno(err, r), "%s", path);
+	*out = (uint64_t)info.st_ino;
+	return 0;
 }
 
-void unlink_check_set(struct unlink_check *n, char *const *paths)
+int unlink_check_set(struct unlink_check *n, char *const *paths, struct err *err)
 {
+	int r = 0;
+
 	for (n->count = 0; paths[n->count] != NULL; n->count++) {
 		assert(n->count < UNLINK_CHECK_MAX);
 		n->paths[n->count] = paths[n->count];
-		n->files[n->count] = file_at(paths[n->count]);
+		if (r == 0)
+			r = find_inode(paths[n->count], &n->files[n->count], err);
 	}
+	return r;
 }
 
 void unlink_check_release(struct unlink_check *n)
@@ -48,8 +57,11 @@ void unlink_check_release(struct unlink_check *n)
 int unlink_check_verify(const struct unlink_check *n, struct err *err)
 {
 	for (size_t i = 0; i < n->count; i++) {
-		uint64_t file = file_at(n->paths[i]);
+		uint64_t file = 0;
+		int r = find_inode(n->paths[i], &file, err);
 
+		if (r < 0)
+			return r;
 		if (file == 0 || file != n->files[i])
 			return err_set(err, -ESTALE, "%s was %s while in use: its locks are lost",
 				       n->paths[i], file == 0 ? "removed" : "replaced");

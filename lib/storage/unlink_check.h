@@ -2,7 +2,7 @@
  * Detects that open files have been removed or replaced. Other processes would then open different
  * files, and would not see the locks that this process holds.
  *
- *	unlink_check_set(&n, paths);		// immediately after opening the files
+ *	r = unlink_check_set(&n, paths, &err);	// immediately after opening the files
  *	if (unlink_check_verify(&n, &err) < 0)
  *		...
  */
@@ -27,12 +27,13 @@ struct unlink_check {
 
 /*
  * Record the files at a NULL-terminated array of at most UNLINK_CHECK_MAX paths, and take ownership
- * of the strings.
+ * of the strings, even after a failure. Return 0, or the negative errno of a failed lookup.
  */
-void unlink_check_set(struct unlink_check *n, char *const *paths);
+int unlink_check_set(struct unlink_check *n, char *const *paths, struct err *err)
+	__attribute__((warn_unused_result));
 void unlink_check_release(struct unlink_check *n); /* a zeroed structure is accepted */
 
-/* Return 0, or -ESTALE if one of the files has been removed or replaced. */
+/* Return 0, -ESTALE if a file has been removed or replaced, or the error of a failed lookup. */
 int unlink_check_verify(const struct unlink_check *n, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -28,7 +28,10 @@ static void test_unlink_check__a_removed_or_replaced_file_is_detected(void **sta
 	(void)state;
 	touch(path);
 	touch(other);
-	unlink_check_set(&names, (char *const[]){ mem_copy(path, strlen(path)), NULL });
+	assert_int_equal(unlink_check_set(&names,
+					  (char *const[]){ mem_copy(path, strlen(path)), NULL },
+					  &err),
+			 0);
 	assert_int_equal(unlink_check_verify(&names, &err), 0);
 	assert_int_equal(rename(other, path), 0);
 	assert_int_equal(unlink_check_verify(&names, &err), -ESTALE);
