@@ -1,0 +1,612 @@
+#!/usr/bin/python3
+"""Fails each file operation of a typical call in turn, as SQLite's tests of I/O errors do.
+
+    io_sweep.py STRIDE [CASE[:POINT]...]
+
+POINT is a number, or a regular expression for the kind and path of an operation, such as "sync".
+Without it, the points are all syncs, and a fixed sample of one in STRIDE of the other operations.
+
+For each point of each row of CASES, the harness prepares a new directory, makes the call
+while fail_io fails that one operation, and repeats the call without a fault. The rules are:
+
+- A status of 0 is true, and a failure has a message. No call crashes or hangs.
+- A failed sync is not a silent success, unless it is redone or the case lists it as optional.
+- No effect happens twice, and no last copy is lost.
+- The repeated call finishes the work, unless the first one could not record its outcome.
+
+A point is the Nth operation of one kind on one file, so that threads that work on different files
+do not renumber each other's points. HOLDFAST_STORE names a running paxosd.
+"""
+
+import concurrent.futures
+import contextlib
+import glob
+import hashlib
+import os
+import random
+import re
+import shlex
+import shutil
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import zlib
+from pathlib import Path
+
+PROGRAMS = os.path.dirname(os.path.realpath(os.environ["HOLDFAST_BIN"] + "/once"))
+HELPERS = os.environ["HOLDFAST_BUILD"] + "/tests/lib"
+HANG_SECONDS = 120
+UNKNOWN = 120
+A, B, C = (random.Random(seed).randbytes(4000).hex() for seed in range(3))
+DAMAGED = A[:10] + "!" + A[11:]
+# SQLite ignores the result when it syncs the directory of a journal that it has opened.
+STORE_DIRECTORY = (".",)
+
+
+def read(path):
+    return Path(path).read_text("latin-1") if os.path.exists(path) else None
+
+
+def write(path, text, mtime=1_600_000_000):
+    Path(path).parent.mkdir(exist_ok=True)
+    Path(path).write_text(text)
+    os.utime(path, (mtime, mtime))
+
+
+def rot(path):
+    """Turn A into DAMAGED, without a change of the timestamps that ckcheck could notice."""
+    ctime = os.stat(path).st_ctime_ns
+    write(path, DAMAGED)
+    states = glob.glob("**/*state", recursive=True)
+    subprocess.run([HELPERS + "/rewind_ctime", path, str(ctime), *states], check=True)
+    for name in glob.glob("*.par2"):
+        os.utime(name, (os.stat(path).st_ctime + 3600,) * 2)
+
+
+def sums(files):
+    return "".join(f"{hashlib.sha256(text.encode()).hexdigest()}  {name}\n"
+                   for name, text in files.items())
+
+
+def sql(statement):
+    with contextlib.closing(sqlite3.connect("db")) as db:
+        return db.execute(statement).fetchall()
+
+
+def expect(what, value, *allowed):
+    assert value in allowed, f"{what}: {value!r:.300}, but expected {allowed!r:.300}"
+
+
+def expect_mode(path, mode):
+    expect(f"mode of {path}", oct(os.stat(path).st_mode & 0o777), oct(mode))
+
+
+class Case:
+    """A call and its oracles. The working directory is new for each point."""
+
+    command = None
+    status = 0  # without a fault
+    may_stay_unknown = False
+    optional_syncs = ()  # their paths
+
+    def __init__(self, **settings):
+        self.transcript = []
+        vars(self).update(settings)
+
+    def run(self, command, *statuses, tracer=()):
+        result = subprocess.run([*tracer, *shlex.split(command)], stdin=subprocess.DEVNULL,
+                                capture_output=True, text=True, timeout=HANG_SECONDS)
+        self.transcript.append(
+            f"$ {command}\n{result.stdout}{result.stderr}(exit {result.returncode})")
+        if statuses:
+            expect(f"status of {command}", result.returncode, *statuses)
+        return result
+
+    def prepare(self):
+        """Create the files and the earlier state."""
+
+    def call(self, tracer=()):
+        return self.run(self.command, tracer=tracer)
+
+    def check_safe(self):
+        """Check what must hold after any call."""
+
+    def check_done(self, output):
+        """Check what a status of 0 promises."""
+
+    def check_failed(self, status):
+        """Check what another status promises."""
+
+    def check_last(self):
+        """Make the checks that change the directory."""
+
+
+class Effect(Case):
+    """Appends a line to a file, at most once. With is_recorded, an earlier call has done so."""
+
+    is_recorded = False
+    may_stay_unknown = property(lambda self: not self.is_recorded)
+
+    def prepare(self):
+        write("work", "echo ran >>effects; echo result\n")
+        if self.is_recorded:
+            expect("status of the first call", self.call().returncode, 0)
+
+    def check_safe(self):
+        expect("effects", read("effects"), None, "ran\n")
+
+    def check_done(self, output):
+        expect("effects and output", (read("effects"), output), ("ran\n", "result\n"))
+
+
+class Once(Effect):
+    command = "once -s local:store key -- sh work"
+    optional_syncs = STORE_DIRECTORY
+
+
+class Runbook(Effect):
+    command = "once -s local:store key -- sh -e runbook"
+    optional_syncs = STORE_DIRECTORY
+
+    def prepare(self):
+        super().prepare()
+        write("runbook", "value=$(once step a --value -- sh work)\n"
+              "once step b -- test -e ready\necho $value >value\n")
+        self.run(self.command, 1)
+        write("ready", "")
+
+    def check_done(self, output):
+        super().check_done(read("value"))
+
+
+class Job(Effect):
+    """The fault is in the server, which starts anew for each call."""
+
+    # If the checkpoint at the server's exit fails, the next server reads the log.
+    optional_syncs = ("./state/jobs.db", "./state/jobs.db-wal")
+
+    def call(self, tracer=()):
+        command = ["rpc", "serve", "-l", "unix:socket", "--state-dir", "state", "-m",
+                   "work=sh work", "--ready-fd", "9"]
+        with open("../server.log", "w") as log, subprocess.Popen(
+                ["sh", "-c", 'exec "$@" 9>&1 >&2', "sh", *tracer, *command],
+                stdout=subprocess.PIPE, stderr=log) as server:
+            try:
+                server.stdout.readline()
+                result = self.run("rpc call --no-input --id key unix:socket work")
+                self.run("rpc drain unix:socket")
+                assert 0 <= server.wait(HANG_SECONDS) < 125, "the server crashed"
+            finally:
+                server.kill()
+                self.transcript.append(read("../server.log"))
+        result.stderr += "".join(re.findall(r"(?m)^\S+ (?:warning|error) .*", self.transcript[-1]))
+        return result
+
+
+class Counter(Case):
+    command = "dcount incr -s local:store --id second visits"
+    optional_syncs = STORE_DIRECTORY
+
+    def prepare(self):
+        self.run("dcount incr -s local:store --id first visits 10", 0)
+
+    def value(self):
+        return self.run("dcount get -s local:store visits", 0).stdout
+
+    def check_done(self, output):
+        expect("output and value", (output, self.value()), ("11\n", "11\n"))
+
+    def check_failed(self, status):
+        if status != UNKNOWN:
+            expect("value", self.value(), "10\n")
+
+
+class Sequence(Case):
+    command = "dcount next -s local:store -f block -b 2 serial"
+    optional_syncs = STORE_DIRECTORY
+    earlier_count = 1
+
+    def prepare(self):
+        self.last = 0
+        for _ in range(self.earlier_count):
+            self.check_done(self.run(self.command, 0).stdout)
+
+    def check_done(self, output):
+        assert int(output) > self.last, "a number was issued twice"
+        self.last = int(output)
+
+
+class Guard(Case):
+    token = 17
+    command = property(lambda self: f"dlock guard seen {self.token} -- touch ran{self.token}")
+
+    def prepare(self):
+        self.run("dlock guard seen 9 -- true", 0)
+
+    def check_safe(self):
+        assert not os.path.exists("ran8"), "a stale holder ran"
+        self.run(f"dlock guard seen {16 if os.path.exists('ran17') else 8} -- true", 121)
+
+    def check_done(self, output):
+        assert os.path.exists("ran17"), "the command did not run"
+
+
+class Transaction(Case):
+    """Changes two directories, and with has_database also counts its commits in SQLite."""
+
+    RUN = command = "tpc-coord run --log log --jobs 1 --id key plan"
+    OLD, NEW = (A, B, None), (C, None, C)
+    has_database = False
+
+    def prepare(self):
+        for name, text in {"a/kept": A, "a/deleted": B, "b/other": B, "source": C}.items():
+            write(name, text)
+        os.chmod("a/kept", 0o755)
+        plan = "a file:a\n\tput kept source\n\tdelete deleted missing=ok\n"
+        plan += "b file:b\n\tput added source\n"
+        if self.has_database:
+            sql("create table commits (n)")
+            plan += "db sqlite:db\n\tinsert into commits values (1)\n"
+        write("plan", plan)
+
+    def check_files(self, files):
+        assert (read("a/kept"), read("a/deleted"), read("b/added")) == files, "wrong contents"
+        if self.has_database:
+            expect("commits", len(sql("select * from commits")), int(files != self.OLD))
+
+    def check_safe(self):
+        expect("a/kept", read("a/kept"), A, C)
+        expect_mode("a/kept", 0o755)
+
+    def check_done(self, output):
+        self.check_files(self.NEW)
+
+    def check_failed(self, status):
+        if status == 1:
+            self.check_files(self.OLD)
+
+    def check_last(self):
+        write("next", "a file:a\n\tput kept source\n\tput deleted source\n"
+              "b file:b\n\tdelete added\n")
+        self.run("tpc-coord run --log log --lock-timeout 1s next", 0)
+
+
+class CommittedTransaction(Transaction):
+    """A second commit would overwrite a later edit."""
+
+    NEW = (C, None, "edited")
+
+    def prepare(self):
+        super().prepare()
+        self.run(self.RUN, 0)
+        write("b/added", "edited")
+
+
+class Recovery(Transaction):
+    """The first participant has killed the coordinator after the decision."""
+
+    command = "tpc-coord recover --log log"
+
+    def prepare(self):
+        super().prepare()
+        write("hook", "#!/bin/sh\ncase $1 in\n"
+              "commit) if [ -e killed ]; then : >committed; else kill -KILL $(cat pid); fi ;;\n"
+              "list | status) echo 'tpc-answer: unsupported' ;;\nesac\n")
+        os.chmod("hook", 0o755)
+        write("plan", "hook exec:./hook\n\twork\n" + read("plan"))
+        self.run(f"sh -c 'echo $$ >pid; exec {self.RUN}'", -9)
+        write("killed", "")
+
+    def check_done(self, output):
+        super().check_done(output)
+        assert os.path.exists("committed"), "the hook is still in doubt"
+
+
+class Ring(Case):
+    command = "hashring node --ring ring drain b"
+    OLD = "hashring 1\nnode a\nnode b\nnode c\n"
+
+    def prepare(self):
+        write("ring", self.OLD)
+        self.run(self.command, 0)
+        self.new = read("ring")
+        assert self.new != self.OLD, "the ring is unchanged"
+        write("ring", self.OLD)
+        os.chmod("ring", 0o640)
+
+    def check_safe(self):
+        expect("ring", read("ring"), self.OLD, self.new)
+        expect_mode("ring", 0o640)
+
+    def check_done(self, output):
+        expect("ring", read("ring"), self.new)
+
+
+class Snapshot(Case):
+    command = "paxosctl snapshot backup"
+
+    def prepare(self):
+        write("backup", A)
+        os.chmod("backup", 0o600)
+
+    def check_safe(self):
+        expect_mode("backup", 0o600)
+        if read("backup") != A:
+            self.run("paxosctl restore backup restored", 0)
+            shutil.rmtree("restored")
+
+    def check_done(self, output):
+        assert read("backup") != A, "the backup is the old one"
+
+
+class Archive(Case):
+    UPDATE = "ckcheck update -j 1 --protect 50% SUMS d"
+    OLD = {"d/a": A, "d/b": B, "d/c": "deleted", "d/sub/e": "unchanged"}
+
+    def prepare(self):
+        for name, text in self.OLD.items():
+            write(name, text)
+        self.run(self.UPDATE, 0)
+
+    def manifest(self):
+        return re.sub(r"(?m)^#.*\n", "", read("SUMS") or "")
+
+
+class Update(Archive):
+    command = Archive.UPDATE + " --delete"
+    optional_syncs = ("./SUMS.state",)  # the file is then replaced
+    NEW = {"d/a": A, "d/b": C, "d/sub/e": "unchanged", "d/new": "new"}
+
+    def prepare(self):
+        super().prepare()
+        os.remove("d/c")
+        for name in "d/b", "d/new":
+            write(name, self.NEW[name], 1_700_000_000)
+
+    def call(self, tracer=()):
+        # A file that differs after an I/O error is doubtful, so its edit must be accepted.
+        is_doubtful = "UNREADABLE\td/b\n" in self.transcript[-1]
+        return self.run(self.command + (" --accept d/b" if is_doubtful else ""), tracer=tracer)
+
+    def check_safe(self):
+        for name, text in self.NEW.items():
+            expect(name, read(name), text)
+            if name in self.OLD:
+                assert name in self.manifest(), f"the checksum of {name} is lost"
+
+    def check_done(self, output):
+        expect("manifest", self.manifest(), sums(self.NEW))
+
+    def check_last(self):
+        rot("d/a")
+        self.run("ckcheck scrub --repair SUMS", 0)
+        expect("d/a", read("d/a"), A)
+
+
+class DamagedArchive(Archive):
+    """With has_new_ctime, update reads the damaged file too."""
+
+    has_new_ctime = False
+
+    def prepare(self):
+        super().prepare()
+        if self.has_new_ctime:
+            write("d/a", DAMAGED)
+        else:
+            rot("d/a")
+
+    def check_safe(self):
+        expect("manifest", self.manifest(), sums(self.OLD))
+        expect("d/a", read("d/a"), A, DAMAGED)
+        expect("d/b", read("d/b"), B)
+
+    def check_done(self, output):
+        expect("d/a", read("d/a"), A)
+
+    def check_last(self):
+        self.run("ckcheck status --exit-code SUMS", *((0, 1) if read("d/a") == A else (2,)))
+
+
+class Protect(Case):
+    command = "ckcheck protect -j 1 --redundancy 20 --block-size 1024 -o set.par2 a b"
+
+    def prepare(self):
+        write("a", A)
+        write("b", B)
+
+    def check_safe(self):
+        assert (read("a"), read("b")) == (A, B), "a file has changed"
+
+    def check_done(self, output):
+        rot("a")
+        self.run("ckcheck repair --purge set.par2", 0)
+        self.check_safe()
+        for name in glob.glob("*.par2"):
+            os.remove(name)
+
+
+class ExistingSet(Protect):
+    """The old set is the only means to repair a file, and must not be replaced."""
+
+    status = 1
+
+    def prepare(self):
+        super().prepare()
+        self.run(self.command, 0)
+        rot("a")
+
+    def check_safe(self):
+        expect("b", read("b"), B)
+
+    def check_last(self):
+        self.run("ckcheck repair set.par2", 0)
+        expect("a", read("a"), A)
+
+
+class Repair(Protect):
+    command = "ckcheck repair -j 1 set.par2"
+
+    def prepare(self):
+        super().prepare()
+        os.chmod("a", 0o640)
+        self.run(Protect.command, 0)
+        rot("a")
+
+    def check_safe(self):
+        expect("a", read("a"), A, DAMAGED)
+        expect("b", read("b"), B)
+        expect_mode("a", 0o640)
+
+    def check_done(self, output):
+        expect("a", read("a"), A)
+
+
+class Fetch(Case):
+    """The file "edited" is the last copy of an edit, so even --repair must keep its contents."""
+
+    FILES = {"edited": A, "intact": B, "sub/absent": C}
+
+    def prepare(self):
+        for name, text in self.FILES.items():
+            write("from/" + name, text)
+        write("SUMS", sums(self.FILES))
+        write("to/edited", "edit")
+        write("to/intact", B)
+
+    def check_safe(self):
+        expect("intact", read("to/intact"), B)
+        expect("absent", read("to/sub/absent"), None, C)
+        expect("edited", read("to/edited"), "edit", *([A] if self.status == 0 else []))
+        assert any(path.is_file() and read(path) == "edit" for path in Path("to").rglob("*")), \
+            "the edit is lost"
+
+    def check_done(self, output):
+        for name, text in self.FILES.items():
+            expect(name, read("to/" + name), text)
+
+
+CASES = {
+    "once": Once(),
+    "once-replay": Once(is_recorded=True),
+    "once-step": Runbook(),
+    "dcount-incr": Counter(),
+    "dcount-next": Sequence(),
+    "dcount-next-block": Sequence(earlier_count=2),
+    "dlock-guard": Guard(),
+    "dlock-guard-stale": Guard(token=8, status=121),
+    "rpc-job": Job(),
+    "rpc-job-replay": Job(is_recorded=True),
+    "tpc-coord-run": Transaction(),
+    "tpc-coord-sqlite": Transaction(has_database=True),
+    "tpc-coord-replay": CommittedTransaction(),
+    "tpc-coord-recover": Recovery(),
+    "hashring-node": Ring(),
+    "paxosctl-snapshot": Snapshot(),
+    "ckcheck-update": Update(),
+    "ckcheck-update-damaged": DamagedArchive(command="ckcheck update -j 1 SUMS d", status=1,
+                                             has_new_ctime=True),
+    "ckcheck-scrub": DamagedArchive(command="ckcheck scrub -j 1 SUMS", status=1),
+    "ckcheck-scrub-repair": DamagedArchive(command="ckcheck scrub -j 1 --repair SUMS"),
+    "ckcheck-protect": Protect(),
+    "ckcheck-protect-existing": ExistingSet(),
+    "ckcheck-repair": Repair(),
+    "ckcheck-fetch": Fetch(command="ckcheck fetch -j 1 -C to SUMS from", status=1),
+    "ckcheck-fetch-repair": Fetch(command="ckcheck fetch -j 1 --repair -C to SUMS from"),
+}
+
+
+def judge(case, result):
+    assert 0 <= result.returncode < 128, "the call crashed"
+    case.check_safe()
+    if result.returncode == 0:
+        assert case.status == 0, "the call must fail"
+        case.check_done(result.stdout)
+    else:
+        assert result.stdout or result.stderr, "the call failed silently"
+        case.check_failed(result.returncode)
+
+
+def traced_calls():
+    return (read("../calls") or "").splitlines()
+
+
+def is_sync_redone(path):
+    """Return whether a later sync replaces the failed one. A file must be written again first."""
+    calls = traced_calls()
+    later = iter(calls[calls.index(f"!sync {path}"):])
+    is_directory = any(map(os.path.isdir, glob.glob(path)))
+    return (is_directory or f"write {path}" in later) and f"sync {path}" in later
+
+
+def run_case(case, line, occurrence):
+    case.prepare()
+    first = case.call([HELPERS + "/fail_io", PROGRAMS, os.getcwd(), line, str(occurrence),
+                       "../calls"])
+    calls = traced_calls()
+    assert calls, "no call was traced"
+    kind, _, path = next((call[1:] for call in calls if call[0] == "!"), "").partition(" ")
+    if not kind:
+        expect("status without a fault", first.returncode, case.status)
+    judge(case, first)
+    second = case.call()
+    judge(case, second)
+    may_stay_unknown = case.may_stay_unknown and kind in ("write", "sync")
+    if not (may_stay_unknown and first.returncode != 0 and second.returncode == UNKNOWN):
+        expect("status of the repeated call", second.returncode, case.status)
+    case.check_last()
+    if kind == "sync" and first.returncode == 0 and not first.stderr:
+        assert is_sync_redone(path) or path in case.optional_syncs, "a failed sync was ignored"
+
+
+def try_point(name, point=0, line="no fault", occurrence=0):
+    """Return the traced calls, and whether a rule was violated."""
+    case, is_violated, home = CASES[name], False, os.getcwd()
+    case.transcript.clear()
+    with tempfile.TemporaryDirectory(dir=home) as directory:
+        os.mkdir(directory + "/w")
+        os.chdir(directory + "/w")
+        try:
+            run_case(case, line, occurrence)
+        except (AssertionError, OSError, ValueError, subprocess.TimeoutExpired) as error:
+            is_violated = True
+            print("\n".join([f"VIOLATION {name}:{point} ({line}, #{occurrence}): {error}",
+                             *case.transcript, ""]), flush=True)
+        calls = traced_calls()
+        os.chdir(home)
+    return calls, is_violated
+
+
+def sweep(pool, selection, stride):
+    """Return the numbers of injected faults and of violations."""
+    name, _, only = selection.partition(":")
+    calls, is_violated = try_point(name)
+    if is_violated:
+        return 0, 1
+    calls.sort()
+    points = [(point, call, point - calls.index(call)) for point, call in enumerate(calls, 1)]
+    if only:
+        points = [p for p in points if only == str(p[0]) or re.match(only, p[1])]
+    else:
+        points = [p for p in points if p[1].startswith("sync") or
+                  zlib.crc32(repr((name, *p[1:])).encode()) % stride == 0]
+    faults = violations = 0
+    for future in [pool.submit(try_point, name, *point) for point in points]:
+        seen, is_violated = future.result()
+        faults += any(call[0] == "!" for call in seen)
+        violations += is_violated
+    print(f"{name}: {faults} of {len(calls)} points", flush=True)
+    return faults, violations
+
+
+def main():
+    os.umask(0o022)
+    with concurrent.futures.ProcessPoolExecutor(4) as pool:
+        results = [sweep(pool, name, int(sys.argv[1])) for name in sys.argv[2:] or CASES]
+    faults, violations = map(sum, zip(*results))
+    print(f"{faults} points, {violations} violations")
+    return violations > 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
