@@ -147,22 +147,30 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 
 /* --- Sources. */
 
-/* The participant reports a source that cannot be read. */
-static uint64_t hash_source(struct file_sources *sources, const char *path)
+/*
+ * Add a source to *sum. The participant reports one that is missing, forbidden, irregular or
+ * changing. Any other error says nothing about the file, and must not pass for other contents.
+ */
+static int hash_source(struct file_sources *sources, const char *path, uint64_t *sum,
+		       struct err *err)
 {
 	struct file_source source = { .path = path };
+	int r = file_sources_read(sources, &source, err);
 
-	if (file_sources_read(sources, &source, NULL) == 0)
-		return source.hash;
-	/* The hash would not cover contents that appear later. */
-	(void)!file_sources_check(sources, path, 0, NULL);
+	if (r < 0 && !file_is_absent(r) && r != -EACCES && r != -EINVAL && r != -ESTALE)
+		return r;
+	if (r < 0) /* the hash would not cover contents that appear later */
+		(void)!file_sources_check(sources, path, 0, NULL);
+	*sum = xxh64(span_str(path), *sum) ^ (r < 0 ? 0 : source.hash);
 	return 0;
 }
 
-uint64_t plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources)
+int plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources,
+			   uint64_t *hash, struct err *err)
 {
 	struct arena arena = ARENA_INIT;
 	uint64_t sum = 0;
+	int r = 0;
 	bool is_hashed = false; /* the members of a list share their work, but not their type */
 
 	for (uint32_t i = 0; i < plan->count; i++) {
@@ -170,18 +178,19 @@ uint64_t plan_file_hash_sources(const struct txn_plan *plan, struct file_sources
 		const char *rest;
 		const struct participant_type *type = participant_type_find(part->address, &rest);
 		struct file_changes changes;
-		struct err err;
+		struct err ignored;
 
 		is_hashed = is_hashed && part->joins_previous;
 		if ((type != &participant_file && type != &participant_remote_file) || is_hashed ||
-		    file_changes_read(&changes, part->work, &arena, &err) < 0)
+		    file_changes_read(&changes, part->work, &arena, &ignored) < 0)
 			continue;
 		is_hashed = true;
-		for (size_t k = 0; k < changes.count; k++)
+		for (size_t k = 0; k < changes.count && r == 0; k++)
 			if (changes.items[k].kind == FILE_PUT)
-				sum = xxh64(span_str(changes.items[k].source), sum) ^
-				      hash_source(sources, changes.items[k].source);
+				r = hash_source(sources, changes.items[k].source, &sum, err);
 	}
 	arena_release(&arena);
-	return sum;
+	if (r == 0)
+		*hash ^= sum;
+	return r;
 }

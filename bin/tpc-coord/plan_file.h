@@ -27,9 +27,10 @@ int plan_file_read(const char *path, struct buf *contents, struct err *err)
 enum exit_code plan_file_exit_code(int error);
 
 /*
- * Return a hash of the contents of the files that the plan's put lines read. Record them in
- * `sources`, so that participants accept no other contents.
+ * Mix the contents of the files that the plan's put lines read into *hash. Record them in
+ * `sources`, so that participants accept no other contents. Return 0 or a negative errno.
  */
-uint64_t plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources);
+int plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources,
+			   uint64_t *hash, struct err *err) __attribute__((warn_unused_result));
 
 #endif

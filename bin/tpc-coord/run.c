@@ -177,7 +177,10 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 				   ctx->config->store != NULL && ctx->name != NULL);
 	if (ctx->name != NULL) {
 		ctx->sources = file_sources_new();
-		ctx->plan_hash ^= plan_file_hash_sources(&ctx->plan, ctx->sources);
+		if (plan_file_hash_sources(&ctx->plan, ctx->sources, &ctx->plan_hash, &err) < 0) {
+			log_failure(&err);
+			return EXIT_IO;
+		}
 	}
 	return EXIT_YES;
 }
