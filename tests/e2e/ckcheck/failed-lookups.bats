@@ -126,3 +126,18 @@ fail_each()
 	verify() { ((status != 0)); }
 	fail_each stat p/a scrub -j 1 S
 }
+
+@test "ckcheck update: does not run without its lock after an I/O error" {
+	needs_strace
+	make_archive
+	run -74 strace -f -o trace -P S.state.lock -e inject=openat:error=EIO ckcheck update S p
+	assert_output_has 'cannot lock'
+}
+
+@test "ckcheck update: gives up if its lock can never be looked up" {
+	needs_strace
+	make_archive
+	run -74 strace -f -o trace -P "$PWD/S.state.lock" -e inject=%%stat:error=EIO \
+		timeout 20 ckcheck update S p
+	assert_output_has 'cannot lock'
+}

@@ -23,7 +23,7 @@ struct state_lock {
  * Lock the file `path`, and take ownership of that string. Wait for up to 12 hours. Return
  * EXIT_YES, or log the error and return its exit status, which is EXIT_RETRY for a timeout.
  *
- * If the file does not exist and cannot be created, as on a read-only disk, or if the file system
+ * If the file does not exist and its directory is unwritable or full, or if the file system
  * has no locks, succeed without a lock.
  */
 enum exit_code state_lock_acquire(struct state_lock *lock, char *path);
