@@ -141,3 +141,22 @@ fail_each()
 		timeout 20 ckcheck update S p
 	assert_output_has 'cannot lock'
 }
+
+# bats test_tags=slow,ci
+@test "ckcheck check -r: an unreadable or damaged state does not hide its manifest" {
+	prepare() { make_archive && rot p/a 1 && sha256sum p/b >SHA256SUMS; }
+	verify() { ((status != 0)); }
+	prepare
+	: >S.state
+	run -1 ckcheck check -r
+	fail_each 'stat pread64' S.state check -r
+}
+
+@test "ckcheck check -r: a failed read does not hide a parity set" {
+	needs_strace
+	echo a | tee a >b
+	sha256sum b >SHA256SUMS
+	ckcheck parity -o P a b
+	run -74 strace -f -o trace -P "$PWD/P" -e inject=pread64:error=EIO ckcheck check -r
+	assert_output_has 'P: input/output error'
+}

@@ -353,18 +353,26 @@ static void consider(struct search *s, const char *path,
 	mem_free(directory);
 }
 
-/* Return whether a file has a state file, which identifies a manifest of any name. */
+/*
+ * Return whether a file has a state file, which identifies a manifest of any name. If that is
+ * unreadable or damaged, the contents of the file itself decide.
+ */
 static bool has_state_file(const struct subtree *t, struct span manifest)
 {
-	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+	char *path = mem_copy(manifest.data, manifest.len);
+	struct buf state = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct stat st;
 	bool is_it;
+	int r;
 
-	buf_add(&path, manifest);
-	buf_add_str(&path, SIDECAR_STATE);
-	is_it = buf_error(&path) == 0 && subtree_stat_regular(t, path.data, &st) == 0 &&
-		st.st_size > 0 && file_starts_with(t, path.data, STATE_FILE_PREFIX);
-	buf_release(&path);
+	buf_addf(&state, "%s" SIDECAR_STATE, path);
+	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(t, state.data, &st);
+	if (r == 0 && st.st_size > 0 && file_starts_with(t, state.data, STATE_FILE_PREFIX))
+		is_it = true;
+	else
+		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(t, path);
+	buf_release(&state);
+	mem_free(path);
 	return is_it;
 }
 
@@ -380,6 +388,18 @@ static bool is_sidecar(const struct subtree *t, const char *path)
 	return false;
 }
 
+/* Any file may be a parity file, so a failed read fails the search, unless the file is private. */
+static bool is_parity_file(struct search *s, const char *path)
+{
+	const int r = raid_set_probe(s->tree, path);
+
+	if (subtree_is_unknown(r) && r != -EACCES && r != -EPERM && r != -ELOOP) {
+		subtree_log_error(path, r);
+		s->has_refused = true;
+	}
+	return r > 0;
+}
+
 /* Add a file if it is a manifest or belongs to a set, and return whether it does. */
 static bool recognize(struct search *s, const char *path)
 {
@@ -393,8 +413,7 @@ static bool recognize(struct search *s, const char *path)
 		consider(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
-	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2") ||
-		 is_raid_file(s->tree, path))
+	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2") || is_parity_file(s, path))
 		consider(s, path, add_operand_keys);
 	else
 		return false;

@@ -83,27 +83,40 @@ static bool read_last_table(int fd, struct buf *table)
 	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
 }
 
-/* Return the highest version in the two headers of a file, or 0 if neither is intact. */
-static uint32_t read_version(const struct subtree *tree, const char *path)
+/*
+ * Return the highest version in the two headers of a file. If neither is intact, return 0, or the
+ * negative errno of a failed lookup or read.
+ */
+static int64_t read_version(const struct subtree *tree, const char *path)
 {
 	char head[PARITY_HEAD_BYTES];
 	struct stat st;
 	uint32_t version = 0;
-	int fd = -1;
+	int fd, r = subtree_stat_regular(tree, path, &st);
 
-	if (subtree_stat_regular(tree, path, &st) == 0 && st.st_size > PARITY_HEAD_BYTES)
-		fd = subtree_open_regular(tree, path, NULL);
+	if (r < 0 || st.st_size <= PARITY_HEAD_BYTES)
+		return r;
+	fd = subtree_open_regular(tree, path, NULL);
 	if (fd < 0)
-		return 0;
+		return fd;
 	for (int i = 0; i < 2; i++) {
 		uint64_t at = i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head);
+		const int64_t n = fd_read_at(fd, head, sizeof(head), at);
 
-		if (fd_read_at(fd, head, sizeof(head), at) == sizeof(head) &&
-		    parity_read_version(head) > version)
+		if (n < 0)
+			r = (int)n;
+		else if (n == sizeof(head) && parity_read_version(head) > version)
 			version = parity_read_version(head);
 	}
 	(void)fd_close(fd); /* read-only descriptor */
-	return version;
+	return version > 0 ? (int64_t)version : r;
+}
+
+int raid_set_probe(const struct subtree *tree, const char *path)
+{
+	const int64_t version = read_version(tree, path);
+
+	return version > 0 ? 1 : (int)version;
 }
 
 bool is_raid_file(const struct subtree *tree, const char *path)
