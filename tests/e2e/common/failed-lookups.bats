@@ -152,3 +152,12 @@ fail_each()
 		rpc call -r 0 --no-input localhost work
 	assert_stderr_has rpc-hosts.conf
 }
+
+@test "local store: a failed query for its ACL does not open the WAL to the group" {
+	# The first query is for the -made file.
+	install -m 600 /dev/null db
+	setfacl -m u:65534:rw db || skip 'needs ACLs'
+	run_failing getxattr:when=2 "$PWD/db" env "HOLDFAST_STORE=local:$PWD/db" dcount incr n
+	assert_status 0
+	getfacl db-wal | grep -qx 'group::---'
+}
