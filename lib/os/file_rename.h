@@ -1,0 +1,16 @@
+/* Renames a file over another one, also on an SMB share. */
+#ifndef OS_FILE_RENAME_H
+#define OS_FILE_RENAME_H
+
+/*
+ * Rename `from` over `to` within a directory. Return 0 or a negative errno.
+ *
+ * On SMB, this is not atomic: `to` is briefly missing, and a crash leaves its old version as
+ * .holdfast-old-*.tmp, which may be the only copy. After an error, the old version is back in
+ * place, or a warning has named it. If FUSE hides the share, an error may delete `to`, although
+ * stat(2) shows it until it is closed.
+ */
+int file_rename_over(int dir_fd, const char *from, const char *to)
+	__attribute__((warn_unused_result));
+
+#endif
