@@ -81,14 +81,6 @@ update()
 	run -66 ckcheck update --accept-from nothing S p
 }
 
-@test "ckcheck update: the guard does not suggest --accept" {
-	make_archive
-	echo edit >>p/1
-	run -77 --separate-stderr ckcheck update --max-changes 0 S p
-	assert_stderr_has --force
-	[[ $stderr != *--accept* ]]
-}
-
 @test "ckcheck update: files whose lines were lost are judged by the backup copy" {
 	for variant in plain scrubbed stateless; do
 		echo "$variant"

@@ -291,3 +291,31 @@ needs_overlay()
 @test "ckcheck disks: limit: exfat-fuse disks that share a state are not told apart" {
 	on exfat 'backup ../b; copy scrub -q; attach two ../b; duplicate p ../b/p; unverified 0'
 }
+
+@test "ckcheck disks: mounting the absent disk ends a stop, although edits are pending" {
+	on tmpfs bind 'archive; umount p/disk; echo edit >>p/home/1; rm p/home/2
+		stops
+		attach one p/disk
+		update; passes'
+}
+
+@test "ckcheck disks: so does mounting a disk at or above the base directory" {
+	for base in ../b ../b/sub; do
+		BASE=$base on tmpfs 'mkdir -p $BASE/p; attach one ../b; fill $BASE/p
+			update -C $BASE; echo edit >>$BASE/p/1; umount ../b
+			exits 77 update -C $BASE
+			attach one ../b
+			update -C $BASE
+			cp -a $BASE/p saved; rm $BASE/p/* # with the disk mounted, this is an accident
+			exits 77 update -C $BASE
+			cp -a saved/* $BASE/p; echo garbage >$BASE/p/1
+			exits 77 update -C $BASE'
+	done
+}
+
+@test "ckcheck disks: an absent mount does not hide an accident elsewhere" {
+	on tmpfs 'archive; cp -a p/home saved; umount p/disk; rm p/home/[1-6]
+		exits 77 ckcheck update -q --delete S p
+		attach one p/disk; cp -a saved/[2-6] p/home
+		exits 77 update'
+}

@@ -46,7 +46,7 @@ expect_stop()
 		assert_output_is ''
 		assert_stderr_has "$1"
 		assert_stderr_has '--force'
-		assert_stderr_has 'if they are not deliberate, do not use --force'
+		assert_stderr_has 'scrub --restore PATH; do not restore the manifest'
 		cmp S old
 	done
 }
@@ -209,26 +209,27 @@ expect_stop()
 	record
 	edit p/a/{1..9}
 	rm p/b/{1,2}
-	expect_stop '11 of 40 files changed or vanished, and the limit is 10'
-	expect_stop 'the limit is 10' --max-changes 27%
-	expect_stop '2 of 40 files' --max-changes 1 --accept p/a
 	for limit in 11 27.5%; do
 		run -0 ckcheck update --dry-run --delete --max-changes $limit S p
 	done
+	run -0 ckcheck update --dry-run --delete --accept p/b S p
+	expect_stop '11 of 40 files changed or vanished, and the limit is 10'
+	expect_stop 'the limit is 10' --max-changes 27%
+	expect_stop '2 of 40 files' --max-changes 1 --accept p/a
 	for limit in '' -1 101% 5K; do
 		run -64 ckcheck update --max-changes="$limit" S p
 	done
-	expect_silence --accept p/b
+	expect_silence --accept p/a --accept p/b
 }
 
 @test "ckcheck update: the default limit is 200 files in a tree of thousands" {
 	mkdir p
 	seq -f p/%.0f 5000 | xargs touch -d 2020-01-01
 	record
-	rm p/{4001..4201}
+	rm p/{4001..4200}
+	ckcheck update -q --dry-run --delete S p
+	rm p/4201
 	expect_stop '201 of 5000 files changed or vanished, and the limit is 200'
-	touch p/4201
-	expect_silence
 }
 
 @test "ckcheck update: checkpoints record nothing that the guard would stop" {
@@ -334,14 +335,15 @@ expect_stop()
 	touch -d 2020-01-01 p/large*
 	record
 	rm p/large*
+	run -0 ckcheck update --dry-run --delete --accept p/large2 --accept p/large3 S p
+	run -0 ckcheck update --dry-run --delete --max-changes 100% S p
 	expect_stop '3 files vanished or shrank, and lost 24117248 of 24121248 bytes: p/large, '
 	assert_stderr_has '--max-changes 100%'
 	expect_stop 'lost 24117248 of' --max-changes 10
 	run -2 ckcheck status --exit-code S
 	echo cut | tee p/large p/large2 p/large3
 	expect_stop 'lost 24117236 of 24121248 bytes'
-	run -0 ckcheck update --dry-run --accept p/large2 --accept p/large3 S p
-	expect_silence --max-changes 100%
+	expect_silence --force
 }
 
 @test "ckcheck update: the guard lets large files be edited and moved, and one be deleted" {

@@ -112,7 +112,7 @@ before_name()
 	run -1 --separate-stderr ckcheck scrub -q --repair S
 	assert_output_is $'FAILED\tp/link'
 	cmp damaged secret/f
-	run -0 --separate-stderr update --force --delete
+	run -0 --separate-stderr update --force --delete --accept p/link
 	assert_output_is $'NEW\tp/link\nREMOVED\tp/link'
 }
 

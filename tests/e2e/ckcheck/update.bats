@@ -362,7 +362,7 @@ hint: choose another location with --state FILE"
 	run -74 --separate-stderr ckcheck update --delete SUMS tree ./other/
 	assert_stderr_has '(is a disk not mounted?): other'
 	cmp SUMS old
-	run -0 ckcheck update --delete SUMS tree
+	run -0 ckcheck update --delete --accept other SUMS tree
 	assert_output_is $'REMOVED\tother/x'
 }
 

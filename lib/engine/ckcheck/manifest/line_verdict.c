@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "os/log.h"
+
 #include "base/banned.h"
 
 static enum file_condition set_condition(struct manifest_edit *l, struct manifest_edit_line *line,
@@ -54,7 +56,8 @@ static enum change_kind judge(const struct manifest_edit *l, const struct manife
 {
 	const enum change_kind kind = change_judge(&l->tree, line->name, now, &line->stamp, copies);
 
-	if (kind == CHANGE_CORRUPTION || kind == CHANGE_EDIT || l->history.updated_s == 0)
+	if (kind == CHANGE_CORRUPTION || kind == CHANGE_EDIT || kind == CHANGE_AFTER_FAILURE ||
+	    l->history.updated_s == 0)
 		return kind;
 	return is_replaced_by_move(l, line, now) ? CHANGE_EDIT : kind;
 }
@@ -189,6 +192,21 @@ bool line_verdict_is_failure(enum file_condition condition)
 {
 	return condition == CONDITION_CORRUPT || condition == CONDITION_DOUBTFUL ||
 	       condition == CONDITION_UNREADABLE;
+}
+
+bool line_verdict_has_failed(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	line = &l->items[line->first];
+	while (!line->stamp.has_failed && line->next != 0)
+		line = &l->items[line->next];
+	return line->stamp.has_failed;
+}
+
+void line_verdict_log_removed(const struct manifest_edit *l, const struct failure_sample *files)
+{
+	log_error_hint(LOG_TEXT("%s: %llu MISSING (after an earlier failure)%s", l->name,
+				(unsigned long long)files->count, failure_sample_text(files)),
+		       LINE_VERDICT_REMOVED_HINT);
 }
 
 struct manifest_edit_line *line_verdict_worst(const struct manifest_edit *l,

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/state/change.h"
 
 /*
@@ -47,5 +48,16 @@ bool line_verdict_is_failure(enum file_condition condition);
 /* Return the line with the worst condition among those of the same file. */
 struct manifest_edit_line *line_verdict_worst(const struct manifest_edit *l,
 					      const struct manifest_edit_line *line);
+
+/* Return whether the line's file has failed since it last matched, even if it is now missing. */
+bool line_verdict_has_failed(const struct manifest_edit *l, const struct manifest_edit_line *line);
+
+/* Log such files that are missing, with the following remedy. */
+void line_verdict_log_removed(const struct manifest_edit *l, const struct failure_sample *files);
+
+#define LINE_VERDICT_REMOVED_HINT \
+	"restore each file at once, with scrub --restore PATH or from a backup, because edits " \
+	"to other files use up its recovery data; to give a file up, run the update once with " \
+	"--delete --accept PATH"
 
 #endif

@@ -86,6 +86,8 @@ struct manifest_edit_line {
 	bool is_replaced : 1; /* the file is not the one that the last finished update saw */
 	bool has_lost_verification : 1; /* this run has found another birth than the verified one */
 	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
+	bool is_emptied : 1; /* this update has failed it only because its file became empty */
+	bool is_origin : 1; /* in a first line: this update has found its file by another name */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
 
@@ -199,7 +201,7 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
  * Forget the runs and the verifications that the state records, because they concern other files.
  * Also forget the operands and -L, through which a copy could lead back to its original. The
  * stamps stay, since they still show the owners and mtimes that the files should have. So does
- * created_s, so that status notices files that are never verified.
+ * created_s, so that status notices files that are never verified, and so does a stop.
  */
 void manifest_edit_forget_history(struct manifest_edit *l);
 
@@ -267,6 +269,13 @@ enum exit_code manifest_edit_save_history(struct manifest_edit *l);
  */
 void manifest_edit_save_result(struct manifest_edit *l, enum run_result result,
 			       enum exit_code code);
+
+/*
+ * Make sure that the state and its backup copy have the stop and the failed files of this run
+ * (state/state_damage.h). The lines may have unsaved changes. Do nothing without the lock. Errors
+ * are only logged, because the damage already fails the run.
+ */
+void manifest_edit_save_damage(const struct manifest_edit *l);
 
 /* Return whether an update or scrub of this state is running. `l` must not hold the lock. */
 bool manifest_edit_is_busy(const struct manifest_edit *l);

@@ -6,7 +6,7 @@
 #define ENGINE_CKCHECK_MANIFEST_MANIFEST_STATE_H
 
 #include "engine/ckcheck/manifest/manifest_edit.h"
-#include "engine/ckcheck/state/state_source.h"
+#include "engine/ckcheck/state/state_damage.h"
 
 /*
  * For a manifest that does not exist: return EXIT_NO_INPUT, after logging, if it has a backup copy.
@@ -22,6 +22,9 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 
 /* Give each loaded line its record. Set is_cache_changed if the state file must be rewritten. */
 void manifest_state_load(struct manifest_edit *l, struct state_source *source);
+
+/* Fill `out`, which the caller releases, with the stop and the lines that have failed. */
+void manifest_state_collect_damage(const struct manifest_edit *l, struct state_damage *out);
 
 /* Write the state of the retained lines, for the manifest that `manifest` identifies. */
 void manifest_state_write(const struct manifest_edit *l, const struct manifest_identity *manifest,

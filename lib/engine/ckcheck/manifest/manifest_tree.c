@@ -127,7 +127,8 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 			LOG_TEXT("cannot use %s in this directory: it is the state of another tree",
 				 l->state),
 			"name that tree with -C DIR; to verify a copy, give it its own state with "
-			"--state FILE; if the tree has moved, run update once with --force");
+			"--state FILE; if the tree has moved, run update once with --force and "
+			"without --delete");
 		return false;
 	}
 	if (!is_same)

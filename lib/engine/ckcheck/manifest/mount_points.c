@@ -17,6 +17,7 @@
 #include "engine/ckcheck/manifest/line_birth.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
 #include "engine/ckcheck/scan/path_aliases.h"
+#include "engine/ckcheck/scan/sidecars.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -96,9 +97,12 @@ void mount_points_record(struct manifest_edit *l)
 {
 	struct span previous = SPAN_LITERAL("");
 	uint8_t level = MOUNT_LEVEL_NONE;
+	char *inside = sidecars_path("file", "");
 	struct map cache;
 
 	map_init(&cache, 0);
+	l->history.base_mount_level = find_level(&subtree_anywhere, &cache, inside);
+	mem_free(inside);
 	for (size_t i = 0; i < l->count; i++) {
 		struct manifest_edit_line *line = &l->items[i];
 		struct span directory;
@@ -115,6 +119,50 @@ void mount_points_record(struct manifest_edit *l)
 		line->mount_level = level;
 	}
 	map_release(&cache);
+}
+
+/*
+ * Return the mount point that was recorded for a line, or an empty span. `inside` is the absolute
+ * path of a file in the working directory.
+ */
+static struct span recorded_mount(const struct manifest_edit *l,
+				  const struct manifest_edit_line *line, const char *inside)
+{
+	const bool is_on_base = line->mount_level == MOUNT_LEVEL_NONE && line->name[0] != '/';
+	uint32_t level = is_on_base ? l->history.base_mount_level : line->mount_level;
+	struct span path = path_strip_dot(is_on_base || line->name == NULL ? inside : line->name);
+
+	while (level > MOUNT_LEVEL_NONE && path_cut_last(&path))
+		if (--level == MOUNT_LEVEL_NONE)
+			return path;
+	return SPAN_LITERAL("");
+}
+
+bool *mount_points_find_absent(const struct manifest_edit *l)
+{
+	bool *is_absent = mem_zalloc(l->loaded_count, sizeof(*is_absent));
+	char *inside = sidecars_path("file", "");
+	struct subtree_cursor cursor;
+	struct map mounts; /* path -> ANSWER_YES if its disk is present */
+
+	map_init(&mounts, 0);
+	(void)map_add(&mounts, SPAN_LITERAL(""), ANSWER_YES);
+	subtree_cursor_init(&cursor, &l->tree);
+	for (size_t i = 0; i < l->loaded_count; i++) {
+		const struct span path = recorded_mount(l, &l->items[i], inside);
+
+		/* The files of a sandbox's bind mount are still there without it. */
+		if (test_once(&l->tree, &mounts, path) != ANSWER_YES &&
+		    line_birth_is_original(&l->items[i], &cursor))
+			*map_find(&mounts, path) = ANSWER_YES;
+	}
+	for (size_t i = 0; i < l->loaded_count; i++)
+		is_absent[i] =
+			*map_find(&mounts, recorded_mount(l, &l->items[i], inside)) != ANSWER_YES;
+	subtree_cursor_release(&cursor);
+	map_release(&mounts);
+	mem_free(inside);
+	return is_absent;
 }
 
 static void add_named(struct search *s, const char *directory)

@@ -653,7 +653,7 @@ void verify_log_no_files(const char *manifest, const char *verb)
 		LOG_TEXT("cannot %s %s: all listed files are missing", verb, manifest),
 		"check that the disk is mounted, or set the base directory with -C DIR; if the "
 		"files were moved, run update with their new DIRECTORY; if they were deleted or "
-		"encrypted, restore them from a backup, and keep the manifest to verify them");
+		"encrypted, restore them from a backup, but not the manifest or its state");
 }
 
 /* Suggest why the files were not found: their names may be relative to another location. */

@@ -75,6 +75,8 @@ static const char *find_overdue(const struct scrub *s)
 	const uint64_t days = now_s > updated_s ? (now_s - updated_s) / DAY_S : 0;
 	struct recovery_summary summary;
 
+	if (s->lines.history.is_stopped)
+		return "the updates have stopped because of a suspected accident";
 	if (days >= OVERDUE_DAYS)
 		return "no update has finished for five weeks";
 	if (days < OVERDUE_DAYS_AT_RISK)
@@ -88,7 +90,14 @@ static const char *find_overdue(const struct scrub *s)
 
 struct totals {
 	struct failure_sample files[FINDING_COUNT];
+	struct failure_sample removed; /* missing files that had failed; not in `files` */
 };
+
+static bool is_removed_failure(const struct scrub *s, size_t index)
+{
+	return s->files[index].finding == FINDING_MISSING &&
+	       line_verdict_has_failed(&s->lines, &s->lines.items[index]);
+}
 
 /* Give each file that was not read the finding of an earlier run, and count the findings. */
 static void count_findings(struct scrub *s, struct totals *t)
@@ -105,7 +114,9 @@ static void count_findings(struct scrub *s, struct totals *t)
 			if (before != CONDITION_GOOD && before != CONDITION_MISSING)
 				file->finding = (uint8_t)reading_finding_of(before);
 		}
-		if (file->finding > FINDING_REPAIRED)
+		if (is_removed_failure(s, i))
+			failure_sample_add(&t->removed, line->name);
+		else if (file->finding > FINDING_REPAIRED)
 			failure_sample_add(&t->files[file->finding], line->name);
 	}
 }
@@ -134,6 +145,10 @@ static void log_failures(struct scrub *s, const struct totals *t)
 		log_hint("run the scrub again when no program is writing these files");
 	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
 		log_hint(VERIFY_UNREADABLE_HINT);
+	if (t->removed.count > 0) {
+		line_verdict_log_removed(&s->lines, &t->removed);
+		s->code = exit_worse(s->code, EXIT_NO);
+	}
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
 		if (!has_tried)
 			log_hint("run the scrub again with --repair%s", from);
@@ -150,7 +165,8 @@ static void log_failures(struct scrub *s, const struct totals *t)
 		log_hint("if you changed a file yourself, add --accept PATH to the usual update "
 			 "command once, or --accept-from FILE for many");
 	if (!is_restoring)
-		log_hint("to restore a file, run the scrub with --restore PATH%s and without -b",
+		log_hint("to restore a file, run the scrub at once with --restore PATH%s and "
+			 "without -b",
 			 from);
 }
 
@@ -173,7 +189,7 @@ void verdicts_finish(struct scrub *s)
 	are_changes_failures = !expects_update || overdue != NULL;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
-		bool is_ordinary = !are_changes_failures &&
+		bool is_ordinary = !are_changes_failures && !is_removed_failure(s, i) &&
 				   (finding == FINDING_EDITED ||
 				    (finding == FINDING_MISSING &&
 				     (!has_vanished || ++missing > VANISHED_ROWS_MAX)));

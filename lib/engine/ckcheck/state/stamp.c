@@ -57,8 +57,6 @@ bool stamp_is_dependable(const struct subtree *tree, const char *path)
 
 bool stamp_keeps_mtime(const struct stamp *now, const struct stamp *then)
 {
-	if (then->has_failed)
-		return !then->was_written;
 	return !stamp_is_none(then) && stamp_age(now, then) == STAMP_SAME &&
 	       now->size <= then->size;
 }
@@ -69,7 +67,6 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then)
 
 	s.access = then->access;
 	s.has_failed = true;
-	s.was_written = !stamp_keeps_mtime(now, then);
 	s.had_other_owner = then->had_other_owner || stamp_owners_differ(now, then);
 	if (!stamp_equal(now, then))
 		s.ctime_ns = 0;

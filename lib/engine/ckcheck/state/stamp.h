@@ -27,7 +27,6 @@ struct stamp {
 	struct file_access access;
 	/* In a recorded stamp, these describe what has happened since the file last matched. */
 	bool has_failed; /* it was found to differ or to be unreadable, and was not edited */
-	bool was_written; /* it first failed with another mtime, or after growing */
 	bool had_other_owner; /* it belonged to another user when it failed */
 };
 
@@ -61,8 +60,8 @@ bool stamp_is_dependable(const struct subtree *tree, const char *path);
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
 
 /*
- * Return whether the file had kept its mtime, and had not grown, when it first differed.
- * Corruption looks like that, also after a chmod or `cp -a`.
+ * Return whether the file has kept its mtime, and has not grown. Corruption looks like that, also
+ * after a chmod or `cp -a`.
  */
 bool stamp_keeps_mtime(const struct stamp *now, const struct stamp *then);
 

@@ -3,8 +3,9 @@
  *
  * All integers are big-endian.
  *
- *	header	the magic, the 64-bit fields in the order of list_fields, follows_links, is_renewing
- *		and the algorithms (32 bits each), padding, and a checksum
+ *	header	the magic, the 64-bit fields in the order of list_fields, follows_links,
+ *		is_renewing, the algorithms, is_stopped and base_mount_level (32 bits each),
+ *		padding, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
  *		each), the mode (16 bits), the verification time and the birth (32 bits each), the
  *		condition, marks, mount level and root depth (8 bits each), and a checksum
@@ -29,9 +30,8 @@
 enum {
 	CHECKSUM_SIZE = 4,
 	FIELDS_MAX = 27,
-	DENIED_BIT = 0x80, /* this and the next three are in the byte of the condition */
+	DENIED_BIT = 0x80, /* this and the next two are in the byte of the condition */
 	FAILED_BIT = 0x40,
-	WRITTEN_BIT = 0x20,
 	OTHER_OWNER_BIT = 0x10,
 	REPLACED_BIT = 0x80, /* in the byte of the mount level */
 	ACL_RIGHTS_SHIFT = 9, /* within the mode */
@@ -120,6 +120,8 @@ int state_file_read_header(int fd, struct state_header *out)
 	out->history.follows_links = wire_u32(&w);
 	out->history.is_renewing = wire_u32(&w);
 	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1);
+	out->history.is_stopped = wire_u32(&w);
+	out->history.base_mount_level = wire_u32(&w);
 	return 0;
 }
 
@@ -142,7 +144,6 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->condition = wire_u8(&w);
 	r->is_denied = (r->condition & DENIED_BIT) != 0;
 	r->stamp.has_failed = (r->condition & FAILED_BIT) != 0;
-	r->stamp.was_written = (r->condition & WRITTEN_BIT) != 0;
 	r->stamp.had_other_owner = (r->condition & OTHER_OWNER_BIT) != 0;
 	r->condition &= OTHER_OWNER_BIT - 1;
 	r->marks = wire_u8(&w);
@@ -189,6 +190,8 @@ void state_file_write_header(struct out *out, const struct state_header *header)
 	wire_put_u32(&w, header->history.follows_links);
 	wire_put_u32(&w, header->history.is_renewing);
 	wire_put_u32(&w, header->algs);
+	wire_put_u32(&w, header->history.is_stopped);
+	wire_put_u32(&w, header->history.base_mount_level);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }
 
@@ -210,7 +213,6 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u32(&w, record->birth);
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |
-				  (record->stamp.was_written ? WRITTEN_BIT : 0) |
 				  (record->stamp.had_other_owner ? OTHER_OWNER_BIT : 0)));
 	wire_put_u8(&w, record->marks);
 	wire_put_u8(&w,

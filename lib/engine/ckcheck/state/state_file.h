@@ -65,6 +65,8 @@ struct archive_history {
 	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
 	uint32_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 	uint32_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
+	uint32_t is_stopped; /* the guard suspects an accident that is not resolved yet */
+	uint32_t base_mount_level; /* of the tree itself, along its absolute path (witness.h) */
 	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
 	/* The other fields belong to recovery/recovery_record.h. */
 	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */

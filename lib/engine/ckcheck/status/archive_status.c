@@ -24,6 +24,9 @@
 #define RESTORE_HINT \
 	"to restore a file, run the scrub with --restore PATH and without -b, and with --from " \
 	"DIR if there is another copy"
+#define STOP_HINT \
+	"look for ransomware or an unmounted disk; to list the changes and the remedies, add " \
+	"--dry-run to the usual update command and omit -q"
 
 enum {
 	DAY_S = 24 * 3600,
@@ -38,6 +41,12 @@ enum file_condition archive_status_condition(const struct manifest_edit *l, size
 	if (line->name == NULL || line->first != index)
 		return CONDITION_COUNT;
 	return (enum file_condition)line_verdict_worst(l, line)->condition;
+}
+
+bool archive_status_is_removed(const struct manifest_edit *l, size_t index)
+{
+	return archive_status_condition(l, index) == CONDITION_MISSING &&
+	       line_verdict_has_failed(l, &l->items[index]);
 }
 
 static enum file_presence presence_of(const void *is_missing, size_t index)
@@ -91,6 +100,7 @@ static void count_files(struct archive_status *s, uint64_t now_s)
 		s->files++;
 		s->bytes += size;
 		s->conditions[condition]++;
+		s->removed_files += archive_status_is_removed(l, i);
 		s->never_verified_files += verified_s == 0;
 		oldest_s = verified_s < oldest_s ? verified_s : oldest_s;
 		if (condition == CONDITION_GOOD && verified_s != 0 &&
@@ -122,7 +132,7 @@ static struct status_problem *add_problem(struct archive_status *s, enum nagios 
 
 static void check_counts(struct archive_status *s, bool expects_sets)
 {
-	const uint64_t missing = s->conditions[CONDITION_MISSING];
+	const uint64_t missing = s->conditions[CONDITION_MISSING] - s->removed_files;
 	const bool is_copy = s->lines->history.updated_s == 0;
 	const struct {
 		uint64_t count;
@@ -136,6 +146,8 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 		  is_copy ? RESTORE_HINT : ACCEPT_HINT "; " RESTORE_HINT },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
+		{ s->removed_files, NAGIOS_CRITICAL, "damaged and missing file",
+		  LINE_VERDICT_REMOVED_HINT },
 		{ is_copy ? missing : 0, NAGIOS_CRITICAL, "missing file",
 		  "copy the files again, or run the scrub with --restore PATH and --from DIR" },
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
@@ -257,10 +269,7 @@ static void check_result(struct archive_status *s, const char *job, uint64_t res
 				  "run the job again to see the reason" },
 		[RUN_TOO_MANY_CHANGES] = { NAGIOS_CRITICAL,
 					   "stopped because too many files changed or vanished",
-					   "look for ransomware or an unmounted disk, and do "
-					   "not use --force until you know the cause; to list "
-					   "the changes, add --dry-run to the usual update "
-					   "command and omit -q" },
+					   STOP_HINT },
 		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found that a disk seems not to be mounted",
 				    missing_hint },
 		[RUN_ALL_MISSING] = { NAGIOS_CRITICAL, "found none of the listed files",
@@ -282,6 +291,18 @@ static void check_result(struct archive_status *s, const char *job, uint64_t res
 	else if (result != RUN_FINISHED)
 		(void)snprintf(add_problem(s, results[result].level, results[result].hint)->text,
 			       STATUS_PROBLEM_BYTES, "the last %s %s", job, results[result].text);
+}
+
+/* Report a stop that check_result does not show. A copy that is only scrubbed may inherit one. */
+static void check_stop(struct archive_status *s, const struct archive_history *h)
+{
+	const uint64_t last = h->update_result;
+
+	if (h->is_stopped && (h->updated_s != 0 || last != RUN_FINISHED) &&
+	    last != RUN_TOO_MANY_CHANGES && last != RUN_UNMOUNTED && last != RUN_ALL_MISSING)
+		add_fixed_problem(s, NAGIOS_CRITICAL,
+				  "the updates have stopped because of a suspected accident",
+				  STOP_HINT);
 }
 
 /* A job that cannot write the state cannot record that failure either. */
@@ -320,6 +341,7 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
 				  "correct or remove these lines");
 	check_counts(s, !is_renewing && (h->redundancy > 0 || s->recovery.sets > 0));
 	check_result(s, "update", h->update_result);
+	check_stop(s, h);
 	check_result(s, "scrub", h->scrub_result);
 	if (h->is_renewing != 0 && !in->is_busy && h->update_result == RUN_FINISHED)
 		add_fixed_problem(s, NAGIOS_WARNING, "the last update was interrupted",

@@ -13,7 +13,7 @@
 
 enum {
 	STATUS_RECENT_DAYS = 30,
-	STATUS_PROBLEMS_MAX = 21,
+	STATUS_PROBLEMS_MAX = 23,
 	STATUS_PROBLEM_BYTES = 80
 };
 
@@ -32,6 +32,7 @@ struct archive_status {
 	double recent_ratio; /* share of the bytes that were verified in STATUS_RECENT_DAYS */
 	struct recovery_summary recovery; /* damaged_sets includes those that scrub has found */
 	enum nagios level; /* of the worst problem */
+	uint64_t removed_files; /* missing files that had failed */
 	struct status_problem problems[STATUS_PROBLEMS_MAX]; /* the worst come first */
 	size_t problem_count;
 };
@@ -63,5 +64,8 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
  * CONDITION_COUNT if that line is a comment, or not the first of its file.
  */
 enum file_condition archive_status_condition(const struct manifest_edit *l, size_t index);
+
+/* Return whether this is the first line of a file that has failed, and is now missing. */
+bool archive_status_is_removed(const struct manifest_edit *l, size_t index);
 
 #endif

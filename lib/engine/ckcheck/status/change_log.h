@@ -26,6 +26,9 @@ void change_log_add(struct change_log *log, const char *verdict, const char *pat
 /* Let change_log_save write the CHANGED and ACCEPTED rows, which it holds back until this call. */
 void change_log_allow_edits(struct change_log *log);
 
+/* Drop the collected rows, because their changes will not be recorded. */
+void change_log_discard_changes(struct change_log *log);
+
 /*
  * Write the collected rows, and one for each file whose condition has become a failure. Call this
  * after saving the state. Return EXIT_YES, or log the error and return its exit status; later calls

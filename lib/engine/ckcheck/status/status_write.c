@@ -112,6 +112,8 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 /* Return the name of the failure of the file with this index, or NULL if it has not failed. */
 static const char *failure_of(const struct manifest_edit *l, size_t index)
 {
+	if (archive_status_is_removed(l, index))
+		return "missing";
 	return failure_names[archive_status_condition(l, index)];
 }
 

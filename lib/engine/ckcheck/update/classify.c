@@ -67,7 +67,7 @@ static enum change_kind judge(struct update *u, const struct difference *d,
 		return CHANGE_EDIT;
 	if (!update_is_accepted(u, d->path))
 		return kind;
-	if (stamp_keeps_mtime(&d->stamp, then)) {
+	if (then->has_failed || stamp_keeps_mtime(&d->stamp, then)) {
 		u->has_refused_accept = true;
 		return kind;
 	}
@@ -94,6 +94,7 @@ static bool classify_listed(struct update *u, const struct difference *d)
 	if (kind == CHANGE_EDIT) {
 		if (guard_holds_back(u, d)) {
 			line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
+			l->is_emptied = true;
 			return false;
 		}
 		report_rewrite(u, d, NULL, true);
@@ -143,6 +144,10 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 		line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
 		l->verified_s = old.verified_s;
 		l->birth = old.birth;
+		/* If the guard stops the update, the failure is recorded under the old name. */
+		if (!manifest_edit_is_retained(&u->lines, &u->lines.items[index]))
+			line_verdict_set_failed(&u->lines, &u->lines.items[index], &old.stamp,
+						kind);
 		index = old.next;
 	} while (index != 0);
 	u->lines.is_changed = true;
@@ -196,12 +201,32 @@ static void record_file(struct update *u, struct difference *d, const struct ori
 		guard_add_edit(u, d);
 }
 
+/* Mark the entries whose files are among the differences, under other names. */
+static void mark_origins(struct update *u)
+{
+	for (size_t i = 0; i < u->difference_count; i++) {
+		const struct difference *d = &u->differences[i];
+		const struct origin *origin = d->is_accepted ? NULL : find_origin(u, d);
+
+		if (origin != NULL)
+			u->lines.items[origin->line].is_origin = true;
+	}
+}
+
+/* Return whether recording another file under this name would lose the checksum of a failure. */
+static bool displaces_failure(const struct update *u, const struct difference *d)
+{
+	const struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
+
+	return update_must_keep(u, first) && !first->is_origin;
+}
+
 static void classify(struct update *u, struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
 	enum change_kind kind = CHANGE_EDIT;
 
-	if (origin == NULL && d->line != NO_LINE) {
+	if (d->line != NO_LINE && (origin == NULL || displaces_failure(u, d))) {
 		d->is_accepted = classify_listed(u, d);
 		return;
 	}
@@ -213,7 +238,7 @@ static void classify(struct update *u, struct difference *d)
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
 	carry_entry(u, d, origin, kind);
-	if (!origin->stamp.has_failed)
+	if (!origin->stamp.has_failed || u->lines.history.is_stopped)
 		guard_add_edit(u, d);
 	if (!update_protect_defer(u, d->path, kind))
 		update_report_failed(u, d->path, kind);
@@ -266,6 +291,7 @@ void classify_rewritten_files(struct update *u)
 void classify_remaining_files(struct update *u)
 {
 	count_evidence(u);
+	mark_origins(u);
 	for (size_t i = 0; i < u->difference_count; i++) {
 		struct difference *d = &u->differences[i];
 

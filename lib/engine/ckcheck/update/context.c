@@ -11,6 +11,7 @@
 #include "engine/ckcheck/manifest/backup.h"
 #include "engine/ckcheck/manifest/entry_name.h"
 #include "engine/ckcheck/manifest/line_birth.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/manifest_file.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -60,6 +61,11 @@ bool update_is_accepted(const struct update *u, const char *path)
 		if (entry_name_is_within(path, u->config->accepted.items[i]))
 			return true;
 	return update_is_named(u, path);
+}
+
+bool update_must_keep(const struct update *u, const struct manifest_edit_line *line)
+{
+	return line_verdict_has_failed(&u->lines, line) && !update_is_named(u, line->name);
 }
 
 bool update_save(struct update *u)

@@ -56,10 +56,10 @@ struct update {
 		struct failure_sample changed, emptied;
 		uint64_t held_back;
 	} edits; /* counted for the guard */
-	struct {
+	struct update_loss {
 		struct failure_sample files;
 		uint64_t bytes, largest_bytes;
-	} loss; /* the files that vanished or shrank, also for the guard */
+	} loss; /* the files that shrank, also for the guard */
 	struct {
 		uint64_t key, since_s; /* the file that the previous update tracked */
 		uint64_t rank; /* of the file that is tracked now */
@@ -75,7 +75,7 @@ struct update {
 	bool is_second_round;
 	bool is_last_directory; /* the directory being walked is the last operand */
 	bool has_kept_previous;
-	bool has_refused_accept; /* a file below an accepted directory looks corrupt */
+	bool has_refused_accept; /* a file below an accepted directory stays FAILED */
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
 	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
@@ -83,6 +83,7 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	struct failure_sample originals_skipped; /* NAME.damaged files */
 	struct failure_sample missing, failed[CHANGE_COUNT];
+	struct failure_sample removed; /* missing files that had failed; not in `missing` */
 	uint64_t unreadable, unstable;
 	bool was_renewing; /* the previous update did not finish its recovery sets */
 	uint64_t started_s; /* wall time */
@@ -104,6 +105,12 @@ bool update_is_named(const struct update *u, const char *path);
 
 /* Return whether the path is named, or --accept names a directory above it. */
 bool update_is_accepted(const struct update *u, const char *path);
+
+/*
+ * Return whether a file must keep its entry whatever has happened to it, because it has failed and
+ * is not accepted by its own name.
+ */
+bool update_must_keep(const struct update *u, const struct manifest_edit_line *line);
 
 /*
  * Save what has changed in the manifest, the state and the log, or nothing in a dry run. Before the

@@ -6,6 +6,7 @@
  */
 #include "engine/ckcheck/update/guard.h"
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/update/report.h"
@@ -25,7 +26,11 @@ enum {
 };
 
 struct census {
+	const struct update *update;
+	const bool *is_absent; /* if set, the lines to ignore because their disks are absent */
 	uint64_t files;
+	uint64_t changes, limit; /* in files that changed or vanished */
+	struct update_loss loss; /* the files that vanished or shrank */
 	uint64_t bytes; /* total size of the listed files before the update */
 	struct failure_sample vanished, emptied;
 };
@@ -63,25 +68,25 @@ static uint64_t find_limit(const struct update_config *config, uint64_t files)
 	return limit > files / 100 ? limit : files / 100;
 }
 
-static void add_loss(struct update *u, const char *path, uint64_t bytes)
+static void add_loss(struct update_loss *loss, const char *path, uint64_t bytes)
 {
-	u->loss.bytes += bytes;
-	if (bytes > u->loss.largest_bytes)
-		u->loss.largest_bytes = bytes;
-	failure_sample_add(&u->loss.files, path);
+	loss->bytes += bytes;
+	if (bytes > loss->largest_bytes)
+		loss->largest_bytes = bytes;
+	failure_sample_add(&loss->files, path);
 }
 
 /* The largest loss is left out of both sides, so that no single file can stop an update. */
 static bool has_lost_too_much(const struct update *u, const struct census *c)
 {
 	const char *text = u->config->changes_max;
-	const uint64_t lost = u->loss.bytes - u->loss.largest_bytes;
+	const uint64_t lost = c->loss.bytes - c->loss.largest_bytes;
 	uint64_t share = WHOLE / 2;
 
 	if (text != NULL && span_ends(span_str(text), SPAN_LITERAL("%")))
 		(void)parse_limit(text, WHOLE, &share); /* it has been validated */
 	return lost > LOSS_MIN_BYTES && share < WHOLE &&
-	       (double)lost * WHOLE > (double)(c->bytes - u->loss.largest_bytes) * (double)share;
+	       (double)lost * WHOLE > (double)(c->bytes - c->loss.largest_bytes) * (double)share;
 }
 
 void guard_add_edit(struct update *u, const struct difference *d)
@@ -91,10 +96,17 @@ void guard_add_edit(struct update *u, const struct difference *d)
 	if (update_is_accepted(u, d->path))
 		return;
 	if (d->stamp.size > 0 && d->stamp.size < before) /* an empty file has its own rule */
-		add_loss(u, d->path, before - d->stamp.size);
+		add_loss(&u->loss, d->path, before - d->stamp.size);
 	failure_sample_add(&u->edits.changed, d->path);
 	if (d->stamp.size == 0)
 		failure_sample_add(&u->edits.emptied, d->path);
+}
+
+void guard_add_unverified(struct update *u, const struct manifest_edit_line *line)
+{
+	if (u->lines.history.is_stopped && !line->stamp.has_failed &&
+	    !update_is_accepted(u, line->name))
+		failure_sample_add(&u->edits.changed, line->name);
 }
 
 bool guard_holds_back(struct update *u, const struct difference *d)
@@ -114,21 +126,26 @@ bool guard_holds_back(struct update *u, const struct difference *d)
 
 static enum file_presence presence_of(const void *context, size_t index)
 {
-	const struct update *u = context;
+	const struct census *c = context;
+	const struct update *u = c->update;
 	const struct manifest_edit_line *l = &u->lines.items[index];
 
 	if (l->state != LINE_MISSING)
 		return l->state == LINE_REMOVED ? PRESENCE_MOVED : PRESENCE_FOUND;
+	if (update_must_keep(u, l) || (c->is_absent != NULL && c->is_absent[index]))
+		return PRESENCE_IGNORED;
 	return update_is_accepted(u, l->name) ? PRESENCE_IGNORED : PRESENCE_VANISHED;
 }
 
-static void count_files(struct census *c, struct update *u, struct opt_operands directories)
+static void count_files(struct census *c, struct opt_operands directories)
 {
+	const struct update *u = c->update;
 	const struct mount_points_query query = { .lines = &u->lines,
 						  .presence = presence_of,
-						  .context = u,
+						  .context = c,
 						  .directories = directories };
 
+	c->loss = u->loss;
 	c->bytes = u->loss.bytes; /* the lines of edited files already have their new sizes */
 	for (size_t i = 0; i < u->lines.loaded_count; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
@@ -137,13 +154,39 @@ static void count_files(struct census *c, struct update *u, struct opt_operands 
 			continue;
 		c->files++;
 		c->bytes += l->stamp.size;
-		if (presence_of(u, i) == PRESENCE_VANISHED) {
-			add_loss(u, l->name, l->stamp.size);
+		if (presence_of(c, i) == PRESENCE_VANISHED) {
+			add_loss(&c->loss, l->name, l->stamp.size);
 			failure_sample_add(&c->vanished, l->name);
 		}
 	}
 	if (c->vanished.count > 0)
 		mount_points_find_unmounted(&query, &c->emptied);
+	c->changes = u->edits.changed.count + c->vanished.count;
+	c->limit = find_limit(u->config, c->files);
+}
+
+static enum run_result judge(const struct update *u, const struct census *c)
+{
+	if (c->changes > c->limit)
+		return RUN_TOO_MANY_CHANGES;
+	if (c->emptied.count > 0)
+		return RUN_UNMOUNTED;
+	/* After a partial restore, the rest of an accident must not pass for ordinary work. */
+	if (has_lost_too_much(u, c) || (u->lines.history.is_stopped && c->changes > 0))
+		return RUN_TOO_MANY_CHANGES;
+	return u->edits.emptied.count > 0 ? RUN_EMPTIED : RUN_FINISHED;
+}
+
+/* Stop the update. The stop lasts, unless mounting the absent disks would be enough. */
+static void stop(struct update *u, struct opt_operands directories)
+{
+	bool *is_absent = mount_points_find_absent(&u->lines);
+	struct census rest = { .update = u, .is_absent = is_absent };
+
+	count_files(&rest, directories);
+	u->lines.history.is_stopped |= judge(u, &rest) != RUN_FINISHED;
+	u->code = exit_worse(u->code, EXIT_DENIED);
+	mem_free(is_absent);
 }
 
 static void log_emptied_files(const struct update *u, const char *hint)
@@ -155,13 +198,17 @@ static void log_emptied_files(const struct update *u, const char *hint)
 		       "%s", hint);
 }
 
-static void log_too_many(const struct update *u, const struct census *c, uint64_t limit)
+static void log_too_many(const struct update *u, const struct census *c)
 {
 	const char *name = u->lines.name;
 
-	log_error("%s: %llu of %llu files changed or vanished, and the limit is %llu", name,
-		  (unsigned long long)(u->edits.changed.count + c->vanished.count),
-		  (unsigned long long)c->files, (unsigned long long)limit);
+	if (c->changes > c->limit)
+		log_error("%s: %llu of %llu files changed or vanished, and the limit is %llu", name,
+			  (unsigned long long)c->changes, (unsigned long long)c->files,
+			  (unsigned long long)c->limit);
+	else
+		log_error("%s: an earlier update has stopped, so every change needs a decision",
+			  name);
 	if (u->edits.changed.count > 0)
 		log_error("%s: %llu changed%s", name, (unsigned long long)u->edits.changed.count,
 			  failure_sample_text(&u->edits.changed));
@@ -170,22 +217,21 @@ static void log_too_many(const struct update *u, const struct census *c, uint64_
 			  failure_sample_text(&c->vanished));
 }
 
-static void log_stop(const struct update *u, const struct census *c, uint64_t limit)
+static void log_stop(const struct update *u, const struct census *c)
 {
 	const char *name = u->lines.name;
-	bool is_too_many = u->edits.changed.count + c->vanished.count > limit;
 
 	for (size_t i = 0; i < u->lines.loaded_count; i++)
 		if (u->lines.items[i].state == LINE_MISSING && u->lines.items[i].first == i)
 			update_report_change(u, "MISSING", u->lines.items[i].name, NULL);
 	(void)out_flush(u->out); /* print rows first; errors are reported at exit */
-	if (is_too_many)
-		log_too_many(u, c, limit);
+	if (c->changes > c->limit || u->lines.history.is_stopped)
+		log_too_many(u, c);
 	if (has_lost_too_much(u, c))
 		log_error("%s: %llu files vanished or shrank, and lost %llu of %llu bytes%s", name,
-			  (unsigned long long)u->loss.files.count,
-			  (unsigned long long)u->loss.bytes, (unsigned long long)c->bytes,
-			  failure_sample_text(&u->loss.files));
+			  (unsigned long long)c->loss.files.count,
+			  (unsigned long long)c->loss.bytes, (unsigned long long)c->bytes,
+			  failure_sample_text(&c->loss.files));
 	if (c->emptied.count > 0)
 		log_error("%s: listed files are missing from %llu director%s (is a disk not "
 			  "mounted?)%s",
@@ -195,43 +241,50 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 		log_emptied_files(u, "");
 	log_error_hint(LOG_TEXT("stopped updating %s: no edit or deletion was recorded", name),
 		       "to list all changes, run the update with --dry-run and without -q");
-	log_hint("if they are not deliberate, do not use --force: the old checksums and any "
-		 "recovery sets are untouched; mount the missing disk, or restore the files from a "
-		 "backup and verify them with scrub");
-	log_hint("if they are deliberate, run it once with --force");
+}
+
+static void log_remedies(const struct update *u, const struct census *c)
+{
+	log_hint("if they are not deliberate, mount the missing disk, or restore the files from a "
+		 "backup, and those that it lacks with scrub --restore PATH; do not restore the "
+		 "manifest or its state, which still have the right checksums");
+	log_hint("name all deliberate changes in one update, with --accept PATH or --accept-from "
+		 "FILE; only if every change is deliberate, run it once with --force");
+	if (!u->lines.history.is_stopped)
+		return;
 	if (has_lost_too_much(u, c))
-		log_hint("if such losses are normal, add --max-changes PERCENT to the cron line; "
-			 "--max-changes 100%% allows any");
-	else if (is_too_many)
-		log_hint("if so many changes are normal, add --max-changes N or --max-changes "
+		log_hint("if such losses are normal, also add --max-changes PERCENT to the cron "
+			 "line; --max-changes 100%% allows any");
+	else if (c->changes > c->limit)
+		log_hint("if so many changes are normal, also add --max-changes N or --max-changes "
 			 "PERCENT to the cron line, as in --max-changes %llu",
-			 (unsigned long long)(u->edits.changed.count + c->vanished.count));
+			 (unsigned long long)c->changes);
 }
 
 bool guard_allows(struct update *u, struct opt_operands directories)
 {
-	struct census c = { .files = 0 };
-	uint64_t limit;
+	struct census c = { .update = u };
 	bool is_allowed;
 
+	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
+		verify_log_no_files(u->lines.name, "update");
+		u->result = RUN_ALL_MISSING;
+		stop(u, directories);
+		return false;
+	}
 	if (u->config->is_forced)
 		return true;
-	count_files(&c, u, directories);
-	limit = find_limit(u->config, c.files);
-	if (u->edits.changed.count + c.vanished.count > limit)
-		u->result = RUN_TOO_MANY_CHANGES;
-	else if (c.emptied.count > 0)
-		u->result = RUN_UNMOUNTED;
-	else if (has_lost_too_much(u, &c))
-		u->result = RUN_TOO_MANY_CHANGES;
-	else if (u->edits.emptied.count > 0)
-		u->result = RUN_EMPTIED;
+	count_files(&c, directories);
+	u->result = judge(u, &c);
 	/* A file that was also renamed has no line of its own that could keep the old checksum. */
 	is_allowed = u->result == RUN_FINISHED ||
 		     (u->result == RUN_EMPTIED && u->edits.emptied.count == u->edits.held_back);
 	if (!is_allowed) {
-		log_stop(u, &c, limit);
+		log_stop(u, &c);
+		stop(u, directories);
+		log_remedies(u, &c);
 	} else if (u->result == RUN_EMPTIED) {
+		u->code = exit_worse(u->code, EXIT_NO);
 		(void)out_flush(u->out); /* print rows first; errors are reported at exit */
 		log_emptied_files(
 			u,
@@ -240,7 +293,5 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 			"if that is normal for it, add --exclude PATTERN and --delete permanently; "
 			"otherwise restore it with scrub --restore PATH, or from a backup");
 	}
-	if (u->result != RUN_FINISHED)
-		u->code = exit_worse(u->code, is_allowed ? EXIT_NO : EXIT_DENIED);
 	return is_allowed;
 }

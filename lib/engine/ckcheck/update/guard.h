@@ -7,10 +7,13 @@
  * - files that vanished or shrank lost most of the bytes, not counting the largest loss; or
  * - a disk seems not to be mounted (manifest/mount_points.h).
  *
+ * The state remembers a stop, unless its only cause was an absent mount. Later updates then stop as
+ * long as any edit or deletion remains.
+ *
  * A file that became empty keeps its old checksum and fails the update, but the other changes are
  * recorded.
  *
- * Paths given to --accept are exempt, and --force disables the guard.
+ * Paths given to --accept are exempt, and --force disables the guard unless every file is missing.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_GUARD_H
 #define ENGINE_CKCHECK_UPDATE_GUARD_H
@@ -22,6 +25,9 @@ const char *guard_validate_limit(const char *text);
 
 /* Count a file with new contents, whose entry is about to be rewritten or renamed. */
 void guard_add_edit(struct update *u, const struct difference *d);
+
+/* Count a listed file that could not be read. It may still differ, so it prolongs a stop. */
+void guard_add_unverified(struct update *u, const struct manifest_edit_line *line);
 
 /*
  * Return whether the edit of a listed file must not be recorded, because the file became empty. If

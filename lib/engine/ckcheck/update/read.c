@@ -17,6 +17,7 @@
 #include "engine/ckcheck/state/racy.h"
 #include "engine/ckcheck/update/classify.h"
 #include "engine/ckcheck/update/former.h"
+#include "engine/ckcheck/update/guard.h"
 #include "engine/ckcheck/update/postpone.h"
 #include "engine/ckcheck/update/report.h"
 #include "engine/ckcheck/update/symlinks.h"
@@ -73,6 +74,7 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 	/* An edit that the stamp does not show would look like corruption. */
 	if (stamp_age(&job->stamp, &l->stamp) != STAMP_NEWER && was_written(job)) {
 		on_unstable(u, job);
+		guard_add_unverified(u, l);
 		return;
 	}
 	d = difference_of_job(job, l->algs | l->algs_fallback, buffer);
@@ -103,8 +105,12 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	l->state = job->hash.verdict == HASH_MISSING ? LINE_MISSING : LINE_KEPT;
 	if (job->hash.verdict == HASH_UNREADABLE)
 		line_verdict_set_unreadable(&u->lines, l, &job->hash);
-	if (l->state == LINE_MISSING || !check_read(u, job))
+	if (l->state == LINE_MISSING)
 		return;
+	if (!check_read(u, job)) {
+		guard_add_unverified(u, l);
+		return;
+	}
 	alg = hash_match(&job->hash);
 	if (alg == DIGEST_COUNT) {
 		on_difference(u, l, job);

@@ -5,6 +5,7 @@
  */
 #include "engine/ckcheck/update/report.h"
 
+#include "engine/ckcheck/manifest/line_verdict.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -53,15 +54,15 @@ static void report_failures(struct update *u)
 		return;
 	u->code = exit_worse(u->code, EXIT_NO);
 	if (u->has_refused_accept)
-		log_hint("--accept DIRECTORY does not cover files that look corrupt; if you edited "
-			 "them and kept their modification times, list them with \"find DIRECTORY "
+		log_hint("--accept DIRECTORY does not cover files that have failed before or look "
+			 "corrupt; if you edited them, list them with \"find DIRECTORY "
 			 "-type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the update "
 			 "with --accept-from FILE; otherwise restore them");
 	else
-		log_hint("the old checksums are kept; restore each corrupt file, with 'ckcheck "
-			 "scrub --restore PATH' or from a backup, and accept each deliberate "
-			 "change by running the update again with --accept PATH, or many with "
-			 "--accept-from FILE");
+		log_hint("the old checksums are kept; restore each corrupt file at once, with "
+			 "'ckcheck scrub --restore PATH' or from a backup, and accept each "
+			 "deliberate change by running the update again with --accept PATH, or "
+			 "many with --accept-from FILE");
 	log_hint(VERIFY_FAILED_HINT);
 }
 
@@ -69,7 +70,7 @@ void update_report_summary(struct update *u, bool has_directories)
 {
 	const char *name = u->lines.name;
 
-	if (u->missing.count > 0)
+	if (u->missing.count + u->removed.count > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
 	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
 	if (u->relisted > 0)
@@ -77,6 +78,8 @@ void update_report_summary(struct update *u, bool has_directories)
 			    name, (unsigned long long)u->relisted, u->relisted == 1 ? "" : "s",
 			    u->former.path);
 	report_failures(u);
+	if (u->removed.count > 0)
+		line_verdict_log_removed(&u->lines, &u->removed);
 	if (u->unreadable > 0)
 		log_error_hint(
 			LOG_TEXT("%s: %llu UNREADABLE", name, (unsigned long long)u->unreadable),

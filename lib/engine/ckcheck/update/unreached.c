@@ -30,6 +30,8 @@ static void set_missing(struct update *u, size_t first, bool has_moved)
 		l->state = LINE_MISSING;
 		if (has_moved)
 			move_detect_add(&u->moves, l->digest, first);
+		else
+			l->stamp.has_failed = false; /* it is excluded */
 		index = l->next;
 	} while (index != 0);
 	if (has_moved)
@@ -52,7 +54,7 @@ static bool is_unreached(const struct update *u, size_t index, const char *direc
 	const struct manifest_edit_line *l = &u->lines.items[index];
 	struct span name;
 
-	if (l->is_reached || l->name == NULL || l->first != index || l->state == LINE_MISSING)
+	if (l->is_reached || l->name == NULL || l->first != index)
 		return false;
 	name = path_strip_dot(l->name);
 	/* entry_name_is_within takes every name to be below ".". */
@@ -71,6 +73,7 @@ static void find_moved(struct update *u, struct opt_operands directories)
 	for (size_t d = 0; d < directories.count; d++)
 		for (size_t i = 0; i < u->lines.loaded_count; i++)
 			if (is_unreached(u, i, directories.items[d]) &&
+			    u->lines.items[i].state != LINE_MISSING &&
 			    !u->lines.items[i].is_symlink &&
 			    identify(u, u->lines.items[i].name, &id))
 				(void)map_add(&files, span_of(&id, sizeof(id)),
@@ -109,6 +112,7 @@ static void drop_excluded(struct update *u, struct opt_operands directories)
 			const struct manifest_edit_line *l = &u->lines.items[i];
 
 			if (!is_unreached(u, i, directories.items[d]) ||
+			    (l->state == LINE_MISSING && !update_must_keep(u, l)) ||
 			    !walk_excludes(&u->config->check.limits, directories.items[d],
 					   l->name) ||
 			    (!u->config->is_forced && has_failed(u, l)))

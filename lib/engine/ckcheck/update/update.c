@@ -8,6 +8,7 @@
 #include "engine/ckcheck/update/update.h"
 
 #include "base/mem.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/mac.h"
 #include "engine/ckcheck/manifest/manifest_tree.h"
 #include "engine/ckcheck/manifest/mount_points.h"
@@ -28,7 +29,10 @@
 
 #include "base/banned.h"
 
-/* Report the files that are still missing, and remove their entries if --delete is set. */
+/*
+ * Report the files that are still missing, and remove their entries if --delete is set. A failed
+ * file keeps its entry, because removing it is often the first half of restoring it.
+ */
 static void resolve_missing(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++) {
@@ -36,14 +40,16 @@ static void resolve_missing(struct update *u)
 
 		if (l->state != LINE_MISSING || l->first != i)
 			continue;
-		if (u->config->is_deleting) {
+		if (u->config->is_deleting && !update_must_keep(u, l)) {
 			l->state = LINE_REMOVED;
 			u->lines.is_changed = true;
 			update_report_change(u, "REMOVED", l->name, NULL);
 		} else {
 			u->lines.is_cache_changed |= l->condition != CONDITION_MISSING;
 			l->condition = CONDITION_MISSING;
-			failure_sample_add(&u->missing, l->name);
+			failure_sample_add(line_verdict_has_failed(&u->lines, l) ? &u->removed
+										 : &u->missing,
+					   l->name);
 			update_report_row(u, "MISSING", l->name);
 		}
 	}
@@ -116,17 +122,32 @@ static bool read_files(struct update *u, struct opt_operands directories)
 	return true;
 }
 
+/*
+ * After a stop, keep only the FAILED verdicts of the listed files. The stop itself protects an
+ * emptied file, so that --force can still record it.
+ */
+static void discard_changes(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++) {
+		struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->is_emptied || i >= u->lines.loaded_count) {
+			l->stamp.has_failed = false;
+			l->condition = CONDITION_GOOD;
+		}
+	}
+	change_log_discard_changes(u->log);
+	if (!u->config->is_dry_run)
+		u->code = exit_worse(u->code, change_log_save(u->log));
+}
+
 /* Save the changes if the guard allows them. Return whether they were, or would be, saved. */
 static bool record_changes(struct update *u, struct opt_operands directories)
 {
-	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
-		verify_log_no_files(u->lines.name, "update");
-		u->result = RUN_ALL_MISSING;
-		u->code = exit_worse(u->code, EXIT_DENIED);
+	if (!guard_allows(u, directories)) {
+		discard_changes(u);
 		return false;
 	}
-	if (!guard_allows(u, directories))
-		return false;
 	resolve_missing(u);
 	if (!manifest_edit_has_entries(&u->lines)) {
 		log_error("cannot write %s: no files to list", u->lines.name);
@@ -136,6 +157,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 	change_log_allow_edits(u->log);
 	mount_points_record(&u->lines);
 	u->lines.history.update_result = u->result;
+	u->lines.history.is_stopped = 0;
 	/* The files that the last scrub missed are back, or their entries are gone. */
 	if (u->missing.count == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
 				      u->lines.history.scrub_result == RUN_ALL_MISSING))
@@ -205,6 +227,7 @@ static void update_tree(struct update *u, struct opt_operands directories)
 	postpone_begin(u);
 	survey_listed_files(u);
 	update_protect(u, read_files(u, directories) && record_changes(u, directories));
+	manifest_edit_save_damage(&u->lines);
 	update_report_summary(u, directories.count > 0);
 }
 

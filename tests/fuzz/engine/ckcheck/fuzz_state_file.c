@@ -44,7 +44,6 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.access.mode == written->stamp.access.mode);
 	fuzz_require(record->stamp.access.acl_rights == written->stamp.access.acl_rights);
 	fuzz_require(record->stamp.has_failed == written->stamp.has_failed);
-	fuzz_require(record->stamp.was_written == written->stamp.was_written);
 	fuzz_require(record->stamp.had_other_owner == written->stamp.had_other_owner);
 	fuzz_require(record->verified_s == written->verified_s);
 	fuzz_require(record->birth == written->birth);
@@ -92,7 +91,6 @@ static void read_damaged(struct model *m)
 		m->records[i].stamp.access.acl_rights &= 07;
 		/* An arbitrary byte is not a valid bool. */
 		m->records[i].stamp.has_failed = (m->records[i].key & 1) != 0;
-		m->records[i].stamp.was_written = (m->records[i].key & 2) != 0;
 		m->records[i].stamp.had_other_owner = (m->records[i].key & 4) != 0;
 		state_file_write_record(&out, &m->records[i]);
 	}

@@ -1,0 +1,101 @@
+/*
+ * Merges a stop and the records of failed files into a state file.
+ *
+ * A failure replaces the record with the same key. Those that have none are appended.
+ */
+#include "engine/ckcheck/state/state_damage.h"
+
+#include "base/mem.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+struct merge {
+	const struct state_damage *damage;
+	bool *is_merged; /* for each failure */
+	struct state_record *records;
+	size_t count, cap;
+	bool is_changed;
+};
+
+static struct span key_of(const struct state_record *record)
+{
+	return span_of(&record->key, sizeof(record->key));
+}
+
+void state_damage_add(struct state_damage *d, const struct state_record *failure)
+{
+	const size_t index = d->keys.count;
+
+	if (!map_add(&d->keys, key_of(failure), index))
+		return;
+	d->failures = mem_room(d->failures, index, &d->cap, sizeof(*failure));
+	d->failures[index] = *failure;
+}
+
+bool state_damage_is_empty(const struct state_damage *d)
+{
+	return !d->is_stopped && d->keys.count == 0;
+}
+
+void state_damage_release(struct state_damage *d)
+{
+	map_release(&d->keys);
+	mem_free(d->failures);
+}
+
+static void merge_record(void *context, const struct state_record *record)
+{
+	struct merge *m = context;
+	const uint64_t *index = map_find(&m->damage->keys, key_of(record));
+
+	if (index != NULL) {
+		m->is_merged[*index] = true;
+		m->is_changed |= !record->stamp.has_failed;
+		record = &m->damage->failures[*index];
+	}
+	m->records = mem_room(m->records, m->count, &m->cap, sizeof(*record));
+	m->records[m->count++] = *record;
+}
+
+static int write_merged(const struct merge *m, struct state_header header, const char *path,
+			struct err *err)
+{
+	struct file_replace file;
+	struct out out;
+	int r = file_replace_open(&file, path, err);
+
+	header.record_count = m->count;
+	header.history.is_stopped |= m->damage->is_stopped;
+	if (r == 0) {
+		out_open(&out, file.fd);
+		state_file_write_header(&out, &header);
+		for (size_t i = 0; i < m->count; i++)
+			state_file_write_record(&out, &m->records[i]);
+		r = out_finish(&out);
+		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
+	}
+	file_replace_release(&file);
+	return r;
+}
+
+int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
+		      struct err *err)
+{
+	struct merge m = { .damage = d,
+			   .is_merged = mem_zalloc(d->keys.count, sizeof(bool)),
+			   .is_changed = d->is_stopped && !source->header.history.is_stopped };
+	int r = 0;
+
+	state_source_read(source, merge_record, &m);
+	for (size_t i = 0; i < d->keys.count; i++)
+		if (!m.is_merged[i]) {
+			merge_record(&m, &d->failures[i]);
+			m.is_changed = true;
+		}
+	if (m.is_changed || !source->has_header || source->is_damaged)
+		r = write_merged(&m, source->header, path, err);
+	mem_free(m.is_merged);
+	mem_free(m.records);
+	return r;
+}

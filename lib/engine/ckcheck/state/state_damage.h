@@ -1,0 +1,35 @@
+/*
+ * Adds reported damage to a saved state, and changes nothing else in it.
+ *
+ * Once update or scrub has reported damage, no unattended run may discard the checksums concerned.
+ * The report must therefore be kept even if the rest of the run is not, as after a stop of the
+ * guard, and it must reach the state's backup copy, which may describe an older manifest.
+ */
+#ifndef ENGINE_CKCHECK_STATE_STATE_DAMAGE_H
+#define ENGINE_CKCHECK_STATE_STATE_DAMAGE_H
+
+#include "base/err.h"
+#include "collections/map.h"
+#include "engine/ckcheck/state/state_source.h"
+
+/* A zeroed struct is empty. */
+struct state_damage {
+	bool is_stopped; /* see struct archive_history */
+	struct map keys; /* private: the key of each failure, in the same order */
+	struct state_record *failures; /* private */
+	size_t cap; /* private */
+};
+
+/* Add the record of a failed file, which is copied. */
+void state_damage_add(struct state_damage *d, const struct state_record *failure);
+bool state_damage_is_empty(const struct state_damage *d);
+void state_damage_release(struct state_damage *d);
+
+/*
+ * Atomically replace `path` with the header and records of `source` plus the damage, unless the
+ * source is intact and has all of it. Return 0 or a negative errno.
+ */
+int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
+		      struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,163 @@
+# Once update or scrub has reported damage, no unattended run discards the file's checksum or
+# recovery data, or calls the archive ok.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+setup()
+{
+	local i
+
+	setup_directory
+	mkdir p
+	for i in {1..12}; do
+		printf '%-5000s' "$i" >"p/$i"
+	done
+	touch -d '2020-01-01 12:00:00.123456789' p/*
+	ckcheck update -q --protect 50% S p
+	cp -a p backup
+}
+
+update()
+{
+	ckcheck update -q --delete --protect 50% "$@" S p
+}
+
+overwrite()
+{
+	echo garbage | tee "$@" >/dev/null
+}
+
+# assert_remembered STATUS: the nightly jobs keep failing, and p/1 can still be restored.
+assert_remembered()
+{
+	for _ in 1 2; do
+		run "-$1" update
+		run -2 ckcheck status --exit-code S
+		run -1 ckcheck scrub -q --repair S
+		assert_output_has p/1
+		run -2 ckcheck status --exit-code S
+	done
+	ckcheck scrub -q --restore p/1 S
+	cmp p/1 backup/1
+	update
+	ckcheck scrub -q S
+	ckcheck status S
+}
+
+@test "ckcheck update: a partial restore does not end a stop" {
+	overwrite p/{1..8}
+	run -77 update
+	[[ $output == *'scrub --restore'*--accept*--force* ]]
+	cp -a backup/{2..8} p
+	run -77 update --max-changes 100%
+	assert_remembered 77
+}
+
+@test "ckcheck update: a stop outlasts an error, and the loss of the state" {
+	rm p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	run -66 update -C absent
+	run -2 ckcheck status --exit-code S
+	rm S.state
+	assert_remembered 77
+}
+
+@test "ckcheck update: a stop is recorded without a state, but a missing state is no stop" {
+	rm S.state S.recovery/state
+	echo edit >>p/12
+	update
+	rm S.state S.recovery/state
+	overwrite p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	run -77 update
+}
+
+@test "ckcheck update: a dry run starts no stop, and accepting every change ends one" {
+	overwrite p/{1..8}
+	run -77 update --dry-run
+	update --max-changes 8
+	rm p/{1..8}
+	run -77 update
+	printf 'p/%s\n' {2..8} >names
+	run -77 update --accept-from names
+	update --accept-from names --accept p/1
+	echo edit >>p/12
+	update
+}
+
+@test "ckcheck update: a file that is still being written does not end a stop" {
+	compile_preload during_read
+	overwrite p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	# shellcheck disable=SC2016 # a script
+	run -77 during_read p/1 '[ "${1##*/}:$2" != 1:0 ] || echo more >>"$1"' update
+	assert_remembered 77
+}
+
+@test "ckcheck update: a deleted FAILED file stays, also with --force or --accept DIRECTORY" {
+	rot p/1
+	run -1 ckcheck scrub -q S
+	rm p/1 S.state
+	run -1 update --force
+	assert_output_has 'at once'
+	run -1 update --accept p
+	ckcheck status S | grep $'^missing\tp/1\t'
+	assert_remembered 1
+}
+
+@test "ckcheck update: --accept DIRECTORY does not record a file that has FAILED before" {
+	overwrite p/1
+	touch -d 2019-01-01 p/1
+	run -1 update
+	run -1 update --accept p
+	assert_remembered 1
+}
+
+@test "ckcheck update: renaming another file over a FAILED one does not release it" {
+	tamper p/1
+	run -1 update
+	mv p/2 p/1
+	run -1 ckcheck scrub -q S
+	assert_remembered 1
+}
+
+@test "ckcheck update: a stopped update records and logs the FAILED files that it finds" {
+	tamper p/1
+	tamper p/12
+	mv p/12 p/renamed
+	overwrite p/{2..8}
+	run -77 update
+	run -77 update
+	[ "$(grep -cw "FAILED.p/1" S.state.log)" = 1 ]
+	cp -a backup/{2..8} p
+	rm p/1 p/renamed
+	run -1 update --force
+	ckcheck scrub -q --restore p/12 S
+	assert_remembered 1
+}
+
+@test "ckcheck update: its own name or an exclusion releases a deleted FAILED file" {
+	tamper p/1
+	tamper p/2
+	run -1 update
+	rm p/1 p/2
+	run -1 update --accept p/1
+	update --exclude 2
+	[ "$(wc -l <S)" = 10 ]
+	ckcheck status S
+}
+
+@test "ckcheck scrub: damage in a copy does not reach the original's backup state" {
+	mkdir copy
+	cp -a p copy
+	tamper copy/p/1
+	cp S.recovery/state before
+	run -1 ckcheck scrub -q -C copy --state copy.state S
+	cmp before S.recovery/state
+}
