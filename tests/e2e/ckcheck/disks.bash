@@ -15,6 +15,16 @@ exits()
 	[ "$status" = "$1" ]
 }
 
+# silently COMMAND...: check that a command succeeds without a message.
+silently()
+{
+	local -
+
+	set +x
+	"$@" 2>"$BATS_TEST_TMPDIR/messages" || echo "status $?" >>"$BATS_TEST_TMPDIR/messages"
+	! grep . "$BATS_TEST_TMPDIR/messages"
+}
+
 # Wait for the next tick of the clock that stamps files, so that later files have later birth times.
 tick()
 {
@@ -80,7 +90,7 @@ format()
 	*) "mkfs.$TYPE" "$1.img" >/dev/null ;;
 	esac
 	case $TYPE in
-	exfat) mount -t exfat-fuse -o loop,umask=022 "$1.img" "$1" ;;
+	exfat) mount -t exfat-fuse -o "loop,${EXFAT_OPTIONS:-umask=022}" "$1.img" "$1" ;;
 	*) mount -o loop "$1.img" "$1" ;;
 	esac
 }

@@ -143,6 +143,27 @@ needs_overlay()
 	on exfat 'backup ../b; covers 4 :; copy status'
 }
 
+@test "ckcheck disks: a user who does not own a disk with fixed modes can keep an archive on it" {
+	EXFAT_OPTIONS=umask=0 on exfat 'fill p; attach one x; cp -r p x
+		install "$HOLDFAST_BIN/ckcheck" .; mount --rbind . /mnt; cd /mnt/x; PATH=/mnt:$PATH
+		user() { setpriv --reuid 1 --regid 1 --clear-groups "$@"; }
+		exits 1 user chmod 600 p/1
+		for night in 5 6; do
+			echo new >p/$night; silently user ckcheck sum -r -o SUMS p
+			silently user ckcheck update -q --protect 100% S p
+		done
+		rm p/1; user ckcheck scrub -q --restore p/1 S; cmp p/1 ../p/1
+		silently user ckcheck protect p/2'
+}
+
+@test "ckcheck disks: a refused chmod is an error on a disk that has modes" {
+	needs_strace
+	echo data >file
+	run ! strace -o trace -e inject=fchmod:error=EPERM ckcheck sum -o SUMS file
+	grep -q INJECTED trace
+	[ ! -e SUMS ]
+}
+
 @test "ckcheck disks: a budget covers an archive from fresh containers" {
 	needs_overlay
 	on tmpfs 'backup ../b/p; umount ../b/p; mkdir image
