@@ -23,6 +23,15 @@ save()
 	finish
 }
 
+@test "paxosctl snapshot: warns if everyone can read the file" {
+	start --data old
+	run -0 --separate-stderr paxosctl snapshot saved
+	[ -z "$stderr" ]
+	chmod 644 saved
+	run -0 --separate-stderr paxosctl snapshot saved
+	assert_stderr_has 'saved has mode 644'
+}
+
 @test "paxosctl restore: a new cluster has the keys, higher revisions, and the leases" {
 	save
 	run -0 --separate-stderr paxosctl restore saved new/
