@@ -8,4 +8,8 @@
 
 #define ZFS_SUPER_MAGIC 0x2fc12fc1
 
+#ifndef FUSE_SUPER_MAGIC /* before Linux 5.17 */
+#define FUSE_SUPER_MAGIC 0x65735546
+#endif
+
 #endif

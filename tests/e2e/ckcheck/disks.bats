@@ -164,6 +164,15 @@ needs_overlay()
 	[ ! -e SUMS ]
 }
 
+@test "ckcheck disks: on FUSE, --from-disk warns once, and a plain scrub is silent" {
+	on exfat 'backup ../b; silently ckcheck scrub -q -C ../b --state b.state S
+		for command in "sum -r p" "check S" "audit S p" "scrub --state b.state S"; do
+			ckcheck $command --from-disk -C ../b 2>errors
+			[ "$(grep -c drop_caches errors)" = 1 ]
+		done'
+	on ext4 'backup ../b; silently ckcheck check -q --from-disk -C ../b S'
+}
+
 @test "ckcheck disks: a budget covers an archive from fresh containers" {
 	needs_overlay
 	on tmpfs 'backup ../b/p; umount ../b/p; mkdir image
