@@ -173,6 +173,18 @@ needs_overlay()
 	on ext4 'backup ../b; silently ckcheck check -q --from-disk -C ../b S'
 }
 
+@test "ckcheck disks: a manifest's new inode is a change only where inodes are stable" {
+	local start='attach one x; cd x; fill p; update; echo new >p/new; touch -d 2020-01-01 S
+		renumber() {
+			LD_PRELOAD=$BATS_TEST_TMPDIR/during_read.so DURING_PATH=p/new \
+				DURING_COMMAND="cp -p S T; $1 T; mv T S" update
+		}'
+
+	compile_preload during_read
+	on tmpfs "$start; exits 75 renumber :"
+	on ramfs "$start; exits 75 renumber touch; renumber :; grep p/new S"
+}
+
 @test "ckcheck disks: a budget covers an archive from fresh containers" {
 	needs_overlay
 	on tmpfs 'backup ../b/p; umount ../b/p; mkdir image
