@@ -136,3 +136,30 @@ with_dead_share()
 	assert_stderr_has "$PWD/dead"
 	[[ $stderr != *"$PWD/disk"* ]]
 }
+
+# flush_as TYPE DIRECTORY: trace a flush that is subject to file modes. The command replaces /proc,
+# so that the only mount seems to be the disk at DIRECTORY, with a type that the kernel may lack.
+flush_as()
+{
+	in_namespace "mkdir -p proc $2; mount --bind disk $2; type=$1 point=$2"'
+		mount --rbind /proc proc; mkdir memory/self
+		ln -s "$PWD"/proc/self/fd "$PWD"/proc/self/fdinfo memory/self
+		grep -F "$PWD/$point " /proc/self/mountinfo |
+			sed "s/ - [^ ]*/ - $type/" >memory/self/mountinfo
+		strace -f -o trace -e trace=sync -e inject=sync:retval=0 \
+			setpriv --bounding-set -all,+sys_admin --inh-caps -all \
+			once "$type-$$" -- mount --bind memory /proc'
+}
+
+@test "an unreadable EFI partition causes neither sync(2) nor a warning" {
+	needs_strace
+	mkdir -m 0 boot
+	chmod 0 disk
+	for point in efi boot/efi; do
+		flush_as ext4 $point
+		grep -w sync trace
+		run -0 flush_as vfat $point
+		[[ $output != *'cannot flush'* ]]
+		run -1 grep -w sync trace
+	done
+}
