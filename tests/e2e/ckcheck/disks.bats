@@ -185,6 +185,25 @@ needs_overlay()
 	on ramfs "$start; exits 75 renumber touch; renumber :; grep p/new S"
 }
 
+@test "ckcheck disks: a restore fails if it overwrites a name that differs only in case" {
+	on exfat 'fill p; mv p/1 p/IMG.JPG; mv p/2 p/img.jpg; update
+		for path in p p/img.jpg; do
+			STATE=disk${#path}; attach $STATE ../b; mkdir ../b/p; cp p/IMG.JPG ../b/p
+			exits 1 copy scrub -q --restore $path --from . 2>errors
+			grep "p/IMG.JPG: .* case from p/img.jpg" errors
+		done
+		STATE=blank; attach blank ../b; exits 1 copy scrub -q --restore p --from .'
+}
+
+@test "ckcheck disks: names that differ only in case are independent on other disks" {
+	on tmpfs 'fill p; mv p/1 p/A; mv p/2 p/a; update; mkdir ../b
+		copy scrub --restore p --from . >rows; [ "$(wc -l <rows)" = 4 ]; diff -r p ../b/p
+		echo edit >../b/p/A; rm ../b/p/a
+		copy scrub -q --restore p/a --from .; grep edit ../b/p/A
+		rm ../b/p/[Aa]; silently ckcheck scrub -q -C ../b --state b.state --restore p/a \
+			--from . S'
+}
+
 @test "ckcheck disks: a budget covers an archive from fresh containers" {
 	needs_overlay
 	on tmpfs 'backup ../b/p; umount ../b/p; mkdir image
