@@ -39,6 +39,7 @@ struct file {
 	struct contents actual; /* what the disk holds */
 	bool is_recorded; /* ckcheck has recorded `good`, and no edit followed */
 	bool needs_accept; /* for an edit: it kept the mtime, or the last update reported it */
+	unsigned failure; /* 1 + its index in m.failures, or 0 */
 };
 
 static const int64_t second_ns = 1000000000;
@@ -50,6 +51,8 @@ static struct model {
 	unsigned dir_names[DIRS];
 	struct file files[FILES_MAX];
 	size_t count;
+	char failures[FILES_MAX][NAME_BYTES]; /* the paths that failed in the last update */
+	unsigned failure_count;
 	/* Events since the last update: */
 	bool needs_inodes; /* something happened that only an inode number can trace */
 	bool is_copied, is_reset; /* the tree was copied; the copy lost its mtimes */
@@ -236,13 +239,13 @@ static void duplicate_file(struct file *f)
 	store(path_of(copy), &copy->actual, advance_clock());
 }
 
-/* Move a file to another directory, to a new name, or over another file. */
+/* Move a file to another directory, to a new name, or over another file that has not failed. */
 static void rename_file(struct file *f)
 {
 	const char *from = path_of(f);
 	struct file *victim = &m.files[pick(m.count)];
 	unsigned kind = m.is_copied ? 0 : pick(3);
-	bool overwrites = kind == 2 && victim != f && f->is_recorded;
+	bool overwrites = kind == 2 && victim != f && f->is_recorded && victim->failure == 0;
 
 	f->dir = overwrites ? victim->dir : pick(DIRS);
 	f->base = overwrites ? victim->base : kind == 0 ? f->base : m.names++;
@@ -333,15 +336,47 @@ static bool is_listed(const char *manifest, const struct file *f, const struct c
 	return strstr(manifest, line) != NULL;
 }
 
+/*
+ * A failed file that has vanished keeps its entry until it is named, so also accept those that were
+ * deleted, or rewritten and renamed.
+ */
+static int run_update(const char *accepted)
+{
+	const char *argv[2 * FILES_MAX + 12] = { "ckcheck", "update", "-j1", "-amd5", "S", "p" };
+	bool is_wanted[FILES_MAX + 1] = { false };
+	size_t count = 6;
+
+	if (access("S", F_OK) == 0)
+		argv[count++] = "--delete";
+	if (m.is_copied) /* a copy from which a file has vanished looks like the wrong disk */
+		argv[count++] = "--force";
+	for (const struct file *f = m.files; f < m.files + m.count; f++)
+		is_wanted[f->failure] = f->is_recorded;
+	for (unsigned i = 0; i < m.failure_count; i++) {
+		if (!is_wanted[i + 1] && access(m.failures[i], F_OK) != 0) {
+			argv[count++] = "--accept";
+			argv[count++] = m.failures[i];
+		}
+	}
+	argv[count++] = accepted == NULL ? NULL : "--accept";
+	argv[count] = accepted;
+	return run(argv);
+}
+
+static void note_failures(void)
+{
+	m.failure_count = 0;
+	for (struct file *f = m.files; f < m.files + m.count; f++) {
+		f->failure = is_corrupt(f) ? ++m.failure_count : 0;
+		if (f->failure != 0)
+			(void)snprintf(m.failures[f->failure - 1], NAME_BYTES, "%s", path_of(f));
+	}
+}
+
 /* Run an update and check it. Return an edited file that it did not accept, or NULL. */
 static struct file *check_update(const char *accepted)
 {
-	const char *mode = access("S", F_OK) == 0 ? "--delete" : "--no-progress";
-	/* A copy from which a file has vanished looks like the wrong disk. */
-	const char *guard = m.is_copied ? "--force" : "--no-progress";
-	int status =
-		run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", mode, guard, "S", "p",
-				      accepted == NULL ? NULL : "--accept", accepted, NULL });
+	int status = run_update(accepted);
 	char manifest[FILES_MAX * NAME_BYTES] = "";
 	FILE *in = fopen("S", "r");
 	struct file *doubted = NULL;
@@ -370,6 +405,7 @@ static struct file *check_update(const char *accepted)
 	}
 	REQUIRE(status == (corrupt > 0 || doubted != NULL), "status %d with %zu corrupt files",
 		status, corrupt);
+	note_failures();
 	return doubted;
 }
 

@@ -288,6 +288,7 @@ class History:
         self.listed_links = {}  # the symbolic links at the last update that succeeded
         self.is_recovery_damaged = False
         self.was_killed = False
+        self.suspects = set()  # the paths that may have FAILED since an update succeeded
         self.loses_state = False  # the next disk that is lost also holds the state
         self.has_renamed_directory = False  # since the last update
         for directory, count in TREES[seed % len(TREES)].items():
@@ -522,12 +523,20 @@ class History:
                       if file.is_corrupt and listed.get(path) == sha256(file.actual)],
                      "corrupt contents were adopted")
 
+    def find_abandoned(self):
+        """Return the vanished files that may have FAILED, and so stay listed until accepted."""
+        wanted = {sha256(file.good) for file in self.files.values() if file.is_corrupt}
+        return {path for path, checksum in read_manifest().items()
+                if path in self.suspects and path not in self.files and checksum not in wanted}
+
     def may_complain(self, copy, verb):
         if copy.is_state_damaged or self.is_recovery_damaged or self.was_killed:
             return True
         if copy is self.backup:
             listed = read_manifest()
             return copy.find_intact(listed) != listed.keys() or copy.links != self.listed_links
+        if self.find_abandoned():
+            return True
         # To scrub, a large directory that was renamed looks like one that is not mounted.
         return (self.has_renamed_directory and verb == "scrub") or any(
             file.is_corrupt or file.needs_accept for file in self.files.values())
@@ -544,6 +553,7 @@ class History:
             environment.update(LD_PRELOAD=self.die_at_library,
                                DIE_AT=str(self.random.randint(1, self.random.choice([8, 40]))))
         before, other_before = copy.survey(), survey_other()
+        self.suspects.update(p for p, f in self.files.items() if f.is_corrupt or f.needs_accept)
         may_complain = restored or self.may_complain(copy, arguments[0])
         result = subprocess.run(["ckcheck", *arguments], env=environment, text=True, check=False,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -569,6 +579,7 @@ class History:
             for file in self.files.values():
                 file.is_recorded, file.needs_accept = True, False
             self.source.note_verified()
+            self.suspects.clear()
             self.listed_links = self.source.links
             self.has_renamed_directory = False
         return status
@@ -676,6 +687,7 @@ class History:
         repairable = {p for p in source.find_rotten(truth) & (in_sets | in_backup)
                       if uses_backup or p in in_sets}
         accepted = [f"--accept={path}" for path, file in self.files.items() if file.needs_accept]
+        accepted += [f"--accept={path}" for path in sorted(self.find_abandoned())]
         statuses = self.update(*accepted), self.scrub_all(source, uses_other=uses_backup)
         require_none(self.find_bad(source) & repairable, "not repaired")
         if statuses != (0, 0):
