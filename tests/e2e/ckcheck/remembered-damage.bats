@@ -66,6 +66,19 @@ assert_remembered()
 	assert_remembered 77
 }
 
+@test "ckcheck update: a stopped update replaces a lost or damaged copy of the state" {
+	rm p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	for lose in rm overwrite; do
+		"$lose" S.recovery/state
+		run -77 update
+		rm S.state
+		run -77 update
+	done
+	assert_remembered 77
+}
+
 @test "ckcheck update: a stop is recorded without a state, but a missing state is no stop" {
 	rm S.state S.recovery/state
 	echo edit >>p/12
