@@ -2,6 +2,7 @@
 """Runs the nightly jobs of an archive and its backup through a random history, and checks them.
 
     nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY SLEEP_CLOCK_LIBRARY
+    nightly_model.py FIRST_SEED SEEDS INCIDENTS accidents|mounts
 
 Each day, people edit, move, copy, link and delete files, and disks damage both copies and the
 recovery data. Sometimes a whole disk is lost. Each night, these jobs run, and are sometimes killed:
@@ -32,6 +33,16 @@ more new and rewritten data than the budget on most nights. It requires that:
 
 - every run reads an old file, and every old file is read again within a bounded number of nights;
 - new files get their share, and no run reads much more than its budgets allow.
+
+The second form runs a small archive through accidents and FAILED files. Before its owner resolves
+them, some files are restored or removed, and the state or its backup copy is lost. With "mounts",
+which needs a private mount namespace, disks are also absent on some nights. It requires that:
+
+- once a job has reported damage, no unattended run discards the file's checksum or recovery data,
+  or calls the archive ok;
+- neither --force nor --accept DIRECTORY releases a FAILED file;
+- the jobs are silent again once every file is restored or accepted by its name;
+- if a disk was only absent, mounting it is enough, even if edits are pending.
 
 The history is logged to standard output. The exit status is 1 at the first contradiction.
 Modification times come from a simulated clock.
@@ -889,6 +900,219 @@ class Coverage:
                          f"not read for {limit} nights")
 
 
+class Accidents:
+    """Leaves reported damage unresolved for several nights."""
+
+    BASE = pathlib.Path("base")
+    LIMIT = 5  # of the guard; ordinary work stays below it
+
+    def __init__(self, seed, has_mounts, counts):
+        self.random = random.Random(seed)
+        self.counts = counts
+        self.now = 1_300_000_000 * SECOND
+        self.good = {}  # the true contents and mtime of each file
+        self.lost, self.failed = set(), set()  # the files damaged by an accident, and by a disk
+        self.edited = set()  # deliberately, during this incident
+        self.is_stopped = False  # by an accident
+        self.mount_point = [self.BASE, self.BASE / TREE / "b"][seed % 2] if has_mounts else None
+        if has_mounts:
+            self.mount_point.mkdir(parents=True)
+            os.mkdir("disk")
+            self.mount("-t", "tmpfs", "none", "disk")
+            self.mount("--bind", "disk", self.mount_point)
+        for directory, count in ("a", 12), ("b", self.random.choice([3, 8])):
+            (self.BASE / TREE / directory).mkdir(parents=True, exist_ok=True)
+            for number in range(count):
+                self.create(TREE / directory / str(number))
+
+    @staticmethod
+    def mount(*arguments):
+        subprocess.run(["mount", "-n", *arguments], check=True)
+
+    @staticmethod
+    def unmount(*paths):
+        subprocess.run(["umount", "-n", *paths], check=True)
+
+    @property
+    def damaged(self):
+        return self.lost | self.failed
+
+    def is_intact(self, path):
+        return (self.BASE / path).exists() and (self.BASE / path).read_bytes() == self.good[path][0]
+
+    def choose(self, paths, least, most):
+        return self.random.sample(sorted(paths), min(len(paths), self.random.randint(least, most)))
+
+    def choose_intact(self, least, most):
+        """Each disk keeps one permanent file, as the manual advises."""
+        paths = self.good.keys() - self.damaged - self.edited
+        return self.choose([path for path in paths if path.name != "0"], least, most)
+
+    def new_version(self):
+        self.now += 3600 * SECOND + self.random.randrange(SECOND)
+        return self.random.randbytes(SECTOR), self.now
+
+    def store(self, path, data, mtime):
+        (self.BASE / path).write_bytes(data)
+        os.utime(self.BASE / path, ns=(mtime, mtime))
+
+    def create(self, path):
+        self.good[path] = self.new_version()
+        self.store(path, *self.good[path])
+
+    # --- Running ckcheck.
+
+    def run(self, verb, *arguments):
+        command = ["ckcheck", verb, "-C", self.BASE, MANIFEST, *arguments]
+        result = subprocess.run(command, text=True, check=False, stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT)
+        print(*command, "->", result.returncode)
+        print(result.stdout if verb != "status" else "", end="")
+        require(result.returncode in (0, 1, 2, 74, 77), "unexpected exit status")
+        # An update repairs bit rot if it has to renew the file's recovery set.
+        self.failed -= set(filter(self.is_intact, self.failed))
+        return result.returncode, result.stdout
+
+    def update(self, *options):
+        delete = ["--delete"] if os.path.exists(MANIFEST) else []
+        return self.run("update", "-q", "--protect=100%", f"--max-changes={self.LIMIT}", *delete,
+                        *options, TREE)
+
+    def scrub(self, *options):
+        return self.run("scrub", "-q", *options)
+
+    def check_remembered(self, paths):
+        paths = [path for path in paths if not self.is_intact(path)]
+        listed = read_manifest()
+        protected = {digest for par2 in read_sets() if par2.exponents
+                     for digest in par2.file_md5s.values()}
+        require_none([p for p in paths if listed.get(p) != sha256(self.good[p][0])],
+                     "the checksum was discarded")
+        require_none([p for p in paths if md5(self.good[p][0]) not in protected],
+                     "the recovery data was discarded")
+        require(not paths or self.run("status", "--exit-code")[0] == 2,
+                "the status is not critical")
+
+    def failing_night(self, paths):
+        for job in self.random.sample([self.update, self.scrub], 2):
+            status, _ = job()
+            self.check_remembered(paths)
+            require(status != 0 or all(map(self.is_intact, paths)), "a damaged archive has passed")
+
+    def quiet_night(self):
+        require(self.update() == self.scrub() == (0, ""), "a false alarm")
+        require(self.run("status", "--exit-code")[0] == 0, "a false alarm of status")
+        require(read_manifest() == {path: sha256(data) for path, (data, _) in self.good.items()},
+                "the manifest is wrong")
+        self.edited.clear()
+
+    # --- How an incident begins.
+
+    def corrupt(self, is_silent):
+        for path in self.choose_intact(1, 2):
+            print(f"  corrupt {path}")
+            self.failed.add(path)
+            if is_silent:
+                overwrite_silently(self.BASE / path, self.new_version()[0])
+            else:
+                age = self.random.choice([0, 1000 * 86400 * SECOND])
+                self.store(path, self.good[path][0][:-1], self.good[path][1] - age)
+
+    def accident(self):
+        for path in self.choose_intact(self.LIMIT + 1, self.LIMIT + 3):
+            print(f"  lose {path}")
+            self.lost.add(path)
+            if self.random.random() < 0.5:
+                (self.BASE / path).unlink()
+            else:
+                self.store(path, *self.new_version())
+        if self.random.random() < 0.3:
+            self.corrupt(is_silent=False)
+        require(self.update()[0] == 77, "the guard has missed an accident")
+        self.is_stopped = True
+
+    def failure(self):
+        job = self.random.choice([self.update, self.scrub])
+        self.corrupt(is_silent=job == self.scrub)
+        require(job()[0] == 1, "corruption was not reported")
+
+    def absent_disk(self):
+        self.unmount(self.mount_point)
+        self.failing_night(self.good.keys() - self.edited)
+        self.mount("--bind", "disk", self.mount_point)
+
+    # --- What happens before it is resolved.
+
+    def edit(self):
+        for path in self.choose_intact(1, 1):
+            print(f"  edit {path}")
+            self.edited.add(path)
+            self.create(path)
+
+    def partial_restore(self):
+        for path in sorted(self.damaged - set(self.choose(self.damaged, 1, 2))):
+            print(f"  restore {path}")
+            self.store(path, *self.good[path])
+            self.lost.discard(path)
+            self.failed.discard(path)
+
+    def removal(self):
+        for path in self.choose(self.failed or self.lost, 1, 2):
+            print(f"  remove {path}")
+            (self.BASE / path).unlink(missing_ok=True)
+
+    def lost_state(self):
+        """The loss of both states lifts the protection, so a night must pass between the two."""
+        path = self.random.choice([STATE, RECOVERY / "state"])
+        print(f"  {path}")
+        path.unlink(missing_ok=True)
+
+    def override(self):
+        if not self.lost:
+            self.update(self.random.choice(["--force", f"--accept={TREE}"]))
+            self.check_remembered(self.failed)
+            self.is_stopped = False
+
+    def resolve(self):
+        """Give up at most one file, and restore the others from the recovery data alone."""
+        abandoned = set(self.choose(self.damaged, 0, 1))
+        wanted = sorted(self.damaged - abandoned)
+        if wanted:
+            status, _ = self.scrub(*(f"--restore={path}" for path in wanted))
+            require(status == 0 and all(map(self.is_intact, wanted)), "not restored")
+        for path in abandoned:
+            (self.BASE / path).unlink(missing_ok=True)
+        accepted = abandoned | (self.edited if self.is_stopped else set())
+        require(self.update(*(f"--accept={path}" for path in sorted(accepted)))[0] == 0,
+                "all damage is resolved, but the update fails")
+        for path in abandoned:
+            self.create(path)
+        self.lost, self.failed, self.is_stopped = set(), set(), False
+
+    def happen(self, event):
+        print(event.__name__)
+        self.counts[event.__name__.replace("_", " ")] += 1
+        event()
+
+    def live(self, incidents):
+        absence = [self.absent_disk] if self.mount_point else []
+        events = [self.partial_restore, self.removal, self.lost_state, self.override, self.edit]
+        self.quiet_night()
+        for _ in range(incidents):
+            self.edit()
+            self.happen(self.random.choice([self.accident, self.failure, *absence]))
+            if self.damaged:
+                self.check_remembered(self.damaged)
+                for _ in range(self.random.randint(1, 3)):
+                    for event in self.random.sample(events + absence, 2):
+                        self.happen(event)
+                    self.failing_night(self.damaged)
+                self.resolve()
+            self.quiet_night()
+        if self.mount_point:
+            self.unmount(self.mount_point, "disk")
+
+
 def can_rot():
     probe = pathlib.Path("probe")
     probe.write_bytes(b"a")
@@ -898,9 +1122,19 @@ def can_rot():
     return is_silent
 
 
+def live_with_backup(seed, nights, counts, die_at_library, sleep_clock_library):
+    for unit in "share", "size", "time":
+        os.mkdir(unit)
+        os.chdir(unit)
+        Coverage(seed, unit, sleep_clock_library).live(nights)
+        os.chdir("..")
+        shutil.rmtree(unit)
+    History(seed, die_at_library, counts).live(nights)
+
+
 def main():
-    first, seeds, nights = map(int, sys.argv[1:4])
-    library, sleep_clock_library = map(os.path.abspath, sys.argv[4:6])
+    first, seeds, length = map(int, sys.argv[1:4])
+    libraries = list(map(os.path.abspath, sys.argv[4:6]))
     counts = collections.Counter()
     if not can_rot():
         print("a write through a mapping changes the timestamps in this directory")
@@ -910,13 +1144,10 @@ def main():
         os.mkdir(f"seed{seed}")
         os.chdir(f"seed{seed}")
         try:
-            for unit in "share", "size", "time":
-                os.mkdir(unit)
-                os.chdir(unit)
-                Coverage(seed, unit, sleep_clock_library).live(nights)
-                os.chdir("..")
-                shutil.rmtree(unit)
-            History(seed, library, counts).live(nights)
+            if sys.argv[4] in ("accidents", "mounts"):
+                Accidents(seed, sys.argv[4] == "mounts", counts).live(length)
+            else:
+                live_with_backup(seed, length, counts, *libraries)
         except Contradiction as contradiction:
             print(f"CONTRADICTION in seed {seed}: {contradiction}")
             return 1

@@ -18,6 +18,16 @@ run_model()
 		>log 2>&1 || fail "$(tac log | sed '/^seed /q' | tac)"
 }
 
+# The Python models need tmpfs to corrupt a file without changing its ctime.
+run_on_tmpfs()
+{
+	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
+	run env -C "$tmpfs" "$@"
+	[ "$status" -ne 77 ] || skip "$output"
+	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
+	echo "# ${lines[-1]}" >&3
+}
+
 @test "ckcheck update: no random history gets a corrupt file recorded" {
 	run_model update 25
 }
@@ -33,22 +43,24 @@ run_model()
 @test "ckcheck: the nightly jobs keep an archive and its backup intact through damage and kills" {
 	compile_preload die_at
 	compile_preload sleep_clock
-	# The model needs tmpfs to corrupt a file without changing its ctime.
-	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
-	run env -C "$tmpfs" "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so" "$PWD/sleep_clock.so"
-	[ "$status" -ne 77 ] || skip "$output"
-	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
-	echo "# ${lines[-1]}" >&3
+}
+
+@test "ckcheck: the nightly jobs remember damage through partial restores and lost states" {
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+		"${MODEL_SEEDS:-4}" 3 accidents
+}
+
+@test "ckcheck: the nightly jobs remember damage while a disk is absent, and resume on its return" {
+	unshare -m mount -t tmpfs none . || skip_denied mounts
+	run_on_tmpfs unshare -m "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+		"${MODEL_SEEDS:-6}" 3 mounts
 }
 
 # restic derives its key for half a second in every call, so the default history is short.
 @test "ckcheck: the guide's restic job keeps a good version of every file" {
 	prepare_restic nightly.sh
-	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
-	run env -C "$tmpfs" PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/restic_model.py" \
+	run_on_tmpfs PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/restic_model.py" \
 		"$PWD/nightly.sh" "${SEED:-1}" "${MODEL_SEEDS:-1}" "${MODEL_NIGHTS:-1}"
-	[ "$status" -ne 77 ] || skip "$output"
-	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
-	echo "# ${lines[-1]}" >&3
 }
