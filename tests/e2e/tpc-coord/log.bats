@@ -473,3 +473,32 @@ is_all_ended()
 	done
 	[ -e "state/$branch" ]
 }
+
+# lose_log_at_rename N: kill a commit before its Nth rename in b, and lose the log. Set branch.
+lose_log_at_rename()
+{
+	needs_strace
+	mkdir a b
+	echo new | tee new >b/old
+	printf '%s\n' 'a file:a' ' put x new' 'b file:b' ' delete old' ' put '{x,y}' new' >plan
+	run -137 strace -f -o trace -P "$PWD/b" -e "inject=/renameat:signal=KILL:when=$1" \
+		tpc-coord run --log log plan
+	rm -r log/0
+	branch=$(ls b/.tpc)
+}
+
+@test "tpc-coord: resolve --at finishes a partial commit of files, and does not abort it" {
+	lose_log_at_rename 2
+	run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
+	assert_status 120
+	assert_stderr_has 'commit has begun'
+	run -120 tpc-coord resolve --log log --reason test --at file:a "$branch" commit
+	tpc-coord resolve --log log --reason test --at file:b "$branch" commit
+	[ "$(echo b/*)" = 'b/x b/y' ]
+}
+
+@test "tpc-coord: resolve --at aborts a branch that has installed no file" {
+	lose_log_at_rename 1
+	tpc-coord resolve --log log --reason test --at file:b "$branch" abort
+	[ "$(ls b/.tpc)" = '' ]
+}

@@ -62,6 +62,7 @@ struct participant_call {
 	 * done.
 	 */
 	unsigned attempt;
+	bool is_manual; /* an operator's call, which knows nothing about earlier attempts */
 	/*
 	 * What the log recorded about the branch, or "". `server` is the identity that a list
 	 * reported for the server on which it was prepared. `evidence` comes from on_answer.

@@ -62,6 +62,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 					 .evidence = "",
 					 .deadline_ms = loop_now_ms(host.loop) + timeout_ms,
 					 .attempt = 1,
+					 .is_manual = true,
 					 .on_answer = on_answer,
 					 .arg = &end };
 	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);

@@ -231,6 +231,7 @@ static void start_job(void *arg)
 	op->jobs[0] = j;
 	if (j->call != NULL)
 		op->stage.id = copy_text(op, j->call->id);
+	op->stage.is_manual = j->call != NULL && j->call->is_manual;
 	if (j->call != NULL && j->kind == OPERATION_PREPARE) {
 		op->work = span_of(arena_copy(&op->arena, j->call->work), j->call->work.len);
 		op->stage.sources = file_sources_share(j->call->sources);
@@ -268,6 +269,7 @@ static void start_batch(struct file_participant *f)
 		op->commits[i] =
 			(struct file_commit){ .id = copy_text(op, j->call->id),
 					      .directory = copy_text(op, j->call->evidence),
+					      .is_manual = j->call->is_manual,
 					      .is_first = j->call->attempt == 1 };
 	}
 	submit(op);

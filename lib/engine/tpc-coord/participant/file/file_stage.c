@@ -730,7 +730,7 @@ static int rename_all(struct root *root, struct file_commit *commit)
 			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
 		else
 			r = install(&p, c);
-		if (r == -ENOENT && (!commit->is_first || c->is_missing_ok))
+		if (r == -ENOENT && (!commit->is_first || commit->is_manual || c->is_missing_ok))
 			r = check_applied(&p, c);
 		if (r < 0 && r != -ENOENT)
 			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
@@ -926,13 +926,43 @@ static int roll_back(struct root *root, const char *id, struct err *err)
 	return r;
 }
 
+/* Fail if a commit has begun. A deleted file is no proof, because anyone may have removed it. */
+static int check_uncommitted(struct root *root, const char *id, struct err *err)
+{
+	struct file_changes changes = { .count = 0 };
+	int r = file_list_read(root->lists_fd, list_name(root, id, RENAMED), &root->arena, &changes,
+			       err);
+	bool has_begun = r == 0;
+
+	if (r == -ENOENT)
+		r = file_list_read(root->lists_fd, id, &root->arena, &changes, err);
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	for (size_t i = 0; i < changes.count && !has_begun; i++) {
+		const struct file_change *c = &changes.items[i];
+		struct change_paths p;
+
+		if (c->kind == FILE_DELETE)
+			continue;
+		r = open_change(root, c->name, &p, err);
+		if (r == 0)
+			r = check_applied(&p, c);
+		if (r < 0 && !file_is_absent(r))
+			return err_wrap(err, err_set_errno(err, r), "%s", c->name);
+		has_begun = r == 0;
+	}
+	return has_begun ? err_set(err, -EALREADY, "its commit has begun; commit it instead") : 0;
+}
+
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
 	struct root root;
 	int r = open_trusted_root(&root, s->dir, false, err);
 	int fd = r < 0 ? r : lock_list(&root, s->id, err);
 
-	r = fd < 0 ? fd : roll_back(&root, s->id, err);
+	r = fd >= 0 && s->is_manual ? check_uncommitted(&root, s->id, err) : fd;
+	if (r >= 0)
+		r = roll_back(&root, s->id, err);
 	(void)fd_close(fd); /* nothing was written */
 	close_root(&root);
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;

@@ -41,6 +41,7 @@ struct file_stage {
 	struct file_cancel cancel; /* required for prepare */
 	struct file_sources *sources; /* required to prepare a put that has a source path */
 	bool hides_credentials; /* remove HOLDFAST_USER from the environment of validators */
+	bool is_manual; /* refuse a rollback if a commit has visibly begun */
 };
 
 /*
@@ -65,6 +66,7 @@ struct file_commit {
 	const char *id;
 	const char *directory; /* identity of the directory at prepare; "" if unknown */
 	bool is_first; /* first attempt, so a missing file cannot be due to an earlier commit */
+	bool is_manual; /* despite is_first, accept changes that are already applied */
 	bool may_have_rebooted; /* wait for missing file systems even on the first attempt */
 	enum txn_answer answer;
 	struct err err;
