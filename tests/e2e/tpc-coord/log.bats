@@ -502,3 +502,27 @@ lose_log_at_rename()
 	tpc-coord resolve --log log --reason test --at file:b "$branch" abort
 	[ "$(ls b/.tpc)" = '' ]
 }
+
+@test "tpc-coord: recover does not blame a participant for a lost log" {
+	lose_log_at_rename 2
+	run -65 tpc-coord run --log log plan
+	run_tool tpc-coord recover --log log
+	assert_status 65
+	assert_stderr_has 'hint: see DAMAGED LOGS'
+	[[ $stderr != *forget* ]]
+}
+
+@test "tpc-coord: the error for a corrupt or missing meta file refers to the manual" {
+	local damage verb
+
+	tpc-coord run --log log --id paid plan
+	for damage in 'truncate -s 9' rm; do
+		$damage log/0/meta
+		for verb in 'run plan' 'outcome paid' list recover dump check; do
+			# shellcheck disable=SC2086 # a verb with its arguments
+			run_tool tpc-coord $verb --log log
+			assert_status 65
+			assert_stderr_has 'hint: see DAMAGED LOGS'
+		done
+	done
+}

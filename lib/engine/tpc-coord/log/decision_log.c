@@ -490,6 +490,8 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 	if (data_directory_peek(&l->directory, dir, NULL) == 0)
 		identity.cluster = 0; /* an existing log keeps its original location ID */
 	r = data_directory_open(&l->directory, dir, &identity, err);
+	if (r == -EBADMSG)
+		err_hint(err, r, DECISION_LOG_DAMAGE_HINT);
 	if (r == 0)
 		r = open_wal(l, dir, false, err);
 	if (r == 0)
@@ -514,6 +516,8 @@ int decision_log_peek(struct decision_log **out, const char *dir, decision_log_r
 		l = new_log(NULL, dir);
 		l->keeps_records = on_record != NULL;
 		r = data_directory_peek(&l->directory, dir, err);
+		if (r == -EBADMSG)
+			err_hint(err, r, DECISION_LOG_DAMAGE_HINT);
 		if (r == 0)
 			r = open_wal(l, dir, true, err);
 	}

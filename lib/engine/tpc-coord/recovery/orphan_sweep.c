@@ -163,6 +163,10 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 static void fail_list(struct orphan_sweep *s, const char *shown, const char *why)
 {
 	s->failures++;
+	if (participant_pool_log_is_stale(s->coordinator.participants)) {
+		log_warning_hint(LOG_TEXT("%s: %s", shown, why), DECISION_LOG_DAMAGE_HINT);
+		return;
+	}
 	log_warning_hint(LOG_TEXT("%s: cannot list prepared branches: %s", shown, why),
 			 "if the participant is permanently lost, run tpc-coord forget "
 			 "--participant --log %s %s",
