@@ -122,6 +122,18 @@ assert_orphan()
 	tpc-coord outcome --log log paid
 }
 
+@test "tpc-coord: an unreadable archive refuses a name, but is not called damaged" {
+	strace -o trace true 2>/dev/null || skip 'needs ptrace'
+	tpc-coord run --log log --id paid plan
+	compact_log
+	for call in openat pread64:when={1,2,3}; do
+		ASAN_OPTIONS=detect_leaks=0 run_tool strace -o trace -P "$PWD/log/0/archive.0" \
+			-e "inject=$call:error=EIO" tpc-coord run --log "$PWD/log" --id paid plan
+		assert_status 74
+		assert_stderr_has 'cannot read the archive: input/output error'
+	done
+}
+
 @test "tpc-coord: a compacted log is not compacted again by each call" {
 	compact_log
 	compact_log

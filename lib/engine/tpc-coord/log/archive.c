@@ -304,30 +304,32 @@ static void load_entries(struct span entries, const struct query *q, struct txn_
 			load_entry(body, q, out);
 }
 
-/* Return false if the bucket is corrupt. */
-static bool load_bucket(const struct archive_file *f, uint64_t index, const struct query *q,
-			struct txn_table *out)
+/* Return 0, -EBADMSG if the bucket is corrupt, or another negative errno. */
+static int load_bucket(const struct archive_file *f, uint64_t index, const struct query *q,
+		       struct txn_table *out)
 {
 	uint8_t slot[SLOT_BYTES];
 	uint32_t offset, size;
 	struct wire w;
 	bool is_intact;
 	char *bytes;
+	int64_t n = fd_read_at(f->fd, slot, sizeof(slot), HEADER_BYTES + index * SLOT_BYTES);
 
-	if (fd_read_at(f->fd, slot, sizeof(slot), HEADER_BYTES + index * SLOT_BYTES) != SLOT_BYTES)
-		return false;
+	if (n != SLOT_BYTES)
+		return n < 0 ? (int)n : -EBADMSG;
 	w = wire_reader(span_of(slot, sizeof(slot)));
 	offset = wire_u32(&w);
 	size = wire_u32(&w);
 	if (size > ENTRIES_BYTES || size > f->size)
-		return false;
+		return -EBADMSG;
 	bytes = mem_alloc(size + 1);
-	is_intact = fd_read_at(f->fd, bytes, size, offset) == size &&
+	n = fd_read_at(f->fd, bytes, size, offset);
+	is_intact = n == size &&
 		    wire_u64(&w) == bucket_checksum(span_of(bytes, size), f->number, index);
 	if (is_intact)
 		load_entries(span_of(bytes, size), q, out);
 	mem_free(bytes);
-	return is_intact;
+	return is_intact ? 0 : n < 0 ? (int)n : -EBADMSG;
 }
 
 static bool may_contain(const struct archive_file *f, const struct query *q)
@@ -343,16 +345,18 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 	load_entries(buf_span(&a->pending), q, out);
 	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
 		struct archive_file f;
+		int error = open_file(a, number, &f);
 
-		if (open_file(a, number, &f) < 0 ||
-		    (may_contain(&f, q) && !load_bucket(&f, q->hash % f.bucket_count, q, out)))
-			r = -EBADMSG;
+		if (error == 0 && may_contain(&f, q))
+			error = load_bucket(&f, q->hash % f.bucket_count, q, out);
+		if (error < 0)
+			r = file_is_absent(error) ? -EBADMSG : error;
 		close_file(&f);
 	}
 	if (txn_table_first(out) == NULL)
 		return r;
 	/* After a name was released, a newer file may have the transaction that used it again. */
-	if (r == -EBADMSG && q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
+	if (r != -ENOENT && q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
 		return r;
 	return 0;
 }
@@ -379,7 +383,7 @@ static bool load_file(const struct archive *a, uint64_t number, const struct que
 	bool has_header = open_file(a, number, &f) == 0, is_intact = has_header;
 
 	for (uint64_t i = 0; has_header && i < f.bucket_count; i++)
-		is_intact = load_bucket(&f, i, q, out) && is_intact;
+		is_intact = load_bucket(&f, i, q, out) == 0 && is_intact;
 	close_file(&f);
 	return is_intact;
 }

@@ -62,8 +62,8 @@ void archive_delete_before(const struct archive *a, uint64_t end);
 /*
  * Add to `out`, which must be empty, the latest named transaction with this gid, or the transaction
  * of this branch. Returns 0, -ENOENT if there is none, or -EBADMSG if none was found but the part
- * of the archive that may contain it is missing or corrupt. A transaction that has released its
- * name does not hide such damage.
+ * of the archive that may contain it is missing or corrupt. If that part is unreadable, returns
+ * the error. A transaction that has released its name hides neither failure.
  */
 int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)
 	__attribute__((warn_unused_result));

@@ -655,14 +655,19 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 int decision_log_find(struct decision_log *l, struct span gid, const struct txn_entry **out,
 		      struct err *err)
 {
+	int r;
+
 	*out = txn_table_find_gid(&l->table, gid);
 	if (*out == NULL)
 		*out = txn_table_find_gid(&l->found, gid);
 	if (*out != NULL)
 		return 0;
 	clear_found(l);
-	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG) {
+	r = archive_load_name(&l->archive, gid, &l->found);
+	if (r < 0 && r != -ENOENT) {
 		clear_found(l);
+		if (r != -EBADMSG)
+			return err_wrap(err, err_set_errno(err, r), "cannot read the archive");
 		return err_hint(err, err_set(err, -EBADMSG, "the archive is damaged"),
 				DECISION_LOG_DAMAGE_HINT);
 	}
