@@ -138,7 +138,7 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
 			log_error_hint(LOG_TEXT("the archive of log %u is damaged", log->number),
 				       DECISION_LOG_DAMAGE_HINT);
-			s.unreadable++;
+			s.bad_logs++;
 		}
 		for (; t != NULL; t = txn_table_next(t)) {
 			if (t->is_ended && !t->is_mixed && !c->has_all)
@@ -150,7 +150,7 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 	if (waiting > 0 && s.next_ms == 0)
 		log_warning_hint("no recovery service is running",
 				 "run tpc-coord recover --every 10s as a service");
-	code = s.unreadable > 0 ? EXIT_MALFORMED : EXIT_YES;
+	code = s.bad_logs > 0 ? EXIT_MALFORMED : EXIT_YES;
 	inspection_release(&s);
 	return code;
 }

@@ -159,7 +159,7 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
 		count_branch(n, owner_of(s, tree_key(n)), c, list);
 	c->unreachable = s->unreachable.count;
-	c->bad_logs = s->unreadable;
+	c->bad_logs = s->bad_logs;
 }
 
 static void warn_foreign(const struct counts *c)

@@ -145,14 +145,14 @@ static void read_logs(struct inspection *s, const struct log_directory *director
 
 		s->location_ids[i] = log_directory_location_id(directory, i);
 		if (r < 0 && r != -ENOENT) {
-			s->unreadable++;
+			s->bad_logs++;
 			s->read_error = r == -EBADMSG ? s->read_error : r;
 			log_failure(&err);
 		}
 		if (r < 0)
 			continue;
 		if (decision_log_check_complete(log->log, &err) < 0) {
-			s->unreadable++;
+			s->bad_logs++;
 			log_error_cause(&err, "%s/%u", s->dir, i);
 		}
 		log->number = i;
@@ -182,7 +182,7 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 		/* The path of the directory still identifies the branches of its lost logs. */
 		log_warning("%s has no log; querying only the specified participants",
 			    directory.dir);
-		s->unreadable++;
+		s->bad_logs++;
 		r = 0;
 	}
 	if (r == 0)

@@ -21,7 +21,7 @@ struct inspected_log {
 struct inspection {
 	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
 	size_t count; /* number of entries in logs, which has only the readable ones */
-	size_t unreadable; /* logs that are unreadable or incomplete; the errors were logged */
+	size_t bad_logs; /* logs that are unreadable or incomplete; the errors were logged */
 	int read_error; /* 0, or the negative errno of an unreadable log that may be intact */
 	size_t unlisted; /* number of addresses that are unreachable because they are not allowed */
 	uint64_t next_ms; /* see log_directory_next_recovery */

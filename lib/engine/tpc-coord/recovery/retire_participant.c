@@ -88,7 +88,7 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 {
 	enum exit_code code = EXIT_NO_INPUT;
 
-	if (s->unreadable > 0) {
+	if (s->bad_logs > 0) {
 		log_error("cannot retire the participant: an unreadable log may need it");
 		return EXIT_MALFORMED;
 	}
