@@ -36,3 +36,9 @@ after_prepare()
 	echo "$2@voters {}"
 	printf '\t%s\n' "${@:4}"
 }
+
+# large_plan DIR: print 62 participants without work, which take half a megabyte in the log.
+large_plan()
+{
+	printf "p%s file:$1$(printf '/.%.0s' {1..1900})\n" {1..62}
+}

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/databases
 
 setup_file()
@@ -45,8 +46,7 @@ keep_paying()
 
 	pg 'CREATE TABLE payment (name text)'
 	printf '%s\n' ':name text' "ledger $pg_address" ' INSERT INTO payment VALUES (:name)' >plan
-	# Participants without work, whose long addresses fill the log.
-	printf "p%s file:$PWD$(printf '/.%.0s' {1..1900})\n" {1..62} >>plan
+	large_plan "$PWD" >>plan
 	pay first
 	echo first >first.names
 	for client in a b c d; do

@@ -151,19 +151,8 @@ flip()
 	esac
 }
 
-# Write the plan `large`, which takes half a megabyte in the log.
-write_large()
-{
-	local dots i
-
-	dots=$(printf '/.%.0s' $(seq 1900))
-	for i in $(seq 62); do
-		echo "p$i file:$PWD$dots"
-	done >large
-}
-
 @test "tpc-coord: compaction deletes old log files but keeps the retained names" {
-	write_large
+	large_plan "$PWD" >large
 	for i in $(seq 11); do
 		tpc-coord run --log log --id "g$i" large >/dev/null
 	done
@@ -177,7 +166,7 @@ write_large()
 # bats test_tags=slow
 @test "tpc-coord: a crash during compaction loses nothing" {
 	needs_strace
-	write_large
+	large_plan "$PWD" >large
 	for i in $(seq 6); do
 		tpc-coord run --log log --id "g$i" large >/dev/null
 	done
@@ -439,7 +428,7 @@ is_all_ended()
 	local count verb
 
 	compile_preload during_read
-	write_large
+	large_plan "$PWD" >large
 	tpc-coord run --log first --id paid plan
 	rm state/*
 	for count in 2 6; do # 2 start a segment, and 6 also delete the first

@@ -52,11 +52,8 @@ days_later()
 # Writes enough for two compactions, so that no record from before is left in the log.
 compact_log()
 {
-	local dots
-
 	mkdir -p papers
-	dots=$(printf '/.%.0s' {1..1900})
-	printf "p%s file:$PWD/papers$dots\n" {1..62} >large
+	large_plan "$PWD/papers" >large
 	for _ in {1..20}; do
 		tpc-coord run --log log large >/dev/null
 	done
