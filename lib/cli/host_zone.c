@@ -66,7 +66,7 @@ int host_zone_load(struct time_zone **out, const char *name, struct err *err)
 	buf_release(&path);
 	if (r == 0)
 		return 0;
-	if (r == -ENOENT || r == -EISDIR || r == -ENOTDIR)
+	if (file_is_absent(r) || r == -EISDIR)
 		r = err_set(err, -ENOENT, "unknown time zone '%s'", name);
 	return err_hint(err, r, "use a name from %s, which the package tzdata provides", directory);
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
@@ -50,7 +51,7 @@ int key_file_check_exists(const char *path, struct err *err)
 {
 	int r = strcmp(path, "-") == 0 || access(path, F_OK) == 0 ? 0 : -errno;
 
-	if (r != -ENOENT && r != -ENAMETOOLONG && r != -ENOTDIR)
+	if (!file_is_absent(r) && r != -ENAMETOOLONG)
 		return 0; /* the caller reports other errors when it opens the file */
 	return err_hint(err, err_set(err, r, "no such file"),
 			"specify the name of a file, not its content");

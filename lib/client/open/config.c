@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "codec/hex.h"
+#include "os/file.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
@@ -122,7 +123,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 	*out = (struct config_file){ { NULL } };
 	if (r == 0)
 		r = config_parse(out, buf_span(&text), err);
-	else if (r == -ENOENT || r == -ENOTDIR)
+	else if (file_is_absent(r))
 		r = 0;
 	else if (r == -EMSGSIZE)
 		r = err_set(err, -EINVAL, "file is too large");

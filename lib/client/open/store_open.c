@@ -12,9 +12,9 @@
 #include "base/redact.h"
 #include "base/url.h"
 #include "client/backend.h"
-#include "client/etcd/server_urls.h"
 #include "client/database/database_store.h"
 #include "client/etcd/http_store.h"
+#include "client/etcd/server_urls.h"
 #include "client/kubernetes/kube_api.h"
 #include "client/kubernetes/kube_driver.h"
 #include "client/kubernetes/kube_url.h"
@@ -24,6 +24,7 @@
 #include "client/open/store_url.h"
 #include "client/postgres/postgres_driver.h"
 #include "client/redis/redis_driver.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
@@ -81,7 +82,7 @@ const char *store_url_validate_for_locks(const char *url)
 /* Translate the errors of TLS files that would mean something else for a local store. */
 static int tls_file_error(int error)
 {
-	if (error == -ENOENT || error == -ENOTDIR || error == -EISDIR || error == -ESPIPE)
+	if (file_is_absent(error) || error == -EISDIR || error == -ESPIPE)
 		return -ENOKEY;
 	return error == -EBADMSG ? -EPROTO : error;
 }

@@ -19,6 +19,7 @@
 #include "net/http/mirror.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/permissions.h"
 
@@ -168,7 +169,7 @@ static enum outcome outcome_of(const struct search *s, int r, const struct http_
 		return OUTCOME_NO_SPACE;
 	if (s->draft_error < 0)
 		return OUTCOME_LOCAL_ERROR;
-	if (r == -ENOENT || r == -ENOTDIR)
+	if (file_is_absent(r))
 		return OUTCOME_ABSENT;
 	if (r == -EILSEQ)
 		return OUTCOME_MISMATCH;

@@ -81,7 +81,7 @@ static int examine(const struct manifest_edit *l, const struct manifest_edit_lin
 
 void line_verdict_fail_job(struct hash_job *job, int error)
 {
-	job->verdict = subtree_is_unknown(error) ? HASH_UNREADABLE : HASH_MISSING;
+	job->verdict = subtree_is_missing(job->tree, error) ? HASH_MISSING : HASH_UNREADABLE;
 	job->is_denied = error == -EACCES || error == -EPERM;
 	(void)subtree_explain(&job->err, error);
 }

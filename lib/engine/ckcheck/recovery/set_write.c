@@ -28,6 +28,7 @@
 #include "engine/ckcheck/repair/slices.h"
 #include "engine/ckcheck/scan/hash_pool.h"
 #include "engine/ckcheck/state/change.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
 
@@ -435,8 +436,7 @@ int set_write(struct set_writer *w, const uint32_t *lines, size_t count, uint32_
 	}
 	/* After these errors, verifying again shows which file has changed, vanished or failed. */
 	for (unsigned attempt = 0;
-	     attempt < ATTEMPTS &&
-	     (r == -EAGAIN || r == -ENOENT || r == -EIO || r == -ENOTDIR || r == -EISDIR);
+	     attempt < ATTEMPTS && (r == -EAGAIN || file_is_absent(r) || r == -EIO || r == -EISDIR);
 	     attempt++) {
 		verify_inputs(w);
 		if (w->count == 0)

@@ -22,6 +22,7 @@
 #include "engine/ckcheck/scan/hash_source.h"
 #include "net/http/download.h"
 #include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
@@ -293,9 +294,9 @@ static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
 	} else if (job->source == HASH_CONFINED && subtree_is_missing(job->tree, r)) {
 		job->verdict = HASH_MISSING;
 	} else {
-		job->verdict = r == -ENOENT || r == -ENOTDIR ? HASH_MISSING
-			       : r == -ELIBACC               ? HASH_UNKNOWN
-							     : HASH_UNREADABLE;
+		job->verdict = file_is_absent(r) ? HASH_MISSING
+			       : r == -ELIBACC   ? HASH_UNKNOWN
+						 : HASH_UNREADABLE;
 	}
 }
 

@@ -452,7 +452,7 @@ bool subtree_is_missing(const struct subtree *t, int error)
 	if (error == SUBTREE_NOT_REGULAR || error == SUBTREE_LINK ||
 	    error == SUBTREE_UNTRUSTED_LINK)
 		return !t->is_unbounded && t->links != SUBTREE_INNER_LINKS;
-	return error == -ENOENT || error == -ENOTDIR;
+	return file_is_absent(error);
 }
 
 int subtree_explain(struct err *err, int error)

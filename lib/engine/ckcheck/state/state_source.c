@@ -19,6 +19,7 @@
 #include "engine/ckcheck/scan/sidecars.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -93,7 +94,7 @@ int state_source_open(struct state_source *s, const struct state_paths *paths,
 	*s = (struct state_source){ .fd = fd, .backup_fd = -1 };
 	if (fd >= 0)
 		r = state_file_read_header(fd, &s->header);
-	if (r < 0 && r != -ENOENT && r != -ENOTDIR && r != -EBADMSG && r != -EIO)
+	if (r < 0 && !file_is_absent(r) && r != -EBADMSG && r != -EIO)
 		return r;
 	s->has_header = r == 0;
 	/* An empty file, as from mktemp, is a state that has not been written yet. */

@@ -120,7 +120,7 @@ static bool exposes_linked_file(const struct file_copy *c, const struct stat *co
 	if (c->target == NULL)
 		return false;
 	if (fstatat(c->dir_fd, c->target, &linked, 0) < 0) {
-		if (errno == ENOENT || errno == ENOTDIR || errno == ELOOP)
+		if (file_is_absent(-errno) || errno == ELOOP)
 			return false;
 		linked = (struct stat){ .st_mode = S_IFREG }; /* assume that it is private */
 	}

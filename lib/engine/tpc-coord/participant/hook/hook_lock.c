@@ -19,6 +19,7 @@
 #include "codec/wire.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
@@ -82,7 +83,7 @@ static enum holder_state examine(struct hook_lock *l, const char *path)
 	enum holder_state state;
 
 	if (fd < 0)
-		return fd == -ENOENT || fd == -ENOTDIR ? HOLDER_GONE : HOLDER_RUNNING;
+		return file_is_absent(fd) ? HOLDER_GONE : HOLDER_RUNNING;
 	state = read_holder(l, fd);
 	(void)fd_close(fd); /* it was only read */
 	if (state == HOLDER_GONE)
