@@ -65,12 +65,8 @@ plan_two_files()
 	kill "$!"
 	wait "$!"
 	touch data/quarantine
-	for call in /access %%stat; do
-		# Only one of these calls need be in use.
-		run_failing "$call:when=1" data/quarantine \
-			timeout 20 paxosd --data data -l 127.0.0.1:0 || :
-		[[ $status = 65 || $status = 74 ]] || fail "$(show_run)"
-	done
+	run_failing /access,%%stat data/quarantine timeout 20 paxosd --data data -l 127.0.0.1:0
+	assert_status 74
 }
 
 @test "local store: a lost store does not start afresh if its marker cannot be read" {
@@ -95,7 +91,7 @@ plan_two_files()
 # dcount increments a counter. Run CHECK after each call, and then restore the directory.
 fail_each()
 {
-	local call n file=$PWD/store/s.db
+	local call n faults=0 file=$PWD/store/s.db
 
 	mv store saved
 	for call in /access fstat /fstatat pread64; do
@@ -107,8 +103,10 @@ fail_each()
 				dcount incr "${@:2}" -s "local:$file" n
 			eval "$1" || fail "$(grep INJECTED trace)" "$(show_run)"
 			grep -q INJECTED trace || break
+			faults=$((faults + 1))
 		done
 	done
+	((faults > 0)) || fail 'no fault was injected'
 }
 
 # bats test_tags=slow
