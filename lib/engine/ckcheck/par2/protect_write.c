@@ -7,6 +7,7 @@
 #include "engine/ckcheck/par2/protect_write.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -302,6 +303,18 @@ static void write_rows(const struct write_context *w, const char *index)
 	protect_write_row(c->json, index, 0, c->set->slice_size);
 }
 
+/* Return whether a commit, even one that failed, has given the file its name. */
+static bool is_named(const struct file_replace *f)
+{
+	struct stat own, named;
+
+	if (f->fd < 0)
+		return true; /* it is closed only after the rename */
+	return fd_stat(f->fd, &own) == 0 &&
+	       fstatat(f->dir_fd, f->name, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       own.st_dev == named.st_dev && own.st_ino == named.st_ino;
+}
+
 /* Name all files or none. A partial set would block the next attempt, or look damaged. */
 static int name_files(struct write_context *w, struct file_replace *index, struct err *err)
 {
@@ -313,9 +326,9 @@ static int name_files(struct write_context *w, struct file_replace *index, struc
 		files[count] = count < w->volume_count ? &w->volumes[count].file : index;
 		r = file_replace_commit(files[count], err);
 	}
-	/* The commit that failed may or may not have named its file. */
 	while (r < 0 && count-- > 0)
-		(void)unlinkat(files[count]->dir_fd, files[count]->name, 0);
+		if (is_named(files[count]))
+			(void)unlinkat(files[count]->dir_fd, files[count]->name, 0);
 	return r;
 }
 
