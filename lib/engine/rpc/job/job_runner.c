@@ -556,8 +556,9 @@ static bool may_store_result(struct runner *r)
 }
 
 /*
- * Store the result of the command. After an error, write it once more, with a warning: the server
- * accepts even an unsynced result, and a second sync proves nothing about the earlier output.
+ * Store the result of the command. If that fails, add a warning to the output and try once more.
+ * The warning is needed even if the retry succeeds, because a failed sync may have dropped data
+ * that a later sync does not write.
  */
 static int store_final_result(struct runner *r)
 {
