@@ -496,7 +496,8 @@ CASES = {
     "dlock-guard": Guard(),
     "dlock-guard-stale": Guard(token=8, status=121),
     "rpc-job": Job(),
-    "rpc-job-replay": Job(is_recorded=True),
+    # A replay stores nothing; see also STORE_DIRECTORY.
+    "rpc-job-replay": Job(is_recorded=True, optional_syncs=(*Job.optional_syncs, "./state")),
     "tpc-coord-run": Transaction(),
     "tpc-coord-sqlite": Transaction(has_database=True),
     "tpc-coord-replay": CommittedTransaction(),
@@ -523,7 +524,8 @@ def judge(case, result):
         assert case.status == 0, "the call must fail"
         case.check_done(result.stdout)
     else:
-        assert result.stdout or result.stderr, "the call failed silently"
+        is_verdict = result.returncode == case.status and result.stdout
+        assert result.stderr or is_verdict, "the call failed silently"
         case.check_failed(result.returncode)
 
 
@@ -555,7 +557,8 @@ def run_case(case, line, occurrence):
     if not (may_stay_unknown and first.returncode != 0 and second.returncode == UNKNOWN):
         expect("status of the repeated call", second.returncode, case.status)
     case.check_last()
-    if kind == "sync" and first.returncode == 0 and not first.stderr:
+    is_reported = re.search("(?i)(input/output|I/O) error", first.stderr)
+    if kind == "sync" and first.returncode == 0 and not is_reported:
         assert is_sync_redone(path) or path in case.optional_syncs, "a failed sync was ignored"
 
 
@@ -596,6 +599,10 @@ def sweep(pool, selection, stride):
         faults += any(call[0] == "!" for call in seen)
         violations += is_violated
     print(f"{name}: {faults} of {len(calls)} points", flush=True)
+    # Timing can change the number of operations, so a few points may not recur.
+    if faults < max(1 if points or only else 0, len(points) * 9 // 10):
+        print(f"VIOLATION {name}: reached {faults} of {len(points)} selected points", flush=True)
+        violations += 1
     return faults, violations
 
 
@@ -605,7 +612,7 @@ def main():
         results = [sweep(pool, name, int(sys.argv[1])) for name in sys.argv[2:] or CASES]
     faults, violations = map(sum, zip(*results))
     print(f"{faults} points, {violations} violations")
-    return violations > 0
+    return violations > 0 or faults == 0
 
 
 if __name__ == "__main__":
