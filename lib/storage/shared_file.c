@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -20,6 +19,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/shell_quote.h"
+#include "os/compat/magic.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/mount_point.h"
@@ -57,10 +57,10 @@ static int check_file_system(int dir_fd, struct err *err)
 		uint32_t type;
 		const char *name;
 	} refused[] = {
-		{ NFS_SUPER_MAGIC, "NFS" }, { SMB_SUPER_MAGIC, "SMB" },
-		{ 0xff534d42, "SMB" },      { 0xfe534d42, "SMB" },
-		{ AFS_SUPER_MAGIC, "AFS" }, { CODA_SUPER_MAGIC, "Coda" },
-		{ 0x00c36400, "CephFS" },   { 0x0bd00bd0, "Lustre" },
+		{ NFS_SUPER_MAGIC, "NFS" },  { SMB_SUPER_MAGIC, "SMB" },
+		{ CIFS_SUPER_MAGIC, "SMB" }, { SMB2_SUPER_MAGIC, "SMB" },
+		{ AFS_SUPER_MAGIC, "AFS" },  { CODA_SUPER_MAGIC, "Coda" },
+		{ 0x00c36400, "CephFS" },    { 0x0bd00bd0, "Lustre" },
 		{ 0x47504653, "GPFS" },
 	};
 	struct statfs info;
