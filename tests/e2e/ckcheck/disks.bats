@@ -380,3 +380,11 @@ needs_overlay()
 		attach one p/disk; cp -a saved/[2-6] p/home
 		exits 77 update'
 }
+
+@test "ckcheck disks: a stop is recorded on a full disk" {
+	on tmpfs 'fill p 12; update; cp -a p saved; rm p/[1-8]
+		mount -o remount,size=1m ..; exits 1 cp /dev/zero filler
+		exits 77 ckcheck update -q --delete S p
+		rm filler; cp -a saved/[2-8] p
+		exits 77 update'
+}

@@ -215,11 +215,13 @@ expect_stop()
 	run -0 ckcheck update --dry-run --delete --accept p/b S p
 	expect_stop '11 of 40 files changed or vanished, and the limit is 10'
 	expect_stop 'the limit is 10' --max-changes 27%
-	expect_stop '2 of 40 files' --max-changes 1 --accept p/a
+	run -77 ckcheck update -q --delete --max-changes 1 --accept p/a S p
+	assert_output_has '2 of 40 files'
 	for limit in '' -1 101% 5K; do
 		run -64 ckcheck update --max-changes="$limit" S p
 	done
-	expect_silence --accept p/a --accept p/b
+	ckcheck update -q --delete --accept p/a --accept p/b S p
+	expect_silence
 }
 
 @test "ckcheck update: the default limit is 200 files in a tree of thousands" {

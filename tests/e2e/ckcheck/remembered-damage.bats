@@ -37,7 +37,6 @@ assert_remembered()
 		run "-$1" update
 		run -2 ckcheck status --exit-code S
 		run -1 ckcheck scrub -q --repair S
-		assert_output_has p/1
 		run -2 ckcheck status --exit-code S
 	done
 	ckcheck scrub -q --restore p/1 S
@@ -54,6 +53,22 @@ assert_remembered()
 	cp -a backup/{2..8} p
 	run -77 update --max-changes 100%
 	assert_remembered 77
+}
+
+@test "ckcheck update: renaming another file over a victim does not end a stop" {
+	overwrite p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	mv p/12 p/1
+	run -77 update
+}
+
+@test "ckcheck update: after a stop, --accept DIRECTORY lists what it records" {
+	overwrite p/{1..8}
+	run -77 update
+	cp -a backup/{2..8} p
+	run -0 update --accept p
+	assert_output_is $'ACCEPTED\tp/1'
 }
 
 @test "ckcheck update: a stop outlasts an error, and the loss of the state" {

@@ -10,6 +10,7 @@
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/scrub/reading.h"
+#include "engine/ckcheck/state/state_damage.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -75,8 +76,6 @@ static const char *find_overdue(const struct scrub *s)
 	const uint64_t days = now_s > updated_s ? (now_s - updated_s) / DAY_S : 0;
 	struct recovery_summary summary;
 
-	if (s->lines.history.is_stopped)
-		return "the updates have stopped because of a suspected accident";
 	if (days >= OVERDUE_DAYS)
 		return "no update has finished for five weeks";
 	if (days < OVERDUE_DAYS_AT_RISK)
@@ -178,10 +177,12 @@ void verdicts_finish(struct scrub *s)
 	struct failure_sample vanished = { .count = 0 };
 	const char *overdue = NULL;
 	uint64_t missing = 0;
-	bool has_vanished, are_changes_failures;
+	bool awaits_update, has_vanished, are_changes_failures;
 
 	count_findings(s, &t);
-	if (expects_update && t.files[FINDING_EDITED].count + t.files[FINDING_MISSING].count > 0)
+	awaits_update = expects_update &&
+			t.files[FINDING_EDITED].count + t.files[FINDING_MISSING].count > 0;
+	if (awaits_update && !s->lines.history.is_stopped)
 		overdue = find_overdue(s);
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
@@ -212,7 +213,14 @@ void verdicts_finish(struct scrub *s)
 			LOG_TEXT("%s: listed files are missing from%s", s->lines.name,
 				 failure_sample_text(&vanished) + 1),
 			"check that the disk is mounted; if the files were moved, the next update "
-			"settles this; if they were deleted, run it once with --force");
+			"settles this; if they were lost, restore them from a backup or with "
+			"--restore PATH; only if you deleted them all, run the update once with "
+			"--force");
+	if (awaits_update && s->lines.history.is_stopped) {
+		log_error_hint(LOG_TEXT("%s: " STATE_DAMAGE_STOP_TEXT, s->lines.name),
+			       STATE_DAMAGE_STOP_HINT);
+		s->code = exit_worse(s->code, EXIT_NO);
+	}
 	if (overdue != NULL)
 		log_error_hint(
 			LOG_TEXT("%s: %s", s->lines.name, overdue),

@@ -12,6 +12,12 @@
 #include "collections/map.h"
 #include "engine/ckcheck/state/state_source.h"
 
+/* How scrub and status report a stop. */
+#define STATE_DAMAGE_STOP_TEXT "the updates have stopped because of a suspected accident"
+#define STATE_DAMAGE_STOP_HINT \
+	"look for ransomware or an unmounted disk; to list the changes and the remedies, add " \
+	"--dry-run to the usual update command and omit -q"
+
 /* A zeroed struct is empty. */
 struct state_damage {
 	bool is_stopped; /* see struct archive_history */

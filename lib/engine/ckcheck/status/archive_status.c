@@ -15,6 +15,7 @@
 #include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/manifest/mount_points.h"
 #include "engine/ckcheck/recovery/recovery_record.h"
+#include "engine/ckcheck/state/state_damage.h"
 
 #include "base/banned.h"
 
@@ -24,9 +25,6 @@
 #define RESTORE_HINT \
 	"to restore a file, run the scrub with --restore PATH and without -b, and with --from " \
 	"DIR if there is another copy"
-#define STOP_HINT \
-	"look for ransomware or an unmounted disk; to list the changes and the remedies, add " \
-	"--dry-run to the usual update command and omit -q"
 
 enum {
 	DAY_S = 24 * 3600,
@@ -269,7 +267,7 @@ static void check_result(struct archive_status *s, const char *job, uint64_t res
 				  "run the job again to see the reason" },
 		[RUN_TOO_MANY_CHANGES] = { NAGIOS_CRITICAL,
 					   "stopped because too many files changed or vanished",
-					   STOP_HINT },
+					   STATE_DAMAGE_STOP_HINT },
 		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found that a disk seems not to be mounted",
 				    missing_hint },
 		[RUN_ALL_MISSING] = { NAGIOS_CRITICAL, "found none of the listed files",
@@ -300,9 +298,8 @@ static void check_stop(struct archive_status *s, const struct archive_history *h
 
 	if (h->is_stopped && (h->updated_s != 0 || last != RUN_FINISHED) &&
 	    last != RUN_TOO_MANY_CHANGES && last != RUN_UNMOUNTED && last != RUN_ALL_MISSING)
-		add_fixed_problem(s, NAGIOS_CRITICAL,
-				  "the updates have stopped because of a suspected accident",
-				  STOP_HINT);
+		add_fixed_problem(s, NAGIOS_CRITICAL, STATE_DAMAGE_STOP_TEXT,
+				  STATE_DAMAGE_STOP_HINT);
 }
 
 /* A job that cannot write the state cannot record that failure either. */

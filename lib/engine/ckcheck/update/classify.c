@@ -63,7 +63,7 @@ static enum change_kind judge(struct update *u, const struct difference *d,
 	const enum change_kind kind =
 		change_judge(&u->lines.tree, d->path, &d->stamp, then, &u->copies);
 
-	if (kind == CHANGE_EDIT || update_is_named(u, d->path))
+	if ((kind == CHANGE_EDIT && !u->lines.history.is_stopped) || update_is_named(u, d->path))
 		return CHANGE_EDIT;
 	if (!update_is_accepted(u, d->path))
 		return kind;
@@ -192,7 +192,11 @@ static void record_file(struct update *u, struct difference *d, const struct ori
 	const char *from = origin == NULL ? NULL : classify_claim_entry(u, origin->line);
 
 	if (d->line != NO_LINE) {
+		const size_t first = u->lines.items[d->line].first;
+
 		d->is_accepted = true;
+		/* The file that had this name may be a victim of the accident. */
+		is_edit |= u->lines.history.is_stopped && !u->lines.items[first].is_origin;
 		report_rewrite(u, d, from, is_edit);
 		return;
 	}

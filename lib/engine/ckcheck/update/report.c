@@ -56,8 +56,9 @@ static void report_failures(struct update *u)
 	if (u->has_refused_accept)
 		log_hint("--accept DIRECTORY does not cover files that have failed before or look "
 			 "corrupt; if you edited them, list them with \"find DIRECTORY "
-			 "-type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the update "
-			 "with --accept-from FILE; otherwise restore them");
+			 "-type f -newerct 'TIME BEFORE THE EDITS' >FILE\", take out any that "
+			 "had failed before the edits, and run the update with --accept-from "
+			 "FILE; otherwise restore them");
 	else
 		log_hint("the old checksums are kept; restore each corrupt file at once, with "
 			 "'ckcheck scrub --restore PATH' or from a backup, and accept each "
