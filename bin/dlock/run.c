@@ -18,6 +18,7 @@
 #include "os/log.h"
 #include "os/trace/trace.h"
 #include "process/child_run.h"
+#include "process/shell.h"
 #include "common.h"
 
 #include "base/banned.h"
@@ -196,17 +197,25 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	return code;
 }
 
+static bool check_texts(const struct run_config *c)
+{
+	struct err err;
+
+	if (shell_check(SHELL_POSIX, c->command, &err) < 0)
+		log_error_cause(&err, "--command");
+	else if (shell_check(SHELL_POSIX, c->on_lost, &err) < 0)
+		log_error_cause(&err, "--on-lost");
+	else
+		return true;
+	return false;
+}
+
 /* Check that exactly one command is specified, either as operands or with --command. */
 static bool has_command(const struct run_config *c, struct opt_operands operands)
 {
 	const char *name = operands.items[0];
 	bool is_number = name[0] != '\0' && name[strspn(name, "0123456789")] == '\0';
 
-	if (c->command != NULL && c->command[strspn(c->command, " \t\n")] == '\0') {
-		log_error_hint(LOG_TEXT("%s: the text of --command is empty", name),
-			       "if the text comes from a variable, check that it is set");
-		return false;
-	}
 	if ((c->command != NULL) != (operands.count > 1))
 		return true;
 	if (c->command != NULL)
@@ -231,11 +240,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct run_config *c = given;
 	uint64_t ttl_s = c->ttl_ms == 0 ? LOCK_DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000;
 	enum exit_code code;
-	char shell[] = "/bin/sh", flag[] = "-c";
-	char *const by_shell[] = { shell, flag, (char *)(uintptr_t)c->command, NULL };
+	struct shell_command text = { .kind = SHELL_POSIX, .text = c->command };
+	struct arena words = ARENA_INIT;
 
 	(void)out; /* the command owns the output */
-	if (!common_check_names(operands.items[0], &c->also) || !has_command(c, operands))
+	if (!common_check_names(operands.items[0], &c->also) || !check_texts(c) ||
+	    !has_command(c, operands))
 		return EXIT_USAGE;
 	if (c->stops_on_failure && c->slots == 0) {
 		log_error_hint("--stop-on-failure requires --slots",
@@ -261,7 +271,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			   .grace_ms = c->grace_ms,
 			   .keeps_running = c->keeps_running,
 			   .leftovers = c->leftovers,
-			   .argv = c->command == NULL ? operands.items + 1 : by_shell });
+			   .argv = c->command == NULL ? operands.items + 1
+						      : shell_argv(&words, text) });
+	arena_release(&words);
 	return exit_as_command(code);
 }
 

@@ -3,9 +3,8 @@
  */
 #include "engine/hbmon/live/until.h"
 
-#include <string.h>
-
 #include "os/log.h"
+#include "process/shell.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -21,7 +20,7 @@ static const struct opt options[] = {
 		    "give up after this time, with status 124 (default: 1m)"),
 	OPT_SECONDS("interval", 0, until_options, interval_ms, "TIME", 10, DAY_MS,
 		    "pause after a failed check (default: 1s)"),
-	OPT_TEXT("command", 'c', until_options, shell_text, "TEXT", "run TEXT with /bin/sh -uc",
+	OPT_TEXT("command", 'c', until_options, shell_text, "TEXT", "run TEXT with bash -uc",
 		 .is_command = true),
 	{ .name = NULL },
 };
@@ -37,18 +36,23 @@ static const char *find_mistake(const char *shell_text, struct opt_operands oper
 		return "-c cannot be used with operands";
 	if (operands.count > 0 && operands.dashes_at != 0)
 		return "expected -- before the first operand";
-	return command[strspn(command, " \t\n")] == '\0' ? "the command is empty" : NULL;
+	return shell_text == NULL && shell_is_blank(command) ? "the command is empty" : NULL;
 }
 
 static enum exit_code run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct until_options c = *(const struct until_options *)config;
 	const char *mistake = find_mistake(c.shell_text, operands);
+	struct err err;
 
 	(void)out;
 	if (mistake != NULL) {
 		log_error_hint(mistake, "write hbmon until [--wait TIME] -- COMMAND, "
 					"hbmon until -c 'TEXT', or hbmon wait URL");
+		return EXIT_USAGE;
+	}
+	if (shell_check(SHELL_CONDITION, c.shell_text, &err) < 0) {
+		log_error_cause(&err, "-c");
 		return EXIT_USAGE;
 	}
 	c.argv = operands.items;

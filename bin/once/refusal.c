@@ -18,6 +18,7 @@
 #include "base/shell_quote.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/shell.h"
 #include "hint.h"
 
 #include "base/banned.h"
@@ -172,7 +173,7 @@ static int check_usage(const struct step_line *line, struct err *err)
 					"count as the answer"),
 				"put the test after --; for a pipeline, store "
 				"its input with --value, and test that");
-	return command_check_text(c->text, line->args, err);
+	return command_check_text(&c->command, c->text, line->args, err);
 }
 
 bool refusal_merges_errors(const struct step_line *line)
@@ -254,7 +255,7 @@ static bool check_words(const struct step_line *line)
 	for (char **word = once_command_line; *word != NULL; word++) {
 		if (!refusal_check_text(line, span_str(*word)))
 			return false;
-		if (command_names_pipe(*word)) {
+		if (shell_names_pipe(*word)) {
 			log_error_hint(
 				LOG_TEXT("step %s: its process substitution runs outside the step",
 					 line->name),

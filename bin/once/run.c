@@ -50,7 +50,7 @@ static enum exit_code prepare_input(const struct run_config *c, struct once_call
 	enum exit_code code;
 	struct err err;
 
-	if (command_check_text(c->text, args, &err) < 0 ||
+	if (command_check_text(&c->command, c->text, args, &err) < 0 ||
 	    command_check_repeatable(&c->command, c->text, args, &err) < 0) {
 		log_failure(&err);
 		return EXIT_USAGE;

@@ -30,7 +30,7 @@ static bool check_usage(const struct try_config *c, struct opt_operands operands
 			       "for a key named try: once run try -- COMMAND");
 	else if (command == NULL || command[0] == '\0')
 		log_error_hint("missing command", "add -- COMMAND or -c TEXT");
-	else if (command_check_text(c->text, operands.items, &err) < 0 ||
+	else if (command_check_text(&c->command, c->text, operands.items, &err) < 0 ||
 		 command_check_repeatable(&c->command, c->text, operands.items, &err) < 0)
 		log_failure(&err);
 	else

@@ -16,6 +16,7 @@
 #include "engine/tpc-coord/participant/file/file_stage.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "process/shell.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -26,10 +27,13 @@ struct file_hook_config {
 
 static struct file_hook_config config;
 
-/* An empty command, for example from an unset variable, would accept everything. */
+/*
+ * An empty command, for example from an unset variable, would accept everything. Only prepare calls
+ * shell_check, because a refusal of commit or rollback would strand a prepared transaction.
+ */
 static const char *check_command(const char *text)
 {
-	return span_trim(span_str(text)).len == 0 ? "the command is empty" : NULL;
+	return shell_is_blank(text) ? "the command is empty" : NULL;
 }
 
 static const char *check_allowed(const char *text)

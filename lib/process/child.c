@@ -22,6 +22,7 @@
 #include "os/log.h"
 #include "os/trace/trace.h"
 #include "os/trust.h"
+#include "process/shell.h"
 #include "process/tool_path.h"
 
 #include "base/banned.h"
@@ -149,16 +150,14 @@ static _Noreturn void become_command(struct spawn_context *b)
 static int spawn(struct child *c, const struct child_config *config)
 {
 	struct arena a = ARENA_INIT;
-	char shell[] = "/bin/sh", flag[] = "-c", *words[] = { shell, flag, NULL, NULL };
+	struct shell_command text = { .kind = SHELL_POSIX, .text = config->shell };
 	struct spawn_context b = {
 		.config = config, .argv = config->argv, .environment = environ, .pipes = &c->pipes
 	};
 	sigset_t all, before;
 
-	if (config->shell != NULL) {
-		words[2] = arena_copy(&a, span_str(config->shell));
-		b.argv = words;
-	}
+	if (config->shell != NULL)
+		b.argv = shell_argv(&a, text);
 	b.program = config->is_own_program ? tool_path_own_image(b.argv[0]) : b.argv[0];
 	trace_program("spawn", b.argv[0]);
 	if (config->variables != NULL)
@@ -230,9 +229,9 @@ int child_explain(const char *program, int error, struct err *err)
 	(void)err_set_errno(err, error);
 	if (error != -ENOENT)
 		return error;
-	file = trust_find_program(program == NULL ? "/bin/sh" : program);
+	file = trust_find_program(program == NULL ? SHELL_POSIX_PATH : program);
 	if (program == NULL && file == NULL)
-		return err_wrap(err, error, "/bin/sh");
+		return err_wrap(err, error, SHELL_POSIX_PATH);
 	if (program != NULL && file != NULL && is_crlf_script(file)) {
 		(void)err_set(err, error, "the script has CRLF line endings");
 		(void)err_hint(err, error, "convert them with: sed -i 's/\\r$//' %s",

@@ -11,6 +11,7 @@
 #include "engine/paxosctl/keys/key_watch.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/shell.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 #include "watch_command.h"
@@ -125,7 +126,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				   .needs_reader = c->command == NULL };
 	struct store *s = NULL;
 	enum exit_code code = EXIT_USAGE;
+	struct err err;
 
+	if (shell_check(SHELL_POSIX, c->command, &err) < 0) {
+		log_error_cause(&err, "--exec");
+		return EXIT_USAGE;
+	}
 	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
 			    &watch.wanted.keys.key))
 		code = common_open(&c->common, &s);

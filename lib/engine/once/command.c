@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -26,6 +25,7 @@
 #include "os/log.h"
 #include "os/random.h"
 #include "os/trace/trace.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -149,59 +149,28 @@ uint64_t command_fingerprint(char *const *argv, const char *match, struct span i
 	return print == 0 ? 1 : print;
 }
 
-int command_check_text(const char *text, char *const *args, struct err *err)
+static const char *probe_text(const struct command_options *o)
 {
-	if (text != NULL && text[strspn(text, " \t\n")] == '\0') {
-		err_set(err, 0, "the text of -c is blank");
-		return err_hint(err, -EINVAL, "check whether a variable in it is empty");
-	}
+	return command_options_have_probe(o) ? o->on_crash + strlen("ask:") : NULL;
+}
+
+int command_check_text(const struct command_options *o, const char *text, char *const *args,
+		       struct err *err)
+{
+	if (shell_check(SHELL_POSIX, probe_text(o), err) < 0)
+		return err_wrap(err, -EINVAL, "--on-crash");
+	if (shell_check(SHELL_STRICT, text, err) < 0)
+		return err_wrap(err, -EINVAL, "-c");
 	if (text == NULL || args[0] == NULL || strchr(text, '$') != NULL)
 		return 0;
 	err_set(err, 0, "the text of -c would ignore the words after it");
 	return err_hint(err, -EINVAL, "put the whole command in the text, or use \"$@\" there");
 }
 
-/* Return the descriptor of the next pipe that *text names, or -1. Advance *text to find more. */
-static int next_named_pipe(const char **text)
-{
-	for (; **text != '\0'; ++*text) {
-		struct span digits;
-		struct stat st;
-		uint64_t fd;
-
-		if (strncmp(*text, "/dev/fd/", strlen("/dev/fd/")) != 0 &&
-		    strncmp(*text, "/proc/self/fd/", strlen("/proc/self/fd/")) != 0)
-			continue;
-		*text = strstr(*text, "fd/") + strlen("fd");
-		digits = span_of(*text + 1, strspn(*text + 1, "0123456789"));
-		if (num_parse(digits, 3, INT_MAX, &fd) == 0 && fd_stat((int)fd, &st) == 0 &&
-		    S_ISFIFO(st.st_mode))
-			return (int)fd;
-	}
-	return -1;
-}
-
-bool command_names_pipe(const char *text)
-{
-	return next_named_pipe(&text) >= 0;
-}
-
-static bool names_input_pipe(const char *text)
-{
-	for (int fd; (fd = next_named_pipe(&text)) >= 0;)
-		if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY)
-			return true;
-	return false;
-}
-
 int command_check_repeatable(const struct command_options *o, const char *text, char *const *args,
 			     struct err *err)
 {
-	bool has_pipe = text != NULL && names_input_pipe(text);
-
-	for (; *args != NULL; args++)
-		has_pipe = has_pipe || names_input_pipe(*args);
-	if (o->retries == 0 || !has_pipe)
+	if (o->retries == 0 || !shell_names_input_pipe(text, args))
 		return 0;
 	err_set(err, 0, "--retries cannot repeat input from a process substitution");
 	return err_hint(err, -EINVAL, "move it inside, as in: -c 'COMMAND <(PRODUCER)'");
@@ -209,19 +178,7 @@ int command_check_repeatable(const struct command_options *o, const char *text, 
 
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args)
 {
-	/* Without --norc, bash reads ~/.bashrc if its input is a socket. */
-	const char *const start[] = { "bash", "--norc", "-euo", "pipefail", "-O", "inherit_errexit",
-				      "-c",   "--",     text,   name };
-	size_t used = sizeof(start) / sizeof(start[0]), count = 0;
-	char **words;
-
-	while (args[count] != NULL)
-		count++;
-	words = arena_zalloc(arena, used + count + 1, sizeof(words[0]));
-	for (size_t i = 0; i < used; i++)
-		words[i] = arena_copy(arena, span_str(start[i]));
-	memcpy(words + used, args, count * sizeof(words[0]));
-	return words;
+	return shell_argv(arena, (struct shell_command){ SHELL_STRICT, text, name, args });
 }
 
 /* SIGXFSZ is blocked too, so that a limit on the size of files is an ordinary write error. */
@@ -349,16 +306,16 @@ bool command_attempt(struct once_command *c)
 
 enum exit_code command_probe(struct once_command *c)
 {
-	char shell[] = "/bin/sh", flag[] = "-c";
-	char script[] = "exec /bin/sh -c \"$0\" </dev/null"; /* the input is for the command */
-	const char *command = strchr(c->options->on_crash, ':') + 1;
-	char *const argv[] = { shell, flag, script, (char *)(uintptr_t)command, NULL };
+	struct arena words = ARENA_INIT;
+	/* The input is for the command. */
+	const char *text = arena_join(&words, "exec </dev/null; ", probe_text(c->options), "");
 	struct once_command probe;
 	bool has_answer;
 
 	command_init(&probe, c->options, c->name);
 	probe.run = c->run;
-	probe.run.argv = argv;
+	probe.run.argv =
+		shell_argv(&words, (struct shell_command){ .kind = SHELL_POSIX, .text = text });
 	probe.output.out_fd = c->output.merges ? -1 : STDERR_FILENO;
 	probe.output.merges = true;
 	probe.key = c->key;
@@ -368,6 +325,7 @@ enum exit_code command_probe(struct once_command *c)
 	has_answer = command_attempt(&probe) && probe.result.end == RECORDED_EXITED &&
 		     probe.result.end_signal == 0 && probe.result.code <= EXIT_NO;
 	command_release(&probe);
+	arena_release(&words);
 	if (has_answer)
 		return (enum exit_code)probe.result.code;
 	log_error("%s: the previous attempt crashed, and the --on-crash probe was inconclusive",

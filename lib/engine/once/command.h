@@ -76,12 +76,12 @@ enum command_input command_examine_input(int wait_ms);
 /* Return the fingerprint of a command, which is never 0. match may be NULL. */
 uint64_t command_fingerprint(char *const *argv, const char *match, struct span input);
 
-/* Return -EINVAL if the text of -c, which may be NULL, is blank or would ignore its arguments. */
-int command_check_text(const char *text, char *const *args, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Return whether a text contains the path of an inherited pipe, as after <(...) or >(...). */
-bool command_names_pipe(const char *text);
+/*
+ * Return -EINVAL if shell_check refuses the probe of --on-crash or the text of -c, which may be
+ * NULL, or if that text would ignore its arguments.
+ */
+int command_check_text(const struct command_options *o, const char *text, char *const *args,
+		       struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Return -EINVAL if an argument or the text of -c, which may be NULL, names a pipe that a retry

@@ -33,6 +33,17 @@ is_gone()
 	assert_output_has $'1\n2\n3'
 }
 
+@test "hbmon until: -c runs bash, without the caller's shell options" {
+	"${UNTIL[@]}" -c '[[ -e . ]] &>/dev/null'
+	run -124 hbmon until -w 0.01 -c 'false &>/dev/null'
+	run -124 env PATH=/absent "$(command -v hbmon)" until -w 0.01 -c '! [[ -e . ]]'
+	echo 'exit 0' >startup
+	for setting in SHELLOPTS=pipefail BASHOPTS=nullglob BASH_ENV=./startup; do
+		run -124 env "$setting" hbmon until -w 0.01 -c '! false | true || ls absent*'
+		env "$setting" "${UNTIL[@]}" -- env | grep -x "$setting"
+	done
+}
+
 @test "hbmon until: binary output is intact, and lost output gives 74" {
 	head -c 1000001 /dev/urandom >data
 	"${UNTIL[@]}" -- cat data | cmp - data

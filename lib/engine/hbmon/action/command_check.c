@@ -15,6 +15,7 @@
 #include "os/log.h"
 #include "os/trust.h"
 #include "process/child.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -31,18 +32,21 @@ static const char lookup_script[] = "case $1 in */*) test -f \"$1\" && test -x \
  * Run a shell, and store the first line of its standard error. Return whether it reported a
  * failure. A shell that cannot start, times out or is killed says nothing about the command.
  */
-static bool shell_fails(const char *const *words, char message[static MESSAGE_BYTES])
+static bool shell_fails(struct shell_command command, char message[static MESSAGE_BYTES])
 {
+	struct arena words = ARENA_INIT;
 	const struct child_config config = {
-		.argv = (char *const *)(uintptr_t)words,
+		.argv = shell_argv(&words, command),
 		.streams = { CHILD_DEV_NULL, CHILD_DEV_NULL, CHILD_PIPE },
 		.timeout_ms = TIMEOUT_MS,
 	};
 	struct child child;
 	bool has_failed;
 	int64_t n;
+	int r = child_start(&child, &config);
 
-	if (child_start(&child, &config) < 0)
+	arena_release(&words);
+	if (r < 0)
 		return false;
 	while (!child.is_over) {
 		clock_pause(1);
@@ -61,11 +65,14 @@ int command_check(const char *option, const char *owner, struct span command, st
 	char *text = mem_copy(command.data, command.len), message[MESSAGE_BYTES];
 	struct span word = trust_first_word(text);
 	char *program = mem_copy(word.data, word.len);
-	const char *const parse[] = { "/bin/sh", "-n", "-c", text, "sh", NULL };
-	const char *const look_up[] = { "/bin/sh", "-c", lookup_script, "sh", program, NULL };
-	int r = 0;
+	const struct shell_command parse = { SHELL_SYNTAX, text, "sh", NULL };
+	const struct shell_command look_up = { SHELL_POSIX, lookup_script, "sh",
+					       (char *[]){ program, NULL } };
+	int r = shell_check(SHELL_POSIX, text, err);
 
-	if (shell_fails(parse, message))
+	if (r < 0)
+		r = err_wrap(err, r, "%s", option);
+	else if (shell_fails(parse, message))
 		r = err_set(err, -EINVAL, "%s is not a valid shell command: %s", option, message);
 	else if (trust_check_command(text, NULL, err) < 0)
 		r = err_wrap(err, -EACCES, "%s", option);

@@ -9,7 +9,7 @@
 #include "base/span.h"
 
 /*
- * Return 0, -EINVAL if /bin/sh finds a syntax error in the command, or -EACCES if its program is
+ * Return 0, -EINVAL if shell_check or /bin/sh rejects the command, or -EACCES if its program is
  * not trusted (os/trust.h). Warn if that program cannot be executed; it may be installed later.
  * An error begins with option, and the warning with owner. This blocks while the shell runs.
  */

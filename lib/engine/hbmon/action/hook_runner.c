@@ -213,13 +213,6 @@ static void skip_subject(void *arg, struct subject *s)
 	action_queue_skip(arg, &last);
 }
 
-const char *hook_runner_validate_command(const char *command)
-{
-	return command[0] == '\0' ? "the command is empty; check for an unset shell "
-				    "variable"
-				  : NULL;
-}
-
 int hook_runner_check(const struct hook_runner_config *c, struct err *err)
 {
 	if (c->hook != NULL)

@@ -30,9 +30,6 @@ struct hook_runner_context {
 	void *arg;
 };
 
-/* Return the reason why command is invalid, or NULL. This is a validator for struct opt. */
-const char *hook_runner_validate_command(const char *command);
-
 /* Check the syntax of the command. Return 0 or -EINVAL. */
 int hook_runner_check(const struct hook_runner_config *config, struct err *err)
 	__attribute__((warn_unused_result));

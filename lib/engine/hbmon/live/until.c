@@ -13,7 +13,6 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "base/num.h"
 #include "cli/wait_notice.h"
 #include "engine/hbmon/live/check_output.h"
@@ -22,6 +21,7 @@
 #include "os/log.h"
 #include "process/child_run.h"
 #include "process/reap.h"
+#include "process/shell.h"
 #include "process/supervisor.h"
 
 #include "base/banned.h"
@@ -186,6 +186,9 @@ static int redirect_streams(void *output)
 
 static int run_check(struct until *u, struct supervisor_result *result, struct err *err)
 {
+	/* These are removed. An exported pipefail would make "! cat big | grep -q x" succeed. */
+	static const char *const bash_settings[] = { "SHELLOPTS", "BASHOPTS", "BASH_ENV", NULL };
+	static const char *const none[] = { NULL };
 	struct supervisor_config config = { .argv = u->argv,
 					    .mask = u->mask,
 					    .leftovers = SUPERVISOR_LEAVE_AFTER_SUCCESS,
@@ -207,7 +210,7 @@ static int run_check(struct until *u, struct supervisor_result *result, struct e
 		return r;
 	term_ms = num_max(u->deadline_ms, clock_now_ms() + LAST_CHECK_MS);
 	supervisor_extend(s, term_ms, term_ms + GRACE_MS);
-	supervisor_run(s, (const char *const[]){ NULL });
+	supervisor_run(s, u->options->shell_text != NULL ? bash_settings : none);
 	follow_check(u, s, term_ms, result);
 	supervisor_free(s);
 	check_output_end(&u->output, result->end == SUPERVISOR_DONE && result->code == 0);
@@ -271,11 +274,11 @@ static enum exit_code deliver_output(const struct check_output *output)
 enum exit_code until_run(const struct until_options *options)
 {
 	const char *text = options->shell_text;
-	char *copy = text == NULL ? NULL : mem_copy(text, strlen(text));
-	char *shell[] = { (char[]){ "/bin/sh" }, (char[]){ "-uc" }, (char[]){ "--" }, copy, NULL };
+	struct shell_command command = { .kind = SHELL_CONDITION, .text = text };
+	struct arena words = ARENA_INIT;
 	uint64_t start_ms = clock_now_ms();
 	struct until u = { .options = options,
-			   .argv = text == NULL ? options->argv : shell,
+			   .argv = text == NULL ? options->argv : shell_argv(&words, command),
 			   .name = text == NULL ? options->argv[0] : "the shell command",
 			   .deadline_ms = start_ms + options->wait_ms,
 			   .output = CHECK_OUTPUT_INIT,
@@ -290,6 +293,6 @@ enum exit_code until_run(const struct until_options *options)
 		code = deliver_output(&u.output);
 	check_output_release(&u.output);
 	check_output_release(&u.failed_output);
-	mem_free(copy);
+	arena_release(&words);
 	return code;
 }

@@ -10,7 +10,7 @@
 
 struct until_options {
 	char *const *argv; /* the check, unless there is a shell text */
-	const char *shell_text; /* for /bin/sh -uc; or NULL */
+	const char *shell_text; /* for SHELL_CONDITION; or NULL */
 	uint64_t wait_ms; /* from the start to the deadline */
 	uint64_t interval_ms; /* from the end of a check to the start of the next */
 };

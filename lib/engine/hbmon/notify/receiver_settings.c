@@ -49,11 +49,6 @@ static const char *validate_method(const char *text)
 		       : "expected POST, PUT or PATCH";
 }
 
-static const char *validate_command(const char *text)
-{
-	return text[0] == '\0' ? "the command is empty" : NULL;
-}
-
 /* Accept what can be copied into the header of a mail or a request. */
 static const char *validate_header_value(const char *text)
 {
@@ -107,14 +102,13 @@ static const struct opt options[] = {
 	OPT_TEXT("key-file", 0, receiver_settings, key_file, "FILE", "sign requests with this key",
 		 .hint = OPT_HINT_FILE),
 	OPT_TEXT("command", 0, receiver_settings, command, "COMMAND",
-		 "shell command to run for each message", .validate = validate_command),
+		 "shell command to run for each message"),
 	OPT_TEXT("to", 0, receiver_settings, to, "ADDRESS,...", "recipients of the mail",
 		 .validate = validate_header_value),
 	OPT_TEXT("from", 0, receiver_settings, from, "ADDRESS",
 		 "author of the mail (default: hbmon@HOST)", .validate = validate_header_value),
 	OPT_TEXT("sendmail", 0, receiver_settings, sendmail, "COMMAND",
-		 "shell command that sends the mail (default: /usr/sbin/sendmail -i -t)",
-		 .validate = validate_command),
+		 "shell command that sends the mail (default: /usr/sbin/sendmail -i -t)"),
 	{ .name = NULL },
 };
 

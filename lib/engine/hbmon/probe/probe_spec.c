@@ -18,6 +18,7 @@
 #include "net/http/http_loop.h"
 #include "os/key_file.h"
 #include "os/trust.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -172,7 +173,7 @@ static const char *parse_target(const char *target, struct url *url)
 
 	if (probe_spec_is_command(target)) {
 		url->scheme = URL_NO_SCHEME;
-		return strcmp(target, COMMAND_PREFIX) == 0 ? "expected exec:COMMAND" : NULL;
+		return NULL;
 	}
 	if (probe_kind_of(url_scheme(target))->goal == PROBE_GOAL_NONE)
 		return "expected " PROBE_URL_FORMS " or exec:COMMAND";
@@ -230,6 +231,8 @@ static int set_target(struct builder *b)
 	s->is_path_secret = c->target_file != NULL;
 	s->shown = shown_target(&s->url, s->is_path_secret);
 	redact_urls(s->shown);
+	if (shell_check(SHELL_POSIX, s->command, b->err) < 0)
+		return -EINVAL;
 	return s->command == NULL ? 0 : trust_check_command(s->command, NULL, b->err);
 }
 

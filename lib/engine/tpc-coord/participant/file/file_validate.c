@@ -25,6 +25,7 @@
 #include "os/fd.h"
 #include "os/trust.h"
 #include "process/child.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -375,8 +376,11 @@ static int run_validator(const struct file_view *view, const char *command, bool
 int file_validate(const struct file_view *view, const char *command, bool hides_credentials,
 		  struct err *err)
 {
-	int r = file_evidence_watch(view->evidence, view->fd, view->dir_fd, err);
+	int r = shell_check(SHELL_POSIX, command, err);
 
+	if (r < 0)
+		return err_wrap(err, r, "--validate");
+	r = file_evidence_watch(view->evidence, view->fd, view->dir_fd, err);
 	if (r == 0)
 		r = run_validator(view, command, hides_credentials, err);
 	if (r == 0)

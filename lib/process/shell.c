@@ -1,0 +1,166 @@
+/*
+ * Builds the arguments of a shell, and finds text that would succeed falsely.
+ *
+ * dash takes "check &>/dev/null" for a background job and an empty command, and reports success.
+ * Such text is refused whatever /bin/sh is, so that a script means the same on every system. Other
+ * bash syntax fails visibly in dash, so the search knows only quotes, backslashes and comments.
+ */
+#include "process/shell.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/fd.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	OPTIONS_MAX = 5,
+	WORDS_MAX = OPTIONS_MAX + 5 /* with the shell, --norc, --, the text and $0 */
+};
+
+/* --- The shell. */
+
+static bool is_program(const char *name)
+{
+	char *file = trust_find_program(name);
+	bool is_found = file != NULL;
+
+	mem_free(file);
+	return is_found;
+}
+
+/* Return the bash for a kind of text, or NULL for /bin/sh. A narrow PATH must not select dash. */
+static const char *choose_bash(enum shell_kind kind)
+{
+	if (kind == SHELL_POSIX || kind == SHELL_SYNTAX)
+		return NULL;
+	if (kind == SHELL_STRICT || is_program("bash"))
+		return "bash";
+	return access("/bin/bash", X_OK) == 0 ? "/bin/bash" : NULL;
+}
+
+/* The words of SHELL_STRICT are part of the fingerprints that once stores. */
+char **shell_argv(struct arena *arena, struct shell_command command)
+{
+	static const char *const options[][OPTIONS_MAX + 1] = {
+		[SHELL_POSIX] = { "-c" },
+		[SHELL_SYNTAX] = { "-nc" },
+		[SHELL_CONDITION] = { "-uc" },
+		[SHELL_STRICT] = { "-euo", "pipefail", "-O", "inherit_errexit", "-c" },
+	};
+	const char *bash = choose_bash(command.kind);
+	const char *start[WORDS_MAX] = { bash != NULL ? bash : SHELL_POSIX_PATH };
+	size_t used = 1, count = 0;
+	char **words;
+
+	if (bash != NULL) /* it would read ~/.bashrc if its input is a socket */
+		start[used++] = "--norc";
+	for (const char *const *option = options[command.kind]; *option != NULL; option++)
+		start[used++] = *option;
+	start[used++] = "--";
+	start[used++] = command.text;
+	if (command.name != NULL)
+		start[used++] = command.name;
+	while (command.args != NULL && command.args[count] != NULL)
+		count++;
+	words = arena_zalloc(arena, used + count + 1, sizeof(words[0]));
+	for (size_t i = 0; i < used; i++)
+		words[i] = arena_copy(arena, span_str(start[i]));
+	for (size_t i = 0; i < count; i++)
+		words[used + i] = command.args[i];
+	return words;
+}
+
+/* --- The text. */
+
+/* Comments are skipped, because an apostrophe in one would hide the lines that follow it. */
+static bool has_bash_redirection(const char *text)
+{
+	char quote = '\0';
+	bool starts_word = true;
+
+	for (const char *c = text; *c != '\0'; c++) {
+		bool is_separator = quote == '\0' && strchr(" \t\n;&|(", *c) != NULL;
+
+		if (*c == '\\' && quote != '\'' && c[1] != '\0')
+			c++;
+		else if (quote != '\0')
+			quote = *c == quote ? '\0' : quote;
+		else if (*c == '\'' || *c == '"')
+			quote = *c;
+		else if (*c == '#' && starts_word)
+			c += strcspn(c, "\n") - 1;
+		else if (c[0] == '&' && c[1] == '>')
+			return true;
+		starts_word = is_separator;
+	}
+	return false;
+}
+
+bool shell_is_blank(const char *text)
+{
+	return text[strspn(text, " \t\r\n")] == '\0';
+}
+
+int shell_check(enum shell_kind kind, const char *text, struct err *err)
+{
+	if (text == NULL)
+		return 0;
+	if (shell_is_blank(text))
+		return err_hint(err, err_set(err, -EINVAL, "the command is empty"),
+				"if it comes from a variable, check that the variable is set");
+	if (!has_bash_redirection(text) || choose_bash(kind) != NULL)
+		return 0;
+	err_set(err, 0, "/bin/sh may take &> for a background job, which always succeeds");
+	return err_hint(err, -EINVAL, "write >FILE 2>&1, or >>FILE 2>&1 to append");
+}
+
+/* --- The words of a command. */
+
+/* Return the descriptor of the next pipe that *text names, or -1. Advance *text to find more. */
+static int next_named_pipe(const char **text)
+{
+	for (; **text != '\0'; ++*text) {
+		struct span digits;
+		struct stat st;
+		uint64_t fd;
+
+		if (strncmp(*text, "/dev/fd/", strlen("/dev/fd/")) != 0 &&
+		    strncmp(*text, "/proc/self/fd/", strlen("/proc/self/fd/")) != 0)
+			continue;
+		*text = strstr(*text, "fd/") + strlen("fd");
+		digits = span_of(*text + 1, strspn(*text + 1, "0123456789"));
+		if (num_parse(digits, 3, INT_MAX, &fd) == 0 && fd_stat((int)fd, &st) == 0 &&
+		    S_ISFIFO(st.st_mode))
+			return (int)fd;
+	}
+	return -1;
+}
+
+bool shell_names_pipe(const char *word)
+{
+	return next_named_pipe(&word) >= 0;
+}
+
+static bool names_input_pipe(const char *text)
+{
+	for (int fd; (fd = next_named_pipe(&text)) >= 0;)
+		if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY)
+			return true;
+	return false;
+}
+
+bool shell_names_input_pipe(const char *text, char *const *args)
+{
+	for (; *args != NULL; args++)
+		if (names_input_pipe(*args))
+			return true;
+	return text != NULL && names_input_pipe(text);
+}

@@ -1,0 +1,48 @@
+/*
+ * Checks a user's shell text, chooses the shell for it, and recognizes shell syntax in the words of
+ * a command. No message contains the text, because it may hold a password.
+ */
+#ifndef PROCESS_SHELL_H
+#define PROCESS_SHELL_H
+
+#include <stdbool.h>
+
+#include "base/arena.h"
+#include "base/err.h"
+
+#define SHELL_POSIX_PATH "/bin/sh"
+
+enum shell_kind {
+	SHELL_POSIX, /* /bin/sh, as in cron */
+	SHELL_SYNTAX, /* /bin/sh -n, which only parses the text */
+	SHELL_CONDITION, /* bash -u, or /bin/sh -u if bash is neither in PATH nor in /bin */
+	SHELL_STRICT /* bash, which stops at the first error */
+};
+
+struct shell_command {
+	enum shell_kind kind;
+	const char *text;
+	const char *name; /* $0; may be NULL if there are no args */
+	char *const *args; /* from $1 on, NULL-terminated; may be NULL */
+};
+
+/* Return the words that run a command. They belong to the arena, except for those of args. */
+char **shell_argv(struct arena *arena, struct shell_command command);
+
+/*
+ * Return -EINVAL for a text that could succeed without doing its work, and otherwise 0. Such a text
+ * is blank, or is for /bin/sh and has an unquoted &>. NULL, for an absent option, is accepted.
+ */
+int shell_check(enum shell_kind kind, const char *text, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return whether a text has only whitespace. */
+bool shell_is_blank(const char *text);
+
+/* Return whether a word contains the path of an inherited pipe, as after <(...) or >(...). */
+bool shell_names_pipe(const char *word);
+
+/* Return whether text, which may be NULL, or one of args names a pipe from <(...). */
+bool shell_names_input_pipe(const char *text, char *const *args);
+
+#endif
