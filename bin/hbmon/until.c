@@ -55,6 +55,11 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 		log_error_cause(&err, "-c");
 		return EXIT_USAGE;
 	}
+	if (shell_names_input_pipe(c.shell_text, operands.items)) {
+		log_error_hint("cannot repeat input from a process substitution",
+			       "move it inside, as in: -c 'CHECK <(PRODUCER)'");
+		return EXIT_USAGE;
+	}
 	c.argv = operands.items;
 	return exit_as_command(until_run(&c));
 }

@@ -49,13 +49,15 @@ class Attempt:
 
     def __init__(self, rng, index, end, status):
         self.index, self.end, self.status = index, end, status
+        self.reader = "head"
         self.read_size = rng.choice(SIZES) if rng.random() < 0.4 and end != "hang" else 0
         self.output = rng.choice([b"", b"%s %d" % (SECRET, index)])
         self.output += rng.randbytes(rng.choice(SIZES))
         self.has_child = status != 0 and rng.random() < 0.3
 
     def script(self):
-        lines = [f"head -c {self.read_size} >read.{self.index}", f"cat output.{self.index}"]
+        lines = [f"{self.reader} -c {self.read_size} >read.{self.index}",
+                 f"cat output.{self.index}"]
         if self.has_child:
             # once try waits for the children of an attempt that has failed by itself.
             child = {"hang": "setsid sleep 600", "kill": "sleep 600"}.get(self.end, "sleep 0.2")
@@ -84,6 +86,9 @@ class Case:
         self.retry_on = [1, *rng.sample(CRASHES, 2)] if rng.random() < 0.3 else []
         self.command = rng.choice([["--", "sh", "command"], ["-c", "exec sh command"]])
         self.plan = [Attempt(rng, i, *self.choose_end(rng, i)) for i in range(self.retries + 1)]
+        if self.input and not self.is_try:
+            for attempt in self.plan:
+                attempt.reader = "timeout 0.1 head"  # a check finds neither input nor its end
 
     def choose_end(self, rng, index):
         if self.hangs:

@@ -22,7 +22,7 @@ is_gone()
 
 @test "hbmon until: delivers only the successful check's output, and reads no input" {
 	echo item | {
-		"${UNTIL[@]}" -c 'cat; echo >>runs; n=$(wc -l <runs)
+		"${UNTIL[@]}" -c 'echo >>runs; n=$(wc -l <runs)
 			echo out$n; echo err$n >&2; [ $n = 3 ] || exit 127' >out 2>err
 		cat >rest
 	}
@@ -42,6 +42,33 @@ is_gone()
 		run -124 env "$setting" hbmon until -w 0.01 -c '! false | true || ls absent*'
 		env "$setting" "${UNTIL[@]}" -- env | grep -x "$setting"
 	done
+}
+
+@test "hbmon until: a check finds no false end of input" {
+	hbmon until -w 0.01 -- cat </proc/version 2>proc.err &
+	echo 'touch ran' | {
+		run -124 hbmon until -w 0.01 -- sh
+		assert_output_has 'PRODUCER | CHECK'
+		cat >rest
+	}
+	wait $! || echo $? >proc.status
+	assert_file_is proc.status 124
+	assert_file_is rest 'touch ran'
+	[ ! -e ran ]
+}
+
+@test "hbmon until: a check finds the end of an empty input, even if that comes late" {
+	touch empty
+	"${UNTIL[@]}" -- cat <empty
+	"${UNTIL[@]}" -- cat </dev/null
+	"${UNTIL[@]}" -- cat <&-
+	"${UNTIL[@]}" -- test -e started | "${UNTIL[@]}" -c 'touch started; cat'
+}
+
+@test "hbmon until: refuses a process substitution that it cannot repeat" {
+	run -64 "${UNTIL[@]}" -- cat <(echo a)
+	run -64 "${UNTIL[@]}" -c "cat "<(echo a)
+	"${UNTIL[@]}" -c 'grep a <(echo a)'
 }
 
 @test "hbmon until: binary output is intact, and lost output gives 74" {

@@ -8,8 +8,10 @@
 #include "engine/hbmon/live/until.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -40,6 +42,8 @@ struct until {
 	sigset_t mask; /* the original signal mask */
 	int signal_fd;
 	int stop_signal; /* the first termination signal, or 0 */
+	int input[2]; /* the silent pipe that checks read; without a writer, they read /dev/null */
+	bool is_input_idle; /* the caller's input is a stream with neither data nor an end yet */
 	struct check_output output; /* of the current check */
 	struct check_output failed_output; /* of the latest check that has failed by itself */
 	unsigned failed_code; /* its exit status; 0 if there is none */
@@ -77,7 +81,49 @@ static void restore_signals(struct until *u)
 	(void)sigprocmask(SIG_SETMASK, &u->mask, NULL); /* cannot fail */
 }
 
+/* --- Input. */
+
+/*
+ * A check never gets the caller's input, which may be a loop's list or the script itself. It must
+ * not find a false end either, because psql or ssh would succeed without running a here-document.
+ */
+static int open_input(struct until *u)
+{
+	int64_t offset = lseek(STDIN_FILENO, 0, SEEK_CUR);
+	struct stat st;
+	char byte;
+
+	if (fd_stat(STDIN_FILENO, &st) < 0 || S_ISCHR(st.st_mode))
+		return 0;
+	/* The size cannot tell whether a file is empty, because it is 0 in /proc. */
+	if (offset >= 0 && fd_read_at(STDIN_FILENO, &byte, 1, (uint64_t)offset) == 0)
+		return 0;
+	u->is_input_idle = S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode);
+	return pipe2(u->input, O_CLOEXEC) < 0 ? -errno : 0;
+}
+
+/* Pass on the end of a readable stream if it is empty. cron closes its pipe after the start. */
+static void examine_input(struct until *u)
+{
+	int size;
+
+	u->is_input_idle = false;
+	if (ioctl(STDIN_FILENO, FIONREAD, &size) < 0 || size > 0)
+		return;
+	(void)fd_close(u->input[1]); /* nothing was written */
+	u->input[1] = -1;
+}
+
 /* --- Messages. */
+
+static void log_unfinished(const struct until *u, const char *context, const char *state)
+{
+	log_error_hint(LOG_TEXT("%s: %s", context, state), "%s",
+		       u->input[1] < 0 ? ""
+				       : "a check gets no input; if it waits for some, write "
+					 "-c 'PRODUCER | CHECK', or add </dev/null");
+	check_output_show_end(&u->output);
+}
 
 static void log_latest_failure(const struct until *u, const char *context)
 {
@@ -95,8 +141,7 @@ static void announce(const struct until *u)
 		log_latest_failure(u, context);
 		return;
 	}
-	log_error("%s: the first check is still running", context);
-	check_output_show_end(&u->output);
+	log_unfinished(u, context, "the first check is still running");
 }
 
 static enum exit_code report_deadline(const struct until *u, bool was_terminated)
@@ -105,10 +150,8 @@ static enum exit_code report_deadline(const struct until *u, bool was_terminated
 	const char *context = LOG_TEXT("%s did not succeed within %s", u->name,
 				       num_duration_text(u->options->wait_ms, time));
 
-	if (was_terminated) {
-		log_error("%s: the last check was terminated", context);
-		check_output_show_end(&u->output);
-	}
+	if (was_terminated)
+		log_unfinished(u, context, "the last check was terminated");
 	if (u->failed_code != 0)
 		log_latest_failure(u, was_terminated ? "the previous check failed" : context);
 	return EXIT_DEADLINE;
@@ -137,7 +180,8 @@ static enum exit_code report_not_run(const struct until *u, int error)
 /* Sleep until fd (which may be -1) is readable, output or a signal arrives, or for limit_ms. */
 static void await_event(struct until *u, int fd, uint64_t limit_ms)
 {
-	struct pollfd fds[] = { { .fd = u->signal_fd, .events = POLLIN },
+	struct pollfd fds[] = { { .fd = u->is_input_idle ? STDIN_FILENO : -1, .events = POLLIN },
+				{ .fd = u->signal_fd, .events = POLLIN },
 				{ .fd = fd, .events = POLLIN },
 				check_output_event(&u->output, STDOUT_FILENO),
 				check_output_event(&u->output, STDERR_FILENO) };
@@ -147,7 +191,9 @@ static void await_event(struct until *u, int fd, uint64_t limit_ms)
 	    now_ms < u->deadline_ms)
 		announce(u);
 	limit_ms = num_min(limit_ms, wait_notice_left_ms(&u->notice, now_ms));
-	(void)poll(fds, 4, (int)num_min(limit_ms, INT32_MAX)); /* the callers check again */
+	(void)poll(fds, 5, (int)num_min(limit_ms, INT32_MAX)); /* the callers check again */
+	if (fds[0].revents != 0)
+		examine_input(u);
 	(void)check_output_advance(&u->output); /* the next poll reports any more output */
 	read_signals(u);
 }
@@ -179,9 +225,12 @@ static void follow_check(struct until *u, struct supervisor *s, uint64_t term_ms
 		result->end = SUPERVISOR_DONE;
 }
 
-static int redirect_streams(void *output)
+static int redirect_streams(void *arg)
 {
-	return check_output_redirect(output);
+	const struct until *u = arg;
+	int r = check_output_redirect(&u->output);
+
+	return r == 0 && u->input[1] >= 0 && dup2(u->input[0], STDIN_FILENO) < 0 ? -errno : r;
 }
 
 static int run_check(struct until *u, struct supervisor_result *result, struct err *err)
@@ -195,7 +244,7 @@ static int run_check(struct until *u, struct supervisor_result *result, struct e
 					    .grace_ms = GRACE_MS,
 					    .liveness_fd = -1,
 					    .before_exec = redirect_streams,
-					    .arg = &u->output };
+					    .arg = u };
 	struct supervisor *s;
 	uint64_t term_ms;
 	int r;
@@ -281,11 +330,14 @@ enum exit_code until_run(const struct until_options *options)
 			   .argv = text == NULL ? options->argv : shell_argv(&words, command),
 			   .name = text == NULL ? options->argv[0] : "the shell command",
 			   .deadline_ms = start_ms + options->wait_ms,
+			   .input = { -1, -1 },
 			   .output = CHECK_OUTPUT_INIT,
 			   .failed_output = CHECK_OUTPUT_INIT };
 	enum exit_code code;
 	int r = catch_signals(&u);
 
+	if (r == 0)
+		r = open_input(&u);
 	wait_notice_init(&u.notice, start_ms);
 	code = r < 0 ? report_error(r, "start the checks") : repeat_checks(&u);
 	restore_signals(&u); /* the output may block, so a signal must end the process again */
@@ -293,6 +345,8 @@ enum exit_code until_run(const struct until_options *options)
 		code = deliver_output(&u.output);
 	check_output_release(&u.output);
 	check_output_release(&u.failed_output);
+	for (int i = 0; i < 2; i++)
+		(void)fd_close(u.input[i]); /* nothing was written */
 	arena_release(&words);
 	return code;
 }
