@@ -10,6 +10,7 @@
 #include "process/child.h"
 #include "common.h"
 #include "os/trace/trace.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -23,7 +24,7 @@ static enum exit_code run_command(char *const *argv)
 	trace_program("exec", argv[0]);
 	(void)execvp(argv[0], argv);
 	error = child_explain(argv[0], -errno, &err);
-	log_error_cause(&err, "%s", argv[0]);
+	log_error_cause(&err, "%s", shell_redact_program(argv[0]).text);
 	return exit_not_run(error);
 }
 

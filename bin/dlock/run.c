@@ -219,7 +219,8 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 	if ((c->command != NULL) != (operands.count > 1))
 		return true;
 	if (c->command != NULL)
-		log_error("%s: cannot run both --command and %s", name, operands.items[1]);
+		log_error("%s: cannot run both --command and %s", name,
+			  shell_redact_program(operands.items[1]).text);
 	else if (is_number)
 		log_error_hint(
 			LOG_TEXT("cannot lock descriptor %s: a lock needs a name and a command",

@@ -14,6 +14,7 @@
 #include "os/log.h"
 #include "process/child_run.h"
 #include "process/inherited.h"
+#include "process/shell.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -224,7 +225,7 @@ static enum exit_code run_wait(const void *given, struct opt_operands operands, 
 		return code;
 	argv = operands.items + operands.dashes_at;
 	r = child_explain(argv[0], inherited_exec(&inherited, argv), &err);
-	log_error_cause(&err, "cannot run %s", argv[0]);
+	log_error_cause(&err, "cannot run %s", shell_redact_program(argv[0]).text);
 	return exit_not_run(r);
 }
 

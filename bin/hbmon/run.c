@@ -26,6 +26,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child_run.h"
+#include "process/shell.h"
 #include "storage/shared_file.h"
 #include "verbs.h"
 
@@ -449,8 +450,8 @@ static enum exit_code start_command(struct run_context *r, char *const *argv)
 	if (error == 0)
 		return EXIT_YES;
 	(void)child_explain(argv[0], error, &err);
-	log_error_cause(&err, "%s", argv[0]);
-	(void)err_wrap(&err, error, "cannot run %s", argv[0]);
+	log_error_cause(&err, "%s", shell_redact_program(argv[0]).text);
+	(void)err_wrap(&err, error, "cannot run %s", shell_redact_program(argv[0]).text);
 	job_output_append(r->output, span_str(err.text));
 	return exit_not_run(error);
 }
@@ -505,7 +506,7 @@ static enum exit_code run_unmonitored(char *const *argv)
 	if (error == 0)
 		return child_cut_short_code(result.code, result.end_signal);
 	(void)child_explain(argv[0], error, &err);
-	log_error_cause(&err, "%s", argv[0]);
+	log_error_cause(&err, "%s", shell_redact_program(argv[0]).text);
 	return exit_not_run(error);
 }
 

@@ -22,6 +22,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/shell.h"
 #include "verbs.h"
 
 #define BANNED_HOME_OF_ENVIRONMENT
@@ -185,7 +186,7 @@ static void start_command(struct send_context *s, char *const *argv)
 	r = child_loop_start(s->commands, &command, &calls, &s->signals.command);
 	if (r < 0) {
 		(void)child_explain(argv[0], r, &err);
-		log_error_cause(&err, "%s", argv[0]);
+		log_error_cause(&err, "%s", shell_redact_program(argv[0]).text);
 		finish_command(s, exit_not_run(r), false);
 	}
 }

@@ -6,6 +6,7 @@
 
 #include "engine/once/try.h"
 #include "os/log.h"
+#include "process/shell.h"
 #include "command_options.h"
 
 #include "base/banned.h"
@@ -55,7 +56,7 @@ static enum exit_code run_try(const void *given, struct opt_operands operands, s
 		return code;
 	if (c->text != NULL)
 		argv = command_for_text(&texts, c->text, "bash", argv);
-	code = once_try(&c->command, argv[0], argv);
+	code = once_try(&c->command, shell_redact_program(argv[0]).text, argv);
 	arena_release(&texts);
 	return command_exit(code);
 }

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -163,4 +164,16 @@ bool shell_names_input_pipe(const char *text, char *const *args)
 		if (names_input_pipe(*args))
 			return true;
 	return text != NULL && names_input_pipe(text);
+}
+
+struct redacted shell_redact_program(const char *word)
+{
+	size_t size = strcspn(word, " \t\n=");
+	struct redacted shown;
+
+	if (word[size] == '\0' || access(word, F_OK) == 0 || is_program(word))
+		(void)snprintf(shown.text, sizeof(shown.text), "%s", word);
+	else
+		(void)snprintf(shown.text, sizeof(shown.text), "%.*s...", (int)size + 1, word);
+	return shown;
 }

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/redact.h"
 
 #define SHELL_POSIX_PATH "/bin/sh"
 
@@ -44,5 +45,11 @@ bool shell_names_pipe(const char *word);
 
 /* Return whether text, which may be NULL, or one of args names a pipe from <(...). */
 bool shell_names_input_pipe(const char *text, char *const *args);
+
+/*
+ * Return the first word of a command, for a message or a record. Unless it names a file, it may be
+ * an assignment or a quoted command line, so "..." replaces what follows its first '=' or space.
+ */
+struct redacted shell_redact_program(const char *word);
 
 #endif

@@ -28,6 +28,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child.h"
+#include "process/shell.h"
 #include "process/supervisor.h"
 
 #include "base/banned.h"
@@ -571,7 +572,8 @@ static enum exit_code report_end(const struct locked_run_options *options,
 			       : store_exit(result->store);
 	case LOCKED_RUN_NOT_RUN:
 		child_explain(options->argv[0], result->error, &err);
-		log_error_cause(&err, "%s: cannot run %s", options->lock.name, options->argv[0]);
+		log_error_cause(&err, "%s: cannot run %s", options->lock.name,
+				shell_redact_program(options->argv[0]).text);
 		return exit_not_run(result->error);
 	case LOCKED_RUN_LOST:
 		log_error_hint(

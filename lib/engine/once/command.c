@@ -298,7 +298,7 @@ bool command_attempt(struct once_command *c)
 	c->output_error = output_relay_close(&c->relay, c->run.shelters);
 	if (error == 0)
 		return true;
-	log_error_cause(&err, "cannot run %s", c->run.argv[0]);
+	log_error_cause(&err, "cannot run %s", shell_redact_program(c->run.argv[0]).text);
 	c->result = (struct recorded_result){ .code = error == -ENOSYS ? EXIT_UNAVAILABLE
 								       : exit_not_run(error) };
 	return false;

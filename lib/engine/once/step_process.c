@@ -17,6 +17,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -242,6 +243,7 @@ static enum exit_code prepare(struct step *s, const struct step_line *line)
 	char *const *argv = config->text == NULL ? line->args
 						 : command_for_text(&s->texts, config->text,
 								    line->name, line->args);
+	struct redacted program = shell_redact_program(config->is_manual ? "" : argv[0]);
 	struct once_command *c = &s->command;
 
 	command_init(c, &config->command, arena_join(&s->texts, "step ", line->name, ""));
@@ -259,7 +261,7 @@ static enum exit_code prepare(struct step *s, const struct step_line *line)
 	s->enter = (struct step_message){
 		.type = STEP_ENTER,
 		.name = span_str(line->name),
-		.program = span_str(config->is_manual ? "" : path_name(argv[0])),
+		.program = span_str(arena_copy(&s->texts, span_str(path_name(program.text)))),
 		.print = command_fingerprint(line->args, config->text, line->input),
 		.group = span_str(config->group == NULL ? "" : config->group),
 		.time_ms = config->command.limit_ms,

@@ -103,3 +103,21 @@ refused()
 	run_tool dlock --store "local:$PWD/state" name -- touch ran
 	assert_stderr_has 'is a directory'
 }
+
+@test "guesses: an assignment or a command line in place of a program is not shown" {
+	for word in PASSWORD=secret PASSWORD=a/secret 'mysql -psecret'; do
+		for wrapper in 'dlock a' 'dlock a -c true' 'dlock guard fence 1' 'once key' \
+			'once try --retries 1' 'paxosctl elect a b' 'hbmon until' \
+			'hbmon wait --probe exec:true a' 'hbmon send 127.0.0.1:1' \
+			'hbmon live --retries 0 --probe exec:true a' \
+			'hbmon run --to 127.0.0.1:1 --name a --spool spool --retry-for 0'; do
+			# shellcheck disable=SC2086 # the wrapper has several words
+			run ! $wrapper -- "$word" psql
+			assert_output_has "${word%%[= ]*}"
+			[[ $output != *secret* ]]
+		done
+		WORD=$word run -127 once script -c 'once step a -- "$WORD"'
+		[[ $output$(once steps --json script) != *secret* ]]
+		once forget script
+	done
+}

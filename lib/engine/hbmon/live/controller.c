@@ -17,6 +17,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child_loop.h"
+#include "process/shell.h"
 #include "process/watchdog.h"
 
 #include "base/banned.h"
@@ -115,13 +116,15 @@ static bool add_run(const struct controller *c, struct live_schedule *schedule)
 	char delay[NUM_TEXT_BYTES];
 
 	if (c->code == 0 && schedule->failures > 0)
-		log_error("%s succeeded", c->argv[0]);
+		log_error("%s succeeded", shell_redact_program(c->argv[0]).text);
 	if (!live_schedule_add_run(schedule, c->code == 0, now_ms)) {
-		log_error("%s failed with status %u; no retries are left", c->argv[0], c->code);
+		log_error("%s failed with status %u; no retries are left",
+			  shell_redact_program(c->argv[0]).text, c->code);
 		return false;
 	}
 	if (c->code != 0)
-		log_error("%s failed with status %u; retrying after %s", c->argv[0], c->code,
+		log_error("%s failed with status %u; retrying after %s",
+			  shell_redact_program(c->argv[0]).text, c->code,
 			  num_duration_text(schedule->due_ms - now_ms, delay));
 	return true;
 }
@@ -143,7 +146,8 @@ static enum exit_code alternate(struct controller *c, struct live_schedule *sche
 		r = run_command(c);
 		if (r < 0) {
 			(void)child_explain(c->argv[0], r, &err);
-			log_error_cause(&err, "cannot run %s", c->argv[0]);
+			log_error_cause(&err, "cannot run %s",
+					shell_redact_program(c->argv[0]).text);
 			return exit_not_run(r);
 		}
 		if (s->stop_signal != 0 || !add_run(c, schedule))

@@ -36,6 +36,7 @@ enum {
 struct until {
 	const struct until_options *options;
 	char *const *argv;
+	struct redacted program; /* argv[0], for messages */
 	const char *name; /* of the check, for messages */
 	uint64_t deadline_ms;
 	struct wait_notice notice;
@@ -160,9 +161,7 @@ static enum exit_code report_deadline(const struct until *u, bool was_terminated
 static enum exit_code report_not_run(const struct until *u, int error)
 {
 	const char *program = u->argv[0];
-	/* A quoted command line or an assignment has its arguments or value in the first word. */
-	size_t size = error == -ENOENT ? strcspn(program, " \t\n=") : strlen(program);
-	bool is_cut = program[size] != '\0';
+	bool is_cut = strcmp(u->program.text, program) != 0;
 	struct err err;
 
 	(void)child_explain(program, error, &err);
@@ -170,8 +169,7 @@ static enum exit_code report_not_run(const struct until *u, int error)
 		(void)err_hint(&err, error,
 			       "for shell syntax such as ! or |, a builtin, or the body of a "
 			       "function, write: hbmon until -c 'TEXT'");
-	log_error_cause(&err, "cannot run %.*s%s", (int)(size + is_cut), program,
-			is_cut ? "..." : "");
+	log_error_cause(&err, "cannot run %s", u->program.text);
 	return exit_not_run(error);
 }
 
@@ -328,7 +326,7 @@ enum exit_code until_run(const struct until_options *options)
 	uint64_t start_ms = clock_now_ms();
 	struct until u = { .options = options,
 			   .argv = text == NULL ? options->argv : shell_argv(&words, command),
-			   .name = text == NULL ? options->argv[0] : "the shell command",
+			   .name = text == NULL ? u.program.text : "the shell command",
 			   .deadline_ms = start_ms + options->wait_ms,
 			   .input = { -1, -1 },
 			   .output = CHECK_OUTPUT_INIT,
@@ -336,6 +334,7 @@ enum exit_code until_run(const struct until_options *options)
 	enum exit_code code;
 	int r = catch_signals(&u);
 
+	u.program = shell_redact_program(u.argv[0]);
 	if (r == 0)
 		r = open_input(&u);
 	wait_notice_init(&u.notice, start_ms);

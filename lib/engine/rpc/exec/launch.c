@@ -22,6 +22,7 @@
 #include "base/redact.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -252,11 +253,12 @@ static int enter(const char *user, char *directory, char **program, struct child
 		r = become_user(user, set, a);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
-		log_error_cause(&err, "cannot run %s%s%s", *program,
+		log_error_cause(&err, "cannot run %s%s%s", shell_redact_program(*program).text,
 				user[0] == '\0' ? "" : " as user ", user);
 	} else if (directory[0] != '\0' && chdir(directory) < 0) {
 		r = err_set_errno(&err, -errno);
-		log_error_cause(&err, "cannot run %s in %s", *program, directory);
+		log_error_cause(&err, "cannot run %s in %s", shell_redact_program(*program).text,
+				directory);
 	}
 	return r;
 }
@@ -281,7 +283,7 @@ static int launch(char **args, struct arena *a)
 	fd_close_others(NULL, 0);
 	r = child_exec(argv, launch_environment(set, names, a));
 	(void)child_explain(argv[0], r, &err);
-	log_error_cause(&err, "cannot run %s", argv[0]);
+	log_error_cause(&err, "cannot run %s", shell_redact_program(argv[0]).text);
 	return (int)exit_not_run(r);
 }
 

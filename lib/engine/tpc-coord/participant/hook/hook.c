@@ -24,6 +24,7 @@
 #include "os/fd.h"
 #include "os/log_queue.h"
 #include "os/trust.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -93,7 +94,7 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 	if (r == 0 && strchr(h->command.items[0], '/') != NULL &&
 	    access(h->command.items[0], X_OK) < 0) {
 		r = err_set_errno(err, -errno);
-		err_wrap(err, r, "cannot run %s", h->command.items[0]);
+		err_wrap(err, r, "cannot run %s", shell_redact_program(h->command.items[0]).text);
 	}
 	if (r == 0)
 		r = trust_check_program(h->command.items[0], err);

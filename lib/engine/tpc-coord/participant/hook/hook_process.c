@@ -18,6 +18,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/trust.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -138,7 +139,8 @@ static int spawn(struct hook_process *p, struct err *err)
 		return err_wrap(err, err_set_errno(err, r), "cannot write a lock in %s",
 				p->directory);
 	child_explain(p->config.command->items[0], r, err);
-	return err_wrap(err, r, "cannot run %s", p->config.command->items[0]);
+	return err_wrap(err, r, "cannot run %s",
+			shell_redact_program(p->config.command->items[0]).text);
 }
 
 static int acquire_lock(struct hook_process *p, struct err *err)
