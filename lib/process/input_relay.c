@@ -1,6 +1,6 @@
 /*
  * Offers the command a copy of the next piece of input, made with tee(2) or MSG_PEEK, and removes
- * the original only after the command has read the copy.
+ * the original only after the command has read the copy. A retry first gets the removed bytes.
  *
  * The command's pipe has a capacity of one page, so it is writable exactly when it is empty.
  */
@@ -13,9 +13,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/num.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
+
+enum {
+	KEPT_BYTES = 1 << 20
+};
 
 static bool is_stream_socket(int fd)
 {
@@ -45,41 +50,104 @@ static void end_input(struct input_relay *r, int error)
 		r->error = error;
 }
 
+/* Return whether the next piece comes from a file or from memory, rather than from a stream. */
+static bool is_piece_stored(const struct input_relay *r)
+{
+	return r->kind == INPUT_RELAY_FILE || r->position < (int64_t)r->kept.size;
+}
+
 /* Copy the next piece into the empty pipe. Return its size, 0 at the end, or a negative errno. */
 static int64_t copy_piece(const struct input_relay *r)
 {
 	char piece[PIPE_BUF];
-	int64_t n = r->is_socket ? recv(STDIN_FILENO, piece, sizeof(piece), MSG_PEEK | MSG_DONTWAIT)
-				 : tee(STDIN_FILENO, r->write_fd, sizeof(piece), SPLICE_F_NONBLOCK);
+	const char *data = piece;
+	int64_t n;
 
-	if (n < 0)
-		return -errno;
-	return r->is_socket && n > 0 ? fd_write_some(r->write_fd, span_of(piece, (size_t)n)) : n;
+	if (r->kind == INPUT_RELAY_FILE) {
+		n = fd_read_at(STDIN_FILENO, piece, PIPE_BUF, (uint64_t)(r->start + r->position));
+	} else if (is_piece_stored(r)) {
+		data = r->kept.data + r->position;
+		n = (int64_t)num_min(PIPE_BUF, r->kept.size - (size_t)r->position);
+	} else if (r->kind == INPUT_RELAY_SOCKET) {
+		n = recv(STDIN_FILENO, piece, PIPE_BUF, MSG_PEEK | MSG_DONTWAIT);
+		if (n < 0)
+			return -errno;
+	} else {
+		n = tee(STDIN_FILENO, r->write_fd, PIPE_BUF, SPLICE_F_NONBLOCK);
+		return n < 0 ? -errno : n;
+	}
+	return n > 0 ? fd_write_some(r->write_fd, span_of(data, (size_t)n)) : n;
 }
 
-/* Remove the bytes that the command has read. Do not wait if another process has taken them. */
-static void consume(struct input_relay *r, size_t size)
+/* Move bytes from the stream into memory. Do not wait if another process has taken them. */
+static void keep(struct input_relay *r, size_t size)
 {
 	char piece[PIPE_BUF];
 
-	r->offered_size = 0;
-	if (size == 0)
-		return;
-	r->was_read = true;
 	if (!has_data(STDIN_FILENO) || fd_read(STDIN_FILENO, piece, size) != (int64_t)size)
 		end_input(r, -EIO);
+	else if (r->is_lost || size > buf_left(&r->kept))
+		r->is_lost = true;
+	else
+		buf_add(&r->kept, span_of(piece, size));
+}
+
+/* Record that the command has read this much of the offered piece. */
+static void consume(struct input_relay *r, size_t size)
+{
+	if (size > 0 && !is_piece_stored(r))
+		keep(r, size);
+	r->offered_size = 0;
+	r->position += (int64_t)size;
+}
+
+static bool has_moved(const struct input_relay *r)
+{
+	return lseek(STDIN_FILENO, 0, SEEK_CUR) != r->start;
+}
+
+void input_relay_init(struct input_relay *r)
+{
+	struct stat st;
+
+	*r = (struct input_relay){ .kept = BUF_INIT(KEPT_BYTES),
+				   .start = lseek(STDIN_FILENO, 0, SEEK_CUR) };
+	if (fd_stat(STDIN_FILENO, &st) < 0)
+		return;
+	if (S_ISFIFO(st.st_mode))
+		r->kind = INPUT_RELAY_PIPE;
+	else if (is_stream_socket(STDIN_FILENO))
+		r->kind = INPUT_RELAY_SOCKET;
+	else if ((S_ISREG(st.st_mode) || S_ISBLK(st.st_mode)) && r->start >= 0)
+		r->kind = INPUT_RELAY_FILE;
+}
+
+void input_relay_release(struct input_relay *r)
+{
+	if (r->kind == INPUT_RELAY_FILE && r->position > 0 && !has_moved(r))
+		(void)lseek(STDIN_FILENO, r->position, SEEK_CUR); /* the file is seekable */
+	buf_release(&r->kept);
 }
 
 int input_relay_open(struct input_relay *r)
 {
-	struct stat st;
 	int ends[2];
 
-	*r = (struct input_relay){ .child_fd = STDIN_FILENO,
-				   .write_fd = -1,
-				   .is_socket = is_stream_socket(STDIN_FILENO) };
-	if (!r->is_socket && (fd_stat(STDIN_FILENO, &st) < 0 || !S_ISFIFO(st.st_mode)))
+	r->write_fd = -1;
+	r->position = 0;
+	r->error = 0;
+	if (r->kind == INPUT_RELAY_NONE)
 		return 0;
+	if (r->kind == INPUT_RELAY_FILE) {
+		int flags = fcntl(STDIN_FILENO, F_GETFL) & (O_ACCMODE | O_APPEND);
+		int fd = fd_open("/proc/self/fd/0", flags, 0);
+
+		/* A file that this user cannot open, as after sudo -u, goes through the pipe. */
+		if (fd >= 0) {
+			r->child_fd = fd;
+			return lseek(fd, r->start, SEEK_SET) < 0 ? -errno : 0;
+		}
+	}
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return -errno;
 	r->child_fd = ends[0];
@@ -89,7 +157,7 @@ int input_relay_open(struct input_relay *r)
 
 struct pollfd input_relay_event(const struct input_relay *r)
 {
-	if (r->write_fd < 0 || r->offered_size > 0)
+	if (r->write_fd < 0 || r->offered_size > 0 || is_piece_stored(r))
 		return (struct pollfd){ .fd = r->write_fd, .events = POLLOUT };
 	return (struct pollfd){ .fd = STDIN_FILENO, .events = POLLIN };
 }
@@ -110,19 +178,33 @@ void input_relay_advance(struct input_relay *r)
 		end_input(r, (int)n);
 }
 
-int input_relay_close(struct input_relay *r)
+/* Withdraw the rest of the piece, so that a background process cannot read it too. */
+static void withdraw_piece(struct input_relay *r)
 {
 	char piece[PIPE_BUF];
 	int64_t unread = 0;
 
-	if (r->child_fd == STDIN_FILENO)
-		return 0;
 	end_input(r, 0);
-	/* Withdraw the rest of the copy, so that a background process cannot read it too. */
 	if (has_data(r->child_fd))
 		unread = fd_read(r->child_fd, piece, r->offered_size);
 	consume(r, r->offered_size - (unread > 0 ? (size_t)unread : 0));
-	(void)fd_close(r->child_fd); /* it is empty */
+}
+
+int input_relay_close(struct input_relay *r)
+{
+	int64_t offset;
+
+	if (r->child_fd == STDIN_FILENO) {
+		r->is_lost = r->is_lost || has_moved(r); /* some devices have an offset */
+		return 0;
+	}
+	offset = lseek(r->child_fd, 0, SEEK_CUR);
+	if (offset >= 0)
+		r->position = offset - r->start;
+	else
+		withdraw_piece(r);
+	(void)fd_close(r->child_fd); /* it was only read */
+	r->child_fd = STDIN_FILENO;
 	/* A broken connection does not concern a command that has ignored its input. */
-	return r->is_socket && !r->was_read ? 0 : r->error;
+	return r->kind == INPUT_RELAY_SOCKET && r->position == 0 ? 0 : r->error;
 }

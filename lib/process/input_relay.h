@@ -1,7 +1,9 @@
 /*
- * Passes standard input, if it is a pipe or a stream socket, to a command, and observes whether the
- * command reads it. What the command does not read stays in standard input, for another attempt or
- * for the rest of the script. No other process may read standard input meanwhile.
+ * Gives every attempt of a command the same standard input, and leaves the rest to the caller.
+ *
+ * A file is opened again for each attempt, because other processes may share its offset. A pipe or
+ * stream socket loses only what an attempt reads, of which up to 1 MiB is kept for the next one.
+ * No other process may read such a stream while the command does.
  */
 #ifndef PROCESS_INPUT_RELAY_H
 #define PROCESS_INPUT_RELAY_H
@@ -9,25 +11,44 @@
 #include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
+#include "base/buf.h"
+
+enum input_relay_kind {
+	INPUT_RELAY_NONE,
+	INPUT_RELAY_FILE,
+	INPUT_RELAY_PIPE,
+	INPUT_RELAY_SOCKET
+};
+
+/* A zeroed relay lets the command inherit standard input. */
 struct input_relay {
 	int child_fd; /* the command's standard input; STDIN_FILENO if nothing is relayed */
-	bool was_read; /* the command has consumed input; valid after input_relay_close */
+	bool is_lost; /* what was read cannot be repeated; valid after input_relay_close */
 	/* private */
+	enum input_relay_kind kind;
+	struct buf kept; /* the bytes that were removed from a stream */
+	int64_t start; /* the initial offset; -1 if the input has none */
+	int64_t position; /* bytes that this attempt has read */
 	int write_fd; /* -1 after the end of the input */
-	bool is_socket;
-	size_t offered_size; /* bytes that were copied, and are still in standard input */
+	size_t offered_size; /* the size of the piece in the command's pipe */
 	int error;
 };
 
-/* Return 0 or a negative errno. Call input_relay_close in either case. */
+void input_relay_init(struct input_relay *r);
+
+/* Also advance a file past what the last attempt has read, unless its offset has changed. */
+void input_relay_release(struct input_relay *r);
+
+/* Begin an attempt. Return 0 or a negative errno. Call input_relay_close in either case. */
 int input_relay_open(struct input_relay *r) __attribute__((warn_unused_result));
 
 /* Return the event after which to call input_relay_advance, which does not block. */
 struct pollfd input_relay_event(const struct input_relay *r);
 void input_relay_advance(struct input_relay *r);
 
-/* End the relay. Return 0, or a negative errno if the command may have read truncated input. */
+/* End an attempt. Return 0, or a negative errno if the command may have read truncated input. */
 int input_relay_close(struct input_relay *r) __attribute__((warn_unused_result));
 
 #endif

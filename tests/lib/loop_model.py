@@ -5,9 +5,10 @@
 
 Each attempt is a generated shell script that records what it has read and started. The rules are:
 
-- attempts: The command runs as often as the options, its statuses and its use of the input allow.
+- attempts: The command runs as often as the options and its statuses allow.
 - status: The status is that of the last attempt, the deadline or the signal.
-- input: Each attempt reads from the start, and the caller can read whatever is left.
+- input: Each attempt reads from the start, and the caller can read whatever is left. A caller
+  that runs the tool in the background, and goes on reading the same file, gets each byte once.
 - output: Held output is that of the last attempt, and never appears on standard error.
 - processes: No process of a failed attempt sees the next attempt, or outlives the tool.
 
@@ -22,7 +23,8 @@ import socket
 import subprocess
 import sys
 import tempfile
-from contextlib import suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -40,6 +42,7 @@ for pid in $(cat pids); do
     if kill -0 "$pid" 2>/dev/null; then echo "$pid" >>overlaps; fi
 done
 echo $$ >>pids
+if [ -p started ]; then echo >started; read -r _ <resume; fi
 . "./script.$n"
 """
 
@@ -83,6 +86,8 @@ class Case:
         self.input = rng.randbytes(rng.choice(SIZES))
         self.chunk_size = rng.choice([100, 4096, 1 << 20])
         self.spools = self.is_try and rng.random() < 0.25
+        self.shares_file = (self.source == "file" and not self.spools and not self.hangs
+                            and rng.random() < 0.6)
         self.retry_on = [1, *rng.sample(CRASHES, 2)] if rng.random() < 0.3 else []
         self.command = rng.choice([["--", "sh", "command"], ["-c", "exec sh command"]])
         self.plan = [Attempt(rng, i, *self.choose_end(rng, i)) for i in range(self.retries + 1)]
@@ -114,12 +119,16 @@ class Case:
             return True
         if not self.is_try:
             return self.hangs
-        if attempt.read_size and self.input and self.source != "file" and not self.spools:
-            return True
         return attempt.status not in self.retry_on if self.retry_on else attempt.status in CRASHES
 
     def input_of(self, attempt):
         return self.input[:attempt.read_size] if self.is_try else b""
+
+    def consumed_by(self, ran):
+        """Return the input that the caller does not get, after these attempts."""
+        if self.shares_file:
+            return b""
+        return max(map(self.input_of, ran[-1:] if self.source == "file" else ran))
 
 
 def open_input(case):
@@ -142,6 +151,31 @@ def open_input(case):
     return open(reader, "rb", buffering=0)
 
 
+@contextmanager
+def concurrent_caller(case, source):
+    """Read from a shared file at the start of each attempt. Yield the bytes that were read."""
+    taken = bytearray()
+    if not case.shares_file:
+        yield taken
+        return
+    os.mkfifo("started")
+    os.mkfifo("resume")
+    with open("started", "r+b", buffering=0) as started, \
+            open("resume", "r+b", buffering=0) as resume, ThreadPoolExecutor() as pool:
+
+        def read_along():
+            while started.read(1) == b"\n":
+                taken.extend(source.read(10))
+                resume.write(b"\n")
+
+        reader = pool.submit(read_along)
+        try:
+            yield taken
+        finally:
+            started.write(b".")
+            reader.result()
+
+
 def kill_leftovers():
     """Kill the recorded processes that still run in this directory, and return their IDs."""
     found = []
@@ -154,7 +188,7 @@ def kill_leftovers():
 
 
 def run(case, argv):
-    """Return the tool's status, the processes that it left, and the input that it left."""
+    """Return the tool's status, the processes that it left, and the input that the caller got."""
     Path("command").write_text(COMMAND)
     for name in "attempts", "pids", "overlaps":
         Path(name).touch()
@@ -162,6 +196,7 @@ def run(case, argv):
         Path(f"script.{attempt.index}").write_text(attempt.script())
         Path(f"output.{attempt.index}").write_bytes(attempt.output)
     with open_input(case) as source, open("out", "ab") as out, open("err", "ab") as err, \
+            concurrent_caller(case, source) as taken, \
             subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=out) as consumer:
         try:
             status = subprocess.call(
@@ -170,7 +205,7 @@ def run(case, argv):
                 stderr=out if case.sink == "shared" else err, start_new_session=True, timeout=120)
         finally:
             leftovers = kill_leftovers()
-        return 128 - status if status < 0 else status, leftovers, source.read()
+        return 128 - status if status < 0 else status, leftovers, taken + source.read()
 
 
 def is_output_right(case, ran):
@@ -197,7 +232,7 @@ def violations(case, status, leftovers, rest):
     for attempt in [] if case.hangs else ran:
         if Path(f"read.{attempt.index}").read_bytes() != case.input_of(attempt):
             yield f"input: attempt {attempt.index} read the wrong bytes"
-    if ran and not case.spools and case.input_of(ran[-1]) + rest != case.input:
+    if ran and not case.spools and case.consumed_by(ran) + rest != case.input:
         yield f"input: {len(rest)} of {len(case.input)} bytes are left"
     if not is_output_right(case, ran):
         yield "output: the wrong bytes were delivered"

@@ -1,7 +1,7 @@
 /*
  * Prepares the input of a command, runs its attempts, and pauses between them.
  *
- * Every attempt gets the same input, because a file is rewound, and --stdin turns a pipe into one.
+ * Every attempt gets the same input, through process/input_relay.
  */
 #include "engine/once/command.h"
 
@@ -219,14 +219,16 @@ void command_init(struct once_command *c, const struct command_options *options,
 		.output = { .out_fd = STDOUT_FILENO, .out = &c->out, .err = &c->err },
 		.out = { .kept = BUF_INIT(options->output_max) },
 		.err = { .kept = BUF_INIT(options->output_max), .keeps_end = true },
-		.input_offsets[STDIN_FILENO] = lseek(STDIN_FILENO, 0, SEEK_CUR),
 	};
+	if (options->retries > 0)
+		input_relay_init(&c->input);
 	for (int fd = STDERR_FILENO + 1; fd < COMMAND_INPUT_FDS && options->retries > 0; fd++)
 		c->input_offsets[fd] = input_file_offset(fd);
 }
 
 void command_release(struct once_command *c)
 {
+	input_relay_release(&c->input);
 	buf_release(&c->out.kept);
 	buf_release(&c->err.kept);
 }
@@ -248,7 +250,7 @@ static void format_address(const struct once_command *c, char text[static RUN_VA
 	struct run_address a = c->address;
 
 	memset(a.streams, 0, sizeof(a.streams));
-	a.streams[STDIN_FILENO] = run_address_stream(STDIN_FILENO);
+	a.streams[STDIN_FILENO] = run_address_stream(c->input.child_fd);
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
 		if (c->output.out_fd >= 0 || (i == STDERR_FILENO && !c->output.merges))
 			a.streams[i] = run_address_stream(output_relay_child_fd(&c->relay, i));
@@ -265,6 +267,7 @@ static int run_with_variables(struct once_command *c, struct err *err)
 
 	run.deadline_ms = deadline_of(c->options);
 	run.relay = &c->relay;
+	run.input = &c->input;
 	run.variables = (const char *const[]){ NULL };
 	if (c->key == NULL)
 		return recorded_run(&run, &c->result, err);
@@ -282,14 +285,11 @@ static int run_with_variables(struct once_command *c, struct err *err)
 	return recorded_run(&run, &c->result, err);
 }
 
-bool command_attempt(struct once_command *c)
+static bool run_with_output(struct once_command *c)
 {
 	int error = output_relay_open(&c->relay, c->output);
 	struct err err;
 
-	if (c->retry > 0 && c->input_offsets[STDIN_FILENO] >= 0 &&
-	    lseek(STDIN_FILENO, c->input_offsets[STDIN_FILENO], SEEK_SET) < 0)
-		error = -errno;
 	c->is_running = true;
 	error = error < 0 ? err_set_errno(&err, error) : run_with_variables(c, &err);
 	c->is_running = false;
@@ -302,6 +302,21 @@ bool command_attempt(struct once_command *c)
 	c->result = (struct recorded_result){ .code = error == -ENOSYS ? EXIT_UNAVAILABLE
 								       : exit_not_run(error) };
 	return false;
+}
+
+bool command_attempt(struct once_command *c)
+{
+	int open_error = input_relay_open(&c->input);
+	bool is_started = open_error == 0 && run_with_output(c);
+	int close_error = input_relay_close(&c->input);
+
+	c->input_error = open_error < 0 ? open_error : close_error;
+	if (c->input_error < 0) {
+		c->result.code = command_report_errno(c->name, "cannot read input", c->input_error);
+		/* The command may have worked on a part of its input. */
+		c->result.end = is_started ? RECORDED_KILLED : RECORDED_EXITED;
+	}
+	return is_started;
 }
 
 enum exit_code command_probe(struct once_command *c)
@@ -345,6 +360,16 @@ bool command_wants_retry(const struct once_command *c)
 
 bool command_has_same_input(const struct once_command *c)
 {
+	if (c->input_error < 0)
+		return false;
+	if (c->input.is_lost) {
+		log_error_hint(
+			LOG_TEXT("%s: not retried: it exited with status %u after reading "
+				 "more input than can be repeated",
+				 c->name, c->result.code),
+			"if the command needs that input, add --stdin; otherwise, add </dev/null");
+		return false;
+	}
 	for (int fd = STDERR_FILENO + 1; fd < COMMAND_INPUT_FDS; fd++) {
 		if (c->input_offsets[fd] < 0 || input_file_offset(fd) == c->input_offsets[fd])
 			continue;

@@ -104,7 +104,7 @@ enum exit_code command_exit(enum exit_code code);
 struct once_command {
 	const struct command_options *options;
 	const char *name; /* for messages */
-	/* The caller sets all but the variables, the deadline and the relay. */
+	/* The caller sets all but the variables, the deadline and the relays. */
 	struct recorded_run run;
 	struct output_relay_config output; /* by default, to our streams and to `out` and `err` */
 	/* For the environment, which stays unchanged if key is NULL. */
@@ -117,8 +117,10 @@ struct once_command {
 	struct output_relay relay;
 	struct output_capture out, err; /* the start of stdout, and the end of stderr */
 	struct recorded_result result;
+	int input_error; /* negative errno from relaying the input, or 0; already logged */
 	int output_error; /* negative errno from forwarding the output, or 0 */
 	uint64_t retry; /* the number of retries so far */
+	struct input_relay input; /* private */
 	int64_t input_offsets[COMMAND_INPUT_FDS]; /* private; by descriptor, and -1 if not a file */
 };
 
@@ -138,9 +140,8 @@ enum exit_code command_probe(struct once_command *c);
 bool command_wants_retry(const struct once_command *c);
 
 /*
- * Return whether the inherited files other than standard input are unread, so that a retry gets the
- * same input. If not, log that the command is not retried. Such a file is not rewound, because the
- * caller may be reading it too.
+ * Return whether a retry would get the same input. If not, log why. A file on a descriptor other
+ * than standard input must be unread. It is not rewound, because the caller may be reading it too.
  */
 bool command_has_same_input(const struct once_command *c);
 

@@ -11,7 +11,6 @@
 
 #include "os/log.h"
 #include "process/held_output.h"
-#include "process/input_relay.h"
 
 #include "base/banned.h"
 
@@ -22,7 +21,6 @@ enum {
 struct keyless_call {
 	struct once_command command;
 	struct held_output held;
-	struct input_relay input;
 };
 
 static uint64_t on_wait(void *arg)
@@ -37,18 +35,14 @@ static enum exit_code attempt(struct keyless_call *k)
 {
 	struct once_command *c = &k->command;
 	bool is_started;
-	int error, close_error;
+	int error = command_hold_output(c, &k->held);
 
-	error = command_hold_output(c, &k->held);
 	if (error < 0)
 		return command_report_errno(c->name, HELD_OUTPUT_FAILURE, error);
 	c->output.out_fd = k->held.fd < 0 ? STDOUT_FILENO : k->held.fd;
-	error = input_relay_open(&k->input);
-	is_started = error == 0 && command_attempt(c);
-	close_error = input_relay_close(&k->input);
-	if (error < 0 || close_error < 0)
-		return command_report_errno(c->name, "cannot read input",
-					    error < 0 ? error : close_error);
+	is_started = command_attempt(c);
+	if (c->input_error < 0)
+		return EXIT_IO;
 	if (c->result.end == RECORDED_TIMED_OUT)
 		log_error("%s: terminated at its time limit", c->name);
 	return is_started ? EXIT_YES : (enum exit_code)c->result.code;
@@ -72,14 +66,6 @@ static bool may_retry(const struct keyless_call *k)
 			       "if running it twice is harmless, list %u in --retry-on", code);
 		return false;
 	}
-	if (k->input.was_read) {
-		log_error_hint(
-			LOG_TEXT("%s: not retried: it exited with status %u after reading "
-				 "input that cannot be repeated",
-				 c->name, code),
-			"if the command needs that input, add --stdin; otherwise, add </dev/null");
-		return false;
-	}
 	return command_has_same_input(c);
 }
 
@@ -94,7 +80,6 @@ enum exit_code once_try(const struct command_options *options, const char *name,
 					.grace_ms = GRACE_MS,
 					.liveness_fd = -1,
 					.skips_flush = true,
-					.input = &k.input,
 					.on_wait = on_wait,
 					.arg = &k };
 	c->output.inherits_out = !held_output_is_needed();

@@ -160,7 +160,7 @@ from_socket()
 	assert_file_is seen $'2\n2\na\na'
 }
 
-@test "once try: a stream loses only what was read, and a read ends the retries" {
+@test "once try: a stream loses only what was read, and a retry gets that again" {
 	seq 50000 >input
 	for from in from_pipe from_socket; do
 		$from input 'try -c "$FLAKY" >&2; cat' | cmp - input
@@ -170,11 +170,61 @@ from_socket()
 		for size in 1 4096 9000; do
 			$from input "try -c 'echo >>runs
 				dd bs=$size count=1 iflag=fullblock; false'
-				cat" 2>err | cmp - input
-			runs_were 1
-			grep -e --stdin err
+				cat" | cmp - input
+			runs_were 3
 		done
 	done
+}
+
+@test "once try: at most 1 MiB of a stream is repeated" {
+	seq 200000 | head -c 1048576 >input
+	from_pipe input 'try -c "cmp - input; $FLAKY"'
+	runs_were 2
+	echo >>input
+	run -1 from_pipe input 'try -c "cmp - input; $FLAKY"'
+	assert_output_has 'add --stdin'
+	runs_were 1
+}
+
+@test "once: a retry does not move the offset of a file that the caller is reading" {
+	local call
+
+	seq 3 >list
+	# The command stands in for the caller, through a descriptor that once does not watch.
+	for call in try '--no-sync k' '--no-sync book -- once step a'; do
+		# shellcheck disable=SC2086 # several words
+		{
+			once $call --retries 1 --retry-delay 0 \
+				-c "cmp - list; read -r _ <&99; $FLAKY" 99<&0
+			cat >rest
+		} <list
+		runs_were 2
+		assert_file_is rest 3
+	done
+}
+
+@test "once try: a file that cannot be opened again is repeated through a pipe" {
+	local drop=()
+
+	[ "$EUID" != 0 ] || drop=(setpriv --bounding-set=-all --inh-caps=-all)
+	seq 3000 | tee copy >input
+	{
+		chmod 0 input
+		"${drop[@]}" test ! -r input || skip 'cannot give up access to a file'
+		read -r _
+		echo 1
+		"${drop[@]}" once try --retries 1 --retry-delay 0 -c "head -c 5000; { $FLAKY; } >&2"
+		cat
+	} <input >out
+	runs_were 2
+	cmp out copy
+}
+
+@test "once: a step's retry gets the input that arrived after the step had started" {
+	mkfifo idle
+	once --no-sync book -- once step a --retries 1 --retry-delay 0 \
+		-c 'echo "$ONCE_ATTEMPT" >idle; read -r n; echo "$n" >>seen; '"$FLAKY" <>idle
+	assert_file_is seen $'1\n1'
 }
 
 @test "once try: an idle or empty pipe allows retries" {
