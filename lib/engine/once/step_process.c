@@ -97,9 +97,9 @@ static unsigned outcome_of(const struct once_command *c, bool may_fail)
 		return STEP_IS_UNKNOWN;
 	if (code == SSH_ERROR && !command_options_retry_on(c->options, SSH_ERROR))
 		return STEP_IS_UNKNOWN;
-	/* A shell that could not run a test has not answered it. */
-	if (code == 0 || (may_fail && code != EXIT_NOT_RUNNABLE && code != EXIT_NOT_FOUND &&
-			  !command_wants_retry(c)))
+	/* A test with a usage error, or one that a shell could not run, has not answered. */
+	if (code == 0 || (may_fail && code != EXIT_USAGE && code != EXIT_NOT_RUNNABLE &&
+			  code != EXIT_NOT_FOUND && !command_wants_retry(c)))
 		return STEP_IS_DONE;
 	return STEP_HAS_FAILED;
 }

@@ -92,12 +92,12 @@ load ../../lib/runbook
 	effects_are ask next
 }
 
-@test "control flow: a crash, a time limit or a missing program is not an answer" {
+@test "control flow: a crash, a time limit, misuse or a missing program is not an answer" {
 	local rest
 
 	for rest in "-- sh -c 'kill -9 \$\$'" "-- sh -c 'exit 255'" '-- no-such-program' \
 		'--time-limit 1ms -- tail -f /dev/null' '-- once step inner -- false' \
-		'-- sh -c no-such-program'; do
+		'-- sh -c no-such-program' '-- once --no-such-option'; do
 		runbook <<<"once step ask --may-fail $rest || once step next -- act next"
 		call 123 || fail "$rest"
 		effects_are
