@@ -67,7 +67,7 @@ uint64_t held_output_report(struct held_output *h, const char *name)
 	return NEXT_REPORT_MS;
 }
 
-int held_output_deliver(struct held_output *h)
+int held_output_deliver(struct held_output *h, int received_signal)
 {
 	sigset_t termination = child_termination_signals();
 	char *piece = mem_alloc(PIECE_BYTES);
@@ -75,6 +75,8 @@ int held_output_deliver(struct held_output *h)
 	int64_t n = 0;
 	int r = 0;
 
+	if (received_signal != 0)
+		sigdelset(&termination, received_signal);
 	(void)sigprocmask(SIG_UNBLOCK, &termination, NULL); /* cannot fail with these arguments */
 	while (r == 0 && (n = fd_read_at(h->fd, piece, PIECE_BYTES, offset)) > 0) {
 		r = fd_write(STDOUT_FILENO, span_of(piece, (size_t)n));

@@ -35,7 +35,11 @@ uint64_t held_output_report(struct held_output *h, const char *name);
 /*
  * Write the output to standard output, and release it. This unblocks the termination signals,
  * because the reader may stall. Return 0, even if the reader has left, or a negative errno.
+ *
+ * received_signal, unless 0, has already stopped the command, and stays blocked: timeout(1) sends
+ * its signal twice, and the copy must not discard the output.
  */
-int held_output_deliver(struct held_output *h) __attribute__((warn_unused_result));
+int held_output_deliver(struct held_output *h, int received_signal)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -415,7 +415,7 @@ enum exit_code command_deliver_output(struct once_command *c, struct held_output
 				      enum exit_code code)
 {
 	if (held->fd >= 0 && c->output_error == 0)
-		c->output_error = held_output_deliver(held);
+		c->output_error = held_output_deliver(held, c->result.end_signal);
 	if (c->output_error == 0 || c->result.end != RECORDED_EXITED)
 		return code;
 	(void)command_report_errno(c->name,

@@ -109,6 +109,26 @@ from_socket()
 	runs_were 2
 }
 
+@test "once: a duplicate signal, as from timeout, does not discard held output" {
+	local call
+
+	mkfifo pipe
+	for call in try '--no-sync k'; do
+		# shellcheck disable=SC2086 # several words
+		once $call --retries 1 --retry-delay 1h -c 'echo; seq 200000; false' \
+			</dev/null >pipe 2>"$call.err" 3>&- &
+		{
+			wait_until 60 grep -qs 'retry 1' "./$call.err"
+			kill $!
+			read -r _
+			kill $!
+			cat >out
+		} <pipe
+		wait $! || [ $? = 143 ]
+		seq 200000 | cmp - out
+	done
+}
+
 @test "once try: the variables of once are neither set nor removed" {
 	[ "$(ONCE_RUN=x try -- env | grep ^ONCE_)" = ONCE_RUN=x ]
 	keyed -- once step a -c 'test "$(once try --retries 1 -- printenv ONCE_ID)" = "$ONCE_ID"'
