@@ -56,7 +56,7 @@ static enum exit_code run_try(const void *given, struct opt_operands operands, s
 		return code;
 	if (c->text != NULL)
 		argv = command_for_text(&texts, c->text, "bash", argv);
-	code = once_try(&c->command, shell_redact_program(argv[0]).text, argv);
+	code = once_try(&c->command, shell_redact_program(argv[0]).text, argv, c->text != NULL);
 	arena_release(&texts);
 	return command_exit(code);
 }

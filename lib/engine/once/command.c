@@ -319,6 +319,15 @@ bool command_attempt(struct once_command *c)
 	return is_started;
 }
 
+void command_suggest_export(const struct once_command *c, const char *usage)
+{
+	if (c->result.code == EXIT_NOT_FOUND && strpbrk(c->run.argv[0], "/=") == NULL)
+		log_error_hint(LOG_TEXT("%s: only a program can follow --", c->name),
+			       "for a shell function, use export -f FUNCTION, and then: "
+			       "%s -c FUNCTION",
+			       usage);
+}
+
 enum exit_code command_probe(struct once_command *c)
 {
 	struct arena words = ARENA_INIT;

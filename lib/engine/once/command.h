@@ -133,6 +133,12 @@ void command_crash_if_requested(const struct once_command *c, enum crash_point p
 /* Run one attempt, and set c->result. If it cannot be started, log why and return false. */
 bool command_attempt(struct once_command *c);
 
+/*
+ * After a command from the operands could not be started, explain how `usage`, such as
+ * "once step NAME", runs a shell function, if the command may be one.
+ */
+void command_suggest_export(const struct once_command *c, const char *usage);
+
 /* Run the probe of --on-crash. Return its answer, EXIT_YES or EXIT_NO, or else EXIT_UNKNOWN. */
 enum exit_code command_probe(struct once_command *c);
 

@@ -133,11 +133,8 @@ static struct step_message attempt(struct step *s)
 	command_crash_if_requested(c, CRASH_CLAIMED);
 	end = run_command(c, s->config->may_fail);
 	command_crash_if_requested(c, CRASH_RAN);
-	if (end.flags == 0 && end.code == EXIT_NOT_FOUND && s->config->text == NULL &&
-	    strchr(c->run.argv[0], '/') == NULL)
-		log_error_hint(LOG_TEXT("%s: only a program can follow --", c->name),
-			       "for a shell function, use export -f FUNCTION, and then: once step "
-			       "NAME -c FUNCTION");
+	if (end.flags == 0 && s->config->text == NULL)
+		command_suggest_export(c, "once step NAME");
 	if (s->config->wants_value && !output_capture_is_cut(&c->out)) {
 		end.flags |= STEP_HAS_VALUE;
 		end.value = buf_span(&c->out.kept);

@@ -21,6 +21,7 @@ enum {
 struct keyless_call {
 	struct once_command command;
 	struct held_output held;
+	bool is_text;
 };
 
 static uint64_t on_wait(void *arg)
@@ -43,6 +44,8 @@ static enum exit_code attempt(struct keyless_call *k)
 	is_started = command_attempt(c);
 	if (c->input_error < 0)
 		return EXIT_IO;
+	if (!is_started && !k->is_text)
+		command_suggest_export(c, "once try --retries N");
 	if (c->result.end == RECORDED_TIMED_OUT)
 		log_error("%s: terminated at its time limit", c->name);
 	return is_started ? EXIT_YES : (enum exit_code)c->result.code;
@@ -69,9 +72,10 @@ static bool may_retry(const struct keyless_call *k)
 	return command_has_same_input(c);
 }
 
-enum exit_code once_try(const struct command_options *options, const char *name, char *const *argv)
+enum exit_code once_try(const struct command_options *options, const char *name, char *const *argv,
+			bool is_text)
 {
-	struct keyless_call k = { .held = HELD_OUTPUT_INIT };
+	struct keyless_call k = { .held = HELD_OUTPUT_INIT, .is_text = is_text };
 	struct once_command *c = &k.command;
 	enum exit_code code;
 

@@ -6,7 +6,8 @@
 
 #include "engine/once/command.h"
 
-/* Run the attempts, log any failure under `name`, and return the exit status. */
-enum exit_code once_try(const struct command_options *options, const char *name, char *const *argv);
+/* Run the attempts, log any failure under `name`, and return the exit status. -c sets is_text. */
+enum exit_code once_try(const struct command_options *options, const char *name, char *const *argv,
+			bool is_text);
 
 #endif

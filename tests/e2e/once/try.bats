@@ -61,6 +61,18 @@ from_socket()
 	[[ $output != *retry* ]]
 }
 
+@test "once: a shell function after -- gets a hint that works" {
+	greet() { echo hello; }
+	run -127 try -- greet
+	assert_output_has 'export -f FUNCTION, and then: once try --retries N -c FUNCTION'
+	run -127 once --no-sync book -- once step a -- greet
+	assert_output_has 'export -f FUNCTION, and then: once step NAME -c FUNCTION'
+	run -127 try -- sh -c 'exit 127'
+	[[ $output != *export* ]]
+	export -f greet
+	[ "$(try -c greet)" = "$(greet)" ]
+}
+
 @test "once try: a line that could be meant to have a key runs nothing" {
 	run -64 once try -- touch ran
 	assert_output_has 'once run try'
