@@ -9,6 +9,7 @@ Each attempt is a generated shell script that records what it has read and start
 - status: The status is that of the last attempt, the deadline or the signal.
 - input: Each attempt reads from the start, and the caller can read whatever is left. A caller
   that runs the tool in the background, and goes on reading the same file, gets each byte once.
+  A check of until gets no input, and finds its end only if the caller's input is empty.
 - output: Held output is that of the last attempt, and never appears on standard error.
 - processes: No process of a failed attempt sees the next attempt, or outlives the tool.
 
@@ -59,7 +60,7 @@ class Attempt:
         self.has_child = status != 0 and rng.random() < 0.3
 
     def script(self):
-        lines = [f"{self.reader} -c {self.read_size} >read.{self.index}",
+        lines = [f"{self.reader} -c {self.read_size} >read.{self.index} && : >ended.{self.index}",
                  f"cat output.{self.index}"]
         if self.has_child:
             # once try waits for the children of an attempt that has failed by itself.
@@ -232,6 +233,9 @@ def violations(case, status, leftovers, rest):
     for attempt in [] if case.hangs else ran:
         if Path(f"read.{attempt.index}").read_bytes() != case.input_of(attempt):
             yield f"input: attempt {attempt.index} read the wrong bytes"
+        must_wait = not case.is_try and case.input and attempt.read_size
+        if must_wait and Path(f"ended.{attempt.index}").exists():
+            yield f"input: the read of check {attempt.index} has ended"
     if ran and not case.spools and case.consumed_by(ran) + rest != case.input:
         yield f"input: {len(rest)} of {len(case.input)} bytes are left"
     if not is_output_right(case, ran):
