@@ -10,10 +10,10 @@
 #include "base/assert.h"
 #include "cli/opt_value.h"
 #include "engine/hbmon/live/controller.h"
+#include "engine/hbmon/live/inherited.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "process/child_run.h"
-#include "process/inherited.h"
 #include "process/shell.h"
 #include "verbs.h"
 

@@ -4,7 +4,7 @@
  * The calls whose results are ignored fail only for an attribute that cannot have changed, such as
  * the disposition of SIGKILL.
  */
-#include "process/inherited.h"
+#include "engine/hbmon/live/inherited.h"
 
 #include <errno.h>
 #include <sys/prctl.h>

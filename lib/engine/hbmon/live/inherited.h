@@ -2,8 +2,8 @@
  * Saves the attributes of this process that a tool may change and that survive exec, so that a
  * command which replaces the tool starts as if the tool's caller had run it.
  */
-#ifndef PROCESS_INHERITED_H
-#define PROCESS_INHERITED_H
+#ifndef ENGINE_HBMON_LIVE_INHERITED_H
+#define ENGINE_HBMON_LIVE_INHERITED_H
 
 #include <signal.h>
 #include <sys/resource.h>
