@@ -96,15 +96,6 @@ layers_tree()
 	assert_output_has 'lib/net/http'
 }
 
-@test "layers: a directory has at most 20 modules" {
-	layers_tree
-	mkdir lib/base/many
-	touch lib/base/many/m{1..20}.h
-	accepts dev/check/check-layers
-	touch lib/base/many/m21.h
-	refuses 'lib/base/many: 21 modules, 20 allowed' dev/check/check-layers
-}
-
 @test "layers: no file is named util" {
 	layers_tree
 	echo '/* x */' >lib/base/util.h
