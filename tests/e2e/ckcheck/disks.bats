@@ -367,7 +367,7 @@ needs_overlay()
 			exits 77 update -C $BASE
 			attach one ../b
 			update -C $BASE
-			cp -a $BASE/p saved; rm $BASE/p/* # with the disk mounted, this is an accident
+			cp -a $BASE/p saved; rm $BASE/p/* # the disk is mounted: an accident
 			exits 77 update -C $BASE
 			cp -a saved/* $BASE/p; echo garbage >$BASE/p/1
 			exits 77 update -C $BASE'
