@@ -30,7 +30,6 @@
 
 #include "base/arena.h"
 #include "base/path.h"
-#include "base/shell_quote.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"
 #include "core/txn/branch_id.h"
@@ -39,6 +38,7 @@
 #include "engine/tpc-coord/participant/file/file_list.h"
 #include "engine/tpc-coord/participant/file/file_mkdir.h"
 #include "engine/tpc-coord/participant/file/file_owner.h"
+#include "engine/tpc-coord/participant/file/file_root.h"
 #include "engine/tpc-coord/participant/file/file_validate.h"
 #include "engine/tpc-coord/participant/report.h"
 #include "os/directory.h"
@@ -46,12 +46,9 @@
 #include "os/file.h"
 #include "os/file_lock.h"
 #include "os/permissions.h"
-#include "os/safe_path.h"
-#include "os/trust.h"
 
 #include "base/banned.h"
 
-#define LISTS ".tpc"
 #define NAME_LINK ".name"
 #define VIEW_PREFIX ".view-"
 #define MIXED_PREFIX ".mixed-"
@@ -61,94 +58,16 @@
 #define RENAMED "+renamed"
 static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in chronological order */
 
-/* The participant's directory, open for the duration of one operation. */
-struct root {
-	const char *path;
-	int fd, lists_fd; /* of DIR and DIR/.tpc */
-	const char *parent; /* the subdirectory that was opened last, relative to DIR; or NULL */
-	int parent_fd;
-	/* If set, open_parent refuses planted directories, except these (with a trailing slash). */
-	const struct tree *accepted;
-	struct arena arena;
-};
-
 /* The files of one change. All are valid until the next directory is opened. */
 struct change_paths {
 	int dir_fd;
 	const char *target, *lock, *staged; /* names in dir_fd */
 };
 
-static void open_lists(struct root *root)
-{
-	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
-}
-
-/* Open DIR. If DIR/.tpc cannot be opened, lists_fd is a negative errno. Always close_root. */
-static int open_root(struct root *root, const char *path, struct err *err)
-{
-	*root = (struct root){ .path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT };
-	root->fd = safe_path_open(arena_join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0,
-				  err);
-	if (root->fd < 0)
-		return root->fd;
-	open_lists(root);
-	return 0;
-}
-
-static void close_root(struct root *root)
-{
-	(void)fd_close(root->fd); /* nothing is written through these descriptors */
-	(void)fd_close(root->lists_fd);
-	(void)fd_close(root->parent_fd);
-	arena_release(&root->arena);
-}
-
-/* Check that DIR/.tpc is open and that no other user can forge a list in it. */
-static int check_lists(const struct root *root, struct err *err)
-{
-	struct stat st;
-	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
-
-	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
-	if (st.st_uid == geteuid() && trust_check_fd(root->lists_fd, LISTS, NULL) == 0)
-		return 0;
-	err_set(err, 0, "%s/" LISTS " must belong to uid %u and not be writable by others",
-		root->path, (unsigned)geteuid());
-	if (st.st_uid != geteuid())
-		err_hint(err, 0,
-			 "if uid %u has no unfinished transaction there, run: sudo rm -r %s/" LISTS,
-			 (unsigned)st.st_uid, HINT_PATH(root->path));
-	return -EACCES;
-}
-
-/* Create and open DIR/.tpc. Return 0, or -ENOENT with the reason why it is still missing. */
-static int create_lists(struct root *root, struct err *err)
-{
-	if (mkdirat(root->fd, LISTS, 0700) < 0 && errno != EEXIST) {
-		int r = -errno;
-
-		if (file_check_directory(root->fd, err) == 0)
-			err_set_errno(err, r);
-		return err_wrap(err, -ENOENT, "cannot create %s/" LISTS, root->path);
-	}
-	open_lists(root);
-	return 0;
-}
-
-static int open_trusted_root(struct root *root, const char *path, bool may_create, struct err *err)
-{
-	int r = open_root(root, path, err);
-
-	if (r == 0 && may_create && root->lists_fd == -ENOENT)
-		r = create_lists(root, err);
-	return r < 0 ? r : check_lists(root, err);
-}
-
 int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
 {
-	struct root root;
-	int r = open_root(&root, address, err);
+	struct file_root root;
+	int r = file_root_open(&root, address, err);
 
 	if (r == 0 && realpath(address, dir) == NULL)
 		r = err_set_errno(err, -errno);
@@ -161,58 +80,12 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 			r = err_set(err, -ESTALE,
 				    "the directory was replaced while it was being opened");
 	}
-	close_root(&root);
+	file_root_close(&root);
 	return r;
 }
 
-/* Replace *fd with its subdirectory `name`, or with a negative errno. */
-static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
-{
-	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
-	struct stat st;
-
-	if (next < 0 && fstatat(*fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
-		err_set(err, next, "%s is a symbolic link; name the directory itself", name);
-	else if (next < 0)
-		err_set_errno(err, next);
-	if (next >= 0 && refuses_planted &&
-	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
-		(void)fd_close(next); /* nothing was written */
-		next = err_hint(err,
-				err_set(err, -EACCES,
-					"%s belongs to another user in a sticky directory", name),
-				"to accept it, add a mkdir line with its owner=");
-	}
-	(void)fd_close(*fd);
-	*fd = next;
-}
-
-/* Open a directory below DIR. Return a descriptor that the root owns, or a negative errno. */
-static int open_parent(struct root *root, struct span parent, struct err *err)
-{
-	struct span rest = parent, part;
-
-	if (parent.len == 0)
-		return root->fd;
-	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
-		return root->parent_fd;
-	(void)fd_close(root->parent_fd);
-	root->parent = arena_copy(&root->arena, parent);
-	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
-	if (root->parent_fd < 0)
-		return err_set_errno(err, root->parent_fd);
-	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part)) {
-		struct span path = span_of(parent.data, parent.len - rest.len);
-
-		if (part.len > 0)
-			descend(&root->parent_fd, arena_copy(&root->arena, part),
-				root->accepted != NULL && tree_find(root->accepted, path) == NULL,
-				err);
-	}
-	return root->parent_fd;
-}
-
-static int open_change(struct root *root, const char *name, struct change_paths *p, struct err *err)
+static int open_change(struct file_root *root, const char *name, struct change_paths *p,
+		       struct err *err)
 {
 	char hash[24];
 
@@ -221,12 +94,12 @@ static int open_change(struct root *root, const char *name, struct change_paths 
 		       (unsigned long long)xxh64(span_str(p->target), 0));
 	p->lock = arena_join(&root->arena, ".tpc-", hash, "");
 	p->staged = arena_join(&root->arena, p->lock, "", ".new");
-	p->dir_fd = open_parent(root, path_prefix(name), err);
+	p->dir_fd = file_root_open_parent(root, path_prefix(name), err);
 	return p->dir_fd < 0 ? p->dir_fd : 0;
 }
 
 /* The name of a list in DIR/.tpc. */
-static const char *list_name(struct root *root, const char *id, const char *suffix)
+static const char *list_name(struct file_root *root, const char *id, const char *suffix)
 {
 	return arena_join(&root->arena, id, "", suffix);
 }
@@ -251,7 +124,7 @@ static int holds_lock(const char *id, const struct change_paths *p, struct err *
 }
 
 /* Open the place of a change. Return 1 if `id` holds its lock, 0 if not, or a negative errno. */
-static int open_locked_change(struct root *root, const char *id, const char *name,
+static int open_locked_change(struct file_root *root, const char *id, const char *name,
 			      struct change_paths *p, struct err *err)
 {
 	int r = open_change(root, name, p, err);
@@ -267,7 +140,7 @@ static int open_locked_change(struct root *root, const char *id, const char *nam
  * Check the names in the order in which a list takes them, so that a concurrent rename cannot hide
  * it.
  */
-static bool is_gone(struct root *root, const char *list)
+static bool is_gone(struct file_root *root, const char *list)
 {
 	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
 		if (faccessat(root->lists_fd, list_name(root, list, suffixes[i]), F_OK, 0) == 0 ||
@@ -280,7 +153,7 @@ static bool is_gone(struct root *root, const char *list)
  * Return whether the lock's transaction has finished or was never prepared. If the directory was
  * moved, the list is in the current DIR/.tpc rather than at the target of the link, so check both.
  */
-static bool is_stale_lock(struct root *root, const struct change_paths *p)
+static bool is_stale_lock(struct file_root *root, const struct change_paths *p)
 {
 	char owner[PATH_MAX] = "";
 	ssize_t size = readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1);
@@ -303,10 +176,10 @@ static int fail_locked(const struct change_paths *p, struct err *err)
 			PARTICIPANT_LOCK_HINT);
 }
 
-static int lock_change(struct root *root, const char *id, const struct change_paths *p,
+static int lock_change(struct file_root *root, const char *id, const struct change_paths *p,
 		       struct err *err)
 {
-	const char *list = arena_join(&root->arena, root->path, "/" LISTS "/", id);
+	const char *list = arena_join(&root->arena, root->path, "/" FILE_ROOT_LISTS "/", id);
 	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 
 	if (r == -EEXIST && is_stale_lock(root, p)) {
@@ -337,7 +210,7 @@ struct preparation {
  * Check the directories above a change. Return 1 if it is a mkdir whose directory exists as
  * requested, otherwise 0 or a negative errno.
  */
-static int check_place(struct root *root, const struct file_change *c, struct err *err)
+static int check_place(struct file_root *root, const struct file_change *c, struct err *err)
 {
 	struct change_paths p;
 	int r = open_change(root, c->name, &p, err);
@@ -346,7 +219,7 @@ static int check_place(struct root *root, const struct file_change *c, struct er
 }
 
 /* Fill in work->all and work->listed, without changing any file. */
-static int select_changes(struct root *root, const struct file_changes *changes,
+static int select_changes(struct file_root *root, const struct file_changes *changes,
 			  struct preparation *work, struct err *err)
 {
 	struct tree created = TREE_INIT; /* new directories, each with a trailing slash */
@@ -416,8 +289,8 @@ static int stage_change(const struct preparation *work, const struct change_path
 	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
-static int identify_staged(struct root *root, const struct change_paths *p, struct file_change *c,
-			   struct err *err)
+static int identify_staged(struct file_root *root, const struct change_paths *p,
+			   struct file_change *c, struct err *err)
 {
 	const char *entry = c->kind == FILE_MKDIR ? "/" FILE_MKDIR_ENTRY : "";
 	int r = file_check_identity(p->dir_fd, arena_join(&root->arena, p->staged, entry, ""),
@@ -433,11 +306,11 @@ static void add_directories(const struct file_changes *changes, struct tree *dir
 		(void)tree_add(directories, path_prefix(changes->items[i].name));
 }
 
-static int sync_directories(struct root *root, const struct tree *directories, struct err *err)
+static int sync_directories(struct file_root *root, const struct tree *directories, struct err *err)
 {
 	for (struct tree_node *n = tree_first(directories); n != NULL; n = tree_next(n)) {
 		struct span name = tree_key(n);
-		int parent = open_parent(root, name, NULL);
+		int parent = file_root_open_parent(root, name, NULL);
 		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
 		int r = fd < 0 ? fd : fd_sync(fd);
 
@@ -449,7 +322,7 @@ static int sync_directories(struct root *root, const struct tree *directories, s
 	return 0;
 }
 
-static int stage_all(struct root *root, const struct preparation *work, struct err *err)
+static int stage_all(struct file_root *root, const struct preparation *work, struct err *err)
 {
 	const struct file_changes *changes = &work->listed;
 	struct tree directories = TREE_INIT;
@@ -478,8 +351,8 @@ static int stage_all(struct root *root, const struct preparation *work, struct e
 }
 
 /* Apply one staged change to the copy of the tree. */
-static int show_change(struct root *root, const struct file_view *view, const struct file_change *c,
-		       struct err *err)
+static int show_change(struct file_root *root, const struct file_view *view,
+		       const struct file_change *c, struct err *err)
 {
 	struct change_paths p;
 	int r = open_change(root, c->name, &p, err), holder;
@@ -497,14 +370,14 @@ static int show_change(struct root *root, const struct file_view *view, const st
 	return r;
 }
 
-static int remove_view(struct root *root, const char *id)
+static int remove_view(struct file_root *root, const char *id)
 {
 	return directory_remove(root->lists_fd, arena_join(&root->arena, VIEW_PREFIX, id, ""));
 }
 
 /* Fill a view with the directory as it will be after the commit. */
-static int create_view(struct root *root, const struct preparation *work, struct file_view *view,
-		       struct err *err)
+static int create_view(struct file_root *root, const struct preparation *work,
+		       struct file_view *view, struct err *err)
 {
 	int r = file_view_create(view, root->lists_fd,
 				 arena_join(&root->arena, VIEW_PREFIX, work->stage->id, ""), err);
@@ -515,7 +388,7 @@ static int create_view(struct root *root, const struct preparation *work, struct
 }
 
 struct comparison {
-	struct root *root;
+	struct file_root *root;
 	const struct file_cancel *cancel;
 };
 
@@ -529,7 +402,7 @@ static bool is_unchanged(void *arg, const struct file_change *put)
 }
 
 /* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
-static int validate(struct root *root, const struct preparation *work, struct err *err)
+static int validate(struct file_root *root, const struct preparation *work, struct err *err)
 {
 	const struct file_stage *s = work->stage;
 	struct comparison comparison = { root, &s->cancel };
@@ -553,7 +426,7 @@ static int validate(struct root *root, const struct preparation *work, struct er
 }
 
 /* Read the identity of the directory into name->text. */
-static int read_name(const struct root *root, struct err *name)
+static int read_name(const struct file_root *root, struct err *name)
 {
 	ssize_t size = readlinkat(root->lists_fd, NAME_LINK, name->text, sizeof(name->text) - 1);
 
@@ -562,16 +435,16 @@ static int read_name(const struct root *root, struct err *name)
 }
 
 /* The identity of a directory is the ID of the first branch that was prepared in it. */
-static int assign_name(const struct root *root, const char *id, struct err *name)
+static int assign_name(const struct file_root *root, const char *id, struct err *name)
 {
 	if (symlinkat(id, root->lists_fd, NAME_LINK) < 0 && errno != EEXIST)
 		return -errno;
 	return read_name(root, name);
 }
 
-static int roll_back(struct root *root, const char *id, struct err *err);
+static int roll_back(struct file_root *root, const char *id, struct err *err);
 
-static int prepare(struct root *root, const struct preparation *work, struct err *err)
+static int prepare(struct file_root *root, const struct preparation *work, struct err *err)
 {
 	const struct file_stage *s = work->stage;
 	const char *draft = list_name(root, s->id, DRAFT);
@@ -579,7 +452,8 @@ static int prepare(struct root *root, const struct preparation *work, struct err
 	int r = fd < 0 ? fd : file_list_write(fd, &work->listed);
 
 	if (r < 0)
-		err_wrap(err, err_set_errno(err, r), "%s/" LISTS "/%s", root->path, draft);
+		err_wrap(err, err_set_errno(err, r), "%s/" FILE_ROOT_LISTS "/%s", root->path,
+			 draft);
 	/* A rollback that came before the draft has found nothing to wait for. */
 	if (r == 0 && s->cancel.is_requested(s->cancel.arg))
 		r = err_set(err, -ECANCELED, "the prepare was canceled");
@@ -611,38 +485,38 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file
 				   struct err *err)
 {
 	struct preparation work = { .stage = s };
-	struct root root;
+	struct file_root root;
 	int r;
 
 	if (changes->count == 0 && changes->validator_count == 0)
 		return TXN_READ_ONLY;
-	r = open_trusted_root(&root, s->dir, true, err);
+	r = file_root_open_trusted(&root, s->dir, true, err);
 	if (r == 0 && file_check_directory(root.lists_fd, err) < 0)
-		r = err_wrap(err, -EPERM, "%s/" LISTS, s->dir);
+		r = err_wrap(err, -EPERM, "%s/" FILE_ROOT_LISTS, s->dir);
 	if (r == 0)
 		r = select_changes(&root, changes, &work, err);
 	if (r == 0)
 		r = prepare(&root, &work, err);
-	close_root(&root);
+	file_root_close(&root);
 	return r == -EBUSY ? TXN_UNKNOWN : r < 0 ? TXN_REFUSED : TXN_DONE;
 }
 
 /* --- The second phase. */
 
 /* Wait until no other operation uses the branch. Return a descriptor or a negative errno. */
-static int lock_list(struct root *root, const char *id, struct err *err)
+static int lock_list(struct file_root *root, const char *id, struct err *err)
 {
 	int fd = -ENOENT;
 
 	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && fd == -ENOENT; i++)
 		fd = file_lock_at(root->lists_fd, list_name(root, id, suffixes[i]), O_RDWR);
 	if (fd < 0 && fd != -ENOENT)
-		err_wrap(err, err_set_errno(err, fd), "cannot lock " LISTS "/%s", id);
+		err_wrap(err, err_set_errno(err, fd), "cannot lock " FILE_ROOT_LISTS "/%s", id);
 	return fd;
 }
 
 /* Lock the lists in the order of their IDs, so that two batches cannot deadlock. */
-static void lock_lists(struct root *root, struct file_commit *commits, size_t count)
+static void lock_lists(struct file_root *root, struct file_commit *commits, size_t count)
 {
 	struct tree sorted = TREE_INIT;
 
@@ -656,7 +530,7 @@ static void lock_lists(struct root *root, struct file_commit *commits, size_t co
 	tree_release(&sorted);
 }
 
-static int check_locks(struct root *root, struct file_commit *c)
+static int check_locks(struct file_root *root, struct file_commit *c)
 {
 	for (size_t i = 0; i < c->changes.count; i++) {
 		const char *name = c->changes.items[i].name;
@@ -711,7 +585,7 @@ static int check_applied(const struct change_paths *p, const struct file_change 
 }
 
 /* Apply all changes. Return the number that were missing, or a negative errno. */
-static int rename_all(struct root *root, struct file_commit *commit)
+static int rename_all(struct file_root *root, struct file_commit *commit)
 {
 	int gone = 0;
 
@@ -741,7 +615,7 @@ static int rename_all(struct root *root, struct file_commit *commit)
 }
 
 /* Remove the locks. This need not be durable, because a lock without a list is stale. */
-static void drop_locks(struct root *root, const char *id, const struct file_changes *changes)
+static void drop_locks(struct file_root *root, const char *id, const struct file_changes *changes)
 {
 	for (size_t i = 0; i < changes->count; i++) {
 		struct change_paths p;
@@ -757,7 +631,7 @@ static void drop_locks(struct root *root, const char *id, const struct file_chan
  * Read the list, and apply its changes unless it is already marked as renamed. Return the result of
  * rename_all, or -ENOENT if there is no list.
  */
-static int begin_commit(struct root *root, struct file_commit *c)
+static int begin_commit(struct file_root *root, struct file_commit *c)
 {
 	int r;
 
@@ -774,7 +648,7 @@ static int begin_commit(struct root *root, struct file_commit *c)
 }
 
 /* Record missing changes too, because the coordinator may crash before it logs the answer. */
-static int mark_list(struct root *root, const struct file_commit *c)
+static int mark_list(struct file_root *root, const struct file_commit *c)
 {
 	const char *mixed = arena_join(&root->arena, MIXED_PREFIX, c->id, "");
 
@@ -786,7 +660,7 @@ static int mark_list(struct root *root, const struct file_commit *c)
 }
 
 /* Mark the lists once the renames are durable. A commit fails if its list cannot be marked. */
-static int mark_lists(struct root *root, struct file_commit *commits, size_t count)
+static int mark_lists(struct file_root *root, struct file_commit *commits, size_t count)
 {
 	bool has_marks = false;
 
@@ -804,7 +678,7 @@ static int mark_lists(struct root *root, struct file_commit *commits, size_t cou
 }
 
 /* Remove the locks and the list, once the changes and the mark are durable. */
-static int end_commit(struct root *root, struct file_commit *c)
+static int end_commit(struct file_root *root, struct file_commit *c)
 {
 	drop_locks(root, c->id, &c->changes);
 	if (unlinkat(root->lists_fd, list_name(root, c->id, RENAMED), 0) < 0 && errno != ENOENT)
@@ -816,7 +690,7 @@ static int end_commit(struct root *root, struct file_commit *c)
  * A missing list means that the branch was committed earlier, provided that this is the directory
  * in which it was prepared.
  */
-static enum txn_answer classify_missing(const struct root *root, struct file_commit *c)
+static enum txn_answer classify_missing(const struct file_root *root, struct file_commit *c)
 {
 	struct err name;
 
@@ -840,7 +714,7 @@ static enum txn_answer classify_commit(struct file_commit *c, int r)
 }
 
 /* Classify a repeated commit that has succeeded. An earlier attempt may have missed changes. */
-static enum txn_answer classify_repeated(struct root *root, struct file_commit *c)
+static enum txn_answer classify_repeated(struct file_root *root, struct file_commit *c)
 {
 	const char *mixed = arena_join(&root->arena, MIXED_PREFIX, c->id, "");
 	struct stat st;
@@ -851,7 +725,7 @@ static enum txn_answer classify_repeated(struct root *root, struct file_commit *
 	if (file_is_absent(r))
 		return TXN_DONE;
 	if (r < 0) {
-		err_wrap(&c->err, err_set_errno(&c->err, r), LISTS "/%s", mixed);
+		err_wrap(&c->err, err_set_errno(&c->err, r), FILE_ROOT_LISTS "/%s", mixed);
 		return TXN_UNKNOWN;
 	}
 	err_set(&c->err, 0, "some staged changes were missing");
@@ -861,9 +735,9 @@ static enum txn_answer classify_repeated(struct root *root, struct file_commit *
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
 {
 	struct tree directories = TREE_INIT;
-	struct root root;
+	struct file_root root;
 	struct err err;
-	int opened = open_trusted_root(&root, dir, false, &err), synced;
+	int opened = file_root_open_trusted(&root, dir, false, &err), synced;
 
 	for (size_t i = 0; i < count; i++)
 		commits[i].lock_fd = -ENOENT;
@@ -897,10 +771,10 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 		(void)fd_close(c->lock_fd); /* nothing was written */
 	}
 	tree_release(&directories);
-	close_root(&root);
+	file_root_close(&root);
 }
 
-static int roll_back(struct root *root, const char *id, struct err *err)
+static int roll_back(struct file_root *root, const char *id, struct err *err)
 {
 	int r = 0;
 
@@ -927,7 +801,7 @@ static int roll_back(struct root *root, const char *id, struct err *err)
 }
 
 /* Fail if a commit has begun. A deleted file is no proof, because anyone may have removed it. */
-static int check_uncommitted(struct root *root, const char *id, struct err *err)
+static int check_uncommitted(struct file_root *root, const char *id, struct err *err)
 {
 	struct file_changes changes = { .count = 0 };
 	int r = file_list_read(root->lists_fd, list_name(root, id, RENAMED), &root->arena, &changes,
@@ -956,28 +830,28 @@ static int check_uncommitted(struct root *root, const char *id, struct err *err)
 
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
-	struct root root;
-	int r = open_trusted_root(&root, s->dir, false, err);
+	struct file_root root;
+	int r = file_root_open_trusted(&root, s->dir, false, err);
 	int fd = r < 0 ? r : lock_list(&root, s->id, err);
 
 	r = fd >= 0 && s->is_manual ? check_uncommitted(&root, s->id, err) : fd;
 	if (r >= 0)
 		r = roll_back(&root, s->id, err);
 	(void)fd_close(fd); /* nothing was written */
-	close_root(&root);
+	file_root_close(&root);
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }
 
 int file_stage_open_lists(const char *dir, bool may_create, struct err *err)
 {
-	struct root root;
-	int r = open_trusted_root(&root, dir, may_create, err);
+	struct file_root root;
+	int r = file_root_open_trusted(&root, dir, may_create, err);
 
 	if (r == 0) {
 		r = root.lists_fd;
 		root.lists_fd = -1;
 	}
-	close_root(&root);
+	file_root_close(&root);
 	return r;
 }
 
@@ -993,12 +867,12 @@ int file_stage_is_prepared(int lists_fd, const char *id)
 }
 
 /* Roll back a draft whose process has died. This is safe because the branch never voted. */
-static void remove_stale_draft(struct root *root, const char *draft)
+static void remove_stale_draft(struct file_root *root, const char *draft)
 {
 	const char *id = arena_copy(&root->arena, span_of(draft, strlen(draft) - strlen(DRAFT)));
 	int fd;
 
-	if (check_lists(root, NULL) < 0)
+	if (file_root_check_lists(root, NULL) < 0)
 		return; /* root may list the branches of another user, but not act on them */
 	fd = file_lock_at(root->lists_fd, draft, O_RDWR | O_NONBLOCK);
 	if (fd >= 0)
@@ -1006,7 +880,7 @@ static void remove_stale_draft(struct root *root, const char *draft)
 	(void)fd_close(fd); /* it was only read */
 }
 
-static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
+static int list_ids(struct file_root *root, file_stage_fn *fn, void *arg)
 {
 	struct directory d;
 
@@ -1028,13 +902,13 @@ static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 
 int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)
 {
-	struct root root;
-	int r = open_root(&root, dir, err);
+	struct file_root root;
+	int r = file_root_open(&root, dir, err);
 
 	if (r == 0)
 		r = list_ids(&root, fn, arg);
 	if (r < 0 && r != -ENOENT && root.fd >= 0)
-		err_wrap(err, err_set_errno(err, r), "%s/" LISTS, dir);
-	close_root(&root);
+		err_wrap(err, err_set_errno(err, r), "%s/" FILE_ROOT_LISTS, dir);
+	file_root_close(&root);
 	return r == -ENOENT ? 0 : r;
 }

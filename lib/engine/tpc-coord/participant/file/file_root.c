@@ -1,0 +1,137 @@
+/*
+ * Opens the directory of a file participant, its directory of lists, and its subdirectories.
+ *
+ * A subdirectory is opened one component at a time, so that no symbolic link is followed.
+ */
+#include "engine/tpc-coord/participant/file/file_root.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/shell_quote.h"
+#include "engine/tpc-coord/participant/file/file_check.h"
+#include "os/fd.h"
+#include "os/permissions.h"
+#include "os/safe_path.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+static void open_lists(struct file_root *root)
+{
+	root->lists_fd =
+		fd_open_at(root->fd, FILE_ROOT_LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+}
+
+int file_root_open(struct file_root *root, const char *path, struct err *err)
+{
+	*root = (struct file_root){
+		.path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT
+	};
+	root->fd = safe_path_open(arena_join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0,
+				  err);
+	if (root->fd < 0)
+		return root->fd;
+	open_lists(root);
+	return 0;
+}
+
+void file_root_close(struct file_root *root)
+{
+	(void)fd_close(root->fd); /* nothing is written through these descriptors */
+	(void)fd_close(root->lists_fd);
+	(void)fd_close(root->parent_fd);
+	arena_release(&root->arena);
+}
+
+int file_root_check_lists(const struct file_root *root, struct err *err)
+{
+	struct stat st;
+	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
+
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "%s/" FILE_ROOT_LISTS, root->path);
+	if (st.st_uid == geteuid() && trust_check_fd(root->lists_fd, FILE_ROOT_LISTS, NULL) == 0)
+		return 0;
+	err_set(err, 0,
+		"%s/" FILE_ROOT_LISTS " must belong to uid %u and not be writable by others",
+		root->path, (unsigned)geteuid());
+	if (st.st_uid != geteuid())
+		err_hint(
+			err, 0,
+			"if uid %u has no unfinished transaction there, run: sudo rm -r %s/" FILE_ROOT_LISTS,
+			(unsigned)st.st_uid, HINT_PATH(root->path));
+	return -EACCES;
+}
+
+/* Create and open DIR/.tpc. Return 0, or -ENOENT with the reason why it is still missing. */
+static int create_lists(struct file_root *root, struct err *err)
+{
+	if (mkdirat(root->fd, FILE_ROOT_LISTS, 0700) < 0 && errno != EEXIST) {
+		int r = -errno;
+
+		if (file_check_directory(root->fd, err) == 0)
+			err_set_errno(err, r);
+		return err_wrap(err, -ENOENT, "cannot create %s/" FILE_ROOT_LISTS, root->path);
+	}
+	open_lists(root);
+	return 0;
+}
+
+int file_root_open_trusted(struct file_root *root, const char *path, bool may_create,
+			   struct err *err)
+{
+	int r = file_root_open(root, path, err);
+
+	if (r == 0 && may_create && root->lists_fd == -ENOENT)
+		r = create_lists(root, err);
+	return r < 0 ? r : file_root_check_lists(root, err);
+}
+
+/* Replace *fd with its subdirectory `name`, or with a negative errno. */
+static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
+{
+	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
+	struct stat st;
+
+	if (next < 0 && fstatat(*fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
+		err_set(err, next, "%s is a symbolic link; name the directory itself", name);
+	else if (next < 0)
+		err_set_errno(err, next);
+	if (next >= 0 && refuses_planted &&
+	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
+		(void)fd_close(next); /* nothing was written */
+		next = err_hint(err,
+				err_set(err, -EACCES,
+					"%s belongs to another user in a sticky directory", name),
+				"to accept it, add a mkdir line with its owner=");
+	}
+	(void)fd_close(*fd);
+	*fd = next;
+}
+
+int file_root_open_parent(struct file_root *root, struct span parent, struct err *err)
+{
+	struct span rest = parent, part;
+
+	if (parent.len == 0)
+		return root->fd;
+	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
+		return root->parent_fd;
+	(void)fd_close(root->parent_fd);
+	root->parent = arena_copy(&root->arena, parent);
+	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
+	if (root->parent_fd < 0)
+		return err_set_errno(err, root->parent_fd);
+	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part)) {
+		struct span path = span_of(parent.data, parent.len - rest.len);
+
+		if (part.len > 0)
+			descend(&root->parent_fd, arena_copy(&root->arena, part),
+				root->accepted != NULL && tree_find(root->accepted, path) == NULL,
+				err);
+	}
+	return root->parent_fd;
+}
