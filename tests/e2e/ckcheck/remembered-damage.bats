@@ -155,6 +155,23 @@ assert_remembered()
 	assert_remembered 1
 }
 
+@test "ckcheck update: rotating the names of several FAILED files releases none" {
+	for i in 1 2 3 4; do
+		touch -d "2020-02-0$i 12:00:00.123456789" "p/$i"
+	done
+	update
+	for i in 1 2 3; do
+		tamper "p/$i"
+	done
+	run -1 update
+	mv p/2 p/3
+	mv p/1 p/2
+	mv p/4 p/1
+	run -1 update
+	ckcheck scrub -q --restore p/2 --restore p/3 S
+	assert_remembered 1
+}
+
 @test "ckcheck update: a stopped update records and logs the FAILED files that it finds" {
 	tamper p/1
 	tamper p/12

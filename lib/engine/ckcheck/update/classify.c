@@ -225,6 +225,24 @@ static bool displaces_failure(const struct update *u, const struct difference *d
 	return update_must_keep(u, first) && !first->is_origin;
 }
 
+/* A file that has displaced a failure cannot take its entry along, so that entry stays too. */
+static void unmark_blocked_origins(struct update *u)
+{
+	for (bool is_changed = true; is_changed;) {
+		is_changed = false;
+		for (size_t i = 0; i < u->difference_count; i++) {
+			const struct difference *d = &u->differences[i];
+			const bool is_blocked = d->line != NO_LINE && displaces_failure(u, d);
+			const struct origin *origin = is_blocked ? find_origin(u, d) : NULL;
+
+			if (origin != NULL && u->lines.items[origin->line].is_origin) {
+				u->lines.items[origin->line].is_origin = false;
+				is_changed = true;
+			}
+		}
+	}
+}
+
 static void classify(struct update *u, struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
@@ -296,6 +314,7 @@ void classify_remaining_files(struct update *u)
 {
 	count_evidence(u);
 	mark_origins(u);
+	unmark_blocked_origins(u);
 	for (size_t i = 0; i < u->difference_count; i++) {
 		struct difference *d = &u->differences[i];
 
