@@ -398,6 +398,20 @@ static char *choose_state_dir(const struct daemon_settings *settings, const char
 	return store_options_own_path(name);
 }
 
+/* Only webhooks need the directory at once, but a --state-dir on SMB can never be used. */
+static int check_state_dir(const struct daemon_settings *settings, struct err *err)
+{
+	const struct serve_config *c = daemon_settings_values(settings);
+	char *dir = choose_state_dir(settings, "ADDRESS");
+	struct err cause;
+	int r = job_table_check_dir(dir, &cause);
+
+	mem_free(dir);
+	if (r < 0 && (c->hook_listen != NULL || r == -EREMOTE))
+		return err_copy(err, r, &cause);
+	return 0;
+}
+
 static int open_jobs(struct serve_context *s, const char *bound, struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
@@ -413,8 +427,10 @@ static int open_jobs(struct serve_context *s, const char *bound, struct err *err
 					       .limits = job_limits_of(c),
 					       .accepts_caller = accepts_caller,
 					       .arg = s };
-	int r = job_table_open(&s->server.jobs, &jobs, err);
+	int r = c->state_dir != NULL && !jobs.is_required ? check_state_dir(s->settings, err) : 0;
 
+	if (r == 0)
+		r = job_table_open(&s->server.jobs, &jobs, err);
 	mem_free(dir);
 	return r;
 }
@@ -558,15 +574,6 @@ static int check_address(struct listen_check *ports, const char *address, struct
 	return listen_check_add(ports, "--listen", address, err);
 }
 
-static int check_state_dir(const struct daemon_settings *settings, struct err *err)
-{
-	char *dir = choose_state_dir(settings, "ADDRESS");
-	int r = job_table_check_dir(dir, err);
-
-	mem_free(dir);
-	return r;
-}
-
 /* Do the rest of the validation of start-up, without binding an address. */
 static int check(const struct daemon_settings *settings, struct err *err)
 {
@@ -583,7 +590,7 @@ static int check(const struct daemon_settings *settings, struct err *err)
 		r = listen_check_add(&ports, "--hook-listen", c->hook_listen, err);
 	if (r == 0)
 		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
-	if (r == 0 && c->hook_listen != NULL)
+	if (r == 0 && (c->hook_listen != NULL || c->state_dir != NULL))
 		r = check_state_dir(settings, err);
 	return r;
 }

@@ -16,6 +16,7 @@ refuses  1  -      tpc-coord run --log ../log ../share.plan
 refuses  74 -      paxosd --new --listen-client 127.0.0.1:0 --data data --config /dev/null
 refuses  74 -      hbmon watch -l 127.0.0.1:0 --control ../socket --state .
 refuses  74 -      rpc serve -l unix:../socket -m x=true --state-dir .
+refuses  74 -      rpc serve -l unix:../socket -m x=true --state-dir new/jobs
 warns    0  -      hbmon run -n job --to 127.0.0.1:1 --spool spool --retry-for 0 -- touch ran
 replaces 0  out    ckcheck sum -o out d/b
 replaces 0  out    hashring split -N out -o %n

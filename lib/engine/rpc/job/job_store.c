@@ -21,6 +21,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
+#include "os/mount_point.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
@@ -541,6 +542,15 @@ const char *job_table_why_not_ready(const struct job_table *t)
 	return NULL;
 }
 
+static bool is_on_smb(const char *path)
+{
+	const int fd = fd_open(path, O_PATH | O_DIRECTORY, 0);
+	const bool is_smb = fd >= 0 && mount_point_is_smb(fd);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return is_smb;
+}
+
 int job_table_check_dir(const char *dir, struct err *err)
 {
 	char *copy = mem_copy(dir, strlen(dir)), *path = copy;
@@ -553,6 +563,8 @@ int job_table_check_dir(const char *dir, struct err *err)
 	}
 	if (r == 0 && !S_ISDIR(st.st_mode))
 		r = -ENOTDIR;
+	if (r == 0 && is_on_smb(path))
+		r = -EREMOTE;
 	if (r == 0 && access(path, W_OK | X_OK) < 0)
 		r = -errno;
 	mem_free(copy);
