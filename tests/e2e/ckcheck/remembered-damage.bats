@@ -198,6 +198,14 @@ assert_remembered()
 	ckcheck status S
 }
 
+@test "ckcheck scrub: damage that does not fit on the disk stops the next update" {
+	tamper p/1
+	run ! prlimit --fsize=512 ckcheck scrub -q S
+	assert_output_has 'cannot write'
+	rm p/1
+	assert_remembered 77
+}
+
 @test "ckcheck scrub: damage in a copy does not reach the original's backup state" {
 	mkdir copy
 	cp -a p copy

@@ -207,7 +207,7 @@ static void log_too_many(const struct update *u, const struct census *c)
 			  (unsigned long long)c->changes, (unsigned long long)c->files,
 			  (unsigned long long)c->limit);
 	else
-		log_error("%s: an earlier update has stopped, so every change needs a decision",
+		log_error("%s: an earlier run suspected damage, so every change needs a decision",
 			  name);
 	if (u->edits.changed.count > 0)
 		log_error("%s: %llu changed%s", name, (unsigned long long)u->edits.changed.count,
