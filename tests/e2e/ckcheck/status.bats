@@ -174,7 +174,7 @@ in_days()
 	cmp snapshot before
 	expect_nagios 2 'CRITICAL - the last update stopped because too many files changed'
 	run -1 --separate-stderr ckcheck scrub -q --repair S
-	assert_stderr_has 'keep the manifest'
+	assert_stderr_has 'not the manifest or its state'
 	expect_nagios 2 CRITICAL
 	assert_output_has 'the last scrub found none of the listed files'
 	rm -r p
