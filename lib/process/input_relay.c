@@ -10,9 +10,11 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "os/fd.h"
 
@@ -129,6 +131,24 @@ void input_relay_release(struct input_relay *r)
 	buf_release(&r->kept);
 }
 
+/* Return a read-only copy of a small input file, in memory, or -1. */
+static int copy_file(void)
+{
+	char *data = mem_alloc(KEPT_BYTES + 1);
+	int64_t size = fd_read_at(STDIN_FILENO, data, KEPT_BYTES + 1, 0);
+	int fd = -1;
+
+	if (size >= 0 && size <= KEPT_BYTES)
+		fd = memfd_create("input", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	if (fd >= 0 && (fd_write_at(fd, span_of(data, (size_t)size), 0) < 0 ||
+			fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) < 0)) {
+		(void)fd_close(fd); /* it is only in memory */
+		fd = -1;
+	}
+	mem_free(data);
+	return fd;
+}
+
 int input_relay_open(struct input_relay *r)
 {
 	int ends[2];
@@ -142,7 +162,12 @@ int input_relay_open(struct input_relay *r)
 		int flags = fcntl(STDIN_FILENO, F_GETFL) & (O_ACCMODE | O_APPEND);
 		int fd = fd_open("/proc/self/fd/0", flags, 0);
 
-		/* A file that this user cannot open, as after sudo -u, goes through the pipe. */
+		/*
+		 * This user may not be allowed to open the file, as after sudo -u. A pipe is the
+		 * last resort, because steps with --retries refuse it.
+		 */
+		if (fd < 0)
+			fd = copy_file();
 		if (fd >= 0) {
 			r->child_fd = fd;
 			return lseek(fd, r->start, SEEK_SET) < 0 ? -errno : 0;

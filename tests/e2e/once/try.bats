@@ -235,21 +235,39 @@ from_socket()
 	done
 }
 
-@test "once try: a file that cannot be opened again is repeated through a pipe" {
+# Run a command that cannot open the file "input", as after sudo -u.
+without_access()
+{
 	local drop=()
 
 	[ "$EUID" != 0 ] || drop=(setpriv --bounding-set=-all --inh-caps=-all)
-	seq 3000 | tee copy >input
-	{
-		chmod 0 input
-		"${drop[@]}" test ! -r input || skip 'cannot give up access to a file'
-		read -r _
-		echo 1
-		"${drop[@]}" once try --retries 1 --retry-delay 0 -c "head -c 5000; { $FLAKY; } >&2"
-		cat
-	} <input >out
-	runs_were 2
-	cmp out copy
+	chmod 0 input
+	"${drop[@]}" test ! -r input || skip 'cannot give up access to a file'
+	"${drop[@]}" "$@"
+	chmod 600 input
+}
+
+@test "once try: a file that cannot be opened again is repeated, whatever its size" {
+	for lines in 3000 200000; do
+		seq "$lines" >input
+		{
+			read -r _
+			echo 1
+			without_access once try --retries 1 --retry-delay 0 \
+				-c "head -c 5000; { $FLAKY; } >&2"
+			cat
+		} <input >out
+		runs_were 2
+		cmp out input
+	done
+}
+
+@test "once: retrying steps accept a runbook's list that cannot be opened again" {
+	seq 3 >input
+	without_access once --no-sync book --retries 1 --retry-delay 0 -c 'while read -r n; do
+		once step "s$n" --retries 1 -c "echo $n >>seen"
+	done' <input
+	cmp seen input
 }
 
 @test "once: a step's retry gets the input that arrived after the step had started" {
