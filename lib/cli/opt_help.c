@@ -175,7 +175,7 @@ static void list_topics(const struct opt_verb *verb, struct out *out)
 		out_char(out, '\n');
 }
 
-static void list_verbs(const struct opt_tool *tool, struct out *out)
+void opt_help_verbs(const struct opt_tool *tool, struct out *out)
 {
 	const struct opt_group *group = tool->groups;
 
@@ -254,7 +254,7 @@ void opt_help_tool(const struct opt_tool *tool, struct out *out)
 	out_char(out, '\n');
 	add(out, tool->summary);
 	out_char(out, '\n');
-	list_verbs(tool, out);
+	opt_help_verbs(tool, out);
 	if (standard != NULL && tool->shows_default_options)
 		list_options(standard, out);
 	else

@@ -11,6 +11,9 @@
 /* Write the output of "TOOL --help". */
 void opt_help_tool(const struct opt_tool *tool, struct out *out);
 
+/* Write the verbs with their descriptions, as in "TOOL --help". */
+void opt_help_verbs(const struct opt_tool *tool, struct out *out);
+
 /* Write the usage lines and the names of the verbs, for a call without arguments. */
 void opt_help_short(const struct opt_tool *tool, struct out *out);
 

@@ -108,17 +108,20 @@ static void report_unknown_verb(const struct opt_tool *tool, const char *word)
 	const struct opt_verb *standard = opt_default_verb(tool);
 	const char *advice = opt_advice_find(tool, NULL, word);
 	const char *near = advice != NULL ? NULL : opt_nearest_verb(tool, span_str(word));
-	struct buf list = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct out out;
 
-	opt_advice_list(tool, NULL, &list);
-	if (standard != NULL)
-		buf_addf(&list, "; to run a command, write: %s %s", tool->name, standard->operands);
 	log_error_hint(LOG_TEXT("unknown verb %s%s%s (see %s --help)",
 				redact_address(span_str(word)).text,
 				near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
 				tool->name),
-		       "%s", advice != NULL ? advice : list.data);
-	buf_release(&list);
+		       "%s", advice != NULL ? advice : "");
+	if (advice != NULL)
+		return;
+	if (standard != NULL)
+		log_hint("to run a command, write: %s %s", tool->name, standard->operands);
+	out_open(&out, STDERR_FILENO);
+	opt_help_verbs(tool, &out);
+	(void)!out_finish(&out); /* there is nowhere to report an error */
 }
 
 /*

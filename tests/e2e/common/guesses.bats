@@ -31,9 +31,19 @@ refused()
 	hbmon wait -h | grep Usage
 }
 
-@test "guesses: an unknown verb or option gets the whole list" {
-	refused 'incr, decr, get' dcount increment hits
-	refused 'who, list' dlock holders name
+@test "guesses: an unknown verb gets the verbs with their descriptions" {
+	for tool in ckcheck dcount dlock hashring hbmon once paxosctl rpc tpc-coord; do
+		run_tool $tool frobnicate name
+		assert_status 64
+		assert_output_is ''
+		shown=$(tr -s ' \n' ' ' <<<"$stderr")
+		while IFS=$'\t' read -r _ verb _ _ summary; do
+			[[ $shown == *" $verb $summary"* ]] || fail "$verb: $stderr"
+		done < <($tool --dump-options | grep ^verb)
+	done
+}
+
+@test "guesses: an unknown option gets the whole list" {
 	refused --tls-ca paxosctl get --cacert ca.pem key
 	refused 'has no options' dlock guard --force file 1 -- touch ran
 	refused --ready-fd paxosd --no-such-option
