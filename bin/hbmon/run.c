@@ -16,6 +16,7 @@
 #include "base/num.h"
 #include "base/path.h"
 #include "cli/announced_lock.h"
+#include "cli/opt_value.h"
 #include "client/open/options.h"
 #include "collections/map.h"
 #include "engine/hbmon/key_files.h"
@@ -47,6 +48,13 @@ struct run_config {
 
 static struct run_config config = { .retry_ms = 3600000 };
 
+/* The job must run even if its reports cannot be kept, so an empty name is not a usage error. */
+static const char *accept_spool(const char *text)
+{
+	(void)text;
+	return NULL;
+}
+
 static const struct opt options[] = {
 	OPT_TEXT("name", 'n', run_config, name, "NAME",
 		 "name of the job (default: the name in the key file)"),
@@ -56,7 +64,7 @@ static const struct opt options[] = {
 		 "allow a non-loopback monitor without a key", .conflicts = "key-file"),
 	OPT_TEXT("spool", 0, run_config, spool, "DIR",
 		 "keep undelivered reports here (default: in the user's state directory)",
-		 .hint = OPT_HINT_DIR),
+		 .hint = OPT_HINT_DIR, .validate = accept_spool),
 	OPT_DURATION("retry-for", 0, run_config, retry_ms, "TIME", 0, (uint64_t)INT32_MAX * 1000,
 		     "keep sending an undelivered report in the background (default: 1h)"),
 	{ .name = NULL },
@@ -78,6 +86,7 @@ struct run_context {
 	enum exit_code code;
 	bool has_end_report;
 	bool has_backlog; /* the spool file had reports at the start */
+	const char *spool; /* the directory of the spool file; NULL: the default */
 	char *path; /* path of the spool file */
 };
 
@@ -111,11 +120,11 @@ static void warn_spool(const struct run_context *r, int error)
 /* The default directory is not in /var/tmp, where another user could take its name first. */
 static int open_spool(struct run_context *r, int flags)
 {
-	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
+	char *own = r->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
 	int error;
 
 	mem_free(r->path);
-	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
+	r->path = path_join(span_str(own == NULL ? r->spool : own), r->sender.name);
 	error = shared_file_make_parents(r->path, NULL);
 	mem_free(own);
 	return error < 0 ? error : announced_lock_path(r->path, O_RDWR | O_CREAT | flags, 0600);
@@ -556,6 +565,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	memcpy(argv, operands.items, operands.count * sizeof(argv[0]));
 	r = mem_zalloc(1, sizeof(*r));
 	r->config = given;
+	if (r->config->spool != NULL && opt_validate_not_empty(r->config->spool) != NULL)
+		log_warning("--spool is empty; using the default directory");
+	else
+		r->spool = r->config->spool;
 	if (prepare_sender(r, &key, &err) < 0)
 		log_warning_hint(
 			LOG_TEXT("%s%s",

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "cli/opt_value.h"
 #include "cli/row.h"
 #include "codec/tsv.h"
 #include "engine/once/gc.h"
@@ -275,6 +276,10 @@ static enum exit_code run_gc(const void *given, struct opt_operands operands, st
 {
 	const struct records_config *c = given;
 
+	if (operands.count > 0 && opt_validate_not_empty(operands.items[0]) != NULL) {
+		log_error_hint("PREFIX must not be empty", "to select all keys, omit it");
+		return EXIT_USAGE;
+	}
 	return gc_collect(
 		&(struct gc_request){ .store = &c->common.store,
 				      .prefix = operands.count == 0 ? "" : operands.items[0],

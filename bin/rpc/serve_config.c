@@ -22,11 +22,6 @@ const struct config_section_type *const serve_section_types[] = {
 	NULL,
 };
 
-static const char *state_dir_validate(const char *path)
-{
-	return path[0] == '\0' ? "must not be empty" : NULL;
-}
-
 const struct opt serve_options[] = {
 	OPT_TEXTS("listen", 'l', serve_config, listen, "ADDRESS",
 		  "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)"),
@@ -62,7 +57,7 @@ const struct opt serve_options[] = {
 		 .is_reloadable = true),
 	OPT_TEXT("state-dir", 0, serve_config, state_dir, "DIR",
 		 "keep the database and the output of jobs in DIR (default: see rpc-serve(1))",
-		 .hint = OPT_HINT_DIR, .validate = state_dir_validate),
+		 .hint = OPT_HINT_DIR),
 	OPT_NUMBER("job-queue", 0, serve_config, jobs.queued_max, "N", 1, EXECUTOR_RUNNING_MAX,
 		   "maximum number of queued jobs (default: 1000)", .is_reloadable = true),
 	OPT_SIZE("job-output-max", 0, serve_config, jobs.output_max, "SIZE", 0, (uint64_t)1 << 40,

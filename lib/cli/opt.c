@@ -260,6 +260,16 @@ static enum exit_code check_operand_count(const struct opt_verb *verb, size_t co
 	return EXIT_USAGE;
 }
 
+static enum exit_code check_directory(const char *operand, struct err *err)
+{
+	const char *reason = opt_validate_not_empty(operand);
+
+	if (reason == NULL)
+		return EXIT_YES;
+	err_set(err, -EINVAL, "DIR %s", reason);
+	return EXIT_USAGE;
+}
+
 static enum exit_code check_conflicts(const struct opt_verb *verb, const struct cursor *c,
 				      struct err *err)
 {
@@ -314,6 +324,8 @@ enum exit_code opt_parse_line(const struct opt_verb *verb, int argc, char **argv
 		code = check_conflicts(verb, &c, err);
 	if (code == EXIT_YES && opt_question(verb) == NULL)
 		code = check_operand_count(verb, count, &c, err);
+	if (code == EXIT_YES && verb->hint == OPT_HINT_DIR && count > 0)
+		code = check_directory(argv[0], err);
 	if (code != EXIT_YES)
 		return code;
 	if (count < (size_t)argc)

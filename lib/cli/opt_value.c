@@ -176,9 +176,21 @@ static int refuse_bare_number(const struct opt *o, const char *text, struct err 
 	return err_hint(err, -EINVAL, "write %sms, %ss or %sm", text, text, text);
 }
 
+const char *opt_validate_not_empty(const char *text)
+{
+	return text[0] == '\0' ? "must not be empty" : NULL;
+}
+
+static const char *validate(const struct opt *o, const char *text)
+{
+	if (o->validate != NULL)
+		return o->validate(text);
+	return o->hint == OPT_HINT_DIR ? opt_validate_not_empty(text) : NULL;
+}
+
 int opt_store(const struct opt *o, void *config, const char *text, struct err *err)
 {
-	const char *reason = o->validate == NULL ? NULL : o->validate(text);
+	const char *reason = validate(o, text);
 	uint64_t number;
 	int r;
 

@@ -34,4 +34,11 @@ bool opt_is_key(const struct opt *o);
 void opt_set_add(struct opt_set *set, const struct opt_verb *verb, const struct opt *o);
 bool opt_set_has(const struct opt_set *set, const struct opt_verb *verb, const struct opt *o);
 
+/*
+ * Return a reason if text is empty, and otherwise NULL. An unset variable must not select the
+ * working directory, or everything. The parser applies this to the options with OPT_HINT_DIR that
+ * have no validator of their own, and to the first operand of a verb with that hint.
+ */
+const char *opt_validate_not_empty(const char *text);
+
 #endif

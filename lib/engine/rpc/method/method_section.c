@@ -38,7 +38,8 @@ static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 static const struct opt method_keys[] = {
 	OPT_TEXT("command", 0, values, command, "COMMAND", "the program and its first arguments"),
 	OPT_TEXT("user", 0, values, user, "USER", "run the command as USER"),
-	OPT_TEXT("directory", 0, values, directory, "DIR", "run the command in DIR"),
+	OPT_TEXT("directory", 0, values, directory, "DIR", "run the command in DIR",
+		 .hint = OPT_HINT_DIR),
 	OPT_TEXTS("env", 0, values, env, "NAME[=VALUE]", "set or pass an environment variable"),
 	OPT_DURATION("timeout", 0, values, timeout_ms, "DURATION", 1, (uint64_t)1 << 40,
 		     "limit on the run time"),

@@ -55,7 +55,7 @@ char *participant_normalize_address(const char *text)
 	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 2 * PATH_MAX);
 	char directory[PATH_MAX];
 
-	if (type == NULL ||
+	if (type == NULL || path[0] == '\0' ||
 	    !(type->has_command ? has_relative_program(path) : type->has_path && path[0] != '/') ||
 	    getcwd(directory, sizeof(directory)) == NULL)
 		return mem_copy(text, strlen(text));
@@ -101,11 +101,16 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 	for (uint32_t i = 0; i < plan->count && r == 0; i++) {
 		const struct txn_plan_participant *part = &plan->parts[i];
 		const char *rest;
+		const struct participant_type *type = participant_type_find(part->address, &rest);
 
-		if (participant_type_find(part->address, &rest) == NULL)
+		if (type == NULL)
 			r = err_set(err, -EBADMSG,
 				    "line %" PRIu64 ": an address must begin with one of%s",
 				    part->line, kinds.data);
+		else if (type->has_path && rest[0] == '\0')
+			r = err_set(err, -EBADMSG,
+				    "line %" PRIu64 ": the path after %s: must not be empty",
+				    part->line, type->scheme);
 	}
 	buf_release(&kinds);
 	return r;

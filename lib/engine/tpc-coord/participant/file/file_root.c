@@ -30,8 +30,9 @@ int file_root_open(struct file_root *root, const char *path, struct err *err)
 	*root = (struct file_root){
 		.path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT
 	};
-	root->fd = safe_path_open(arena_join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0,
-				  err);
+	root->fd = path[0] == '\0' ? err_set(err, -EINVAL, "the path must not be empty")
+				   : safe_path_open(arena_join(&root->arena, path, "/", ""),
+						    O_PATH | O_DIRECTORY, 0, err);
 	if (root->fd < 0)
 		return root->fd;
 	open_lists(root);
