@@ -215,3 +215,11 @@ keeps_saved_version()
 	exec 7>&-
 	wait $!
 }
+
+@test "smb: --from-disk verifies files although direct reads fail" {
+	dd if=d/a of=/dev/null iflag=direct bs=4K || skip 'needs direct I/O'
+	damage
+	on_smb ckcheck check --from-disk S
+	assert_status 1
+	[ "$output" = $'FAILED\td/a\nOK\td/b' ]
+}

@@ -1,7 +1,7 @@
 /*
  * Gives the directory SMB_ROOT the behavior of an SMB mount.
  *
- * A busy flock(2) prints "smb: busy" and fails with EACCES.
+ * A busy flock(2) prints "smb: busy" and fails with EACCES. A direct read fails, as on Linux 6.1.
  *
  * A rename over an open file fails, and the server deletes that
  * file once it is closed: this library prints "smb: delete PATH", and leaves the rest to the test.
@@ -88,6 +88,13 @@ int fstatfs(int fd, struct statfs *fs)
 int fstatfs64(int fd, struct statfs64 *fs)
 {
 	return fstatfs(fd, (struct statfs *)fs);
+}
+
+ssize_t pread(int fd, void *to, size_t size, off_t offset)
+{
+	if ((fcntl(fd, F_GETFL) & O_DIRECT) != 0 && is_on_share(fd))
+		return fail(EINVAL);
+	return syscall(SYS_pread64, fd, to, size, offset);
 }
 
 int flock(int fd, int operation)
