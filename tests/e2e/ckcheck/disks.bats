@@ -173,7 +173,7 @@ needs_overlay()
 	on ext4 'backup ../b; silently ckcheck check -q --from-disk -C ../b S'
 }
 
-@test "ckcheck disks: a manifest's new inode is a change only where inodes are stable" {
+@test "ckcheck disks: a manifest's new inode or mtime is a change only where they are stable" {
 	local start='attach one x; cd x; fill p; update; echo new >p/new; touch -d 2020-01-01 S
 		renumber() {
 			LD_PRELOAD=$BATS_TEST_TMPDIR/during_read.so DURING_PATH=p/new \
@@ -182,7 +182,7 @@ needs_overlay()
 
 	compile_preload during_read
 	on tmpfs "$start; exits 75 renumber :"
-	on ramfs "$start; exits 75 renumber touch; renumber :; grep p/new S"
+	on ramfs "$start; exits 75 renumber 'tac S >'; renumber touch; grep p/new S"
 }
 
 @test "ckcheck disks: a restore fails if it overwrites a name that differs only in case" {
