@@ -10,8 +10,9 @@ release:
 
 # --- The tests of a release, which are in tests/system
 RELEASE_STAGES := test-minimal test-debian-testing test-package test-archives test-partial-build test-container \
-                  test-units test-reboots test-nfs test-upgrade test-production test-production-archive \
-                  test-mysql test-senders test-patroni test-kubernetes test-pods test-monitors
+                  test-units test-reboots test-nfs test-shares test-upgrade test-production \
+                  test-production-archive test-mysql test-senders test-patroni test-kubernetes \
+                  test-pods test-monitors
 .PHONY: test-release $(RELEASE_STAGES)
 test-release: export STAGE_SECONDS ?= 3600
 test-release: need-release-packages
@@ -73,6 +74,9 @@ test-reboots: all
 # Share NFS between two kernels in QEMU. This needs root and a Debian mirror.
 test-nfs: all
 	+@$(WITH_PEERS) tests/system/nfs
+# Mount Samba, FAT, exFAT and NTFS in QEMU. This needs root and a Debian mirror.
+test-shares: all
+	+@$(WITH_PEERS) tests/system/shares
 # Follow the production guides on hosts with systemd. This needs root.
 test-production: deb
 	@$(WITH_PEERS) tests/system/production $(DEB)
