@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "cli/opt_value.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "account.h"
@@ -24,19 +25,14 @@ static_assert(offsetof(struct user_config, common) == 0, "shared options use its
 
 static struct user_config config = { .common = COMMON_DEFAULTS };
 
-static const char *check_not_empty(const char *text)
-{
-	return *text == '\0' ? "must not be empty" : NULL;
-}
-
 static const struct opt options[] = {
 	OPT_FLAG("no-password", 0, user_config, has_no_password,
 		 "add a user who cannot log in with a password"),
 	OPT_TEXT("role", 0, user_config, role, "ROLE", "grant this role to the new user",
-		 .validate = check_not_empty),
+		 .validate = opt_validate_not_empty),
 	OPT_TEXT("allow-prefix", 0, user_config, allowed_prefix, "PREFIX",
 		 "let the new user read and write the keys that start with PREFIX",
-		 .validate = check_not_empty),
+		 .validate = opt_validate_not_empty),
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
