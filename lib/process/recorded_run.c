@@ -217,7 +217,8 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 			log_warning_hint(LOG_TEXT("waiting for processes that the failed command "
 						  "left running: %s",
 						  names),
-					 "start daemons with setsid");
+					 "start daemons with setsid; for a helper of git or ssh, "
+					 "write: -- setsid -w COMMAND");
 		handle_events(r, supervisor_left_ms(r->supervisor));
 	}
 	pass_signals(r); /* a signal to the whole process group may have ended the command */
