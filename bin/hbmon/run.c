@@ -375,12 +375,10 @@ static bool retry_once(struct run_context *r)
 /* Give up the job's session, descriptors and directory, so that nothing waits for this process. */
 static bool detach(const char *directory)
 {
-	static const int caught[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGCHLD };
 	int null = fd_open("/dev/null", O_RDWR, 0);
 
 	(void)setsid(); /* cannot fail in a new process */
-	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
-		(void)sigaction(caught[i], &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
+	child_reset_handlers();
 	for (int fd = 0; fd < 3; fd++)
 		if (dup2(null, fd) < 0)
 			return false;

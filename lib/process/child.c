@@ -86,21 +86,43 @@ struct spawn_context {
 	volatile int error; /* errno, set by the child if it cannot exec */
 };
 
+enum child_signal_kind child_signal_kind(int number)
+{
+	switch (number) {
+	case SIGTERM:
+	case SIGINT:
+	case SIGHUP:
+	case SIGQUIT:
+		return CHILD_SIGNAL_TERMINATION;
+	case SIGUSR1:
+	case SIGUSR2:
+	case SIGWINCH:
+		return CHILD_SIGNAL_CONTROL;
+	default:
+		return CHILD_SIGNAL_OTHER;
+	}
+}
+
+void child_reset_handlers(void)
+{
+	struct sigaction standard = { .sa_handler = SIG_DFL }, before;
+
+	for (int number = 1; number < NSIG; number++)
+		if ((number == SIGCHLD || child_signal_kind(number) != CHILD_SIGNAL_OTHER) &&
+		    sigaction(number, &standard, &before) == 0 && before.sa_handler == SIG_IGN)
+			(void)sigaction(number, &before, NULL); /* cannot fail */
+}
+
 /*
- * Reset the signal handlers, which must not run in a vfork child that shares our memory. Ignored
- * signals stay ignored, as nohup(1) requires, except for SIGPIPE, which this process ignores
- * itself.
+ * Reset the signal handlers, which must not run in a vfork child that shares our memory, and
+ * SIGPIPE, which this process ignores itself.
  */
 static void reset_signals(void)
 {
-	static const int caught[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGCHLD };
-	struct sigaction standard = { .sa_handler = SIG_DFL }, before;
 	sigset_t none;
 
-	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
-		if (sigaction(caught[i], &standard, &before) == 0 && before.sa_handler == SIG_IGN)
-			(void)sigaction(caught[i], &before, NULL);
-	(void)sigaction(SIGPIPE, &standard, NULL);
+	child_reset_handlers();
+	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
 	sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 }

@@ -27,6 +27,21 @@
 #include "process/child_pipes.h"
 #include "process/descendants.h"
 
+enum child_signal_kind {
+	CHILD_SIGNAL_OTHER, /* not forwarded */
+	CHILD_SIGNAL_TERMINATION, /* asks both the tool and its command to stop */
+	CHILD_SIGNAL_CONTROL /* tells a service to reload, reopen its logs or drain */
+};
+
+/* Classify a signal by the one list of those that tools forward. This is async-signal-safe. */
+enum child_signal_kind child_signal_kind(int number);
+
+/*
+ * In a new process, remove the handlers of those signals and of SIGCHLD. An ignored signal stays
+ * ignored, as nohup(1) requires.
+ */
+void child_reset_handlers(void);
+
 struct child_variable {
 	const char *name, *value; /* a NULL value removes an inherited variable */
 };

@@ -1,7 +1,7 @@
 /*
- * Runs one command to its end, and forwards termination signals to it.
+ * Runs one command to its end, and forwards signals to it.
  *
- * A signalfd reports both the termination signals and the command's exit.
+ * A signalfd reports both those signals and the command's exit.
  */
 #include "process/child_run.h"
 
@@ -24,16 +24,30 @@ struct run_context {
 
 /* --- Signals. */
 
+static void add_unless_ignored(sigset_t *set, enum child_signal_kind kind)
+{
+	struct sigaction now;
+
+	for (int number = 1; number < NSIG; number++)
+		if (child_signal_kind(number) == kind && sigaction(number, NULL, &now) == 0 &&
+		    now.sa_handler != SIG_IGN)
+			sigaddset(set, number);
+}
+
 sigset_t child_termination_signals(void)
 {
-	static const int numbers[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT };
-	struct sigaction now;
 	sigset_t set;
 
 	sigemptyset(&set);
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-		if (sigaction(numbers[i], NULL, &now) == 0 && now.sa_handler != SIG_IGN)
-			sigaddset(&set, numbers[i]);
+	add_unless_ignored(&set, CHILD_SIGNAL_TERMINATION);
+	return set;
+}
+
+sigset_t child_forwarded_signals(void)
+{
+	sigset_t set = child_termination_signals();
+
+	add_unless_ignored(&set, CHILD_SIGNAL_CONTROL);
 	return set;
 }
 
@@ -51,12 +65,14 @@ static void pass_signals(struct run_context *r)
 	while (fd_read(r->signals, &info, sizeof(info)) == sizeof(info)) {
 		/* A signal from the terminal has reached the command already. */
 		bool has_it = info.ssi_code == SI_KERNEL && !r->run->command.has_group;
+		int number = (int)info.ssi_signo;
 
-		if (info.ssi_signo == SIGCHLD)
+		if (number == SIGCHLD)
 			continue;
-		r->end_signal = (int)info.ssi_signo;
+		if (child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
+			r->end_signal = number;
 		if (!has_it)
-			child_signal(&r->child, r->end_signal);
+			child_signal(&r->child, number);
 	}
 }
 
@@ -88,7 +104,7 @@ static void wait_for_child(struct run_context *r, struct child_result *out)
 int child_run(const struct child_run *run, struct child_result *out)
 {
 	struct run_context r = { .run = run };
-	sigset_t watched = child_termination_signals(), before;
+	sigset_t watched = child_forwarded_signals(), before;
 	int error;
 
 	sigaddset(&watched, SIGCHLD);

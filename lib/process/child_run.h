@@ -1,7 +1,7 @@
 /*
- * Runs one command and waits for it, for tools without an event loop. Termination signals (SIGTERM,
- * SIGINT, SIGHUP, SIGQUIT) are forwarded to the command, so this process survives them and can
- * report the command's result.
+ * Runs one command and waits for it, for tools without an event loop. Termination and control
+ * signals (see child_signal_kind) are forwarded to the command, so this process survives them and
+ * can report the command's result.
  *
  *	struct child_run run = { .command.shell = "mail -s lost root", .command.timeout_ms = 5000 };
  *
@@ -28,6 +28,9 @@ struct child_run {
 /* Run the command to completion. Return 0, or a negative errno if it could not be started. */
 int child_run(const struct child_run *run, struct child_result *out)
 	__attribute__((warn_unused_result));
+
+/* Return the termination and control signals, except those that are ignored. */
+sigset_t child_forwarded_signals(void);
 
 /* Return the termination signals, except those that are ignored, as under nohup(1). */
 sigset_t child_termination_signals(void);

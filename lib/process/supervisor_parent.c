@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "process/child.h"
 #include "process/descendants.h"
 #include "process/shelter.h"
 #include "process/supervisor_shared.h"
@@ -238,7 +239,7 @@ static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 					    number == SIGINT || number == SIGQUIT;
 		if (!is_from_terminal)
 			(void)kill(p->command, number); /* not reaped, so the ID is still valid */
-	} else if (p->ended_ms != 0 && number != SIGUSR1 && number != SIGUSR2) {
+	} else if (p->ended_ms != 0 && child_signal_kind(number) != CHILD_SIGNAL_CONTROL) {
 		terminate_awaited(p);
 	}
 }

@@ -27,7 +27,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "process/child.h"
+#include "process/child_run.h"
 #include "process/shell.h"
 #include "process/supervisor.h"
 
@@ -46,7 +46,7 @@ enum {
 
 const char *const locked_run_leftovers[] = { "wait", "leave", "kill", NULL };
 
-static const int passed_on[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
+static struct supervisor *volatile winch_target;
 
 struct run_context {
 	const struct locked_run_options *options;
@@ -64,6 +64,7 @@ struct run_context {
 	bool is_unprotected; /* the command runs although the lock may have expired */
 	bool is_stuck; /* the store has been told of processes that cannot be terminated */
 	bool is_overtaken; /* the lock is lost for good while such processes live */
+	bool forwards_winch; /* SIGWINCH was not inherited as ignored */
 	bool was_signaled; /* a signal has arrived since the command started */
 };
 
@@ -71,13 +72,10 @@ struct run_context {
 
 static int catch_signals(struct run_context *h)
 {
-	struct sigaction now;
-	sigset_t caught, blocked;
+	sigset_t caught = child_forwarded_signals(), blocked;
 
-	sigemptyset(&caught);
-	for (size_t i = 0; i < sizeof(passed_on) / sizeof(passed_on[0]); i++)
-		if (sigaction(passed_on[i], NULL, &now) == 0 && now.sa_handler != SIG_IGN)
-			sigaddset(&caught, passed_on[i]);
+	h->forwards_winch = sigismember(&caught, SIGWINCH) == 1;
+	sigdelset(&caught, SIGWINCH);
 	blocked = caught;
 	sigaddset(&blocked, SIGPIPE); /* the command may close DLOCK_LEASE_FD */
 	(void)sigprocmask(SIG_BLOCK, &blocked, &h->mask); /* cannot fail with a valid set */
@@ -97,6 +95,20 @@ static int next_signal(struct run_context *h, bool *is_typed)
 		return 0;
 	*is_typed = info.ssi_code == SI_KERNEL;
 	return (int)info.ssi_signo;
+}
+
+/*
+ * SIGWINCH bypasses the signalfd, which interrupts requests to the store. A window that is being
+ * resized would otherwise prevent every renewal.
+ */
+static void on_winch(int number, siginfo_t *info, void *context)
+{
+	int saved = errno;
+
+	(void)context;
+	if (info->si_code != SI_KERNEL) /* the terminal signals the command itself */
+		supervisor_signal(winch_target, number, false);
+	errno = saved;
 }
 
 /* --- Setup. */
@@ -420,14 +432,31 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 	forward_signals(h);
 }
 
+/* Run the command with on_winch installed. None of the signal functions can fail here. */
+static void run_command(struct run_context *h, struct supervisor_result *ended)
+{
+	struct sigaction pass = { .sa_sigaction = on_winch, .sa_flags = SA_SIGINFO | SA_RESTART };
+	struct sigaction before;
+	sigset_t winch, mask;
+
+	sigemptyset(&winch);
+	sigaddset(&winch, SIGWINCH);
+	(void)sigprocmask(SIG_BLOCK, &winch, &mask); /* until there is a command to receive it */
+	start(h);
+	winch_target = h->supervisor;
+	(void)sigaction(SIGWINCH, h->forwards_winch ? &pass : NULL, &before);
+	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	follow_command(h, ended);
+	(void)sigaction(SIGWINCH, &before, NULL);
+}
+
 static void run(struct run_context *h)
 {
 	struct locked_run_result *result = h->result;
 	struct supervisor_result ended;
 
 	result->token = h->lock.token;
-	start(h);
-	follow_command(h, &ended);
+	run_command(h, &ended);
 	result->code = ended.code;
 	result->had_survivors = ended.had_survivors;
 	result->left = ended.left;

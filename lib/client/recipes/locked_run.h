@@ -83,8 +83,8 @@ struct locked_run_result {
  * reported without waiting. If the lock is lost while the command runs and lock.delay_s is set, the
  * lock is left to expire.
  *
- * SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, unless ignored, end the wait for the lock.
- * Once the command runs, they are passed to supervisor_signal.
+ * The signals of child_forwarded_signals, except SIGWINCH, end the wait for the lock.
+ * Once the command runs, all of them are passed to supervisor_signal.
  *
  * With keeps_running, the command has no deadline. It continues with a warning while the lock
  * cannot be renewed, and is terminated only if the store then shows the lock as taken or broken.

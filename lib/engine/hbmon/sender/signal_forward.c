@@ -1,99 +1,94 @@
 /*
- * Forwards termination signals to the running command.
+ * Forwards signals to the running command.
  *
  * A signal that was inherited as ignored stays ignored, as nohup(1) requires.
  */
 #include "engine/hbmon/sender/signal_forward.h"
 
+#include <errno.h>
 #include <signal.h>
+
+#include "process/child_run.h"
 
 #include "base/banned.h"
 
 /*
- * The loop does not report who sent a signal, and may report the exit of the command first, so
- * record_signal runs before the loop's handler, which is the same for all signals.
+ * The loop does not report who sent a signal, may report the exit of the command first, and can be
+ * blocked by a stalled reader of the output. So on_signal records and forwards each signal itself,
+ * and wraps the loop's handler, which is the same for all signals.
  */
 static struct {
+	struct signal_forward *owner;
 	void (*loop_handler)(int number);
 	volatile sig_atomic_t last_number;
-	volatile sig_atomic_t is_from_process[NSIG];
+	volatile sig_atomic_t is_due[NSIG]; /* it arrived while there was no command */
 } received;
 
-static void record_signal(int number, siginfo_t *info, void *context)
+static void on_signal(int number, siginfo_t *info, void *context)
 {
+	const struct child_task *command = received.owner->command;
+	bool has_reached_command = info->si_code == SI_KERNEL && number != SIGHUP;
+	int saved = errno;
+
 	(void)context;
-	received.last_number = number;
-	if (info->si_code != SI_KERNEL)
-		received.is_from_process[number] = 1;
-	received.loop_handler(number);
+	if (child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
+		received.last_number = number;
+	if (number == SIGTERM || number == SIGINT)
+		received.owner->stop_signal = number;
+	if (command == NULL && !has_reached_command)
+		received.is_due[number] = 1;
+	received.loop_handler(number); /* first, so that the loop sees it before SIGCHLD */
+	if (command != NULL && !has_reached_command)
+		child_task_signal(command, number);
+	errno = saved;
 }
 
-static void forward(struct signal_forward *f, int number)
+/* Forward the signals that arrived while the command was being started. */
+static void forward_due(void *arg)
 {
-	if (f->command != NULL)
-		child_task_signal(f->command, number);
-	else
+	const struct signal_forward *f = arg;
+
+	for (int number = 1; number < NSIG; number++) {
+		if (received.is_due[number] && f->command != NULL)
+			child_task_signal(f->command, number);
+		received.is_due[number] = 0;
+	}
+}
+
+static void on_termination(void *arg)
+{
+	struct signal_forward *f = arg;
+
+	forward_due(f);
+	if (f->command == NULL)
 		loop_stop(f->loop);
 }
 
-static void on_term(void *arg)
-{
-	struct signal_forward *f = arg;
-
-	f->stop_signal = SIGTERM;
-	forward(f, SIGTERM);
-}
-
-static void on_hangup(void *arg)
-{
-	forward(arg, SIGHUP);
-}
-
-/* Forward a signal that has a key on the terminal, from where it reaches the command too. */
-static void forward_unless_typed(struct signal_forward *f, int number)
-{
-	bool is_from_process = received.is_from_process[number] != 0;
-
-	received.is_from_process[number] = 0;
-	if (f->command == NULL || is_from_process)
-		forward(f, number);
-}
-
-static void on_interrupt(void *arg)
-{
-	struct signal_forward *f = arg;
-
-	f->stop_signal = SIGINT;
-	forward_unless_typed(f, SIGINT);
-}
-
-static void on_quit(void *arg)
-{
-	forward_unless_typed(arg, SIGQUIT);
-}
-
 /* sigaction cannot fail for these signals. */
-static void catch_signal(struct signal_forward *f, int number, loop_fn *on_signal)
+static void catch_signal(struct signal_forward *f, int number)
 {
+	bool terminates = child_signal_kind(number) == CHILD_SIGNAL_TERMINATION;
 	struct sigaction action;
 
-	(void)sigaction(number, NULL, &action);
-	if (action.sa_handler == SIG_IGN)
-		return;
-	loop_signal(f->loop, number, on_signal, f);
+	loop_signal(f->loop, number, terminates ? on_termination : forward_due, f);
 	(void)sigaction(number, NULL, &action);
 	received.loop_handler = action.sa_handler;
-	action.sa_sigaction = record_signal;
+	action.sa_sigaction = on_signal;
 	action.sa_flags |= SA_SIGINFO;
 	(void)sigaction(number, &action, NULL);
 }
 
 void signal_forward_install(struct signal_forward *f)
 {
-	catch_signal(f, SIGTERM, on_term);
-	catch_signal(f, SIGINT, on_interrupt);
-	catch_signal(f, SIGHUP, on_hangup);
-	catch_signal(f, SIGQUIT, on_quit);
+	sigset_t forwarded = child_forwarded_signals(), before;
+
+	/* A signal that reached only the loop's handler would not be forwarded. */
+	(void)sigprocmask(SIG_BLOCK, &forwarded, &before); /* cannot fail */
+	received.owner = f;
+	for (int number = 1; number < NSIG; number++)
+		if (sigismember(&forwarded, number) == 1)
+			catch_signal(f, number);
+	(void)sigprocmask(SIG_SETMASK, &before, NULL); /* cannot fail */
 }
 
 int signal_forward_last_received(void)

@@ -1,29 +1,31 @@
 /*
- * Forwards SIGTERM, SIGINT, SIGHUP and SIGQUIT to the running command, or stops the loop if there
- * is none.
+ * Forwards the signals of child_forwarded_signals to the running command. If there is none, a
+ * termination signal stops the loop, and a control signal has no effect.
  *
- * A SIGINT or SIGQUIT from the terminal is not forwarded, because it reaches the command too.
+ * A signal from the terminal, except SIGHUP, is not forwarded, because it reaches the command too.
  */
 #ifndef ENGINE_HBMON_SENDER_SIGNAL_FORWARD_H
 #define ENGINE_HBMON_SENDER_SIGNAL_FORWARD_H
+
+#include <signal.h>
 
 #include "process/child_loop.h"
 
 struct signal_forward {
 	struct loop *loop;
 	struct child_task *command; /* the running command, which the caller sets; or NULL */
-	int stop_signal; /* the last SIGTERM or SIGINT that this process received, or 0 */
+	volatile sig_atomic_t stop_signal; /* the last SIGTERM or SIGINT received, or 0 */
 };
 
 /*
  * Install the signal handlers. A signal that is already ignored, as under nohup(1), stays ignored.
- * r must stay valid as long as its loop runs.
+ * r must stay valid until its loop is freed.
  */
 void signal_forward_install(struct signal_forward *r);
 
 /*
- * Return the last of these signals that this process has received, even if the loop has not handled
- * it yet, or 0 if there was none.
+ * Return the last termination signal that this process has received, even if the loop has not
+ * handled it yet, or 0 if there was none.
  */
 int signal_forward_last_received(void);
 
