@@ -357,6 +357,7 @@ static int run_validator(const struct file_view *view, const char *command, bool
 				       .before_exec = mount_view,
 				       .arg = &entered,
 				       .shell = command,
+				       .timeout_ms = INT64_MAX, /* lets child_stop find orphans */
 				       .grace_ms = GRACE_MS };
 	struct output_tail tail = { .size = 0 };
 	struct child child;
