@@ -1,113 +1,413 @@
 #!/usr/bin/env bats
-# The rules for running a command (holdfast(7), RUNNING COMMANDS), tried on each tool that has them.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# The rules for running a command (holdfast(7), RUNNING COMMANDS), tried wherever one is run.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run and by helpers, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
+load ../../lib/places
 
-# wrap TOOL [TIME]: run ./command through a tool, with a time limit if there is a TIME.
-wrap()
+# A line in capitals has the rules of a class. Below it, a dot means that a place follows the rule,
+# and anything else is an exception. The function check_RULE explains the values of each column.
+# The tool of an rpc method is its client, whose input is the request.
+# `success` is the tool's status after the command has succeeded; ask: cannot restore lost output.
+CONTRACT='
+place        shell  blank  input   output  signals  leftovers        success  status  deadline
+WRAPPED      none   64     caller  stdout  all      left,left        0        own     none
+dlock        sh     .      .       .       .        awaited,awaited  .        .       lease
+elect        .      127    .       .       .        awaited,awaited  .        .       lease
+guard        .      127    .       .       .        .                .        .       .
+once         bash   .      .       .       stops    left,awaited     .        .       124
+step         bash   .      .       .       stops    left,awaited     .        .       124
+try          bash   .      .       .       stops    left,awaited     .        .       124
+run          .      127    .       .       .        .                .        .       .
+unmonitored  .      127    .       .       .        .                .        .       .
+send         .      127    .       .       .        .                .        .       .
+wait         .      127    .       .       .        .                .        .       .
+CHECK        sh     64     none    hidden  aborts   left,left        0        1       124
+until        bash   .      silent  stdout  .        left,ended       .        again   .
+probe        .      .      .       .       .        .                .        .       fails
+ask          .      .      .       stderr  .        left,awaited     74       120     120
+validator    .      1      .       .       .        .                .        .       .
+HOOK         sh     64     event   stdout  ends     left,left        0        own     124
+live         none   127    .       .       .        .                .        .       none
+hook         .      .      .       .       awaits   .                .        again   logged
+receiver     .      .      .       hidden  leaves   .                .        1       1
+watch        .      .      .       .       .        .                .        .       none
+on-lost      .      .      none    stderr  .        .                121      121     none
+call         none   1      caller  .       .        .                .        .       .
+keyed-call   none   1      caller  .       .        .                .        .       .
+job          none   1      caller  .       leaves   .                .        .       .
+tpc-hook     none   69     .       stderr  .        .                .        1       .
+'
+
+# expected RULE: print the table's value for $place.
+expected()
 {
+	awk -v rule="$1" -v place="$place" '
+		$1 == "place" { for (i = 1; i <= NF; i++) if ($i == rule) column = i }
+		$1 ~ /^[A-Z]/ { standard = $column }
+		$1 == place { print $column == "." ? standard : $column }' <<<"$CONTRACT"
+}
+
+# check RULE [PLACE...]: check a rule in these places, or else in all.
+check()
+{
+	local place places=${*:2}
+
+	for place in ${places:-$(awk 'NR > 2 && /^[a-z]/ { print $1 }' <<<"$CONTRACT")}; do
+		"check_$1" "$(expected "$1")"
+	done
+}
+
+# Release the commands of the previous run, and stop its tools.
+end_run()
+{
+	touch go
+	end_jobs "${pids[@]}"
+	pids=()
+}
+
+teardown()
+{
+	echo "the last place was ${place_in_use:-none}"
+	tail stdout stderr || :
+	end_run
+}
+
+# new_run SCRIPT: enter a new directory with a program `command`, which runs SCRIPT the first time.
+# Later, it only creates the file `again`. In SCRIPT, `hold` waits for the file `go`.
+new_run()
+{
+	end_run
+	place_in_use=$place
+	cd "$(mktemp -d -p "$BATS_TEST_TMPDIR")" || return 1
+	export HOLDFAST_STORE=local:$PWD/store STATE_DIRECTORY=$PWD/state
+	# The script has no #! line, which no place may require.
+	cat >./command <<-END
+		[ "\$1" != list ] || exec echo tpc-answer: unsupported
+		case \$1 in commit | rollback | status | forget) exit 0 ;; esac
+		ls >/dev/null # a validator must look at its directory
+		cd '$PWD'
+		[ ! -e ran ] || exec touch again
+		hold() { while [ -e command ] && [ ! -e go ]; do sleep 0.02; done; }
+		echo \$\$ >ran
+		$1
+	END
+	chmod 755 command
+	program=$PWD/command
+	[ "$(expected shell)" = none ] || program="exec $program"
+}
+
+# launch SCRIPT: start a new run of SCRIPT in $place.
+launch()
+{
+	new_run "$1"
+	start "$place" "$program"
+}
+
+# Succeed if the tool has dealt with the command's end. A daemon shows that by running it again.
+is_finished()
+{
+	if [[ $place = hook && -e ran && -n $sender ]]; then
+		kill "$sender" # this causes a second event
+		sender=
+	fi
+	has_exited "$tool" || [[ $place =~ ^(hook|live)$ && -e again ]]
+}
+
+# Wait for that, and set `status` to the tool's, or to 0 if it still runs.
+finish()
+{
+	wait_until 60 is_finished
+	status=0
+	! has_exited "$tool" || wait "$tool" || status=$?
+}
+
+assert_equal()
+{
+	[ "$1" = "$2" ] || fail "$place: expected $2, but found $1"
+}
+
+# Text runs in /bin/sh, which refuses &>, or in bash; with `none`, it is not interpreted.
+check_shell()
+{
+	new_run :
+	start "$place" "readlink /proc/\$\$/exe >$PWD/shell; $program"
+	finish
+	if [ "$1" = none ]; then
+		[[ ! -e shell && ! -e ran && $status != 0 ]]
+		return
+	fi
+	assert_file_is shell "$(realpath "$(command -v "${1/#sh//bin/sh}")")"
+	new_run :
+	start "$place" "$program &>/dev/null"
+	finish
+	if [ "$1" = bash ]; then
+		[[ -e ran && $status = 0 ]]
+	else
+		[[ ! -e ran && $status != 0 ]]
+		grep -qF '>FILE 2>&1' stdout stderr
+	fi
+}
+
+# A blank command gives this status.
+check_blank()
+{
+	new_run :
+	start "$place" ' '
+	finish
+	assert_equal "$status" "$1"
+}
+
+# The command reads the caller's input, its event, nothing, or a pipe that stays open and silent.
+check_input()
+{
+	local flag=
+
+	[ "$1" != silent ] || flag=iflag=nonblock
+	launch "dd $flag status=none >input || echo silent >>input"
+	finish
 	case $1 in
-	dlock) dlock name -- ./command ;;
-	elect) paxosctl elect name value -- ./command ;;
-	once) once -q --keep always ${2:+--time-limit "$2"} key -- ./command ;;
-	step) once -q runbook -- once step ${2:+--time-limit "$2"} name -- ./command ;;
-	run) hbmon run -n job --to 127.0.0.1:1 --spool spool --retry-for 0 -- ./command ;;
-	send) hbmon send -n name 127.0.0.1:1 -- ./command ;;
-	call) rpc call --no-input "$server" method ;;
-	keyed-call) rpc call --no-input --id key "$server" method ;;
-	job)
-		id=$(rpc call --no-input --detach --id job "$server" method) &&
-			rpc attach "$server" "$id"
+	none) cmp /dev/null input ;;
+	event) grep -q own input ;;
+	*) assert_file_is input "$1" ;;
+	esac
+}
+
+# The standard output of a successful command appears on this stream of the tool, or is hidden.
+check_output()
+{
+	launch 'echo marker'
+	finish
+	[ "$1" = hidden ] || wait_until 60 grep -q marker "$1"
+	assert_equal "$(grep -l marker stdout stderr || echo hidden)" "$1"
+	assert_equal "$status" "$(expected success)"
+}
+
+# signal_tool SIGNAL [SCRIPT]: signal the tool while a command that began with SCRIPT is running.
+signal_tool()
+{
+	launch "${2:-:}; touch started; hold; touch completed"
+	wait_until 60 test -e started
+	kill -"$1" "$tool"
+}
+
+assert_stops_are_forwarded()
+{
+	local name
+
+	for name in TERM INT HUP QUIT; do
+		signal_tool "$name" "trap 'touch received; exit 7' $name"
+		finish
+		[[ -e received && $status != 0 ]] || fail "SIG$name gave $status"
+	done
+}
+
+# all:    termination signals are forwarded, and so are control signals, which change no status.
+# stops:  only termination signals are; SIGWINCH has no effect, and the others kill the tool.
+# aborts: stopping the tool ends the command, whose status of 0 is then no verdict.
+# ends, awaits, leaves: stopping the tool does this to the command.
+check_signals()
+{
+	local name
+
+	case $1 in
+	all)
+		assert_stops_are_forwarded
+		for name in USR1 USR2 WINCH; do
+			signal_tool "$name" "trap 'touch go' $name"
+			finish
+			assert_equal "$name $status" "$name 0"
+		done
 		;;
-	hook)
-		printf 'hook exec:./command\n input\n' >plan
-		tpc-coord run --log tpc-log ${2:+-t "$2"} plan
+	stops)
+		assert_stops_are_forwarded
+		for name in USR1 USR2; do
+			signal_tool WINCH "trap 'touch received' WINCH $name"
+			kill -"$name" "$tool"
+			assert_job_status "$tool" $((128 + $(kill -l "$name")))
+			wait_until 60 has_exited "$(<ran)"
+			[ ! -e received ]
+		done
+		;;
+	aborts | ends)
+		signal_tool TERM "trap 'exit 0' TERM"
+		wait_until 60 has_exited "$(<ran)"
+		finish
+		[[ $1 = ends || ($status != 0 && $status != "$(expected success)") ]]
+		;;
+	awaits)
+		signal_tool TERM
+		touch go
+		wait_until 60 has_exited "$tool"
+		[ -e completed ]
+		;;
+	*)
+		signal_tool TERM
+		finish
+		touch go
+		wait_until 60 test -e completed
 		;;
 	esac
 }
 
-has_exited()
+# A background process is left, awaited or ended: after a success, and after a failure.
+check_leftovers()
 {
-	! grep -qs '^State:.[^Z]' "/proc/$(<"$1")/status"
+	local code found=
+
+	for code in 0 7; do
+		launch "{ hold; touch completed; } >/dev/null 2>&1 & echo \$! >pid; exit $code"
+		wait_until 60 eval 'is_finished || grep -q "waiting for processes" stderr'
+		if is_finished; then
+			touch go
+			wait_until 60 has_exited "$(<pid)"
+			[ -e completed ] && found+=,left || found+=,ended
+		else
+			grep -qE -e '-- setsid -w COMMAND|--leftovers leave' stderr
+			touch go
+			finish
+			[ -e completed ]
+			found+=,awaited
+		fi
+	done
+	assert_equal "${found#,}" "$1"
 }
 
-@test "contract: a script without #! runs under every tool" {
-	local tool
+# After a failure or a fatal signal, the tool has the command's own status or this one, or carries
+# on and runs the command again.
+check_status()
+{
+	local end
 
-	cat >./command <<-END
-		[ "\$1" != list ] || exec echo tpc-answer: unsupported
-		touch '$PWD/ran'
-	END
-	chmod +x command
-	serve -m "method=$PWD/command"
-	for tool in dlock elect once step run send call keyed-call job hook; do
-		rm -f ran
-		run wrap "$tool"
-		[ "$status" = 0 ] && [ -e ran ] || fail "$tool" "$(show_run)"
+	for end in '7 exit 7' '130 kill -INT $$'; do
+		launch "${end#* }"
+		finish
+		case $1 in
+		own) assert_equal "$status" "${end%% *}" ;;
+		again) [[ -e again && $status = 0 ]] ;;
+		*) assert_equal "$status" "$1" ;;
+		esac
 	done
+}
+
+# A time limit gives this status or any failure, or is logged. An expired `lease` gives 121.
+check_deadline()
+{
+	[ "$1" != none ] || return 0
+	# The descendant has left both its parent and its session.
+	new_run 'trap "exit 0" TERM
+		[ -s pid ] || (setsid sh -c "echo \$\$ >pid; exec tail -f /dev/null" &)
+		hold'
+	# A probe takes the jump of the clock for a stall, so its repeated check must hang too.
+	[ "$place" != probe ] || sed -i '/touch again/d' command
+	hold_clock_until expire start "$place" "$program" 200ms
+	wait_until 60 test -s pid
+	pids+=("$(<pid)")
+	[ "$1" != lease ] || kill -STOP "$tool"
+	touch expire
+	if [ "$1" = lease ]; then
+		wait_until 60 has_exited "$(<pid)"
+		kill -CONT "$tool"
+	fi
+	finish
+	has_exited "$(<pid)"
+	case $1 in
+	fails) [ "$status" != 0 ] ;;
+	logged) wait_until 60 grep -q 'timed out' stderr ;;
+	*) assert_equal "$status" "${1/lease/121}" ;;
+	esac
+	case $place in
+	once) run -124 "${call[@]}" <stdin ;; # a failure, not a crash
+	keyed-call | job) run -120 "${call[@]}" <stdin ;; # the key is in doubt
+	esac
+}
+
+# bats test_tags=slow,ci
+@test "contract: a sample of each class follows every rule" {
+	local rule
+
+	for rule in shell blank input output signals leftovers status deadline; do
+		check "$rule" dlock until watch
+	done
+	check signals send
+}
+
+# bats test_tags=slow
+@test "contract: text runs in its shell, and &> is never taken for a background job" {
+	check shell
+}
+
+# bats test_tags=slow
+@test "contract: a blank command is never a success" {
+	check blank
+}
+
+# bats test_tags=slow
+@test "contract: each command gets the input of its class" {
+	check input
+}
+
+# bats test_tags=slow
+@test "contract: a script without #! runs, and its output goes to the documented stream" {
+	check output
+}
+
+# bats test_tags=slow
+@test "contract: a signal to the tool reaches or ends the command" {
+	check signals
+}
+
+# bats test_tags=slow
+@test "contract: background processes are left, awaited or ended" {
+	check leftovers
+}
+
+# bats test_tags=slow
+@test "contract: a failure is never reported as a success" {
+	check status
 }
 
 # bats test_tags=slow
 @test "contract: a deadline terminates all descendants, and is never a success" {
-	local tool
-
-	# The descendant has left both its parent and its session.
-	cat >./command <<-END
-		#!/bin/sh
-		[ "\${1:-prepare}" = prepare ] || exit 0
-		cd '$PWD'
-		trap 'exit 0' TERM
-		(setsid sh -c 'echo \$\$ >pid.new; exec tail -f /dev/null' &)
-		until [ -s pid.new ]; do :; done
-		mv pid.new pid
-		tail -f /dev/null & wait
-	END
-	chmod +x command
-	for tool in once step call keyed-call job hook; do
-		rm -f pid
-		server=unix:$tool.socket
-		offer method "$PWD/command" 'timeout = 200ms'
-		sed -i '/^allow/d' offered.conf
-		HELD_CLOCK_AT=$(cut -d ' ' -f 1 /proc/uptime | tr -d .)
-		export HELD_CLOCK_AT
-		STATE_DIRECTORY=$PWD/$tool.state hold_clock_until pid serve
-		hold_clock_until pid run wrap "$tool" 200ms
-		[ "$status" = 124 ] && [ -e pid ] && has_exited pid || fail "$tool" "$(show_run)"
-		case $tool in
-		once) run -124 wrap "$tool" 200ms ;; # a failure, which runs again
-		keyed-call | job) run -120 wrap "$tool" 200ms ;; # the key is in doubt
-		esac
-	done
+	check deadline
 }
 
 @test "contract: a keyed command that was killed has an unknown outcome" {
-	local tool
-
-	printf '#!/bin/sh\necho >>"%s/runs"; kill -9 $$\n' "$PWD" >./command
-	chmod +x command
-	serve -m "method=$PWD/command"
-	for tool in once step keyed-call job; do
-		rm -f runs
-		case $tool in
-		once | step) run -120 wrap "$tool" ;;
-		*) run -137 wrap "$tool" ;; # as without a key
+	for place in once step keyed-call job; do
+		launch 'kill -9 $$'
+		case $place in
+		once | step) assert_job_status "$tool" 120 ;;
+		*) assert_job_status "$tool" 137 ;; # as without a key
 		esac
-		run -120 wrap "$tool"
-		[ "$(wc -l <runs)" = 1 ] || fail "$tool ran twice"
+		run -120 "${call[@]}" <stdin
+		[ ! -e again ]
 	done
 }
 
 @test "contract: a spool file that stays locked does not stop the job of hbmon run" {
-	printf '#!/bin/sh\nseq 200000; touch ran\n' >./command
-	chmod +x command
+	place=run
+	new_run 'seq 200000; touch completed'
 	mkdir spool
 	exec 5>spool/job
 	flock 5
-	wrap run >/dev/null 3>&- 5>&- &
-	wait_until 60 test -e ran
+	start run "$program" 5>&-
+	wait_until 60 test -e completed
+	flock -u 5
+	assert_job_status "$tool" 0
+}
+
+@test "contract: a stalled reader of hbmon run does not delay a signal" {
+	place=run
+	new_run 'trap "touch received; exit" TERM; head -c 100000 /dev/zero; touch started; hold'
+	mkfifo stdout
+	exec 5<>stdout
+	start run "$program" 5>&-
+	wait_until 60 test -e started
+	rm stdout
+	kill "$tool"
+	wait_until 60 test -e received
 	exec 5>&-
-	assert_job_status $! 0
 }
