@@ -2,6 +2,7 @@
 # A small image may lack /bin/sh or the interpreter of a script. The error must name that file.
 
 load ../../lib/common
+load ../../lib/images
 
 setup()
 {
@@ -52,4 +53,16 @@ without_shell()
 		sh -c "$(sed -n 's/.*convert them with: //p' <<<"$output")"
 		'./my job'
 	done
+}
+
+# bats test_tags=slow
+@test "missing shell: commands run in an empty image, and shell text in one with only BusyBox" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	unshare --map-root-user --mount true 2>/dev/null || skip_denied namespaces
+	add_programs dlock hbmon once paxosctl
+	sqlite=$(realpath -s "$(cc -print-file-name=libsqlite3.so.0)") # loaded at run time
+	cp -L --parents "$sqlite" image
+	add_libraries "$sqlite"
+	check_empty_image
+	check_busybox_image
 }
