@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limit.h"
-#include "base/utf8.h"
 #include "cli/announced_lock.h"
+#include "codec/host_list.h"
 #include "core/ring/edit.h"
 #include "engine/hashring/zones.h"
 #include "os/fd.h"
@@ -159,15 +159,11 @@ static enum exit_code compare_texts(const struct node_config *c, struct span old
 /* Return true for a ring file, and false for a server list, which cannot hold node attributes. */
 static bool is_ring_file(struct span text)
 {
+	struct host_list list = host_list_of(text);
 	struct span line, word;
 
-	text = utf8_skip_bom(text);
-	while (span_cut(&text, '\n', &line)) {
-		line = span_trim(ring_spec_without_comment(line));
-		if (span_word(&line, &word))
-			return span_equal(word, SPAN_LITERAL("hashring"));
-	}
-	return false;
+	return host_list_next(&list, &line) && span_word(&line, &word) &&
+	       span_equal(word, SPAN_LITERAL("hashring"));
 }
 
 /*

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/utf8.h"
+#include "codec/host_list.h"
 #include "collections/key_table.h"
 #include "collections/map.h"
 #include "core/ring/layout.h"
@@ -380,21 +381,20 @@ static int read_text(struct spec_parser *r, struct span text, int layout)
 {
 	struct ring_spec *spec = r->spec;
 	struct err *err = r->err;
+	struct host_list list = host_list_of(text);
 	struct span line, version;
 	bool is_file = false, is_first = true;
 	int result = 0;
 
 	if (utf8_is_utf16(text))
 		result = err_set(err, -EBADMSG, "UTF-16, not UTF-8");
-	text = utf8_skip_bom(text);
-	for (uint32_t i = 0; result == 0 && span_cut(&text, '\n', &line); i++) {
+	while (result == 0 && host_list_next(&list, &line)) {
 		if (r->source_lines == NULL)
-			r->line = i + 1;
+			r->line = (uint32_t)list.line;
 		else
-			r->line = i < r->source_line_count ? r->source_lines[i] : 0;
+			r->line = list.line <= r->source_line_count ? r->source_lines[list.line - 1]
+								    : 0;
 		line = span_trim(ring_spec_without_comment(line));
-		if (line.len == 0)
-			continue;
 		if (is_first && is_file_head(line, &version)) {
 			is_file = true;
 			spec->layout = RING_LAYOUT_RING;

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/redact.h"
 #include "base/url.h"
+#include "codec/host_list.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/plan_work.h"
 
@@ -375,16 +376,16 @@ int txn_plan_expand(struct txn_plan *p, uint32_t index, struct span list, struct
 	struct list_expander x = {
 		.plan = p, .entry = p->parts[index], .first = index, .arena = arena, .err = err
 	};
-	struct span rest = list, item;
+	struct host_list items = host_list_of(list);
+	struct span item;
 	int r = 0;
 
 	assert(x.entry.list_file != NULL);
-	while (r == 0 && rest.len > 0 && span_cut(&rest, '\n', &item)) {
-		x.line++;
-		item = span_trim(item);
+	while (r == 0 && host_list_next(&items, &item)) {
+		x.line = items.line;
 		if (has_nul(item))
 			r = list_error(&x, "the line contains a NUL byte");
-		else if (item.len > 0 && item.data[0] != '#')
+		else
 			r = add_member(&x, item);
 	}
 	if (r == 0 && x.count == 0)

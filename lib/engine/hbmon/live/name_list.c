@@ -6,11 +6,13 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "codec/host_list.h"
 #include "codec/protocol/heartbeat.h"
 #include "engine/hbmon/probe/probe_url.h"
 #include "os/log.h"
@@ -182,11 +184,12 @@ int live_names_add(struct live_names *names, struct span text, struct err *err)
 
 int live_names_parse(struct live_names *names, struct span lines, struct err *err)
 {
-	struct span line;
+	struct host_list list = host_list_of(lines);
+	struct span name;
 
-	for (size_t number = 1; span_cut(&lines, '\n', &line); number++)
-		if (span_trim(line).len > 0 && live_names_add(names, span_trim(line), err) < 0)
-			return err_wrap(err, -EBADMSG, "line %zu", number);
+	while (host_list_next(&list, &name))
+		if (live_names_add(names, name, err) < 0)
+			return err_wrap(err, -EBADMSG, "line %" PRIu64, list.line);
 	return names->count > 0 ? 0 : err_set(err, -EBADMSG, "there are no names");
 }
 

@@ -48,7 +48,7 @@ struct live_names {
 int live_names_add(struct live_names *names, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Add one name for each line that is not blank. Return 0, or -EBADMSG, also if there is none. */
+/* Add the names in a list (codec/host_list.h). Return 0, or -EBADMSG, also if there is none. */
 int live_names_parse(struct live_names *names, struct span lines, struct err *err)
 	__attribute__((warn_unused_result));
 

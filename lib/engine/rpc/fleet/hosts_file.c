@@ -10,6 +10,7 @@
 
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "codec/host_list.h"
 #include "engine/rpc/client/hosts_config.h"
 
 #include "base/banned.h"
@@ -48,7 +49,7 @@ static int parse_line(struct hosts_line *l, struct span line, struct err *err)
 {
 	struct span name, next;
 
-	if (!span_word(&line, &name) || name.data[0] == '#')
+	if (!host_list_is_entry(line) || !span_word(&line, &name))
 		return 0;
 	if (span_word(&line, &next) && next.data[0] != '#')
 		return err_hint(err, err_set(err, -EBADMSG, "more than one word"),
@@ -66,7 +67,7 @@ static bool is_marked(struct span line)
 {
 	struct span name, hash, state;
 
-	return span_word(&line, &name) && name.data[0] != '#' && span_word(&line, &hash) &&
+	return host_list_is_entry(line) && span_word(&line, &name) && span_word(&line, &hash) &&
 	       span_equal(hash, SPAN_LITERAL("#")) && span_word(&line, &state) &&
 	       (span_equal(state, SPAN_LITERAL("unknown:")) ||
 		(span_equal(state, SPAN_LITERAL("unknown")) && !span_word(&line, &state)));
@@ -75,10 +76,11 @@ static bool is_marked(struct span line)
 int hosts_file_parse(struct map *names, struct map *marks, struct span text, const char *path,
 		     struct err *err)
 {
-	struct span rest = utf8_skip_bom(text), line;
+	struct host_list list = host_list_of(text);
+	struct span line;
 
-	for (uint64_t number = 1; span_cut(&rest, '\n', &line); number++) {
-		struct hosts_line l = { .names = names, .marks = marks, .number = number };
+	while (host_list_next_line(&list, &line)) {
+		struct hosts_line l = { .names = names, .marks = marks, .number = list.line };
 		bool is_comment = span_starts(line, SPAN_LITERAL("# "));
 		struct span entry = span_from(line, is_comment ? 2 : 0);
 		int r;
@@ -87,7 +89,7 @@ int hosts_file_parse(struct map *names, struct map *marks, struct span text, con
 			l.mark = is_comment ? HOSTS_FILE_UNKNOWN_DISABLED : HOSTS_FILE_UNKNOWN;
 		r = parse_line(&l, l.mark != 0 ? entry : line, err);
 		if (r < 0)
-			return err_wrap(err, r, "%s:%" PRIu64, path, number);
+			return err_wrap(err, r, "%s:%" PRIu64, path, list.line);
 	}
 	return names->count > 0 ? 0 : err_set(err, -EBADMSG, "%s: no hosts are listed", path);
 }
