@@ -39,3 +39,11 @@ void tally_log(const struct verify_tally *t, const char *manifest, bool has_name
 		  text.data, has_names && t->good > 0 ? failure_sample_text(&t->bad) : "");
 	buf_release(&text);
 }
+
+void tally_hint_at_algorithm(const struct verify_tally *t, const char *manifest)
+{
+	if (t->untagged > 1 && t->untagged == tally_file_count(t))
+		log_error_hint(LOG_TEXT("%s: no file matches", manifest),
+			       "the lines do not name their algorithm, and it may be one that is "
+			       "not supported");
+}

@@ -32,4 +32,7 @@ uint64_t tally_file_count(const struct verify_tally *t);
  */
 void tally_log(const struct verify_tally *t, const char *manifest, bool has_names);
 
+/* Log that the algorithm may be the cause, if there are several untagged lines and all failed. */
+void tally_hint_at_algorithm(const struct verify_tally *t, const char *manifest);
+
 #endif

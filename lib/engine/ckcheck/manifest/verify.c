@@ -698,15 +698,6 @@ static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 			       "if xxhsum wrote them, use -a xxh128");
 }
 
-/* If several untagged checksums were verified and all failed, the algorithm may be the cause. */
-static void hint_at_algorithm(const struct verifier *c, uint64_t files)
-{
-	if (files > 1 && c->tally.untagged == files)
-		log_error_hint(LOG_TEXT("%s: no file matches", c->manifest),
-			       "the lines do not name their algorithm, and it may be one that is "
-			       "not supported");
-}
-
 /* Report what a successful check of a Release file does not establish. */
 static void warn_about_release(const struct verifier *c)
 {
@@ -763,7 +754,7 @@ static enum exit_code summarize(const struct verifier *c)
 		tally_log(t, c->manifest, !c->config->is_quiet);
 	if (files > 0 && !c->config->is_status) {
 		hint_at_xxhsum(c, files);
-		hint_at_algorithm(c, files);
+		tally_hint_at_algorithm(t, c->manifest);
 	}
 	return code;
 }
