@@ -519,6 +519,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	const bool is_symlink = span_starts(line, SPAN_LITERAL(MANIFEST_SYMLINK_PREFIX));
 
 	reader->has_begun = true;
+	reader->is_empty_share = is_first && span_equal(record, SPAN_LITERAL(MANIFEST_EMPTY_SHARE));
 	out->is_unsupported = false;
 	reader->is_hashdeep |= is_first && span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-"));
 	reader->is_sfv |= is_first && (span_starts(line, SPAN_LITERAL(";")) ||

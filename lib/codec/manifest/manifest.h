@@ -43,6 +43,7 @@ struct manifest_reader {
 	uint32_t algs_hint; /* mask of the algorithms to try first for an ambiguous length */
 	struct span subject; /* the file that a bare digest refers to; may be empty */
 	bool is_release; /* output: the manifest is a Debian Release file */
+	bool is_empty_share; /* output: the only record so far is MANIFEST_EMPTY_SHARE */
 	bool has_fields; /* private: the manifest starts with a field of a Release file */
 	char field[24]; /* private: the name of the current field, truncated */
 	bool has_begun; /* private: the first record has been read */

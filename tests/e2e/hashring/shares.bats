@@ -107,3 +107,23 @@ nodes() {
 		assert_output_is ''
 	done
 }
+
+@test "ckcheck check: an empty share passes only on standard input, and if nothing is required" {
+	hashring grep -v -N a a --allow-empty --manifest <<<"$digest  f" >share
+	for operand in '' - /dev/stdin; do
+		run -0 ckcheck check ${operand:+"$operand"} < <(cat share)
+		assert_output_is ''
+	done
+	tr '\n' '\0' <share | ckcheck check
+	touch f empty
+	(umask 077 && echo "$digest" >key)
+	run -65 ckcheck check share
+	run -65 ckcheck check - empty <share
+	run ! ckcheck check --only f - <share
+	run -65 ckcheck check --manifest - f <share
+	run -1 ckcheck check --hmac key - <share
+	for text in '' '# empty' '# empty share\n#\n' '#\n# empty share\n' '# empty share\nx\n'; do
+		run -65 ckcheck check < <(printf %b "$text")
+	done
+	run -1 ckcheck check < <(cat share && echo "$digest  f")
+}

@@ -33,7 +33,6 @@ struct loader {
 	uint64_t entries, links;
 	uint32_t algs;
 	bool is_bagit, has_mac;
-	bool is_empty_share; /* the only line so far is MANIFEST_EMPTY_SHARE */
 	enum exit_code code;
 };
 
@@ -126,7 +125,6 @@ static bool add_record(void *context, struct span record, uint64_t number)
 	const char *why = NULL;
 
 	l->number = number;
-	l->is_empty_share = number == 1 && span_equal(record, SPAN_LITERAL(MANIFEST_EMPTY_SHARE));
 	switch (manifest_read(&l->reader, record, &l->names, &entry, &why)) {
 	case MANIFEST_NOTHING:
 		l->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
@@ -183,14 +181,15 @@ static enum exit_code check_selection(const struct loader *l)
 	const struct plan *p = l->plan;
 	struct err err;
 
-	if ((l->entries > 0 || l->is_empty_share) && !entry_name_check_selection(&l->only, "fetch"))
+	if ((l->entries > 0 || l->reader.is_empty_share) &&
+	    !entry_name_check_selection(&l->only, "fetch"))
 		return EXIT_NO_INPUT;
 	if (l->has_mac && l->config->hmac == NULL)
 		mac_log_unchecked(l->label);
 	if (l->links > 0)
 		log_warning("%s: symbolic links skipped: %llu", l->label,
 			    (unsigned long long)l->links);
-	if (p->count == 0 && !l->is_empty_share) {
+	if (p->count == 0 && !l->reader.is_empty_share) {
 		log_error("%s: no checksum lines found", l->label);
 		return EXIT_MALFORMED;
 	}

@@ -716,6 +716,11 @@ static enum exit_code summarize(const struct verifier *c)
 	uint64_t files = tally_file_count(t);
 	enum exit_code code = EXIT_YES;
 
+	/* A stored manifest that was replaced by this line must not pass for a verified one. */
+	if (c->reader.is_empty_share && standard_input_is_consumed_by(c->manifest) &&
+	    c->listener == NULL && c->config->only.count == 0 && c->lookup == NULL &&
+	    c->config->hmac == NULL)
+		return EXIT_YES;
 	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
 		code = EXIT_MALFORMED;
 	if (files + t->ignored == 0) {

@@ -68,7 +68,7 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  * - EXIT_DENIED: a download failed because a certificate was refused, or a name is outside
  *   config->directory
  * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
- *   it is corrupt
+ *   it is corrupt. An empty share on standard input passes, without a selection or an HMAC key.
  * - EXIT_UNAVAILABLE: an algorithm is not available, or a part size was not found
  */
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
