@@ -112,6 +112,18 @@ static void write_nginx(const struct export_config *c, const struct ring_spec *s
 	ADD(out, "}\n");
 }
 
+static void warn_about_automatic_ids(const struct ring_spec *s)
+{
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		if (s->nodes[i].has_own_id)
+			continue;
+		log_warning_hint("servers without id= are numbered by position, so removing one "
+				 "moves the keys of others",
+				 "give each node an id= in a ring file; see hashring-change(1)");
+		return;
+	}
+}
+
 /*
  * Write a haproxy backend. With consistent hashing, every server gets an explicit ID, so that
  * removing one does not move the keys of the others.
@@ -124,6 +136,8 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 	struct buf own = BUF_INIT(LIMIT_NAME_BYTES);
 	const char *balance = c->key != NULL ? c->key : "uri whole";
 
+	if (is_consistent)
+		warn_about_automatic_ids(s);
 	if (s->balance.method != BALANCE_KEY) {
 		balance_format(&s->balance, &own);
 		balance = own.data;

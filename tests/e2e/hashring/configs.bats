@@ -184,3 +184,21 @@ ring_of() {
 	run -0 hashring map -l carbon_ch -N "$nodes" --cap 1.2 <<<key
 	run -0 hashring map -l carbon_ch -N "$nodes,127.0.0.2:2003:1" -R 2 <<<key
 }
+
+@test "hashring export: warns if it invents haproxy IDs, which the manual's pipeline keeps" {
+	local filter
+
+	run -0 --separate-stderr hashring export -l haproxy - <<<$'a:1\nb:1'
+	assert_stderr_has 'numbered by position'
+	run -0 --separate-stderr hashring export -l haproxy-map-based - <<<$'a:1\nb:1'
+	[ -z "$stderr" ]
+	ring_of haproxy 'a:1 id=1' b:1
+	run -0 --separate-stderr hashring export ring
+	assert_stderr_has 'numbered by position'
+	ring_of haproxy 'a:1 id=1' 'b:1 id=2'
+	filter=$(grep -A1 "awk 'NR == FNR { up" "$BATS_TEST_DIRNAME/../../../man/hashring-change.1")
+	run -0 --separate-stderr sh -c "$filter" <<<b:1
+	[ -z "$stderr" ]
+	[ "$(grep server <<<"$output")" = $'\tserver s2 b:1 id 2' ]
+	run -65 sh -c "$filter" </dev/null
+}
