@@ -9,9 +9,11 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "cli/row.h"
+#include "codec/manifest/manifest.h"
 #include "core/ring/ring.h"
 #include "engine/hashring/diff.h"
 #include "engine/hashring/input.h"
@@ -117,10 +119,29 @@ static void list_held(struct comparison_context *p)
 	}
 }
 
+/* Recognize only the styles that an ordinary key, such as a bare digest, is unlikely to have. */
+static bool is_checksum_line(struct span record)
+{
+	struct manifest_reader reader = { 0 };
+	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct manifest_entry entry;
+	const char *why;
+	enum manifest_kind kind = manifest_read(&reader, record, &names, &entry, &why);
+
+	buf_release(&names);
+	return kind == MANIFEST_ENTRY &&
+	       (entry.style == MANIFEST_UNTAGGED || entry.style == MANIFEST_TAGGED ||
+		entry.style == MANIFEST_OPENSSL);
+}
+
 static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
 	struct comparison_context *p = arg;
 
+	if (number == 1 && count > 0 && is_checksum_line(records[0]))
+		log_warning_hint("the first key is a checksum line, and is hashed as a whole",
+				 "to place files as --manifest does, pass only their paths, "
+				 "without a leading ./");
 	for (size_t i = 0; i < count; i++)
 		if (!keys_cut_bytes(records[i], number + i, &p->names[i], &p->bytes[i],
 				    &p->has_bytes))

@@ -127,3 +127,16 @@ nodes() {
 	done
 	run -1 ckcheck check < <(cat share && echo "$digest  f")
 }
+
+@test "hashring plan: warns once if the keys are checksum lines" {
+	for option in --moves --keys; do
+		for key in "$digest  f" "$digest *f" "SHA256 (f) = $digest"; do
+			yes "$key" | head -n 2000 | hashring plan $option ring ring 2>errors
+			[ "$(grep -c 'is a checksum line' errors)" = 1 ]
+		done
+	done
+	for key in f "$digest" "$digest"$'\t5' 'report 20260101' '20260101 report' '1 2 f'; do
+		run -0 hashring plan --moves ring ring <<<"$key"
+		[[ $output != *checksum* ]]
+	done
+}
