@@ -10,6 +10,8 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/standard_input.h"
 #include "codec/hash/xxh.h"
@@ -114,6 +116,24 @@ static int check_work_file(const struct txn_plan_participant *part, struct err *
 					 part->work_file, problem);
 }
 
+/*
+ * Refuse a plan whose producer may have died within a line, because the start of a statement can
+ * be valid by itself. Some shells and sshd use sockets as pipes.
+ */
+static int check_last_line(const char *path, struct span text, struct err *err)
+{
+	struct stat st;
+
+	if (text.len == 0 || span_ends(text, SPAN_LITERAL("\n")))
+		return 0;
+	if ((strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, &st) : stat(path, &st)) < 0)
+		return err_set_errno(err, -errno);
+	if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode))
+		return 0;
+	return err_hint(err, err_set(err, -EBADMSG, "the piped plan may be truncated"),
+			"check the command that produced it, and end the last line with a newline");
+}
+
 enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out)
 {
 	struct loader l = { .plan = plan_out,
@@ -126,6 +146,8 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	if (strcmp(path, "-") == 0)
 		log_if_stdin_is_terminal();
 	r = read_file(&l, path);
+	if (r == 0)
+		r = check_last_line(path, buf_span(&l.contents), &l.err);
 	if (r == 0)
 		r = txn_plan_read(l.plan, buf_span(&l.contents), arena, &l.err);
 	for (uint32_t i = 0; r == 0 && i < l.plan->count; i++)

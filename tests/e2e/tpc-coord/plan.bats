@@ -161,3 +161,20 @@ named()
 	: >go
 	wait $!
 }
+
+@test "tpc-coord: a piped plan needs a final newline, unlike a file" {
+	printf 'a exec:./hook\n\tDELETE FROM t' >plan
+	for verb in run begin; do
+		for path in - /dev/stdin; do
+			run -65 --separate-stderr tpc-coord $verb --log log $path < <(cat plan)
+			assert_stderr_has 'may be truncated'
+		done
+		run -65 tpc-coord $verb --log log <(cat plan)
+	done
+	run -65 perl -MSocket -e 'socketpair(R, W, AF_UNIX, SOCK_STREAM, 0); print W <STDIN>;
+		close W; open STDIN, "<&R"; exec @ARGV' tpc-coord run --log log - <plan
+	[ -z "$(ls state)" ]
+	tpc-coord run --log log plan
+	tpc-coord run --log log - <plan
+	(cat plan && echo) | tpc-coord run --log log -
+}
