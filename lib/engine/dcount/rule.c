@@ -344,12 +344,12 @@ static enum exit_code read_final_value(struct change_context *c, struct counter_
 }
 
 /* Grant a lease. Retrying is safe, because a lease whose response was lost simply expires. */
-static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_t *lease)
+static enum store_result grant(struct change_context *c, uint64_t *ttl_s, uint64_t *lease)
 {
 	enum store_result result = STORE_UNKNOWN;
 
 	for (unsigned i = 0; i < UNKNOWN_MAX && result == STORE_UNKNOWN; i++)
-		result = store_lease_grant(c->store, STORE_KEYS, &ttl_s, lease, &c->err);
+		result = store_lease_grant(c->store, STORE_KEYS, ttl_s, lease, &c->err);
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
@@ -357,11 +357,18 @@ static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_
 static enum store_result grant_leases(struct change_context *c)
 {
 	enum store_result result = STORE_DONE;
+	uint64_t kept_s = c->rule->kept_s, ttl_s = c->rule->ttl_s;
 
-	if (c->rule->call != NULL && c->rule->kept_s != 0 && c->call_lease == 0)
-		result = grant(c, c->rule->kept_s, &c->call_lease);
+	if (c->rule->call != NULL && kept_s != 0 && c->call_lease == 0)
+		result = grant(c, &kept_s, &c->call_lease);
 	if (result == STORE_DONE && wants_lease(c) && c->new_lease == 0)
-		result = grant(c, c->rule->ttl_s, &c->new_lease);
+		result = grant(c, &ttl_s, &c->new_lease);
+	if (result == STORE_DONE && c->rule->is_temporary && ttl_s > c->rule->ttl_s)
+		log_warning_hint(LOG_TEXT("--per: this store's shortest window is %" PRIu64
+					  "s, which lowers the rate",
+					  ttl_s),
+				 "use --per %" PRIu64 "s, and raise the limit in proportion",
+				 ttl_s);
 	return result;
 }
 

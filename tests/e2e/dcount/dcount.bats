@@ -442,3 +442,14 @@ lines_are()
 	wait "$watcher"
 	assert_file_is seen $'1\n7'
 }
+
+@test "dcount limit: warns if the store lengthens the window" {
+	yields 0 1 limit -s "$STORE" --per 1s "$c" 5
+	assert_stderr_has 'shortest window is 2s'
+	yields 0 1 limit -s "$STORE" --per 2s --id a --keep-for 1s "$c-long" 5
+	[ -z "$stderr" ]
+	yields 0 1 incr -s "$STORE" --ttl 1 "$c-ttl"
+	[ -z "$stderr" ]
+	yields 0 1 limit -s "local:$PWD/store.db" --per 1s "$c" 5
+	[ -z "$stderr" ]
+}
