@@ -460,10 +460,10 @@ static struct http_get_result classify(const struct http_get *g, CURLcode code, 
 	};
 }
 
-static void name_route(struct http_get *g)
+void http_get_name_route(const struct http_get *g, struct err *err)
 {
 	if (g->t.proxy_variable != NULL)
-		(void)err_wrap(&g->err, g->error, "through the proxy in %s", g->t.proxy_variable);
+		(void)err_wrap(err, 0, "through the proxy in %s", g->t.proxy_variable);
 }
 
 int http_get_run(struct http_get *g, const struct http_get_request *request,
@@ -491,11 +491,11 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 		g->error = err_set(&g->err, -EIO, "%s for %u seconds",
 				   g->has_begun ? "less than 1 KiB/s" : "no data of the file",
 				   window_limit_s(g));
-		name_route(g);
+		http_get_name_route(g, &g->err);
 	} else if (g->error == 0 && code != CURLE_OK) {
 		*result = classify(g, code, clock_now_ms() - start_ms);
 		check_result(g, code);
-		name_route(g);
+		http_get_name_route(g, &g->err);
 	} else if (g->error == 0 && !g->has_begun) {
 		begin_body(g, 0);
 	}

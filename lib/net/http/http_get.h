@@ -61,4 +61,7 @@ int http_get_run(struct http_get *g, const struct http_get_request *request,
 		 struct http_get_result *result, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Add the proxy of the latest request, if it had one, to an error about the received data. */
+void http_get_name_route(const struct http_get *g, struct err *err);
+
 #endif

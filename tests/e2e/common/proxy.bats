@@ -122,3 +122,18 @@ with()
 	run ! with "https_proxy=$proxy url=http://127.0.0.1:1" probe
 	[[ $output != *proxy* ]]
 }
+
+@test "proxy: a download with a wrong digest names its proxy" {
+	local operand
+
+	start_proxy
+	serve requests
+	printf '%064d  file\n' 0 >SUMS
+	for operand in SUMS "--expect=$(cut -c -64 SUMS)"; do
+		run -1 env "http_proxy=$proxy" ckcheck fetch "$operand" "$url/file"
+		assert_output_has 'through the proxy in http_proxy: '
+		[[ $output != *s3cret* ]]
+		run -1 env "https_proxy=$proxy" ckcheck fetch "$operand" "$url/file"
+		[[ $output != *proxy* ]]
+	done
+}

@@ -369,6 +369,8 @@ static enum outcome download_from(struct search *s, size_t index, uint64_t offse
 	buf_release(&s->page);
 	/* If the server has no more than the partial file does, that file may be complete. */
 	outcome = end_transfer(s, r == -ERANGE ? 0 : r, result);
+	if (outcome == OUTCOME_MISMATCH)
+		http_get_name_route(*client, &s->err);
 	if (outcome == OUTCOME_TOO_LARGE && plan_size(s->file) == UINT64_MAX)
 		(void)err_hint(&s->err, r, DOWNLOAD_SIZE_HINT);
 	if (outcome != OUTCOME_INTACT && outcome != OUTCOME_UNAUTHORIZED)
