@@ -488,7 +488,7 @@ static void finish(struct request *r, CURLcode result)
 	struct err err, detail;
 	int error;
 
-	/* The shutdown after a refusal can look like the end of the body. */
+	/* The transfer may have ended before the progress callback could abort it. */
 	if (r->t.limit.refusal != NULL)
 		result = CURLE_ABORTED_BY_CALLBACK;
 	/* libcurl accepts a response that ends within its headers. */
