@@ -120,3 +120,15 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	[[ $output != *repair* ]]
 	[ ! -s dst/large ]
 }
+
+@test "ckcheck fetch --expect: a file linked into a sticky directory cannot widen the mode" {
+	serve
+	chmod 1777 dst
+	install -m 644 /dev/null empty
+	ln empty dst/a
+	umask 077
+	fetch 1 --expect "$sum" "$url/good/a"
+	assert_stderr_has 'its mode 644 exceeds'
+	[ ! -s dst/a ]
+	ckcheck fetch --expect "$sum" -o "$(mktemp -p dst)" "$url/good/a"
+}

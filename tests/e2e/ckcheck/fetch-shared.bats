@@ -106,3 +106,29 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 		ckcheck fetch -C to SUMS from
 	[[ $output == *'another user in a sticky'* ]]
 }
+
+@test "ckcheck: fetch keeps no mode that another user may have chosen in a sticky directory" {
+	local mask mode contents expected
+	make_source
+	chmod +t to
+	while read -r mask mode contents expected; do
+		echo "umask $mask, mode $mode, contents $contents"
+		install -m "$mode" "$contents" to/key
+		umask "$mask"
+		run "-$expected" ckcheck fetch --repair -C to SUMS from
+		[ "$expected" = 0 ] || assert_output_has "its mode $mode exceeds"
+		[ "$expected" = 0 ] || cmp "$contents" to/key
+	done <<-END
+		022 666 /dev/null 1
+		022 664 from/key 1
+		022 646 SUMS 1
+		077 644 /dev/null 1
+		077 600 /dev/null 0
+		022 644 /dev/null 0
+		077 644 from/key 0
+		002 664 from/key 0
+	END
+	chmod -t to
+	chmod 666 to/key
+	ckcheck fetch -C to SUMS from
+}

@@ -480,14 +480,11 @@ enum exit_code fetch_run(const struct fetch_config *config, struct opt_operands 
 			 struct out *out)
 {
 	struct fetch f = { .config = config, .saved = replace_directory_name() };
-	const mode_t mask = umask(0);
 	enum exit_code code;
 
-	umask(mask);
 	f.sources = (struct sources){ .tls = &f.tls,
 				      .progress = &f.progress,
-				      .size_max = config->check.size_max,
-				      .umask = mask };
+				      .size_max = config->check.size_max };
 	f.tls.patience = &f.sources.patience;
 	f.tls.login_hint = config->header_file == NULL ? "send valid credentials with --header-file"
 						       : "check the credentials in the header file";

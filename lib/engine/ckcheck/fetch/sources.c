@@ -531,7 +531,7 @@ int sources_fill(struct sources_reader *reader, struct plan_file *file, struct f
 	} while (!ends_search(outcome));
 	if (outcome == OUTCOME_INTACT)
 		mirror_patience_renew(&all->patience);
-	draft->mode &= ~permissions_creation_mask(draft->dir_fd, all->umask);
+	draft->mode &= ~permissions_creation_mask(draft->dir_fd, draft->place->umask);
 	return outcome == OUTCOME_INTACT ? 0 : err_copy(err, s.draft_error, &s.err);
 }
 

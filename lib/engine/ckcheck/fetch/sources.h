@@ -14,7 +14,6 @@ struct sources {
 	const struct download_tls *tls;
 	struct progress *progress;
 	uint64_t size_max; /* of a download, in bytes; 0: the default */
-	mode_t umask;
 	bool is_literal; /* each URL names the file itself, and not its directory */
 	struct mirror_patience patience;
 	atomic_bool has_unauthorized; /* a source has answered with status 401 */
