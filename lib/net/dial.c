@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "net/socket.h"
+#include "os/clock.h"
 #include "os/trace/trace.h"
 
 #include "base/banned.h"
@@ -53,4 +54,14 @@ void dial_failed(struct dial *d, int error)
 		      reason.text);
 	d->at = (d->at + 1) % d->list.count;
 	d->left--;
+}
+
+uint64_t dial_deadline_ms(uint64_t deadline_ms, size_t left)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (left <= 1 || deadline_ms <= now_ms)
+		return deadline_ms;
+	return now_ms +
+	       (deadline_ms == UINT64_MAX ? DIAL_ADDRESS_MS : (deadline_ms - now_ms) / left);
 }

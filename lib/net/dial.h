@@ -13,6 +13,10 @@
 
 #include "net/address.h"
 
+enum {
+	DIAL_ADDRESS_MS = 2000 /* for an address that is not the last, if there is no deadline */
+};
+
 struct dial {
 	struct address_list list;
 	uint32_t at; /* index of the current address; may be set before dial_begin */
@@ -35,5 +39,11 @@ const struct address *dial_address(const struct dial *d);
 
 /* Record that the current address failed with this negative errno, and advance to the next. */
 void dial_failed(struct dial *d, int error);
+
+/*
+ * Return when to give up on the first of `left` addresses, which share the time until deadline_ms
+ * equally. The last one keeps all of it. Times are by clock_now_ms, and UINT64_MAX means never.
+ */
+uint64_t dial_deadline_ms(uint64_t deadline_ms, size_t left);
 
 #endif

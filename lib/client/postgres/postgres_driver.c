@@ -29,9 +29,9 @@
 #include "base/mem.h"
 #include "base/url.h"
 #include "client/postgres/postgres_array.h"
-#include "client/postgres/postgres_connection.h"
 #include "client/postgres/postgres_error.h"
 #include "client/postgres/postgres_trust.h"
+#include "net/sql/pq_connection.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -80,9 +80,12 @@ enum {
 	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
 
+static const struct pq_defaults defaults = { .application_name = "holdfast",
+					     .target_session_attrs = "read-write" };
+
 struct postgres_driver {
 	struct database_driver driver;
-	struct postgres_connection connection;
+	struct pq_connection connection;
 	char name[NAME_BYTES];
 	PGresult *result; /* the first error of the last statement, or else its last rows */
 	struct span *fields; /* the reply, which points into result */
@@ -156,11 +159,12 @@ static bool keep_result(struct postgres_driver *p, PGresult *result)
 
 /*
  * Read results until the server is ready for the next statement, because a commit can fail after
- * the rows have been sent. Return 0, an error of postgres_connection_wait, or -EIO.
+ * the rows have been sent. Return 0, an error of sql_wait_for, or -EIO.
  */
 static int receive_results(struct postgres_driver *p, const struct database_call *call)
 {
 	PGconn *db = p->connection.db;
+	const struct sql_wait wait = { .deadline_ms = call->deadline_ms, .wake_fd = call->wake_fd };
 	bool has_results = false; /* of the current statement */
 	int stop = 0;
 
@@ -179,8 +183,8 @@ static int receive_results(struct postgres_driver *p, const struct database_call
 		}
 		if (unsent < 0)
 			return -EIO;
-		r = postgres_connection_wait(&p->connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN,
-					     call, &stop);
+		r = sql_wait_for(&wait, pq->PQsocket(db), unsent > 0 ? POLLIN | POLLOUT : POLLIN,
+				 &stop);
 		if (r < 0)
 			return r;
 		if (!pq->PQconsumeInput(db))
@@ -222,6 +226,21 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 	return DATABASE_INTERRUPTED;
 }
 
+static enum database_outcome open_connection(struct pq_connection *c,
+					     const struct database_call *call, struct err *err)
+{
+	const struct sql_wait wait = { .deadline_ms = call->deadline_ms, .wake_fd = call->wake_fd };
+	enum database_outcome outcome = DATABASE_UNREACHABLE;
+	int r = pq_connection_open(c, &wait, err);
+
+	if (r == 0)
+		return DATABASE_ANSWERED;
+	if (r == -EIO)
+		outcome = postgres_error_of_connection(pq->PQerrorMessage(c->db), err);
+	pq_connection_abandon(c);
+	return outcome;
+}
+
 /* Connect if necessary, and discard the last result. */
 static enum database_outcome prepare(struct postgres_driver *p, const struct database_call *call,
 				     struct err *err)
@@ -230,7 +249,7 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 
 	clear_result(p);
 	if (p->connection.db == NULL)
-		outcome = postgres_connection_open(&p->connection, call, err);
+		outcome = open_connection(&p->connection, call, err);
 	p->driver.can_fail_over = p->connection.server_count > 1;
 	if (outcome != DATABASE_ANSWERED)
 		return outcome;
@@ -374,7 +393,7 @@ static bool can_create(struct database_driver *d, const struct database_call *ca
 	if (outcome == DATABASE_ANSWERED)
 		outcome = run_script(p, call, sql.data, err);
 	buf_release(&sql);
-	postgres_connection_close(&p->connection, false); /* ends a failed transaction */
+	pq_connection_close(&p->connection, false); /* ends a failed transaction */
 	return outcome == DATABASE_ANSWERED || is_duplicate(p);
 }
 
@@ -394,7 +413,7 @@ static enum database_outcome create_store(struct postgres_driver *p,
 			p->name);
 		return outcome;
 	}
-	postgres_connection_close(&p->connection, false); /* ends the failed transaction */
+	pq_connection_close(&p->connection, false); /* ends the failed transaction */
 	if (is_duplicate(p))
 		return DATABASE_ANSWERED;
 	err_wrap(err, 0, "cannot create the schema holdfast");
@@ -410,8 +429,7 @@ struct probe {
 };
 
 /* Return the deadline for a probe, if `count` probes share the time until deadline_ms. */
-static uint64_t probe_deadline_ms(const struct postgres_connection *c, uint64_t deadline_ms,
-				  size_t count)
+static uint64_t probe_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms, size_t count)
 {
 	uint64_t now_ms = clock_now_ms();
 	uint64_t share_ms = deadline_ms > now_ms ? (deadline_ms - now_ms) / count : 0;
@@ -421,14 +439,14 @@ static uint64_t probe_deadline_ms(const struct postgres_connection *c, uint64_t 
 }
 
 /* Run a query that returns one value on one server of c, in a connection of its own. */
-static void probe_server(const struct postgres_connection *c, size_t index, const char *sql,
+static void probe_server(const struct pq_connection *c, size_t index, const char *sql,
 			 const struct database_call *call, struct probe *out)
 {
 	struct postgres_driver other = { .result = NULL };
 	struct err ignored;
 
 	*out = (struct probe){ .value = "" };
-	postgres_connection_select(c, index, &other.connection);
+	pq_connection_select(c, index, &other.connection);
 	if (prepare(&other, call, &ignored) == DATABASE_ANSWERED &&
 	    pq->PQsendQuery(other.connection.db, sql) &&
 	    await_outcome(&other, call, &ignored) == DATABASE_ANSWERED &&
@@ -442,8 +460,8 @@ static void probe_server(const struct postgres_connection *c, size_t index, cons
 			       pq->PQgetvalue(other.result, 0, 0));
 	}
 	clear_result(&other);
-	postgres_connection_close(&other.connection, false);
-	postgres_connection_release(&other.connection);
+	pq_connection_close(&other.connection, false);
+	pq_connection_release(&other.connection);
 }
 
 /* Tell the connected server about the timeline of another. It decides whether that is later. */
@@ -473,7 +491,7 @@ static bool is_woken(const struct database_call *call)
 static enum database_outcome probe_and_send(struct postgres_driver *p,
 					    const struct database_call *call, struct err *err)
 {
-	const struct postgres_connection *c = &p->connection;
+	const struct pq_connection *c = &p->connection;
 	enum database_outcome outcome;
 
 	for (size_t i = 1; i < c->server_count; i++) {
@@ -502,7 +520,7 @@ static enum database_outcome probe_and_send(struct postgres_driver *p,
 int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct err *err)
 {
 	uint64_t deadline_ms = clock_now_ms() + timeout_ms;
-	struct postgres_connection c = { .url = NULL };
+	struct pq_connection c = { .defaults = &defaults };
 	struct probe first = { .value = "" }, found;
 	size_t count;
 	int r = 0;
@@ -512,7 +530,7 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 		mem_free(c.url);
 		return 0;
 	}
-	count = postgres_connection_count_servers(&c);
+	count = pq_connection_count_servers(&c);
 	for (size_t i = 0; count > 1 && i < count && r == 0; i++) {
 		struct database_call call = { .wake_fd = -1 };
 
@@ -529,7 +547,7 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 					     first.server, found.server),
 				     "shut down the former primary, or make it a standby");
 	}
-	postgres_connection_release(&c);
+	pq_connection_release(&c);
 	return r;
 }
 
@@ -580,7 +598,7 @@ static enum database_outcome call_server(struct database_driver *d,
 	if (outcome == DATABASE_ANSWERED)
 		return decode_reply(p, reply_out, err);
 	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)
-		postgres_connection_abandon(&p->connection);
+		pq_connection_abandon(&p->connection);
 	return outcome;
 }
 
@@ -593,7 +611,7 @@ static int socket_of(const struct database_driver *d)
 
 static void disconnect(struct database_driver *d, bool is_inherited)
 {
-	postgres_connection_close(&((struct postgres_driver *)d)->connection, is_inherited);
+	pq_connection_close(&((struct postgres_driver *)d)->connection, is_inherited);
 }
 
 static void free_driver(struct database_driver *d)
@@ -601,7 +619,7 @@ static void free_driver(struct database_driver *d)
 	struct postgres_driver *p = (struct postgres_driver *)d;
 
 	clear_result(p);
-	postgres_connection_release(&p->connection);
+	pq_connection_release(&p->connection);
 	mem_free(p);
 }
 
@@ -641,6 +659,7 @@ int postgres_driver_open(struct database_driver **out, const char *url, bool mus
 	p = mem_zalloc(1, sizeof(*p));
 	p->driver = (struct database_driver){ .ops = &ops, .name = p->name };
 	p->connection.url = normal;
+	p->connection.defaults = &defaults;
 	p->must_exist = must_exist;
 	set_name(p, normal);
 	*out = &p->driver;

@@ -70,7 +70,7 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 		return err_wrap(err, -ECONNREFUSED, "cannot connect");
 	}
 	c->next_address_ms = c->dial.left > 1 && c->deadline_ms > now_ms
-				     ? now_ms + (c->deadline_ms - now_ms) / c->dial.left
+				     ? dial_deadline_ms(c->deadline_ms, c->dial.left)
 				     : UINT64_MAX;
 	return 0;
 }

@@ -54,7 +54,7 @@ struct http_answer {
 	struct span location; /* the last Location header; valid during the callback */
 	struct span cookies; /* the updated http_service.cookies; valid during the callback */
 	int connect_error; /* why connect failed, as a negative errno; otherwise 0 */
-	const char *peer; /* the address that connect_error refers to, or NULL */
+	const char *peer; /* the address that connect_error or is_late refers to, or NULL */
 	const char *proxy_variable; /* the one that chose the route; or NULL */
 	bool is_tls_failure;
 	bool is_self_signed; /* the server's certificate was refused for that reason */

@@ -11,6 +11,9 @@
  * are therefore enforced here, and such a request is abandoned instead of removed: it stays in
  * libcurl until the lookup ends, and is then denied a connection.
  *
+ * libcurl gives each address but the last a share of its own connect timeout. Some versions, such
+ * as 7.88, set no timer to try the next address, so libcurl is polled while a request connects.
+ *
  * Older versions also let libssl write to the socket itself, which raises SIGPIPE after a reset.
  * That signal is blocked during every call that can use or close a connection.
  */
@@ -26,6 +29,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/redact.h"
 #include "base/url.h"
 #include "collections/list.h"
@@ -42,6 +46,7 @@
 
 enum {
 	READY_MAX = 64, /* events handled per iteration */
+	DIAL_POLL_MS = 100,
 	TUNNEL_BYTES = 64 << 10, /* of a proxy's response to CONNECT */
 	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
 };
@@ -80,6 +85,7 @@ struct http_loop {
 	struct loop_timer *timer;
 	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
 	uint64_t late_ms; /* no request times out before this */
+	uint64_t dial_ms; /* when to poll the requests that are connecting; UINT64_MAX: none is */
 };
 
 /* --- Callbacks from libcurl. */
@@ -317,6 +323,24 @@ static void set_deadlines(struct request *r, const struct http_call *call)
 		r->owner->late_ms = r->connect_late_ms;
 }
 
+/* Let libcurl divide the request's time among the addresses of the host. */
+static void set_dialing(struct request *r)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (r->connect_late_ms > now_ms)
+		CURL_REQUIRE(
+			&r->t, CURLOPT_CONNECTTIMEOUT_MS,
+			(long)num_min(r->connect_late_ms - now_ms, CONNECT_S * UINT64_C(1000)));
+	r->owner->dial_ms = now_ms; /* the timeout may be shorter than DIAL_POLL_MS */
+}
+
+/* Keep libcurl from timing the request out, which could block during its name lookup. */
+static void lift_connect_timeout(struct request *r)
+{
+	CURL_REQUIRE(&r->t, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+}
+
 static void set_options(struct request *r)
 {
 	struct curl_transfer *t = &r->t;
@@ -334,7 +358,7 @@ static void set_options(struct request *r)
 	CURL_REQUIRE(t, CURLOPT_OPENSOCKETFUNCTION, on_open);
 	CURL_REQUIRE(t, CURLOPT_OPENSOCKETDATA, r);
 	r->may_block = !CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
-	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+	lift_connect_timeout(r);
 	CURL_REQUIRE(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	CURL_REQUIRE(t, CURLOPT_PATH_AS_IS, 1L);
 }
@@ -359,7 +383,7 @@ static void free_request(struct request *r)
 
 static void set_timer(const struct http_loop *c)
 {
-	loop_timer_set(c->timer, c->timer_ms < c->late_ms ? c->timer_ms : c->late_ms);
+	loop_timer_set(c->timer, num_min(c->dial_ms, num_min(c->timer_ms, c->late_ms)));
 }
 
 struct http_exchange *http_loop_start(struct http_loop *c, const struct http_call *call)
@@ -382,6 +406,8 @@ struct http_exchange *http_loop_start(struct http_loop *c, const struct http_cal
 	set_deadlines(r, call);
 	if (s->socket != NULL)
 		set_socket(r, s);
+	else
+		set_dialing(r);
 	if (s->is_handshake)
 		set_handshake(r);
 	LIST_PUSH(&c->active, &r->x);
@@ -412,6 +438,7 @@ void http_loop_cancel(struct http_loop *c, struct http_exchange *x)
 		return;
 	}
 	r->is_abandoned = true;
+	lift_connect_timeout(r);
 	LIST_UNLINK(x);
 	LIST_PUSH(&c->abandoned, x);
 }
@@ -513,7 +540,7 @@ static void finish(struct request *r, CURLcode result)
 		answer.reason = error < 0 ? err.text : answer.reason;
 		answer.hint = error < 0 ? err.hint : detail.hint;
 		answer.connect_error = connect_error_of(r, result);
-		if (answer.connect_error < 0 && r->peer.size > 0)
+		if ((answer.connect_error < 0 || answer.is_late) && r->peer.size > 0)
 			answer.peer = address_text(&r->peer, peer);
 		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
 					result == CURLE_USE_SSL_FAILED;
@@ -564,6 +591,31 @@ static void act(struct http_loop *c, int fd, uint32_t events)
 	curl_library_discard_sigpipe(&signals);
 }
 
+static void poll_dialing(struct http_loop *c)
+{
+	uint64_t now_ms = clock_now_ms();
+	sigset_t signals;
+	int running;
+
+	if (now_ms < c->dial_ms)
+		return;
+	c->dial_ms = UINT64_MAX;
+	for (struct http_exchange *x = c->active; x != NULL; x = x->next) {
+		struct request *r = (struct request *)x;
+
+		if (r->t.is_preconnected || r->is_sent || may_have_connected(r))
+			continue;
+		c->dial_ms = now_ms + DIAL_POLL_MS;
+		if (r->may_block && r->connect_late_ms <= c->dial_ms + DIAL_POLL_MS)
+			lift_connect_timeout(r);
+	}
+	if (c->dial_ms == UINT64_MAX)
+		return;
+	signals = curl_library_block_sigpipe();
+	c->curl->curl_multi_socket_all(c->multi, &running);
+	curl_library_discard_sigpipe(&signals);
+}
+
 static void report(struct http_loop *c)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -594,8 +646,10 @@ static void run(void *arg)
 {
 	struct http_loop *c = arg;
 	struct epoll_event ready[READY_MAX];
-	int count = epoll_wait(c->epoll_fd, ready, READY_MAX, 0);
+	int count;
 
+	poll_dialing(c);
+	count = epoll_wait(c->epoll_fd, ready, READY_MAX, 0);
 	for (int i = 0; i < count; i++)
 		act(c, ready[i].data.fd, ready[i].events);
 	report(c);
@@ -687,7 +741,7 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 	c->tls = tls_client_new(NULL, "http/1.1");
 	c->poll = loop_poll_new(loop, epoll_fd, on_event, c);
 	c->timer = loop_timer_new(loop, run, c);
-	c->timer_ms = c->late_ms = UINT64_MAX;
+	c->timer_ms = c->late_ms = c->dial_ms = UINT64_MAX;
 	c->multi = open_multi(curl, epoll_fd);
 	assert(c->multi != NULL); /* fails only if out of memory */
 	if (c->poll == NULL ||

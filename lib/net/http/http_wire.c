@@ -107,7 +107,7 @@ static void connect_next(struct http_wire *w)
 	if (w->fd < 0)
 		fail(w, -EHOSTUNREACH);
 	else if (w->dial.left > 1 && late_ms > now_ms)
-		w->address_late_ms = now_ms + (late_ms - now_ms) / w->dial.left;
+		w->address_late_ms = dial_deadline_ms(late_ms, w->dial.left);
 }
 
 static void check_query(struct http_wire *w)

@@ -6,7 +6,6 @@
  */
 #include "net/sql/sql_dial.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -51,19 +50,13 @@ static void release(struct sql_dial *d)
 static void *run_steps(void *arg)
 {
 	struct sql_dial *d = arg;
-	struct pollfd fds[] = { { .fd = -1 }, { .fd = d->cancel_fd, .events = POLLIN } };
-	struct pollfd *server = &fds[0], *cancel = &fds[1];
+	const struct sql_wait wait = { .deadline_ms = UINT64_MAX,
+				       .wake_fd = d->cancel_fd,
+				       .busy_since_ms = &d->step_started_ms };
 
-	while (cancel->revents == 0) {
-		d->step_started_ms = clock_now_ms();
-		server->events = (short)d->ops->step(d->arg, server->revents, &server->fd);
-		d->step_started_ms = 0;
-		if (server->events == 0)
-			break;
-		(void)fcntl(server->fd, F_SETFD, FD_CLOEXEC); /* cannot fail for an open socket */
-		while (poll(fds, 2, -1) <= 0)
-			continue;
-	}
+	d->step_started_ms = clock_now_ms();
+	d->ops->connect(d->arg, &wait);
+	d->step_started_ms = 0;
 	(void)eventfd_write(d->done_fd, 1); /* the counter cannot overflow */
 	release(d);
 	return NULL;

@@ -6,16 +6,14 @@
 #define NET_SQL_SQL_DIAL_H
 
 #include "net/loop.h"
+#include "net/sql/sql_wait.h"
 
 struct sql_dial;
 
 struct sql_dial_ops {
-	/*
-	 * Start connecting (ready is 0) or continue, in the thread. Set *fd and return the poll(2)
-	 * events to wait for, or return 0 once the attempt has succeeded or failed.
-	 */
-	int (*step)(void *arg, int ready, int *fd);
-	loop_fn *on_done; /* runs on the loop after the last step; the dial is already freed */
+	/* Connect, in the thread. wait has no deadline, and is woken by sql_dial_cancel. */
+	void (*connect)(void *arg, const struct sql_wait *wait);
+	loop_fn *on_done; /* runs on the loop after connect; the dial is already freed */
 	loop_fn *discard; /* frees arg after sql_dial_cancel, in either thread */
 };
 

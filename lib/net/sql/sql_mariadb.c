@@ -55,6 +55,7 @@ enum step {
 
 struct mariadb {
 	struct sql_session s;
+	char *address; /* the option file */
 	MYSQL *db, *connected;
 	MYSQL_RES *rows;
 	MYSQL_ROW row;
@@ -545,9 +546,40 @@ static int dial_step(void *arg, int ready, int *fd)
 	if (wanted == 0 && m->connected == NULL)
 		TRACE("connect-failure library=libmariadb error=%u", my->mysql_errno(m->db));
 	if (wanted == 0)
-		return 0;
+		return m->connected != NULL ? 0 : -EIO;
 	*fd = my->mysql_get_socket(m->db);
+	/* libmariadb 3.3 does this only for the first address of a name. It cannot fail. */
+	(void)fcntl(*fd, F_SETFL, O_NONBLOCK);
 	return POLLIN | (wanted & MYSQL_WAIT_WRITE ? POLLOUT : 0);
+}
+
+static void create_handle(struct mariadb *m)
+{
+	unsigned no = 0;
+
+	m->db = my->mysql_init(NULL);
+	assert(m->db != NULL); /* fails only if out of memory */
+	/* These calls cannot fail. The option file is read later, and overrides them. */
+	(void)my->mysql_options(m->db, MYSQL_OPT_NONBLOCK, NULL);
+	(void)my->mysql_options(m->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+	(void)my->mysql_options(m->db, MYSQL_OPT_LOCAL_INFILE, &no);
+	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, m->address);
+	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
+}
+
+static void replace_handle(void *arg)
+{
+	struct mariadb *m = arg;
+
+	my->mysql_close(m->db);
+	create_handle(m);
+}
+
+static void dial(void *arg, const struct sql_wait *wait)
+{
+	static const struct sql_wait_ops ops = { .step = dial_step, .reset = replace_handle };
+
+	(void)sql_wait_connect(wait, &ops, arg); /* the handle has the result */
 }
 
 static void on_dialed(void *arg)
@@ -577,25 +609,19 @@ static void free_connection(void *arg)
 	buf_release(&m->text);
 	mem_free(m->columns);
 	mem_free(m->database);
+	mem_free(m->address);
 	mem_free(m);
 }
 
 static struct sql_session *connect_session(struct loop *loop, const char *address)
 {
-	static const struct sql_dial_ops ops = { dial_step, on_dialed, free_connection };
+	static const struct sql_dial_ops ops = { dial, on_dialed, free_connection };
 	struct mariadb *m = mem_zalloc(1, sizeof(*m));
-	unsigned no = 0;
 
 	sql_session_init(&m->s, loop);
 	buf_init(&m->text, TEXT_BYTES);
-	m->db = my->mysql_init(NULL);
-	assert(m->db != NULL); /* fails only if out of memory */
-	/* These calls cannot fail. The option file is read later, and overrides them. */
-	(void)my->mysql_options(m->db, MYSQL_OPT_NONBLOCK, NULL);
-	(void)my->mysql_options(m->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-	(void)my->mysql_options(m->db, MYSQL_OPT_LOCAL_INFILE, &no);
-	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, address);
-	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
+	m->address = mem_copy(address, strlen(address));
+	create_handle(m);
 	m->step = CONNECT;
 	sql_session_dial(&m->s, &ops);
 	return &m->s;

@@ -6,7 +6,6 @@
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "net/sql/pq_connection.h"
 #include "net/sql/pq_pipeline.h"
 #include "net/sql/sql_session.h"
 
@@ -26,8 +26,10 @@ enum {
 
 struct postgres {
 	struct sql_session s;
-	char *address;
-	PGconn *db;
+	struct pq_connection connection;
+	int dial_error;
+	struct err dial_failure;
+	PGconn *db; /* that of the connection, once the dial has ended */
 	struct pq_pipeline pipeline;
 	char encoding[ENCODING_BYTES]; /* the client encoding when the session began */
 };
@@ -295,15 +297,31 @@ static void on_event(void *arg, unsigned events)
 			return;
 }
 
+static void on_notice(void *arg, const PGresult *notice)
+{
+	struct postgres *p = arg;
+	struct sql_diagnostic warning = diagnostic_of(p, notice);
+
+	/* If the wait for a synchronous standby is canceled, only this warning reveals it. */
+	if (strcmp(field_of(notice, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN") == 0) {
+		sql_session_fail_with(&p->s, 0, &warning);
+		p->s.outcome = SQL_LOST;
+	}
+	sql_session_pass_warning(&p->s, &warning);
+}
+
 static void on_dialed(void *arg)
 {
 	struct postgres *p = arg;
 
 	p->s.dial = NULL;
-	if (pq->PQstatus(p->db) != CONNECTION_OK || pq->PQsetnonblocking(p->db, 1) != 0) {
-		end(p);
+	p->db = p->connection.db;
+	if (p->dial_error < 0) {
+		p->s.is_outage = p->dial_error == -ETIMEDOUT || is_outage(p);
+		sql_session_end(&p->s, p->dial_failure.text);
 		return;
 	}
+	pq->PQsetNoticeReceiver(p->db, on_notice, p);
 	p->s.is_connected = true;
 	(void)pq->PQsetErrorVerbosity(p->db, PQERRORS_DEFAULT);
 	(void)snprintf(p->encoding, sizeof(p->encoding), "%s", encoding_of(p));
@@ -313,64 +331,33 @@ static void on_dialed(void *arg)
 		sql_session_wait(&p->s, pq->PQsocket(p->db), LOOP_READABLE, on_event);
 }
 
-static void on_notice(void *arg, const PGresult *notice)
+static void dial(void *arg, const struct sql_wait *wait)
 {
 	struct postgres *p = arg;
-	struct sql_diagnostic warning;
 
-	if (!p->s.is_connected)
-		return; /* the thread of the dial must not use the call */
-	warning = diagnostic_of(p, notice);
-	/* If the wait for a synchronous standby is canceled, only this warning reveals it. */
-	if (strcmp(field_of(notice, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN") == 0) {
-		sql_session_fail_with(&p->s, 0, &warning);
-		p->s.outcome = SQL_LOST;
-	}
-	sql_session_pass_warning(&p->s, &warning);
-}
-
-/* The address comes last, so that its settings override the defaults. */
-static PostgresPollingStatusType start_connecting(struct postgres *p)
-{
-	static const char *const names[] = { "client_encoding", "fallback_application_name",
-					     "dbname", NULL };
-	const char *const values[] = { "UTF8", "tpc-coord", p->address, NULL };
-
-	p->db = pq_library_connect(names, values);
-	pq->PQsetNoticeReceiver(p->db, on_notice, p);
-	(void)pq->PQsetErrorVerbosity(p->db, PQERRORS_VERBOSE); /* for is_outage */
-	return pq->PQstatus(p->db) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
-}
-
-static int dial_step(void *arg, int ready, int *fd)
-{
-	struct postgres *p = arg;
-	PostgresPollingStatusType status =
-		ready == 0 ? start_connecting(p) : pq_library_poll(p->db);
-
-	*fd = pq->PQsocket(p->db);
-	if (status == PGRES_POLLING_READING)
-		return POLLIN;
-	return status == PGRES_POLLING_WRITING ? POLLOUT : 0;
+	p->dial_error = pq_connection_open(&p->connection, wait, &p->dial_failure);
 }
 
 static void free_connection(void *arg)
 {
 	struct postgres *p = arg;
 
-	pq->PQfinish(p->db);
+	pq_connection_close(&p->connection, false);
+	pq_connection_release(&p->connection);
 	pq_pipeline_release(&p->pipeline);
-	mem_free(p->address);
 	mem_free(p);
 }
 
 static struct sql_session *connect_session(struct loop *loop, const char *address)
 {
-	static const struct sql_dial_ops ops = { dial_step, on_dialed, free_connection };
+	static const struct sql_dial_ops ops = { dial, on_dialed, free_connection };
+	static const struct pq_defaults defaults = { .application_name = "tpc-coord",
+						     .client_encoding = "UTF8" };
 	struct postgres *p = mem_zalloc(1, sizeof(*p));
 
 	sql_session_init(&p->s, loop);
-	p->address = mem_copy(address, strlen(address));
+	p->connection.defaults = &defaults;
+	p->connection.url = mem_copy(address, strlen(address));
 	sql_session_dial(&p->s, &ops);
 	return &p->s;
 }

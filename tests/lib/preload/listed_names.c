@@ -1,6 +1,7 @@
 /*
  * LD_PRELOAD library that gives a name several addresses. A name that contains ".test" resolves to
- * the addresses in the environment variable ADDRESSES, which are separated by spaces.
+ * the addresses in the environment variable ADDRESSES, which are separated by spaces. So does
+ * "localhost" if LISTS_LOCALHOST is set.
  */
 #include <dlfcn.h>
 #include <netdb.h>
@@ -17,7 +18,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
 	resolve_fn *resolve;
 
 	*(void **)&resolve = dlsym(RTLD_NEXT, "getaddrinfo");
-	if (strstr(host, ".test") == NULL)
+	if (strstr(host, ".test") == NULL &&
+	    (strcmp(host, "localhost") != 0 || getenv("LISTS_LOCALHOST") == NULL))
 		return resolve(host, port, hints, out);
 	snprintf(list, sizeof(list), "%s", getenv("ADDRESSES"));
 	while ((address = strsep(&rest, " ")) != NULL) {

@@ -232,6 +232,9 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 	} else if (answer->is_late) {
 		buf_addf(&text, "timed out after %s",
 			 num_duration_text(r->owner->timeout_ms, time));
+		if (answer->outcome == HTTP_NOT_SENT && answer->peer != NULL &&
+		    !span_equal(host, span_str(answer->peer)))
+			buf_addf(&text, " while connecting to %s", answer->peer);
 	} else {
 		add_reason(&text, host, answer);
 	}
