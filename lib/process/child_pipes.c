@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
+#include "process/shell.h"
 
 #include "base/banned.h"
 
@@ -130,7 +131,7 @@ int64_t child_pipes_read(struct child_pipes *p, int stream, void *bytes, size_t 
  */
 static void discard_rest(int pipe_fd)
 {
-	char shell[] = "/bin/sh", flag[] = "-c", path[] = "PATH=/usr/bin:/bin";
+	char shell[] = SHELL_POSIX_PATH, flag[] = "-c", path[] = "PATH=/usr/bin:/bin";
 	char script[] = "cd /; exec 3<&0 >/dev/null 2>&1; cat <&3 &";
 	posix_spawn_file_actions_t actions;
 	posix_spawnattr_t attributes;
