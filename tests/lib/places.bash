@@ -54,6 +54,7 @@ prepare()
 prepare_method()
 {
 	local input=(${3:+--no-input}) # a keyed call with input does not start on a held clock
+	local check=(rpc serve --listen unix:socket --config offered.conf --check-config)
 
 	server=unix:socket
 	offer method "$2" "timeout = ${3:-5m}"
@@ -67,7 +68,12 @@ prepare_method()
 			exec rpc attach "$0" "$id"' "$server" "${input[@]}")
 		;;
 	esac
-	serve >/dev/null || call=(false) # the server has refused the command
+	# If the server refuses the command, that refusal is the result.
+	if "${check[@]}" >/dev/null 2>&1; then
+		serve
+	else
+		call=("${check[@]}")
+	fi
 }
 
 # start PLACE COMMAND [TIME]: run that command line in the background, and set `tool` to its ID.

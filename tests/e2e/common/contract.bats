@@ -36,9 +36,9 @@ hook         .      .      .       .       awaits   .                .        ag
 receiver     .      .      .       hidden  leaves   .                .        1       1
 watch        .      .      .       .       .        .                .        .       none
 on-lost      .      .      none    stderr  .        .                121      121     none
-call         none   1      caller  .       .        .                .        .       .
-keyed-call   none   1      caller  .       .        .                .        .       .
-job          none   1      caller  .       leaves   .                .        .       .
+call         none   .      caller  .       .        .                .        .       .
+keyed-call   none   .      caller  .       .        .                .        .       .
+job          none   .      caller  .       leaves   .                .        .       .
 tpc-hook     none   69     .       stderr  .        .                .        1       .
 '
 
@@ -194,6 +194,11 @@ signal_tool()
 	kill -"$1" "$tool"
 }
 
+has_no_pending_signal()
+{
+	grep -q '^ShdPnd:.0*$' "/proc/$1/status"
+}
+
 assert_stops_are_forwarded()
 {
 	local name
@@ -224,9 +229,14 @@ check_signals()
 		;;
 	stops)
 		assert_stops_are_forwarded
+		# The command outlives a later signal, so it would have received SIGWINCH too.
+		signal_tool WINCH "trap 'touch received' WINCH; trap 'touch go' TERM"
+		wait_until 60 has_no_pending_signal "$tool"
+		kill "$tool"
+		finish
+		[[ -e completed && ! -e received ]]
 		for name in USR1 USR2; do
-			signal_tool WINCH "trap 'touch received' WINCH $name"
-			kill -"$name" "$tool"
+			signal_tool "$name" "trap 'touch received' $name"
 			assert_job_status "$tool" $((128 + $(kill -l "$name")))
 			wait_until 60 has_exited "$(<ran)"
 			[ ! -e received ]
@@ -285,6 +295,7 @@ check_status()
 	for end in '7 exit 7' '130 kill -INT $$'; do
 		launch "${end#* }"
 		finish
+		[ -e ran ]
 		case $1 in
 		own) assert_equal "$status" "${end%% *}" ;;
 		again) [[ -e again && $status = 0 ]] ;;
@@ -410,4 +421,24 @@ check_deadline()
 	kill "$tool"
 	wait_until 60 test -e received
 	exec 5>&-
+}
+
+@test "contract: a stream of SIGWINCH does not cost dlock its lock" {
+	local mask masks
+
+	place=dlock
+	new_run 'trap "touch received" WINCH; touch started; hold'
+	hold_clock_until never start dlock "$program"
+	wait_until 60 test -e started
+	for _ in {1..100}; do kill -WINCH "$tool"; done
+	wait_until 60 test -e received
+	# Whether a stream starves the renewals depends on timing, so check for the cause:
+	# every signal in the signalfd interrupts requests to the store.
+	masks=$(grep -hs '^sigmask:' "/proc/$tool/fdinfo/"* || :)
+	[ -n "$masks" ]
+	for mask in ${masks//sigmask:/}; do
+		(((0x$mask >> ($(kill -l WINCH) - 1) & 1) == 0))
+	done
+	touch go
+	assert_job_status "$tool" 0
 }
