@@ -505,7 +505,7 @@ static void run_job(struct run_context *r, char *const *argv)
 /* Run the command although no monitor can be told. The monitors will find the job missed. */
 static enum exit_code run_unmonitored(char *const *argv)
 {
-	struct child_run command = { .command.argv = argv };
+	struct child_run command = { .command.argv = argv, .is_wrapped = true };
 	struct child_result result;
 	struct err err;
 	int error = child_run(&command, &result);

@@ -104,7 +104,9 @@ static void wait_for_child(struct run_context *r, struct child_result *out)
 int child_run(const struct child_run *run, struct child_result *out)
 {
 	struct run_context r = { .run = run };
-	sigset_t watched = child_forwarded_signals(), before;
+	sigset_t watched =
+		run->is_wrapped ? child_forwarded_signals() : child_termination_signals();
+	sigset_t before;
 	int error;
 
 	sigaddset(&watched, SIGCHLD);

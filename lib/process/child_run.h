@@ -1,7 +1,7 @@
 /*
- * Runs one command and waits for it, for tools without an event loop. Termination and control
- * signals (see child_signal_kind) are forwarded to the command, so this process survives them and
- * can report the command's result.
+ * Runs one command and waits for it, for tools without an event loop. Termination signals (see
+ * child_signal_kind) are forwarded to the command, so this process survives them and can
+ * report the command's result.
  *
  *	struct child_run run = { .command.shell = "mail -s lost root", .command.timeout_ms = 5000 };
  *
@@ -21,6 +21,7 @@ typedef uint64_t child_wait_fn(void *arg);
 
 struct child_run {
 	struct child_config command; /* no stream may be CHILD_PIPE */
+	bool is_wrapped; /* forward control signals too, which would kill a hook */
 	child_wait_fn *on_wait; /* may be NULL */
 	void *arg;
 };

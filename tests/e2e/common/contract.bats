@@ -442,3 +442,12 @@ check_deadline()
 	touch go
 	assert_job_status "$tool" 0
 }
+
+@test "contract: a control signal to the tool does not kill a hook" {
+	for place in on-lost watch; do
+		signal_tool USR2
+		finish
+		touch go
+		wait_until 60 test -e completed
+	done
+}
