@@ -9,6 +9,7 @@
 
 #include "cli/wait_notice.h"
 #include "os/log.h"
+#include "process/child_run.h"
 
 #include "base/banned.h"
 
@@ -106,6 +107,7 @@ static void show_progress(void *arg)
 void wait_for_transaction(struct wait_context *w)
 {
 	uint64_t now_ms = loop_now_ms(w->loop);
+	sigset_t signals = child_termination_signals();
 	struct wait_notice notice;
 
 	w->end = loop_timer_new(w->loop, on_end, w);
@@ -113,9 +115,9 @@ void wait_for_transaction(struct wait_context *w)
 	loop_timer_set(w->end, now_ms + w->timeout_ms);
 	wait_notice_init(&notice, now_ms);
 	loop_timer_set(w->progress, now_ms + wait_notice_left_ms(&notice, now_ms));
-	loop_signal(w->loop, SIGINT, on_signal, w);
-	loop_signal(w->loop, SIGTERM, on_signal, w);
-	loop_signal(w->loop, SIGHUP, on_signal, w);
+	for (int number = 1; number < NSIG; number++)
+		if (sigismember(&signals, number) == 1)
+			loop_signal(w->loop, number, on_signal, w);
 	wait_notify(w);
 	loop_run(w->loop);
 	log_progress_end();

@@ -451,3 +451,14 @@ check_deadline()
 		wait_until 60 test -e completed
 	done
 }
+
+@test "contract: SIGQUIT leaves no validator, tpc-coord hook or job behind" {
+	for place in validator tpc-hook; do
+		signal_tool QUIT
+		assert_job_status "$tool" 1
+		wait_until 60 has_exited "$(<ran)"
+	done
+	place=job
+	launch 'trap "touch received; exit" TERM; kill -QUIT $PPID; hold'
+	wait_until 60 test -e received
+}

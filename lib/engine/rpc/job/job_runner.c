@@ -352,8 +352,8 @@ static void read_requests(struct runner *r)
 		r->is_withdrawn |= byte == JOB_RUNNER_WITHDRAW;
 	}
 	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
-		r->is_signaled |= info.ssi_signo == SIGTERM || info.ssi_signo == SIGINT ||
-				  info.ssi_signo == SIGHUP;
+		r->is_signaled |=
+			child_signal_kind((int)info.ssi_signo) == CHILD_SIGNAL_TERMINATION;
 		if (info.ssi_signo != KEY_KEEPER_STOP_SIGNAL || r->is_canceled)
 			continue;
 		r->is_canceled = true;
@@ -465,9 +465,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 /* Prepare everything that can fail, and then record that the command may be running. */
 static int prepare(struct runner *r)
 {
-	static const int caught[] = {
-		SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ, SIGPIPE, KEY_KEEPER_STOP_SIGNAL
-	};
+	static const int caught[] = { SIGCHLD, SIGXFSZ, SIGPIPE, KEY_KEEPER_STOP_SIGNAL };
 	sigset_t signals;
 	int error;
 
@@ -480,6 +478,9 @@ static int prepare(struct runner *r)
 			return -errno;
 	}
 	sigemptyset(&signals);
+	for (int number = 1; number < NSIG; number++) /* even if the server ignores it */
+		if (child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
+			sigaddset(&signals, number);
 	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
 		sigaddset(&signals, caught[i]);
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL); /* cannot fail */
