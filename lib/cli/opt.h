@@ -75,6 +75,17 @@ enum opt_topic {
 	OPT_TOPIC_TLS
 };
 
+/*
+ * How an option affects who can use a daemon. A reload fails if it changes an address together with
+ * an access setting; see daemon_settings_reload.
+ */
+enum opt_access {
+	OPT_ACCESS_NONE,
+	OPT_ACCESS_ADDRESS, /* a listening address that access settings protect */
+	OPT_ACCESS_SETTING,
+	OPT_ACCESS_REVOKING /* files whose replacement revokes clients: only unsetting it counts */
+};
+
 /* A set of options of one verb; see cli/opt_value.h. */
 struct opt_set {
 	uint64_t bits[OPT_OPTIONS_MAX / 64]; /* by index in the option table */
@@ -114,6 +125,7 @@ struct opt {
 	const char *conflicts;
 	enum opt_hint hint;
 	enum opt_topic topic;
+	enum opt_access access;
 	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
 	bool is_command; /* gives the command, so that its arguments need not follow "--" */
 	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */

@@ -169,6 +169,78 @@ static int check_deferred(const struct daemon_settings *s, const struct reload *
 	return 0;
 }
 
+static bool names_file(const struct opt *o, const void *values)
+{
+	const void *value = (const char *)values + o->offset;
+
+	if (o->kind == OPT_KIND_TEXTS)
+		return ((const struct opt_texts *)value)->count > 0;
+	assert(o->kind == OPT_KIND_TEXT);
+	return *(const char *const *)value != NULL;
+}
+
+/* Return the first access setting among options that has changed, or NULL. */
+static const struct opt *find_access_change(const struct opt *options, const void *old,
+					    const void *fresh)
+{
+	for (const struct opt *o = options; o->name != NULL; o++) {
+		if (o->access == OPT_ACCESS_SETTING && !opt_equal(o, old, fresh))
+			return o;
+		if (o->access == OPT_ACCESS_REVOKING && names_file(o, old) && !names_file(o, fresh))
+			return o;
+	}
+	return NULL;
+}
+
+/* Likewise for the sections of one type. A new section is compared with its former defaults. */
+static const struct opt *find_section_access_change(const struct config_section_type *type,
+						    const struct config_sections *old,
+						    const struct config_sections *fresh)
+{
+	void *old_values = mem_alloc(type->size);
+	const struct config_section *section = NULL;
+	const struct opt *changed = NULL;
+
+	while (changed == NULL && (section = config_sections_next(fresh, type, section)) != NULL) {
+		if (section->is_pattern)
+			continue;
+		config_sections_resolve(old, type, span_str(section->name), old_values);
+		changed = find_access_change(type->options, old_values, section->values);
+	}
+	mem_free(old_values);
+	return changed;
+}
+
+/* Return the first listening address whose change awaits a restart, or NULL. */
+static const struct opt *find_move(const struct opt_verb *verb, const struct reload *reload)
+{
+	for (const struct opt *o = verb->options; o->name != NULL; o++)
+		if (o->access == OPT_ACCESS_ADDRESS && opt_set_has(&reload->deferred, verb, o))
+			return o;
+	return NULL;
+}
+
+/* Refuse to apply access settings that are meant for a new address to the old one. */
+static int check_move(const struct daemon_settings *s, const struct reload *reload, struct err *err)
+{
+	const struct config_section_type *const *type = s->spec.section_types;
+	const struct opt *moved = find_move(s->spec.verb, reload), *changed;
+	const void *old = daemon_settings_values(s);
+
+	if (moved == NULL)
+		return 0;
+	changed = find_access_change(s->spec.verb->options, old, reload->merge.values);
+	for (; changed == NULL && type != NULL && *type != NULL; type++)
+		changed = find_section_access_change(*type, daemon_settings_sections(s, old),
+						     reload->merge.sections);
+	if (changed == NULL)
+		return 0;
+	return err_hint(err,
+			err_set(err, -EINVAL, "changing both %s and %s requires a restart",
+				moved->name, changed->name),
+			"restart the daemon, or undo one of the changes and reload again");
+}
+
 /* Return the names in a set and last, if not NULL, separated by commas. The caller frees it. */
 static char *list_names(const struct opt_verb *verb, const struct opt_set *set, const char *last)
 {
@@ -224,6 +296,8 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 		classify_changes(s, &reload);
 		r = check_deferred(s, &reload, &err);
 	}
+	if (r == 0)
+		r = check_move(s, &reload, &err);
 	if (r == 0) {
 		s->pending = &reload.merge;
 		r = apply(arg, reload.merge.values, &err);

@@ -84,6 +84,9 @@ typedef int daemon_apply_fn(void *arg, const void *values, struct err *err);
  * Read the files again and call apply, even if they are unchanged, because certificates and keys
  * may have changed. Then adopt the log format, and log the result and the settings that need a
  * restart. Return 0, or a negative errno if the old settings remain in effect.
+ *
+ * A listener moves only at a restart. Until then, a reload that changes an access setting fails
+ * without calling apply; see enum opt_access.
  */
 int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
 			   struct daemon_log *log);

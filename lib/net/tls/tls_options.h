@@ -36,20 +36,23 @@ extern const char *const tls_client_auth_names[];
 /* Option table rows for `field`, a struct tls_options in `struct tag`. */
 #define TLS_OPTIONS(tag, field) \
 	OPT_TEXT("tls-ca", 0, tag, field.ca, "FILE", "CA certificates for verifying TLS peers", \
-		 .hint = OPT_HINT_FILE, .is_reloadable = true, .topic = OPT_TOPIC_TLS), \
+		 .hint = OPT_HINT_FILE, .is_reloadable = true, .topic = OPT_TOPIC_TLS, \
+		 .access = OPT_ACCESS_SETTING), \
 		OPT_TEXT("tls-cert", 0, tag, field.cert, "FILE", \
 			 "certificate to present to TLS peers", .hint = OPT_HINT_FILE, \
-			 .is_reloadable = true, .topic = OPT_TOPIC_TLS), \
+			 .is_reloadable = true, .topic = OPT_TOPIC_TLS, \
+			 .access = OPT_ACCESS_SETTING), \
 		OPT_TEXT("tls-key", 0, tag, field.key, "FILE", "private key for --tls-cert", \
 			 .hint = OPT_HINT_FILE, .is_reloadable = true, .topic = OPT_TOPIC_TLS), \
 		OPT_TEXT("tls-crl", 0, tag, field.crl, "FILE", "certificate revocation lists", \
-			 .hint = OPT_HINT_FILE, .is_reloadable = true, .topic = OPT_TOPIC_TLS)
+			 .hint = OPT_HINT_FILE, .is_reloadable = true, .topic = OPT_TOPIC_TLS, \
+			 .access = OPT_ACCESS_REVOKING)
 
 /* The row for servers. The int `field` of `struct tag` receives an enum tls_client_auth. */
 #define TLS_CLIENT_AUTH_OPTION(tag, field) \
 	OPT_CHOICE("tls-client-auth", 0, tag, field, "MODE", tls_client_auth_names, \
 		   "client certificates: required (default with --tls-ca), optional or none", \
-		   .is_reloadable = true)
+		   .is_reloadable = true, .access = OPT_ACCESS_SETTING)
 
 /*
  * Return options with its unspecified members taken from fallback. A certificate and its key always

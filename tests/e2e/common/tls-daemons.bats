@@ -6,6 +6,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/metrics
+load ../../lib/reload
 load ../../lib/tls
 
 setup_file()
@@ -57,30 +58,6 @@ choose()
 	daemon+=(--config /dev/null --metrics "${metrics#http://}")
 	daemon+=(--tls-ca ca.pem --tls-cert own.pem --tls-key own.key)
 	use "$suitable"
-}
-
-# launch [OPTION...]
-launch()
-{
-	"${daemon[@]}" "$@" >/dev/null 2>"$log" 3>&- 4>&- &
-	pid=$!
-	wait_until 60 curl -sf "$metrics/livez" || fail "$(cat "$log")"
-}
-
-has_reloads()
-{
-	(($(grep -cE 'config: reload' "$log") > $1))
-}
-
-# reload PATTERN: reload the daemon, and assert that the result in its log matches.
-reload()
-{
-	local count
-
-	count=$(grep -cE 'config: reload' "$log") || :
-	kill -HUP "$pid"
-	wait_until 60 has_reloads "$count"
-	grep 'config: reload' "$log" | tail -n 1 | grep -E "$1" || fail "$(cat "$log")"
 }
 
 # get_as NAME
