@@ -6,9 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/limit.h"
 #include "engine/paxosctl/copy/transfer.h"
-#include "os/file.h"
+#include "os/key_file.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
@@ -82,8 +81,10 @@ static bool is_missing_file(const char *url)
 /* Read NAME:PASSWORD, without its trailing newline. */
 static enum exit_code read_credentials(struct copy_side *side, const char *path, struct buf *out)
 {
-	int r = file_read(path, out, &side->err);
+	int r = key_file_check_exists(path, &side->err);
 
+	if (r == 0)
+		r = key_file_read(path, 1, out, &side->err);
 	if (r < 0) {
 		log_error_cause(&side->err, "cannot read the credentials for the %s", side->name);
 		return exit_from_errno(r);
@@ -100,7 +101,7 @@ static enum exit_code open_side(struct copy_side *side, const char *url,
 				const struct side_config *given, uint64_t timeout_ms)
 {
 	struct store_options wanted = { .url = url, .timeout_ms = timeout_ms, .tls = given->tls };
-	struct buf login = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct buf login = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	enum exit_code code = EXIT_YES;
 	struct store *store;
 	int r = 0;

@@ -152,6 +152,7 @@ refuses()
 	done <<-'END'
 		ckcheck check --hmac named SUMS
 		hbmon key -k named web1
+		paxosctl copy --from-credentials named http://127.0.0.1:1 local:b.db
 		paxosd -n a -d data -k named -l 127.0.0.1:0
 		rpc call --no-input --key-file named 127.0.0.1:1 x
 		rpc serve -l 127.0.0.1:0 --tls-cert named --tls-ca named --method a=true
@@ -174,6 +175,7 @@ refuses()
 			hbmon key -k key web1
 			hbmon send -k key 127.0.0.1:1
 			hbmon watch -k key -l 127.0.0.1:0
+			paxosctl copy --from-credentials key http://127.0.0.1:1 local:b.db
 			paxosd -n a -d data -k key -l 127.0.0.1:0
 			rpc call --no-input --key-file key 127.0.0.1:1 x
 			rpc call --tls-cert tls.pem --tls-key tls.key 127.0.0.1:1 x

@@ -430,7 +430,7 @@ finish_copy()
 	export HOLDFAST_USER=root:first-secret
 	run -77 paxosctl copy --to-tls-ca ca.pem "$source" "$url"
 	[[ $output == *destination:* && $output != *secret* ]]
-	echo jobs:third-secret >login
+	(umask 077 && echo jobs:third-secret >login)
 	run -77 paxosctl copy --to-tls-ca ca.pem --to-credentials login "$source" "$url"
 	assert_output_has 'cannot raise the revision'
 	echo root:second-secret >login
@@ -440,6 +440,66 @@ finish_copy()
 		run ! paxosctl copy -t 1s "$a" "$url"
 		[[ $output == *destination:* && $output != *secret* ]]
 	done
+}
+
+# copy_with SIDE OPTION FILE: copy from or to $url, with valid files for the side's other options.
+copy_with()
+{
+	local -A files=([credentials]=login [tls-ca]=ca.pem [tls-crl]=ca.crl [tls-cert]=client.pem
+		[tls-key]=client.key)
+	local name arguments=("$url" "$b")
+
+	[ "$1" = from ] || arguments=("$a" "$url")
+	files[$2]=$3
+	for name in "${!files[@]}"; do
+		arguments+=("--$1-$name" "${files[$name]}")
+	done
+	paxosctl copy --dry-run "${arguments[@]}"
+}
+
+# bats test_tags=ci
+@test "copy: each credential and TLS option is checked, applies to its side, and accepts a pipe" {
+	local admin=(-t 1m --tls-ca ca.pem --tls-cert client.pem --tls-key client.key)
+	local -A names=([from]=source [to]=destination)
+
+	make_ca ca
+	make_ca other
+	make_certificate ca server server
+	make_certificate ca client client
+	make_crl ca
+	mv ca.crl empty.crl
+	make_crl ca server
+	mv ca.crl revoked.crl
+	mv empty.crl ca.crl
+	(umask 077 && echo root:secret >login && echo root:wrong >wrong)
+	install -m 644 login public
+	install -m 644 client.key public.key
+	mkfifo ready
+	url=https://127.0.0.1:$(free_port)
+	paxosd --new -d data -l "${url#*//}" --tls-ca ca.pem --tls-cert server.pem \
+		--tls-key server.key --ready-fd 9 9>ready 2>log 3>&- 4>&- &
+	read -r _ <ready
+	on "$url" paxosctl put "${admin[@]}" color red
+	on "$url" paxosctl user add "${admin[@]}" root --role root <<<secret
+	on "$url" paxosctl auth enable "${admin[@]}"
+	while read -r option good bad expected text; do
+		for side in from to; do
+			echo "--$side-$option $bad"
+			run -0 copy_with "$side" "$option" <(cat "$good")
+			run "-$expected" copy_with "$side" "$option" "$bad"
+			assert_output_has "${names[$side]}"
+			assert_output_has "$text"
+			[[ $output != *root:secret* ]]
+		done
+	done <<-END
+		credentials login wrong 77 password
+		credentials login public 77 world-readable
+		credentials login root:secret 66 not its content
+		tls-ca ca.pem other.pem 77 untrusted
+		tls-crl ca.crl revoked.crl 77 revoked
+		tls-cert client.pem server.pem 65 does not match
+		tls-key client.key public.key 77 world-readable
+	END
 }
 
 @test "copy: an etcd with a lower revision is refused unless lower tokens are accepted" {
