@@ -18,6 +18,7 @@
 #include "daemon/config_merge.h"
 #include "daemon/config_sources.h"
 #include "daemon/hangup.h"
+#include "os/piped_secret.h"
 
 #include "base/banned.h"
 
@@ -46,6 +47,7 @@ struct reload {
 	struct found found;
 	struct config_contents contents;
 	struct opt_set changed, deferred; /* the deferred changes need a restart */
+	uint64_t reuse_count; /* of piped secrets, before the reload */
 };
 
 static char *choose_path(const struct daemon_settings_spec *spec)
@@ -254,6 +256,17 @@ static char *list_names(const struct opt_verb *verb, const struct opt_set *set, 
 	return buf_detach(&names, NULL);
 }
 
+static void warn_of_kept_secrets(const struct reload *reload, struct daemon_log *log)
+{
+	struct buf paths = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	piped_secret_list_reused(reload->reuse_count, &paths);
+	if (paths.size > 0)
+		DAEMON_LOG(log, WARNING, "config", "piped secrets kept", "files", paths.data,
+			   "hint", "restart the daemon to replace them");
+	buf_release(&paths);
+}
+
 static void adopt(struct daemon_settings *s, const struct reload *reload, struct daemon_log *log)
 {
 	const struct daemon_options *options =
@@ -275,6 +288,7 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 	if (overridden[0] != '\0')
 		DAEMON_LOG(log, INFO, "config", "overridden by the command line", "settings",
 			   overridden);
+	warn_of_kept_secrets(reload, log);
 	if (s->needs_restart)
 		DAEMON_LOG(log, WARNING, "config", "restart required", "settings", deferred);
 	DAEMON_LOG(log, INFO, "config", "reloaded", "file",
@@ -288,7 +302,7 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
 			   struct daemon_log *log)
 {
-	struct reload reload = { .merge.values = NULL };
+	struct reload reload = { .reuse_count = piped_secret_reuse_count() };
 	struct err err = { .text = "" };
 	int r = read_settings(s, &reload.merge, &reload.found, &err);
 

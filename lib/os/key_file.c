@@ -1,7 +1,7 @@
 /*
  * Reads a key, a password or a token from a trusted file.
  *
- * A secret passes through a buffer on the stack, which is erased afterwards.
+ * A secret passes through a temporary buffer, which is erased afterwards.
  */
 #include "os/key_file.h"
 
@@ -9,35 +9,32 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/fd.h"
 #include "os/file.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
 
-/* Append the rest of fd to out, without trailing CR and LF bytes. */
-static int read_contents(int fd, struct buf *out, struct err *err)
+/* Append the file to out, without trailing CR and LF bytes. */
+static int read_contents(const char *path, struct buf *out, struct err *err)
 {
-	char bytes[LIMIT_KEY_FILE_BYTES + 1];
-	int64_t size = fd_read_full(fd, bytes, sizeof(bytes));
-	int r = size < 0 ? err_set_errno(err, (int)size) : 0;
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	int r = trust_read(path, TRUST_SECRET, &text, NULL, err);
+	struct span key = buf_span(&text);
 
-	if (size > LIMIT_KEY_FILE_BYTES)
-		r = err_set(err, -EMSGSIZE, "larger than %d bytes", LIMIT_KEY_FILE_BYTES);
-	while (size > 0 && (bytes[size - 1] == '\r' || bytes[size - 1] == '\n'))
-		size--;
+	while (key.len > 0 && (key.data[key.len - 1] == '\r' || key.data[key.len - 1] == '\n'))
+		key.len--;
 	if (r == 0)
-		buf_add(out, span_of(bytes, (size_t)size));
-	explicit_bzero(bytes, sizeof(bytes));
+		buf_add(out, key);
+	if (text.size > 0)
+		explicit_bzero(text.data, text.size);
+	buf_release(&text);
 	return r;
 }
 
 int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
 {
-	int fd = trust_open(path, TRUST_SECRET, NULL, err);
-	int r = fd < 0 ? fd : read_contents(fd, out, err);
+	int r = read_contents(path, out, err);
 
-	(void)fd_close(fd); /* read-only, so no data can be lost */
 	if (r == 0 && out->size == 0 && size_min == 1) /* a token or headers, not a random key */
 		r = err_set(err, -EBADMSG, "the file is empty");
 	if (r == 0 && out->size < size_min)

@@ -22,7 +22,7 @@
 #include "base/shell_quote.h"
 #include "os/directory.h"
 #include "os/fd.h"
-#include "os/file.h"
+#include "os/piped_secret.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
@@ -192,7 +192,7 @@ int trust_read(const char *path, enum trust_use use, struct buf *out, mode_t *mo
 	       struct err *err)
 {
 	int fd = trust_open(path, use, mode_out, err);
-	int r = fd < 0 ? fd : file_read_fd(fd, out, err);
+	int r = fd < 0 ? fd : piped_secret_read(fd, path, out, err);
 
 	(void)fd_close(fd); /* read-only */
 	return r;

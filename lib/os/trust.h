@@ -45,7 +45,10 @@ enum trust_links {
 int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Append a file to `out`. Return 0, or an error of trust_open or file_read_fd. */
+/*
+ * Append a file to `out`. An input or secret that can be read only once is kept for later calls
+ * (os/piped_secret.h). Return 0, or an error of trust_open or file_read_fd.
+ */
 int trust_read(const char *path, enum trust_use use, struct buf *out, mode_t *mode_out,
 	       struct err *err) __attribute__((warn_unused_result));
 

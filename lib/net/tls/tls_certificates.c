@@ -9,6 +9,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/num.h"
@@ -377,7 +379,17 @@ static int parse_text(struct loader *l, parse_fn *parse, struct err *err)
 	return r;
 }
 
-/* Read and parse the file at path, if there is one. */
+static bool is_piped(const char *path)
+{
+	struct stat st;
+
+	return strcmp(path, "-") == 0 || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode));
+}
+
+/*
+ * Read and parse the file at path, if there is one. trust_read keeps a piped key, and a piped
+ * certificate with it. CAs and revocation lists are never kept.
+ */
 static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
 		     struct err *err)
 {
@@ -387,7 +399,7 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 	if (path == NULL)
 		return 0;
 	buf_reset(&l->text);
-	if (has_key)
+	if (has_key || (parse == parse_chain && is_piped(path)))
 		r = trust_read(path, TRUST_INPUT, &l->text, &l->mode, err);
 	else if ((r = file_refuse_named_pipe(path, err)) == 0)
 		r = file_read(path, &l->text, err);

@@ -5,9 +5,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "os/thread.h"
 #include "unit/unit.h"
 
 #define KEY "0123456789abcdef"
@@ -32,6 +34,65 @@ static void test_key_file__an_anonymous_pipe_is_accepted_but_a_fifo_is_not(void 
 	buf_release(&key);
 	mem_free(named);
 	unit_dir_remove(&dir);
+}
+
+struct reader {
+	pthread_t thread;
+	char path[64];
+	struct buf key;
+	int result;
+};
+
+static void *read_key(void *arg)
+{
+	struct reader *r = arg;
+
+	r->result = key_file_read(r->path, 1, &r->key, NULL);
+	return NULL;
+}
+
+/* Let several threads read one pipe under two names, while text is written byte by byte. */
+static void expect_in_all_threads(struct span text, int result)
+{
+	struct reader readers[8];
+	const size_t count = sizeof(readers) / sizeof(readers[0]);
+	int ends[2];
+
+	assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+	for (size_t i = 0; i < count; i++) {
+		buf_init(&readers[i].key, LIMIT_KEY_FILE_BYTES);
+		(void)snprintf(readers[i].path, sizeof(readers[i].path), "%s/fd/%d",
+			       i % 2 == 0 ? "/dev" : "/proc/self", ends[0]);
+		assert_int_equal(thread_start(&readers[i].thread, NULL, read_key, &readers[i]), 0);
+	}
+	for (size_t i = 0; i < text.len; i++)
+		assert_int_equal(write(ends[1], text.data + i, 1), 1);
+	assert_int_equal(close(ends[1]), 0);
+	for (size_t i = 0; i < count; i++)
+		assert_int_equal(pthread_join(readers[i].thread, NULL), 0);
+	for (size_t i = 0; i < count; i++) {
+		assert_int_equal(readers[i].result, result);
+		assert_true(result < 0 || unit_same(buf_span(&readers[i].key), text));
+		buf_release(&readers[i].key);
+	}
+	assert_int_equal(close(ends[0]), 0);
+}
+
+static void test_key_file__every_thread_gets_the_whole_of_a_pipe(void **state)
+{
+	(void)state;
+	expect_in_all_threads(SPAN_LITERAL(KEY), 0);
+	expect_in_all_threads(SPAN_LITERAL("another pipe under the same names"), 0);
+}
+
+static void test_key_file__the_rest_of_an_oversized_pipe_is_not_a_key(void **state)
+{
+	char text[LIMIT_KEY_FILE_BYTES + 100];
+
+	(void)state;
+	memset(text, 'k', sizeof(text));
+	expect_in_all_threads(span_of(text, LIMIT_KEY_FILE_BYTES), 0);
+	expect_in_all_threads(span_of(text, sizeof(text)), -EMSGSIZE);
 }
 
 static void test_key_file__only_the_line_ending_is_removed(void **state)

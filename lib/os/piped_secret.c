@@ -1,0 +1,97 @@
+/*
+ * Keeps the contents of pipes, which are identified by device and inode.
+ *
+ * The lock is held while a pipe is read, so that two threads cannot each get a part of it. An error
+ * is kept too, because a second read would mistake the rest of the pipe for the whole secret.
+ */
+#include "os/piped_secret.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "os/fd.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+struct secret {
+	struct secret *next;
+	dev_t device;
+	ino_t inode;
+	char *path;
+	struct buf contents;
+	int error;
+	struct err why;
+	uint64_t last_reuse; /* a value of reuse_count, or 0 */
+};
+
+static struct {
+	pthread_mutex_t lock;
+	struct secret *first;
+	uint64_t reuse_count;
+} kept = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+/* The caller holds the lock. Only next and last_reuse of the result can change afterwards. */
+static const struct secret *find_or_read(int fd, const struct stat *st, const char *path,
+					 size_t size_max)
+{
+	struct secret **link = &kept.first, *s;
+
+	for (; (s = *link) != NULL; link = &s->next) {
+		if (s->device == st->st_dev && s->inode == st->st_ino) {
+			s->last_reuse = ++kept.reuse_count;
+			return s;
+		}
+	}
+	s = mem_alloc(sizeof(*s));
+	*s = (struct secret){ .device = st->st_dev,
+			      .inode = st->st_ino,
+			      .path = mem_copy(path, strlen(path)),
+			      .contents = BUF_INIT(size_max) };
+	s->error = file_read_fd(fd, &s->contents, &s->why);
+	*link = s;
+	return s;
+}
+
+int piped_secret_read(int fd, const char *path, struct buf *out, struct err *err)
+{
+	const struct secret *s;
+	struct stat st;
+	int r = fd_stat(fd, &st);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	if (!S_ISFIFO(st.st_mode) && strcmp(path, "-") != 0)
+		return file_read_fd(fd, out, err);
+	pthread_mutex_lock(&kept.lock);
+	s = find_or_read(fd, &st, path, out->max);
+	pthread_mutex_unlock(&kept.lock);
+	if (s->error < 0)
+		return err_copy(err, s->error, &s->why);
+	if (s->contents.size > buf_left(out))
+		return err_set(err, -EMSGSIZE, "larger than %zu bytes", out->max);
+	buf_add(out, buf_span(&s->contents));
+	return 0;
+}
+
+uint64_t piped_secret_reuse_count(void)
+{
+	uint64_t count;
+
+	pthread_mutex_lock(&kept.lock);
+	count = kept.reuse_count;
+	pthread_mutex_unlock(&kept.lock);
+	return count;
+}
+
+void piped_secret_list_reused(uint64_t since, struct buf *out)
+{
+	pthread_mutex_lock(&kept.lock);
+	for (const struct secret *s = kept.first; s != NULL; s = s->next)
+		if (s->last_reuse > since)
+			buf_addf(out, "%s%s", out->size == 0 ? "" : ",", s->path);
+	pthread_mutex_unlock(&kept.lock);
+}

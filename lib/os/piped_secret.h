@@ -1,0 +1,31 @@
+/*
+ * Keeps the secrets that can be read only once: those from a pipe, such as the <(...) of a shell,
+ * and from standard input. They stay in memory until the process exits. All functions are
+ * thread-safe.
+ *
+ * Never read a revocation list, CA or configuration this way: a reload would report success
+ * although it has not seen the new version.
+ */
+#ifndef OS_PIPED_SECRET_H
+#define OS_PIPED_SECRET_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+
+/*
+ * Append the rest of fd, which was opened from path, to out. A later call for the same pipe, under
+ * any name, gets the same contents or error. path "-" is kept whatever its type, and any other file
+ * is simply read. Return 0, or an error of fstat(2) or file_read_fd.
+ */
+int piped_secret_read(int fd, const char *path, struct buf *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return how often kept contents have been reused. */
+uint64_t piped_secret_reuse_count(void);
+
+/* Append the paths that were reused since the count was `since`, separated by commas. */
+void piped_secret_list_reused(uint64_t since, struct buf *out);
+
+#endif
