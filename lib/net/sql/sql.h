@@ -163,4 +163,7 @@ extern const struct sql_driver sql_postgres;
 /* MariaDB and MySQL. The address is an option file with a [client] or [tpc-coord] group. */
 extern const struct sql_driver sql_mariadb;
 
+/* Describe the caller's timeout. Return whether s, which may be NULL, is trying an address. */
+bool sql_explain_timeout(const struct sql_session *s, struct err *err);
+
 #endif

@@ -10,6 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 
 #include "base/mem.h"
 #include "os/clock.h"
@@ -30,12 +31,15 @@ struct sql_dial {
 	int done_fd, cancel_fd; /* eventfds */
 	atomic_int references;
 	_Atomic uint64_t step_started_ms; /* 0 between steps */
+	pthread_mutex_t lock; /* for address */
+	struct address address; /* of the latest wait */
 };
 
 static void free_dial(struct sql_dial *d)
 {
 	(void)fd_close(d->done_fd); /* neither descriptor holds data */
 	(void)fd_close(d->cancel_fd);
+	pthread_mutex_destroy(&d->lock);
 	mem_free(d);
 }
 
@@ -47,12 +51,38 @@ static void release(struct sql_dial *d)
 	free_dial(d);
 }
 
+/* Unlike getpeername, SO_PEERNAME works during the handshake, but it needs the exact size. */
+static struct address destination_of(int fd)
+{
+	struct address address = { .size = 0 };
+	struct sockaddr_storage own = { .ss_family = AF_UNSPEC };
+	socklen_t size = sizeof(own);
+
+	if (getsockname(fd, (struct sockaddr *)&own, &size) == 0 &&
+	    (own.ss_family == AF_INET || own.ss_family == AF_INET6) &&
+	    getsockopt(fd, SOL_SOCKET, SO_PEERNAME, address.bytes, &size) == 0)
+		address.size = (uint16_t)size;
+	return address;
+}
+
+static void on_wait(void *arg, int fd)
+{
+	struct sql_dial *d = arg;
+
+	d->step_started_ms = fd < 0 ? clock_now_ms() : 0;
+	if (fd < 0)
+		return;
+	pthread_mutex_lock(&d->lock);
+	d->address = destination_of(fd);
+	pthread_mutex_unlock(&d->lock);
+}
+
 static void *run_steps(void *arg)
 {
 	struct sql_dial *d = arg;
-	const struct sql_wait wait = { .deadline_ms = UINT64_MAX,
-				       .wake_fd = d->cancel_fd,
-				       .busy_since_ms = &d->step_started_ms };
+	const struct sql_wait wait = {
+		.deadline_ms = UINT64_MAX, .wake_fd = d->cancel_fd, .on_wait = on_wait, .arg = d
+	};
 
 	d->step_started_ms = clock_now_ms();
 	d->ops->connect(d->arg, &wait);
@@ -81,6 +111,7 @@ struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *op
 
 	d->ops = ops;
 	d->arg = arg;
+	pthread_mutex_init(&d->lock, NULL);
 	atomic_init(&d->references, 2);
 	d->done_fd = eventfd(0, EFD_CLOEXEC);
 	d->cancel_fd = eventfd(0, EFD_CLOEXEC);
@@ -95,16 +126,32 @@ struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *op
 	return d;
 }
 
+static bool is_blocked(const struct sql_dial *d)
+{
+	uint64_t started_ms = d->step_started_ms;
+
+	return started_ms != 0 && clock_now_ms() - started_ms >= STEP_MS;
+}
+
+struct address sql_dial_address(struct sql_dial *d)
+{
+	struct address address = { .size = 0 };
+
+	pthread_mutex_lock(&d->lock);
+	if (!is_blocked(d))
+		address = d->address;
+	pthread_mutex_unlock(&d->lock);
+	return address;
+}
+
 /* Let an ordinary step finish, so that the process does not exit while the thread uses OpenSSL. */
 void sql_dial_cancel(struct sql_dial *d)
 {
 	struct pollfd done = { .fd = d->done_fd, .events = POLLIN };
-	uint64_t started_ms = d->step_started_ms;
-	bool is_blocked = started_ms != 0 && clock_now_ms() - started_ms >= STEP_MS;
 
 	loop_poll_free(d->poll);
 	(void)eventfd_write(d->cancel_fd, 1); /* the counter cannot overflow */
-	if (!is_blocked && poll(&done, 1, STEP_MS) > 0)
+	if (!is_blocked(d) && poll(&done, 1, STEP_MS) > 0)
 		(void)pthread_join(d->thread, NULL); /* neither call fails for a joinable thread */
 	else
 		(void)pthread_detach(d->thread);

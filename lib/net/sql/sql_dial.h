@@ -5,6 +5,7 @@
 #ifndef NET_SQL_SQL_DIAL_H
 #define NET_SQL_SQL_DIAL_H
 
+#include "net/address.h"
 #include "net/loop.h"
 #include "net/sql/sql_wait.h"
 
@@ -19,6 +20,9 @@ struct sql_dial_ops {
 
 /* Start connecting. ops is borrowed. Return NULL if threads or descriptors run out. */
 struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *ops, void *arg);
+
+/* Return the address that is being tried. Its size is 0 for a Unix socket or during a lookup. */
+struct address sql_dial_address(struct sql_dial *d);
 
 /* Abandon the attempt, and take ownership of its arg. on_done is not called. */
 void sql_dial_cancel(struct sql_dial *d);

@@ -52,6 +52,20 @@ bool sql_session_is_open(const struct sql_session *s)
 	return !s->is_finished;
 }
 
+bool sql_explain_timeout(const struct sql_session *s, struct err *err)
+{
+	struct address address = { .size = 0 };
+	char text[ADDRESS_TEXT_BYTES];
+
+	if (s != NULL && s->dial != NULL)
+		address = sql_dial_address(s->dial);
+	if (address.size > 0)
+		err_set(err, 0, "timed out while connecting to %s", address_text(&address, text));
+	else
+		err_set(err, 0, "timed out");
+	return address.size > 0;
+}
+
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event)
 {
 	if (s->poll == NULL) {

@@ -30,12 +30,12 @@ int sql_wait_for(const struct sql_wait *w, int fd, int events, int *stop)
 		uint64_t left_ms = w->deadline_ms > now_ms ? w->deadline_ms - now_ms : 0;
 		int ready;
 
-		if (w->busy_since_ms != NULL)
-			*w->busy_since_ms = 0;
+		if (w->on_wait != NULL)
+			w->on_wait(w->arg, fd);
 		ready = poll(fds, 2,
 			     w->deadline_ms == UINT64_MAX ? -1 : (int)num_min(left_ms, INT32_MAX));
-		if (w->busy_since_ms != NULL)
-			*w->busy_since_ms = clock_now_ms();
+		if (w->on_wait != NULL)
+			w->on_wait(w->arg, -1);
 		if (ready > 0 && fds[1].revents != 0)
 			*stop = -EINTR;
 		else if (left_ms == 0)

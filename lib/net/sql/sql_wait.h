@@ -10,8 +10,8 @@
 struct sql_wait {
 	uint64_t deadline_ms; /* by clock_now_ms; UINT64_MAX: none */
 	int wake_fd; /* stop waiting when this is readable; -1: none */
-	/* Optional, for another thread: receives the end of the latest wait, or 0 during a wait. */
-	_Atomic uint64_t *busy_since_ms;
+	void (*on_wait)(void *arg, int fd); /* optional: gets fd before each wait, and -1 after */
+	void *arg;
 };
 
 /*

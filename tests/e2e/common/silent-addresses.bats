@@ -75,7 +75,7 @@ pg_run()
 	printf 'db pg:%s %s\n\tinsert into entry values (1)\n' "host=$1 port=$pg_port" \
 		"user=${2:-test} dbname=postgres target_session_attrs=read-write" >plan
 	printf 'files file:.\n\tput copy plan\n' >>plan # prevents a commit in one phase
-	tpc-coord run -t 60 --log log plan
+	tpc-coord run -t "${limit:-60}" --log log plan
 }
 
 pg_recover()
@@ -89,7 +89,7 @@ my_run()
 {
 	printf '%s\n' '[client]' ssl-verify-server-cert=0 user=root "host=$1" "port=$my_port" >cnf
 	printf 'db mysql:%s\n\tdo 1\n' "$PWD/cnf" >plan
-	tpc-coord run -t 60 --log log plan
+	tpc-coord run -t "${limit:-60}" --log log plan
 }
 
 # alert TIMEOUT
@@ -166,4 +166,12 @@ alert()
 	assert_output_has '"stranger" does not exist'
 	run ! via '5 2' alert 5s
 	assert_output_has "timed out after 5s while connecting to 127.0.0.2:$port"
+}
+
+@test "silent addresses: a participant's timeout names the address" {
+	silence
+	limit=5 run -124 via '5 2' pg_run a.test
+	assert_output_has "db: timed out while connecting to 127.0.0.2:$pg_port"
+	limit=5 run -124 via 4 my_run a.test
+	assert_output_has "db: timed out while connecting to 127.0.0.4:$my_port"
 }

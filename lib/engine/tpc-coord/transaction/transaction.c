@@ -359,6 +359,8 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 	struct branch *b = arg;
 	struct transaction *t = b->config.arg;
 
+	if (answer != TXN_DONE && is_at_deadline(t))
+		on_deadline(t); /* the result must not depend on whose timer fires first */
 	b->is_probing = false;
 	if (answer != TXN_DONE) {
 		const struct participant_report failure = {

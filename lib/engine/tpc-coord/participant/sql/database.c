@@ -722,8 +722,13 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 
 static void time_out(struct database_task *t)
 {
+	struct err why;
+	bool is_outage = sql_explain_timeout(t->session != NULL ? t->session->sql : NULL, &why);
+
+	if (is_outage && t->list != NULL && t->list->on_outage != NULL)
+		t->list->on_outage(t->list->arg);
 	close_session(t);
-	set_reason(t, "timed out");
+	set_reason(t, why.text);
 	finish_task(t, TXN_UNKNOWN);
 }
 
