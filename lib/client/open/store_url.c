@@ -48,7 +48,7 @@ static const char *known_parameters(const char *url)
 	if (store_url_is_redis(url))
 		return "namespace, must_exist, " REDIS_URL_PARAMETERS;
 	if (store_url_is_kubernetes(url))
-		return "namespace, must_exist, " KUBE_URL_PARAMETERS;
+		return "must_exist, " KUBE_URL_PARAMETERS;
 	return store_url_is_local(url) ? "namespace and must_exist" : "namespace";
 }
 
@@ -111,6 +111,12 @@ int store_url_parse(struct store_url *out, const char *url, struct err *err)
 	char *location;
 	int r;
 
+	/* If it were mistaken for kube_namespace, pods in two namespaces would both hold a lock. */
+	if (store_url_is_kubernetes(url) && namespace_of_url(span_str(url)).data != NULL)
+		return err_hint(
+			err, err_set(err, -EINVAL, "store URL: unknown parameter 'namespace'"),
+			"select a Kubernetes namespace with kube_namespace=NAME, or a separate "
+			"set of locks with kubernetes:NAME");
 	if (wrong != NULL)
 		return err_set(err, -EINVAL, "store URL: %s", wrong);
 	location = namespace_remove_from_url(url);

@@ -75,6 +75,14 @@ fails()
 	done
 }
 
+@test "kubernetes: namespace= is refused, because it looks like kube_namespace=" {
+	for url in 'kubernetes:?namespace=shop' "$proxy&namespace=shop"; do
+		fails 64 'kube_namespace=NAME' dlock -s "$url" job -- true
+		HOLDFAST_STORE=$url fails 64 'kubernetes:NAME' dlock list
+	done
+	fails 64 'accepts only must_exist' dlock list -s "$proxy&ns=shop"
+}
+
 @test "kubernetes: every other tool refuses the store, and names those that it accepts" {
 	for call in 'once list' 'once gc' 'dcount next n' 'paxosctl put k v' 'paxosctl health' \
 		'paxosctl status' 'once k -- touch ran' 'paxosctl elect e v -- touch ran'; do
