@@ -119,22 +119,27 @@ static void detach(const struct lock_attempt *a, struct lock *l)
 		(void)begin_tenure(a, &kept);
 }
 
-static void use_lock(struct lock_attempt *a, uint64_t work_ms)
+static enum lock_attempt_outcome acquire(struct lock_attempt *a, struct lock *l)
 {
 	enum lock_attempt_outcome outcome;
 	struct err err;
-	struct lock l;
 
 	a->store = open_store();
 	a->options.command = "work";
 	a->options.is_quiet = true;
 	do
-		outcome = lock_attempt_step(a, &l, &err);
+		outcome = lock_attempt_step(a, l, &err);
 	while (outcome == LOCK_ATTEMPT_PENDING);
-	if (outcome != LOCK_ATTEMPT_HELD || lease_left_ms(&l.lease) == 0) {
-		if (outcome == LOCK_ATTEMPT_FAILED && a->wait_ms > 0)
-			sim_fail("PROGRESS: task %zu stopped waiting: %s", task_current()->index,
-				 err.text);
+	if (outcome == LOCK_ATTEMPT_FAILED && a->wait_ms > 0)
+		sim_fail("PROGRESS: task %zu stopped waiting: %s", task_current()->index, err.text);
+	return outcome;
+}
+
+static void use_lock(struct lock_attempt *a, uint64_t work_ms)
+{
+	struct lock l;
+
+	if (acquire(a, &l) != LOCK_ATTEMPT_HELD || lease_left_ms(&l.lease) == 0) {
 		(void)lock_leave(&l, NULL);
 	} else if (a->kept_s > 0) {
 		detach(a, &l);
@@ -182,6 +187,30 @@ void client_join_crowd(void)
 	use_lock(&a, 100);
 	if (clients.served_ms[task_current()->index] > 0)
 		task_sleep(UINT32_MAX);
+}
+
+void client_serve(struct lock_options options)
+{
+	struct lock_attempt a = { .options = options, .wait_ms = UINT32_MAX };
+	uint64_t notice_ms = options.ttl_s * 1000 / 4 + 2000; /* the longest grace and margin */
+	size_t index = task_current()->index;
+	struct err err;
+	struct lock l;
+
+	if (acquire(&a, &l) != LOCK_ATTEMPT_HELD)
+		sim_fail("PROGRESS: task %zu did not get its lock", index);
+	clients.serving++;
+	while (sim_now_ms() < clients.stop_ms) {
+		uint64_t signal_ms = task_true_ms(l.lease.deadline_ms) - notice_ms;
+
+		lock_wait(&l, clients.stop_ms - sim_now_ms(), NULL);
+		if (l.state != LOCK_HELD || sim_now_ms() >= signal_ms)
+			sim_fail("LOST: task %zu did not renew its lock in time", index);
+	}
+	if (lock_leave(&l, &err) != STORE_DONE)
+		sim_fail("RELEASE: task %zu: %s", index, err.text);
+	clients.served_ms[index] = sim_now_ms();
+	task_sleep(UINT32_MAX);
 }
 
 void client_churn(void)

@@ -4,13 +4,15 @@
  *	sim FIRST_SEED COUNT	with a count of 1, print every event
  *
  * Most seeds give a few clients eight minutes of faults, followed by calm. Every sixteenth has no
- * faults, but fifty clients of one lock on a slow server, and a few have one client that loops on
- * a large store. These rules are checked:
+ * faults, but fifty clients of one lock on a slow server. A few have one client that loops on a
+ * large store, or services that hold their locks for minutes. These rules are checked:
  *
  *	OVERLAP		no two clients rely on a lock in modes that exclude each other
  *	TOKEN		the later of two such clients has the higher token
  *	WRITE		a write takes effect at most once, and as its result says
- *	LOST		without faults, a holder keeps its lock
+ *	LOST		without faults, a holder keeps its lock; with a TTL of 60 s, even if
+ *			each reply takes 4.5 s
+ *	RELEASE		a release succeeds despite such replies, or if all holders stop together
  *	PROGRESS	no waiter gives up, and all are served once the faults end
  *	LOAD		requests, annotations and the bytes that etcd stores are bounded
  *
@@ -39,6 +41,11 @@ enum {
 	CROWD_WRITE_MS = 150,
 	CHURN_MS = 30000,
 	CHURN_BYTES = 25 << 20,
+	SERVICES_MAX = 24,
+	SERVICES_WRITE_MS = 60,
+	STARTED_MS = 120000, /* by then, services have their locks, and are idle */
+	STOP_MS = 420000,
+	SLOW_REPLY_MS = 4500,
 	REQUESTS_PER_S = 4 /* of one client, on average */
 };
 
@@ -46,6 +53,7 @@ static struct task *tasks[TASKS_MAX];
 static size_t task_count;
 static uint64_t client_skew_ms;
 static bool has_losses;
+static struct lock_options service = { .name = "a", .ttl_s = 60 };
 
 static int64_t random_skew_ms(uint64_t max_ms)
 {
@@ -65,6 +73,14 @@ static void lose_lease(void)
 		task_restart(tasks[i]);
 }
 
+static void delay_replies(uint64_t max_ms, uint64_t until_ms)
+{
+	sim_trace("delays replies by up to %" PRIu64 " until %" PRIu64, max_ms, until_ms);
+	server.reply_min_ms = sim_percent(50) ? max_ms : sim_below(max_ms);
+	server.reply_max_ms = max_ms;
+	server.slow_until_ms = until_ms;
+}
+
 static void inject_fault(void)
 {
 	struct task *t = tasks[sim_below(task_count)];
@@ -80,6 +96,8 @@ static void inject_fault(void)
 	} else if (kind < 60) {
 		sim_trace("kills task %zu", t->index);
 		task_restart(t);
+	} else if (kind < 64) {
+		delay_replies(1 + sim_below(2 * SLOW_REPLY_MS), until_ms);
 	} else if (kind < 80) {
 		t->skew_ms = random_skew_ms(client_skew_ms);
 		sim_trace("skews task %zu by %" PRId64, t->index, t->skew_ms);
@@ -172,6 +190,56 @@ static void plan_churn(void)
 	(void)task_new(measure_churn);
 }
 
+static void serve_one_lock(void)
+{
+	client_serve(service);
+}
+
+static void serve_own_lock(void)
+{
+	char name[] = { 'a' + task_current()->index, '\0' };
+
+	client_serve((struct lock_options){ .name = name, .ttl_s = service.ttl_s });
+}
+
+static void plan_services(size_t count, void (*serve)(void), void (*direct)(void))
+{
+	clients.stop_ms = STOP_MS;
+	while (task_count < count)
+		tasks[task_count++] = task_new(serve);
+	(void)task_new(direct);
+}
+
+static void direct_slow_replies(void)
+{
+	task_sleep(STARTED_MS);
+	delay_replies(SLOW_REPLY_MS - (sim_percent(50) ? 0 : sim_below(2000)), UINT64_MAX);
+	await_progress();
+}
+
+static void plan_slow_replies(void)
+{
+	static const char *const also[] = { "b" };
+
+	if (sim_percent(25)) {
+		service.mode = LOCK_SLOTS;
+		service.slots = 1;
+	} else if (sim_percent(25)) {
+		service.also = also;
+		service.also_count = 1;
+	}
+	plan_services(2, serve_one_lock, direct_slow_replies);
+}
+
+static void direct_joint_stop(void)
+{
+	clients.stop_ms = STARTED_MS;
+	while (clients.serving < task_count && sim_now_ms() < STARTED_MS)
+		task_sleep(1000);
+	server.write_ms = SERVICES_WRITE_MS;
+	await_progress();
+}
+
 static void trace_message(const void *arg, const struct log_message *message)
 {
 	(void)arg;
@@ -192,6 +260,10 @@ static bool passes(uint64_t seed, bool is_traced)
 		plan_crowd();
 	else if (seed % 128 == 8)
 		plan_churn();
+	else if (seed % 16 == 6)
+		plan_slow_replies();
+	else if (seed % 128 == 24)
+		plan_services(SERVICES_MAX, serve_own_lock, direct_joint_stop);
 	else
 		plan_faults();
 	sim_run();

@@ -270,6 +270,14 @@ static void export(const struct object *from, struct kube_object *out)
 	out->date_s = (sim_wall_ms() + server.skew_ms[sim_below(SERVERS)]) / 1000;
 }
 
+static uint64_t reply_delay_ms(enum kube_result result)
+{
+	if (sim_now_ms() >= server.slow_until_ms ||
+	    (result != KUBE_DONE && result != KUBE_CONFLICT))
+		return 0;
+	return server.reply_min_ms + sim_below(server.reply_max_ms - server.reply_min_ms + 1);
+}
+
 static enum kube_result request(struct kube_transport *t, const struct database_call *call,
 				const struct kube_write *change, struct kube_object *out,
 				struct err *err)
@@ -278,16 +286,21 @@ static enum kube_result request(struct kube_transport *t, const struct database_
 					       "unknown" };
 	struct connection *c = (struct connection *)t;
 	enum fault fault = sim_percent(server.fault_percent) ? sim_below(FAULT_NONE) : FAULT_NONE;
-	enum kube_result result =
-		exchange(change, fault, task_true_ms(call->deadline_ms), &c->reply);
+	uint64_t deadline_ms = task_true_ms(call->deadline_ms);
+	enum kube_result result = exchange(change, fault, deadline_ms, &c->reply);
+	uint64_t delay_ms = reply_delay_ms(result);
 	struct span verb = call->request.items[1];
 
 	server.requests++;
+	if (delay_ms > 0 && sim_now_ms() + delay_ms >= deadline_ms) {
+		result = time_out(change, deadline_ms);
+		delay_ms = 0;
+	}
 	if (result == KUBE_DONE)
 		export(&c->reply, out);
 	else
 		err_set(err, 0, "%s", results[result]);
-	task_sleep(1 + sim_below(fault == FAULT_REPLY_LATE ? 5000 : 10));
+	task_sleep(delay_ms + 1 + sim_below(fault == FAULT_REPLY_LATE ? 5000 : 10));
 	if (sim_now_ms() + FREEZE_MS < task_current()->stalls_until_ms &&
 	    sim_below(change == NULL ? 500 : 50) == 0)
 		task_sleep(sim_below(FREEZE_MS)); /* with the reply in its socket */

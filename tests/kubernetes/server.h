@@ -17,6 +17,7 @@ extern struct server {
 	int64_t skew_ms[SERVERS];
 	uint64_t fault_percent; /* of requests: lost, late, repeated or refused */
 	uint64_t down_until_ms;
+	uint64_t slow_until_ms, reply_min_ms, reply_max_ms; /* until then, each reply is delayed */
 	uint64_t write_ms; /* how long a write delays all later writes */
 	uint64_t requests, losses; /* counts so far; see server_lose */
 	uint64_t stored_bytes; /* etcd keeps a whole copy for each write */

@@ -191,6 +191,7 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 	struct database_call call = { .request = { c->request.fields, c->request.count },
 				      .program = c->program,
 				      .deadline_ms = c->deadline_ms,
+				      .timeout_ms = c->timeout_ms,
 				      .lock_wait_ms = lock_wait_ms(c),
 				      .wake_fd = c->store.wake_fd };
 	enum database_outcome outcome;

@@ -36,6 +36,7 @@ struct database_call {
 	struct database_fields request;
 	const struct kv_program *program; /* what a `run` request encodes; otherwise NULL */
 	uint64_t deadline_ms; /* by clock_now_ms; it also limits connecting */
+	uint64_t timeout_ms; /* of the whole request, including any earlier calls */
 	uint64_t lock_wait_ms; /* the longest that the server may wait for another request */
 	int wake_fd; /* stop waiting when this is readable; -1: none */
 	bool may_create; /* create the store instead of returning DATABASE_MISSING */

@@ -30,7 +30,8 @@ enum {
 	BACKOFF_MIN_MS = 20,
 	BACKOFF_MAX_MS = 500,
 	CROWDED_MIN_MS = 1000,
-	NEWCOMER_MAX_MS = 8000
+	NEWCOMER_MAX_MS = 8000,
+	EXTENDED_MS = 20000 /* for a renewal or release; less than a pod's default grace period */
 };
 
 /* When this process first received a beat. */
@@ -63,7 +64,8 @@ struct kube_driver {
 
 /* A request in progress. */
 struct kube_request {
-	const struct database_call *call;
+	struct database_call *call;
+	uint64_t limit_ms; /* each response restarts the timeout, up to this time; 0: never */
 	struct err *err;
 	bool is_newcomer; /* it would add this process to a queue */
 	bool is_current; /* the object arrived during this request */
@@ -122,7 +124,8 @@ static void back_off(struct kube_driver *d, struct kube_request *r, uint64_t min
 /* Wait until the backoff is over. Finish the request if that leaves no time for a round. */
 static void wait_for_turn(struct kube_driver *d, struct kube_request *r)
 {
-	bool has_time = r->delay->until_ms + 2 * d->latency_ms < r->call->deadline_ms;
+	uint64_t responses = r->call->deadline_ms < r->limit_ms ? 1 : 2; /* before this deadline */
+	bool has_time = r->delay->until_ms + responses * d->latency_ms < r->call->deadline_ms;
 	uint64_t until_ms = has_time ? r->delay->until_ms : r->call->deadline_ms;
 
 	*r->err = r->delay->reason;
@@ -137,6 +140,13 @@ static bool is_denial_final(const struct kube_driver *d, const struct kube_write
 	return change == NULL ? !d->has_read : !d->has_written || change->base->uid.len == 0;
 }
 
+static void restart_timeout(const struct kube_driver *d, struct kube_request *r)
+{
+	uint64_t deadline_ms = num_min(now_ms(d) + r->call->timeout_ms, r->limit_ms);
+
+	r->call->deadline_ms = num_max(r->call->deadline_ms, deadline_ms);
+}
+
 /* Read or write the object. After a failure, either back off or finish the request. */
 static enum kube_result exchange(struct kube_driver *d, struct kube_request *r,
 				 const struct kube_write *change)
@@ -147,10 +157,12 @@ static enum kube_result exchange(struct kube_driver *d, struct kube_request *r,
 		d->transport->ops->request(d->transport, r->call, change, &d->object, r->err);
 
 	d->has_object = result == KUBE_DONE;
-	if (result == KUBE_DONE || result == KUBE_CONFLICT)
+	if (result == KUBE_DONE || result == KUBE_CONFLICT) {
 		d->latency_ms = now_ms(d) - sent_ms;
-	else if (result != KUBE_THROTTLED)
+		restart_timeout(d, r);
+	} else if (result != KUBE_THROTTLED) {
 		d->had_outage = true;
+	}
 	if (result == KUBE_DONE) {
 		d->received_ms = sent_ms + d->latency_ms;
 		d->has_read = d->driver.has_logged_in = r->is_current = true;
@@ -474,6 +486,18 @@ static uint64_t reuse_ms(const struct database_call *call)
 	return kube_verbs_is(call, "watch") ? POLL_MS : RECENT_MS;
 }
 
+/*
+ * Return how far responses may extend the deadline. A renewal or release can need several of them,
+ * and its failure costs the holder its lock, or the next holder a TTL.
+ */
+static uint64_t extension_limit_ms(const struct database_call *call)
+{
+	if (kube_verbs_is(call, "renew") || kube_verbs_is(call, "extend") ||
+	    kube_verbs_is(call, "revoke"))
+		return call->deadline_ms - call->timeout_ms + EXTENDED_MS;
+	return 0;
+}
+
 /* --- The driver. */
 
 static struct kube_driver *as_kube(struct database_driver *driver)
@@ -488,7 +512,10 @@ static enum database_outcome call_store(struct database_driver *driver,
 	struct kube_driver *d = as_kube(driver);
 	struct delay delay = { 0 };
 	struct err why = { .text = "timed out" };
-	struct kube_request r = { .call = call, .err = &why };
+	struct database_call copy = *call;
+	struct kube_request r = { .call = &copy,
+				  .limit_ms = extension_limit_ms(call),
+				  .err = &why };
 
 	r.is_newcomer = d->grant.has_process && kube_verbs_attaches(call, d->grant.id);
 	r.delay = r.is_newcomer ? &d->newcomer_delay : &delay;
@@ -496,7 +523,7 @@ static enum database_outcome call_store(struct database_driver *driver,
 		d->has_object = false;
 	while (!r.is_finished) {
 		run_round(d, &r);
-		if (!r.is_finished && now_ms(d) >= call->deadline_ms)
+		if (!r.is_finished && now_ms(d) >= r.call->deadline_ms)
 			finish(&r, DATABASE_BUSY);
 	}
 	if (kube_verbs_is(call, "revoke") && kube_verbs_number(call, 2) == d->grant.id &&
