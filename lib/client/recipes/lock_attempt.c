@@ -112,6 +112,39 @@ static enum store_result enter(struct lock_attempt *a, struct lock *l, struct er
 	return result;
 }
 
+/* Return whether `enter` got a lease but no entry, as when a Kubernetes store is at a limit. */
+static bool was_turned_away(const struct lock_attempt *a, const struct lock *l)
+{
+	return a->store->is_kubernetes && a->result == STORE_UNAVAILABLE &&
+	       l->lease.deadline_ms != 0 && l->token == 0;
+}
+
+/* Return whether this client would have to wait in a queue, or false if that cannot be read. */
+static bool would_wait(const struct lock_attempt *a)
+{
+	const struct lock_options *o = &a->options;
+	struct lock_entry self = { .mode = o->mode, .slots = o->slots };
+	bool is_blocked = false;
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	for (size_t i = 0; i <= o->also_count && !is_blocked; i++) {
+		const char *name = i == 0 ? o->name : o->also[i - 1];
+		struct lock_predecessors before = { { 0 } };
+		struct lock_entry *entries;
+		size_t count;
+
+		if (lock_queue_read(a->store, name, &reply, &entries, &count, NULL) != STORE_DONE)
+			break;
+		for (size_t j = 0; j < count; j++)
+			before.counts[entries[j].mode] += !entries[j].has_failed;
+		is_blocked = lock_entry_blockers(&self, &before) > 0;
+		mem_free(entries);
+	}
+	kv_reply_release(&reply);
+	return is_blocked;
+}
+
 /* --- Waiting for the store. */
 
 static bool may_retry(const struct lock_attempt *a)
@@ -150,15 +183,18 @@ static void pause_before_retry(const struct lock_attempt *a)
 	(void)poll(&wake, 1, (int)(pause_ms < left ? pause_ms : left));
 }
 
-static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lock *l,
+static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lock *l, bool is_last,
 					       const struct err *why)
 {
+	/* Only a last step checks whether the lock is busy, even if the time has just run out. */
+	bool needs_last_step = !is_last && was_turned_away(a, l);
+
 	(void)lock_remove_marker(l, NULL); /* on failure, the lock halts, which is safe */
 	(void)lock_leave(l, NULL); /* on failure, the lease expires */
 	l->state = LOCK_ENDED;
 	if (a->is_ttl_too_long)
 		return LOCK_ATTEMPT_TTL_TOO_LONG;
-	if (!may_retry(a))
+	if (!may_retry(a) && !needs_last_step)
 		return LOCK_ATTEMPT_FAILED;
 	report_wait(a, why);
 	TRACE("retry of=lock");
@@ -230,6 +266,10 @@ enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock 
 	}
 	is_entering = l->state == LOCK_ENDED;
 	a->result = advance(a, l, &is_last, err);
+	if (is_last && was_turned_away(a, l) && would_wait(a)) {
+		a->result = STORE_DONE;
+		l->state = LOCK_BUSY;
+	}
 	is_busy = l->state == LOCK_BUSY || (l->state == LOCK_WAITING && is_last);
 	if (a->result == STORE_DONE && has_slots && (is_busy || l->state == LOCK_HELD))
 		a->result = find_failure(a, &is_halted, err);
@@ -240,7 +280,7 @@ enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock 
 	if (a->result == STORE_DONE && has_slots && l->state == LOCK_HELD)
 		a->result = lock_acquire_slot(l, &a->slot, err);
 	if (a->result != STORE_DONE)
-		return after_failure(a, l, err);
+		return after_failure(a, l, is_last, err);
 	if (l->state == LOCK_HELD) {
 		TRACE("lock-held token=%" PRIu64 " name=%s", l->token, a->options.name);
 		return LOCK_ATTEMPT_HELD;

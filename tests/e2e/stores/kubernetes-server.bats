@@ -234,7 +234,7 @@ first_use()
 		pids+=($!)
 	done
 	wait_until 60 places_are 8
-	run ! dlock -w 30s "$k" -- true # two TTLs
+	run -75 dlock -w 30s "$k" -- true # two TTLs
 	[ "$(places)" -le 8 ]
 	touch finish
 	for pid in "$holder" "${pids[@]}"; do

@@ -25,6 +25,7 @@ static struct server {
 	const char *uid;
 	struct arena arena;
 	uint64_t reads, writes, bits;
+	uint64_t down_ms; /* when an outage begins; 0: never */
 	uint64_t client_lag_ms; /* of its wall clock */
 	uint64_t next_delay_ms; /* of the response to the next write */
 	enum kube_result next_result; /* what the next write reports after it has taken effect */
@@ -95,6 +96,10 @@ static enum kube_result request(struct kube_transport *t, const struct database_
 
 	(void)call, (void)err;
 	server.reads += change == NULL;
+	if (server.down_ms != 0 && now_ms(t) >= server.down_ms) {
+		fake_clock_advance_ms(TIMEOUT_MS);
+		return KUBE_UNAVAILABLE;
+	}
 	if (result != KUBE_DONE)
 		return result;
 	arena_reset(&out->arena);
@@ -311,6 +316,48 @@ static void test_kube_driver__a_full_queue_keeps_newcomers_from_writing(void **s
 	assert_non_null(strstr(why.text, "limit of 8 holders"));
 	assert_int_equal(server.writes, 8);
 	assert_int_equal(join("b"), STORE_DONE);
+}
+
+/* Make an attempt whose time is over after one step, and leave any entry in its queue. */
+static enum lock_attempt_outcome attempt(struct lock_options options)
+{
+	struct lock_attempt a = { .store = store, .options = options };
+	enum lock_attempt_outcome outcome;
+	struct lock l;
+
+	a.options.ttl_s = 60;
+	a.options.command = "migrate";
+	a.options.is_quiet = true;
+	outcome = lock_attempt_step(&a, &l, &why);
+	lock_release(&l);
+	return outcome;
+}
+
+static void test_kube_driver__a_full_queue_is_busy_only_if_it_blocks_the_caller(void **state)
+{
+	static const char *const also[] = { "a" };
+	struct lock_options exclusive = { .name = "a" };
+	struct lock_options shared = { .name = "a", .mode = LOCK_SHARED };
+	struct lock_options both = { .name = "b", .also = also, .also_count = 1 };
+	struct lock_options slots = { .name = "s", .mode = LOCK_SLOTS, .slots = 8 };
+
+	start(state);
+	for (int i = 0; i < 8; i++) {
+		assert_int_equal(attempt(shared), LOCK_ATTEMPT_HELD);
+		assert_int_equal(attempt(slots), LOCK_ATTEMPT_HELD);
+	}
+	assert_int_equal(attempt(exclusive), LOCK_ATTEMPT_BUSY);
+	assert_int_equal(attempt(both), LOCK_ATTEMPT_BUSY);
+	assert_int_equal(attempt(slots), LOCK_ATTEMPT_BUSY);
+	slots.slots = 9;
+	assert_int_equal(attempt(slots), LOCK_ATTEMPT_FAILED);
+	assert_int_equal(attempt(shared), LOCK_ATTEMPT_FAILED);
+	assert_non_null(strstr(why.text, "limit of 8 holders"));
+	server.down_ms = clock_now_ms() + 1; /* after the grant */
+	assert_int_equal(attempt(exclusive), LOCK_ATTEMPT_FAILED);
+	server.reads = 0;
+	assert_int_equal(attempt(exclusive), LOCK_ATTEMPT_FAILED);
+	assert_int_equal(server.reads, 1);
 }
 
 static void test_kube_driver__the_processes_of_a_store_are_limited(void **state)
