@@ -46,6 +46,7 @@ enum {
 	STARTED_MS = 120000, /* by then, services have their locks, and are idle */
 	STOP_MS = 420000,
 	SLOW_REPLY_MS = 4500,
+	OUTAGE_REQUESTS_PER_MINUTE = 75, /* of one waiter */
 	REQUESTS_PER_S = 4 /* of one client, on average */
 };
 
@@ -240,6 +241,30 @@ static void direct_joint_stop(void)
 	await_progress();
 }
 
+/* Fail if the clients together send more than so many requests a minute until end_ms. */
+static void limit_requests(uint64_t per_minute, uint64_t end_ms)
+{
+	uint64_t before = server.requests, length_ms = end_ms - sim_now_ms(), rate;
+
+	task_sleep(length_ms);
+	rate = (server.requests - before) * 60000 / length_ms;
+	sim_trace("counts %" PRIu64 " requests a minute", rate);
+	if (rate > per_minute)
+		sim_fail("LOAD: %zu clients sent %" PRIu64 " requests a minute", task_count, rate);
+}
+
+static void direct_outage(void)
+{
+	limit_requests(OUTAGE_REQUESTS_PER_MINUTE * task_count, server.down_until_ms);
+	await_progress();
+}
+
+static void plan_outage(void)
+{
+	server.down_until_ms = FAULT_MAX_MS;
+	plan_services(2, serve_one_lock, direct_outage);
+}
+
 static void trace_message(const void *arg, const struct log_message *message)
 {
 	(void)arg;
@@ -264,6 +289,8 @@ static bool passes(uint64_t seed, bool is_traced)
 		plan_slow_replies();
 	else if (seed % 128 == 24)
 		plan_services(SERVICES_MAX, serve_own_lock, direct_joint_stop);
+	else if (seed % 128 == 40)
+		plan_outage();
 	else
 		plan_faults();
 	sim_run();

@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "base/shell_quote.h"
 #include "client/backend.h"
@@ -21,6 +22,7 @@
 
 enum {
 	RETRY_PAUSE_MS = 250,
+	OUTAGE_PAUSE_MAX_MS = 4000,
 	RECOVERY_PAUSE_MS = 1000,
 	BUSY_NOTICE_MS = 1000 /* a store that is busy for a shorter time is not reported */
 };
@@ -173,11 +175,16 @@ static void report_wait(struct lock_attempt *a, const struct err *why)
 	log_warning_cause(why, "waiting for the store");
 }
 
-static void pause_before_retry(const struct lock_attempt *a)
+/* Back off from an API server that is down, so that holders can renew as soon as it returns. */
+static void pause_before_retry(struct lock_attempt *a, const struct lock *l)
 {
 	struct pollfd wake = { .fd = a->store->wake_fd, .events = POLLIN };
 	uint64_t pause_ms = RETRY_PAUSE_MS, left = left_ms(a);
 
+	if (a->store->is_kubernetes && l->lease.deadline_ms == 0 && !is_recovering(a))
+		pause_ms = backoff_ms(RETRY_PAUSE_MS, OUTAGE_PAUSE_MAX_MS, a->outage_steps++);
+	else
+		a->outage_steps = 0;
 	if (store_recovery_ms(a->store) > RECOVERY_PAUSE_MS)
 		pause_ms = RECOVERY_PAUSE_MS;
 	(void)poll(&wake, 1, (int)(pause_ms < left ? pause_ms : left));
@@ -198,7 +205,7 @@ static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lo
 		return LOCK_ATTEMPT_FAILED;
 	report_wait(a, why);
 	TRACE("retry of=lock");
-	pause_before_retry(a);
+	pause_before_retry(a, l);
 	return LOCK_ATTEMPT_PENDING;
 }
 
@@ -281,6 +288,7 @@ enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock 
 		a->result = lock_acquire_slot(l, &a->slot, err);
 	if (a->result != STORE_DONE)
 		return after_failure(a, l, is_last, err);
+	a->outage_steps = 0;
 	if (l->state == LOCK_HELD) {
 		TRACE("lock-held token=%" PRIu64 " name=%s", l->token, a->options.name);
 		return LOCK_ATTEMPT_HELD;

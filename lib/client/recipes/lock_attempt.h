@@ -50,6 +50,7 @@ struct lock_attempt {
 	enum store_result result; /* of the last request */
 	uint64_t slot; /* for a held lock with LOCK_SLOTS */
 	uint64_t start_ms; /* this and the following members are private */
+	uint64_t outage_steps; /* consecutive steps that did not reach a Kubernetes store */
 	struct lock_notice notice;
 	struct wait_notice outage_notice;
 	bool has_started, has_entered, knows_limit, is_ttl_too_long;
