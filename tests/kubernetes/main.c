@@ -47,6 +47,8 @@ enum {
 	STOP_MS = 420000,
 	SLOW_REPLY_MS = 4500,
 	OUTAGE_REQUESTS_PER_MINUTE = 75, /* of one waiter */
+	IDLE_REQUESTS_PER_MINUTE = 65, /* of a holder and its standby */
+	HANDOVER_MS = 2700,
 	REQUESTS_PER_S = 4 /* of one client, on average */
 };
 
@@ -265,6 +267,23 @@ static void plan_outage(void)
 	plan_services(2, serve_one_lock, direct_outage);
 }
 
+static void direct_standby(void)
+{
+	task_sleep(STARTED_MS);
+	limit_requests(IDLE_REQUESTS_PER_MINUTE, STOP_MS);
+	task_sleep(HANDOVER_MS);
+	if (clients.serving < task_count)
+		sim_fail("PROGRESS: the standby has not taken over");
+	await_progress();
+}
+
+static void plan_standby(void)
+{
+	if (sim_percent(50))
+		service.ttl_s = LOCK_DEFAULT_TTL_S;
+	plan_services(2, serve_one_lock, direct_standby);
+}
+
 static void trace_message(const void *arg, const struct log_message *message)
 {
 	(void)arg;
@@ -291,6 +310,8 @@ static bool passes(uint64_t seed, bool is_traced)
 		plan_services(SERVICES_MAX, serve_own_lock, direct_joint_stop);
 	else if (seed % 128 == 40)
 		plan_outage();
+	else if (seed % 64 == 56)
+		plan_standby();
 	else
 		plan_faults();
 	sim_run();

@@ -9,6 +9,7 @@
  *   about log n times as much as one waiter.
  * - Except at the front of a queue, it also grows with the time waited: to half a second for the
  *   holder of a lock, and to a few seconds for any other caller.
+ * - A driver can set a minimum for all callers, which grows with the time waited too.
  *
  * The server's connections belong to an application, so none is held during a long pause.
  * Connecting costs the server far more than a poll, so a watch also polls whenever another request,
@@ -36,6 +37,7 @@ enum {
 	POSITIONS_MAX = 200,
 	QUIET_PART = 8, /* the interval is this fraction of the time waited */
 	QUIET_MIN_MS = 20,
+	QUIET_FACTOR = 5, /* a driver's minimum interval grows by up to this factor */
 	HOLDER_MAX_MS = 500,
 	SHORT_WAIT_MS = 2000, /* after this time, a waiter makes only long pauses */
 	LONG_PAUSE_MS = 1000,
@@ -91,15 +93,33 @@ static bool keeps_connection(const struct database_watch *w)
 	return interval_ms(w) < LONG_PAUSE_MS;
 }
 
+static uint64_t min_interval_ms(const struct database_watch *w)
+{
+	uint64_t min_ms = w->client->driver->ops->poll_min_ms;
+
+	return clamp((clock_now_ms() - w->active_ms) / QUIET_PART, min_ms, QUIET_FACTOR * min_ms);
+}
+
+/*
+ * Outside a queue, no events means that there were none until the timeout. A holder does not rely
+ * on that, and is about to renew, so it omits that poll if the driver limits polls.
+ */
+static bool polls_at_timeout(const struct database_watch *w)
+{
+	return !is_in_queue(w) &&
+	       (w->client->lock_leases == 0 || w->client->driver->ops->poll_min_ms == 0);
+}
+
 /* Keep clients that started together from connecting together. In a queue, renewals do that. */
 static uint64_t jittered_interval_ms(const struct database_watch *w)
 {
-	uint64_t ms = num_max(interval_ms(w), w->client->driver->ops->poll_min_ms), bits;
+	uint64_t ms = interval_ms(w), bits;
 
-	if (is_in_queue(w) || ms < LONG_PAUSE_MS)
-		return ms;
-	random_fill(&bits, sizeof(bits));
-	return ms - bits % (ms / JITTER_PART);
+	if (!is_in_queue(w) && ms >= LONG_PAUSE_MS) {
+		random_fill(&bits, sizeof(bits));
+		ms -= bits % (ms / JITTER_PART);
+	}
+	return num_max(ms, min_interval_ms(w));
 }
 
 /*
@@ -218,8 +238,7 @@ enum store_result database_watch_next(struct store_watch *watch, uint64_t timeou
 		uint64_t now_ms = clock_now_ms();
 		bool is_last = now_ms >= end_ms;
 
-		/* Outside a queue, no events means that there were none until the timeout. */
-		if (now_ms >= w->poll_ms || (is_last && !is_in_queue(w))) {
+		if (now_ms >= w->poll_ms || (is_last && polls_at_timeout(w))) {
 			enum store_result result = poll_once(w, end_ms, out, err);
 
 			if (result != STORE_DONE || out->count > 0)

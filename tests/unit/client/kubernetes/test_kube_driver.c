@@ -396,7 +396,7 @@ static void test_kube_driver__a_full_store_still_renews_and_releases(void **stat
 	assert_int_equal(lock_leave(&l, &why), STORE_DONE);
 }
 
-static void test_kube_driver__a_waiter_polls_twice_a_second_until_the_expiry(void **state)
+static void test_kube_driver__a_waiter_polls_less_and_less_until_the_expiry(void **state)
 {
 	uint64_t start_ms;
 	struct lock l;
@@ -406,13 +406,13 @@ static void test_kube_driver__a_waiter_polls_twice_a_second_until_the_expiry(voi
 	assert_int_equal(join("a"), STORE_DONE);
 	assert_int_equal(enter(&l, "a"), STORE_DONE);
 	server.reads = 0;
-	while (l.state == LOCK_WAITING && clock_now_ms() - start_ms < 16100) {
+	while (l.state == LOCK_WAITING && clock_now_ms() - start_ms < 18100) {
 		fake_clock_advance_ms(20);
 		lock_wait(&l, 0, &why);
 	}
 	assert_int_equal(l.state, LOCK_HELD);
 	assert_true(clock_now_ms() - start_ms > 15000);
-	assert_true(server.reads <= 32);
+	assert_true(server.reads <= 22);
 	lock_release(&l);
 }
 
