@@ -98,6 +98,18 @@ static bool is_holder(const struct database_client *c)
 	return c->lock_leases > 0 && !c->is_waiter;
 }
 
+/*
+ * Return whether the request only renews or replaces the lease of a waiter. Other requests may be
+ * part of a handover, because a new holder counts as a waiter until it opens its next watch.
+ */
+static bool is_low_priority(const struct database_client *c)
+{
+	struct span verb = c->request.fields[1];
+
+	return c->is_waiter &&
+	       (span_equal(verb, span_str("renew")) || span_equal(verb, span_str("grant")));
+}
+
 static uint64_t lock_wait_ms(const struct database_client *c)
 {
 	if (is_holder(c))
@@ -193,7 +205,8 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 				      .deadline_ms = c->deadline_ms,
 				      .timeout_ms = c->timeout_ms,
 				      .lock_wait_ms = lock_wait_ms(c),
-				      .wake_fd = c->store.wake_fd };
+				      .wake_fd = c->store.wake_fd,
+				      .is_low_priority = is_low_priority(c) };
 	enum database_outcome outcome;
 
 	discard_dead_connection(c);

@@ -40,6 +40,7 @@ struct database_call {
 	uint64_t lock_wait_ms; /* the longest that the server may wait for another request */
 	int wake_fd; /* stop waiting when this is readable; -1: none */
 	bool may_create; /* create the store instead of returning DATABASE_MISSING */
+	bool is_low_priority; /* the driver may let the requests of other clients go first */
 };
 
 /* Only after DATABASE_ANSWERED and DATABASE_INTERRUPTED may the request have had an effect. */

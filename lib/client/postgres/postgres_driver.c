@@ -72,6 +72,12 @@
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
+/*
+ * Requests of low priority take turns, so that only one at a time competes with holders for the row
+ * of holdfast.head, whose lock is not granted in order. The key is "holdwait" in ASCII.
+ */
+#define LOW_PRIORITY_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352681114790260)"
+
 enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
@@ -259,13 +265,13 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 }
 
 /*
- * Return the lock_timeout for a call, which is never 0. Locking a row can take two waits, and a
- * third of the time is left for the reply.
+ * Return the lock_timeout for a call, which is never 0. Locking a row can take two waits, and low
+ * priority adds another. An equal share of the time is left for the reply.
  */
 static uint64_t lock_timeout_ms(const struct database_call *call)
 {
-	uint64_t now_ms = clock_now_ms();
-	uint64_t share_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / 3 : 0;
+	uint64_t now_ms = clock_now_ms(), shares = call->is_low_priority ? 4 : 3;
+	uint64_t share_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / shares : 0;
 
 	return share_ms < call->lock_wait_ms ? share_ms + 1 : call->lock_wait_ms;
 }
@@ -322,6 +328,9 @@ static bool start_request(struct postgres_driver *p, const struct database_call 
 	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
 	if (!start_pipeline(p, call))
+		return false;
+	if (call->is_low_priority &&
+	    !pq->PQsendQueryParams(db, LOW_PRIORITY_SQL, 0, NULL, NULL, NULL, NULL, 0))
 		return false;
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))

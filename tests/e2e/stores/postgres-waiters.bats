@@ -107,3 +107,27 @@ has_connected()
 	paxosctl put --timeout 60s key changed
 	wait_until 120 grep changed events
 }
+
+@test "postgres waiters: their renewals take turns and the holder's do not, also behind PgBouncer" {
+	local turn="x'686f6c6477616974'::bigint" # "holdwait"
+	local advisory="FROM pg_locks WHERE locktype = 'advisory'"
+
+	postgres_reset
+	postgres_add_pgbouncer
+	HOLDFAST_STORE=$PGBOUNCER_STORE
+	postgres_sql "SELECT pg_advisory_lock($turn), pg_sleep(600)" 3>&- &
+	wait_until 60 postgres_is_true "count(*) = 1 $advisory"
+	start dlock "${options[@]}" job -c 'touch held; read -r _ <release'
+	wait_until 120 test -e held
+	renewed=$(postgres_sql "SELECT format('id = %s AND deadline > %L', id, deadline)
+		FROM holdfast.leases")
+	: >"$POSTGRES_DIR/primary.log"
+	start dlock "${options[@]}" job -- true
+
+	# The server logs the statement that has timed out.
+	wait_until 60 grep pg_advisory_xact_lock "$POSTGRES_DIR/primary.log"
+	wait_until 60 postgres_is_true "bool_or($renewed) FROM holdfast.leases"
+	postgres_sql "SELECT pg_terminate_backend(pid) $advisory AND granted"
+	finish
+	postgres_is_true "count(*) = 0 $advisory"
+}
