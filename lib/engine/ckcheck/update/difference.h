@@ -16,6 +16,7 @@
 struct update_job {
 	struct hash_job hash;
 	struct stamp stamp; /* taken before the file is read */
+	int stamp_error; /* 0, or the negative errno that has left the stamp empty */
 	bool is_racy; /* the file could still be written without a change in its stamp */
 	size_t line;
 };

@@ -183,6 +183,9 @@ void read_on_digest(void *context, void *arg)
 	struct update_job *job = arg;
 
 	job->stamp.access = job->hash.access;
+	/* Without its stamp, an edited file would look emptied, and a renamed one new. */
+	if (job->hash.verdict == HASH_DONE && subtree_is_unknown(job->stamp_error))
+		line_verdict_fail_job(&job->hash, job->stamp_error);
 	if (job->line == NO_LINE)
 		on_new_file(u, job);
 	else
@@ -209,7 +212,8 @@ static void submit_lines(struct update *u, size_t begin, size_t end)
 		if (u->lines.items[i].state != LINE_PENDING)
 			continue;
 		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
-		has_status = subtree_stat_regular(&u->lines.tree, name, &st) == 0;
+		job->stamp_error = subtree_stat_regular(&u->lines.tree, name, &st);
+		has_status = job->stamp_error == 0;
 		if (has_status)
 			job->stamp = stamp_of(&st);
 		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
@@ -250,14 +254,14 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 	struct update_job *job;
 	struct stat own;
 	size_t count = u->lines.count;
+	int r = 0;
 
 	if (st == NULL) {
-		int r = subtree_stat(&u->lines.tree, path, &own);
-
+		r = subtree_stat(&u->lines.tree, path, &own);
 		if (r == -ENOENT)
 			return;
 		if (r < 0)
-			own = (struct stat){ .st_size = 0 }; /* the read will report the error */
+			own = (struct stat){ .st_size = 0 }; /* the job will report the error */
 		st = &own;
 	}
 	if (sidecars_has(&u->sidecars, st))
@@ -277,6 +281,7 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 					     ? span_str(path)
 					     : name);
 	job->stamp = stamp_of(st);
+	job->stamp_error = r;
 	job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 	job->line = NO_LINE;
 	job->hash.source = HASH_CONFINED;
