@@ -82,6 +82,11 @@ def expect_mode(path, mode):
     expect(f"mode of {path}", oct(os.stat(path).st_mode & 0o777), oct(mode))
 
 
+def fail_io(line, occurrence):
+    """Return the words that run a command with one operation failing."""
+    return [HELPERS + "/fail_io", PROGRAMS, os.getcwd(), line, str(occurrence), "../calls"]
+
+
 class Case:
     """A call and its oracles. The working directory is new for each point."""
 
@@ -284,19 +289,18 @@ class CommittedTransaction(Transaction):
 
 
 class Recovery(Transaction):
-    """The first participant has killed the coordinator after the decision."""
+    """The coordinator has written its decision, but could not sync it, so nothing is applied."""
 
     command = "tpc-coord recover --log log"
 
     def prepare(self):
         super().prepare()
         write("hook", "#!/bin/sh\ncase $1 in\n"
-              "commit) if [ -e killed ]; then : >committed; else kill -KILL $(cat pid); fi ;;\n"
+              "commit) : >committed ;;\n"
               "list | status) echo 'tpc-answer: unsupported' ;;\nesac\n")
         os.chmod("hook", 0o755)
         write("plan", "hook exec:./hook\n\twork\n" + read("plan"))
-        self.run(f"sh -c 'echo $$ >pid; exec {self.RUN}'", -9)
-        write("killed", "")
+        self.run(self.RUN, UNKNOWN, tracer=fail_io("sync ./log/*/log/*.wal", 2))
 
     def check_done(self, output):
         super().check_done(output)
@@ -365,9 +369,10 @@ class Update(Archive):
             write(name, self.NEW[name], 1_700_000_000)
 
     def call(self, tracer=()):
-        # A file that differs after an I/O error is doubtful, so its edit must be accepted.
-        is_doubtful = "UNREADABLE\td/b\n" in self.transcript[-1]
-        return self.run(self.command + (" --accept d/b" if is_doubtful else ""), tracer=tracer)
+        # A file that differs or is gone after an I/O error is doubtful, and must be accepted.
+        accepted = "".join(f" --accept {name}" for name in ("d/b", "d/c")
+                           if f"UNREADABLE\t{name}\n" in self.transcript[-1])
+        return self.run(self.command + accepted, tracer=tracer)
 
     def check_safe(self):
         for name, text in self.NEW.items():
@@ -543,8 +548,7 @@ def is_sync_redone(path):
 
 def run_case(case, line, occurrence):
     case.prepare()
-    first = case.call([HELPERS + "/fail_io", PROGRAMS, os.getcwd(), line, str(occurrence),
-                       "../calls"])
+    first = case.call(fail_io(line, occurrence))
     calls = traced_calls()
     assert calls, "no call was traced"
     kind, _, path = next((call[1:] for call in calls if call[0] == "!"), "").partition(" ")
@@ -599,8 +603,8 @@ def sweep(pool, selection, stride):
         faults += any(call[0] == "!" for call in seen)
         violations += is_violated
     print(f"{name}: {faults} of {len(calls)} points", flush=True)
-    # Timing can change the number of operations, so a few points may not recur.
-    if faults < max(1 if points or only else 0, len(points) * 9 // 10):
+    # Timing changes how often an operation is repeated, so only first occurrences must recur.
+    if faults < max(1 if only else 0, sum(p[2] == 1 for p in points) * 9 // 10):
         print(f"VIOLATION {name}: reached {faults} of {len(points)} selected points", flush=True)
         violations += 1
     return faults, violations
