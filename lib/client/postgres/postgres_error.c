@@ -8,16 +8,11 @@
 
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/span.h"
+#include "net/sql/pq_error.h"
 #include "os/trace/trace.h"
 
 #include "base/banned.h"
-
-enum {
-	SQLSTATE_BYTES = 5,
-	MESSAGE_BYTES = 250 /* leaves room in a struct err for the store's name and a hint */
-};
 
 #define HINT_PASSWORD "check the role's name, and put its password in ~/.pgpass or PGPASSWORD"
 #define HINT_PRIMARY \
@@ -91,54 +86,18 @@ static const struct rule *find_rule(const char *sqlstate, const char *message)
 	return NULL;
 }
 
-/* Of a long message, keep the end, which has the reason for the last failure. */
-static void describe(struct span message, const struct rule *rule, struct err *err)
+static void add_hint(const struct rule *rule, struct err *err)
 {
-	size_t excess = message.len > MESSAGE_BYTES ? message.len - MESSAGE_BYTES : 0;
-	const char *hint = rule == NULL ? NULL : rule->hint;
-
-	err_set(err, 0, "%s%.*s", excess > 0 ? "..." : "", (int)(message.len - excess),
-		message.data + excess);
-	if (hint != NULL)
-		err_hint(err, 0, "%s", hint);
-}
-
-/* Return the offset of the SQLSTATE in a line with "FATAL:  28P01: ", or 0 if there is none. */
-static size_t find_sqlstate(struct span line)
-{
-	for (size_t at = 3; at + SQLSTATE_BYTES + 2 <= line.len; at++)
-		if (memcmp(line.data + at - 3, ":  ", 3) == 0 &&
-		    memcmp(line.data + at + SQLSTATE_BYTES, ": ", 2) == 0)
-			return at;
-	return 0;
+	if (rule != NULL && rule->hint != NULL)
+		err_hint(err, 0, "%s", rule->hint);
 }
 
 enum database_outcome postgres_error_of_connection(const char *message, struct err *err)
 {
-	struct buf text = BUF_INIT(2 * strlen(message) + 1);
-	struct span rest = span_str(message), line;
-	char sqlstate[SQLSTATE_BYTES + 1] = "";
-	const struct rule *rule;
+	struct pq_sqlstate sqlstate = pq_error_of_connection(message, err);
+	const struct rule *rule = find_rule(sqlstate.text, message);
 
-	while (span_cut(&rest, '\n', &line)) {
-		size_t at = find_sqlstate(line);
-
-		/* Omit the indented advice of libpq and the position in the server's source. */
-		if (line.len == 0 || line.data[0] == '\t' ||
-		    span_starts(line, SPAN_LITERAL("LOCATION:")))
-			continue;
-		if (text.size > 0)
-			buf_add_str(&text, "; ");
-		if (at > 0) {
-			memcpy(sqlstate, line.data + at, SQLSTATE_BYTES);
-			buf_add(&text, span_of(line.data, at - 1));
-			line = span_from(line, at + SQLSTATE_BYTES + 2);
-		}
-		buf_add(&text, line);
-	}
-	rule = find_rule(sqlstate, message);
-	describe(text.size == 0 ? SPAN_LITERAL("cannot connect") : buf_span(&text), rule, err);
-	buf_release(&text);
+	add_hint(rule, err);
 	/* Nothing has been sent yet. */
 	return rule == NULL || rule->outcome == DATABASE_INTERRUPTED ? DATABASE_UNREACHABLE
 								     : rule->outcome;
@@ -149,7 +108,8 @@ enum database_outcome postgres_error_of_statement(const char *sqlstate, const ch
 {
 	const struct rule *rule = find_rule(sqlstate, message);
 
-	describe(span_of(message, strcspn(message, "\n")), rule, err);
+	pq_error_set(span_of(message, strcspn(message, "\n")), err);
+	add_hint(rule, err);
 	/* A pooler reports the loss of its own connection to the server with class 08. */
 	if (is_fatal || sqlstate[0] == '\0' || strncmp(sqlstate, "08", 2) == 0)
 		return DATABASE_INTERRUPTED;

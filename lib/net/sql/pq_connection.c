@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "net/dial.h"
+#include "net/sql/pq_error.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -143,7 +144,6 @@ static void start(struct pq_connection *c)
 				       c->lists[PORT],
 				       NULL };
 
-	c->skipped_size = 0;
 	c->db = pq_library_connect(names, values);
 	pq->PQsetNoticeReceiver(c->db, ignore_notice, NULL);
 	/* This is the only way to learn the SQLSTATE of a failed connection attempt. */
@@ -172,15 +172,6 @@ static int step(void *arg, int ready, int *fd)
 	return status == PGRES_POLLING_READING ? POLLIN : POLLOUT;
 }
 
-/* libpq has already begun the line that would describe a failure of the next address. */
-static void on_skip(void *arg)
-{
-	struct pq_connection *c = arg;
-	const char *message = pq->PQerrorMessage(c->db), *newline = strrchr(message, '\n');
-
-	c->skipped_size = newline != NULL ? (size_t)(newline + 1 - message) : 0;
-}
-
 /* Return the deadline for an attempt, if `untried` servers, including this one, share the time. */
 static uint64_t attempt_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms,
 				    size_t untried)
@@ -196,12 +187,11 @@ static uint64_t attempt_deadline_ms(const struct pq_connection *c, uint64_t dead
 static int explain(const struct pq_connection *c, int error, struct err *err)
 {
 	const char *host = pq->PQhost(c->db), *port = pq->PQport(c->db);
-	const char *message = pq->PQerrorMessage(c->db);
 
-	if (c->skipped_size < strlen(message))
-		message += c->skipped_size;
-	if (error == -EIO)
-		return err_set(err, error, "%.*s", (int)strcspn(message, "\n"), message);
+	if (error == -EIO) {
+		(void)pq_error_of_connection(pq->PQerrorMessage(c->db), err);
+		return error;
+	}
 	return err_set(err, error, "cannot connect to %s, port %s: %s",
 		       host != NULL ? host : "the server",
 		       port != NULL && port[0] != '\0' ? port : "5432",
@@ -210,7 +200,7 @@ static int explain(const struct pq_connection *c, int error, struct err *err)
 
 int pq_connection_open(struct pq_connection *c, const struct sql_wait *wait, struct err *err)
 {
-	static const struct sql_wait_ops ops = { step, restart, on_skip };
+	static const struct sql_wait_ops ops = { step, restart };
 
 	for (size_t tried = 0;; tried++) {
 		struct sql_wait attempt = *wait;

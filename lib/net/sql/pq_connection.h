@@ -32,7 +32,6 @@ struct pq_connection {
 	size_t server_count;
 	char *lists[PQ_SERVER_LISTS]; /* in the order in which to try them; NULL: no list */
 	uint64_t connect_timeout_ms; /* 0: none */
-	size_t skipped_size; /* of libpq's error message, up to the last silent address */
 };
 
 /*

@@ -156,6 +156,25 @@ static bool contains_any(const char *message, const char *const *texts)
 }
 
 /*
+ * Return the message from its last failure on. A server of the wrong kind does not count, since a
+ * standby is all that answers while the primary is down.
+ */
+static const char *last_failure(const char *message)
+{
+	const char *last = message, *at = message;
+
+	while ((at = strstr(at, "\nconnection to server ")) != NULL) {
+		const char *reason = strstr(++at, " failed: ");
+
+		if (reason != NULL &&
+		    !span_starts(span_str(reason), SPAN_LITERAL(" failed: session is ")) &&
+		    !span_starts(span_str(reason), SPAN_LITERAL(" failed: server is ")))
+			last = at;
+	}
+	return last;
+}
+
+/*
  * libpq reports a failure to connect only as text, with one part for each host that it tried. A
  * server's message may be translated, so it is recognized by the SQLSTATE of the verbose format.
  */
@@ -178,7 +197,7 @@ static bool is_outage(const struct postgres *p)
 
 	if (p->s.is_connected)
 		return p->s.outcome == SQL_LOST || pq->PQstatus(p->db) == CONNECTION_BAD;
-	return contains_any(message, outages) && !contains_any(message, refusals);
+	return contains_any(last_failure(message), outages) && !contains_any(message, refusals);
 }
 
 static void end(struct postgres *p)

@@ -84,8 +84,6 @@ int sql_wait_connect(const struct sql_wait *w, const struct sql_wait_ops *ops, v
 			round++;
 			ops->reset(arg);
 			events = ops->step(arg, 0, &fd);
-		} else if (ops->on_skip != NULL) {
-			ops->on_skip(arg);
 		}
 	}
 	return events;

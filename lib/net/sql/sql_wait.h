@@ -30,7 +30,6 @@ struct sql_wait_ops {
 	 */
 	int (*step)(void *arg, int ready, int *fd);
 	void (*reset)(void *arg); /* replaces the library's failed handle with a new one */
-	void (*on_skip)(void *arg); /* optional: the library has moved past a silent address */
 };
 
 /* Run the steps of a connection. Return 0, -EIO from a step, or an error of sql_wait_for. */

@@ -69,11 +69,11 @@ via()
 	eval "${*:2}"
 )
 
-# pg_run HOSTS [USER]
+# pg_run HOSTS [USER [SETTING]]
 pg_run()
 {
 	printf 'db pg:%s %s\n\tinsert into entry values (1)\n' "host=$1 port=$pg_port" \
-		"user=${2:-test} dbname=postgres target_session_attrs=read-write" >plan
+		"user=${2:-test} dbname=postgres target_session_attrs=read-write ${3-}" >plan
 	printf 'files file:.\n\tput copy plan\n' >>plan # prevents a commit in one phase
 	tpc-coord run -t "${limit:-60}" --log log plan
 }
@@ -139,6 +139,18 @@ alert()
 	wait "${clients[@]}"
 	[ ! -e failures ] || fail "$(cat failures)"
 	[ "$(pg 'select count(*) from pg_prepared_xacts')" = 0 ]
+}
+
+@test "silent addresses: every failure is reported, and the last one decides about a retry" {
+	silence
+	run -1 via '5 1' pg_run a.test stranger
+	assert_output_has '(127.0.0.5)'
+	assert_output_has '"stranger" does not exist'
+	run -1 via '2 3 5 1' pg_run a.test test dbname=typo
+	assert_output_has '"typo" does not exist'
+	# The primary is down, and the standby has not been promoted yet.
+	run -75 via 1 pg_run 127.0.0.5,127.0.0.1 test options=-cdefault_transaction_read_only=on
+	assert_output_has read-only
 }
 
 @test "silent addresses: silence of the last address does not end a participant's attempt" {
