@@ -68,6 +68,52 @@ static bool discards_text(const struct opt_verb *verb, const struct opt *o, cons
 	       strcmp(*(const char *const *)target, text) != 0;
 }
 
+/* Return whether word, which followed a dash, is a negative number and not an option letter. */
+static bool is_number(const struct opt_verb *verb, const char *word)
+{
+	return word[0] >= '0' && word[0] <= '9' && opt_find_letter(verb, word[0]) == NULL;
+}
+
+static bool is_operand(const struct opt_verb *verb, const char *word)
+{
+	return word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1);
+}
+
+/*
+ * Return the option that word names, or NULL. In a group of letters, that is the last one. Set
+ * *takes_next if the following word is the option's argument.
+ */
+static const struct opt *option_of(const struct opt_verb *verb, const char *word, bool *takes_next)
+{
+	const char *rest = word + 1;
+	const struct opt *o;
+
+	if (*rest == '-') {
+		size_t size = strcspn(++rest, "=");
+
+		o = opt_find(verb, span_of(rest, size));
+		rest += size;
+	} else {
+		do
+			o = opt_find_letter(verb, *rest++);
+		while (o != NULL && o->kind == OPT_KIND_FLAG && *rest != '\0');
+	}
+	*takes_next = o != NULL && o->kind != OPT_KIND_FLAG && *rest == '\0';
+	return o;
+}
+
+/*
+ * Return whether word is an option in the place of the directory of o, as after an unset variable
+ * without quotes. As for empty values, a row with its own validator is exempt.
+ */
+static bool lacks_directory(const struct opt_verb *verb, const struct opt *o, const char *word)
+{
+	bool takes_next;
+
+	return o->hint == OPT_HINT_DIR && o->validate == NULL && !is_operand(verb, word) &&
+	       option_of(verb, word, &takes_next) != NULL;
+}
+
 /* Store option o. Its argument is attached or, if that is NULL, the next word. */
 static enum exit_code parse_argument(const struct opt_verb *verb, const struct opt *o,
 				     const char *attached, struct cursor *c, struct err *err)
@@ -83,6 +129,13 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 			return EXIT_USAGE;
 		}
 		text = c->argv[c->at++];
+		if (lacks_directory(verb, o, text)) {
+			err_set(err, -EINVAL, "--%s: missing argument %s before the next option",
+				o->name, o->argument);
+			err_hint(err, -EINVAL,
+				 "for a directory named like an option, write ./NAME");
+			return EXIT_USAGE;
+		}
 	}
 	if (discards_text(verb, o, text, c)) {
 		err_set(err, -EINVAL, "--%s cannot be repeated: specify %s once", o->name,
@@ -149,40 +202,6 @@ static enum exit_code parse_letters(const struct opt_verb *verb, const char *wor
 			return code;
 	}
 	return code;
-}
-
-/* Return whether word, which followed a dash, is a negative number and not an option letter. */
-static bool is_number(const struct opt_verb *verb, const char *word)
-{
-	return word[0] >= '0' && word[0] <= '9' && opt_find_letter(verb, word[0]) == NULL;
-}
-
-static bool is_operand(const struct opt_verb *verb, const char *word)
-{
-	return word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1);
-}
-
-/*
- * Return the option that word names, or NULL. In a group of letters, that is the last one. Set
- * *takes_next if the following word is the option's argument.
- */
-static const struct opt *option_of(const struct opt_verb *verb, const char *word, bool *takes_next)
-{
-	const char *rest = word + 1;
-	const struct opt *o;
-
-	if (*rest == '-') {
-		size_t size = strcspn(++rest, "=");
-
-		o = opt_find(verb, span_of(rest, size));
-		rest += size;
-	} else {
-		do
-			o = opt_find_letter(verb, *rest++);
-		while (o != NULL && o->kind == OPT_KIND_FLAG && *rest != '\0');
-	}
-	*takes_next = o != NULL && o->kind != OPT_KIND_FLAG && *rest == '\0';
-	return o;
 }
 
 struct opt_outline opt_outline(const struct opt_verb *verb, int argc, char **argv)

@@ -11,7 +11,7 @@ teardown()
 	kill_all
 }
 
-@test "empty values: every option that takes a directory refuses an empty one" {
+@test "empty values: every option that takes a directory refuses an empty or missing one" {
 	local count=0 tool verb name
 
 	for tool in "$HOLDFAST_BIN"/*; do
@@ -20,6 +20,9 @@ teardown()
 			run_tool "$tool" "$verb" "--$name=" --no-such-option
 			assert_status 64
 			assert_stderr_has 'must not be empty'
+			run_tool "$tool" "$verb" "--$name" "--$name=x" --no-such-option
+			assert_status 64
+			assert_stderr_has 'write ./NAME'
 			count=$((count + 1))
 		done < <("$tool" --dump-options | awk -F '\t' '$7 == "DIR" { print $2, $3 }')
 	done
@@ -65,6 +68,17 @@ teardown()
 	once status paid
 }
 
+@test "empty values: an unquoted one does not turn the next option into a directory" {
+	printf 'files file:.\n put new plan\n' >plan
+	for word in --dry-run -j -t5s; do
+		run -64 tpc-coord run --log "$word" plan
+	done
+	[ ! -e new ]
+	tpc-coord run --log=--dry-run plan
+	tpc-coord run --log ./--dry-run plan
+	tpc-coord run --log --other plan
+}
+
 # bats test_tags=slow,ci
 @test "empty values: hbmon run runs its job with the default spool" {
 	mkdir work
@@ -73,4 +87,7 @@ teardown()
 	assert_status 0
 	assert_stderr_has 'using the default directory'
 	[ "$(ls -A work)" = ran ]
+	hbmon run --name "empty-$$" --spool --insecure --to "127.0.0.1:$(free_port)" \
+		--retry-for 0s -- touch ran
+	[ -e ran ]
 }
