@@ -56,6 +56,18 @@ static const struct secret *find_or_read(int fd, const struct stat *st, const ch
 	return s;
 }
 
+static bool is_piped(const char *path, mode_t mode)
+{
+	return S_ISFIFO(mode) || strcmp(path, "-") == 0;
+}
+
+bool piped_secret_is_piped(const char *path)
+{
+	struct stat st;
+
+	return is_piped(path, stat(path, &st) == 0 ? st.st_mode : 0);
+}
+
 int piped_secret_read(int fd, const char *path, struct buf *out, struct err *err)
 {
 	const struct secret *s;
@@ -64,7 +76,7 @@ int piped_secret_read(int fd, const char *path, struct buf *out, struct err *err
 
 	if (r < 0)
 		return err_set_errno(err, r);
-	if (!S_ISFIFO(st.st_mode) && strcmp(path, "-") != 0)
+	if (!is_piped(path, st.st_mode))
 		return file_read_fd(fd, out, err);
 	pthread_mutex_lock(&kept.lock);
 	s = find_or_read(fd, &st, path, out->max);

@@ -9,10 +9,14 @@
 #ifndef OS_PIPED_SECRET_H
 #define OS_PIPED_SECRET_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
+
+/* Return whether path is a pipe or "-", and so can be read only once. */
+bool piped_secret_is_piped(const char *path);
 
 /*
  * Append the rest of fd, which was opened from path, to out. A later call for the same pipe, under

@@ -17,6 +17,7 @@
 #include "codec/hash/xxh.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/piped_secret.h"
 #include "os/trace/trace.h"
 #include "os/trust.h"
 
@@ -379,16 +380,22 @@ static int parse_text(struct loader *l, parse_fn *parse, struct err *err)
 	return r;
 }
 
-static bool is_piped(const char *path)
+static int read_afresh(const char *path, struct buf *text, struct err *err)
 {
-	struct stat st;
+	int r = file_refuse_named_pipe(path, err);
 
-	return strcmp(path, "-") == 0 || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode));
+	if (r == 0)
+		r = file_read(path, text, err);
+	if (r == 0 && text->size == 0 && piped_secret_is_piped(path))
+		return err_hint(err,
+				err_set(err, -EBADMSG, "no data: a pipe can be read only once"),
+				"use a regular file");
+	return r;
 }
 
 /*
- * Read and parse the file at path, if there is one. trust_read keeps a piped key, and a piped
- * certificate with it. CAs and revocation lists are never kept.
+ * Read and parse the file at path, if there is one. A piped key or certificate is read with
+ * trust_read, which keeps it for later loads. CAs and revocation lists are never kept.
  */
 static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
 		     struct err *err)
@@ -399,10 +406,10 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 	if (path == NULL)
 		return 0;
 	buf_reset(&l->text);
-	if (has_key || (parse == parse_chain && is_piped(path)))
+	if (has_key || (parse == parse_chain && piped_secret_is_piped(path)))
 		r = trust_read(path, TRUST_INPUT, &l->text, &l->mode, err);
-	else if ((r = file_refuse_named_pipe(path, err)) == 0)
-		r = file_read(path, &l->text, err);
+	else
+		r = read_afresh(path, &l->text, err);
 	if (r == 0)
 		r = parse_text(l, parse, err);
 	if (r == 0 && parse == parse_chain && has_key && !l->omits_certificate)

@@ -117,7 +117,7 @@ secrets()
 		while read -r file lines; do
 			choose "$name" "tls-cert=both;$lines"
 			launch --config conf 7< <(cat "$file")
-			reload 'reload failed.*/dev/fd/7'
+			reload 'reload failed.*/dev/fd/7.*a pipe can be read only once'
 			end_jobs
 		done <<-END
 			ca.pem tls-ca=@
