@@ -9,7 +9,7 @@
 
 struct host_list host_list_of(struct span text)
 {
-	return (struct host_list){ .rest = utf8_skip_bom(text) };
+	return (struct host_list){ .rest = text };
 }
 
 bool host_list_next(struct host_list *list, struct span *entry_out)
@@ -29,6 +29,7 @@ bool host_list_next_line(struct host_list *list, struct span *line_out)
 {
 	if (!span_cut(&list->rest, '\n', line_out))
 		return false;
+	*line_out = utf8_skip_bom(*line_out);
 	list->line++;
 	return true;
 }

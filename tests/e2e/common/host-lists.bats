@@ -46,6 +46,7 @@ VERBS=(
 		cp plain hosts
 		sh -c "$verb" >expected || failed=1
 		for text in '\xef\xbb\xbfunix:a\r\nunix:b' \
+			'unix:a\n\xef\xbb\xbf# second file\n\xef\xbb\xbfunix:b\n' \
 			'\xef\xbb\xbf# all hosts\r\n\r\n unix:a \r\n\t#unix:c\n \n\nunix:b\n#'; do
 			printf %b "$text" >hosts
 			if ! sh -c "$verb" >actual || ! cmp expected actual; then
