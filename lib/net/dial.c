@@ -61,7 +61,7 @@ uint64_t dial_deadline_ms(uint64_t deadline_ms, size_t left)
 	uint64_t now_ms = clock_now_ms();
 
 	if (left <= 1 || deadline_ms <= now_ms)
-		return deadline_ms;
+		return UINT64_MAX;
 	return now_ms +
 	       (deadline_ms == UINT64_MAX ? DIAL_ADDRESS_MS : (deadline_ms - now_ms) / left);
 }

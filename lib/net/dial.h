@@ -42,7 +42,8 @@ void dial_failed(struct dial *d, int error);
 
 /*
  * Return when to give up on the first of `left` addresses, which share the time until deadline_ms
- * equally. The last one keeps all of it. Times are by clock_now_ms, and UINT64_MAX means never.
+ * equally. Times are by clock_now_ms, and UINT64_MAX means never. That is the result for the last
+ * address and after deadline_ms, which the caller enforces itself.
  */
 uint64_t dial_deadline_ms(uint64_t deadline_ms, size_t left);
 

@@ -82,7 +82,6 @@ enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
 	STATEMENT_BYTES = 100,
-	PROBE_MS = 2000, /* the longest wait for a probe, unless the URL has connect_timeout */
 	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
 
@@ -437,16 +436,6 @@ struct probe {
 	char value[NAME_BYTES]; /* empty unless the server has answered and accepts writes */
 };
 
-/* Return the deadline for a probe, if `count` probes share the time until deadline_ms. */
-static uint64_t probe_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms, size_t count)
-{
-	uint64_t now_ms = clock_now_ms();
-	uint64_t share_ms = deadline_ms > now_ms ? (deadline_ms - now_ms) / count : 0;
-	uint64_t limit_ms = c->connect_timeout_ms != 0 ? c->connect_timeout_ms : PROBE_MS;
-
-	return now_ms + (share_ms < limit_ms ? share_ms : limit_ms);
-}
-
 /* Run a query that returns one value on one server of c, in a connection of its own. */
 static void probe_server(const struct pq_connection *c, size_t index, const char *sql,
 			 const struct database_call *call, struct probe *out)
@@ -510,7 +499,7 @@ static enum database_outcome probe_and_send(struct postgres_driver *p,
 
 		/* One share of the time is left for the request. */
 		attempt.deadline_ms =
-			probe_deadline_ms(c, call->deadline_ms, c->server_count - i + 1);
+			pq_connection_deadline_ms(c, call->deadline_ms, c->server_count - i + 1);
 		probe_server(c, i, TIMELINE_SQL, &attempt, &found);
 		if (found.value[0] != '\0') {
 			if (!report_primary(p, &found, call, err))
@@ -543,7 +532,8 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 	for (size_t i = 0; count > 1 && i < count && r == 0; i++) {
 		struct database_call call = { .wake_fd = -1 };
 
-		call.deadline_ms = probe_deadline_ms(&c, deadline_ms, count - i);
+		/* The extra share keeps the last probe as short as the others. */
+		call.deadline_ms = pq_connection_deadline_ms(&c, deadline_ms, count - i + 1);
 		/* The start time, in microseconds, tells two servers from two names of one. */
 		probe_server(&c, i, START_TIME_SQL, &call, &found);
 		if (first.value[0] == '\0')

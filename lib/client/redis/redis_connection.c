@@ -54,8 +54,6 @@ struct redis_connection {
 
 static int dial_next_address(struct redis_connection *c, struct err *err)
 {
-	uint64_t now_ms = clock_now_ms();
-
 	c->phase = CONNECTING;
 	c->fd = dial_next(&c->dial);
 	if (c->fd < 0) {
@@ -69,9 +67,7 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 			err_copy(err, 0, &c->dial.why);
 		return err_wrap(err, -ECONNREFUSED, "cannot connect");
 	}
-	c->next_address_ms = c->dial.left > 1 && c->deadline_ms > now_ms
-				     ? dial_deadline_ms(c->deadline_ms, c->dial.left)
-				     : UINT64_MAX;
+	c->next_address_ms = dial_deadline_ms(c->deadline_ms, c->dial.left);
 	return 0;
 }
 

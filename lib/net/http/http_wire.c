@@ -98,16 +98,13 @@ static void start_session(struct http_wire *w)
 static void connect_next(struct http_wire *w)
 {
 	uint64_t late_ms = w->connect_late_ms < w->late_ms ? w->connect_late_ms : w->late_ms;
-	uint64_t now_ms = clock_now_ms();
 
 	http_wire_close(w);
 	w->fd = dial_next(&w->dial);
 	w->phase = w->tls != NULL || w->dial.left > 1 ? HTTP_WIRE_CONNECTING : HTTP_WIRE_OPEN;
-	w->address_late_ms = UINT64_MAX;
+	w->address_late_ms = dial_deadline_ms(late_ms, w->dial.left);
 	if (w->fd < 0)
 		fail(w, -EHOSTUNREACH);
-	else if (w->dial.left > 1 && late_ms > now_ms)
-		w->address_late_ms = dial_deadline_ms(late_ms, w->dial.left);
 }
 
 static void check_query(struct http_wire *w)

@@ -172,16 +172,15 @@ static int step(void *arg, int ready, int *fd)
 	return status == PGRES_POLLING_READING ? POLLIN : POLLOUT;
 }
 
-/* Return the deadline for an attempt, if `untried` servers, including this one, share the time. */
-static uint64_t attempt_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms,
-				    size_t untried)
+uint64_t pq_connection_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms,
+				   size_t untried)
 {
 	uint64_t limit_ms = c->connect_timeout_ms != 0 ? clock_now_ms() + c->connect_timeout_ms
 						       : dial_deadline_ms(UINT64_MAX, untried);
 
 	if (deadline_ms == UINT64_MAX)
 		return limit_ms;
-	return num_min(dial_deadline_ms(deadline_ms, untried), limit_ms);
+	return num_min(dial_deadline_ms(deadline_ms, untried), num_min(limit_ms, deadline_ms));
 }
 
 static int explain(const struct pq_connection *c, int error, struct err *err)
@@ -208,7 +207,7 @@ int pq_connection_open(struct pq_connection *c, const struct sql_wait *wait, str
 
 		start(c);
 		attempt.deadline_ms =
-			attempt_deadline_ms(c, wait->deadline_ms, c->server_count - tried);
+			pq_connection_deadline_ms(c, wait->deadline_ms, c->server_count - tried);
 		r = sql_wait_connect(&attempt, &ops, c);
 		if (r == 0) {
 			move_to_front(c, current_server(c));

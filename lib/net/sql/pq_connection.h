@@ -40,6 +40,13 @@ struct pq_connection {
  */
 int pq_connection_open(struct pq_connection *c, const struct sql_wait *wait, struct err *err);
 
+/*
+ * Return when to give up on the first of `untried` servers, which share the time until deadline_ms.
+ * The limit is connect_timeout, or without it DIAL_ADDRESS_MS for all but the last server.
+ */
+uint64_t pq_connection_deadline_ms(const struct pq_connection *c, uint64_t deadline_ms,
+				   size_t untried);
+
 /* Return the number of servers. The first call may begin to connect, but does not wait. */
 size_t pq_connection_count_servers(struct pq_connection *c);
 
