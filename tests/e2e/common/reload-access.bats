@@ -109,6 +109,31 @@ get()
 	done < <(listeners)
 }
 
+# This has no row above, because it conflicts with a key.
+@test "reload access: hbmon does not become insecure together with a move" {
+	start hbmon 'http listen'
+	sed -i /^key-file/d conf original
+	reload 'changed=key-file'
+	move listen '1i insecure = yes'
+	reload 'reload failed.*changing both listen and insecure requires'
+}
+
+# This has no row above, because it conflicts with a certificate.
+@test "reload access: rpc can replace its key together with a move, but not remove it" {
+	make_key new-key
+	start rpc 'listen hook-listen'
+	end_jobs
+	sed -i '/^tls-/d; s/cert:client/any/; 1i key-file = key' conf original
+	launch --config conf
+	move listen '/^key-file/d'
+	reload 'reload failed.*changing both listen and key-file requires'
+	rpc list -k key "$address"
+	move listen 's/= key/= new-key/'
+	reload 'changed=key-file'
+	run -77 rpc list -k key "$address"
+	rpc list -k new-key "$address"
+}
+
 @test "reload access: while a move awaits its restart, revocations load, but TLS stays on" {
 	cp ca.crl empty.crl
 	make_crl ca client
@@ -126,6 +151,7 @@ get()
 		reload 'changed=.*tls-crl'
 		run ! get --cert client.pem --key client.key
 		get --cert server.pem --key server.key
+		[ "$name" = rpc ] || grep 'changed=.*key-file' "$log"
 	done < <(listeners)
 }
 
