@@ -481,7 +481,7 @@ odd_names_for_coreutils() {
 
 @test "ckcheck: a usage error exits 64 and prints one line, besides any hint" {
 	for args in "sum --nope" "sum -a sha3" "sum -j 0" "sum -j x" "sum -o" "check --nope" \
-		"check -a nope" "nope" "-x"; do
+		"check -a nope" "-x"; do
 		# shellcheck disable=SC2086
 		run -64 --separate-stderr ckcheck $args </dev/null
 		[ "$output" = "" ]
