@@ -55,18 +55,25 @@ fake_program()
 	chmod +x "fake/$1"
 }
 
+dcount_method()
+{
+	sed -n '/^## Suite dcount/,/^## /p' root/docs/benchmarks/method.md
+}
+
 @test "bench: the committed page and chart show the recorded results" {
 	"$dev/bench/bench-report" page 2>&1 | diff "$HOLDFAST_SOURCE/docs/BENCHMARKS.md" -
+	"$dev/bench/bench-report" method | diff "$HOLDFAST_SOURCE/docs/benchmarks/method.md" -
 	"$dev/bench/bench-report" chart | diff "$HOLDFAST_SOURCE/docs/pictures/benchmarks.svg" -
 }
 
 @test "bench: one suite replaces only its own rows" {
 	measure dcount 'row wall 1000000 race true rival true'
-	diff -r -x dcount.tsv "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
+	diff -r -x dcount.tsv -x method.md "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
 	sed -n '/^## dcount/,/^## /p' root/docs/BENCHMARKS.md |
 		grep -oE '^\| [a-z0-9]+ |\*\*missed|^Machine' >outline
-	assert_file_is outline "$(printf '%s\n' '| race ' '**missed' Machine)"
-	grep -q "^Machine: .*Linux $(uname -r). Suite .dcount" root/docs/BENCHMARKS.md
+	assert_file_is outline '| race '
+	dcount_method | grep '^| race .*missed'
+	dcount_method | grep "^Machine: .*Linux $(uname -r)"
 }
 
 @test "bench: a budget is judged in the output, but not recorded" {
@@ -112,7 +119,7 @@ fake_program()
 
 	echo 4 >>load
 	record dcount
-	grep -q '^Machine: .*Suite .dcount.* 4% of a processor busy' root/docs/BENCHMARKS.md
+	dcount_method | grep '^Machine: .* 4% of a processor busy'
 }
 
 @test "bench: a suite is not recorded if the host has become busy meanwhile" {
@@ -185,12 +192,12 @@ fake_program()
 	HOLDFAST_ROOT=$PWD/root run -0 "$dev/bench/bench-report" page
 	assert_output_has '| locks | flock †1 |'
 	assert_output_has '| locks | rival |'
-	[[ $output == *'- †1 '*'no fencing token'*'Accepted loss:'* ]]
-	assert_output_has '(#dlock) | 2 | 1 | 0 |'
+	[[ $output == *'- †1 '*'no fencing token'*'is slower:'* ]]
+	assert_output_has 'token. | 2 | 1 |'
 	assert_output_has 'no row of dlock for the note: etcdctl lock'
 
 	sed -i 's/0\.5/2/' root/docs/benchmarks/dlock.tsv
 	HOLDFAST_ROOT=$PWD/root run -0 "$dev/bench/bench-report" page
 	assert_output_has '| locks | flock †1 |'
-	[[ $output != *'Accepted loss:'* ]]
+	[[ $output != *'is slower:'* ]]
 }
