@@ -218,8 +218,10 @@ static enum store_result enqueue(struct lock *l, struct err *err)
 	while (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX);
 	kv_program_release(&p);
 	buf_release(&value);
-	if (result != STORE_DONE)
+	if (result != STORE_DONE) {
+		l->may_have_entries = unknown > 0;
 		return result;
+	}
 	if (l->reply.results[0].succeeded) {
 		apply_ranges(l, &l->reply.results[1 + count]);
 		return STORE_DONE;

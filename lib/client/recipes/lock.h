@@ -90,7 +90,7 @@ struct lock {
 	struct lock_part parts[LOCK_NAMES_MAX];
 	size_t part_count;
 	size_t awaited; /* index of the part that a waiter watches */
-	bool may_have_entries; /* in LOCK_ENDED: the lease and some entries may still exist */
+	bool may_have_entries; /* in LOCK_ENDED or after a failed lock_enter: entries may exist */
 	bool is_reentering; /* lock_reclaim has a new lease, but does not hold the lock yet */
 	struct buf blocker;
 	struct buf slot_key; /* empty until lock_acquire_slot has succeeded */

@@ -118,7 +118,7 @@ static enum store_result enter(struct lock_attempt *a, struct lock *l, struct er
 static bool was_turned_away(const struct lock_attempt *a, const struct lock *l)
 {
 	return a->store->is_kubernetes && a->result == STORE_UNAVAILABLE &&
-	       l->lease.deadline_ms != 0 && l->token == 0;
+	       l->lease.deadline_ms != 0 && l->token == 0 && !l->may_have_entries;
 }
 
 /* Return whether this client would have to wait in a queue, or false if that cannot be read. */

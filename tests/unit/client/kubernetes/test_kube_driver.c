@@ -26,6 +26,7 @@ static struct server {
 	struct arena arena;
 	uint64_t reads, writes, bits;
 	uint64_t down_ms; /* when an outage begins; 0: never */
+	uint64_t lost_requests; /* how many requests fail after the first write */
 	uint64_t client_lag_ms; /* of its wall clock */
 	uint64_t next_delay_ms; /* of the response to the next write */
 	enum kube_result next_result; /* what the next write reports after it has taken effect */
@@ -92,9 +93,15 @@ static enum kube_result request(struct kube_transport *t, const struct database_
 				struct err *err)
 {
 	uint64_t date_s = (wall_ms(t) + server.client_lag_ms) / 1000;
-	enum kube_result result = change == NULL ? KUBE_DONE : apply(change);
+	enum kube_result result;
 
 	(void)call, (void)err;
+	if (server.writes > 0 && server.lost_requests > 0) {
+		server.lost_requests--;
+		fake_clock_advance_ms(TIMEOUT_MS);
+		return KUBE_UNAVAILABLE;
+	}
+	result = change == NULL ? KUBE_DONE : apply(change);
 	server.reads += change == NULL;
 	if (server.down_ms != 0 && now_ms(t) >= server.down_ms) {
 		fake_clock_advance_ms(TIMEOUT_MS);
@@ -358,6 +365,18 @@ static void test_kube_driver__a_full_queue_is_busy_only_if_it_blocks_the_caller(
 	server.reads = 0;
 	assert_int_equal(attempt(exclusive), LOCK_ATTEMPT_FAILED);
 	assert_int_equal(server.reads, 1);
+}
+
+static void test_kube_driver__an_outage_does_not_make_a_free_lock_busy(void **state)
+{
+	struct lock_options options = { .name = "a", .is_try = true };
+
+	for (uint64_t count = 1; count <= 6; count++) {
+		start(state);
+		server.next_result = KUBE_UNKNOWN;
+		server.lost_requests = count;
+		assert_int_not_equal(attempt(options), LOCK_ATTEMPT_BUSY);
+	}
 }
 
 static void test_kube_driver__the_processes_of_a_store_are_limited(void **state)
