@@ -99,14 +99,14 @@ static bool is_holder(const struct database_client *c)
 }
 
 /*
- * Return whether the request only renews or replaces the lease of a waiter. Other requests may be
+ * Return whether the request only renews or replaces the lease of a distant waiter. Others may be
  * part of a handover, because a new holder counts as a waiter until it opens its next watch.
  */
 static bool is_low_priority(const struct database_client *c)
 {
 	struct span verb = c->request.fields[1];
 
-	return c->is_waiter &&
+	return c->is_waiter && c->is_far_back &&
 	       (span_equal(verb, span_str("renew")) || span_equal(verb, span_str("grant")));
 }
 

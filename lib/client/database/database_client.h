@@ -49,6 +49,7 @@ struct database_client {
 	uint64_t replies, poll_replies; /* counts of all replies, and of those to watches */
 	uint64_t lock_leases; /* granted and not revoked */
 	bool is_waiter; /* the latest watch was opened in the queue of a lock */
+	bool is_far_back; /* if is_waiter: the latest poll showed that no handover is near */
 	uint64_t waiting_since_ms; /* when a deletion was first awaited outside a queue, or 0 */
 	uint64_t next_grant_ms; /* during recovery, no grant is sent before this time */
 };

@@ -179,6 +179,7 @@ static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
 	}
 	*out = (struct store_events){ .items = w->changes.events, .count = w->changes.count };
 	w->options.from_revision = w->changes.next_revision;
+	c->is_far_back = w->changes.position > FRONT_POSITIONS && out->count == 0;
 	if (w->changes.position != position || (out->count > 0 && !is_in_queue(w)))
 		w->active_ms = clock_now_ms();
 	/* A reply that stops short of the store's revision is continued at once. */

@@ -122,7 +122,9 @@ has_connected()
 	renewed=$(postgres_sql "SELECT format('id = %s AND deadline > %L', id, deadline)
 		FROM holdfast.leases")
 	: >"$POSTGRES_DIR/primary.log"
-	start dlock "${options[@]}" job -- true
+	for _ in 1 2 3; do # the first two do not take turns
+		start dlock "${options[@]}" job -- true
+	done
 
 	# The server logs the statement that has timed out.
 	wait_until 60 grep pg_advisory_xact_lock "$POSTGRES_DIR/primary.log"
@@ -130,4 +132,17 @@ has_connected()
 	postgres_sql "SELECT pg_terminate_backend(pid) $advisory AND granted"
 	finish
 	postgres_is_true "count(*) = 0 $advisory"
+}
+
+@test "postgres waiters: a handover does not wait for a turn" {
+	local advisory="FROM pg_locks WHERE locktype = 'advisory'"
+
+	postgres_sql "SELECT pg_advisory_lock(x'686f6c6477616974'::bigint), pg_sleep(600)" 3>&- &
+	wait_until 60 postgres_is_true "count(*) = 1 $advisory"
+	start dlock "${options[@]}" job -c 'touch held; read -r _ <release'
+	wait_until 120 test -e held
+	start dlock acquire "${options[@]}" job
+	wait_until 60 await_queue 2
+	finish
+	postgres_sql "SELECT pg_terminate_backend(pid) $advisory"
 }
