@@ -10,7 +10,7 @@ setup()
 	local pg_ctl
 
 	setup_directory
-	postgres_start fsync=off
+	postgres_start fsync=off autovacuum=off max_prepared_transactions=1
 	# The server's user may be unable to reach the build directory.
 	install -d -m 755 "$POSTGRES_DIR/bin"
 	install "$HOLDFAST_BIN/ckcheck" "$HOLDFAST_BIN/hbmon" "$POSTGRES_DIR/bin"
@@ -50,7 +50,12 @@ start_archiving()
 {
 	sed -n 's/^> ALTER/ALTER/p' archive-wal.md | postgres_psql postgres
 	postgres_restart
-	postgres_sql 'CREATE TABLE t ()'
+	complete_segment
+}
+
+complete_segment()
+{
+	postgres_sql 'CREATE TABLE t (); DROP TABLE t'
 	segment=$(postgres_sql 'SELECT pg_walfile_name(pg_switch_wal())')
 	marker=$PGDATA/pg_wal/archive_status/$segment
 }
@@ -64,9 +69,59 @@ send_again()
 	postgres_resume
 }
 
+back_up()
+{
+	(postgres_exec mkdir "$archive")
+	start_archiving
+	(postgres_exec pg_basebackup -N -c fast -D "$POSTGRES_DIR/base")
+}
+
+# Paste the commands of the guide's drill into a shell that continues after a failure.
+drill()
+{
+	local commands
+
+	commands=$("$HOLDFAST_SOURCE/dev/test/run-guide" --extract \
+		<(sed -n '/^## Test a recovery/,/^## If/p' archive-wal.md) | jq -r .command)
+	(postgres_exec env HOME="$POSTGRES_DIR" bash -c "$commands")
+}
+
+# Assert that the drill fails before it starts a server, and removes its copy.
+assert_drill_stops()
+{
+	rm -f "$POSTGRES_DIR/drill.log"
+	run ! drill
+	[ ! -e "$POSTGRES_DIR/drill.log" ]
+	[ ! -e "$POSTGRES_DIR/drill" ]
+}
+
+# Assert that the drill refuses a tablespace, and changes nothing in its directory.
+assert_tablespace_is_refused()
+{
+	postgres_sql CHECKPOINT
+	find "$space" -printf '%p %C@\n' >before
+	assert_drill_stops
+	assert_output_has 'could overwrite live files'
+	find "$space" -printf '%p %C@\n' | diff before -
+}
+
+create_tablespace()
+{
+	space=$POSTGRES_DIR/space
+	(postgres_exec mkdir "$space")
+	postgres_sql "CREATE TABLESPACE space LOCATION '$space'"
+	postgres_sql 'CREATE TABLE live TABLESPACE space AS SELECT 1'
+}
+
 # bats test_tags=ci
-@test "WAL guide: a recovery from the archive brings a dropped table back" {
+@test "WAL guide: the drill can be repeated, also with a prepared transaction" {
 	follow archive-wal
+	postgres_resume
+	postgres_sql "BEGIN; CREATE TABLE t (); PREPARE TRANSACTION 'open'"
+	run -0 drill
+	grep -q 'recovering prepared transaction' "$POSTGRES_DIR/drill.log"
+	assert_output_has '1000 rows recovered'
+	[ ! -e "$POSTGRES_DIR/drill" ]
 	grep -q 'restored log file' "$POSTGRES_DIR/drill.log"
 	[ ! -e "$archive/00000002.history" ]
 }
@@ -99,11 +154,66 @@ send_again()
 	cmp "$archive/$segment" "$PGDATA/pg_wal/$segment"
 }
 
-@test "WAL guide: the recovery fails if a segment is missing" {
-	sed -i -e "s|^\\$ touch .*|& \&\& rm $archive/\$segment|" \
-		-e '/^\$ pg_ctl start/{s/ -s / -s -W /;q;}' archive-wal.md
-	printf '%s\n' "\$ hbmon until -- grep -qs 'is shut down' ~/drill.log" ... '```' \
-		>>archive-wal.md
-	follow archive-wal
+@test "WAL guide: a later drill fails if a segment is missing, truncated or corrupt" {
+	back_up
+	drill
+	complete_segment
+	wait_until 120 test -e "$marker.done"
+	mv "$archive/$segment" intact
+	assert_drill_stops
+	cp -p intact "$archive/$segment"
+	truncate -s 8192 "$archive/$segment"
+	assert_drill_stops
+	cp -p intact "$archive/$segment"
+	echo corrupt | dd of="$archive/$segment" bs=1 seek=60 conv=notrunc
+	assert_drill_stops
+	cp -p intact "$archive/$segment"
+	drill
+}
+
+# bats test_tags=ci
+@test "WAL guide: the drill refuses a tablespace that is newer than the backup, even if dropped" {
+	back_up
+	create_tablespace
+	assert_tablespace_is_refused
+	postgres_sql 'DROP TABLE live'
+	postgres_sql 'DROP TABLESPACE space'
+	assert_tablespace_is_refused
+}
+
+@test "WAL guide: the drill refuses a tablespace in the backup, as a link or in the map" {
+	local base=$POSTGRES_DIR/base
+
+	back_up
+	create_tablespace
+	rm -r "$base"
+	(postgres_exec pg_basebackup -N -c fast -D "$base" -T "$space=$space.copy")
+	assert_tablespace_is_refused
+	rm -r "$base"
+	(postgres_exec pg_basebackup -N -c fast -D "$base" -F tar)
+	(postgres_exec tar -C "$base" -xf "$base/base.tar")
+	assert_tablespace_is_refused
+}
+
+@test "WAL guide: the drill starts no server after a failed command, and keeps an existing copy" {
+	back_up
+	drill
+	for program in date mkdir psql hbmon cp awk find pg_waldump cat touch; do
+		rm -f "$POSTGRES_DIR/drill.log"
+		run -42 postgres_exec env HOME="$POSTGRES_DIR" \
+			bash -c "$program() { return 42; }; . ~/test-recovery"
+		[ ! -e "$POSTGRES_DIR/drill.log" ]
+		[ ! -e "$POSTGRES_DIR/drill" ]
+	done
+	(postgres_exec mkdir -p "$POSTGRES_DIR/drill/kept")
+	run ! drill
+	[ "$(ls "$POSTGRES_DIR/drill")" = kept ]
+}
+
+@test "WAL guide: the drill fails if the recovery ends before its target" {
+	back_up
+	sed -i "s/^> recovery_target_name = '/&other/" archive-wal.md
+	run ! drill
 	grep -q 'recovery ended before configured recovery target' "$POSTGRES_DIR/drill.log"
+	[ ! -e "$POSTGRES_DIR/drill" ]
 }
