@@ -45,6 +45,20 @@ prepare_upgrade()
 	[ "$(xargs <migrations)" = 'v2 v3' ]
 }
 
+@test "once: an upgrade migrates once, however its directory is spelled" {
+	prepare_upgrade
+	echo 'echo "$1" >>migrations' >migrate-schema
+	touch v2/healthy
+	for version in v2 v2/ ./v2 "$PWD/v2" good current; do
+		./upgrade "$version"
+		assert_file_is migrations v2
+		assert_file_is running v2
+	done
+	run -1 ./upgrade v3
+	run ! ./upgrade
+	assert_file_is migrations v2
+}
+
 @test "once: a failed rollback has its own status" {
 	prepare_upgrade
 	rm v1/healthy
