@@ -280,6 +280,14 @@ check_options()
 	refuses 'man/demo.1' dev/check/check-docs
 }
 
+@test "docs: a heading with a word that mdoc swallows fails" {
+	append man/demo.1 '.Ss \&An alert' Text. '.Ss If it fails' Text.
+	accepts dev/check/check-docs
+	append man/demo.1 '.Ss An error' Text. '.Ss Status 69: No store' Text.
+	refuses 'An is a macro' dev/check/check-docs
+	refuses 'No is a macro' dev/check/check-docs
+}
+
 @test "docs: an edited or missing completion file fails" {
 	sed -i 's/--layout/--lay-out/' completions/bash/demo
 	rm completions/zsh/_demo
