@@ -227,8 +227,9 @@ replace_in     = new=$$(mktemp -d "$(DESTDIR)$(1)/.holdfast.XXXXXX") && trap 'rm
 install: all
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"
 	$(call replace_in,$(BINDIR),$(INSTALL) -m 755 $(TOOLS:%=$(BIN)/%) "$$new")
-	for page in $(MAN_PAGES); do \
-		$(INSTALL) -D -m 644 $$page "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}" || exit 1; done
+	new=$$(mktemp -d) && trap 'rm -rf "$$new"' EXIT && dev/build/manuals "$$new" $(MAN_PAGES) && \
+	for n in $(subst .,,$(sort $(suffix $(MAN_PAGES)))); do \
+		$(INSTALL) -D -m 644 -t "$(DESTDIR)$(MANDIR)/man$$n" "$$new"/*.$$n || exit 1; done
 	for t in $(TOOLS); do \
 		$(INSTALL) -m 644 completions/bash/$$t "$(DESTDIR)$(BASHCOMPDIR)/$$t" && \
 		$(INSTALL) -m 644 completions/zsh/_$$t "$(DESTDIR)$(ZSHCOMPDIR)/_$$t" && \
@@ -247,11 +248,18 @@ install: all
 		[ -e "$$file" ] || [ -L "$$file" ] || $(INSTALL) -m 644 contrib/etc/$$name "$$file" || exit 1; done
 # Another project may have files of the same names, so uninstall looks for a text that every version
 # of our programs, manuals, completions and units contains. Shared files go with the last tool.
+# The alias of a manual has no such text, and is ours if the page that it opens is.
 SHARED_PAGES := $(filter man/holdfast%,$(MAN_PAGES))
 IS_OURS       = LC_ALL=C grep -q -e ' (holdfast) [0-9]' -e '^\.Os holdfast' \
                 -e 'option table of .* by .*gen-completions' -e 'man:holdfast-systemd(7)'
 installed_pages = $(foreach p,$(1),"$(DESTDIR)$(MANDIR)/man$(subst .,,$(suffix $(p)))/$(notdir $(p))")
 uninstall:
+	$(Q)man="$(DESTDIR)$(MANDIR)/man1"; \
+	dev/build/manuals --aliases $(MAN_PAGES) | while read -r alias page; do \
+		[ -e "$$man/$$alias" ] || continue; \
+		if $(IS_OURS) -s "$$man/$$(sed -n '1s|^\.so man1/||p' "$$man/$$alias")"; then \
+			rm -f "$$man/$$alias" || exit 1; \
+		else echo "keeping $$man/$$alias, which does not belong to holdfast"; fi; done
 	$(Q)for file in $(foreach u,$(SYSTEMD_UNITS),"$(DESTDIR)$(UNITDIR)/$(u)") \
 		$(call installed_pages,$(filter-out $(SHARED_PAGES),$(MAN_PAGES))) \
 		$(foreach t,$(TOOLS),"$(DESTDIR)$(BINDIR)/$(t)" "$(DESTDIR)$(BASHCOMPDIR)/$(t)" \

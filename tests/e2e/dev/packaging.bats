@@ -139,6 +139,32 @@ with_manuals()
 	make -s -C "$HOLDFAST_SOURCE" -o all DESTDIR="$root" "$@"
 }
 
+@test "manuals: the page of a tool names all its options" {
+	with_manuals install
+	cd "$root/usr/local"
+	for tool in bin/*; do
+		mandoc -Tascii "share/man/man1/${tool#*/}.1" | sed 's/.\x08//g' |
+			grep -oE -e '--[a-z0-9-]+' >named
+		"$tool" --dump-options |
+			awk -F '\t' '$1 == "option" && $5 != "hidden" { print "--" $3 }' >options
+		[ -s options ]
+		run -1 grep -vFxf named options
+	done
+}
+
+@test "manuals: TOOL-VERB opens the page that the help of the verb names" {
+	with_manuals install
+	cd "$root/usr/local/share/man/man1"
+	for tool in "$root"/usr/local/bin/*; do
+		for verb in $("$tool" --dump-options | awk '$1 == "verb" { print $2 }'); do
+			page=$("$tool" "$verb" --help | awk 'END { print $NF }').1
+			alias=${tool##*/}-$verb.1
+			grep -q '^\.Dt ' "$page"
+			[ "$alias" = "$page" ] || assert_file_is "$alias" ".so man1/$page"
+		done
+	done
+}
+
 @test "uninstall: removes only the named tools, and the shared files with the last tool" {
 	with_manuals install TOOLS=hbmon
 	find "$root/usr" -type f ! -path '*/doc/holdfast/man/*' | sort >before
@@ -152,10 +178,11 @@ with_manuals()
 @test "uninstall: keeps the files of another project that have the same names" {
 	with_manuals install TOOLS=hashring
 	for file in bin/once share/man/man1/once.1 share/zsh/site-functions/_once \
-		lib/systemd/system/paxosd.service; do
+		share/man/man1/once-{gc,run}.1 lib/systemd/system/paxosd.service; do
 		echo 'not a part of holdfast' >"$root/usr/local/$file"
 		echo "$root/usr/local/$file"
 	done | sort >foreign
+	echo '.so man1/once.1' >"$root/usr/local/share/man/man1/once-run.1"
 	with_manuals uninstall TOOLS=hashring
 	find "$root/usr" -type f | sort | diff foreign -
 	run -0 with_manuals uninstall
