@@ -137,7 +137,7 @@ static void warn_of_abandoned(struct once_run *other)
 				  calendar_age(other->record.time_s * 1000, age)),
 			 "see %s; resume it under that key, or give it up with: %s --unfinished",
 			 hint_for_verb(other, "steps", RUNBOOK_SCRIPT),
-			 hint_for_verb(other, "forget", RUNBOOK_SCRIPT));
+			 hint_for_forget(other, RUNBOOK_SCRIPT));
 }
 
 /* --- Steps. */

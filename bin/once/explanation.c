@@ -28,7 +28,7 @@ static const char *diverge(const struct refusal *r, const char *exempt)
 
 static const char *forget(const struct refusal *r)
 {
-	return hint_for_verb(r->run, "forget", r->subject);
+	return hint_for_forget(r->run, r->subject);
 }
 
 /* --- The script breaks a rule. */

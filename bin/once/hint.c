@@ -17,6 +17,12 @@
 
 char **once_command_line;
 
+const char *hint_latest_process(const struct once_run *run, uint32_t step)
+{
+	return step == RUNBOOK_SCRIPT ? run->record.where
+				      : run->steps[step]->details.history[0].where;
+}
+
 const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
 {
 	const char *url = run->options->url;
@@ -32,6 +38,12 @@ const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
 	text = arena_copy(&run->texts, buf_span(&line));
 	buf_release(&line);
 	return text;
+}
+
+const char *hint_for_forget(struct once_run *run, uint32_t step)
+{
+	return arena_join(&run->texts, hint_for_verb(run, "forget", step), " --if-process ",
+			  HINT_WORD(hint_latest_process(run, step)));
 }
 
 const char *hint_for_mark(struct once_run *run, uint32_t step)

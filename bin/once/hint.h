@@ -12,6 +12,12 @@ extern char **once_command_line;
 /* Return "once VERB KEY [STEP]", with any --store. step may be RUNBOOK_SCRIPT. */
 const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step);
 
+/* Return the HOST:PID that --if-process must name to forget a step or RUNBOOK_SCRIPT. */
+const char *hint_latest_process(const struct once_run *run, uint32_t step);
+
+/* Return the command that forgets the latest attempt, and is refused after a later one. */
+const char *hint_for_forget(struct once_run *run, uint32_t step);
+
 /* Return the complete command that marks a step. */
 const char *hint_for_mark(struct once_run *run, uint32_t step);
 

@@ -230,8 +230,7 @@ static enum exit_code forget(const struct records_config *c, struct once_run *ru
 			     struct out *out)
 {
 	const struct request_record *r = &run->record;
-	const char *where =
-		step == RUNBOOK_SCRIPT ? r->where : run->steps[step]->details.history[0].where;
+	const char *where = hint_latest_process(run, step);
 	enum exit_code code;
 	bool is_ours = false;
 
@@ -269,7 +268,7 @@ static void warn_unfinished(void *out, struct once_run *run)
 	(void)out; /* only deleted keys are printed */
 	log_warning_hint(LOG_TEXT("%s: kept, because it is unfinished", run->key),
 			 "resume it, or give it up with: %s --unfinished",
-			 hint_for_verb(run, "forget", RUNBOOK_SCRIPT));
+			 hint_for_forget(run, RUNBOOK_SCRIPT));
 }
 
 static enum exit_code run_gc(const void *given, struct opt_operands operands, struct out *out)

@@ -147,8 +147,7 @@ static void warn_of_later_steps(struct once_run *run, uint32_t step)
 		log_warning_hint(
 			LOG_TEXT("%s: the steps after %s stay done, including any approval",
 				 run->key, run->steps[step]->path),
-			"repeat those that depend on it, as in: %s",
-			hint_for_verb(run, "forget", *later));
+			"repeat those that depend on it, as in: %s", hint_for_forget(run, *later));
 		return;
 	}
 }
@@ -167,7 +166,10 @@ static const uint32_t *crashed_within(struct once_run *run, uint32_t step)
 	return list;
 }
 
-/* Only the operator knows whether the ID still protects any work. */
+/*
+ * Only the operator knows whether the ID still protects any work. The hint cannot name a process,
+ * because the mark replaces it, but the mark is refused once the step is done.
+ */
 static void warn_of_kept_id(struct once_run *run, uint32_t step)
 {
 	log_warning_hint(

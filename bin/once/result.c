@@ -134,7 +134,7 @@ static enum exit_code refuse_crashed(struct once_call *call)
 		LOG_TEXT("%s: the previous run crashed, and its outcome is unknown", call->run.key),
 		"if it took effect, repeat the call with --on-crash ask:true; otherwise, reverse "
 		"any partial work and run: %s",
-		hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
+		hint_for_forget(&call->run, RUNBOOK_SCRIPT));
 	return EXIT_UNKNOWN;
 }
 

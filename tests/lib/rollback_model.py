@@ -161,12 +161,13 @@ class Recipe:
         return run.returncode, Path("messages").read_text(errors="replace")
 
     def follow_hints(self, messages):
-        hint = re.search(r"(?s)(once mark \S+ (\S+) --note TEXT).*(once forget \S+ \2)", messages)
+        hint = re.search(r"(?s)(once mark \S+ (\S+) --note TEXT).*"
+                         r"(once forget \S+ \2 --if-process \S+)", messages)
         if hint:
             command = hint[1] if self.took_effect(hint[2]) else hint[3]
             print("$", command)
             shell(command)
-        elif hint := re.search(r"--on-crash ask:true.*(once forget [\w-]+)", messages):
+        elif hint := re.search(r"--on-crash ask:true.*(once forget .*)", messages):
             # The run has crashed before its first step.
             shell(hint[1])
 

@@ -208,11 +208,11 @@ class Trial:
 
     def resolve(self, messages):
         """Follow the hints about unknown outcomes. Return whether there was any."""
-        if "run: once forget book\n" in messages:  # it crashed before its first step
-            tool("once", "forget", "book")
+        if hint := re.search(r"run: (once forget book --if-process \S+)\n", messages):
+            tool(*shlex.split(hint[1]))  # it crashed before its first step
             return True
         hints = {step: (mark, forget) for mark, step, forget in re.findall(
-            r"(once mark book (\S+) [^;\n]*);.*(once forget book \2)", messages)}
+            r"(once mark book (\S+) [^;\n]*);.*(once forget book \2 --if-process \S+)", messages)}
         for step, (mark, forget) in hints.items():
             effect = step.rpartition("/")[2]
             argv = shlex.split(mark if effect in lines("effects") else forget)

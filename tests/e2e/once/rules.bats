@@ -222,7 +222,7 @@ load ../../lib/runbook
 		call 123
 		call 123
 		for name in a b c; do
-			pattern="reverse any partial work and run: once forget r .*$name\$"
+			pattern="reverse any partial work and run: once forget r .*$name --if-process "
 			[ "$(grep -c "$pattern" <<<"$stderr")" = 1 ] || fail "$stderr"
 		done
 		start_over
@@ -236,6 +236,57 @@ load ../../lib/runbook
 	assert_stderr_has 'reverse any partial work and run: once forget r'
 }
 
+@test "hints: a second hint for the same crash spares a later success" {
+	for prefix in '' 'once step pay --'; do
+		runbook <<<"$prefix sh -c '[ -e up ] || exit 120; echo paid >>ledger'"
+		call 120
+		call 120
+		first=$stderr
+		call 120
+		second=$stderr
+		touch up
+		stderr=$first
+		follow 0 'once forget'
+		call 0
+		stderr=$second
+		follow 1 'once forget'
+		call 0
+		[ "$(cat ledger)" = paid ]
+		rm up ledger
+		start_over
+	done
+}
+
+@test "hints: giving up a run is refused after it has been resumed" {
+	runbook <<<'once step a -- true; once step b -- test -e up'
+	for command in 'once gc --older 0' 'once other -- ./runbook'; do
+		call 1
+		run_tool sh -c "$command"
+		follow 0 'once forget r '
+		call 1
+		once forget other --unfinished || true
+		run_tool sh -c "$command"
+		old=$stderr
+		touch up
+		call 0
+		stderr=$old
+		follow 1 'once forget r '
+		rm up
+		start_over
+	done
+}
+
+@test "hints: a later step is repeated only once" {
+	runbook <<<'once step a -- true; once step b -- true'
+	call 0
+	run_tool once forget r a
+	old=$stderr
+	follow 0 'once forget r b'
+	call 0
+	stderr=$old
+	follow 1 'once forget r b'
+}
+
 @test "unknown outcomes: the hints lead to a new ID for work that was reversed" {
 	echo '[ -e "seen-$ONCE_ID" ] || touch "seen-$ONCE_ID" paid; [ -e up ] || exit 120' >pay
 	for outer in '' outer; do
@@ -245,9 +296,11 @@ load ../../lib/runbook
 		touch up
 		run -0 --separate-stderr once forget r "${outer:-pay}"
 		assert_stderr_has 'keeps its ONCE_ID'
-		run -0 sh -c "${stderr##*run: }"
+		renew=${stderr##*run: }
+		run -0 sh -c "$renew"
 		[ -z "$output" ]
 		call 0
+		run ! sh -c "$renew"
 		rm paid up
 		start_over
 	done
