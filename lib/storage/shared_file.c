@@ -186,7 +186,8 @@ static void explain_missing_dir(const char *path, struct err *err)
 	char *dir = path_dir(path);
 
 	err_hint(err, err_set(err, 0, "directory %s does not exist", dir),
-		 "check the spelling, or create the directory");
+		 "check the spelling and that its disk is mounted; only for a new, empty store, "
+		 "create the directory");
 	mem_free(dir);
 }
 

@@ -384,6 +384,7 @@ lines_are()
 	run_tool dcount incr -s "local:$PWD/mispelt/store.db" "$c"
 	assert_status 69
 	assert_stderr_has "directory $PWD/mispelt does not exist"
+	assert_stderr_has 'its disk is mounted; only for a new, empty store, create'
 	[ ! -e mispelt ]
 	if [ "$(id -u)" = 0 ]; then
 		unshare -m true 2>/dev/null || skip_denied mounts
