@@ -354,13 +354,14 @@ follow()
 	expect 0 orphans -t 60
 }
 
-@test "tpc-coord: the guide's commands commit the branches of a host that had no store" {
+@test "tpc-coord: the manual's commands commit the branches of a host that had no store" {
 	local branch address
 	local new_host=(env "XDG_STATE_HOME=$PWD" "$HOLDFAST_SOURCE/dev/test/private-state" sh)
+	local page=$HOLDFAST_SOURCE/man/tpc-coord-recover.1
 
-	doc_block recover-lost-coordinator 'orphans --list' | sed 's/ADDRESS\.\.\./"$@"/' >list
+	grep -o 'tpc-coord orphans --list --older.*' "$page" | sed 's/ADDRESS\.\.\./"$@"/' >list
 	# shellcheck disable=SC2016 # expanded by the script
-	doc_block recover-lost-coordinator 'resolve --at' |
+	grep -o 'tpc-coord resolve BRANCH.*TEXT' "$page" |
 		sed 's/BRANCH/"$1"/; s/ADDRESS/"$2"/' >resolve
 	DIE_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so run -137 tpc-coord run --log log plan
 	rm -r log

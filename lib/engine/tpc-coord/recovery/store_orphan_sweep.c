@@ -44,7 +44,7 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 		log_error_hint(LOG_TEXT("%s: the branch stays prepared because its transaction was "
 					"mixed or abandoned",
 					text),
-			       "use tpc-coord resolve --at");
+			       "see 'Resolving branches by hand' in tpc-coord-recover(1)");
 		code = EXIT_MALFORMED;
 	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
 		code = EXIT_RETRY;
