@@ -63,7 +63,7 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 
 	write_replace(command, members, settings);
 	DAEMON_LOG(log, ERROR, "cluster",
-		   "if the others have a quorum, replace this member: delete the data directory, "
+		   "if the others have a quorum, replace this member: move its data aside, "
 		   "run this command, and start the member without --new while the command waits",
 		   "data", settings->data, "run", command);
 	hint_restore(log);
