@@ -495,7 +495,8 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 		r = err_set(err, -EBADMSG, "it was written by a newer version of rpc");
 	else if (r == -EBADMSG && t->db != NULL)
 		(void)err_hint(err, err_set(err, r, "the database is corrupt"),
-			       "move the directory away to start without the earlier jobs");
+			       "move the directory away to start without the earlier jobs; "
+			       "a call that repeats one of their keys then runs again");
 	if (r < 0) {
 		job_store_close(t);
 		return err_wrap(err, r, "cannot use the state directory %s", t->dir);
