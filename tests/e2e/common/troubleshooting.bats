@@ -23,7 +23,7 @@ advised()
 	dlock acquire --ttl 1h job
 	advised dlock list | grep job
 	advised dlock who job
-	advised dlock break job
+	dlock break --if-token "$(dlock who job | cut -f 3)" job
 	dlock --no-wait job -- true
 	once job -- touch ran
 	rm ran
