@@ -68,7 +68,7 @@ complete -c hbmon -n '__hbmon_types until -eq 0 "*" --wait -w --interval --comma
 complete -c hbmon -n '__hbmon_types until -ge 1 "*" --wait -w --interval --command -c' -F
 complete -c hbmon -n '__hbmon_types until -ge 0' -s w -l wait -x -d 'give up after this time, with status 124 (default: 1m)'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l interval -x -d 'pause after a failed check (default: 1s)'
-complete -c hbmon -n '__hbmon_types until -ge 0' -s c -l command -x -d 'run TEXT with /bin/sh -uc'
+complete -c hbmon -n '__hbmon_types until -ge 0' -s c -l command -x -d 'run TEXT with bash -uc'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types until -ge 0' -l version -d 'show the version'
 complete -c hbmon -n '__hbmon_types live -ge 0 "*" --probe --listen -l --control --every --retries --interval --timeout -t --rise --fall --max-latency --http-method --header --header-file --body --body-file --http-status --body-match --redirects --proxy --certificate-warning --tls-name --tls-pin --tls-ca --tls-cert --tls-key --tls-crl' -F
