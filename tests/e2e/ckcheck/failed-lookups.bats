@@ -52,7 +52,7 @@ fail_each()
 	prepare
 	for damage in 'truncate -s -1' 'truncate -s 20' 'truncate -s 0' rm; do
 		$damage S.state
-		run -1 ckcheck status --exit-code S
+		run -2 ckcheck status --exit-code S # the backup copy has the failure
 		assert_output_has 'the state file is damaged or missing'
 	done
 	fail_each pread64 S.state status S

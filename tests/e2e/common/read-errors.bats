@@ -99,12 +99,15 @@ load ../../lib/rpc
 		echo text >data/file
 		touch -d 2020-01-01 data/file
 		ckcheck sum data/file >SUMS
-		ckcheck "$verb" --state "$verb.kept" SUMS
+		rm -f SUMS.state
+		ckcheck "$verb" SUMS
 		echo test >data/file
 		touch -d 2020-01-01 data/file
-		run_tool during_read .kept false ckcheck "$verb" --state "$verb.kept" SUMS
+		# An unreadable file that the user has named might be anything, so it is kept.
+		run -74 during_read .state false ckcheck "$verb" --state SUMS.state SUMS
+		run_tool during_read .state false ckcheck "$verb" SUMS
 		assert_status 1
-		assert_stderr_has "$verb.kept is damaged"
+		assert_stderr_has 'SUMS.state is damaged'
 		assert_output_is $'FAILED\tdata/file'
 	done
 }

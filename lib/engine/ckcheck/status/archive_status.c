@@ -232,7 +232,7 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 				  "the scrub once without -b");
 		return;
 	}
-	/* The backup copy lacks what the scrubs have found since the last update. */
+	/* The backup copy may lack what the scrubs have found since the last update. */
 	if (s->lines->is_state_damaged || !s->lines->has_state_header) {
 		add_fixed_problem(
 			s, NAGIOS_WARNING, "the state file is damaged or missing",
