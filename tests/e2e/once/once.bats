@@ -56,7 +56,7 @@ replays()
 @test "once: the refusal of a used key names input as a cause, and the effect of forget" {
 	once -s local:db --stdin migration -- cat <<<original
 	run -122 once -s local:db --stdin migration -- cat <<<edited
-	[[ $output == *"different command, input or --match text"*"once forget lets it run again" ]]
+	[[ $output == *"different command, input or --match text"*"once forget"*--if-process* ]]
 }
 
 failures()
