@@ -210,6 +210,13 @@ create_tablespace()
 	[ "$(ls "$POSTGRES_DIR/drill")" = kept ]
 }
 
+@test "WAL guide: the drill fails if a file of the backup is damaged" {
+	postgres_sql 'CREATE TABLE old AS SELECT 1'
+	back_up
+	truncate -c -s 0 "${archive%/*}/base/$(postgres_sql "SELECT pg_relation_filepath('old')")"
+	assert_drill_stops
+}
+
 @test "WAL guide: the drill fails if the recovery ends before its target" {
 	back_up
 	sed -i "s/^> recovery_target_name = '/&other/" archive-wal.md
