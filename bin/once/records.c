@@ -240,6 +240,11 @@ static enum exit_code forget(const struct records_config *c, struct once_run *ru
 			  c->where);
 		return EXIT_NO;
 	}
+	/* In a container, a later run can have the same host name and process ID. */
+	if (c->where != NULL && step == RUNBOOK_SCRIPT && r->state == REQUEST_DONE) {
+		log_error("cannot forget %s: its latest run has finished", run->key);
+		return EXIT_NO;
+	}
 	if (r->state == REQUEST_RUNNING) {
 		log_error("cannot forget %s: still running (%s)", run->key, r->where);
 		return EXIT_RETRY;

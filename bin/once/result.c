@@ -123,9 +123,7 @@ static enum exit_code refuse_reused(struct once_call *call)
 		: call->base_key != NULL
 			? "use the same command on all hosts; a changed command first "
 			  "runs in the next slot"
-			: LOG_TEXT("repeat the first call exactly, or choose another key for other "
-				   "work; to let this key run again: %s",
-				   hint_for_forget(run, RUNBOOK_SCRIPT)));
+			: "repeat the first call exactly, or choose another key for other work");
 	return EXIT_KEY_REUSED;
 }
 

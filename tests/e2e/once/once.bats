@@ -53,10 +53,10 @@ replays()
 	on_each_store replays
 }
 
-@test "once: the refusal of a used key names input as a cause, and the effect of forget" {
+@test "once: the refusal of a used key names input as a cause, and does not advise forget" {
 	once -s local:db --stdin migration -- cat <<<original
 	run -122 once -s local:db --stdin migration -- cat <<<edited
-	[[ $output == *"different command, input or --match text"*"once forget"*--if-process* ]]
+	[[ $output == *"different command, input or --match text"*"another key for other work" ]]
 }
 
 failures()
@@ -167,8 +167,9 @@ old_ones()
 	once --on-crash rerun "$k" -- true
 	run -1 --separate-stderr once forget --if-process "$crashed" "$k"
 	assert_stderr_has "not $crashed"
-	once forget --if-process "$(once status "$k" | cut -f 5,6 | tr '\t' :)" "$k"
-	run -1 once status "$k"
+	# In a container, the later run can have the same host name and process ID.
+	run -1 once forget --if-process "$(once status "$k" | cut -f 5,6 | tr '\t' :)" "$k"
+	once status "$k"
 }
 
 is_crashed()
@@ -366,7 +367,7 @@ slots_exclude_each_other()
 	[[ $stderr != *forget* ]]
 	once "$k" -- true
 	run -122 --separate-stderr once "$k" -- echo changed
-	assert_stderr_has 'once forget'
+	assert_stderr_has 'choose another key'
 }
 
 @test "once: without a store nothing runs, and usage is checked first" {
