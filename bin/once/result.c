@@ -131,8 +131,9 @@ static enum exit_code refuse_crashed(struct once_call *call)
 {
 	log_error_hint(
 		LOG_TEXT("%s: the previous run crashed, and its outcome is unknown", call->run.key),
-		"if it took effect, repeat the call with --on-crash ask:true; otherwise, reverse "
+		"if it took effect, repeat the call with --on-crash ask:true%s; otherwise, reverse "
 		"any partial work and run: %s",
+		call->base_key != NULL ? ", but only before this slot ends" : "",
 		hint_for_forget(&call->run, RUNBOOK_SCRIPT));
 	return EXIT_UNKNOWN;
 }
