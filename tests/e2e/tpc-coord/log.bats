@@ -488,7 +488,9 @@ lose_log_at_rename()
 
 @test "tpc-coord: resolve --at aborts a branch that has installed no file" {
 	lose_log_at_rename 1
-	tpc-coord resolve --log log --reason test --at file:b "$branch" abort
+	run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
+	assert_status 0
+	assert_stderr_has 'old is already deleted'
 	[ "$(ls b/.tpc)" = '' ]
 }
 

@@ -45,6 +45,7 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/file_lock.h"
+#include "os/log.h"
 #include "os/permissions.h"
 
 #include "base/banned.h"
@@ -800,7 +801,19 @@ static int roll_back(struct file_root *root, const char *id, struct err *err)
 	return r;
 }
 
-/* Fail if a commit has begun. A deleted file is no proof, because anyone may have removed it. */
+/* A deleted file does not prove that a commit has begun, because anyone may have removed it. */
+static void warn_if_deleted(struct file_root *root, const struct file_change *c)
+{
+	struct change_paths p;
+	struct stat st;
+
+	if (open_change(root, c->name, &p, NULL) == 0 &&
+	    fstatat(p.dir_fd, p.target, &st, AT_SYMLINK_NOFOLLOW) < 0 && file_is_absent(-errno))
+		log_warning("%s/%s is already deleted, and an abort does not restore it",
+			    root->path, c->name);
+}
+
+/* Fail if a commit has begun. */
 static int check_uncommitted(struct file_root *root, const char *id, struct err *err)
 {
 	struct file_changes changes = { .count = 0 };
@@ -816,8 +829,10 @@ static int check_uncommitted(struct file_root *root, const char *id, struct err 
 		const struct file_change *c = &changes.items[i];
 		struct change_paths p;
 
-		if (c->kind == FILE_DELETE)
+		if (c->kind == FILE_DELETE) {
+			warn_if_deleted(root, c);
 			continue;
+		}
 		r = open_change(root, c->name, &p, err);
 		if (r == 0)
 			r = check_applied(&p, c);
