@@ -183,9 +183,10 @@ has_open()
 	echo other >d/S.state
 	echo set >sets/set.par2
 	ln -s sets S.recovery
-	touch S.previous S.state.new d/.holdfast-1-0.tmp
+	touch S.state.new d/.holdfast-1-0.tmp
 	run -0 ckcheck update S .
 	assert_output_is $'NEW\t./a\nNEW\t./d/S.state'
+	touch S.previous S.state.new
 	echo new >./0
 	# Each checkpoint gives the manifest and the state new inodes.
 	run -0 env LD_PRELOAD="$PWD/../fast_clock.so" ckcheck update -j 1 S .

@@ -99,7 +99,7 @@ load ../../lib/rpc
 		echo text >data/file
 		touch -d 2020-01-01 data/file
 		ckcheck sum data/file >SUMS
-		rm -f SUMS.state
+		rm -f SUMS.state*
 		ckcheck "$verb" SUMS
 		echo test >data/file
 		touch -d 2020-01-01 data/file
