@@ -91,7 +91,7 @@ new_run()
 		ls >/dev/null # a validator must look at its directory
 		cd '$PWD'
 		[ ! -e ran ] || exec touch again
-		hold() { while [ -e command ] && [ ! -e go ]; do sleep 0.02; done; }
+		$(define_hold)
 		echo \$\$ >ran
 		$1
 	END

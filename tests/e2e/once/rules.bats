@@ -222,7 +222,8 @@ load ../../lib/runbook
 		call 123
 		call 123
 		for name in a b c; do
-			pattern="reverse any partial work and run: once forget r .*$name --if-process "
+			pattern="reverse any partial work and run: once forget r .*$name"
+			pattern+=' --if-process '
 			[ "$(grep -c "$pattern" <<<"$stderr")" = 1 ] || fail "$stderr"
 		done
 		start_over

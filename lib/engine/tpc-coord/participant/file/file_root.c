@@ -60,10 +60,9 @@ int file_root_check_lists(const struct file_root *root, struct err *err)
 		"%s/" FILE_ROOT_LISTS " must belong to uid %u and not be writable by others",
 		root->path, (unsigned)geteuid());
 	if (st.st_uid != geteuid())
-		err_hint(
-			err, 0,
-			"if uid %u has no unfinished transaction there, run: sudo rm -r %s/" FILE_ROOT_LISTS,
-			(unsigned)st.st_uid, HINT_PATH(root->path));
+		err_hint(err, 0,
+			 "if uid %u has no unfinished transaction there, run: sudo rm -r %s/%s",
+			 (unsigned)st.st_uid, HINT_PATH(root->path), FILE_ROOT_LISTS);
 	return -EACCES;
 }
 
