@@ -12,7 +12,7 @@
 
 __attribute__((constructor)) static void await_timeout(int count, char **args)
 {
-	while (count > 1 && strcmp(args[1], "-n") == 0 && access("timed-out", F_OK) < 0)
+	while (count > 1 && strcmp(args[1], "-nc") == 0 && access("timed-out", F_OK) < 0)
 		poll(NULL, 0, 10);
 }
 
