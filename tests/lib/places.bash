@@ -89,10 +89,3 @@ has_exited()
 {
 	! grep -qs '^State:.[^Z]' "/proc/$1/status"
 }
-
-# Print the function `hold` for a command's script, which cannot use wait_until. It waits until the
-# file `go` exists, or the test has removed the script.
-define_hold()
-{
-	echo 'hold() { while [ -e command ] && [ ! -e go ]; do sleep 0.02; done; }'
-}

@@ -91,7 +91,7 @@ new_run()
 		ls >/dev/null # a validator must look at its directory
 		cd '$PWD'
 		[ ! -e ran ] || exec touch again
-		$(define_hold)
+		$(<"$HOLDFAST_SOURCE/tests/lib/hold.sh")
 		echo \$\$ >ran
 		$1
 	END
