@@ -43,6 +43,7 @@ mount_disk()
 mount_all()
 {
 	mount_share smb uid=1000,gid=1000,mfsymlinks
+	mount_share smb-undeferred uid=1000,gid=1000,mfsymlinks,closetimeo=0
 	mount_share smb-fixed file_mode=0777,dir_mode=0777
 	mount_disk exfat exfat uid=1000,gid=1000
 	mount_disk exfat-fixed exfat umask=0
