@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "engine/dcount/counter.h"
 #include "engine/dcount/counter_watch.h"
@@ -101,7 +102,7 @@ static bool read_condition(const char *text, struct wait_condition *out)
 	if (text == NULL)
 		return true;
 	if (span_word(&rest, &name) && counter_parse(span_trim(rest), &out->number))
-		for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
 			if (span_equal(name, span_str(kinds[i].name))) {
 				out->less = kinds[i].less;
 				out->equal = kinds[i].equal;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/printable.h"
 #include "base/buf.h"
 #include "base/limit.h"
@@ -110,7 +111,7 @@ static void print(const struct status_config *c, const struct status_line *line,
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	if (is_terminal && !c->is_json)
-		for (size_t i = 0; i < sizeof(terminal_fields) / sizeof(terminal_fields[0]); i++)
+		for (size_t i = 0; i < ARRAY_COUNT(terminal_fields); i++)
 			print_field(&row, line, terminal_fields[i]);
 	else
 		for (int i = 0; i < STATUS_FIELDS; i++)

@@ -12,6 +12,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/printable.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -63,7 +64,7 @@ static const struct {
 };
 
 enum {
-	COLUMNS = sizeof(columns) / sizeof(columns[0])
+	COLUMNS = ARRAY_COUNT(columns)
 };
 
 struct top_row {

@@ -5,6 +5,7 @@
  */
 #include "explanation.h"
 
+#include "base/array.h"
 #include "codec/protocol/step_message.h"
 #include "os/log.h"
 #include "hint.h"
@@ -190,7 +191,7 @@ void explain_decision(struct once_call *call, const struct run_progress *p)
 		.is_end = run->rules.steps[p->step].attempt.has_exited,
 	};
 
-	if (p->decision.reason < sizeof(explanations) / sizeof(explanations[0]) &&
+	if (p->decision.reason < ARRAY_COUNT(explanations) &&
 	    explanations[p->decision.reason] != NULL)
 		explanations[p->decision.reason](&r);
 }

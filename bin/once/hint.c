@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "base/printable.h"
 #include "base/shell_quote.h"
@@ -32,7 +33,7 @@ const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
 	const char *text;
 
 	buf_add_str(&line, "once");
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(words); i++)
 		if (words[i] != NULL)
 			buf_addf(&line, " %s", HINT_WORD(words[i]));
 	text = arena_copy(&run->texts, buf_span(&line));
@@ -72,7 +73,7 @@ static bool is_in_every_shell(struct span name)
 {
 	static const char *const names[] = { "HOME", "LOGNAME", "PATH", "PWD", "USER" };
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (span_equal(name, span_str(names[i])))
 			return true;
 	return false;

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/open/options.h"
@@ -89,7 +90,7 @@ static void write_counts(const struct rpc_server *s, struct buf *out)
 		{ "draining", executor_is_draining(s->executor) },
 	};
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(all); i++)
 		buf_addf(out, "%s\t%llu\n", all[i].name, (unsigned long long)all[i].value);
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/shell_quote.h"
@@ -97,7 +98,7 @@ static void describe_credentials(const struct host_credentials *c, struct buf *o
 	const char *const paths[] = { c->key_file, c->tls.ca, c->tls.cert, c->tls.key, c->tls.crl };
 
 	buf_addf(out, "%d", c->transport);
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		buf_add_char(out, '\0');
 		if (paths[i] != NULL)
 			buf_addf(out, "=%s", paths[i]);

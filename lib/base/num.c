@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 bool num_add(uint64_t a, uint64_t b, uint64_t *out)
@@ -194,7 +196,7 @@ const char *num_format_size(uint64_t bytes, char text[static NUM_TEXT_BYTES])
 	size_t unit = 0;
 
 	/* A value that would round to 1024.0 is shown as 1.0 of the next unit. */
-	for (; value >= 1023.95 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
+	for (; value >= 1023.95 && unit + 1 < ARRAY_COUNT(units); unit++)
 		value /= 1024;
 	(void)snprintf(text, NUM_TEXT_BYTES, unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
 	return text;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 
@@ -57,7 +58,7 @@ static enum url_scheme scheme_of(struct span text)
 
 	if (size == 0)
 		return URL_NO_SCHEME;
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(schemes); i++)
 		if (strncasecmp(text.data, schemes[i].prefix, size) == 0)
 			return schemes[i].scheme;
 	return URL_OTHER;
@@ -70,7 +71,7 @@ enum url_scheme url_scheme(const char *text)
 
 const char *url_scheme_prefix(enum url_scheme scheme)
 {
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(schemes); i++)
 		if (schemes[i].scheme == scheme)
 			return schemes[i].prefix;
 	return "";
@@ -223,7 +224,7 @@ const char *url_parse(struct span text, struct url *out)
 
 uint16_t url_port(const struct url *url)
 {
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(schemes); i++)
 		if (url->host.port == 0 && schemes[i].scheme == url->scheme)
 			return schemes[i].port;
 	return url->host.port;

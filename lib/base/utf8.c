@@ -8,6 +8,8 @@
 
 #include <stdint.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 struct lead {
@@ -26,7 +28,7 @@ size_t utf8_length(struct span text)
 
 	if (text.len == 0)
 		return 0;
-	for (size_t i = 0; i < sizeof(leads) / sizeof(leads[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(leads); i++) {
 		const struct lead *l = &leads[i];
 
 		if (at[0] < l->first_min || at[0] > l->first_max)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/path.h"
 #include "os/file.h"
@@ -26,7 +27,7 @@ static bool is_utc(const char *name)
 
 	if (span_starts(span_str(name), SPAN_LITERAL("Etc/")))
 		name += strlen("Etc/");
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (strcmp(name, names[i]) == 0)
 			return true;
 	return false;

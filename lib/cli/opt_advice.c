@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "cli/opt_parse.h"
 #include "os/log.h"
 
@@ -80,7 +81,7 @@ static const struct advice table[] = {
 	{ NULL, NULL, trace_guesses, "to see what the tool does, set HOLDFAST_TRACE=1" },
 };
 
-static const struct advice *const table_end = table + sizeof(table) / sizeof(table[0]);
+static const struct advice *const table_end = table + ARRAY_COUNT(table);
 
 static bool applies(const struct advice *a, const struct opt_tool *tool,
 		    const struct opt_verb *verb)

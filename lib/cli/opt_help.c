@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/limit.h"
@@ -157,7 +158,7 @@ static void list_topics(const struct opt_verb *verb, struct out *out)
 	};
 	size_t total = 0;
 
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(lines); i++) {
 		size_t count = 0;
 
 		for (const struct opt *o = verb->options; o->name != NULL; o++) {

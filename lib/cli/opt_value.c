@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/num.h"
 #include "base/span.h"
@@ -23,7 +24,7 @@ static int parse_char(const char *text, char *out)
 		char c;
 	} spelt[] = { { "\\t", '\t' }, { "\\n", '\n' }, { "\\0", '\0' }, { "\\\\", '\\' } };
 
-	for (size_t i = 0; i < sizeof(spelt) / sizeof(spelt[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(spelt); i++)
 		if (strcmp(text, spelt[i].text) == 0) {
 			*out = spelt[i].c;
 			return 0;

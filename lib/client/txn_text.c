@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -88,7 +89,7 @@ static int read_operator(struct txn_parser *r, enum kv_compare_result *out)
 	struct span word = { .data = "", .len = 0 };
 
 	(void)next_word(r, &word); /* a missing word matches no operator */
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (span_equal(word, span_str(names[i]))) {
 			*out = (enum kv_compare_result)i;
 			return 0;
@@ -130,7 +131,7 @@ static int read_condition(struct txn_parser *r)
 	};
 	struct kv_compare compare = { 0 };
 	struct span word = { .data = "", .len = 0 };
-	size_t kind = 0, kind_count = sizeof(kinds) / sizeof(kinds[0]);
+	size_t kind = 0, kind_count = ARRAY_COUNT(kinds);
 	int error;
 
 	(void)next_word(r, &word); /* a missing word matches no condition */

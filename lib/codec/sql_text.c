@@ -14,6 +14,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 static bool is_word(char c)
@@ -317,7 +319,7 @@ static const char *accept_control_word(struct span s, size_t *at)
 {
 	static const char *const words[] = { "if", "case", "loop", "while", "repeat", "for" };
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(words); i++)
 		if (accept_keyword(s, at, SQL_TEXT_MARIADB, words[i]))
 			return words[i];
 	return NULL;

@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "base/array.h"
 #include "os/fd.h"
 #include "os/trace/trace.h"
 
@@ -211,7 +212,7 @@ void socket_watch_host(int fd)
 		{ IPPROTO_TCP, TCP_KEEPCNT, ASK_COUNT },
 	};
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(all); i++)
 		(void)setsockopt(fd, all[i].level, all[i].name, &all[i].value,
 				 sizeof(all[i].value));
 }

@@ -13,6 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 enum {
@@ -53,7 +55,7 @@ void cleanup_set(const char *path)
 		return;
 	memcpy(cleanup_paths[slot], path, len + 1);
 	cleanup_is_set[slot] = true;
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
 		catch_signal(numbers[i]);
 }
 

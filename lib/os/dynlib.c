@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -34,7 +35,7 @@ __attribute__((constructor)) static void use_builtin_name_services(void)
 	static const char *const databases[] = { "passwd", "group", "initgroups", "services" };
 
 	/* These calls fail only if out of memory. */
-	for (size_t i = 0; i < sizeof(databases) / sizeof(databases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(databases); i++)
 		(void)__nss_configure_lookup(databases[i], "files");
 	(void)__nss_configure_lookup("hosts", "files dns");
 }

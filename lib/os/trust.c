@@ -17,6 +17,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/shell_quote.h"
@@ -85,7 +86,7 @@ static bool is_own_descriptor(const char *path)
 {
 	static const char *const directories[] = { "/dev/fd/", "/proc/self/fd/" };
 
-	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(directories); i++) {
 		size_t size = strlen(directories[i]);
 
 		if (strncmp(path, directories[i], size) == 0)

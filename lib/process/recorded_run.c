@@ -15,6 +15,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/exit.h"
 #include "base/num.h"
 #include "os/clock.h"
@@ -75,7 +76,7 @@ static void handle_events(struct run_context *r, uint64_t limit_ms)
 		{ .fd = r->flush.fd, .events = POLLIN },
 	};
 
-	(void)poll(fds, sizeof(fds) / sizeof(fds[0]), (int)num_min(wait_ms, INT_MAX));
+	(void)poll(fds, ARRAY_COUNT(fds), (int)num_min(wait_ms, INT_MAX));
 	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream++)
 		if (fds[stream].revents != 0)
 			output_relay_advance(r->run->relay, stream);

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -178,7 +179,7 @@ static bool reports_kill(int code)
 {
 	static const int fatal[] = { SIGHUP, SIGQUIT, SIGABRT, SIGBUS, SIGKILL, SIGSEGV, SIGTERM };
 
-	for (size_t i = 0; i < sizeof(fatal) / sizeof(fatal[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(fatal); i++)
 		if (code == 128 + fatal[i])
 			return true;
 	return false;

@@ -6,6 +6,7 @@
  */
 #include "replica/housekeeping.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "codec/wire.h"
 #include "core/kv/auth.h"
@@ -147,7 +148,7 @@ static void expire_leases(struct replica_housekeeping *hk)
 /* Sample the current revision, and return the newest sample older than keep_ms, or 0. */
 static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
 {
-	const uint32_t ages = sizeof(hk->ages) / sizeof(hk->ages[0]);
+	const uint32_t ages = ARRAY_COUNT(hk->ages);
 	uint64_t now_ms = loop_now_ms(hk->node->config.loop), keep_ms = hk->node->config.keep_ms,
 		 aged = 0;
 	uint32_t old = 0;

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -139,7 +140,7 @@ static void remove_new_files(const struct replacement *p)
 	static const char *const suffixes[] = { "-repair", "-repair-journal", "-repair-wal",
 						"-repair-shm", "-repair-made" };
 
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++)
 		remove_sibling(p->path, suffixes[i]);
 }
 

@@ -14,6 +14,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -67,7 +68,7 @@ static int check_file_system(int dir_fd, struct err *err)
 
 	if (fstatfs(dir_fd, &info) < 0)
 		return err_set_errno(err, -errno);
-	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {
 		if ((uint32_t)info.f_type != refused[i].type)
 			continue;
 		err_set(err, 0, "a local store cannot be on a network file system (%s)",

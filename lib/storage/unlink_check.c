@@ -13,6 +13,7 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -102,7 +103,7 @@ const char *unlink_check_temporary_dir(const char *path)
 
 	if (realpath(dir, real) == NULL)
 		real[0] = '\0';
-	for (size_t i = 0; i < sizeof(cleaned) / sizeof(cleaned[0]) && found == NULL; i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cleaned) && found == NULL; i++) {
 		size_t size = strlen(cleaned[i]);
 
 		if (strcmp(real, cleaned[i]) == 0 || (strncmp(real, cleaned[i], size) == 0 &&

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "codec/hash/md5.h"
 
 enum {
@@ -270,7 +271,7 @@ static void rename_directory(struct file *f)
 static void round_mtimes(struct file *unused)
 {
 	static const int64_t steps_ns[] = { 100, 1000, 1000000, 10000000, 1000000000, 2000000000 };
-	int64_t step_ns = steps_ns[pick(sizeof(steps_ns) / sizeof(steps_ns[0]))];
+	int64_t step_ns = steps_ns[pick(ARRAY_COUNT(steps_ns))];
 	int64_t up_ns = pick(2) == 0 ? 0 : step_ns - 1;
 
 	(void)unused;
@@ -436,7 +437,7 @@ static void test_update(void)
 		for (unsigned n = 1 + pick(STEPS_MAX); n > 0; n--) {
 			if (last == NULL || last >= m.files + m.count || pick(3) == 0)
 				last = &m.files[pick(m.count)];
-			steps[pick(sizeof(steps) / sizeof(steps[0]))](last);
+			steps[pick(ARRAY_COUNT(steps))](last);
 		}
 		update();
 		for (struct file *f = m.files; f < m.files + m.count; f++) {
@@ -561,7 +562,7 @@ static void test_repair(bool is_parity)
 	for (unsigned n = 1 + pick(STEPS_MAX); n > 0; n--) {
 		struct file *f = &m.files[pick(m.count)];
 
-		steps[pick(sizeof(steps) / sizeof(steps[0]))](f);
+		steps[pick(ARRAY_COUNT(steps))](f);
 	}
 	repair(is_parity, slots);
 }

@@ -28,6 +28,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 enum {
 	CANNOT_TRACE = 125
 };
@@ -149,7 +151,7 @@ static void inspect_call(struct tracer *t, pid_t pid)
 	if (ptrace(PTRACE_GET_SYSCALL_INFO, pid, sizeof(info), &info) < 0 ||
 	    info.op != PTRACE_SYSCALL_INFO_ENTRY)
 		return;
-	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(calls); i++)
 		if (calls[i].number == info.entry.nr)
 			call = &calls[i];
 	if (call == NULL)

@@ -32,6 +32,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/splitmix.h"
 #include "core/cluster/members.h"
 #include "net/peer/frame.h"
@@ -453,7 +454,7 @@ static void turn(int commands)
 
 		line_fds[i] = (struct pollfd){ events == 0 ? -1 : l->fd[i % 2], events, 0 };
 	}
-	if (poll(all, sizeof(all) / sizeof(all[0]), next_ms()) < 0 && errno != EINTR)
+	if (poll(all, ARRAY_COUNT(all), next_ms()) < 0 && errno != EINTR)
 		die("poll", -errno);
 	for (int i = 0; i < 2 * LINES_MAX; i++)
 		serve(&lines[i / 2], i % 2, line_fds[i].revents);

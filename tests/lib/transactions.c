@@ -21,6 +21,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "codec/wire_buf.h"
 #include "core/txn/plan_wire.h"
 #include "core/txn/request.h"
@@ -245,11 +246,10 @@ int main(int argc, char **argv)
 	if (argc == 6 && strcmp(argv[1], "serve") == 0)
 		serve(argv[2], argv[3], (unsigned)atoi(argv[4]), (unsigned)atoi(argv[5]));
 	else if (argc == 6 && strcmp(argv[1], "bare") == 0)
-		by_hand(argv + 2, bare, sizeof(bare) / sizeof(bare[0]), (unsigned)atoi(argv[4]),
+		by_hand(argv + 2, bare, ARRAY_COUNT(bare), (unsigned)atoi(argv[4]),
 			fd_open(argv[5], O_WRONLY | O_CREAT, 0600));
 	else if (argc == 5 && strcmp(argv[1], "plain") == 0)
-		by_hand(argv + 2, plain, sizeof(plain) / sizeof(plain[0]), (unsigned)atoi(argv[4]),
-			-1);
+		by_hand(argv + 2, plain, ARRAY_COUNT(plain), (unsigned)atoi(argv[4]), -1);
 	else
 		fail("serve SOCKET PLAN COUNT CLIENTS | bare PG MY COUNT LOG | plain PG MY COUNT");
 	return 0;

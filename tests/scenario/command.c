@@ -28,6 +28,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "scenario/world.h"
 
 enum {
@@ -382,7 +383,7 @@ bool command_run(struct world *w, char *line)
 
 	w->is_quiet = strncmp(line, "quiet ", 6) == 0;
 	words = split_words(w->is_quiet ? line + 6 : line);
-	for (size_t i = 0; words.count > 0 && i < sizeof(commands) / sizeof(commands[0]); i++)
+	for (size_t i = 0; words.count > 0 && i < ARRAY_COUNT(commands); i++)
 		if (strcmp(words.all[0], commands[i].name) == 0)
 			is_done = commands[i].run(w, &words);
 	w->is_quiet = false;

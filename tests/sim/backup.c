@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "codec/wire_buf.h"
 #include "core/kv/bump_revision.h"
 #include "core/kv/lease.h"
@@ -58,7 +59,7 @@ static void add_users(struct sim *s, struct kv *kv)
 		{ .op = KV_AUTH_ENABLE, .secret = { "secret", 6 } },
 	};
 
-	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(changes); i++)
 		apply(s, kv, &(struct kv_entry){ .type = KV_ENTRY_AUTH, .auth = changes[i] },
 		      "add a user");
 	apply(s, kv, &(struct kv_entry){ .type = KV_ENTRY_LIMIT, .work_max = 1 << 20 },

@@ -5,6 +5,7 @@
  * latest renewal, so a new leader treats all leases as just renewed. When a lease runs out, the
  * leader proposes an expiry that names the renewal it is based on.
  */
+#include "base/array.h"
 #include "base/mem.h"
 #include "core/kv/lease.h"
 #include "sim/sim.h"
@@ -100,7 +101,7 @@ void lease_tick(struct sim *s, uint32_t at)
 		struct sim_lease *l = find(s, m, k);
 
 		if (has_stalled || now_ms < l->deadline_ms || now_ms < l->asked_ms + AGAIN_MS ||
-		    due_count == sizeof(due) / sizeof(due[0]))
+		    due_count == ARRAY_COUNT(due))
 			continue;
 		l->asked_ms = now_ms;
 		due[due_count++] = *l;

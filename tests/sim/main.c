@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "sim/sim.h"
 
@@ -82,7 +83,7 @@ static void print_stats(const struct sim_stats *sum, uint64_t count, uint64_t tr
 	const uint64_t *values = (const uint64_t *)sum;
 
 	printf("%" PRIu64 " seeds clean, trace %016" PRIx64 "\n", count, trace);
-	for (size_t i = 0; i < sizeof(stat_names) / sizeof(stat_names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(stat_names); i++)
 		printf("count %s %" PRIu64 "\n", stat_names[i], values[i]);
 	if (sum->undecided > 0)
 		printf("undecided searches: %" PRIu64 "\n", sum->undecided);
@@ -105,7 +106,7 @@ static bool read_run(int argc, char **argv, struct sim_run *run)
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		if (strcmp(core_protocols[i]->name, protocol) == 0)
 			run->ops = core_protocols[i];
-	for (size_t i = 0; i < sizeof(break_names) / sizeof(break_names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(break_names); i++)
 		if (strcmp(break_names[i], broken) == 0) {
 			run->broken_rule = (enum sim_break)i;
 			knows_break = true;

@@ -4,6 +4,7 @@
  */
 #include "sim/plan.h"
 
+#include "base/array.h"
 #include "sim/random.h"
 
 enum {
@@ -25,7 +26,7 @@ static enum trouble_type draw_type(struct random *r, uint64_t habits)
 		TROUBLE_CUT,   TROUBLE_CUT,   TROUBLE_PAUSE, TROUBLE_PAUSE, TROUBLE_POWER,
 		TROUBLE_FULL,  TROUBLE_SICK,  TROUBLE_CHURN, TROUBLE_JUMP,  TROUBLE_TRANSFER,
 	};
-	enum trouble_type type = often[random_below(r, sizeof(often) / sizeof(often[0]))];
+	enum trouble_type type = often[random_below(r, ARRAY_COUNT(often))];
 
 	return type == TROUBLE_JUMP && (habits & HABIT_JUMPS) == 0 ? TROUBLE_CUT : type;
 }
@@ -70,7 +71,7 @@ void plan_draw(struct plan *p, uint64_t seed, const struct plan_size *size)
 	uint64_t pace_us;
 
 	*p = (struct plan){ .size = *size };
-	p->members = members[random_below(&r, sizeof(members) / sizeof(members[0]))];
+	p->members = members[random_below(&r, ARRAY_COUNT(members))];
 	p->habits = draw_habits(&r) & size->habits;
 	pace_us = (random_happens(&r, 0.3) ? 1 : 4) * SECOND;
 	for (uint32_t i = 0; i < PLAN_TROUBLES_MAX; i++) {

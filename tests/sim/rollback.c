@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "sim/sim.h"
 
@@ -30,7 +31,7 @@ static void meet(struct rollback *r, uint32_t at, uint32_t peer)
 	struct rollback_member *m = &r->members[at];
 	struct rollback_table *tables[] = { &m->memory, &m->saving, &m->saved };
 
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(tables); i++)
 		(void)incarnations_put(&tables[i]->known, &none, peer + 1,
 				       r->members[peer].incarnation);
 }

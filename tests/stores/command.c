@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/txn_text.h"
@@ -248,7 +249,7 @@ static enum kv_sort_target target_of(struct span name)
 		[KV_SORT_MOD] = "rev", [KV_SORT_VALUE] = "value",
 	};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (span_equal(name, span_str(names[i])))
 			return (enum kv_sort_target)i;
 	fail("nothing to sort by: %.*s", (int)name.len, name.data);

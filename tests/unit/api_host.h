@@ -9,6 +9,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
@@ -118,7 +119,7 @@ struct loop_timer *loop_timer_new(struct loop *loop, loop_fn *on_time, void *arg
 		timer++;
 	if (timer == host.timers + host.timer_count)
 		host.timer_count++;
-	assert_true(host.timer_count <= sizeof(host.timers) / sizeof(host.timers[0]));
+	assert_true(host.timer_count <= ARRAY_COUNT(host.timers));
 	*timer = (struct loop_timer){ .at_ms = UINT64_MAX, .on_time = on_time, .arg = arg };
 	return timer;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limit.h"
@@ -61,7 +62,7 @@ static const struct action *find_action(struct opt_operands operands)
 {
 	const char *name = operands.items[0];
 
-	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(actions); i++) {
 		const struct action *a = &actions[i];
 		bool needs_value = a->kind == ACTION_SET && a->value == NULL;
 

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -52,7 +53,7 @@ static const enum staging stagings[] = {
 
 static enum staging staging_of(enum ring_layout layout)
 {
-	return layout < sizeof(stagings) / sizeof(stagings[0]) ? stagings[layout] : STAGING_NONE;
+	return layout < ARRAY_COUNT(stagings) ? stagings[layout] : STAGING_NONE;
 }
 
 /* A node that is in either ring or in both. */

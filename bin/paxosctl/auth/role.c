@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
@@ -36,7 +37,7 @@ static const char *const permissions[] = {
 };
 
 enum {
-	PERMISSIONS = sizeof(permissions) / sizeof(permissions[0])
+	PERMISSIONS = ARRAY_COUNT(permissions)
 };
 
 static enum exit_code create(struct account *a, char *role)

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -102,11 +103,11 @@ static void print(const struct bench_config *c, const struct load_result *r, uin
 
 	/* In TSV, print one name and value per line, which is easier to read than nine columns. */
 	common_row(&row, &c->common, out);
-	for (size_t i = c->finds_capacity ? 0 : 1; i < sizeof(fields) / sizeof(fields[0]); i++) {
+	for (size_t i = c->finds_capacity ? 0 : 1; i < ARRAY_COUNT(fields); i++) {
 		if (!c->common.is_json)
 			row_text(&row, "name", span_str(fields[i].name));
 		row_number(&row, fields[i].name, fields[i].value);
-		if (!c->common.is_json && i + 1 < sizeof(fields) / sizeof(fields[0])) {
+		if (!c->common.is_json && i + 1 < ARRAY_COUNT(fields)) {
 			row_close(&row);
 			common_row(&row, &c->common, out);
 		}
@@ -261,7 +262,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				    .keys = c->keys,
 				    .may_be_stale = c->is_stale != 0 };
 	char prefix[LIMIT_NAME_BYTES];
-	size_t kind = 0, count = sizeof(kinds) / sizeof(kinds[0]);
+	size_t kind = 0, count = ARRAY_COUNT(kinds);
 
 	while (kind < count && (kinds[kind] == NULL || strcmp(kinds[kind], operands.items[0]) != 0))
 		kind++;

@@ -19,6 +19,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/backoff.h"
 #include "client/database/database_empty.h"
 #include "client/store_trace.h"
@@ -121,7 +122,7 @@ static bool answers_probe(struct database_client *c)
 {
 	const struct span fields[] = { c->request.fields[0], SPAN_LITERAL("remaining"),
 				       SPAN_LITERAL("1") };
-	struct database_call call = { .request = { fields, sizeof(fields) / sizeof(fields[0]) },
+	struct database_call call = { .request = { fields, ARRAY_COUNT(fields) },
 				      .deadline_ms = halfway_ms(c),
 				      .lock_wait_ms = lock_wait_ms(c),
 				      .wake_fd = c->store.wake_fd };

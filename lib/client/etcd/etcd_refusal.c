@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 enum grpc_code {
@@ -43,7 +45,7 @@ static const char *advice(struct span text)
 		  "`paxosctl status`" },
 	};
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(all); i++)
 		if (span_ends(text, span_str(all[i].end)))
 			return all[i].advice;
 	return "";
@@ -58,7 +60,7 @@ static bool is_retryable(struct span text)
 		"raft proposal dropped",         "holdfast: another snapshot is being taken",
 	};
 
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		if (span_equal(text, span_str(texts[i])))
 			return true;
 	return false;
@@ -112,7 +114,7 @@ bool etcd_is_denied(struct span text)
 					    "invalid auth token", "invalid user ID or password",
 					    "revision of auth store is old" };
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
 		if (span_ends(text, span_str(ends[i])))
 			return true;
 	return false;
@@ -124,7 +126,7 @@ void etcd_refusal_explain(struct span text, struct err *err)
 					      "etcdserver: ", "auth: " };
 	struct span shown = text;
 
-	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
 		if (span_starts(shown, span_str(starts[i])) && shown.len > strlen(starts[i]))
 			shown = span_from(shown, strlen(starts[i]));
 	err_set(err, 0, "%.*s", (int)shown.len, shown.data);
@@ -176,7 +178,7 @@ static void read_tls_page(struct etcd_refusal *out, struct span body)
 		  STORE_DENIED },
 	};
 
-	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]) && body.len > 0; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(pages) && body.len > 0; i++)
 		if (memmem(body.data, body.len, pages[i].part, strlen(pages[i].part)) != NULL) {
 			out->result = pages[i].result;
 			out->is_tls_refused = out->result == STORE_DENIED;

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -515,7 +516,7 @@ void http_watch_free(struct store_watch *watch)
 		http_client_cancel(client_of(w), w->stream);
 	if (w->probe != NULL)
 		http_client_cancel(client_of(w), w->probe);
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(all); i++)
 		buf_release(all[i]);
 	arena_release(&w->arena);
 	mem_free(w->events);

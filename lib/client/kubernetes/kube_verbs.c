@@ -3,6 +3,7 @@
  */
 #include "client/kubernetes/kube_verbs.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/num.h"
 #include "core/kv/watch.h"
@@ -276,7 +277,7 @@ enum kube_verdict kube_verbs_execute(const struct kube_execution *x)
 								kube_time_term(g->ttl_s, x->clocks),
 								x->beat });
 	}
-	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
 		if (kube_verbs_is(x->call, verbs[i].name))
 			return verbs[i].execute(x);
 	return KUBE_VERDICT_UNSUPPORTED;

@@ -24,6 +24,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
@@ -309,7 +310,7 @@ static bool finish_pipeline(PGconn *db)
 						  "FETCH holdfast_reply", "CLOSE holdfast_reply",
 						  "COMMIT" };
 
-	for (size_t i = 0; i < sizeof(statements) / sizeof(statements[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(statements); i++)
 		if (!pq->PQsendQueryParams(db, statements[i], 0, NULL, NULL, NULL, NULL,
 					   BINARY_FORMAT))
 			return false;

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/span.h"
 #include "net/sql/pq_error.h"
 #include "os/trace/trace.h"
@@ -75,7 +76,7 @@ static const struct rule *find_rule(const char *sqlstate, const char *message)
 
 	if (sqlstate[0] != '\0')
 		TRACE("postgres-error sqlstate=%.5s", sqlstate);
-	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
 		const struct rule *rule = &rules[i];
 
 		if (rule->sqlstate != NULL

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/arena.h"
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/num.h"
 #include "client/pages.h"
@@ -40,7 +41,7 @@ void request_record_init(struct request_record *r, struct store *s, const char *
 	static const char *const suffixes[] = { "", "-out", "-err", "-run" };
 
 	*r = (struct request_record){ .store = s };
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
 		buf_init(keys[i], LIMIT_KV_KEY_BYTES);
 		buf_addf(keys[i], "holdfast/%s%s/%s", kind, suffixes[i], key);
 	}
@@ -54,7 +55,7 @@ void request_record_release(struct request_record *r)
 	struct buf *all[] = { &r->key, &r->out_key, &r->err_key,   &r->run_key,
 			      &r->out, &r->err,     &r->guard_key, &r->steps_prefix };
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(all); i++)
 		buf_release(all[i]);
 	kv_reply_release(&r->reply);
 }

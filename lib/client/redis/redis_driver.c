@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -212,10 +213,9 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 	/* The server cannot tell that it is monitored, and so may be replaced. */
 	if (d->url.sentinel != NULL && request.count == 2 &&
 	    span_equal(request.items[1], inspect[1]))
-		request = (struct database_fields){ inspect, sizeof(inspect) / sizeof(inspect[0]) };
-	redis_connection_queue_fields(
-		d->connection, (struct database_fields){ head, sizeof(head) / sizeof(head[0]) },
-		request);
+		request = (struct database_fields){ inspect, ARRAY_COUNT(inspect) };
+	redis_connection_queue_fields(d->connection,
+				      (struct database_fields){ head, ARRAY_COUNT(head) }, request);
 	if (redis_connection_wait(d->connection, call, &d->reply, err) < 0)
 		return DATABASE_INTERRUPTED;
 	return DATABASE_ANSWERED;

@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 #define PERMISSION_MESSAGE "permission denied"
@@ -75,7 +77,7 @@ static const struct known_error known_errors[] = {
 
 static const struct known_error *find_error(const char *text)
 {
-	for (size_t i = 0; i < sizeof(known_errors) / sizeof(known_errors[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(known_errors); i++)
 		if (span_starts(span_str(text), span_str(known_errors[i].start)))
 			return &known_errors[i];
 	return NULL;

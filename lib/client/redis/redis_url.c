@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/url.h"
@@ -154,7 +155,7 @@ static char **find_parameter(struct redis_url *url, struct span name, char **acc
 			   { "sentinel_password_file", &url->sentinel_login.password_file },
 			   { "sentinel_user", &url->sentinel_login.user } };
 
-	for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(parameters); i++)
 		if (span_equal(name, span_str(parameters[i].name)))
 			return parameters[i].value;
 	return NULL;

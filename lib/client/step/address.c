@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "codec/hash/xxh.h"
 #include "os/fd.h"
@@ -35,7 +36,7 @@ void run_address_format(const struct run_address *a, char text[static RUN_VARIAB
 	const uint64_t *const fields[] = FIELDS(a);
 	int size = snprintf(text, RUN_VARIABLE_BYTES, RUN_VARIABLE "=");
 
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
 		size += snprintf(text + size, RUN_VARIABLE_BYTES - (size_t)size, "%" PRIu64 ":",
 				 *fields[i]);
 }
@@ -45,7 +46,7 @@ bool run_address_parse(const char *text, struct run_address *out)
 	uint64_t *const fields[] = FIELDS(out);
 	struct span rest = span_str(text), word;
 
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
 		if (!span_cut(&rest, ':', &word) || num_parse(word, 0, UINT64_MAX, fields[i]) < 0)
 			return false;
 	return num_parse(rest, 0, UINT64_MAX, &out->pid) == 0;

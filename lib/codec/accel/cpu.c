@@ -13,6 +13,7 @@
 #include <sys/platform/x86.h>
 #endif
 
+#include "base/array.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -66,7 +67,7 @@ int cpu_restrict(struct span names, struct err *err)
 	struct span name;
 
 	while (span_cut(&names, ',', &name)) {
-		size_t i = 0, count = sizeof(names_known) / sizeof(names_known[0]);
+		size_t i = 0, count = ARRAY_COUNT(names_known);
 
 		while (i < count && !span_equal(name, span_str(names_known[i].name)))
 			i++;

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "codec/archive/png.h"
 #include "codec/archive/zip.h"
 #include "codec/crc/crc.h"
@@ -77,7 +78,7 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 		return CONTAINER_PNG;
 	if (zip_has_magic(first))
 		return CONTAINER_ZIP;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (name.len > strlen(names[i].end) && span_case_ends(name, span_str(names[i].end)))
 			return names[i].kind;
 	if (has_untested_magic(first))

@@ -6,6 +6,7 @@
  */
 #include "codec/digest/digest.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "codec/hash/blake3.h"
 
@@ -39,8 +40,7 @@ const char *const digest_names[] = {
 	"sha3-224", "sha3-256", "sha3-384", "sha3-512", "crc64nvme", NULL,
 };
 
-static_assert(sizeof(digest_names) / sizeof(digest_names[0]) == DIGEST_COUNT + 1,
-	      "a name for each id");
+static_assert(ARRAY_COUNT(digest_names) == DIGEST_COUNT + 1, "a name for each id");
 
 const struct digest_alg *digest_alg(enum digest_id id)
 {

@@ -6,6 +6,7 @@
  */
 #include "codec/digest/multipart.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 
 #include "base/banned.h"
@@ -114,7 +115,7 @@ size_t multipart_guess(uint64_t size, uint64_t count, uint64_t sizes[static MULT
 		sizes[0] = UINT64_MAX; /* every part size gives the same digest */
 		return 1;
 	}
-	for (size_t i = 0; i < sizeof(common_sizes) / sizeof(common_sizes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(common_sizes); i++)
 		consider(&g, common_sizes[i]);
 	if (size > INT64_MAX)
 		return g.used;

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/utf8.h"
 #include "codec/digest/multipart.h"
 #include "codec/hex.h"
@@ -49,7 +50,7 @@ uint32_t manifest_alg_of_tag(struct span tag)
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if (span_case_equal(tag, span_str(digest_alg(id)->tag)))
 			return bit(id);
-	for (size_t i = 0; i < sizeof(other_tags) / sizeof(other_tags[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(other_tags); i++)
 		if (span_case_equal(tag, span_str(other_tags[i].tag)))
 			return bit(other_tags[i].id);
 	return 0;
@@ -649,7 +650,7 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 
 	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0)
 		return NULL;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(table); i++)
 		if (digest_size >= table[i].size_min && digest_size <= table[i].size_max &&
 		    matches(file_name, table[i].pattern))
 			return table[i].name;

@@ -9,6 +9,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "codec/manifest/manifest_digest.h"
 
@@ -45,7 +46,7 @@ static bool starts_release(struct span line)
 {
 	struct span field = field_of(line), value = span_from(line, field.len + 1);
 
-	for (size_t i = 0; i < sizeof(first_fields) / sizeof(first_fields[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(first_fields); i++)
 		if (span_case_equal(field, span_str(first_fields[i])))
 			return span_starts(value, SPAN_LITERAL(" "));
 	return alg_of_field(field) != DIGEST_COUNT && span_trim(value).len == 0;

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "codec/wire_buf.h"
 
 #include "base/banned.h"
@@ -40,7 +41,7 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 	wire_put_u64(&w, m->attempt);
 	wire_put_u64(&w, m->time_ms);
 	wire_put_u64(&w, m->grace_ms);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		wire_put_bytes(&w, texts[i]);
 	if (wire_end(&w) < 0 || out->size - start > STEP_MESSAGE_BYTES)
 		return -EMSGSIZE;
@@ -74,7 +75,7 @@ int step_message_decode(struct span *input, struct step_message *m)
 	m->attempt = wire_u64(&w);
 	m->time_ms = wire_u64(&w);
 	m->grace_ms = wire_u64(&w);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		*texts[i] = wire_bytes(&w, STEP_MESSAGE_BYTES);
 	if (wire_done(&w) < 0 || m->type > STEP_RESULT)
 		return -EBADMSG;

@@ -3,6 +3,7 @@
  */
 #include "core/consensus/effects.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "codec/wire.h"
 
@@ -168,7 +169,7 @@ uint32_t effects_batch(const struct core_config *config, const struct core_entry
 
 bool effects_fit(struct core_out *out, uint32_t count)
 {
-	const uint32_t room = sizeof(out->entries) / sizeof(out->entries[0]);
+	const uint32_t room = ARRAY_COUNT(out->entries);
 
 	assert(count <= CORE_BATCH_ENTRIES_MAX);
 	assert(out->entries_used <= room);

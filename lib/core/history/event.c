@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stddef.h>
 
+#include "base/array.h"
 #include "base/utf8.h"
 
 #include "base/banned.h"
@@ -42,7 +43,7 @@ bool history_event_type_of(struct span name, enum history_event_type *out)
 		[HISTORY_EVENT_INFO] = "info",
 	};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (span_equal(name, span_str(names[i]))) {
 			*out = (enum history_event_type)i;
 			return true;

@@ -7,6 +7,8 @@
 
 #include <stddef.h>
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 const char *const history_model_names[] = {
@@ -49,7 +51,7 @@ const struct history_verb *history_verb_find(enum history_model model, struct sp
 		{ { "unlock", HISTORY_RELEASE, false }, OF_LOCK },
 	};
 
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(table); i++)
 		if ((table[i].models >> model & 1) != 0 &&
 		    span_equal(name, span_str(table[i].verb.name)))
 			return &table[i].verb;

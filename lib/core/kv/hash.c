@@ -6,6 +6,7 @@
  */
 #include "core/kv/hash.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "codec/hash/xxh.h"
 #include "core/kv/state.h"
@@ -49,7 +50,7 @@ uint64_t kv_hash_record(const struct kv_record *record)
 		record->lease,
 	};
 
-	return hash_numbers(SEED_RECORD, numbers, sizeof(numbers) / sizeof(numbers[0]));
+	return hash_numbers(SEED_RECORD, numbers, ARRAY_COUNT(numbers));
 }
 
 uint64_t kv_hash_lease(const struct kv_lease *lease)
@@ -63,14 +64,14 @@ uint64_t kv_hash_session(uint64_t client, uint64_t used_index, uint64_t forgotte
 {
 	const uint64_t numbers[] = { client, used_index, forgotten };
 
-	return hash_numbers(SEED_SESSION, numbers, sizeof(numbers) / sizeof(numbers[0]));
+	return hash_numbers(SEED_SESSION, numbers, ARRAY_COUNT(numbers));
 }
 
 uint64_t kv_hash_result(uint64_t client, uint64_t sequence, struct span bytes)
 {
 	const uint64_t numbers[] = { client, sequence, xxh3(bytes, SEED_RESULT_BYTES) };
 
-	return hash_numbers(SEED_RESULT, numbers, sizeof(numbers) / sizeof(numbers[0]));
+	return hash_numbers(SEED_RESULT, numbers, ARRAY_COUNT(numbers));
 }
 
 uint64_t kv_hash_limit(uint64_t work_max)
@@ -103,5 +104,5 @@ uint64_t kv_hash(const struct kv *kv)
 		first == NULL ? 0 : first->sub,
 	};
 
-	return hash_numbers(SEED_STATE, numbers, sizeof(numbers) / sizeof(numbers[0]));
+	return hash_numbers(SEED_STATE, numbers, ARRAY_COUNT(numbers));
 }

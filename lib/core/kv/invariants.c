@@ -2,6 +2,7 @@
  * Checks a store's invariants by recomputing everything that is maintained incrementally. Tests and
  * simulators call this between steps, and a restored snapshot is accepted only if it passes.
  */
+#include "base/array.h"
 #include "core/kv/compact.h"
 #include "core/kv/hash.h"
 #include "core/kv/kv.h"
@@ -266,7 +267,7 @@ const char *kv_check_invariants(const struct kv *kv)
 	struct sums sums = { 0 };
 	const char *broken = NULL;
 
-	for (size_t i = 0; broken == NULL && i < sizeof(trees) / sizeof(trees[0]); i++)
+	for (size_t i = 0; broken == NULL && i < ARRAY_COUNT(trees); i++)
 		broken = tree_validate(trees[i]);
 	for (const struct tree_node *n = tree_first(&kv->keys); broken == NULL && n != NULL;
 	     n = tree_next(n))

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "collections/map.h"
 #include "core/ring/slots.h"
@@ -192,7 +193,7 @@ static const struct hash_name *find_hash(const struct hash_name *hashes, struct 
 
 bool layout_knows_hash(struct span name)
 {
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(layouts); i++)
 		if (find_hash(layouts[i].hashes, name) != NULL)
 			return true;
 	return false;

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "codec/time/calendar.h"
 
@@ -131,7 +132,7 @@ int cron_parse(struct span expression, struct cron *out, struct err *err)
 			       CRON_EXPRESSION_BYTES);
 	if (!span_starts(text, SPAN_LITERAL("@")))
 		return parse_fields(text, out, err);
-	for (size_t i = 0; i < sizeof(shorthands) / sizeof(shorthands[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(shorthands); i++)
 		if (span_equal(text, span_str(shorthands[i].name)))
 			return parse_fields(span_str(shorthands[i].expression), out, err);
 	return err_set(err, -EINVAL,

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/path.h"
 
 #include "base/banned.h"
@@ -170,7 +171,7 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 
 	while (count < WORDS_MAX && (words[count] = next_word(&line, arena)) != NULL)
 		count++;
-	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
 		if (strcmp(words[0], verbs[i].verb) != 0)
 			continue;
 		if (count < verbs[i].words || (count > verbs[i].words && !verbs[i].has_options))

@@ -20,6 +20,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -378,7 +379,7 @@ static void revoke_leases(struct change_context *c)
 	uint64_t leases[] = { c->old_lease, c->has_put ? 0 : c->call_lease,
 			      c->has_put ? 0 : c->new_lease };
 
-	for (size_t i = 0; i < sizeof(leases) / sizeof(leases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(leases); i++)
 		if (leases[i] != 0)
 			(void)store_lease_revoke(c->store, leases[i], &c->err);
 }

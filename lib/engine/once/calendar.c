@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "base/span.h"
 #include "cli/host_zone.h"
@@ -34,7 +35,7 @@ bool slot_parse(const char *text, struct calendar_slot *out)
 		{ "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS },
 	};
 
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
 		if (span_equal(span_str(text), span_str(slot_names[i]))) {
 			*out = parts[i];
 			return true;

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "collections/map.h"
 
 #include "base/banned.h"
@@ -60,7 +61,7 @@ static bool is_omitted(const char *name)
 {
 	static const char *const credentials[] = { "PASS", "SECRET", "TOKEN", "_PWD" };
 
-	for (size_t i = 0; i < sizeof(credentials) / sizeof(credentials[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(credentials); i++)
 		if (strcasestr(name, credentials[i]) != NULL)
 			return true;
 	return strcmp(name, "_") == 0 ||
@@ -74,7 +75,7 @@ size_t step_variables_find(const char *const *texts, char *const *environment, s
 	struct map *const maps[] = { &s.variables, &s.functions, &s.named, &s.mentioned };
 	size_t count = 0;
 
-	for (size_t i = 0; i < sizeof(maps) / sizeof(maps[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
 		map_init(maps[i], 0);
 	index_environment(&s, environment);
 	for (size_t i = 0; texts[i] != NULL; i++)
@@ -91,7 +92,7 @@ size_t step_variables_find(const char *const *texts, char *const *environment, s
 		buf_add_char(out, '\0');
 		count++;
 	}
-	for (size_t i = 0; i < sizeof(maps) / sizeof(maps[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
 		map_release(maps[i]);
 	return count;
 }

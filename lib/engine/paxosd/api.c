@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "core/kv/limit.h"
@@ -143,7 +144,7 @@ static const struct api_route routes[] = {
 
 const struct api_route *api_routes(size_t *count_out)
 {
-	*count_out = sizeof(routes) / sizeof(routes[0]);
+	*count_out = ARRAY_COUNT(routes);
 	return routes;
 }
 
@@ -164,7 +165,7 @@ static const struct api_route *find_route(struct span path, bool *is_versioned_o
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/grant")) &&
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/keepalive")))
 		path = span_from(path, strlen("/kv")); /* the older paths of three routes */
-	for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(routes); i++)
 		if (span_equal(path, span_str(routes[i].path)))
 			return &routes[i];
 	return NULL;

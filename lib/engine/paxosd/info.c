@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -41,7 +42,7 @@ static const char *const code_names[] = {
 };
 
 enum {
-	CODE_COUNT = sizeof(code_names) / sizeof(code_names[0])
+	CODE_COUNT = ARRAY_COUNT(code_names)
 };
 
 struct api_method_stats {

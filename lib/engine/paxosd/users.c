@@ -5,6 +5,7 @@
  * Like all writes, they are authorized again when they are applied. Their responses contain only a
  * header.
  */
+#include "base/array.h"
 #include "base/limit.h"
 #include "core/kv/limit.h"
 #include "engine/paxosd/auth.h"
@@ -52,7 +53,7 @@ static void log_change(struct api_call *call, const struct kv_auth_change *chang
 	};
 	struct buf text = BUF_INIT(2 * (LIMIT_NAME_BYTES + KEY_TEXT_BYTES) + 32);
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(words); i++)
 		if (words[i].len > 0)
 			buf_addf(&text, "%s%.*s", text.size == 0 ? "" : " ", (int)words[i].len,
 				 words[i].data);

@@ -5,6 +5,8 @@
  */
 #include "engine/rpc/refusal.h"
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 static const struct {
@@ -30,7 +32,7 @@ static const struct {
 
 struct refusal_meaning refusal_meaning_of(enum call_refusal why)
 {
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(refusals); i++)
 		if (refusals[i].why == why)
 			return refusals[i].meaning;
 	return (struct refusal_meaning){ .code = EXIT_UNAVAILABLE };

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/list.h"
@@ -500,7 +501,7 @@ static void on_open(void *arg, struct http_request *carrier)
 
 	if (r == 0)
 		r = nghttp2_submit_settings(c->session, NGHTTP2_FLAG_NONE, settings,
-					    sizeof(settings) / sizeof(settings[0]));
+					    ARRAY_COUNT(settings));
 	if (r == 0)
 		r = nghttp2_session_set_local_window_size(c->session, NGHTTP2_FLAG_NONE, 0,
 							  CONNECTION_WINDOW_BYTES);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -369,7 +370,7 @@ void grpc_stream_refuse(struct grpc_stream *s, const char *http_status)
 	};
 
 	s->output = GRPC_OUTPUT_FINISHED;
-	submit_headers(s, NGHTTP2_FLAG_END_STREAM, list, sizeof(list) / sizeof(list[0]));
+	submit_headers(s, NGHTTP2_FLAG_END_STREAM, list, ARRAY_COUNT(list));
 }
 
 /* --- Input. The error texts are those of etcd's gRPC library. */

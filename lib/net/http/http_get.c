@@ -15,6 +15,7 @@
 #include <netdb.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -382,7 +383,7 @@ static bool is_transient(const struct http_get *g, CURLcode code)
 		return false;
 	if (code == CURLE_COULDNT_RESOLVE_HOST)
 		return host_may_exist(g);
-	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(broken); i++)
 		if (code == broken[i])
 			return true;
 	return code == CURLE_HTTP_RETURNED_ERROR && is_transient_status(status_of(g));

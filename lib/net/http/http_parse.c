@@ -6,6 +6,7 @@
  */
 #include "net/http/http_parse.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/num.h"
 #include "base/url.h"
@@ -57,7 +58,7 @@ uint64_t http_parse_timeout(struct span text)
 	/* gRPC allows at most eight digits, so the product cannot overflow. */
 	if (num_parse(digits, 0, 99999999, &count) < 0)
 		return 0;
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(units); i++)
 		if (text.data[text.len - 1] == units[i].unit)
 			return count * units[i].times / units[i].per + 1;
 	return 0;

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "os/directory.h"
@@ -154,7 +155,7 @@ static int check_system_services(struct err *err)
 
 	if (directory != NULL)
 		return check_in_directory(directory, "pg_service.conf", err);
-	for (size_t i = 0; r >= 0 && i < sizeof(files) / sizeof(files[0]); i++)
+	for (size_t i = 0; r >= 0 && i < ARRAY_COUNT(files); i++)
 		if (file_exists(files[i], NULL) != 0)
 			r = check_path(files[i], err);
 	return r;

@@ -15,6 +15,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "base/utf8.h"
 #include "codec/sql_text.h"
@@ -216,7 +217,7 @@ bool mariadb_values_is_counted(struct span statement)
 
 	if (!sql_text_next_token(&statement, SQL_TEXT_MARIADB, &first))
 		return false;
-	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
 		if (sql_text_is_keyword(first.text, verbs[i]))
 			return true;
 	return false;

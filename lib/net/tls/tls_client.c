@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
@@ -34,7 +35,7 @@ static uint64_t hash_files(const struct tls_options *files)
 	uint64_t hash = 0;
 	struct stat info;
 
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		buf_reset(&text);
 		if (paths[i] == NULL || stat(paths[i], &info) < 0 || !S_ISREG(info.st_mode) ||
 		    file_read(paths[i], &text, NULL) < 0 || text.size == 0)

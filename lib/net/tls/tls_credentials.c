@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
@@ -291,7 +292,7 @@ static bool set_groups(const struct tls_library *lib, SSL_CTX *context)
 	char lists[][48] = { "*X25519MLKEM768:*X25519:P-256:P-384:P-521", /* OpenSSL 3.5 */
 			     "X25519:P-256:P-384:P-521", "P-256:P-384:P-521" /* FIPS mode */ };
 
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
 		if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, lists[i]) == 1)
 			return true;
 	return false;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "os/directory.h"
 
@@ -55,7 +56,7 @@ static const char *find_system_ca(void)
 	static const char *const paths[] = { SYSTEM_CA_FILE, "/etc/pki/tls/certs/ca-bundle.crt",
 					     "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem" };
 
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
 		if (access(paths[i], R_OK) == 0)
 			return paths[i];
 	return NULL;
@@ -156,7 +157,7 @@ void tls_options_release(struct tls_options *copy)
 {
 	const char *const paths[] = { copy->ca, copy->cert, copy->key, copy->crl };
 
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
 		mem_free((char *)(uintptr_t)paths[i]);
 	*copy = (struct tls_options){ .ca = NULL };
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/num.h"
 
 #include "fuzz/fuzz.h"
@@ -90,7 +91,7 @@ static void check_round_trip(struct span bytes)
 	char text[32];
 
 	memcpy(&value, bytes.data, bytes.len < sizeof(value) ? bytes.len : sizeof(value));
-	for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+	for (unsigned i = 0; i < ARRAY_COUNT(units); i++) {
 		uint64_t count = value >> (10 * i);
 		int n = snprintf(text, sizeof(text), "%" PRIu64 "%s", count, units[i]);
 

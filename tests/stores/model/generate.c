@@ -3,6 +3,7 @@
  */
 #include "stores/model/generate.h"
 
+#include "base/array.h"
 #include "base/splitmix.h"
 
 #define TEXT(literal) { .data = (literal), .len = sizeof(literal) - 1 }
@@ -36,12 +37,12 @@ static bool one_in(struct generator *g, uint64_t count)
 
 static struct span any_key(struct generator *g)
 {
-	return keys[generate_below(g, sizeof(keys) / sizeof(keys[0]))];
+	return keys[generate_below(g, ARRAY_COUNT(keys))];
 }
 
 static struct span any_value(struct generator *g)
 {
-	return values[generate_below(g, sizeof(values) / sizeof(values[0]))];
+	return values[generate_below(g, ARRAY_COUNT(values))];
 }
 
 static uint64_t any_lease(struct generator *g)

@@ -20,7 +20,7 @@ static void test_exit__numbers_never_change(void **state)
 
 	(void)state;
 	assert_int_equal(sizeof(numbers), sizeof(wanted));
-	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(wanted); i++)
 		assert_int_equal(numbers[i], wanted[i]);
 }
 
@@ -30,7 +30,7 @@ static void test_exit__the_worse_status_wins_in_either_order(void **state)
 						 EXIT_MALFORMED, EXIT_NO_INPUT,    EXIT_DENIED,
 						 EXIT_IO,        EXIT_INTERNAL };
 	enum {
-		COUNT = sizeof(rising) / sizeof(rising[0])
+		COUNT = ARRAY_COUNT(rising)
 	};
 
 	(void)state;

@@ -102,7 +102,7 @@ static void test_mem__a_zero_size_allocation_is_non_null_and_can_be_freed(void *
 			    mem_resize(NULL, 0, 8), mem_alloc_aligned(64, 0) };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(nothing) / sizeof(nothing[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(nothing); i++) {
 		assert_non_null(nothing[i]);
 		mem_free(nothing[i]);
 	}
@@ -161,7 +161,7 @@ static void test_mem__a_table_can_be_written_to_its_end(void **state)
 	static const size_t counts[] = { 0, 1, 3, (1 << 18) - 1, 1 << 18, (1 << 18) + 1 };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(counts); i++) {
 		uint64_t *table = mem_alloc_table(counts[i], sizeof(*table));
 
 		assert_int_equal((uintptr_t)table % 64, 0);

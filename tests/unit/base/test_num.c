@@ -49,7 +49,7 @@ static void test_num__non_digits_are_rejected(void **state)
 	uint64_t value;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
 		print_message("# text \"%s\"\n", wrong[i]);
 		assert_int_equal(parse(wrong[i], &value), -EINVAL);
 		assert_int_equal(value, UNTOUCHED);
@@ -94,7 +94,7 @@ static void test_num__size_units_are_powers_of_1024(void **state)
 	uint64_t value;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(good); i++) {
 		assert_int_equal(num_parse_size(span_str(good[i].text), 0, UINT64_MAX, &value), 0);
 		assert_true(value == good[i].bytes);
 	}
@@ -120,7 +120,7 @@ static void test_num__unknown_size_units_are_rejected(void **state)
 	uint64_t value = UNTOUCHED;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
 		assert_int_equal(num_parse_size(span_str(wrong[i]), 0, UINT64_MAX, &value),
 				 -EINVAL);
 	assert_int_equal(value, UNTOUCHED);
@@ -138,7 +138,7 @@ static void test_num__durations_are_in_milliseconds(void **state)
 	uint64_t value;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(good); i++) {
 		assert_int_equal(num_parse_duration(span_str(good[i].text), 0, UINT64_MAX, &value),
 				 0);
 		assert_true(value == good[i].ms);
@@ -152,7 +152,7 @@ static void test_num__a_duration_needs_its_unit(void **state)
 	uint64_t value = UNTOUCHED;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
 		assert_int_equal(num_parse_duration(span_str(wrong[i]), 0, UINT64_MAX, &value),
 				 -EINVAL);
 	assert_int_equal(value, UNTOUCHED);
@@ -171,7 +171,7 @@ static void test_num__seconds_need_no_unit(void **state)
 	uint64_t value = UNTOUCHED;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
 		assert_int_equal(num_parse_seconds(span_str(wrong[i]), 0, UINT64_MAX, &value),
 				 -EINVAL);
 	assert_int_equal(num_parse_seconds(SPAN_LITERAL("18446744073709551"), 0, 9, &value),
@@ -180,7 +180,7 @@ static void test_num__seconds_need_no_unit(void **state)
 		num_parse_seconds(SPAN_LITERAL("99999999999999999999"), 0, UINT64_MAX, &value),
 		-ERANGE);
 	assert_int_equal(value, UNTOUCHED);
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(good); i++) {
 		assert_int_equal(num_parse_seconds(span_str(good[i].text), 0, UINT64_MAX, &value),
 				 0);
 		assert_true(value == good[i].ms);
@@ -239,7 +239,7 @@ static void test_num__sizes_are_shown_in_the_largest_unit_below_1024(void **stat
 	char text[NUM_TEXT_BYTES];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(shown); i++)
 		assert_string_equal(num_format_size(shown[i].bytes, text), shown[i].text);
 }
 
@@ -260,7 +260,7 @@ static void test_num__times_are_formatted_as_h_mm_ss(void **state)
 	char text[NUM_TEXT_BYTES];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(shown); i++)
 		assert_string_equal(num_format_time(shown[i].ms, text), shown[i].text);
 }
 
@@ -289,7 +289,7 @@ static void test_num__put_writes_each_length_as_printf_does(void **state)
 		const uint64_t values[] = { power - 1, power, power + 1, power * 9 / 7,
 					    UINT64_MAX };
 
-		for (size_t k = 0; k < sizeof(values) / sizeof(values[0]); k++) {
+		for (size_t k = 0; k < ARRAY_COUNT(values); k++) {
 			char expected[NUM_TEXT_BYTES], digits[20];
 			int size = snprintf(expected, sizeof(expected), "%" PRIu64, values[k]);
 

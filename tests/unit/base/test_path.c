@@ -71,7 +71,7 @@ static void test_path__dir_and_name_joined_name_the_same_file(void **state)
 	static const char *const paths[] = { "a/x", "/x", "a/b/c", "/a/b/c" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		char *dir = path_dir(paths[i]);
 
 		expect_join(dir, path_name(paths[i]), paths[i]);
@@ -107,7 +107,7 @@ static void test_path__strip_dot_removes_leading_dot_components(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_span(path_strip_dot(cases[i].path), cases[i].plain);
 }
 
@@ -118,9 +118,9 @@ static void test_path__names_that_may_escape_are_not_inside(void **state)
 					      "a/..", "a/../b", "./a", "a/./b", "a//b", "a/" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(inside) / sizeof(inside[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(inside); i++)
 		assert_true(path_is_inside(span_str(inside[i])));
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(others); i++)
 		if (path_is_inside(span_str(others[i])))
 			fail_msg("%s", others[i]);
 	assert_false(path_is_inside(SPAN_LITERAL("a\0b")));

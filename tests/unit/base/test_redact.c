@@ -23,7 +23,7 @@ static void test_redact__hides_passwords_with_any_characters(void **state)
 						 "12345",   "12,345",  "[secret]", "/secret" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(passwords) / sizeof(passwords[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(passwords); i++) {
 		char text[200];
 
 		(void)snprintf(text, sizeof(text), "store http://me:%s@db:1/x: down", passwords[i]);
@@ -78,7 +78,7 @@ static void test_redact__leaves_other_text_alone(void **state)
 					     "unix:@abstract" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		assert_redacted(texts[i], texts[i]);
 	assert_string_equal(redact_address(span_str("")).text, "");
 }

@@ -21,13 +21,13 @@ static void test_url__a_url_is_split_into_its_parts(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct url u = url_split(span_str(cases[i].text));
 		const struct span parts[] = { u.user, u.password, u.authority,
 					      u.path, u.query,    u.fragment };
 		struct buf joined = BUF_INIT(100);
 
-		for (size_t j = 0; j < sizeof(parts) / sizeof(parts[0]); j++) {
+		for (size_t j = 0; j < ARRAY_COUNT(parts); j++) {
 			buf_add(&joined, parts[j].data == NULL ? SPAN_LITERAL("-") : parts[j]);
 			buf_add_char(&joined, '|');
 		}

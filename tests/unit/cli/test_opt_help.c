@@ -225,7 +225,7 @@ static void test_opt_help__every_form_of_help_request_is_accepted(void **state)
 	struct unit_child child;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
 		struct call call = { .words = { words[i][0], words[i][1] } };
 		const char *wanted = i < 3 ? "Usage: demo VERB" : "Usage: demo count";
 

@@ -55,7 +55,7 @@ static void test_store__a_write_with_an_unknown_outcome_is_not_retried(void **st
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct http_server_child server = server_start(cases[i].script);
 		struct store *s = open_store(server.url);
 
@@ -196,7 +196,7 @@ static void test_store__an_invalid_url_is_rejected(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(urls); i++)
 		assert_true(store_open(&s, urls[i], TIMEOUT_MS, &err) < 0);
 	assert_null(s);
 }

@@ -23,7 +23,7 @@ static void test_base64__matches_the_rfc_4648_vectors(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(vectors) / sizeof(vectors[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(vectors); i++) {
 		struct span plain = span_str(vectors[i][0]);
 		char text[16] = "", bytes[16];
 		size_t size;
@@ -68,7 +68,7 @@ static void test_base64__error_offsets_match_go(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(faults); i++) {
 		char bytes[16];
 		size_t size, bad = 99;
 

@@ -239,7 +239,7 @@ static void test_line__a_record_at_the_cap_is_accepted_for_every_block_size(void
 	static const size_t blocks[] = { 1, 7, 999, 1000, 1001, 1002, 5000 };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(blocks); i++) {
 		expect_cap(1000, blocks[i], true, false);
 		expect_cap(1000, blocks[i], false, false);
 	}
@@ -250,7 +250,7 @@ static void test_line__a_record_past_the_cap_is_rejected_for_every_block_size(vo
 	static const size_t blocks[] = { 1, 7, 999, 1000, 1001, 1002, 5000 };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(blocks); i++) {
 		expect_cap(1001, blocks[i], true, true);
 		expect_cap(1001, blocks[i], false, true);
 		expect_cap(3000, blocks[i], false, true);

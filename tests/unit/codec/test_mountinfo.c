@@ -44,6 +44,6 @@ static void test_mountinfo__an_incomplete_line_is_refused(void **state)
 	struct mountinfo m;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(lines); i++)
 		assert_int_equal(mountinfo_parse(span_str(lines[i]), &m), -EINVAL);
 }

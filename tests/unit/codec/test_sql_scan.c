@@ -84,7 +84,7 @@ static void test_sql_scan__a_bad_directive_is_an_error(void **state)
 	struct buf work = BUF_INIT(100);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ranges); i++) {
 		buf_addf(&work, "x;\n\\expect %s\n", ranges[i]);
 		assert_scan_by_all(work.data, "!2 invalid \\exp");
 		buf_release(&work);

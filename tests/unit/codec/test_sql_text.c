@@ -83,9 +83,9 @@ static void test_sql_text__transaction_control_statements_are_recognized(void **
 					  "commits",         "" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(yes); i++)
 		assert_true(sql_text_ends_transaction(span_str(yes[i])));
-	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(no); i++)
 		assert_false(sql_text_ends_transaction(span_str(no[i])));
 }
 

@@ -49,6 +49,6 @@ static void test_text_sort__agrees_with_strcmp_and_is_stable(void **state)
 	(void)state;
 	for (uint32_t count = 0; count <= COUNT_MAX; count += 1 + count / 4)
 		for (size_t common = 0; common < TEXT_BYTES; common += 13)
-			for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+			for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
 				try_texts(count, common, kinds[i], &seed);
 }

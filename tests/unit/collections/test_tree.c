@@ -52,7 +52,7 @@ static void test_tree__keys_are_in_byte_order_with_prefixes_first(void **state)
 			{ "a", 1 },  { "a\0", 2 },  { "aa", 2 },   { "b", 1 },
 			{ "ba", 2 }, { "\x7f", 1 }, { "\x80", 1 }, { "\xff", 1 } };
 	enum {
-		COUNT = sizeof(ordered) / sizeof(ordered[0])
+		COUNT = ARRAY_COUNT(ordered)
 	};
 	struct tree t = TREE_INIT;
 	struct tree_node *n;

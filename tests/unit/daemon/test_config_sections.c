@@ -116,7 +116,7 @@ static void test_config_sections__an_error_names_its_file_and_line(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
 		assert_int_equal(load(&merge, "[task a]\nmethod = c=\n", rows[i][0], &err),
 				 -EINVAL);
 		assert_string_equal(error_lines(&err), rows[i][1]);

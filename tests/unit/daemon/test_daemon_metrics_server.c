@@ -135,7 +135,7 @@ static void test_daemon_metrics_server__a_body_is_refused_before_it_arrives(void
 static void client_crowd(struct world *w)
 {
 	int fds[3 * METRICS_CONNECTIONS_MAX];
-	size_t count = sizeof(fds) / sizeof(fds[0]);
+	size_t count = ARRAY_COUNT(fds);
 	char response[512];
 
 	for (size_t i = 0; i < count; i++) {

@@ -64,10 +64,10 @@ static void test_ini_syntax__malformed_lines_are_errors(void **state)
 	static const char *const headers[] = { "[s", "[]", "[s] a = 1", "[s] # x", "[", "[a]b]" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(assignments) / sizeof(assignments[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(assignments); i++)
 		expect(span_str(assignments[i]), -EINVAL,
 		       "f:1: expected KEY = VALUE, [SECTION] or a comment");
-	for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(headers); i++)
 		expect(span_str(headers[i]), -EINVAL,
 		       "f:1: expected [SECTION] on a line of its own");
 }

@@ -41,7 +41,7 @@ static void test_address__an_invalid_address_is_rejected_with_a_reason(void **st
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
 		err.text[0] = '\0';
 		assert_int_equal(address_resolve(span_str(wrong[i]), &list, &err), -EINVAL);
 		assert_true(strlen(err.text) > 0);

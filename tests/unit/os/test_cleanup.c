@@ -55,7 +55,7 @@ static void test_cleanup__each_signal_removes_the_file_and_ends_the_process(void
 	struct unit_child child;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(ending) / sizeof(ending[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ending); i++) {
 		struct plan plan = { .path = path, .number = ending[i] };
 
 		make_file(path);

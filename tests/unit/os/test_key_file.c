@@ -55,7 +55,7 @@ static void *read_key(void *arg)
 static void expect_in_all_threads(struct span text, int result)
 {
 	struct reader readers[8];
-	const size_t count = sizeof(readers) / sizeof(readers[0]);
+	const size_t count = ARRAY_COUNT(readers);
 	int ends[2];
 
 	assert_int_equal(pipe2(ends, O_CLOEXEC), 0);

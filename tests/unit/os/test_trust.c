@@ -91,7 +91,7 @@ static void test_trust__a_secret_can_come_from_an_anonymous_pipe(void **state)
 	static const char *const names[] = { "-", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		struct buf text = BUF_INIT(100);
 		mode_t mode = 0;
 		int ends[2];
@@ -140,7 +140,7 @@ static void test_trust__root_runs_no_program_that_others_can_replace(void **stat
 	enter_directory();
 	make_file("hook", 0755);
 	effective_user = 0;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		assert_int_equal(chmod(".", cases[i].directory), 0);
 		assert_int_equal(trust_check_program_path("hook", getuid(), NULL),
 				 cases[i].existing);
@@ -179,7 +179,7 @@ static void test_trust__only_a_literal_first_word_names_a_program(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_span(trust_first_word(cases[i][0]), cases[i][1]);
 }
 

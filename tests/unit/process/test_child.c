@@ -141,7 +141,7 @@ static void test_recorded_run__each_way_of_ending_is_recognized(void **state)
 	struct output o;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		run(&o, cases[i].shell);
 		assert_int_equal(o.result.end, cases[i].end);
 		assert_int_equal(o.result.code, cases[i].code);

@@ -17,7 +17,7 @@ static void test_shell__an_unquoted_bash_redirection_is_refused_for_sh(void **st
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
 		assert_int_equal(shell_check(SHELL_POSIX, texts[i], &err), -EINVAL);
 		assert_null(strstr(err.text, "secret"));
 		assert_non_null(strstr(err.hint, ">FILE 2>&1"));
@@ -34,7 +34,7 @@ static void test_shell__quotes_backslashes_and_comments_are_skipped(void **state
 					     "a &",           NULL };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		assert_int_equal(shell_check(SHELL_POSIX, texts[i], NULL), 0);
 }
 
@@ -59,7 +59,7 @@ static void test_shell__strict_words_match_stored_fingerprints(void **state)
 	char **words = shell_argv(&arena, command);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(expected); i++)
 		assert_string_equal(*words++, expected[i]);
 	assert_null(*words);
 	arena_release(&arena);

@@ -137,7 +137,7 @@ static void test_supervisor_events__a_terminated_command_leaves_nothing_running(
 		      { "", SIGUSR1, 128 + SIGUSR1, false } };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct job j = start(cases[i].traps, SUPERVISOR_LEAVE_AFTER_SUCCESS);
 
 		supervisor_signal(j.supervisor, cases[i].signal, false);

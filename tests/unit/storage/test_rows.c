@@ -98,7 +98,7 @@ static void test_rows__a_file_of_another_version_or_program_is_rejected(void **s
 	char *path = unit_path(&dir, "log.db");
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
 		struct rows_config config = { .path = path };
 		struct rows *rows;
 		struct err err;
@@ -127,7 +127,7 @@ static void test_rows__a_scan_returns_rows_in_byte_order(void **state)
 	(void)state;
 	assert_int_equal(rows_open(&rows, &config, NULL), 0);
 	assert_int_equal(rows_begin(rows, ROWS_WRITE, NULL), 0);
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
 		assert_int_equal(rows_set(rows, span_str(keys[i]), span_of(NULL, 0), NULL), 0);
 	assert_int_equal(rows_set(rows, SPAN_LITERAL("b"), SPAN_LITERAL("2"), NULL), 0);
 	assert_int_equal(rows_remove(rows, SPAN_LITERAL("c"), NULL), 0);

@@ -149,7 +149,7 @@ static void test_wal_replay__a_repaired_log_is_synced_before_it_is_resumed(void 
 	const uint32_t offsets[] = { wal_copy_at(SEGMENT_BYTES, 0), header_at(2), header_at(3) };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(offsets) / sizeof(offsets[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(offsets); i++) {
 		struct wal_sync sync;
 		struct wal *wal;
 

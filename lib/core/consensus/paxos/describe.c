@@ -1,6 +1,7 @@
 /*
  * Formats Paxos messages for traces and scenarios. The host appends the entries.
  */
+#include "base/array.h"
 #include "core/consensus/paxos/paxos.h"
 #include "core/consensus/text.h"
 
@@ -45,7 +46,7 @@ size_t paxos_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 		text_word(&t, "no message of paxos");
 		return t.used;
 	}
-	assert(m.type < sizeof(names) / sizeof(names[0]));
+	assert(m.type < ARRAY_COUNT(names));
 	if (m.type == PAXOS_ACCEPT && m.count == 0)
 		text_word(&t, "heartbeat");
 	else if (m.type == PAXOS_ACCEPTED && !m.is_last)

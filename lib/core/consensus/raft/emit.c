@@ -4,6 +4,7 @@
  */
 #include "core/consensus/raft/raft.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "core/consensus/effects.h"
 
@@ -17,7 +18,7 @@ static bool emit_state(struct raft *r, struct core_out *out)
 	assert(r->state_seq <= r->seq);
 	if (!r->owes_state)
 		return true;
-	effect = effects_state(out, state, sizeof(state) / sizeof(state[0]));
+	effect = effects_state(out, state, ARRAY_COUNT(state));
 	if (effect == NULL)
 		return false;
 	r->state_seq = effect->seq = ++r->seq;

@@ -6,6 +6,7 @@
  */
 #include "core/consensus/zab/zab.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "core/consensus/effects.h"
 
@@ -42,7 +43,7 @@ static bool emit_state(struct zab *z, struct core_out *out)
 	assert(z->state_seq <= z->seq);
 	if (!z->owes_state)
 		return true;
-	effect = effects_state(out, state, sizeof(state) / sizeof(state[0]));
+	effect = effects_state(out, state, ARRAY_COUNT(state));
 	if (effect == NULL)
 		return false;
 	z->state_seq = effect->seq = ++z->seq;

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/bolt/bolt_read.h"
@@ -387,7 +388,7 @@ static const struct {
 };
 
 enum {
-	BUCKET_COUNT = sizeof(buckets) / sizeof(buckets[0])
+	BUCKET_COUNT = ARRAY_COUNT(buckets)
 };
 
 static int find_buckets(struct bolt *file, struct bolt_item found[static BUCKET_COUNT],

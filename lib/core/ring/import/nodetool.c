@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "core/ring/import/keywords.h"
 
 #include "base/banned.h"
@@ -20,7 +21,7 @@ static bool cut_status(struct span text, struct span *rack_out)
 	static const char *const names[] = { "Up", "Down", "?" };
 
 	text = span_trim(text);
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (span_ends(text, span_str(names[i]))) {
 			*rack_out = span_trim(span_of(text.data, text.len - strlen(names[i])));
 			return true;

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/path.h"
@@ -379,7 +380,7 @@ static enum exit_code run_passes(struct fetch *f)
 					      .hasher = hasher_new(&hashing) };
 	f->progress.files_total = f->plan.count;
 	progress_start(&f->progress, (enum progress_mode)f->config->check.progress);
-	for (size_t i = 0; i < sizeof(passes) / sizeof(passes[0]) && r == 0; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(passes) && r == 0; i++)
 		r = complete_pass(f, passes[i], workers, count);
 	progress_end(&f->progress);
 	for (size_t i = 0; i < count; i++) {

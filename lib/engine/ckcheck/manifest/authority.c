@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -54,7 +55,7 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 
 	if (geteuid() != 0)
 		return 0;
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && r == 0; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(paths) && r == 0; i++)
 		r = authority_check_file(paths[i], err);
 	if (r == 0 && (access(l->recovery, F_OK) == 0 || subtree_is_unknown(-errno)))
 		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
@@ -99,7 +100,7 @@ void authority_log_hint(const struct manifest_edit *l)
 			 SUGGESTED_DIRECTORY);
 		return;
 	}
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
 		if (i == 0 || access(paths[i], F_OK) == 0)
 			buf_addf(&files, "%s ", HINT_PATH(paths[i]));
 	log_hint("keep the manifest in a directory that only root can write, and that has "

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -382,7 +383,7 @@ static bool is_sidecar(const struct subtree *t, const char *path)
 	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
 					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_PREVIOUS };
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
 		if (ends_with(path, ends[i]))
 			return has_state_file(t, span_of(path, strlen(path) - strlen(ends[i])));
 	return false;

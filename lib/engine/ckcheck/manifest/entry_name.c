@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/redact.h"
@@ -31,7 +32,7 @@ static void add_other_name(struct buf *out, struct span name, char separator)
 		char byte = name.data[0] == separator ? '/' : name.data[0];
 		size_t length = 1;
 
-		for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]) && name.len >= 3; i++)
+		for (size_t i = 0; i < ARRAY_COUNT(codes) && name.len >= 3; i++)
 			if (strncasecmp(name.data, codes[i].code, 3) == 0) {
 				byte = codes[i].byte;
 				length = 3;

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "engine/ckcheck/manifest/manifest_edit.h"
@@ -158,6 +159,6 @@ enum exit_code manifest_tree_open(struct manifest_edit *l,
 	if (l->is_private)
 		add_recorded_roots(l, config->is_restoring);
 	code = assign_roots(l, l->is_private || directories.count == 0);
-	subtree_restrict_writes(&l->tree, own_files, sizeof(own_files) / sizeof(own_files[0]));
+	subtree_restrict_writes(&l->tree, own_files, ARRAY_COUNT(own_files));
 	return code;
 }

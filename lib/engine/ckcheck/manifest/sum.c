@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "codec/digest/multipart.h"
@@ -305,7 +306,7 @@ static void remove_state(const char *manifest)
 	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_PENDING,
 					    SIDECAR_RECOVERY "/" RECOVERY_STATE_COPY };
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		char *path = sidecars_path(manifest, ends[i]);
 
 		(void)subtree_remove(&subtree_own, path); /* usually it does not exist */

@@ -6,6 +6,7 @@
  */
 #include "engine/ckcheck/manifest/tally.h"
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "os/log.h"
@@ -31,7 +32,7 @@ void tally_log(const struct verify_tally *t, const char *manifest, bool has_name
 	};
 	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
 		if (parts[i].count > 0)
 			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",
 				 (unsigned long long)parts[i].count, parts[i].name);

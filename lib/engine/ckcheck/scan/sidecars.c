@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -66,7 +67,7 @@ static void add_name(struct sidecars *o, const char *path)
 	struct stat st;
 
 	sidecars_add(o, path);
-	if (o->name_count == sizeof(o->names) / sizeof(o->names[0]) || strlen(name) > NAME_MAX ||
+	if (o->name_count == ARRAY_COUNT(o->names) || strlen(name) > NAME_MAX ||
 	    !stat_directory(path, &st))
 		return;
 	n->device = st.st_dev;
@@ -88,7 +89,7 @@ void sidecars_add_state(struct sidecars *o, const char *state)
 {
 	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING, SIDECAR_LOG };
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		char *path = sidecars_path(state, ends[i]);
 
 		add_name(o, path);
@@ -135,7 +136,7 @@ bool sidecars_has_name(const struct sidecars *o, const char *path)
 
 	if (is_named(o, path, name))
 		return true;
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		size_t cut = strlen(ends[i]);
 
 		if (span_ends(name, span_of(ends[i], cut)) &&

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <sys/vfs.h>
 
+#include "base/array.h"
 #include "os/compat/magic.h"
 #include "os/fd.h"
 
@@ -49,7 +50,7 @@ bool stamp_is_dependable(const struct subtree *tree, const char *path)
 	const bool is_known = fd >= 0 && fstatfs(fd, &fs) == 0;
 
 	(void)fd_close(fd); /* O_PATH descriptor */
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]) && is_known; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(types) && is_known; i++)
 		if ((uint32_t)fs.f_type == types[i])
 			return true;
 	return false;
@@ -88,7 +89,7 @@ static bool is_rounded(uint64_t coarse_ns, uint64_t exact_ns)
 	uint64_t distance_ns = (int64_t)coarse_ns > (int64_t)exact_ns ? coarse_ns - exact_ns
 								      : exact_ns - coarse_ns;
 
-	for (size_t i = 0; i < sizeof(steps_ns) / sizeof(steps_ns[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(steps_ns); i++)
 		if ((int64_t)coarse_ns % steps_ns[i] == 0 && distance_ns < (uint64_t)steps_ns[i])
 			return true;
 	/* tar keeps whole seconds. zip and FAT keep even ones, possibly in local time. */

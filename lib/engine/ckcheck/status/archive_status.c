@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "engine/ckcheck/manifest/line_birth.h"
@@ -159,7 +160,7 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 		  "--recovery-dir, give that option to status too" },
 	};
 
-	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(checks); i++)
 		if (checks[i].count > 0)
 			(void)snprintf(add_problem(s, checks[i].level, checks[i].hint)->text,
 				       STATUS_PROBLEM_BYTES, "%llu %s%s",

@@ -5,6 +5,7 @@
  */
 #include "engine/hbmon/alert/subject_health.h"
 
+#include "base/array.h"
 #include "engine/hbmon/alert/incident_details.h"
 #include "engine/hbmon/event/health.h"
 
@@ -72,7 +73,7 @@ static uint16_t warning_bit(enum event_cause_kind cause)
 							CAUSE_PARTIAL,       CAUSE_ISOLATED };
 	size_t i = 0;
 
-	while (i < sizeof(causes) / sizeof(causes[0]) && causes[i] != cause)
+	while (i < ARRAY_COUNT(causes) && causes[i] != cause)
 		i++;
 	return (uint16_t)(cause == CAUSE_DEGRADED ? 0 : 2U << i);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -234,7 +235,7 @@ void event_release(struct event *e)
 static const char *const words[] = { "-", "unknown", "process", "host" };
 
 enum {
-	WORDS = sizeof(words) / sizeof(words[0])
+	WORDS = ARRAY_COUNT(words)
 };
 
 /* An output buffer. If at is NULL, only the size is computed. */

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/num.h"
 
 #include "base/banned.h"
@@ -74,7 +75,7 @@ struct event_cause event_cause_parse(struct span text)
 
 	if (has_colon && num_parse(span_from(text, colon + 1), 0, UINT16_MAX, &status) < 0)
 		return (struct event_cause){ .kind = CAUSE_NONE };
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		enum event_cause_kind kind = (enum event_cause_kind)i;
 
 		if (has_status(kind) == has_colon &&

@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -523,7 +524,7 @@ static void schedule_update(const struct job_entry *e, uint64_t change_ms)
 				   e->recheck_ms };
 	uint64_t at_ms = change_ms == UINT64_MAX ? UINT64_MAX : change_ms - e->owner->offset_ms;
 
-	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(waits); i++)
 		if (waits[i] > loop_now_ms(e->owner->config.loop) && waits[i] < at_ms)
 			at_ms = waits[i];
 	loop_timer_set(e->timer, at_ms);

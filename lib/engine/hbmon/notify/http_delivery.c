@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/url.h"
@@ -98,7 +99,7 @@ static int check_header_name(const char *header, struct err *err)
 		return err_set(err, -EINVAL, "expected NAME: VALUE");
 	if (has_name(header, "Content-Type"))
 		return err_set(err, -EINVAL, "Content-Type is set by the key content-type");
-	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(reserved); i++)
 		if (has_name(header, reserved[i]))
 			return err_set(err, -EINVAL, "%s is set automatically", reserved[i]);
 	return 0;

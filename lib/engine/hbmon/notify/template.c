@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "codec/json/json_pull.h"
 #include "codec/json/json_string.h"
@@ -87,7 +88,7 @@ bool template_syntax_of(const char *content_type, enum template_syntax *out)
 	};
 	struct span type = span_trim(span_of(content_type, strcspn(content_type, ";")));
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(types); i++)
 		if (span_case_ends(type, span_str(types[i].suffix))) {
 			*out = types[i].syntax;
 			return true;

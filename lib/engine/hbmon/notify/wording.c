@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/printable.h"
 #include "base/url.h"
@@ -156,7 +157,7 @@ void wording_add_clause(struct buf *out, const struct incident *i, bool is_resol
 
 static const char *cause_words(const struct incident *i)
 {
-	for (size_t k = 0; i->cause != NULL && k < sizeof(causes) / sizeof(causes[0]); k++)
+	for (size_t k = 0; i->cause != NULL && k < ARRAY_COUNT(causes); k++)
 		if ((causes[k].type == SUBJECT_TYPES || causes[k].type == (int)i->type) &&
 		    strcmp(causes[k].cause, i->cause) == 0)
 			return causes[k].words;
@@ -196,7 +197,7 @@ static void add_statement(struct buf *out, const struct incident *i, bool is_res
 
 void wording_add_blame(struct buf *out, const char *blame)
 {
-	for (size_t k = 0; k < sizeof(blames) / sizeof(blames[0]); k++)
+	for (size_t k = 0; k < ARRAY_COUNT(blames); k++)
 		if (span_starts(span_str(blame), span_str(blames[k].prefix))) {
 			buf_add_str(out, blames[k].words);
 			blame += strlen(blames[k].prefix);

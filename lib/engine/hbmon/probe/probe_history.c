@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/num.h"
 
 #include "base/banned.h"
@@ -95,7 +96,7 @@ bool probe_history_parse(struct span line, struct probe_record *out)
 	if (!span_cut(&line, '\t', &field) || !span_equal(field, SPAN_LITERAL("checks")) ||
 	    !span_cut(&line, '\t', &out->name) || !heartbeat_name_is_valid(out->name))
 		return false;
-	for (size_t i = 0; i < sizeof(n) / sizeof(n[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(n); i++)
 		if (!span_cut(&line, '\t', &field) ||
 		    num_parse(field, 0, i < 3 ? UINT64_MAX : UINT32_MAX, &n[i]) < 0)
 			return false;

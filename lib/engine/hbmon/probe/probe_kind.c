@@ -3,6 +3,8 @@
  */
 #include "engine/hbmon/probe/probe_kind.h"
 
+#include "base/array.h"
+
 #include "base/banned.h"
 
 /* The rows of the omitted schemes are zero, like the first. */
@@ -22,7 +24,7 @@ static const struct probe_kind kinds[] = {
 
 const struct probe_kind *probe_kind_of(enum url_scheme scheme)
 {
-	return &kinds[(size_t)scheme < sizeof(kinds) / sizeof(kinds[0]) ? scheme : URL_NO_SCHEME];
+	return &kinds[(size_t)scheme < ARRAY_COUNT(kinds) ? scheme : URL_NO_SCHEME];
 }
 
 bool probe_kind_uses_curl(const struct probe_kind *kind)

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/redact.h"
 #include "codec/hash/xxh.h"
@@ -255,7 +256,7 @@ static int refuse_http_keys(struct builder *b)
 		     { "redirects",
 		       c->redirects != PROBE_REDIRECTS_UNSET && !c->inherits_redirects } };
 
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
 		if (keys[i].is_set)
 			return refuse(b, keys[i].key, "requires an http:// or https:// URL");
 	return 0;
@@ -371,7 +372,7 @@ static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *
 				     s->certificate_warning_ms };
 	uint64_t hash = xxh64(span_of(numbers, sizeof(numbers)), 0);
 
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		hash = xxh64(span_str(texts[i] == NULL ? "" : texts[i]), hash);
 	for (size_t i = 0; i < s->body_match_count; i++)
 		hash = xxh64(span_str(s->body_matches[i]), hash);

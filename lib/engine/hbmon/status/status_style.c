@@ -6,6 +6,7 @@
  */
 #include "engine/hbmon/status/status_style.h"
 
+#include "base/array.h"
 #include "codec/base64.h"
 #include "codec/hash/sha256.h"
 
@@ -140,7 +141,7 @@ static const struct {
 
 void status_style_add_sheet(struct buf *out)
 {
-	for (size_t i = 0; i < sizeof(sheet) / sizeof(sheet[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(sheet); i++)
 		buf_add_str(out, sheet[i]);
 }
 
@@ -164,7 +165,7 @@ static void add_hash(struct buf *out, const char *prefix, const char *const *par
 
 void status_style_add_policy(struct buf *out)
 {
-	add_hash(out, "style-src", sheet, sizeof(sheet) / sizeof(sheet[0]));
+	add_hash(out, "style-src", sheet, ARRAY_COUNT(sheet));
 	add_hash(out, "; script-src", &script, 1);
 }
 

@@ -3,6 +3,7 @@
  */
 #include "engine/paxosctl/copy/layout.h"
 
+#include "base/array.h"
 #include "base/num.h"
 #include "client/namespace.h"
 #include "client/recipes/lock_queue.h"
@@ -38,7 +39,7 @@ enum layout_kind layout_kind_of(const struct kv_item *item)
 
 	if (span_starts(key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
 		return LAYOUT_DATA; /* a marker */
-	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(active); i++)
 		if (span_starts(key, span_str(active[i])))
 			return LAYOUT_ACTIVE;
 	if (span_starts(key, SPAN_LITERAL("holdfast/tpc/lease/")))
@@ -76,7 +77,7 @@ const char *layout_request_of(struct span key, struct span *name)
 	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
 		return NULL; /* no tool writes such a key */
 	key = inner_key(key);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
 		struct span prefix = span_str(parts[i]);
 
 		if (span_starts(key, prefix)) {

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "engine/paxosctl/offline/stopped_member.h"
@@ -35,7 +36,7 @@ static int verify_lists(struct damage_search *l, const char *dir, struct err *er
 	static const char *const names[] = { "members", "incarnations" };
 	int r = 0;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && r >= 0; i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names) && r >= 0; i++) {
 		struct buf b = BUF_INIT(LIST_BYTES_MAX);
 
 		r = mirrored_file_load(dir, names[i], &b, err);

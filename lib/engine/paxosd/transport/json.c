@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -212,7 +213,7 @@ static void fail(struct api_request *request, const struct api_error *error)
 	struct buf *body = json_of(request)->scratch;
 	Api__Failure failure = API__FAILURE__INIT;
 
-	assert((size_t)error->code < sizeof(statuses) / sizeof(statuses[0]));
+	assert((size_t)error->code < ARRAY_COUNT(statuses));
 	if (json_of(request)->is_streaming) {
 		fail_stream(request, error);
 		return;

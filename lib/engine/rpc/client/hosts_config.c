@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -301,7 +302,7 @@ static void apply_file(struct hosts_config *c, size_t index, struct span host,
 				 &found->tls.key, &found->tls.crl };
 
 	config_sections_resolve(c->sections[index], &host_section, host, &own);
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
 		*paths[i] = expand_path(c, c->directories[index], *paths[i]);
 	if (own.address != NULL)
 		values->address = own.address;

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/exit.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -37,7 +38,7 @@ static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY",
 					  "RPC_DEADLINE" };
 
 enum {
-	CALL_NAMES = sizeof(call_names) / sizeof(call_names[0]),
+	CALL_NAMES = ARRAY_COUNT(call_names),
 	USER_NAMES = 4,
 	SET_MAX = CALL_NAMES + USER_NAMES + OPT_TEXTS_MAX
 };
@@ -128,7 +129,7 @@ char **launch_argv(const char *rpc, const struct method *m, char *const *argv, s
 {
 	const char *const head[] = { rpc, LAUNCH_OPTION, m->user == NULL ? "" : m->user,
 				     m->directory == NULL ? "" : m->directory, m->variables };
-	size_t count = 0, size = sizeof(head) / sizeof(head[0]);
+	size_t count = 0, size = ARRAY_COUNT(head);
 	char **words;
 
 	while (argv[count] != NULL)

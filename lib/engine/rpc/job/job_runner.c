@@ -23,6 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/printable.h"
 #include "base/assert.h"
 #include "base/exit.h"
@@ -62,7 +63,7 @@ static char **runner_argv(const struct job_runner_config *config, const int *fds
 				      [FORWARDS_OUTPUT] = config->forwards_output,
 				      [SKIPS_SYNC] = config->skips_sync };
 	const char *const head[] = { config->rpc, JOB_RUNNER_OPTION, config->id };
-	size_t count = 0, used = sizeof(head) / sizeof(head[0]);
+	size_t count = 0, used = ARRAY_COUNT(head);
 	char **argv;
 
 	while (config->argv[count] != NULL)
@@ -481,7 +482,7 @@ static int prepare(struct runner *r)
 	for (int number = 1; number < NSIG; number++) /* even if the server ignores it */
 		if (child_signal_kind(number) == CHILD_SIGNAL_TERMINATION)
 			sigaddset(&signals, number);
-	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(caught); i++)
 		sigaddset(&signals, caught[i]);
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL); /* cannot fail */
 	r->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);

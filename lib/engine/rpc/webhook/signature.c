@@ -13,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/num.h"
 #include "codec/base64.h"
 #include "codec/hex.h"
@@ -76,7 +77,7 @@ static void compute_sum(const struct signature_secret *secret, const struct span
 
 int signature_scheme_parse(struct span name, enum signature_scheme *out, struct err *err)
 {
-	for (size_t i = 0; i < sizeof(scheme_names) / sizeof(*scheme_names); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(scheme_names); i++) {
 		if (span_equal(name, span_str(scheme_names[i]))) {
 			*out = (enum signature_scheme)i;
 			return 0;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "client/database/database_reply.h"
 
@@ -24,7 +25,7 @@ static void decode_program(struct database_reply r)
 		{ .type = KV_OP_DELETE, .del = { .keys.key = b, .wants_prev = true } },
 		{ .type = KV_OP_RANGE, .range = { .keys = { a, b }, .limit = RANGE_LIMIT } },
 	};
-	struct kv_program program = { .ops = ops, .op_count = sizeof(ops) / sizeof(ops[0]) };
+	struct kv_program program = { .ops = ops, .op_count = ARRAY_COUNT(ops) };
 	struct kv_reply reply;
 	size_t items = 0;
 

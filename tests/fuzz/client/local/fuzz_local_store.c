@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "client/open/store_open.h"
 #include "client/store.h"
 #include "storage/rows.h"
@@ -146,7 +147,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	populate(url);
 	edit_rows(path, data, size);
 	use(url);
-	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(endings); i++) {
 		(void)snprintf(path, sizeof(path), "%s/db%s", dir, endings[i]);
 		(void)unlink(path);
 	}

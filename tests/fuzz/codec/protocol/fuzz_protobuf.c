@@ -3,6 +3,7 @@
  * have every kind of field in the schema. An accepted message must stay within the limits, survive
  * encoding and decoding, and be one that the JSON encoder can write.
  */
+#include "base/array.h"
 #include "base/assert.h"
 #include "codec/protocol/protobuf.h"
 #include "fuzz/fuzz.h"
@@ -62,7 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	};
 	struct arena arena = ARENA_INIT;
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
 		ProtobufCMessage *message;
 		struct err err;
 

@@ -2,6 +2,7 @@
  * Fuzzes the JSON codec of the API. The first byte selects a message type, and the rest is the
  * body. A message that parses must encode to JSON that parses and encodes to the same bytes again.
  */
+#include "base/array.h"
 #include "base/limit.h"
 #include "codec/protocol/message.h"
 
@@ -18,7 +19,7 @@ static const ProtobufCMessageDescriptor *const types[] = {
 };
 
 enum {
-	TYPE_COUNT = sizeof(types) / sizeof(types[0])
+	TYPE_COUNT = ARRAY_COUNT(types)
 };
 
 static void check_written(const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,

@@ -202,7 +202,7 @@ static void test_database__a_malformed_reply_is_never_a_success(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(replies) / sizeof(replies[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(replies); i++) {
 		open_store();
 		will_reply(replies[i]);
 		will_reply(replies[i]);

@@ -130,7 +130,7 @@ static void test_client_api__a_malformed_response_is_rejected(void **state)
 
 	(void)state;
 	kv_reply_init(&reply);
-	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bodies); i++)
 		assert_int_equal(
 			read_reply(&reply, &arena, &api__range_response__descriptor, bodies[i]),
 			-EBADMSG);
@@ -185,7 +185,7 @@ static void test_client_api__errors_are_classified_by_whether_the_write_may_appl
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct etcd_refusal refusal;
 
 		etcd_refusal_of(&refusal, cases[i].status, span_str(cases[i].body));
@@ -215,7 +215,7 @@ static void test_client_api__error_messages_include_a_remedy(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct err err;
 
 		etcd_refusal_explain(span_str(cases[i].text), &err);

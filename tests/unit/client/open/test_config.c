@@ -39,7 +39,7 @@ static void test_config__invalid_or_ambiguous_settings_are_rejected(void **state
 					     "key-file = key" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
 		struct config_file c;
 
 		assert_int_equal(config_parse(&c, span_str(wrong[i]), NULL), -EINVAL);

@@ -34,7 +34,7 @@ static void test_postgres_error__a_failed_connection_is_classified(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_int_equal(postgres_error_of_connection(cases[i].message, NULL),
 				 cases[i].outcome);
 }

@@ -63,7 +63,7 @@ static void test_resp__only_flat_arrays_without_nulls_are_accepted(void **state)
 	struct resp_reply reply = { .type = RESP_NULL };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
 		assert_int_equal(read_one(span_str(wrong[i]), 100, &reply), -EBADMSG);
 }
 

@@ -358,7 +358,7 @@ static void test_container__the_format_is_detected_by_magic_and_then_by_name(voi
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct span name = span_str(cases[i].name), first = span_str(cases[i].first);
 
 		assert_int_equal(container_kind(name, first, false), cases[i].kind);

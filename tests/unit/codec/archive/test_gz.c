@@ -66,7 +66,7 @@ static void test_gz__incompressible_data_expands_only_slightly(void **state)
 
 		buf_add(&in, span_of(&noise, sizeof(noise)));
 	}
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
 		buf_reset(&packed);
 		buf_reset(&out);
 		assert_int_equal(gz_compress(span_of(in.data, sizes[i]), &packed), 0);

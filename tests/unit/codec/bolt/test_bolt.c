@@ -116,7 +116,7 @@ static void test_bolt__corruption_is_reported(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		char before = file.data[cases[i].offset];
 
 		file.data[cases[i].offset] = cases[i].byte;

@@ -177,8 +177,8 @@ static void test_checksum__each_has_its_known_answer(void **state)
 	size_t count = 0;
 
 	(void)state;
-	expect_all(digits, sizeof(digits) / sizeof(digits[0]), SPAN_LITERAL("123456789"));
-	expect_all(letters, sizeof(letters) / sizeof(letters[0]), SPAN_LITERAL("abcde"));
+	expect_all(digits, ARRAY_COUNT(digits), SPAN_LITERAL("123456789"));
+	expect_all(letters, ARRAY_COUNT(letters), SPAN_LITERAL("abcde"));
 	while (checksum_table[count].kind != CHECKSUM_NONE)
 		count++;
 	assert_int_equal(count, (sizeof(digits) + sizeof(letters)) / sizeof(digits[0]));
@@ -208,7 +208,7 @@ static void test_checksum__a_crc_can_be_defined_by_its_parameters(void **state)
 	};
 
 	(void)state;
-	expect_all(made, sizeof(made) / sizeof(made[0]), SPAN_LITERAL("123456789"));
+	expect_all(made, ARRAY_COUNT(made), SPAN_LITERAL("123456789"));
 }
 
 /* --- Long inputs, compared with reference implementations. */
@@ -348,7 +348,7 @@ static void test_checksum__invalid_parameters_are_rejected(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
 		struct checksum c;
 		const char *why = NULL;
 

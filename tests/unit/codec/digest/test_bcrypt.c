@@ -33,7 +33,7 @@ static void test_bcrypt__other_forms_and_high_costs_are_refused(void **state)
 					      "$1$abcd" SECRET };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(hashes) / sizeof(hashes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(hashes); i++)
 		assert_int_equal(bcrypt_check(SPAN_LITERAL("secret"), span_str(hashes[i])),
 				 -EBADMSG);
 	assert_true(bcrypt_is_supported(SPAN_LITERAL("$2a$14$" SECRET)));

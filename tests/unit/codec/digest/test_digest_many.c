@@ -74,7 +74,7 @@ static void expect_right(struct texts *t, size_t count, const char *set)
 		[DIGEST_SHA256] = "SHA256", [DIGEST_SHA1] = "SHA1", [DIGEST_MD5] = "MD5"
 	};
 
-	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
 		const EVP_MD *md = EVP_get_digestbyname(names[ids[i]]);
 		uint8_t wanted[EVP_MAX_MD_SIZE];
 
@@ -145,7 +145,7 @@ static void test_digest_many__each_kernel_agrees_with_libcrypto(void **state)
 	struct texts *t = make_texts(seed);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(sets) / sizeof(sets[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(sets); i++) {
 		struct err err;
 		int r = cpu_restrict(span_str(sets[i]), &err);
 

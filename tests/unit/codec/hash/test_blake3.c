@@ -63,7 +63,7 @@ static void test_blake3__each_kernel_gives_the_official_digests(void **state)
 		struct blake3 *b = blake3_new_with(k);
 
 		print_message("# %s\n", k->name);
-		for (size_t i = 0; i < sizeof(vectors) / sizeof(vectors[0]); i++) {
+		for (size_t i = 0; i < ARRAY_COUNT(vectors); i++) {
 			uint8_t result[BLAKE3_BYTES];
 			char digits[2 * BLAKE3_BYTES];
 

@@ -107,10 +107,8 @@ static void test_md5__every_kernel_agrees_on_mixed_lengths_in_any_count(void **s
 	for (unsigned n = 0; (k = lanes_kernel(n)) != NULL; n++)
 		for (size_t count = 0; count <= COUNT_MAX; count++) {
 			for (size_t i = 0; i < count; i++)
-				keys[i] = span_of(
-					t->bytes[i],
-					edges[unit_below(&random,
-							 sizeof(edges) / sizeof(edges[0]))]);
+				keys[i] = span_of(t->bytes[i],
+						  edges[unit_below(&random, ARRAY_COUNT(edges))]);
 			md5_batch_with(k, keys, count, results);
 			for (size_t i = 0; i < count; i++)
 				expect_same(results[i], keys[i]);

@@ -80,7 +80,7 @@ static void test_xxh__streaming_matches_one_shot_for_each_kernel(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = (char)unit_random(&seed);
-	for (size_t i = 0; i < sizeof(kernels) / sizeof(kernels[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(kernels); i++) {
 		int r = cpu_restrict(span_str(kernels[i]), NULL);
 		struct xxh *x = xxh_new(XXH_3);
 

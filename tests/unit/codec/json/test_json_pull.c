@@ -52,7 +52,7 @@ static void test_json_pull__skip_consumes_a_whole_nested_value(void **state)
 				       "{\"a\":{\"b\":[1,2]},\"c\":null}" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
 		struct buf text = BUF_INIT(1000);
 		struct json_pull p;
 		struct span raw;
@@ -110,7 +110,7 @@ static void test_json_pull__syntax_errors_are_described(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(faults); i++) {
 		struct json_pull p;
 		struct span name;
 

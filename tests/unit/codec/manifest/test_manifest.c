@@ -114,7 +114,7 @@ static void test_manifest__every_supported_line_format_is_parsed(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(good); i++)
 		expect_entry(plain, span_str(good[i].line), good[i].algs, span_str(good[i].name));
 }
 
@@ -145,7 +145,7 @@ static void test_manifest__malformed_lines_report_a_reason(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		expect_malformed(plain, span_str(bad[i].line), bad[i].why);
 }
 
@@ -175,7 +175,7 @@ static void test_manifest__comments_and_empty_lines_are_ignored(void **state)
 	const char *why;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(lines); i++)
 		assert_int_equal(manifest_read(&reader, span_str(lines[i]), &names, &entry, &why),
 				 MANIFEST_NOTHING);
 	buf_release(&names);
@@ -306,7 +306,7 @@ static void test_manifest__the_file_name_implies_the_algorithm(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		print_message("# %s\n", names[i].name);
 		assert_int_equal(manifest_algs_of_name(span_str(names[i].name)), names[i].algs);
 	}
@@ -396,7 +396,7 @@ static void test_manifest__hashdeep_lines_follow_the_columns_of_their_header(voi
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct manifest_reader reader = plain;
 		struct buf names = BUF_INIT(NAME_MAX_BYTES);
 		struct manifest_entry entry;

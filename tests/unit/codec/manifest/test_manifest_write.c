@@ -117,7 +117,7 @@ static void expect_round_trip(enum manifest_style style, bool is_zero, enum dige
 static void test_manifest_write__odd_names_round_trip_in_every_style(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(odd_names) / sizeof(odd_names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(odd_names); i++)
 		for (enum digest_id id = 0; id < DIGEST_COUNT; id++)
 			for (int is_zero = 0; is_zero < 2; is_zero++) {
 				struct span name = span_str(odd_names[i]);
@@ -133,11 +133,11 @@ static void test_manifest_write__names_allowed_in_sfv_round_trip(void **state)
 	static const char *const held[] = { "x", "a b", "a\nb", "x\r", "\\x", "./ x", "1.iso" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(refused); i++)
 		assert_false(manifest_can_name(MANIFEST_NAME_FIRST, false, span_str(refused[i])));
-	for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(held); i++)
 		assert_true(manifest_can_name(MANIFEST_NAME_FIRST, false, span_str(held[i])));
-	for (size_t i = 0; i < sizeof(odd_names) / sizeof(odd_names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(odd_names); i++)
 		if (manifest_can_name(MANIFEST_NAME_FIRST, false, span_str(odd_names[i])))
 			expect_round_trip(MANIFEST_NAME_FIRST, false, DIGEST_CRC32,
 					  span_str(odd_names[i]));

@@ -95,7 +95,7 @@ static void test_par2__names_that_escape_the_directory_are_rejected(void **state
 	static const char *const names[] = { "/etc/passwd", "../x", "a/../../x", "a//b", "./a" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		struct par2_set *set = make_set("a", names[i]), *again;
 		struct buf bytes = BUF_INIT(LIMIT_PAR2_INDEX_BYTES);
 		struct err err;
@@ -137,7 +137,7 @@ static void test_par2__an_invalid_main_packet_is_rejected(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bodies); i++)
 		assert_int_equal(
 			par2_add(set, PAR2_MAIN, span_of(bodies[i], sizeof(bodies[i])), &err),
 			-EBADMSG);

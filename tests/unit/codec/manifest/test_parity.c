@@ -53,7 +53,7 @@ static void test_parity__escaping_names_and_truncated_tables_are_rejected(void *
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		struct parity_set *set = parity_new();
 
 		write_set(names[i], &table);

@@ -134,7 +134,7 @@ static void test_protobuf__malformed_input_is_rejected(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(inputs) / sizeof(inputs[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(inputs); i++)
 		assert_int_equal(try_read(&api__request_op__descriptor, inputs[i]), -EBADMSG);
 	assert_int_equal(try_read(&api__request_op__descriptor, span_of(NULL, 0)), 0);
 }

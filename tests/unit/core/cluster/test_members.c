@@ -61,9 +61,9 @@ static void test_members__every_address_must_be_a_host_and_port(void **state)
 	struct cluster_members members;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(good); i++)
 		assert_int_equal(cluster_members_parse(&members, span_str(good[i]), NULL), 0);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		assert_int_equal(cluster_members_parse(&members, span_str(bad[i]), NULL), -EINVAL);
 }
 

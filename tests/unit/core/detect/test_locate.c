@@ -97,7 +97,7 @@ static const struct row rows[] = {
 static void test_locate__blames_only_the_component_that_failed(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
 		struct locate_facts facts = rows[i].facts;
 		struct locate_verdict got;
 

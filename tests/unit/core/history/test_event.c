@@ -91,7 +91,7 @@ static void test_event__tsv_pairs_are_separated_by_a_comma_or_spaces(void **stat
 					     "[3,]" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
 		char line[64];
 		struct history_event e;
 
@@ -207,7 +207,7 @@ static void test_event__jepsen_lines_may_have_any_prefix(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(heads); i++) {
 		char line[128];
 		struct history_event e;
 
@@ -276,7 +276,7 @@ static void test_event__malformed_jepsen_values_are_reported(void **state)
 					      "[[1 2] 3]", "[1]",         "]" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
 		char line[64], wanted[128];
 
 		(void)snprintf(line, sizeof(line), "0\t:ok\t:read\t%s", values[i]);
@@ -385,7 +385,7 @@ static void test_event__objects_may_span_or_share_lines(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
 		print_message("# row %zu\n", i);
 		assert_int_equal(count_events(rows[i].lines), rows[i].count);
 	}
@@ -412,7 +412,7 @@ static void test_event__the_first_line_decides_the_format(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
 		(void)read_as(HISTORY_EVENT_AUTO, rows[i].line, &event, &err);
 		assert_int_equal(reader.format, rows[i].format);
 	}

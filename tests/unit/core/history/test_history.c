@@ -217,7 +217,7 @@ static void test_history__the_initial_value_must_suit_the_model(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
 		struct history *h = history_new(rows[i].model, 10);
 
 		assert_int_equal(history_set_initial(h, word(rows[i].value), NULL), rows[i].code);

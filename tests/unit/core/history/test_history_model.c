@@ -52,7 +52,7 @@ static void test_model__each_model_accepts_only_its_own_operations(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
 		assert_int_equal(history_verb_find(rows[i].model, span_str(rows[i].name)) != NULL,
 				 rows[i].is_known);
 }

@@ -48,7 +48,7 @@ static enum history_revisions_result check_revisions(const struct short_event *e
 	return result;
 }
 
-#define JUDGE(events, what) check_revisions(events, sizeof(events) / sizeof((events)[0]), what)
+#define JUDGE(events, what) check_revisions(events, ARRAY_COUNT(events), what)
 
 static void test_history_revisions__a_read_places_a_write_of_unknown_outcome(void **state)
 {
@@ -116,7 +116,7 @@ static void test_history_revisions__each_kind_of_violation_is_detected(void **st
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct short_event events[] = {
 			{ "0", "invoke", "put", "a", NULL, 0, 0 },
 			{ "0", "ok", "put", NULL, NULL, 2, 2 },

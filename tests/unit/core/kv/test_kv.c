@@ -111,7 +111,7 @@ static void test_kv__ranges_follow_the_conventions_of_the_api(void **state)
 	for (const char *const *k = (const char *const[]){ "c", "a/2", "a", "b", "a/1", NULL }; *k;
 	     k++)
 		(void)kvs_put(&s, *k, *k);
-	for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(ranges); i++) {
 		struct kv_range range = { .keys = { ranges[i].key, ranges[i].end } };
 
 		assert_int_equal(kv_range(s.kv, &range, &s.reply), KV_OK);
@@ -171,7 +171,7 @@ static void test_kv__ranges_sort_by_the_requested_target_and_order(void **state)
 	(void)kvs_put(&s, "b", "8");
 	(void)kvs_put(&s, "a", "1");
 	(void)kvs_put(&s, "a", "9");
-	for (size_t i = 0; i < sizeof(sorts) / sizeof(sorts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(sorts); i++) {
 		struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") },
 					  .order = sorts[i].order,
 					  .target = sorts[i].target,

@@ -161,7 +161,7 @@ static void test_kv_cursor__values_sort_in_byte_order(void **state)
 		       { "\1", 1 },  { "a", 1 },  { "a\0", 2 },   { "a\0b", 3 },
 		       { "a\1", 2 }, { "ab", 2 }, { "a\377", 2 }, { "\377", 1 } };
 	enum {
-		COUNT = sizeof(values) / sizeof(values[0])
+		COUNT = ARRAY_COUNT(values)
 	};
 	struct kv_range range = { .keys = { SPAN_LITERAL("k"), SPAN_LITERAL("l") },
 				  .target = KV_SORT_VALUE };

@@ -137,7 +137,7 @@ static void test_kv_etcd__what_a_store_cannot_hold_is_refused(void **state)
 	struct buf message = BUF_INIT(2 * LIMIT_KV_ENTRY_BYTES);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_refused(cases[i].items, cases[i].text);
 	buf_add(&message, SPAN_LITERAL(PUT("a", "\2", "\2", "\1", "x")));
 	flat_message_start_bytes(&message, 5, LIMIT_KV_ENTRY_BYTES + 1);

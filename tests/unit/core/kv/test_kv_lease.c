@@ -196,7 +196,7 @@ static void test_kv_lease__a_user_can_take_only_half_of_the_remaining_leases(voi
 
 	(void)state;
 	s = kvs_new();
-	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(changes); i++)
 		assert_int_equal(kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_AUTH,
 								  .auth = changes[i] }),
 				 KV_OK);

@@ -272,7 +272,7 @@ static void test_kv_program__errors_have_the_texts_and_codes_of_the_api(void **s
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(wanted); i++) {
 		assert_string_equal(kv_error_text(wanted[i].error), wanted[i].text);
 		assert_int_equal(kv_error_code(wanted[i].error), wanted[i].code);
 	}

@@ -77,7 +77,7 @@ static void test_kv_snapshot__a_snapshot_round_trips(void **state)
 	struct buf saved = save(s.kv, 1 << 20);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(pieces); i++) {
 		struct buf again;
 		struct kv *kv;
 

@@ -40,7 +40,7 @@ static void test_store_clock__only_a_possible_reboot_consults_the_wall_clock(voi
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct store_clock c = committed_at(cases[i].commit_wall_ms);
 
 		assert_int_equal(store_clock_resume(&c, &cases[i].host, cases[i].has_live_owner),

@@ -21,7 +21,7 @@ static void test_key_hash__hashes_match_libmemcached_and_twemproxy(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_int_equal(key_hash32(cases[i].hash, SPAN_LITERAL("apple")), cases[i].value);
 }
 
@@ -48,7 +48,7 @@ static void test_key_hash__bytes_from_0x80_on_are_signed_as_in_libhashkit(void *
 	struct span key = span_of("caf\xc3\xa9 \xff\x80 sixteen+", 17);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_int_equal(key_hash32(cases[i].hash, key), cases[i].value);
 }
 
@@ -71,7 +71,7 @@ static void test_key_hash__a_number_is_its_own_hash(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_int_equal(key_hash32(RING_HASH_NUMBER, span_str(cases[i].key)),
 				 cases[i].value);
 }

@@ -37,7 +37,7 @@ enum {
 	MINIMAL = 4,
 	ORDERLESS = 6,
 	BALANCED = 3,
-	LAYOUTS = sizeof(heads) / sizeof(heads[0]) + 1 /* the last is jump */
+	LAYOUTS = ARRAY_COUNT(heads) + 1 /* the last is jump */
 };
 
 /* Build a ring file with nodes n0, n1 and so on, except `skipped`. Node i has weight i % 3 + 1. */
@@ -138,7 +138,7 @@ static void test_ring__the_order_of_the_nodes_changes_nothing(void **state)
 	for (size_t layout = 0; layout < ORDERLESS; layout += is_left_out(layout + 1) ? 2 : 1) {
 		uint32_t *wanted = NULL;
 
-		for (size_t order = 0; order < sizeof(orders) / sizeof(orders[0]); order++) {
+		for (size_t order = 0; order < ARRAY_COUNT(orders); order++) {
 			uint32_t *nodes;
 
 			(void)snprintf(text, sizeof(text), "%s%s", heads[layout], orders[order]);
@@ -274,8 +274,7 @@ static void test_ring__keys_are_distributed_in_proportion_to_weight(void **state
 	char text[200];
 
 	(void)state;
-	for (size_t layout = 0; layout < (unit_is_few() ? 1 : sizeof(many) / sizeof(many[0]));
-	     layout++) {
+	for (size_t layout = 0; layout < (unit_is_few() ? 1 : ARRAY_COUNT(many)); layout++) {
 		size_t counts[4] = { 0 };
 		uint32_t *nodes;
 

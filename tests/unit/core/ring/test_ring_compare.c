@@ -53,7 +53,7 @@ static void test_ring_compare__shares_match_the_sampled_keys(void **state)
 	struct rings_keys keys = rings_keys_make(KEYS);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(layouts); i++) {
 		struct ring *a = ring_in(layouts[i], five), *b = ring_in(layouts[i], four);
 		uint32_t *in_a = rings_map(a, &keys, 1), *in_b = rings_map(b, &keys, 1);
 		struct shares exact = { .sum = 0 }, counted = { .sum = 0 };

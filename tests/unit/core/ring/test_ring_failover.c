@@ -62,7 +62,7 @@ static void check_layout(size_t layout, const struct rings_keys *keys)
 	bool is_promised = true;
 	size_t surprises = 0;
 
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
 		struct ring_spec spec;
 		struct ring *ring;
 

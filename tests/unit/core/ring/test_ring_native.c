@@ -71,7 +71,7 @@ static void test_ring_native__placements_of_layouts_without_vnodes_never_change(
 		      { "maglev", "c840a9226ba7c4ca2623cd244bc0c635" } };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		char text[200];
 
 		print_message("# layout %s\n", cases[i].layout);

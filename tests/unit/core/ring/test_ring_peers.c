@@ -76,7 +76,7 @@ static void test_ring_peers__placements_match_hash_ring_and_graphite(void **stat
 
 	(void)state;
 	expect_placements(rising, RING_LAYOUT_HASH_RING, "f15596ff38daaaad6d251c877d71626a");
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		char text[512];
 
 		expect_placements(plain, cases[i].layout, cases[i].plain);
@@ -105,7 +105,7 @@ static void test_ring_peers__placements_match_the_original_programs(void **state
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		expect_placements(cases[i].nodes, cases[i].layout, cases[i].md5);
 }
 
@@ -163,7 +163,7 @@ static void test_ring_peers__slots_match_cluster_keyslot(void **state)
 					RING_LAYOUT_REDIS, 1);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct span key = span_str(cases[i].key);
 		uint32_t node;
 
@@ -197,7 +197,7 @@ static void test_ring_peers__tokens_match_cassandra(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(fifty); i++)
 		fifty[i] = five[i % 5];
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_span(span_of(digits,
 				    ring_put_hash(ring, ring_hash_key(ring, cases[i].key), digits)),
 			    cases[i].token);
@@ -232,7 +232,7 @@ static void test_ring_peers__a_node_owns_the_range_up_to_each_of_its_tokens(void
 	uint32_t node;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		ring_map(ring, &cases[i].key, 1, &node);
 		assert_int_equal(node, cases[i].node);
 	}
@@ -299,7 +299,7 @@ static void test_ring_peers__replicas_are_distinct_active_nodes(void **state)
 	char text[200];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(layouts); i++) {
 		uint32_t *nodes;
 
 		(void)snprintf(text, sizeof(text),
@@ -350,7 +350,7 @@ static void test_ring_peers__settings_invalid_for_the_layout_are_rejected(void *
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
 		struct ring_spec spec;
 		struct err err = { .text = "" };
 		char text[200];

@@ -37,7 +37,7 @@ static void test_ring_rules__only_the_tag_is_hashed(void **state)
 						"layout ketama\ntag {}\n" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
 		struct ring *ring = ring_with(settings[i]);
 
 		assert_true(hash_same(ring, "{user}.following", "user"));
@@ -55,7 +55,7 @@ static void test_ring_rules__an_empty_or_unclosed_tag_is_ignored(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(keys); i++)
 		assert_true(ring_hash_key(ring, span_str(keys[i])) ==
 			    ring_hash_key(plain, span_str(keys[i])));
 	ring_free(ring);
@@ -132,7 +132,7 @@ static void test_ring_rules__each_hash_matches_its_reference_value(void **state)
 		      { "hash xxh64\n", 0x44bc2cf5ad770999 } };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct ring *ring = ring_with(cases[i].settings);
 
 		assert_true(ring_hash_key(ring, SPAN_LITERAL("abc")) == cases[i].hash);
@@ -149,7 +149,7 @@ static void test_ring_rules__every_hash_spreads_points_and_keys(void **state)
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 
 	(void)state;
-	for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]); h++) {
+	for (size_t h = 0; h < ARRAY_COUNT(hashes); h++) {
 		uint32_t counts[100] = { 0 }, *nodes;
 
 		buf_reset(&text);

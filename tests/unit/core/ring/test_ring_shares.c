@@ -46,7 +46,7 @@ static void test_ring_shares__balanced_stays_within_six_percent_of_the_mean(void
 					     "redis.eu-1.", "a",       "x/",     "10.20.30.40:70" };
 
 	(void)state;
-	for (size_t i = 0; i < unit_cases(sizeof(names) / sizeof(names[0])); i++) {
+	for (size_t i = 0; i < unit_cases(ARRAY_COUNT(names)); i++) {
 		double load = busiest("layout balanced\n", names[i]);
 
 		print_message("# %s: %.4f\n", names[i], load);

@@ -181,7 +181,7 @@ static void test_ring_spec__an_ambiguous_port_is_refused_with_a_hint(void **stat
 	char wanted[200];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(items); i++) {
 		print_message("# %s\n", items[i]);
 		assert_int_equal(ring_spec_list(&spec, span_str(items[i]), RING_LAYOUT_RING, &err),
 				 -EBADMSG);
@@ -214,7 +214,7 @@ static void test_ring_spec__lists_with_empty_or_repeated_names_are_refused(void 
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
 		print_message("# %s\n", bad[i].list);
 		assert_int_equal(
 			ring_spec_list(&spec, span_str(bad[i].list), RING_LAYOUT_RING, &err),
@@ -263,7 +263,7 @@ static void test_ring_spec__errors_in_a_ring_file_report_the_line_number(void **
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		expect_refused(bad[i].text, RING_LAYOUT_RING, bad[i].why);
 }
 
@@ -293,7 +293,7 @@ static void test_ring_spec__settings_that_the_layout_lacks_are_refused(void **st
 	char text[200];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
 		(void)snprintf(text, sizeof(text), "hashring 1\n%s", bad[i].text);
 		expect_refused(text, RING_LAYOUT_RING, bad[i].why);
 	}
@@ -316,7 +316,7 @@ static void test_ring_spec__errors_in_a_bare_list_report_the_line_number(void **
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		expect_refused(bad[i].text, RING_LAYOUT_LIBMEMCACHED, bad[i].why);
 	expect_refused("a 2\n", RING_LAYOUT_JUMP, "line 1: layout jump has no weights: node a");
 }

@@ -95,7 +95,7 @@ static void test_ring_spread__no_zone_repeats_while_there_are_others(void **stat
 					       "envoy" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(layouts); i++)
 		for (uint32_t replicas = 1; replicas < NODES; replicas++)
 			expect_spread(layouts[i], replicas);
 	/* Beyond one replica per zone, these layouts use their own order. */
@@ -109,7 +109,7 @@ static void test_ring_spread__extra_replicas_are_spread_evenly_across_zones(void
 	struct rings_keys keys = rings_keys_make(KEYS);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(layouts); i++) {
 		struct ring *ring = spread_in(layouts[i], nodes_up, 5);
 		uint32_t *nodes = rings_map(ring, &keys, 5);
 

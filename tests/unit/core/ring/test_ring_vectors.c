@@ -119,7 +119,7 @@ static bool is_golden(const struct golden *g)
 static void test_ring_vectors__every_layout_matches_its_reference(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(goldens); i++)
 		if (!is_golden(&goldens[i]))
 			fail_msg("the layout %s differs", ring_layout_names[goldens[i].layout]);
 }

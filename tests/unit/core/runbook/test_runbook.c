@@ -12,7 +12,7 @@ static struct runbook book;
 /* Fill the unused entries with a step that changes the decisions if it is read. */
 static void begin(void)
 {
-	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(steps); i++)
 		steps[i] = (struct runbook_step){ .is_active = true, .record.state = STEP_RUNNING };
 	runbook_init(&book, RUNBOOK_OPEN, steps);
 }

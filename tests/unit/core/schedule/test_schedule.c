@@ -65,7 +65,7 @@ static void test_schedule__an_invalid_expression_is_explained(void **state)
 	struct err err;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		assert_int_equal(open_in(&s, cases[i][0], berlin, &err), -EINVAL);
 		print_message("# %s: %s\n", cases[i][0], err.text);
 		assert_non_null(strstr(err.text, cases[i][1]));

@@ -43,7 +43,7 @@ static void test_file_changes__options_and_validators_are_parsed(void **state)
 	assert_int_equal(c.unchecked_count, 2);
 	assert_string_equal(c.unchecked[0], "a\\*  b");
 	assert_string_equal(c.unchecked[1], "*");
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		assert_int_equal(file_changes_read(&c, span_str(bad[i]), &arena, NULL), -EBADMSG);
 	arena_release(&arena);
 }
@@ -123,7 +123,7 @@ static void test_file_bundle__a_forged_change_is_rejected(void **state)
 	struct arena arena = ARENA_INIT;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(forged) / sizeof(forged[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(forged); i++) {
 		struct file_bundle bundle = { .changes = { .items = &forged[i], .count = 1 } };
 
 		buf_reset(&b);

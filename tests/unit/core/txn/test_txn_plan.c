@@ -59,7 +59,7 @@ static void test_plan__errors_report_the_line_number(void **state)
 	struct arena arena = ARENA_INIT;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct txn_plan p;
 		struct err err;
 
@@ -117,7 +117,7 @@ static void test_plan__inline_sql_never_changes_a_string(void **state)
 	struct arena arena = ARENA_INIT;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct txn_plan p;
 		struct err err;
 		int r = txn_plan_read(&p, span_str(cases[i].text), &arena, &err);
@@ -165,7 +165,7 @@ static void test_plan__list_errors_report_both_lines(void **state)
 	struct arena arena = ARENA_INIT;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct txn_plan p;
 		struct err err;
 
@@ -211,7 +211,7 @@ static void test_file_changes__paths_cannot_escape_the_directory(void **state)
 	struct file_changes c;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
 		assert_int_equal(file_changes_read(&c, span_str(bad[i]), &arena, NULL), -74);
 	arena_release(&arena);
 }
@@ -251,7 +251,7 @@ static void test_plan__shows_addresses_without_passwords(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct buf shown = BUF_INIT(1000);
 
 		txn_plan_redact_address(span_str(cases[i].address), &shown);

@@ -177,7 +177,7 @@ static void test_txn_table__only_a_certain_and_complete_abort_releases_its_name(
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		const uint8_t body[] = { [TXN_LOG_TIME_BYTES] = TXN_DONE,
 					 (uint8_t)cases[i].answer,
 					 TXN_END_RELEASED };

@@ -150,7 +150,7 @@ static void test_api__errors_match_the_text_of_the_etcd_gateway(void **state)
 	};
 	struct fixture *f = open_fixture(state);
 
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(refusals); i++)
 		expect_refused(f, &api__range_request__descriptor, refusals[i][0], refusals[i][1]);
 	expect_refused(f, &api__txn_request__descriptor, "{\"compare\":{}}",
 		       "json: cannot unmarshal object into Go value of type []json.RawMessage");

@@ -470,7 +470,7 @@ static bool was_refused(void)
 						"invalid auth token",
 						"remote clients are refused" };
 
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(refusals); i++)
 		if (host.said.size > 0 && memmem(host.said.data, host.said.size, refusals[i],
 						 strlen(refusals[i])) != NULL)
 			return true;
@@ -590,14 +590,14 @@ static void check_clients(size_t row, bool by_grpc, const char *may)
 static void test_api_auth__each_route_enforces_its_access_rule(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(rights); i++)
 		check_clients(i, false, rights[i].may);
 }
 
 static void test_api_auth__each_grpc_method_enforces_its_access_rule(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(rights); i++)
 		if (route_of(i) != NULL)
 			check_clients(i, true, is_json_only(route_of(i)) ? "nnn" : rights[i].may);
 }
@@ -618,8 +618,8 @@ static void for_each_refusal(void (*check)(size_t row, struct client client, con
 	};
 	char token[1024];
 
-	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
-		for (size_t i = 0; i < 2 * sizeof(kinds) / sizeof(kinds[0]); i++) {
+	for (size_t row = 0; row < ARRAY_COUNT(rights); row++) {
+		for (size_t i = 0; i < 2 * ARRAY_COUNT(kinds); i++) {
 			struct client client = kinds[i / 2].client;
 
 			client.by_grpc = i % 2 == 1;
@@ -685,7 +685,7 @@ static void test_api_auth__a_member_catches_up_before_it_refuses_a_user(void **s
 	char token[1024];
 
 	(void)state;
-	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
+	for (size_t row = 0; row < ARRAY_COUNT(rights); row++) {
 		/* An open stream of renewals is judged by the member's own state. */
 		if (route_of(row) == NULL || route_of(row)->handler == api_lease_keepalive ||
 		    strstr(rights[row].body, "serializable") != NULL)
@@ -709,7 +709,7 @@ static void test_api_auth__a_member_catches_up_before_it_refuses_an_anonymous_cl
 	char token[1024];
 
 	(void)state;
-	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
+	for (size_t row = 0; row < ARRAY_COUNT(rights); row++) {
 		open_for_client((struct client){ .name = "" }, token);
 		host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_DISABLE };
 		expect_row(row, (struct client){ .name = "" }, token, true);
@@ -729,7 +729,7 @@ static void test_api_auth__a_refusal_is_logged_even_if_its_client_disconnects(vo
 	(void)state;
 	open_with_users();
 	host.is_silent = true;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct http_request request =
 			request_of("POST", "/v3/kv/put", "{\"key\":\"Yg==\"}");
 
@@ -746,7 +746,7 @@ static void test_api_auth__a_refusal_is_logged_even_if_its_client_disconnects(vo
 static void test_api_auth__grpc_refuses_remote_clients_until_auth_is_enabled(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(rights); i++) {
 		if (route_of(i) == NULL)
 			continue;
 		open_api();
@@ -766,7 +766,7 @@ static void test_api_auth__grpc_health_needs_no_authentication(void **state)
 
 	(void)state;
 	open_with_users();
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		assert_int_equal(grpc_ask(paths[i], "", SPAN_LITERAL("")), GRPC_OK);
 		expect_said("\x08\x01"); /* SERVING */
 	}
@@ -855,7 +855,7 @@ static void test_api_auth__administrative_actions_are_logged_with_their_outcome(
 	(void)state;
 	open_with_users();
 	host.certificate = "root";
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		request = request_of("POST", cases[i][0], cases[i][1]);
 		send(&request);
 		assert_memory_equal(host.audited, "admin|", 6);
@@ -883,7 +883,7 @@ static void test_api_auth__monitoring_endpoints_need_no_authentication(void **st
 
 	(void)state;
 	open_with_users();
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		struct http_request request = request_of("GET", paths[i], "");
 
 		send(&request);
@@ -894,7 +894,7 @@ static void test_api_auth__monitoring_endpoints_need_no_authentication(void **st
 
 static void test_api_auth__each_route_has_an_access_rule(void **state)
 {
-	size_t count, rows = sizeof(rights) / sizeof(rights[0]), row;
+	size_t count, rows = ARRAY_COUNT(rights), row;
 	const struct api_route *routes = api_routes(&count);
 
 	(void)state;

@@ -90,7 +90,7 @@ static void test_api_range__a_sorted_large_range_is_also_read_incrementally(void
 	for (int i = 0; i < LARGE_KEYS; i++)
 		put_large(i);
 	add_all_large(&wanted, HEADER("21"));
-	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bodies); i++) {
 		struct http_request large = request_of("POST", "/v3/kv/range", bodies[i]);
 
 		host.is_ended = false;
@@ -126,7 +126,7 @@ static void test_api_range__a_large_range_outlasts_a_compaction(void **state)
 
 	(void)state;
 	add_all_large(&wanted, HEADER("21"));
-	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bodies); i++) {
 		struct http_request request = request_of("POST", "/v3/kv/range", bodies[i]);
 
 		open_api();

@@ -89,7 +89,7 @@ static void test_grpc_limits__every_flood_ends_its_connection(void **state)
 					  window_update, priority, unknown_frame, new_stream };
 
 	(void)state;
-	for (size_t i = 0; i < 2 * sizeof(attacks) / sizeof(attacks[0]); i++) {
+	for (size_t i = 0; i < 2 * ARRAY_COUNT(attacks); i++) {
 		begin(defaults, 65535);
 		c.is_deaf = i % 2;
 		put_headers(&c, CALL("/chat"));

@@ -117,7 +117,7 @@ static void test_http_client__a_missing_response_gives_an_unknown_outcome(void *
 	static const char *const scripts[] = { "c", "ac", "h", "ah" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(scripts) / sizeof(scripts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(scripts); i++) {
 		struct http_server_child server = server_start(scripts[i]);
 		struct http_client *client = open_client();
 
@@ -228,7 +228,7 @@ static void test_http_client__a_response_may_be_fragmented_arbitrarily(void **st
 	(void)state;
 	server_texts = texts;
 	server = server_start("ttt");
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
 		/* The server may be about to close the previous connection, so allow a resend. */
 		struct result r = post(client, server.url, true);
 
@@ -411,7 +411,7 @@ static void test_http_client__a_request_can_be_cancelled_at_any_time(void **stat
 
 	(void)state;
 	assert_int_equal(server_end(&gone), 0);
-	for (size_t i = 0; i < 2 * sizeof(urls) / sizeof(urls[0]); i++) {
+	for (size_t i = 0; i < 2 * ARRAY_COUNT(urls); i++) {
 		struct http_exchange *x = http_client_start(
 			client,
 			&(struct http_call){ .url = urls[i / 2], .on_done = on_done, .arg = &r });

@@ -26,10 +26,10 @@ static void test_http_host__only_addresses_and_listed_names_are_trusted(void **s
 					       "." };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(trusted) / sizeof(trusted[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(trusted); i++)
 		if (!http_host_is_trusted(span_str(names), span_str(trusted[i])))
 			fail_msg("'%s' is refused", trusted[i]);
-	for (size_t i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(foreign); i++)
 		if (http_host_is_trusted(span_str(names), span_str(foreign[i])))
 			fail_msg("'%s' is trusted", foreign[i]);
 }

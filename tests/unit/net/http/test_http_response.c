@@ -68,7 +68,7 @@ static void test_http_response__the_headers_determine_the_body_length(void **sta
 	};
 
 	(void)state;
-	check_all(answers, sizeof(answers) / sizeof(answers[0]));
+	check_all(answers, ARRAY_COUNT(answers));
 }
 
 static void test_http_response__a_malformed_response_is_rejected(void **state)
@@ -89,7 +89,7 @@ static void test_http_response__a_malformed_response_is_rejected(void **state)
 	};
 
 	(void)state;
-	check_all(answers, sizeof(answers) / sizeof(answers[0]));
+	check_all(answers, ARRAY_COUNT(answers));
 }
 
 static bool refuse(void *arg, struct span piece)
@@ -141,7 +141,7 @@ static void test_http_response__at_most_one_encoding_is_accepted(void **state)
 	};
 
 	(void)state;
-	check_all(answers, sizeof(answers) / sizeof(answers[0]));
+	check_all(answers, ARRAY_COUNT(answers));
 }
 
 static bool discard(void *arg, struct span piece)

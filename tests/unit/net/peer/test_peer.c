@@ -480,7 +480,7 @@ static void test_peer__a_session_and_its_frames_survive_the_rotation_of_the_key(
 	world_open(&w, &sealed, &sealed);
 	peer_net_remove(w.members[1].net, 2); /* only 2 dials */
 	world_run(&w, is_linked);
-	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
 		replace_keys(&w, steps[i]);
 		w.goal = w.members[1].hellos + 1;
 		world_run(&w, is_renewed);

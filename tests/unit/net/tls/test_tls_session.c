@@ -100,7 +100,7 @@ static void test_tls_session__certificates_identify_both_sides(void **state)
 					     "::1" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(hosts); i++) {
 		struct pair p = connect_to(
 			hosts[i], CLIENT(.files = { .ca = "ca.pem", .cert = "joined.pem" }),
 			SERVER(FILES_OF("server"), .files.crl = "ca.crl"));
@@ -159,7 +159,7 @@ static void test_tls_session__a_host_name_that_would_match_anything_is_refused(v
 	static const char *const hosts[] = { "", ".", ".org", "[]", "[", "%x" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(hosts); i++) {
 		struct pair p = connect_to(hosts[i], CLIENT(FILES_OF("alice")),
 					   SERVER(FILES_OF("elsewhere")));
 

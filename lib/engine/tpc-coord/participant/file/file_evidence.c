@@ -16,6 +16,7 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/path.h"
 #include "engine/tpc-coord/participant/file/file_tree.h"
@@ -316,7 +317,7 @@ int file_evidence_check_all(const struct file_evidence *e, file_unchanged_fn *is
 	struct buf names = BUF_INIT(LIMIT_ERR_BYTES), text = BUF_INIT(3 * LIMIT_ERR_BYTES);
 	int r = 0;
 
-	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]) && !e->is_waived; k++) {
+	for (size_t k = 0; k < ARRAY_COUNT(kinds) && !e->is_waived; k++) {
 		size_t count = 0;
 
 		buf_reset(&names);

@@ -29,6 +29,7 @@
 #include <unistd.h>
 
 #include "base/arena.h"
+#include "base/array.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"
@@ -143,7 +144,7 @@ static int open_locked_change(struct file_root *root, const char *id, const char
  */
 static bool is_gone(struct file_root *root, const char *list)
 {
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++)
 		if (faccessat(root->lists_fd, list_name(root, list, suffixes[i]), F_OK, 0) == 0 ||
 		    errno != ENOENT)
 			return false;
@@ -509,7 +510,7 @@ static int lock_list(struct file_root *root, const char *id, struct err *err)
 {
 	int fd = -ENOENT;
 
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && fd == -ENOENT; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes) && fd == -ENOENT; i++)
 		fd = file_lock_at(root->lists_fd, list_name(root, id, suffixes[i]), O_RDWR);
 	if (fd < 0 && fd != -ENOENT)
 		err_wrap(err, err_set_errno(err, fd), "cannot lock " FILE_ROOT_LISTS "/%s", id);
@@ -779,7 +780,7 @@ static int roll_back(struct file_root *root, const char *id, struct err *err)
 {
 	int r = 0;
 
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && r == 0; i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes) && r == 0; i++) {
 		const char *name = list_name(root, id, suffixes[i]);
 		struct file_changes changes = { .count = 0 };
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/path.h"
@@ -86,7 +87,7 @@ static struct child_variable *make_variables(const struct hook_process *p, struc
 		{ "TPC_ATTEMPT", call == NULL ? NULL : number_text(call->attempt, arena) },
 		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
 	};
-	size_t count = sizeof(given) / sizeof(given[0]) - !p->config.host->hides_credentials;
+	size_t count = ARRAY_COUNT(given) - !p->config.host->hides_credentials;
 
 	if (call != NULL && p->config.has_parameters)
 		parameters = call->parameters;

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -56,7 +57,7 @@ static bool is_fixed_pragma(const char *name)
 		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
 	};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		if (sqlite->sqlite3_stricmp(name, names[i]) == 0)
 			return true;
 	return false;

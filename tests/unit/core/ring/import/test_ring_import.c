@@ -70,7 +70,7 @@ static void test_ring_import__quotes_and_backslashes_protect_nginx_punctuation(v
 					    "a\\;b", "'a\\\\'", "\"it's;\"", "a}b" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
 		char text[200];
 
 		snprintf(text, sizeof(text),
@@ -350,7 +350,7 @@ static void test_ring_import__errors_cite_the_line_of_the_input(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		expect_refused(cases[i].format, cases[i].text, cases[i].why);
 }
 
@@ -436,7 +436,7 @@ static void test_ring_import__mistakes_that_the_peer_rejects_are_errors(void **s
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 		struct err err = { .text = "" };
 		int r = import(cases[i].format, cases[i].text, "", &to, &err);
@@ -489,7 +489,7 @@ static void test_ring_import__lines_that_may_change_the_placement_cause_a_warnin
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		struct ring_import_section section = { .skipped = 0 };
 		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 		struct err err = { .text = "" };

@@ -26,7 +26,7 @@ static void test_fetch_rules__names_are_normalized_and_classified(void **state)
 	struct buf normal = BUF_INIT(100);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_int_equal(rules_classify_name(span_str(cases[i].name), &normal),
 				 cases[i].kind);
 	assert_string_equal(normal.data, "a/b");

@@ -136,7 +136,7 @@ static void test_stamps__a_mismatch_is_judged_by_its_metadata(void **state)
 	const struct subtree *tree = &subtree_anywhere;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		const struct stamp now = { .size = cases[i].size,
 					   .mtime_ns = cases[i].mtime_ns,
 					   .ctime_ns = cases[i].ctime_ns,

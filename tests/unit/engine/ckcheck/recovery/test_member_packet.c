@@ -48,7 +48,7 @@ static void test_member_packet__rejects_unsafe_and_repeated_names(void **state)
 	(void)state;
 	write_two(&body, "a/\n", "a/\377");
 	assert_true(is_accepted(buf_span(&body)));
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
 		write_two(&body, bad[i][0], bad[i][1]);
 		assert_false(is_accepted(buf_span(&body)));
 	}

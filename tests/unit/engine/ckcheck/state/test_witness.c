@@ -83,7 +83,7 @@ static enum directory_presence describe_directory(const void *context, const cha
 static void test_witness__a_deletion_needs_an_original_file_in_its_group(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(scenarios); i++) {
 		const struct witness_facts facts = { .count = FILES_MAX,
 						     .context = &scenarios[i],
 						     .file = describe_file,

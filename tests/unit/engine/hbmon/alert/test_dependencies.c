@@ -62,7 +62,7 @@ static void test_dependencies__unknown_names_and_cycles_are_refused(void **state
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
 		struct config_sections *sections = parse(texts[i]);
 		struct err err;
 

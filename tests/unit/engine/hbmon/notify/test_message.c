@@ -210,7 +210,7 @@ static void test_message__a_template_that_could_break_is_refused(void **state)
 						 "{\"{{name}}\":1}", "{{text}}" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(templates) / sizeof(templates[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(templates); i++)
 		if (template_check(span_str(templates[i]), TEMPLATE_JSON, NULL, NULL) != -EINVAL)
 			fail_msg("accepted: %s", templates[i]);
 }

@@ -32,7 +32,7 @@ static void test_probe_history__a_checkpoint_counts_each_check_once(void **state
 	struct probe_history h = { .unsaved.checks = 0 }, copy = h;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(ages_ms) / sizeof(ages_ms[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(ages_ms); i++)
 		probe_history_add(&h, &(struct probe_bucket){ .start_ms = now_ms - ages_ms[i],
 							      .total_us = 7,
 							      .max_us = 7,

@@ -26,7 +26,7 @@ static void test_probe_url__malformed_urls_are_refused(void **state)
 	struct url url;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(urls); i++)
 		assert_non_null(probe_url_parse(span_str(urls[i]), &url));
 	assert_int_equal(url_of("tcp://[::1]:22").host.port, 22);
 	url = url_of("smtp://a");
@@ -46,7 +46,7 @@ static void test_probe_url__a_location_is_resolved_against_its_base(void **state
 	struct buf text = BUF_INIT(PROBE_URL_BYTES);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
 		buf_reset(&text);
 		probe_url_resolve(&base, span_str(cases[i][0]), &text);
 		assert_string_equal(text.data, cases[i][1]);
@@ -80,7 +80,7 @@ static void test_probe_http__a_list_of_statuses_has_numbers_and_ranges(void **st
 	(void)state;
 	assert_int_equal(probe_http_status_is_listed("200, 401-403", 403), 1);
 	assert_int_equal(probe_http_status_is_listed("200, 401-403", 404), 0);
-	for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(malformed); i++)
 		assert_int_equal(probe_http_status_is_listed(malformed[i], 200), -EINVAL);
 }
 

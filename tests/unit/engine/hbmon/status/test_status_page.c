@@ -231,7 +231,7 @@ static void test_status_page__invalid_queries_are_refused(void **state)
 	struct status_query query;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(invalid); i++)
 		assert_false(status_query_parse(span_str(invalid[i]), &query));
 	assert_true(status_query_parse(SPAN_LITERAL("x&&y=1&range=30d"), &query));
 	assert_string_equal(query.range->name, "30d");

@@ -16,7 +16,7 @@ static void test_key_retries__each_key_backs_off_up_to_a_minute(void **state)
 
 	(void)state;
 	assert_int_equal(key_retries_add(&r, &a, 1, now_ms), 1000);
-	for (size_t i = 0; i < sizeof(delays_s) / sizeof(delays_s[0]); i++) {
+	for (size_t i = 0; i < ARRAY_COUNT(delays_s); i++) {
 		now_ms = key_retries_next_ms(&r);
 		assert_null(key_retries_due(&r, now_ms - 1));
 		assert_int_equal(key_retries_add(&r, key_retries_due(&r, now_ms), 1, now_ms),

@@ -38,7 +38,7 @@ static void test_hosts_config__a_name_without_a_port_gets_the_default(void **sta
 	struct hosts_config c = { .count = 0 };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
 		assert_string_equal(resolve(&c, cases[i][0]).address, cases[i][1]);
 	hosts_config_release(&c);
 }
@@ -51,7 +51,7 @@ static void test_hosts_config__malformed_names_are_refused(void **state)
 					     "me@a", "*",     "[[]]:80", "web[1:80" };
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(names); i++)
 		assert_false(hosts_config_is_name(span_str(names[i])));
 }
 

@@ -46,7 +46,7 @@ static void test_condition__only_the_whole_value_matches(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
 		assert_int_equal(check(rows[i].text, span_str(rows[i].value), NULL),
 				 rows[i].result);
 	assert_int_equal(check("v any", SPAN_LITERAL("a\0b"), NULL), -EACCES);
@@ -60,7 +60,7 @@ static void test_condition__malformed_text_is_refused(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
 		assert_int_equal(check(rows[i], SPAN_LITERAL("a"), NULL), -EINVAL);
 }
 

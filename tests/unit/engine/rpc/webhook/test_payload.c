@@ -131,7 +131,7 @@ static void test_payload__a_malformed_body_is_refused(void **state)
 	struct payload payload;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(bodies); i++)
 		assert_int_equal(payload_open(&payload, span_str(bodies[i]), NULL), -EBADMSG);
 	memset(deep, ']', sizeof(deep));
 	memset(deep, '[', sizeof(deep) / 2);

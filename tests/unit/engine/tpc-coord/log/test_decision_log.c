@@ -160,8 +160,8 @@ static void test_decision_log__verdicts_survive_restarts_and_compactions(void **
 		{ "heuristic", .is_named = true, .last = TXN_RECORD_ABORT, .end = TXN_RECORD_MIXED,
 		  .answer = TXN_HEURISTIC_COMMIT, .verdict = VERDICT_UNKNOWN },
 	};
-	struct branch_id ids[sizeof(examples) / sizeof(examples[0])];
-	const size_t count = sizeof(ids) / sizeof(ids[0]);
+	struct branch_id ids[ARRAY_COUNT(examples)];
+	const size_t count = ARRAY_COUNT(ids);
 
 	(void)state;
 	create_log();
