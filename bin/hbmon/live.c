@@ -102,8 +102,9 @@ static int check_command(const struct opt_verb *verb, struct opt_operands operan
 	const char *option;
 
 	if (verb == &wait_verb && operands.dashes_at == 0)
-		return err_hint(err, err_set(err, -EINVAL, "missing URL or name before --"),
-				"to wait until a command succeeds, write: hbmon until -- COMMAND");
+		return err_set_hinted(
+			err, -EINVAL, "missing URL or name before --",
+			"to wait until a command succeeds, write: hbmon until -- COMMAND");
 	if (operands.dashes_at == 0)
 		return err_set(err, -EINVAL, "missing operand: expected %s", verb->operands);
 	if (operands.dashes_at == operands.count ||

@@ -154,25 +154,23 @@ static int check_usage(const struct step_line *line, struct err *err)
 	if (c->is_manual && line->args[0] != NULL)
 		return err_set(err, -EINVAL, "a --manual step has no command");
 	if (!c->is_manual && (c->text == NULL ? line->args[0] == NULL : c->text[0] == '\0'))
-		return err_hint(err, err_set(err, -EINVAL, "missing command"),
-				"add -- COMMAND, -c TEXT or --manual");
+		return err_set_hinted(err, -EINVAL, "missing command",
+				      "add -- COMMAND, -c TEXT or --manual");
 	if (c->wants_value && c->command.output_max == 0)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL, "a value must be stored, which --max-out 0 forbids"),
-			"read a secret "
-			"outside the steps, or in the step that uses it");
+		return err_set_hinted(err, -EINVAL,
+				      "a value must be stored, which --max-out 0 forbids",
+				      "read a secret "
+				      "outside the steps, or in the step that uses it");
 	if (c->group != NULL && c->group[0] == '\0')
-		return err_hint(err, err_set(err, -EINVAL, "--parallel is empty"),
-				"give the steps that overlap a common name");
+		return err_set_hinted(err, -EINVAL, "--parallel is empty",
+				      "give the steps that overlap a common name");
 	if (c->may_fail && c->text != NULL)
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"--may-fail cannot be combined with -c, because an error "
-					"of the shell would "
-					"count as the answer"),
-				"put the test after --; for a pipeline, store "
-				"its input with --value, and test that");
+		return err_set_hinted(err, -EINVAL,
+				      "--may-fail cannot be combined with -c, because an error "
+				      "of the shell would "
+				      "count as the answer",
+				      "put the test after --; for a pipeline, store "
+				      "its input with --value, and test that");
 	return command_check_text(&c->command, c->text, line->args, err);
 }
 

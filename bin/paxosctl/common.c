@@ -45,9 +45,9 @@ enum exit_code common_open_servers(const struct paxosctl_options *c, struct endp
 		r = store_open_servers_with(out, store_options_settings(&c->store, parsed.address),
 					    &err);
 	else if (r == 0)
-		r = err_hint(
-			&err,
-			err_set(&err, -EINVAL,
+		r = err_set_hinted(
+			&err, -EINVAL,
+			ERR_TEXT(
 				"store %s: this command requires a server such as http://HOST:2379",
 				choice.url),
 			"to check any kind of store, use 'paxosctl health'");

@@ -312,12 +312,12 @@ static int find_default_address(char address[static LIMIT_ERR_BYTES], struct err
 	const char *dir = geteuid() == 0 ? "/run" : getenv("XDG_RUNTIME_DIR");
 
 	if (dir == NULL || dir[0] != '/')
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"cannot choose a default socket, because XDG_RUNTIME_DIR "
-					"is not set"),
-				"use --listen unix:PATH, or \"listen = unix:PATH\" in rpc.conf; a "
-				"server for webhooks also needs it, for rpc jobs");
+		return err_set_hinted(
+			err, -EINVAL,
+			"cannot choose a default socket, because XDG_RUNTIME_DIR "
+			"is not set",
+			"use --listen unix:PATH, or \"listen = unix:PATH\" in rpc.conf; a "
+			"server for webhooks also needs it, for rpc jobs");
 	(void)snprintf(address, LIMIT_ERR_BYTES, "unix:%s/holdfast-rpc.sock", dir);
 	return 0;
 }

@@ -130,19 +130,17 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 	if (!has_tcp(c) || is_required != (c->is_insecure != 0))
 		return 0;
 	if (is_required)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL,
-				"--insecure cannot be combined with required client certificates"),
+		return err_set_hinted(
+			err, -EINVAL,
+			"--insecure cannot be combined with required client certificates",
 			"use --tls-client-auth optional, or omit --insecure");
 	if (files->cert == NULL)
 		return err_set(err, -EINVAL,
 			       "a TCP listener requires --key-file, --tls-cert or --insecure");
 	if (files->ca == NULL)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL, "--tls-cert alone does not authenticate clients"),
-			"add --tls-ca, or --insecure to accept any client");
+		return err_set_hinted(err, -EINVAL,
+				      "--tls-cert alone does not authenticate clients",
+				      "add --tls-ca, or --insecure to accept any client");
 	return err_set(err, -EINVAL,
 		       "--tls-client-auth %s accepts clients without a certificate, and requires "
 		       "--insecure",
@@ -205,10 +203,10 @@ static int load_webhooks(struct serve_resources *out, const struct serve_config 
 	if (r < 0)
 		return r;
 	if (out->hook_routes.first != NULL && c->hook_listen == NULL)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL, "the webhook of the method %s requires hook-listen",
-				out->hook_routes.first->method),
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("the webhook of the method %s requires hook-listen",
+				 out->hook_routes.first->method),
 			"add \"hook-listen = *:9000\" above the first section, and restart");
 	return c->hook_tls.cert == NULL ? 0 : tls_credentials_open(&out->hook_tls, &tls, err);
 }
@@ -226,9 +224,10 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 	if (r < 0)
 		return r;
 	if (out->methods.first == NULL)
-		return err_hint(err, err_set(err, -EINVAL, "no methods to serve"),
-				"specify --method NAME=COMMAND, or add a [method NAME] section to "
-				"rpc.conf");
+		return err_set_hinted(
+			err, -EINVAL, "no methods to serve",
+			"specify --method NAME=COMMAND, or add a [method NAME] section to "
+			"rpc.conf");
 	r = shared_keys_list(&keys, &c->key_files, sections, err);
 	if (r == 0)
 		r = load_credentials(out, c, &keys, err);

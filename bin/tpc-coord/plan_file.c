@@ -130,8 +130,9 @@ static int check_last_line(const char *path, struct span text, struct err *err)
 		return err_set_errno(err, -errno);
 	if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode))
 		return 0;
-	return err_hint(err, err_set(err, -EBADMSG, "the piped plan may be truncated"),
-			"check the command that produced it, and end the last line with a newline");
+	return err_set_hinted(
+		err, -EBADMSG, "the piped plan may be truncated",
+		"check the command that produced it, and end the last line with a newline");
 }
 
 enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out)

@@ -36,6 +36,19 @@ int err_set_errno(struct err *err, int error);
 int err_hint(struct err *err, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
+/*
+ * Set the message and its hint. `text` is not a format. Return `error`.
+ *
+ *	return err_set_hinted(err, r, ERR_TEXT("cannot open %s", path), "run: %s", command);
+ */
+int err_set_hinted(struct err *err, int error, const char *text, const char *hint_format, ...)
+	__attribute__((format(printf, 4, 5)));
+
+/* Format a message. This is a macro so that the result lasts until the end of the block. */
+#define ERR_TEXT(...) err_format_text((char[LIMIT_ERR_BYTES]){ 0 }, __VA_ARGS__)
+const char *err_format_text(char text[static LIMIT_ERR_BYTES], const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
 /* Copy a message with its hint. Return `error`. */
 int err_copy(struct err *err, int error, const struct err *from);
 

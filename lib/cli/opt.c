@@ -130,10 +130,10 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 		}
 		text = c->argv[c->at++];
 		if (lacks_directory(verb, o, text)) {
-			err_set(err, -EINVAL, "--%s: missing argument %s before the next option",
-				o->name, o->argument);
-			err_hint(err, -EINVAL,
-				 "for a directory named like an option, write ./NAME");
+			err_set_hinted(err, -EINVAL,
+				       ERR_TEXT("--%s: missing argument %s before the next option",
+						o->name, o->argument),
+				       "for a directory named like an option, write ./NAME");
 			return EXIT_USAGE;
 		}
 	}

@@ -237,10 +237,10 @@ static int check_move(const struct daemon_settings *s, const struct reload *relo
 						     reload->merge.sections);
 	if (changed == NULL)
 		return 0;
-	return err_hint(err,
-			err_set(err, -EINVAL, "changing both %s and %s requires a restart",
-				moved->name, changed->name),
-			"restart the daemon, or undo one of the changes and reload again");
+	return err_set_hinted(
+		err, -EINVAL,
+		ERR_TEXT("changing both %s and %s requires a restart", moved->name, changed->name),
+		"restart the daemon, or undo one of the changes and reload again");
 }
 
 /* Return the names in a set and last, if not NULL, separated by commas. The caller frees it. */

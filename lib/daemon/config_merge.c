@@ -160,10 +160,10 @@ static int assign_in_named_section(const struct merger *m, const struct ini_entr
 	int r = config_sections_add(m->result->sections, m->path, entry, err);
 
 	if (r == -ENOENT && opt_find(m->input->verb, span_str(entry->key)) != NULL)
-		return err_hint(err,
-				err_set(err, -EINVAL, "%s is not a key of [%s]", entry->key,
-					entry->section),
-				"move it above the first section");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s is not a key of [%s]", entry->key, entry->section),
+			"move it above the first section");
 	return r < 0 ? -EINVAL : 0;
 }
 

@@ -91,9 +91,9 @@ int config_sources_read(struct config_sources *sources, const char *path, bool i
 	sources->has_main_file = !is_optional || lstat(path, &st) == 0 || errno != ENOENT;
 	if (is_optional && sources->has_main_file &&
 	    faccessat(AT_FDCWD, path, R_OK, AT_EACCESS) < 0 && errno == EACCES)
-		return err_hint(err,
-				err_set(err, -EACCES, "cannot load %s: permission denied", path),
-				"to run without it, use --config /dev/null");
+		return err_set_hinted(err, -EACCES,
+				      ERR_TEXT("cannot load %s: permission denied", path),
+				      "to run without it, use --config /dev/null");
 	r = sources->has_main_file ? read_file(sources, path, err) : 0;
 	return r < 0 ? r : read_fragments(sources, path, err);
 }

@@ -84,12 +84,12 @@ static int check_disabled_header(struct parser *p, struct span line)
 		if (!p->has_disabled_body && p->section[0] != '\0')
 			p->disabled_line = p->line;
 	} else if (p->disabled_line != 0) {
-		return err_hint(p->err,
-				err_set(p->err, -EINVAL,
-					"the header on line %zu is commented out, so this key "
-					"would apply to [%s]",
-					p->disabled_line, p->section),
-				"comment out the keys too, or delete that header");
+		return err_set_hinted(
+			p->err, -EINVAL,
+			ERR_TEXT("the header on line %zu is commented out, so this key "
+				 "would apply to [%s]",
+				 p->disabled_line, p->section),
+			"comment out the keys too, or delete that header");
 	}
 	return 0;
 }
@@ -183,17 +183,17 @@ int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
 	const char *equals = strcmp(entry->key, "env") == 0 ? strchr(entry->value, '=') : NULL;
 
 	if (mark != '\0')
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"%s: a word begins with \"%c\", but trailing comments are "
-					"not supported",
-					entry->key, mark),
-				"put the comment on a line of its own");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s: a word begins with \"%c\", but trailing comments are "
+				 "not supported",
+				 entry->key, mark),
+			"put the comment on a line of its own");
 	if (!is_command &&
 	    ini_syntax_is_quoted(span_str(equals == NULL ? entry->value : equals + 1)))
-		return err_hint(err,
-				err_set(err, -EINVAL, "%s: the quotes would be part of the value",
-					entry->key),
-				"remove them");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s: the quotes would be part of the value", entry->key),
+			"remove them");
 	return 0;
 }

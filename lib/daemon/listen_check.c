@@ -48,12 +48,12 @@ int listen_check_add_list(struct listen_check *c, const char *option,
 	for (uint32_t i = 0; i < list->count; i++)
 		for (size_t k = 0; k < c->count; k++)
 			if (conflict(&list->all[i], &c->addresses[k]))
-				return err_hint(err,
-						err_set(err, -EINVAL, "%s %s: conflicts with %s %s",
-							option, address_text(&list->all[i], text),
-							c->options[k],
-							address_text(&c->addresses[k], other)),
-						"use another port");
+				return err_set_hinted(
+					err, -EINVAL,
+					ERR_TEXT("%s %s: conflicts with %s %s", option,
+						 address_text(&list->all[i], text), c->options[k],
+						 address_text(&c->addresses[k], other)),
+					"use another port");
 	for (uint32_t i = 0; i < list->count && c->count < LISTEN_CHECK_MAX; i++) {
 		c->addresses[c->count] = list->all[i];
 		c->options[c->count++] = option;

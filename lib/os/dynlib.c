@@ -107,9 +107,9 @@ int dynlib_load_once(struct dynlib *l, struct err *err)
 	if (l->state > 0)
 		return 0;
 	if (l->old_file != NULL)
-		return err_hint(err,
-				err_set(err, -ELIBACC, "%s is too old: it lacks %s", l->old_file,
-					l->missing_name),
-				"upgrade it (%s)", l->packages);
+		return err_set_hinted(
+			err, -ELIBACC,
+			ERR_TEXT("%s is too old: it lacks %s", l->old_file, l->missing_name),
+			"upgrade it (%s)", l->packages);
 	return err_set(err, -ELIBACC, "%s is not installed (%s)", l->files[0], l->packages);
 }

@@ -38,9 +38,9 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 	if (r == 0 && out->size == 0 && size_min == 1) /* a token or headers, not a random key */
 		r = err_set(err, -EBADMSG, "the file is empty");
 	if (r == 0 && out->size < size_min)
-		r = err_hint(err,
-			     err_set(err, -EBADMSG, "the key is shorter than %zu bytes", size_min),
-			     "create one with (umask 077; openssl rand -hex 32 >FILE)");
+		r = err_set_hinted(err, -EBADMSG,
+				   ERR_TEXT("the key is shorter than %zu bytes", size_min),
+				   "create one with (umask 077; openssl rand -hex 32 >FILE)");
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 
@@ -50,6 +50,6 @@ int key_file_check_exists(const char *path, struct err *err)
 
 	if (!file_is_absent(r) && r != -ENAMETOOLONG)
 		return 0; /* the caller reports other errors when it opens the file */
-	return err_hint(err, err_set(err, r, "no such file"),
-			"specify the name of a file, not its content");
+	return err_set_hinted(err, r, "no such file",
+			      "specify the name of a file, not its content");
 }

@@ -41,18 +41,18 @@ bool trust_has_owner(const struct stat *st)
 
 static int refuse_owner(const char *path, const struct stat *st, struct err *err)
 {
-	return err_hint(err,
-			err_set(err, -EACCES, "%s belongs to another user (uid %u)", path,
-				(unsigned)st->st_uid),
-			"run as that user, with runuser or with User= in the unit, or chown it");
+	return err_set_hinted(
+		err, -EACCES,
+		ERR_TEXT("%s belongs to another user (uid %u)", path, (unsigned)st->st_uid),
+		"run as that user, with runuser or with User= in the unit, or chown it");
 }
 
 static int check_mode(const char *path, const struct stat *st, struct err *err)
 {
 	if ((st->st_mode & (S_IWGRP | S_IWOTH)) == 0)
 		return 0;
-	return err_hint(err, err_set(err, -EACCES, "other users can write to %s", path),
-			"chmod go-w %s", HINT_PATH(path));
+	return err_set_hinted(err, -EACCES, ERR_TEXT("other users can write to %s", path),
+			      "chmod go-w %s", HINT_PATH(path));
 }
 
 int trust_check_fd(int fd, const char *name, struct err *err)
@@ -69,11 +69,12 @@ int trust_check_secret(mode_t mode, const char *name, struct err *err)
 {
 	if (!S_ISREG(mode) || (mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
 		return 0;
-	return err_hint(err,
-			err_set(err, -EPERM, "holds a secret but is %s (mode %04o)",
-				mode & S_IROTH ? "world-readable" : "writable by other users",
-				(unsigned)mode & 07777),
-			"chmod g-w,o-rw %s", strcmp(name, "-") == 0 ? "FILE" : HINT_PATH(name));
+	return err_set_hinted(
+		err, -EPERM,
+		ERR_TEXT("holds a secret but is %s (mode %04o)",
+			 mode & S_IROTH ? "world-readable" : "writable by other users",
+			 (unsigned)mode & 07777),
+		"chmod g-w,o-rw %s", strcmp(name, "-") == 0 ? "FILE" : HINT_PATH(name));
 }
 
 /* --- Opening. */
@@ -263,8 +264,8 @@ static int check_entry(const char *path, const struct stat *st, struct tree_walk
 	int r = safe_path_trusts_user(st->st_uid) ? 0 : refuse_owner(path, st, err);
 
 	if (r == 0 && S_ISLNK(st->st_mode) && walk.links == TRUST_REFUSE_LINKS)
-		return err_hint(err, err_set(err, -EACCES, "%s is a symbolic link", path),
-				"remove it");
+		return err_set_hinted(err, -EACCES, ERR_TEXT("%s is a symbolic link", path),
+				      "remove it");
 	if (r == 0 && walk.is_reachable && (S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		r = check_mode(path, st, err);
 	if (r < 0 || !S_ISDIR(st->st_mode) || walk.depth == DEPTH_MAX)

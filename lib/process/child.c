@@ -255,14 +255,13 @@ int child_explain(const char *program, int error, struct err *err)
 	if (program == NULL && file == NULL)
 		return err_wrap(err, error, SHELL_POSIX_PATH);
 	if (program != NULL && file != NULL && is_crlf_script(file)) {
-		(void)err_set(err, error, "the script has CRLF line endings");
-		(void)err_hint(err, error, "convert them with: sed -i 's/\\r$//' %s",
-			       HINT_PATH(file));
+		(void)err_set_hinted(err, error, "the script has CRLF line endings",
+				     "convert them with: sed -i 's/\\r$//' %s", HINT_PATH(file));
 	} else if (program != NULL && file != NULL) {
-		(void)err_set(err, error, "its interpreter is missing");
-		(void)err_hint(err, error,
-			       "install the program in its #! line, or the C library that it was "
-			       "built for");
+		(void)err_set_hinted(
+			err, error, "its interpreter is missing",
+			"install the program in its #! line, or the C library that it was "
+			"built for");
 	}
 	mem_free(file);
 	return error;

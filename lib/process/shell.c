@@ -115,12 +115,14 @@ int shell_check(enum shell_kind kind, const char *text, struct err *err)
 	if (text == NULL)
 		return 0;
 	if (shell_is_blank(text))
-		return err_hint(err, err_set(err, -EINVAL, "the command is empty"),
-				"if it comes from a variable, check that the variable is set");
+		return err_set_hinted(
+			err, -EINVAL, "the command is empty",
+			"if it comes from a variable, check that the variable is set");
 	if (!has_bash_redirection(text) || choose_bash(kind) != NULL)
 		return 0;
-	err_set(err, 0, "/bin/sh may take &> for a background job, which always succeeds");
-	return err_hint(err, -EINVAL, "write >FILE 2>&1, or >>FILE 2>&1 to append");
+	return err_set_hinted(err, -EINVAL,
+			      "/bin/sh may take &> for a background job, which always succeeds",
+			      "write >FILE 2>&1, or >>FILE 2>&1 to append");
 }
 
 /* --- The words of a command. */

@@ -98,11 +98,9 @@ static int become_subreaper(struct err *err)
 
 	if (size < 0 || num_parse(span_of(self, (size_t)size), 1, INT32_MAX, &pid) < 0 ||
 	    (pid_t)pid != getpid())
-		return err_hint(
-			err,
-			err_set(err, -ENOSYS,
-				"/proc is not mounted, or belongs to another PID namespace"),
-			"mount -t proc proc /proc");
+		return err_set_hinted(err, -ENOSYS,
+				      "/proc is not mounted, or belongs to another PID namespace",
+				      "mount -t proc proc /proc");
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
 		return err_set(err, -ENOSYS, "this system does not allow PR_SET_CHILD_SUBREAPER");
 	return 0;

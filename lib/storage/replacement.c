@@ -45,8 +45,8 @@ int replacement_block(const struct liveness_lock *marker, uint64_t timeout_ms, s
 	int r;
 
 	if (liveness_lock_share_within(marker, LOCK_BYTE, timeout_ms) == -EBUSY)
-		return err_hint(err, err_set(err, -EBUSY, "another process is repairing the store"),
-				"try again later");
+		return err_set_hinted(err, -EBUSY, "another process is repairing the store",
+				      "try again later");
 	r = commit_mark_read_or_unset(marker->fd, &mark, NULL);
 	if (r == 0 && !replacement_is_pending(&mark))
 		return 0;
@@ -111,9 +111,8 @@ int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_m
 	r = p->marker.fd < 0 ? p->marker.fd
 			     : liveness_lock_hold_within(&p->marker, LOCK_BYTE, timeout_ms);
 	if (r == -EBUSY)
-		return err_hint(
-			err, err_set(err, r, "another process is repairing or changing the store"),
-			"try again later");
+		return err_set_hinted(err, r, "another process is repairing or changing the store",
+				      "try again later");
 	if (r < 0)
 		return err_set_errno(err, r);
 	r = commit_mark_read_or_unset(p->marker.fd, &mark, NULL);

@@ -128,8 +128,8 @@ static bool is_full(const struct rows *rows, int code, int cause)
 /* A change takes only milliseconds, so a holder that causes a timeout is probably stopped. */
 static int fail_locked(struct err *err)
 {
-	return err_hint(err, err_set(err, -EBUSY, "the store is locked by another process"),
-			"if that process is stopped, resume or terminate it");
+	return err_set_hinted(err, -EBUSY, "the store is locked by another process",
+			      "if that process is stopped, resume or terminate it");
 }
 
 /* Convert an SQLite result code to a negative errno, and set err. */

@@ -71,11 +71,12 @@ static int check_file_system(int dir_fd, struct err *err)
 	for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {
 		if ((uint32_t)info.f_type != refused[i].type)
 			continue;
-		err_set(err, 0, "a local store cannot be on a network file system (%s)",
-			refused[i].name);
-		return err_hint(err, -EMEDIUMTYPE,
-				"use local:PATH on a local disk, or for several hosts "
-				"a database such as postgres://USER@HOST/DATABASE");
+		return err_set_hinted(
+			err, -EMEDIUMTYPE,
+			ERR_TEXT("a local store cannot be on a network file system (%s)",
+				 refused[i].name),
+			"use local:PATH on a local disk, or for several hosts "
+			"a database such as postgres://USER@HOST/DATABASE");
 	}
 	return 0;
 }
@@ -93,16 +94,14 @@ static int check_names(const struct safe_path *at, struct err *err)
 	if (S_ISDIR(info.st_mode))
 		return err_hint(err, err_set_errno(err, -EISDIR), "name a file in it");
 	if (info.st_nlink > 1)
-		return err_hint(err,
-				err_set(err, -EMLINK,
-					"the file has multiple hard links, whose users would not "
-					"see each other's locks"),
-				"replace all but one with symbolic links");
+		return err_set_hinted(err, -EMLINK,
+				      "the file has multiple hard links, whose users would not "
+				      "see each other's locks",
+				      "replace all but one with symbolic links");
 	if (mount_point_is_at(at->dir_fd, at->name))
-		return err_hint(
-			err,
-			err_set(err, -EMLINK,
-				"the file is mounted without the directory that holds its log"),
+		return err_set_hinted(
+			err, -EMLINK,
+			"the file is mounted without the directory that holds its log",
 			"mount the directory instead");
 	return 0;
 }
@@ -186,9 +185,10 @@ static void explain_missing_dir(const char *path, struct err *err)
 {
 	char *dir = path_dir(path);
 
-	err_hint(err, err_set(err, 0, "directory %s does not exist", dir),
-		 "check the spelling and that its disk is mounted; only for a new, empty store, "
-		 "create the directory");
+	err_set_hinted(
+		err, 0, ERR_TEXT("directory %s does not exist", dir),
+		"check the spelling and that its disk is mounted; only for a new, empty store, "
+		"create the directory");
 	mem_free(dir);
 }
 
@@ -208,8 +208,8 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	if (r == 1 && marked < 0)
 		r = err_wrap(err, err_set_errno(err, marked), "%s", note);
 	if (r == 1 && !may_replace && marked > 0)
-		r = err_hint(
-			err, err_set(err, -ENOENT, "the file is missing"),
+		r = err_set_hinted(
+			err, -ENOENT, "the file is missing",
 			"if the store was moved, update the configuration; otherwise restore it, "
 			"or restart all sequences and forget all locks and completed commands by "
 			"creating a new store with: dcount list --new-store -s local:%s",

@@ -42,11 +42,10 @@ int sqlite_library_load(struct err *err)
 	version = sqlite->sqlite3_libversion();
 	if (strverscmp(version, OLDEST_VERSION) >= 0)
 		return 0;
-	return err_hint(err,
-			err_set(err, -ELIBACC,
-				"SQLite %s is too old: version %s or later is required", version,
-				OLDEST_VERSION),
-			"upgrade it (%s)", library.packages);
+	return err_set_hinted(err, -ELIBACC,
+			      ERR_TEXT("SQLite %s is too old: version %s or later is required",
+				       version, OLDEST_VERSION),
+			      "upgrade it (%s)", library.packages);
 }
 
 uint64_t sqlite_library_change_count(sqlite3 *db)

@@ -303,9 +303,8 @@ static int check_node(enum ring_layout layout, const struct ring_node *n, struct
 	if (!is_plain(n->address, ";{}#'$,@") || !is_plain(n->label, "#"))
 		return err_set(err, -EINVAL, "the target format does not allow this name");
 	if (n->weight == 0 && writer != write_haproxy)
-		return err_hint(
-			err, err_set(err, -EINVAL, "the target format does not support weight=0"),
-			"remove the node");
+		return err_set_hinted(err, -EINVAL, "the target format does not support weight=0",
+				      "remove the node");
 	if (n->state != RING_STATE_UP && !has_states)
 		return err_set(err, -EINVAL, "the target format does not support state=");
 	if (needs_port && port_of(n->address) == 0)

@@ -97,10 +97,10 @@ static int check_options(const struct recover_config *c, struct tls_expiry *expi
 {
 	/* A service manager would restart a single pass forever, without a sign of the cause. */
 	if (c->every_ms == 0 && c->daemon.config != NULL && daemon_is_supervised())
-		return err_hint(err,
-				err_set(err, -EINVAL, "%s: a service requires the key \"every\"",
-					c->daemon.config),
-				"add the line: every = 10s");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s: a service requires the key \"every\"", c->daemon.config),
+			"add the line: every = 10s");
 	if (c->every_ms == 0 && (c->daemon.metrics != NULL || c->daemon.ready_fd != 0 ||
 				 c->daemon.log_format != DAEMON_LOG_TEXT))
 		return err_set(err, -EINVAL,

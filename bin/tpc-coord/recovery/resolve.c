@@ -128,10 +128,9 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 	if (r == 0)
 		r = log_directory_open(&directory, &choice, &log, &err);
 	if (r == -EBUSY)
-		err_hint(
-			&err,
-			err_set(&err, r, "%s: cannot open its log: in use by another process", gid),
-			"try again later");
+		err_set_hinted(&err, r,
+			       ERR_TEXT("%s: cannot open its log: in use by another process", gid),
+			       "try again later");
 	if (r == 0)
 		r = decision_log_find(log, span_str(gid), &t, &err);
 	if (r == 0 && t == NULL)

@@ -280,13 +280,15 @@ enum store_result database_client_report_recovery(const struct database_client *
 
 	store_trace_failure("recovering from a failover or restart");
 	if (c->store.is_kubernetes) {
-		err_set(err, 0,
-			"store %s: the Lease is new or was replaced: no lock is granted for "
-			"up to %" PRIu64 " s, until any holders from an earlier Lease have expired",
-			c->driver->name, left_s);
-		err_hint(err, 0,
-			 "this is normal at the first use, and --wait 2m outlasts it; "
-			 "if no call keeps waiting, it takes a minute longer");
+		err_set_hinted(
+			err, 0,
+			ERR_TEXT(
+				"store %s: the Lease is new or was replaced: no lock is granted for "
+				"up to %" PRIu64
+				" s, until any holders from an earlier Lease have expired",
+				c->driver->name, left_s),
+			"this is normal at the first use, and --wait 2m outlasts it; "
+			"if no call keeps waiting, it takes a minute longer");
 		return STORE_UNAVAILABLE;
 	}
 	err_set(err, 0,
@@ -337,12 +339,12 @@ static enum store_result accept_reply(struct database_client *c, struct database
 		break;
 	}
 	store_trace_failure("the server may lose data");
-	err_set(err, 0, "store %s: %.*s", c->driver->name, (int)reply->reason.len,
-		reply->reason.data);
-	err_hint(err, 0,
-		 "%.*s%sto use the server anyway, add ?accept_data_loss=yes to the URL, "
-		 "and expect no lock to be granted for 60 s after it starts or loses keys",
-		 (int)reply->hint.len, reply->hint.data, reply->hint.len > 0 ? "; " : "");
+	err_set_hinted(err, 0,
+		       ERR_TEXT("store %s: %.*s", c->driver->name, (int)reply->reason.len,
+				reply->reason.data),
+		       "%.*s%sto use the server anyway, add ?accept_data_loss=yes to the URL, "
+		       "and expect no lock to be granted for 60 s after it starts or loses keys",
+		       (int)reply->hint.len, reply->hint.data, reply->hint.len > 0 ? "; " : "");
 	return STORE_UNAVAILABLE;
 }
 

@@ -145,14 +145,14 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 		err_set(err, 0, "store %s: a TTL cannot exceed %" PRIu64 " s", c->driver->name,
 			c->reply.ttl_s);
 	else if (c->reply.status == DATABASE_STATUS_TTL)
-		err_hint(err,
-			 err_set(err, 0,
-				 "store %s: a TTL of %" PRIu64
+		err_set_hinted(
+			err, 0,
+			ERR_TEXT("store %s: a TTL of %" PRIu64
 				 " s exceeds the failover wait of %" PRIu64 " s",
 				 c->driver->name, granted_s, c->reply.ttl_s),
-			 "use a shorter TTL, or raise the wait for all clients with 'paxosctl "
-			 "failover-wait %" PRIu64 "s'",
-			 granted_s);
+			"use a shorter TTL, or raise the wait for all clients with 'paxosctl "
+			"failover-wait %" PRIu64 "s'",
+			granted_s);
 	if (result != STORE_DONE)
 		return result;
 	if (is_lock)
@@ -240,12 +240,11 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	}
 	result = send_command(c, DATABASE_WRITE, err);
 	if (c->reply.status == DATABASE_STATUS_TTL)
-		err_hint(err,
-			 err_set(err, 0,
-				 "store %s: a lock has a TTL of %" PRIu64
-				 " s, and the failover wait cannot be shorter",
-				 c->driver->name, c->reply.ttl_s),
-			 "try again when that lock has been released");
+		err_set_hinted(err, 0,
+			       ERR_TEXT("store %s: a lock has a TTL of %" PRIu64
+					" s, and the failover wait cannot be shorter",
+					c->driver->name, c->reply.ttl_s),
+			       "try again when that lock has been released");
 	return result;
 }
 

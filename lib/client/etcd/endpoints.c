@@ -557,12 +557,11 @@ static int set_tls(struct endpoints *c, const struct endpoints_config *config, s
 		const char *url = c->urls.all[i];
 
 		if (config->requires_tls && !is_https(url))
-			return err_hint(err,
-					err_set(err, -EINVAL,
-						"store %s: TLS options require an https:// URL",
-						url),
-					"pass --store https://%s",
-					HINT_WORD(url_after_scheme(span_str(url)).data));
+			return err_set_hinted(
+				err, -EINVAL,
+				ERR_TEXT("store %s: TLS options require an https:// URL", url),
+				"pass --store https://%s",
+				HINT_WORD(url_after_scheme(span_str(url)).data));
 		has_https = has_https || is_https(url);
 	}
 	c->has_certificate = has_https && config->tls.cert != NULL;

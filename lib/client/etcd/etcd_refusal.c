@@ -129,8 +129,7 @@ void etcd_refusal_explain(struct span text, struct err *err)
 	for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
 		if (span_starts(shown, span_str(starts[i])) && shown.len > strlen(starts[i]))
 			shown = span_from(shown, strlen(starts[i]));
-	err_set(err, 0, "%.*s", (int)shown.len, shown.data);
-	err_hint(err, 0, "%s", advice(text));
+	err_set_hinted(err, 0, ERR_TEXT("%.*s", (int)shown.len, shown.data), "%s", advice(text));
 }
 
 /*
@@ -182,8 +181,7 @@ static void read_tls_page(struct etcd_refusal *out, struct span body)
 		if (memmem(body.data, body.len, pages[i].part, strlen(pages[i].part)) != NULL) {
 			out->result = pages[i].result;
 			out->is_tls_refused = out->result == STORE_DENIED;
-			err_set(&out->why, 0, "%s", pages[i].text);
-			err_hint(&out->why, 0, "%s", pages[i].hint);
+			err_set_hinted(&out->why, 0, pages[i].text, "%s", pages[i].hint);
 		}
 }
 

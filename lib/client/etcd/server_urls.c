@@ -49,10 +49,10 @@ int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 
 	*out = (struct server_urls){ .count = 0 };
 	if (span_find(rest, '@') < rest.len)
-		return err_hint(err,
-				err_set(err, -EINVAL, "store %s: a URL cannot contain credentials",
-					redact_address(rest).text),
-				"set HOLDFAST_USER instead");
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("store %s: a URL cannot contain credentials",
+					       redact_address(rest).text),
+				      "set HOLDFAST_USER instead");
 	while (r == 0 && span_cut(&rest, ',', &part))
 		r = add_url(out, &scheme, span_trim(part), err);
 	return r < 0 ? err_wrap(err, r, "store %s", urls) : 0;

@@ -113,8 +113,8 @@ static enum kube_result classify(const struct exchange *x, const struct http_ans
 		return classify_failure(x, answer->status);
 	}
 	if (body->kind == KUBE_JSON_FOREIGN_LEASE)
-		err_hint(x->err, err_set(x->err, 0, "the Lease belongs to another program"),
-			 "choose an unused name with --store kubernetes:NAME");
+		err_set_hinted(x->err, 0, "the Lease belongs to another program",
+			       "choose an unused name with --store kubernetes:NAME");
 	else if (body->kind != KUBE_JSON_LEASE && !is_missing)
 		err_set(x->err, 0, "the response of %s is not a Lease", x->api->url.server);
 	else if (answer->date_s == 0)

@@ -291,9 +291,11 @@ static bool is_crowded(struct kube_state *s, const struct kv_program *p, struct 
 	for (size_t i = 0; i < s->lease_count; i++)
 		processes += s->leases[i].has_process;
 	if (longest_queue(s, p) > QUEUE_MAX) {
-		err_set(err, 0, "the lock has reached the limit of %d holders and queued waiters",
-			QUEUE_MAX);
-		err_hint(err, 0, "with --wait, further callers join the queue in random order");
+		err_set_hinted(
+			err, 0,
+			ERR_TEXT("the lock has reached the limit of %d holders and queued waiters",
+				 QUEUE_MAX),
+			"with --wait, further callers join the queue in random order");
 		return true;
 	}
 	if (processes > PROCESSES_MAX)
@@ -310,8 +312,8 @@ static bool is_crowded(struct kube_state *s, const struct kv_program *p, struct 
 
 static void report_full(struct kube_request *r)
 {
-	err_set(r->err, 0, "the Lease is full");
-	err_hint(r->err, 0, "remove unneeded locks and failures, which 'dlock list' shows");
+	err_set_hinted(r->err, 0, "the Lease is full",
+		       "remove unneeded locks and failures, which 'dlock list' shows");
 	finish(r, DATABASE_FULL);
 }
 
@@ -426,10 +428,10 @@ static void load_state(struct kube_driver *d, struct kube_request *r)
 	if (kube_state_decode(&d->state, &d->object, r->err) < 0) {
 		finish(r, DATABASE_UNUSABLE);
 	} else if (!d->state.exists && d->must_exist) {
-		err_set(r->err, 0, "the store does not exist, and the URL has must_exist=yes");
-		err_hint(r->err, 0,
-			 "check the Lease's name and namespace; to create the store, omit "
-			 "must_exist once");
+		err_set_hinted(r->err, 0,
+			       "the store does not exist, and the URL has must_exist=yes",
+			       "check the Lease's name and namespace; to create the store, omit "
+			       "must_exist once");
 		finish(r, DATABASE_UNUSABLE);
 	}
 	if (r->is_finished) {

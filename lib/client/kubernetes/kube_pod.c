@@ -89,10 +89,11 @@ int kube_pod_complete(struct kube_url *url, struct tls_options *tls, struct aren
 	int r = 0;
 
 	if ((url->server == NULL || url->kube_namespace == NULL) && !kube_pod_is_present()) {
-		err_set(err, 0, "cannot find the Kubernetes %s: KUBERNETES_SERVICE_HOST is not set",
-			url->server == NULL ? "API server" : "namespace");
-		return err_hint(
+		return err_set_hinted(
 			err, -EINVAL,
+			ERR_TEXT(
+				"cannot find the Kubernetes %s: KUBERNETES_SERVICE_HOST is not set",
+				url->server == NULL ? "API server" : "namespace"),
 			"outside a pod, specify server and kube_namespace; with 'kubectl proxy': "
 			"--store 'kubernetes:%s?server=http://127.0.0.1:8001"
 			"&kube_namespace=NAMESPACE'",

@@ -223,8 +223,8 @@ static bool decode_snapshot(struct kube_state *s, struct span bytes)
 
 static int report_corruption(struct err *err)
 {
-	err_set(err, 0, "the annotations of the Lease are corrupt");
-	return err_hint(err, -EBADMSG, "delete the Lease, which ends all its locks");
+	return err_set_hinted(err, -EBADMSG, "the annotations of the Lease are corrupt",
+			      "delete the Lease, which ends all its locks");
 }
 
 int kube_state_decode(struct kube_state *s, const struct kube_object *object, struct err *err)
@@ -247,9 +247,11 @@ int kube_state_decode(struct kube_state *s, const struct kube_object *object, st
 	w = wire_reader(from_base64(s, text));
 	format = wire_u8(&w);
 	if (format > FORMAT) {
-		err_set(err, 0, "the Lease has format %u, but this version reads only format %d",
-			format, FORMAT);
-		return err_hint(err, -EPROTONOSUPPORT, "upgrade holdfast");
+		return err_set_hinted(
+			err, -EPROTONOSUPPORT,
+			ERR_TEXT("the Lease has format %u, but this version reads only format %d",
+				 format, FORMAT),
+			"upgrade holdfast");
 	}
 	s->is_original = span_equal(wire_bytes(&w, KUBE_OBJECT_BYTES), object->uid);
 	s->load.bytes = wire_u32(&w);

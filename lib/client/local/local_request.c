@@ -130,16 +130,17 @@ int local_request_explain(const char *path, int error, struct err *err)
 		return error;
 	why = *err;
 	if (!local_repair_applies(path, error))
-		return err_hint(err, err_set(err, error, "%s", why.text),
-				"check the path, or move the file away");
+		return err_set_hinted(err, error, why.text,
+				      "check the path, or move the file away");
 	if (error == -EPROTO)
-		return err_hint(
-			err, err_set(err, error, "%s", why.text),
+		return err_set_hinted(
+			err, error, why.text,
 			"use the version that created it, or set it aside and restart all "
 			"sequences in an empty store with: dcount list --new-store -s local:%s",
 			HINT_WORD(path));
-	return err_hint(err, err_set(err, error, "corrupt: %s", why.text),
-			"restore all its files from a backup, or keep the intact part with: dcount "
-			"list --new-store -s local:%s",
-			HINT_WORD(path));
+	return err_set_hinted(
+		err, error, ERR_TEXT("corrupt: %s", why.text),
+		"restore all its files from a backup, or keep the intact part with: dcount "
+		"list --new-store -s local:%s",
+		HINT_WORD(path));
 }

@@ -271,8 +271,8 @@ static int read_boot_id(char out[STORE_CLOCK_BOOT_ID_BYTES], struct err *err)
 							     : STORE_CLOCK_BOOT_ID_BYTES);
 	buf_release(&boot);
 	if (r == -ENOENT && access("/proc/self", F_OK) < 0)
-		return err_hint(err, err_set(err, r, "cannot detect reboots: /proc is not mounted"),
-				"mount /proc");
+		return err_set_hinted(err, r, "cannot detect reboots: /proc is not mounted",
+				      "mount /proc");
 	return r < 0 ? err_wrap(err, r, "cannot detect reboots: %s", path) : 0;
 }
 

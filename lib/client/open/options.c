@@ -133,12 +133,12 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 static int choose_by_wrapper(struct store_choice *c, const char *outer, struct err *err)
 {
 	if (c->named_by != NULL && !outer_store_matches(c->url)) {
-		(void)err_hint(err,
-			       err_set(err, 0,
-				       "cannot choose a store: an enclosing command has --store %s "
-				       "but %s specifies another store",
-				       outer, c->named_by),
-			       "give this command its own --store");
+		(void)err_set_hinted(
+			err, 0,
+			ERR_TEXT("cannot choose a store: an enclosing command has --store %s "
+				 "but %s specifies another store",
+				 outer, c->named_by),
+			"give this command its own --store");
 		store_choice_release(c);
 		return -EINVAL;
 	}

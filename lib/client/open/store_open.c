@@ -128,9 +128,8 @@ static int open_postgres(struct store **out, struct store_settings settings, boo
 	int r;
 
 	if (settings.requires_tls)
-		return err_hint(
-			err, err_set(err, -EINVAL, "TLS options do not apply to PostgreSQL stores"),
-			"add ?sslmode=verify-full&sslrootcert=FILE to the URL");
+		return err_set_hinted(err, -EINVAL, "TLS options do not apply to PostgreSQL stores",
+				      "add ?sslmode=verify-full&sslrootcert=FILE to the URL");
 	r = postgres_driver_open(&driver, settings.url, must_exist, err);
 	if (r == 0)
 		*out = database_store_new(driver, settings.url, settings.timeout_ms);
@@ -192,12 +191,12 @@ static int open_local(struct store **out, struct store_settings settings, bool m
 	struct stat status;
 
 	if (must_exist && (stat(path, &status) == 0 ? status.st_size == 0 : errno == ENOENT))
-		return err_hint(err,
-				err_set(err, -ENOENT,
-					"store %s: the store does not exist, and the URL has "
-					"must_exist=yes",
-					path),
-				"check the path, and that its file system is mounted");
+		return err_set_hinted(
+			err, -ENOENT,
+			ERR_TEXT("store %s: the store does not exist, and the URL has "
+				 "must_exist=yes",
+				 path),
+			"check the path, and that its file system is mounted");
 	return local_store_open(out, path, settings.timeout_ms, settings.may_recreate, err);
 }
 

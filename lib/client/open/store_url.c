@@ -57,16 +57,16 @@ static int refuse(const char *url, struct span name, struct err *err)
 {
 	if (strchr(name.data, '@') != NULL ||
 	    memmem(url, (size_t)(name.data - url), "password=", strlen("password=")) != NULL)
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"store URL: unknown parameter (not shown, as it may be "
-					"part of a password)"),
-				"percent-encode special characters, such as ? as %%3F, & as %%26 "
-				"and @ as %%40");
-	return err_hint(err,
-			err_set(err, -EINVAL, "store URL: unknown parameter '%.*s'", (int)name.len,
-				name.data),
-			"this store accepts only %s", known_parameters(url));
+		return err_set_hinted(
+			err, -EINVAL,
+			"store URL: unknown parameter (not shown, as it may be "
+			"part of a password)",
+			"percent-encode special characters, such as ? as %%3F, & as %%26 "
+			"and @ as %%40");
+	return err_set_hinted(
+		err, -EINVAL,
+		ERR_TEXT("store URL: unknown parameter '%.*s'", (int)name.len, name.data),
+		"this store accepts only %s", known_parameters(url));
 }
 
 static int parse_query(const char *url, bool *must_exist, struct buf *address, struct err *err)
@@ -113,8 +113,8 @@ int store_url_parse(struct store_url *out, const char *url, struct err *err)
 
 	/* If it were mistaken for kube_namespace, pods in two namespaces would both hold a lock. */
 	if (store_url_is_kubernetes(url) && namespace_of_url(span_str(url)).data != NULL)
-		return err_hint(
-			err, err_set(err, -EINVAL, "store URL: unknown parameter 'namespace'"),
+		return err_set_hinted(
+			err, -EINVAL, "store URL: unknown parameter 'namespace'",
 			"select a Kubernetes namespace with kube_namespace=NAME, or a separate "
 			"set of locks with kubernetes:NAME");
 	if (wrong != NULL)

@@ -227,8 +227,7 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 	if (r == -EINTR)
 		err_set(err, 0, "interrupted");
 	else
-		err_hint(err, err_set(err, 0, "timed out waiting for the reply"),
-			 POSTGRES_HINT_STALLED);
+		err_set_hinted(err, 0, "timed out waiting for the reply", POSTGRES_HINT_STALLED);
 	return DATABASE_INTERRUPTED;
 }
 
@@ -540,12 +539,11 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 		if (first.value[0] == '\0')
 			first = found;
 		else if (found.value[0] != '\0' && strcmp(found.value, first.value) != 0)
-			r = err_hint(err,
-				     err_set(err, -EEXIST,
-					     "both %s and %s accept writes, so locks may be "
-					     "granted twice",
-					     first.server, found.server),
-				     "shut down the former primary, or make it a standby");
+			r = err_set_hinted(err, -EEXIST,
+					   ERR_TEXT("both %s and %s accept writes, so locks may be "
+						    "granted twice",
+						    first.server, found.server),
+					   "shut down the former primary, or make it a standby");
 	}
 	pq_connection_release(&c);
 	return r;
@@ -578,10 +576,8 @@ static enum database_outcome call_server(struct database_driver *d,
 	enum database_outcome outcome = send_request(p, call, err);
 
 	if (outcome == DATABASE_MISSING && p->must_exist) {
-		err_hint(
-			err,
-			err_set(err, 0, "the store does not exist, and the URL has must_exist=yes"),
-			"check the name of the database, or restore it");
+		err_set_hinted(err, 0, "the store does not exist, and the URL has must_exist=yes",
+			       "check the name of the database, or restore it");
 		return DATABASE_UNUSABLE;
 	}
 	if (outcome == DATABASE_MISSING && call->may_create) {

@@ -61,22 +61,21 @@ static void apply_limit(struct lock_attempt *a, uint64_t limit_s, struct err *er
 		return;
 	a->is_ttl_too_long = true;
 	if (a->store->is_kubernetes) {
-		err_set(err, 0,
-			"the TTL%s is %" PRIu64 "s, but a kubernetes: store allows at most %" PRIu64
-			"s",
-			o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s);
-		err_hint(err, 0, "use a shorter --ttl%s; %s", o->delay_s > 0 ? " or --delay" : "",
-			 a->kept_s > 0 ? "'dlock renew' extends the lock"
-				       : "the lock is renewed while the command runs");
+		err_set_hinted(err, 0,
+			       ERR_TEXT("the TTL%s is %" PRIu64
+					"s, but a kubernetes: store allows at most %" PRIu64 "s",
+					o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s),
+			       "use a shorter --ttl%s; %s", o->delay_s > 0 ? " or --delay" : "",
+			       a->kept_s > 0 ? "'dlock renew' extends the lock"
+					     : "the lock is renewed while the command runs");
 		return;
 	}
-	err_hint(err,
-		 err_set(err, 0,
-			 "the TTL%s is %" PRIu64
-			 "s, but the store's failover wait allows at most %" PRIu64 "s",
-			 o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s),
-		 "use a shorter --ttl%s, or run: paxosctl failover-wait %" PRIu64 "s",
-		 o->delay_s > 0 ? " or --delay" : "", needed_s);
+	err_set_hinted(err, 0,
+		       ERR_TEXT("the TTL%s is %" PRIu64
+				"s, but the store's failover wait allows at most %" PRIu64 "s",
+				o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s),
+		       "use a shorter --ttl%s, or run: paxosctl failover-wait %" PRIu64 "s",
+		       o->delay_s > 0 ? " or --delay" : "", needed_s);
 }
 
 static enum store_result learn_limit(struct lock_attempt *a, struct err *err)
@@ -231,11 +230,11 @@ static enum store_result find_failure(const struct lock_attempt *a, bool *is_hal
 
 		*is_halted = entry->has_failed;
 		if (entry->has_failed)
-			err_hint(err,
-				 err_set(err, 0,
-					 "halted by the failure of process %" PRIu64 " on %.*s",
-					 entry->pid, (int)entry->host.len, entry->host.data),
-				 LOCK_HALTED_HINT, entry->token, HINT_WORD(name));
+			err_set_hinted(err, 0,
+				       ERR_TEXT("halted by the failure of process %" PRIu64
+						" on %.*s",
+						entry->pid, (int)entry->host.len, entry->host.data),
+				       LOCK_HALTED_HINT, entry->token, HINT_WORD(name));
 	}
 	mem_free(entries);
 	kv_reply_release(&reply);

@@ -217,8 +217,8 @@ static int explain(const struct redis_connection *c, int error, struct err *err)
 	}
 	if (error != 0 && error != -ECONNRESET && error != -EPIPE)
 		return err_set_errno(err, error);
-	return err_hint(err, err_set(err, -ECONNRESET, "the server closed the connection"), "%s",
-			may_need_tls ? "if it requires TLS, use rediss://" : "");
+	return err_set_hinted(err, -ECONNRESET, "the server closed the connection", "%s",
+			      may_need_tls ? "if it requires TLS, use rediss://" : "");
 }
 
 /* A failed write is not reported: the next read gives the server's reason, or fails too. */
@@ -264,8 +264,7 @@ static int next_reply(struct redis_connection *c, struct resp_reply *reply, stru
 	if (r == -EMSGSIZE)
 		return err_set(err, r, "the reply is too large");
 	if (r == -EBADMSG)
-		return err_hint(err, err_set(err, r, "the reply is malformed"),
-				"is this a Redis server?");
+		return err_set_hinted(err, r, "the reply is malformed", "is this a Redis server?");
 	return r;
 }
 
@@ -321,8 +320,8 @@ static int explain_timeout(const struct redis_connection *c, struct err *err)
 	case CONNECTING:
 		return err_set(err, -ETIMEDOUT, "cannot connect: timed out");
 	case HANDSHAKING:
-		err_set(err, 0, "the TLS handshake timed out");
-		return err_hint(err, -ETIMEDOUT, "is this the server's TLS port?");
+		return err_set_hinted(err, -ETIMEDOUT, "the TLS handshake timed out",
+				      "is this the server's TLS port?");
 	case OPEN:
 		break;
 	}

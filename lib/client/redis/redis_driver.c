@@ -110,10 +110,9 @@ static enum database_outcome check_server(struct span info, struct err *err)
 		(void)err_set(err, 0, "the server must be Redis 7.0 or later, or Valkey");
 	else if (info_has(info, "redis_mode", "sentinel") ||
 		 info_has(info, "server_mode", "sentinel"))
-		(void)err_hint(err, err_set(err, 0, "the server is a sentinel"),
-			       "add ?sentinel=NAME");
+		(void)err_set_hinted(err, 0, "the server is a sentinel", "add ?sentinel=NAME");
 	else if (info_has(info, "cluster_enabled", "1"))
-		(void)err_hint(err, err_set(err, 0, REDIS_CLUSTER_MESSAGE), REDIS_CLUSTER_HINT);
+		(void)err_set_hinted(err, 0, REDIS_CLUSTER_MESSAGE, REDIS_CLUSTER_HINT);
 	else
 		return DATABASE_ANSWERED;
 	return DATABASE_UNUSABLE;
@@ -124,12 +123,12 @@ static enum database_outcome check_role(const struct redis_driver *d, struct spa
 {
 	if (info_has(info, "role", "master"))
 		return DATABASE_ANSWERED;
-	(void)err_set(err, 0, "%s",
-		      d->url.sentinel == NULL
-			      ? REDIS_REPLICA_MESSAGE
-			      : "the sentinels name this server, but it is a read-only replica");
-	(void)err_hint(err, 0, "%s",
-		       d->url.sentinel == NULL ? REDIS_REPLICA_HINT : "wait for the failover");
+	(void)err_set_hinted(
+		err, 0,
+		d->url.sentinel == NULL
+			? REDIS_REPLICA_MESSAGE
+			: "the sentinels name this server, but it is a read-only replica",
+		"%s", d->url.sentinel == NULL ? REDIS_REPLICA_HINT : "wait for the failover");
 	return DATABASE_UNREACHABLE;
 }
 
@@ -347,8 +346,8 @@ static int find_passwords(struct redis_url *url, const char *fallback, struct er
 	if (r == 0 && login->password == NULL && fallback != NULL)
 		login->password = mem_copy(fallback, strlen(fallback));
 	if (r == 0 && login->password == NULL && login->user != NULL)
-		r = err_hint(
-			err, err_set(err, -EINVAL, "the Redis URL has a user but no password"),
+		r = err_set_hinted(
+			err, -EINVAL, "the Redis URL has a user but no password",
 			"set %s, add ?password_file=FILE, or write USER:PASSWORD@ or :PASSWORD@",
 			REDIS_PASSWORD_VARIABLE);
 	return r;

@@ -115,8 +115,8 @@ enum database_outcome redis_error_explain_login(const char *text, struct err *er
 
 	if (known != NULL && !known->is_quoted)
 		return redis_error_explain(text, DATABASE_DENIED, err);
-	(void)err_set(err, 0, "the server refused to authenticate the client");
-	(void)err_hint(err, 0, PASSWORD_HINT);
+	(void)err_set_hinted(err, 0, "the server refused to authenticate the client",
+			     PASSWORD_HINT);
 	return DATABASE_DENIED;
 }
 

@@ -79,19 +79,18 @@ static void accept_error(struct query *q, struct span text)
 	if (q->stage == AWAITS_LOGIN) {
 		fail(q, redis_error_explain_login(text.data, &q->err));
 		if (q->outcome == DATABASE_DENIED)
-			(void)err_hint(&q->err, err_set(&q->err, 0, "the password was refused"),
-				       LOGIN_HINT);
+			(void)err_set_hinted(&q->err, 0, "the password was refused", LOGIN_HINT);
 	} else if (span_starts(text, SPAN_LITERAL("NOAUTH "))) {
 		fail(q, DATABASE_DENIED);
-		(void)err_hint(&q->err, err_set(&q->err, 0, "a password is required"), LOGIN_HINT);
+		(void)err_set_hinted(&q->err, 0, "a password is required", LOGIN_HINT);
 	} else if (span_starts(text, SPAN_LITERAL("ERR No such master"))) {
 		fail(q, DATABASE_UNUSABLE);
-		(void)err_hint(&q->err, err_set(&q->err, 0, "it monitors no primary of that name"),
-			       "compare sentinel=NAME with the output of SENTINEL MASTERS");
+		(void)err_set_hinted(&q->err, 0, "it monitors no primary of that name",
+				     "compare sentinel=NAME with the output of SENTINEL MASTERS");
 	} else if (span_starts(text, SPAN_LITERAL("ERR unknown command"))) {
 		fail(q, DATABASE_UNUSABLE);
-		(void)err_hint(&q->err, err_set(&q->err, 0, "it is not a sentinel"),
-			       "sentinels usually use port 26379");
+		(void)err_set_hinted(&q->err, 0, "it is not a sentinel",
+				     "sentinels usually use port 26379");
 	} else {
 		fail(q, redis_error_explain(text.data, DATABASE_UNREACHABLE, &q->err));
 	}

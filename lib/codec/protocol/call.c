@@ -111,10 +111,9 @@ int call_start_validate(const struct call_start *start, const char *const *argum
 	if (start->method.len > CALL_METHOD_BYTES_MAX)
 		return err_set(err, -E2BIG, "the method name is longer than 96 bytes");
 	if (start->count > CALL_ARGUMENTS_MAX)
-		return err_hint(err, err_set(err, -E2BIG, "more than 65536 arguments"), "%s", hint);
+		return err_set_hinted(err, -E2BIG, "more than 65536 arguments", "%s", hint);
 	if (size_of(start, arguments) > CALL_START_BYTES_MAX - CALL_REASON_BYTES_MAX)
-		return err_hint(err, err_set(err, -E2BIG, "the arguments exceed 3 MiB"), "%s",
-				hint);
+		return err_set_hinted(err, -E2BIG, "the arguments exceed 3 MiB", "%s", hint);
 	return 0;
 }
 

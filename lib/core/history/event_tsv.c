@@ -139,9 +139,8 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		fields[i] = SPAN_LITERAL("");
 	count = cut_fields(line, fields);
 	if (count == -EINVAL)
-		(void)err_hint(why,
-			       err_set(why, -EBADMSG, "ambiguous spaces may hide an empty field"),
-			       "use tabs");
+		(void)err_set_hinted(why, -EBADMSG, "ambiguous spaces may hide an empty field",
+				     "use tabs");
 	else if (unescape(&r->text, line.len, fields) < 0)
 		(void)err_set(why, -EBADMSG, "invalid escape: expected \\t, \\n, \\r or \\\\");
 	else if (count < KEY || count > FIELDS)

@@ -425,8 +425,8 @@ int history_require_success(const struct history *h, struct err *err)
 	for (size_t i = 0; i < h->record_count; i++)
 		if (h->records[i].type == HISTORY_EVENT_OK)
 			return 0;
-	err_set(err, 0, "no operation succeeded, so there is nothing to check");
-	return err_hint(err, -EBADMSG, "check that the clients can reach the system under test");
+	return err_set_hinted(err, -EBADMSG, "no operation succeeded, so there is nothing to check",
+			      "check that the clients can reach the system under test");
 }
 
 struct span history_process(const struct history *h, uint32_t process)

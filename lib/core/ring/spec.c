@@ -511,9 +511,9 @@ int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct 
 	while (result == 0 && span_cut(&list, ',', &item))
 		result = read_list_item(&r, item);
 	if (result == 0 && has_only_ports(spec))
-		result = err_hint(err, err_set(err, -EBADMSG, "the weights look like ports"),
-				  "add a weight after each port, as in web:80:1, or put such "
-				  "weights in a file");
+		result = err_set_hinted(err, -EBADMSG, "the weights look like ports",
+					"add a weight after each port, as in web:80:1, or put such "
+					"weights in a file");
 	return reader_finish(&r, result);
 }
 

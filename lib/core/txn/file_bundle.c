@@ -110,8 +110,8 @@ int file_bundle_read(struct file_bundle *out, struct span bytes, struct arena *a
 	struct wire w;
 
 	if (bytes.len > 0 && !span_starts(bytes, MAGIC) && !span_starts(MAGIC, bytes))
-		return err_hint(err, err_set(err, -EBADMSG, "the input is not a bundle of files"),
-				"use an address of the form remote-file:COMMAND");
+		return err_set_hinted(err, -EBADMSG, "the input is not a bundle of files",
+				      "use an address of the form remote-file:COMMAND");
 	if (!is_complete(bytes))
 		return err_set(err, -EBADMSG, "the input is truncated or corrupt");
 	w = wire_reader(span_of(bytes.data + MAGIC.len, bytes.len - MAGIC.len - CHECKSUM_BYTES));

@@ -102,16 +102,16 @@ int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err
 
 		if (problem != NULL && cursor.scan.kind == SQL_TEXT_POSTGRES &&
 		    sql_text_has_ambiguous_string(work))
-			return err_hint(err,
-					err_set(err, -EBADMSG, "line %" PRIu32 ": %s", line->number,
-						problem),
-					"%s", SQL_TEXT_ESCAPE_RULE);
+			return err_set_hinted(
+				err, -EBADMSG,
+				ERR_TEXT("line %" PRIu32 ": %s", line->number, problem), "%s",
+				SQL_TEXT_ESCAPE_RULE);
 		if (problem != NULL)
-			return err_hint(err,
-					err_set(err, -EBADMSG, "line %" PRIu32 ": %s", line->number,
-						problem),
-					"pass the value with -v NAME=VALUE and write :NAME, or "
-					"read the work from a file with < FILE");
+			return err_set_hinted(
+				err, -EBADMSG,
+				ERR_TEXT("line %" PRIu32 ": %s", line->number, problem),
+				"pass the value with -v NAME=VALUE and write :NAME, or "
+				"read the work from a file with < FILE");
 	}
 	return 0;
 }

@@ -75,8 +75,9 @@ static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, s
 		if (!loaded_ring_is_active(l, i))
 			continue;
 		if (n->zone == NULL) {
-			r = err_hint(err, err_set(err, -EINVAL, "node %s has no zone", n->address),
-				     "add zone=NAME to its line in the ring file");
+			r = err_set_hinted(err, -EINVAL,
+					   ERR_TEXT("node %s has no zone", n->address),
+					   "add zone=NAME to its line in the ring file");
 			continue;
 		}
 		(void)map_add(&zones, span_str(n->zone), zones.count); /* may be known */
@@ -101,10 +102,10 @@ int zones_try_spread(const struct loaded_ring *loaded, enum zones_rule rule, str
 			    "%u replicas need as many zones, but only %d receive%s keys", replicas,
 			    r, r == 1 ? "s" : "");
 	if (r >= 0 && ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)r) < 0)
-		r = err_hint(err,
-			     err_set(err, -EINVAL, "not supported by layout %s",
-				     ring_layout_names[loaded->spec.layout]),
-			     "use layout ring or balanced");
+		r = err_set_hinted(err, -EINVAL,
+				   ERR_TEXT("not supported by layout %s",
+					    ring_layout_names[loaded->spec.layout]),
+				   "use layout ring or balanced");
 	mem_free(numbers);
 	return r;
 }

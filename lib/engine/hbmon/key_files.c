@@ -45,8 +45,8 @@ static int key_files_open_sender(const char *path, struct hmac **out, struct buf
 	if (r < 0)
 		return r;
 	if (!heartbeat_key_read(buf_span(text), name, key))
-		return err_hint(
-			err, err_set(err, -EBADMSG, "%s: not a sender key", path),
+		return err_set_hinted(
+			err, -EBADMSG, ERR_TEXT("%s: not a sender key", path),
 			"derive one on the monitor's host with: hbmon key -k MONITOR-KEY NAME");
 	*out = hmac_new(span_of(key, HMAC_BYTES));
 	return 0;
@@ -85,10 +85,10 @@ int key_files_find_sender(const char *key_file, const char *name, struct buf *te
 	}
 	r = key_files_open_sender(key_file, hmac, text, out, err);
 	if (r == 0 && name != NULL && !span_equal(*out, span_str(name)))
-		return err_hint(err,
-				err_set(err, -EINVAL, "--name %s: the key belongs to %.*s", name,
-					(int)out->len, out->data),
-				"derive another with: hbmon key -k MONITOR-KEY %s",
-				HINT_OPERAND(name));
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("--name %s: the key belongs to %.*s", name,
+					       (int)out->len, out->data),
+				      "derive another with: hbmon key -k MONITOR-KEY %s",
+				      HINT_OPERAND(name));
 	return r;
 }

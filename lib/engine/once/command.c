@@ -163,8 +163,8 @@ int command_check_text(const struct command_options *o, const char *text, char *
 		return err_wrap(err, -EINVAL, "-c");
 	if (text == NULL || args[0] == NULL || strchr(text, '$') != NULL)
 		return 0;
-	err_set(err, 0, "the text of -c would ignore the words after it");
-	return err_hint(err, -EINVAL, "put the whole command in the text, or use \"$@\" there");
+	return err_set_hinted(err, -EINVAL, "the text of -c would ignore the words after it",
+			      "put the whole command in the text, or use \"$@\" there");
 }
 
 int command_check_repeatable(const struct command_options *o, const char *text, char *const *args,
@@ -172,8 +172,9 @@ int command_check_repeatable(const struct command_options *o, const char *text, 
 {
 	if (o->retries == 0 || !shell_names_input_pipe(text, args))
 		return 0;
-	err_set(err, 0, "--retries cannot repeat input from a process substitution");
-	return err_hint(err, -EINVAL, "move it inside, as in: -c 'COMMAND <(PRODUCER)'");
+	return err_set_hinted(err, -EINVAL,
+			      "--retries cannot repeat input from a process substitution",
+			      "move it inside, as in: -c 'COMMAND <(PRODUCER)'");
 }
 
 char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args)

@@ -84,16 +84,16 @@ enum exit_code run_store_read(struct once_run *run, bool wants_output)
 
 static enum store_result refuse_malformed(struct once_run *run)
 {
-	err_hint(&run->record.why,
-		 err_set(&run->record.why, -EBADMSG,
-			 "%s: the record of a step is malformed, or comes from another version of "
+	err_set_hinted(
+		&run->record.why, -EBADMSG,
+		ERR_TEXT("%s: the record of a step is malformed, or comes from another version of "
 			 "once",
 			 run->key),
-		 "%s",
-		 run->record.state == REQUEST_DONE
-			 ? "the run has ended; use that version to see its steps"
-			 : "finish the run with that version; after once forget --unfinished, "
-			   "its done steps would run again");
+		"%s",
+		run->record.state == REQUEST_DONE
+			? "the run has ended; use that version to see its steps"
+			: "finish the run with that version; after once forget --unfinished, "
+			  "its done steps would run again");
 	return STORE_REFUSED;
 }
 

@@ -352,6 +352,5 @@ void http_client_free_inherited(struct http_client *client)
 
 void http_answer_explain(const struct http_answer *answer, struct err *err)
 {
-	err_set(err, 0, "%s", answer->reason);
-	err_hint(err, 0, "%s", answer->hint);
+	err_set_hinted(err, 0, answer->reason, "%s", answer->hint);
 }

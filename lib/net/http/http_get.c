@@ -276,8 +276,7 @@ static CURLcode perform_at(struct http_get *g, const char *url)
 	CURL_REQUIRE(&g->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)g->size);
 	CURL_REQUIRE(&g->t, CURLOPT_FAILONERROR, (long)(g->size > 0));
 	if (g->t.refusal != NULL)
-		g->error = err_hint(&g->err, err_set(&g->err, -ELIBACC, "%s", g->t.refusal),
-				    CURL_REFUSAL_HINT);
+		g->error = err_set_hinted(&g->err, -ELIBACC, g->t.refusal, CURL_REFUSAL_HINT);
 	else
 		code = g->t.curl->curl_easy_perform(g->t.easy);
 	g->t.curl->curl_slist_free_all(headers);
@@ -435,8 +434,8 @@ static void check_result(struct http_get *g, CURLcode code)
 		g->error = err_set(&g->err, -EIO, "HTTP status %ld", status);
 	else if (code == CURLE_COULDNT_RESOLVE_HOST &&
 		 redact_is_ambiguous(span_str(g->request->url)))
-		g->error = err_hint(&g->err, err_set(&g->err, -EIO, "cannot resolve the host"),
-				    "write a / in a token as %%2F");
+		g->error = err_set_hinted(&g->err, -EIO, "cannot resolve the host",
+					  "write a / in a token as %%2F");
 	else
 		g->error = err_set(&g->err, -EIO, "%s", reason);
 }

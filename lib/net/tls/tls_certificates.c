@@ -90,10 +90,10 @@ static int check_period(const struct loader *l, const char *kind, uint64_t start
 		return err_set(err, -EKEYEXPIRED, "the %s has expired (at %s)", kind,
 			       clock_text(end_s * 1000, text));
 	if (start_s > l->now_s)
-		return err_hint(err,
-				err_set(err, -EKEYEXPIRED, "the %s is not valid until %s", kind,
-					clock_text(start_s * 1000, text)),
-				"check this host's clock");
+		return err_set_hinted(err, -EKEYEXPIRED,
+				      ERR_TEXT("the %s is not valid until %s", kind,
+					       clock_text(start_s * 1000, text)),
+				      "check this host's clock");
 	return 0;
 }
 
@@ -110,11 +110,10 @@ static int check_usage(struct loader *l, X509 *certificate, struct err *err)
 	l->omits_certificate = !is_server && l->config->files.is_server_cert;
 	if (l->omits_certificate)
 		return 0;
-	return err_hint(
-		err,
-		err_set(err, -EKEYREJECTED, "the certificate has the wrong extended key usage"),
-		"a %s needs %s", is_server ? "server" : "client",
-		is_server ? "serverAuth" : "clientAuth");
+	return err_set_hinted(err, -EKEYREJECTED,
+			      "the certificate has the wrong extended key usage", "a %s needs %s",
+			      is_server ? "server" : "client",
+			      is_server ? "serverAuth" : "clientAuth");
 }
 
 static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, struct err *err)
@@ -161,12 +160,11 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 	int r;
 
 	if (key == NULL && is_encrypted)
-		return err_hint(err, err_set(err, -EBADMSG, "the private key is encrypted"),
-				"decrypt it with openssl pkey");
+		return err_set_hinted(err, -EBADMSG, "the private key is encrypted",
+				      "decrypt it with openssl pkey");
 	if (key == NULL)
-		return err_hint(err,
-				err_set(err, -EBADMSG, "contains no private key in PEM format"),
-				"%s", files->key == NULL ? "specify it with --tls-key" : "");
+		return err_set_hinted(err, -EBADMSG, "contains no private key in PEM format", "%s",
+				      files->key == NULL ? "specify it with --tls-key" : "");
 	r = trust_check_secret(l->mode, files->key != NULL ? files->key : files->cert, err);
 	if (r == 0 && (l->lib->SSL_CTX_use_PrivateKey(l->context, key) != 1 ||
 		       l->lib->SSL_CTX_check_private_key(l->context) != 1))
@@ -320,15 +318,15 @@ static int check_authority(const struct loader *l, const X509 *authority, struct
 	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(l->store),
 						 X509_LU_X509,
 						 lib->X509_get_issuer_name(authority)) == NULL)
-		return err_hint(err,
-				err_set(err, -EINVAL, "the issuer of the CA %s is missing", name),
-				"with --tls-crl, append the root CA");
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("the issuer of the CA %s is missing", name),
+				      "with --tls-crl, append the root CA");
 	if (c->is_server && !has_crl(l->store, authority, NULL))
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"the CA %s has no revocation list with its signature in %s",
-					name, c->files.crl),
-				"append one for each CA, even if it is empty");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("the CA %s has no revocation list with its signature in %s", name,
+				 c->files.crl),
+			"append one for each CA, even if it is empty");
 	return 0;
 }
 
@@ -387,9 +385,8 @@ static int read_afresh(const char *path, struct buf *text, struct err *err)
 	if (r == 0)
 		r = file_read(path, text, err);
 	if (r == 0 && text->size == 0 && piped_secret_is_piped(path))
-		return err_hint(err,
-				err_set(err, -EBADMSG, "no data: a pipe can be read only once"),
-				"use a regular file");
+		return err_set_hinted(err, -EBADMSG, "no data: a pipe can be read only once",
+				      "use a regular file");
 	return r;
 }
 

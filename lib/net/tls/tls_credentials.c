@@ -167,11 +167,11 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 		return r;
 	first = find_key(m, span_of(key->identity, sizeof(key->identity)));
 	if (first != NULL && strcmp(first->name, key->name) != 0)
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"%s: key %s has the same secret as key %s (%s)", path,
-					key->name, first->name, config->key_files[first - m->keys]),
-				"create one for each with (umask 077; openssl rand -hex 32 >FILE)");
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("%s: key %s has the same secret as key %s (%s)", path, key->name,
+				 first->name, config->key_files[first - m->keys]),
+			"create one for each with (umask 077; openssl rand -hex 32 >FILE)");
 	return 0;
 }
 
@@ -332,8 +332,8 @@ int tls_credentials_open(struct tls_credentials **out, const struct tls_credenti
 	if (lib == NULL)
 		return -ELIBACC;
 	if (context == NULL)
-		return err_hint(err, err_set(err, -ELIBACC, "cannot initialize libssl"),
-				"check openssl.cnf");
+		return err_set_hinted(err, -ELIBACC, "cannot initialize libssl",
+				      "check openssl.cnf");
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct tls_credentials){ .lib = lib, .material.context = context, .references = 1 };
 	if (config->protocols != NULL)

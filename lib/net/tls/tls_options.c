@@ -121,8 +121,8 @@ void tls_options_explain_missing_cas(struct err *err)
 	if (err == NULL || has_system_cas())
 		return;
 	refusal = *err;
-	err_set(err, 0, "%s; no CA certificates are installed", refusal.text);
-	err_hint(err, 0, "install the package ca-certificates, or specify a CA with --tls-ca");
+	err_set_hinted(err, 0, ERR_TEXT("%s; no CA certificates are installed", refusal.text),
+		       "install the package ca-certificates, or specify a CA with --tls-ca");
 }
 
 enum exit_code tls_options_exit(int error)

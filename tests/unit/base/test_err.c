@@ -99,3 +99,17 @@ static void test_err__wrap_truncates_the_cause_and_keeps_the_context(void **stat
 	assert_int_equal(strlen(err.text), LIMIT_ERR_BYTES - 1);
 	assert_true(span_starts(span_str(err.text), SPAN_LITERAL("outer: xxx")));
 }
+
+static void test_err__set_hinted_escapes_the_text_once_and_hides_passwords(void **state)
+{
+	const char *text = ERR_TEXT("%s at %s", "100%s\n", "redis://user:secret@host");
+	struct err err, plain;
+
+	(void)state;
+	assert_int_equal(err_set_hinted(NULL, -EIO, text, "wait"), -EIO);
+	assert_int_equal(err_set_hinted(&err, -EIO, text, "wait %d s", 5), -EIO);
+	err_set(&plain, -EIO, "100%%s\n at redis://user:secret@host");
+	assert_string_equal(err.text, plain.text);
+	assert_null(strstr(err.text, "secret"));
+	assert_string_equal(err.hint, "wait 5 s");
+}

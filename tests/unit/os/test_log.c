@@ -35,7 +35,7 @@ static void say_cause(void *name)
 	struct err err;
 
 	log_open("tool");
-	err_hint(&err, err_set(&err, 0, "locked"), "run y");
+	err_set_hinted(&err, 0, "locked", "run y");
 	err_wrap(&err, 0, "cannot read %s", (const char *)name);
 	log_failure(&err);
 }

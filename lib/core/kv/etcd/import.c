@@ -140,11 +140,11 @@ static int parse_version(const struct import *im, const struct bolt_item *item,
 static int refuse_version(const struct import *im, struct span key, uint64_t revision,
 			  const char *reason)
 {
-	err_set(im->err, 0, "key '%.*s' at revision %llu %s", SHOWN(key),
-		(unsigned long long)revision, reason);
-	return err_hint(im->err, -EBADMSG,
-			"replace or delete the key in etcd, write any other key, run "
-			"'etcdctl compaction' and take a new snapshot");
+	return err_set_hinted(im->err, -EBADMSG,
+			      ERR_TEXT("key '%.*s' at revision %llu %s", SHOWN(key),
+				       (unsigned long long)revision, reason),
+			      "replace or delete the key in etcd, write any other key, run "
+			      "'etcdctl compaction' and take a new snapshot");
 }
 
 static int add_version(struct import *im, struct kv_record *fields, struct span key,
@@ -312,11 +312,11 @@ static int read_user(struct import *im, const struct bolt_item *item)
 	if (options[ETCD_OPTIONS_NO_PASSWORD].integer != 0)
 		hash.len = 0;
 	if (bcrypt_cost(hash) > LIMIT_BCRYPT_COST)
-		return err_hint(im->err,
-				err_set(im->err, -EBADMSG,
-					"user '%.*s': the password's bcrypt cost is above %d",
-					SHOWN(item->key), LIMIT_BCRYPT_COST),
-				"set the password again in etcd with a lower --bcrypt-cost");
+		return err_set_hinted(
+			im->err, -EBADMSG,
+			ERR_TEXT("user '%.*s': the password's bcrypt cost is above %d",
+				 SHOWN(item->key), LIMIT_BCRYPT_COST),
+			"set the password again in etcd with a lower --bcrypt-cost");
 	if (bcrypt_is_supported(hash))
 		change.secret = hash;
 	else if (hash.len > 0)

@@ -230,9 +230,10 @@ static void format_warning(struct sections *m, const struct sections_warning *w,
 	}
 	if (others.size > 0)
 		buf_add_str(&others, w->has_more ? ", ...)" : ")");
-	(void)err_set(to, 0, "line %u: %s: %.*s%s", first, w->why, (int)line.len, line.data,
-		      others.size > 0 ? others.data : "");
-	(void)err_hint(to, 0, "%s", w->hint);
+	(void)err_set_hinted(to, 0,
+			     ERR_TEXT("line %u: %s: %.*s%s", first, w->why, (int)line.len,
+				      line.data, others.size > 0 ? others.data : ""),
+			     "%s", w->hint);
 	buf_release(&others);
 }
 

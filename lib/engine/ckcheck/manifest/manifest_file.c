@@ -142,7 +142,7 @@ static int check_unsigned(const struct manifest_file_handler *handler, struct sp
 
 	if (why == NULL)
 		return 0;
-	return err_hint(err, err_set(err, -EBADMSG, "%s", why), "%s", manifest_signed_hint(text));
+	return err_set_hinted(err, -EBADMSG, why, "%s", manifest_signed_hint(text));
 }
 
 /* --- Compressed and UTF-16 manifests. */
@@ -158,11 +158,11 @@ int manifest_file_check_plain(const char *path, struct err *err)
 	const struct span text = subtree_read_head(&subtree_own, path, begin, sizeof(begin));
 
 	if (is_compressed(text))
-		return err_hint(err, err_set(err, -EINVAL, "the manifest is compressed"),
-				"decompress it with gunzip");
+		return err_set_hinted(err, -EINVAL, "the manifest is compressed",
+				      "decompress it with gunzip");
 	if (utf8_is_utf16(text))
-		return err_hint(err, err_set(err, -EINVAL, "the manifest is in UTF-16"),
-				"convert it with iconv -f UTF-16 -t UTF-8");
+		return err_set_hinted(err, -EINVAL, "the manifest is in UTF-16",
+				      "convert it with iconv -f UTF-16 -t UTF-8");
 	return 0;
 }
 
@@ -206,10 +206,10 @@ static int copy_plain(int fd, struct span begin, const struct manifest_file_hand
 	if (r == -EBADMSG)
 		return err_set(err, r, "corrupt gzip data");
 	if (r == -EMSGSIZE && is_found)
-		return err_hint(err,
-				err_set(err, r, "refused: -r unpacks at most %d MiB",
-					MANIFEST_FOUND_BYTES_MAX >> 20),
-				"if you trust this file, check it by name");
+		return err_set_hinted(err, r,
+				      ERR_TEXT("refused: -r unpacks at most %d MiB",
+					       MANIFEST_FOUND_BYTES_MAX >> 20),
+				      "if you trust this file, check it by name");
 	return err_set_errno(err, r);
 }
 

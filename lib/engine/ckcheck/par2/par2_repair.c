@@ -133,8 +133,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 	int error = fd_stat(fd, &old);
 
 	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
-		return err_hint(err, err_set(err, -EAGAIN, "it changed during the repair"),
-				"run the repair again");
+		return err_set_hinted(err, -EAGAIN, "it changed during the repair",
+				      "run the repair again");
 	if (error == 0 && (uint64_t)old.st_size != file->size &&
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;

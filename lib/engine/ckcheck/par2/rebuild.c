@@ -112,8 +112,8 @@ int rebuild_write(struct rebuild *r, size_t file, int fd, struct err *err)
 		error = write_slice(r, &reader, f, i, fd);
 	slice_reader_release(&reader);
 	if (error == -EAGAIN)
-		return err_hint(err, err_set(err, error, "a file changed during the repair"),
-				"run the repair again");
+		return err_set_hinted(err, error, "a file changed during the repair",
+				      "run the repair again");
 	return error < 0 ? err_set_errno(err, error) : 0;
 }
 

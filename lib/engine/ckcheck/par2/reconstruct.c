@@ -175,10 +175,9 @@ static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
 	r = encode_run(&recode);
 	if (r < 0)
 		return err_set_errno(err, r);
-	return verify_results(s)
-		       ? 0
-		       : err_hint(err, err_set(err, -EAGAIN, "a file changed during the repair"),
-				  "run the repair again");
+	return verify_results(s) ? 0
+				 : err_set_hinted(err, -EAGAIN, "a file changed during the repair",
+						  "run the repair again");
 }
 
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)

@@ -171,9 +171,8 @@ static int rebuild_block(struct rebuild_context *x, size_t block, struct err *er
 	for (size_t f = 0; f < x->raid->count; f++)
 		if (x->is_rebuilt[f] && block < set->files[f].block_count &&
 		    crcs[f] != set->files[f].crcs[block])
-			return err_hint(err,
-					err_set(err, -EAGAIN, "a file changed during the repair"),
-					"run the repair again");
+			return err_set_hinted(err, -EAGAIN, "a file changed during the repair",
+					      "run the repair again");
 	return 0;
 }
 

@@ -289,10 +289,8 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 	m->oldest.st_mode = permissions_plain_mode(fd, st.st_mode);
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
-		    : err_hint(err,
-			       err_set(err, -EBADMSG,
-				       "both copies of the checksum table are corrupt"),
-			       "use the other parity file, if the set has one");
+		    : err_set_hinted(err, -EBADMSG, "both copies of the checksum table are corrupt",
+				     "use the other parity file, if the set has one");
 	(void)fd_close(fd); /* read-only descriptor */
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;

@@ -113,9 +113,8 @@ static int try_donor(const struct other_copy *c, const struct manifest_edit *l,
 	const bool has_size = line->stamp.ctime_ns != 0;
 
 	if (!identity_is_cryptographic(l, line))
-		return err_hint(
-			err, err_set(err, -EPERM, "the manifest has no cryptographic hash of it"),
-			"inspect that file, and copy it yourself");
+		return err_set_hinted(err, -EPERM, "the manifest has no cryptographic hash of it",
+				      "inspect that file, and copy it yourself");
 	donor->fd = subtree_open_regular(&c->tree, path, &donor->st);
 	if (donor->fd < 0)
 		return subtree_explain(err, donor->fd);

@@ -188,8 +188,8 @@ int recovery_load(struct recovery *r, const char *directory, struct manifest_edi
 	if (error == -ENOENT && subtree_lstat(&subtree_own, directory, &st) < 0)
 		return 0;
 	if (error == -ENOENT)
-		(void)err_hint(err, err_set(err, error, "dangling symbolic link"),
-			       "check that the disk is mounted");
+		(void)err_set_hinted(err, error, "dangling symbolic link",
+				     "check that the disk is mounted");
 	else if (error < 0)
 		(void)err_set_errno(err, error);
 	else

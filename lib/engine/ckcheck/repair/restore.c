@@ -72,17 +72,16 @@ static int examine(const char *path, int dir_fd, struct stat *st, struct err *er
 {
 	memset(st, 0, sizeof(*st));
 	if (dir_fd == SUBTREE_LINK)
-		return err_hint(err,
-				err_set(err, dir_fd,
-					"its path has a symbolic link, and a repair follows none"),
-				"remove the link, or use the real directory");
+		return err_set_hinted(err, dir_fd,
+				      "its path has a symbolic link, and a repair follows none",
+				      "remove the link, or use the real directory");
 	if (dir_fd < 0)
 		return dir_fd == -ENOENT ? 0 : subtree_explain(err, dir_fd);
 	if (fstatat(dir_fd, path_name(path), st, AT_SYMLINK_NOFOLLOW) < 0)
 		return errno == ENOENT ? 0 : err_set_errno(err, -errno);
 	if (S_ISLNK(st->st_mode))
-		return err_hint(err, err_set(err, SUBTREE_NOT_REGULAR, "it is a symbolic link"),
-				"remove the link, and restore the file");
+		return err_set_hinted(err, SUBTREE_NOT_REGULAR, "it is a symbolic link",
+				      "remove the link, and restore the file");
 	return S_ISREG(st->st_mode) ? 0 : subtree_explain(err, SUBTREE_NOT_REGULAR);
 }
 
@@ -129,8 +128,8 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 			       .path = mem_copy(target->path, strlen(target->path)) };
 	error = examine(r->path, dir_fd, &r->old, err);
 	if (error == 0 && (dir_fd < 0 || restore_has_changed(target->seen, &r->old)))
-		error = err_hint(err, err_set(err, -EAGAIN, "it changed during the repair"),
-				 "run the repair again");
+		error = err_set_hinted(err, -EAGAIN, "it changed during the repair",
+				       "run the repair again");
 	if (error == 0)
 		error = sibling != NULL
 				? file_batch_open_beside(&r->file, sibling, path_name(r->path), err)
@@ -157,8 +156,8 @@ static int replace_symlink(int dir_fd, const char *path, const char *target, str
 	if (symlinkat(target, dir_fd, name) == 0)
 		return 0;
 	if (errno == EEXIST)
-		return err_hint(err, err_set(err, -EEXIST, "it is not a symbolic link"),
-				"move it out of the way");
+		return err_set_hinted(err, -EEXIST, "it is not a symbolic link",
+				      "move it out of the way");
 	return err_set_errno(err, -errno);
 }
 
@@ -195,10 +194,10 @@ int restore_symlink(const struct subtree *tree, const char *path, const char *ta
 	if (recorded->mode == 0 || create_files_as(recorded->uid, recorded->gid))
 		r = replace_symlink(dir_fd, path, target, err);
 	else
-		r = err_hint(err,
-			     err_set(err, -EPERM, "cannot create a link as uid %u",
-				     (unsigned)recorded->uid),
-			     "restore it as root");
+		r = err_set_hinted(
+			err, -EPERM,
+			ERR_TEXT("cannot create a link as uid %u", (unsigned)recorded->uid),
+			"restore it as root");
 	(void)create_files_as(geteuid(), getegid()); /* always permitted */
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
 	return r;
@@ -294,8 +293,8 @@ int restore_commit(struct restore *r, struct err *err)
 		memset(&now, 0, sizeof(now));
 	}
 	if (restore_has_changed(&r->old, &now))
-		return err_hint(err, err_set(err, -EAGAIN, "it changed during the repair"),
-				"run the repair again");
+		return err_set_hinted(err, -EAGAIN, "it changed during the repair",
+				      "run the repair again");
 	/* A writer would continue to write to the damaged copy. */
 	error = exists ? writers_check_none(r->tree, r->path, err) : 0;
 	if (error == 0 && exists && !r->discards_original)

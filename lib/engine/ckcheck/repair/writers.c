@@ -33,8 +33,8 @@ int writers_check_none(const struct subtree *tree, const char *path, struct err 
 	(void)fd_close(fd); /* also releases the lease */
 	if (r != -EAGAIN)
 		return 0;
-	return err_hint(err, err_set(err, -EBUSY, "another process has it open for writing"),
-			"stop that process and run the command again");
+	return err_set_hinted(err, -EBUSY, "another process has it open for writing",
+			      "stop that process and run the command again");
 }
 
 int writers_watch(int fd)

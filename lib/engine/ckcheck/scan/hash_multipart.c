@@ -142,12 +142,11 @@ bool hash_multipart_is_undecided(const struct hash_job *job, struct err *err)
 	if (job->part_count <= 1 || job->part_count > job->size || hash_match(job) != DIGEST_COUNT)
 		return false;
 	if (job->part_size == 0) {
-		(void)err_hint(err,
-			       err_set(err, -ENODATA,
-				       "cannot verify a multipart checksum: no common part size "
-				       "matches, so either the data differs or it was uploaded "
-				       "with another part size"),
-			       "use --part-size SIZE with check or pipe");
+		(void)err_set_hinted(err, -ENODATA,
+				     "cannot verify a multipart checksum: no common part size "
+				     "matches, so either the data differs or it was uploaded "
+				     "with another part size",
+				     "use --part-size SIZE with check or pipe");
 		return true;
 	}
 	count = multipart_count(job->size, job->part_size);

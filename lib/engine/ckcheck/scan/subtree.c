@@ -463,17 +463,17 @@ int subtree_explain(struct err *err, int error)
 	case SUBTREE_LINK:
 		return err_set(err, error, "its path has a symbolic link that cannot be followed");
 	case SUBTREE_UNTRUSTED_LINK:
-		return err_hint(err,
-				err_set(err, error,
-					"the path has a symbolic link that another user owns or "
-					"can rename"),
-				"use the path of its target, or let no other user own or write the "
-				"link and the directories that lead to it");
+		return err_set_hinted(
+			err, error,
+			"the path has a symbolic link that another user owns or "
+			"can rename",
+			"use the path of its target, or let no other user own or write the "
+			"link and the directories that lead to it");
 	case SUBTREE_OUTSIDE:
 		return err_set(err, error, "it leads outside the directories that were named");
 	case SUBTREE_LEASED:
-		return err_hint(err, err_set(err, error, "another process holds a lease on it"),
-				"find that process with lslocks, or try again later");
+		return err_set_hinted(err, error, "another process holds a lease on it",
+				      "find that process with lslocks, or try again later");
 	default:
 		return err_set_errno(err, error);
 	}

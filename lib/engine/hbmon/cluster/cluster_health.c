@@ -178,23 +178,23 @@ static void report_overdue(const struct cluster_health *h, struct watched *m, ui
 	m->cause = CAUSE_SILENT;
 	if (m->link->role == SHARED_LINK_DUPLICATE) {
 		m->cause = CAUSE_MISCONFIGURED;
-		(void)err_set(&why, 0, "it is not counted, because its name %s is already in use",
-			      m->link->name);
-		(void)err_hint(&why, 0, "give each monitor its own --name, and list it only once");
+		(void)err_set_hinted(
+			&why, 0,
+			ERR_TEXT("it is not counted, because its name %s is already in use",
+				 m->link->name),
+			"give each monitor its own --name, and list it only once");
 	} else if (shared_sync_is_heard(h->sync, m->link, now_ms)) {
 		m->cause = CAUSE_MISCONFIGURED;
-		(void)err_set(&why, 0, "it responds, but does not send its state");
-		(void)err_hint(&why, 0,
-			       "check that its "
-			       "--observers list all monitors");
+		(void)err_set_hinted(&why, 0, "it responds, but does not send its state",
+				     "check that its "
+				     "--observers list all monitors");
 	} else if (m->link->left_ms != 0) {
 		m->cause = CAUSE_LEAVE;
 		(void)err_set(&why, 0, "it was stopped and has not returned");
 	} else if (m->link->name[0] == '\0') {
-		(void)err_set(&why, 0, "it has not responded since its observer started");
-		(void)err_hint(&why, 0,
-			       "check that it "
-			       "runs with the same --key-file and --observers");
+		(void)err_set_hinted(&why, 0, "it has not responded since its observer started",
+				     "check that it "
+				     "runs with the same --key-file and --observers");
 	}
 	if (!was_isolated || m->cause == CAUSE_MISCONFIGURED) {
 		m->verdict = VERDICT_DOWN;
@@ -250,12 +250,13 @@ static void check_roster(const struct cluster_health *h, struct watched *m, stru
 		m->mismatch_due_ms = now_ms + CONFIRM_DETECTS * h->sync->detect_ms;
 	if (now_ms < m->mismatch_due_ms || is_degraded)
 		return;
-	(void)err_set(&why, 0,
-		      "its monitors differ from those of %s: it has %u with a quorum of %u, "
-		      "against %u and %u",
-		      shared_state_name(h->config.shared), m->link->roster.count,
-		      m->link->roster.quorum, v.count, v.quorum);
-	(void)err_hint(&why, 0, "use the same --observers and --quorum everywhere");
+	(void)err_set_hinted(
+		&why, 0,
+		ERR_TEXT("its monitors differ from those of %s: it has %u with a quorum of %u, "
+			 "against %u and %u",
+			 shared_state_name(h->config.shared), m->link->roster.count,
+			 m->link->roster.quorum, v.count, v.quorum),
+		"use the same --observers and --quorum everywhere");
 	if (s == NULL)
 		post_monitor(h, m, PEER_UP, "");
 	(void)subject_degrade(subject_of(h, m), (struct event_cause){ .kind = CAUSE_MISCONFIGURED },

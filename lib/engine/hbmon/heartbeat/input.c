@@ -62,10 +62,9 @@ static int check_loopback(const struct address_list *list, struct err *err)
 {
 	for (uint32_t i = 0; i < list->count; i++)
 		if (!address_is_loopback(&list->all[i]))
-			return err_hint(
-				err,
-				err_set(err, -EINVAL,
-					"a non-loopback address requires --key-file or --insecure"),
+			return err_set_hinted(
+				err, -EINVAL,
+				"a non-loopback address requires --key-file or --insecure",
 				"create a key with: openssl rand -hex 32 >hbmon.key");
 	return 0;
 }

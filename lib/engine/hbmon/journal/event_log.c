@@ -112,11 +112,11 @@ static int check_format(struct span line, struct err *err)
 {
 	if (span_equal(line, SPAN_LITERAL(FORMAT_LINE)))
 		return 0;
-	(void)err_set(err, -EBADMSG, "unsupported %.*s (this program reads " FORMAT_LINE ")",
-		      (int)line.len, line.data);
-	return err_hint(err, -EBADMSG,
-			"use the version of hbmon that wrote it, or give the monitor "
-			"an empty state directory");
+	return err_set_hinted(err, -EBADMSG,
+			      ERR_TEXT("unsupported %.*s (this program reads " FORMAT_LINE ")",
+				       (int)line.len, line.data),
+			      "use the version of hbmon that wrote it, or give the monitor "
+			      "an empty state directory");
 }
 
 struct reader {

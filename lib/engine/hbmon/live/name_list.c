@@ -106,7 +106,7 @@ static bool is_url(struct span text)
 
 static int refuse(struct err *err, const char *why, const char *hint)
 {
-	return err_hint(err, err_set(err, -EINVAL, "%s", why), "%s", hint);
+	return err_set_hinted(err, -EINVAL, why, "%s", hint);
 }
 
 static int check_name(const struct live_names *names, struct span text, struct err *err)

@@ -49,9 +49,9 @@ static int parse_placeholder(struct span inside, struct piece *p, struct err *er
 		    (p->is_slack || bar == inside.len))
 			return 0;
 	inside = wording_head(inside, QUOTED_NAME_BYTES);
-	return err_hint(
-		err,
-		err_set(err, -EINVAL, "unknown placeholder {{%.*s}}", (int)inside.len, inside.data),
+	return err_set_hinted(
+		err, -EINVAL,
+		ERR_TEXT("unknown placeholder {{%.*s}}", (int)inside.len, inside.data),
 		"see PLACEHOLDERS in hbmon-receivers(5)");
 }
 
@@ -123,8 +123,8 @@ static int check_json(struct span sample, struct err *err)
 	json_pull_init(&p, sample);
 	kind = json_pull_value(&p, &raw);
 	if ((kind != JSON_PULL_OBJECT && kind != JSON_PULL_ARRAY) || !json_pull_is_valid(sample))
-		return err_hint(err, err_set(err, -EINVAL, "not a valid JSON object or array"),
-				"put each placeholder inside a string, or set content-type");
+		return err_set_hinted(err, -EINVAL, "not a valid JSON object or array",
+				      "put each placeholder inside a string, or set content-type");
 	return 0;
 }
 

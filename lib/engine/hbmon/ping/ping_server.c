@@ -245,11 +245,9 @@ static int open_access(struct ping_access *a, const struct ping_server_settings 
 	if (settings->listen == NULL)
 		return refuse_ping_keys(settings->sections, err);
 	if (settings->key_files[0] == NULL && ping_ids_count(a->ids) == 0)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL,
-				"--ping-listen requires --key-file or a job with a ping-id"),
-			"create a key with: openssl rand -hex 32 >hbmon.key");
+		return err_set_hinted(err, -EINVAL,
+				      "--ping-listen requires --key-file or a job with a ping-id",
+				      "create a key with: openssl rand -hex 32 >hbmon.key");
 	a->allows_plaintext = settings->allows_plaintext;
 	return settings->tls.cert == NULL ? 0 : tls_credentials_open(&a->tls, &tls, err);
 }

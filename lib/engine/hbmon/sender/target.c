@@ -384,9 +384,9 @@ int target_parse_monitors(struct local_sender *s, const char *list, struct err *
 		if (!address_is_valid(each)) {
 			(void)err_set(err, 0, "invalid address; expected HOST:PORT");
 		} else if (address_parse(each, &to) && !target_is_allowed(s, &to)) {
-			(void)err_set(err, 0,
-				      "a non-loopback monitor requires --key-file or --insecure");
-			(void)err_hint(err, 0, "derive a key with: hbmon key -k MONITOR-KEY NAME");
+			(void)err_set_hinted(
+				err, 0, "a non-loopback monitor requires --key-file or --insecure",
+				"derive a key with: hbmon key -k MONITOR-KEY NAME");
 		} else if (s->monitor_count == TARGETS_MAX) {
 			(void)err_set(err, 0, "more than 16 monitors");
 		} else {

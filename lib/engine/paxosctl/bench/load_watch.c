@@ -126,11 +126,12 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 			break;
 	}
 	if (w->begun < count)
-		return err_hint(err,
-				err_set(err, -ETIMEDOUT, "only %llu of %llu watches started%s%s",
-					(unsigned long long)w->begun, (unsigned long long)count,
-					w->ended > 0 ? ": " : "", l->result->reason.text),
-				"%s", l->result->reason.hint);
+		return err_set_hinted(err, -ETIMEDOUT,
+				      ERR_TEXT("only %llu of %llu watches started%s%s",
+					       (unsigned long long)w->begun,
+					       (unsigned long long)count, w->ended > 0 ? ": " : "",
+					       l->result->reason.text),
+				      "%s", l->result->reason.hint);
 	return 0;
 }
 

@@ -95,8 +95,8 @@ static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 		return err_set_errno(err, r);
 	/* A running etcd holds an exclusive lock on its database. */
 	if (flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK)
-		return err_hint(err, err_set(err, -EBUSY, "etcd is using this database"),
-				"use 'etcdctl snapshot save'");
+		return err_set_hinted(err, -EBUSY, "etcd is using this database",
+				      "use 'etcdctl snapshot save'");
 	bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
 	if (bytes == MAP_FAILED)
 		return err_set_errno(err, -errno);
@@ -107,10 +107,9 @@ static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 	if (needs_hash && !report.has_hash) {
 		kv_free(*out);
 		*out = NULL;
-		return err_hint(err,
-				err_set(err, -EBADMSG,
-					"the etcd snapshot has no checksum, so it may be damaged"),
-				"use --skip-hash-check if it is a copy of member/snap/db");
+		return err_set_hinted(err, -EBADMSG,
+				      "the etcd snapshot has no checksum, so it may be damaged",
+				      "use --skip-hash-check if it is a copy of member/snap/db");
 	}
 	warn(&report, *out);
 	return 0;

@@ -85,14 +85,12 @@ static int check_recovered(const char *dir, uint64_t applied, bool is_log_whole,
 	static const char hint[] = "restore another member's directory, or a backup";
 
 	if (applied < snapshot_find(dir, UINT64_MAX))
-		return err_hint(err, err_set(err, -EBADMSG, "cannot read the newest snapshot"),
-				"%s", hint);
+		return err_set_hinted(err, -EBADMSG, "cannot read the newest snapshot", "%s", hint);
 	if (is_log_whole)
 		return 0;
 	if (applied == 0)
-		return err_hint(err,
-				err_set(err, -EBADMSG, "found no snapshot and no first log entry"),
-				"%s", hint);
+		return err_set_hinted(err, -EBADMSG, "found no snapshot and no first log entry",
+				      "%s", hint);
 	log_warning("%s: a log entry is missing or damaged; recovered the entries up to %llu", dir,
 		    (unsigned long long)applied);
 	return 0;

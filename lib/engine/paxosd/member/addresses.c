@@ -89,11 +89,11 @@ int addresses_check_vacated(const struct settings *settings, const struct cluste
 		return 0;
 	for (uint32_t i = 0; i < recorded.count; i++)
 		if (peer_probe_finds_self(&config, &recorded.all[i]))
-			return err_hint(err,
-					err_set(err, -EADDRINUSE, "%s is still running at %s",
-						self->name, address_text(&recorded.all[i], text)),
-					"to move it, stop it and then move its current data "
-					"directory; to copy a cluster, restore a snapshot");
+			return err_set_hinted(err, -EADDRINUSE,
+					      ERR_TEXT("%s is still running at %s", self->name,
+						       address_text(&recorded.all[i], text)),
+					      "to move it, stop it and then move its current data "
+					      "directory; to copy a cluster, restore a snapshot");
 	return 0;
 }
 

@@ -147,20 +147,19 @@ int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 		count = 1;
 	}
 	if (count > 1)
-		return err_hint(
-			err,
-			err_set(err, -EINVAL,
-				"--cluster: both %s and %s have a peer address on this host",
-				found[0]->name, found[1]->name),
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("--cluster: both %s and %s have a peer address on this host",
+				 found[0]->name, found[1]->name),
 			"select one with --name");
 	if (count == 0) {
 		read_host_name(name);
-		return err_hint(err,
-				err_set(err, -ENOENT,
-					"--cluster: no member has the name of this host (%s) or "
-					"one of its addresses",
-					name),
-				"specify --name");
+		return err_set_hinted(
+			err, -ENOENT,
+			ERR_TEXT("--cluster: no member has the name of this host (%s) or "
+				 "one of its addresses",
+				 name),
+			"specify --name");
 	}
 	memcpy(name, found[0]->name, sizeof(found[0]->name));
 	return 0;

@@ -129,11 +129,10 @@ static int read_response(struct join *out, const struct settings *settings,
 	if (self->name[0] == '\0')
 		(void)snprintf(self->name, sizeof(self->name), "%s", settings->name);
 	if (settings->config->name != NULL && strcmp(self->name, settings->name) != 0)
-		return err_hint(err,
-				err_set(err, -EINVAL,
-					"--name: the member at %s was added as %s, not %s",
-					self->peer_urls, self->name, settings->name),
-				"omit --name");
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("--name: the member at %s was added as %s, not %s",
+					       self->peer_urls, self->name, settings->name),
+				      "omit --name");
 	return 1;
 }
 
@@ -166,17 +165,15 @@ static int query_members(struct join *out, const struct settings *settings,
 		endpoints_wait(cluster, ROUND_MS);
 	}
 	if (has_member_named(&out->members, settings->name))
-		return err_hint(
-			err,
-			err_set(err, -EPERM,
-				"%s is already a member, but its data directory %s is empty",
-				settings->name, settings->data),
+		return err_set_hinted(
+			err, -EPERM,
+			ERR_TEXT("%s is already a member, but its data directory %s is empty",
+				 settings->name, settings->data),
 			"mount its disk, or if the data is lost, run: "
 			"paxosctl member replace --store-timeout 1h %s",
 			HINT_OPERAND(settings->name));
-	return err_hint(
-		err, err_set(err, -EHOSTUNREACH, "this member has not been added to the cluster"),
-		"run: paxosctl member add %s URL", HINT_OPERAND(settings->name));
+	return err_set_hinted(err, -EHOSTUNREACH, "this member has not been added to the cluster",
+			      "run: paxosctl member add %s URL", HINT_OPERAND(settings->name));
 }
 
 /*

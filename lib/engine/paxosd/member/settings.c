@@ -107,9 +107,9 @@ static int choose_name(struct settings *p, struct err *err)
 	else
 		(void)snprintf(p->name, sizeof(p->name), "%s", RUN_NAME);
 	if (settings_check_name(p->name) != NULL)
-		return err_hint(err,
-				err_set(err, -EINVAL, "\"%s\" is not a valid member name", p->name),
-				"specify --name");
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("\"%s\" is not a valid member name", p->name),
+				      "specify --name");
 	return 0;
 }
 
@@ -184,11 +184,10 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 
 	if (found == NULL || p->credentials.peers != NULL)
 		return 0;
-	return err_hint(
-		err,
-		err_set(err, -EINVAL,
-			"--listen-peer: other hosts can reach %s, so members need a shared key",
-			address_text(found, text)),
+	return err_set_hinted(
+		err, -EINVAL,
+		ERR_TEXT("--listen-peer: other hosts can reach %s, so members need a shared key",
+			 address_text(found, text)),
 		"run '(umask 077; head -c 32 /dev/urandom | base64 >/etc/paxosd.key)' once, and "
 		"start every member with --key-file /etc/paxosd.key");
 }

@@ -186,8 +186,8 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	struct reader *reader = arg;
 
 	if (entry->key != NULL && !reader->has_section)
-		return err_hint(err, err_set(err, -EINVAL, "%s is outside a section", entry->key),
-				"put defaults under [host *]");
+		return err_set_hinted(err, -EINVAL, ERR_TEXT("%s is outside a section", entry->key),
+				      "put defaults under [host *]");
 	reader->has_section = true;
 	return config_sections_add(reader->sections, reader->path, entry, err) < 0 ? -EINVAL : 0;
 }
@@ -253,8 +253,8 @@ static int load_default_file(struct hosts_config *c, const char *path, struct er
 
 	r = r == -EACCES || file_is_absent(r) ? 0 : load_file(c, path, true, err);
 	if (r == -EACCES && access(path, R_OK) < 0 && errno == EACCES)
-		(void)err_hint(err, err_set(err, r, "cannot load %s: permission denied", path),
-			       "to call without it, set RPC_HOSTS_FILE=/dev/null");
+		(void)err_set_hinted(err, r, ERR_TEXT("cannot load %s: permission denied", path),
+				     "to call without it, set RPC_HOSTS_FILE=/dev/null");
 	mem_free(directory);
 	return r;
 }

@@ -119,9 +119,10 @@ static void give_up(struct retry *a)
 	struct err err;
 
 	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN) {
-		(void)err_set(&err, 0, "the command may have run, and the retry failed: %s",
-			      a->result.why);
-		(void)err_hint(&err, 0, "%s", a->result.hint);
+		(void)err_set_hinted(&err, 0,
+				     ERR_TEXT("the command may have run, and the retry failed: %s",
+					      a->result.why),
+				     "%s", a->result.hint);
 		fail_with_error(a, EXIT_UNKNOWN, &err);
 	}
 	finish(a);

@@ -45,8 +45,7 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 	h->reason = (struct err){ .text = "" };
 	if (!h->has_exited) {
 		h->state = state_of_error(result);
-		(void)err_set(&h->reason, 0, "%s", result->why);
-		(void)err_hint(&h->reason, 0, "%s", result->hint);
+		(void)err_set_hinted(&h->reason, 0, result->why, "%s", result->hint);
 	} else if (h->code != EXIT_YES) {
 		h->state = FLEET_FAILED;
 		(void)err_set(&h->reason, 0, "exit status %u%s", h->code,

@@ -52,8 +52,8 @@ static int parse_line(struct hosts_line *l, struct span line, struct err *err)
 	if (!host_list_is_entry(line) || !span_word(&line, &name))
 		return 0;
 	if (span_word(&line, &next) && next.data[0] != '#')
-		return err_hint(err, err_set(err, -EBADMSG, "more than one word"),
-				"write one host per line");
+		return err_set_hinted(err, -EBADMSG, "more than one word",
+				      "write one host per line");
 	if (name.len > HOSTS_FILE_NAME_BYTES_MAX)
 		return err_set(err, -EBADMSG, "the name is longer than %d bytes",
 			       HOSTS_FILE_NAME_BYTES_MAX);

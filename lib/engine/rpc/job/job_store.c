@@ -467,8 +467,8 @@ static int lock_directory(struct job_table *t, bool may_create, struct err *err)
 		return r;
 	t->lock_fd = file_lock_directory(t->dir, O_RDWR | O_CREAT);
 	if (t->lock_fd == -EBUSY)
-		return err_hint(err, err_set(err, -EBUSY, "another server is using it"),
-				"give each server its own --state-dir");
+		return err_set_hinted(err, -EBUSY, "another server is using it",
+				      "give each server its own --state-dir");
 	t->dir_fd = t->lock_fd < 0 ? t->lock_fd : fd_open(t->dir, O_RDONLY | O_DIRECTORY, 0);
 	if (t->dir_fd < 0)
 		return err_set_errno(err, t->dir_fd);
@@ -494,9 +494,9 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 	if (r == -EPROTO)
 		r = err_set(err, -EBADMSG, "it was written by a newer version of rpc");
 	else if (r == -EBADMSG && t->db != NULL)
-		(void)err_hint(err, err_set(err, r, "the database is corrupt"),
-			       "move the directory away to start without the earlier jobs; "
-			       "a call that repeats one of their keys then runs again");
+		(void)err_set_hinted(err, r, "the database is corrupt",
+				     "move the directory away to start without the earlier jobs; "
+				     "a call that repeats one of their keys then runs again");
 	if (r < 0) {
 		job_store_close(t);
 		return err_wrap(err, r, "cannot use the state directory %s", t->dir);

@@ -68,8 +68,8 @@ int condition_parse(struct condition *out, const char *text, struct arena *a, st
 	if (kind > CONDITION_MATCHES || (kind == CONDITION_ANY) != (rest.len == 0))
 		return err_set(err, -EINVAL, "expected " FORMS);
 	if (kind != CONDITION_IN && ini_syntax_is_quoted(rest))
-		return err_hint(err, err_set(err, -EINVAL, "the quotes would be part of the value"),
-				"remove them");
+		return err_set_hinted(err, -EINVAL, "the quotes would be part of the value",
+				      "remove them");
 	c.kind = (enum condition_kind)kind;
 	c.operand = arena_copy(a, rest);
 	r = parse_name(&c, name, a, err);

@@ -668,8 +668,8 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 		clear_found(l);
 		if (r != -EBADMSG)
 			return err_wrap(err, err_set_errno(err, r), "cannot read the archive");
-		return err_hint(err, err_set(err, -EBADMSG, "the archive is damaged"),
-				DECISION_LOG_DAMAGE_HINT);
+		return err_set_hinted(err, -EBADMSG, "the archive is damaged",
+				      DECISION_LOG_DAMAGE_HINT);
 	}
 	*out = txn_table_find_gid(&l->found, gid);
 	return 0;
@@ -733,8 +733,8 @@ int decision_log_check_complete(const struct decision_log *l, struct err *err)
 {
 	if (!l->health.may_have_lost_decisions)
 		return 0;
-	return err_hint(err, err_set(err, -EBADMSG, "records are lost, and may include decisions"),
-			DECISION_LOG_DAMAGE_HINT);
+	return err_set_hinted(err, -EBADMSG, "records are lost, and may include decisions",
+			      DECISION_LOG_DAMAGE_HINT);
 }
 
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,

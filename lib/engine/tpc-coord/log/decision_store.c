@@ -89,10 +89,10 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
 	if (!info.can_lose_writes)
 		return STORE_DONE;
-	(void)err_hint(
-		err,
-		err_set(err, 0, "the store can lose an acknowledged decision: %s",
-			info.warning_count > 0 ? info.warnings[0] : "its writes are not durable"),
+	(void)err_set_hinted(
+		err, 0,
+		ERR_TEXT("the store can lose an acknowledged decision: %s",
+			 info.warning_count > 0 ? info.warnings[0] : "its writes are not durable"),
 		"use a store for which paxosctl health reports no risk of lost writes; see "
 		"holdfast-stores(7)");
 	return STORE_REFUSED;

@@ -78,11 +78,10 @@ int allow_list_check(const struct allow_list *list, struct span address, struct 
 	if (tree_find(&list->addresses, address) != NULL)
 		return 0;
 	txn_plan_redact_address(address, &shown);
-	(void)err_set(err, -EACCES, "the address is not listed for use with a store");
-	(void)err_hint(err, -EACCES,
-		       "only if you trust it, add this line to /etc/" FILE_NAME
-		       ": participant = %s",
-		       shown.data);
+	(void)err_set_hinted(err, -EACCES, "the address is not listed for use with a store",
+			     "only if you trust it, add this line to /etc/" FILE_NAME
+			     ": participant = %s",
+			     shown.data);
 	buf_release(&shown);
 	return -EACCES;
 }

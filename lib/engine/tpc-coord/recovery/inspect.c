@@ -40,7 +40,7 @@ static void mark_unreachable(struct inspection *s, struct span address, const ch
 	if (node->value != NULL)
 		return;
 	node->value = mem_alloc(sizeof(struct err));
-	(void)err_hint(node->value, err_set(node->value, 0, "%s", why), "%s", hint);
+	(void)err_set_hinted(node->value, 0, why, "%s", hint);
 }
 
 static void on_branch(void *arg, struct span id)

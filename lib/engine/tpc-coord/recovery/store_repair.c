@@ -16,8 +16,9 @@
 static enum exit_code refuse(struct store_view *v, const struct stored_transaction *t,
 			     const char *why, const char *hint)
 {
-	(void)err_set(&v->err, 0, "%.*s: %s", (int)t->branch.gid.len, t->branch.gid.data, why);
-	(void)err_hint(&v->err, 0, "%s", hint);
+	(void)err_set_hinted(&v->err, 0,
+			     ERR_TEXT("%.*s: %s", (int)t->branch.gid.len, t->branch.gid.data, why),
+			     "%s", hint);
 	return EXIT_NO;
 }
 
@@ -127,11 +128,10 @@ enum exit_code store_repair_retire(struct store_view *v, const char *address)
 
 	store_view_add_addresses(v, &needed);
 	if (code == EXIT_YES && tree_find(&needed, span_str(whole)) != NULL) {
-		(void)err_hint(&v->err,
-			       err_set(&v->err, 0,
-				       "cannot retire the participant: an unfinished or mixed "
-				       "transaction has it"),
-			       "run tpc-coord list --store");
+		(void)err_set_hinted(&v->err, 0,
+				     "cannot retire the participant: an unfinished or mixed "
+				     "transaction has it",
+				     "run tpc-coord list --store");
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)

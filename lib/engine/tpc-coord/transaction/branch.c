@@ -84,9 +84,9 @@ static int check_consistent(const struct branch *b, const struct branch_work *wo
 		const struct txn_parameter *old = txn_parameters_find(b->parameters, p->name);
 
 		if (old != NULL && !span_equal(old->value, p->value))
-			return err_hint(
-				err,
-				err_set(err, -EBADMSG,
+			return err_set_hinted(
+				err, -EBADMSG,
+				ERR_TEXT(
 					"the participant's earlier work has another value for %.*s",
 					(int)p->name.len, p->name.data),
 				"use a different name");

@@ -28,8 +28,9 @@ static int add_location(const struct txn_plan *plan, uint32_t index, uint64_t li
 
 static int no_value(struct span name, struct err *err)
 {
-	return err_hint(err, err_set(err, -EBADMSG, "no value for :%.*s", (int)name.len, name.data),
-			"check the names given with -v");
+	return err_set_hinted(err, -EBADMSG,
+			      ERR_TEXT("no value for :%.*s", (int)name.len, name.data),
+			      "check the names given with -v");
 }
 
 static bool is_name(const void *arg, struct span name)
@@ -96,12 +97,12 @@ int plan_check_store(const struct txn_plan *plan, const char *store, struct err 
 {
 	for (uint32_t i = 0; store != NULL && i < plan->count; i++)
 		if (!participant_is_shared(span_str(plan->parts[i].address)))
-			return err_hint(err,
-					err_set(err, -EBADMSG,
-						"%s: cannot use this participant with --store: "
-						"another host could not finish its branch",
-						plan->parts[i].name),
-					"use only pg: and mysql: participants, or omit --store");
+			return err_set_hinted(
+				err, -EBADMSG,
+				ERR_TEXT("%s: cannot use this participant with --store: "
+					 "another host could not finish its branch",
+					 plan->parts[i].name),
+				"use only pg: and mysql: participants, or omit --store");
 	return store == NULL ? 0 : check_listed(plan, err);
 }
 

@@ -141,11 +141,10 @@ static int set_new_mode(const struct file_copy *c, int to, const struct stat *so
 	if (copy.st_gid != source->st_gid || permissions_has_acl(to))
 		copy.st_mode = permissions_limit_group(copy.st_mode);
 	if (exposes_linked_file(c, &copy))
-		return err_hint(err,
-				err_set(err, -EACCES,
-					"is a symbolic link to a file with fewer readers "
-					"than its replacement"),
-				"add mode= to replace the link, or name the file itself");
+		return err_set_hinted(err, -EACCES,
+				      "is a symbolic link to a file with fewer readers "
+				      "than its replacement",
+				      "add mode= to replace the link, or name the file itself");
 	return fchmod(to, copy.st_mode) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
@@ -182,9 +181,8 @@ static int set_merged(const struct file_copy *c, int to, const struct stat *want
 	int r;
 
 	if (!c->change->has_mode && may_have_acl(c))
-		return err_hint(
-			err, err_set(err, -EACCES, "the existing file has an ACL or is unreadable"),
-			"add mode=");
+		return err_set_hinted(err, -EACCES, "the existing file has an ACL or is unreadable",
+				      "add mode=");
 	has_group = fchown(to, wanted->st_uid, wanted->st_gid) == 0 ||
 		    fchown(to, (uid_t)-1, wanted->st_gid) == 0;
 	r = file_owner_set(to, c->change, err);

@@ -342,9 +342,9 @@ int file_evidence_check_all(const struct file_evidence *e, file_unchanged_fn *is
 			add_reason(e, kinds[k], names.data, &text);
 	}
 	if (text.size > 0)
-		r = err_hint(err, err_set(err, -EPERM, "%s", text.data), "%s",
-			     e->lacks_namespace ? NAMESPACE_HINT "; " UNCHECKED_HINT
-						: UNCHECKED_HINT "; otherwise " COPY_HINT);
+		r = err_set_hinted(err, -EPERM, text.data, "%s",
+				   e->lacks_namespace ? NAMESPACE_HINT "; " UNCHECKED_HINT
+						      : UNCHECKED_HINT "; otherwise " COPY_HINT);
 	buf_release(&names);
 	buf_release(&text);
 	return r;

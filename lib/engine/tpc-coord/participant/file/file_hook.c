@@ -182,8 +182,8 @@ static int check_allowed(const struct file_hook *hook, const char *name, const c
 	for (size_t i = 0; i < hook->allowed_count; i++)
 		if (strcmp(hook->allowed[i], option) == 0)
 			return 0;
-	return err_hint(err, err_set(err, -EPERM, "%.100s: %s is not allowed", name, option),
-			"run file-hook with --allow %s", option);
+	return err_set_hinted(err, -EPERM, ERR_TEXT("%.100s: %s is not allowed", name, option),
+			      "run file-hook with --allow %s", option);
 }
 
 /*

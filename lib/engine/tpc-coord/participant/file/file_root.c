@@ -103,10 +103,10 @@ static void descend(int *fd, const char *name, bool refuses_planted, struct err 
 	if (next >= 0 && refuses_planted &&
 	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
 		(void)fd_close(next); /* nothing was written */
-		next = err_hint(err,
-				err_set(err, -EACCES,
-					"%s belongs to another user in a sticky directory", name),
-				"to accept it, add a mkdir line with its owner=");
+		next = err_set_hinted(
+			err, -EACCES,
+			ERR_TEXT("%s belongs to another user in a sticky directory", name),
+			"to accept it, add a mkdir line with its owner=");
 	}
 	(void)fd_close(*fd);
 	*fd = next;

@@ -103,8 +103,8 @@ static int read_regular_file(int fd, struct file_source *source, struct err *err
 	int r = fd_stat(fd, st);
 
 	if (r == 0 && !S_ISREG(st->st_mode))
-		return err_hint(err, err_set(err, -EINVAL, "not a regular file"),
-				"write the contents to a file first");
+		return err_set_hinted(err, -EINVAL, "not a regular file",
+				      "write the contents to a file first");
 	if (r == 0)
 		r = read_blocks(fd, source);
 	if (r == 0)

@@ -174,8 +174,8 @@ static int fail_locked(const struct change_paths *p, struct err *err)
 	if (readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) <= 0 ||
 	    !branch_id_read(span_str(path_name(owner)), &id))
 		return err_set(err, -EBUSY, "locked by another transaction");
-	return err_hint(err, err_set(err, -EBUSY, "locked by the branch %s", path_name(owner)),
-			PARTICIPANT_LOCK_HINT);
+	return err_set_hinted(err, -EBUSY, ERR_TEXT("locked by the branch %s", path_name(owner)),
+			      PARTICIPANT_LOCK_HINT);
 }
 
 static int lock_change(struct file_root *root, const char *id, const struct change_paths *p,

@@ -116,15 +116,13 @@ static void build(void *arg)
 
 	u->error = file_changes_read(&bundle.changes, u->call->work, &arena, &u->err);
 	if (u->error == 0 && bundle.changes.validator_count > 0)
-		u->error = err_hint(
-			&u->err,
-			err_set(&u->err, -EPERM, "validators are not allowed with remote-file:"),
-			"run file-hook with --validate COMMAND");
+		u->error = err_set_hinted(&u->err, -EPERM,
+					  "validators are not allowed with remote-file:",
+					  "run file-hook with --validate COMMAND");
 	if (u->error == 0 && bundle.changes.unchecked_count > 0)
-		u->error = err_hint(
-			&u->err,
-			err_set(&u->err, -EPERM, "unchecked is not allowed with remote-file:"),
-			"run file-hook with --unchecked GLOB");
+		u->error = err_set_hinted(&u->err, -EPERM,
+					  "unchecked is not allowed with remote-file:",
+					  "run file-hook with --unchecked GLOB");
 	if (u->error == 0)
 		u->error = write_bundle(u, &bundle);
 	arena_release(&arena);

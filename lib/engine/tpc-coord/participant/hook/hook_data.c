@@ -25,26 +25,24 @@ int hook_data_check_parameters(struct txn_parameters parameters, struct err *err
 		struct span name = parameters.items[i].name, value = parameters.items[i].value;
 
 		if (span_find(value, '\0') < value.len)
-			return err_hint(err,
-					err_set(err, -EINVAL,
-						"cannot set " PREFIX
-						"%.*s: the value contains a NUL byte",
-						(int)name.len, name.data),
-					"%s", hint);
+			return err_set_hinted(err, -EINVAL,
+					      ERR_TEXT("cannot set " PREFIX
+						       "%.*s: the value contains a NUL byte",
+						       (int)name.len, name.data),
+					      "%s", hint);
 		if (value.len > HOOK_VARIABLE_BYTES)
-			return err_hint(err,
-					err_set(err, -EINVAL,
-						"cannot set " PREFIX
-						"%.*s: the value exceeds %d bytes",
-						(int)name.len, name.data, HOOK_VARIABLE_BYTES),
-					"%s", hint);
+			return err_set_hinted(
+				err, -EINVAL,
+				ERR_TEXT("cannot set " PREFIX "%.*s: the value exceeds %d bytes",
+					 (int)name.len, name.data, HOOK_VARIABLE_BYTES),
+				"%s", hint);
 		total += value.len;
 	}
 	if (total > HOOK_VARIABLES_BYTES)
-		return err_hint(err,
-				err_set(err, -EINVAL, "the parameters of a hook exceed %d bytes",
-					HOOK_VARIABLES_BYTES),
-				"%s", hint);
+		return err_set_hinted(
+			err, -EINVAL,
+			ERR_TEXT("the parameters of a hook exceed %d bytes", HOOK_VARIABLES_BYTES),
+			"%s", hint);
 	return 0;
 }
 
