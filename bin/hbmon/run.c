@@ -151,7 +151,7 @@ static int read_spool(struct run_context *r, struct buf *out, size_t *ignored_ou
 	buf_add(out, span_of(bytes, size));
 	mem_free(bytes);
 	if (n < 0) {
-		(void)fd_close(fd); /* nothing was written */
+		fd_release(fd);
 		return (int)n;
 	}
 	*ignored_out = (size_t)lseek(fd, 0, SEEK_END) - size;
@@ -204,7 +204,7 @@ static int update_spool(struct run_context *r, size_t delivered)
 	add_unknown(span_from(reports, delivered), &known, &left);
 	if (fd >= 0)
 		error = write_spool(fd, buf_span(&left));
-	(void)fd_close(fd); /* all writes have been synced */
+	fd_release(fd); /* all writes have been synced */
 	map_release(&known);
 	buf_release(&stored);
 	buf_release(&left);
@@ -268,7 +268,7 @@ static void open_outbox(struct run_context *r)
 	r->outbox =
 		(struct job_outbox){ .sender = &r->sender, .on_done = on_reporter_done, .arg = r };
 	buf_init(&r->outbox.reports, SPOOL_BYTES);
-	(void)fd_close(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
+	fd_release(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
 	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		r->reporters[i] = job_reporter_new(&r->outbox, r->sender.monitors[i]);
 }

@@ -347,7 +347,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		target_free(s->sender.targets[i]);
 	loop_free(s->sender.loop);
 	hmac_free(s->sender.hmac);
-	(void)fd_close(s->pid_fd);
+	fd_release(s->pid_fd);
 	buf_release(&key);
 	mem_free(argv);
 	mem_free(s);

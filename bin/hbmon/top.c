@@ -259,7 +259,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)operands;
 	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.before) < 0) {
 		log_error_hint("top requires a terminal", "use hbmon status in scripts");
-		(void)fd_close(t.terminal);
+		fd_release(t.terminal);
 		return EXIT_USAGE;
 	}
 	t.loop = loop_new();
@@ -270,7 +270,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	loop_poll_free(t.keys);
 	loop_timer_free(t.timer);
 	loop_free(t.loop);
-	(void)fd_close(t.terminal);
+	fd_release(t.terminal);
 	return EXIT_YES;
 }
 

@@ -410,7 +410,7 @@ static void on_request(void *arg, struct control_connection *connection, struct 
 		control_reply_file(connection, fd);
 	else
 		control_reply(connection, span_str(""));
-	(void)fd_close(fd); /* the client has its own descriptor */
+	fd_release(fd); /* the client has its own descriptor */
 }
 
 static int open_control(struct watch_context *w, struct err *err)

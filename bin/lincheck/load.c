@@ -84,7 +84,7 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	if (r == 0)
 		r = load_input(&l, fd);
 	if (fd >= 0 && !is_stdin)
-		(void)fd_close(fd); /* opened read-only */
+		fd_release(fd);
 	if (r == 0)
 		r = history_event_end(&l.reader, &l.err);
 	if (r == 0)

@@ -37,7 +37,7 @@ static void release(struct stdin_reader *i)
 {
 	loop_poll_free(i->poll);
 	loop_timer_free(i->timer);
-	(void)fd_close(i->watch); /* an epoll descriptor holds no data */
+	fd_release(i->watch);
 	mem_free(i);
 }
 

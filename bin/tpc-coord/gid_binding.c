@@ -43,7 +43,7 @@ static int load_identity(const char *path, char identity[static KEY_IDENTITY_BYT
 		if (r == 0)
 			r = file_sync_parent(path);
 	}
-	(void)fd_close(fd); /* any change has been synced */
+	fd_release(fd); /* any change has been synced */
 	return r;
 }
 

@@ -49,7 +49,7 @@ int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	if (fd < 0)
 		return fd;
 	r = file_read_fd(fd, contents, NULL);
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 

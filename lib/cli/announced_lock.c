@@ -58,6 +58,6 @@ int announced_lock_path(const char *path, int flags, unsigned mode)
 		(void)eventfd_write(a.end_fd, 1); /* the counter cannot overflow */
 		(void)pthread_join(thread, NULL); /* it is joinable */
 	}
-	(void)fd_close(a.end_fd); /* it has no data */
+	fd_release(a.end_fd);
 	return fd;
 }

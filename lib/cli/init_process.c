@@ -44,7 +44,7 @@ static void send_directly(const struct destination *to, struct span message)
 		return;
 	(void)sendto(fd, message.data, message.len, MSG_NOSIGNAL,
 		     (const struct sockaddr *)&to->address, to->size);
-	(void)fd_close(fd); /* no reply is expected */
+	fd_release(fd); /* no reply is expected */
 }
 
 void init_process_send(const struct sockaddr_un *address, socklen_t size, struct span message)
@@ -123,7 +123,7 @@ int init_process_split(void)
 	if (tool > 0)
 		run_init(tool, pair[0], &all);
 	r = tool < 0 ? -errno : 0;
-	(void)fd_close(pair[0]); /* it was not used */
+	fd_release(pair[0]);
 	relay.tool = getpid();
 	relay.fd = pair[1];
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);

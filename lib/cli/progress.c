@@ -132,8 +132,8 @@ static void free_drawer(struct progress *p)
 {
 	struct progress_drawer *d = p->drawer;
 
-	(void)fd_close(d->ending); /* no data to lose */
-	(void)fd_close(d->directory_fd);
+	fd_release(d->ending);
+	fd_release(d->directory_fd);
 	mem_free(d);
 	p->drawer = NULL;
 }

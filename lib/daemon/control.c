@@ -88,7 +88,7 @@ static void close_connection(struct control_connection *c)
 	c->server->count--;
 	loop_poll_free(c->poll);
 	loop_timer_free(c->timer);
-	(void)fd_close(c->fd); /* a failure could not be reported to the client */
+	fd_release(c->fd); /* a failure could not be reported to the client */
 	buf_release(&c->request);
 	mem_free(c);
 }
@@ -159,7 +159,7 @@ static bool is_trusted_client(int fd)
 static void refuse(const struct control_server *s, int fd, const char *why)
 {
 	audit_client(s, fd, audit_refusal, why, NULL);
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 }
 
 /* Return whether another connection fits, if necessary after dropping an incomplete request. */
@@ -219,7 +219,7 @@ int control_server_open(struct control_server **out, const struct control_server
 	s->listener = listener_new(config->loop, on_connection, s);
 	r = listener_adopt(s->listener, fd);
 	if (r < 0) {
-		(void)fd_close(fd); /* no connection was accepted */
+		fd_release(fd);
 		control_server_free(s);
 		return err_wrap(err, err_set_errno(err, r), "cannot poll %s", config->path);
 	}
@@ -300,7 +300,7 @@ void control_reply(struct control_connection *c, struct span reply)
 		control_reply_file(c, fd);
 	else
 		close_connection(c);
-	(void)fd_close(fd); /* the client has its own descriptor */
+	fd_release(fd); /* the client has its own descriptor */
 }
 
 /* --- The client. */
@@ -340,7 +340,7 @@ static int receive_reply(int fd, struct buf *reply, struct err *err)
 	memcpy(&file, CMSG_DATA(head), sizeof(file));
 	if (r == 0)
 		r = lseek(file, 0, SEEK_SET) < 0 ? -errno : read_to_end(fd_read, file, reply);
-	(void)fd_close(file); /* it was only read */
+	fd_release(file);
 	return r;
 }
 

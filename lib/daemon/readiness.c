@@ -37,7 +37,7 @@ void readiness_announce(int ready_fd, const char *notify_socket)
 		int r = fd_write(ready_fd, SPAN_LITERAL("\n"));
 
 		(void)r; /* the reader may have exited */
-		(void)fd_close(ready_fd);
+		fd_release(ready_fd);
 	}
 	readiness_notify(notify_socket, "READY=1");
 }

@@ -98,7 +98,7 @@ static int add(struct listener *listener, const struct address *address, struct 
 		return fd;
 	r = listener_adopt(listener, fd);
 	if (r < 0)
-		(void)fd_close(fd); /* no connection was accepted */
+		fd_release(fd);
 	return r;
 }
 
@@ -142,7 +142,7 @@ void listener_free(struct listener *listener)
 		return;
 	for (size_t i = 0; i < listener->count; i++) {
 		loop_poll_free(listener->places[i].poll);
-		(void)fd_close(listener->places[i].fd); /* a listening socket holds no data */
+		fd_release(listener->places[i].fd);
 	}
 	loop_timer_free(listener->pause);
 	mem_free(listener);

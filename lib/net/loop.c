@@ -252,7 +252,7 @@ void loop_free(struct loop *loop)
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* returns immediately after a late loop_stop */
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* runs the close callbacks */
 	ASSERT_DONE(uv_loop_close(&loop->uv));
-	(void)fd_close(loop->alarm_fd); /* it holds no data */
+	fd_release(loop->alarm_fd);
 	timer_heap_release(&loop->timers);
 	mem_free(loop);
 }

@@ -33,7 +33,7 @@ static void release(struct name_query *q)
 {
 	if (atomic_fetch_sub(&q->references, 1) > 1)
 		return;
-	(void)fd_close(q->fd); /* it holds no data */
+	fd_release(q->fd);
 	mem_free(q->urls);
 	mem_free(q);
 }

@@ -54,7 +54,7 @@ static int connect_to(const char *path, int flags, struct err *err)
 		return fd;
 	r = err_set_errno(err, -errno);
 	TRACE("connect-failure reason=%s", strerror(-r));
-	(void)fd_close(fd); /* report the first error */
+	fd_release(fd); /* report the first error */
 	return err_wrap(err, r, "%s", path);
 }
 
@@ -88,7 +88,7 @@ static bool is_stale_socket(const char *path)
 		return false;
 	other = unix_socket_connect(path, NULL);
 	if (other >= 0)
-		(void)fd_close(other); /* the connection was only a probe */
+		fd_release(other); /* the connection was only a probe */
 	return other == -ECONNREFUSED;
 }
 
@@ -106,7 +106,7 @@ static int listen_at(const char *path, mode_t mode, struct err *err)
 		r = -errno;
 	if (r == 0)
 		return fd;
-	(void)fd_close(fd); /* report the first error */
+	fd_release(fd); /* report the first error */
 	(void)err_set_errno(err, r);
 	return err_wrap(err, r, "cannot listen at %s", path);
 }
@@ -141,7 +141,7 @@ int unix_socket_set_public(const char *path, bool is_public, struct err *err)
 	int r = fd < 0 ? fd : set_mode(fd, is_public ? 0666 : 0600);
 
 	if (fd >= 0)
-		(void)fd_close(fd); /* nothing was written */
+		fd_release(fd);
 	if (r == 0)
 		return 0;
 	return err_wrap(err, err_set_errno(err, r), "cannot change the mode of %s", path);

@@ -21,7 +21,7 @@ struct directory directory_of_fd(int fd)
 
 	if (stream != NULL)
 		return (struct directory){ .fd = fd, .stream = stream };
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return (struct directory){ .fd = -1, .error = error };
 }
 

@@ -88,7 +88,7 @@ static int load_any(struct dynlib *l)
 	fd = fd_open("/", O_PATH, 0);
 	if (fd == -EMFILE || fd == -ENFILE)
 		return fd;
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	l->state = -1;
 	return 0;
 }

@@ -326,6 +326,12 @@ int fd_close(int fd)
 	return close(fd) < 0 && errno != EINTR ? -errno : 0;
 }
 
+void fd_release(int fd)
+{
+	if (fd >= 0)
+		(void)close(fd);
+}
+
 static void withdraw(int fd, bool is_closed, const int *kept, size_t count)
 {
 	for (size_t i = 0; i < count; i++)

@@ -114,8 +114,17 @@ int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offs
 /* Return -ESTALE if the file has been unlinked, so that its data will be lost on the last close. */
 int fd_check_name(int fd) __attribute__((warn_unused_result));
 
-/* Close fd without ever retrying. A negative fd is ignored. */
-int fd_close(int fd);
+/*
+ * Close fd without ever retrying. A negative fd is ignored. An error may be that of an earlier
+ * write, as on NFS.
+ */
+int fd_close(int fd) __attribute__((warn_unused_result));
+
+/*
+ * Close fd likewise, where an error cannot matter: fd is not a file that was written to, or its
+ * data is already synced or no longer wanted.
+ */
+void fd_release(int fd);
 
 /*
  * Keep child processes from inheriting a descriptor, and return the descriptor to use from now on.

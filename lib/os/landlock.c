@@ -52,5 +52,5 @@ void landlock_restrict_writes(const int *dir_fds, size_t count)
 	}
 	if (is_complete && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
 		(void)syscall(CALL_RESTRICT_SELF, ruleset, 0); /* see the header */
-	(void)fd_close(ruleset); /* nothing was written */
+	fd_release(ruleset);
 }

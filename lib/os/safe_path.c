@@ -70,7 +70,7 @@ static int enter(struct safe_path *at, const char *name)
 
 	if (fd < 0)
 		return fd;
-	(void)fd_close(at->dir_fd);
+	fd_release(at->dir_fd);
 	at->dir_fd = fd;
 	if (size + 2 > sizeof(at->dir) - used)
 		return -ENAMETOOLONG;
@@ -167,7 +167,7 @@ static int follow(struct walk *w)
 			r = r < 0 ? r : 1;
 		}
 	}
-	(void)fd_close(fd);
+	fd_release(fd);
 	return r;
 }
 
@@ -238,7 +238,7 @@ static int resolve(struct walk w, const char *path, struct err *err)
 	if (!w.is_refused)
 		r = r < 0 ? err_set_errno(err, r) : check_destination(&w, err);
 	if (r < 0) {
-		(void)fd_close(out->dir_fd);
+		fd_release(out->dir_fd);
 		out->dir_fd = -1;
 	}
 	return r;
@@ -264,7 +264,7 @@ int safe_path_visit(const char *path, safe_path_visitor *visit, void *arg, struc
 	};
 	int r = resolve(w, path, err);
 
-	(void)fd_close(at.dir_fd);
+	fd_release(at.dir_fd);
 	return r;
 }
 
@@ -276,6 +276,6 @@ int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 	if (fd < 0)
 		return fd;
 	fd = fd_open_at(at.dir_fd, at.name, at.is_proc_link ? flags : flags | O_NOFOLLOW, mode);
-	(void)fd_close(at.dir_fd);
+	fd_release(at.dir_fd);
 	return fd < 0 ? err_set_errno(err, fd) : fd;
 }

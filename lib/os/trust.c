@@ -182,7 +182,7 @@ int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct er
 		f.st.st_mode &= S_IFMT | S_IRWXU;
 	r = r < 0 ? err_set_errno(err, r) : check_use(&f, use, err);
 	if (r < 0) {
-		(void)fd_close(f.fd); /* read-only */
+		fd_release(f.fd);
 		return r;
 	}
 	if (mode_out != NULL)
@@ -196,7 +196,7 @@ int trust_read(const char *path, enum trust_use use, struct buf *out, mode_t *mo
 	int fd = trust_open(path, use, mode_out, err);
 	int r = fd < 0 ? fd : piped_secret_read(fd, path, out, err);
 
-	(void)fd_close(fd); /* read-only */
+	fd_release(fd);
 	return r;
 }
 
@@ -314,7 +314,7 @@ static int stat_own_program(struct stat *out)
 	int fd = fd_open("/proc/self/exe", O_RDONLY, 0); /* valgrind redirects open, but not stat */
 	int r = fd < 0 ? fd : fd_stat(fd, out);
 
-	(void)fd_close(fd); /* read-only */
+	fd_release(fd);
 	return r;
 }
 

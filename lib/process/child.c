@@ -240,7 +240,7 @@ static bool is_crlf_script(const char *path)
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
 	bool is_read = fd >= 0 && fd_read_at(fd, line, SHEBANG_BYTES, 0) > 0;
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return is_read && strncmp(line, "#!", 2) == 0 && line[strcspn(line, "\r\n")] == '\r';
 }
 

@@ -57,7 +57,7 @@ int child_pipes_connect(const struct child_pipes *p, const int streams[static 3]
 
 static void close_child_end(struct child_pipes *p, int stream)
 {
-	(void)fd_close(p->child_fds[stream]); /* nothing was written */
+	fd_release(p->child_fds[stream]);
 	p->child_fds[stream] = -1;
 }
 
@@ -157,7 +157,7 @@ void child_pipes_close(struct child_pipes *p, int stream)
 {
 	if (p->is_held && stream != STDIN_FILENO && has_writer(p->fds[stream]))
 		discard_rest(p->fds[stream]);
-	(void)fd_close(p->fds[stream]); /* unread data is discarded */
+	fd_release(p->fds[stream]); /* unread data is discarded */
 	p->fds[stream] = -1;
 	close_child_end(p, stream);
 }

@@ -117,7 +117,7 @@ int child_run(const struct child_run *run, struct child_result *out)
 		wait_for_child(&r, out);
 		child_release(&r.child);
 	}
-	(void)fd_close(r.signals); /* it holds no data */
+	fd_release(r.signals);
 	(void)sigprocmask(SIG_SETMASK, &before, NULL); /* cannot fail */
 	return error;
 }

@@ -83,7 +83,7 @@ static bool read_process(const char *pid, struct descendant *out)
 	if (fd < 0)
 		return false;
 	size = fd_read(fd, text, sizeof(text));
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	for (end = size; end > 0 && text[end - 1] != ')';)
 		end--;
 	if (end <= 0)
@@ -394,7 +394,7 @@ static int kill_children(bool *is_permitted)
 			break;
 		*is_permitted = kill_listed(span_of(lists[i], (size_t)sizes[i]));
 	}
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	return reaped;
 }
 

@@ -36,7 +36,7 @@ static _Noreturn void run_child(int confirm_fd)
 	shelter_enter();
 	for (int fd = 0; fd <= 2; fd++)
 		if (fd != confirm_fd)
-			(void)fd_close(fd); /* the parent still has it open */
+			fd_release(fd); /* the parent still has it open */
 	fd_close_others(&confirm_fd, 1);
 	(void)!chdir("/"); /* do not keep a file system busy */
 	if (!flush_mounts(&report))
@@ -56,7 +56,7 @@ void flush_start(struct flush *f, const char *opt_out)
 	f->child = pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : fork();
 	if (f->child == 0)
 		run_child(ends[1]);
-	(void)fd_close(ends[1]); /* nothing was written */
+	fd_release(ends[1]);
 	f->fd = ends[0];
 	if (f->child > 0)
 		return;
@@ -101,7 +101,7 @@ uint64_t flush_due_ms(const struct flush *f)
 
 void flush_release(struct flush *f)
 {
-	(void)fd_close(f->fd); /* it was only read */
+	fd_release(f->fd);
 	f->fd = -1;
 }
 

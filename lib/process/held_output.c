@@ -45,7 +45,7 @@ int held_output_open(struct held_output *h)
 
 void held_output_release(struct held_output *h)
 {
-	(void)fd_close(h->fd); /* its contents are no longer needed */
+	fd_release(h->fd); /* its contents are no longer needed */
 	h->fd = -1;
 }
 

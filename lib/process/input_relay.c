@@ -46,7 +46,7 @@ static int shrink_pipe(const struct input_relay *r)
 
 static void end_input(struct input_relay *r, int error)
 {
-	(void)fd_close(r->write_fd); /* closing a pipe loses no data */
+	fd_release(r->write_fd);
 	r->write_fd = -1;
 	if (r->error == 0)
 		r->error = error;
@@ -142,7 +142,7 @@ static int copy_file(void)
 		fd = memfd_create("input", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 	if (fd >= 0 && (fd_write_at(fd, span_of(data, (size_t)size), 0) < 0 ||
 			fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) < 0)) {
-		(void)fd_close(fd); /* it is only in memory */
+		fd_release(fd);
 		fd = -1;
 	}
 	mem_free(data);
@@ -228,7 +228,7 @@ int input_relay_close(struct input_relay *r)
 		r->position = offset - r->start;
 	else
 		withdraw_piece(r);
-	(void)fd_close(r->child_fd); /* it was only read */
+	fd_release(r->child_fd);
 	r->child_fd = STDIN_FILENO;
 	/* A broken connection does not concern a command that has ignored its input. */
 	return r->kind == INPUT_RELAY_SOCKET && r->position == 0 ? 0 : r->error;

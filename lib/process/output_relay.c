@@ -42,7 +42,7 @@ static void open_sink(struct output_sink *sink, int fd)
 
 static int close_sink(struct output_sink *sink)
 {
-	(void)fd_close(sink->terminal_fd); /* its writes have reported any error */
+	fd_release(sink->terminal_fd); /* its writes have reported any error */
 	buf_release(&sink->pending);
 	return sink->error == -EPIPE ? 0 : sink->error; /* as after head(1) */
 }

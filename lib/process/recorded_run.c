@@ -255,6 +255,6 @@ int recorded_run(const struct recorded_run *run, struct recorded_result *out, st
 		*out = (struct recorded_result){ .end = RECORDED_KILLED, .code = EXIT_UNKNOWN };
 	}
 	out->end_signal = r.end_signal;
-	(void)fd_close(r.signals); /* it holds no data */
+	fd_release(r.signals);
 	return error;
 }

@@ -47,7 +47,7 @@ struct supervisor {
 
 static void close_fd(int *fd)
 {
-	(void)fd_close(*fd); /* closing a pipe loses no data */
+	fd_release(*fd);
 	*fd = -1;
 }
 
@@ -72,7 +72,7 @@ static int open_line(struct supervisor_channels *e)
 	e->line[1] = low[1];
 	e->line[0] = fcntl(low[0], F_DUPFD_CLOEXEC, LINE_FD_MIN);
 	r = e->line[0] >= 0 ? 0 : errno == EINVAL ? -EMFILE : -errno;
-	(void)fd_close(low[0]); /* it has been duplicated */
+	fd_release(low[0]); /* it has been duplicated */
 	e->command_line_fd = choose_line_fd(e->line[0]);
 	return r == 0 && fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ? -errno : r;
 }

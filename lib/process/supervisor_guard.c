@@ -141,7 +141,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 	sigaddset(&child, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
-	(void)fd_close(e->control[1]);
+	fd_release(e->control[1]);
 	supervisor_note_interrupt(e->page);
 	parent = fork();
 	if (parent == 0)

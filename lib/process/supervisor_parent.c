@@ -332,7 +332,7 @@ static _Noreturn void finish(const struct parent *p)
 		shelter_enter();
 	p->page->is_sheltering = shelters;
 	p->page->state = SUPERVISOR_STATE_ENDED;
-	(void)fd_close(p->ends->status_pipe[1]); /* wakes the owner sooner than our exit */
+	fd_release(p->ends->status_pipe[1]); /* wakes the owner sooner than our exit */
 	if (shelters)
 		shelter_stay();
 	_exit(0);
@@ -353,8 +353,8 @@ void supervisor_parent(const struct supervisor_channels *e)
 
 	(void)prctl(PR_SET_NAME, SUPERVISOR_PARENT_NAME);
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
-	(void)fd_close(e->line[1]); /* these two ends belong to the owner */
-	(void)fd_close(e->status_pipe[0]);
+	fd_release(e->line[1]); /* these two ends belong to the owner */
+	fd_release(e->status_pipe[0]);
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
 	p.children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);

@@ -49,6 +49,6 @@ const char *tool_path_own_image(const char *fallback)
 	fd = fd_open(own_image, O_RDONLY, 0);
 	is_emulated = fd >= 0 && fd_stat(fd, &opened) == 0 &&
 		      (opened.st_dev != linked.st_dev || opened.st_ino != linked.st_ino);
-	(void)fd_close(fd); /* read-only */
+	fd_release(fd);
 	return is_emulated ? fallback : own_image;
 }

@@ -121,7 +121,7 @@ static bool receive(int socket, int *held)
 
 	if (size <= 0)
 		return size < 0 && errno == EINTR;
-	(void)fd_close(held[index]); /* nothing was written */
+	fd_release(held[index]);
 	held[index] = -1;
 	if (message.msg_controllen >= CMSG_LEN(sizeof(int)))
 		memcpy(&held[index], rights.bytes + CMSG_LEN(0), sizeof(int));
@@ -139,7 +139,7 @@ static _Noreturn void watch(const struct watchdog *w, int fd)
 	(void)setsid(); /* cannot fail in a new process */
 	(void)prctl(PR_SET_NAME, "holdfast-guard");
 	for (int i = 0; i < 3; i++)
-		(void)fd_close(i); /* nothing was written */
+		fd_release(i);
 	fd_close_others(&fd, 1);
 	for (size_t i = 0; i < w->capacity; i++)
 		held[i] = -1;
@@ -163,7 +163,7 @@ static int start(struct watchdog *w)
 	if (w->pid == 0)
 		watch(w, ends[0]);
 	r = w->pid < 0 ? -errno : 0;
-	(void)fd_close(ends[0]); /* the watchdog has it */
+	fd_release(ends[0]); /* the watchdog has it */
 	return r == 0 && fd_read(w->fd, &ready, 1) != 1 ? -EAGAIN : r;
 }
 
@@ -194,7 +194,7 @@ void watchdog_free(struct watchdog *w)
 	if (w == NULL)
 		return;
 	(void)shutdown(w->fd, SHUT_WR); /* another child may have a copy of the descriptor */
-	(void)fd_close(w->fd); /* nothing was written */
+	fd_release(w->fd);
 	if (w->pid > 0 && w->used_count == 0)
 		reap_helper(w->pid);
 	(void)munmap(w->entries, w->capacity * sizeof(w->entries[0])); /* it was mapped */

@@ -79,7 +79,7 @@ static void end_upload(struct replica_transfer *transfer, struct replica_upload 
 			*at = s->next;
 			break;
 		}
-	(void)fd_close(s->fd); /* read only */
+	fd_release(s->fd);
 	mem_free(s);
 	transfer->upload_end_ms = loop_now_ms(transfer->node->config.loop);
 	replica_driver_step(transfer->driver, event);
@@ -160,7 +160,7 @@ static void end_download(struct replica_transfer *transfer)
 	struct replica_download *in = transfer->download;
 
 	transfer->download = NULL;
-	(void)fd_close(in->fd); /* a completed file was already synced */
+	fd_release(in->fd); /* a completed file was already synced */
 	mem_free(in->chunk);
 	if (in->stage >= LOADED && !transfer->node->has_failed) {
 		loop_work(transfer->node->config.loop, release_state, mem_free, in);
@@ -399,7 +399,7 @@ void replica_transfer_release(struct replica_transfer *transfer)
 		struct replica_upload *s = transfer->uploads;
 
 		transfer->uploads = s->next;
-		(void)fd_close(s->fd); /* read only */
+		fd_release(s->fd);
 		mem_free(s);
 	}
 	if (transfer->download != NULL)

@@ -30,7 +30,7 @@ uint64_t commit_mark_boot(void)
 	int fd = fd_open("/proc/sys/kernel/random/boot_id", O_RDONLY, 0);
 	int64_t size = fd < 0 ? fd : fd_read(fd, id, sizeof(id));
 
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return size == BOOT_ID_BYTES ? xxh64(span_of(id, sizeof(id)), 0) : 0;
 }
 

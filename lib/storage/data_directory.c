@@ -258,6 +258,6 @@ int data_directory_check_unchanged(const struct data_directory *f, const char *d
 
 void data_directory_release(struct data_directory *f)
 {
-	(void)fd_close(f->lock_fd); /* releases the lock */
+	fd_release(f->lock_fd); /* releases the lock */
 	f->lock_fd = -1;
 }

@@ -44,7 +44,7 @@ void liveness_lock_init(struct liveness_lock *l, int fd)
 
 void liveness_lock_release(struct liveness_lock *l)
 {
-	(void)fd_close(l->fd); /* nothing was written */
+	fd_release(l->fd);
 	liveness_lock_init(l, -1);
 }
 
@@ -148,7 +148,7 @@ static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 	is_woken = fds[1].revents != 0;
 	if (has_thread)
 		end_thread(thread, &fds[0]);
-	(void)fd_close(w->done);
+	fd_release(w->done);
 	return is_woken;
 }
 

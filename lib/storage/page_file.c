@@ -414,7 +414,7 @@ static void create_with_acl(const char *database, const char *suffix)
 	if (!permissions_path_has_acl(database))
 		return;
 	path = shared_file_sibling_path(database, suffix);
-	(void)fd_close(shared_file_create_like(path, database)); /* nothing was written */
+	fd_release(shared_file_create_like(path, database));
 	mem_free(path);
 }
 

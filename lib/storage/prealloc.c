@@ -46,6 +46,6 @@ int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, SPARE_BYTES) < 0 &&
 	    (errno == ENOSPC || errno == EDQUOT))
 		r = err_set_errno(err, -ENOSPC);
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return r;
 }

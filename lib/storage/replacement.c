@@ -221,7 +221,7 @@ int replacement_finish(struct replacement *p, struct err *err)
 
 	if (r == 0 && !file_is_absent(fd))
 		r = fd < 0 ? fd : commit_mark_read_or_unset(fd, &mark, NULL);
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	p->is_built = true;
 	if (r == 0)
 		r = save_mark(p, (struct commit_mark){ .identity = RENAMING, .floor = mark.floor });

@@ -868,7 +868,7 @@ void rows_free(struct rows *rows)
 		sqlite->sqlite3_finalize(rows->statements[i]);
 	sqlite->sqlite3_close_v2(rows->db);
 	page_file_free(rows->pages);
-	(void)fd_close(rows->inotify_fd);
+	fd_release(rows->inotify_fd);
 	liveness_lock_release(&rows->turn);
 	unlink_check_release(&rows->names);
 	mem_free(rows->wal_path);

@@ -115,7 +115,7 @@ char *shared_file_sibling_path(const char *path, const char *suffix)
 		buf_addf(&beside, "%s%s%s", at.dir, at.name, suffix);
 	else
 		buf_addf(&beside, "%s%s", path, suffix); /* opening the store reports the error */
-	(void)fd_close(at.dir_fd);
+	fd_release(at.dir_fd);
 	return buf_detach(&beside, NULL);
 }
 
@@ -176,8 +176,8 @@ static int make_file(const struct safe_path *at, const char *marker, struct err 
 		inherit_permissions(fd, dir_fd, marker);
 	if (r == 0)
 		r = fd_sync(dir_fd);
-	(void)fd_close(fd); /* nothing was written */
-	(void)fd_close(dir_fd);
+	fd_release(fd);
+	fd_release(dir_fd);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
@@ -221,7 +221,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	}
 	if (r == 0)
 		r = check_names(&at, err);
-	(void)fd_close(at.dir_fd);
+	fd_release(at.dir_fd);
 	mem_free(note);
 	return r;
 }

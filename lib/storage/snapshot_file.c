@@ -112,7 +112,7 @@ static int name_file(const char *dir, uint64_t index, const char *end)
 		r = -errno;
 	if (r == 0)
 		r = fd_sync(dir_fd);
-	(void)fd_close(dir_fd); /* already synced */
+	fd_release(dir_fd); /* already synced */
 	mem_free(from);
 	mem_free(to);
 	return r;
@@ -139,7 +139,7 @@ void snapshot_write_release(struct snapshot_writer *w)
 		return;
 	path = path_of(w->dir, w->index, ".new");
 	(void)unlink(path); /* a finished snapshot has been renamed */
-	(void)fd_close(w->fd);
+	fd_release(w->fd);
 	mem_free(path);
 	mem_free(w->dir);
 	buf_release(&w->packed);
@@ -199,7 +199,7 @@ int snapshot_read(struct snapshot_reader *s, struct buf *out)
 
 void snapshot_read_release(struct snapshot_reader *s)
 {
-	(void)fd_close(s->fd); /* it was only read */
+	fd_release(s->fd);
 	buf_release(&s->packed);
 	s->fd = -1;
 }

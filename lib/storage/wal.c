@@ -330,7 +330,7 @@ void wal_trim(struct wal *w, uint64_t index)
 	w->trim_index = 0;
 	while (gone + 1 < w->segment_count && w->segments[gone].last_index <= index &&
 	       w->segments[gone].number < w->state_segment && w->segments[gone].unnamed == NULL) {
-		(void)fd_close(w->segments[gone].fd); /* its contents are obsolete */
+		fd_release(w->segments[gone].fd); /* its contents are obsolete */
 		gone++;
 	}
 	if (gone == 0)
@@ -359,13 +359,13 @@ void wal_close(struct wal *w)
 	if (w == NULL)
 		return;
 	for (size_t i = 0; i < w->segment_count; i++) {
-		(void)fd_close(w->segments[i].fd); /* durability comes only from syncs */
+		fd_release(w->segments[i].fd); /* durability comes only from syncs */
 		mem_free(w->segments[i].unnamed);
 	}
 	(void)wal_segments_remove(w, w->gone_from, w->gone_to); /* retried after the next start */
 	if (w->spare == SPARE_READY || (w->spare == SPARE_MAKING && w->spare_zeros > 0))
-		(void)fd_close(w->spare_fd); /* it has only zeros */
-	(void)fd_close(w->dir_fd);
+		fd_release(w->spare_fd); /* it has only zeros */
+	fd_release(w->dir_fd);
 	mem_free(w->segments);
 	mem_free(w->locations);
 	mem_free(w->spare_path);

@@ -204,7 +204,7 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
 				p->w->durable = durable;
 		}
 		if (r == 0)
-			(void)fd_close(p->segment.fd); /* it is opened again for the replay */
+			fd_release(p->segment.fd); /* it is opened again for the replay */
 		if (r < 0)
 			return r;
 	}
@@ -256,7 +256,7 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 		if (r < 0)
 			return r;
 		if (!continues_log(p, is_valid)) {
-			(void)fd_close(p->segment.fd); /* the segment is discarded */
+			fd_release(p->segment.fd); /* the segment is discarded */
 			if (!p->config->is_read_only)
 				numbers[gone++] = numbers[i];
 			continue;
@@ -324,7 +324,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 	if (w->segment_count > 0) {
 		r = wal_load_segment(p, wal_segment_last(w)->number, &is_valid);
 		if (r == 0 && can_resume(p, void_count)) {
-			(void)fd_close(p->segment.fd); /* nothing was written */
+			fd_release(p->segment.fd);
 			wal_segment_last(w)->needs_sync = true;
 			return 0;
 		}
@@ -332,7 +332,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 			r = clean_end(p);
 		if (r == 0)
 			r = fd_sync_data(p->segment.fd);
-		(void)fd_close(p->segment.fd); /* the segment's own descriptor stays open */
+		fd_release(p->segment.fd); /* the segment's own descriptor stays open */
 	} else {
 		r = wal_roll(w, 0);
 		if (r == 0) {

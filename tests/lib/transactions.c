@@ -64,7 +64,7 @@ static void ask(const char *path, const struct txn_request *request)
 	txn_request_write(&w, request);
 	if (wire_end(&w) < 0 || control_exchange(fd, buf_span(&out), &in, NULL) < 0)
 		fail("no reply");
-	(void)fd_close(fd);
+	fd_release(fd);
 	if (txn_reply_read(buf_span(&in), &reply) < 0 || reply.status != 0)
 		fail("no good reply");
 	if (request->kind == TXN_REQUEST_COMMIT && reply.outcome != 1)

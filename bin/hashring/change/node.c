@@ -283,14 +283,14 @@ static enum exit_code change_locked(const struct node_config *c, const struct ac
 
 	if (lock < 0)
 		return report_lock(c->path, lock, &err);
-	(void)fd_close(ring.dir_fd); /* nothing was written */
+	fd_release(ring.dir_fd);
 	(void)snprintf(path, sizeof(path), "%s%s" LOCK_SUFFIX, ring.dir, ring.name);
 	lock = announced_lock_path(path, O_RDWR | O_CREAT, 0666);
 	if (lock < 0)
 		return report_lock(path, err_set_errno(&err, lock), &err);
 	code = change_file(c, action, operands, out);
 	(void)unlink(path); /* otherwise the next run reuses it */
-	(void)fd_close(lock);
+	fd_release(lock);
 	return code;
 }
 

@@ -77,7 +77,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 		result = lease_renew_if_due(&lease, err);
 	}
 	store_wake_on(s, -1);
-	(void)fd_close(fd); /* nothing to flush */
+	fd_release(fd);
 	log_error_cause(err, "lease %llu is lost", (unsigned long long)id);
 	return EXIT_LOST;
 }

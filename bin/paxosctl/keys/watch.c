@@ -96,7 +96,7 @@ static enum exit_code run_command(const struct watch_config *c, const struct kv_
 		err_set_errno(&err, r);
 		log_error_cause(&err, "--exec: cannot prepare the command's input");
 	}
-	(void)fd_close(fd); /* only the command used it */
+	fd_release(fd); /* only the command used it */
 	return code;
 }
 

@@ -244,8 +244,8 @@ enum exit_code recover_service_run(const struct recover_service_config *config)
 	metrics_server_free(s.metrics_server);
 	loop_poll_free(s.done);
 	loop_timer_free(s.next_pass);
-	(void)fd_close(s.job.pass.stop_fd); /* neither descriptor holds data */
-	(void)fd_close(s.job.done_fd);
+	fd_release(s.job.pass.stop_fd);
+	fd_release(s.job.done_fd);
 	audit_free(s.audit);
 	loop_free(s.loop);
 	return r < 0 ? daemon_fail(r, &err) : EXIT_YES; /* opt_main reports a failed output */

@@ -197,7 +197,7 @@ bool local_repair_applies(const char *path, int error)
 	/* Without a marker file, a database in another format may belong to another program. */
 	int fd = error == -EPROTO ? shared_file_open_marker(path) : -1;
 
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return error == -EBADMSG || fd >= 0;
 }
 

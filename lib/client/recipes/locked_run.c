@@ -179,9 +179,9 @@ static void close_all(struct run_context *h)
 
 	store_free(h->store); /* the supervisor's processes exit meanwhile */
 	supervisor_free(h->supervisor);
-	(void)fd_close(h->wake); /* none of these has buffered data */
-	(void)fd_close(h->signals);
-	(void)fd_close(h->liveness_fd);
+	fd_release(h->wake);
+	fd_release(h->signals);
+	fd_release(h->liveness_fd);
 	/* Discard any SIGPIPE from writing to DLOCK_LEASE_FD before it is unblocked. */
 	sigemptyset(&pipe);
 	sigaddset(&pipe, SIGPIPE);
@@ -332,7 +332,7 @@ static void start(struct run_context *h)
 	null = fd_open("/dev/null", O_RDWR, 0);
 	(void)dup2(null, STDIN_FILENO);
 	(void)dup2(null, STDOUT_FILENO);
-	(void)fd_close(null); /* nothing was written */
+	fd_release(null);
 }
 
 static void forward_signals(struct run_context *h)

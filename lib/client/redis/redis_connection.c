@@ -117,7 +117,7 @@ static int finish_connecting(struct redis_connection *c, struct err *err)
 		if (r == 0 && clock_now_ms() < c->next_address_ms)
 			return -EAGAIN;
 		dial_failed(&c->dial, r == 0 ? -ETIMEDOUT : r);
-		(void)fd_close(c->fd); /* nothing was written */
+		fd_release(c->fd);
 		r = dial_next_address(c, err);
 		if (r < 0)
 			return r;
@@ -160,7 +160,7 @@ void redis_connection_free(struct redis_connection *c)
 	if (c->query != NULL)
 		name_query_free(c->query);
 	else
-		(void)fd_close(c->fd); /* a socket reports no late errors */
+		fd_release(c->fd);
 	resp_reader_free(c->reader);
 	buf_release(&c->output);
 	mem_free(c);

@@ -50,7 +50,7 @@ static int connect_to_run(const struct run_address *a)
 	    run_address_peer(fd) >= 0 && run_secret_send(fd, &a->of_step) &&
 	    run_secret_check(fd, &a->of_run) == 0)
 		return fd;
-	(void)fd_close(fd); /* it holds no data */
+	fd_release(fd);
 	return -1;
 }
 
@@ -81,7 +81,7 @@ void step_link_close(struct step_link *l)
 {
 	if (l->is_step)
 		log_redirect(NULL, NULL);
-	(void)fd_close(l->fd); /* the run can still read what was sent */
+	fd_release(l->fd); /* the run can still read what was sent */
 	l->fd = -1;
 	buf_release(&l->reply);
 }
@@ -163,7 +163,7 @@ struct step_message step_link_ask(struct step_link *l, const struct step_message
 	/* A run of another version replies to HELLO, and may have closed the connection by now. */
 	int r = step_link_send(l, m) || step_link_is_lost(l) ? receive(l, signals, &reply) : -EPIPE;
 
-	(void)fd_close(signals); /* it holds no data */
+	fd_release(signals);
 	if (r == 0)
 		return reply;
 	if (r > 0)

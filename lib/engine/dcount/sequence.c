@@ -154,7 +154,7 @@ static enum exit_code next_of_file(const struct sequence_options *c, const char 
 		if (r < 0)
 			code = report_file(c->file, r);
 	}
-	(void)fd_close(fd); /* already synced, or an error was reported */
+	fd_release(fd); /* already synced, or an error was reported */
 	buf_release(&file);
 	return code;
 }

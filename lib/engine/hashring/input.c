@@ -132,7 +132,7 @@ enum exit_code input_read(const struct record_choice *choice, const char *path, 
 		return exit_from_errno(r.fd);
 	}
 	code = read_records(&r, out, fn, arg);
-	(void)fd_close(r.fd); /* read-only descriptor */
+	fd_release(r.fd);
 	return code;
 }
 

@@ -62,7 +62,7 @@ static uint64_t network_namespace(void)
 	socklen_t size = sizeof(cookie);
 
 	(void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &size);
-	(void)fd_close(fd);
+	fd_release(fd);
 	return cookie;
 }
 
@@ -200,7 +200,7 @@ static int ask_at(const struct control_target *target, const char *request, stru
 		if (r < 0 && r != -EPROTONOSUPPORT)
 			r = explain_failure(fd, r, err);
 	}
-	(void)fd_close(fd); /* the exchange is over */
+	fd_release(fd); /* the exchange is over */
 	return r;
 }
 

@@ -486,13 +486,13 @@ enum exit_code once_call_attempt(struct once_call *call)
 	else
 		code = command_deliver_output(&a.command, &a.held, code);
 	held_output_release(&a.held);
-	(void)fd_close(a.command.run.liveness_fd); /* it has no data */
+	fd_release(a.command.run.liveness_fd);
 	/* A late second Ctrl-C must not replace the status. */
 	if (code == EXIT_UNKNOWN && a.script.ctrl_c_count > 0)
 		while (fd_read(a.interrupt_fd, &info, sizeof(info)) > 0)
 			continue;
 	wake_on_interrupt(&a, false);
-	(void)fd_close(a.interrupt_fd); /* it has no data */
+	fd_release(a.interrupt_fd);
 	call->command = NULL;
 	command_release(&a.command);
 	return code;

@@ -102,7 +102,7 @@ static int replace_input(struct span bytes)
 
 	if (r == 0 && dup2(fd, STDIN_FILENO) < 0)
 		r = -errno;
-	(void)fd_close(fd); /* it is only in memory */
+	fd_release(fd);
 	return r;
 }
 

@@ -43,7 +43,7 @@ void step_server_open(struct step_server *s)
 static void drop(struct step_server *s, int fd)
 {
 	(void)epoll_ctl(s->event_fd, EPOLL_CTL_DEL, fd, NULL);
-	(void)fd_close(fd); /* the peer no longer reads */
+	fd_release(fd); /* the peer no longer reads */
 }
 
 static int remove_pending(struct step_server *s, size_t index)
@@ -60,8 +60,8 @@ void step_server_close(struct step_server *s)
 {
 	while (s->pending_count > 0)
 		drop(s, remove_pending(s, 0));
-	(void)fd_close(s->listener); /* neither holds data */
-	(void)fd_close(s->event_fd);
+	fd_release(s->listener);
+	fd_release(s->event_fd);
 	s->listener = s->event_fd = -1;
 }
 
@@ -91,7 +91,7 @@ static bool add_pending(struct step_server *s, int fd)
 	struct epoll_event event = { .events = EPOLLIN | EPOLLET, .data.ptr = NULL };
 
 	if (run_address_peer(fd) < 0 || epoll_ctl(s->event_fd, EPOLL_CTL_ADD, fd, &event) < 0) {
-		(void)fd_close(fd); /* nothing was sent */
+		fd_release(fd);
 		return false;
 	}
 	if (s->pending_count == STEP_SERVER_PENDING_MAX)

@@ -110,7 +110,7 @@ static void *run(void *arg)
 		    !mirror_may_retry(d->mirror, d->patience, failures))
 			break;
 	}
-	(void)fd_close(d->ends[1]); /* signals the end of file */
+	fd_release(d->ends[1]); /* signals the end of file */
 	return NULL;
 }
 
@@ -148,8 +148,8 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 			*out = d;
 			return 0;
 		}
-		(void)fd_close(d->ends[0]); /* nothing was written */
-		(void)fd_close(d->ends[1]);
+		fd_release(d->ends[0]);
+		fd_release(d->ends[1]);
 	}
 	free_download(d);
 	return err_set_errno(err, r);
@@ -166,7 +166,7 @@ int download_close(struct download *d, struct err *err)
 
 	if (d == NULL)
 		return 0;
-	(void)fd_close(d->ends[0]); /* the thread's next write fails */
+	fd_release(d->ends[0]); /* the thread's next write fails */
 	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
 	r = d->error < 0 && !d->is_left ? err_copy(err, d->error, &d->err) : 0;
 	free_download(d);

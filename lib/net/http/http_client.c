@@ -335,7 +335,7 @@ void http_client_free(struct http_client *client)
 	free_wires(client, &client->over);
 	free_wires(client, &client->kept);
 	tls_client_free(client->tls);
-	(void)fd_close(client->epoll_fd); /* it holds no data */
+	fd_release(client->epoll_fd);
 	mem_free(client);
 }
 

@@ -374,7 +374,7 @@ static void free_request(struct request *r)
 	r->t.curl->curl_slist_free_all(r->headers);
 	r->t.curl->curl_slist_free_all(r->route);
 	if (r->socket >= 0)
-		(void)fd_close(r->socket); /* nothing was written */
+		fd_release(r->socket);
 	curl_tls_release(&r->tls);
 	buf_release(&r->location);
 	buf_release(&r->x.body);
@@ -716,8 +716,8 @@ static CURLM *open_multi(const struct curl_library *curl, int any_fd)
 	int pair[] = { fcntl(any_fd, F_DUPFD_CLOEXEC, 0), fcntl(any_fd, F_DUPFD_CLOEXEC, 0) };
 	CURLM *multi;
 
-	(void)fd_close(pair[0]); /* they were never used */
-	(void)fd_close(pair[1]);
+	fd_release(pair[0]);
+	fd_release(pair[1]);
 	multi = curl->curl_multi_init();
 	for (size_t i = 0; i < 2; i++)
 		(void)fcntl(pair[i], F_SETFD, FD_CLOEXEC); /* fails if libcurl created no pair */
@@ -784,7 +784,7 @@ void http_loop_free(struct http_loop *c)
 	loop_timer_free(c->timer);
 	loop_poll_free(c->poll);
 	tls_client_free(c->tls);
-	(void)fd_close(c->epoll_fd); /* it holds no data */
+	fd_release(c->epoll_fd);
 	c->epoll_fd = -1;
 	if (c->abandoned != NULL && thread_start(&thread, NULL, destroy, c) == 0)
 		(void)pthread_detach(thread); /* cannot fail for a new thread */

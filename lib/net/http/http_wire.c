@@ -344,7 +344,7 @@ void http_wire_close(struct http_wire *w)
 	if (w->query != NULL)
 		name_query_free(w->query);
 	else if (w->fd >= 0)
-		(void)fd_close(w->fd); /* unread data is discarded */
+		fd_release(w->fd); /* unread data is discarded */
 	w->query = NULL;
 	w->fd = -1;
 	w->events = 0;

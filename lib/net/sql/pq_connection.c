@@ -255,7 +255,7 @@ void pq_connection_close(struct pq_connection *c, bool is_inherited)
 		return;
 	/* PQfinish would end the session of the parent. With the socket closed, its write fails. */
 	if (is_inherited)
-		(void)fd_close(pq->PQsocket(c->db));
+		fd_release(pq->PQsocket(c->db));
 	pq->PQfinish(c->db);
 	c->db = NULL;
 }

@@ -37,8 +37,8 @@ struct sql_dial {
 
 static void free_dial(struct sql_dial *d)
 {
-	(void)fd_close(d->done_fd); /* neither descriptor holds data */
-	(void)fd_close(d->cancel_fd);
+	fd_release(d->done_fd);
+	fd_release(d->cancel_fd);
 	pthread_mutex_destroy(&d->lock);
 	mem_free(d);
 }

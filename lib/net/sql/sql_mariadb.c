@@ -93,7 +93,7 @@ static int check(const char *address, struct err *err)
 		return (int)r;
 	fd = fd_open(address, O_RDONLY, 0);
 	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* also rejects a directory */
-	(void)fd_close(fd);
+	fd_release(fd);
 	return r < 0 ? err_wrap(err, err_set_errno(err, (int)r), "%s", address) : 0;
 }
 

@@ -66,7 +66,7 @@ static int open_resolved(const struct safe_path *at, struct err *err)
 			return err_set_errno(err, fd);
 		if (fd_stat(fd, &st) == 0 && st.st_ino == named.st_ino && is_usable(&st))
 			return fd;
-		(void)fd_close(fd); /* nothing was written */
+		fd_release(fd);
 	}
 	return err_set(err, -EACCES, "not a regular file of this user or root with a single link");
 }
@@ -79,7 +79,7 @@ static int open_file(const char *path, struct err *err)
 	if (r < 0)
 		return r;
 	r = open_resolved(&at, err);
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	fd_release(at.dir_fd);
 	return r;
 }
 
@@ -121,7 +121,7 @@ void trace_open(const char *tool)
 			log_warning_cause(&err, "ignoring HOLDFAST_TRACE");
 			return;
 		}
-		(void)fd_close(fd); /* nothing was written */
+		fd_release(fd);
 		memcpy(trace.path, value, strlen(value) + 1);
 	} else if (is_stderr_broken()) {
 		/* A tool would fail when it relays the trace of its command. */
@@ -184,7 +184,7 @@ static void write_event(struct span text)
 	if (fd >= 0)
 		write_line(fd, span_of(line, size));
 	if (fd >= 0 && trace.path[0] != '\0')
-		(void)fd_close(fd); /* the trace never changes a result */
+		fd_release(fd); /* the trace never changes a result */
 }
 
 void trace_write(const char *format, ...)

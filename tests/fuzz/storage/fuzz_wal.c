@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		path_of(path, dir, n);
 		fd = fd_open(path, O_WRONLY | O_CREAT, 0600);
 		fuzz_require(fd >= 0 && fd_write(fd, span_of(data, wanted)) == 0);
-		fd_close(fd);
+		fd_release(fd);
 		data += wanted;
 		size -= wanted;
 	}

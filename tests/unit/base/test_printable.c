@@ -75,6 +75,6 @@ static void test_printable__a_long_text_is_written_completely(void **state)
 	memset(text, '\r', sizeof(text));
 	assert_int_equal(terminal_write(fd, span_of(text, sizeof(text))), 0);
 	assert_int_equal(fd_read_at(fd, shown, sizeof(shown), 0), 2 * sizeof(text));
-	fd_close(fd);
+	fd_release(fd);
 	assert_int_equal(terminal_write(-1, SPAN_LITERAL("x")), -EBADF);
 }

@@ -44,12 +44,12 @@ static void test_fd__read_full_joins_partial_reads_from_a_pipe(void **state)
 	assert_int_equal(pipe(ends), 0);
 	for (const char *piece = "abcdef"; *piece != '\0'; piece++)
 		assert_int_equal(fd_write(ends[1], span_of(piece, 1)), 0);
-	fd_close(ends[1]);
+	fd_release(ends[1]);
 	assert_int_equal(fd_read_full(ends[0], bytes, 4), 4);
 	assert_memory_equal(bytes, "abcd", 4);
 	assert_int_equal(fd_read_full(ends[0], bytes, sizeof(bytes)), 2);
 	assert_int_equal(fd_read_full(ends[0], bytes, sizeof(bytes)), 0);
-	fd_close(ends[0]);
+	fd_release(ends[0]);
 }
 
 static void test_fd__stat_agrees_with_libc(void **state)
@@ -64,7 +64,7 @@ static void test_fd__stat_agrees_with_libc(void **state)
 	assert_int_equal(ours.st_mode, wanted.st_mode);
 	assert_int_equal(ours.st_size, wanted.st_size);
 	assert_int_equal(ours.st_ctim.tv_nsec, wanted.st_ctim.tv_nsec);
-	fd_close(fd);
+	fd_release(fd);
 	assert_int_equal(fd_stat(fd, &ours), -EBADF);
 }
 
@@ -91,8 +91,8 @@ static void test_fd__a_non_blocking_open_waits_for_a_lease_break(void **state)
 	has_lease = fcntl(leased, F_SETLEASE, F_WRLCK) == 0;
 	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	assert_true(fd >= 0);
-	fd_close(fd);
-	fd_close(leased);
+	fd_release(fd);
+	fd_release(leased);
 	assert_int_equal(sigaction(SIGIO, &before, NULL), 0);
 	free(path);
 	unit_dir_remove(&dir);
@@ -116,7 +116,7 @@ static void test_fd__waits_for_leases_share_a_limit(void **state)
 	for (int i = 0; i < 1000 && has_lease; i++)
 		assert_int_equal(fd_open(path, O_RDONLY | O_NONBLOCK, 0), -EAGAIN);
 	fd_limit_lease_waits(INT64_MAX);
-	fd_close(holder);
+	fd_release(holder);
 	assert_int_equal(sigaction(SIGIO, &before, NULL), 0);
 	free(path);
 	unit_dir_remove(&dir);
@@ -142,7 +142,7 @@ static void test_fd__descriptors_are_opened_close_on_exec(void **state)
 	(void)state;
 	assert_true(fd >= 0);
 	assert_true(fcntl(fd, F_GETFD) & FD_CLOEXEC);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_fd__a_write_to_a_full_device_returns_enospc(void **state)
@@ -152,7 +152,7 @@ static void test_fd__a_write_to_a_full_device_returns_enospc(void **state)
 	(void)state;
 	assert_true(fd >= 0);
 	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), -ENOSPC);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_fd__an_empty_write_succeeds_on_any_descriptor(void **state)
@@ -207,8 +207,8 @@ static void test_fd__a_write_waits_for_a_slow_reader_of_a_non_blocking_pipe(void
 	assert_int_equal(pthread_create(&reader, NULL, read_late, ends), 0);
 	assert_int_equal(fd_write(ends[1], span_of(bytes, PIPED_BYTES)), 0);
 	pthread_join(reader, NULL);
-	fd_close(ends[0]);
-	fd_close(ends[1]);
+	fd_release(ends[0]);
+	fd_release(ends[1]);
 	free(bytes);
 }
 
@@ -259,7 +259,7 @@ static void test_fd__the_test_hook_fails_the_nth_write(void **state)
 	fd_test_fail_after(1);
 	fd_test_fail_after(0);
 	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void open_without_standard(void *arg)
@@ -311,11 +311,11 @@ static void test_fd__the_guard_leaves_open_descriptors_alone(void **state)
 	int before = fd_open("/dev/null", O_RDONLY, 0), after;
 
 	(void)state;
-	fd_close(before);
+	fd_release(before);
 	assert_int_equal(fd_guard_standard(), 0);
 	after = fd_open("/dev/null", O_RDONLY, 0);
 	assert_int_equal(after, before);
-	fd_close(after);
+	fd_release(after);
 }
 
 static void test_fd__a_vectored_write_is_contiguous(void **state)
@@ -331,7 +331,7 @@ static void test_fd__a_vectored_write_is_contiguous(void **state)
 	assert_int_equal(fd_sync_data(fd), 0);
 	assert_int_equal(fd_read_at(fd, bytes, sizeof(bytes), 1), 6);
 	assert_memory_equal(bytes, "yabcde", 6);
-	fd_close(fd);
+	fd_release(fd);
 	free(path);
 	unit_dir_remove(&dir);
 }

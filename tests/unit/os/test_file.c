@@ -333,7 +333,7 @@ static void test_file__an_open_reader_keeps_the_old_contents(void **state)
 	assert_int_equal(replace(path, "newer"), 0);
 	assert_int_equal(fd_read_full(fd, bytes, sizeof(bytes)), 3);
 	assert_memory_equal(bytes, "old", 3);
-	fd_close(fd);
+	fd_release(fd);
 	free(path);
 	unit_dir_remove(&dir);
 }
@@ -386,8 +386,8 @@ static void test_file__permissions_are_not_taken_from_a_substituted_file(void **
 	put(path, SPAN_LITERAL("substitute"));
 	assert_int_equal(chmod(path, 0644), 0);
 	assert_int_equal(permissions_inherit(fd, dir_fd, "f", &old, true, &err), -EAGAIN);
-	fd_close(fd);
-	fd_close(dir_fd);
+	fd_release(fd);
+	fd_release(dir_fd);
 	free(parent);
 	free(path);
 	unit_dir_remove(&dir);

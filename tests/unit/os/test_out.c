@@ -32,7 +32,7 @@ static void expect_pattern(int fd, size_t count)
 	for (size_t i = 0; i < count; i++)
 		assert_int_equal(bytes[i], i % 251);
 	free(bytes);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static char *make_pattern(size_t count)
@@ -120,7 +120,7 @@ static void test_out__nothing_is_written_before_a_flush(void **state)
 	assert_int_equal(out_flush(&out), 0);
 	assert_int_equal(lseek(fd, 0, SEEK_END), 100000);
 	assert_int_equal(out_finish(&out), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_out__a_full_device_is_reported_by_finish(void **state)
@@ -133,7 +133,7 @@ static void test_out__a_full_device_is_reported_by_finish(void **state)
 	out_open(&out, fd);
 	out_char(&out, 'x');
 	assert_int_equal(out_finish(&out), -ENOSPC);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_out__the_first_error_is_sticky(void **state)
@@ -150,7 +150,7 @@ static void test_out__the_first_error_is_sticky(void **state)
 	assert_int_equal(out_flush(&out), -ENOSPC);
 	assert_int_equal(out_finish(&out), -ENOSPC);
 	assert_int_equal(lseek(fd, 0, SEEK_END), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_out__after_an_error_more_than_the_buffer_may_be_added(void **state)

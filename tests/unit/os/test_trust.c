@@ -33,7 +33,7 @@ static void make_file(const char *path, mode_t mode)
 
 	assert_int_equal(fd_write(fd, SPAN_LITERAL("text")), 0);
 	assert_int_equal(fchmod(fd, mode), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static int try_open(const char *path, enum trust_use use)
@@ -99,8 +99,8 @@ static void test_trust__a_secret_can_come_from_an_anonymous_pipe(void **state)
 		assert_int_equal(pipe(ends), 0);
 		assert_int_equal(dup2(ends[0], STDIN_FILENO), 0);
 		assert_int_equal(fd_write(ends[1], SPAN_LITERAL("key")), 0);
-		fd_close(ends[0]);
-		fd_close(ends[1]);
+		fd_release(ends[0]);
+		fd_release(ends[1]);
 		assert_int_equal(trust_read(names[i], TRUST_SECRET, &text, &mode, NULL), 0);
 		assert_span(buf_span(&text), "key");
 		assert_true(S_ISFIFO(mode));
@@ -226,7 +226,7 @@ static void test_trust__a_file_can_be_opened_as_descriptor_0(void **state)
 	assert_int_equal(trust_open(path, TRUST_CONFIG_DIRECTORY, NULL, NULL), -ENOTDIR);
 	assert_int_equal(trust_open("/dev/zero", TRUST_CONFIG, NULL, NULL), -EINVAL);
 	assert_int_equal(trust_open(path, TRUST_INPUT, NULL, NULL), 0);
-	fd_close(null);
+	fd_release(null);
 }
 
 /* The test cannot change its own file, so a copy of it in a shared directory makes the checks. */

@@ -51,7 +51,7 @@ static void test_descendants__processes_forked_during_the_kill_do_not_survive(vo
 		pid = fork();
 		if (pid == 0)
 			bear(pipes[1]);
-		(void)fd_close(pipes[1]);
+		fd_release(pipes[1]);
 		assert_int_equal(fd_read(pipes[0], &byte, 1), 1);
 		assert_true(descendants_signal_tree(&tree, pid, SIGKILL) > 5);
 		assert_int_equal(waitpid(pid, NULL, 0), pid);
@@ -59,7 +59,7 @@ static void test_descendants__processes_forked_during_the_kill_do_not_survive(vo
 		end = (struct pollfd){ .fd = pipes[0], .events = POLLIN };
 		assert_int_equal(poll(&end, 1, DEAD_WITHIN_MS), 1);
 		assert_int_equal(fd_read(pipes[0], &byte, 1), 0);
-		(void)fd_close(pipes[0]);
+		fd_release(pipes[0]);
 		mem_free(tree.items);
 	}
 }

@@ -147,7 +147,7 @@ static struct place choose(const struct unit_dir *dir, uint64_t *seed)
 		size = (uint64_t)lseek(fd, 0, SEEK_END);
 		place.offset = unit_below(seed, size);
 		(void)!fd_read_at(fd, near, sizeof(near), place.offset);
-		fd_close(fd);
+		fd_release(fd);
 		for (size_t i = 0; i < sizeof(near); i++)
 			is_used |= near[i] != 0;
 		if (is_used)
@@ -165,7 +165,7 @@ static bool flip(const struct unit_dir *dir, const struct place *place)
 	byte = (char)(byte ^ 0x24);
 	if (is_there)
 		assert_int_equal(fd_write_at(fd, span_of(&byte, 1), place->offset), 0);
-	fd_close(fd);
+	fd_release(fd);
 	return is_there;
 }
 
@@ -271,7 +271,7 @@ static struct place locate(const struct unit_dir *dir, const char *text)
 	assert_int_equal(list_files(dir, "log/", files, 0), 1);
 	fd = open_file(dir, &files[0]);
 	assert_int_equal(fd_read_at(fd, bytes, sizeof(bytes), 0), sizeof(bytes));
-	fd_close(fd);
+	fd_release(fd);
 	found = memmem(bytes, sizeof(bytes), text, strlen(text));
 	assert_non_null(found);
 	files[0].offset = (uint64_t)(found - bytes);

@@ -118,7 +118,7 @@ static void test_data_directory__any_single_corrupt_byte_is_tolerated(void **sta
 		data_directory_release(&f);
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], 1), (uint64_t)at), 0);
 	}
-	fd_close(fd);
+	fd_release(fd);
 	free(path);
 	unit_dir_remove(&dir);
 }

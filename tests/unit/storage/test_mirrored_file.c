@@ -32,7 +32,7 @@ static int load_hurt(const struct unit_dir *dir, const char *bytes, size_t at, s
 	free(path);
 	r = mirrored_file_load(dir->path, "file", out, NULL);
 	assert_int_equal(fd_write_at(fd, span_of(bytes + at, size), at), 0);
-	fd_close(fd);
+	fd_release(fd);
 	return r;
 }
 
@@ -51,7 +51,7 @@ static void test_mirrored_file__one_copy_is_enough(void **state)
 	assert_span(buf_span(&out), "something");
 	fd = fd_open(path, O_RDONLY, 0);
 	assert_int_equal(fd_read_full(fd, bytes, sizeof(bytes)), FILE_BYTES);
-	fd_close(fd);
+	fd_release(fd);
 	for (size_t at = 0; at < FILE_BYTES; at++) {
 		assert_int_equal(load_hurt(&dir, bytes, at, 1, &out), 1);
 		assert_span(buf_span(&out), "something");

@@ -65,7 +65,7 @@ static void test_snapshot_file__corruption_and_truncation_are_always_detected(vo
 		assert_int_equal(ftruncate(fd, --size), 0);
 		assert_int_equal(read_all(path), -EBADMSG);
 	}
-	fd_close(fd);
+	fd_release(fd);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }

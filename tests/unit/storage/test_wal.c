@@ -246,7 +246,7 @@ static size_t load(const char *path, uint8_t *bytes, size_t cap)
 	int64_t n = fd_read_full(fd, bytes, cap);
 
 	assert_true(n > 0);
-	fd_close(fd);
+	fd_release(fd);
 	return (size_t)n;
 }
 
@@ -255,7 +255,7 @@ static void save(const char *path, const uint8_t *bytes, size_t size)
 	int fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
 
 	assert_int_equal(fd_write(fd, span_of(bytes, size)), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 /* Write and sync ten entries and two state records in one segment. */

@@ -158,7 +158,7 @@ static bool hurt_file(const struct log *whole, unsigned number, size_t piece, si
 		*forgetful += now.report.is_forgetful;
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], piece), at), 0);
 	}
-	fd_close(fd);
+	fd_release(fd);
 	return true;
 }
 
@@ -224,7 +224,7 @@ static void test_wal_damage__repairs_to_many_segments_are_all_synced(void **stat
 		if (fd < 0)
 			break;
 		assert_int_equal(fd_write_at(fd, SPAN_LITERAL("?"), 64 + 20), 0);
-		fd_close(fd);
+		fd_release(fd);
 		files++;
 	}
 	assert_true(files > WAL_SYNC_FILES);

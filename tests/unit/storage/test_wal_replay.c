@@ -76,7 +76,7 @@ static void corrupt(uint32_t offset)
 	int fd = open_segment();
 
 	assert_int_equal(fd_write_at(fd, SPAN_LITERAL("corrupt"), offset), 0);
-	fd_close(fd);
+	fd_release(fd);
 }
 
 static void test_wal_replay__a_valid_header_that_does_not_fit_is_replaced(void **state)
@@ -99,7 +99,7 @@ static void test_wal_replay__a_valid_header_that_does_not_fit_is_replaced(void *
 			h.size = wal_copy_at(SEGMENT_BYTES, 1) - h.offset - WAL_HEADER_BYTES + 1;
 		wal_header_encode(&h, SEED, bytes);
 		assert_int_equal(fd_write_at(fd, span_of(bytes, sizeof(bytes)), header_at(1)), 0);
-		fd_close(fd);
+		fd_release(fd);
 		wal_close(open_log());
 		assert_int_equal(report.repaired, 1);
 		assert_int_equal(report.records, 3);
@@ -186,7 +186,7 @@ static void test_wal_replay__a_misplaced_record_is_not_read_as_another_entry(voi
 	fd = open_segment();
 	assert_int_equal(fd_read_at(fd, bytes, sizeof(bytes), header_at(1)), sizeof(bytes));
 	assert_int_equal(fd_write_at(fd, span_of(bytes, sizeof(bytes)), header_at(0)), 0);
-	fd_close(fd);
+	fd_release(fd);
 	assert_int_equal(wal_read(wal, 1, &record, &body), -EBADMSG);
 	corrupt(header_at(1) + WAL_HEADER_BYTES);
 	assert_int_equal(wal_read(wal, 2, &record, &body), -EBADMSG);

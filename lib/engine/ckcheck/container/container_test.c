@@ -160,7 +160,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 		verdict = UNSTABLE;
 	}
 	if (!is_stdin)
-		(void)fd_close(fd); /* read-only descriptor */
+		fd_release(fd);
 	return verdict;
 }
 

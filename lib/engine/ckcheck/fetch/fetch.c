@@ -120,7 +120,7 @@ static bool verify_again(struct worker *w, struct plan_file *file)
 
 	if (is_intact)
 		file->fingerprint = rules_fingerprint(&st);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return is_intact;
 }
 
@@ -218,7 +218,7 @@ static void verify_if_pending(struct worker *w, struct plan_file *file)
 		file->state = r == -ENOENT ? PLAN_MISSING : PLAN_UNREADABLE;
 		log_error_cause(&err, "%s", file->name);
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	f->progress.files += !file->is_deferred;
 }
 
@@ -242,7 +242,7 @@ static void sync_found_file(struct worker *w, struct plan_file *file, size_t cou
 		r = file_batch_syncfs(fd);
 		w->synced_device = r == 0 ? st.st_dev : 0;
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	if (r == 0 || r == -EINVAL) /* a file system such as squashfs has nothing to sync */
 		return;
 	file->state = PLAN_MISSING;

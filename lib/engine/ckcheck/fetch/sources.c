@@ -230,7 +230,7 @@ static int verify_page(struct search *s)
 
 	r = r < 0 ? err_set_errno(&s->err, r)
 		  : plan_verify(s->file, s->reader->hasher, fd, &s->err);
-	(void)fd_close(fd); /* only a copy */
+	fd_release(fd); /* only a copy */
 	return r < 0 ? r : write_page(s, &s->err);
 }
 
@@ -313,7 +313,7 @@ static enum outcome try_directory(struct search *s, size_t index)
 	} else {
 		outcome = outcome_of(s, r, NULL);
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	/* A directory often holds an older version, in which files are expected to differ. */
 	if (outcome == OUTCOME_SOURCE_ERROR || outcome == OUTCOME_NO_SPACE)
 		log_warning_cause(&s->err, "%s from %s", s->file->name, place->path);

@@ -68,7 +68,7 @@ bool authority_refuses_path(const char *path)
 	struct err err;
 	const bool is_refused = geteuid() == 0 && safe_path_resolve(&at, path, &err) == -EACCES;
 
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	fd_release(at.dir_fd);
 	if (is_refused)
 		log_error_cause(&err, "cannot use %s", path);
 	return is_refused;

@@ -37,7 +37,7 @@ static bool is_identical(int source, const char *path, char *blocks)
 		is_same = n >= 0 && fd_read_at(fd, other, LIMIT_BLOCK_BYTES, offset) == n &&
 			  memcmp(blocks, other, (size_t)n) == 0;
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return is_same;
 }
 
@@ -93,7 +93,7 @@ static enum exit_code copy_and_free(const char *source, char *path, mode_t allow
 	if (r < 0)
 		log_error_cause(&err, "cannot copy %s to %s", source, path);
 	file_replace_release(&file);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	mem_free(blocks);
 	mem_free(path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
@@ -144,6 +144,6 @@ int backup_limit_access(const struct file_replace *file, const struct stat *old,
 		r = permissions_inherit(file->fd, file->dir_fd, file->name, old, true, err);
 		limit_to_manifest(file, fd, st);
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return r;
 }

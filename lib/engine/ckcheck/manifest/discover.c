@@ -146,7 +146,7 @@ static int read_sample(struct sample *s, const struct subtree *t, const char *pa
 
 	s->names = (struct buf)BUF_INIT(LIMIT_RECORD_BYTES);
 	r = fd < 0 ? fd : manifest_file_read(fd, &reading, s->why);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	buf_release(&s->names);
 	return r;
 }

@@ -45,7 +45,7 @@ static bool get_mount(const struct subtree *tree, const char *path, struct statx
 	const int fd = subtree_open(tree_of(tree, path), path, O_PATH);
 	const bool is_known = fd >= 0 && statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, stx) == 0;
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return is_known;
 }
 

@@ -74,7 +74,7 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 	c->reader = verify_manifest_reader(c->config, path);
 	is_read = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 		  manifest_file_read(fd, &reading, NULL) == 0;
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return is_read;
 }
 
@@ -91,7 +91,7 @@ uint64_t verify_count_bytes(const void *context, int directory, const atomic_boo
 	c.directory = fd_open_at(directory, dir == NULL ? "." : dir, O_PATH | O_DIRECTORY, 0);
 	for (size_t i = 0; i < sizes->manifests.count && is_known && !*is_canceled; i++)
 		is_known = add_manifest(&c, directory, sizes->manifests.items[i]);
-	(void)fd_close(c.directory); /* O_PATH descriptor */
+	fd_release(c.directory);
 	buf_release(&c.names);
 	return is_known && !*is_canceled ? c.bytes : 0;
 }

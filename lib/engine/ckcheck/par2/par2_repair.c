@@ -169,14 +169,14 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 		    writers_have_closed(watch) || subtree_stat(r->volumes->tree, path, &now) < 0 ||
 		    !is_same_file(old, &now) ||
 		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
-	(void)fd_close(watch); /* inotify descriptor */
+	fd_release(watch);
 	if (error == 0 && is_shared)
 		error = err_set(err, -EBUSY,
 				"another process opened it for writing during the repair, so it "
 				"may contain data from both");
 	if (error == 0 && utimensat(dir_fd, path_name(path), times, AT_SYMLINK_NOFOLLOW) < 0)
 		log_warning("cannot restore the modification time of %s", path);
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	if (error == 0)
 		mark_links_repaired(r, f);
 	return error;

@@ -50,7 +50,7 @@ int rebuild_solve(struct rebuild *r, const char *directory, uint64_t jobs, struc
 
 		error = dir_fd < 0 ? subtree_explain(err, dir_fd)
 				   : file_replace_open_at(&r->reconstructed, dir_fd, place, err);
-		(void)fd_close(dir_fd); /* O_PATH descriptor */
+		fd_release(dir_fd);
 		mem_free(place);
 	}
 	return error < 0 ? error : reconstruct_blocks(r->blocks, r->reconstructed.fd, jobs, err);

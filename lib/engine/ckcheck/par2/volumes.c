@@ -213,7 +213,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 	}
 	if (v.is_other)
 		log_warning("%s: ignoring packets that belong to another set", packets.path);
-	(void)fd_close(v.fd); /* read-only descriptor */
+	fd_release(v.fd);
 	return r;
 }
 

@@ -108,7 +108,7 @@ static int64_t read_version(const struct subtree *tree, const char *path)
 		else if (n == sizeof(head) && parity_read_version(head) > version)
 			version = parity_read_version(head);
 	}
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return version > 0 ? (int64_t)version : r;
 }
 
@@ -143,7 +143,7 @@ static const char *find_other_table(const struct raid_set *m)
 		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
 		    !span_equal(buf_span(&table), buf_span(&m->table)))
 			found = m->set->files[f].name;
-		(void)fd_close(fd); /* read-only descriptor */
+		fd_release(fd);
 	}
 	buf_release(&table);
 	return found;
@@ -261,7 +261,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 	if (m->all[f].state == FILE_INTACT && !has_intact_tables(m, f, fd))
 		m->all[f].state = FILE_DAMAGED;
 	mem_free(piece);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 }
 
 static void log_reason(void *context, void *arg)
@@ -291,7 +291,7 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 		    ? parity_read(m->set, buf_span(&m->table), err)
 		    : err_set_hinted(err, -EBADMSG, "both copies of the checksum table are corrupt",
 				     "use the other parity file, if the set has one");
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;
 }

@@ -86,7 +86,7 @@ static int enter(struct damaged_copy *c, struct span part)
 
 	if (fd < 0)
 		return fd;
-	(void)fd_close(c->dir_fd); /* read-only descriptor */
+	fd_release(c->dir_fd);
 	c->dir_fd = fd;
 	return 0;
 }
@@ -160,7 +160,7 @@ static int copy_contents(const struct subtree *tree, const char *name, const str
 	if (r == 0)
 		r = damaged_copy_write(from, to, (uint64_t)seen->st_size);
 	(void)futimens(to, times); /* the mtime is only informative */
-	(void)fd_close(from); /* read-only descriptor */
+	fd_release(from);
 	return r < 0 ? r : fd_sync(to);
 }
 
@@ -196,7 +196,7 @@ void damaged_copy_remove(struct damaged_copy *c)
 
 void damaged_copy_release(struct damaged_copy *c)
 {
-	(void)fd_close(c->dir_fd); /* read-only descriptor */
+	fd_release(c->dir_fd);
 	c->dir_fd = -1;
 	buf_release(&c->path);
 }

@@ -154,7 +154,7 @@ static bool repair_from(struct other_copy *c, const struct copier *copier,
 		(void)err_set(&c->refusal, r, "that file does not match the manifest either");
 	if (r < 0 && is_supplied)
 		file_repair_fail(repair, target, r, &c->refusal);
-	(void)fd_close(donor.fd); /* read-only descriptor */
+	fd_release(donor.fd);
 	mem_free(p.saved);
 	mem_free(path);
 	return is_supplied;

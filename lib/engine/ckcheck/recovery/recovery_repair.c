@@ -202,7 +202,7 @@ static void restore_empty_files(struct file_repair *s)
 			file_repair_fail(s, p.target, r, &err);
 		mem_free(p.saved);
 	}
-	(void)fd_close(empty_fd); /* nothing was written */
+	fd_release(empty_fd);
 }
 
 /* --- Grouping the targets by set. */

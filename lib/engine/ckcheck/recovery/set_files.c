@@ -126,7 +126,7 @@ int set_files_read_members(const char *path, struct buf *body, uint64_t *size_ou
 	if (fd < 0)
 		return fd == SUBTREE_NOT_REGULAR ? -EBADMSG : fd;
 	r = read_packet(fd, body);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return r;
 }
 
@@ -157,7 +157,7 @@ int set_files_read(const char *path, struct buf *contents)
 	int fd = subtree_open_regular(&subtree_own, path, NULL);
 	int r = fd < 0 ? fd : file_read_fd(fd, contents, NULL);
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return r;
 }
 

@@ -37,7 +37,7 @@ void directory_batch_free(struct directory_batch *b)
 {
 	if (b == NULL)
 		return;
-	(void)fd_close(b->fd); /* read-only descriptor */
+	fd_release(b->fd);
 	pthread_mutex_destroy(&b->lock);
 	mem_free(b);
 }
@@ -71,8 +71,8 @@ int directory_batch_create(struct directory_batch *b, const struct subtree *tree
 
 	if (r == 0 && !defer_sync(b, fd))
 		r = fd_sync(fd);
-	(void)fd_close(fd); /* read-only descriptor */
-	(void)fd_close(path_fd); /* O_PATH descriptor */
+	fd_release(fd);
+	fd_release(path_fd);
 	return r;
 }
 
@@ -80,7 +80,7 @@ int directory_batch_sync(struct directory_batch *b)
 {
 	const int r = b->fd < 0 ? 0 : file_batch_syncfs(b->fd);
 
-	(void)fd_close(b->fd); /* read-only descriptor */
+	fd_release(b->fd);
 	b->fd = -1;
 	return r;
 }

@@ -39,7 +39,7 @@ size_t file_batch_reserve(void)
 	if (limit.rlim_cur / LIMIT_PER_FILE < count)
 		count = (size_t)(limit.rlim_cur / LIMIT_PER_FILE);
 	/* Grow the descriptor table at once, because each step pauses a process with threads. */
-	(void)fd_close(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)(2 * count)));
+	fd_release(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)(2 * count)));
 	return count;
 }
 

@@ -91,7 +91,7 @@ int restore_check(const struct subtree *tree, const char *path, struct err *err)
 	struct stat st;
 	int r = examine(path, dir_fd, &st, err);
 
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	return r < 0 || st.st_nlink == 0 ? r : writers_check_none(tree, path, err);
 }
 
@@ -135,7 +135,7 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 				? file_batch_open_beside(&r->file, sibling, path_name(r->path), err)
 				: file_replace_open_at(&r->file, dir_fd, r->path, err);
 	if (sibling == NULL)
-		(void)fd_close(dir_fd); /* O_PATH descriptor */
+		fd_release(dir_fd);
 	if (error < 0)
 		return error;
 	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
@@ -199,7 +199,7 @@ int restore_symlink(const struct subtree *tree, const char *path, const char *ta
 			ERR_TEXT("cannot create a link as uid %u", (unsigned)recorded->uid),
 			"restore it as root");
 	(void)create_files_as(geteuid(), getegid()); /* always permitted */
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	return r;
 }
 
@@ -316,8 +316,8 @@ static bool is_prefix(const struct subtree *tree, const char *part, const char *
 		    memcmp(a, b, (size_t)size) != 0)
 			break;
 	mem_free(a);
-	(void)fd_close(part_fd);
-	(void)fd_close(whole_fd);
+	fd_release(part_fd);
+	fd_release(whole_fd);
 	return size == 0;
 }
 

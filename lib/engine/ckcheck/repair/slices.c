@@ -38,7 +38,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 
 void slice_reader_release(struct slice_reader *r)
 {
-	(void)fd_close(r->fd); /* read-only descriptor */
+	fd_release(r->fd);
 	r->fd = -1;
 	r->path = NULL;
 }

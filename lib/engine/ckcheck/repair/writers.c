@@ -30,7 +30,7 @@ int writers_check_none(const struct subtree *tree, const char *path, struct err 
 	int fd = subtree_open_regular(tree, path, NULL);
 	int r = fd < 0 ? fd : get_lease(fd);
 
-	(void)fd_close(fd); /* also releases the lease */
+	fd_release(fd); /* also releases the lease */
 	if (r != -EAGAIN)
 		return 0;
 	return err_set_hinted(err, -EBUSY, "another process has it open for writing",
@@ -45,7 +45,7 @@ int writers_watch(int fd)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* always fits */
 	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
 		return watch;
-	(void)fd_close(watch); /* inotify descriptor */
+	fd_release(watch);
 	return -1;
 }
 

@@ -18,7 +18,7 @@
 int writers_check_none(const struct subtree *tree, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Start watching for writers that close the file. Return a descriptor for fd_close, or -1. */
+/* Start watching for writers that close the file. Return a descriptor, or -1. */
 int writers_watch(int fd);
 
 /*

@@ -27,7 +27,7 @@ bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *v
 	v->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
 	fd = v->left < 0 ? v->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
 	r = fd < 0 ? fd : fchdir(fd) < 0 ? -errno : 0;
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	if (r == 0)
 		return true;
 	chdir_leave(v);
@@ -41,6 +41,6 @@ void chdir_leave(struct chdir_scope *v)
 	/* This should not fail, because it was the working directory before. */
 	if (v->left >= 0 && fchdir(v->left) < 0)
 		log_error("cannot return to the original working directory");
-	(void)fd_close(v->left); /* O_PATH descriptor */
+	fd_release(v->left);
 	v->left = -1;
 }

@@ -28,5 +28,5 @@ void file_access_make_plain(const struct subtree *tree, const char *name, struct
 	const int fd = subtree_open_regular(tree, name, NULL);
 
 	st->st_mode = permissions_plain_mode(fd, st->st_mode);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 }

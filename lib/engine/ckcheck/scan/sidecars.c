@@ -168,7 +168,7 @@ int sidecars_check_state(const char *path, const char *head)
 	const int n = fd < 0 ? fd : (int)fd_read_at(fd, start, sizeof(start), 0);
 	struct err err;
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	if (subtree_is_unknown(n) && n != -EACCES) { /* loading the state reports EACCES */
 		(void)err_hint(&err, subtree_explain(&err, n),
 			       "if it is a damaged state file, remove it");
@@ -192,7 +192,7 @@ static bool resolve_directory(const char *dir, char real[static PATH_MAX])
 	const int fd = subtree_open(&subtree_own, inside, O_PATH);
 	const bool is_resolved = fd >= 0 && realpath(dir, real) != NULL && fd_is_at(fd, real) > 0;
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	mem_free(inside);
 	return is_resolved;
 }

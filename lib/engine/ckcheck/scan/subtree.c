@@ -79,7 +79,7 @@ static int open_by_components(int root_fd, const char *name, int flags)
 		fd = open_component(dir_fd, component,
 				    *name == '\0' ? flags : O_PATH | O_DIRECTORY);
 		if (dir_fd != root_fd)
-			(void)fd_close(dir_fd); /* O_PATH descriptor */
+			fd_release(dir_fd);
 	}
 	return fd;
 }
@@ -148,7 +148,7 @@ void subtree_init(struct subtree *t, enum subtree_links links)
 void subtree_release(struct subtree *t)
 {
 	for (size_t i = 0; i < t->count; i++)
-		(void)fd_close(t->roots[i]); /* O_PATH descriptor */
+		fd_release(t->roots[i]);
 	mem_free(t->roots);
 	map_release(&t->spellings);
 	*t = (struct subtree){ .roots = NULL };
@@ -226,7 +226,7 @@ void subtree_restrict_writes(const struct subtree *t, const char *const *own_fil
 	trace_keep_open();
 	landlock_restrict_writes(fds, t->count + 2 * count);
 	for (size_t i = 0; i < 2 * count; i++)
-		(void)fd_close(own[i]); /* O_PATH descriptor */
+		fd_release(own[i]);
 	mem_free(fds);
 }
 
@@ -280,7 +280,7 @@ static int open_through_trusted_links(const char *name, int flags)
 
 	if (fd == 0)
 		fd = open_component(at.dir_fd, span_str(at.name), flags);
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	fd_release(at.dir_fd);
 	return fd;
 }
 
@@ -326,7 +326,7 @@ int subtree_open_regular(const struct subtree *t, const char *name, struct stat 
 	r = fd_stat(fd, st);
 	if (r == 0 && S_ISREG(st->st_mode) && !is_endless(fd, st))
 		return fd;
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return r < 0 ? r : SUBTREE_NOT_REGULAR;
 }
 
@@ -335,7 +335,7 @@ struct span subtree_read_head(const struct subtree *t, const char *name, char *b
 	const int fd = subtree_open_regular(t, name, NULL);
 	const int64_t n = fd < 0 ? 0 : fd_read_at(fd, buffer, size, 0);
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return span_of(buffer, n < 0 ? 0 : (size_t)n);
 }
 
@@ -361,7 +361,7 @@ static int stat_and_close(int fd, struct stat *st)
 {
 	int r = fd < 0 ? fd : fd_stat(fd, st);
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return r;
 }
 
@@ -409,8 +409,8 @@ int subtree_read_symlink(const struct subtree *t, const char *name, struct subtr
 		r = len < 0 ? -errno : 0;
 		out->target[len < 0 ? 0 : len] = '\0';
 	}
-	(void)fd_close(fd); /* O_PATH descriptor */
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(fd);
+	fd_release(dir_fd);
 	mem_free(directory);
 	return r;
 }
@@ -434,7 +434,7 @@ int subtree_remove(const struct subtree *t, const char *name)
 	const int dir_fd = subtree_open_parent(t, name);
 	int r = dir_fd < 0 ? dir_fd : unlinkat(dir_fd, path_name(name), 0) < 0 ? -errno : 0;
 
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	return r;
 }
 
@@ -443,7 +443,7 @@ int subtree_make_directory(const struct subtree *t, const char *name, mode_t mod
 	const int dir_fd = subtree_open_parent(t, name);
 	int r = dir_fd < 0 ? dir_fd : mkdirat(dir_fd, path_name(name), mode) < 0 ? -errno : 0;
 
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	return r;
 }
 
@@ -496,7 +496,7 @@ void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *t)
 
 void subtree_cursor_release(struct subtree_cursor *c)
 {
-	(void)fd_close(c->fd); /* O_PATH descriptor */
+	fd_release(c->fd);
 	buf_release(&c->directory);
 }
 
@@ -507,7 +507,7 @@ static const char *move_cursor(struct subtree_cursor *c, const char *name)
 	const struct span directory = span_of(name, (size_t)(last - name));
 
 	if (c->fd == INT_MIN || !span_equal(directory, buf_span(&c->directory))) {
-		(void)fd_close(c->fd); /* O_PATH descriptor */
+		fd_release(c->fd);
 		buf_reset(&c->directory);
 		buf_add(&c->directory, directory);
 		c->fd = subtree_open(c->tree, last == name ? "." : c->directory.data,
@@ -557,7 +557,7 @@ static int examine_and_close(int fd, struct subtree_file *out)
 {
 	const int r = fd < 0 ? fd : examine_at(fd, "", out);
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return r;
 }
 

@@ -194,7 +194,7 @@ static bool is_excluded_mount(const struct walker *w, const char *path)
 		return false;
 	fd = subtree_open(w->config->tree, path, O_PATH);
 	is_known = fd >= 0 && statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &stx) == 0;
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return is_known && makedev(stx.stx_dev_major, stx.stx_dev_minor) != w->stack[0].device;
 }
 

@@ -177,7 +177,7 @@ static void submit_name(struct scrub *s, size_t index, bool is_link)
 		stamp = stamp_of(&st);
 	if (is_link) /* the pool subtracts what it does not read */
 		progress_expect(hash_pool_progress(s->pool), stamp.size);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	stamp = racy_stamp(&stamp, !racy_wait(&stamp, &s->waited_ms));
 	do {
 		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));

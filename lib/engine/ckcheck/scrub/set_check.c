@@ -70,7 +70,7 @@ static bool is_intact(const char *path, struct progress *progress, uint64_t *rec
 		(void)posix_fadvise(reader.fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
 		is_read = packets_read(&reader) == 0;
 	}
-	(void)fd_close(reader.fd); /* read-only descriptor */
+	fd_release(reader.fd);
 	return is_read && reader.size > 0 && reader.intact_bytes == reader.size;
 }
 

@@ -343,7 +343,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 		log_error("checksum mismatch: the input was discarded");
 	else if (code != EXIT_YES)
 		log_failure(&err);
-	(void)fd_close(file); /* the temporary file is discarded */
+	fd_release(file); /* the temporary file is discarded */
 	mem_free(r);
 	return code;
 }

@@ -238,7 +238,7 @@ static int open_output(struct parity_context *m, size_t index, struct err *err)
 			   : file_replace_open_at(file, dir_fd, path, err);
 	struct stat old;
 
-	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	fd_release(dir_fd);
 	if (r == 0)
 		r = file_set_default_mode(file, err);
 	if (r == 0)

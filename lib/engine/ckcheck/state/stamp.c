@@ -49,7 +49,7 @@ bool stamp_is_dependable(const struct subtree *tree, const char *path)
 	struct statfs fs;
 	const bool is_known = fd >= 0 && fstatfs(fd, &fs) == 0;
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	for (size_t i = 0; i < ARRAY_COUNT(types) && is_known; i++)
 		if ((uint32_t)fs.f_type == types[i])
 			return true;

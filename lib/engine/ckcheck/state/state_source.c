@@ -64,7 +64,7 @@ int manifest_identity_at(const char *path, struct manifest_identity *out)
 	const int fd = subtree_open_regular(&subtree_own, path, NULL);
 	const int r = fd < 0 ? fd : manifest_identity_of(fd, out);
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return r;
 }
 
@@ -77,10 +77,10 @@ static void try_pending(struct state_source *s, const char *state,
 
 	if (fd < 0 || state_file_read_header(fd, &header) < 0 ||
 	    !has_same_contents(&header.manifest, manifest)) {
-		(void)fd_close(fd); /* read-only descriptor */
+		fd_release(fd);
 		return;
 	}
-	(void)fd_close(s->fd); /* read-only descriptor */
+	fd_release(s->fd);
 	s->fd = fd;
 	s->header = header;
 	s->has_header = s->is_pending = true;
@@ -114,8 +114,8 @@ int state_source_open(struct state_source *s, const struct state_paths *paths,
 
 void state_source_close(struct state_source *s)
 {
-	(void)fd_close(s->fd); /* read-only descriptors */
-	(void)fd_close(s->backup_fd);
+	fd_release(s->fd);
+	fd_release(s->backup_fd);
 	s->fd = s->backup_fd = -1;
 }
 

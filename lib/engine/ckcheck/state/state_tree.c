@@ -37,7 +37,7 @@ static uint64_t identify(const char *directory)
 	} else {
 		hash = xxh3(span_str(directory), 0);
 	}
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return hash;
 }
 

@@ -43,7 +43,7 @@ enum exit_code update_load_accepted(struct update *u)
 		return EXIT_YES;
 	fd = subtree_open(&subtree_own, c->accepted_list, O_RDONLY | O_NOCTTY);
 	r = fd < 0 ? err_set_errno(&err, fd) : manifest_file_read(fd, &handler, &err);
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	if (r == 0)
 		return EXIT_YES;
 	log_error_cause(&err, "cannot read %s", c->accepted_list);

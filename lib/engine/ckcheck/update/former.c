@@ -30,7 +30,7 @@ static bool is_other_version(const struct manifest_edit *l, const char *state_co
 	bool is_other = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
 			header.manifest.checksum != l->identity.checksum;
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	return is_other;
 }
 

@@ -117,7 +117,7 @@ static int make_directory(const char *path)
 
 	r = fd < 0 ? fd : fd_sync(fd);
 
-	(void)fd_close(fd); /* read-only descriptor */
+	fd_release(fd);
 	mem_free(parent);
 	return r;
 }

@@ -152,7 +152,7 @@ static int make_directory(const char *parent)
 		r = fd_sync(fd);
 	else
 		r = errno == EEXIST ? 0 : -errno;
-	(void)fd_close(fd); /* it was only synced */
+	fd_release(fd); /* it was only synced */
 	return r;
 }
 

@@ -97,7 +97,7 @@ static void check_invariants(const struct sender *s)
 
 void sender_disconnect(struct sender *s)
 {
-	(void)fd_close(s->link.fd);
+	fd_release(s->link.fd);
 	heartbeat_stream_release(&s->link);
 	s->link.fd = -1;
 }

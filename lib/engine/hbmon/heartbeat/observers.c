@@ -414,7 +414,7 @@ static void set_address(struct observer *to, const struct address *address)
 		return;
 	loop_poll_free(to->poll);
 	to->poll = NULL;
-	(void)fd_close(to->fd);
+	fd_release(to->fd);
 	to->address = *address;
 	to->fd = udp_open(address);
 	if (to->fd >= 0)
@@ -536,7 +536,7 @@ void observers_stop(struct observers *o)
 		shared_state_disconnect(o->config.shared);
 	for (uint32_t i = 0; i < o->count; i++) {
 		loop_poll_free(o->all[i].poll);
-		(void)fd_close(o->all[i].fd);
+		fd_release(o->all[i].fd);
 	}
 	loop_remove_hook(o->config.loop, flush, o);
 	loop_timer_free(o->timer);

@@ -63,6 +63,6 @@ void port_probe_free(struct port_probe *p)
 	if (p == NULL)
 		return;
 	loop_poll_free(p->poll);
-	(void)fd_close(p->fd);
+	fd_release(p->fd);
 	mem_free(p);
 }

@@ -166,7 +166,7 @@ static void drop(struct connection *c)
 	c->owner->receipt_count -= c->receipt != NULL;
 	loop_timer_free(c->timer);
 	unregister(c);
-	(void)fd_close(c->stream.fd);
+	fd_release(c->stream.fd);
 	heartbeat_stream_release(&c->stream);
 	mem_free(c->receipt);
 	mem_free(c);
@@ -398,7 +398,7 @@ static void open_poll_set(struct tcp_listener *l, struct poll_set *w, loop_poll_
 static void close_poll_set(const struct poll_set *w)
 {
 	loop_poll_free(w->poll);
-	(void)fd_close(w->epoll);
+	fd_release(w->epoll);
 }
 
 struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,

@@ -191,7 +191,7 @@ void udp_listener_free(struct udp_listener *d)
 		return;
 	for (size_t i = 0; i < d->count; i++) {
 		loop_poll_free(d->endpoints[i].poll);
-		(void)fd_close(d->endpoints[i].fd);
+		fd_release(d->endpoints[i].fd);
 	}
 	mem_free(d);
 }

@@ -197,7 +197,7 @@ static int read_rotated(struct reader *reader, const char *directory, int curren
 			r = read_lines(reader, fd, path, err);
 		if (r < 0)
 			(void)err_wrap(err, r, "%s", path);
-		(void)fd_close(fd); /* it was only read */
+		fd_release(fd);
 		mem_free(path);
 	}
 	return r < 0 ? r : 0;
@@ -216,7 +216,7 @@ int event_log_read(const char *directory, event_log_fn *each, void *arg, struct 
 		if (r < 0)
 			(void)err_wrap(err, r, "%s", path);
 	}
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	mem_free(path);
 	return r == 0 && reader.is_damaged ? EVENT_LOG_DAMAGED : r;
 }
@@ -333,7 +333,7 @@ static void rotate(struct event_log *l)
 {
 	struct buf checkpoint = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-	(void)fd_close(l->fd); /* every write was synced or has failed */
+	fd_release(l->fd); /* every write was synced or has failed */
 	l->fd = -1;
 	l->checkpoint = &checkpoint;
 	l->config.write_checkpoint(l->config.arg);
@@ -531,8 +531,8 @@ void event_log_free(struct event_log *l)
 		return;
 	loop_timer_free(l->timer);
 	writer_free(l->writer);
-	(void)fd_close(l->fd); /* every write was synced */
-	(void)fd_close(l->directory_fd);
-	(void)fd_close(l->lock_fd);
+	fd_release(l->fd); /* every write was synced */
+	fd_release(l->directory_fd);
+	fd_release(l->lock_fd);
 	mem_free(l);
 }

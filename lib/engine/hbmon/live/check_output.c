@@ -40,7 +40,7 @@ static int open_file(int *fd)
 	*fd = r;
 	if (fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0 || (errno != ENOSPC && errno != EDQUOT))
 		return 0;
-	(void)fd_close(*fd); /* it is empty */
+	fd_release(*fd);
 	*fd = memfd_create("check", MFD_CLOEXEC);
 	return *fd < 0 ? -errno : 0;
 }
@@ -181,7 +181,7 @@ void check_output_show_end(const struct check_output *o)
 void check_output_release(struct check_output *o)
 {
 	child_pipes_release(&o->pipes);
-	(void)fd_close(o->error_fd); /* the contents are no longer needed */
-	(void)fd_close(o->output_fd);
+	fd_release(o->error_fd); /* the contents are no longer needed */
+	fd_release(o->output_fd);
 	*o = (struct check_output)CHECK_OUTPUT_INIT;
 }

@@ -46,7 +46,7 @@ static int open_list(const struct live_names *names)
 	r = fd_write_at(fd, buf_span(&list), 0);
 	buf_release(&list);
 	if (r < 0)
-		(void)fd_close(fd); /* report the earlier error */
+		fd_release(fd); /* report the earlier error */
 	return r < 0 ? r : fd;
 }
 
@@ -102,7 +102,7 @@ static int run_command(struct controller *c)
 	const struct child_callbacks calls = { .on_end = on_end, .arg = c };
 	int r = list < 0 ? list : child_loop_start(c->children, &command, &calls, &c->task);
 
-	(void)fd_close(list); /* it is only in memory */
+	fd_release(list);
 	if (r == 0)
 		await_command(c, watched->pid);
 	watchdog_remove(watched);

@@ -235,7 +235,7 @@ void live_session_release(struct live_session *s)
 	watchdog_free(s->watchdog);
 	reap_exited();
 	loop_poll_free(s->signals);
-	(void)fd_close(s->signal_fd); /* it holds no data */
+	fd_release(s->signal_fd);
 	loop_timer_free(s->alarm);
 	loop_free(s->loop);
 }

@@ -75,7 +75,7 @@ static void restore_signals(struct until *u)
 {
 	sigset_t pipe;
 
-	(void)fd_close(u->signal_fd); /* it holds no data */
+	fd_release(u->signal_fd);
 	sigemptyset(&pipe);
 	sigaddset(&pipe, SIGPIPE);
 	(void)sigtimedwait(&pipe, NULL, &(struct timespec){ 0 }); /* discard it, if it is pending */
@@ -111,7 +111,7 @@ static void examine_input(struct until *u)
 	u->is_input_idle = false;
 	if (ioctl(STDIN_FILENO, FIONREAD, &size) < 0 || size > 0)
 		return;
-	(void)fd_close(u->input[1]); /* nothing was written */
+	fd_release(u->input[1]);
 	u->input[1] = -1;
 }
 
@@ -345,7 +345,7 @@ enum exit_code until_run(const struct until_options *options)
 	check_output_release(&u.output);
 	check_output_release(&u.failed_output);
 	for (int i = 0; i < 2; i++)
-		(void)fd_close(u.input[i]); /* nothing was written */
+		fd_release(u.input[i]);
 	arena_release(&words);
 	return code;
 }

@@ -101,7 +101,7 @@ static bool may_open_socket(const struct probe_attempt *a)
 	int fd = socket(address_sockaddr(&a->address)->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (fd >= 0)
-		(void)fd_close(fd); /* it was not used */
+		fd_release(fd);
 	return fd >= 0;
 }
 
@@ -312,7 +312,7 @@ static void start_exchange(struct probe_attempt *a)
 	stream_free(a->stream);
 	a->stream = NULL;
 	send_request(a, fd);
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 }
 
 /*
@@ -347,7 +347,7 @@ static int check_descriptors(int fd_max)
 
 	if (fd < 0)
 		return -errno;
-	(void)fd_close(fd); /* only its number was needed */
+	fd_release(fd); /* only its number was needed */
 	return fd > fd_max ? -EMFILE : 0;
 }
 
@@ -377,7 +377,7 @@ static int send_ping(struct probe_attempt *a)
 	    send(fd, echo, sizeof(echo), MSG_NOSIGNAL) >= 0)
 		return fd;
 	r = -errno;
-	(void)fd_close(fd); /* report the earlier error */
+	fd_release(fd); /* report the earlier error */
 	return r;
 }
 

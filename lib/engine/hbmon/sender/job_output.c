@@ -52,7 +52,7 @@ static void close_reader(struct output_pipe *p)
 {
 	loop_poll_free(p->poll);
 	p->poll = NULL;
-	(void)fd_close(p->reader); /* nothing was written */
+	fd_release(p->reader);
 	p->reader = -1;
 }
 
@@ -132,7 +132,7 @@ int job_output_open(struct job_output *o, int streams[static 3])
 void job_output_close_writers(struct job_output *o)
 {
 	for (int i = 0; i < 2; i++) {
-		(void)fd_close(o->pipes[i].writer); /* nothing was written */
+		fd_release(o->pipes[i].writer);
 		o->pipes[i].writer = -1;
 	}
 }
@@ -192,7 +192,7 @@ static _Noreturn void relay(const struct output_pipe *p)
 	(void)setsid(); /* cannot fail in a new process */
 	for (int fd = 0; fd < 3; fd++)
 		if (fd != p->destination)
-			(void)fd_close(fd); /* nothing was written */
+			fd_release(fd);
 	fd_close_others(&p->reader, 1);
 	if (fcntl(p->reader, F_SETFL, 0) < 0 || chdir("/") < 0)
 		_exit(1);

@@ -75,7 +75,7 @@ static void close_stream(struct job_reporter *d)
 	loop_poll_free(d->poll);
 	d->poll = NULL;
 	loop_timer_set(d->timer, UINT64_MAX);
-	(void)fd_close(d->stream.fd); /* unanswered reports are sent again */
+	fd_release(d->stream.fd); /* unanswered reports are sent again */
 	heartbeat_stream_release(&d->stream);
 	d->stream.fd = -1;
 	d->state = REPORTER_WAITING;

@@ -261,7 +261,7 @@ void notify_free(struct notify *n)
 	if (n == NULL)
 		return;
 	loop_poll_free(n->poll);
-	(void)fd_close(n->fd);
+	fd_release(n->fd);
 	if (n->name[0] == '/')
 		(void)unlink(n->name); /* at worst, it is left behind */
 	loop_timer_free(n->timer);

@@ -85,7 +85,7 @@ static void close_link(struct target *t)
 {
 	loop_poll_free(t->link_poll);
 	t->link_poll = NULL;
-	(void)fd_close(t->link.fd);
+	fd_release(t->link.fd);
 	heartbeat_stream_release(&t->link);
 	t->link = (struct heartbeat_stream){ .fd = -1 };
 	t->is_linked = t->is_asked = false;
@@ -95,7 +95,7 @@ static void close_udp(struct target *t)
 {
 	loop_poll_free(t->udp_poll);
 	t->udp_poll = NULL;
-	(void)fd_close(t->udp);
+	fd_release(t->udp);
 	t->udp = -1;
 }
 

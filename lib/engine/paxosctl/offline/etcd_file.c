@@ -52,7 +52,7 @@ bool etcd_file_is_at(const char *path)
 	int fd = open_database(path);
 	int64_t size = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
 
-	(void)fd_close(fd); /* read only */
+	fd_release(fd);
 	return size > 0 && bolt_has_signature(span_of(start, (size_t)size));
 }
 
@@ -121,6 +121,6 @@ int etcd_file_load(const char *path, bool may_lack_hash, struct kv **out, struct
 	int fd = open_database(path);
 	int r = fd < 0 ? err_set_errno(err, fd) : load(fd, needs_hash, out, err);
 
-	(void)fd_close(fd); /* read only */
+	fd_release(fd);
 	return r;
 }

@@ -58,7 +58,7 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
 			r = kv_restore_add(restore, span_of(bytes, (size_t)n), err);
 	}
 	mem_free(bytes);
-	(void)fd_close(fd); /* read only */
+	fd_release(fd);
 	return r;
 }
 

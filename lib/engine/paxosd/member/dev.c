@@ -198,14 +198,14 @@ static int start(struct dev *d, struct dev_member *m)
 		sigemptyset(&none);
 		(void)sigprocmask(SIG_SETMASK, &none, NULL);
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		(void)fd_close(ends[0]);
+		fd_release(ends[0]);
 		if (getppid() != parent)
 			_exit(EXIT_IO); /* the parent died before prctl */
 		run_member(d, m, ends[1]);
 	}
-	(void)fd_close(ends[1]);
+	fd_release(ends[1]);
 	n = m->pid < 0 ? -EAGAIN : fd_read(ends[0], &byte, 1);
-	(void)fd_close(ends[0]);
+	fd_release(ends[0]);
 	return n == 1 ? 0 : -ECHILD;
 }
 
@@ -262,8 +262,8 @@ static void stop_members(struct dev *d)
 
 		if (m->pid > 0)
 			(void)waitpid(m->pid, NULL, 0);
-		(void)fd_close(m->reserved[0]);
-		(void)fd_close(m->reserved[1]);
+		fd_release(m->reserved[0]);
+		fd_release(m->reserved[1]);
 	}
 	if (d->is_temporary)
 		(void)directory_remove(AT_FDCWD, d->dir); /* leftovers only waste space */

@@ -60,7 +60,7 @@ int progress_open_replica(struct replica **out, const struct replica_config *con
 		(void)eventfd_write(loading.done_fd, 1); /* fails only if the counter overflows */
 		(void)pthread_join(thread, NULL);
 	}
-	(void)fd_close(loading.done_fd); /* it holds no data */
+	fd_release(loading.done_fd);
 	return r;
 }
 

@@ -296,7 +296,7 @@ int settings_resolve(struct settings *p, const struct paxosd_config *config,
 void settings_release(struct settings *p)
 {
 	for (size_t i = 0; i < p->reserved_count; i++)
-		(void)fd_close(p->reserved_fds[i]); /* it only reserved a port */
+		fd_release(p->reserved_fds[i]); /* it only reserved a port */
 	mem_free(p->data);
 	credentials_release(&p->credentials);
 }

@@ -106,7 +106,7 @@ static void close_socket(struct call_client *c)
 	loop_poll_free(c->poll);
 	c->poll = NULL;
 	if (c->fd >= 0)
-		(void)fd_close(c->fd); /* nothing was sent */
+		fd_release(c->fd);
 	c->fd = -1;
 }
 

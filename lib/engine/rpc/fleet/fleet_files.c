@@ -151,7 +151,7 @@ int fleet_files_prepare(const char *path, const struct fleet_host *hosts, size_t
 		r = set_aside(dir_fd, hosts[i].name, err);
 	if (r == 0)
 		return dir_fd;
-	(void)fd_close(dir_fd); /* nothing was written through it */
+	fd_release(dir_fd);
 	return r;
 }
 

@@ -340,7 +340,7 @@ bool fleet_output_close(struct fleet_output *o)
 	is_complete = !o->has_failed;
 	for (size_t i = 0; i < o->config.count; i++)
 		reset(o, &o->captures[i]);
-	(void)fd_close(o->dir_fd); /* nothing was written through it */
+	fd_release(o->dir_fd);
 	out_release(&o->errors);
 	map_release(&o->groups);
 	mem_free(o->captures);

@@ -94,7 +94,7 @@ static int open_files(struct job_db *db)
 
 	if (r < 0)
 		return r;
-	(void)fd_close(r); /* nothing was written */
+	fd_release(r);
 	r = open_connection(&db->main, db->dir);
 	if (r == 0)
 		r = job_db_run(db, &format, "PRAGMA user_version", ""); /* 0 until a checkpoint */
@@ -140,7 +140,7 @@ void job_db_close(struct job_db *db)
 		(void)sqlite->sqlite3_finalize(db->statements[i]);
 	(void)sqlite->sqlite3_close(db->checkpointer);
 	(void)sqlite->sqlite3_close(db->main);
-	(void)fd_close(db->log_fd); /* it was only synced */
+	fd_release(db->log_fd); /* it was only synced */
 	mem_free(db);
 }
 

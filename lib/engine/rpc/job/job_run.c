@@ -277,7 +277,7 @@ static int collect(struct live_job *j)
 	bool is_unstarted =
 		(r == -ENODATA || r == -ENOENT) && (is_whole || result.state == CALL_JOB_QUEUED);
 
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	if (r < 0 && r != -ENOENT && r != -ENODATA && r != -EBADMSG)
 		return r;
 	if (r == 0 && job_state_is_final(result.state)) {
@@ -314,7 +314,7 @@ static void check_runner(struct live_job *j)
 			return;
 		loop_poll_free(j->poll);
 		j->poll = NULL;
-		(void)fd_close(j->events_fd); /* it was only read */
+		fd_release(j->events_fd);
 		j->events_fd = -1;
 		t->runner_count -= !j->is_attached;
 		if (j->pid != 0)

@@ -106,10 +106,10 @@ int job_runner_prepare(const struct job_runner_config *config, struct job_runner
 int job_runner_close_files(const struct job_runner_files *files, int error)
 {
 	for (int i = 0; i < FDS; i++)
-		(void)fd_close(files->inherited[i]); /* nothing was written */
+		fd_release(files->inherited[i]);
 	if (error >= 0)
 		return files->events_fd;
-	(void)fd_close(files->events_fd);
+	fd_release(files->events_fd);
 	return error;
 }
 
@@ -132,7 +132,7 @@ int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
 					.streams = { input_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
 					.has_session = true,
 					.pid_out = pid_out });
-	(void)fd_close(input_fd); /* it was only read */
+	fd_release(input_fd);
 	arena_release(&a);
 	return job_runner_close_files(&files, r);
 }
@@ -157,7 +157,7 @@ int job_runner_adopt(int spool_fd, const char *id)
 	/* The first call may find stale events, and poll(2) ignores a writer that had left. */
 	for (int i = 0; i < 2; i++) {
 		if (job_runner_has_exited(fd)) {
-			(void)fd_close(fd); /* it was only read */
+			fd_release(fd);
 			return -ESRCH;
 		}
 	}
@@ -170,7 +170,7 @@ int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request
 	int fd = job_spool_open(spool_fd, id, JOB_FILE_CONTROL, O_RDWR);
 	int64_t n = fd < 0 ? fd : fd_write_some(fd, span_of(&byte, 1));
 
-	(void)fd_close(fd); /* the byte stays in the FIFO while the runner has it open */
+	fd_release(fd); /* the byte stays in the FIFO while the runner has it open */
 	return n < 0 ? (int)n : 0;
 }
 
@@ -631,7 +631,7 @@ int job_runner_main(int count, char **args)
 	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
 	(void)snprintf(r->info.id, sizeof(r->info.id), "%s", args[0]);
 	error = run(r, args + 1 + NUMBERS);
-	(void)fd_close(r->fds[EVENTS_FD]); /* the job has ended, however slow its client is */
+	fd_release(r->fds[EVENTS_FD]); /* the job has ended, however slow its client is */
 	forward_rest(r);
 	mem_free(r);
 	return error < 0 ? EXIT_IO : EXIT_YES;

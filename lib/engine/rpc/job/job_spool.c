@@ -91,7 +91,7 @@ int job_spool_write_input(int spool_fd, const char *id, struct span input)
 		r = fd_sync(fd);
 	if (r == 0)
 		r = fd_sync(spool_fd);
-	(void)fd_close(fd); /* the sync has reported any error */
+	fd_release(fd); /* the sync has reported any error */
 	return r;
 }
 
@@ -110,7 +110,7 @@ void job_spool_read_progress(int spool_fd, struct job_info *info)
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, bytes, sizeof(bytes), JOB_RESULT_BYTES);
 	struct wire w = wire_reader(span_of(bytes, n < 0 ? 0 : (size_t)n));
 
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	info->output_bytes = wire_u64(&w);
 	info->dropped_bytes = wire_u64(&w);
 }

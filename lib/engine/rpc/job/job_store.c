@@ -307,7 +307,7 @@ static int scan_spool(struct job_table *t)
 	int r = 0;
 
 	if (dir == NULL) {
-		(void)fd_close(fd); /* it was only read */
+		fd_release(fd);
 		return fd < 0 ? fd : -ENOMEM;
 	}
 	while ((r == 0 || r == -ENOENT) && (file = readdir(dir)) != NULL) {
@@ -346,10 +346,10 @@ static int sync_path(int dir_fd)
 		previous = st.st_ino;
 		r = fd_sync(fd);
 		parent = fd_open_at(fd, "..", O_RDONLY | O_DIRECTORY, 0);
-		(void)fd_close(fd); /* it was only read */
+		fd_release(fd);
 		fd = parent;
 	}
-	(void)fd_close(fd);
+	fd_release(fd);
 	return r;
 }
 
@@ -517,9 +517,9 @@ void job_store_close(struct job_table *t)
 	while (t->jobs != NULL)
 		job_free(t->jobs);
 	job_db_close(t->db);
-	(void)fd_close(t->spool_fd);
-	(void)fd_close(t->dir_fd);
-	(void)fd_close(t->lock_fd);
+	fd_release(t->spool_fd);
+	fd_release(t->dir_fd);
+	fd_release(t->lock_fd);
 	t->db = NULL;
 	t->spool_fd = t->dir_fd = t->lock_fd = -1;
 	t->record_count = t->record_bytes = t->spool_bytes = t->output_bytes = 0;
@@ -548,7 +548,7 @@ static bool is_on_smb(const char *path)
 	const int fd = fd_open(path, O_PATH | O_DIRECTORY, 0);
 	const bool is_smb = fd >= 0 && mount_point_is_smb(fd);
 
-	(void)fd_close(fd); /* O_PATH descriptor */
+	fd_release(fd);
 	return is_smb;
 }
 

@@ -71,7 +71,7 @@ void job_free(struct live_job *j)
 		j->table->jobs_end = j->prev_next;
 	LIST_UNLINK(j);
 	loop_poll_free(j->poll);
-	(void)fd_close(j->events_fd); /* it was only read */
+	fd_release(j->events_fd);
 	if (j->has_flush)
 		flush_release(&j->flush);
 	buf_release(&j->arguments);
@@ -793,7 +793,7 @@ static bool read_input(struct job_table *t, const struct stored_job *r, struct b
 		return false;
 	fd = job_spool_open(t->spool_fd, info->id, JOB_FILE_INPUT, O_RDONLY);
 	error = fd < 0 ? fd : file_read_fd(fd, input, NULL);
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	if (error < 0 && error != -ENOENT)
 		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
 	if (r->lacks_input || input->size != r->input_bytes)

@@ -189,7 +189,7 @@ static void end(struct job_watch *w)
 static void free_watch(struct job_watch *w)
 {
 	LIST_UNLINK(w);
-	(void)fd_close(w->fd); /* it was only read */
+	fd_release(w->fd);
 	mem_free(w);
 }
 

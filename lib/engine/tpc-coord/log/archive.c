@@ -229,7 +229,7 @@ int archive_flush(struct archive *a)
 static void close_file(const struct archive_file *f)
 {
 	if (f->fd >= 0)
-		(void)fd_close(f->fd); /* it was only read */
+		fd_release(f->fd);
 }
 
 /*

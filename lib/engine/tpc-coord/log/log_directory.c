@@ -196,7 +196,7 @@ void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_
 	mem_free(path);
 	if (fd >= 0 && liveness_lock_hold(&d->names, NEXT_BYTE) == 0)
 		(void)!fd_write(fd, span_of(digits, num_put(at_ms, digits)));
-	(void)fd_close(fd);
+	fd_release(fd);
 }
 
 uint64_t log_directory_next_recovery(const struct log_directory *d)

@@ -61,7 +61,7 @@ static int open_regular(int dir_fd, const char *name, struct stat *st)
 	fd = fd_open_at(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 	if (fd < 0 || (fd_stat(fd, st) == 0 && S_ISREG(st->st_mode)))
 		return fd;
-	(void)fd_close(fd); /* it was not used */
+	fd_release(fd);
 	return -ENOENT;
 }
 
@@ -90,8 +90,8 @@ bool file_copy_is_identical(int dir_fd, const char *staged, const char *target,
 		       a.st_gid == b.st_gid && a.st_size == b.st_size &&
 		       has_same_bytes(a_fd, b_fd, cancel);
 
-	(void)fd_close(a_fd); /* both were only read */
-	(void)fd_close(b_fd);
+	fd_release(a_fd);
+	fd_release(b_fd);
 	return is_same;
 }
 
@@ -165,7 +165,7 @@ static bool may_have_acl(const struct file_copy *c)
 	int fd = fd_open_at(c->dir_fd, c->target, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 	bool has_acl = fd < 0 || permissions_has_acl(fd);
 
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return has_acl;
 }
 

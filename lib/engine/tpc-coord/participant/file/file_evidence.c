@@ -125,7 +125,7 @@ static int watch_entry(void *arg, int dir_fd, const char *name)
 		int fd = file_tree_open(dir_fd, name);
 
 		r = fd < 0 ? fd : file_tree_each(fd, watch_entry, e);
-		(void)fd_close(fd); /* it was only read */
+		fd_release(fd);
 	}
 	node = tree_find(&e->targets, INODE_KEY(st));
 	if (node != NULL)
@@ -139,7 +139,7 @@ static int watch_parent(struct file_evidence *e, int view_fd, const char *path)
 	int fd = file_tree_open_parent(view_fd, path);
 	int r = fd < 0 ? fd : add_watch(e, fd, ".", IN_ACCESS);
 
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	return r;
 }
 
@@ -234,7 +234,7 @@ void file_evidence_collect(struct file_evidence *e)
 
 void file_evidence_unwatch(struct file_evidence *e)
 {
-	(void)fd_close(e->inotify_fd); /* it was only read */
+	fd_release(e->inotify_fd);
 	e->inotify_fd = -1;
 	tree_release(&e->targets);
 }

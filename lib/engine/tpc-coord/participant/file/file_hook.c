@@ -81,9 +81,9 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 
 static void close_records(struct call_records *records)
 {
-	(void)fd_close(records->lock_fd); /* nothing is written through these descriptors */
-	(void)fd_close(records->calls_fd);
-	(void)fd_close(records->lists_fd);
+	fd_release(records->lock_fd);
+	fd_release(records->calls_fd);
+	fd_release(records->lists_fd);
 }
 
 static int open_record(const struct call_records *records, const char *suffix, int flags)
@@ -99,7 +99,7 @@ static int find_marker(const struct call_records *records, const char *suffix)
 {
 	int fd = open_record(records, suffix, O_PATH);
 
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return fd >= 0 ? 1 : fd == -ENOENT ? 0 : fd;
 }
 
@@ -108,7 +108,7 @@ static int add_marker(const struct call_records *records, const char *suffix, st
 	int fd = open_record(records, suffix, O_WRONLY | O_CREAT);
 	int r = fd < 0 ? fd : fd_sync(records->calls_fd);
 
-	(void)fd_close(fd); /* the file is empty */
+	fd_release(fd);
 	return r < 0 ? report(records, r, err) : 0;
 }
 
@@ -171,7 +171,7 @@ static void prune(struct call_records *records)
 	fd = fd_open_at(records->calls_fd, PRUNED, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600);
 	if (fd >= 0 && futimens(fd, NULL) == 0)
 		(void)!file_tree_each(records->calls_fd, prune_record, records); /* as above */
-	(void)fd_close(fd); /* the file is empty */
+	fd_release(fd);
 }
 
 /* --- Prepare. */

@@ -64,7 +64,7 @@ static int read_bytes(int dir_fd, const char *name, struct buf *b)
 	}
 	if (n > 0)
 		buf_commit(b, (size_t)n);
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	return n < 0 ? (int)n : 0;
 }
 

@@ -52,7 +52,7 @@ int file_mkdir_open_holder(int dir_fd, const char *staged)
 
 	if (r == 0 && st.st_uid == geteuid() && (st.st_mode & 077) == 0)
 		return fd;
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	return r == 0 || r == -ENOTDIR ? -ENOENT : r;
 }
 
@@ -66,7 +66,7 @@ static int create_directory(int dir_fd, const char *name, const struct file_chan
 	if (r == 0 && c->has_mode)
 		r = file_owner_set_mode(fd, c->mode, err);
 	if (r < 0)
-		(void)fd_close(fd); /* the caller discards the directory */
+		fd_release(fd); /* the caller discards the directory */
 	return r < 0 ? r : fd;
 }
 
@@ -84,7 +84,7 @@ static int create_entry(const struct file_copy *entry, struct err *err)
 			       : 0;
 	case FILE_MKDIR:
 		fd = create_directory(entry->dir_fd, entry->staged, c, err);
-		(void)fd_close(fd); /* sync_below syncs it */
+		fd_release(fd); /* sync_below syncs it */
 		return fd < 0 ? fd : 0;
 	case FILE_DELETE:
 		break;
@@ -135,7 +135,7 @@ static int fill(int top_fd, const struct file_copy *top, const struct file_chang
 		entry.dir_fd = file_tree_open_parent(top_fd, path);
 		entry.staged = path_name(path);
 		r = entry.dir_fd < 0 ? err_set_errno(err, entry.dir_fd) : create_entry(&entry, err);
-		(void)fd_close(entry.dir_fd); /* sync_below syncs it */
+		fd_release(entry.dir_fd); /* sync_below syncs it */
 		if (entry.change->kind == FILE_DELETE && is_repeated(all, entry.change))
 			r = -EEXIST; /* a delete creates no entry that could collide */
 		if (r == -EEXIST)
@@ -159,7 +159,7 @@ static int sync_below(int top_fd, const struct file_change *top, const struct fi
 			continue;
 		fd = file_tree_open(top_fd, path); /* fill has created each component */
 		r = fd < 0 ? fd : fd_sync(fd);
-		(void)fd_close(fd); /* already synced */
+		fd_release(fd); /* already synced */
 	}
 	return r;
 }
@@ -185,8 +185,8 @@ int file_mkdir_stage(const struct file_copy *top, const struct file_changes *all
 		if (r < 0)
 			err_set_errno(err, r);
 	}
-	(void)fd_close(fd); /* both were synced, or will be discarded */
-	(void)fd_close(holder);
+	fd_release(fd); /* both were synced, or will be discarded */
+	fd_release(holder);
 	return r;
 }
 
@@ -197,7 +197,7 @@ int file_mkdir_install(int dir_fd, const char *staged, const char *target)
 	if (holder < 0)
 		return holder;
 	r = renameat(holder, FILE_MKDIR_ENTRY, dir_fd, target) < 0 ? -errno : fd_sync(holder);
-	(void)fd_close(holder); /* already synced */
+	fd_release(holder); /* already synced */
 	return r;
 }
 
@@ -206,6 +206,6 @@ int file_mkdir_discard(int dir_fd, const char *staged)
 	int holder = file_mkdir_open_holder(dir_fd, staged);
 	int r = holder < 0 ? 0 : directory_remove(holder, FILE_MKDIR_ENTRY);
 
-	(void)fd_close(holder); /* the removal need not be durable */
+	fd_release(holder); /* the removal need not be durable */
 	return r == 0 && unlinkat(dir_fd, staged, AT_REMOVEDIR) < 0 ? -errno : r;
 }

@@ -41,9 +41,9 @@ int file_root_open(struct file_root *root, const char *path, struct err *err)
 
 void file_root_close(struct file_root *root)
 {
-	(void)fd_close(root->fd); /* nothing is written through these descriptors */
-	(void)fd_close(root->lists_fd);
-	(void)fd_close(root->parent_fd);
+	fd_release(root->fd);
+	fd_release(root->lists_fd);
+	fd_release(root->parent_fd);
 	arena_release(&root->arena);
 }
 
@@ -102,13 +102,13 @@ static void descend(int *fd, const char *name, bool refuses_planted, struct err 
 		err_set_errno(err, next);
 	if (next >= 0 && refuses_planted &&
 	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
-		(void)fd_close(next); /* nothing was written */
+		fd_release(next);
 		next = err_set_hinted(
 			err, -EACCES,
 			ERR_TEXT("%s belongs to another user in a sticky directory", name),
 			"to accept it, add a mkdir line with its owner=");
 	}
-	(void)fd_close(*fd);
+	fd_release(*fd);
 	*fd = next;
 }
 
@@ -120,7 +120,7 @@ int file_root_open_parent(struct file_root *root, struct span parent, struct err
 		return root->fd;
 	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
 		return root->parent_fd;
-	(void)fd_close(root->parent_fd);
+	fd_release(root->parent_fd);
 	root->parent = arena_copy(&root->arena, parent);
 	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
 	if (root->parent_fd < 0)

@@ -123,7 +123,7 @@ int file_sources_read(struct file_sources *s, struct file_source *source, struct
 	int fd = safe_path_open(source->path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err);
 	int r = fd < 0 ? fd : read_regular_file(fd, source, err);
 
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	if (r == 0)
 		r = file_sources_check(s, source->path, source->hash, err);
 	return r < 0 ? err_wrap(err, r, "cannot copy %s", source->path) : 0;

@@ -316,7 +316,7 @@ static int sync_directories(struct file_root *root, const struct tree *directori
 		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
 		int r = fd < 0 ? fd : fd_sync(fd);
 
-		(void)fd_close(fd); /* already synced */
+		fd_release(fd); /* already synced */
 		if (r < 0)
 			return err_wrap(err, err_set_errno(err, r), "%s/%s", root->path,
 					arena_copy(&root->arena, name));
@@ -368,7 +368,7 @@ static int show_change(struct file_root *root, const struct file_view *view,
 	if (holder < 0)
 		return err_set_errno(err, holder);
 	r = file_view_replace(view, c->name, holder, FILE_MKDIR_ENTRY, err);
-	(void)fd_close(holder); /* it was only read */
+	fd_release(holder);
 	return r;
 }
 
@@ -479,7 +479,7 @@ static int prepare(struct file_root *root, const struct preparation *work, struc
 	}
 	if (r < 0)
 		(void)roll_back(root, s->id, NULL);
-	(void)fd_close(fd); /* the draft was synced or removed */
+	fd_release(fd); /* the draft was synced or removed */
 	return r;
 }
 
@@ -770,7 +770,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 							 : classify_commit(c, r);
 		if (c->answer == TXN_DONE && !c->is_first)
 			c->answer = classify_repeated(&root, c);
-		(void)fd_close(c->lock_fd); /* nothing was written */
+		fd_release(c->lock_fd);
 	}
 	tree_release(&directories);
 	file_root_close(&root);
@@ -853,7 +853,7 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 	r = fd >= 0 && s->is_manual ? check_uncommitted(&root, s->id, err) : fd;
 	if (r >= 0)
 		r = roll_back(&root, s->id, err);
-	(void)fd_close(fd); /* nothing was written */
+	fd_release(fd);
 	file_root_close(&root);
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }
@@ -893,7 +893,7 @@ static void remove_stale_draft(struct file_root *root, const char *draft)
 	fd = file_lock_at(root->lists_fd, draft, O_RDWR | O_NONBLOCK);
 	if (fd >= 0)
 		(void)roll_back(root, id, NULL); /* the next list tries again */
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 }
 
 static int list_ids(struct file_root *root, file_stage_fn *fn, void *arg)

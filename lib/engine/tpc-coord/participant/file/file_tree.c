@@ -29,7 +29,7 @@ int file_tree_open_parent(int dir_fd, const char *path)
 		int next = file_tree_open(fd, name);
 
 		mem_free(name);
-		(void)fd_close(fd); /* it was only read */
+		fd_release(fd);
 		fd = next;
 	}
 	return fd;

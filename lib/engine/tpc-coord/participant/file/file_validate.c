@@ -148,7 +148,7 @@ static int copy_directory(const struct destination *to, int from, const char *na
 		return below.fd;
 	r = file_tree_each(from, copy_child, &below);
 	copy_status(below.fd, st);
-	(void)fd_close(below.fd); /* the view need not be durable */
+	fd_release(below.fd); /* the view need not be durable */
 	return r;
 }
 
@@ -174,7 +174,7 @@ static int copy_entry(const struct destination *to, int from_fd, const char *fro
 		r = copy_directory(to, fd, name, &st);
 	else if (r == 0 && S_ISLNK(st.st_mode))
 		r = copy_link(to, fd, name, &st);
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	return r;
 }
 
@@ -204,7 +204,7 @@ int file_view_create(struct file_view *view, int parent_fd, const char *name, st
 	if (outer >= 0)
 		view->fd =
 			mkdirat(outer, "tree", 0700) < 0 ? -errno : file_tree_open(outer, "tree");
-	(void)fd_close(outer); /* the view need not be durable */
+	fd_release(outer); /* the view need not be durable */
 	to.fd = view->fd;
 	r = view->fd < 0 ? view->fd : fd_stat(view->dir_fd, &st);
 	if (r == 0)
@@ -228,7 +228,7 @@ int file_view_replace(const struct file_view *view, const char *path, int from_f
 		to.depth += *c == '/';
 	if (r == 0 && from != NULL)
 		r = copy_entry(&to, from_fd, from, path_name(path));
-	(void)fd_close(to.fd); /* the view need not be durable */
+	fd_release(to.fd); /* the view need not be durable */
 	if (r < 0 && !is_reported)
 		err_set_errno(err, r);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
@@ -236,7 +236,7 @@ int file_view_replace(const struct file_view *view, const char *path, int from_f
 
 void file_view_close(struct file_view *view)
 {
-	(void)fd_close(view->fd); /* the view need not be durable */
+	fd_release(view->fd); /* the view need not be durable */
 	view->fd = -1;
 }
 

@@ -165,7 +165,7 @@ struct file_worker *file_worker_new(struct loop *loop, const char *path, struct 
 		w->poll = loop_poll_new(loop, w->event_fd, on_finished, w);
 	if (w->poll == NULL) {
 		err_set_errno(err, w->event_fd < 0 ? -errno : -ENOMEM);
-		(void)fd_close(w->event_fd); /* it holds no data */
+		fd_release(w->event_fd);
 		mem_free(w);
 		return NULL;
 	}
@@ -185,7 +185,7 @@ void file_worker_free(struct file_worker *w)
 	free_if_unused(w->pool);
 	pthread_mutex_unlock(&lock);
 	loop_poll_free(w->poll);
-	(void)fd_close(w->event_fd); /* it holds no data */
+	fd_release(w->event_fd);
 	mem_free(w);
 }
 

@@ -47,7 +47,7 @@ void hook_lock_init(struct hook_lock *l, const char *directory)
 	*l = (struct hook_lock){ .directory = directory, .fd = -1, .arena = ARENA_INIT };
 	if (fd >= 0)
 		(void)!fd_read(fd, l->boot_id, sizeof(l->boot_id)); /* stays zero without /proc */
-	(void)fd_close(fd);
+	fd_release(fd);
 }
 
 static enum holder_state read_holder(struct hook_lock *l, int fd)
@@ -85,7 +85,7 @@ static enum holder_state examine(struct hook_lock *l, const char *path)
 	if (fd < 0)
 		return file_is_absent(fd) ? HOLDER_GONE : HOLDER_RUNNING;
 	state = read_holder(l, fd);
-	(void)fd_close(fd); /* it was only read */
+	fd_release(fd);
 	if (state == HOLDER_GONE)
 		(void)unlink(path); /* a failure shows when the file is created again */
 	return state;
@@ -180,7 +180,7 @@ int hook_lock_inherit(const struct hook_lock *l, uint64_t deadline_ms)
 
 void hook_lock_close(struct hook_lock *l)
 {
-	(void)fd_close(l->fd); /* this process has written nothing */
+	fd_release(l->fd);
 	l->fd = -1;
 }
 

@@ -130,7 +130,7 @@ static int spawn(struct hook_process *p, struct err *err)
 	config.argv = make_arguments(p, &arena);
 	config.variables = make_variables(p, &arena);
 	r = child_loop_start(p->config.host->children, &config, &calls, &p->task);
-	(void)fd_close(config.streams[0]); /* the child has its own copy */
+	fd_release(config.streams[0]); /* the child has its own copy */
 	if (p->directory != NULL)
 		hook_lock_close(&p->lock);
 	arena_release(&arena);

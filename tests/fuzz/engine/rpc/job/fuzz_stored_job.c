@@ -52,7 +52,7 @@ static void try_output(struct span bytes)
 	fuzz_require(fd >= 0 && fd_write_at(fd, bytes, JOB_OUTPUT_HEAD_BYTES) == 0);
 	end = job_spool_find_end(fd);
 	fuzz_require(job_cursor_offset(&end) <= JOB_OUTPUT_HEAD_BYTES + bytes.len);
-	(void)fd_close(fd);
+	fd_release(fd);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -99,8 +99,8 @@ static void stop(struct world *w)
 	keyring_release(&w->keys);
 	hmac_free(w->master_key);
 	hmac_free(w->own);
-	(void)fd_close(w->fd);
-	(void)fd_close(w->monitor_fd);
+	fd_release(w->fd);
+	fd_release(w->monitor_fd);
 	event_queue_free(w->events);
 	subject_table_free(w->subjects);
 	loop_free(w->loop);

@@ -52,8 +52,8 @@ static void end_lines(struct world *w)
 	event_queue_free(w->events);
 	event_output_free(w->lines);
 	loop_free(w->loop);
-	(void)fd_close(w->pipe[0]);
-	(void)fd_close(w->pipe[1]);
+	fd_release(w->pipe[0]);
+	fd_release(w->pipe[1]);
 	buf_release(&w->text);
 }
 
