@@ -9,7 +9,7 @@
 #include "os/log.h"
 #include "process/child.h"
 #include "common.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "process/shell.h"
 
 #include "base/banned.h"

@@ -16,7 +16,7 @@
 #include "client/recipes/locked_run.h"
 #include "engine/dlock/inheritance.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "process/child_run.h"
 #include "process/shell.h"
 #include "common.h"

@@ -22,7 +22,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/random.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "parameters.h"
 #include "plan_file.h"
 #include "report.h"

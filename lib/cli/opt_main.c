@@ -21,7 +21,7 @@
 #include "cli/row.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

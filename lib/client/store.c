@@ -14,7 +14,7 @@
 #include "client/store_trace.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -10,7 +10,7 @@
 #include "base/url.h"
 #include "client/namespace.h"
 #include "os/clock.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -1,5 +1,5 @@
 /*
- * Describes stores and their requests in the trace (os/trace/trace.h).
+ * Describes stores and their requests in the trace (os/trace.h).
  */
 #ifndef CLIENT_STORE_TRACE_H
 #define CLIENT_STORE_TRACE_H

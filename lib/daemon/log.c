@@ -30,7 +30,7 @@
 #include "os/log.h"
 #include "os/log_queue.h"
 #include "os/terminal.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -13,7 +13,7 @@
 #include "base/num.h"
 #include "base/redact.h"
 #include "base/url.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -10,7 +10,7 @@
 
 #include "net/socket.h"
 #include "os/clock.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/array.h"
 #include "os/fd.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

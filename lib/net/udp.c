@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "os/fd.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -20,7 +20,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "os/trust.h"
 #include "process/shell.h"
 #include "process/tool_path.h"

@@ -16,7 +16,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "process/flush_mounts.h"
 #include "process/shelter.h"
 

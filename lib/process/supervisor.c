@@ -22,7 +22,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "process/child.h"
 #include "process/descendants.h"
 #include "process/reap.h"

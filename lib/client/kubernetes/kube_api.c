@@ -18,7 +18,7 @@
 #include "os/clock.h"
 #include "os/key_file.h"
 #include "os/random.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -11,7 +11,7 @@
 #include "base/array.h"
 #include "base/span.h"
 #include "net/sql/pq_error.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

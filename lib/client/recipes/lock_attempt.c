@@ -16,7 +16,7 @@
 #include "client/backend.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -13,7 +13,7 @@
 #include "base/num.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -20,7 +20,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/random.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

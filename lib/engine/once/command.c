@@ -24,7 +24,7 @@
 #include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "process/shell.h"
 
 #include "base/banned.h"

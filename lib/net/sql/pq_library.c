@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "base/url.h"
 #include "net/sql/client_files.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

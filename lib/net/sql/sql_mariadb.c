@@ -25,7 +25,7 @@
 #include "net/sql/client_files.h"
 #include "net/sql/mariadb_values.h"
 #include "os/fd.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -18,7 +18,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/piped_secret.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 #include "os/trust.h"
 
 #include "base/banned.h"

@@ -26,7 +26,7 @@
 #include "os/landlock.h"
 #include "os/log.h"
 #include "os/safe_path.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

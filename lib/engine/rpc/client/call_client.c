@@ -22,7 +22,7 @@
 #include "net/socket.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -19,7 +19,7 @@
 #include "engine/rpc/job/stored_job.h"
 #include "engine/rpc/refusal.h"
 #include "os/random.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -14,7 +14,7 @@
 #include "base/printable.h"
 #include "collections/list.h"
 #include "core/txn/plan_work.h"
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include "base/banned.h"
 

@@ -3,7 +3,7 @@
  * all descriptors that they do not know.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
-#include "os/trace/trace.h"
+#include "os/trace.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -5,8 +5,8 @@
  * those of keys. Never pass an argument, a value, a whole URL or the text of a struct err. Control
  * characters are escaped. A line that cannot be written at once is dropped.
  */
-#ifndef OS_TRACE_TRACE_H
-#define OS_TRACE_TRACE_H
+#ifndef OS_TRACE_H
+#define OS_TRACE_H
 
 #include <stdbool.h>
 
