@@ -160,3 +160,33 @@ fail_each()
 	run -74 strace -f -o trace -P "$PWD/P" -e inject=pread64:error=EIO ckcheck check -r
 	assert_output_has 'P: input/output error'
 }
+
+# bats test_tags=slow,ci
+@test "ckcheck check -r: a failed read does not hide a signed manifest" {
+	prepare()
+	{
+		echo a >a
+		md5sum a >MD5SUMS
+		echo '-----BEGIN PGP SIGNED MESSAGE-----' >SHA256SUMS.asc
+	}
+	verify() { ((status != 0)); }
+	fail_each pread64 SHA256SUMS.asc check -r
+	set -- strace -f -o trace -P "$PWD/SHA256SUMS.asc" -e inject=read,pread64:error=EACCES
+	run ! "$@" ckcheck check -r
+	sha256sum a >SHA256SUMS
+	"$@" ckcheck check -r
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck check -r: a failed lookup of bagit.txt does not hide a damaged manifest" {
+	prepare()
+	{
+		mkdir bag
+		echo 'BagIt-Version: 1.0' >bag/bagit.txt
+		echo garbage >bag/manifest-sha256.txt
+		echo a >a
+		md5sum a >MD5SUMS
+	}
+	verify() { ((status != 0)); }
+	fail_each stat ./bag/bagit.txt check -r
+}

@@ -85,11 +85,15 @@ static bool exists(const struct subtree *t, struct span start, const char *end)
 	return is_there;
 }
 
-static bool file_starts_with(const struct subtree *t, const char *path, const char *text)
+/* Return 1 if a file starts with `text`, 0 if it does not, or a negative errno. */
+static int probe_start(const struct subtree *t, const char *path, const char *text)
 {
 	char start[64];
+	const int fd = subtree_open_regular(t, path, NULL);
+	const int64_t n = fd < 0 ? fd : fd_read_at(fd, start, sizeof(start), 0);
 
-	return span_starts(subtree_read_head(t, path, start, sizeof(start)), span_str(text));
+	fd_release(fd);
+	return n < 0 ? (int)n : span_starts(span_of(start, (size_t)n), span_str(text));
 }
 
 /* Return whether a name is conventional for a manifest. "md5sum" is not: it is a program. */
@@ -164,9 +168,12 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
 }
 
+/* As above, a file that cannot be read counts as signed. */
 static bool is_clear_signed(const struct subtree *t, const char *path)
 {
-	return file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+	const int r = probe_start(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+
+	return r > 0 || r == -EACCES || r == -EIO;
 }
 
 bool discover_is_data_file(const char *path)
@@ -213,7 +220,7 @@ static bool is_signed_only(const struct subtree *t, const char *path)
 	return is_it;
 }
 
-/* Return whether a file is a manifest. A signed one counts, so that its refusal is reported. */
+/* Return whether a file may be a manifest. A signed one counts, so that its refusal is reported. */
 static bool is_manifest(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
@@ -225,7 +232,7 @@ static bool is_manifest(const struct subtree *t, const char *path)
 	return has_manifest_name(name) ||
 	       (has_ambiguous_name(name) &&
 		(has_checksum_lines(t, path) || is_clear_signed(t, path))) ||
-	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
+	       (strstr(name, "manifest-") != NULL && entry_name_probe_bagit(path) != 0);
 }
 
 static bool is_recovery_directory(const struct subtree *t, struct span path)
@@ -368,7 +375,7 @@ static bool has_state_file(const struct subtree *t, struct span manifest)
 
 	buf_addf(&state, "%s" SIDECAR_STATE, path);
 	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(t, state.data, &st);
-	if (r == 0 && st.st_size > 0 && file_starts_with(t, state.data, STATE_FILE_PREFIX))
+	if (r == 0 && st.st_size > 0 && probe_start(t, state.data, STATE_FILE_PREFIX) > 0)
 		is_it = true;
 	else
 		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(t, path);

@@ -42,19 +42,25 @@ static void add_other_name(struct buf *out, struct span name, char separator)
 	}
 }
 
-bool entry_name_is_bagit_manifest(const char *manifest)
+int entry_name_probe_bagit(const char *manifest)
 {
 	char *directory, *declaration;
-	bool exists;
+	struct stat st;
+	int r;
 
 	if (fnmatch("?(tag)manifest-*.txt", path_name(manifest), FNM_EXTMATCH) != 0)
-		return false;
+		return 0;
 	directory = path_dir(manifest);
 	declaration = path_join(span_str(directory), SPAN_LITERAL("bagit.txt"));
-	exists = subtree_has(&subtree_own, declaration);
+	r = subtree_lstat(&subtree_own, declaration, &st);
 	mem_free(declaration);
 	mem_free(directory);
-	return exists;
+	return subtree_is_unknown(r) ? r : r == 0;
+}
+
+bool entry_name_is_bagit_manifest(const char *manifest)
+{
+	return entry_name_probe_bagit(manifest) > 0;
 }
 
 struct span entry_name_decode_bagit(struct span name, struct buf *other)

@@ -25,6 +25,9 @@ struct span entry_name_on_disk(const struct subtree *tree, struct span name, boo
 /* Return whether the path is [tag]manifest-ALG.txt next to a bagit.txt (RFC 8493). */
 bool entry_name_is_bagit_manifest(const char *manifest);
 
+/* Like entry_name_is_bagit_manifest, but return 1, 0, or the negative errno of a failed lookup. */
+int entry_name_probe_bagit(const char *manifest);
+
 /* Decode the BagIt escapes %0A, %0D and %25 into `other`, and return its contents. */
 struct span entry_name_decode_bagit(struct span name, struct buf *other);
 
