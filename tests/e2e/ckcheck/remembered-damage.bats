@@ -198,9 +198,62 @@ assert_remembered()
 	ckcheck status S
 }
 
-@test "ckcheck scrub: damage that does not fit on the disk stops the next update" {
+# on_full_disk ARGUMENT...: ckcheck fails, because it can overwrite files but cannot replace them.
+on_full_disk()
+{
+	needs_strace
+	run ! strace -f -o trace -e inject=/rename:error=ENOSPC ckcheck "$@"
+	assert_output_has 'cannot write'
+}
+
+# bats test_tags=slow
+@test "ckcheck scrub: damage found on a full disk outlasts an update without changes" {
+	rot p/1
+	rot p/9
+	on_full_disk scrub -q S
+	run ckcheck update -q S p # --protect would repair the files
+	rm p/1 p/9
+	run -1 update
+	ckcheck scrub -q --restore p/9 S
+	assert_remembered 1
+}
+
+# bats test_tags=slow
+@test "ckcheck scrub: damage found on a full disk does not keep other files from being deleted" {
+	rot p/1
+	on_full_disk scrub -q S
+	rm p/1 p/12
+	run -1 update
+	[ "$(wc -l <S)" = 11 ]
+	update --accept p/1
+}
+
+# bats test_tags=slow
+@test "ckcheck scrub: --only records damage on a full disk" {
+	rot p/1
+	on_full_disk scrub -q --only p/1 S
+	rm p/1
+	assert_remembered 1
+}
+
+# bats test_tags=slow
+@test "ckcheck update: damage found on a full disk reaches both states, but no hard link" {
 	tamper p/1
-	run ! prlimit --fsize=512 ckcheck scrub -q S
+	cp S.state before
+	ln S.state snapshot
+	on_full_disk update -q S p
+	cmp before snapshot
+	rm snapshot
+	on_full_disk update -q S p
+	rm p/1
+	run -1 update --dry-run
+	rm S.state
+	assert_remembered 1
+}
+
+@test "ckcheck scrub: damage that cannot even be recorded in place stops the next update" {
+	tamper p/1
+	run ! prlimit --fsize=256 ckcheck scrub -q S
 	assert_output_has 'cannot write'
 	rm p/1
 	assert_remembered 77

@@ -201,7 +201,8 @@ in_days()
 		mount -o remount,rw "$PWD"; cat /dev/zero >fill; try; true'
 	[ "$(grep -c $'^FAILED\tp/b' <<<"$output")" = 2 ]
 	assert_output_has $'scrub 77\nCKCHECK WARNING - the state file is on a read-only'
-	assert_output_has $'scrub 74\nCKCHECK CRITICAL - the last scrub found damaged files'
+	assert_output_has $'scrub 74\nCKCHECK CRITICAL - 1 doubtful file'
+	assert_output_has 'the last scrub found damaged files'
 	assert_output_has 'the state file is on a full file system'
 }
 

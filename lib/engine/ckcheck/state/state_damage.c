@@ -2,10 +2,20 @@
  * Merges a stop and the records of failed files into a state file.
  *
  * A failure replaces the record with the same key. Those that have none are appended.
+ *
+ * Overwriting a record needs no free space on most file systems. It is only the second choice,
+ * because a crash can tear a record, which then fails its checksum.
  */
 #include "engine/ckcheck/state/state_damage.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "base/mem.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/fd.h"
 #include "os/file.h"
 
 #include "base/banned.h"
@@ -16,6 +26,12 @@ struct merge {
 	struct state_record *records;
 	size_t count, cap;
 	bool is_changed;
+};
+
+struct overwrite {
+	const struct state_damage *damage;
+	int fd;
+	struct map recorded; /* the keys of the failures that the file now has */
 };
 
 static struct span key_of(const struct state_record *record)
@@ -79,6 +95,46 @@ static int write_merged(const struct merge *m, struct state_header header, const
 	return r;
 }
 
+static void overwrite_record(void *context, const struct state_record *record)
+{
+	struct overwrite *o = context;
+	const uint64_t *index = map_find(&o->damage->keys, key_of(record));
+	struct out out;
+
+	if (index == NULL)
+		return;
+	if (!record->stamp.has_failed) {
+		if (lseek(o->fd, (off_t)record->offset, SEEK_SET) < 0)
+			return;
+		out_open(&out, o->fd);
+		state_file_write_record(&out, &o->damage->failures[*index]);
+		if (out_finish(&out) < 0)
+			return;
+	}
+	(void)map_add(&o->recorded, key_of(record), 0); /* identical lines share a key */
+}
+
+/* Write the failures over their records, and return whether the state then has all the damage. */
+static bool overwrite_failures(const struct state_damage *d, const struct state_source *source,
+			       const char *state)
+{
+	char *path = sidecars_path(state, source->is_pending ? SIDECAR_PENDING : "");
+	const int fd = subtree_open(&subtree_own, path, O_RDWR | O_NONBLOCK | O_NOCTTY);
+	struct overwrite o = { .damage = d, .fd = fd };
+	bool is_done = false;
+	struct stat st;
+
+	/* Another link may belong to a snapshot, which must not change. */
+	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1) {
+		(void)state_file_read_records(fd, overwrite_record, &o); /* only failures count */
+		is_done = fd_sync(fd) == 0 && o.recorded.count == d->keys.count;
+	}
+	fd_release(fd);
+	map_release(&o.recorded);
+	mem_free(path);
+	return is_done && (!d->is_stopped || source->header.history.is_stopped);
+}
+
 int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
 		      struct err *err)
 {
@@ -95,6 +151,8 @@ int state_damage_save(const struct state_damage *d, struct state_source *source,
 		}
 	if (m.is_changed || !source->has_header || source->is_damaged)
 		r = write_merged(&m, source->header, path, err);
+	if (r < 0 && source->has_header && overwrite_failures(d, source, path))
+		r = 0;
 	mem_free(m.is_merged);
 	mem_free(m.records);
 	return r;

@@ -33,7 +33,8 @@ void state_damage_release(struct state_damage *d);
 
 /*
  * Atomically replace `path` with the header and records of `source` plus the damage, unless the
- * source is intact and has all of it. Return 0 or a negative errno.
+ * source is intact and has all of it. If that fails, as on a full disk, overwrite the records of
+ * the failed files in place. Return 0 if all of the damage is recorded, or a negative errno.
  */
 int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
 		      struct err *err) __attribute__((warn_unused_result));

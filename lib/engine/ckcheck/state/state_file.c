@@ -164,7 +164,7 @@ uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context)
 		int64_t n = fd_read_at(fd, batch, BATCH_BYTES, offset);
 
 		for (int64_t at = 0; at + STATE_RECORD_BYTES <= n; at += STATE_RECORD_BYTES) {
-			struct state_record record;
+			struct state_record record = { .offset = offset + (uint64_t)at };
 
 			if (!parse_record(batch + at, &record))
 				continue;

@@ -48,7 +48,7 @@ enum run_result {
 	RUN_UNMOUNTED, /* see witness.h */
 	RUN_ALL_MISSING,
 	RUN_EMPTIED, /* a file became empty, and kept its checksum */
-	RUN_UNSAVED_DAMAGE, /* scrub found damaged files, and could not record them */
+	RUN_UNSAVED_DAMAGE, /* scrub found damaged files, and could not save the whole state */
 	RUN_RESULT_COUNT
 };
 
@@ -89,6 +89,7 @@ struct state_header {
 
 struct state_record {
 	uint64_t key; /* from state_file_key */
+	uint64_t offset; /* where state_file_read_records found it; not stored */
 	struct stamp stamp;
 	uint32_t verified_s;
 	uint32_t birth; /* a hash of the file's birth time (line_birth.h) */
