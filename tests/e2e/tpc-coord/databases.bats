@@ -777,3 +777,23 @@ lose_both()
 	assert_status 0
 	has 1000 1000
 }
+
+# bats test_tags=slow
+@test "tpc-coord: resolve --at does not succeed for an absent branch" {
+	local resolve=(tpc-coord resolve --log log --reason test tpc.0123456789abcdef.1.1.1.0.x)
+	local address
+
+	mkdir site
+	touch empty.db
+	for address in "$pg_address" "$my_address" sqlite:empty.db file:site exec:true; do
+		run -66 "${resolve[@]}" commit --at "$address"
+		run -66 "${resolve[@]}" abort --at "$address"
+	done
+	run -120 "${resolve[@]}" commit --at 'remote-file:tpc-coord file-hook site'
+	run -66 "${resolve[@]}" abort --at 'remote-file:tpc-coord file-hook site'
+	run ! "${resolve[@]}" abort --at file:unmounted
+	run -120 "${resolve[@]}" abort --at "exec:sh -c '[ \$0 != list ]'"
+	run -0 "${resolve[@]}" abort \
+		--at "exec:sh -c '[ \$0 != list ] || echo tpc-answer: unsupported'"
+	assert_output_has 'cannot confirm'
+}

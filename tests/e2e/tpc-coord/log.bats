@@ -481,7 +481,7 @@ lose_log_at_rename()
 	run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
 	assert_status 120
 	assert_stderr_has 'commit has begun'
-	run -120 tpc-coord resolve --log log --reason test --at file:a "$branch" commit
+	run -66 tpc-coord resolve --log log --reason test --at file:a "$branch" commit
 	tpc-coord resolve --log log --reason test --at file:b "$branch" commit
 	[ "$(echo b/*)" = 'b/x b/y' ]
 }

@@ -2,6 +2,10 @@
  * Finishes a single branch directly at its participant, without a log.
  *
  * The participant and its event loop are created for this one call.
+ *
+ * A rollback, and the commit of a hook, also succeed for an absent branch, because recovery repeats
+ * them. Only a list before the call shows whether there was anything to finish. The call is made
+ * even for an unlisted branch, to clean up an interrupted prepare or to learn a better reason.
  */
 #include "engine/tpc-coord/recovery/manual_resolve.h"
 
@@ -13,8 +17,16 @@
 
 #include "base/banned.h"
 
+enum presence {
+	PRESENCE_UNKNOWN,
+	PRESENCE_ABSENT,
+	PRESENCE_PREPARED
+};
+
 struct manual_resolution {
 	struct loop *loop;
+	const char *id;
+	enum presence presence; /* before the call */
 	enum txn_answer answer;
 	struct err why;
 };
@@ -26,6 +38,34 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	e->answer = answer;
 	(void)err_set(&e->why, 0, "%s", why);
 	loop_stop(e->loop);
+}
+
+static void on_branch(void *arg, struct span id)
+{
+	struct manual_resolution *e = arg;
+
+	if (span_equal(id, span_str(e->id)))
+		e->presence = PRESENCE_PREPARED;
+}
+
+/* Set e->presence. Return false if the participant has failed. */
+static bool find_branch(const struct participant_type *type, void *participant,
+			uint64_t deadline_ms, struct manual_resolution *e)
+{
+	const struct participant_list list = { .prefix = span_str(e->id),
+					       .deadline_ms = deadline_ms,
+					       .on_branch = on_branch,
+					       .on_end = on_answer,
+					       .arg = e };
+
+	e->presence = PRESENCE_ABSENT;
+	if (type->list == NULL)
+		return true; /* this type never has prepared branches */
+	type->list(participant, &list);
+	loop_run(e->loop);
+	if (e->answer != TXN_DONE)
+		e->presence = PRESENCE_UNKNOWN;
+	return e->answer != TXN_UNKNOWN;
 }
 
 static void call_branch(const struct participant_host *host, const char *address,
@@ -42,17 +82,41 @@ static void call_branch(const struct participant_host *host, const char *address
 		child_loop_free(host->children);
 		return;
 	}
-	type->call(participant, call);
-	loop_run(host->loop);
+	if (call->verb == TXN_FORGET || find_branch(type, participant, call->deadline_ms, end)) {
+		type->call(participant, call);
+		loop_run(host->loop);
+	}
 	child_loop_free(host->children);
 	type->release(participant);
+}
+
+static enum exit_code report(const struct manual_resolution *e, const char *address,
+			     enum txn_verb verb)
+{
+	if (e->presence == PRESENCE_ABSENT &&
+	    (e->answer == TXN_DONE || e->answer == TXN_HEURISTIC_HAZARD)) {
+		log_error_hint(LOG_TEXT("%s: %s: no such prepared branch", address, e->id),
+			       "check the ID and the address; the branch may already be committed "
+			       "or rolled back");
+		return EXIT_NO_INPUT;
+	}
+	if (e->answer != TXN_DONE) {
+		log_error_hint(LOG_TEXT("%s: %s %s: %s %s", address, txn_verb_names[verb], e->id,
+					txn_answer_names[e->answer], e->why.text),
+			       "%s", e->why.hint);
+		return EXIT_UNKNOWN;
+	}
+	if (e->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
+		log_warning("%s: cannot confirm that %s existed: the hook does not support list",
+			    address, e->id);
+	return EXIT_YES;
 }
 
 enum exit_code manual_resolve_branch(const char *address, const char *id, enum txn_verb verb,
 				     uint64_t timeout_ms)
 {
 	struct participant_host host = { .loop = loop_new() };
-	struct manual_resolution end = { .loop = host.loop };
+	struct manual_resolution end = { .loop = host.loop, .id = id };
 	char gid[BRANCH_GID_BYTES + 1] = "";
 	struct participant_call call = { .verb = verb,
 					 .id = id,
@@ -67,6 +131,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 					 .arg = &end };
 	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 	struct branch_id branch;
+	enum exit_code code;
 
 	if (!branch_id_read(span_str(id), &branch)) {
 		log_error_hint(LOG_TEXT("%s: not a branch ID", id), "run tpc-coord orphans --list");
@@ -77,13 +142,8 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 	host.children = child_loop_new(host.loop);
 	call_branch(&host, address, &call, &end);
 	loop_free(host.loop);
-	if (end.answer == TXN_DONE)
-		return EXIT_YES;
 	txn_plan_redact_address(span_str(address), &shown);
-	log_error_hint(LOG_TEXT("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "",
-				txn_verb_names[verb], id, txn_answer_names[end.answer],
-				end.why.text),
-		       "%s", end.why.hint);
+	code = report(&end, shown.size > 0 ? shown.data : "", verb);
 	buf_release(&shown);
-	return EXIT_UNKNOWN;
+	return code;
 }
