@@ -263,7 +263,7 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 	if (path != NULL && strcmp(path, "-") == 0)
 		log_if_stdin_is_terminal();
 	if (path != NULL)
-		r = plan_file_read(path, work, &err);
+		r = plan_file_read_lines(path, work, &err);
 	for (size_t i = 2; i < operands.count; i++)
 		buf_addf(work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
 	if (r == -EMSGSIZE || buf_error(work) < 0) {

@@ -53,6 +53,34 @@ int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
+/*
+ * Refuse text whose producer may have died within a line, because the start of a statement can
+ * be valid by itself. Some shells and sshd use sockets as pipes. Binary data, which only a hook
+ * accepts, has no lines.
+ */
+static int check_last_line(const char *path, struct span text, struct err *err)
+{
+	struct stat st;
+
+	if (text.len == 0 || span_ends(text, SPAN_LITERAL("\n")) ||
+	    span_find(text, '\0') < text.len)
+		return 0;
+	if ((strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, &st) : stat(path, &st)) < 0)
+		return err_set_errno(err, -errno);
+	if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode))
+		return 0;
+	return err_set_hinted(
+		err, -EBADMSG, "the piped input may be truncated",
+		"check the command that produced it, and end the last line with a newline");
+}
+
+int plan_file_read_lines(const char *path, struct buf *contents, struct err *err)
+{
+	int r = plan_file_read(path, contents, err);
+
+	return r < 0 ? r : check_last_line(path, buf_span(contents), err);
+}
+
 enum exit_code plan_file_exit_code(int error)
 {
 	return error == -EALREADY ? EXIT_USAGE : exit_from_errno(error);
@@ -63,7 +91,7 @@ static int read_file(struct loader *l, const char *path)
 	int r;
 
 	buf_reset(&l->contents);
-	r = plan_file_read(path, &l->contents, &l->err);
+	r = plan_file_read_lines(path, &l->contents, &l->err);
 	if (r == -EMSGSIZE || (r == 0 && l->contents.size > l->bytes_left))
 		return err_set(&l->err, -EMSGSIZE, "a plan and its files are limited to 16 MiB");
 	if (r == 0)
@@ -116,25 +144,6 @@ static int check_work_file(const struct txn_plan_participant *part, struct err *
 					 part->work_file, problem);
 }
 
-/*
- * Refuse a plan whose producer may have died within a line, because the start of a statement can
- * be valid by itself. Some shells and sshd use sockets as pipes.
- */
-static int check_last_line(const char *path, struct span text, struct err *err)
-{
-	struct stat st;
-
-	if (text.len == 0 || span_ends(text, SPAN_LITERAL("\n")))
-		return 0;
-	if ((strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, &st) : stat(path, &st)) < 0)
-		return err_set_errno(err, -errno);
-	if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode))
-		return 0;
-	return err_set_hinted(
-		err, -EBADMSG, "the piped plan may be truncated",
-		"check the command that produced it, and end the last line with a newline");
-}
-
 enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out)
 {
 	struct loader l = { .plan = plan_out,
@@ -147,8 +156,6 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	if (strcmp(path, "-") == 0)
 		log_if_stdin_is_terminal();
 	r = read_file(&l, path);
-	if (r == 0)
-		r = check_last_line(path, buf_span(&l.contents), &l.err);
 	if (r == 0)
 		r = txn_plan_read(l.plan, buf_span(&l.contents), arena, &l.err);
 	for (uint32_t i = 0; r == 0 && i < l.plan->count; i++)

@@ -23,6 +23,10 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Like plan_file_read, but return -EBADMSG for piped text whose last line has no newline. */
+int plan_file_read_lines(const char *path, struct buf *contents, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Return the exit status for an error of plan_file_read. */
 enum exit_code plan_file_exit_code(int error);
 

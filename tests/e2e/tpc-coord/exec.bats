@@ -140,3 +140,13 @@ rows()
 	assert_status 0
 	[[ $output == $'1234567890123456.5\t0.30000000000000004\t0.1\t100.0\t1234567890123456.0' ]]
 }
+
+@test "tpc-coord: exec refuses piped work without a final newline" {
+	begin
+	call exec t lite < <(printf 'delete from account')
+	assert_status 65
+	call exec -f <(printf 'delete from account') t lite
+	assert_status 65
+	call exec t lite < <(echo 'select count(*) from account')
+	[[ $status == 0 && $output == 2 ]]
+}

@@ -178,3 +178,15 @@ named()
 	tpc-coord run --log log - <plan
 	(cat plan && echo) | tpc-coord run --log log -
 }
+
+@test "tpc-coord: a piped list or work file needs a final newline, unlike binary work or a value" {
+	echo 'a exec:./hook < /dev/stdin' >work.plan
+	echo 'a@/dev/stdin exec:env HOST={} ./hook' >list.plan
+	for plan in work.plan list.plan; do
+		run -65 --separate-stderr tpc-coord run --log log $plan < <(printf cut)
+		assert_stderr_has 'may be truncated'
+	done
+	[ -z "$(ls state)" ]
+	printf 'x\0y' | tpc-coord run --log log -v a=@<(printf value) work.plan
+	printf 'x\0y' | cmp - state/a
+}
