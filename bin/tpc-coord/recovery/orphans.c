@@ -46,7 +46,7 @@ static const struct opt options[] = {
 
 struct counts {
 	uint64_t older_ms; /* the age from which a transaction or a foreign branch is late */
-	size_t late, mixed, unknown, foreign, late_foreign, unreachable;
+	size_t late, mixed, unknown, foreign, late_foreign, recent_foreign, unreachable;
 	size_t bad_logs; /* missing, unreadable, or with lost records */
 	size_t named;
 	bool is_store_empty;
@@ -141,9 +141,10 @@ static void count_branch(const struct tree_node *branch, enum owner owner, struc
 			 struct out *list)
 {
 	struct branch_id id;
-	bool is_late_foreign = owner == OWNER_OTHER && branch_id_read(tree_key(branch), &id) &&
-			       is_old(c, id.begun_s * 1000);
+	bool is_other_log = owner == OWNER_OTHER && branch_id_read(tree_key(branch), &id);
+	bool is_late_foreign = is_other_log && is_old(c, id.begun_s * 1000);
 
+	c->recent_foreign += is_other_log && !is_late_foreign;
 	c->late_foreign += is_late_foreign;
 	c->foreign += owner == OWNER_OTHER;
 	c->late += owner == OWNER_ENDED || is_late_foreign;
@@ -202,6 +203,20 @@ static enum exit_code list_status(size_t unreachable)
 	return unreachable > 0 ? (enum exit_code)NAGIOS_UNKNOWN : EXIT_YES;
 }
 
+/* A list also lacks the participants of a damaged log, and the new branches of a missing one. */
+static enum exit_code log_list_status(const struct inspection *s, const struct counts *c)
+{
+	if (s->directory == INSPECTED_DIRECTORY_USED && s->bad_logs > 0)
+		return (enum exit_code)NAGIOS_UNKNOWN;
+	if (s->directory == INSPECTED_DIRECTORY_MISSING && c->recent_foreign > 0) {
+		log_error_hint(LOG_TEXT("unlisted branches that may belong to the missing log: %zu",
+					c->recent_foreign),
+			       "check --log, or add --older 0s");
+		return (enum exit_code)NAGIOS_UNKNOWN;
+	}
+	return list_status(c->unreachable);
+}
+
 static enum exit_code report_unknown(const char *why, struct out *out)
 {
 	out_add(out, SPAN_LITERAL("TPC UNKNOWN - "));
@@ -224,7 +239,7 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 		return report_unknown(PRINTABLE_ERR(&err), out);
 	count_transactions(&s, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
-	code = c->is_plain ? list_status(s.unreachable.count) : summarize(&counts, out);
+	code = c->is_plain ? log_list_status(&s, &counts) : summarize(&counts, out);
 	inspection_warn_unreachable(&s);
 	warn_foreign(&counts);
 	buf_release(&counts.names);

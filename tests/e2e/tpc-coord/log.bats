@@ -416,6 +416,7 @@ is_all_ended()
 		done
 		[[ $output == 1$'\tlost\t'* ]]
 		run -3 tpc-coord orphans --log log
+		run -3 tpc-coord orphans --log log --list
 	done
 	[ "$(ls state)" = '' ]
 	mv log/1 damaged # as the manual says

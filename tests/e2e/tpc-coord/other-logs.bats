@@ -66,6 +66,18 @@ lose_coordinator()
 }
 
 # bats test_tags=slow
+@test "tpc-coord: orphans --list fails if a missing log directory hides a branch" {
+	tpc-coord orphans -t 60 --log lost --list file:site
+	lose_coordinator
+	run -3 tpc-coord orphans --log lost --list
+	run -3 tpc-coord orphans -t 60 --log lost --list --older 2h file:site
+	mkdir lost empty
+	run -0 tpc-coord orphans -t 60 --log lost --list --older 2h file:site
+	assert_output_has "$branch"
+	tpc-coord orphans -t 60 --log empty --list --older 2h file:site
+}
+
+# bats test_tags=slow
 @test "tpc-coord: a wait for a locked file names the branch, and how to inspect it" {
 	lose_coordinator
 	sed 's/file:/remote-file:tpc-coord file-hook /' plan >remote

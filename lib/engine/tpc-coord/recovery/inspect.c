@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "engine/tpc-coord/log/pending_note.h"
 #include "engine/tpc-coord/participant/participant.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -183,9 +184,10 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 		log_warning("%s has no log; querying only the specified participants",
 			    directory.dir);
 		s->bad_logs++;
-		r = 0;
+		r = file_exists(directory.dir, err);
+		s->directory = r > 0 ? INSPECTED_DIRECTORY_EMPTY : INSPECTED_DIRECTORY_MISSING;
 	}
-	if (r == 0)
+	if (r >= 0)
 		read_logs(s, &directory);
 	log_directory_release(&directory);
 	if (r < 0)

@@ -18,7 +18,14 @@ struct inspected_log {
 	struct decision_log *log;
 };
 
+enum inspected_directory {
+	INSPECTED_DIRECTORY_USED,
+	INSPECTED_DIRECTORY_EMPTY,
+	INSPECTED_DIRECTORY_MISSING /* its branches may look like those of other logs */
+};
+
 struct inspection {
+	enum inspected_directory directory;
 	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
 	size_t count; /* number of entries in logs, which has only the readable ones */
 	size_t bad_logs; /* logs that are unreadable or incomplete; the errors were logged */
