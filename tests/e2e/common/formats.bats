@@ -233,6 +233,21 @@ check_monitor()
 	done
 }
 
+@test "formats: the state of ckcheck remembers a failed file and a stop" {
+	unpack ckcheck-damage
+	run -1 ckcheck update --delete failed.sha256 failed
+	grep failed/1 failed.sha256
+	run -77 ckcheck update --delete stopped.sha256 stopped
+	# In a copy, any missing file stops an update, so check the reason.
+	assert_output_has 'an earlier run suspected damage'
+	grep stopped/1 stopped.sha256
+
+	for name in failed stopped; do
+		ckcheck update --delete --accept $name/1 $name.sha256 $name
+		ckcheck check $name.sha256
+	done
+}
+
 @test "formats: a ring file places keys as before" {
 	unpack hashring
 	seq 200 | hashring map --ring ring | cmp - placement
