@@ -258,3 +258,20 @@ has_both_monitors()
 		stop_serve
 	done
 }
+
+# --- ckcheck
+
+@test "upgrade: ckcheck remembers an update that the old build stopped" {
+	mkdir files
+	seq 20 | split -l 1 -d - files/
+	with old ckcheck update SUMS files
+	mv files/0[1-3] .
+	run -77 with old ckcheck update --delete --max-changes 2 SUMS files
+	mv 01 02 files
+	run -77 with new ckcheck update --delete --max-changes 2 SUMS files
+	grep files/03 SUMS
+	mv 03 files
+	with new ckcheck update --delete --max-changes 2 SUMS files
+	rm files/04
+	with new ckcheck update --delete --max-changes 2 SUMS files
+}
