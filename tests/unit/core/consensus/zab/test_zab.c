@@ -1,10 +1,11 @@
 /*
- * Tests for Zab cases that scenarios cannot express: unusual messages and zxid overflow.
+ * Tests for Zab cases that scenarios cannot express: unusual messages, slow loads, zxid overflow.
  */
 #include "core/consensus/zab/zab.h"
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "unit/unit.h"
 
 static const struct core_blob body = { .data = (const uint8_t *)"x", .size = 1 };
@@ -14,6 +15,8 @@ struct host {
 	struct core_out out;
 	uint64_t seq, now_ms;
 	unsigned written; /* number of entries persisted */
+	unsigned sent; /* number of entries sent */
+	uint64_t load; /* first index of the latest CORE_LOAD */
 };
 
 /* Process one event. Writes become durable immediately. */
@@ -25,11 +28,18 @@ static void step(struct host *h, struct core_event event)
 		event.now_ms = h->now_ms;
 		zab_ops.step(h->core, &event, &h->out);
 		assert_null(zab_ops.check_invariants(h->core));
-		for (uint32_t i = 0; i < h->out.count; i++)
-			if (h->out.effects[i].type == CORE_PERSIST) {
-				h->seq = h->out.effects[i].seq;
-				h->written += h->out.effects[i].entry_count;
+		for (uint32_t i = 0; i < h->out.count; i++) {
+			const struct core_effect *e = &h->out.effects[i];
+
+			if (e->type == CORE_PERSIST) {
+				h->seq = e->seq;
+				h->written += e->entry_count;
 			}
+			if (e->type == CORE_SEND)
+				h->sent += e->entry_count;
+			if (e->type == CORE_LOAD)
+				h->load = e->first;
+		}
 		event = (struct core_event){ .type = CORE_TIMEOUT };
 	} while (h->out.more);
 	if (h->seq > before)
@@ -162,6 +172,111 @@ static void test_zab__a_repeated_followerinfo_restarts_synchronization(void **st
 	receive(&h, ack, 0);
 	assert_int_equal(peer->phase, ZAB_STREAMING);
 	assert_int_equal(peer->progress.match, 0);
+	free(h.core);
+}
+
+static void test_zab__trunc_removes_nothing_unless_index_and_epoch_match(void **state)
+{
+	static const uint64_t epochs[] = { 1, 1, 3 }; /* the leader's history has 1, 2 and 4 */
+	struct host h = boot(3, 0);
+	struct zab_head info = { .type = ZAB_LEADERINFO, .from = 3 };
+	struct zab_head propose = { .type = ZAB_PROPOSE, .from = 3 };
+	struct zab_head cut = { .type = ZAB_TRUNC, .from = 3, .promised = 4 };
+
+	(void)state;
+	receive(&h, (struct zab_head){ .type = ZAB_VOTE, .from = 3, .is_leading = true }, 0);
+	info.sync = propose.sync = cut.sync = h.core->sync;
+	for (; propose.index < ARRAY_COUNT(epochs); propose.index++) {
+		info.promised = propose.promised = epochs[propose.index];
+		receive(&h, info, 0);
+		receive(&h, propose, 1);
+	}
+	info.promised = cut.promised;
+	receive(&h, info, 0);
+	cut.index = cut.epoch = 2;
+	receive(&h, cut, 0);
+	assert_int_equal(h.core->log.last, 3);
+	cut.index = cut.epoch = 1;
+	receive(&h, cut, 0);
+	assert_int_equal(h.core->log.last, 1);
+	free(h.core);
+}
+
+/* Start a new synchronization of a follower whose history has `last` entries of epoch 1. */
+static void join(struct host *h, uint64_t from, uint64_t last)
+{
+	uint64_t sync = zab_peer(h->core, from)->sync + 1;
+
+	receive(h, (struct zab_head){ .type = ZAB_FOLLOWERINFO, .from = from, .sync = sync }, 0);
+	receive(h,
+		(struct zab_head){ .type = ZAB_ACKEPOCH,
+				   .from = from,
+				   .promised = 1,
+				   .sync = sync,
+				   .index = last,
+				   .epoch = last > 0,
+				   .is_end = true,
+				   .is_new = true },
+		0);
+}
+
+/* Boot the leader of epoch 1, and commit with member 3 until entries 1 to 9 have left the ring. */
+static struct host boot_leader_with_long_history(void)
+{
+	struct host h = boot(3, 0);
+	struct zab_head ack = { .type = ZAB_ACK, .from = 3, .promised = 1, .sync = 1 };
+
+	for (uint64_t from = 2; from <= 3; from++)
+		receive(&h,
+			(struct zab_head){ .type = ZAB_VOTE, .from = from, .round = 1, .id = 1 },
+			0);
+	join(&h, 3, 0);
+	for (ack.index = 1; h.core->log.first < 10; ack.index++) {
+		receive(&h, ack, 0);
+		assert_int_equal(h.core->commit, ack.index);
+		step(&h, (struct core_event){ .type = CORE_APPLIED, .index = ack.index });
+		step(&h,
+		     (struct core_event){ .type = CORE_PROPOSE, .kind = CORE_DATA, .blob = &body });
+	}
+	return h;
+}
+
+/* Complete a load of one entry for member 2. Return the number of entries that the leader sends. */
+static unsigned complete_load(struct host *h, uint64_t index)
+{
+	struct core_entry entry = { .index = index, .epoch = 1, .kind = CORE_DATA, .blob = &body };
+
+	h->sent = 0;
+	step(h, (struct core_event){
+			.type = CORE_LOADED, .peer = 2, .entries = &entry, .entry_count = 1 });
+	return h->sent;
+}
+
+static void test_zab__a_load_is_discarded_while_the_follower_rejoins(void **state)
+{
+	struct host h = boot_leader_with_long_history();
+
+	(void)state;
+	join(&h, 2, 0);
+	assert_int_equal(complete_load(&h, 1), 1);
+	assert_int_equal(h.load, 2);
+	receive(&h, (struct zab_head){ .type = ZAB_FOLLOWERINFO, .from = 2, .sync = 2 }, 0);
+	assert_int_equal(complete_load(&h, 2), 0);
+	free(h.core);
+}
+
+static void test_zab__a_load_is_discarded_if_the_follower_rejoined_at_another_index(void **state)
+{
+	struct host h = boot_leader_with_long_history();
+
+	(void)state;
+	join(&h, 2, 0);
+	assert_int_equal(complete_load(&h, 1), 1);
+	assert_int_equal(h.load, 2);
+	join(&h, 2, 0); /* the follower lost entry 1 before it was durable */
+	assert_int_equal(complete_load(&h, 2), 0);
+	assert_int_equal(h.load, 1);
+	assert_int_equal(complete_load(&h, 1), 1);
 	free(h.core);
 }
 
