@@ -171,7 +171,7 @@ fail_each()
 	}
 	verify() { ((status != 0)); }
 	fail_each pread64 SHA256SUMS.asc check -r
-	set -- strace -f -o trace -P "$PWD/SHA256SUMS.asc" -e inject=read,pread64:error=EACCES
+	set -- strace -f -o trace -P "$PWD/SHA256SUMS.asc" -e inject=read,pread64:error=EPERM
 	run ! "$@" ckcheck check -r
 	sha256sum a >SHA256SUMS
 	"$@" ckcheck check -r

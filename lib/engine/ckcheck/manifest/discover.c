@@ -164,8 +164,10 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 	const struct verify_config any = { .alg = -1 };
 	struct sample s = { .reader = verify_manifest_reader(&any, path) };
 	const int r = read_sample(&s, t, path, true);
+	const bool is_other_data = r == -EBADMSG || r == -EMSGSIZE || r == -EINVAL;
 
-	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
+	return (subtree_is_unknown(r) && !is_other_data) ||
+	       (s.entries > 0 && 3 * s.entries >= s.malformed);
 }
 
 /* As above, a file that cannot be read counts as signed. */
@@ -173,7 +175,7 @@ static bool is_clear_signed(const struct subtree *t, const char *path)
 {
 	const int r = probe_start(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
 
-	return r > 0 || r == -EACCES || r == -EIO;
+	return r > 0 || subtree_is_unknown(r);
 }
 
 bool discover_is_data_file(const char *path)
