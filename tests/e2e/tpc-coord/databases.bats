@@ -792,7 +792,10 @@ lose_both()
 	run -120 "${resolve[@]}" commit --at 'remote-file:tpc-coord file-hook site'
 	run -66 "${resolve[@]}" abort --at 'remote-file:tpc-coord file-hook site'
 	run ! "${resolve[@]}" abort --at file:unmounted
-	run -120 "${resolve[@]}" abort --at "exec:sh -c '[ \$0 != list ]'"
+	run -0 "${resolve[@]}" abort --at "exec:sh -c '[ \$0 != list ]'"
+	assert_output_has 'cannot confirm'
+	run -120 "${resolve[@]}" abort --at exec:false
+	run -120 "${resolve[@]}" abort --timeout 1s --at "exec:sh -c 'exec tail -f /dev/null'"
 	run -0 "${resolve[@]}" abort \
 		--at "exec:sh -c '[ \$0 != list ] || echo tpc-answer: unsupported'"
 	assert_output_has 'cannot confirm'

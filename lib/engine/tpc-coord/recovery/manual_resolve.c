@@ -48,7 +48,7 @@ static void on_branch(void *arg, struct span id)
 		e->presence = PRESENCE_PREPARED;
 }
 
-/* Set e->presence. Return false if the participant has failed. */
+/* Set e->presence. Return false if no time is left for the call. */
 static bool find_branch(const struct participant_type *type, void *participant,
 			uint64_t deadline_ms, struct manual_resolution *e)
 {
@@ -65,7 +65,7 @@ static bool find_branch(const struct participant_type *type, void *participant,
 	loop_run(e->loop);
 	if (e->answer != TXN_DONE)
 		e->presence = PRESENCE_UNKNOWN;
-	return e->answer != TXN_UNKNOWN;
+	return e->answer != TXN_UNKNOWN || loop_now_ms(e->loop) < deadline_ms;
 }
 
 static void call_branch(const struct participant_host *host, const char *address,
@@ -107,8 +107,9 @@ static enum exit_code report(const struct manual_resolution *e, const char *addr
 		return EXIT_UNKNOWN;
 	}
 	if (e->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
-		log_warning("%s: cannot confirm that %s existed: the hook does not support list",
-			    address, e->id);
+		log_warning(
+			"%s: cannot confirm that %s existed: the participant did not list its branches",
+			address, e->id);
 	return EXIT_YES;
 }
 
