@@ -130,12 +130,11 @@ static int load_entry(struct loader *l, uint32_t index)
 /* Only a hook can take any bytes. A database would treat a NUL byte as the end of the work. */
 static int check_work_file(const struct txn_plan_participant *part, struct err *err)
 {
-	const char *rest, *problem = NULL;
-	const struct participant_type *type = participant_type_find(part->address, &rest);
+	const char *problem = NULL;
 
-	if (part->work_file == NULL || type == &participant_exec || type == &participant_rpc)
+	if (part->work_file == NULL || participant_is_hook(part->address))
 		return 0;
-	if (part->work.len == txn_plan_inline_work(part).len)
+	if (participant_work_is_blank(span_from(part->work, txn_plan_inline_work(part).len)))
 		problem = "the file is empty";
 	else if (span_find(part->work, '\0') < part->work.len)
 		problem = "the file contains a NUL byte";

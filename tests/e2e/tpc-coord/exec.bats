@@ -150,3 +150,20 @@ rows()
 	call exec t lite < <(echo 'select count(*) from account')
 	[[ $status == 0 && $output == 2 ]]
 }
+
+@test "tpc-coord: blank work is refused in exec and in a work file, except for a hook" {
+	mkdir site
+	printf '%s\n' 'files file:site' 'hook exec:true' >>plan
+	begin
+	for name in lite files; do
+		call exec t $name < <(false)
+		assert_status 65
+		call exec t $name ''
+		assert_status 65
+	done
+	call exec t hook </dev/null
+	assert_status 0
+	echo 'lite sqlite:db < /dev/stdin' >blank.plan
+	call run blank.plan <<<''
+	assert_status 65
+}

@@ -48,6 +48,22 @@ static bool has_relative_program(const char *command)
 	return is_relative;
 }
 
+bool participant_is_hook(const char *address)
+{
+	const char *rest;
+	const struct participant_type *type = participant_type_find(address, &rest);
+
+	return type == &participant_exec || type == &participant_rpc;
+}
+
+bool participant_work_is_blank(struct span work)
+{
+	for (size_t i = 0; i < work.len; i++)
+		if (memchr(" \t\r\n", work.data[i], 4) == NULL)
+			return false;
+	return true;
+}
+
 char *participant_normalize_address(const char *text)
 {
 	const char *path;

@@ -190,4 +190,10 @@ bool participant_is_shared(struct span address);
  */
 const struct participant_type *participant_type_find(const char *text, const char **address_out);
 
+/* Return whether an address is that of a user's hook, whose work may be empty or binary. */
+bool participant_is_hook(const char *address);
+
+/* Return whether work has nothing but white space, as after the failure of its producer. */
+bool participant_work_is_blank(struct span work);
+
 #endif

@@ -107,6 +107,9 @@ int branch_check_work(const struct branch *b, const struct branch_work *work,
 	/* A database would treat a NUL byte as the end of the work. */
 	if (span_find(work->text, '\0') < work->text.len && (is_database(b) || !work->is_verbatim))
 		return err_set(err, -EBADMSG, "it contains a NUL byte");
+	if (participant_work_is_blank(work->text) &&
+	    !participant_is_hook(pooled_participant_address(b->participant)))
+		return err_set(err, -EBADMSG, "it is empty");
 	if (work->text.len > buf_left(&b->work))
 		return err_set(err, -EMSGSIZE, "it is too large");
 	r = txn_parameters_merge(is_database(b) ? base : b->parameters, work->parameters, &arena,
