@@ -101,7 +101,7 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 		return is_denied ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	}
 	r = exchange(fd, request, bytes, reply, &err);
-	fd_release(fd); /* the exchange is already complete */
+	fd_release(fd);
 	if (r == -EPROTONOSUPPORT) {
 		buf_addf(bytes, "tpc-coord serve %s", err.text);
 		*reply = (struct txn_reply){ .why = buf_span(bytes) };

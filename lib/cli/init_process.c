@@ -44,7 +44,7 @@ static void send_directly(const struct destination *to, struct span message)
 		return;
 	(void)sendto(fd, message.data, message.len, MSG_NOSIGNAL,
 		     (const struct sockaddr *)&to->address, to->size);
-	fd_release(fd); /* no reply is expected */
+	fd_release(fd);
 }
 
 void init_process_send(const struct sockaddr_un *address, socklen_t size, struct span message)

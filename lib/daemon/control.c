@@ -88,7 +88,7 @@ static void close_connection(struct control_connection *c)
 	c->server->count--;
 	loop_poll_free(c->poll);
 	loop_timer_free(c->timer);
-	fd_release(c->fd); /* a failure could not be reported to the client */
+	fd_release(c->fd);
 	buf_release(&c->request);
 	mem_free(c);
 }

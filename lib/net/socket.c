@@ -40,7 +40,7 @@ static int bind_to(const struct address *address, bool is_shared, struct address
 	    bind(fd, address_sockaddr(address), address->size) < 0 ||
 	    getsockname(fd, (struct sockaddr *)(void *)bound.bytes, &size) < 0) {
 		r = -errno;
-		fd_release(fd); /* report the first error */
+		fd_release(fd);
 		return r;
 	}
 	bound.size = (uint16_t)size;
@@ -60,7 +60,7 @@ int socket_listen(const struct address *address, struct address *bound_out)
 	if (fd < 0 || listen(fd, BACKLOG) == 0)
 		return fd;
 	r = -errno;
-	fd_release(fd); /* report the first error */
+	fd_release(fd);
 	return r;
 }
 
@@ -103,7 +103,7 @@ int socket_connect(const struct address *address)
 	TRACE("connect address=%s", address_text(address, (char[ADDRESS_TEXT_BYTES]){ 0 }));
 	if (connect(fd, address_sockaddr(address), address->size) < 0 && errno != EINPROGRESS) {
 		r = -errno;
-		fd_release(fd); /* report the first error */
+		fd_release(fd);
 		return r;
 	}
 	return fd;

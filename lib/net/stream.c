@@ -111,7 +111,7 @@ void stream_free(struct stream *s)
 	loop_poll_free(s->poll);
 	loop_timer_free(s->timer);
 	tls_session_free(s->tls);
-	fd_release(s->fd); /* a failure could not be reported to the peer */
+	fd_release(s->fd);
 	mem_free(s);
 }
 

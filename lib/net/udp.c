@@ -29,7 +29,7 @@ int udp_listen(const struct address *address, int buffer_bytes)
 		return fd;
 	if (bind(fd, address_sockaddr(address), address->size) < 0) {
 		r = -errno;
-		fd_release(fd); /* report the first error */
+		fd_release(fd);
 		return r;
 	}
 	(void)udp_set_buffer(fd, buffer_bytes);
@@ -58,7 +58,7 @@ int udp_connect(const struct address *address)
 	if (fd < 0 || connect(fd, address_sockaddr(address), address->size) == 0)
 		return fd;
 	r = -errno;
-	fd_release(fd); /* report the first error */
+	fd_release(fd);
 	return r;
 }
 

@@ -54,7 +54,7 @@ static int connect_to(const char *path, int flags, struct err *err)
 		return fd;
 	r = err_set_errno(err, -errno);
 	TRACE("connect-failure reason=%s", strerror(-r));
-	fd_release(fd); /* report the first error */
+	fd_release(fd);
 	return err_wrap(err, r, "%s", path);
 }
 
@@ -87,8 +87,7 @@ static bool is_stale_socket(const char *path)
 	if (lstat(path, &file) < 0 || !S_ISSOCK(file.st_mode))
 		return false;
 	other = unix_socket_connect(path, NULL);
-	if (other >= 0)
-		fd_release(other); /* the connection was only a probe */
+	fd_release(other);
 	return other == -ECONNREFUSED;
 }
 
@@ -106,7 +105,7 @@ static int listen_at(const char *path, mode_t mode, struct err *err)
 		r = -errno;
 	if (r == 0)
 		return fd;
-	fd_release(fd); /* report the first error */
+	fd_release(fd);
 	(void)err_set_errno(err, r);
 	return err_wrap(err, r, "cannot listen at %s", path);
 }
@@ -140,8 +139,7 @@ int unix_socket_set_public(const char *path, bool is_public, struct err *err)
 	int fd = fd_open(path, O_PATH | O_NOFOLLOW, 0);
 	int r = fd < 0 ? fd : set_mode(fd, is_public ? 0666 : 0600);
 
-	if (fd >= 0)
-		fd_release(fd);
+	fd_release(fd);
 	if (r == 0)
 		return 0;
 	return err_wrap(err, err_set_errno(err, r), "cannot change the mode of %s", path);

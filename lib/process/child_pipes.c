@@ -157,7 +157,7 @@ void child_pipes_close(struct child_pipes *p, int stream)
 {
 	if (p->is_held && stream != STDIN_FILENO && has_writer(p->fds[stream]))
 		discard_rest(p->fds[stream]);
-	fd_release(p->fds[stream]); /* unread data is discarded */
+	fd_release(p->fds[stream]);
 	p->fds[stream] = -1;
 	close_child_end(p, stream);
 }

@@ -146,7 +146,7 @@ static int keep_new(const char *path, int fd, int r)
 {
 	if (r == 0 || fd < 0)
 		return fd;
-	fd_release(fd); /* the first error is reported */
+	fd_release(fd);
 	(void)unlink(path); /* frees the space if possible */
 	return r;
 }

@@ -200,7 +200,7 @@ static int ask_at(const struct control_target *target, const char *request, stru
 		if (r < 0 && r != -EPROTONOSUPPORT)
 			r = explain_failure(fd, r, err);
 	}
-	fd_release(fd); /* the exchange is over */
+	fd_release(fd);
 	return r;
 }
 

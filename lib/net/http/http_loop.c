@@ -373,8 +373,7 @@ static void free_request(struct request *r)
 	curl_library_discard_sigpipe(&signals);
 	r->t.curl->curl_slist_free_all(r->headers);
 	r->t.curl->curl_slist_free_all(r->route);
-	if (r->socket >= 0)
-		fd_release(r->socket);
+	fd_release(r->socket);
 	curl_tls_release(&r->tls);
 	buf_release(&r->location);
 	buf_release(&r->x.body);

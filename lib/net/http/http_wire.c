@@ -343,8 +343,8 @@ void http_wire_close(struct http_wire *w)
 		(void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL); /* cannot fail */
 	if (w->query != NULL)
 		name_query_free(w->query);
-	else if (w->fd >= 0)
-		fd_release(w->fd); /* unread data is discarded */
+	else
+		fd_release(w->fd);
 	w->query = NULL;
 	w->fd = -1;
 	w->events = 0;

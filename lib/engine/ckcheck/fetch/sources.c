@@ -230,7 +230,7 @@ static int verify_page(struct search *s)
 
 	r = r < 0 ? err_set_errno(&s->err, r)
 		  : plan_verify(s->file, s->reader->hasher, fd, &s->err);
-	fd_release(fd); /* only a copy */
+	fd_release(fd);
 	return r < 0 ? r : write_page(s, &s->err);
 }
 

@@ -59,7 +59,7 @@ static int copy_into_memory(int from, uint64_t size_max)
 	mem_free(block);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
-	fd_release(memory); /* the copy is discarded */
+	fd_release(memory);
 	return r;
 }
 
@@ -76,7 +76,7 @@ static int fetch(const char *url, const struct download_tls *tls, struct err *er
 	r = download_close(download, &why);
 	if (r == 0 && memory >= 0)
 		return memory;
-	fd_release(memory); /* the copy is discarded */
+	fd_release(memory);
 	return r < 0 ? err_copy(err, r, &why) : err_set_errno(err, memory);
 }
 
@@ -91,7 +91,7 @@ static int open_verified(int fd, struct span key, struct err *err)
 
 	if (r == 0)
 		return memory;
-	fd_release(memory); /* the copy is discarded */
+	fd_release(memory);
 	return r;
 }
 
@@ -202,7 +202,7 @@ static int copy_plain(int fd, struct span begin, const struct manifest_file_hand
 	buf_release(&all);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
-	fd_release(memory); /* the copy is discarded */
+	fd_release(memory);
 	if (r == -EBADMSG)
 		return err_set(err, r, "corrupt gzip data");
 	if (r == -EMSGSIZE && is_found)
@@ -332,6 +332,6 @@ int manifest_file_read(int fd, const struct manifest_file_handler *handler, stru
 	if (copy < 0)
 		return copy;
 	r = read_records(copy, handler, NULL, err);
-	fd_release(copy); /* the copy is discarded */
+	fd_release(copy);
 	return r;
 }

@@ -46,7 +46,7 @@ static int open_list(const struct live_names *names)
 	r = fd_write_at(fd, buf_span(&list), 0);
 	buf_release(&list);
 	if (r < 0)
-		fd_release(fd); /* report the earlier error */
+		fd_release(fd);
 	return r < 0 ? r : fd;
 }
 

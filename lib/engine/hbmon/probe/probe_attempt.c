@@ -100,8 +100,7 @@ static bool may_open_socket(const struct probe_attempt *a)
 {
 	int fd = socket(address_sockaddr(&a->address)->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	if (fd >= 0)
-		fd_release(fd);
+	fd_release(fd);
 	return fd >= 0;
 }
 
@@ -377,7 +376,7 @@ static int send_ping(struct probe_attempt *a)
 	    send(fd, echo, sizeof(echo), MSG_NOSIGNAL) >= 0)
 		return fd;
 	r = -errno;
-	fd_release(fd); /* report the earlier error */
+	fd_release(fd);
 	return r;
 }
 

@@ -105,8 +105,7 @@ static void close_socket(struct call_client *c)
 {
 	loop_poll_free(c->poll);
 	c->poll = NULL;
-	if (c->fd >= 0)
-		fd_release(c->fd);
+	fd_release(c->fd);
 	c->fd = -1;
 }
 

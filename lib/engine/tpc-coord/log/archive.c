@@ -226,15 +226,9 @@ int archive_flush(struct archive *a)
 
 /* --- Reading. */
 
-static void close_file(const struct archive_file *f)
-{
-	if (f->fd >= 0)
-		fd_release(f->fd);
-}
-
 /*
  * Open a file and verify its header. Return 0, -EBADMSG if it is missing or corrupt, or another
- * negative errno. The caller calls close_file, also after a failure.
+ * negative errno. The caller releases f->fd, also after a failure.
  */
 static int open_file(const struct archive *a, uint64_t number, struct archive_file *f)
 {
@@ -351,7 +345,7 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 			error = load_bucket(&f, q->hash % f.bucket_count, q, out);
 		if (error < 0)
 			r = file_is_absent(error) ? -EBADMSG : error;
-		close_file(&f);
+		fd_release(f.fd);
 	}
 	if (txn_table_first(out) == NULL)
 		return r;
@@ -384,7 +378,7 @@ static bool load_file(const struct archive *a, uint64_t number, const struct que
 
 	for (uint64_t i = 0; has_header && i < f.bucket_count; i++)
 		is_intact = load_bucket(&f, i, q, out) == 0 && is_intact;
-	close_file(&f);
+	fd_release(f.fd);
 	return is_intact;
 }
 
@@ -439,7 +433,7 @@ void archive_expire(struct archive *a, uint64_t now_s)
 		struct archive_file f;
 		int r = open_file(a, number, &f);
 
-		close_file(&f);
+		fd_release(f.fd);
 		if (r == -EBADMSG)
 			continue;
 		if (r < 0 || f.latest_s >= now_s)

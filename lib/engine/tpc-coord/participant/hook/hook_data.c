@@ -81,6 +81,6 @@ int hook_data_open_input(struct span input)
 	r = input.len == 0 ? 0 : fd_write_at(fd, input, 0);
 	if (r == 0)
 		return fd;
-	fd_release(fd); /* the first error is the one to report */
+	fd_release(fd);
 	return r;
 }
