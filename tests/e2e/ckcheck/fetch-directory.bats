@@ -73,7 +73,7 @@ load fetch
 
 @test "ckcheck fetch: --repair leaves the file of another user alone" {
 	echo edit >dst/a
-	chown 65534 dst/a || skip_denied 'other users'
+	chown $((EUID + 1)) dst/a || skip_denied 'other users'
 	fetch 1 --repair S src
 	assert_file_is dst/a edit
 }
