@@ -148,7 +148,12 @@ static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 {
 	assert(first > 0);
 	assert(p->phase == ZAB_MATCHING || p->phase == ZAB_STREAMING);
-	p->progress.is_load_out = p->progress.is_load_out || effects_load(out, p->id, first);
+	if (p->progress.is_load_out || !effects_load(out, p->id, first))
+		return;
+	p->progress.is_load_out = true;
+	/* Matching moves backward, and the host may end a load after its first entry. */
+	if (p->phase == ZAB_MATCHING)
+		out->effects[out->count - 1].count = 1;
 }
 
 /* Use the entries from CORE_LOADED now, because their blobs expire with this step. */
@@ -161,11 +166,12 @@ static void use_loaded(struct zab *z, struct core_out *out)
 	if (p != NULL) {
 		p->progress.is_load_out = false;
 		if (p->phase == ZAB_MATCHING && p->load != 0) {
-			zab_match(z, p);
-			if (p->load != 0)
-				p->phase = ZAB_BEHIND; /* not on disk either */
+			zab_match_from(z, p, p->load);
+			if (p->load != 0 && z->loaded_count == 0)
+				zab_mark_behind(p, p->load); /* not on disk either */
 		} else if (p->phase == ZAB_STREAMING && z->loaded_count == 0) {
-			p->phase = ZAB_BEHIND;
+			if (p->progress.next < z->log.first) /* otherwise the load is stale */
+				zab_mark_behind(p, p->progress.next - 1);
 		} else if (p->phase == ZAB_STREAMING && z->loaded[0].index == p->progress.next &&
 			   core_progress_may_send(&p->progress)) {
 			(void)send_entries(z, out, p, z->loaded, z->loaded_count);
@@ -185,7 +191,7 @@ static void emit_stream(struct zab *z, struct core_out *out, struct zab_peer *p)
 		uint32_t count = log_batch(&z->log, g->next);
 
 		if (g->next <= z->log.base_index) {
-			p->phase = ZAB_BEHIND;
+			zab_mark_behind(p, g->next - 1);
 			return;
 		}
 		if (g->next < z->log.first) {
@@ -202,14 +208,16 @@ static void emit_follower(struct zab *z, struct core_out *out, struct zab_peer *
 {
 	assert(z->role >= ZAB_SYNC);
 	assert(p->owed_count == 0);
-	if (p->phase == ZAB_MATCHING && p->load != 0) {
-		uint64_t below = CORE_BATCH_ENTRIES_MAX - 1, least = z->log.base_index + 1;
-
-		emit_load(out, p, p->load > least + below ? p->load - below : least);
-	}
+	if (p->phase == ZAB_MATCHING && p->load != 0)
+		emit_load(out, p, p->load);
 	if (p->phase == ZAB_STREAMING)
 		emit_stream(z, out, p);
-	if (p->phase == ZAB_BEHIND && effects_send_snapshot(out, p->id, p->session))
+	if (p->phase != ZAB_BEHIND)
+		return;
+	/* Send a snapshot only if it advances the follower, which would otherwise ask again. */
+	if (z->snapshot_index <= p->stuck_at)
+		out->wants_snapshot = true;
+	else if (effects_send_snapshot(out, p->id, p->session))
 		p->phase = ZAB_ASKED;
 }
 

@@ -189,9 +189,9 @@ static void send_commit(struct zab *z, struct zab_peer *p)
  * that both may share, which TRUNC asks it to verify. Two histories with the same epoch at the same
  * index are identical up to that index.
  */
-void zab_match(struct zab *z, struct zab_peer *p)
+void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position)
 {
-	uint64_t position = p->end.index < z->log.last ? p->end.index : z->log.last, epoch;
+	uint64_t epoch;
 
 	assert(z->role >= ZAB_SYNC);
 	assert(p->end.id == p->id);
@@ -199,7 +199,7 @@ void zab_match(struct zab *z, struct zab_peer *p)
 	p->load = 0;
 	for (;; position--) {
 		if (position < z->log.base_index) {
-			p->phase = ZAB_BEHIND;
+			zab_mark_behind(p, position);
 			return;
 		}
 		if (!epoch_at(z, position, &epoch)) {
@@ -222,6 +222,18 @@ void zab_match(struct zab *z, struct zab_peer *p)
 	zab_owe(z, p,
 		(struct zab_head){
 			.type = ZAB_TRUNC, .sync = p->sync, .index = position, .epoch = epoch });
+}
+
+void zab_match(struct zab *z, struct zab_peer *p)
+{
+	zab_match_from(z, p, p->end.index < z->log.last ? p->end.index : z->log.last);
+}
+
+void zab_mark_behind(struct zab_peer *p, uint64_t index)
+{
+	assert(p->phase == ZAB_MATCHING || p->phase == ZAB_STREAMING);
+	p->phase = ZAB_BEHIND;
+	p->stuck_at = index;
 }
 
 static void on_ackepoch(struct zab *z, struct zab_peer *from, const struct zab_head *m)

@@ -15,6 +15,7 @@ static void taken(struct zab *z, const struct core_event *e)
 {
 	assert(e->index <= z->commit);
 	assert(e->epoch <= z->promised);
+	z->snapshot_index = e->index;
 	if (snapshots_trim(&z->snapshots, &z->log, e, &z->config))
 		z->owes_state = true;
 }
@@ -66,6 +67,7 @@ static void installed(struct zab *z, const struct core_event *e)
 	assert(e->index == z->snapshots.install_index);
 	assert(e->index > z->commit_emitted);
 	z->snapshots.install_index = 0;
+	z->snapshot_index = e->index;
 	log_rebase(&z->log, e->index, e->epoch);
 	raise_to(&z->commit, e->index);
 	raise_to(&z->commit_emitted, e->index);

@@ -109,7 +109,7 @@ static void replay(struct zab *z, const struct core_record *record)
 		break;
 	case CORE_RECORD_BASE:
 		log_rebase(&z->log, record->index, record->epoch);
-		z->commit = z->commit_emitted = z->applied = record->index;
+		z->commit = z->commit_emitted = z->applied = z->snapshot_index = record->index;
 		zab_members_restored(z, record->index, &record->membership.now);
 		break;
 	}

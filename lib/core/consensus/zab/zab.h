@@ -106,7 +106,7 @@ enum zab_phase {
 	ZAB_JOINED, /* FOLLOWERINFO received */
 	ZAB_ASKED, /* LEADERINFO, TRUNC or a snapshot sent; waiting for ACKEPOCH */
 	ZAB_MATCHING, /* searching for the point where the histories match */
-	ZAB_BEHIND, /* needs a snapshot */
+	ZAB_BEHIND, /* needs a snapshot that ends after stuck_at */
 	ZAB_STREAMING /* its history is a prefix of the leader's; sending entries */
 };
 
@@ -125,6 +125,7 @@ struct zab_peer {
 	/* The position that the peer last reported. end.id is the peer's ID, or 0 if unknown. */
 	struct zab_vote end;
 	uint64_t load; /* index whose epoch must be loaded from disk; 0: none */
+	uint64_t stuck_at; /* ZAB_BEHIND: the histories match at most up to this index */
 	uint64_t round_acked;
 	struct core_progress progress;
 	/* Pending messages in order, at most one of each type. */
@@ -164,6 +165,7 @@ struct zab {
 	struct log log;
 	uint64_t seq, state_seq;
 	struct snapshots snapshots;
+	uint64_t snapshot_index; /* of the latest snapshot */
 	/* Leader state. */
 	uint64_t start; /* index of NEWLEADER, the first entry of this epoch */
 	uint64_t heartbeat_ms, quorum_ms; /* deadlines */
@@ -261,6 +263,12 @@ void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head
 
 /* Find where a follower's history diverges from the leader's, and set its phase accordingly. */
 void zab_match(struct zab *z, struct zab_peer *p);
+
+/* Continue zab_match at position. The histories are known to differ at every later index. */
+void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position);
+
+/* Record that the log cannot advance this follower beyond index, so it needs a snapshot. */
+void zab_mark_behind(struct zab_peer *p, uint64_t index);
 
 /* Commit the entries that are durable on a quorum. A removed leader may step down as a result. */
 void zab_advance_commit(struct zab *z);

@@ -280,6 +280,51 @@ static void test_zab__a_load_is_discarded_if_the_follower_rejoined_at_another_in
 	free(h.core);
 }
 
+static void test_zab__matching_succeeds_if_a_load_returns_only_one_entry(void **state)
+{
+	struct host h = boot_leader_with_long_history();
+
+	(void)state;
+	join(&h, 2, 5);
+	assert_int_equal(complete_load(&h, h.load), 0);
+	assert_int_equal(h.load, 6);
+	assert_int_equal(complete_load(&h, 6), 1);
+	free(h.core);
+}
+
+static void test_zab__matching_at_an_unreadable_entry_waits_for_a_later_snapshot(void **state)
+{
+	struct host h = boot_leader_with_long_history();
+	struct core_event taken = {
+		.type = CORE_SNAPSHOT, .snapshot = CORE_SNAPSHOT_TAKEN, .index = 5, .epoch = 1
+	};
+
+	(void)state;
+	step(&h, taken);
+	join(&h, 2, 5);
+	step(&h, (struct core_event){ .type = CORE_LOADED, .peer = 2 });
+	assert_true(h.out.wants_snapshot);
+	assert_int_equal(h.out.count, 0);
+	taken.index = 6;
+	step(&h, taken);
+	assert_false(h.out.wants_snapshot);
+	assert_int_equal(h.out.count, 1);
+	assert_int_equal(h.out.effects[0].type, CORE_SEND_SNAPSHOT);
+	free(h.core);
+}
+
+static void test_zab__a_failed_load_is_ignored_if_the_follower_no_longer_needs_it(void **state)
+{
+	struct host h = boot_leader_with_long_history();
+
+	(void)state;
+	join(&h, 2, 0);
+	join(&h, 2, h.core->log.last);
+	step(&h, (struct core_event){ .type = CORE_LOADED, .peer = 2 });
+	assert_int_equal(zab_peer(h.core, 2)->phase, ZAB_STREAMING);
+	free(h.core);
+}
+
 static void test_zab__a_new_epoch_starts_before_the_counter_overflows(void **state)
 {
 	struct host h = boot(1, (uint64_t)1 << 33);
