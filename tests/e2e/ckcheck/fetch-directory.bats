@@ -73,7 +73,8 @@ load fetch
 
 @test "ckcheck fetch: --repair leaves the file of another user alone" {
 	echo edit >dst/a
-	chown $((EUID + 1)) dst/a || skip_denied 'other users'
+	needs_root
+	chown 65534 dst/a || skip_denied 'other users'
 	fetch 1 --repair S src
 	assert_file_is dst/a edit
 }
@@ -207,6 +208,7 @@ load fetch
 	serve
 	publish_large
 	kill_download
+	needs_root
 	chown 65534 "$partial" || skip_denied 'other users'
 	fetch 0 S "$url/good"
 	[ -O dst/large ]

@@ -39,6 +39,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	chmod +t to
 	echo edit >to/key
 	mkdir to/.holdfast-replaced
+	needs_root
 	chown 65534 to/.holdfast-replaced || skip_denied 'other users'
 	cp -a to/.holdfast-replaced{,-0}
 	run -1 ckcheck fetch --repair -C to SUMS from
@@ -58,6 +59,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	make_source
 	chmod +t to
 	cp from/key to
+	needs_root
 	chown 65534 to/key || skip_denied 'other users'
 	run -1 ckcheck fetch --repair -C to SUMS from
 	[[ $output == *$'UNREADABLE\tkey'* && $output == *'another user in a sticky'* ]]
@@ -76,6 +78,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	mkdir -p {from,to}/theirs/sub
 	cp from/key from/theirs/sub
 	(cd from && sha256sum theirs/sub/key) >DEEP
+	needs_root
 	chown 65534 to/theirs || skip_denied 'other users'
 	run -1 ckcheck fetch -C to DEEP from
 	run -77 ckcheck fetch -C to/theirs SUMS from
@@ -101,6 +104,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	mkdir from/sub
 	mv from/key from/sub
 	(cd from && sha256sum sub/key) >SUMS
+	needs_root
 	chown 65534 SUMS || skip_denied 'other users'
 	run -1 during_read /from/sub/key "install -d -o 65534 '$PWD/to/sub'" \
 		ckcheck fetch -C to SUMS from

@@ -15,6 +15,7 @@ setup()
 	umask 022
 	mkdir -m 777 shared
 	mkdir private
+	needs_root
 	chown 65534 shared 2>/dev/null || skip_denied 'other users'
 	echo original >private/victim
 	echo public >source

@@ -96,6 +96,7 @@ with_stderr()
 	ln -s ../victim shared/link
 	ln -s ../created shared/dangling
 	ln -s .. shared/directory
+	needs_root
 	chown -h 65534 shared/{file,link,dangling,directory} || skip_denied 'other users'
 	for name in file hard link dangling directory/victim; do
 		assert_ignored "$PWD/shared/$name"
@@ -110,6 +111,7 @@ with_stderr()
 @test "trace: another user cannot delay root with a lease on a planted file" {
 	needs_root
 	touch file
+	needs_root
 	chown 65534 file || skip_denied 'other users'
 	python3 -c 'if True:
 		import fcntl, os, signal

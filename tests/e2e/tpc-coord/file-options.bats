@@ -55,6 +55,7 @@ refused()
 needs_second_user()
 {
 	touch probe
+	needs_root
 	chown 65534:65534 probe 2>/dev/null || skip_denied 'other users'
 }
 
