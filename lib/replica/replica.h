@@ -86,7 +86,7 @@ struct replica_config {
 	 * data directory must not be used again.
 	 */
 	void (*on_differs)(void *arg);
-	/* Called with a negative errno if an own or received snapshot is not saved; may be NULL. */
+	/* Called with a negative errno if a snapshot cannot be saved or opened; may be NULL. */
 	void (*on_snapshot_failure)(void *arg, int error);
 	void *failure_arg;
 	/* Receives measurements for metrics; may be NULL. */

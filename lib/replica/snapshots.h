@@ -31,7 +31,7 @@ void replica_snapshots_release(struct replica_snapshots *snapshots);
  */
 void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up);
 
-/* Pass the negative errno of a snapshot that was not saved to on_snapshot_failure. */
+/* Pass the negative errno of a snapshot that was not saved or opened to on_snapshot_failure. */
 void replica_snapshots_report_failure(const struct replica_snapshots *snapshots, int error);
 
 /* Abandon the snapshot that is being written, if any. */

@@ -27,12 +27,15 @@
 
 enum {
 	CHUNK_BYTES = 512 << 10,
+	RETRY_MS = 1000, /* after a snapshot could not be opened */
 	CATCH_UP_MS = 10000 /* time for a receiver to fetch the log after its snapshot */
 };
 
 /* A snapshot that is being sent to a peer. */
 struct replica_upload {
 	struct replica_upload *next;
+	struct replica_transfer *transfer;
+	struct loop_timer *retry; /* NULL unless the file could not be opened */
 	uint64_t peer, session, index, size;
 	int fd;
 };
@@ -65,6 +68,13 @@ struct replica_download {
 
 /* --- Sending. */
 
+static void free_upload(struct replica_upload *s)
+{
+	loop_timer_free(s->retry);
+	fd_release(s->fd);
+	mem_free(s);
+}
+
 /* Free an upload and report its result to the core. */
 static void end_upload(struct replica_transfer *transfer, struct replica_upload *s, bool is_ok)
 {
@@ -79,10 +89,30 @@ static void end_upload(struct replica_transfer *transfer, struct replica_upload 
 			*at = s->next;
 			break;
 		}
-	fd_release(s->fd);
-	mem_free(s);
+	free_upload(s);
 	transfer->upload_end_ms = loop_now_ms(transfer->node->config.loop);
 	replica_driver_step(transfer->driver, event);
+}
+
+static void on_retry(void *arg)
+{
+	struct replica_upload *s = arg;
+
+	end_upload(s->transfer, s, false);
+}
+
+/*
+ * Ask for a new snapshot in place of one that cannot be opened. The core hears of the failure only
+ * later, because it may repeat its request at once, and the turn would then never end.
+ */
+static void postpone_upload(struct replica_upload *s, int error)
+{
+	struct loop *loop = s->transfer->node->config.loop;
+
+	replica_snapshots_report_failure(s->transfer->snapshots, error);
+	s->transfer->driver->wants_snapshot = true;
+	s->retry = loop_timer_new(loop, on_retry, s);
+	loop_timer_set(s->retry, loop_now_ms(loop) + RETRY_MS);
 }
 
 void replica_transfer_send(struct replica_transfer *transfer, const struct core_effect *e)
@@ -92,15 +122,19 @@ void replica_transfer_send(struct replica_transfer *transfer, const struct core_
 	struct stat st;
 
 	*s = (struct replica_upload){ .next = transfer->uploads,
+				      .transfer = transfer,
 				      .peer = e->peer,
 				      .session = e->session,
 				      .index = transfer->snapshots->latest_index,
 				      .fd = fd_open(path, O_RDONLY, 0) };
 	mem_free(path);
 	transfer->uploads = s;
-	if (s->fd < 0 || fstat(s->fd, &st) < 0 ||
-	    replica_node_session(transfer->node, s->peer) != s->session) {
+	if (replica_node_session(transfer->node, s->peer) != s->session) {
 		end_upload(transfer, s, false);
+		return;
+	}
+	if (s->fd < 0 || fstat(s->fd, &st) < 0) {
+		postpone_upload(s, s->fd < 0 ? s->fd : -errno);
 		return;
 	}
 	s->size = (uint64_t)st.st_size;
@@ -399,8 +433,7 @@ void replica_transfer_release(struct replica_transfer *transfer)
 		struct replica_upload *s = transfer->uploads;
 
 		transfer->uploads = s->next;
-		fd_release(s->fd);
-		mem_free(s);
+		free_upload(s);
 	}
 	if (transfer->download != NULL)
 		end_download(transfer);

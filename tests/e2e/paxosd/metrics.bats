@@ -189,6 +189,6 @@ is_waiting()
 	for _ in {1..36}; do
 		paxosctl put -t 1m k <value
 	done
-	wait_until 60 grep -q 'error disk: cannot write a snapshot.*is a directory' a.log
+	wait_until 60 grep -q 'error disk: cannot write or open a snapshot.*is a directory' a.log
 	curl -fsS "$HOLDFAST_STORE/metrics" | grep -x 'paxosd_snapshot_failures_total 1'
 }

@@ -6,6 +6,7 @@
 
 #include <glob.h>
 
+#include "base/mem.h"
 #include "storage/snapshot_file.h"
 
 #include "unit/unit.h"
@@ -190,4 +191,43 @@ static void test_replica_transfer__a_broken_link_costs_one_chunk(void **state)
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL && (i == 0 || !unit_is_few()); i++)
 		catch_up(core_protocols[i]->name);
+}
+
+static bool has_caught_up(struct replicas *c)
+{
+	struct replica_status first, away;
+
+	replica_status(c->members[0].replica, &first);
+	replica_status(c->members[AWAY].replica, &away);
+	return away.applied >= first.applied;
+}
+
+static void remove_latest_snapshot(const char *directory)
+{
+	char *path = snapshot_path(directory, snapshot_find(directory, UINT64_MAX));
+
+	assert_int_equal(unlink(path), 0);
+	mem_free(path);
+}
+
+static void test_replica_transfer__a_missing_snapshot_is_replaced(void **state)
+{
+	(void)state;
+	for (size_t i = 0; core_protocols[i] != NULL && (i == 0 || !unit_is_few()); i++) {
+		struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+		struct transfer t = { 0 };
+
+		replicas_make(&c, core_protocols[i]->name, 3);
+		c.user = &t;
+		put(&c, "first", SPAN_LITERAL("value"));
+		replicas_stop(&c, AWAY);
+		fill(&c);
+		replicas_until(&c, is_still);
+		for (uint32_t m = 0; m < AWAY; m++)
+			remove_latest_snapshot(c.members[m].dir.path);
+		put(&c, "last", SPAN_LITERAL("value"));
+		assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+		replicas_until(&c, has_caught_up);
+		replicas_end(&c);
+	}
 }

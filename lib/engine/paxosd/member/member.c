@@ -210,7 +210,7 @@ static void on_snapshot_failure(void *arg, int error)
 		return;
 	m->next_snapshot_error_ms = loop_now_ms(m->loop) + SNAPSHOT_ERROR_MS;
 	(void)err_set_errno(&err, error);
-	DAEMON_LOG(m->log, ERROR, "disk", "cannot write a snapshot; will retry", "data",
+	DAEMON_LOG(m->log, ERROR, "disk", "cannot write or open a snapshot; will retry", "data",
 		   m->settings->data, "why", err.text, "hint", err.hint);
 }
 
@@ -349,8 +349,8 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	const struct tls_credentials *tls = m->settings->credentials.clients;
 
 	member_metrics_write(&m->metrics, m->replica, m->peers, w);
-	metrics_counter(w, "snapshot_failures_total", "Snapshots that could not be written.",
-			m->snapshot_failures);
+	metrics_counter(w, "snapshot_failures_total",
+			"Snapshots that could not be written or opened.", m->snapshot_failures);
 	api_write_metrics(m->api, w);
 	metrics_gauge(w, "client_connections", "Open connections of clients.",
 		      http_server_connections(m->http));
