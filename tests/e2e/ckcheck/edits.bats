@@ -79,6 +79,14 @@ expect_failed()
 	expect_failed p/x/a
 }
 
+@test "ckcheck update: a corrupt file that is renamed over an older file is no edit" {
+	make_tree
+	tamper p/i
+	mv p/i p/e
+	sed -i '/ p.e$/d' old
+	expect_failed p/e
+}
+
 @test "ckcheck update: files that swap names are followed by inode" {
 	make_tree
 	swap() { mv p/e t && mv p/i p/e && mv t p/i; }
