@@ -96,6 +96,19 @@ substitute()
 	[ "$(stat -c '%u %a' p/s)" = '12345 644' ]
 }
 
+@test "ckcheck scrub: extended attributes survive a narrowed mode, but not a substitution" {
+	make_archive
+	chmod 644 p/a
+	smash p/a
+	substitute p/s 12345
+	setfattr -n user.origin -v camera p/a p/s || skip 'needs extended attributes'
+	ckcheck scrub -q --restore p/a --restore p/s meta/S
+	[ "$(stat -c %a p/a)" = 640 ]
+	[ "$(getfattr --only-values -n user.origin p/a)" = camera ]
+	run -0 getfattr -d p/s
+	assert_output_is ''
+}
+
 @test "ckcheck scrub: --restore gives a deleted file its owner and mode, in a private directory" {
 	make_archive
 	rm -r p/a p/private

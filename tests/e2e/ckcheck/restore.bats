@@ -111,6 +111,7 @@ while_repairing()
 	plain=()
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set -dac_override)
 	run -0 "${plain[@]}" ckcheck repair data.par2
+	[[ $output != *'extended attribute'* ]]
 	[ "$(getfattr --only-values -n user.origin data)" = camera ]
 	[ "$(stat -c %a data)" = 444 ]
 }
