@@ -71,6 +71,14 @@ assert_remembered()
 	assert_output_is $'ACCEPTED\tp/1'
 }
 
+@test "ckcheck update: a repeated stop does not rewrite the state" {
+	overwrite p/{1..8}
+	run -77 update
+	ln S.state before
+	run -77 update
+	[ S.state -ef before ]
+}
+
 @test "ckcheck update: a stop outlasts an error, and the loss of the state" {
 	rm p/{1..8}
 	run -77 update
