@@ -228,6 +228,19 @@ static void test_decision_log__a_stale_or_damaged_log_presumes_no_abort(void **s
 	remove_log();
 }
 
+/* This happens if the earlier records of the transaction were lost. */
+static void test_decision_log__the_end_of_an_unknown_transaction_is_ignored(void **state)
+{
+	(void)state;
+	create_log();
+	write_record(TXN_RECORD_END, decision_log_number(decisions), SPAN_LITERAL(""));
+	write_record(TXN_RECORD_MIXED, decision_log_number(decisions), SPAN_LITERAL(""));
+	reopen_log();
+	assert_null(txn_table_first(decision_log_table(decisions)));
+	assert_int_equal(count_commits(), 0);
+	remove_log();
+}
+
 static void store_result(void *arg, enum decision_log_result result)
 {
 	*(enum decision_log_result *)arg = result;
