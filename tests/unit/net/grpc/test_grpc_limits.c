@@ -2,6 +2,7 @@
  * Tests of the gRPC server's defenses against floods and against slow or greedy clients, and of
  * the legitimate traffic that resembles them.
  */
+#include "base/array.h"
 #include "net/grpc/grpc_stream.h"
 #include "unit/grpc_world.h"
 
