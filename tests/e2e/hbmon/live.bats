@@ -312,8 +312,7 @@ has_exited()
 }
 
 @test "hbmon live: a forbidden connection drops a name, but a forbidden socket gives no verdict" {
-	needs_program strace
-	strace -o trace true 2>/dev/null || skip 'needs ptrace'
+	needs_strace
 	set -- hbmon live --fall 1
 	run -1 strace -o trace -e inject=connect:error=EPERM "$@" "tcp://$monitor"
 	assert_output_has 'is not live: operation not permitted'
