@@ -282,11 +282,10 @@ enum store_result database_client_report_recovery(const struct database_client *
 	if (c->store.is_kubernetes) {
 		err_set_hinted(
 			err, 0,
-			ERR_TEXT(
-				"store %s: the Lease is new or was replaced: no lock is granted for "
-				"up to %" PRIu64
-				" s, until any holders from an earlier Lease have expired",
-				c->driver->name, left_s),
+			ERR_TEXT("store %s: the Lease is new or was replaced: no lock is granted "
+				 "for up to %" PRIu64
+				 " s, until any holders from an earlier Lease have expired",
+				 c->driver->name, left_s),
 			"this is normal at the first use, and --wait 2m outlasts it; "
 			"if no call keeps waiting, it takes a minute longer");
 		return STORE_UNAVAILABLE;

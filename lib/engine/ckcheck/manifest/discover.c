@@ -86,7 +86,7 @@ static bool exists(const struct subtree *t, struct span start, const char *end)
 }
 
 /* Return 1 if a file starts with `text`, 0 if it does not, or a negative errno. */
-static int probe_start(const struct subtree *t, const char *path, const char *text)
+static int file_starts_with(const struct subtree *t, const char *path, const char *text)
 {
 	char start[64];
 	const int fd = subtree_open_regular(t, path, NULL);
@@ -173,7 +173,7 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 /* As above, a file that cannot be read counts as signed. */
 static bool is_clear_signed(const struct subtree *t, const char *path)
 {
-	const int r = probe_start(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+	const int r = file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
 
 	return r > 0 || subtree_is_unknown(r);
 }
@@ -377,7 +377,7 @@ static bool has_state_file(const struct subtree *t, struct span manifest)
 
 	buf_addf(&state, "%s" SIDECAR_STATE, path);
 	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(t, state.data, &st);
-	if (r == 0 && st.st_size > 0 && probe_start(t, state.data, STATE_FILE_PREFIX) > 0)
+	if (r == 0 && st.st_size > 0 && file_starts_with(t, state.data, STATE_FILE_PREFIX) > 0)
 		is_it = true;
 	else
 		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(t, path);

@@ -107,9 +107,8 @@ static enum exit_code report(const struct manual_resolution *e, const char *addr
 		return EXIT_UNKNOWN;
 	}
 	if (e->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
-		log_warning(
-			"%s: cannot confirm that %s existed: the participant did not list its branches",
-			address, e->id);
+		log_warning("%s: cannot confirm that %s existed: no list of branches", address,
+			    e->id);
 	return EXIT_YES;
 }
 
