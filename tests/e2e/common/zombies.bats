@@ -123,7 +123,8 @@ leaves_nothing()
 		exits 124 hbmon wait -w 200ms --check-timeout 1h --probe "$hung {}" a
 		exits 124 hbmon wait -w 300ms --check-timeout 50ms --interval 50ms \
 			--probe "$hung {}" a
-		exits 2 hbmon probe --once --timeout 100ms "$hung"
+		hbmon probe --once --timeout 100ms "$hung" || code=$?
+		[[ $code == [23] ]] # 3 if hbmon itself was stalled
 	END
 }
 

@@ -75,7 +75,7 @@ pin()
 	timeout 60 hbmon status --listen "$monitor"
 	kill "$watcher"
 	wait "$watcher"
-	run -2 hbmon probe --once -t 100ms "$url"
+	within_ideal_time 60 run -2 hbmon probe --once -t 100ms "$url"
 }
 
 @test "certificates: endless empty lines count as headers" {
