@@ -228,13 +228,13 @@ first_use()
 	local pids=()
 
 	kubernetes_use_store
-	start_holder dlock -T 15s
+	start_holder dlock -T 45s
 	for _ in {1..50}; do
-		take_turn dlock -T 15s &
+		take_turn dlock -T 45s &
 		pids+=($!)
 	done
 	wait_until 60 places_are 8
-	run -75 dlock -w 30s "$k" -- true # two TTLs
+	run -75 dlock -w 90s "$k" -- true # two TTLs
 	[ "$(places)" -le 8 ]
 	touch finish
 	for pid in "$holder" "${pids[@]}"; do
