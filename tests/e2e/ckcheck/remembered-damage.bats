@@ -259,12 +259,77 @@ on_full_disk()
 	assert_remembered 1
 }
 
+# with_header_only ARGUMENT...: ckcheck fails, because it can write only the header of a state.
+with_header_only()
+{
+	run ! prlimit --fsize=256 ckcheck "$@"
+	assert_output_has 'cannot record the damage'
+}
+
 @test "ckcheck scrub: damage that cannot even be recorded in place stops the next update" {
 	tamper p/1
-	run ! prlimit --fsize=256 ckcheck scrub -q S
-	assert_output_has 'cannot write'
+	with_header_only scrub -q S
 	rm p/1
 	assert_remembered 77
+}
+
+@test "ckcheck update: a stop for unrecorded damage ends by finding the damage again" {
+	rot p/1
+	with_header_only scrub -q S
+	run -1 ckcheck update -q S p # --protect would repair the file
+	rm p/1 p/12
+	assert_remembered 1
+}
+
+# bats test_tags=slow
+@test "ckcheck update: its own unrecorded damage stops it, as does that of scrub --only" {
+	for job in 'update -q S p' 'scrub -q --only p/1 S'; do
+		tamper p/1
+		# shellcheck disable=SC2086 # several words
+		with_header_only $job
+		rm p/1
+		assert_remembered 77
+	done
+}
+
+is_after()
+{
+	(($(date +%s) > $1))
+}
+
+# bats test_tags=slow
+@test "ckcheck update: damage that only the backup state has counts until the file matches" {
+	for _ in 1 2; do
+		rot p/1
+		ln -f S.state snapshot
+		on_full_disk scrub -q S
+		rm -f p/1 p/12
+		run -1 ckcheck update -q --delete S p # --protect would refresh the backup
+		[ "$(wc -l <S)" = 11 ]
+		wait_until 60 is_after "$(date +%s)"
+		cp -a backup/1 p
+		ckcheck update -q S p
+		ckcheck status S >report || :
+		run -1 grep p/1 report
+	done
+	rm p/1
+	ckcheck update -q --delete S p
+}
+
+# bats test_tags=slow
+@test "ckcheck scrub: if no damage can be recorded, it says what to do" {
+	rot p/1
+	rot p/2
+	run -74 prlimit --fsize=0 ckcheck scrub -q S
+	assert_output_has 'repeat this run before you delete or edit'
+	rm p/2 # against that advice
+	run -0 ckcheck update --delete S p
+	assert_output_has $'REMOVED\tp/2'
+	grep 'REMOVED.p/2$' S.state.log
+	grep 'p/2$' S.previous
+	run -1 ckcheck scrub -q S
+	rm p/1
+	run -1 update
 }
 
 @test "ckcheck scrub: damage in a copy does not reach the original's backup state" {

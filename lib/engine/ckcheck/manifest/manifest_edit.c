@@ -330,7 +330,7 @@ void manifest_edit_forget_history(struct manifest_edit *l)
 {
 	l->is_copied_state |= l->history.tree.home != 0; /* a damaged header has no home */
 	l->history = (struct archive_history){ .created_s = l->history.created_s,
-					       .is_stopped = l->history.is_stopped };
+					       .stops = l->history.stops };
 	for (size_t i = 0; i < l->count; i++) {
 		l->items[i].verified_s = 0;
 		l->items[i].root_depth = 0;

@@ -277,12 +277,6 @@ void manifest_edit_save_result(struct manifest_edit *l, enum run_result result,
  */
 void manifest_edit_save_damage(const struct manifest_edit *l);
 
-/*
- * Add the failed files to a state that a scrub could not save, which usually works on a full disk.
- * Return whether the state has all of them. Errors are logged.
- */
-bool manifest_edit_save_failures(const struct manifest_edit *l);
-
 /* Return whether an update or scrub of this state is running. `l` must not hold the lock. */
 bool manifest_edit_is_busy(const struct manifest_edit *l);
 

@@ -182,7 +182,7 @@ void verdicts_finish(struct scrub *s)
 	count_findings(s, &t);
 	awaits_update = expects_update &&
 			t.files[FINDING_EDITED].count + t.files[FINDING_MISSING].count > 0;
-	if (awaits_update && !s->lines.history.is_stopped)
+	if (awaits_update && s->lines.history.stops == 0)
 		overdue = find_overdue(s);
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
@@ -216,7 +216,7 @@ void verdicts_finish(struct scrub *s)
 			"settles this; if they were lost, restore them from a backup or with "
 			"--restore PATH; only if you deleted them all, run the update once with "
 			"--force");
-	if (awaits_update && s->lines.history.is_stopped) {
+	if (awaits_update && s->lines.history.stops != 0) {
 		log_error_hint(LOG_TEXT("%s: " STATE_DAMAGE_STOP_TEXT, s->lines.name),
 			       STATE_DAMAGE_STOP_HINT);
 		s->code = exit_worse(s->code, EXIT_NO);

@@ -51,13 +51,19 @@ void state_damage_add(struct state_damage *d, const struct state_record *failure
 
 bool state_damage_is_empty(const struct state_damage *d)
 {
-	return !d->is_stopped && d->keys.count == 0;
+	return d->stops == 0 && d->keys.count == 0;
 }
 
 void state_damage_release(struct state_damage *d)
 {
 	map_release(&d->keys);
 	mem_free(d->failures);
+}
+
+/* Return whether a record has this failure, and not just one from before the file last matched. */
+static bool has_failure(const struct state_record *record, const struct state_record *failure)
+{
+	return record->stamp.has_failed && record->verified_s >= failure->verified_s;
 }
 
 static void merge_record(void *context, const struct state_record *record)
@@ -67,7 +73,7 @@ static void merge_record(void *context, const struct state_record *record)
 
 	if (index != NULL) {
 		m->is_merged[*index] = true;
-		m->is_changed |= !record->stamp.has_failed;
+		m->is_changed |= !has_failure(record, &m->damage->failures[*index]);
 		record = &m->damage->failures[*index];
 	}
 	m->records = mem_room(m->records, m->count, &m->cap, sizeof(*record));
@@ -82,7 +88,7 @@ static int write_merged(const struct merge *m, struct state_header header, const
 	int r = file_replace_open(&file, path, err);
 
 	header.record_count = m->count;
-	header.history.is_stopped |= m->damage->is_stopped;
+	header.history.stops |= m->damage->stops;
 	if (r == 0) {
 		out_open(&out, file.fd);
 		state_file_write_header(&out, &header);
@@ -103,7 +109,7 @@ static void overwrite_record(void *context, const struct state_record *record)
 
 	if (index == NULL)
 		return;
-	if (!record->stamp.has_failed) {
+	if (!has_failure(record, &o->damage->failures[*index])) {
 		if (lseek(o->fd, (off_t)record->offset, SEEK_SET) < 0)
 			return;
 		out_open(&out, o->fd);
@@ -114,6 +120,21 @@ static void overwrite_record(void *context, const struct state_record *record)
 	(void)map_add(&o->recorded, key_of(record), 0); /* identical lines share a key */
 }
 
+/* Add stops to the header in place, and return whether it then has them. */
+static bool overwrite_stops(int fd, struct state_header header, uint32_t stops)
+{
+	struct out out;
+
+	if ((stops & ~header.history.stops) == 0)
+		return true;
+	if (lseek(fd, 0, SEEK_SET) < 0)
+		return false;
+	header.history.stops |= stops;
+	out_open(&out, fd);
+	state_file_write_header(&out, &header);
+	return out_finish(&out) == 0 && fd_sync(fd) == 0;
+}
+
 /* Write the failures over their records, and return whether the state then has all the damage. */
 static bool overwrite_failures(const struct state_damage *d, const struct state_source *source,
 			       const char *state)
@@ -121,6 +142,7 @@ static bool overwrite_failures(const struct state_damage *d, const struct state_
 	char *path = sidecars_path(state, source->is_pending ? SIDECAR_PENDING : "");
 	const int fd = subtree_open(&subtree_own, path, O_RDWR | O_NONBLOCK | O_NOCTTY);
 	struct overwrite o = { .damage = d, .fd = fd };
+	uint32_t stops = d->stops;
 	bool is_done = false;
 	struct stat st;
 
@@ -128,11 +150,15 @@ static bool overwrite_failures(const struct state_damage *d, const struct state_
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1) {
 		(void)state_file_read_records(fd, overwrite_record, &o); /* only failures count */
 		is_done = fd_sync(fd) == 0 && o.recorded.count == d->keys.count;
+		/* Only an update ends a stop, so a copy that is only scrubbed gets none. */
+		if (!is_done && source->header.history.updated_s != 0)
+			stops |= STOP_UNRECORDED;
+		is_done &= overwrite_stops(fd, source->header, stops);
 	}
 	fd_release(fd);
 	map_release(&o.recorded);
 	mem_free(path);
-	return is_done && (!d->is_stopped || source->header.history.is_stopped);
+	return is_done;
 }
 
 int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
@@ -140,7 +166,7 @@ int state_damage_save(const struct state_damage *d, struct state_source *source,
 {
 	struct merge m = { .damage = d,
 			   .is_merged = mem_zalloc(d->keys.count, sizeof(bool)),
-			   .is_changed = d->is_stopped && !source->header.history.is_stopped };
+			   .is_changed = (d->stops & ~source->header.history.stops) != 0 };
 	int r = 0;
 
 	state_source_read(source, merge_record, &m);

@@ -4,6 +4,10 @@
  * Once update or scrub has reported damage, no unattended run may discard the checksums concerned.
  * The report must therefore be kept even if the rest of the run is not, as after a stop of the
  * guard, and it must reach the state's backup copy, which may describe an older manifest.
+ *
+ * If the state cannot take a failure, each header that can be written gets STOP_UNRECORDED. In the
+ * state, that makes an update read every file, so the stop ends only when the failures are known
+ * again. In the backup copy, it makes readers add the copy's failures to those of the state.
  */
 #ifndef ENGINE_CKCHECK_STATE_STATE_DAMAGE_H
 #define ENGINE_CKCHECK_STATE_STATE_DAMAGE_H
@@ -20,7 +24,7 @@
 
 /* A zeroed struct is empty. */
 struct state_damage {
-	bool is_stopped; /* see struct archive_history */
+	uint32_t stops; /* see struct archive_history */
 	struct map keys; /* private: the key of each failure, in the same order */
 	struct state_record *failures; /* private */
 	size_t cap; /* private */
@@ -33,8 +37,8 @@ void state_damage_release(struct state_damage *d);
 
 /*
  * Atomically replace `path` with the header and records of `source` plus the damage, unless the
- * source is intact and has all of it. If that fails, as on a full disk, overwrite the records of
- * the failed files in place. Return 0 if all of the damage is recorded, or a negative errno.
+ * source is intact and has all of it. If that fails, as on a full disk, overwrite the header and
+ * failed files' records in place. Return 0 if all of the damage is recorded, or a negative errno.
  */
 int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
 		      struct err *err) __attribute__((warn_unused_result));

@@ -4,7 +4,7 @@
  * All integers are big-endian.
  *
  *	header	the magic, the 64-bit fields in the order of list_fields, follows_links,
- *		is_renewing, the algorithms, is_stopped and base_mount_level (32 bits each),
+ *		is_renewing, the algorithms, stops and base_mount_level (32 bits each),
  *		padding, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
  *		each), the mode (16 bits), the verification time and the birth (32 bits each), the
@@ -120,7 +120,7 @@ int state_file_read_header(int fd, struct state_header *out)
 	out->history.follows_links = wire_u32(&w);
 	out->history.is_renewing = wire_u32(&w);
 	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1);
-	out->history.is_stopped = wire_u32(&w);
+	out->history.stops = wire_u32(&w);
 	out->history.base_mount_level = wire_u32(&w);
 	return 0;
 }
@@ -190,7 +190,7 @@ void state_file_write_header(struct out *out, const struct state_header *header)
 	wire_put_u32(&w, header->history.follows_links);
 	wire_put_u32(&w, header->history.is_renewing);
 	wire_put_u32(&w, header->algs);
-	wire_put_u32(&w, header->history.is_stopped);
+	wire_put_u32(&w, header->history.stops);
 	wire_put_u32(&w, header->history.base_mount_level);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }

@@ -52,6 +52,12 @@ enum run_result {
 	RUN_RESULT_COUNT
 };
 
+/* Why every edit and deletion needs the user's decision. The bits are stored in the state. */
+enum stop_reason {
+	STOP_ACCIDENT = 1, /* the guard suspects an accident that is not resolved yet */
+	STOP_UNRECORDED = 2 /* the state lacks the records of some failures (state_damage.h) */
+};
+
 /* The record of past runs. Times are wall times in seconds, and 0 means never. */
 struct archive_history {
 	struct state_tree tree; /* where they ran */
@@ -65,7 +71,7 @@ struct archive_history {
 	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
 	uint32_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 	uint32_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
-	uint32_t is_stopped; /* the guard suspects an accident that is not resolved yet */
+	uint32_t stops; /* bit set of enum stop_reason */
 	uint32_t base_mount_level; /* of the tree itself, along its absolute path (witness.h) */
 	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
 	/* The other fields belong to recovery/recovery_record.h. */

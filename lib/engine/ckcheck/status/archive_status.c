@@ -297,7 +297,7 @@ static void check_stop(struct archive_status *s, const struct archive_history *h
 {
 	const uint64_t last = h->update_result;
 
-	if (h->is_stopped && (h->updated_s != 0 || last != RUN_FINISHED) &&
+	if (h->stops != 0 && (h->updated_s != 0 || last != RUN_FINISHED) &&
 	    last != RUN_TOO_MANY_CHANGES && last != RUN_UNMOUNTED && last != RUN_ALL_MISSING &&
 	    h->scrub_result != RUN_UNSAVED_DAMAGE)
 		add_fixed_problem(s, NAGIOS_CRITICAL, STATE_DAMAGE_STOP_TEXT,

@@ -63,7 +63,7 @@ static enum change_kind judge(struct update *u, const struct difference *d,
 	const enum change_kind kind =
 		change_judge(&u->lines.tree, d->path, &d->stamp, then, &u->copies);
 
-	if ((kind == CHANGE_EDIT && !u->lines.history.is_stopped) || update_is_named(u, d->path))
+	if ((kind == CHANGE_EDIT && u->lines.history.stops == 0) || update_is_named(u, d->path))
 		return CHANGE_EDIT;
 	if (!update_is_accepted(u, d->path))
 		return kind;
@@ -196,7 +196,7 @@ static void record_file(struct update *u, struct difference *d, const struct ori
 
 		d->is_accepted = true;
 		/* The file that had this name may be a victim of the accident. */
-		is_edit |= u->lines.history.is_stopped && !u->lines.items[first].is_origin;
+		is_edit |= u->lines.history.stops != 0 && !u->lines.items[first].is_origin;
 		report_rewrite(u, d, from, is_edit);
 		return;
 	}
@@ -260,7 +260,7 @@ static void classify(struct update *u, struct difference *d)
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
 	carry_entry(u, d, origin, kind);
-	if (!origin->stamp.has_failed || u->lines.history.is_stopped)
+	if (!origin->stamp.has_failed || u->lines.history.stops != 0)
 		guard_add_edit(u, d);
 	if (!update_protect_defer(u, d->path, kind))
 		update_report_failed(u, d->path, kind);

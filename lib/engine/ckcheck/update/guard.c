@@ -104,7 +104,7 @@ void guard_add_edit(struct update *u, const struct difference *d)
 
 void guard_add_unverified(struct update *u, const struct manifest_edit_line *line)
 {
-	if (u->lines.history.is_stopped && !line->stamp.has_failed &&
+	if (u->lines.history.stops != 0 && !line->stamp.has_failed &&
 	    !update_is_accepted(u, line->name))
 		failure_sample_add(&u->edits.changed, line->name);
 }
@@ -172,7 +172,7 @@ static enum run_result judge(const struct update *u, const struct census *c)
 	if (c->emptied.count > 0)
 		return RUN_UNMOUNTED;
 	/* After a partial restore, the rest of an accident must not pass for ordinary work. */
-	if (has_lost_too_much(u, c) || (u->lines.history.is_stopped && c->changes > 0))
+	if (has_lost_too_much(u, c) || (u->lines.history.stops != 0 && c->changes > 0))
 		return RUN_TOO_MANY_CHANGES;
 	return u->edits.emptied.count > 0 ? RUN_EMPTIED : RUN_FINISHED;
 }
@@ -184,7 +184,8 @@ static void stop(struct update *u, struct opt_operands directories)
 	struct census rest = { .update = u, .is_absent = is_absent };
 
 	count_files(&rest, directories);
-	u->lines.history.is_stopped |= judge(u, &rest) != RUN_FINISHED;
+	if (judge(u, &rest) != RUN_FINISHED)
+		u->lines.history.stops |= STOP_ACCIDENT;
 	u->code = exit_worse(u->code, EXIT_DENIED);
 	mem_free(is_absent);
 }
@@ -225,7 +226,7 @@ static void log_stop(const struct update *u, const struct census *c)
 		if (u->lines.items[i].state == LINE_MISSING && u->lines.items[i].first == i)
 			update_report_change(u, "MISSING", u->lines.items[i].name, NULL);
 	(void)out_flush(u->out); /* print rows first; errors are reported at exit */
-	if (c->changes > c->limit || u->lines.history.is_stopped)
+	if (c->changes > c->limit || u->lines.history.stops != 0)
 		log_too_many(u, c);
 	if (has_lost_too_much(u, c))
 		log_error("%s: %llu files vanished or shrank, and lost %llu of %llu bytes%s", name,
@@ -250,7 +251,7 @@ static void log_remedies(const struct update *u, const struct census *c)
 		 "manifest or its state, which still have the right checksums");
 	log_hint("name all deliberate changes in one update, with --accept PATH or --accept-from "
 		 "FILE; only if every change is deliberate, run it once with --force");
-	if (!u->lines.history.is_stopped)
+	if (u->lines.history.stops == 0)
 		return;
 	if (has_lost_too_much(u, c))
 		log_hint("if such losses are normal, also add --max-changes PERCENT to the cron "

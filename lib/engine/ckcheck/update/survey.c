@@ -1,7 +1,8 @@
 /*
  * Compares the listed files with their stamps, to find those that an update must read.
  *
- * A file whose stamp (size, timestamps and inode) is unchanged has not been written.
+ * A file whose stamp (size, timestamps and inode) is unchanged has not been written. It is read
+ * anyway if it has failed, or if the state does not know which files have.
  *
  * When nothing has changed, the stat calls are most of an update's work. So threads share them in
  * batches of lines, and consecutive files of one directory are looked up relative to a descriptor,
@@ -45,6 +46,7 @@ static void examine(const struct update *u, struct batch *b, struct manifest_edi
 		bool is_new = line_birth_observe(l, &file);
 		bool is_known = !is_new && l->condition == CONDITION_GOOD && !l->stamp.has_failed &&
 				stamp_equal(&now, &l->stamp) &&
+				(u->lines.history.stops & STOP_UNRECORDED) == 0 &&
 				(u->named.count == 0 || !update_is_named(u, l->name));
 
 		l->state = is_known ? LINE_KEPT : LINE_PENDING;

@@ -157,7 +157,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 	change_log_allow_edits(u->log);
 	mount_points_record(&u->lines);
 	u->lines.history.update_result = u->result;
-	u->lines.history.is_stopped = 0;
+	u->lines.history.stops = 0;
 	/* The files that the last scrub missed are back, or their entries are gone. */
 	if (u->missing.count == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
 				      u->lines.history.scrub_result == RUN_ALL_MISSING))
