@@ -96,7 +96,7 @@ break_switch()
 @test "hbmon: a silent target is down if the canary responds" {
 	printf '%s\n' 'canary = exec:true' '[probe hung]' 'target = exec:tail -f /dev/null' \
 		'interval = 50ms' 'timeout = 200ms' 'fall = 1' >conf
-	watch --config conf
+	within_ideal_time 3600 watch --config conf # a stalled check gives no verdict
 	wait_until 60 has hung down timeout
 }
 
@@ -107,11 +107,27 @@ metric()
 		awk -v name="hbmon_probe_$1" 'index($0, name) == 1 { print int($2) }'
 }
 
-# is_third: succeed if the JSON on standard input gives an availability of about a third.
+# watch_checks COUNT: start the monitor, and wait until the file `checks` has COUNT lines. Set
+# elapsed_ms, and pace to the rate of the checks, in percent of one per 20 ms.
+watch_checks()
+{
+	local count start_us=${EPOCHREALTIME/[.,]/}
+
+	touch checks
+	watch --config conf
+	for ((count = 10; count <= $1; count += 10)); do
+		wait_until 60 eval '(($(wc -l <checks) >= count))'
+	done
+	elapsed_ms=$(((${EPOCHREALTIME/[.,]/} - start_us) / 1000))
+	pace=$((100 * 20 * $1 / elapsed_ms))
+}
+
+# is_third: succeed if the JSON on standard input gives an availability of about a third. The time
+# for which a slow host stalls the monitor is not downtime, so the upper limit depends on the pace.
 is_third()
 {
-	grep -o '"available_percent": *[0-9.]*' | tail -n 1 |
-		awk -F : '{ print; ok = $2 > 20 && $2 < 50 } END { exit !ok }'
+	grep -o '"available_percent": *[0-9.]*' | tail -n 1 | awk -F : -v pace="$pace" '
+		{ print; ok = $2 > 20 && $2 < 100 - pace / 2 } END { exit !ok }'
 }
 
 @test "hbmon: a probe that fails two of three checks is degraded, and a third available" {
@@ -121,7 +137,7 @@ is_third()
 		'target = exec:echo >>checks; [ -e fixed ] || [ $(($(wc -l <checks) % 3)) = 1 ]' \
 		'interval = 20ms' 'timeout = 10m' >conf
 	mkdir state
-	watch --config conf
+	watch_checks 150
 	wait_until 60 has web up intermittent
 	wait_until 60 eval '(($(metric failed_checks_total) >= 100))'
 	(($(metric checks_total) >= 150))
@@ -130,7 +146,7 @@ is_third()
 	wait "$watcher"
 	[ "$(cut -f 3,5 events | xargs)" = 'up heard up intermittent' ]
 	hbmon report --state state --json | is_third
-	(($(wc -l <state/events) < 30))
+	(($(wc -l <state/events) < 20 + 3 * elapsed_ms / 1000)) # not one record per check
 
 	rm ready
 	watch --config conf
@@ -146,9 +162,7 @@ is_third()
 		'[probe good]' 'target = exec:true' \
 		'[probe web]' 'target = exec:echo >>checks; [ $(($(wc -l <checks) % 3)) = 1 ]' >conf
 	mkdir state
-	touch checks
-	watch --config conf
-	wait_until 60 eval '(($(wc -l <checks) >= 300))'
+	watch_checks 300
 	wait_until 30 eval 'hbmon report --state state --json web | is_third'
 	kill -KILL "$watcher"
 	wait "$watcher" || true
