@@ -792,7 +792,8 @@ lose_both()
 	run -120 "${resolve[@]}" commit --at 'remote-file:tpc-coord file-hook site'
 	run -66 "${resolve[@]}" abort --at 'remote-file:tpc-coord file-hook site'
 	run ! "${resolve[@]}" abort --at file:unmounted
-	run -0 "${resolve[@]}" abort --at "exec:sh -c '[ \$0 != list ]'"
+	run -120 "${resolve[@]}" abort --at "exec:sh -c '[ \$0 != list ] && touch \$0'"
+	[ -e rollback ]
 	assert_output_has 'cannot confirm'
 	run -120 "${resolve[@]}" abort --at exec:false
 	run -120 "${resolve[@]}" abort --timeout 1s --at "exec:sh -c 'exec tail -f /dev/null'"

@@ -18,7 +18,8 @@
 #include "base/banned.h"
 
 enum presence {
-	PRESENCE_UNKNOWN,
+	PRESENCE_UNKNOWN, /* the participant does not support listing */
+	PRESENCE_LIST_FAILED,
 	PRESENCE_ABSENT,
 	PRESENCE_PREPARED
 };
@@ -28,7 +29,7 @@ struct manual_resolution {
 	const char *id;
 	enum presence presence; /* before the call */
 	enum txn_answer answer;
-	struct err why;
+	struct err why, list_failure;
 };
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
@@ -63,8 +64,10 @@ static bool find_branch(const struct participant_type *type, void *participant,
 		return true; /* this type never has prepared branches */
 	type->list(participant, &list);
 	loop_run(e->loop);
-	if (e->answer != TXN_DONE)
-		e->presence = PRESENCE_UNKNOWN;
+	if (e->answer != TXN_DONE) {
+		e->presence = e->answer == TXN_REFUSED ? PRESENCE_UNKNOWN : PRESENCE_LIST_FAILED;
+		e->list_failure = e->why;
+	}
 	return e->answer != TXN_UNKNOWN || loop_now_ms(e->loop) < deadline_ms;
 }
 
@@ -104,6 +107,12 @@ static enum exit_code report(const struct manual_resolution *e, const char *addr
 		log_error_hint(LOG_TEXT("%s: %s %s: %s %s", address, txn_verb_names[verb], e->id,
 					txn_answer_names[e->answer], e->why.text),
 			       "%s", e->why.hint);
+		return EXIT_UNKNOWN;
+	}
+	if (e->presence == PRESENCE_LIST_FAILED) {
+		log_error_hint(LOG_TEXT("%s: cannot confirm that %s existed: the list failed: %s",
+					address, e->id, e->list_failure.text),
+			       "the decision was delivered; check the participant's data");
 		return EXIT_UNKNOWN;
 	}
 	if (e->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
