@@ -57,7 +57,7 @@ struct file_change {
 	/* A put from another host has no source path, but the source's contents and mode. */
 	struct span contents;
 	uint32_t source_mode;
-	uint64_t identity; /* of the staged file, once the change is prepared */
+	uint64_t identity; /* at prepare: the staged file, or a missing=ok target (0: absent) */
 };
 
 struct file_changes {

@@ -464,13 +464,15 @@ is_all_ended()
 	[ -e "state/$branch" ]
 }
 
-# lose_log_at_rename N: kill a commit before its Nth rename in b, and lose the log. Set branch.
+# lose_log_at_rename N [DELETE]: kill a commit before its Nth rename in b, and lose the log.
+# Set branch.
 lose_log_at_rename()
 {
 	needs_strace
 	mkdir a b
 	echo new | tee new >b/old
-	printf '%s\n' 'a file:a' ' put x new' 'b file:b' ' delete old' ' put '{x,y}' new' >plan
+	printf '%s\n' 'a file:a' ' put x new' 'b file:b' " delete ${2-old}" \
+		' put '{x,y}' new' >plan
 	run -137 strace -f -o trace -P "$PWD/b" -e "inject=/renameat:signal=KILL:when=$1" \
 		tpc-coord run --log log plan
 	rm -r log/0
@@ -487,12 +489,17 @@ lose_log_at_rename()
 	[ "$(echo b/*)" = 'b/x b/y' ]
 }
 
-@test "tpc-coord: resolve --at aborts a branch that has installed no file" {
-	lose_log_at_rename 1
-	run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
-	assert_status 0
-	assert_stderr_has 'old is already deleted'
-	[ "$(ls b/.tpc)" = '' ]
+@test "tpc-coord: resolve --at aborts a branch that has installed no file, but reports a deletion" {
+	local row
+
+	for row in 120:old '120:old missing=ok' '0:absent missing=ok'; do
+		lose_log_at_rename 1 "${row#*:}"
+		run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
+		assert_status "${row%:*}"
+		[ -e b/old ] || assert_stderr_has 'old is already deleted'
+		[ "$(ls b/.tpc)" = '' ]
+		rm -r a b
+	done
 }
 
 @test "tpc-coord: recover does not blame a participant for a lost log" {

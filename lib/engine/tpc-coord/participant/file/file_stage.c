@@ -301,6 +301,16 @@ static int identify_staged(struct file_root *root, const struct change_paths *p,
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
+/* Record whether the target of a delete with missing=ok exists. */
+static int identify_target(const struct change_paths *p, struct file_change *c, struct err *err)
+{
+	int r;
+
+	c->identity = 0;
+	r = file_check_identity(p->dir_fd, p->target, &c->identity);
+	return r < 0 && !file_is_absent(r) ? err_set_errno(err, r) : 0;
+}
+
 /* Add the parent directory of each change to the set. */
 static void add_directories(const struct file_changes *changes, struct tree *directories)
 {
@@ -343,6 +353,8 @@ static int stage_all(struct file_root *root, const struct preparation *work, str
 			r = stage_change(work, &p, c, err);
 		if (r == 0 && c->kind != FILE_DELETE)
 			r = identify_staged(root, &p, c, err);
+		else if (r == 0 && c->is_missing_ok)
+			r = identify_target(&p, c, err);
 		if (r < 0)
 			return err_wrap(err, r, "%s", c->name);
 	}
@@ -802,25 +814,17 @@ static int roll_back(struct file_root *root, const char *id, struct err *err)
 	return r;
 }
 
-/* A deleted file does not prove that a commit has begun, because anyone may have removed it. */
-static void warn_if_deleted(struct file_root *root, const struct file_change *c)
-{
-	struct change_paths p;
-	struct stat st;
-
-	if (open_change(root, c->name, &p, NULL) == 0 &&
-	    fstatat(p.dir_fd, p.target, &st, AT_SYMLINK_NOFOLLOW) < 0 && file_is_absent(-errno))
-		log_warning("%s/%s is already deleted, and an abort does not restore it",
-			    root->path, c->name);
-}
-
-/* Fail if a commit has begun. */
+/*
+ * Fail if a commit has begun. Otherwise return the number of files to delete that have vanished
+ * since the prepare. They are no proof of a commit, because anyone may have removed them.
+ */
 static int check_uncommitted(struct file_root *root, const char *id, struct err *err)
 {
 	struct file_changes changes = { .count = 0 };
 	int r = file_list_read(root->lists_fd, list_name(root, id, RENAMED), &root->arena, &changes,
 			       err);
 	bool has_begun = r == 0;
+	int deleted = 0;
 
 	if (r == -ENOENT)
 		r = file_list_read(root->lists_fd, id, &root->arena, &changes, err);
@@ -829,19 +833,26 @@ static int check_uncommitted(struct file_root *root, const char *id, struct err 
 	for (size_t i = 0; i < changes.count && !has_begun; i++) {
 		const struct file_change *c = &changes.items[i];
 		struct change_paths p;
+		uint64_t identity;
 
-		if (c->kind == FILE_DELETE) {
-			warn_if_deleted(root, c);
+		if (c->is_missing_ok && c->identity == 0)
 			continue;
-		}
 		r = open_change(root, c->name, &p, err);
 		if (r == 0)
-			r = check_applied(&p, c);
+			r = c->kind == FILE_DELETE
+				    ? file_check_identity(p.dir_fd, p.target, &identity)
+				    : check_applied(&p, c);
 		if (r < 0 && !file_is_absent(r))
 			return err_wrap(err, err_set_errno(err, r), "%s", c->name);
-		has_begun = r == 0;
+		if (c->kind == FILE_DELETE && r < 0) {
+			log_warning("%s/%s is already deleted, and an abort does not restore it",
+				    root->path, c->name);
+			deleted++;
+		}
+		has_begun = c->kind != FILE_DELETE && r == 0;
 	}
-	return has_begun ? err_set(err, -EALREADY, "its commit has begun; commit it instead") : 0;
+	return has_begun ? err_set(err, -EALREADY, "its commit has begun; commit it instead")
+			 : deleted;
 }
 
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
@@ -849,12 +860,17 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 	struct file_root root;
 	int r = file_root_open_trusted(&root, s->dir, false, err);
 	int fd = r < 0 ? r : lock_list(&root, s->id, err);
+	int deleted = fd >= 0 && s->is_manual ? check_uncommitted(&root, s->id, err) : 0;
 
-	r = fd >= 0 && s->is_manual ? check_uncommitted(&root, s->id, err) : fd;
+	r = fd < 0 ? fd : deleted;
 	if (r >= 0)
 		r = roll_back(&root, s->id, err);
 	fd_release(fd);
 	file_root_close(&root);
+	if (r == 0 && deleted > 0) {
+		err_set(err, 0, "the branch is discarded, but its commit may have deleted files");
+		return TXN_HEURISTIC_HAZARD;
+	}
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }
 

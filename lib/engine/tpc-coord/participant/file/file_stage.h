@@ -89,7 +89,8 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 
 /*
  * Discard a branch. Return TXN_DONE, even if it does not exist, or TXN_UNKNOWN with the reason in
- * err.
+ * err. A manual rollback returns TXN_HEURISTIC_HAZARD if it has discarded a branch whose commit may
+ * have deleted files.
  */
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err);
 
