@@ -237,6 +237,8 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 
 	if (r < 0)
 		return report_unknown(PRINTABLE_ERR(&err), out);
+	if (addresses.items[0] == NULL)
+		inspection_count_missing_logs(&s);
 	count_transactions(&s, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
 	code = c->is_plain ? log_list_status(&s, &counts) : summarize(&counts, out);

@@ -525,3 +525,21 @@ lose_log_at_rename()
 		done
 	done
 }
+
+@test "tpc-coord: orphans reports a gap in the logs, unless it is given the participants" {
+	local branch
+
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --id x plan
+	mkdir -m 700 log/1
+	mv log/0 lost
+	tpc-coord recover --log log # fills log/1
+	run -3 tpc-coord orphans --log log
+	run -3 tpc-coord orphans --log log --list
+	assert_output_has 'log/0: the log is missing'
+	run -0 tpc-coord orphans -t 60 --log log --list exec:./hook
+	branch=$(cd state && echo tpc.*.0.x)
+	assert_output_has "$branch"
+	mkdir -m 700 log/0 # as the manual says
+	tpc-coord recover --log log
+	tpc-coord orphans --log log
+}

@@ -203,6 +203,23 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 	return 0;
 }
 
+/* Look the logs up again, because they may have been created while the others were read. */
+void inspection_count_missing_logs(struct inspection *s)
+{
+	const struct log_directory directory = { .dir = s->dir };
+
+	for (unsigned i = 0; s->count > 0 && i < s->logs[s->count - 1].number; i++) {
+		char *path = log_directory_path(&directory, i);
+
+		if (file_exists(path, NULL) == 0) {
+			s->bad_logs++;
+			log_error_hint(LOG_TEXT("%s: the log is missing", path),
+				       DECISION_LOG_DAMAGE_HINT);
+		}
+		mem_free(path);
+	}
+}
+
 void inspect_participants(struct inspection *s, const struct tree *addresses,
 			  const struct allow_list *allowed, uint64_t timeout_ms)
 {

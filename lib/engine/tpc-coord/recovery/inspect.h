@@ -58,6 +58,12 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 void inspect_participants(struct inspection *s, const struct tree *addresses,
 			  const struct allow_list *allowed, uint64_t timeout_ms);
 
+/*
+ * Report each gap in the numbers of the logs, and add it to bad_logs. Logs are created in order, so
+ * a gap is a lost log, whose participants are unknown. The loss of the last log leaves no trace.
+ */
+void inspection_count_missing_logs(struct inspection *s);
+
 void inspection_release(struct inspection *s);
 
 /*
