@@ -112,9 +112,10 @@ find_next()
 # Print the plan for the next file. The row comes first, so that a concurrent run waits for it.
 plan()
 {
-	local work=
+	local work="< ${files[next]}"
 
-	[ ! -s "${files[next]}" ] || work="< ${files[next]}"
+	# tpc-coord refuses a blank file.
+	LC_ALL=C grep -aq -- $'[^ \t\r]' "${files[next]}" || [ $? != 1 ] || work=
 	echo "shard@/dev/fd/9 pg:$conninfo $work"
 	with_history "EXECUTE format('INSERT INTO %s VALUES ($next, %L)', history, '${sums[next]}');
 	  PERFORM set_config('search_path', path, true);"

@@ -66,11 +66,12 @@ fails()
 	write 10_c.down.sql @x
 	write embed.go @x
 	write 11_comment.up.sql '-- nothing'
+	printf ' \t\r\n\n' >m/12_blank.up.sql
 	: >m/20260101000000_empty.up.sql
 	gives abc
 	mv m/2_a.up.sql m/002_renamed.up.sql
 	gives abc
-	[ "$(pg 'select count(*) from b.holdfast_migration')" = 6 ]
+	[ "$(pg 'select count(*) from b.holdfast_migration')" = 7 ]
 	rm m/[12]* # an older release
 	gives abc
 }
