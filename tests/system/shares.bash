@@ -100,7 +100,10 @@ damage()
 {
 	touch -r "$1" "$LOCAL/time"
 	printf X 1<>"$1"
+	settle
 	touch -r "$LOCAL/time" "$1"
+	settle
+	[ ! "$1" -nt "$LOCAL/time" ]
 }
 
 # This also completes the deferred close, and with it the deferred deletion, of a file on SMB.
@@ -119,7 +122,7 @@ remount()
 	cd "$directory" || return
 }
 
-# On SMB, the modification time of a new file changes again when its deferred close happens.
+# On SMB, the modification time of a written file changes again when its deferred close happens.
 settle()
 {
 	[[ $MOUNT != smb* ]] || remount
@@ -194,9 +197,11 @@ open_files_are_replaced()
 	{
 		is_silent ckcheck sum -r -o output photos
 		is_silent ckcheck update -q --protect 20% SUMS photos
-		damage photos/1.jpg
-		exits 0 ckcheck scrub -q --restore photos/1.jpg SUMS
-	} 3<output 4<SUMS 5<SUMS.state 6<SUMS.state.log 7<photos/1.jpg
+	} 3<output 4<SUMS 5<SUMS.state 6<SUMS.state.log
+	damage photos/1.jpg
+	# shellcheck disable=SC2094 # likewise
+	exits 0 ckcheck scrub -q --restore photos/1.jpg SUMS \
+		4<SUMS 5<SUMS.state 6<SUMS.state.log 7<photos/1.jpg
 	remount
 	sha256sum --quiet -c output SUMS
 	grep new.jpg SUMS
