@@ -219,16 +219,22 @@ serve_openssl()
 
 @test "tls: garbage and stalled handshakes are bounded, and do not disturb a running call" {
 	mkfifo proceed
-	serve_tls -m wait='cat proceed'
+	serve_tls -m wait='sh -c "touch running; cat proceed"'
 	rpc call --no-input "${alice[@]}" "$server" wait >result 3>&- 4>&- &
 	client=$!
-	for bytes in '\026' '\026\003\001\001\000half a record' '\026\003\001\000\004junk'; do
-		for _ in {1..120}; do
-			# shellcheck disable=SC2034 # the descriptor only has to stay open
-			exec {fd}<>"/dev/tcp/${server/:/\/}"
-			printf '%b' "${bytes//\\/\\0}" >&"$fd"
-		done
-	done
+	wait_until 60 test -e running
+	# The first two kinds stall, and together exceed the limit of 256.
+	python3 - "${server%:*}" "${server##*:}" 3>&- 4>&- <<-'END' &
+		import signal, socket, sys
+		kinds = [b'\x16', b'\x16\3\1\1\0half a record', b'\x16\3\1\0\4junk']
+		held = []
+		for data in kinds * 140:
+		    held.append(socket.create_connection(sys.argv[1:]))
+		    held[-1].send(data)
+		open('opened', 'w').close()
+		signal.pause()
+	END
+	wait_until 60 test -e opened
 	{ printf '\026' && head -c 1M /dev/urandom; } >"/dev/tcp/${server/:/\/}" || :
 	curl_as alice "https://$server/metrics" >metrics
 	(($(awk '/^rpc_connections.*pending/ { print $2 }' metrics) <= 256))
