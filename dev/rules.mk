@@ -14,7 +14,7 @@ check-glibc: all
 	@dev/check/check-glibc $(TOOLS:%=$(BIN)/%)
 check-hardening: all
 	@dev/check/check-hardening $(TOOLS:%=$(BIN)/%)
-check-docs: all $(B)/tests/figures/figures
+check-docs: all $(B)/tests/sim/figures/figures
 	@dev/check/check-docs
 	@dev/check/check-links
 	@dev/check/check-cited-tests
@@ -51,5 +51,5 @@ pictures: all
 
 # Measure the cost and failover time of each protocol, and write them to docs/PROTOCOLS.md.
 .PHONY: protocols
-protocols: $(B)/tests/figures/figures
+protocols: $(B)/tests/sim/figures/figures
 	@dev/docs/figures $(B) --write

@@ -1,6 +1,6 @@
 /*
- * Tests single decisions of a runbook. The model in tests/runbook checks that they are safe, but
- * accepts some needless refusals and does not check what they report.
+ * Tests single decisions of a runbook. The model in tests/sim/runbook checks that they are safe,
+ * but accepts some needless refusals and does not check what they report.
  */
 #include "core/runbook/runbook.h"
 
