@@ -147,7 +147,7 @@ static struct buf golden_file(void)
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err;
 
-	assert_int_equal(file_read("tests/golden/kv_entry.tsv", &text, &err), 0);
+	assert_int_equal(file_read("tests/fixtures/kv_entry.tsv", &text, &err), 0);
 	return text;
 }
 
