@@ -40,24 +40,9 @@ setup_directory()
 # bats cannot skip in setup_file, which must start with `can_run setup_file || return 0`.
 can_run()
 {
-	local words=$* previous=
-
 	[ -n "${HOLDFAST_MISSING:-}${HOLDFAST_IS_STATIC:-}" ] || return 0
-	while [ "$words" != "$previous" ]; do
-		previous=$words
-		# shellcheck disable=SC2086 # a list of words
-		words=$(declare -f -- $words | sed 's/\.py\b/ python3/g; s/\.pl\b/ perl/g' |
-			grep -oE '[[:alpha:]_][[:alnum:]_-]*' | grep -vx 'can_run\|bats_.*' |
-			sort -u)
-	done
-	if [ -n "${HOLDFAST_IS_STATIC:-}" ] &&
-		grep -qxE 'LD_[A-Z_]+|compile_preload' <<<"$words"; then
-		skip_reason='needs dynamically linked tools'
-		return 1
-	fi
-	words=$(grep -m 1 -xF -e "$HOLDFAST_MISSING" <<<"$words") || return 0
-	skip_reason="$words is not installed"
-	return 1
+	skip_reason=$(declare -f | awk -f "${BASH_SOURCE[0]%/*}/skip_reason.awk" "$@")
+	[ -z "$skip_reason" ]
 }
 
 # as_server_user COMMAND...: replace the shell with COMMAND, as nobody if the test runs as root.
