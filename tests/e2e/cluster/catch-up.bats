@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # A member that was down catches up from entries that the leader holds only on disk.
 # shellcheck disable=SC2154 # net is set elsewhere
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

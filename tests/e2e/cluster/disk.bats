@@ -5,12 +5,18 @@
 #
 #	DISK_FLIPS=500 bats tests/e2e/cluster/disk.bats -f byte     corrupt more bytes
 # shellcheck disable=SC2154 # status, output, stderr, net and the pids are set elsewhere
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/cluster
 load ../../lib/members
+
+setup()
+{
+	setup_directory
+	RANDOM=${SEED:-1}
+}
 
 teardown()
 {

@@ -5,7 +5,7 @@
 # cluster/crowd.bats also covers 15271, by resuming watches on other members. 14685 and 20271 do not
 # apply: they are caused by online defragmentation of pages, and paxosd has no pages.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -130,6 +130,7 @@ newcomer_is_known()
 	wait_until 60 lists "$alone" "$new"
 }
 
+# bats test_tags=ci
 @test "partition: an isolated member warns that its member list may be stale" {
 	for_each_protocol newcomer_is_known raft
 }
@@ -154,6 +155,7 @@ leader_half_cut_off()
 	wait_until 60 has "$(url_of "$old")" third
 }
 
+# bats test_tags=ci
 @test "partition: a leader that cannot send or cannot receive is replaced" {
 	for_each_protocol leader_half_cut_off
 }

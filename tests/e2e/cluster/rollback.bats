@@ -2,7 +2,7 @@
 # A member whose data directory is replaced by an old copy, as when a virtual machine's snapshot is
 # restored, has forgotten its promises and must not participate.
 # shellcheck disable=SC2154 # status, net and the pids are set elsewhere
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
