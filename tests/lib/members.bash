@@ -15,7 +15,7 @@
 
 choose_net()
 {
-	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
+	net=127.$((SRANDOM % 254 + 1)).$((SRANDOM % 254 + 1))
 }
 
 # list_of NAME...: print a --cluster list that puts these members on hosts 1, 2, ...

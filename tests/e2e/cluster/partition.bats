@@ -120,7 +120,7 @@ newcomer_is_known()
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	alone=$(url_of n1)
 	network cut n1 '*'
-	wait_until 60 paxosctl member add -t 5s -s "$(urls_without n1)" n4 "$new"
+	paxosctl member add -t 2m -s "$(urls_without n1)" n4 "$new"
 	wait_until 60 lists "$alone,$(urls_without n1)" "$new"
 	run_tool paxosctl member -t 5s -s "$alone"
 	assert_status 69
