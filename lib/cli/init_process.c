@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
+#include "os/terminal.h"
 
 #include "base/banned.h"
 
@@ -69,14 +70,6 @@ static void relay_datagrams(int fd)
 		send_directly(&d.to, span_of(d.text, (size_t)n - sizeof(d.to)));
 }
 
-/* A terminal signals the whole process group, but reports a hangup only to the session leader. */
-static bool has_reached_group(const siginfo_t *info)
-{
-	bool is_hangup = info->si_signo == SIGHUP || info->si_signo == SIGCONT;
-
-	return info->si_code == SI_KERNEL && !(is_hangup && getsid(0) == 1);
-}
-
 /* Reap the children that have exited, relay datagrams, and exit if the tool has. */
 static void reap(pid_t tool, int relay_fd)
 {
@@ -102,7 +95,7 @@ static _Noreturn void run_init(pid_t tool, int relay_fd, const sigset_t *blocked
 
 		if (number == SIGCHLD)
 			reap(tool, relay_fd);
-		else if (number > 0 && !has_reached_group(&info))
+		else if (number > 0 && !terminal_has_signaled_group(info.si_signo, info.si_code))
 			(void)kill(tool, number); /* not reaped, so the ID is still valid */
 	}
 }

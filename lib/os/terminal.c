@@ -1,10 +1,11 @@
 /*
- * Writes text so that its control characters cannot drive a terminal.
+ * Escapes text for a terminal, and classifies its signals.
  *
- * Escapes text piece by piece through a buffer on the stack, so that it never allocates.
+ * Text passes piece by piece through a buffer on the stack, so that nothing is allocated.
  */
 #include "os/terminal.h"
 
+#include <signal.h>
 #include <unistd.h>
 
 #include "base/printable.h"
@@ -32,4 +33,11 @@ int terminal_write(int fd, struct span text)
 int terminal_forward(int fd, struct span text)
 {
 	return isatty(fd) != 0 ? terminal_write(fd, text) : fd_write(fd, text);
+}
+
+bool terminal_has_signaled_group(int number, int code)
+{
+	bool is_hangup = number == SIGHUP || number == SIGCONT;
+
+	return code == SI_KERNEL && !(is_hangup && getsid(0) == getpid());
 }

@@ -1,8 +1,11 @@
 /*
- * Writes text that may contain control characters, so that it cannot drive a terminal.
+ * Writes text so that its control characters cannot drive a terminal, and tells which processes a
+ * terminal has signaled.
  */
 #ifndef OS_TERMINAL_H
 #define OS_TERMINAL_H
+
+#include <stdbool.h>
 
 #include "base/span.h"
 
@@ -17,5 +20,12 @@ int terminal_write(int fd, struct span text) __attribute__((warn_unused_result))
  * unchanged otherwise. Return 0 or a negative errno.
  */
 int terminal_forward(int fd, struct span text) __attribute__((warn_unused_result));
+
+/*
+ * Return whether a signal that this process received with this si_code has reached its whole process
+ * group, so that a wrapper must not forward it. A terminal signals the foreground group, but reports
+ * a hangup only to the session leader. This is async-signal-safe.
+ */
+bool terminal_has_signaled_group(int number, int code);
 
 #endif
