@@ -37,6 +37,9 @@ struct config_sources {
 int config_sources_read(struct config_sources *sources, const char *path, bool is_optional,
 			struct err *err) __attribute__((warn_unused_result));
 
+/* Return false if the directory of a client's default file is absent or hidden (file_is_hidden). */
+bool config_sources_are_reachable(const char *path);
+
 /* Free the paths and the contents. */
 void config_sources_release(struct config_sources *sources);
 
