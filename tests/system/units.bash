@@ -284,6 +284,32 @@ scrub_repairs_a_private_directory()
 	has ckcheck-scrub@photos Result success
 }
 
+# A forbidden system call is fatal in this unit, which has no SystemCallErrorNumber=.
+in_sandbox()
+{
+	systemd-run --quiet --wait --pipe --collect -p User=app -p ProtectHome=yes \
+		-p StateDirectory=app -p WorkingDirectory=/var/lib/app \
+		-p SystemCallFilter=@system-service -p 'SystemCallFilter=~@resources @privileged' "$@"
+}
+
+wrappers_work_in_a_sandbox()
+{
+	local status=0
+
+	in_sandbox -E XDG_STATE_HOME=/var/lib/app dlock job -- true || status=$?
+	[ "$status" = 77 ]
+	echo 'store = local:/var/lib/app/store' >/etc/holdfast.conf
+	in_sandbox dlock job -- once job -- true
+	rm /etc/holdfast.conf
+
+	# The unit's own end would kill the process, so look for it from inside.
+	printf '%s\n' 'once try --retries 0 --time-limit 5s -c "sleep 987 & wait"' \
+		'[ $? = 124 ] && ! pgrep -fx "sleep 987"' >/var/lib/app/limited
+	in_sandbox sh limited
+	in_sandbox ckcheck sum -o SUMS limited
+	in_sandbox ckcheck sum -o SUMS limited
+}
+
 reload_applies_valid_files_and_reports_invalid_ones()
 {
 	local pair unit file pid

@@ -85,6 +85,32 @@ hides_descriptors()
 	[ -e ran ]
 }
 
+# SystemCallFilter= kills a process for a forbidden call, unless SystemCallErrorNumber= is set.
+@test "if scheduling calls are fatal, the supervisor still terminates every process" {
+	local calls=sched_setscheduler,sched_setparam,sched_setattr,setpriority
+
+	hold_clock_until pid run -124 without "$calls:signal=SIGSYS" \
+		once try --retries 0 --time-limit 100ms \
+		-c 'tail -f /dev/null & echo $! >pid.new; mv pid.new pid; wait'
+	run ! grep -E 'sched_set|setpriority' trace
+	[ ! -e "/proc/$(<pid)" ]
+}
+
+@test "if fchown is fatal, a user's own files can still be replaced" {
+	local fatal=fchown,fchownat,chown,lchown:signal=SIGSYS
+
+	mkdir files
+	echo old | tee files/a >source
+	for _ in 1 2; do
+		(without "$fatal" ckcheck sum -o SUMS files/a)
+	done
+	echo new >files/b
+	(without "$fatal" ckcheck update SUMS files)
+	printf '%s\n' 'a file:files' ' put b source' ' validate cat a b' >plan
+	(without "$fatal" tpc-coord run --log log plan)
+	assert_file_is files/b old
+}
+
 @test "without inotify, tpc-coord validates only if every name is unchecked" {
 	mkdir site
 	for fault in inotify_init1:error=EMFILE inotify_add_watch:error=ENOSPC; do

@@ -45,8 +45,7 @@ static bool is_identical(int source, const char *path, char *blocks)
 static void copy_permissions(int source, int target, const struct stat *st, mode_t allowed)
 {
 	mode_t mode = permissions_plain_mode(source, st->st_mode) & allowed;
-	bool has_group = fchown(target, st->st_uid, st->st_gid) == 0 ||
-			 fchown(target, (uid_t)-1, st->st_gid) == 0;
+	bool has_group = permissions_try_owner(target, st->st_uid, st->st_gid);
 
 	if (!has_group || permissions_has_acl(target))
 		mode = permissions_limit_group(mode);

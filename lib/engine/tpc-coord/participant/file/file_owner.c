@@ -70,9 +70,10 @@ int file_owner_set(int fd, const struct file_change *c, struct err *err)
 
 	if (c->owner == NULL)
 		return 0;
-	if (fchown(fd, c->has_uid ? c->uid : (uid_t)-1, c->has_gid ? c->gid : (gid_t)-1) < 0)
-		return err_wrap(err, err_set_errno(err, -errno), "cannot set owner %s", c->owner);
-	r = fd_stat(fd, &st);
+	r = permissions_set_owner(fd, c->has_uid ? c->uid : (uid_t)-1,
+				  c->has_gid ? c->gid : (gid_t)-1);
+	if (r == 0)
+		r = fd_stat(fd, &st);
 	if (r == 0 && ((c->has_uid && st.st_uid != c->uid) || (c->has_gid && st.st_gid != c->gid)))
 		r = -ENOTSUP;
 	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot set owner %s", c->owner) : 0;
