@@ -12,6 +12,7 @@ prepare()
 	elect) call=(paxosctl elect ${3:+--ttl 2s} name value -- "$2") ;;
 	guard) call=(dlock guard fence 1 -- "$2") ;;
 	once) call=(once --keep always "${limit[@]}" key -c "$2") ;;
+	retried) call=(once --retries 2 --retry-delay 1ms "${limit[@]}" key -c "$2") ;;
 	step) call=(once runbook -- once step "${limit[@]}" name -c "$2") ;;
 	try) call=(once try --retries 1 --retry-on 9 "${limit[@]}" -c "$2") ;;
 	run) call=(hbmon run -n job --to "$monitor" --spool spool --retry-for 0 -- "$2") ;;
@@ -47,7 +48,7 @@ prepare()
 		paxosctl put key own >/dev/null
 		call=(paxosctl watch --now --count 1 --exec "$2" key)
 		;;
-	call | keyed-call | job) prepare_method "$@" ;;
+	call | keyed-call | job | attach | fleet) prepare_method "$@" ;;
 	esac
 }
 
@@ -63,6 +64,8 @@ prepare_method()
 	case $1 in
 	call) call=(rpc call "$server" method) ;;
 	keyed-call) call=(rpc call "${input[@]}" --id key "$server" method) ;;
+	attach) call=(rpc attach "$server") ;;
+	fleet) call=(rpc fleet hosts method) && echo "$server" >hosts ;;
 	job)
 		call=(sh -ec 'id=$(rpc call "$@" --detach --id job "$0" method)
 			exec rpc attach "$0" "$id"' "$server" "${input[@]}")
@@ -71,6 +74,7 @@ prepare_method()
 	# If the server refuses the command, that refusal is the result.
 	if "${check[@]}" >/dev/null 2>&1; then
 		serve
+		[ "$1" != attach ] || call+=("$(rpc call --no-input --detach "$server" method)")
 	else
 		call=("${check[@]}")
 	fi
@@ -83,6 +87,14 @@ start()
 	echo caller >stdin
 	env --default-signal "${call[@]}" <stdin >stdout 2>stderr 3>&- 4>&- &
 	tool=$!
+}
+
+# start_on_terminal COMMAND...: run COMMAND in the background as the leader of a terminal's session.
+# Set `terminal` to the ID of terminal.py, which describes its signals and files.
+start_on_terminal()
+{
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/terminal.py" "$@" >stdout 2>stderr 3>&- 4>&- &
+	terminal=$!
 }
 
 has_exited()

@@ -331,8 +331,7 @@ check_deadline()
 	*) assert_equal "$status" "${1/lease/121}" ;;
 	esac
 	case $place in
-	once) run -124 "${call[@]}" <stdin ;; # a failure, not a crash
-	keyed-call | job) run -120 "${call[@]}" <stdin ;; # the key is in doubt
+	once | step | keyed-call | job) run -120 "${call[@]}" <stdin ;; # the key is in doubt
 	esac
 }
 
@@ -461,4 +460,208 @@ check_deadline()
 	place=job
 	launch 'trap "touch received; exit" TERM; kill -QUIT $PPID; hold'
 	wait_until 60 test -e received
+}
+
+# --- Endings. A command records its effect and is then interrupted, and the call is repeated.
+
+# A cell has the status of that second call, for a command that dies of the signal, traps it and
+# exits with status 0, or ignores it and finishes. The command never has its effect twice.
+# The tool cannot know of a signal that reached only the command, if that then exits normally.
+ENDINGS='
+ending         dies  traps  finishes
+ctrl-c         120   120    120
+hangup         120   120    120
+limit          120   120    120
+INT-to-tool    120   120    120
+TERM-to-tool   120   120    120
+HUP-to-tool    120   120    120
+QUIT-to-tool   120   120    120
+INT-to-group   120   120    120
+TERM-to-group  120   120    120
+HUP-to-group   120   120    120
+INT-to-command  120   0     0
+TERM-to-command 120   0     0
+HUP-to-command  120   0     0
+'
+KEYED='once retried step'
+
+# new_work KIND: start a new run of a command that appends to the file `effects` in every call.
+new_work()
+{
+	local rest='INT TERM HUP QUIT; touch started; hold'
+
+	case $1 in
+	dies) new_run "exec perl -e 'open my \$file, q(>started); sleep'" ;;
+	traps) new_run "trap 'exit 0' $rest" ;;
+	finishes) new_run "trap 'touch go' $rest" ;;
+	esac
+	sed -i '/touch again/i echo >>effects' command
+}
+
+# interrupt ENDING: end the command of start_on_terminal in this way, and wait for the tool.
+interrupt()
+{
+	wait_until 60 test -e started
+	case $1 in
+	ctrl-c) kill -USR1 "$terminal" ;;
+	hangup) kill -USR2 "$terminal" ;;
+	limit) touch expire ;;
+	*-tool) kill -"${1%%-*}" "$(<leader)" ;;
+	*-group) kill -"${1%%-*}" -- "-$(<leader)" ;;
+	*-command) kill -"${1%%-*}" "$(<ran)" ;;
+	esac
+	wait_until 60 test -s ending
+}
+
+# check_ending PLACE ENDING KIND
+check_ending()
+{
+	local place=$1 wanted
+
+	wanted=$(awk -v ending="$2" -v kind="$3" '
+		$1 == "ending" { for (i = 1; i <= NF; i++) if ($i == kind) column = i }
+		$1 == ending { print $column }' <<<"$ENDINGS")
+	new_work "$3"
+	if [ "$2" = limit ]; then
+		prepare "$place" "$program" 200ms
+		hold_clock_until expire start_on_terminal "${call[@]}"
+	else
+		prepare "$place" "$program"
+		start_on_terminal "${call[@]}"
+	fi
+	interrupt "$2"
+	case $2 in
+	ctrl-c) assert_file_is ending 'signal SIGINT' ;;
+	limit) [ "$place" = step ] || assert_file_is ending 'exit 124' ;;
+	esac
+	touch go
+	run "${call[@]}" </dev/null
+	assert_equal "$2 $3: status $status, $(wc -l <effects) effects" \
+		"$2 $3: status $wanted, 1 effects"
+}
+
+# check_endings PLACE [ENDING...]: check these rows of the table, or else all.
+check_endings()
+{
+	local ending kind endings=${*:2}
+
+	for ending in ${endings:-$(awk 'NR > 2 { print $1 }' <<<"$ENDINGS")}; do
+		for kind in dies traps finishes; do
+			check_ending "$1" "$ending" "$kind"
+		done
+	done
+}
+
+# bats test_tags=slow,ci
+@test "endings: a sample of interrupted commands is not repeated" {
+	check_endings once ctrl-c hangup limit INT-to-command
+	for place in retried step; do
+		check_ending "$place" ctrl-c traps
+		check_ending "$place" limit dies
+	done
+}
+
+# bats test_tags=slow
+@test "endings: no interrupted command is repeated" {
+	for place in $KEYED; do
+		check_endings "$place"
+	done
+}
+
+@test "endings: the message says what the next call does, and --on-crash rerun repeats the work" {
+	local policy
+
+	place=once
+	for policy in 'refuse:exits with status 120' 'rerun:runs the command again'; do
+		new_work dies
+		start_on_terminal once --on-crash "${policy%:*}" key -c "$program"
+		interrupt ctrl-c
+		grep -F "repeating the call ${policy#*:}" stdout
+		[ "${policy%:*}" = rerun ] || grep -Fe '--on-crash rerun' stdout
+		once --on-crash rerun key -c "$program"
+		[ "$(wc -l <effects)" = 2 ]
+	done
+}
+
+@test "endings: once dies of Ctrl-C even if the command then reports an ordinary failure" {
+	place=once
+	new_run "trap 'exit 1' INT; touch started; hold"
+	start_on_terminal once key -c "$program"
+	interrupt ctrl-c
+	assert_file_is ending 'signal SIGINT'
+	run -120 once key -c "$program"
+}
+
+@test "endings: Ctrl-C between two attempts stores no result, even with --keep always" {
+	place=once
+	new_run 'exit 7'
+	set -- once --keep always --retries 1 --retry-delay 1h key -c "$program"
+	start_on_terminal "$@"
+	wait_until 60 grep -q 'retry 1 of 1' stdout
+	touch started
+	interrupt ctrl-c
+	assert_file_is ending 'signal SIGINT'
+	run -0 "$@" </dev/null
+	[ -e again ]
+}
+
+# The second signal would cut the trap short.
+# bats test_tags=slow,ci
+@test "endings: a closed terminal reaches a wrapped command exactly once, and nohup protects it" {
+	for place in dlock elect once try run send; do
+		new_run "exec perl -e '\$SIG{HUP} = sub { mkdir \"first\" or mkdir \"second\" };
+			mkdir \"started\"; select undef, undef, undef, 0.02 until -e \"go\"'"
+		prepare "$place" "$program"
+		start_on_terminal "${call[@]}"
+		touch_when go test -e first
+		interrupt hangup
+		[[ -e first && ! -e second ]] || fail "$place: $(ls)"
+
+		new_run 'touch started; hold; touch completed'
+		prepare "$place" "$program"
+		start_on_terminal nohup "${call[@]}"
+		wait_until 60 test -e started
+		kill -USR2 "$terminal"
+		wait_until 60 eval '[ "$(ps -o tty= -p "$(<leader)")" = "?" ]'
+		touch go
+		wait_until 60 test -s ending
+		[ -e completed ]
+		assert_file_is ending 'exit 0'
+	done
+}
+
+# bats test_tags=slow,ci
+@test "endings: Ctrl-C ends a loop of the shell around any tool" {
+	for place in dlock elect once try run send until call keyed-call attach fleet; do
+		new_run 'echo working; touch started; hold'
+		[[ $place != @(attach|fleet) ]] || program=$PWD/command
+		prepare "$place" "$program"
+		start_on_terminal bash -c '"$@" </dev/null; touch continued' bash "${call[@]}"
+		[ "$place" != attach ] || wait_until 60 grep -q working stdout
+		# rpc fleet waits for the hosts that are running.
+		[ "$place" != fleet ] || touch_when go grep -q 'Ctrl-C again' stdout
+		interrupt ctrl-c
+		[ ! -e continued ] || fail "$place has not died of SIGINT"
+	done
+}
+
+@test "endings: dlock names --leftovers kill if an interrupted command leaves another session" {
+	local worker='setsid sh -c ". ./hold; touch started; hold" >/dev/null 2>&1 & echo $! >pid'
+
+	place=dlock
+	new_run "$worker; wait"
+	cp "$HOLDFAST_SOURCE/tests/lib/hold.sh" hold
+	start_on_terminal dlock name -c "$program"
+	interrupt ctrl-c
+	grep 'the command left running' stdout
+	grep -e 'hint: .*--leftovers kill' stdout
+
+	rm started ending ran
+	start_on_terminal dlock --leftovers kill name -c "$program"
+	interrupt ctrl-c
+	has_exited "$(<pid)"
+
+	run_tool dlock name -c "$worker"
+	assert_stderr_has 'the command left running'
+	[[ $stderr != *hint* ]]
 }

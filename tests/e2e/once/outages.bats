@@ -120,7 +120,7 @@ load ../../lib/runbook
 	: >stopped
 	wait_until 60 grep -q 'stop and start it in one step' screen
 	# Presses that arrive together count as one.
-	wait_until 60 sh -c 'printf "\3" >keys; grep -q "command exited" screen'
+	wait_until 60 sh -c 'printf "\3" >keys; grep -q "k: stopped" screen'
 	grep 'step a: exited with status 0, but the result could not be stored' screen
 	assert_job_status "$run_pid" 120
 	[ ! -e next ]
