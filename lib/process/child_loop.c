@@ -228,6 +228,11 @@ void child_task_signal(const struct child_task *t, int number)
 	child_signal(&t->child, number);
 }
 
+void child_task_forward(const struct child_task *t, int number, bool is_from_terminal)
+{
+	child_forward(&t->child, number, is_from_terminal);
+}
+
 const struct descendant_tree *child_task_survivors(const struct child_task *t)
 {
 	return &t->child.tree;

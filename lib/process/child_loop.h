@@ -69,6 +69,9 @@ void child_task_cancel(struct child_task *t);
 /* Send a signal to the command, but not to its descendants. */
 void child_task_signal(const struct child_task *t, int number);
 
+/* Like child_forward. This is async-signal-safe. */
+void child_task_forward(const struct child_task *t, int number, bool is_from_terminal);
+
 /* Return the processes that have survived the command's termination. Valid only during on_end. */
 const struct descendant_tree *child_task_survivors(const struct child_task *t);
 

@@ -645,6 +645,18 @@ check_endings()
 	done
 }
 
+@test "endings: the terminal's signals reach a command that has left the process group" {
+	for place in dlock once run; do
+		for ending in ctrl-c hangup; do
+			new_run 'exec timeout 5m perl -e "open my \$file, q(>started); sleep"'
+			prepare "$place" "$program"
+			start_on_terminal sh -c '"$@"; :' sh "${call[@]}"
+			interrupt "$ending"
+			wait_until 60 has_exited "$(<ran)"
+		done
+	done
+}
+
 @test "endings: dlock names --leftovers kill if an interrupted command leaves another session" {
 	local worker='setsid sh -c ". ./hold; touch started; hold" >/dev/null 2>&1 & echo $! >pid'
 

@@ -83,8 +83,7 @@ static void await_command(struct controller *c, pid_t pid)
 	for ((void)loop_run(s->loop); c->task != NULL; (void)loop_run(s->loop)) {
 		/* This records the descendants, and lets a stopped command receive the signal. */
 		(void)descendants_signal_tree(&tree, pid, SIGCONT);
-		if (!s->is_from_terminal || getpgid(pid) != getpgrp()) /* as with timeout(1) */
-			child_task_signal(c->task, s->stop_signal);
+		child_task_forward(c->task, s->stop_signal, s->is_from_terminal);
 	}
 	if (tree.count > 0)
 		terminate(&tree);
