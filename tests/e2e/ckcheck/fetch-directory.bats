@@ -297,3 +297,14 @@ load fetch
 		END
 	done
 }
+
+@test "fetch: the destination is refused as the only source, but allowed among several" {
+	mkdir only other
+	echo data >only/file
+	ln -s only link
+	ckcheck sum -C only -o only.sums file
+	run -64 --separate-stderr ckcheck fetch -C only only.sums link only/
+	assert_output_is ''
+	assert_stderr_has 'every source is that directory'
+	ckcheck fetch -q -C only only.sums link other
+}
