@@ -1,5 +1,6 @@
-# Benchmarks of copying a tree of small files with ckcheck scrub --restore and ckcheck fetch.
-# Sourced by dev/bench/bench, which defines row. Every copy ends verified and durable.
+# Benchmarks of copying a tree of small files with ckcheck scrub --restore and ckcheck fetch, and
+# of reading one from slow storage. Sourced by dev/bench/bench, which defines row. Every copy ends
+# verified and durable.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 uses rsync sha256sum || return 0
@@ -35,5 +36,15 @@ mkdir "$small_dir"
 warmups=0 # the files are already cached
 small_row 1.2 'scrub --restore' 'tree --from ../source -q -C out SUMS'
 small_row 1.7 fetch '-q -C out SUMS ../source'
+
+# Each read takes 20 ms, as on a share.
+cc -D_GNU_SOURCE -shared -fPIC -o "$small_dir/delay.so" tests/lib/preload/slow_requests.c
+mkdir "$small_dir/share"
+head -c $((small_files * 4096 / 5)) /dev/urandom | split -a 4 -b 4096 - "$small_dir/share/slow"
+small_slow="cd $small_dir && export LD_PRELOAD=\$PWD/delay.so SLOW_REQUEST_MS=20"
+row wall 0.33 "sum, $((small_files / 5)) files of 4 KiB with 20 ms for each read" \
+	"$small_slow && ckcheck sum -r share >ours" 'xargs -P16 sha256sum' \
+	"$small_slow && find share -type f | xargs -P16 -n $((small_files / 80)) sha256sum >peer"
+must_equal 'the checksums' "$(sort "$small_dir/ours")" "$(sort "$small_dir/peer")"
 warmups=1
 rm -rf "$small_dir"

@@ -203,3 +203,15 @@ make_tree()
 	unshare -m mount -t tmpfs none q/mnt || skip_denied mounts
 	unshare -m sh -ec 'mount -t tmpfs none q/mnt; touch q/mnt/x; ckcheck diff -x p q'
 }
+
+@test "ckcheck diff: large and small files are compared, and large moves are found" {
+	mkdir -p large/{a,b}
+	head -c 300K /dev/urandom | tee large/{a,b}/same large/{a,b}/changed >/dev/null
+	head -c 300K /dev/urandom | tee large/a/old >large/b/new
+	head -c 100 large/a/same >large/a/grown
+	cp large/a/same large/b/grown
+	printf x | tee -a large/a/changed >/dev/null
+	printf y >>large/b/changed
+	run -1 --separate-stderr ckcheck diff large/a large/b
+	[ "$(cut -f 1,2 <<<"$output" | sort)" = $'CHANGED\tchanged\nCHANGED\tgrown\nMOVED\tnew' ]
+}

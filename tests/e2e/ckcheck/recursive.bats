@@ -222,3 +222,19 @@ listed()
 	run -65 ckcheck check -r
 	[[ $output == *'a.md5: refused: -r unpacks at most 64 MiB'*'check it by name'* ]]
 }
+
+# /dev/shm is no rotating disk, on which more readers would only add seeks.
+@test "ckcheck sum: more threads read small files if each read blocks, unless -j is given" {
+	local first
+
+	compile_preload slow_requests
+	tree=$(mktemp -d /dev/shm/holdfast-slow-XXXXXX) || skip '/dev/shm is not writable'
+	seq 300 | split -l 1 -a 3 - "$tree/slow"
+	first=$(taskset -cp $$ | grep -oE ': [0-9]+' | cut -c 3-)
+	set -- env LD_PRELOAD="$PWD/slow_requests.so" SLOW_REQUEST_MS=5 taskset -c "$first" ckcheck
+	SLOW_MOST=default "$@" sum -r "$tree" >sums
+	SLOW_MOST=chosen "$@" sum -r -j 2 "$tree" | cmp - sums
+	sha256sum --quiet -c sums
+	rm -r "$tree"
+	(($(stat -c %s default) > 2 && $(stat -c %s chosen) <= 2))
+}
