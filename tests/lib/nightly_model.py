@@ -3,6 +3,7 @@
 
     nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY SLEEP_CLOCK_LIBRARY
     nightly_model.py FIRST_SEED SEEDS INCIDENTS accidents|mounts
+    nightly_model.py FIRST_SEED SEEDS INCIDENTS hints DIE_AT_LIBRARY
 
 Each day, people edit, move, copy, link and delete files, and disks damage both copies and the
 recovery data. Sometimes a whole disk is lost. Each night, these jobs run, and are sometimes killed:
@@ -43,6 +44,13 @@ which needs a private mount namespace, disks are also absent on some nights. It 
 - neither --force nor --accept DIRECTORY releases a FAILED file;
 - the jobs are silent again once every file is restored or accepted by its name;
 - if a disk was only absent, mounting it is enough, even if edits are pending.
+
+The third form has moved files, mistakes, restores that fail, runs that are killed, and an operator
+who follows each hint literally. It requires that:
+
+- a file keeps its checksum once a run has printed its failure or a stop, even if that run was killed
+  afterwards, and once a restore of it has ended;
+- a restore of a file exits with status 0 only if the file has its true contents.
 
 The history is logged to standard output. The exit status is 1 at the first contradiction.
 Modification times come from a simulated clock.
@@ -1113,6 +1121,121 @@ class Accidents:
             self.unmount(self.mount_point, "disk")
 
 
+class Hints(Accidents):
+    """Has an operator recover from mistakes and corruption by doing what the messages say."""
+
+    def __init__(self, seed, die_at_library, counts):
+        super().__init__(seed, False, counts)
+        self.die_at_library = die_at_library
+        self.reported = set()
+        self.names = 0
+
+    def run(self, verb, *arguments, may_die=False):
+        environment = dict(os.environ)
+        if may_die:
+            environment.update(LD_PRELOAD=self.die_at_library,
+                               DIE_AT=str(self.random.randint(1, 12)))
+        command = ["ckcheck", verb, "-C", self.BASE, MANIFEST, *arguments]
+        result = subprocess.run(command, env=environment, text=True, check=False,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        print(*command, "->", result.returncode, environment.get("DIE_AT", ""))
+        print(result.stdout if verb != "status" else "", end="")
+        self.counts["kills"] += result.returncode == -9
+        self.reported |= {path for path in self.damaged if f"FAILED\t{path}\n" in result.stdout}
+        if "stopped updating" in result.stdout:
+            self.reported |= self.damaged
+        self.reported = {path for path in self.reported if not self.is_intact(path)}
+        listed = read_manifest()
+        require_none([p for p in self.reported if listed.get(p) != sha256(self.good[p][0])],
+                     "the checksum was discarded")
+        return result.returncode, result.stdout
+
+    def update(self, *options, may_die=False):
+        delete = ["--delete"] if os.path.exists(MANIFEST) else []
+        return self.run("update", "-q", "--protect=20%", f"--max-changes={self.LIMIT}", *delete,
+                        *options, TREE, may_die=may_die)
+
+    def ask_for(self, path, *options, may_die=False):
+        is_listed = read_manifest().get(path) == sha256(self.good[path][0])
+        status, output = self.run("scrub", f"--restore={path}", *options, may_die=may_die)
+        require(status != 0 or self.is_intact(path), f"the restore of {path} has passed falsely")
+        if status != -9 and is_listed and not self.is_intact(path):
+            self.counts["failed restores"] += 1
+            self.reported.add(path)
+        return status, output
+
+    # --- What happens before the operator looks.
+
+    def move(self):
+        """Moved files use up the recovery data of their set, until an update has found them."""
+        for path in self.choose_intact(4, 7):
+            self.names += 1
+            target = TREE / f"album{self.names // 10}" / f"moved{self.names}"
+            (self.BASE / target).parent.mkdir(exist_ok=True)
+            (self.BASE / path).rename(self.BASE / target)
+            self.good[target] = self.good.pop(path)
+            self.edited.add(target)
+
+    def overwrite(self):
+        for path in self.choose_intact(1, 1) or sorted(self.failed):
+            print(f"  overwrite {path}")
+            self.lost.add(path)
+            self.store(path, *self.new_version())
+
+    def overwrite_many(self):
+        for _ in range(self.LIMIT + 1):
+            self.overwrite()
+
+    def delete(self):
+        for path in self.choose_intact(1, 1):
+            print(f"  delete {path}")
+            self.lost.add(path)
+            (self.BASE / path).unlink()
+
+    def rot_and_interrupt(self):
+        """The user interrupts the scrub, and then a bad backup is copied over the file."""
+        self.corrupt(is_silent=True)
+        self.run("scrub", "-q", may_die=True)
+        for path in sorted(self.failed & self.reported):
+            self.store(path, *self.new_version())
+
+    def cron(self):
+        self.update(may_die=self.random.random() < 0.5)
+
+    def restore_from_absent_disk(self):
+        for path in self.choose(self.damaged, 1, 1):
+            self.ask_for(path, "--from=absent")
+
+    # --- The operator.
+
+    def recover(self, path):
+        status, output = self.ask_for(path, may_die=self.random.random() < 0.3)
+        if status == -9 or "run the usual update command" in output:
+            if status != -9 or self.random.random() < 0.5:
+                self.happen(self.cron)
+            status, output = self.ask_for(path)
+        if status == 0:
+            require(self.ask_for(path)[0] == 0, "a restore cannot be repeated")
+        else:
+            self.counts["backups"] += 1
+            self.store(path, *self.good[path])
+        self.reported.discard(path)
+
+    def live(self, incidents):
+        events = [self.move, self.move, self.overwrite, self.overwrite, self.overwrite_many,
+                  self.delete, self.rot_and_interrupt, self.cron, self.restore_from_absent_disk]
+        self.quiet_night()
+        for _ in range(incidents):
+            for event in self.random.sample(events, 4):
+                self.happen(event)
+            for path in sorted(self.damaged):
+                if not self.is_intact(path):
+                    self.recover(path)
+            self.update(*(f"--accept={path}" for path in sorted(self.damaged)))
+            self.lost, self.failed = set(), set()
+            self.quiet_night()
+
+
 def can_rot():
     probe = pathlib.Path("probe")
     probe.write_bytes(b"a")
@@ -1146,6 +1269,8 @@ def main():
         try:
             if sys.argv[4] in ("accidents", "mounts"):
                 Accidents(seed, sys.argv[4] == "mounts", counts).live(length)
+            elif sys.argv[4] == "hints":
+                Hints(seed, libraries[1], counts).live(length)
             else:
                 live_with_backup(seed, length, counts, *libraries)
         except Contradiction as contradiction:

@@ -52,6 +52,12 @@ run_on_tmpfs()
 		"${MODEL_SEEDS:-4}" 3 accidents
 }
 
+@test "ckcheck: an operator who follows the hints loses no file to moves, mistakes and kills" {
+	compile_preload die_at
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+		"${MODEL_SEEDS:-8}" 3 hints "$PWD/die_at.so"
+}
+
 @test "ckcheck: the nightly jobs remember damage while a disk is absent, and resume on its return" {
 	unshare -m mount -t tmpfs none . || skip_denied mounts
 	run_on_tmpfs unshare -m "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \

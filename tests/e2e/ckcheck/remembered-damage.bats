@@ -340,3 +340,111 @@ is_after()
 	run -1 ckcheck scrub -q -C copy --state copy.state S
 	cmp before S.recovery/state
 }
+
+# --- A report is a record.
+
+@test "ckcheck: no failure or stop is printed before it is saved" {
+	local point killed printed=0
+
+	compile_preload die_at
+	for ((point = 1; point == 1 || killed == 137; point++)); do
+		cp backup/1 p/1
+		touch -r backup/1 p/1
+		ckcheck scrub -q S
+		overwrite p/1
+		touch -r backup/1 p/1
+		LD_PRELOAD=$PWD/die_at.so DIE_AT=$point run ckcheck scrub -q S
+		killed=$status
+		[[ $output == *FAILED* ]] || continue
+		((++printed))
+		overwrite p/1
+		run -1 update --dry-run
+	done
+	((printed > 0))
+
+	cp -a backup/1 p
+	update
+	overwrite p/{1..8}
+	for point in {1..20}; do
+		LD_PRELOAD=$PWD/die_at.so DIE_AT=$point run update
+		[[ $output != *'stopped updating'* ]] || break
+	done
+	cp -a backup/{2..8} p
+	assert_remembered 77
+}
+
+@test "ckcheck scrub --restore: the update that a hint asks for does not record the accident" {
+	mkdir p/album
+	mv p/{5..12} p/album
+	overwrite p/1
+	run -1 ckcheck scrub --restore p/1 S
+	assert_output_has 'run the usual update command'
+	run -1 update
+	ckcheck scrub -q --restore p/1 S
+	cmp p/1 backup/1
+	[ "$(stat -c %y p/1)" = "$(stat -c %y backup/1)" ]
+}
+
+@test "ckcheck scrub --restore: a request counts even if the other copy is absent" {
+	overwrite p/1
+	rm p/2
+	run -66 ckcheck scrub --restore p --from absent S
+	run -1 --separate-stderr update
+	[ "$(sort <<<"$output")" = $'FAILED\tp/1\nMISSING\tp/2' ]
+	ckcheck scrub -q --restore p S
+	diff -r p backup
+	update
+}
+
+@test "ckcheck scrub --restore: one --accept-from releases the edits that a mistake has held" {
+	overwrite p/{1..3}
+	touch p/4
+	run -66 ckcheck scrub --restore . --from absent S
+	run -1 update
+	block=$(doc_block protect-archive '>held')
+	block+=$'\n'$(doc_block protect-archive '--accept-from held')
+	run -0 sh -c "${block//archive.sha256 photos/S p}"
+	update
+	ckcheck check -q S
+	assert_file_is p/1 garbage
+}
+
+@test "ckcheck update: a failed restore of part of an accident does not hide the rest" {
+	overwrite p/{1..8}
+	run -66 ckcheck scrub --restore=p/{1..4} --from absent S
+	run -77 update
+	assert_output_has '4 failed'
+	grep -F "$(sha256sum <backup/8 | cut -c 1-64)" S
+}
+
+@test "ckcheck scrub --restore: a request that comes too late fails, and a success can be repeated" {
+	overwrite p/1 p/2
+	ckcheck scrub -q --restore p/2 S
+	update
+	run -1 --separate-stderr ckcheck scrub --restore ./p/1 S
+	assert_stderr_has "the update of $(awk '$2 == "CHANGED" { print $1 }' S.state.log)"
+	for name in p/2 p/3 p; do
+		run -0 --separate-stderr ckcheck scrub -q --restore "$name" S
+		assert_stderr_has 'nothing was restored'
+	done
+}
+
+@test "ckcheck update: a checkout that saves two files unchanged is no copy" {
+	for name in 1 2 3 4; do
+		cp "p/$name" new
+		((name > 2)) || echo edit >>new
+		mv new "p/$name"
+	done
+	update
+	ckcheck check -q S
+}
+
+@test "ckcheck update: --accept warns about a path that matches nothing" {
+	overwrite p/1
+	touch -r backup/1 p/1
+	printf '%s\n' p/2 p/typo >list
+	run -1 --separate-stderr update --accept "$PWD/p/1" --accept p/ --accept-from list
+	assert_stderr_has "match no listed file: $PWD/p/1, p/typo"
+	run -0 --separate-stderr update --accept p/1 --accept absent
+	assert_stderr_has 'match no listed file: absent'
+}

@@ -2,8 +2,9 @@
  * Adds reported damage to a saved state, and changes nothing else in it.
  *
  * Once update or scrub has reported damage, no unattended run may discard the checksums concerned.
- * The report must therefore be kept even if the rest of the run is not, as after a stop of the
- * guard, and it must reach the state's backup copy, which may describe an older manifest.
+ * It is therefore saved before it is printed (manifest_edit_report). It must be kept even if the
+ * rest of the run is not, as after a stop of the guard, and it must reach the state's backup copy,
+ * which may describe an older manifest.
  *
  * If the state cannot take a failure, each header that can be written gets STOP_UNRECORDED. In the
  * state, that makes an update read every file, so the stop ends only when the failures are known

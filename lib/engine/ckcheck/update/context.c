@@ -63,6 +63,38 @@ bool update_is_accepted(const struct update *u, const char *path)
 	return update_is_named(u, path);
 }
 
+/* Return whether a path of --accept is a directory above a listed file. */
+static bool is_accepted_directory(const struct update *u, struct span path)
+{
+	const struct opt_texts *accepted = &u->config->accepted;
+
+	for (size_t a = 0; a < accepted->count; a++) {
+		if (!span_equal(entry_name_strip_dot(span_str(accepted->items[a])), path))
+			continue;
+		for (size_t i = 0; i < u->lines.count; i++)
+			if (u->lines.items[i].name != NULL &&
+			    entry_name_is_within(u->lines.items[i].name, accepted->items[a]))
+				return true;
+	}
+	return false;
+}
+
+void update_warn_of_unmatched(const struct update *u)
+{
+	struct failure_sample paths = { .count = 0 };
+
+	for (size_t i = 0; i < u->named.count; i++) {
+		const struct span path = u->named.entries[i].key;
+
+		if (!manifest_edit_has_name(&u->lines, path) && !is_accepted_directory(u, path))
+			failure_sample_add(&paths, path.data);
+	}
+	if (paths.count > 0)
+		log_warning_hint(LOG_TEXT("%s: these accepted paths match no listed file%s",
+					  u->lines.name, failure_sample_text(&paths)),
+				 "write each path as the update prints it");
+}
+
 bool update_must_keep(const struct update *u, const struct manifest_edit_line *line)
 {
 	return line_verdict_has_failed(&u->lines, line) && !update_is_named(u, line->name);

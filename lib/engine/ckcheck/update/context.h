@@ -106,6 +106,9 @@ bool update_is_named(const struct update *u, const char *path);
 /* Return whether the path is named, or --accept names a directory above it. */
 bool update_is_accepted(const struct update *u, const char *path);
 
+/* Warn of the accepted paths that match no line, after the new files have been added. */
+void update_warn_of_unmatched(const struct update *u);
+
 /*
  * Return whether a file must keep its entry whatever has happened to it, because it has failed and
  * is not accepted by its own name.
