@@ -230,6 +230,7 @@ listed()
 	compile_preload slow_requests
 	tree=$(mktemp -d /dev/shm/holdfast-slow-XXXXXX) || skip '/dev/shm is not writable'
 	seq 300 | split -l 1 -a 3 - "$tree/slow"
+	truncate -s 0 "$tree"/slow??[am]
 	first=$(taskset -cp $$ | grep -oE ': [0-9]+' | cut -c 3-)
 	set -- env LD_PRELOAD="$PWD/slow_requests.so" SLOW_REQUEST_MS=5 taskset -c "$first" ckcheck
 	SLOW_MOST=default "$@" sum -r "$tree" >sums

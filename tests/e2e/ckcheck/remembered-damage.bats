@@ -448,3 +448,48 @@ is_after()
 	run -0 --separate-stderr update --accept p/1 --accept absent
 	assert_stderr_has 'match no listed file: absent'
 }
+
+@test "ckcheck update: failed files count after a rename, and so do their bytes" {
+	overwrite p/{1..8}
+	run -66 ckcheck scrub --restore=p/{1..4} --from absent S
+	mkdir p/broken
+	mv p/{1..4} p/broken
+	run -77 update
+
+	mkdir q
+	cp backup/* q
+	truncate -s 1M q/large{1..5}
+	ckcheck update -q Q q
+	rm q/large*
+	run -1 ckcheck scrub --restore=q/large{1..3} Q
+	run -77 ckcheck update --delete Q q
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck scrub --restore: an interrupted restore can be repeated, and restores the mtime" {
+	local point killed
+
+	compile_preload die_at
+	for ((point = 1; point == 1 || killed == 137; point += 2)); do
+		echo "$point" >>p/1
+		update
+		cp -p p/1 good
+		: >p/1
+		run -1 update
+		LD_PRELOAD=$PWD/die_at.so DIE_AT=$point run ckcheck scrub --restore p/1 S
+		killed=$status
+		ckcheck scrub -q --restore p/1 S
+		ckcheck scrub -q --restore p/1 S
+		[ "$(stat -c %y p/1)" = "$(stat -c %y good)" ]
+	done
+}
+
+@test "ckcheck scrub --restore: a file that was moved over the restored one stays listed" {
+	mv p/2 p/1
+	run -0 ckcheck scrub --restore p/1 S
+	assert_output_has 'p/2 was moved over p/1'
+	run -1 update
+	mv S.recovery/damaged/p/1 p/2
+	update
+	diff -r p backup
+}

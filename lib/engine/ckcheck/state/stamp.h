@@ -55,7 +55,8 @@ bool stamp_is_dependable(const struct subtree *tree, const char *path);
 /*
  * Return the stamp to record for a file that failed verification. `now` is its current stamp, and
  * `then` its recorded one. The result follows the file, so that a later rename is recognized. It
- * keeps the access of `then`, and has a ctime only while the file is unchanged since it matched.
+ * keeps the mtime and access of `then`, and has a ctime only while the file is unchanged since it
+ * matched.
  */
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
 

@@ -92,7 +92,7 @@ void update_warn_of_unmatched(const struct update *u)
 	if (paths.count > 0)
 		log_warning_hint(LOG_TEXT("%s: these accepted paths match no listed file%s",
 					  u->lines.name, failure_sample_text(&paths)),
-				 "write each path as the update prints it");
+				 "write each path as the manifest does, from the same directory");
 }
 
 bool update_must_keep(const struct update *u, const struct manifest_edit_line *line)

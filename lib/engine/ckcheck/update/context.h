@@ -55,6 +55,7 @@ struct update {
 	struct {
 		struct failure_sample changed, emptied;
 		uint64_t held_back;
+		uint64_t moved_failures; /* files that had failed before, and were renamed */
 	} edits; /* counted for the guard */
 	struct update_loss {
 		struct failure_sample files;
