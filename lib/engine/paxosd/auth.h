@@ -48,7 +48,8 @@ bool api_is_revoked(const struct api_call *call);
 /*
  * Check one of the caller's permissions. Return KV_OK, or else note the missing permission for the
  * audit log and return a denial: KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY. For a revoked
- * token, api_check_keys returns KV_ERR_AUTH_TOKEN instead of KV_OK.
+ * token, api_check_keys returns KV_ERR_AUTH_TOKEN instead of KV_OK, and for a remote client that
+ * --insecure no longer admits, KV_ERR_AUTH_DISABLED.
  */
 enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
 			     const struct kv_keys *keys);
