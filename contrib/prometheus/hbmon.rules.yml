@@ -14,6 +14,13 @@ groups:
         annotations:
           summary: "The monitor at {{ $labels.instance }} does not respond."
           description: "No failure is reported while it is down."
+      - alert: HbmonRestarting
+        expr: changes(process_start_time_seconds{job=~"hbmon.*"}[15m]) >= 3
+        labels:
+          severity: critical
+        annotations:
+          summary: "The monitor at {{ $labels.instance }} keeps restarting."
+          description: "It may not run long enough to report a failure. Its log has the reason."
       - alert: HbmonActionsStuck
         expr: >-
           min_over_time(hbmon_actions_left[10m]) > 0

@@ -22,6 +22,25 @@ tests:
             exp_annotations:
               summary: "The monitor at bad does not respond."
               description: "No failure is reported while it is down."
+  - name: HbmonRestarting
+    interval: 1m
+    input_series:
+      - series: 'process_start_time_seconds{job="hbmon",instance="bad"}'
+        values: '0+60x10'
+      - series: 'process_start_time_seconds{job="hbmon",instance="deployed"}'
+        values: '0 60 120x8'
+      - series: 'process_start_time_seconds{job="other",instance="bad"}'
+        values: '0+60x10'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HbmonRestarting
+      - eval_time: 5m
+        alertname: HbmonRestarting
+        exp_alerts:
+          - exp_labels: {job: hbmon, instance: bad, severity: critical}
+            exp_annotations:
+              summary: "The monitor at bad keeps restarting."
+              description: "It may not run long enough to report a failure. Its log has the reason."
   - name: HbmonActionsStuck
     interval: 1m
     input_series:

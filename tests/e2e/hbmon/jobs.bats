@@ -496,3 +496,29 @@ all_show()
 	declare_job 'every = 1h' 'fall = 2' 'deadline = 1h'
 	run -64 hbmon watch --config hbmon.conf --check-config
 }
+
+@test "hbmon: one name holds at most an eighth of the descriptors, and its other jobs still count" {
+	local runs=()
+
+	add_job backup
+	ulimit -n 128
+	watch --config hbmon.conf --http "${page:=127.0.0.1:$(free_port)}"
+	mkfifo gate
+	exec 5<>gate
+	for number in {1..24}; do
+		hbmon run -n backup --to "$monitor" --spool "spool$number" -- \
+			sh -c "touch started$number; read -r _ <gate" 2>/dev/null 3>&- 4>&- 5>&- &
+		runs+=("$!")
+		wait_until 60 test -e "started$number"
+	done
+	pids+=("${runs[@]}")
+	wait_until 60 eval '(($(count_running) >= 16))'
+	[ "$(count_running)" = 16 ]
+	run -7 hbmon run -n backup --to "$monitor" --spool spool -- sh -c 'exit 7'
+	wait_until 60 has backup down exit:7
+}
+
+count_running()
+{
+	curl -sf "http://$page/status.json" | jq '[.. | .running? | numbers] | add'
+}

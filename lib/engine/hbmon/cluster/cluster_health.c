@@ -285,7 +285,7 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 	m->due_ms = num_max(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
 	/* When the network returns, a monitor responds some time before its state has arrived. */
 	if (m->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
-	    v.live < v.quorum && !is_duplicate)
+	    v.is_isolated && !is_duplicate)
 		m->due_ms = num_max(m->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
 	if (v.is_settled && now_ms >= m->due_ms &&
 	    (m->verdict != VERDICT_DOWN || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
@@ -447,7 +447,7 @@ static void check(void *arg)
 	uint64_t now_ms = clock_now_ms();
 	struct shared_view v = shared_sync_view(h->sync, now_ms);
 
-	if (v.live < v.quorum)
+	if (v.is_isolated)
 		h->isolated_ms = now_ms;
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
 		update_name(h, &h->all[i]);

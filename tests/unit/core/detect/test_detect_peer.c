@@ -259,6 +259,19 @@ static void test_detect_peer__a_stall_prolongs_only_a_wait_that_it_has_interrupt
 	}
 }
 
+static void test_detect_peer__the_time_after_a_closed_connection_is_discounted_once(void **state)
+{
+	struct world w = start();
+	const uint64_t closed_us = w.now_us;
+
+	(void)state;
+	see(&w, peer_link_end(&w.peer, closed_us, 20 * MS));
+	for (size_t i = 0; i < 100; i++)
+		peer_discount_stall(&w.peer, closed_us + 10 * MS, SECOND);
+	assert_false(peer_has_timed_out(&w.peer, &rules, closed_us + 29 * MS));
+	assert_true(peer_has_timed_out(&w.peer, &rules, closed_us + 30 * MS));
+}
+
 static void test_detect_peer__a_verdict_decides_what_silence_means(void **state)
 {
 	struct world w = start();

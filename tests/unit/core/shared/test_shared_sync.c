@@ -441,6 +441,31 @@ static void test_shared_sync__a_stall_unsettles_the_view(void **state)
 	world_free(w);
 }
 
+/* Stall a monitor for twice the detection time, and return whether that restarts its waits. */
+static bool is_stall_excused(struct world *w, uint64_t running_ms)
+{
+	struct node *n = &w->nodes[1];
+	const uint64_t unsettled_ms = n->sync->unsettled_ms;
+
+	n->paused_until_ms = w->now_ms + 2 * DETECT_MS;
+	run(w, 2 * DETECT_MS + running_ms);
+	return n->sync->unsettled_ms != unsettled_ms;
+}
+
+static void test_shared_sync__a_series_of_stalls_is_excused_only_for_a_while(void **state)
+{
+	struct world *w = world_new(3, 1);
+
+	(void)state;
+	start_all(w);
+	for (unsigned stall = 0; stall < 10; stall++)
+		assert_int_equal(is_stall_excused(w, DETECT_MS / 2), stall <= 3);
+	assert_false(is_stall_excused(w, 2 * DETECT_MS));
+	assert_false(is_stall_excused(w, 4 * DETECT_MS));
+	assert_true(is_stall_excused(w, DETECT_MS));
+	world_free(w);
+}
+
 static void test_shared_sync__a_monitor_that_leaves_is_not_live_at_once(void **state)
 {
 	struct world *w = world_new(3, 1);

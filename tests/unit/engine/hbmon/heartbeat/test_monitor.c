@@ -507,6 +507,44 @@ static void test_monitor__freed_senders_do_not_count_towards_the_limit(void **st
 	stop(&w);
 }
 
+/* --- The monitor's own trouble. */
+
+/* Run the monitor in steps of 10 ms, with drops and stalls. Return its time until the verdict. */
+static uint64_t running_ms_until_down(uint64_t drop_every_ms, uint64_t stall_every_ms)
+{
+	uint64_t running_ms = 0;
+	struct sender *s;
+	struct world w;
+
+	start(&w);
+	live(&w, 7);
+	s = monitor_find(w.monitor, SPAN_LITERAL("web1"));
+	while (s->peer.state != PEER_DOWN && running_ms < 60000) {
+		running_ms += 10;
+		fake_clock_advance_ms(running_ms % stall_every_ms == 0 ? 5010 : 10);
+		if (running_ms % drop_every_ms == 0)
+			monitor_report_drops(w.monitor);
+		if (deadline_at(&s->due) <= clock_now_ms())
+			monitor_tick(s);
+	}
+	stop(&w);
+	return running_ms;
+}
+
+static void test_monitor__recurring_trouble_delays_a_verdict_at_most_fourfold(void **state)
+{
+	static const uint64_t periods_ms[] = { 10, 100, 1000, 2500, UINT64_MAX };
+
+	(void)state;
+	for (size_t drops = 0; drops < ARRAY_COUNT(periods_ms); drops++)
+		for (size_t stalls = 0; stalls < ARRAY_COUNT(periods_ms); stalls++)
+			assert_in_range(
+				running_ms_until_down(periods_ms[drops], periods_ms[stalls]), 1,
+				4 * 3000 + 100);
+	/* Drops still excuse a sender whose heartbeats they may have been. */
+	assert_true(running_ms_until_down(100, UINT64_MAX) > 3 * 3000);
+}
+
 /* --- Queries from another monitor. */
 
 static void say_as_monitor(struct world *w, enum heartbeat_type type, const char *master_key,
@@ -569,6 +607,41 @@ static void test_monitor__a_query_from_another_monitor_gets_one_response(void **
 	say_as_monitor(&w, HEARTBEAT_QUESTION, "some other key here", 2);
 	say_as_monitor(&w, HEARTBEAT_VIEWS, "a key of sixteen", 1); /* unsolicited */
 	assert_int_equal(poll(&ready, 1, 0), 0);
+	observers_free(w.observers);
+	stop(&w);
+}
+
+static void test_monitor__a_restored_sender_is_never_reported_as_heard(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start_with_observers(&w);
+	live(&w, 7);
+	observers_free(w.observers);
+	monitor_free(w.monitor);
+	start_monitor(&w);
+	monitor_restore(w.monitor);
+	w.observers = observers_new(&(struct observers_config){ .loop = w.loop,
+								.name = "mon1",
+								.detect_us = 3000000,
+								.monitor = w.monitor,
+								.keys = &w.keys },
+				    "127.0.0.1:9");
+	for (uint64_t number = 1; number <= 4; number++) {
+		struct pollfd ready = { .fd = w.fd, .events = POLLIN };
+		struct heartbeat_view v;
+		struct heartbeat views;
+
+		say_as_monitor(&w, HEARTBEAT_QUESTION, "a key of sixteen", number);
+		assert_int_equal(poll(&ready, 1, 60000), 1);
+		assert_int_equal(udp_receive(w.fd, &w.batch), 1);
+		assert_int_equal(heartbeat_read(&views, w.batch.datagrams[0]), 0);
+		assert_true(heartbeat_view_next(&views.views, &v));
+		assert_int_equal(v.view, number <= 2 ? LOCATE_NEVER_SEEN : LOCATE_SILENT);
+		assert_int_equal(v.silent_ms, UINT32_MAX);
+		fake_clock_advance_ms(1000);
+	}
 	observers_free(w.observers);
 	stop(&w);
 }

@@ -1,0 +1,192 @@
+#!/usr/bin/env bats
+# Whatever keeps disturbing the monitors, every kind of subject that fails gets its alert.
+# Takes long: starts first.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by hosts.bash; each test has its own pids
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hosts
+
+# Each test crosses these subjects with one cause.
+SUBJECTS='hanging crashing missed-job failing-probe absent mon4'
+
+setup()
+{
+	setup_directory
+	pids=()
+	start_hosts mon
+	monitors=$(echo 10.0.0.1:778{1..4} | tr ' ' ,)
+	touch hbmon.conf
+}
+
+teardown()
+{
+	tail -n 20 mon1 mon1.log alerts || :
+	((${#pids[@]} == 0)) || kill -KILL "${pids[@]}" 2>/dev/null || :
+	stop_hosts
+	end_jobs
+}
+
+# start NAME COMMAND...: run a command on the host, and store its process ID in $NAME.
+start()
+{
+	exec_on mon "${@:2}" >>"$1" 2>>"$1.log" 3>&- 4>&- &
+	pids+=("$!")
+	declare -g "$1=$!"
+}
+
+# start_monitor NUMBER [OPTION...]: without CAP_NET_ADMIN, its buffer is as small as a service's.
+start_monitor()
+{
+	mkdir -p "state$1"
+	start "mon$1" setpriv --bounding-set -net_admin hbmon watch -n "mon$1" \
+		-l "10.0.0.1:778$1" --insecure --detect 1s --flap-half-life 0s --config hbmon.conf \
+		--state "state$1" "${@:2}"
+}
+
+start_observer()
+{
+	start_monitor "$1" --observers "$monitors" --quorum 2
+}
+
+start_sender()
+{
+	start "$1" hbmon send -n "$1" --interval 100ms --insecure "$monitors"
+}
+
+disturb()
+{
+	start disturber /usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/disturb.py" "$@"
+	wait_until 60 test -s disturbed
+}
+
+# has NAME STATE: succeed if the first monitor has written this event.
+has()
+{
+	cut -f 2,3 mon1 | grep -qx "$1	$2"
+}
+
+has_drops()
+{
+	grep -q 'datagrams were dropped' mon1.log
+}
+
+start_all()
+{
+	local name
+
+	touch healthy-probe
+	cat >hbmon.conf <<-END
+		[receiver log]
+		type = command
+		command = cat >>$PWD/alerts
+		[sender absent]
+		absence = 2s
+		[job missed-job]
+		every = 8s
+		grace = 1s
+		[probe failing-probe]
+		target = exec:test -e $PWD/healthy-probe
+		interval = 200ms
+	END
+	for name in 1 2 3 4; do
+		start_observer "$name"
+	done
+	for name in hanging crashing absent control; do
+		start_sender "$name"
+	done
+	for name in hanging crashing absent control failing-probe mon{2..4}; do
+		wait_until 60 has "$name" up
+	done
+}
+
+assert_alerts()
+{
+	local name
+
+	kill -STOP "$hanging"
+	kill -KILL "$crashing" "$mon4"
+	kill -TERM "$absent"
+	rm healthy-probe
+	for name in $SUBJECTS; do
+		wait_until 90 has "$name" down
+		wait_until 90 grep -qw -e "$name" alerts
+	done
+	run ! has control down
+	run ! grep -w control alerts
+}
+
+@test "recurring: wrong checksums hide no failure" {
+	start_all
+	disturb checksums 10.0.0.1 778{1..3}
+	assert_alerts
+	has_drops
+}
+
+@test "recurring: overflows hide no failure" {
+	start_all
+	disturb overflow 10.0.0.1 "7781:$mon1" "7782:$mon2" "7783:$mon3"
+	assert_alerts
+	has_drops
+}
+
+@test "recurring: stalls hide no failure" {
+	start_all
+	disturb stalls "$mon1" "$mon2" "$mon3"
+	assert_alerts
+}
+
+@test "recurring: reloads hide no failure" {
+	start_all
+	disturb reloads "$mon1" "$mon2" "$mon3"
+	assert_alerts
+}
+
+# Each run of mon3 is shorter than half the detection time.
+restart_forever()
+{
+	while kill -KILL "$mon3"; do
+		wait "$mon3" || :
+		start_observer 3
+		read -r -t 0.4 _ <>never || :
+	done
+}
+
+@test "recurring: a monitor that keeps restarting hides no failure" {
+	start_all
+	mkfifo never
+	restart_forever 2>/dev/null 3>&- 4>&- &
+	pids+=("$!")
+	assert_alerts
+	kill "$!"
+	pkill -KILL --ns "${host_pid[mon]}" --nslist net -x hbmon
+}
+
+# bats test_tags=ci
+@test "recurring: wrong checksums do not keep a dead sender up" {
+	monitors=10.0.0.1:7781
+	start_monitor 1
+	start_sender hanging
+	wait_until 60 has hanging up
+	disturb checksums 10.0.0.1 7781
+	wait_until 60 has_drops
+	kill -STOP "$hanging"
+	wait_until 60 has hanging down
+}
+
+has_rounds()
+{
+	(($(stat -c %s disturbed) >= $1))
+}
+
+@test "recurring: 300 healthy senders stay up while their heartbeats overflow" {
+	start_monitor 1 --detect 3s
+	wait_until 60 on mon hbmon status -l 10.0.0.1:7781
+	start many "$HOLDFAST_BUILD/tests/lib/senders" 300 500 10.0.0.1:7781
+	wait_until 60 eval '(($(cut -f 2,3 mon1 | sort -u | grep -c "	up") == 300))'
+	disturb overflow 10.0.0.1 "7781:$mon1"
+	wait_until 120 has_rounds 110 # more than four detection times
+	has_drops
+	run ! grep -P '^\S+\t\S+\tdown' mon1
+}
