@@ -256,9 +256,6 @@ static enum exit_code serve(struct serve_context *s, const struct serve_config *
 						    .settings = s->settings,
 						    .apply = reload,
 						    .log = &s->log });
-	} else {
-		loop_stop(s->loop); /* wait for the disk writes of restored transactions */
-		(void)loop_run(s->loop);
 	}
 	metrics_server_free(s->metrics_server);
 	store_health_free(s->store_health);

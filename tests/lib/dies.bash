@@ -27,3 +27,28 @@ dies_everywhere()
 	assert_status 0
 	((at > 15))
 }
+
+# run_script NAME STEP [OPTION...]: run ./plan under two names, and kill the second at this step.
+run_script()
+{
+	tpc-coord run --log log -t 10m "${@:3}" --id "first-$1" plan &&
+		DIE_AT=$2 tpc-coord run --log log -t 10m "${@:3}" --id "second-$1" plan
+}
+
+# script_dies_everywhere CHECK [OPTION...]: repeat a script after a kill at each step. `CHECK STEP`
+# must assert that both of its transactions have been applied once, and undo them.
+script_dies_everywhere()
+{
+	local at
+
+	compile_preload die_at
+	export LD_PRELOAD=$PWD/die_at.so DIE_OF=tpc-coord
+	for ((at = 1; ; at++)); do
+		run run_script "$at" "$at" "${@:2}"
+		[ "$status" = 137 ] || break
+		run -0 run_script "$at" 1000000 "${@:2}"
+		run -0 tpc-coord recover --log log -t 10m "${@:2}"
+		"$1" "$at"
+	done
+	((status == 0 && at > 5)) || fail "status $status at step $at: $output"
+}

@@ -122,6 +122,7 @@ reuse_transaction_ids()
 	cp -a log copy
 	run_tool tpc-coord recover --log copy
 	assert_status 123
+	assert_stderr_has 'cannot tell whether the branch was committed or lost'
 	pg 'grant execute on function pg_read_file(text) to clerk'
 	run_tool tpc-coord recover --log log
 	assert_status 0

@@ -254,3 +254,14 @@ fails()
 	pg_address+=' dbname=new'
 	pg 'table t'
 }
+
+@test "migrate-shards.sh: the guide's loop migrates tenants that share a table" {
+	pg 'create table if not exists public.currency(id int primary key)'
+	write 1_price.up.sql 'create table price(currency int references public.currency);' @x
+	mv m migrations
+	mv list tenants.txt
+	sed -n '/^tenants=/,/^done/p' "$HOLDFAST_SOURCE/docs/guide/howto/migrate-shards.md" |
+		sed "s|dbname=app|${pg_address#pg:}|" >recipe
+	PATH=$HOLDFAST_SOURCE/examples:$PATH bash recipe
+	holds x
+}
