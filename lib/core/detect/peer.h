@@ -79,7 +79,8 @@ struct peer {
 	uint64_t alive_us; /* time of the last reply */
 	uint64_t next_ping_us;
 	uint64_t wait_until_us; /* timeouts do not declare the sender down before this time */
-	uint64_t link_end_us; /* when the connection closed, if is_link_closed */
+	uint64_t
+		link_end_us; /* when the connection closed, plus discounted time, if is_link_closed */
 };
 
 /* Return the effective detection time, which is at least three heartbeat intervals. */
@@ -157,5 +158,8 @@ uint64_t peer_due_us(const struct peer *p, const struct peer_rules *rules);
 
 /* Exclude stall_us, during which the monitor was not running, from the sender's silence. */
 void peer_discount_stall(struct peer *p, uint64_t now_us, uint64_t stall_us);
+
+/* Keep a stall out of the wait for the next verdict, or it would always meet stale views. */
+void peer_postpone_recheck(struct peer *p, uint64_t stall_us);
 
 #endif
