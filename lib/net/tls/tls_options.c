@@ -50,8 +50,7 @@ struct tls_options tls_options_with_environment(struct tls_options options)
 						       .crl = variable("HOLDFAST_TLS_CRL") });
 }
 
-/* Return the system's bundle of CA certificates, or NULL. */
-static const char *find_system_ca(void)
+const char *tls_options_system_ca(void)
 {
 	static const char *const paths[] = { SYSTEM_CA_FILE, "/etc/pki/tls/certs/ca-bundle.crt",
 					     "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem" };
@@ -70,7 +69,7 @@ static const char *find_system_ca(void)
 const char *__wrap_X509_get_default_cert_file(void);
 const char *__wrap_X509_get_default_cert_file(void)
 {
-	const char *path = find_system_ca();
+	const char *path = tls_options_system_ca();
 
 	return path != NULL ? path : SYSTEM_CA_FILE;
 }
@@ -93,7 +92,7 @@ struct tls_system_cas tls_options_system_cas(void)
 
 #ifdef HOLDFAST_STATIC
 	if (cas.file == NULL)
-		cas.file = find_system_ca();
+		cas.file = tls_options_system_ca();
 	if (cas.directory == NULL)
 		cas.directory = SYSTEM_CA_DIRECTORY;
 #endif
@@ -106,7 +105,7 @@ static bool has_system_cas(void)
 	bool has_entry;
 
 	if (tls_options_default_ca() != NULL || variable("SSL_CERT_DIR") != NULL ||
-	    find_system_ca() != NULL)
+	    tls_options_system_ca() != NULL)
 		return true;
 	d = directory_open(AT_FDCWD, SYSTEM_CA_DIRECTORY);
 	has_entry = directory_next(&d);

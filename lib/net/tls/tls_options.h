@@ -69,6 +69,9 @@ struct tls_options tls_options_with_environment(struct tls_options options);
 /* Return SSL_CERT_FILE, which a client uses if no CA is specified, or NULL. */
 const char *tls_options_default_ca(void);
 
+/* Return the system's bundle of CA certificates, or NULL. */
+const char *tls_options_system_ca(void);
+
 struct tls_system_cas {
 	const char *file, *directory; /* NULL: libcurl's own default */
 };

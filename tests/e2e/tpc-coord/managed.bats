@@ -43,7 +43,10 @@ teardown()
 # Whether a crash loses a branch depends on the server's timer, so the test decides instead.
 end_unconfirmed_branch()
 {
-	run -137 env HOOK_KILL=commit:one tpc-coord run --log log -t 10m --jobs 1 --id x plan
+	needs_strace
+	tpc-coord run --log log -t 10m plan # registers the participants
+	HOOK_TRACE='prepare:two signal=KILL' run -137 \
+		tpc-coord run --log log -t 10m --jobs 1 --id x plan
 	branch=$(my 'xa recover' |
 		awk '{ printf "\"%s\", \"%s\"", substr($4, 1, $2), substr($4, $2 + 1) }')
 	wait_until 60 my "xa $1 $branch"
@@ -66,7 +69,7 @@ end_unconfirmed_branch()
 @test "tpc-coord: a branch that is missing after a lazy server's restart is not called committed" {
 	my 'set global innodb_flush_log_at_trx_commit = 0'
 	end_unconfirmed_branch rollback
-	my 'flush engine logs'
+	my 'set global innodb_flush_log_at_trx_commit = 1; insert into books.sale values (2)'
 	# The server's start is known to the second.
 	wait_until 60 eval '(($(my "show status like \"Uptime\"" | cut -f 2) > 1))'
 	crash my

@@ -260,7 +260,7 @@ fails()
 	write 1_price.up.sql 'create table price(currency int references public.currency);' @x
 	mv m migrations
 	mv list tenants.txt
-	sed -n '/^tenants=/,/^done/p' "$HOLDFAST_SOURCE/docs/guide/howto/migrate-shards.md" |
+	doc_block migrate-shards 'tenants=' |
 		sed "s|dbname=app|${pg_address#pg:}|" >recipe
 	PATH=$HOLDFAST_SOURCE/examples:$PATH bash recipe
 	holds x
