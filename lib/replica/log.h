@@ -27,7 +27,6 @@ struct replica_log {
 	struct wal *wal;
 	struct buf body; /* the buffer for wal_read */
 	uint64_t config_index; /* no configuration entry has a higher index */
-	uint64_t bytes_since_snapshot;
 	/* The cache, indexed by entry index modulo its size. */
 	struct core_entry cache[REPLICA_CACHE_ENTRIES];
 	struct core_entry uncached; /* read from disk while a newer entry occupies its slot */

@@ -31,6 +31,7 @@
 #include "net/loop.h"
 
 struct replica;
+struct replica_transfer;
 struct replica_writes;
 
 /*
@@ -86,7 +87,7 @@ struct replica_config {
 	 * data directory must not be used again.
 	 */
 	void (*on_differs)(void *arg);
-	/* Called with a negative errno if a snapshot cannot be saved or opened; may be NULL. */
+	/* Called with a negative errno if a snapshot cannot be saved or read; may be NULL. */
 	void (*on_snapshot_failure)(void *arg, int error);
 	void *failure_arg;
 	/* Receives measurements for metrics; may be NULL. */
@@ -282,6 +283,9 @@ void replica_counts(const struct replica *r, struct replica_counts *counts);
 
 /* Return the queue of pending writes (replica/writes.h), so that tests can observe batching. */
 const struct replica_writes *replica_pending_writes(const struct replica *r);
+
+/* Return the snapshot transfers (replica/transfer.h), so that a simulation can aim its faults. */
+const struct replica_transfer *replica_transfers(const struct replica *r);
 
 /*
  * Start a leadership transfer to target. If it succeeds, the status soon shows the new leader; a

@@ -1,9 +1,10 @@
 /*
  * LD_PRELOAD library that simulates a host that slept: CLOCK_BOOTTIME is an hour ahead once the
- * file $SLEPT_CLOCK exists.
+ * file $SLEPT_CLOCK exists, and one more second for each of its bytes.
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -13,11 +14,12 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 {
 	const char *path = getenv("SLEPT_CLOCK");
 	int saved_errno = errno, r = (int)syscall(SYS_clock_gettime, clock, out);
+	struct stat st;
 
 	if (r < 0)
 		return r;
-	if (clock == CLOCK_BOOTTIME && path != NULL && access(path, F_OK) == 0)
-		out->tv_sec += 3600;
+	if (clock == CLOCK_BOOTTIME && path != NULL && stat(path, &st) == 0)
+		out->tv_sec += 3600 + st.st_size;
 	errno = saved_errno;
 	return 0;
 }

@@ -1,0 +1,110 @@
+#!/usr/bin/env bats
+# Restarts and elections neither strand a member, nor keep a log or a lease forever.
+# shellcheck disable=SC2154 # net and leading are set elsewhere
+# bats file_tags=slow,ci
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/members
+
+setup()
+{
+	setup_directory
+}
+
+teardown()
+{
+	rm -f hung
+	stop_members
+}
+
+write_megabytes()
+{
+	paxosctl bench put -t 1m --clients 1 --count "$1" --value-size 1000000 >/dev/null
+}
+
+has_snapshots()
+{
+	(($(find "$1.paxosd" -name 'snapshot.????????????????' | wc -l) >= $2))
+}
+
+@test "snapshots: a member catches up if the leader changes while it loads one" {
+	compile_preload hung_disk
+	launch_three --protocol paxos
+	wait_until 120 paxosctl put color red
+	stop_member c
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	wait_until 120 paxosctl put color blue
+	write_megabytes 140
+	wait_until 120 has_snapshots a 2
+	wait_until 120 has_snapshots b 2
+	touch hung
+	HUNG_DISK=$PWD/hung HUNG_DISK_FILES='*.part' LD_PRELOAD=$PWD/hung_disk.so launch c 3
+	wait_until 120 test -s hung
+	write_megabytes 70 # the new leader cannot continue from that snapshot
+	wait_until 120 find_leader
+	paxosctl move-leader -t 1m "$(tr ab ba <<<"$leading")"
+	paxosctl bench put -t 1m --clients 1 --count 200
+	rm hung
+	wait_until 120 paxosctl put color green
+	wait_until 120 reads "http://$net.3:2379" color green
+}
+
+restart_alone()
+{
+	end_member a
+	launch a 1
+	wait_until 120 paxosctl put color red
+}
+
+start_alone()
+{
+	choose_net
+	export HOLDFAST_STORE=http://$net.1:2379
+	launch a 1 --cluster "$(list_of a)"
+	wait_until 120 paxosctl put color red
+}
+
+@test "snapshots: a member takes one although it writes little between restarts" {
+	start_alone
+	for _ in 1 2 3; do
+		write_megabytes 12
+		restart_alone
+	done
+	wait_until 120 has_snapshots a 1
+}
+
+# Paxos logs an entry again after a restart, so count the indexes.
+ticks()
+{
+	rm -rf copy
+	cp -a a.paxosd copy
+	paxosctl dump copy 2>/dev/null | grep -w tick | cut -f 1 | sort -u | wc -l
+}
+
+# Advance the clock by ten seconds at a time, until the member has counted a tick.
+has_ticked()
+{
+	truncate -s +10 slept
+	paxosctl put -t 1m color red && (($(ticks) >= $1))
+}
+
+@test "leases: a long lease ends although the member restarts within each TTL" {
+	compile_preload slept_clock
+	touch slept
+	export SLEPT_CLOCK=$PWD/slept
+	eval "paxosd() { LD_PRELOAD=$PWD/slept_clock.so exec '$(command -v paxosd)' \"\$@\"; }"
+	start_alone
+	paxosctl put -t 1m --ttl 50m key value
+	for count in 2 4; do
+		truncate -s +590 slept
+		wait_until 60 has_ticked $((count - 1))
+		truncate -s +590 slept
+		wait_until 60 has_ticked "$count"
+		restart_alone
+	done
+	wait_until 60 has_ticked 4 # the leader then ages its timers
+	reads "$HOLDFAST_STORE" key value
+	truncate -s +1300 slept # 30 minutes are proven, so 20 remain
+	wait_until 60 eval 'paxosctl get -t 1m key; (($? == 1))'
+}
