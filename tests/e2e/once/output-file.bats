@@ -1,0 +1,107 @@
+#!/usr/bin/env bats
+# once try --output, and the guide's script for a job that has stalled.
+# shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	export HOLDFAST_STORE=local:$PWD/store.db
+	mkdir out
+	echo old >out/file
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# keeps STATUS ARGUMENT...: the call fails, says so, and leaves only the old file.
+keeps()
+{
+	run "-$1" once try -o out/file "${@:2}"
+	assert_output_has 'not replaced'
+	[ "$(ls -A out)/$(<out/file)" = file/old ]
+}
+
+@test "once try -o: a success replaces the file, which keeps its mode" {
+	chmod 640 out/file
+	run -0 once try -o out/file -c 'echo new | cat' </dev/null
+	assert_output_is ''
+	[ "$(<out/file)/$(stat -c %a out/file)" = new/640 ]
+	once try --output out/sorted -- sort <out/file
+	once try -o out/file --stdin -- tac <<<$'a\nb'
+	[ "$(cat out/sorted out/file)" = $'new\nb\na' ]
+}
+
+@test "once try -o: only the output of the last attempt is kept" {
+	once try -o out/file --retries 1 --retry-delay 0 -c 'echo >>runs; cat runs | wc -l
+		test "$(wc -l <runs)" = 2' </dev/null
+	[ "$(<out/file)" = 2 ]
+}
+
+@test "once try -o: a failure, a signal or a time limit keeps the file" {
+	keeps 3 -c 'echo >>runs; echo new; exit 3' </dev/null
+	[ "$(wc -l <runs)" = 1 ]
+	keeps 1 -c '{ echo new; false; } | cat' </dev/null
+	keeps 137 -c 'echo new; kill -9 $$' </dev/null
+	keeps 124 --time-limit 0.1 -c 'echo new; tail -f /dev/null' </dev/null
+}
+
+@test "once try -o: doubtful output keeps the file, and is not retried" {
+	keeps 65 --retries 2 -c 'echo >>runs' </dev/null
+	keeps 64 --retries 2 -c 'echo >>runs; cat' < <(echo new)
+	assert_output_has "-c 'PRODUCER | COMMAND'"
+	keeps 64 -- cat < <(echo new)
+	keeps 75 --retries 2 -c 'echo >>runs; touch -d 2020-01-01 out/file; echo new' </dev/null
+	[ "$(wc -l <runs)" = 3 ]
+	run -75 once try -o out/other -c 'echo archive >out/other; echo listing' </dev/null
+	[ "$(<out/other)" = archive ]
+}
+
+@test "once try -o: a failed write keeps the file, although the command ignores it" {
+	ulimit -f 64
+	keeps 74 -c 'head -c 1000000 /dev/zero || :' </dev/null
+}
+
+# bats test_tags=slow,ci
+@test "once try -o: a process that still holds the output keeps the file" {
+	keeps 74 -c 'echo new; setsid tail -f /dev/null 2>&- 3>&- 4>&- & echo $! >pid' </dev/null
+	kill "$(<pid)" || :
+}
+
+@test "once try -o: the command does not run if the file cannot be replaced" {
+	for file in missing/file out /dev/null; do
+		run ! once try -o "$file" -- touch ran
+		assert_output_has 'cannot replace'
+	done
+	[ ! -e ran ]
+}
+
+@test "once -o: a key or a step is told to nest once try" {
+	run -64 once -o out/file key -- date
+	assert_output_has 'once try -o FILE'
+	run -64 once key -c 'once step dump -o out/file -- date'
+	assert_output_has 'once try -o FILE'
+	run -64 once other -c 'once step dump -- date >dump'
+	assert_output_has 'once try -o FILE'
+	once third -c 'once step dump -- once try -o out/file -- echo new' </dev/null
+	[ "$(<out/file)" = new ]
+}
+
+# bats test_tags=slow,ci
+@test "guide: while-growing ends a job that has stalled, which is then retried" {
+	doc_block wait-and-retry 'stalled: ' >while-growing
+	chmod +x while-growing
+	printf '%s\n' '#!/bin/sh' 'echo $$ >>pids; echo data >>stream' \
+		'test -e warm || { touch warm; exec tail -f /dev/null; }' >record
+	chmod +x record
+	run -124 once try --retries 0 -- ./while-growing stream 1s ./record </dev/null
+	assert_output_has 'stalled: stream'
+	run ! kill -0 "$(<pids)"
+	run -0 once try --retries 0 -- ./while-growing stream 5m ./record </dev/null
+	run -3 once try --retries 0 -- ./while-growing stream 5m sh -c 'exit 3' </dev/null
+}
