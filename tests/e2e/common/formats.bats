@@ -323,15 +323,15 @@ set_format()
 @test "formats: a newer data directory or decision log is refused" {
 	unpack paxosd
 	unpack tpc-coord
-	set_format raft 4
-	refuses raft/meta 'unsupported format 4' paxosd --data raft -l 127.0.0.1:0
+	set_format raft 5
+	refuses raft/meta 'unsupported format 5' paxosd --data raft -l 127.0.0.1:0
 	[[ $stderr != *replace* && $stderr != *restore* ]] # the hints for a corrupt directory
-	refuses raft/meta 'unsupported format 4' paxosctl verify raft
-	set_format log/0 4
+	refuses raft/meta 'unsupported format 5' paxosctl verify raft
+	set_format log/0 5
 	for verb in recover check list; do
-		refuses log/0/meta 'unsupported format 4' tpc-coord $verb --log log
+		refuses log/0/meta 'unsupported format 5' tpc-coord $verb --log log
 	done
-	refuses log/0/meta 'unsupported format 4' tpc-coord outcome --log log finished
+	refuses log/0/meta 'unsupported format 5' tpc-coord outcome --log log finished
 }
 
 @test "formats: an older data directory or decision log is refused" {
@@ -526,8 +526,8 @@ page_checksum()
 	overwrite $segment 0 "$(printf %08x $((0x$stored ^ 0x$old ^ 0x$new)))"
 
 	cp raft/meta meta
-	set_format raft 4
-	refuses $segment 'unsupported format 4' paxosd --data raft -l 127.0.0.1:0
+	set_format raft 5
+	refuses $segment 'unsupported format 5' paxosd --data raft -l 127.0.0.1:0
 	cp meta raft/meta
 	soon_after check_member raft 42 raft
 	cmp -n 64 $segment intact
