@@ -105,3 +105,16 @@ keeps()
 	run -0 once try --retries 0 -- ./while-growing stream 5m ./record </dev/null
 	run -3 once try --retries 0 -- ./while-growing stream 5m sh -c 'exit 3' </dev/null
 }
+
+@test "once try -o: a process substitution, or a link that moves, keeps the file" {
+	run -64 once try -o out/file -- cat <(echo part)
+	ln -s out/file link
+	run -75 once try -o link -c 'echo other >other; ln -sf other link; echo new' </dev/null
+	[ "$(<out/file)" = old ]
+}
+
+@test "once try -o: a signal that ends a writer after the command keeps the file" {
+	run setsid -w once try -o out/file -c 'self=$$; echo part
+		{ tail -s 0.01 --pid $self -f /dev/null; kill -TERM 0; echo end; } &' </dev/null
+	[ "$status/$(<out/file)" != 0/part ]
+}
