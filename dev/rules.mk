@@ -3,7 +3,7 @@
 HEADERS := $(call find,lib bin,%.h)
 
 # --- Static checks
-.PHONY: check-layers check-pure check-glibc check-hardening check-docs check-headers
+.PHONY: check-layers check-pure check-glibc check-backends check-hardening check-docs check-headers
 check-layers:
 	@dev/check/check-layers
 	@dev/check/check-names
@@ -12,6 +12,8 @@ check-pure: $(LIB)
 	@dev/check/check-pure $(B)
 check-glibc: all
 	@dev/check/check-glibc $(TOOLS:%=$(BIN)/%)
+check-backends: all
+	@dev/check/check-backends $(TOOLS:%=$(BIN)/%)
 check-hardening: all
 	@dev/check/check-hardening $(TOOLS:%=$(BIN)/%)
 check-docs: all $(B)/tests/sim/figures/figures
