@@ -161,11 +161,10 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 					(size_t)names.count, m.count, failure_sample_text(&names)),
 			       "run 'ckcheck repair' to restore them");
 	else
-		log_error(
-			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
-			"of them and cannot be restored%s",
-			path, (size_t)names.count, m.count, lost, m.set->parity_count,
-			failure_sample_text(&names));
+		log_error("%s: %zu of %zu files are not OK; %zu block%s damaged in more than %zu "
+			  "of them and cannot be restored%s",
+			  path, (size_t)names.count, m.count, lost, lost == 1 ? " is" : "s are",
+			  m.set->parity_count, failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
 	raid_set_release(&m);

@@ -353,8 +353,8 @@ static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out
 		if (write_group(r, i, out) == 0)
 			missing = r->config->groups.items[i];
 	if (r->unrecognized_count > 0) {
-		log_error("--state %s: the report omits %zu unrecognized lines", r->config->state,
-			  r->unrecognized_count);
+		log_error("--state %s: the report omits %zu unrecognized line%s", r->config->state,
+			  r->unrecognized_count, num_plural(r->unrecognized_count));
 		return EXIT_MALFORMED;
 	}
 	if (missing == NULL)

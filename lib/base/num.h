@@ -84,4 +84,10 @@ const char *num_format_size(uint64_t bytes, char text[static NUM_TEXT_BYTES]);
 /* Format an elapsed time for display as M:SS or H:MM:SS ("0:07", "2:03:05"). Return text. */
 const char *num_format_time(uint64_t ms, char text[static NUM_TEXT_BYTES]);
 
+/* Return the ending of a regular English noun that follows this count. */
+static inline const char *num_plural(uint64_t count)
+{
+	return count == 1 ? "" : "s";
+}
+
 #endif

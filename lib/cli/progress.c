@@ -94,7 +94,7 @@ static void draw(struct progress *p, uint64_t now_ms)
 			 (unsigned long long)num_min(files, p->files_total),
 			 (unsigned long long)p->files_total);
 	else if (files > 0)
-		buf_addf(&line, ", %llu files", (unsigned long long)files);
+		buf_addf(&line, ", %llu file%s", (unsigned long long)files, num_plural(files));
 	buf_addf(&line, ", %s/s", num_format_size(rate, text));
 	if (has_total && rate > 0)
 		buf_addf(&line, ", %s left", num_format_time((total - bytes) * 1000 / rate, text));

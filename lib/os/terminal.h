@@ -22,9 +22,9 @@ int terminal_write(int fd, struct span text) __attribute__((warn_unused_result))
 int terminal_forward(int fd, struct span text) __attribute__((warn_unused_result));
 
 /*
- * Return whether a signal that this process received with this si_code has reached its whole process
- * group, so that a wrapper must not forward it. A terminal signals the foreground group, but reports
- * a hangup only to the session leader. This is async-signal-safe.
+ * Return whether a signal that this process received with this si_code has reached its whole
+ * process group, so that a wrapper must not forward it. A terminal signals the foreground group,
+ * but reports a hangup only to the session leader. This is async-signal-safe.
  */
 bool terminal_has_signaled_group(int number, int code);
 

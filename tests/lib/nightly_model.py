@@ -48,7 +48,7 @@ which needs a private mount namespace, disks are also absent on some nights. It 
 The third form has moved files, mistakes, restores that fail, runs that are killed, and an operator
 who follows each hint literally. It requires that:
 
-- a file keeps its checksum once a run has printed its failure or a stop, even if that run was killed
+- a file keeps its checksum once a run has printed its failure or a stop, even if it was killed
   afterwards, and once a restore of it has ended;
 - a restore of a file exits with status 0 only if the file has its true contents.
 

@@ -289,7 +289,8 @@ in_sandbox()
 {
 	systemd-run --quiet --wait --pipe --collect -p User=app -p ProtectHome=yes \
 		-p StateDirectory=app -p WorkingDirectory=/var/lib/app \
-		-p SystemCallFilter=@system-service -p 'SystemCallFilter=~@resources @privileged' "$@"
+		-p SystemCallFilter=@system-service \
+		-p 'SystemCallFilter=~@resources @privileged' "$@"
 }
 
 wrappers_work_in_a_sandbox()

@@ -79,8 +79,7 @@ struct peer {
 	uint64_t alive_us; /* time of the last reply */
 	uint64_t next_ping_us;
 	uint64_t wait_until_us; /* timeouts do not declare the sender down before this time */
-	uint64_t
-		link_end_us; /* when the connection closed, plus discounted time, if is_link_closed */
+	uint64_t link_end_us; /* if is_link_closed: when it closed, plus discounted time */
 };
 
 /* Return the effective detection time, which is at least three heartbeat intervals. */

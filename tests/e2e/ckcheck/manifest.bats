@@ -22,7 +22,7 @@ load ../../lib/common
 	run -69 --separate-stderr ckcheck check SM3SUMS
 	assert_output_is $'UNKNOWN\ta'
 	assert_stderr_is "ckcheck: SM3SUMS: its name indicates SM3, which is not supported
-ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
+ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	echo b >b
 	sha256sum b >SUMS
 	echo damage >b

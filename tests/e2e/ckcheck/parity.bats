@@ -80,7 +80,7 @@ damage()
 	cp d4/d damaged
 	run_tool ckcheck check -q -C . d5/p
 	assert_status 1
-	assert_stderr_has '1 blocks are damaged in more than 2 of them and cannot be restored'
+	assert_stderr_has '1 block is damaged in more than 2 of them and cannot be restored'
 	run_tool ckcheck repair -q -C . d5/p
 	assert_status 1
 	assert_output_is $'LOST\td1/a\nLOST\td2/b\nLOST\td4/d'

@@ -25,7 +25,7 @@ listed()
 	cd top
 	run -1 --separate-stderr ckcheck check -r -q
 	[ "$output" = $'FAILED\ta/f\nMISSING\tb/deep 100%25/f' ]
-	[[ $stderr == *'a/SHA256SUMS: 1 files: 1 FAILED'* ]]
+	[[ $stderr == *'a/SHA256SUMS: 1 file: 1 FAILED'* ]]
 	run -0 --separate-stderr ckcheck check -r --exclude a --exclude b/ "$PWD"
 	[ "$output" = $'OK\t'"$PWD/f" ]
 }

@@ -417,7 +417,7 @@ is_after()
 	grep -F "$(sha256sum <backup/8 | cut -c 1-64)" S
 }
 
-@test "ckcheck scrub --restore: a request that comes too late fails, and a success can be repeated" {
+@test "ckcheck scrub --restore: a late request fails, and a success can be repeated" {
 	overwrite p/1 p/2
 	ckcheck scrub -q --restore p/2 S
 	update

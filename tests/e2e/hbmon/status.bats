@@ -94,7 +94,7 @@ store()
 		sed -i '3s/db/dc/' $file
 		run_tool hbmon report --state state
 		assert_status 65
-		assert_stderr_has "$file: skipped 1 corrupt lines, beginning with line 3"
+		assert_stderr_has "$file: skipped 1 corrupt line, beginning with line 3"
 		assert_output_has db
 		sed -i 3d $file
 		hbmon report --state state

@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/buf.h"
 #include "base/limit.h"
+#include "base/num.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -36,8 +37,9 @@ void tally_log(const struct verify_tally *t, const char *manifest, bool has_name
 		if (parts[i].count > 0)
 			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",
 				 (unsigned long long)parts[i].count, parts[i].name);
-	log_error("%s: %llu files: %s%s", manifest, (unsigned long long)tally_file_count(t),
-		  text.data, has_names && t->good > 0 ? failure_sample_text(&t->bad) : "");
+	log_error("%s: %llu file%s: %s%s", manifest, (unsigned long long)tally_file_count(t),
+		  num_plural(tally_file_count(t)), text.data,
+		  has_names && t->good > 0 ? failure_sample_text(&t->bad) : "");
 	buf_release(&text);
 }
 

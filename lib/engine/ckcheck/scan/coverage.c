@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/log.h"
 
@@ -66,11 +67,6 @@ void coverage_add_verdict(struct coverage *c, const char *path, bool is_ok)
 		file->is_covered = true;
 }
 
-static const char *plural(uint64_t count)
-{
-	return count == 1 ? "" : "s";
-}
-
 void coverage_log(struct coverage *c, size_t manifest_count, bool is_quiet)
 {
 	size_t uncovered = 0;
@@ -80,8 +76,8 @@ void coverage_log(struct coverage *c, size_t manifest_count, bool is_quiet)
 		uncovered += !c->files[i].is_covered;
 	if (uncovered > 0 || !is_quiet)
 		log_error("%zu manifest%s, %llu file%s verified, %llu not OK, %zu not covered",
-			  manifest_count, plural(manifest_count), (unsigned long long)c->good,
-			  plural(c->good), (unsigned long long)c->bad, uncovered);
+			  manifest_count, num_plural(manifest_count), (unsigned long long)c->good,
+			  num_plural(c->good), (unsigned long long)c->bad, uncovered);
 }
 
 void coverage_release(struct coverage *c)

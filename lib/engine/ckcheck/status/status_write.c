@@ -5,6 +5,7 @@
  */
 #include "engine/ckcheck/status/status_write.h"
 
+#include "base/num.h"
 #include "cli/row.h"
 #include "daemon/metrics.h"
 #include "engine/ckcheck/manifest/line_verdict.h"
@@ -213,9 +214,9 @@ void status_write_nagios(const struct archive_status *s, struct out *out)
 	for (size_t i = 0; i < s->problem_count; i++)
 		buf_addf(&line, "%s%s", s->problems[i].text,
 			 i + 1 < s->problem_count ? ", " : "; ");
-	buf_addf(&line, "%llu files, %.1f%% verified in %d days, %.1f%% redundancy left |",
-		 (unsigned long long)s->files, 100 * s->recent_ratio, STATUS_RECENT_DAYS,
-		 s->recovery.redundancy_left);
+	buf_addf(&line, "%llu file%s, %.1f%% verified in %d days, %.1f%% redundancy left |",
+		 (unsigned long long)s->files, num_plural(s->files), 100 * s->recent_ratio,
+		 STATUS_RECENT_DAYS, s->recovery.redundancy_left);
 	for (const struct field *f = fields.items; f->name != NULL; f++)
 		if (f->kind == FIELD_RATIO)
 			buf_addf(&line, " %s=%.3f%%", f->name, 100 * f->ratio);

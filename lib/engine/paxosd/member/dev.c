@@ -15,6 +15,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "engine/paxosd/member/advertise.h"
 #include "engine/paxosd/member/member.h"
 #include "net/socket.h"
@@ -83,10 +84,10 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	if (roster_load(&first, m->data, NULL) == 0)
 		before = cluster_members_find(&first, cluster_member_id(span_str(m->name)));
 	if (before != NULL && first.count != d->count)
-		return err_set_hinted(
-			err, -EINVAL,
-			ERR_TEXT("%s contains a cluster of %u members", d->dir, first.count),
-			"use --dev %u", first.count);
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("%s contains a cluster of %u member%s", d->dir,
+					       first.count, num_plural(first.count)),
+				      "use --dev %u", first.count);
 	if (before != NULL) {
 		client = cluster_member_address(before->client_urls);
 		peer = cluster_member_address(before->peer_urls);
