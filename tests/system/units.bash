@@ -304,8 +304,8 @@ wrappers_work_in_a_sandbox()
 	rm /etc/holdfast.conf
 
 	# The unit's own end would kill the process, so look for it from inside.
-	printf '%s\n' 'once try --retries 0 --time-limit 5s -c "sleep 987 & wait"' \
-		'[ $? = 124 ] && ! pgrep -fx "sleep 987"' >/var/lib/app/limited
+	printf '%s\n' 'once try --retries 0 --time-limit 5s -c "tail -f limited & wait"' \
+		'[ $? = 124 ] && ! pgrep -fx "tail -f limited"' >/var/lib/app/limited
 	in_sandbox sh limited
 	in_sandbox ckcheck sum -o SUMS limited
 	in_sandbox ckcheck sum -o SUMS limited

@@ -61,12 +61,12 @@ start_alone()
 {
 	choose_net
 	export HOLDFAST_STORE=http://$net.1:2379
-	launch a 1 --cluster "$(list_of a)"
+	launch a 1 --cluster "$(list_of a)" "$@"
 	wait_until 120 paxosctl put color red
 }
 
 @test "snapshots: a member takes one although it writes little between restarts" {
-	start_alone
+	start_alone --protocol raft
 	for _ in 1 2 3; do
 		write_megabytes 12
 		restart_alone

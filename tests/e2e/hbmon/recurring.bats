@@ -2,6 +2,7 @@
 # Whatever keeps disturbing the monitors, every kind of subject that fails gets its alert.
 # Takes long: starts first.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by hosts.bash; each test has its own pids
+# shellcheck disable=SC2016 # eval expands the conditions
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
@@ -146,7 +147,7 @@ assert_alerts()
 # Each run of mon3 is shorter than half the detection time.
 restart_forever()
 {
-	while kill -KILL "$mon3"; do
+	while kill -KILL "$mon3" && [ ! -e stop ]; do
 		wait "$mon3" || :
 		start_observer 3
 		read -r -t 0.4 _ <>never || :
@@ -159,8 +160,8 @@ restart_forever()
 	restart_forever 2>/dev/null 3>&- 4>&- &
 	pids+=("$!")
 	assert_alerts
-	kill "$!"
-	pkill -KILL --ns "${host_pid[mon]}" --nslist net -x hbmon
+	touch stop
+	wait "$!"
 }
 
 # bats test_tags=ci

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Databases with the settings of managed servers: lazy flushing, standbys, and few privileges.
 # shellcheck disable=SC2154 # set by run and by databases.bash
+# shellcheck disable=SC2016 # eval expands the conditions
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
