@@ -44,10 +44,12 @@ run_attacked()
 	doc_block README 'once invoice-42' | sed "s|localhost:8080|127.0.0.1:$port|" >lines
 	sed -i "s|=local: |=local:$PWD/store |" lines # root's default store is outside the test
 	sed -i '/pg_isready/d; /git fetch/d' lines # hbmon/wait-guide.bats runs these
+	sed -i 's|pg_dump app|cat www/file|' lines
 	read -r sum _ < <(sha256sum www/file)
 	for _ in 1 2 3 4; do SHA256=$sum URL=http://127.0.0.1:$port/file bash -e lines; done
 	[ "$(sort ran | uniq -c | xargs)" = '3 alert 4 report 1 send-invoice 4 test' ]
 	assert_file_is file intact
+	[ "$(gzip -dc app.gz)" = intact ]
 	SHA256=$sum URL=http://127.0.0.1:$port/other run -1 bash -e lines
 	[ ! -e other ]
 }

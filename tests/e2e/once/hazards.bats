@@ -53,7 +53,7 @@ load ../../lib/runbook
 	runbook <<<"once step ssh -- sh -c 'trap \"exit 255\" INT; echo >>requests; act client'"
 	hold_at client
 	kill -INT -- "-$run_pid"
-	assert_job_status "$run_pid" 255
+	assert_job_status "$run_pid" 130
 	rm client.hold
 	stderr=$(<errors)
 	follow 120 ./runbook
