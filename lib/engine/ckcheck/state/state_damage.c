@@ -8,6 +8,7 @@
  */
 #include "engine/ckcheck/state/state_damage.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include "engine/ckcheck/scan/subtree.h"
 #include "os/fd.h"
 #include "os/file.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -177,8 +179,11 @@ int state_damage_save(const struct state_damage *d, struct state_source *source,
 		}
 	if (m.is_changed || !source->has_header || source->is_damaged)
 		r = write_merged(&m, source->header, path, err);
-	if (r < 0 && source->has_header && overwrite_failures(d, source, path))
+	if (r < 0 && source->has_header && overwrite_failures(d, source, path)) {
+		if (r == -EIO) /* the damage is saved, but the disk may be failing */
+			log_warning_cause(err, "cannot replace %s", path);
 		r = 0;
+	}
 	mem_free(m.is_merged);
 	mem_free(m.records);
 	return r;
