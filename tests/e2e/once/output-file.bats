@@ -118,3 +118,14 @@ keeps()
 		{ tail -s 0.01 --pid $self -f /dev/null; kill -TERM 0; echo end; } &' </dev/null
 	[ "$status/$(<out/file)" != 0/part ]
 }
+
+@test "once try -o: a socket of messages on standard input keeps the file" {
+	run -64 perl -MSocket -e 'socketpair(A, B, AF_UNIX, SOCK_SEQPACKET, 0) or die;
+		syswrite A, "part"; close A; open STDIN, "<&B"; exec @ARGV' \
+		once try -o out/file -- cat
+	[ "$(<out/file)" = old ]
+}
+
+@test "once try -o: a command that cannot start keeps the file" {
+	keeps 127 -- no-such-program </dev/null
+}
