@@ -339,7 +339,8 @@ read_all()
 
 	for host in 1 2 3; do
 		for key; do
-			wait_until 120 reads "http://$net.$host:2379" "$key" "$key" || return 1
+			wait_until 120 reads "http://$net.$host:2379" "$key" "$key" ||
+				fail "$(tail -n 20 ./?.log; paxosctl status -t 5s)" || return 1
 		done
 	done
 }
