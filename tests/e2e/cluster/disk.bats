@@ -345,6 +345,29 @@ read_all()
 	done
 }
 
+last_entry()
+{
+	paxosctl dump "$1.paxosd" | tail -n 1 | cut -f 1,2
+}
+
+# stop_in_step KEY: stop the members at a moment when c has every entry of a. Members also write
+# entries of their own. If only the two corrupt members had one, they would rightly wait forever.
+stop_in_step()
+{
+	local name
+
+	while read_all "$1"; do
+		for name in a b c; do
+			stop_member "$name"
+		done
+		[ "$(last_entry a)" != "$(last_entry c)" ] || return 0
+		launch a 1
+		launch b 2
+		launch c 3
+	done
+	return 1
+}
+
 @test "disk: the same corrupt byte on two of three members loses nothing" {
 	local protocol round last=before refused=0 name
 	local -a kinds=('*.wal' 'snapshot.*' '*.wal' meta) protocols
@@ -359,10 +382,7 @@ read_all()
 	for ((round = 0; round < ${DISK_FLIPS:-4}; round++)); do
 		wait_until 120 try_put "k$round" "k$round"
 		last=k$round
-		read_all "$last" # otherwise the two corrupt members might have the only copies
-		stop_member a
-		stop_member b
-		stop_member c
+		stop_in_step "$last"
 		choose_byte a.paxosd "${kinds[round % ${#kinds[@]}]}"
 		file=${file#a.paxosd/}
 		echo "$protocol, round $round: $file, byte $offset"
