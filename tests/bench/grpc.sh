@@ -18,22 +18,24 @@ successes() {
 		END { printf "%.0f", n }'
 }
 
-# run_h2load METHOD CLIENTS REQUESTS: set rate and cpu_us. h2load does not see the gRPC status, so
-# the server's counter must confirm every request.
+# run_h2load METHOD CONNECTIONS REQUESTS: keep $streams requests open on each connection, and set
+# rate and cpu_us. h2load does not see the gRPC status, so the server's counter must confirm each.
 run_h2load() {
 	rm -f "$store_dir/latencies"
 	wanted=$(($(successes "$1") + $3)) cpu_us=$(members_cpu_us)
-	h2load -c "$2" -n "$3" -d "$bench_dir/$1" -H 'content-type: application/grpc' \
-		-H 'te: trailers' --log-file "$store_dir/latencies" \
+	h2load -c "$2" -m "$streams" -n "$3" -d "$bench_dir/$1" -H 'te: trailers' \
+		-H 'content-type: application/grpc' --log-file "$store_dir/latencies" \
 		"$leader_url/etcdserverpb.KV/$1" >"$store_dir/load" || return 1
 	cpu_us=$(($(members_cpu_us) - cpu_us))
 	rate=$(awk '/^finished in/ { printf "%.0f", $4 }' "$store_dir/load")
 	grep -q " $3 succeeded" "$store_dir/load" && [ "$(successes "$1")" -eq "$wanted" ]
 }
 
-# measure_calls NAME METHOD CLIENTS: a short run warms up, and sizes the real one to 2 seconds.
+# measure_calls NAME METHOD CONNECTIONS [STREAMS]: a short run warms up, and sizes the real one to
+# 2 seconds.
 measure_calls() {
-	requests=$((4 * $3))
+	streams=${4:-1}
+	requests=$((4 * $3 * streams))
 	if [ "$mode" = --write ]; then
 		run_h2load "$2" "$3" 10000 || return 1
 		requests=$((2 * rate + $3))
@@ -80,7 +82,9 @@ measure_pages() {
 measure_grpc_store() {
 	sync # flush the previous store's writes, so that they do not slow down this one
 	start_store "$1" && find_leader && measure_connections && measure_calls put64 Put 64 &&
-		measure_calls put256 Put 256 && measure_calls get64 Range 64 && measure_watchers &&
+		measure_calls put256 Put 256 && measure_calls get64 Range 64 &&
+		measure_calls put-shared Put 2 32 && measure_calls get-shared Range 2 32 &&
+		measure_watchers &&
 		{ [ "$2" -lt "$grpc_rounds" ] || measure_pages; }
 }
 
@@ -92,6 +96,10 @@ grpc_rows() {
 	done
 	figure_row get64 'per s' 3 'gRPC linearizable reads, 64 clients'
 	figure_row get64-cpu cpu-us - 'server CPU per gRPC read'
+	figure_row put-shared 'per s' 3 'gRPC puts, 64 clients on 2 connections'
+	figure_row put-shared-cpu cpu-us - 'server CPU per gRPC put, on 2 connections'
+	figure_row get-shared 'per s' 3 'gRPC linearizable reads, 64 clients on 2 connections'
+	figure_row get-shared-cpu cpu-us - 'server CPU per gRPC read, on 2 connections'
 	figure_row watch 'per s' 3 "gRPC events for $watchers watchers of one key"
 	figure_row watch-cpu cpu-us - 'server CPU per gRPC event'
 	figure_row memory MiB 2 "memory for $connections gRPC connections with a watch each"
