@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/num.h"
 #include "base/shell_quote.h"
 #include "engine/ckcheck/manifest/discover.h"
 #include "engine/ckcheck/manifest/verify.h"
@@ -64,6 +65,11 @@ static enum exit_code report_file(const struct verify_config *config, struct out
 	return state >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO;
 }
 
+static const char *files_are(size_t count)
+{
+	return count == 1 ? "file is" : "files are";
+}
+
 /* Log whether the recovery blocks suffice to repair the set. */
 static void log_repair_advice(const struct blocks *b, const char *path,
 			      const struct failure_sample *bad)
@@ -76,15 +82,17 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 	if (bad_files == 0)
 		return;
 	if (b->lost <= there)
-		log_error_hint(LOG_TEXT("%s: %zu of %zu files are not OK (%zu blocks lost, %zu "
-					"recovery blocks)%s",
-					path, bad_files, v->set->file_count, b->lost, there,
-					failure_sample_text(bad)),
+		log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK (%zu block%s lost, %zu "
+					"recovery block%s)%s",
+					path, bad_files, v->set->file_count,
+					files_are(v->set->file_count), b->lost, num_plural(b->lost),
+					there, num_plural(there), failure_sample_text(bad)),
 			       "run 'ckcheck repair' to restore them");
 	else
-		log_error("%s: %zu of %zu files are not OK (%zu blocks lost, only %zu recovery "
-			  "blocks, %zu too few for a repair)%s",
-			  path, bad_files, v->set->file_count, b->lost, there, b->lost - there,
+		log_error("%s: %zu of %zu %s not OK (%zu block%s lost, only %zu recovery "
+			  "block%s, %zu too few for a repair)%s",
+			  path, bad_files, v->set->file_count, files_are(v->set->file_count),
+			  b->lost, num_plural(b->lost), there, num_plural(there), b->lost - there,
 			  failure_sample_text(bad));
 }
 
@@ -157,14 +165,15 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	if (names.count == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)
-		log_error_hint(LOG_TEXT("%s: %zu of %zu files are not OK%s", path,
-					(size_t)names.count, m.count, failure_sample_text(&names)),
+		log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK%s", path, (size_t)names.count,
+					m.count, files_are(m.count), failure_sample_text(&names)),
 			       "run 'ckcheck repair' to restore them");
 	else
-		log_error("%s: %zu of %zu files are not OK; %zu block%s damaged in more than %zu "
+		log_error("%s: %zu of %zu %s not OK; %zu block%s damaged in more than %zu "
 			  "of them and cannot be restored%s",
-			  path, (size_t)names.count, m.count, lost, lost == 1 ? " is" : "s are",
-			  m.set->parity_count, failure_sample_text(&names));
+			  path, (size_t)names.count, m.count, files_are(m.count), lost,
+			  lost == 1 ? " is" : "s are", m.set->parity_count,
+			  failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
 	raid_set_release(&m);

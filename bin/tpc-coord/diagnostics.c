@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/num.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -128,7 +129,8 @@ void diagnostics_flush(struct diagnostics *d)
 					 "%s", w->hint);
 	}
 	if (d->omitted_count > 0)
-		log_warning("%zu more warnings are not shown", d->omitted_count);
+		log_warning("%zu more warning%s not shown", d->omitted_count,
+			    num_plural(d->omitted_count));
 	d->warnings = NULL;
 	d->omitted_count = 0;
 }

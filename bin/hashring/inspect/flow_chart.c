@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "engine/hashring/pairs.h"
 #include "engine/hashring/shares.h"
 #include "engine/hashring/zones.h"
@@ -206,7 +207,7 @@ static void add_label(struct canvas *c, const struct flow_side *s, const struct 
 		if (change != NULL)
 			buf_addf(&c->svg, " <tspan" TEXT_BOLD ">(%s)</tspan>", change);
 	} else if (e->zone != ZONES_NONE) {
-		buf_addf(&c->svg, "%u nodes in ", e->node_count);
+		buf_addf(&c->svg, "%u node%s in ", e->node_count, num_plural(e->node_count));
 		canvas_add_zone(c, zones_name(&s->zones, e->zone), ZONE_BYTES);
 	} else {
 		buf_addf(&c->svg, "%u %snodes", e->node_count, s->count > 1 ? "other " : "");

@@ -145,8 +145,8 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		(void)err_set(why, -EBADMSG, "invalid escape: expected \\t, \\n, \\r or \\\\");
 	else if (count < KEY || count > FIELDS)
 		(void)err_set(why, -EBADMSG,
-			      "%d fields instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
-			      count);
+			      "%d field%s instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
+			      count, num_plural((uint64_t)count));
 	else if (!history_event_type_of(fields[TYPE], &out->type))
 		(void)err_set(why, -EBADMSG, "type %.*s is not invoke, ok, fail or info",
 			      (int)fields[TYPE].len, fields[TYPE].data);

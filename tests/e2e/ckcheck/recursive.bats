@@ -179,7 +179,7 @@ listed()
 	rm set/f
 	ln -s ../outside/f set/sibling
 	run -1 ckcheck check -r set
-	[[ $output == *'blocks lost'* && $output != *'(0 blocks'* ]]
+	[[ $output == *' block'?(s)' lost'* && $output != *'(0 blocks'* ]]
 	ln -s ../outside/f set/f.vol9+1.par2
 	run -74 ckcheck check -r set
 	[[ $output == *'vol9+1.par2: it leads outside'* && $output != *usable* ]]

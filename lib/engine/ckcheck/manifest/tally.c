@@ -26,10 +26,14 @@ void tally_log(const struct verify_tally *t, const char *manifest, bool has_name
 		uint64_t count;
 		const char *name;
 	} parts[] = {
-		{ t->good, "OK" },           { t->mismatched, "FAILED" },
-		{ t->edited, "EDITED" },     { t->unknown, "UNKNOWN" },
-		{ t->missing, "MISSING" },   { t->unreadable, "UNREADABLE" },
-		{ t->unstable, "UNSTABLE" }, { t->malformed, "malformed lines" },
+		{ t->good, "OK" },
+		{ t->mismatched, "FAILED" },
+		{ t->edited, "EDITED" },
+		{ t->unknown, "UNKNOWN" },
+		{ t->missing, "MISSING" },
+		{ t->unreadable, "UNREADABLE" },
+		{ t->unstable, "UNSTABLE" },
+		{ t->malformed, t->malformed == 1 ? "malformed line" : "malformed lines" },
 	};
 	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "core/erasure/gf16.h"
 #include "core/erasure/reed_solomon.h"
 #include "engine/ckcheck/repair/encode.h"
@@ -194,8 +195,9 @@ int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err
 	int r;
 
 	if (b->lost > b->volumes->recovery_count)
-		return err_set(err, -ENODATA, "%zu blocks lost, only %zu recovery blocks", b->lost,
-			       b->volumes->recovery_count);
+		return err_set(err, -ENODATA, "%zu block%s lost, only %zu recovery block%s",
+			       b->lost, num_plural(b->lost), b->volumes->recovery_count,
+			       num_plural(b->volumes->recovery_count));
 	constants = mem_zalloc(set->slice_count, sizeof(*constants));
 	lost = mem_zalloc(b->lost, sizeof(*lost));
 	s.chosen = mem_zalloc(b->lost, sizeof(*s.chosen));

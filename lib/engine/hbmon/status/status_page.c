@@ -419,8 +419,9 @@ static void add_groups(struct page *p)
 		add_group(p, &v->groups[i]);
 	if (v->group_count <= STATUS_PAGE_GROUPS_MAX)
 		return;
-	buf_addf(p->out, "<div class=card><p class=note>%zu more groups are in the ",
-		 v->group_count - STATUS_PAGE_GROUPS_MAX);
+	buf_addf(p->out, "<div class=card><p class=note>%zu more group%s in the ",
+		 v->group_count - STATUS_PAGE_GROUPS_MAX,
+		 num_plural(v->group_count - STATUS_PAGE_GROUPS_MAX));
 	add_json_link(p, p->view->query);
 	buf_add_str(p->out, "</p></div>\n");
 }
@@ -488,8 +489,9 @@ static void add_incidents(struct page *p)
 	if (p->incident_count == 0)
 		buf_add_str(p->out, "<p class=note>No incidents.</p>");
 	if (p->incident_count > STATUS_PAGE_INCIDENTS_MAX) {
-		buf_addf(p->out, "<p class=note>%zu more incidents are in the ",
-			 p->incident_count - STATUS_PAGE_INCIDENTS_MAX);
+		buf_addf(p->out, "<p class=note>%zu more incident%s in the ",
+			 p->incident_count - STATUS_PAGE_INCIDENTS_MAX,
+			 num_plural(p->incident_count - STATUS_PAGE_INCIDENTS_MAX));
 		add_json_link(p, p->view->query);
 		buf_add_str(p->out, "</p>");
 	}
