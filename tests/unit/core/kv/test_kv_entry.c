@@ -127,6 +127,9 @@ static bool make(struct kv_entry *e, struct span name)
 	} else if (span_equal(name, SPAN_LITERAL("raise"))) {
 		e->type = KV_ENTRY_RAISE;
 		e->revision = 99;
+	} else if (span_equal(name, SPAN_LITERAL("tick"))) {
+		e->type = KV_ENTRY_TICK;
+		e->ticks = 99;
 	} else {
 		return false;
 	}
@@ -189,7 +192,7 @@ static void test_kv_entry__the_golden_entries_encode_and_decode(void **state)
 		kv_entry_release(&decoded);
 		count++;
 	}
-	assert_int_equal(count, 13);
+	assert_int_equal(count, 14);
 	buf_release(&file);
 }
 
