@@ -305,7 +305,7 @@ int sql_statement_check_rows(const struct sql_statement *statement, uint64_t cou
 		return 0;
 	if (min == max || max == UINT64_MAX)
 		return err_set(err, -ERANGE, "expected %s%" PRIu64 " row%s, got %" PRIu64,
-			       min == max ? "" : "at least ", min, min == 1 ? "" : "s", count);
+			       min == max ? "" : "at least ", min, num_plural(min), count);
 	return err_set(err, -ERANGE, "expected %" PRIu64 " to %" PRIu64 " rows, got %" PRIu64, min,
 		       max, count);
 }

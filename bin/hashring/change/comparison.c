@@ -182,8 +182,9 @@ static void print_affected_keys(const struct comparison_context *p)
 	double keys = (double)t->keys;
 
 	if (p->config->reads_keys)
-		log_error("%.0f of %.0f keys (%.2f %%) need a copy, and %.0f change their owner",
-			  t->copied * keys, keys, t->copied * 100, t->reowned * keys);
+		log_error("%.0f of %.0f key%s (%.2f %%) need a copy, and %.0f change their owner",
+			  t->copied * keys, keys, num_plural(t->keys), t->copied * 100,
+			  t->reowned * keys);
 	else
 		log_error("%.2f %% of the keys need a copy, and %.2f %% change their owner",
 			  t->copied * 100, t->reowned * 100);

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/limit.h"
+#include "base/num.h"
 #include "codec/svg.h"
 #include "core/ring/ring.h"
 #include "engine/hashring/diff.h"
@@ -64,7 +65,7 @@ static void draw_settings(struct canvas *c, const struct loaded_ring *old,
 	canvas_text_begin(c, CANVAS_LEFT, SETTINGS_Y, TEXT_MUTED);
 	if (before != after)
 		buf_addf(&c->svg, "%u &#8594; ", before);
-	buf_addf(&c->svg, "%u active node%s, layout ", after, after == 1 ? "" : "s");
+	buf_addf(&c->svg, "%u active node%s, layout ", after, num_plural(after));
 	if (old->spec.layout != new->spec.layout)
 		buf_addf(&c->svg, "%s &#8594; ", ring_layout_names[old->spec.layout]);
 	buf_add_str(&c->svg, ring_layout_names[new->spec.layout]);

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/splitmix.h"
 #include "codec/crc/crc.h"
 #include "core/ring/circle.h"
@@ -188,7 +189,7 @@ static int check_replicas(const struct ring *ring, const struct ring_spec *spec,
 	if (takers < replicas)
 		return err_set(err, -EBADMSG,
 			       "%u replicas requested, but only %u node%s receive%s keys", replicas,
-			       takers, takers == 1 ? "" : "s", takers == 1 ? "s" : "");
+			       takers, num_plural(takers), takers == 1 ? "s" : "");
 	if (ring->points > LIMIT_RING_TABLE / replicas)
 		return err_set(err, -EBADMSG, "%zu points with %u replicas are too many",
 			       ring->points, replicas);

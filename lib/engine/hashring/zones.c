@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -124,6 +125,6 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, const char *name,
 	}
 	if ((uint32_t)r < replicas)
 		log_warning("%s%sonly %d zone%s for %u replicas: some replicas share a zone",
-			    prefix, colon, r, r == 1 ? "" : "s", replicas);
+			    prefix, colon, r, num_plural((uint64_t)r), replicas);
 	return EXIT_YES;
 }

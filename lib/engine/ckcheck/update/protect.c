@@ -164,9 +164,10 @@ static enum exit_code renew_sets(struct update *u, struct recovery *r)
 	enum exit_code code = recovery_renew(r, &options, &result);
 
 	if (c->is_dry_run && result.sets_written > 0 && !c->check.is_quiet)
-		log_warning("dry run: recovery data would be written for %llu bytes in %llu file%s",
-			    (unsigned long long)result.bytes, (unsigned long long)result.files,
-			    num_plural(result.files));
+		log_warning(
+			"dry run: recovery data would be written for %llu byte%s in %llu file%s",
+			(unsigned long long)result.bytes, num_plural(result.bytes),
+			(unsigned long long)result.files, num_plural(result.files));
 	return code;
 }
 

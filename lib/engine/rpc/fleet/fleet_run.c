@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "collections/map.h"
 #include "engine/rpc/client/call_binding.h"
 #include "os/log.h"
@@ -372,7 +373,7 @@ static void on_interrupt(void *arg)
 	remaining = withdraw_unsent(r, SIGINT);
 	if (remaining > 0)
 		log_warning_hint(LOG_TEXT("interrupted; waiting for %zu running host%s", remaining,
-					  remaining == 1 ? "" : "s"),
+					  num_plural(remaining)),
 				 "press Ctrl-C again to stop waiting");
 }
 

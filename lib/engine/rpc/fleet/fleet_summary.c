@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/num.h"
 #include "base/shell_quote.h"
 #include "engine/rpc/fleet/hosts_file.h"
 #include "os/fd.h"
@@ -114,7 +115,7 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 	for (enum fleet_state s = FLEET_FAILED; s <= FLEET_NOT_STARTED; s++)
 		if (t.hosts[s] > 0)
 			add_names(&text, run, s, has_retry_file ? NAMED_MAX : SIZE_MAX);
-	buf_addf(&text, "rpc: %zu host%s", run->count, run->count == 1 ? "" : "s");
+	buf_addf(&text, "rpc: %zu host%s", run->count, num_plural(run->count));
 	for (enum fleet_state s = FLEET_SUCCEEDED; s <= FLEET_NOT_STARTED; s++) {
 		if (t.hosts[s] == 0 && s != FLEET_SUCCEEDED)
 			continue;
@@ -122,7 +123,7 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 		separator = ",";
 	}
 	if (t.replayed > 0)
-		buf_addf(&text, " (%zu stored result%s)", t.replayed, t.replayed == 1 ? "" : "s");
+		buf_addf(&text, " (%zu stored result%s)", t.replayed, num_plural(t.replayed));
 	buf_add_char(&text, '\n');
 	r = fd_write(STDERR_FILENO, buf_span(&text));
 	buf_release(&text);
