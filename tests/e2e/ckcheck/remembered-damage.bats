@@ -414,6 +414,9 @@ is_after()
 	run -66 ckcheck scrub --restore=p/{1..4} --from absent S
 	run -77 update
 	assert_output_has '4 failed'
+	# The suggested limit leaves out the failed files, so it cannot excuse them.
+	run -77 update --max-changes 3
+	assert_output_has 'as in --max-changes 4'
 	grep -F "$(sha256sum <backup/8 | cut -c 1-64)" S
 }
 
