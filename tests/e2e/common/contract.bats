@@ -84,8 +84,8 @@ new_run()
 	place_in_use=$place
 	cd "$(mktemp -d -p "$BATS_TEST_TMPDIR")" || return 1
 	export HOLDFAST_STORE=local:$PWD/store STATE_DIRECTORY=$PWD/state
-	# The script has no #! line, which no place may require. It avoids bash, which loses a SIGINT
-	# that arrives while a child is exiting, even with a trap.
+	# The script has no #! line, which no place may require. It avoids bash, which loses a
+	# SIGINT that arrives while a child is exiting, even with a trap.
 	cat >./command <<-END
 		[ -z "\$BASH_VERSION" ] || ! command -v dash >/dev/null || exec dash "\$0" "\$@"
 		[ "\$1" != list ] || exec echo tpc-answer: unsupported
