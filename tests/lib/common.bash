@@ -237,6 +237,13 @@ wait_until()
 	done
 }
 
+# timeout_is_ready PID: succeed if this timeout(1), whose child has started, forwards signals.
+# Version 9.1 exits without forwarding a signal that arrives before it has returned from fork(2).
+timeout_is_ready()
+{
+	grep -q '^State:.S' "/proc/$1/status"
+}
+
 # with_clock NAME COMMAND...: run COMMAND, which may be a function, with preload/NAME.c.
 with_clock()
 {

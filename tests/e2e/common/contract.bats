@@ -653,6 +653,8 @@ check_endings()
 			new_run 'exec timeout 5m perl -e "open my \$file, q(>started); sleep"'
 			prepare "$place" "$program"
 			start_on_terminal sh -c '"$@"; :' sh "${call[@]}"
+			wait_until 60 test -e started
+			wait_until 60 timeout_is_ready "$(<ran)"
 			interrupt "$ending"
 			wait_until 60 has_exited "$(<ran)"
 		done

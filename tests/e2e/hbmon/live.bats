@@ -322,8 +322,9 @@ has_exited()
 
 @test "hbmon live: Ctrl-C reaches a command that has its own process group" {
 	touch a
-	echo 'echo $$ >child; exec tail -f /dev/null' >hang
-	{ wait_until 60 test -s child && printf '\3' && wait_until 30 has_exited child &&
+	echo 'echo $PPID >parent; echo $$ >child; exec tail -f /dev/null' >hang
+	{ wait_until 60 test -s child && wait_until 60 timeout_is_ready "$(<parent)" &&
+		printf '\3' && wait_until 30 has_exited child &&
 		touch interrupted || kill "$(<child)"; } |
 		script -qc 'exec hbmon live -t 1m --probe exec:true a -- timeout 1h sh hang' log
 	[ -e interrupted ]
