@@ -1,12 +1,15 @@
 /*
  * Reads names that differ only in case before and after a restore.
  *
- * Inode numbers do not show whether two names are one file: FUSE may number each spelling.
+ * Inode numbers do not show whether two names are one file: FUSE may number each spelling. Nor
+ * does reading always suffice: an SMB client caches each spelling, and still has the old contents
+ * under the other one. But a directory that ignores case lists only one spelling.
  */
 #include "engine/ckcheck/scrub/case_twins.h"
 
 #include "base/mem.h"
 #include "collections/map.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
 #include "engine/ckcheck/scrub/reading.h"
 #include "os/log.h"
 #include "os/random.h"
@@ -67,18 +70,91 @@ const char **case_twins_find(struct scrub *s)
 	return twins;
 }
 
+/*
+ * Return whether a directory, which ends with a slash or is empty, lists at most one spelling of
+ * `entry`. Two must be known to exist. `answers` ensures that each directory is listed only once.
+ */
+static bool ignores_case(const struct scrub *s, struct map *answers, struct span directory,
+			 struct span entry)
+{
+	const uint64_t *answer = map_find(answers, directory);
+	struct buf path = BUF_INIT(SIZE_MAX);
+	struct directory listing;
+	unsigned spellings = 0;
+	bool ignores;
+
+	if (answer != NULL)
+		return *answer != 0;
+	buf_addf(&path, "%.*s.", (int)directory.len, directory.data);
+	listing = subtree_list(&s->lines.tree, path.data);
+	while (spellings < 2 && directory_next(&listing))
+		if (span_case_equal(span_str(listing.name), entry))
+			spellings++;
+	ignores = directory_close(&listing) == 0 && spellings < 2;
+	(void)map_add(answers, directory, ignores); /* it is new */
+	buf_release(&path);
+	return ignores;
+}
+
+/* Return whether the directories show that two twins, which both seem to exist, are one file. */
+static bool are_one_file(const struct scrub *s, struct map *answers, const char *a, const char *b)
+{
+	struct span rest = span_str(a), entry;
+
+	while (span_cut(&rest, '/', &entry)) {
+		const size_t at = (size_t)(entry.data - a);
+
+		if (!span_equal(entry, span_of(b + at, entry.len)) &&
+		    !ignores_case(s, answers, span_of(a, at), entry))
+			return false;
+	}
+	return true;
+}
+
+static void report(struct scrub *s, size_t index, const char *twin)
+{
+	s->files[index].is_reported = false;
+	log_error_hint(LOG_TEXT("%s: no longer intact; its name differs only in case from %s",
+				s->lines.items[index].name, twin),
+		       "restore both files to a disk that distinguishes case");
+}
+
+/* Fail each file that reads as intact, although it is one file with a twin that was restored. */
+static void fail_cached(struct scrub *s, const char *const *twins, const bool *was_restored)
+{
+	struct map answers;
+	uint64_t seed;
+
+	random_fill(&seed, sizeof(seed));
+	map_init(&answers, seed);
+	for (size_t i = 0; i < s->lines.count; i++) {
+		struct manifest_edit_line *line = &s->lines.items[i];
+		const struct manifest_edit_line *twin;
+
+		if (twins[i] == NULL || s->files[i].finding != FINDING_OK)
+			continue;
+		twin = manifest_edit_find(&s->lines, span_str(twins[i]));
+		if (!was_restored[twin->first] || s->files[twin->first].finding != FINDING_OK ||
+		    span_equal(line->digest, twin->digest) ||
+		    !are_one_file(s, &answers, line->name, twin->name))
+			continue;
+		line_verdict_set_failed(&s->lines, line, &line->stamp, CHANGE_AFTER_FAILURE);
+		s->files[i].finding = FINDING_DOUBTFUL;
+		report(s, i, twins[i]);
+	}
+	map_release(&answers);
+}
+
 void case_twins_recheck(struct scrub *s, const char *const *twins)
 {
-	for (size_t i = 0; i < s->lines.count; i++) {
-		const enum finding finding = s->files[i].finding;
+	bool *was_restored = mem_zalloc(s->lines.count, sizeof(*was_restored));
 
-		if (twins[i] == NULL || (finding != FINDING_OK && finding != FINDING_REPAIRED) ||
-		    reread(s, i))
-			continue;
-		s->files[i].is_reported = false;
-		log_error_hint(
-			LOG_TEXT("%s: no longer intact; its name differs only in case from %s",
-				 s->lines.items[i].name, twins[i]),
-			"restore both files to a disk that distinguishes case");
+	for (size_t i = 0; i < s->lines.count; i++) {
+		was_restored[i] = s->files[i].finding == FINDING_REPAIRED;
+		if (twins[i] != NULL && (s->files[i].finding == FINDING_OK || was_restored[i]) &&
+		    !reread(s, i))
+			report(s, i, twins[i]);
 	}
+	fail_cached(s, twins, was_restored);
+	mem_free(was_restored);
 }
