@@ -30,7 +30,7 @@ bool script_begin(struct script *s)
 	if (!s->is_loaded)
 		return false;
 	if (run->steps[RUNBOOK_SCRIPT]->revision == 0)
-		run->header = (struct run_header){ .print = run->record.print,
+		run->header = (struct run_header){ .print = s->config.print,
 						   .base_print = s->config.base_print };
 	s->directory = run_index_check_directory(run);
 	return true;
