@@ -30,7 +30,10 @@ enum {
 	COUNTER_TEMPORARY = 1000000
 };
 
-/* Prefix of idempotency keys. It is followed by NAME, a NUL and the value of --id. */
+/*
+ * Prefix of idempotency keys. It is followed by NAME, a NUL and the value of --id. Such a key holds
+ * "RESULT AMOUNT MARK". A key without an AMOUNT matches any amount.
+ */
 #define COUNTER_CALL_PREFIX "holdfast/count-call/"
 
 /*
