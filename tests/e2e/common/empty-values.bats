@@ -29,6 +29,25 @@ teardown()
 	((count > 25))
 }
 
+@test "empty values: an empty HOLDFAST_STORE does not select another store" {
+	local call
+
+	export HOME=$PWD XDG_CONFIG_HOME=$PWD
+	echo "store = local:$PWD/store.db" >holdfast.conf
+	for call in 'dcount incr x' 'dlock x -- touch ran' 'once x -- touch ran' \
+		'paxosctl put x 1' 'dlock --show-store'; do
+		# shellcheck disable=SC2086 # split into words
+		HOLDFAST_STORE='' run_tool $call
+		assert_status 64
+		assert_stderr_has 'HOLDFAST_STORE is empty'
+	done
+	[ ! -e ran ]
+	[ ! -e store.db ]
+	rm holdfast.conf
+	HOLDFAST_STORE='' once --store "local:$PWD/other.db" x -- dcount incr x
+	HOLDFAST_STORE='' once try --retries 1 -- true </dev/null
+}
+
 @test "empty values: an empty operand or address changes nothing" {
 	local before expected command
 
