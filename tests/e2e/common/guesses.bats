@@ -55,6 +55,11 @@ refused()
 	refused 'once try' once --retries 3 -c 'touch ran'
 }
 
+@test "guesses: a verb that resembles one with another effect gets the verb that was meant" {
+	refused 'paxosctl put' paxosctl set key value
+	refused 'rpc call' rpc run host:7000 method
+}
+
 # bats test_tags=slow,ci
 @test "guesses: each word in the table of advice is refused with that advice" {
 	for tool in "$HOLDFAST_BIN"/*; do
