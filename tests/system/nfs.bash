@@ -157,6 +157,33 @@ the_ring_has_all_nodes()
 	done
 }
 
+# start_deploy MOUNT: run the flock line of use-your-database.md.
+start_deploy()
+{
+	ln -sfn "$1" /mnt/shared
+	rm -f deploying may-finish
+	mkfifo may-finish
+	printf '%s\n' '#!/bin/sh' 'touch deploying' 'read -r _ <may-finish' >deploy
+	chmod +x deploy
+	begin strace -Df -o /run/job/trace -e trace=flock sh locked-deploy
+}
+
+is_deploying()
+{
+	[ -e deploying ]
+}
+
+is_deploying_or_waits()
+{
+	is_deploying || has_paused_or_waits
+}
+
+finish_deploy()
+{
+	echo >may-finish
+	finish
+}
+
 # The default store of a user other than root is in the home directory.
 a_local_store_is_refused_on()
 {

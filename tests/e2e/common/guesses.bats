@@ -55,6 +55,16 @@ refused()
 	refused 'once try' once --retries 3 -c 'touch ran'
 }
 
+@test "guesses: a store that does not exist leads to the alternatives" {
+	for url in mysql://db/app s3://bucket /mnt/shared; do
+		run -64 dlock --store "$url" x -- true
+		assert_output_has '"Without a database" in holdfast-stores(7)'
+		HOLDFAST_STORE=$url run -64 once x -- true
+		assert_output_has '"Without a database" in holdfast-stores(7)'
+	done
+	grep -x '.Ss Without a database' "$HOLDFAST_SOURCE/man/holdfast-stores.7"
+}
+
 @test "guesses: a verb that resembles one with another effect gets the verb that was meant" {
 	refused 'paxosctl put' paxosctl set key value
 	refused 'rpc call' rpc run host:7000 method
