@@ -147,6 +147,18 @@ doc_block()
 	"$HOLDFAST_SOURCE/dev/test/doc-block" "$@"
 }
 
+# man_block PAGE 'TEXT': print the only literal block of a manual, such as once.1, that contains
+# TEXT.
+man_block()
+{
+	awk -v text="$2" '
+		/^\.Ed/ && index(block, text) { printf "%s", block; count++ }
+		/^\.Ed/ { is_inside = 0; block = "" }
+		is_inside { gsub(/\\e/, "\\"); block = block $0 "\n" }
+		/^\.Bd -literal/ { is_inside = 1 }
+		END { exit count != 1 }' "$HOLDFAST_SOURCE/man/$1"
+}
+
 # make_key FILE: create a random key that only its owner can read.
 make_key()
 {
