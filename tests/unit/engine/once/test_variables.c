@@ -1,5 +1,5 @@
 /*
- * Tests of the search for the variables that a step names.
+ * Tests of the search for the variables that a command names.
  */
 #include "engine/once/variables.h"
 
@@ -21,20 +21,20 @@ static void check(const char *text, const char *expected)
 	buf_release(&found);
 }
 
-static void test_step_variables__an_unset_variable_differs_from_an_empty_one(void **state)
+static void test_variables__an_unset_variable_differs_from_an_empty_one(void **state)
 {
 	(void)state;
 	check("$a/$ab.$a ${abc:-$x1} ${#n}", "a=1 ab= abc x1 n ");
 }
 
-static void test_step_variables__functions_are_followed_only_by_their_whole_name(void **state)
+static void test_variables__functions_are_followed_only_by_their_whole_name(void **state)
 {
 	(void)state;
 	check("x=$(f)", "a=1 ");
 	check("rm -f do-it-not", "");
 }
 
-static void test_step_variables__parameters_and_credentials_are_omitted(void **state)
+static void test_variables__parameters_and_credentials_are_omitted(void **state)
 {
 	(void)state;
 	check("$1 $$ $_ $ONCE_ID $PGPASSWORD $api_token $MYSQL_PWD $Secret ${ $", "");
