@@ -81,6 +81,32 @@ keeps()
 	[ ! -e ran ]
 }
 
+# The first call is stopped between its last comparison and its rename, for which it needs a link.
+@test "once try -o: of two calls that edit one file, only one succeeds" {
+	local first second=0
+
+	needs_strace
+	cat >edit <<-'END'
+		exec "$@" once try -o out/file -c 'cat out/file; echo "$WHO"' </dev/null
+	END
+	WHO=first sh edit strace -D -o first.trace -e trace=linkat,renameat,renameat2 \
+		-e inject=linkat:signal=STOP:when=1 3>&- &
+	first=$!
+	wait_until 60 grep -qs 'stopped by SIGSTOP' first.trace
+	WHO=second hold_clock_until never sh edit strace -D -o second.trace -e trace=flock 3>&- &
+	wait_until 60 grep -qsE 'EAGAIN|exited' second.trace
+	kill -CONT "$first"
+	wait "$first"
+	wait $! || second=$?
+	[ "$second" = 75 ]
+	assert_file_is out/file $'old\nfirst'
+}
+
+@test "once try -o: a lock that another program holds on the directory does not stop the call" {
+	flock out once try -o out/file -- echo new
+	[ "$(ls -A out)/$(<out/file)" = file/new ]
+}
+
 @test "once -o: a key or a step is told to nest once try" {
 	run -64 once -o out/file key -- date
 	assert_output_has 'once try -o FILE'
