@@ -1,0 +1,100 @@
+#!/usr/bin/env bats
+# A user replaces a file of their own, whose group they do not belong to and so cannot keep.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	needs_root
+	others_can_run once || skip 'other users cannot run the tools'
+	mkdir site good
+	echo new >good/page
+	chown -R 65534:65534 . 2>/dev/null || skip_denied 'other users'
+	chmod a+rx "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR/test"
+	printf '%s\n' 'site file:site' ' put page good/page' >plan
+}
+
+as_user()
+{
+	setpriv --reuid=65534 --regid=65534 --clear-groups "$@"
+}
+
+# old_page MODE
+old_page()
+{
+	rm -f site/page
+	echo old >site/page
+	chown 65534:65500 site/page
+	chmod "$1" site/page
+}
+
+# replace_with TOOL
+replace_with()
+{
+	case $1 in
+	once) as_user once try -o site/page -c 'touch ran; cat good/page' </dev/null ;;
+	tpc-coord) as_user tpc-coord run --log log plan ;;
+	esac
+}
+
+@test "groups: once try -o and put refuse to take a group's access away" {
+	for tool in once tpc-coord; do
+		for mode in 640 664; do
+			old_page "$mode"
+			run ! replace_with "$tool"
+			assert_output_has 'cannot keep group 65500'
+			assert_file_is site/page old
+		done
+	done
+	[ ! -e ran ]
+}
+
+@test "groups: a file is replaced if its group has no special rights, or can be kept" {
+	for tool in once tpc-coord; do
+		for mode in 600 644; do
+			old_page "$mode"
+			run -0 replace_with "$tool"
+			assert_file_is site/page new
+			[[ $output != *group* ]]
+		done
+	done
+	chgrp 65500 site
+	chmod g+s site
+	for tool in once tpc-coord; do
+		old_page 640
+		run -0 replace_with "$tool"
+		[ "$(stat -c %g:%a site/page)" = 65500:640 ]
+	done
+}
+
+@test "groups: with an ACL, the entry of the group counts, and not the mask" {
+	needs_program setfacl
+	for tool in once tpc-coord; do
+		old_page 600
+		setfacl -m u:65533:r site/page 2>/dev/null || skip 'needs ACLs'
+		run -0 replace_with "$tool"
+		old_page 640
+		setfacl -m u:65533:r site/page
+		run ! replace_with "$tool"
+	done
+}
+
+@test "groups: a repair and other outputs continue with a warning" {
+	as_user sh -ec 'cp good/page site; cd site; ckcheck sum -o ../SUMS page
+		ckcheck protect --redundancy 100% -o set.par2 page'
+	for command in 'fetch --repair -C site SUMS good' 'repair --overwrite-newer site/set.par2' \
+		'scrub --restore page -C site --from good SUMS'; do
+		old_page 640
+		# shellcheck disable=SC2086 # split into words
+		run -0 as_user ckcheck $command
+		[[ $output == *'cannot keep group 65500'* ||
+			$output == *'gid 65534 and mode 600'* ]]
+		assert_file_is site/page new
+	done
+	old_page 640
+	run -0 as_user ckcheck sum -o site/page good/page
+	assert_output_has 'site/page: the new file cannot keep group 65500'
+}
