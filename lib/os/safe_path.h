@@ -7,6 +7,9 @@
  * user nothing new. If the caller is root, a link of root in another user's directory counts as
  * that user's link, because the user can rename it.
  *
+ * In a sticky directory such as /tmp, a link in the last component is never followed unless it
+ * belongs to root, the caller or the directory's owner.
+ *
  * The result is an open directory and a name in it. Later operations use the *at() system calls,
  * and are therefore not affected if a directory in the path is renamed or replaced.
  */

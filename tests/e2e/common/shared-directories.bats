@@ -78,6 +78,21 @@ assert_private_is_unchanged()
 	[ "$(stat -c '%u %a' shared/new shared/existing | xargs)" = '0 755 65534 755' ]
 }
 
+@test "a link planted in a sticky directory does not give its owner the output" {
+	mkdir -m 1777 sticky
+	plant_file shared/loot 600
+	plant_link "$PWD/shared/loot" sticky/out
+	for command in 'once try -o sticky/out -- cat secret' 'ckcheck sum -o sticky/out secret'; do
+		# shellcheck disable=SC2086 # split into words
+		run ! $command </dev/null
+		assert_output_has 'symbolic link of another user (uid 65534) in a sticky directory'
+		assert_file_is shared/loot planted
+	done
+	ln -s ../private/victim sticky/own
+	once try -o sticky/own -- cat source </dev/null
+	assert_file_is private/victim public
+}
+
 @test "tpc-coord: a file planted under the staging name is not written" {
 	plant_file "shared/$(staging_name key)" 666
 	ln "shared/$(staging_name key)" loot
