@@ -132,6 +132,22 @@ keeps()
 	run -3 once try --retries 0 -- ./while-growing stream 5m sh -c 'exit 3' </dev/null
 }
 
+@test "guide: while-growing kills the workers of a failed attempt before the retry" {
+	doc_block wait-and-retry 'stalled: ' >while-growing
+	cat >record <<-'END'
+		exec 9>lock
+		[ ! -e worker ] || exec flock -w 60 9
+		flock 9
+		tail -f /dev/null >/dev/null 2>&1 &
+		echo $! >worker
+		exit 3
+	END
+	run once try --retries 1 --retry-delay 0 -- \
+		bash while-growing stream 5m sh record </dev/null 3>&-
+	kill "$(<worker)" 2>/dev/null || :
+	assert_status 0
+}
+
 @test "once try -o: a process substitution, or a link that moves, keeps the file" {
 	run -64 once try -o out/file -- cat <(echo part)
 	ln -s out/file link
