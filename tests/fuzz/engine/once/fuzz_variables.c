@@ -1,5 +1,5 @@
 /*
- * Fuzzes the search for the variables that a step names. The input is a text and an environment,
+ * Fuzzes the search for the variables that a command names. The input is a text and an environment,
  * separated by NULs. Each result must occur in the input.
  */
 #include "engine/once/variables.h"
