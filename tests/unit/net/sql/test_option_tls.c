@@ -10,7 +10,7 @@
 #define PLAIN OPTION_TLS_DISABLED
 #define ALONE OPTION_TLS_DEFAULT
 #define OFFERED OPTION_TLS_IF_OFFERED
-#define DEMAND OPTION_TLS_VERIFIED
+#define VERIFIED OPTION_TLS_VERIFIED
 
 static const struct {
 	const char *lines;
@@ -18,84 +18,75 @@ static const struct {
 } rows[] = {
 	{ "user=ssl", ALONE },
 	{ "ssl-cert=/client.pem", ALONE },
-	{ "ssl-mode=VERIFY_IDENTITY", DEMAND },
-	{ "ssl-mode=misspelled", DEMAND },
-	{ "loose_SSL_mode = required", DEMAND },
+	{ "ssl-mode=VERIFY_IDENTITY", VERIFIED },
+	{ "ssl-mode=misspelled", VERIFIED },
+	{ "loose_SSL_mode = required", VERIFIED },
 	{ "ssl-mode=PREFERRED", OFFERED },
 	{ "ssl-mode=DISABLED", PLAIN },
 	{ "ssl-mode=\"DISABLED\"", PLAIN },
 	{ "ssl-mode='DISABLED' # for a test", PLAIN },
-	{ "ssl-mode='DISABLED\"", DEMAND },
+	{ "ssl-mode='DISABLED\"", VERIFIED },
 	{ "ssl-mode=DISABLED#comment", PLAIN },
 	{ "# ssl-mode=REQUIRED", ALONE },
 	{ "ssl-mode=REQUIRED\nssl-mode=DISABLED", PLAIN },
-	{ "ssl-mode=DISABLED\nssl-enforce", DEMAND },
-	{ "ssl-verify-server-cert", DEMAND },
-	{ "ssl-verify-server-cert=true", DEMAND },
-	{ "ssl-verify-server-cert=preferred", DEMAND },
-	{ "ssl-verify-server-cert=off", ALONE },
+	{ "ssl-mode=DISABLED\nssl-enforce", VERIFIED },
+	{ "ssl-verify-server-cert", VERIFIED },
+	{ "ssl-verify-server-cert=true", VERIFIED },
+	{ "ssl-verify-server-cert=preferred", VERIFIED },
+	{ "ssl-verify-server-cert=off", OFFERED },
 	{ "ssl-verify-server-cert\nskip-ssl-verify-server-cert", OFFERED },
-	{ "tls-verify-peer=1\nssl-verify-server-cert=0", DEMAND },
-	{ "ssl", DEMAND },
-	{ "ssl\ndisable-ssl", ALONE },
-	{ "ssl-ca=/ca.pem", DEMAND },
-	{ "ssl-ca=/ca.pem\nssl-enforce=0", DEMAND },
+	{ "tls-verify-peer=1\nssl-verify-server-cert=0", OFFERED },
+	{ "ssl", VERIFIED },
+	{ "ssl\ndisable-ssl", PLAIN },
+	{ "ssl-ca=", VERIFIED },
+	{ "skip-ssl\nssl-fp=00", OFFERED },
+	{ "ssl-ca=/ca.pem", VERIFIED },
+	{ "ssl-ca=/ca.pem\nssl-enforce=0", VERIFIED },
 	{ "ssl-ca=/ca.pem\nssl-verify-server-cert=0", OFFERED },
 	{ "ssl-capath=/cas\nssl-mode=PREFERRED", OFFERED },
 	{ "ssl-ca=/ca.pem\nssl-mode=DISABLED", PLAIN },
 };
 
-static struct option_tls read_lines(const char *lines)
+static struct option_tls_policy policy_of(const char *lines)
 {
+	struct option_file o = { .has_client_group = false };
+	enum option_group group = OPTION_GROUP_CLIENT;
 	struct span rest = span_str(lines), line;
-	struct option_tls keys = { .values = { 0 } };
+	struct option_tls_policy policy;
 
 	while (span_cut(&rest, '\n', &line))
-		option_tls_read(&keys, line);
-	return keys;
+		assert_int_equal(option_file_read(&o, &group, line, NULL), 0);
+	policy = option_tls_policy(&o);
+	option_file_release(&o);
+	return policy;
 }
 
 static void test_option_tls__only_a_file_that_asks_gets_tls(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-		const struct option_tls keys = read_lines(rows[i].lines);
-
-		if (option_tls_policy(&keys).level != rows[i].level)
-			fail_msg("level %d for: %s", option_tls_policy(&keys).level, rows[i].lines);
-	}
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
+		if (policy_of(rows[i].lines).level != rows[i].level)
+			fail_msg("level %d for: %s", policy_of(rows[i].lines).level, rows[i].lines);
 }
 
-static void expect_settings(const char *lines, const char *system_ca, const char *wanted)
-{
-	const struct option_tls keys = read_lines(lines);
-	struct buf out = BUF_INIT(1000);
-
-	option_tls_write(&keys, system_ca, &out);
-	assert_string_equal(out.data, wanted);
-	buf_release(&out);
-}
-
-static void test_option_tls__a_demand_always_names_the_authorities(void **state)
-{
-#define VERIFY "[client]\nssl-enforce=1\nssl-verify-server-cert=1\n"
-	(void)state;
-	expect_settings("ssl", "/system", VERIFY "ssl-ca=/system\n");
-	expect_settings("ssl", NULL, VERIFY "ssl-ca=/dev/null\n");
-	expect_settings("ssl_capath=/cas", "/system", VERIFY "ssl-capath=/cas\n");
-	expect_settings("tls-ca='/a#b' # ours", "/system", VERIFY "ssl-ca='/a#b'\n");
-	expect_settings("ssl-ca=\"/a#b\"", "/system", VERIFY "ssl-ca=\"/a#b\"\n");
-	expect_settings("ssl-mode=PREFERRED", "/system",
-			"[client]\nssl-enforce=1\nssl-verify-server-cert=0\n");
-	expect_settings("ssl-mode=DISABLED", "/system",
-			"[client]\nssl-enforce=0\nssl-verify-server-cert=0\n");
-}
-
-static void test_option_tls__only_the_client_groups_count(void **state)
+static void test_option_tls__only_a_remote_server_may_prove_itself_by_the_password(void **state)
 {
 	(void)state;
-	assert_true(option_tls_is_client_group(SPAN_LITERAL("[tpc-coord]")));
-	assert_true(option_tls_is_client_group(SPAN_LITERAL("[ Client ] # comment")));
-	assert_false(option_tls_is_client_group(SPAN_LITERAL("[mysqld]")));
-	assert_false(option_tls_is_client_group(SPAN_LITERAL("[client-other]")));
+	assert_false(policy_of("host=db\nssl").needs_system_ca);
+	assert_false(policy_of("host=2001:db8::1\nssl-verify-server-cert").needs_system_ca);
+	assert_true(policy_of("host=db\nssl-mode=REQUIRED").needs_system_ca);
+	assert_true(policy_of("ssl").needs_system_ca);
+	assert_true(policy_of("host=\nssl").needs_system_ca);
+	assert_true(policy_of("host=localhost\nssl").needs_system_ca);
+	assert_true(policy_of("host=127.0.0.1\nssl").needs_system_ca);
+	assert_true(policy_of("host=::1\nssl").needs_system_ca);
+}
+
+static void test_option_tls__the_system_cas_are_not_added_to_those_of_the_file(void **state)
+{
+	(void)state;
+	assert_false(policy_of("ssl-ca=/ca.pem").needs_system_ca);
+	assert_false(policy_of("ssl-mode=REQUIRED\nssl-capath=/cas").needs_system_ca);
+	assert_false(policy_of("ssl-mode=REQUIRED\nssl-fplist=/list").needs_system_ca);
+	assert_false(policy_of("ssl-mode=PREFERRED").needs_system_ca);
 }
