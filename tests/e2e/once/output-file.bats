@@ -102,6 +102,18 @@ keeps()
 	assert_file_is out/file $'old\nfirst'
 }
 
+@test "once try -o: a retry that reads the old file again does not undo a later edit" {
+	local text='cat; [ -e warm ] || { touch warm; echo edit >next; mv next out/file; false; }'
+
+	for option in --stdin --; do
+		rm -f warm
+		# shellcheck disable=SC2094 # the file is replaced only at the end
+		run -75 once try --retries 1 --retry-delay 0 -o out/file \
+			-c "$text" $option <out/file
+		assert_file_is out/file edit
+	done
+}
+
 @test "once try -o: a lock that another program holds on the directory does not stop the call" {
 	flock out once try -o out/file -- echo new
 	[ "$(ls -A out)/$(<out/file)" = file/new ]
