@@ -1,0 +1,29 @@
+#!/usr/bin/env bats
+# A call whose link is slower than its sender. Loopback TCP would take a whole window into its
+# socket buffer, so the link is a relay between Unix sockets, which reads in small pieces.
+# shellcheck disable=SC2154 # set by run and serve
+# bats file_tags=slow,ci
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# More than the 64 MiB that a send queue can hold.
+SIZE=100000000
+
+start_slow_link()
+{
+	server=unix:socket serve -m "produce=head -c $SIZE /dev/zero" -m 'count=wc -c'
+	socat -b 512 UNIX-LISTEN:slow,fork UNIX:socket 3>&- &
+	wait_until 60 socat -u /dev/null UNIX:slow
+}
+
+@test "slow link: a large output arrives" {
+	start_slow_link
+	[ "$(rpc call --no-input -r 0 -t 10m unix:slow produce | wc -c)" = "$SIZE" ]
+}
+
+@test "slow link: a large input arrives" {
+	start_slow_link
+	[ "$(head -c "$SIZE" /dev/zero | rpc call -r 0 -t 10m unix:slow count)" = "$SIZE" ]
+}
