@@ -31,6 +31,29 @@ load ../../lib/webhook
 	[ "$(rpc call --no-input unix:socket hello)" = hello ]
 }
 
+# bats test_tags=slow,ci
+@test "limits: answers that a caller does not read count against that budget" {
+	local methods=()
+
+	for i in {1..200}; do
+		methods+=(-m "$(printf %060d "$i")=true")
+	done
+	serve --listen unix:socket "${methods[@]}" -m hello='echo hello'
+	# Each of the connections asks for about 30 MB of method lists.
+	/usr/bin/python3 - "$server" 3>&- <<-'END' &
+		import signal, socket, struct, sys
+		body = struct.pack(">BQI8sIII", 0, 0, 8, b"rpc.list", 0, 0, 0)
+		frames = (struct.pack(">BII", 1, call, len(body)) + body for call in range(1, 2001))
+		requests = b"\0rpc\2\r\n\n" + b"".join(frames)
+		links = [socket.create_connection(sys.argv[1].split(":")) for _ in range(6)]
+		for link in links:
+		    link.sendall(requests)
+		signal.pause()
+	END
+	log_has 'unread answers and incomplete requests use too much memory'
+	[ "$(rpc call --no-input unix:socket hello)" = hello ]
+}
+
 @test "limits: a caller that holds all slots does not delay another caller" {
 	make_key a
 	make_key b
