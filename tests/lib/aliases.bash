@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2164
 # Checks that ckcheck does not overwrite a file through a second name, on a disk that takes both
 # names for one. The caller uses `set -e`.
 #
@@ -6,7 +6,7 @@
 # the disk under test.
 
 # shellcheck disable=SC2034 # for the caller
-ALIAS_VERBS='restore scrub update fetch fetch-only par2 raid'
+ALIAS_VERBS='restore scrub update fetch fetch-only par2 two-sets raid'
 
 # record_aliases FIRST SECOND: in the current directory, create these files and p/other below p,
 # their manifest SUMS, and recovery data of every kind.
@@ -20,6 +20,8 @@ record_aliases()
 	touch -d '2020-01-01 11:00' p/other
 	ckcheck update -q --protect 100% SUMS p
 	ckcheck protect --redundancy 100% -o set.par2 "p/$1" "p/$2"
+	ckcheck protect --redundancy 100% -o first.par2 "p/$1"
+	ckcheck protect --redundancy 100% -o second.par2 "p/$2"
 	ckcheck parity -o one.parity -o two.parity "p/$1" "p/$2" 2>/dev/null
 }
 
@@ -57,6 +59,7 @@ repair_with()
 	fetch) ckcheck fetch -q -j 1 --repair SUMS "$2" ;;
 	fetch-only) ckcheck fetch -q --repair --only "p/$3" SUMS "$2" ;;
 	par2) ckcheck repair -q --overwrite-newer set.par2 ;;
+	two-sets) ckcheck repair -q --overwrite-newer --purge first.par2 second.par2 ;;
 	raid) ckcheck repair -q --overwrite-newer -C . one.parity ;;
 	esac
 }
@@ -86,7 +89,9 @@ keeps_aliases_apart()
 
 	# If both are missing, only one of them is created, and it is not replaced again.
 	case $1 in scrub | update | fetch-only) exit 0 ;; esac
-	rm -r p
+	mkdir missing # an SMB server may defer the removal of p
+	cp -R --preserve=timestamps "$good"/SUMS* "$good"/*.par2 "$good"/*.parity missing
+	cd missing
 	mkdir -p "$(dirname "p/$2")"
 	if repair_with "$1" "$good" 2>"$good/errors"; then exit 1; fi
 	cat "$good/errors"

@@ -8,10 +8,12 @@
 
 #include "cli/opt.h"
 #include "engine/ckcheck/par2/volumes.h"
+#include "engine/ckcheck/repair/aliases.h"
 #include "engine/ckcheck/repair/repair_rules.h"
 
 struct par2_repair_request {
 	const struct repair_config *config;
+	const struct aliases *aliases; /* among the files of all sets, as volumes_path names them */
 	const bool *is_named; /* for each file of the set, whether the user named it; may be NULL */
 	struct opt_operands searched; /* other files to search for lost blocks */
 	bool *is_used; /* for each searched file; set to true if it holds a block that was lost */

@@ -14,27 +14,39 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "codec/hash/xxh.h"
 #include "os/file.h"
 #include "os/random.h"
 
 #include "base/banned.h"
 
 struct listed_name {
-	const char *name; /* NULL: there is none with this index */
+	const char *name;
 	const char *other; /* a name that may lead to the same file, or NULL */
-	bool is_missing, has_respelled_name, has_respelled_directory;
+	uint64_t checksum; /* a hash of it */
+	struct {
+		int64_t size, seconds, nanoseconds;
+	} stamp; /* valid if is_regular */
+	bool is_missing, is_regular, has_respelled_name, has_respelled_directory;
 };
 
 struct aliases {
+	struct map indexes; /* by name */
 	struct listed_name *items;
-	size_t count;
+	size_t count, cap;
+	uint64_t seed;
+};
+
+/* Files with the same size and mtime. */
+struct alias_group {
+	const struct listed_name *first, *different; /* NULL, or the first with another checksum */
+	bool has_respelled;
 };
 
 struct alias_search {
 	const struct subtree *tree;
 	const char *base; /* empty, or with a final slash */
 	struct buf path; /* base, followed by the current name */
-	uint64_t seed;
 	struct map entries; /* the paths that were listed, and "DIRECTORY/" -> whether it was */
 };
 
@@ -104,90 +116,117 @@ static void examine(struct alias_search *s, struct listed_name *item)
 	item->has_respelled_directory = !item->is_missing && has_unlisted_directory;
 }
 
-/*
- * Group the files by size and mtime and, if by_file_name is set, by their file names. Give each
- * member of a group that has a respelled name another member as its alias.
- */
-static void pair_up(struct alias_search *s, struct aliases *a, bool by_file_name)
+static void read_stamp(struct alias_search *s, struct listed_name *item)
 {
-	struct buf key = BUF_INIT(SIZE_MAX / 2);
-	/* For each name, the first of its group; and for each first name, the group's suspect. */
-	size_t *firsts = mem_zalloc(a->count, sizeof(*firsts));
-	const char **suspects = mem_zalloc(a->count, sizeof(*suspects));
-	struct map groups;
+	struct stat st;
 
-	map_init(&groups, s->seed);
-	for (size_t i = 0; i < a->count; i++) {
-		const struct listed_name *item = &a->items[i], *first;
-		struct stat st;
-
-		firsts[i] = i;
-		if (item->name == NULL ||
-		    subtree_stat_regular(s->tree, set_path(s, item->name), &st) < 0)
-			continue;
-		buf_reset(&key);
-		buf_add(&key, span_of(&st.st_size, sizeof(st.st_size)));
-		buf_add(&key, span_of(&st.st_mtim, sizeof(st.st_mtim)));
-		buf_add_str(&key, by_file_name ? path_name(item->name) : "");
-		if (map_add(&groups, buf_span(&key), i))
-			continue;
-		firsts[i] = *map_find(&groups, buf_span(&key));
-		first = &a->items[firsts[i]];
-		if (by_file_name ? item->has_respelled_directory || first->has_respelled_directory
-				 : item->has_respelled_name || first->has_respelled_name)
-			suspects[firsts[i]] = item->name;
-	}
-	for (size_t i = 0; i < a->count; i++)
-		if (suspects[firsts[i]] != NULL)
-			a->items[i].other = a->items[i].name == suspects[firsts[i]]
-						    ? a->items[firsts[i]].name
-						    : suspects[firsts[i]];
-	map_release(&groups);
-	buf_release(&key);
-	mem_free(suspects);
-	mem_free(firsts);
+	item->is_regular = !item->is_missing &&
+			   subtree_stat_regular(s->tree, set_path(s, item->name), &st) == 0;
+	if (!item->is_regular)
+		return;
+	item->stamp.size = st.st_size;
+	item->stamp.seconds = st.st_mtim.tv_sec;
+	item->stamp.nanoseconds = st.st_mtim.tv_nsec;
 }
 
-struct aliases *aliases_find(const struct subtree *tree, const char *base, aliases_name_fn *name_at,
-			     const void *list, size_t count)
+/*
+ * Group the files by size and mtime and, if by_file_name is set, by their file names. In a group
+ * that has a respelled name, give each member one with another checksum as its alias.
+ */
+static void pair_up(struct aliases *a, bool by_file_name)
 {
-	char *prefix = path_join(span_str(base), SPAN_LITERAL(""));
-	struct alias_search s = { .tree = tree, .base = prefix, .path = BUF_INIT(SIZE_MAX / 2) };
-	struct aliases *a = mem_alloc(sizeof(*a));
-	bool has_respelled_name = false, has_respelled_directory = false;
+	struct alias_group *groups = mem_zalloc(a->count, sizeof(*groups)); /* by first member */
+	size_t *firsts = mem_zalloc(a->count, sizeof(*firsts));
+	struct buf key = BUF_INIT(SIZE_MAX / 2);
+	struct map keys;
 
-	*a = (struct aliases){ .items = mem_zalloc(count, sizeof(*a->items)), .count = count };
-	random_fill(&s.seed, sizeof(s.seed));
-	map_init(&s.entries, s.seed);
-	for (size_t i = 0; i < count; i++) {
+	map_init(&keys, a->seed);
+	for (size_t i = 0; i < a->count; i++) {
+		const struct listed_name *item = &a->items[i];
+		struct alias_group *group;
+
+		buf_reset(&key);
+		buf_add(&key, span_of(&item->stamp, sizeof(item->stamp)));
+		buf_add_str(&key, by_file_name ? path_name(item->name) : "");
+		firsts[i] = !item->is_regular || map_add(&keys, buf_span(&key), i)
+				    ? i
+				    : *map_find(&keys, buf_span(&key));
+		group = &groups[firsts[i]];
+		group->first = &a->items[firsts[i]];
+		if (group->different == NULL && item->checksum != group->first->checksum)
+			group->different = item;
+		group->has_respelled |=
+			by_file_name ? item->has_respelled_directory : item->has_respelled_name;
+	}
+	for (size_t i = 0; i < a->count; i++) {
+		const struct alias_group *group = &groups[firsts[i]];
 		struct listed_name *item = &a->items[i];
 
-		item->name = name_at(list, i);
-		if (item->name != NULL)
-			examine(&s, item);
-		has_respelled_name |= item->has_respelled_name;
-		has_respelled_directory |= item->has_respelled_directory;
+		if (group->has_respelled && group->different != NULL)
+			item->other = (item->checksum == group->first->checksum ? group->different
+										: group->first)
+					      ->name;
 	}
-	if (has_respelled_name)
-		pair_up(&s, a, false);
-	if (has_respelled_directory)
-		pair_up(&s, a, true);
-	map_release(&s.entries);
-	buf_release(&s.path);
-	mem_free(prefix);
+	map_release(&keys);
+	buf_release(&key);
+	mem_free(firsts);
+	mem_free(groups);
+}
+
+struct aliases *aliases_new(void)
+{
+	struct aliases *a = mem_zalloc(1, sizeof(*a));
+
+	random_fill(&a->seed, sizeof(a->seed));
+	map_init(&a->indexes, a->seed);
 	return a;
 }
 
 void aliases_free(struct aliases *a)
 {
-	if (a != NULL)
-		mem_free(a->items);
+	if (a == NULL)
+		return;
+	map_release(&a->indexes);
+	mem_free(a->items);
 	mem_free(a);
 }
 
-int aliases_check(const struct aliases *a, size_t index, struct err *err)
+void aliases_add(struct aliases *a, const char *name, struct span checksum)
 {
-	const struct listed_name *item = index < a->count ? &a->items[index] : NULL;
+	if (!map_add(&a->indexes, span_str(name), a->count))
+		return;
+	a->items = mem_room(a->items, a->count, &a->cap, sizeof(a->items[0]));
+	a->items[a->count++] = (struct listed_name){ .checksum = xxh3(checksum, a->seed) };
+}
+
+void aliases_search(struct aliases *a, const struct subtree *tree, const char *base)
+{
+	char *prefix = path_join(span_str(base), SPAN_LITERAL(""));
+	struct alias_search s = { .tree = tree, .base = prefix, .path = BUF_INIT(SIZE_MAX / 2) };
+	bool has_respelled = false;
+
+	map_init(&s.entries, a->seed);
+	for (size_t i = 0; i < a->count; i++) {
+		a->items[i].name = a->indexes.entries[i].key.data;
+		examine(&s, &a->items[i]);
+		has_respelled |=
+			a->items[i].has_respelled_name || a->items[i].has_respelled_directory;
+	}
+	map_release(&s.entries);
+	if (has_respelled) {
+		for (size_t i = 0; i < a->count; i++)
+			read_stamp(&s, &a->items[i]);
+		pair_up(a, false);
+		pair_up(a, true);
+	}
+	buf_release(&s.path);
+	mem_free(prefix);
+}
+
+int aliases_check(const struct aliases *a, const char *name, struct err *err)
+{
+	const uint64_t *index = map_find(&a->indexes, span_str(name));
+	const struct listed_name *item = index == NULL ? NULL : &a->items[*index];
 
 	if (item == NULL || (item->other == NULL && !item->is_missing))
 		return 0;

@@ -17,24 +17,27 @@
 
 struct aliases;
 
-/* Return the listed name with this index, or NULL if there is none. */
-typedef const char *aliases_name_fn(const void *list, size_t index);
+struct aliases *aliases_new(void);
+void aliases_free(struct aliases *a); /* accepts NULL */
 
 /*
- * Search `count` names, which are relative to the directory `base` in tree. The work is linear in
- * the number of names and of entries in their directories. The names must outlive the result, which
- * the caller frees.
+ * Add a listed name, and any checksum of its contents. Both are copied, and a repeated name is
+ * ignored. Names with equal checksums may be aliases, because a repair then serves all of them.
  */
-struct aliases *aliases_find(const struct subtree *tree, const char *base, aliases_name_fn *name_at,
-			     const void *list, size_t count);
-void aliases_free(struct aliases *a);
+void aliases_add(struct aliases *a, const char *name, struct span checksum);
+
+/*
+ * Examine the names, which are relative to the directory `base` in tree. Call this once, after the
+ * last aliases_add. The work is linear in the number of names and of entries in their directories.
+ */
+void aliases_search(struct aliases *a, const struct subtree *tree, const char *base);
 
 /*
  * Return 0 if the existing file of this name may be replaced, and otherwise -ENOTUNIQ. That
  * includes a file that was missing during the search, because this run may have created it under
  * another name. Threads may call this concurrently.
  */
-int aliases_check(const struct aliases *a, size_t index, struct err *err)
+int aliases_check(const struct aliases *a, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif
