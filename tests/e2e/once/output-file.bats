@@ -114,6 +114,10 @@ keeps()
 	done
 }
 
+@test "once try -o: a change of the mode during the command is not undone" {
+	keeps 75 -c 'chmod 600 out/file; echo secret' </dev/null
+}
+
 @test "once try -o: a lock that another program holds on the directory does not stop the call" {
 	flock out once try -o out/file -- echo new
 	[ "$(ls -A out)/$(<out/file)" = file/new ]
