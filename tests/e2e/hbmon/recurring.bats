@@ -191,3 +191,75 @@ has_rounds()
 	has_drops
 	run ! grep -P '^\S+\t\S+\tdown' mon1
 }
+
+# --- After an outage or a restart, a dead sender must be reported, and healthy ones must not.
+
+# start_fleet [OPTION...]: start a monitor and the senders s1 to s20, each on an address of its own.
+start_fleet()
+{
+	start_monitor 1 --detect 4s "$@"
+	wait_until 60 on mon hbmon status -l 10.0.0.1:7781
+	start many "$HOLDFAST_BUILD/tests/lib/senders" 20 200 10.0.0.1:7781
+	wait_until 60 eval '(($(cut -f 2,3 mon1 | sort -u | grep -c "	up") == 20))'
+}
+
+# lose_senders [ADDRESSES]: from now on, drop the packets of these senders and of no others.
+lose_senders()
+{
+	on mon nft -f - <<-END
+		flush chain inet t in
+		${1:+add rule inet t in ip saddr $1 drop}
+	END
+}
+
+# Like `pass` in hbmon.bash: for a test in which something must not happen.
+let_pass()
+{
+	[ -p never ] || mkfifo never
+	read -r -t "$1" _ <>never || :
+}
+
+is_isolated()
+{
+	[ "$(on mon hbmon status -l 10.0.0.1:7781 | grep -cw isolated)" -ge "${1:-19}" ]
+}
+
+assert_only_down()
+{
+	[ "$(awk -F '\t' '$3 == "down" { print $2 }' mon1 | sort -u)" = "$1" ]
+}
+
+# The senders s2 to s6 return a little after the others.
+end_outage()
+{
+	lose_senders 127.1.0.2-127.1.0.6
+	let_pass 1.5
+	lose_senders
+}
+
+@test "recurring: a flapping network hides no dead sender, and fails no healthy one" {
+	local flaps
+
+	start_fleet
+	kill -USR1 "$many"
+	for ((flaps = 0; flaps < 2; flaps++)); do
+		lose_senders 127.1.0.0/16
+		wait_until 60 is_isolated
+		end_outage
+		let_pass 1
+	done
+	has s1 down # although the network has never worked for a whole detection time
+	assert_only_down s1
+}
+
+@test "recurring: neither does a network that returns before its canary" {
+	touch uplink
+	start_fleet --canary "exec:test -e $PWD/uplink"
+	rm uplink
+	lose_senders 127.1.0.0/16
+	kill -USR1 "$many"
+	wait_until 60 is_isolated
+	end_outage
+	wait_until 60 has s1 down
+	assert_only_down s1
+}
