@@ -514,6 +514,7 @@ all_show()
 	pids+=("${runs[@]}")
 	wait_until 60 eval '(($(count_running) >= 16))'
 	[ "$(count_running)" = 16 ]
+	wait_until 60 grep -q 'too many runs at once' log
 	run -7 hbmon run -n backup --to "$monitor" --spool spool -- sh -c 'exit 7'
 	wait_until 60 has backup down exit:7
 }

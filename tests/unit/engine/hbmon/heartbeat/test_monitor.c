@@ -545,6 +545,69 @@ static void test_monitor__recurring_trouble_delays_a_verdict_at_most_fourfold(vo
 	assert_true(running_ms_until_down(100, UINT64_MAX) > 3 * 3000);
 }
 
+/* Otherwise, each start of a crash loop would bring a new allowance. */
+static void test_monitor__drops_do_not_excuse_a_restored_sender(void **state)
+{
+	struct sender *s;
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	monitor_free(w.monitor);
+	start_monitor(&w);
+	monitor_restore(w.monitor);
+	s = monitor_find(w.monitor, SPAN_LITERAL("web1"));
+	for (unsigned running_ms = 0; running_ms <= 3100; running_ms += 10) {
+		fake_clock_advance_ms(10);
+		monitor_report_drops(w.monitor);
+		if (deadline_at(&s->due) <= clock_now_ms())
+			monitor_tick(s);
+	}
+	assert_int_equal(s->peer.state, PEER_DOWN);
+	stop(&w);
+}
+
+static struct locate_verdict count_verdict(void *arg, struct sender *s, uint64_t now_us)
+{
+	(void)s;
+	(void)now_us;
+	++*(unsigned *)arg;
+	return (struct locate_verdict){ .cause = PEER_SILENT };
+}
+
+static void ask_nobody(void *arg, struct sender *s)
+{
+	(void)arg;
+	(void)s;
+}
+
+/* Just after a stall, the views of the other monitors are out of date. */
+static void test_monitor__a_stall_postpones_the_next_verdict(void **state)
+{
+	unsigned verdicts = 0;
+	struct sender *s;
+	struct world w;
+
+	(void)state;
+	start(&w);
+	monitor_set_diagnosis(w.monitor, &(struct monitor_diagnosis){ .investigate = ask_nobody,
+								      .decide = count_verdict,
+								      .arg = &verdicts });
+	live(&w, 7);
+	s = monitor_find(w.monitor, SPAN_LITERAL("web1"));
+	while (verdicts < 20 || deadline_at(&s->due) * 1000 >= s->peer.wait_until_us) {
+		fake_clock_advance_ms(10);
+		if (deadline_at(&s->due) <= clock_now_ms())
+			monitor_tick(s);
+	}
+	verdicts = 0;
+	fake_clock_advance_ms(5000);
+	monitor_tick(s);
+	assert_int_equal(verdicts, 0);
+	stop(&w);
+}
+
 /* --- Queries from another monitor. */
 
 static void say_as_monitor(struct world *w, enum heartbeat_type type, const char *master_key,
