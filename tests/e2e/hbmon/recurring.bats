@@ -263,3 +263,25 @@ end_outage()
 	wait_until 60 has s1 down
 	assert_only_down s1
 }
+
+restart_monitor()
+{
+	kill -KILL "$mon1"
+	wait "$mon1" || :
+	start_monitor 1 "$@"
+	wait_until 60 on mon hbmon status -l 10.0.0.1:7781
+}
+
+@test "recurring: a monitor that starts before its network fails no healthy sender" {
+	start_fleet
+	for _ in 1 2; do
+		kill -STOP "$mon1"
+		lose_senders 127.1.0.0/16
+		restart_monitor --detect 4s
+		wait_until 60 is_isolated
+		kill -USR1 "$many"
+		end_outage
+		wait_until 60 has s1 down
+	done
+	assert_only_down s1
+}

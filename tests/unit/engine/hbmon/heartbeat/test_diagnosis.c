@@ -236,3 +236,18 @@ static void test_diagnosis__a_monitor_that_stays_isolated_waits_ten_detections(v
 	assert_int_equal(w.down, ALL);
 	stop(&w);
 }
+
+static void test_diagnosis__a_restarted_monitor_notices_that_its_network_is_late(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	stop_monitor(&w);
+	start_monitor(&w);
+	run(&w, 3 * DETECT_MS, 0);
+	assert_int_equal(w.down, 0);
+	run(&w, 2 * DETECT_MS, ALL - DEAD);
+	assert_int_equal(w.down, DEAD);
+	stop(&w);
+}
