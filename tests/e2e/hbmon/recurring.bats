@@ -285,3 +285,40 @@ restart_monitor()
 	done
 	assert_only_down s1
 }
+
+# stop_for_the_night: let two declared services leave, and stop the monitor until they are overdue.
+stop_for_the_night()
+{
+	monitors=10.0.0.1:7781
+	printf '[sender %s]\nabsence = 3s\n' late dead >hbmon.conf
+	start_monitor 1
+	for name in late dead; do
+		start_sender "$name"
+		wait_until 60 has "$name" up
+	done
+	kill "$late" "$dead"
+	wait_until 60 eval 'has late left && has dead left'
+	kill "$mon1"
+	wait "$mon1"
+	let_pass 3
+}
+
+@test "recurring: a service that starts long after its monitor is not down" {
+	stop_for_the_night
+	start_monitor 1
+	let_pass 5
+	start_sender late
+	wait_until 60 has dead down
+	assert_only_down dead
+}
+
+@test "recurring: a crash loop does not renew the wait for that service" {
+	stop_for_the_night
+	start_monitor 1
+	wait_until 60 on mon hbmon status -l 10.0.0.1:7781
+	for _ in 1 2 3; do
+		restart_monitor
+		let_pass 4
+	done
+	has dead down
+}
