@@ -25,6 +25,9 @@ enum {
 	FIELD_RESIDENT_PAGES = 24
 };
 
+/* The kernel's time of the boot follows each step of the clock, which would look like a restart. */
+static uint64_t first_boot_s;
+
 static uint64_t timeval_us(struct timeval t)
 {
 	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_usec;
@@ -84,16 +87,18 @@ static uint64_t read_boot_time(void)
 /* fields is the part of /proc/self/stat after the command name, which may contain spaces. */
 static void write_stat_fields(struct metrics_writer *w, struct span fields)
 {
-	uint64_t boot_s = read_boot_time(), value;
+	uint64_t value;
 
+	if (first_boot_s == 0)
+		first_boot_s = read_boot_time();
 	if (parse_word(fields, FIELD_RESIDENT_PAGES - FIELD_STATE, &value))
 		metrics_gauge(w, "process_resident_memory_bytes", "Resident memory size.",
 			      value * (uint64_t)sysconf(_SC_PAGESIZE));
 	if (parse_word(fields, FIELD_VIRTUAL_BYTES - FIELD_STATE, &value))
 		metrics_gauge(w, "process_virtual_memory_bytes", "Virtual memory size.", value);
-	if (boot_s > 0 && parse_word(fields, FIELD_START_TICKS - FIELD_STATE, &value))
+	if (first_boot_s > 0 && parse_word(fields, FIELD_START_TICKS - FIELD_STATE, &value))
 		metrics_gauge(w, "process_start_time_seconds", "Time at which the process started.",
-			      boot_s + value / (uint64_t)sysconf(_SC_CLK_TCK));
+			      first_boot_s + value / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
 void process_metrics_write(struct metrics_writer *w)

@@ -372,3 +372,19 @@ start_tls_receiver()
 	run -1 grep -E '^(NOTIFY_SOCKET|WATCHDOG_USEC|WATCHDOG_PID)=' probe.env hook.env
 	grep -x READY=1 messages
 }
+
+@test "hbmon: a step of the clock does not change the exported start time" {
+	local page before
+
+	unshare -m mount --bind /proc/stat /proc/stat || skip_denied mounts
+	page=127.0.0.1:$(free_port)
+	echo 'btime 1700000000' >stat
+	# shellcheck disable=SC2016 # the inner shell expands it
+	unshare -m sh -c 'mount --bind stat /proc/stat && exec "$@"' sh \
+		hbmon watch --listen "$monitor" --metrics "$page" >events 2>log 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 curl -sf "$page/readyz"
+	before=$(curl -sf "$page/metrics" | grep '^process_start_time_seconds 1[78]')
+	echo 'btime 1700003600' >stat
+	curl -sf "$page/metrics" | grep -x "$before"
+}
