@@ -18,7 +18,8 @@
 #include "base/banned.h"
 
 enum {
-	FIRST_CAP = 64
+	FIRST_CAP = 64,
+	KEPT_CAP = 4 << 20 /* buf_compact does not shrink a smaller buffer */
 };
 
 void buf_init(struct buf *b, size_t size_max)
@@ -140,6 +141,19 @@ bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out)
 	b->size = rest.len;
 	*taken = 0;
 	return false;
+}
+
+void buf_compact(struct buf *b, size_t *sent)
+{
+	if (*sent <= b->size / 2)
+		return;
+	b->size -= *sent;
+	memmove(b->data, b->data + *sent, b->size + 1); /* including the NUL */
+	*sent = 0;
+	if (b->cap > KEPT_CAP && b->size < b->cap / 4) {
+		b->cap = b->size + 1;
+		b->data = mem_resize(b->data, b->cap, 1);
+	}
 }
 
 void buf_move(struct buf *b, struct buf *from)

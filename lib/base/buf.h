@@ -80,6 +80,13 @@ struct span buf_span(const struct buf *b);
 bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out);
 
 /*
+ * Compact a send queue whose first *sent bytes are no longer needed. This does nothing until they
+ * are more than half of the contents, which keeps the amortized cost per byte low. It then removes
+ * them, sets *sent to 0, and frees memory if a large buffer has become mostly empty.
+ */
+void buf_compact(struct buf *b, size_t *sent);
+
+/*
  * Replace the contents of b with those of `from` without copying, and leave `from` empty. The
  * contents must fit within the limit of b. The errors of both buffers are cleared.
  */

@@ -121,12 +121,7 @@ void link_flush(struct link *l)
 		l->out_sent = 0;
 		return;
 	}
-	/* Compact only when more than half is sent, which keeps the amortized cost per byte low. */
-	if (l->out_sent > l->out.size / 2) {
-		l->out.size -= l->out_sent;
-		memmove(l->out.data, l->out.data + l->out_sent, l->out.size);
-		l->out_sent = 0;
-	}
+	buf_compact(&l->out, &l->out_sent);
 	l->is_stuck = true;
 	watch(l);
 }

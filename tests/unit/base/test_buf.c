@@ -240,3 +240,26 @@ static void test_buf__lines_are_split_regardless_of_fragmentation(void **state)
 	buf_release(&b);
 	buf_release(&all);
 }
+
+static void test_buf__a_send_queue_is_compacted_and_shrinks(void **state)
+{
+	enum {
+		LARGE = 16 << 20
+	};
+	struct buf b = BUF_INIT(2 * LARGE);
+	size_t sent = LARGE / 2;
+
+	(void)state;
+	memset(buf_room(&b, LARGE), 'x', LARGE);
+	buf_commit(&b, LARGE);
+	buf_add_str(&b, "end");
+	buf_compact(&b, &sent);
+	assert_int_equal(sent, LARGE / 2);
+	sent = LARGE;
+	buf_compact(&b, &sent);
+	assert_int_equal(sent, 0);
+	assert_true(b.cap < LARGE);
+	buf_add_str(&b, " and more");
+	assert_string_equal(b.data, "end and more");
+	buf_release(&b);
+}
