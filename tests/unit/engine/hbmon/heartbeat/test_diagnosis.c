@@ -251,3 +251,35 @@ static void test_diagnosis__a_restarted_monitor_notices_that_its_network_is_late
 	assert_int_equal(w.down, DEAD);
 	stop(&w);
 }
+
+/* The outage is too short for a verdict, so only the canary has noticed it. */
+static void test_diagnosis__a_short_outage_counts_too(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	run(&w, 2 * DETECT_MS / 3, 0);
+	((struct probe_canary *)(uintptr_t)probe_runner_canary(w.runner))->cut_off_us =
+		clock_now_us();
+	run(&w, 2 * DETECT_MS / 3, ALL - DEAD - SLOW);
+	run(&w, DETECT_MS, ALL - DEAD);
+	assert_int_equal(w.down, DEAD);
+	stop(&w);
+}
+
+static void test_diagnosis__restarts_with_a_late_network_do_not_renew_the_wait(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	for (unsigned starts = 0; starts < 2; starts++) {
+		stop_monitor(&w);
+		start_monitor(&w);
+		run(&w, DETECT_MS + INTERVAL_MS, 0);
+		run(&w, DETECT_MS - INTERVAL_MS, ALL - DEAD);
+	}
+	assert_int_equal(w.down, DEAD);
+	stop(&w);
+}
