@@ -86,6 +86,7 @@ enum core_kind {
 struct core_entry {
 	uint64_t index, epoch;
 	enum core_kind kind;
+	bool is_repaired; /* private to struct log: its restored body has no record yet */
 	const struct core_blob *blob; /* NULL if the entry's body is corrupt or lost */
 };
 
