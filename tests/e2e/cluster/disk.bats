@@ -207,6 +207,55 @@ damage_record()
 	flip "$log" "${place%%:*}"
 }
 
+@test "disk: a member repairs two corrupt records that an election separates" {
+	local protocol
+
+	for protocol in raft paxos zab; do
+		launch_three --protocol "$protocol"
+		serves first-to-find
+		for i in {1..70}; do # more than one message holds
+			serves "between$i"
+		done
+		paxosctl move-leader -t 2m a
+		paxosctl move-leader -t 2m b
+		serves second-to-find
+		serves last
+		has last
+		stop_member c
+		damage_record c first-to-find
+		damage_record c second-to-find
+		for _ in 1 2; do # the second start replays the repairs
+			start_third
+			assert_status 0
+			has first-to-find second-to-find last
+			end_member c
+		done
+		stop_members
+	done
+}
+
+@test "disk: the log of a follower that keeps restarting is trimmed" {
+	launch_three --protocol raft --keep-revisions 1
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	head -c 1000000 /dev/zero >large
+	# A snapshot is due after 32 MiB, so the follower takes at most one between two restarts.
+	for round in {1..12}; do
+		for _ in {1..20}; do
+			wait_until 120 put_large
+		done
+		serves "round$round"
+		has "round$round"
+		end_member c
+		start_third --keep-revisions 1
+	done
+	(($(du -sm --apparent-size c.paxosd/log | cut -f 1) < 150))
+}
+
+put_large()
+{
+	paxosctl put -t 1m key <large
+}
+
 @test "disk: a single member with a corrupt log record exits, and can be restored" {
 	local protocol
 
