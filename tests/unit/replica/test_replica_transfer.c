@@ -202,17 +202,16 @@ static bool has_caught_up(struct replicas *c)
 	return away.applied >= first.applied;
 }
 
-static void remove_latest_snapshot(const char *directory)
+static void lose_latest_snapshot(const char *directory, bool keeps_name)
 {
 	char *path = snapshot_path(directory, snapshot_find(directory, UINT64_MAX));
 
-	assert_int_equal(unlink(path), 0);
+	assert_int_equal(keeps_name ? truncate(path, 0) : unlink(path), 0);
 	mem_free(path);
 }
 
-static void test_replica_transfer__a_missing_snapshot_is_replaced(void **state)
+static void replace_lost_snapshots(bool keeps_name)
 {
-	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL && (i == 0 || !unit_is_few()); i++) {
 		struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
 		struct transfer t = { 0 };
@@ -224,10 +223,22 @@ static void test_replica_transfer__a_missing_snapshot_is_replaced(void **state)
 		fill(&c);
 		replicas_until(&c, is_still);
 		for (uint32_t m = 0; m < AWAY; m++)
-			remove_latest_snapshot(c.members[m].dir.path);
+			lose_latest_snapshot(c.members[m].dir.path, keeps_name);
 		put(&c, "last", SPAN_LITERAL("value"));
 		assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
 		replicas_until(&c, has_caught_up);
 		replicas_end(&c);
 	}
+}
+
+static void test_replica_transfer__a_missing_snapshot_is_replaced(void **state)
+{
+	(void)state;
+	replace_lost_snapshots(false);
+}
+
+static void test_replica_transfer__an_empty_snapshot_is_replaced(void **state)
+{
+	(void)state;
+	replace_lost_snapshots(true);
 }

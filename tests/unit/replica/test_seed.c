@@ -7,6 +7,7 @@
 
 #include "unit/unit.h"
 
+#include "core/kv/lease.h"
 #include "storage/data_directory.h"
 
 #include "unit/replicas.h"
@@ -85,4 +86,33 @@ static void test_seed__members_agree_on_the_seed_and_accept_writes(void **state)
 		run(core_protocols[i]->name, 1);
 		run(core_protocols[i]->name, 3);
 	}
+}
+
+/*
+ * A restored lease starts anew, because its holder could not renew it while the cluster was gone.
+ */
+static void test_seed__the_ticks_of_a_backup_do_not_age_its_leases(void **state)
+{
+	struct replicas c = { 0 };
+	struct kvs s = kvs_new();
+
+	(void)state;
+	assert_int_equal(kvs_lease(&s, KV_ENTRY_LEASE_GRANT, 7, 3 * KV_TICK_S), KV_OK);
+	for (uint64_t seen = 0; seen < 3; seen++)
+		assert_int_equal(
+			kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_TICK, .ticks = seen }),
+			KV_OK);
+	assert_int_equal(kv_lease_min_age_s(s.kv, kv_lease_find(s.kv, 7)), 2 * KV_TICK_S);
+	replicas_make(&c, core_protocols[0]->name, 3);
+	seed_all(&c, s.kv);
+	for (uint32_t i = 0; i < c.count; i++)
+		assert_int_equal(replicas_start(&c, i, NULL), 0);
+	replicas_until(&c, replicas_are_level);
+	for (uint32_t i = 0; i < c.count; i++) {
+		const struct kv *kv = replica_kv(c.members[i].replica);
+
+		assert_int_equal(kv_lease_min_age_s(kv, kv_lease_find(kv, 7)), 0);
+	}
+	replicas_end(&c);
+	kvs_release(&s);
 }
