@@ -16,11 +16,13 @@ check-backends: all
 	@dev/check/check-backends $(TOOLS:%=$(BIN)/%)
 check-hardening: all
 	@dev/check/check-hardening $(TOOLS:%=$(BIN)/%)
-check-docs: all $(B)/tests/sim/figures/figures
+check-docs: all check-figures
 	@dev/check/check-docs
 	@dev/check/check-links
 	@dev/check/check-cited-tests
 	@dev/test/doc-block --check
+.PHONY: check-figures
+check-figures: $(B)/tests/sim/figures/figures
 	@dev/docs/figures $(B)
 check-headers: $(PROTO:%=%.h)
 	@dev/check/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
