@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <malloc.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -27,8 +26,6 @@ enum {
 	LARGE_PAGE = 2 << 20
 };
 
-static uint64_t test_fail_after;
-
 static _Noreturn void mem_exhausted(size_t size)
 {
 	abort_report("%s: cannot allocate %zu bytes: out of memory\n",
@@ -36,14 +33,9 @@ static _Noreturn void mem_exhausted(size_t size)
 	_exit(EXIT_IO);
 }
 
-static bool should_inject_failure(void)
-{
-	return test_fail_after != 0 && --test_fail_after == 0;
-}
-
 void *mem_alloc(size_t size)
 {
-	void *memory = should_inject_failure() ? NULL : malloc(size == 0 ? 1 : size);
+	void *memory = malloc(size == 0 ? 1 : size);
 
 	if (memory == NULL)
 		mem_exhausted(size);
@@ -56,7 +48,7 @@ void *mem_zalloc(size_t count, size_t size)
 
 	if (count == 0 || size == 0)
 		count = size = 1;
-	memory = should_inject_failure() ? NULL : calloc(count, size);
+	memory = calloc(count, size);
 	if (memory == NULL)
 		mem_exhausted(count > SIZE_MAX / size ? SIZE_MAX : count * size);
 	return memory;
@@ -69,7 +61,7 @@ void *mem_resize(void *old, size_t count, size_t size)
 
 	if (__builtin_mul_overflow(count, size, &total))
 		mem_exhausted(count);
-	memory = should_inject_failure() ? NULL : realloc(old, total == 0 ? 1 : total);
+	memory = realloc(old, total == 0 ? 1 : total);
 	if (memory == NULL)
 		mem_exhausted(total);
 	return memory;
@@ -87,8 +79,7 @@ void *mem_alloc_aligned(size_t alignment, size_t size)
 
 	assert(alignment >= sizeof(void *));
 	assert((alignment & (alignment - 1)) == 0);
-	if (should_inject_failure() ||
-	    posix_memalign(&memory, alignment, size == 0 ? 1 : size) != 0)
+	if (posix_memalign(&memory, alignment, size == 0 ? 1 : size) != 0)
 		mem_exhausted(size);
 	return memory;
 }
@@ -145,9 +136,4 @@ void mem_trim(void)
 void mem_free(void *memory)
 {
 	free(memory);
-}
-
-void mem_test_fail_after(uint64_t count)
-{
-	test_fail_after = count;
 }

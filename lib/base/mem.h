@@ -70,7 +70,4 @@ void mem_trim(void);
 /* Free an allocation. memory may be NULL. */
 void mem_free(void *memory);
 
-/* For tests: make the count-th allocation from now fail (1 is the next one; 0 disables this). */
-void mem_test_fail_after(uint64_t count);
-
 #endif

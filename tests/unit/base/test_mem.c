@@ -3,6 +3,8 @@
  */
 #include "base/mem.h"
 
+#include <errno.h>
+
 #include "base/exit.h"
 
 #include "unit/unit.h"
@@ -16,6 +18,34 @@ enum wanted {
 	COPY,
 	WANTED_COUNT
 };
+
+/* tests/rules.mk links this program with --wrap for these four functions. */
+void *__real_malloc(size_t size);
+void *__real_calloc(size_t count, size_t size);
+void *__real_realloc(void *old, size_t size);
+int __real_posix_memalign(void **out, size_t alignment, size_t size);
+
+static bool is_exhausted;
+
+void *__wrap_malloc(size_t size)
+{
+	return is_exhausted ? NULL : __real_malloc(size);
+}
+
+void *__wrap_calloc(size_t count, size_t size)
+{
+	return is_exhausted ? NULL : __real_calloc(count, size);
+}
+
+void *__wrap_realloc(void *old, size_t size)
+{
+	return is_exhausted ? NULL : __real_realloc(old, size);
+}
+
+int __wrap_posix_memalign(void **out, size_t alignment, size_t size)
+{
+	return is_exhausted ? ENOMEM : __real_posix_memalign(out, alignment, size);
+}
 
 static void *want(enum wanted what)
 {
@@ -40,8 +70,7 @@ static void *want(enum wanted what)
 
 static void exhaust(void *arg)
 {
-	mem_test_fail_after(2);
-	mem_free(mem_alloc(1));
+	is_exhausted = true;
 	mem_free(want(*(enum wanted *)arg));
 }
 
@@ -86,14 +115,6 @@ static void test_mem__an_array_keeps_its_elements_while_it_grows(void **state)
 	for (size_t i = 0; i < 1000; i++)
 		assert_int_equal(items[i], i);
 	mem_free(items);
-}
-
-static void test_mem__the_failure_hook_can_be_disabled(void **state)
-{
-	(void)state;
-	mem_test_fail_after(1);
-	mem_test_fail_after(0);
-	mem_free(mem_alloc(1));
 }
 
 static void test_mem__a_zero_size_allocation_is_non_null_and_can_be_freed(void **state)
