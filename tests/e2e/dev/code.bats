@@ -168,6 +168,19 @@ compile()
 	refuses 'lib/core/detect/phi.c: calls log_error' dev/check/check-pure build/release
 }
 
+@test "pure: lib/core may not reach a clock, output or dlopen through lib/codec" {
+	pure_tree
+	cat >lib/core/kv/sly.c <<-'END'
+		void regex_search(void), tsv_field(void), isal_load(void), f(void);
+		void f(void) { regex_search(); tsv_field(); isal_load(); }
+	END
+	compile lib/core/kv/sly.c
+	for function in regex_search tsv_field isal_load; do
+		nm build/release/lib/codec/{regex,tsv,accel/isal}.o | grep -q " T $function$"
+		refuses "lib/core/kv/sly.c: calls $function" dev/check/check-pure build/release
+	done
+}
+
 @test "pure: lib/core/consensus may not allocate, and other core areas may" {
 	pure_tree
 	printf '%s\n' '#include "base/mem.h"' 'void *f(void);' \
