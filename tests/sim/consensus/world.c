@@ -391,7 +391,8 @@ static void run_stalled(struct sim *s)
 		leader = s->members[i].is_leader ? i : leader;
 	at = sim_happens(s, 0.5) ? leader : (uint32_t)sim_random(s, s->member_count);
 	trouble_stall(s, at, STALL_SECONDS * SECOND);
-	if (at != leader && sim_happens(s, 0.5)) {
+	/* A restart can damage the leader's disk, and two faulty members may stop the cluster. */
+	if (at != leader && sim_happens(s, 0.5) && leader + 1 != s->damaged_member) {
 		member_crash(s, leader);
 		member_boot(s, leader);
 	}
