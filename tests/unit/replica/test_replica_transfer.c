@@ -4,6 +4,7 @@
  */
 #include "replica/replica.h"
 
+#include <errno.h>
 #include <glob.h>
 
 #include "base/mem.h"
@@ -241,4 +242,42 @@ static void test_replica_transfer__an_empty_snapshot_is_replaced(void **state)
 {
 	(void)state;
 	replace_lost_snapshots(true);
+}
+
+/*
+ * A member may crash after it has put a received snapshot in place, but before it has logged that.
+ */
+static void test_replica_transfer__a_member_needs_a_snapshot_that_it_has_started_from(void **state)
+{
+	/* Zab is omitted, because it must also have promised the epoch of the snapshot. */
+	static const char *const protocols[] = { "paxos", "raft" };
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(protocols); i++) {
+		struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+		struct transfer t = { 0 };
+		uint64_t index;
+		char *from, *to;
+
+		replicas_make(&c, protocols[i], 3);
+		c.user = &t;
+		put(&c, "first", SPAN_LITERAL("value"));
+		replicas_stop(&c, AWAY);
+		fill(&c);
+		replicas_until(&c, is_still);
+		index = snapshot_find(c.members[0].dir.path, UINT64_MAX);
+		from = snapshot_path(c.members[0].dir.path, index);
+		to = snapshot_path(c.members[AWAY].dir.path, index);
+		assert_int_equal(link(from, to), 0);
+		c.config.snapshot_log_bytes = 1 << 30; /* so that no trim reveals the loss */
+		assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+		put(&c, "last", SPAN_LITERAL("value"));
+		replicas_until(&c, has_caught_up);
+		replicas_stop(&c, AWAY);
+		assert_int_equal(unlink(to), 0);
+		assert_int_equal(replicas_start(&c, AWAY, NULL), -EBADMSG);
+		mem_free(from);
+		mem_free(to);
+		replicas_end(&c);
+	}
 }
