@@ -97,7 +97,7 @@ make_tree()
 
 @test "ckcheck: diff of two directories agrees with a model of their contents" {
 	needs_program python3
-	python3 "$BATS_TEST_DIRNAME/../../lib/tree_diff_model.py" "${SEED:-1}" 40
+	python3 "$BATS_TEST_DIRNAME/../../lib/models/tree_diff_model.py" "${SEED:-1}" 40
 }
 
 @test "ckcheck: diff fails if anything in a directory is unreadable, and compares the rest" {

@@ -1,4 +1,4 @@
-# Runs tests/lib/fetch_model.py. For a longer search, set SEED and MODEL_ROUNDS.
+# Runs tests/lib/models/fetch_model.py. For a longer search, set SEED and MODEL_ROUNDS.
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -7,6 +7,6 @@ load ../../lib/common
 @test "ckcheck fetch: a kill at any point names no wrong file and loses no edit" {
 	compile_preload die_at
 	compile_preload sleep_clock
-	"$HOLDFAST_SOURCE/tests/lib/fetch_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-5}" \
+	"$HOLDFAST_SOURCE/tests/lib/models/fetch_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-5}" \
 		"$PWD/die_at.so" "$PWD/sleep_clock.so"
 }

@@ -1,6 +1,6 @@
 # Random histories of an archive, checked against archive_model.c, nightly_model.py and
-# restic_model.py in tests/lib. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
-# many) and MODEL_NIGHTS.
+# restic_model.py in tests/lib/models. For a longer search, set SEED (the first seed), MODEL_SEEDS
+# (how many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -14,7 +14,7 @@ teardown()
 
 run_model()
 {
-	"$HOLDFAST_BUILD/tests/lib/archive_model" "$1" "${SEED:-1}" "${MODEL_SEEDS:-$2}" \
+	"$HOLDFAST_BUILD/tests/lib/models/archive_model" "$1" "${SEED:-1}" "${MODEL_SEEDS:-$2}" \
 		>log 2>&1 || fail "$(tac log | sed '/^seed /q' | tac)"
 }
 
@@ -43,30 +43,30 @@ run_on_tmpfs()
 @test "ckcheck: the nightly jobs keep an archive and its backup intact through damage and kills" {
 	compile_preload die_at
 	compile_preload sleep_clock
-	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so" "$PWD/sleep_clock.so"
 }
 
 @test "ckcheck: the nightly jobs remember damage through partial restores and lost states" {
-	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-4}" 3 accidents
 }
 
 @test "ckcheck: an operator who follows the hints loses no file to moves, mistakes and kills" {
 	compile_preload die_at
-	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-8}" 3 hints "$PWD/die_at.so"
 }
 
 @test "ckcheck: the nightly jobs remember damage while a disk is absent, and resume on its return" {
 	unshare -m mount -t tmpfs none . || skip_denied mounts
-	run_on_tmpfs unshare -m "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
+	run_on_tmpfs unshare -m "$HOLDFAST_SOURCE/tests/lib/models/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-6}" 3 mounts
 }
 
 # restic derives its key for half a second in every call, so the default history is short.
 @test "ckcheck: the guide's restic job keeps a good version of every file" {
 	prepare_restic nightly.sh
-	run_on_tmpfs PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/restic_model.py" \
+	run_on_tmpfs PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/models/restic_model.py" \
 		"$PWD/nightly.sh" "${SEED:-1}" "${MODEL_SEEDS:-1}" "${MODEL_NIGHTS:-1}"
 }

@@ -1,5 +1,5 @@
 # Runs the production lines of keep-two-copies.md on four hosts. For a longer search with
-# tests/lib/copies_model.py, set SEED and MODEL_ROUNDS.
+# tests/lib/models/copies_model.py, set SEED and MODEL_ROUNDS.
 # bats file_tags=slow
 # shellcheck disable=SC2154 # hosts.bash sets host_address
 
@@ -303,7 +303,7 @@ stall_publisher()
 
 @test "two copies: no random history loses a copy, succeeds falsely or fails to converge" {
 	watch_jobs
-	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-1}" \
+	"$HOLDFAST_SOURCE/tests/lib/models/copies_model.py" "${SEED:-1}" "${MODEL_ROUNDS:-1}" \
 		>log 2>&1 3>&- || fail "$(grep -a ^model: log; tail -n 30 log)"
 	echo "# $(tail -n 1 log)" >&3
 }

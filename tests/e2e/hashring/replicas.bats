@@ -21,7 +21,7 @@ zones() {
 }
 
 model() {
-	"$HOLDFAST_SOURCE/tests/lib/replica_model.py" "$@"
+	"$HOLDFAST_SOURCE/tests/lib/models/replica_model.py" "$@"
 }
 
 # bats test_tags=slow

@@ -9,7 +9,7 @@ load ../../lib/common
 # compare ORACLE
 compare()
 {
-	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/schedule_oracle.py" "$1" \
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/models/schedule_oracle.py" "$1" \
 		"$HOLDFAST_BUILD/tests/lib/schedule_times" "${SEED:-1}"
 }
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # Random runbooks inside random wrappers, while commands, wrappers and servers are killed and
-# stopped. The effects are recorded outside the tools; see tests/lib/runbook_model.py.
-# tests/lib/runbook_resume.py interrupts ordinary scripts, and compares them with a plain run.
+# stopped. The effects are recorded outside the tools; see tests/lib/models/runbook_model.py.
+# tests/lib/models/runbook_resume.py interrupts ordinary scripts, and compares them with a plain
+# run.
 #
 # For a longer search, set SEED, MODEL_RUNBOOKS (how many for each store) and
 # MODEL_SEARCH=complete, or use `make test-long TOOL=once`.
@@ -32,7 +33,7 @@ agrees_with_model()
 	postgres | redis) paxosctl failover-wait 10m ;; # the limit of a lease's TTL
 	esac
 	mkfifo requests replies
-	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/runbook_model.py" "$seed" \
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/runbook_model.py" "$seed" \
 		"${size[@]}" >requests <replies 2>log 3>&- 4>&- &
 	model=$!
 	while read -r request <&5; do
@@ -49,7 +50,7 @@ agrees_with_model()
 # resumes_like_plain_script SHELL
 resumes_like_plain_script()
 {
-	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/runbook_resume.py" "${SEED:-1}" \
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/runbook_resume.py" "${SEED:-1}" \
 		"${MODEL_SEARCH:-sample}" "$1" 2>log 3>&- 4>&- || fail "$(tail -n 200 log | tac)"
 	echo "# $(tail -n 1 log)" >&3
 }

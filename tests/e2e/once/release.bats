@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# The release runbook, which combines once, tpc-coord and rpc; see tests/lib/release_model.py.
+# The release runbook, which combines once, tpc-coord and rpc; see
+# tests/lib/models/release_model.py.
 #
 # For a longer search, set SEED, MODEL_RELEASES and MODEL_HOSTS, or use `make test-long TOOL=once`.
 # bats file_tags=slow,ci
@@ -44,7 +45,8 @@ follow()
 @test "once: hints finish a release after any kill, and each effect happens once" {
 	mkdir model
 	env -C model PATH="$PATH:$PWD/bin" /usr/bin/python3 -Bu \
-		"$HOLDFAST_SOURCE/tests/lib/release_model.py" "${SEED:-1}" "${MODEL_RELEASES:-3}" \
-		"${MODEL_HOSTS:-6}" >log 2>&1 3>&- 4>&- || fail "$(tail -n 100 log)"
+		"$HOLDFAST_SOURCE/tests/lib/models/release_model.py" "${SEED:-1}" \
+		"${MODEL_RELEASES:-3}" "${MODEL_HOSTS:-6}" >log 2>&1 3>&- 4>&- || fail \
+		"$(tail -n 100 log)"
 	echo "# $(tail -n 1 log)" >&3
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The rollback recipes of the guides under faults; see tests/lib/rollback_model.py.
+# The rollback recipes of the guides under faults; see tests/lib/models/rollback_model.py.
 #
 # For a longer search, set SEED and MODEL_TRIALS, or use `make test-long TOOL=once`.
 # bats file_tags=slow
@@ -20,7 +20,7 @@ teardown()
 
 model()
 {
-	/usr/bin/python3 -Bu "$HOLDFAST_SOURCE/tests/lib/rollback_model.py" "$@" \
+	/usr/bin/python3 -Bu "$HOLDFAST_SOURCE/tests/lib/models/rollback_model.py" "$@" \
 		>log 2>&1 3>&- 4>&- || fail "$(tail -n 100 log)"
 	grep '^# ' log >&3
 }

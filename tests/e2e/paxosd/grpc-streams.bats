@@ -69,5 +69,5 @@ check_streams()
 
 	echo "SEED=$seed"
 	launch_one --watch-progress-notify-interval 100ms --keep-size 1G
-	run_python watch_model.py "${WATCH_WRITES:-450}" "$seed" "http://$net.1:2379"
+	run_python models/watch_model.py "${WATCH_WRITES:-450}" "$seed" "http://$net.1:2379"
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Concurrent transfers with hostile values, missing accounts and overdrafts, while coordinators and
-# databases are killed and standbys are promoted. tests/lib/bank_model.py keeps the truth.
+# databases are killed and standbys are promoted. tests/lib/models/bank_model.py keeps the truth.
 #
 #	COMMITS=200 dev/test/run-bats tpc-coord/bank      more transfers between two faults
 # shellcheck disable=SC2154 # set by run and by databases.bash
@@ -69,7 +69,7 @@ open_bank()
 
 	tellers=()
 	for name in w x y z; do
-		"$HOLDFAST_SOURCE/tests/lib/bank_model.py" work "$name" 3>&- 4>&- &
+		"$HOLDFAST_SOURCE/tests/lib/models/bank_model.py" work "$name" 3>&- 4>&- &
 		tellers+=("$!")
 	done
 	touch w.ledger
@@ -112,7 +112,7 @@ audit()
 	my 'select gid, hex(memo) from books.journal' >my.journal
 	pg 'select * from account' >pg.balances
 	my 'select * from books.account' >my.balances
-	"$HOLDFAST_SOURCE/tests/lib/bank_model.py" check
+	"$HOLDFAST_SOURCE/tests/lib/models/bank_model.py" check
 }
 
 @test "tpc-coord: a bank loses nothing in crashes and a failover to a synchronous standby" {
@@ -149,5 +149,5 @@ audit()
 
 	# Without the reports, the same data fails the check.
 	: >reported
-	run -1 "$HOLDFAST_SOURCE/tests/lib/bank_model.py" check
+	run -1 "$HOLDFAST_SOURCE/tests/lib/models/bank_model.py" check
 }

@@ -24,6 +24,7 @@ import sys
 import time
 from pathlib import Path
 
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 import background
 from release_model import SOURCE, TOP, adopt_orphans, kill_descendants, lines, output
 

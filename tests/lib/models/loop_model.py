@@ -29,6 +29,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 import background
 
 FAILURES = [1, 1, 1, 2, 75, 124, 126, 127, 255]

@@ -11,10 +11,12 @@ of or behind them. The store must have no other clients, and must not compact by
 
 import collections
 import concurrent.futures
+import os
 import random
 import sys
 import threading
 
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 from etcd_grpc import Client
 
 KEYS = [bytes([first, second]) for first in b"abc" for second in b"012"]

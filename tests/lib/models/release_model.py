@@ -33,7 +33,7 @@ import sys
 import time
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[2]
+SOURCE = Path(__file__).resolve().parents[3]
 TOP = Path.cwd()
 SHARDS = "shard1", "shard2"
 PR_SET_CHILD_SUBREAPER = 36

@@ -1,6 +1,6 @@
 """A model test of rpc, run by tests/e2e/rpc/model.bats in an empty directory.
 
-    python3 -B tests/lib/rpc_model SEED STEPS
+    python3 -B tests/lib/models/rpc_model SEED STEPS
 
 Concurrent clients make random requests to real servers, while clients, servers and job runners are
 killed, connections are cut and credentials are revoked. The seed fixes the choices of each client,
@@ -24,7 +24,7 @@ import sys
 import threading
 import time
 
-sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir))
 import background
 import clients
 import hosts
