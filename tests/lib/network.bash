@@ -32,7 +32,8 @@ start_network()
 		HOLDFAST_STORE+=,http://$net.$number:2379
 	done
 	export HOLDFAST_STORE=${HOLDFAST_STORE#,}
-	"$HOLDFAST_BUILD/tests/lib/network" "${network_members[@]}" >network.port 2>>log 3>&- 4>&- &
+	"$HOLDFAST_BUILD/tests/lib/servers/network" "${network_members[@]}" \
+		>network.port 2>>log 3>&- 4>&- &
 	network_pid=$!
 	wait_until 60 test -s network.port || fail "$(cat log)" || return 1
 	watch_over_members --new --cluster "${list#,}" >>log 2>&1 3>&- 4>&- &

@@ -7,7 +7,8 @@ serve()
 {
 	port=$(free_port)
 	url=http${2:+s}://127.0.0.1:$port
-	python3 "$HOLDFAST_SOURCE/tests/lib/probe_server.py" "$port" "${@:2}" >>"$1" 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/probe_server.py" "$port" "${@:2}" \
+		>>"$1" 3>&- 4>&- &
 	server=$!
 	pids+=("$server")
 	wait_until 60 grep -q ready "$1"

@@ -44,7 +44,7 @@ serve()
 
 	port=$(free_port)
 	url=http://127.0.0.1:$port
-	"$HOLDFAST_SOURCE/tests/lib/mirror_server.py" src "$port" >>requests 3>&- 4>&- &
+	"$HOLDFAST_SOURCE/tests/lib/servers/mirror_server.py" src "$port" >>requests 3>&- 4>&- &
 	wait_until 60 curl -f "$url/200/"
 	: >requests
 }

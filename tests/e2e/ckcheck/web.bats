@@ -13,7 +13,8 @@ setup()
 	echo small >'served/sub/a name+%'
 	(cd served && sha256sum large 'sub/a name+%' >SHA256SUMS)
 	port=$(free_port)
-	(cd served && exec "$HOLDFAST_BUILD/tests/lib/web_server" "$port" >../requests 3>&- 4>&-) &
+	(cd served && exec "$HOLDFAST_BUILD/tests/lib/servers/web_server" "$port" \
+		>../requests 3>&- 4>&-) &
 	server=$!
 	url=http://localhost:$port
 	wait_until 30 ckcheck sum "$url/large"

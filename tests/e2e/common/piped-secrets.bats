@@ -130,7 +130,7 @@ secrets()
 
 @test "piped secrets: every target of a client gets the secret" {
 	port=$(free_port)
-	python3 "$BATS_TEST_DIRNAME/../../lib/record_requests.py" "$port" own.pem own.key \
+	python3 "$BATS_TEST_DIRNAME/../../lib/servers/record_requests.py" "$port" own.pem own.key \
 		>>requests 3>&- 4>&- &
 	wait_until 60 test -e "$port.ready"
 	for verb in 'live -t 60' 'wait --check-timeout 60'; do

@@ -51,8 +51,8 @@ relay()
 # silence [PORT...]: make these ports, and those from setup, silent on the other addresses.
 silence()
 {
-	python3 "$HOLDFAST_SOURCE/tests/lib/silent_port.py" "$port" "$pg_port" "$my_port" "$@" \
-		>silent 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/silent_port.py" "$port" "$pg_port" "$my_port" \
+		"$@" >silent 3>&- 4>&- &
 	silencer=$!
 	wait_until 60 test -s silent
 }

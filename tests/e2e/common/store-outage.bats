@@ -14,7 +14,7 @@ teardown()
 # silent_store PATTERN: starts a store that never answers the matching requests.
 silent_store()
 {
-	"$HOLDFAST_SOURCE/tests/lib/silent_store.pl" "$1" >url 3>&- 4>&- &
+	"$HOLDFAST_SOURCE/tests/lib/servers/silent_store.pl" "$1" >url 3>&- 4>&- &
 	wait_until 60 test -s url
 	HOLDFAST_STORE=$(cat url)
 	export HOLDFAST_STORE

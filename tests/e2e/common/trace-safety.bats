@@ -66,7 +66,7 @@ with_stderr()
 	echo one >src/a
 	env -C src sha256sum a >S
 	port=$(free_port)
-	"$HOLDFAST_SOURCE/tests/lib/mirror_server.py" src "$port" >requests 3>&- 4>&- &
+	"$HOLDFAST_SOURCE/tests/lib/servers/mirror_server.py" src "$port" >requests 3>&- 4>&- &
 	wait_until 60 curl -f "http://127.0.0.1:$port/200/"
 	for command in "ckcheck fetch -C dst S http://127.0.0.1:$port/good/" 'ckcheck sum -o T S' \
 		'once key -- true' 'once try --retries 1 -- true' 'dlock name -- true' \

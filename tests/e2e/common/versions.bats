@@ -18,7 +18,7 @@ teardown()
 # relay FROM TO OFFSET: make the programs at both ends see version 99; see other_version.pl.
 relay()
 {
-	perl "$HOLDFAST_SOURCE/tests/lib/other_version.pl" "$@" >relaying 3>&- 4>&- &
+	perl "$HOLDFAST_SOURCE/tests/lib/servers/other_version.pl" "$@" >relaying 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s relaying
 }

@@ -15,8 +15,8 @@ teardown()
 @test "servers: a waiter's watch leaves a server on which a renewal has failed" {
 	start_cluster
 	token=$(dlock acquire --store-timeout 60s --ttl 1h job)
-	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/half_dead_proxy.py" "${HOLDFAST_STORE%%,*}" \
-		>urls 2>proxy.log 3>&- &
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/servers/half_dead_proxy.py" \
+		"${HOLDFAST_STORE%%,*}" >urls 2>proxy.log 3>&- &
 	wait_until 60 test -s urls
 	dlock --store "$(cat urls)" --ttl 4s --wait 100s job -- touch ran 3>&- &
 	wait_until 60 test -e watching

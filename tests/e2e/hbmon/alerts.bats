@@ -93,7 +93,7 @@ start_probe()
 	for host in 127.0.0.1 localhost; do
 		port=$(free_port)
 		rm -f closed
-		perl "$HOLDFAST_SOURCE/tests/lib/keep_alive.pl" "$port" 3>&- 4>&- &
+		perl "$HOLDFAST_SOURCE/tests/lib/servers/keep_alive.pl" "$port" 3>&- 4>&- &
 		pids+=("$!")
 		start_probe "http://$host:$port/"
 		wait_until 60 grep -q $'\tup\t.*\tstatus 200' changes
@@ -148,7 +148,7 @@ start_probe()
 
 @test "hbmon: a monitor that starts after a service has hung announces the hang" {
 	DLOCK_TOKEN=7 WATCHDOG_USEC=400000 hbmon send -n web --sd-notify "$monitor" -- \
-		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+		perl "$HOLDFAST_SOURCE/tests/lib/servers/service.pl" 3>&- 4>&- &
 	pids+=("$!")
 	touch alive
 	watch
@@ -191,7 +191,7 @@ start_probe()
 	watch
 	touch alive
 	NOTIFY_EXTRA=STOPPING=1 WATCHDOG_USEC=100000 hbmon send -n web --sd-notify "$monitor" -- \
-		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+		perl "$HOLDFAST_SOURCE/tests/lib/servers/service.pl" 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s events
 	rm alive

@@ -16,7 +16,8 @@ listen()
 	port=$(free_port)
 	url=$1://127.0.0.1:$port
 	: >"$1"
-	python3 "$HOLDFAST_SOURCE/tests/lib/starttls_server.py" "$port" "$@" >>"$1" 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/starttls_server.py" "$port" "$@" \
+		>>"$1" 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 grep -q ready "$1"
 }

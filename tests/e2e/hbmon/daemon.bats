@@ -52,8 +52,8 @@ start_tls_receiver()
 
 	port=$(free_port)
 	url=https://127.0.0.1:$port/
-	python3 "$HOLDFAST_SOURCE/tests/lib/tls_receiver.py" "$port" "$@" >received 2>receiver.log \
-		3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/tls_receiver.py" "$port" "$@" \
+		>received 2>receiver.log 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 grep -q ready received
 }

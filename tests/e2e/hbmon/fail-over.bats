@@ -31,7 +31,7 @@ start_node()
 	dlock --ttl "$TTL" service -- hbmon send --name "$1" --sd-notify "$MONITORS" -- sh -c '
 		echo $$ >"$1/service"; echo "$DLOCK_TOKEN" >"$1/token"
 		dlock guard highest "$DLOCK_TOKEN" -- sh -c "echo $1 >>data"
-		cd "$1" && exec perl "$HOLDFAST_SOURCE/tests/lib/service.pl"' sh "$1" \
+		cd "$1" && exec perl "$HOLDFAST_SOURCE/tests/lib/servers/service.pl"' sh "$1" \
 		2>"$1/log" 3>&- 4>&- &
 	echo "$!" >"$1/node"
 }

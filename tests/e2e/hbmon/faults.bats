@@ -104,7 +104,7 @@ all_see()
 	observe
 	touch alive
 	option=--sd-notify WATCHDOG_USEC=1000000 send mute -- \
-		perl "$HOLDFAST_SOURCE/tests/lib/service.pl"
+		perl "$HOLDFAST_SOURCE/tests/lib/servers/service.pl"
 	wait_until 30 all_see mute up heard -
 	monitors=10.0.0.1:7788 send lone
 	lone=$sender
@@ -171,7 +171,7 @@ all_see()
 	start_hosts mon1 mon2 mon3 paused again lossy far
 	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back observe
 	for name in 1 2 3; do
-		exec_on far "$HOLDFAST_BUILD/tests/lib/relay" "127.0.0.$name:7788" \
+		exec_on far "$HOLDFAST_BUILD/tests/lib/servers/relay" "127.0.0.$name:7788" \
 			"10.0.0.$name:7788" 20 100 30 >"relay$name" 3>&- 4>&- &
 		pids+=("$!")
 		wait_until 30 test -s "relay$name"

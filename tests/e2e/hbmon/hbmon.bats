@@ -284,7 +284,7 @@ load ../../lib/hbmon
 @test "hbmon: an sd_notify service is up once ready, and hung when its watchdog pings stop" {
 	watch
 	NOTIFY_EXTRA=WATCHDOG_USEC=400000 hbmon send -n web --sd-notify "$monitor" -- \
-		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+		perl "$HOLDFAST_SOURCE/tests/lib/servers/service.pl" 3>&- 4>&- &
 	pids+=("$!")
 	pass 0.2
 	[ ! -s events ]

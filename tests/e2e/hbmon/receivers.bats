@@ -26,7 +26,8 @@ start_server()
 {
 	port=$(free_port)
 	url=http://127.0.0.1:$port
-	python3 "$HOLDFAST_SOURCE/tests/lib/record_requests.py" "$port" >>requests 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/record_requests.py" "$port" \
+		>>requests 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -e "$port.ready"
 }
@@ -269,7 +270,7 @@ backup()
 	make_certificate ca client client
 	make_certificate public hook hook
 	port=$(free_port)
-	python3 "$HOLDFAST_SOURCE/tests/lib/tls_receiver.py" "$port" hook ca >received \
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/tls_receiver.py" "$port" hook ca >received \
 		2>receiver.log 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 grep -q ready received

@@ -25,7 +25,8 @@ start()
 
 	port=$(free_port)
 	address=127.0.0.1:$(free_port)
-	python3 "$HOLDFAST_SOURCE/tests/lib/record_requests.py" "$port" >>requests 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/record_requests.py" "$port" \
+		>>requests 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -e "$port.ready"
 	cat >alertmanager.yml <<-END

@@ -64,7 +64,8 @@ shows()
 	local query='?sender=a%26b%23c%3F%2541%2B%2F%3C%27%3E%2E'
 
 	port=$(free_port)
-	python3 "$HOLDFAST_SOURCE/tests/lib/record_requests.py" "$port" >>requests 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/record_requests.py" "$port" \
+		>>requests 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -e "$port.ready"
 	printf '%s\n' '#!/bin/sh' 'python3 -m quopri -d >mail' >sendmail

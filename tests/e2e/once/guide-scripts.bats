@@ -137,7 +137,8 @@ second_has_ended_or_waits()
 	run -120 pay order-18
 	echo 'echo "$1" >>payments' >pay
 	MIRROR=good run -120 pay order-18
-	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/mirror_server.py" . "$port" >requests 3>&- &
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/servers/mirror_server.py" . "$port" \
+		>requests 3>&- &
 	wait_until 60 curl -f "http://127.0.0.1:$port/good/payments"
 	for mirror in 503 away cut; do
 		MIRROR=$mirror run -120 pay order-18

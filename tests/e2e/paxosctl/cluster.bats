@@ -181,7 +181,7 @@ post()
 	local port
 
 	port=$(free_port)
-	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" '404 absent' '404 absent' '200 {}' \
+	"$HOLDFAST_BUILD/tests/lib/servers/receiver" "$port" '404 absent' '404 absent' '200 {}' \
 		>requests 3>&- 4>&- &
 	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
 	run -69 paxosctl get -s "http://127.0.0.1:$port" a
@@ -196,7 +196,7 @@ post()
 	local port
 
 	port=$(free_port)
-	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" \
+	"$HOLDFAST_BUILD/tests/lib/servers/receiver" "$port" \
 		'200 {"header":{"member_id":"1","revision":"1"},"version":"3.5.30","leader":"1"}' \
 		>requests 3>&- 4>&- &
 	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
@@ -211,7 +211,7 @@ post()
 	local login='200 {"header":{"revision":"1"},"token":"t"}'
 
 	port=$(free_port)
-	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" \
+	"$HOLDFAST_BUILD/tests/lib/servers/receiver" "$port" \
 		'400 {"code":3,"message":"etcdserver: user name is empty"}' "$login" "$old" \
 		"$login" "$old" "$login" '200 {"header":{"revision":"7"}}' >requests 3>&- 4>&- &
 	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp

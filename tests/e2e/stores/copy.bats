@@ -186,7 +186,7 @@ finish_copy()
 @test "copy: a write whose response is lost is recognized" {
 	start_server paxosd
 	pad "$a" new
-	python3 "$HOLDFAST_SOURCE/tests/lib/lossy_proxy.py" "$store_url" >proxy 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/lossy_proxy.py" "$store_url" >proxy 3>&- 4>&- &
 	wait_until 60 grep -q http proxy
 	run -0 paxosctl copy "$a" "$(head -n 1 proxy)"
 	assert_output_is $'done\t601\t0\t0\t0'

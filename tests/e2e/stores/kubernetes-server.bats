@@ -35,7 +35,7 @@ lease()
 # start_proxy NAME [OPTION...]: start apiserver_proxy.py, and set `proxied` to the store behind it.
 start_proxy()
 {
-	"$HOLDFAST_SOURCE/tests/lib/apiserver_proxy.py" "$@" 3>&- &
+	"$HOLDFAST_SOURCE/tests/lib/servers/apiserver_proxy.py" "$@" 3>&- &
 	wait_until 60 test -s "$1.url"
 	proxied=$(apiserver_store "$kubernetes_store" "$(cat "$1.url")")
 }

@@ -242,7 +242,8 @@ lapse_lock()
 
 @test "outages: with --keep-running, dlock recognizes its own entry after lost responses" {
 	any_store_start paxosd
-	python3 "$HOLDFAST_SOURCE/tests/lib/lossy_proxy.py" "$HOLDFAST_STORE" 5 >proxy 3>&- 4>&- &
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/lossy_proxy.py" \
+		"$HOLDFAST_STORE" 5 >proxy 3>&- 4>&- &
 	wait_until 60 grep -q http proxy
 	dlock -s "$(head -n 1 proxy)" --store-timeout 3s -w 60s -T 8s --keep-running own -- \
 		"${job[@]}" \

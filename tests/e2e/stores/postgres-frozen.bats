@@ -38,7 +38,7 @@ teardown()
 # start_proxy NAME [OLD NEW]: start a proxy for a server or PgBouncer, and set proxy to its URL.
 start_proxy()
 {
-	python3 "$HOLDFAST_SOURCE/tests/lib/stalling_proxy.py" \
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/stalling_proxy.py" \
 		"$POSTGRES_DIR/.s.PGSQL.$(cat "$POSTGRES_DIR/$1.port")" "${@:2}" >port 3>&- &
 	wait_until 60 test -s port
 	proxy="postgres://app@127.0.0.1:$(cat port)/app?sslmode=disable&gssencmode=disable"

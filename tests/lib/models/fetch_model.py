@@ -27,7 +27,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 import background
-from mirror_server import Server
+from servers.mirror_server import Server
 
 NAMES = ["plain", "a b", " lead", "trail ", "-n", "new\nline", "tab\there", "back\\slash", "100%",
          "%41", "%2e%2e", "a+b", "q?x=1&y", "#hash", "*", "'\"", "$(id)", "a:b", "caf\u00e9",

@@ -7,6 +7,7 @@ reads, so the watch's own probe never finds fault with it. It creates the file `
 """
 
 import http.server
+import os
 import pathlib
 import sys
 import threading
@@ -14,6 +15,7 @@ import urllib.error
 import urllib.request
 
 sys.dont_write_bytecode = True
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 import background
 
 failed_servers = []

@@ -6,12 +6,14 @@ until the file `resume` exists. If OLD and NEW are given, it replaces that text 
     stalling_proxy.py SOCKET [OLD NEW]
 """
 
+import os
 import pathlib
 import socket
 import sys
 import time
 
 sys.dont_write_bytecode = True
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir))
 import background
 
 
