@@ -9,7 +9,7 @@ load fetch
 # Like fetch, but pauses take no real time.
 fetch_at_once()
 {
-	with_clock sleep_clock fetch "$@"
+	with_clock instant_sleep fetch "$@"
 }
 
 assert_no_wait()
@@ -168,7 +168,7 @@ assert_no_wait()
 	serve
 	publish a
 	touch_when go grep -q 'waiting up to 5 minutes' shown
-	SLEEP_CLOCK_FILE=$PWD/clock with_clock sleep_clock \
+	INSTANT_SLEEP_FILE=$PWD/clock with_clock instant_sleep \
 		ckcheck fetch -C dst S "$url"/{404,late35,late290} 2>shown
 	assert_intact
 	[ "$(cut -f 1 requests | xargs)" = '/404/a /late35/a /late290/a' ]
@@ -178,6 +178,6 @@ assert_no_wait()
 @test "ckcheck fetch: two silent sources do not take turns forever" {
 	serve
 	publish a
-	SLEEP_CLOCK_FILE=$PWD/clock fetch_at_once 1 S "$url"/late{301,302}
+	INSTANT_SLEEP_FILE=$PWD/clock fetch_at_once 1 S "$url"/late{301,302}
 	assert_stderr_has 'giving up'
 }

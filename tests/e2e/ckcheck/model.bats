@@ -42,9 +42,9 @@ run_on_tmpfs()
 
 @test "ckcheck: the nightly jobs keep an archive and its backup intact through damage and kills" {
 	compile_preload die_at
-	compile_preload sleep_clock
+	compile_preload instant_sleep
 	run_on_tmpfs "$HOLDFAST_SOURCE/tests/lib/models/nightly_model.py" "${SEED:-1}" \
-		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so" "$PWD/sleep_clock.so"
+		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so" "$PWD/instant_sleep.so"
 }
 
 @test "ckcheck: the nightly jobs remember damage through partial restores and lost states" {

@@ -37,12 +37,12 @@ setup()
 	start_web_hosts node{1..4} monitor
 	export HOLDFAST_STORE=local:$PWD/store
 	# A run that lacks a file waits a minute for a dead host. Let that take no real time.
-	compile_preload sleep_clock
+	compile_preload instant_sleep
 	mkdir quick
 	write_script quick/ckcheck <<-END
 		#!/bin/sh
 		export ASAN_OPTIONS=\$ASAN_OPTIONS:verify_asan_link_order=0
-		export LD_PRELOAD='$PWD/sleep_clock.so'\${LD_PRELOAD:+:\$LD_PRELOAD}
+		export LD_PRELOAD='$PWD/instant_sleep.so'\${LD_PRELOAD:+:\$LD_PRELOAD}
 		exec '$(command -v ckcheck)' "\$@"
 	END
 	PATH=$PWD/quick:$PATH

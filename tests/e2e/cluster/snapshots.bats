@@ -90,10 +90,10 @@ has_ticked()
 }
 
 @test "leases: a long lease ends although the member restarts within each TTL" {
-	compile_preload slept_clock
+	compile_preload suspended_host
 	touch slept
-	export SLEPT_CLOCK=$PWD/slept
-	eval "paxosd() { LD_PRELOAD=$PWD/slept_clock.so exec '$(command -v paxosd)' \"\$@\"; }"
+	export SUSPENDED_HOST=$PWD/slept
+	eval "paxosd() { LD_PRELOAD=$PWD/suspended_host.so exec '$(command -v paxosd)' \"\$@\"; }"
 	start_alone
 	paxosctl put -t 1m --ttl 50m key value
 	for count in 2 4; do

@@ -87,7 +87,7 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a monitor that was paused declares no sender down" {
-	SLEPT_CLOCK=$PWD/slept with_clock slept_clock watch --detect 10m
+	SUSPENDED_HOST=$PWD/slept with_clock suspended_host watch --detect 10m
 	for name in a b c; do
 		send "$name" --interval 1m
 		wait_until 60 has "$name" up heard

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs the nightly jobs of an archive and its backup through a random history, and checks them.
 
-    nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY SLEEP_CLOCK_LIBRARY
+    nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY INSTANT_SLEEP_LIBRARY
     nightly_model.py FIRST_SEED SEEDS INCIDENTS accidents|mounts
     nightly_model.py FIRST_SEED SEEDS INCIDENTS hints DIE_AT_LIBRARY
 
@@ -825,10 +825,10 @@ class Coverage:
     OLD_FILES, SIZE_MAX, SHARE = 24, 3072, 4  # the budget is about 1 / SHARE of the old files
     RATE = 1024  # bytes per second of the simulated clock
 
-    def __init__(self, seed, unit, sleep_clock_library):
+    def __init__(self, seed, unit, instant_sleep_library):
         self.random = random.Random(seed)
         self.unit = unit
-        self.environment = dict(os.environ, LD_PRELOAD=sleep_clock_library)
+        self.environment = dict(os.environ, LD_PRELOAD=instant_sleep_library)
         self.contents = {}
         self.unverified = set()
         (BACKUP / TREE).mkdir(parents=True)
@@ -1245,11 +1245,11 @@ def can_rot():
     return is_silent
 
 
-def live_with_backup(seed, nights, counts, die_at_library, sleep_clock_library):
+def live_with_backup(seed, nights, counts, die_at_library, instant_sleep_library):
     for unit in "share", "size", "time":
         os.mkdir(unit)
         os.chdir(unit)
-        Coverage(seed, unit, sleep_clock_library).live(nights)
+        Coverage(seed, unit, instant_sleep_library).live(nights)
         os.chdir("..")
         shutil.rmtree(unit)
     History(seed, die_at_library, counts).live(nights)

@@ -1,6 +1,6 @@
 /*
  * LD_PRELOAD library that simulates a host that slept: CLOCK_BOOTTIME is an hour ahead once the
- * file $SLEPT_CLOCK exists, and one more second for each of its bytes.
+ * file $SUSPENDED_HOST exists, and one more second for each of its bytes.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 
 int clock_gettime(clockid_t clock, struct timespec *out)
 {
-	const char *path = getenv("SLEPT_CLOCK");
+	const char *path = getenv("SUSPENDED_HOST");
 	int saved_errno = errno, r = (int)syscall(SYS_clock_gettime, clock, out);
 	struct stat st;
 

@@ -1,7 +1,8 @@
 /*
  * LD_PRELOAD library that advances CLOCK_BOOTTIME only in clock_nanosleep(2), which then takes no
  * real time. With --limit-rate, the time of a run thus depends only on the bytes that it reads.
- * Each byte of the file $SLEEP_CLOCK_FILE adds a second, so another process can advance the clock.
+ * Each byte of the file $INSTANT_SLEEP_FILE adds a second, so another process can advance the
+ * clock.
  */
 #include <errno.h>
 #include <stdint.h>
@@ -19,7 +20,7 @@ static _Atomic int64_t now_ns = SECOND;
 
 static time_t added_seconds(void)
 {
-	const char *path = getenv("SLEEP_CLOCK_FILE");
+	const char *path = getenv("INSTANT_SLEEP_FILE");
 	const int saved_errno = errno;
 	struct stat st;
 	const time_t seconds = path != NULL && stat(path, &st) == 0 ? st.st_size : 0;
