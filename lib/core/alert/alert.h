@@ -1,14 +1,16 @@
 /*
- * Turns one monitor's observations into incidents, and decides which messages this monitor sends to
- * each receiver. hbmon-alerts(7) states the rules and the guarantees.
+ * The alerting logic of one hbmon monitor. It turns the failures that the monitor observes into
+ * incidents, and decides which messages the monitor sends to each receiver (a configured
+ * destination for alerts). hbmon-alerts(7) states the rules and the guarantees.
  *
- * The core is level-triggered. It keeps no queue of messages, but compares each incident with what
- * each receiver is known to have been told. Both are kept in a replicated store, in which every
- * monitor writes its own entry for a key and reads those of all monitors. The store is also the
- * only durable state.
+ * This core keeps no queue of messages. Instead, it compares the state of each incident with what
+ * each receiver is known to have been told, and sends what is missing. The incidents and the
+ * deliveries are kept in a table that the monitors replicate, called the store here. For each key,
+ * a monitor writes its own entry and reads the entries of all monitors. The core has no other
+ * durable state.
  *
  * The core performs no I/O and reads no clock. After any call, the caller must call alert_tick at
- * alert_due_ms.
+ * the time that alert_due_ms returns.
  */
 #ifndef CORE_ALERT_ALERT_H
 #define CORE_ALERT_ALERT_H

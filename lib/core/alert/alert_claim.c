@@ -1,8 +1,10 @@
 /*
- * Requests, confirms and releases the tickets that let one monitor at a time send to a receiver.
+ * Implements the distributed lock that lets one monitor at a time send alerts to a receiver. A
+ * monitor requests the lock by publishing a numbered ticket, which the other monitors confirm.
  *
- * A monitor keeps the tickets for all receivers in one entry. It can therefore confirm the tickets
- * for receivers that its own configuration lacks.
+ * Each monitor keeps its tickets for all receivers in a single entry of the table that the monitors
+ * share. A monitor can therefore confirm another monitor's ticket even for a receiver that is
+ * missing from its own configuration.
  */
 #include "core/alert/alert_claim.h"
 

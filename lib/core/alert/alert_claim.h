@@ -1,12 +1,16 @@
 /*
- * Lets one monitor at a time send to a receiver. This header is private to the directory.
+ * A distributed lock, called a claim, that lets only one hbmon monitor at a time send alerts to a
+ * receiver, so that the receiver does not get the same alert from every monitor. This header is
+ * private to the directory.
  *
- * This is Lamport's mutual exclusion ("Time, Clocks, and the Ordering of Events in a Distributed
- * System", 1978) among the live monitors. A monitor publishes a ticket, and may send once every
- * other has seen that ticket and holds no earlier one. Equal tickets are ranked by monitor name.
- * It keeps the ticket until the others have the record of its attempt.
+ * The algorithm is Lamport's mutual exclusion ("Time, Clocks, and the Ordering of Events in a
+ * Distributed System", 1978) among the live monitors. A monitor that wants to send publishes a
+ * numbered ticket. It may send once every other monitor has seen that ticket and holds no earlier
+ * ticket. Equal tickets are ranked by monitor name. The monitor keeps its ticket until the other
+ * monitors have received the record of its delivery attempt.
  *
- * Every wait has a time limit, so a faulty monitor can cause a duplicate but not a loss.
+ * Every wait has a time limit, so a faulty monitor can cause a duplicate alert but not a lost
+ * alert.
  */
 #ifndef CORE_ALERT_ALERT_CLAIM_H
 #define CORE_ALERT_ALERT_CLAIM_H

@@ -1,8 +1,10 @@
 /*
- * Holds or suppresses the alerts of a subject while one of its dependencies is down.
+ * Withholds the alerts about a monitored subject (a sender, job or probe) while a subject that it
+ * depends on is down.
  *
- * Suppression passes down a chain of dependencies by at least one link per tick. An incident that
- * it has not reached yet is held, because its dependency's alert has not been sent.
+ * Dependencies can form a chain, in which C depends on B, and B depends on A. When A fails, each
+ * call of alert_tick extends the suppression by at least one link. No alert about C escapes in the
+ * meantime, because that alert is delayed while the alert about B has not been sent.
  */
 #include "core/alert/alert_dependency.h"
 

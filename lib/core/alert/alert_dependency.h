@@ -1,16 +1,21 @@
 /*
- * Withholds the alerts of a subject while a subject that it depends on is down. This header is
- * private to the directory. The rules apply to each receiver separately:
+ * Withholds the alerts about a monitored subject (a sender, job or probe) while a subject that it
+ * depends on is down. For example, if a router fails, a receiver gets an alert about the router,
+ * but none about the hosts behind it. This header is private to the directory.
  *
- * - An incident is suppressed if the receiver has accepted the alert that a dependency is down, or
- *   if that alert is itself suppressed. The dependency must have at least the incident's severity,
- *   and this monitor must observe its failure. After that, the incident gets one grace period.
- * - An incident is held while it is suppressed, and while the dependency's alert has yet to be
- *   sent. Its first message also waits for dependency_wait_ms, in case that failure comes later.
- * - An incident that ends while it is suppressed is waived: the receiver never learns about it.
+ * For each receiver separately, an incident of the dependent subject can be:
  *
- * Only waivers are recorded. A monitor that lacks a record therefore sends an alert too many, and
- * never one too few.
+ * - Suppressed: the receiver has accepted the alert that a dependency is down, or that alert is
+ *   itself suppressed. The dependency must have at least the incident's severity, and this monitor
+ *   must observe the dependency's failure. When that failure ends, the dependent subject gets one
+ *   grace period (the time in which all monitors notice a change) to recover too.
+ * - Held: its messages are delayed. An incident is held while it is suppressed, and while the
+ *   dependency's alert has yet to be sent. Its first message also waits for dependency_wait_ms, in
+ *   case the dependency's failure is detected later.
+ * - Waived: the incident ended while it was suppressed, so the receiver never learns about it.
+ *
+ * Only the waived state is recorded and shared. If a monitor lacks such a record, it may therefore
+ * send an unnecessary alert, but it never omits a necessary alert.
  */
 #ifndef CORE_ALERT_ALERT_DEPENDENCY_H
 #define CORE_ALERT_ALERT_DEPENDENCY_H

@@ -1,8 +1,10 @@
 /*
- * Removes the oldest finished incidents when there are too many.
+ * Removes the oldest finished incidents from an hbmon monitor's alert history when there are too
+ * many.
  *
- * An incident must be removable at two consecutive reviews. That gives the other monitors,
- * including one that has just returned, the time to receive its final entries.
+ * The history is reviewed periodically, and an incident is removed only if it qualifies at two
+ * consecutive reviews. The delay gives the other monitors, including one that has just returned,
+ * the time to receive the incident's final entries.
  */
 #include "core/alert/alert_history.h"
 

@@ -1,11 +1,15 @@
 /*
- * Opens and ends the incidents of subjects. This header is private to the directory.
+ * Decides when hbmon opens and ends an incident, which is one failure of a monitored sender, job or
+ * probe. This header is private to the directory.
  *
- * A monitor that observes the failure of an incident is one of its witnesses. An incident ends:
+ * Several monitors can observe the same failure, and each that does is called a witness of the
+ * incident. The incident ends in any of these cases:
  *
- * - when a witness observes the recovery, and no live witness still observes the failure;
- * - when a majority of the monitors have observed the recovery, unless the failure is local;
- * - when it has had no live witness for the grace period, at a monitor that observes no failure.
+ * - A witness observes the recovery, and no live witness still observes the failure.
+ * - A majority of the monitors have observed the recovery. This does not apply to a local failure,
+ *   which concerns only one monitor's view.
+ * - The incident has had no live witness for the grace period, the time in which all monitors
+ *   notice a change. A monitor that observes no failure then ends the incident.
  */
 #ifndef CORE_ALERT_ALERT_LIFECYCLE_H
 #define CORE_ALERT_ALERT_LIFECYCLE_H

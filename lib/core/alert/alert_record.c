@@ -1,7 +1,8 @@
 /*
- * Encodes and decodes the incident records and claims that monitors share.
+ * Encodes and decodes the values with which hbmon monitors coordinate their alerts: records of
+ * incidents, and requests (claims) for the exclusive right to send to a receiver.
  *
- * Times, stamps and tickets are limited when they are read, so that sums of them cannot overflow.
+ * The decoder limits all times and counters, so that sums of them cannot overflow.
  */
 #include "core/alert/alert_record.h"
 

@@ -1,8 +1,10 @@
 /*
- * The values that monitors share about alerts, and their encoding.
+ * Defines and encodes the two kinds of value that hbmon monitors share in order to coordinate their
+ * alerts: a monitor's record of an incident, and its requests (claims) for the exclusive right to
+ * send to receivers.
  *
- * A monitor's record of an incident holds both its own view of the failure and its own deliveries,
- * so that the two are replicated, and expire, together.
+ * A record holds both what the monitor has observed of the failure and which messages it has
+ * delivered, so that these facts are replicated together and expire together.
  */
 #ifndef CORE_ALERT_ALERT_RECORD_H
 #define CORE_ALERT_ALERT_RECORD_H

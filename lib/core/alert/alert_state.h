@@ -1,6 +1,7 @@
 /*
- * The state that the modules of core/alert share, and the merging of the monitors' records into it.
- * This header is private to the directory.
+ * The in-memory state of hbmon's alerting logic, which all modules of core/alert use, and the
+ * functions that merge the records of all monitors into that state. This header is private to the
+ * directory.
  *
  * These terms are used; hbmon-alerts(7) describes the behavior:
  *

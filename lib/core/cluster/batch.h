@@ -1,8 +1,12 @@
 /*
- * The payload of a data entry in the replicated log: a batch of requests (items).
+ * Encodes the payload of a data entry in the replicated log. The payload is a header followed by a
+ * batch of requests, called items.
  *
- * The head contains a unique (origin, number) pair, which identifies the batch at whatever index it
- * is committed, and a hash of the sender's store, with which members detect divergence.
+ * The header contains:
+ *
+ * - The origin, which identifies one run of the member that sent the batch, and a sequence number.
+ *   Together they identify the batch, at whatever log index it is committed.
+ * - A hash of the sender's store, with which the members detect that their stores have diverged.
  */
 #ifndef CORE_CLUSTER_BATCH_H
 #define CORE_CLUSTER_BATCH_H

@@ -1,10 +1,13 @@
 /*
- * Reference-counted payloads of log entries. The consensus core sees only the embedded core_blob.
- * Empty payloads are not counted, so any core_blob of size 0, including the core's own, may be
- * passed to these functions, except blob_reload.
+ * Reference-counted buffers (blobs) for the payloads of replicated log entries. The consensus core
+ * sees only a struct core_blob, a pointer and a size, which is embedded in each buffer.
  *
- * Once an entry is applied and durable, its bytes may be evicted while references remain. data is
- * then NULL, and replica/log reloads the bytes from disk on demand.
+ * Empty payloads have no reference count. Any core_blob of size 0, even one that the consensus core
+ * has created, may therefore be passed to all of these functions except blob_reload.
+ *
+ * To save memory, the bytes of an entry that is applied and durable may be evicted while references
+ * remain. The blob's data pointer is then NULL, and replica/log reloads the bytes from disk on
+ * demand.
  */
 #ifndef CORE_CLUSTER_BLOB_H
 #define CORE_CLUSTER_BLOB_H

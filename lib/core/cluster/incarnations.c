@@ -1,9 +1,10 @@
 /*
- * Records the incarnation and generation of each peer's data directory, to detect one that was lost
- * or rolled back.
+ * Detects that a member's data directory was lost or rolled back to an old copy. Each member
+ * records the incarnation (random ID) and the generation (version counter) of every peer's
+ * directory.
  *
- * Invariant: the generation that a peer has recorded for a member never exceeds the own_generation
- * for that peer in the member's current directory.
+ * Invariant: if member A has recorded generation g for member B, then the counter that B's current
+ * directory keeps for A (own_generation) is at least g. A lower counter proves a rollback.
  */
 #include "core/cluster/incarnations.h"
 

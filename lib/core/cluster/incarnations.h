@@ -1,18 +1,25 @@
 /*
- * Detects that a member's data directory is not the one that its peers last saw, because it was
- * lost or rolled back to an old copy. Such a member may have forgotten its promises.
+ * Detects that a cluster member's data directory was lost, or rolled back to an old copy, since its
+ * peers last saw it. Such a member may have forgotten its votes and the entries that it
+ * acknowledged.
  *
- * - An incarnation is the random ID of a directory. A peer records it at their first meeting.
- * - A generation counts the versions of a directory. A member advances it when a session begins,
- *   and periodically while its log grows, and announces it to the peer once it is durable.
+ * Each peer remembers two numbers about the member's directory:
  *
- * Before each session, the peer presents both as evidence, and the member checks them against its
- * directory. Three rules make the verdict reliable:
+ * - The incarnation is the random ID of the directory. The peer records it when they first connect.
+ * - The generation counts the versions of the directory. The member advances it when a session (a
+ *   connection) with the peer begins, and periodically while its log grows.
  *
- * - Only a durable generation is announced, so no crash makes a member look rolled back.
- * - A member counts separately for each peer, and only during a session. Neither restarts nor
- *   sessions with other peers let an old copy catch up with the evidence against it.
- * - Evidence that a peer loses, in a crash or a rollback of its own, never accuses a member.
+ * Before each session, the peer presents both numbers as evidence, and the member compares them
+ * with its directory. Another incarnation means that the directory was lost, and a higher
+ * generation means that it was rolled back. Three rules make this check reliable:
+ *
+ * - The member announces a generation only once it is durable, so a crash never looks like a
+ *   rollback.
+ * - The member counts generations separately for each peer, and only during a session with that
+ *   peer. Neither restarts nor sessions with other peers can therefore raise the generation of an
+ *   old copy to the value that the peer remembers.
+ * - If a peer loses its numbers, in a crash or a rollback of its own, that never makes a member
+ *   fail the check.
  */
 #ifndef CORE_CLUSTER_INCARNATIONS_H
 #define CORE_CLUSTER_INCARNATIONS_H

@@ -1,5 +1,5 @@
 /*
- * Tracks when each lease expires on this member's clock.
+ * Implements the timers that track when each lease expires on this cluster member's clock.
  *
  * Timers are kept in a min-heap by deadline and in a tree by lease ID.
  */

@@ -1,6 +1,11 @@
 /*
- * One member's local view of when each lease expires. The caller restarts a lease's full TTL on
- * every renewal and on every change of leader. Deadlines are absolute times in milliseconds.
+ * Timers that track when each lease expires on one cluster member's clock. Deadlines are absolute
+ * times in milliseconds.
+ *
+ * The caller, replica/housekeeping, sets a timer to the lease's full TTL when the lease is granted
+ * or renewed, and when this member becomes the leader. So that elections cannot keep a long lease
+ * alive forever, the leader then shortens the timer by the age that ticks in the log prove the
+ * lease to have (core/kv/lease.h).
  */
 #ifndef CORE_CLUSTER_LEASE_TIMERS_H
 #define CORE_CLUSTER_LEASE_TIMERS_H

@@ -1,5 +1,6 @@
 /*
- * Parses, changes and encodes the member list.
+ * Parses the cluster's member list from --cluster, applies membership changes to it, and encodes it
+ * for the log.
  */
 #include "core/cluster/members.h"
 

@@ -1,7 +1,9 @@
 /*
- * The cluster's member list as operators and clients see it: the consensus core's configuration
- * plus names and URLs. A configuration entry in the log holds the core's encoding
- * (core_members_encode), followed by these fields.
+ * The cluster's member list as operators and clients see it: the ID, role, name and URLs of each
+ * member.
+ *
+ * The consensus core knows only the IDs and roles. A configuration entry in the log therefore holds
+ * the core's encoding of those (core_members_encode), followed by the names and URLs.
  */
 #ifndef CORE_CLUSTER_MEMBERS_H
 #define CORE_CLUSTER_MEMBERS_H

@@ -1,9 +1,11 @@
 /*
- * Counts the peers' confirmations that a member with an empty data directory is new.
+ * Counts the peers that confirm that a member with an empty data directory is new, and is not an
+ * old member that has lost its data.
  *
- * A member's past votes mattered only as part of a majority, whose other members remember it. With
- * n voters, those are at least floor(n/2) of the n - 1 peers, so any ceil(n/2) peers include one. A
- * confirming peer that has lost its own directory counts as one of the tolerated failures.
+ * With n voters, ceil(n/2) confirmations are needed. An old member's votes mattered only as part of
+ * a majority, and the other members of that majority remember the old member. They are at least
+ * floor(n/2) of its n - 1 peers, so any ceil(n/2) peers include one of them. A confirming peer that
+ * has lost its own directory counts as one of the failures that the cluster tolerates.
  */
 #include "core/cluster/newcomer.h"
 

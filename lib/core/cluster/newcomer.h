@@ -1,10 +1,11 @@
 /*
- * Keeps a member that has lost its data directory from rejoining as if it were new.
+ * Keeps a cluster member that has lost its data directory from rejoining as if it were new.
  *
- * An empty data directory may belong to a new member or to one that has forgotten its promises, and
- * only the other members know which. A member with an empty directory therefore sends no consensus
- * messages until enough peers confirm that they have never seen it with a different directory.
- * "Enough" means that every majority it could have belonged to includes one of them.
+ * An empty data directory may belong to a new member, or to an old member that has forgotten its
+ * votes and the entries that it acknowledged. Only the other members know which. A member with an
+ * empty directory therefore sends no consensus messages until enough peers confirm that they have
+ * never seen it with a different directory. There are enough when every majority that the member
+ * could have belonged to includes at least one confirming peer.
  *
  * A cluster of three needs both other members, so a new cluster starts only when all three are
  * connected. A cluster of five needs three of the other four.

@@ -1,5 +1,6 @@
 /*
- * Records which batches have been applied, in a sliding-window bitmap for each origin.
+ * Records which batches of requests have been applied, so that a resent batch is not applied twice.
+ * Each origin (one run of one member) has a sliding-window bitmap of its batch numbers.
  */
 #include "core/cluster/origins.h"
 

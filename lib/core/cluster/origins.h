@@ -1,11 +1,15 @@
 /*
- * Deduplicates batches, so that resending a batch whose outcome is unknown is idempotent. This
- * table is part of the replicated state and is identical on all members.
+ * Records which batches of requests have been applied, so that a member can safely resend a batch
+ * whose outcome is unknown. This table is part of the replicated state and is identical on all
+ * members.
  *
- * For each origin, the last CLUSTER_ORIGIN_WINDOW batch numbers are tracked. Older numbers count as
- * applied, so a sender must not have any of them in flight. Beyond CLUSTER_ORIGINS_MAX origins, the
- * least recently used one is evicted, and a batch that it resends is no longer recognized as a
- * duplicate.
+ * A batch is identified by its origin (one run of the member that sent it) and a sequence number.
+ * The table has two limits:
+ *
+ * - For each origin, it tracks only the last CLUSTER_ORIGIN_WINDOW numbers. Older numbers count as
+ *   applied, so a sender must not have such a batch in flight.
+ * - Beyond CLUSTER_ORIGINS_MAX origins, the least recently used origin is evicted. If that origin
+ *   resends a batch, the duplicate is no longer recognized.
  */
 #ifndef CORE_CLUSTER_ORIGINS_H
 #define CORE_CLUSTER_ORIGINS_H

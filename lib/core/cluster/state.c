@@ -1,5 +1,6 @@
 /*
- * Applies log entries to the replicated state, and encodes that state.
+ * Applies committed log entries to a cluster's replicated state (the store, the membership, the
+ * applied batches and the alarms), and encodes that state for snapshots.
  */
 #include "core/cluster/state.h"
 

@@ -7,9 +7,11 @@
  * majorities share a member, so every later election involves a member that has the committed
  * entries.
  *
- * A core is a deterministic state machine that turns events into effects. It never allocates,
- * blocks, fails, reads a clock or obtains random numbers. Its host performs all I/O. The real
- * server and the simulator therefore run the same code.
+ * The implementation of a protocol is called a core, and the code that drives it is called the
+ * host. A core is a deterministic state machine. In each step, it takes one event, such as a
+ * received message, and returns effects, such as a message to send or a record to store. It never
+ * allocates, blocks, fails, reads a clock or obtains random numbers. The host performs all I/O, so
+ * the real server and the simulator run the same core:
  *
  *	size = ops->size(&config);          // all the memory that the core will need
  *	ops->init(core, &config);
@@ -20,11 +22,12 @@
  *		perform out.effects in order; repeat with CORE_TIMEOUT while out.more is set
  *		sleep until ops->deadline(core) or the next event
  *
- * Durability is tracked by sequence number. Each CORE_PERSIST assigns a seq to its record. Every
- * other effect carries the seq that must be durable before the effect may become visible outside
- * the host. The host reports the durable seq with CORE_PERSISTED.
+ * The host writes records asynchronously, so each record has a sequence number (seq), which is
+ * given in its CORE_PERSIST effect. Every other effect carries the seq that must be durable before
+ * the effect may become visible outside the host. For example, a vote is not sent until its record
+ * is on disk. The host reports the highest durable seq with the event CORE_PERSISTED.
  *
- * For example, A leads the Raft cluster A, B, C. Its log ends at index 1, and C is down:
+ * In this example, A leads the Raft cluster A, B, C. Its log ends at index 1, and C is down:
  *
  *	member	event			effects
  *	A	CORE_PROPOSE x		CORE_OUTCOME: accepted at index 2
@@ -38,15 +41,18 @@
  * Only now does A's host apply x and respond to the client. If A then fails and C returns, C cannot
  * be elected without x, because B does not vote for a log that is behind its own.
  *
- * If replay returns less than was durable, the member has forgotten its promises. The records
+ * If records that were durable are missing when the host replays them at startup, the member has
+ * forgotten its promises: its votes and the entries that it acknowledged. The remaining records
  * sometimes reveal this, for example through an entry whose epoch was never promised. Such a member
  * must not start, because other members may have counted its vote. Replace it with a new member.
  *
- * The host owns the payloads (blobs, also called the bodies of entries). The core stores pointers
- * and never copies them. A blob passed in an event must stay valid until the step is complete, that
- * is, until out.more is false. A blob referenced by a CORE_PERSIST must stay valid until a later
- * record replaces its index, a CORE_TRIM covers it, or it is more than `window` entries before the
- * last entry.
+ * The host owns the payloads of entries, which are also called blobs or bodies. The core stores
+ * pointers to them and never copies them, so the host must keep them valid:
+ *
+ * - A blob passed in an event must stay valid until the step is complete, that is, until out.more
+ *   is false.
+ * - A blob referenced by a CORE_PERSIST must stay valid until a later record replaces its index, a
+ *   CORE_TRIM covers it, or it is more than config.window entries before the last entry.
  *
  * A new leader may propose an old value again, so the epoch of a committed entry can differ from
  * the epoch in which it was accepted, and can differ between members. Hosts must identify their
@@ -62,7 +68,7 @@
 enum {
 	CORE_MEMBERS_MAX = 15, /* voters and learners together */
 	CORE_STATE_BYTES_MAX = 64, /* size of a protocol's persistent state */
-	CORE_HEAD_BYTES_MAX = 4096, /* size of a message, excluding payloads */
+	CORE_HEAD_BYTES_MAX = 4096, /* size of a message's header, which excludes payloads */
 	CORE_BATCH_ENTRIES_MAX = 64, /* entries per message or record */
 	CORE_EFFECTS_MAX = 64, /* effects per step */
 	CORE_ADDRESS_BYTES_MAX = 255, /* length of a member's address */
@@ -91,13 +97,13 @@ struct core_entry {
 };
 
 /*
- * The maximum number of election rounds by which another member may be ahead. A message that claims
- * more is corrupt or forged. Accepting it would make a permanent promise that could exhaust the
- * epoch numbers.
+ * The maximum number of election rounds by which another member may be ahead of this member. A
+ * message that claims more is corrupt or forged. Accepting it would permanently raise this member's
+ * epoch, which could exhaust the epoch numbers.
  */
 #define CORE_JUMP_MAX ((uint64_t)1 << 32)
 
-/* Return true if claimed exceeds known by more than most. */
+/* Return true if `claimed` exceeds `known` by more than `most`. */
 static inline bool core_is_implausible_jump(uint64_t known, uint64_t claimed, uint64_t most)
 {
 	return claimed > known && claimed - known > most;
@@ -120,9 +126,10 @@ struct core_members {
 };
 
 /*
- * The configurations that a state machine, and therefore a snapshot, must keep: the latest one
- * applied and its predecessor, because a protocol may delay the effect of a configuration entry.
- * Hosts update this with core_membership_apply and read only `now`.
+ * The configurations that the host's state machine, and therefore a snapshot, must keep: the latest
+ * configuration that was applied, and the previous one. The previous one is needed because a
+ * protocol may delay the effect of a configuration entry. Hosts update this struct with
+ * core_membership_apply and read only `now`.
  */
 struct core_membership {
 	struct core_members now, before;
@@ -131,7 +138,7 @@ struct core_membership {
 
 struct core_config {
 	uint64_t cluster, self; /* nonzero IDs */
-	uint64_t seed; /* randomizes timeouts; must differ on every boot */
+	uint64_t seed; /* randomizes timeouts; must differ at every start */
 	struct core_members members; /* initial configuration; a snapshot or the log overrides it */
 	uint64_t election_ms; /* minimum election timeout; the maximum is twice this */
 	uint64_t heartbeat_ms;
@@ -139,8 +146,9 @@ struct core_config {
 	uint32_t pending_max; /* maximum outstanding proposals and reads; at most window / 2 */
 	/*
 	 * Limits the unacknowledged messages with entries that are sent to one member. Each message
-	 * counts as 1 plus a share for its payload, which reaches inflight_max / 4 at batch_bytes.
-	 * At most four full messages are therefore in flight, which limits queuing delay.
+	 * counts as 1, plus an amount that grows with its payload and reaches inflight_max / 4 for
+	 * a payload of batch_bytes. At most four full messages are therefore in flight, which
+	 * limits queuing delay.
 	 */
 	uint32_t inflight_max;
 	uint32_t batch_bytes; /* maximum payload per message */
@@ -152,19 +160,25 @@ struct core_config {
 	uint32_t quorum_elect, quorum_commit;
 };
 
+/*
+ * Each comment names the members of struct core_event that the event uses. A session is one
+ * connection to a peer, and delivers messages in order. A cookie is a number that the host chooses,
+ * and that the core returns with the result of the request.
+ */
 enum core_event_type {
 	CORE_REPLAY, /* record: the next stored record */
 	CORE_START, /* replay is complete */
 	CORE_RECV, /* peer, session, head, blobs: a message and its payloads */
 	CORE_TIMEOUT,
-	CORE_LINK, /* peer, session, is_up: an ordered session was opened or closed */
-	CORE_PROPOSE, /* cookie, kind, blob */
-	CORE_READ, /* cookie */
-	CORE_TRANSFER, /* peer */
+	CORE_LINK, /* peer, session, is_up: a session was opened or closed */
+	CORE_PROPOSE, /* cookie, kind, blob: append an entry to the log */
+	CORE_READ, /* cookie: request a linearizable read */
+	CORE_TRANSFER, /* peer: transfer the leadership to that peer */
 	CORE_PERSISTED, /* seq: all records up to seq are durable */
-	CORE_LOADED, /* peer, entries: the result of CORE_LOAD; short or empty if trimmed */
+	/* peer, entries: the result of CORE_LOAD, without any entries that were trimmed */
+	CORE_LOADED,
 	CORE_APPLIED, /* index: the last entry applied to the state machine */
-	CORE_SNAPSHOT, /* snapshot, index, epoch, membership, peer, is_ok */
+	CORE_SNAPSHOT, /* snapshot, index, epoch, membership, peer, is_ok: see enum core_snapshot */
 	/*
 	 * peer, session: part of a large message to or from the peer was delivered. This shows that
 	 * the peer is alive while a slow link delays complete messages.
@@ -190,10 +204,10 @@ struct core_record {
 
 enum core_snapshot {
 	/*
-	 * A snapshot of the state machine at index is durable. The core trims the log, but keeps
-	 * some of the entries that the snapshot covers for lagging members. In this event, seq is a
-	 * log index, at most `index`: the core trims at least up to seq, so the host can use it to
-	 * limit the size of the log.
+	 * A snapshot of the state machine at `index` is durable. The core trims the log, but keeps
+	 * some of the entries that the snapshot covers, for members that lag behind. In this event,
+	 * `seq` is not a sequence number but a log index, at most `index`. The core trims at least
+	 * up to that index, so the host can use it to limit the size of the log.
 	 */
 	CORE_SNAPSHOT_TAKEN,
 	CORE_SNAPSHOT_SENT, /* the transfer to peer ended; is_ok: the snapshot at index arrived */
@@ -207,8 +221,8 @@ struct core_event {
 	uint64_t peer, session, cookie, seq, index, epoch, election_ms;
 	bool is_up, is_ok;
 	/*
-	 * Set if another event follows immediately. The core may then defer its messages to that
-	 * step in order to batch them. Leaving this false is always correct.
+	 * Set if another event follows immediately. The core may then defer its messages to the
+	 * step for that event, in order to batch them. Leaving this false is always correct.
 	 */
 	bool is_more;
 	const uint8_t *head;
@@ -224,25 +238,36 @@ struct core_event {
 	const struct core_membership *membership;
 };
 
+/* Each comment names the members of struct core_effect that the effect uses. */
 enum core_effect_type {
-	CORE_PERSIST, /* seq, and state or entries: append a record to the write-ahead log */
+	CORE_PERSIST, /* seq, and head (the state) or entries: append a write-ahead log record */
 	CORE_SEND, /* peer, session, head, entries: send the head, then the entries' payloads */
-	CORE_COMMIT, /* index: apply entries up to index in order, from their latest records */
+	/* index: apply the entries up to index in order, each from its latest record */
+	CORE_COMMIT,
 	CORE_READ_OK, /* cookie, index: serve the read once the state machine reaches index */
-	CORE_OUTCOME, /* cookie, outcome, index, epoch; peer is the likely leader, or 0 */
-	CORE_ROLE, /* peer (0: unknown) is the leader of epoch; is_leader: it is this member */
-	CORE_LOAD, /* first, count: read entries from disk, then step CORE_LOADED */
-	CORE_SEND_SNAPSHOT, /* peer, session: send the latest snapshot, then report SENT */
-	CORE_INSTALL, /* index, peer: install the received snapshot, then report INSTALLED */
+	/*
+	 * The response to a CORE_PROPOSE, or the rejection of a CORE_READ: cookie, outcome, index,
+	 * epoch. peer is the likely leader, or 0.
+	 */
+	CORE_OUTCOME,
+	/* peer (0: unknown) is the leader of epoch; is_leader means that this member leads */
+	CORE_ROLE,
+	CORE_LOAD, /* first, count: read entries from disk, then report CORE_LOADED */
+	/* peer, session: send the latest snapshot, then report CORE_SNAPSHOT_SENT */
+	CORE_SEND_SNAPSHOT,
+	/* index, peer: install the received snapshot, then report CORE_SNAPSHOT_INSTALLED */
+	CORE_INSTALL,
 	CORE_TRIM, /* index: records up to index may be deleted once seq is durable */
 };
 
 enum core_outcome {
-	CORE_ACCEPTED, /* appended at index; succeeded if this payload is committed there */
+	/* Appended at index. The proposal has succeeded only if this payload is committed there. */
+	CORE_ACCEPTED,
 	CORE_NOT_LEADER, /* rejected; redirect to peer */
 	CORE_FULL, /* rejected; retry later */
 	CORE_REFUSED, /* rejected: not a valid successor of the current configuration */
-	CORE_LOST, /* accepted, then overwritten or of unknown outcome; no core emits it */
+	/* Accepted, but then overwritten or of unknown outcome. No core emits this value. */
+	CORE_LOST,
 };
 
 struct core_effect {
@@ -261,7 +286,10 @@ struct core_effect {
 /* The output of a step. The host owns it and passes the same object to every step. */
 struct core_out {
 	bool more; /* the output was full: step CORE_TIMEOUT immediately to get the rest */
-	bool wants_snapshot; /* a peer waits for a snapshot newer than the latest: take one soon */
+	/*
+	 * A peer needs a snapshot that is newer than the latest, so the host should take one soon.
+	 */
+	bool wants_snapshot;
 	uint32_t count;
 	struct core_effect effects[CORE_EFFECTS_MAX];
 	/* Private storage that the effects point into. */
@@ -273,8 +301,8 @@ struct core_out {
 struct core_ops {
 	const char *name;
 	/*
-	 * Return the size of a core in bytes, or 0 if the protocol does not support the configured
-	 * quorums or they might not intersect.
+	 * Return the size of a core in bytes. Return 0 if the protocol does not support the
+	 * configured quorums, or if an election quorum and a commit quorum might not intersect.
 	 */
 	size_t (*size)(const struct core_config *config);
 	void (*init)(void *self, const struct core_config *config);
@@ -290,15 +318,15 @@ struct core_ops {
 };
 
 /*
- * All protocols, terminated by NULL. This is the only reference to a protocol from outside its
- * directory.
+ * All protocols, terminated by NULL. No other code outside a protocol's own directory refers to
+ * that protocol.
  */
 extern const struct core_ops *const core_protocols[];
 
 /*
  * Decode the configuration at the start of a payload. Return false if it is malformed, has no
- * voter, or its IDs are not ascending. Trailing bytes are ignored; the host stores names and
- * addresses there.
+ * voter, or its IDs are not ascending. Trailing bytes are ignored, because the host stores the
+ * members' names and addresses there.
  */
 bool core_members_decode(const uint8_t *bytes, size_t size, struct core_members *out);
 
@@ -323,7 +351,10 @@ uint64_t core_majority_index(const struct core_members *members, const uint64_t 
 /* Return the membership of a new cluster with the given members. */
 struct core_membership core_membership_of(const struct core_members *members);
 
-/* Apply the configuration entry at index to m. A malformed payload is ignored. */
+/*
+ * Apply the configuration entry at index, whose payload is blob, to m. A malformed payload is
+ * ignored.
+ */
 void core_membership_apply(struct core_membership *m, uint64_t index, const struct core_blob *blob);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * Helpers with which the cores append effects to a core_out.
+ * Helpers with which the consensus cores append effects (requests to the host, such as to send a
+ * message or to store a record) to struct core_out, the fixed-size output of a step.
  *
  * If an effect does not fit, these functions add nothing, set out->more, and return NULL or false.
- * The core leaves the effect pending and emits it in the next step. The exception is
+ * The core then leaves the effect pending and emits it in the next step. The exception is
  * effects_outcome, which asserts that there is room.
  */
 #ifndef CORE_CONSENSUS_EFFECTS_H

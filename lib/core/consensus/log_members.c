@@ -1,5 +1,6 @@
 /*
- * Tracks the latest configuration in the log and its predecessor.
+ * Tracks the cluster membership for Raft and Zab. It keeps the latest configuration (member list)
+ * in the log, and the previous configuration in case the log is truncated.
  */
 #include "core/consensus/log_members.h"
 

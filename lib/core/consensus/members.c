@@ -1,5 +1,6 @@
 /*
- * Encodes and changes configurations, and computes their majorities.
+ * Encodes and updates cluster configurations (the IDs and roles of the members), and computes their
+ * majorities, for all consensus protocols.
  *
  * An encoded configuration is a u8 count followed by a u64 ID and a u8 role for each member, in
  * ascending order of ID.

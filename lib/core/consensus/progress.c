@@ -2,7 +2,8 @@
  * Tracks how far one follower's log matches the leader's, and limits the messages in flight to that
  * follower.
  *
- * Invariant: match < next, unless the follower has requested a lost body again.
+ * Invariant: the highest index known to match (match) is below the next index to send (next). The
+ * exception is a follower that has lost an entry's payload to corruption and requests it again.
  */
 #include "core/consensus/progress.h"
 

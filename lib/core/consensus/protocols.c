@@ -1,7 +1,7 @@
 /*
- * Lists the consensus protocols.
+ * Lists the available consensus protocols: Raft, Multi-Paxos and Zab.
  *
- * This registry is the only reference to a protocol from outside its directory.
+ * No other code outside a protocol's own directory refers to that protocol.
  */
 #include <stddef.h>
 

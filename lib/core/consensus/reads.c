@@ -1,5 +1,6 @@
 /*
- * Queues linearizable reads, in order of round, until a quorum has confirmed their round.
+ * Queues linearizable reads on the leader until a quorum has confirmed its leadership. Each read
+ * waits for a numbered round of heartbeats, and the queue is ordered by that number.
  */
 #include "core/consensus/reads.h"
 

@@ -1,9 +1,10 @@
 /*
- * The queue of linearizable reads (ReadIndex, Ongaro's thesis, 6.4).
+ * The queue in which a leader holds linearizable reads until it has confirmed that it is still the
+ * leader (ReadIndex, Ongaro's thesis, 6.4).
  *
- * A read waits until a quorum confirms that no later leader can have committed anything. The leader
- * sends a round number to all members, which echo it in their responses. Reads that arrive during a
- * round share the next one.
+ * To confirm this, the leader sends a round number to all members, which echo it in their
+ * responses. Responses from a quorum prove that no later leader can have committed anything when
+ * the round began. Reads that arrive during a round share the next round.
  *
  *	reads_add(&r, cookie, index);
  *	if (reads_next_round(&r, is_confirmed(r.sent)))

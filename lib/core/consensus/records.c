@@ -1,5 +1,6 @@
 /*
- * Tracks the records that are not yet durable, in a ring buffer in ascending order of seq.
+ * Tracks the write-ahead log records that a consensus core has issued but that are not yet durable.
+ * They are kept in a ring buffer, in ascending order of sequence number.
  */
 #include "core/consensus/records.h"
 

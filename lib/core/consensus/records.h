@@ -1,10 +1,12 @@
 /*
- * Tracks the records that are not yet durable: the seq of each, and the last log index it contains.
- * A zeroed struct records is an empty queue.
+ * Tracks the write-ahead log records that a consensus core has asked its host to store, but that
+ * are not yet durable. The queue holds each record's sequence number (seq) and the index of its
+ * last entry, from which the core learns how much of its log is durable. A zeroed struct records is
+ * an empty queue.
  *
- * If the queue is full, a new record is merged with the previous one, and both count as durable
- * when the later one is. Delaying the record is not an option, because a payload must be passed to
- * CORE_PERSIST in the step that supplied it.
+ * If the queue is full, a new record is tracked together with the previous record, and both count
+ * as durable when the new record is. The core cannot delay the write instead, because it must pass
+ * a payload to CORE_PERSIST in the same step in which it received that payload.
  */
 #ifndef CORE_CONSENSUS_RECORDS_H
 #define CORE_CONSENSUS_RECORDS_H

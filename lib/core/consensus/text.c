@@ -1,5 +1,6 @@
 /*
- * Formats words and numbers for traces without printf, which the cores must not call.
+ * Formats the words and numbers of consensus messages for traces. It avoids printf, which the
+ * consensus cores must not call.
  */
 #include "core/consensus/text.h"
 

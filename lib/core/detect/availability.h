@@ -1,5 +1,6 @@
 /*
- * Computes availability, MTBF and MTTR for a period from a sequence of state changes.
+ * Computes the availability, mean time between failures (MTBF) and mean time to repair (MTTR) that
+ * hbmon reports for a period, from a sequence of changes between up and down.
  *
  * The caller supplies all times, in milliseconds. If time goes backwards, that span counts as zero.
  *

@@ -1,8 +1,10 @@
 /*
- * Estimates when a sender's heartbeats should arrive, and derives the deadline for suspecting the
- * sender.
+ * Estimates when a sender's heartbeats should arrive, and derives the deadline after which a
+ * monitor suspects that the sender has failed.
  *
- * The mean delay cannot be separated from the unknown clock offset, so only their sum is estimated.
+ * The estimate is based on the mean difference between the arrival time and the send time of recent
+ * heartbeats. That difference is the network delay plus the unknown offset between the two clocks.
+ * The two parts cannot be separated, so only their sum is estimated.
  */
 #include "core/detect/detector.h"
 

@@ -1,26 +1,31 @@
 /*
- * The state of a periodic job, as a function of its runs, its schedule and the time.
+ * Computes the state of a periodic job that hbmon monitors, such as a cron job, from the job's
+ * runs, its schedule and the current time.
  *
- * A run has one of these outcomes, each at a point in time:
+ * Each run reaches one of these outcomes at some point in time:
  *
  * - It succeeds or fails when it ends.
- * - It is gone when its connection is lost, unless it ends or connects again.
+ * - It is gone when its connection to the monitor is lost, unless it ends or connects again.
  * - It is hung when it exceeds the maximum run time, unless it ends or is gone.
  *
- * The latest outcome is the job's result, except that no success resolves a hung run that is still
- * connected. A hung run without a connection may have been killed, so it has that effect only for
- * its limit again, or JOB_HANG_MIN_MS if that is longer. The job is missed if, since the latest
- * outcome, the grace period of a due time has expired without the start of a run.
+ * The job's result is the latest outcome of any run, with one exception: while a hung run is still
+ * connected, the success of another run does not clear the hang. A hung run without a connection
+ * may have been killed, so it overrides a success only for one more maximum run time, or for
+ * JOB_HANG_MIN_MS if that is longer.
  *
- * If the rule needs a success, only the start of a run that has succeeded meets a due time, and the
- * end of the grace period is the job's deadline. A failure leaves the job up unless it is missed.
+ * The schedule gives the due times at which runs should start. The job is missed if, since the
+ * latest outcome, a due time and its grace period have passed without the start of a run.
  *
- * Each failed run and each missed due time since the last success is one failure, and so is each
- * due time while a run is hung. The caller treats a job that is down or missed as merely suspect
- * until there are as many failures as the rule says.
+ * A job can instead require a success (job_rule.needs_success). A due time is then met only by the
+ * start of a run that has succeeded, and the end of the grace period is the deadline for that
+ * success. A failed run leaves such a job up, unless the job is also missed.
  *
- * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
- * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
+ * Failures are counted since the last success. Each failed run and each missed due time is one
+ * failure, and so is each due time that passes while a run is hung. Until the count reaches
+ * job_rule.fall, the caller reports a job that is down or missed only as suspect.
+ *
+ * The state does not depend on the order in which runs are added, so monitors that know the same
+ * runs reach the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
  */
 #ifndef CORE_DETECT_JOB_H
 #define CORE_DETECT_JOB_H

@@ -1,6 +1,7 @@
 /*
- * What one monitor stores, and shares with the others, about one job. Each monitor writes only its
- * own record, and evaluates (core/detect/job.h) the merged records of all monitors.
+ * The record that one hbmon monitor stores about a periodic job, such as its recent runs, and
+ * shares with the other monitors. Each monitor writes only its own record. It computes the job's
+ * state (core/detect/job.h) from the merged records of all monitors.
  *
  * All times are Unix times in milliseconds, and 0 stands for none.
  */

@@ -1,8 +1,10 @@
 /*
- * Decides which names are live, and when a controller runs its command.
+ * Decides which names `hbmon live` lists as live, and when it runs or retries the user's command
+ * with that list.
  *
- * A change of the list resets the backoff, but not the count of failures. Otherwise a flapping name
- * would let a controller that cannot act keep its lock forever.
+ * A failed command is retried with backoff. A change of the list resets the backoff, but not the
+ * count of consecutive failures. Otherwise, one flapping name could keep an `hbmon live` whose
+ * command always fails from ever exiting, and from releasing a lock that it runs under.
  */
 #include "core/detect/live.h"
 

@@ -1,9 +1,11 @@
 /*
- * The decisions of hbmon live and hbmon wait: which names are live, and when a controller runs its
- * command.
+ * The decision logic of `hbmon live` and `hbmon wait`, which check a list of names, such as hosts
+ * or URLs. It decides which names count as live, and when `hbmon live` runs the user's command with
+ * the list of live names. In that mode, hbmon is called a controller.
  *
- * A round gives every name a verdict. A controller alternates rounds and runs, so no check is made
- * during a run, and every run gets the list of the round that has just ended.
+ * A round is one pass over all names, which lists or drops each name. A controller alternates
+ * between rounds and runs of its command. No name is checked while the command runs, and the
+ * command always gets the list from the round that has just ended.
  */
 #ifndef CORE_DETECT_LIVE_H
 #define CORE_DETECT_LIVE_H

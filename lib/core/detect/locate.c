@@ -1,10 +1,13 @@
 /*
- * Decides from the observers' views whether a sender's process, its host, a link or the monitor has
- * failed.
+ * Decides what has failed when a sender's heartbeats stop: its process, its host, a network link,
+ * or this monitor. The decision combines the views of all monitors (observers).
  *
- * Evidence is considered in order of strength: an observer that knows how the sender exited, one
- * that still receives its heartbeats, and one that reaches its host. Silence counts last, and only
- * if a quorum confirms it.
+ * The views are considered from the most to the least conclusive:
+ *
+ * 1. A monitor knows how the sender exited.
+ * 2. A monitor still receives the sender's heartbeats.
+ * 3. A monitor can reach the sender's host.
+ * 4. The monitors hear nothing. This counts only if a quorum of them confirms it.
  */
 #include "core/detect/locate.h"
 

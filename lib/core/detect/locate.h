@@ -1,7 +1,7 @@
 /*
- * Decides what has failed when a sender is silent: its process, its host, a link, or the
- * monitor itself. This usually requires the views of several observers. The caller collects the
- * facts and acts on the verdict.
+ * Decides what has failed when a sender's heartbeats stop: its process, its host, a network link,
+ * or the hbmon monitor itself. This usually requires the views of other monitors, which are called
+ * observers here. The caller collects the facts and acts on the result.
  *
  *	v = locate(&facts);
  *	if (v.is_down)
@@ -10,7 +10,7 @@
  *		...the sender stays suspect; check again later...
  *
  * A wrong diagnosis misleads the operator, so a component is blamed only if no other failure would
- * produce the same evidence.
+ * produce the same observations.
  */
 #ifndef CORE_DETECT_LOCATE_H
 #define CORE_DETECT_LOCATE_H

@@ -1,5 +1,6 @@
 /*
- * Debounces health checks: the state changes only after several consecutive results agree.
+ * Debounces the health checks (probes) of hbmon: the state of a target changes between up and down
+ * only after several consecutive results agree.
  */
 #ifndef CORE_DETECT_STREAK_H
 #define CORE_DETECT_STREAK_H

@@ -1,9 +1,10 @@
 /*
- * Implements arithmetic in GF(2^16) and the portable kernel, and lists the kernels that the
- * processor supports.
+ * Implements the GF(2^16) arithmetic of PAR2 in portable C, and lists the implementations (kernels)
+ * of buffer multiplication that the processor supports.
  *
- * Scalar products are rare and use shift-and-add. Region products use lookup tables built for each
- * factor, because the product of a word is the XOR of the products of its bytes.
+ * Products of single elements are rare and use shift-and-add. To multiply a whole buffer by a
+ * factor, the code builds lookup tables for that factor. This works because the product of a 16-bit
+ * word is the XOR of the products of its two bytes.
  */
 #include "core/erasure/gf16.h"
 

@@ -1,9 +1,9 @@
 /*
- * Arithmetic in the Galois field GF(2^16) with the polynomial of PAR2, 0x1100B. Addition is XOR. A
- * region is an array of 16-bit little-endian field elements.
+ * Arithmetic in the Galois field GF(2^16) with the polynomial 0x1100B, which ckcheck needs for PAR2
+ * recovery data. Addition is XOR. A region is an array of 16-bit little-endian field elements.
  *
- * A kernel implements the inner loop of erasure encoding and repair for one instruction set. All
- * kernels produce identical results.
+ * A kernel is an implementation of the inner loop of encoding and repair, which multiplies and adds
+ * whole regions, for one instruction set. All kernels produce identical results.
  */
 #ifndef CORE_ERASURE_GF16_H
 #define CORE_ERASURE_GF16_H

@@ -1,12 +1,14 @@
 /*
- * Multiplies regions in GF(2^16) by direct table lookups with AVX2.
+ * Multiplies arrays of 16-bit words by constants in GF(2^16), for PAR2, using table lookups with
+ * AVX2.
  *
  * A word has four nibbles, and the product of each nibble has a low and a high byte. That gives
  * eight 16-byte lookup tables for PSHUFB. A register holds sixteen words, with their low bytes in
- * one half and their high bytes in the other, so one PSHUFB uses two tables.
+ * one half and their high bytes in the other half, so one PSHUFB uses two tables.
  *
- * Partial products that stay in their half and those that belong in the other half are accumulated
- * separately. The halves of the latter are swapped once, after all inputs.
+ * A lookup can produce a byte that belongs in the other half of the register, such as the high byte
+ * of the product of a word's low byte. These bytes are summed in a separate register, whose halves
+ * are swapped only once, after all inputs.
  *
  * On x86-64 the Makefile compiles every *_avx2.c with -mavx2. Call this kernel only if the
  * processor supports AVX2.

@@ -1,5 +1,6 @@
 /*
- * Multiplies regions in GF(2^16) with the affine transformations of GFNI.
+ * Multiplies arrays of 16-bit words by constants in GF(2^16), for PAR2, using the affine
+ * transformations of the x86 GFNI instructions.
  *
  * Multiplication by a constant is linear in the bits of a word. It can be written as four 8x8 bit
  * matrices, which map the word's low and high byte to those of the product. GF2P8AFFINEQB applies

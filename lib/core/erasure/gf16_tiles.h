@@ -1,6 +1,10 @@
 /*
- * A template for the outer loops of a GF(2^16) kernel, tiled to keep the working set in cache. The
- * including file defines the functions split, tables and add_step, and these names:
+ * A template for the outer loops of a SIMD function (kernel) that multiplies buffers in GF(2^16).
+ * The loops process the buffers in tiles that are small enough to stay in the cache.
+ *
+ * Before it includes this header, a source file defines three functions: `split` preprocesses a
+ * piece of input, `tables` builds the lookup tables for a factor, and `add_step` adds the products
+ * to a piece of output. It also defines these names:
  *
  *	KERNEL        the name of the function to generate
  *	INPUTS        inputs accumulated in registers before an output is written

@@ -1,8 +1,9 @@
 /*
  * Builds the lookup tables for Toom-Cook multiplication in GF(2^16).
  *
- * Evaluation and interpolation are linear in the bits of their argument, so all tables follow from
- * the images of single bits.
+ * The method evaluates polynomials at fixed points and interpolates the results. Both operations
+ * are linear in the bits of their argument, so each table entry is the XOR of the results for its
+ * single bits.
  */
 #include "core/erasure/gf16_toom.h"
 

@@ -1,11 +1,12 @@
 /*
- * Tables for multiplication in GF(2^16) by the method of Toom and Cook, which needs 7 byte shuffles
- * for two products where the direct method needs 16.
+ * Lookup tables for multiplying buffers in GF(2^16), for PAR2, by the method of Toom and Cook. The
+ * method needs 7 SIMD byte shuffles for two products, where direct table lookups need 16.
  *
- * GF(2^16) contains GF(16), whose elements are written as nibbles: bit i stands for 0x1a^i, and
- * 0x1a is a root of x^4 + x + 1. Every word is the value at x = 2 of one cubic polynomial over
- * GF(16). The product of two such polynomials is determined by its values at seven points, the
- * nibbles 0 to 6. So a sum of products takes three steps:
+ * GF(2^16) contains the subfield GF(16), whose elements are written as nibbles: bit i stands for
+ * 0x1a^i, where the field element 0x1a is a root of x^4 + x + 1. Every 16-bit word corresponds to
+ * one cubic polynomial over GF(16), which has that word as its value at x = 2. The product of two
+ * such polynomials is determined by its values at seven points, the nibbles 0 to 6. A sum of
+ * products therefore takes three steps:
  *
  * 1. Evaluate each input and each factor at the seven points.
  * 2. For each point, multiply and add in GF(16). A shuffle maps a nibble to a byte, so it

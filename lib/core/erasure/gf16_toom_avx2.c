@@ -1,11 +1,13 @@
 /*
- * Multiplies regions in GF(2^16) with AVX2, by the Toom-Cook method of gf16_toom.h.
+ * Multiplies arrays of 16-bit words by constants in GF(2^16), for PAR2, using AVX2 and the
+ * Toom-Cook method that gf16_toom.h describes.
  *
- * On x86-64 the Makefile compiles every *_avx2.c for that instruction set. Call this kernel only if
+ * On x86-64 the Makefile compiles every *_avx2.c for that instruction set. Call this code only if
  * the processor supports it.
  *
- * The regions are processed in steps. The innermost loops work on one point at a time, so that the
- * values of all inputs stay in the L1 cache while every output uses them.
+ * The arrays are processed in short pieces (steps). The method evaluates each input at seven
+ * points. The innermost loops work on one point at a time, so that the values of all inputs at that
+ * point stay in the L1 cache while every output uses them.
  */
 #include "core/erasure/gf16.h"
 

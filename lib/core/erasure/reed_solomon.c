@@ -1,8 +1,9 @@
 /*
  * Computes the factors of PAR2's Reed-Solomon code, and builds and inverts the matrix for a repair.
  *
- * See "Reed-Solomon" in the Parity Volume Set Specification 2.0. The constants are the powers of
- * two that have the full order 65535, in order of increasing exponent.
+ * See "Reed-Solomon" in the Parity Volume Set Specification 2.0. Each data block has a constant,
+ * and its factors are powers of that constant. The constants are those powers of 2 in GF(2^16)
+ * whose multiplicative order is 65535, in order of increasing exponent.
  *
  * Unlike a Vandermonde matrix, a PAR2 matrix can be singular. This is rare, and reed_solomon_invert
  * reports it.

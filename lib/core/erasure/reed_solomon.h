@@ -1,5 +1,6 @@
 /*
- * The Reed-Solomon erasure code of PAR2 2.0.
+ * The Reed-Solomon erasure code of PAR2 2.0, with which ckcheck creates recovery data and repairs
+ * files. PAR2 divides the files into blocks of equal size, called slices.
  *
  * Each data slice i has a constant c[i]. The recovery slice with exponent e is the sum of c[i]^e *
  * slice[i] over all data slices. If k slices are lost, subtracting the surviving slices from k

@@ -1,9 +1,10 @@
 /*
- * Records the configurations that the linearizability search has visited.
+ * Records the search states (configurations) that the linearizability checker has visited, so that
+ * it does not explore them again.
  *
- * The cache is an open-addressing hash table with a linked list of bit sets for each key. Keys are
- * already hashes, and equal keys are assumed to mean equal configurations. Among 2^40 keys, the
- * probability of a collision is 2^-49.
+ * The cache is an open-addressing hash table. Each key has a linked list of bit sets, which say
+ * which operations with unknown outcomes were used. A key is itself a 128-bit hash, and equal keys
+ * are assumed to come from equal states. Among 2^40 keys, the probability of a collision is 2^-49.
  */
 #include "core/history/cache.h"
 

@@ -1,10 +1,16 @@
 /*
- * Records the configurations that the linearizability search has visited.
+ * Records the search states (configurations) that the linearizability checker has visited, so that
+ * it does not explore them again.
  *
- * A configuration consists of a 128-bit key, which hashes the linearized completed operations and
- * the object's state, and the set of pending operations (those with unknown outcomes) used so far.
- * Using a superset of pending operations allows no additional continuations, so only the minimal
- * sets for each key are kept. They form an antichain.
+ * A configuration has two parts:
+ *
+ * - A 128-bit key, which hashes the object's state and the completed operations that the search has
+ *   put in order so far.
+ * - The set of pending operations, those with unknown outcomes, that the search has used so far.
+ *
+ * For a given key, every continuation that is possible with one set of used pending operations is
+ * also possible with any subset of that set. The cache therefore keeps only the minimal sets for
+ * each key, none of which contains another.
  */
 #ifndef CORE_HISTORY_CACHE_H
 #define CORE_HISTORY_CACHE_H

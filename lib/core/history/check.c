@@ -1,20 +1,22 @@
 /*
- * Checks the history of one key for linearizability.
+ * Checks whether the history of one key is linearizable, by a backtracking search for a valid
+ * sequential order of its operations.
  *
- * This is the search of Wing and Gong (1993) with Lowe's memoization (Testing for
- * linearizability, 2017), on a linked list of calls and returns as in Horn and Kroening (2015). An
- * operation can be linearized next if its call precedes the first remaining return. Linearizing it
- * unlinks its call and return, and backtracking relinks them. The search is not recursive.
+ * This is the search of Wing and Gong (1993) with Lowe's memoization (Testing for linearizability,
+ * 2017), on a linked list of calls and returns as in Horn and Kroening (2015). An operation can be
+ * linearized next, that is, appended to the order, if its call precedes the first return in the
+ * list. Linearizing it unlinks its call and return, and backtracking relinks them. The search is
+ * not recursive.
  *
  * A completed operation must appear in the order. A pending operation has an unknown outcome and
  * may be omitted. These rules keep each pending operation from doubling the work:
  *
- * - For each set of linearized completed operations and state, only the minimal sets of used
- *   pending operations are kept (core/history/cache).
+ * - The search does not revisit a state that it has already reached with the same completed
+ *   operations and a subset of the pending operations (core/history/cache).
  * - Pending operations with the same effect form a class, and are used in call order.
- * - Completed operations are tried before pending ones.
- * - A pending operation is not followed by an operation that does not depend on it, because the
- *   same state is reachable without it or by using it later.
+ * - Completed operations are tried before pending operations.
+ * - The operation that follows a pending operation must depend on it. Otherwise the search could
+ *   reach the same state by omitting the pending operation or by using it later.
  *
  * These rules prune the orders of completed operations:
  *

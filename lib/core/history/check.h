@@ -1,11 +1,12 @@
 /*
- * Checks the history of one key for linearizability.
+ * Checks whether the recorded history of concurrent operations on one key is linearizable. This is
+ * the search behind lincheck.
  *
- * The search looks for a sequential order that the model allows, and in which each operation
- * follows all operations that returned before it was called. The problem is NP-complete (Gibbons
- * and Korach 1997), but the search is fast for typical histories, in which few operations overlap.
- * It reports success only if it has found such an order, and failure only if it has ruled out every
- * order.
+ * The search looks for a sequential order that the object's model (such as a register or a lock)
+ * allows, and in which each operation follows all operations that returned before it was called.
+ * The problem is NP-complete (Gibbons and Korach 1997), but the search is fast for typical
+ * histories, in which few operations overlap. It reports success only if it has found such an
+ * order, and failure only if it has ruled out every order.
  *
  *	struct history_slice slice = { .part = part, .initial = initial, .end = HISTORY_NEVER };
  *	struct history_answer a = history_check(&slice, &limits);

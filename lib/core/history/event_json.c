@@ -1,6 +1,8 @@
 /*
- * Parses events that are JSON objects. Numbers, strings and booleans are compared by their text, so
- * 1 equals "1". Clients often write one form and read back the other.
+ * Parses the events of a lincheck history in JSON format, where each event is an object.
+ *
+ * Numbers, strings and booleans are compared by their text, so 1 equals "1". The reason is that
+ * clients often write one form and read back the other.
  */
 #include <errno.h>
 #include <stddef.h>

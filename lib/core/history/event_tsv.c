@@ -1,11 +1,14 @@
 /*
- * Parses events that are tab-separated fields. The value of a compare-and-swap is a bracketed pair,
- * separated by a comma or spaces: [3 2].
+ * Parses the events of a lincheck history in TSV format, where each event is a line of
+ * tab-separated fields. The value of a compare-and-swap is a bracketed pair, separated by a comma
+ * or spaces: [3 2].
  *
- * Editors and terminals may convert tabs to spaces. In a line without tabs, each space is first
- * treated as a tab. If that yields no event, the tabs are assumed to have been expanded to 8-column
- * stops, and each run of spaces is one separator. A run long enough to hide an empty field is
- * rejected.
+ * Editors and terminals may convert tabs to spaces, so a line without tabs is tried in two ways:
+ *
+ * 1. Each space is treated as a tab.
+ * 2. If that yields no event, the tabs are assumed to have been expanded to 8-column stops, and
+ *    each run of spaces is one separator. The line is rejected if a run is long enough to hide an
+ *    empty field.
  */
 #include <errno.h>
 #include <stddef.h>

@@ -1,7 +1,9 @@
 /*
- * Applies operations to the sequential object models against which histories are checked.
+ * Applies an operation to the state of a register, key, counter or lock, and tells the
+ * linearizability checker whether the operation's recorded result is valid there.
  *
- * An operation's kind determines its semantics, so a model only selects which operations exist.
+ * Each kind of operation, such as a read or a swap, behaves the same for every type of object
+ * (model). A model therefore only selects which operations exist.
  */
 #include "core/history/model.h"
 

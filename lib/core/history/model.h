@@ -1,18 +1,19 @@
 /*
- * The sequential object models against which histories are checked. A model defines how each
- * operation changes the state, and which results it may return.
+ * The types of object, called models, against which lincheck checks a history. A model defines how
+ * each operation changes the object's state, and which results the operation may return.
  *
+ *	model     operations                    state
  *	register  read write                    any value
  *	cas       read write cas                any value
  *	kv        get put delete cas            any value; nil means absent
  *	counter   read add sub                  a 64-bit integer that wraps around
  *	lock      acquire release               held by a process; fencing tokens increase
  *
- * history_verb_find also accepts synonyms, such as inc and unlock. Values are opaque interned
- * numbers, except for counter values and fencing tokens.
+ * history_verb_find also accepts synonyms, such as inc and unlock. Values are interned, so the
+ * models see only numbers that stand for them. Counter values and fencing tokens are the exception.
  *
- * A state can be "free", meaning unknown, as at the start of a window. It becomes known when an
- * operation observes or overwrites it.
+ * When a check starts in the middle of a history, the object's state is unknown, which the code
+ * calls "free". The state becomes known when an operation observes or overwrites it.
  */
 #ifndef CORE_HISTORY_MODEL_H
 #define CORE_HISTORY_MODEL_H

@@ -1,9 +1,10 @@
 /*
- * Checks a history against the revisions that the store returned, without a search.
+ * Checks a history of operations on a store for linearizability. It needs no search, because the
+ * revisions in the store's responses determine the order of the operations.
  *
- * Each operation is marked with the revision at which it took effect. A change with an unknown
- * outcome gets its revision from a read that observed its value, so clients must write each value
- * only once.
+ * Each operation is marked with the revision at which it took effect. A write with an unknown
+ * outcome has no response, so it gets its revision from a read that observed its value. Clients
+ * must therefore write each value to a key only once.
  */
 #include "core/history/revisions.h"
 

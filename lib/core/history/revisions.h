@@ -1,7 +1,7 @@
 /*
- * Checks a history against the revisions that the store returned with its responses. The revisions
- * determine the order of the operations, so no search is needed, and the check takes O(n log n)
- * time regardless of concurrency.
+ * Checks a history of operations on a store for linearizability, using the revisions that the store
+ * returned with its responses. The revisions determine the order of the operations, so no search is
+ * needed, and the check takes O(n log n) time regardless of concurrency.
  *
  * The rules are:
  *

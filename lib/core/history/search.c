@@ -1,9 +1,11 @@
 /*
- * Builds the state of the linearizability search, and advances and backtracks it.
+ * Builds the data structures of the linearizability search, and updates them when the search
+ * appends an operation to its order (linearizes it) or backtracks.
  *
- * Initialization separates completed from pending operations, groups the pending ones into classes,
- * links the calls and returns, and indexes the operations by the register values that they require
- * and write.
+ * Initialization separates the completed operations from the pending ones, whose outcome is
+ * unknown. It groups pending operations with the same effect into classes, and links the calls and
+ * returns into one list, the entry list. For each register value, it also lists the operations that
+ * require the value and those that write it.
  *
  * An item removed from a list keeps its links, and items are restored in reverse order (Knuth's
  * dancing links).

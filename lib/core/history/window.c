@@ -1,13 +1,14 @@
 /*
- * Narrows a history that is not linearizable to a minimal counterexample, or window.
+ * Narrows a history that is not linearizable to a minimal counterexample: a short stretch (slice)
+ * of the history, called the window, that shows the violation.
  *
- * The two ends of the window are found by binary search, which is valid because both properties are
- * monotonic:
+ * The two ends of the window are found by binary search. That is valid because a slice that is not
+ * linearizable stays so when it is extended at either end:
  *
- * - Extending a non-linearizable prefix cannot make it linearizable.
- * - Cutting a valid order at a later start gives a valid order of the shorter slice, from the state
- *   at the cut. Operations in progress at the cut fall before or after it, as a slice allows
- *   (check.h).
+ * - Adding later events cannot make a non-linearizable prefix linearizable.
+ * - If a longer slice had a valid order, then cutting that order at a later start would give a
+ *   valid order of the shorter slice, from the state at the cut. An operation in progress at the
+ *   cut may fall on either side (check.h).
  *
  * A non-linearizable slice therefore proves that every history containing it is non-linearizable.
  *

@@ -1,9 +1,10 @@
 /*
- * Finds a minimal counterexample, or window, in a history that is not linearizable.
+ * Finds a minimal counterexample in a history that is not linearizable: a short stretch of the
+ * history, called the window, that shows the violation.
  *
- * The window ends at the earliest return that makes the history non-linearizable, which is well
- * defined because linearizability is closed under prefixes. It starts at the latest position from
- * which no starting state allows a valid order.
+ * The window ends at the earliest return that makes the history non-linearizable. That point is
+ * well defined, because every prefix of a linearizable history is linearizable. The window starts
+ * as late as possible, provided that its operations have no valid order from any starting state.
  */
 #ifndef CORE_HISTORY_WINDOW_H
 #define CORE_HISTORY_WINDOW_H

@@ -1,6 +1,8 @@
 /*
- * Applies changes to users and roles, and encodes them. Each change recomputes the hash of all
- * users and roles, which are small and rarely change.
+ * Applies changes to the store's users and roles, and encodes them for log entries and snapshots.
+ *
+ * Users and roles are part of the state hash that members compare. Each change recomputes their
+ * whole hash, because they are small and rarely change.
  */
 #include "core/kv/auth.h"
 

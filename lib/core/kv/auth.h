@@ -1,11 +1,13 @@
 /*
- * Role-based access control. Users have passwords and roles, and roles have permissions on key
- * ranges. This is part of the replicated state, which changes through KV_ENTRY_AUTH.
+ * Role-based access control for the key-value store. Users have passwords and roles, and roles have
+ * permissions on key ranges. They are part of the replicated state, and change through log entries
+ * of type KV_ENTRY_AUTH.
  *
- * Every entry is authorized when it is applied, against the state left by the preceding entries.
- * The member that serves a read authorizes it with kv_auth_may.
+ * Every log entry is authorized when it is applied, against the users and roles that the preceding
+ * entries have left. Reads do not go through the log, so the member that serves a read authorizes
+ * it with kv_auth_may.
  *
- * The host hashes and verifies passwords. This module only stores the hashes.
+ * The server hashes and verifies passwords. This module only stores the hashes.
  */
 #ifndef CORE_KV_AUTH_H
 #define CORE_KV_AUTH_H

@@ -1,8 +1,10 @@
 /*
- * Checks whether a user may access keys, use a lease or apply an entry.
+ * Checks whether a user of the store may access a range of keys, use a lease, or make the request
+ * in a log entry.
  *
- * A range is allowed if the permissions of the user's roles together cover it without a gap. A
- * single-key permission covers only that key and never counts toward a range.
+ * Access to a range is allowed if the permissions of the user's roles together cover the range
+ * without a gap. A permission for a single key allows only requests for that key, and never counts
+ * toward covering a range.
  */
 #include "base/assert.h"
 #include "core/kv/auth.h"

@@ -1,7 +1,9 @@
 /*
- * Advances the revision of a restored store, and compacts its history.
+ * Advances the revision of a store that is restored from a backup, and compacts its history, so
+ * that clients of the old cluster cannot mistake new revisions for those they have seen.
  *
- * The compaction is applied as ordinary entries, which preserves the store's invariants.
+ * The compaction is applied in the form of ordinary log entries, which preserves the store's
+ * invariants.
  */
 #include "core/kv/bump_revision.h"
 

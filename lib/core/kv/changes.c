@@ -1,8 +1,9 @@
 /*
- * Queues the store's uncompacted changes in revision order.
+ * Implements the queue of the store's uncompacted changes, in revision order, which watches and
+ * compaction read.
  *
  * The queue is a ring of fixed-size chunks. A store may have millions of changes, and growing a
- * single array would stall an entry for tens of milliseconds.
+ * single array of that size would delay a write by tens of milliseconds.
  */
 #include "core/kv/changes.h"
 

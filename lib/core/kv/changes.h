@@ -1,6 +1,10 @@
 /*
- * The queue of uncompacted changes in revision order, which watches read and compaction consumes.
- * It holds pointers to records, which are owned by the key histories. Private to core/kv.
+ * The queue of the store's changes (puts and deletions) that have not been compacted yet, in
+ * revision order. Watches read their events from it, and compaction removes the oldest changes.
+ * Private to core/kv.
+ *
+ * The queue holds only pointers. Each key's history (history.h) owns the records that they point
+ * to.
  */
 #ifndef CORE_KV_CHANGES_H
 #define CORE_KV_CHANGES_H

@@ -1,6 +1,7 @@
 /*
- * Compaction, which frees the versions that reads can no longer reach. The work is done
- * incrementally, and is called scrubbing. Private to core/kv.
+ * Compacts the store's history: it makes the revisions before a given one unreadable, and frees the
+ * versions of keys that only those revisions needed. The versions are freed in small steps, which
+ * is called scrubbing. Private to core/kv.
  */
 #ifndef CORE_KV_COMPACT_H
 #define CORE_KV_COMPACT_H

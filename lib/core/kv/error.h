@@ -1,7 +1,9 @@
 /*
- * The store's errors: those of the etcd v3 API that a state machine can produce, and a few that are
- * specific to holdfast. Clients match on the texts, so etcd's are reproduced exactly. The numbers
- * are stored in snapshots as part of session results, so add new errors only at the end.
+ * The errors of the key-value store: those of the etcd v3 API that a state machine can produce, and
+ * a few that are specific to holdfast.
+ *
+ * Clients match on the message texts, so etcd's texts are reproduced exactly. Snapshots contain the
+ * error numbers, as part of cached responses, so add new errors only at the end.
  */
 #ifndef CORE_KV_ERROR_H
 #define CORE_KV_ERROR_H

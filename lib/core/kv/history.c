@@ -1,12 +1,14 @@
 /*
  * Stores the versions of one key, and finds the version at a given revision.
  *
- * Most keys have only one version, so the node points directly to a single record and uses an array
- * only for two or more. The lowest bit of the pointer, which alignment leaves free, marks an array.
+ * Most keys have only one version. The key's tree node then points directly to that version's
+ * record, and an array is used only for two or more records. The lowest bit of the pointer, which
+ * alignment leaves free, marks an array.
  *
- * In the array, slots [0, base) are empty, [base, head) are hidden, and [head, count) are visible.
- * Dropping a record only advances base, so dropping many takes linear time. The array is compacted
- * when half of it is empty.
+ * In the array, slots [0, base) are empty, [base, head) are compacted but kept for an open snapshot
+ * (hidden), and [head, count) are visible. Dropping the oldest record only advances base, so
+ * dropping many takes linear time. The records are moved to the front when half of the array is
+ * empty.
  */
 #include "core/kv/history.h"
 

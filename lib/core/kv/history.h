@@ -1,9 +1,11 @@
 /*
- * The versions of one key, oldest first, stored in the value pointer of the key's tree node. A
- * history owns its records, and the caller must append them in revision order. Private to core/kv.
+ * The history of one key in the store: its versions, called records, oldest first. The value
+ * pointer of the key's tree node refers to the history. A history owns its records, and the caller
+ * must append them in revision order. Private to core/kv.
  *
- * Committed records are removed only from the old end. While a snapshot is open they are hidden
- * instead: queries skip them, but the snapshot can read them until kv_history_flush.
+ * Once its revision is complete, a record is removed only by compaction, oldest first. While a
+ * snapshot is open, compaction hides records instead of freeing them. Queries skip hidden records,
+ * but the snapshot can read them until kv_history_flush frees them.
  */
 #ifndef CORE_KV_HISTORY_H
 #define CORE_KV_HISTORY_H

@@ -1,13 +1,16 @@
 /*
- * Keeps a range readable at one revision, by copying the versions that compaction removes.
+ * Implements pins, which keep a key range readable at one revision while a large response is sent.
+ * A pin copies the versions that it needs when compaction removes them, so compaction never waits
+ * for a reader.
  *
- * A pin's copies form a tree of the same shape as the store's keys, with one record per key. A
- * cursor merges the two trees. Compaction removes versions oldest first, so once it has removed the
- * version that was live at the pinned revision, the store has none at or before that revision.
+ * A pin's copies form a tree of the same type as the store's tree of keys, with one record per key,
+ * and a read merges the two trees. The trees cannot conflict: compaction removes versions oldest
+ * first, so once a pin has copied the version of a key, the store has no version of that key at or
+ * before the pinned revision.
  *
- * Versions are copied rather than hidden, as they are for a snapshot, because only the oldest
- * versions of a key can be hidden: a reader would also retain every version written after its own.
- * Compaction thus never waits for a reader.
+ * For an open snapshot, compaction hides versions instead of freeing them. Pins do not use that
+ * method, because only the oldest versions of a key can be hidden. A slow reader would then also
+ * retain every version that was written after the pinned one.
  */
 #include "core/kv/pin.h"
 

@@ -1,5 +1,6 @@
 /*
- * Keeps a range readable at one revision while a response is being sent.
+ * A pin keeps a key range readable at one revision while a large response is sent in pieces, even
+ * if the store is compacted in the meantime.
  *
  * A pin is local to a member, and affects neither the replicated state nor its hash. When
  * compaction removes a version that the range contains at the pinned revision, the pin keeps a
@@ -16,8 +17,8 @@
  * If the copies of all pins together exceed KV_PINNED_BYTES_MAX, the pin that holds the most is
  * revoked: its copies are freed, and its reads fail with KV_ERR_COMPACTED.
  *
- * When a snapshot replaces the store, the pins go on reading the old one (kv_pin_orphan_store). The
- * host must limit how long they do so.
+ * If a snapshot from another member replaces the store, the pins go on reading the old store
+ * (kv_pin_orphan_store). The caller must limit how long they do so.
  */
 #ifndef CORE_KV_PIN_H
 #define CORE_KV_PIN_H

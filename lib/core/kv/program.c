@@ -1,8 +1,10 @@
 /*
- * Builds programs, which hold a request and its nested operations in a flat array.
+ * Builds programs. A program is a request to the store whose operations, including those of nested
+ * transactions, are held in one flat array.
  *
- * Nesting is represented by two fields per operation, so walking a transaction needs neither
- * recursion nor allocation.
+ * Each operation records the index of its enclosing transaction, and whether it is in that
+ * transaction's success or failure list. Walking a transaction therefore needs neither recursion
+ * nor allocation.
  */
 #include "core/kv/program.h"
 

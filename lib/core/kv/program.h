@@ -1,8 +1,12 @@
 /*
- * Requests to the store: range, put, delete range, and transactions, which may be nested.
+ * Represents a request to the key-value store: a range read, a put, a deletion of a range, or a
+ * transaction. A transaction has a list of conditions (compares). If all of them hold, it runs its
+ * success list of operations, and otherwise its failure list. Transactions may be nested.
  *
- * A program is one top-level operation, ops[0], and everything nested in it, stored as a flat array
- * in preorder: a transaction, then its success list, then its failure list.
+ * A whole request is called a program. It consists of one top-level operation, ops[0], and
+ * everything nested in that operation, stored as a flat array in preorder: a transaction, then its
+ * success list, then its failure list. This example builds a transaction with one compare and one
+ * put:
  *
  *	struct kv_program p = { 0 };
  *	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 0 } });
@@ -27,7 +31,11 @@
 /* A key range, as in the etcd API. */
 struct kv_keys {
 	struct span key; /* must not be empty */
-	struct span end; /* exclusive; empty: only `key`; a single NUL: no upper bound */
+	/*
+	 * The end of the range, which is excluded. If it is empty, the range contains only `key`.
+	 * If it is a single NUL, the range has no upper bound.
+	 */
+	struct span end;
 };
 
 enum kv_sort_order {
@@ -49,17 +57,19 @@ struct kv_range {
 	uint64_t revision; /* 0: the current revision */
 	uint64_t limit; /* maximum number of keys returned; 0: no limit */
 	enum kv_sort_order order;
-	enum kv_sort_target target; /* unless this is KV_SORT_KEY, KV_SORT_NONE means ascending */
+	/* The field to sort by. For any target but KV_SORT_KEY, KV_SORT_NONE means ascending. */
+	enum kv_sort_target target;
 	bool is_keys_only, is_count_only;
-	uint64_t min_mod, max_mod, min_create, max_create; /* inclusive bounds; 0: unbounded */
+	/* Inclusive bounds on the revisions of a key's last change and creation; 0: unbounded. */
+	uint64_t min_mod, max_mod, min_create, max_create;
 };
 
 struct kv_put {
 	struct span key, value;
 	uint64_t lease; /* 0: none */
 	/*
-	 * wants_prev returns the previous version. ignores_value and ignores_lease keep the current
-	 * value or lease, and require the key to exist.
+	 * If wants_prev is set, the reply includes the key's previous version. ignores_value and
+	 * ignores_lease keep the key's current value or lease, and require the key to exist.
 	 */
 	bool wants_prev, ignores_value, ignores_lease;
 };
@@ -97,13 +107,16 @@ struct kv_compare {
 };
 
 struct kv_txn {
-	/* A nested transaction counts as one operation, and its contents are not included. */
+	/*
+	 * The lengths of the transaction's three lists. A nested transaction counts as one
+	 * operation, whatever it contains.
+	 */
 	uint32_t compare_count, success_count, failure_count;
 	uint32_t first_compare; /* private */
 };
 
 enum kv_op_type {
-	KV_OP_NONE = 0, /* an empty operation ({}) in the API, which is rejected */
+	KV_OP_NONE = 0, /* an empty operation ({}) in the API; it is rejected */
 	KV_OP_RANGE = 1,
 	KV_OP_PUT = 2,
 	KV_OP_DELETE = 3,
@@ -139,18 +152,24 @@ void kv_program_add_op(struct kv_program *p, struct kv_op op);
 void kv_program_add_compare(struct kv_program *p, struct kv_compare compare);
 
 /*
- * Assign each operation to its enclosing transaction. Return KV_OK, KV_ERR_MALFORMED if the counts
- * do not match the arrays, or KV_ERR_TOO_MANY_OPS beyond LIMIT_KV_TXN_DEPTH or
- * LIMIT_KV_TXN_OPS_ALL_CEILING. The program must not be run after an error.
+ * Link each operation to its enclosing transaction. Return KV_OK, KV_ERR_MALFORMED if the counts in
+ * the transactions do not match the arrays, or KV_ERR_TOO_MANY_OPS if the program exceeds
+ * LIMIT_KV_TXN_DEPTH or LIMIT_KV_TXN_OPS_ALL_CEILING. The program must not be run after an error.
  */
 enum kv_error kv_program_link(struct kv_program *p);
 
 /*
- * Link the program and perform the API's static checks, in etcd's order: empty keys, too many
- * operations, a value or lease that must not be given, and a key that is put twice or both put and
- * deleted. A list may have ops_max operations, and all lists together twice as many, or
- * LIMIT_KV_TXN_OPS_ALL if that is more. Hosts call this with their own limit before they propose,
- * and the store calls it again with LIMIT_KV_TXN_OPS_CEILING.
+ * Link the program, and check the API's rules that do not depend on the store's contents. In etcd's
+ * order, this rejects:
+ *
+ * - an empty key;
+ * - too many operations: one list may have ops_max, and all lists together may have twice as many,
+ *   or LIMIT_KV_TXN_OPS_ALL if that is more;
+ * - a put that gives a value despite ignores_value, or a lease despite ignores_lease;
+ * - a key that is put twice, or both put and deleted.
+ *
+ * A server calls this with its own limit before it proposes the request, and the store calls it
+ * again with LIMIT_KV_TXN_OPS_CEILING.
  */
 enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max);
 
@@ -158,8 +177,8 @@ enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max);
 enum kv_error kv_program_check(struct kv_program *p);
 
 /*
- * Return true if key, which must not precede keys->key, is in the range. A forward scan stops at
- * the first key for which this is false.
+ * Return true if the range ends after key. key must not precede keys->key, so this means that key
+ * is in the range. A forward scan stops at the first key for which this is false.
  */
 bool kv_keys_end_after(const struct kv_keys *keys, struct span key);
 

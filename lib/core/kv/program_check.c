@@ -1,10 +1,11 @@
 /*
- * Validates a program against the rules that do not depend on the store's contents (etcd,
- * server/etcdserver/api/v3rpc/key.go).
+ * Validates a request to the store (a program) against the rules that do not depend on the store's
+ * contents, such as that no key is empty or written twice. The rules follow etcd's
+ * server/etcdserver/api/v3rpc/key.go.
  *
- * One rule is stricter than etcd's. If sibling transactions contain a put and a delete range that
- * covers it, etcd rejects the request only when the delete comes first. Here both orders are
- * rejected, so each key changes at most once per revision.
+ * One rule is stricter than etcd's. Suppose that one nested transaction puts a key, and a sibling
+ * transaction deletes a range that contains the key. etcd rejects the request only if the deletion
+ * comes first. Here both orders are rejected, so that each key changes at most once per revision.
  */
 #include <stdlib.h>
 

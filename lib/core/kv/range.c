@@ -1,19 +1,21 @@
 /*
- * Reads, filters, sorts and counts the keys of a range (etcd, server/etcdserver/txn: executeRange).
+ * Reads, filters, sorts and counts the keys of a range in the store, like executeRange in etcd's
+ * server/etcdserver/txn.
+ *
+ * If a request sorts by something other than the key and gives no order, etcd applies the limit
+ * before it sorts. Here the whole range is sorted first, as it is with an explicit order.
  *
  * A result's count includes all keys in the range, regardless of the limit and the revision
- * filters.
+ * filters. The keys beyond the limit are counted without visiting them, because each node of the
+ * key tree knows how many live keys its subtree has.
  *
- * If the sort target is not the key and no order is given, etcd applies the limit before it sorts.
- * Here the whole range is sorted first, as it is with an explicit order.
+ * For a read at an earlier revision, that number must be corrected for the keys that have been
+ * created or deleted since. The tree finds them because it also tracks the revision of each key's
+ * last creation or deletion (kv_history_summarize). This data and the counts cost 12 bytes per key.
  *
- * The keys after a page are counted without visiting them, because the key tree knows how many live
- * keys each subtree has. For an earlier revision, that number is corrected for the keys that have
- * been created or deleted since, which the tree finds by their stamps (kv_history_summarize). Only
- * these keys are charged to the work budget. They are the same on every member, whatever the shape
- * of its tree, and compaction does not affect them while the revision is readable.
- *
- * These summaries cost 12 bytes per key.
+ * When keys are counted, only those corrections are charged to the request's work budget (work.h).
+ * The charge is thus the same on every member, whatever the shape of its tree, and compaction does
+ * not affect it while the revision is readable.
  */
 #include "core/kv/range.h"
 

@@ -1,5 +1,6 @@
 /*
- * Executes range reads within programs. Private to core/kv.
+ * Reads a range of keys from the store, either as an operation of a request or piece by piece
+ * through a cursor. Private to core/kv.
  */
 #ifndef CORE_KV_RANGE_H
 #define CORE_KV_RANGE_H

@@ -1,6 +1,8 @@
 /*
- * Builds and encodes replies. The encoding is stored in sessions and snapshots, so it must be
- * identical on every member.
+ * Builds and encodes the store's replies to requests.
+ *
+ * Encoded replies are cached to answer retried requests. That cache is part of the replicated state
+ * and of snapshots, so the encoding must be identical on every member.
  */
 #include "core/kv/reply.h"
 

@@ -1,10 +1,11 @@
 /*
- * The store's response to a log entry or a read, which hosts convert to API messages. A reply is
- * meant to be reused: each response replaces the contents and keeps the memory.
+ * The store's response to a log entry or a read, which the caller converts to an API message. A
+ * struct kv_reply is meant to be reused: each response replaces the contents and keeps the memory.
  *
- * The results of a program are in program order: a transaction's result, followed by the results of
- * the operations that ran. Items point into the store, or into the reply if the response was
- * cached. They are valid until the next kv_apply or the next use of the reply.
+ * A reply has one result for each operation that ran, in request order: a transaction's result is
+ * followed by the results of its operations. The returned keys and values (items) point into the
+ * store, or into the reply itself if the response came from the cache for retried requests. They
+ * are valid until the next kv_apply or the next use of the reply.
  */
 #ifndef CORE_KV_REPLY_H
 #define CORE_KV_REPLY_H

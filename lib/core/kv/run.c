@@ -1,16 +1,18 @@
 /*
  * Executes a request and its nested transactions against the store.
  *
- * A program runs in three passes over the flat array (etcd, server/etcdserver/txn: Txn):
+ * A request is a flat array of operations (a program; see program.h). As in etcd's Txn
+ * (server/etcdserver/txn), it runs in three passes over that array:
  *
- * - Pass 1 selects a branch of each transaction. All compares, including nested ones, see the store
- *   as it was before the program.
+ * - Pass 1 selects the success or failure branch of each transaction. All comparisons, including
+ *   nested ones, see the store as it was before the request.
  * - Pass 2 checks the preconditions of the selected operations: that leases and keys exist and that
  *   revisions are readable.
  * - Pass 3 executes the selected operations in order. Each sees the writes of the earlier ones.
  *
- * Passes 1 and 3 charge the work budget (core/kv/work.h). If it runs out, the changes are rolled
- * back, so a program is applied completely or not at all.
+ * A request may do only a limited amount of work (core/kv/work.h). Passes 1 and 3 charge that
+ * budget. If it runs out, the changes are rolled back, so a request is applied completely or not at
+ * all.
  */
 #include "core/kv/run.h"
 
@@ -32,7 +34,10 @@ struct taken {
 	struct kv_work work;
 };
 
-/* Comparing two values reads as many bytes as the shorter one has. */
+/*
+ * Return the work of a comparison. Comparing two values reads as many bytes as the shorter value
+ * has.
+ */
 static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *record)
 {
 	if (c->target != KV_COMPARE_VALUE)
@@ -41,8 +46,8 @@ static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *reco
 }
 
 /*
- * Evaluate a compare. If the range has no keys, numbers count as 0 and a value comparison is false.
- * The result is also false if the budget runs out.
+ * Return whether a comparison holds for every key in its range. If the range has no keys, numbers
+ * count as 0 and a value comparison is false. The result is also false if the work budget runs out.
  */
 static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_work *work)
 {
@@ -99,7 +104,10 @@ static const struct kv_record *find_live(const struct kv *kv, struct span key)
 	return node == NULL ? NULL : kv_live(node);
 }
 
-/* Return true if attaching key would make the lease too large to revoke within the budget. */
+/*
+ * Return true if attaching key would give the lease so many keys that revoking it, which deletes
+ * them all, would exceed the work budget.
+ */
 static bool is_full(const struct kv *kv, const struct kv_lease *lease, struct span key)
 {
 	const struct kv_record *before;
@@ -206,8 +214,8 @@ static void run_txn(const struct kv_txn *txn, bool succeeded, struct kv_reply *r
 }
 
 /*
- * Run the selected operations, and return false if the budget ran out. The caller ends the revision
- * or rolls it back.
+ * Run the selected operations (pass 3), and return false if the work budget ran out. The caller
+ * then commits the revision or rolls it back.
  */
 static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *taken,
 		      struct kv_reply *reply)

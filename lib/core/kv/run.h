@@ -1,5 +1,6 @@
 /*
- * Executes programs against the store. Private to core/kv.
+ * Executes a request (a program: a read, put, deletion or transaction) atomically against the
+ * store. Private to core/kv.
  */
 #ifndef CORE_KV_RUN_H
 #define CORE_KV_RUN_H

@@ -9,11 +9,11 @@
  * The least recently used session is evicted, with all its results, when there would be more than
  * LIMIT_KV_SESSIONS sessions or more than LIMIT_KV_SESSION_BYTES of results.
  *
- * Client IDs must increase over time, for example a millisecond timestamp followed by random bits.
- * An unknown ID at or below the highest evicted ID (the session floor) cannot start a session. A
- * retry of an evicted client's first request therefore fails with KV_ERR_SESSION_EXPIRED instead of
- * being applied twice. So does a first request that was delayed for that long. The client then
- * picks a new ID.
+ * The retry of an evicted client's first request must not start a new session, or the request would
+ * be applied twice. Client IDs must therefore increase over time, for example as a millisecond
+ * timestamp followed by random bits. The store remembers the highest evicted ID, called the session
+ * floor, and rejects an unknown ID at or below it with KV_ERR_SESSION_EXPIRED. This also rejects a
+ * new client whose first request was delayed for that long. The client then picks a new ID.
  */
 #ifndef CORE_KV_SESSION_H
 #define CORE_KV_SESSION_H

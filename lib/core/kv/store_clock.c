@@ -1,5 +1,6 @@
 /*
- * Computes the time of a local store from the clocks of its host.
+ * Implements the clock by which leases expire in a local: store. It follows the host's uptime, and
+ * uses the wall clock to bridge a reboot.
  */
 #include "core/kv/store_clock.h"
 

@@ -1,9 +1,11 @@
 /*
- * The clock on which the leases of a local store expire. It continues across reboots.
+ * The clock by which leases expire in a local: store, which is a file on one host. Unlike the
+ * host's monotonic clock, it continues across reboots.
  *
- * Within one boot, it advances with the host's uptime, so setting the wall clock changes no lease.
- * The wall clock measures only the time between the last commit and the first use under another
- * boot ID. A container with its own boot ID is therefore harmless, although it looks like a reboot.
+ * Within one boot, the clock advances with the host's uptime, so setting the wall clock changes no
+ * lease. When the store is first used under another boot ID, the clock continues from the store's
+ * last commit, plus the wall-clock time that has passed since. A container with its own boot ID
+ * looks like a reboot, but is therefore harmless.
  */
 #ifndef CORE_KV_STORE_CLOCK_H
 #define CORE_KV_STORE_CLOCK_H

@@ -1,18 +1,19 @@
 /*
- * Reads the events for a key range in order, starting at any revision that has not been compacted.
+ * Implements watches, which read the changes (events) of a key range in order, starting at any
+ * revision that has not been compacted.
  *
- * A watch is only a position in the store's change queue, and each read advances it. Nothing is
- * registered or closed, so a host may have any number of watches, and a lagging one costs only what
- * it reads.
+ * A watch is only a position in the store's queue of changes, and each read advances it. A watch
+ * need not be registered or closed, so the caller may have any number of watches, and a watch that
+ * lags behind costs only what it reads.
  *
  *	struct kv_watch w = { .keys = keys, .next_revision = 12, .bytes_max = 1 << 20 };
  *	while ((error = kv_watch_read(kv, &w, &events)) == KV_OK && events.count > 0)
  *		send(&events);
  *
- * All events of a revision are returned by one read, unless they exceed bytes_max and may_fragment
- * is set. After each read, every event before next_revision has been returned, and no later one
- * except for fragments of next_revision. Resuming from next_revision therefore never skips an
- * event.
+ * One read returns all events of a revision. The exception is a revision that exceeds bytes_max
+ * while may_fragment is set, which is split into fragments. After each read, all events before
+ * next_revision have been returned. No later event has, except for fragments of next_revision
+ * itself. Resuming from next_revision therefore never skips an event.
  */
 #ifndef CORE_KV_WATCH_H
 #define CORE_KV_WATCH_H

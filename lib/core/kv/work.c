@@ -1,5 +1,6 @@
 /*
- * Sets the work budget, and splits deletions that exceed it.
+ * Sets the limit on the work that the store does for one request, and splits the deletion of a key
+ * range that would exceed this limit.
  */
 #include "core/kv/work.h"
 

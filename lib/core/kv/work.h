@@ -1,14 +1,15 @@
 /*
- * The work budget of a request, which keeps one request from stalling the members or exhausting
- * their memory. Private to core/kv.
+ * Limits the work that the store does for one request, so that a request cannot stall the members
+ * or exhaust their memory. Private to core/kv.
  *
- * Work is measured in bytes. The code that visits, compares, sorts, copies, returns or deletes a
- * key charges the budget as it goes and stops when the budget is exhausted; core/kv/run then rolls
- * the request back. Bytes that arrive in the request are not charged, because its size is limited.
+ * Each request has a budget, measured in bytes. The code that visits, compares, sorts, copies,
+ * returns or deletes a key charges the budget as it goes, and stops when the budget is exhausted;
+ * core/kv/run then rolls the request back. Bytes that arrive in the request are not charged,
+ * because the size of a request is limited.
  *
- * Every member must reach the same verdict, so a charge may depend only on the replicated state:
- * not on whether the reply is discarded, not on the shape of the key tree, and not on versions that
- * only an open snapshot retains.
+ * All members must agree on whether a request has exceeded its budget, so a charge may depend only
+ * on the replicated state. It must not depend on whether the member discards the reply, on the
+ * shape of its key tree, or on versions that only an open snapshot retains.
  *
  * A very large range is therefore deleted in several revisions (kv_limit_delete_range), read in
  * pieces (struct kv_cursor), and compacted in steps (core/kv/compact).

@@ -1,8 +1,10 @@
 /*
- * Creates a version for each put and deletion, and ends or rolls back the revision that they form.
+ * Puts and deletes keys in the store by adding a version for each change, and then commits these
+ * changes as one revision or rolls them back.
  *
- * Until a revision is ended, kv->revision does not include it, but reads of the newest version
- * already see its changes, as the later operations of a transaction must.
+ * Until the revision is committed, kv->revision does not include it. Reads of a key's newest
+ * version already see the changes, however, because the later operations of a transaction must see
+ * them.
  */
 #include "core/kv/write.h"
 

@@ -1,6 +1,6 @@
 /*
- * Modifies keys. All changes between two calls to kv_write_end form one revision. Private to
- * core/kv.
+ * Puts and deletes keys in the store. All changes between two calls to kv_write_end form one
+ * revision. Private to core/kv.
  */
 #ifndef CORE_KV_WRITE_H
 #define CORE_KV_WRITE_H

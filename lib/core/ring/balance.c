@@ -1,5 +1,6 @@
 /*
- * Parses and applies haproxy's "balance source" and "balance uri".
+ * Parses and applies haproxy's "balance source" and "balance uri", which select the bytes of a
+ * client address or URI that haproxy hashes to choose a server.
  */
 #include "core/ring/balance.h"
 

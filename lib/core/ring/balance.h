@@ -1,6 +1,7 @@
 /*
- * The two "balance" methods of haproxy that do not hash a key as it is given (haproxy configuration
- * manual, section 4.2): "source" hashes the bytes of an IP address, and "uri" a part of a URI.
+ * Reproduces the two "balance" methods of haproxy that transform a key before they hash it (haproxy
+ * configuration manual, section 4.2). "balance source" hashes the bytes of an IP address, and
+ * "balance uri" hashes a part of a URI.
  */
 #ifndef CORE_RING_BALANCE_H
 #define CORE_RING_BALANCE_H

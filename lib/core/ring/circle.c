@@ -1,8 +1,10 @@
 /*
- * Builds and searches the bucket index that maps a hash to its arc of the circle.
+ * Builds and searches the lookup table of a hash ring, which maps a hash to its arc of the circle
+ * and to the nodes of that arc.
  *
- * A lookup falls back to binary search if the hash has the same 16 bits as an arc's end, or if the
- * bucket has overflowed.
+ * The top bits of a hash select a bucket, which stores the next 16 bits of the end of each of its
+ * arcs. A lookup falls back to binary search if these 16 bits equal those of the hash, or if the
+ * bucket had no room for all its arcs.
  */
 #include "core/ring/circle.h"
 

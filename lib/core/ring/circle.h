@@ -1,11 +1,11 @@
 /*
- * The lookup table of a hash ring: the circle of 64-bit hashes, divided into arcs that each have a
- * list of nodes. Internal to core/ring.
+ * The lookup table of a hash ring. The circle of 64-bit hashes is divided into arcs, and each arc
+ * has a list of nodes: its owner, followed by the replicas. Internal to core/ring.
  *
- * A bucket index makes lookups O(1). The top bits of a hash select a bucket, and the next 16 bits
- * nearly always identify the arc. Each bucket is one cache line and includes the owners, so a
- * lookup usually needs one memory access. Replicas are precomputed for every arc and need no
- * further search.
+ * An index of buckets makes lookups O(1). The top bits of a hash select a bucket, and the next 16
+ * bits nearly always identify the arc within that bucket. A bucket is one cache line and includes
+ * the owners of its arcs, so a lookup usually needs one memory access. The replicas are precomputed
+ * for every arc and need no further search.
  */
 #ifndef CORE_RING_CIRCLE_H
 #define CORE_RING_CIRCLE_H

@@ -1,6 +1,6 @@
 /*
- * Edits a ring file by splitting its text around a node's line. The caller validates the result
- * with ring_spec_parse.
+ * Adds, removes and changes nodes in the text of a ring file. The text before and after a node's
+ * line is copied unchanged. The caller validates the result with ring_spec_parse.
  */
 #include "core/ring/edit.h"
 

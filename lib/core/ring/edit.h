@@ -1,8 +1,12 @@
 /*
- * Edits the node lines in the text of a ring file, preserving everything else, including comments
- * and order. Each function appends the complete new text to the buffer `to`, and does not validate
- * it. The caller checks buf_error(to) and parses the result. A node is identified by its address,
- * exactly as the file spells it. If the address is repeated, all of its lines are changed.
+ * Adds, removes and changes the node lines in the text of a ring file, for hashring. Everything
+ * else is preserved, including comments and order.
+ *
+ * Each function appends the complete new text to the buffer `to`, and does not validate it. The
+ * caller checks buf_error(to) and parses the result.
+ *
+ * A node is identified by its address, exactly as the file spells it. If several lines have that
+ * address, all of them are changed.
  */
 #ifndef CORE_RING_EDIT_H
 #define CORE_RING_EDIT_H

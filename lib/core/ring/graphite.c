@@ -1,6 +1,6 @@
 /*
- * Places points as carbon 1.1 and carbon-c-relay 3.7 do. tests/peers/random_rings.py compares the
- * result with both.
+ * Places servers on a hash ring exactly as Graphite's relays carbon-relay (carbon 1.1) and
+ * carbon-c-relay 3.7 do. tests/peers/random_rings.py compares the result with both programs.
  */
 #include "core/ring/graphite.h"
 

@@ -1,6 +1,7 @@
 /*
- * The rings of Graphite's two relays. Both put 100 points for each server on a circle of 16 bits,
- * so points often collide, and they resolve collisions differently:
+ * Reproduces the hash rings of Graphite's two metric relays, carbon-relay and carbon-c-relay. Both
+ * put 100 points for each server on a circle of only 16 bits, so points often collide. The relays
+ * resolve collisions differently:
  *
  * - carbon-relay moves the later point up until its position is free, so the order of the
  *   configuration matters.

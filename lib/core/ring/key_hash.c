@@ -1,5 +1,6 @@
 /*
- * Implements the key hashes. Most 32-bit hashes are simple byte loops, as in the original programs.
+ * Implements the hash functions that hashring can apply to keys. Most 32-bit hashes are simple
+ * loops over bytes, as in the programs whose key placement they reproduce.
  */
 #include "core/ring/key_hash.h"
 

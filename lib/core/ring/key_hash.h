@@ -1,6 +1,8 @@
 /*
- * The hash functions that layouts apply to keys. Each reproduces the arithmetic of the program that
- * uses it. In particular, hashes that sign-extend bytes in memcached clients on x86 do so here on
+ * The hash functions that hashring can apply to keys. Each reproduces the arithmetic of the program
+ * that uses it, such as nginx or a memcached client.
+ *
+ * Some hashes of memcached clients treat the bytes of a key as signed on x86. Here they do so on
  * every processor.
  */
 #ifndef CORE_RING_KEY_HASH_H

@@ -1,9 +1,10 @@
 /*
- * Lists the hashes and settings that each layout supports, and validates a specification against
- * them.
+ * Lists the hash functions and settings that each ring layout (placement algorithm) supports, and
+ * validates a ring specification against that list.
  *
- * The first hash of each layout is its default. Hash names follow the original program's
- * configuration, so one name can mean different functions in different layouts.
+ * The first hash of each layout is its default. A layout that reproduces another program names its
+ * hashes as that program's configuration does, so one name can mean different functions in
+ * different layouts.
  */
 #include "core/ring/layout.h"
 

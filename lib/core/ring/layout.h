@@ -1,6 +1,7 @@
 /*
- * Validates a ring specification against the hashes and settings that its layout supports. Internal
- * to core/ring.
+ * Validates a ring specification against the hash functions and settings that its layout supports.
+ * A layout is an algorithm that places keys on nodes, such as jump or ketama. Internal to
+ * core/ring.
  */
 #ifndef CORE_RING_LAYOUT_H
 #define CORE_RING_LAYOUT_H

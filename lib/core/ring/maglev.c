@@ -1,6 +1,9 @@
 /*
- * Fills the Maglev table with Envoy's weighting: the heaviest node takes an entry in every round,
- * and the others in a fraction of the rounds proportional to their weight.
+ * Fills and searches the lookup table of Maglev hashing, in which the nodes take turns claiming
+ * entries.
+ *
+ * Weights work as in Envoy: the heaviest node takes an entry in every round, and each other node in
+ * a fraction of the rounds that is proportional to its weight.
  */
 #include "core/ring/maglev.h"
 

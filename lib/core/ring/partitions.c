@@ -1,15 +1,15 @@
 /*
  * Assigns equal partitions of the hash space to nodes, for the "balanced" layout.
  *
- * Each node claims all partitions, one at a time, in its own pseudorandom order. The earliest claim
- * on a partition determines its owner, and the next claims its replicas. A node's claim times
- * depend only on that node, so adding or removing it moves only the partitions that it gains or
- * loses.
+ * The nodes compete in a simulated race. Each node claims all partitions, one at a time, in its own
+ * pseudorandom order. The first node to claim a partition owns it, and the next nodes hold its
+ * replicas. A node's claim times depend only on that node, so adding or removing a node moves only
+ * the partitions that it gains or loses.
  *
  * If claim times were exponentially distributed with the node's weight as the rate, each node would
- * win in proportion to its weight (as in core/ring/straws). Here, claims occur at the expected
- * values of the order statistics of that distribution, which halves the variance. Among 100 equal
- * nodes, the busiest exceeds its fair share by about 4 percent.
+ * win in proportion to its weight (as in core/ring/straws). Here, a node makes its k-th claim at
+ * the expected time of the k-th smallest of such random draws. This halves the variance of the
+ * nodes' shares. Among 100 equal nodes, the busiest exceeds its fair share by about 4 percent.
  */
 #include "core/ring/partitions.h"
 

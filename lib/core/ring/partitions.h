@@ -1,11 +1,12 @@
 /*
  * Implements the "balanced" ring layout. Internal to core/ring.
  *
- * The hash space is divided into equal partitions. Each node has a pseudorandom claim time for each
- * partition, which tends to be earlier for a higher weight. A partition is assigned to the nodes
- * with the earliest claims.
+ * The hash space is divided into equal partitions, for which the nodes compete in a simulated race.
+ * Each node has a pseudorandom time at which it claims each partition, and a node with a higher
+ * weight tends to claim earlier. A partition is assigned to the nodes that claim it first.
  *
- * takes_keys is indexed by node, and must be set for at least `replicas` nodes.
+ * In all functions, takes_keys[i] says whether node i may receive keys. It must be true for at
+ * least `replicas` nodes.
  */
 #ifndef CORE_RING_PARTITIONS_H
 #define CORE_RING_PARTITIONS_H

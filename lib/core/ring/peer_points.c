@@ -1,9 +1,9 @@
 /*
- * Generates points exactly as memcached clients, proxies and clusters do.
+ * Computes the points (positions on the hash ring) of each server exactly as other programs do:
+ * memcached clients, proxies, and clusters such as Redis.
  *
- * Calculations use float wherever the original does. Fusing or widening those operations would move
- * keys, which is why the Makefile sets
- * -ffp-contract=off.
+ * Calculations use float wherever the original program does. Fusing those operations or raising
+ * their precision would move keys, which is why the Makefile sets -ffp-contract=off.
  */
 #include "core/ring/peer_points.h"
 

@@ -1,6 +1,7 @@
 /*
- * Generates points exactly as memcached clients, proxies and clusters do, including their rounding.
- * Internal to core/ring.
+ * Computes the points (positions on the hash ring) of each server exactly as another program does,
+ * including its rounding. That program, called the peer, is a memcached client, a proxy or a
+ * cluster such as Redis. Internal to core/ring.
  */
 #ifndef CORE_RING_PEER_POINTS_H
 #define CORE_RING_PEER_POINTS_H

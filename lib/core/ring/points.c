@@ -1,9 +1,11 @@
 /*
- * Counts, generates, sorts and searches the points of a ring.
+ * Counts, generates, sorts and searches the points of a hash ring, which are the positions that the
+ * nodes occupy on the circle of hashes.
  *
- * The radix sort is stable, so ties are resolved by the order in which nodes are generated. The
- * general-purpose layouts use label order. Most compatibility layouts use configuration order,
- * which the original programs get from glibc's qsort, a merge sort.
+ * Two nodes can have a point at the same position. The radix sort is stable, so the order in which
+ * the nodes' points are generated breaks such a tie. The general-purpose layouts generate them in
+ * order of node name (label). Most layouts that reproduce another program use the order of the
+ * configuration, as those programs do because glibc's qsort is a stable merge sort.
  */
 #include "core/ring/points.h"
 

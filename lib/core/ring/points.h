@@ -1,5 +1,6 @@
 /*
- * Counts, generates and sorts the points of a ring. Internal to core/ring.
+ * Counts, generates and sorts the points of a hash ring, which are the positions that the nodes
+ * occupy on the circle of hashes. Internal to core/ring.
  */
 #ifndef CORE_RING_POINTS_H
 #define CORE_RING_POINTS_H

@@ -1,7 +1,8 @@
 /*
- * Implements the layouts that select a node by the remainder of a hash, such as modulo.
+ * Implements the ring layouts that select a node by taking a hash modulo a number, usually the
+ * total weight of the nodes.
  *
- * Each node owns a range of remainders, which a binary search finds.
+ * The nodes own ranges of the possible remainders, and a binary search finds the range for a hash.
  */
 #include "core/ring/remainder.h"
 

@@ -1,9 +1,11 @@
 /*
- * Implements the layouts that select a node by the remainder of a hash: modulo, nginx,
- * nginx-ip-hash, haproxy-map-based, twemproxy-modula and the Kafka layouts. Internal to core/ring.
+ * Implements the ring layouts that select a node by taking a hash modulo a number, usually the
+ * total weight: modulo, nginx, nginx-ip-hash, haproxy-map-based, twemproxy-modula and the Kafka
+ * layouts. Internal to core/ring.
  *
- * The remainders are divided into consecutive ranges. In most layouts each node has one range, as
- * long as its weight. haproxy interleaves the nodes instead, in ranges of length 1.
+ * The possible remainders are divided into consecutive ranges. In most layouts, each node has one
+ * range, whose length is the node's weight. haproxy interleaves the nodes instead, in ranges of
+ * length 1.
  */
 #ifndef CORE_RING_REMAINDER_H
 #define CORE_RING_REMAINDER_H

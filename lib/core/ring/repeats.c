@@ -1,5 +1,7 @@
 /*
- * Merges the entries of each address into one node, and expands them again for placement.
+ * Handles a server address that occurs on several lines of a ring file. It merges those lines
+ * (entries) into the one node that the user sees, and expands the node into separate servers again
+ * to compute the placement of keys.
  */
 #include "core/ring/repeats.h"
 

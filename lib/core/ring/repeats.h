@@ -1,10 +1,10 @@
 /*
- * Supports addresses that occur on several lines, as nginx, haproxy, twemproxy and libketama allow.
- * Internal to core/ring.
+ * Supports rings in which the same server address occurs on several lines, as nginx, haproxy,
+ * twemproxy and libketama allow. Internal to core/ring.
  *
- * The peer treats each line, or entry, as a server of its own. To the user, the entries of one
- * address are one node, because they are one destination for keys. Placement is therefore computed
- * from the entries, and each result is translated to the entry's node.
+ * Those programs treat each line, called an entry here, as a separate server. To the user, the
+ * entries of one address are one node, because they are one destination for keys. Keys are
+ * therefore placed on the entries, and each result is then translated to the entry's node.
  */
 #ifndef CORE_RING_REPEATS_H
 #define CORE_RING_REPEATS_H

@@ -1,8 +1,9 @@
 /*
- * Builds a ring from its specification, and maps keys to its nodes.
+ * Builds a consistent-hashing ring from its specification, and maps keys to its nodes.
  *
- * A layout either divides the hash circle into arcs (core/ring/circle) or has a function that
- * computes the nodes of each hash.
+ * Each layout (placement algorithm) works in one of two ways. Either it divides the circle of
+ * hashes into arcs, whose nodes are looked up in a table (core/ring/circle), or it has a function
+ * that computes the nodes for each hash.
  */
 #include "core/ring/ring.h"
 

@@ -1,12 +1,14 @@
 /*
- * Maps keys to nodes by consistent hashing. A ring is built once from a struct ring_spec. After
- * that it is read-only, and any number of threads may use it.
+ * Maps keys to nodes by consistent hashing, for hashring. A ring is built once from a struct
+ * ring_spec. After that it is read-only, and any number of threads may use it.
  *
- * The layouts are:
+ * The ring's layout is the algorithm that places the keys. Many layouts give each node several
+ * positions, called points, on a circle of hashes. The layouts are:
  *
- * - ring (Karger et al., STOC 1997): points on a 64-bit circle, vnodes per unit of weight. Weights
- *   are not normalized, so adding or removing a node moves only its own share. Point i of a node is
- *   hash(label, NUL, i in decimal), and the lowest label wins a tie.
+ * - ring (Karger et al., STOC 1997): a node has `vnodes` points per unit of weight on a 64-bit
+ *   circle. Weights are not normalized, so adding or removing a node moves only its own share of
+ *   the keys. Point i of a node is hash(label, NUL, i in decimal), where the label is the node's
+ *   name or address. The lowest label wins a tie.
  * - jump (Lamping and Veach, arXiv:1406.2294): a node's bucket is its position in the spec.
  * - multi-probe (Appleton and O'Reilly, arXiv:1505.00062): one point per unit of weight and 21
  *   hashes per key. The hash that most closely precedes a point wins.

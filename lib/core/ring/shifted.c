@@ -1,5 +1,7 @@
 /*
- * Recovers the points of a ring as its peer computes them, before peer_points_finish adjusts them.
+ * Recovers the original ring positions (points) of the servers of haproxy, dalli and hash_ring, for
+ * display. The points that lookups use differ, because peer_points_finish shifts them so that one
+ * search serves all layouts.
  */
 #include "core/ring/shifted.h"
 

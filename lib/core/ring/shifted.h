@@ -1,8 +1,10 @@
 /*
- * Recovers the original point positions of haproxy, dalli and hash_ring for display.
+ * Recovers the positions (points) that haproxy, dalli and hash_ring give their servers on the hash
+ * ring, so that hashring can display them.
  *
- * These programs do not assign a hash to the first point at or above it. A ring therefore shifts
- * their points, so that one search serves all layouts.
+ * The lookup code always assigns a hash to the first point at or above it. These three programs use
+ * other rules, such as the nearest point. Their points are therefore shifted when a ring is built,
+ * so that the same lookup gives their results. This module returns the points without that shift.
  */
 #ifndef CORE_RING_SHIFTED_H
 #define CORE_RING_SHIFTED_H

@@ -1,5 +1,6 @@
 /*
- * Stores slots in a table from slot number to node, as Redis Cluster does.
+ * Parses, assigns and formats the 16384 hash slots of a Redis Cluster ring. As in Redis, a table
+ * maps each slot number to its node.
  */
 #include "core/ring/slots.h"
 

@@ -1,6 +1,6 @@
 /*
- * The specification of a ring, and parsers for its text forms. hashring-ring(5) describes the ring
- * file in full:
+ * The specification of a hash ring (its nodes and its placement algorithm, or layout), and parsers
+ * for its text forms. hashring-ring(5) describes the ring file in full:
  *
  *	hashring 1
  *	layout ring                      one of ring_layout_names
@@ -11,13 +11,16 @@
  *	balance uri depth 2              haproxy: see core/ring/balance.h
  *	node 10.0.1.1:11211 weight=600 zone=eu-1/r1 state=up name=cache-a
  *
- * The layouts ring, balanced, rendezvous, tree, multi-probe, maglev and twemproxy hash name=
- * instead of the address, so a host can be replaced without moving keys. The Graphite layouts also
- * accept name=; the others reject it. zone= is the node's failure domain. id=, slots= and tokens=
- * apply to haproxy, Redis and Cassandra respectively.
+ * A node line can have these attributes besides its weight:
  *
- * A node with state=down or state=drain receives no keys. No other key moves as a result, unless
- * the original algorithm moves it (twemproxy, libmemcached, haproxy, envoy, modulo).
+ * - name= is hashed instead of the address, so that a host can be replaced without moving keys.
+ *   This applies to the layouts ring, balanced, rendezvous, tree, multi-probe, maglev and
+ *   twemproxy. The Graphite layouts also accept name=, and the others reject it.
+ * - zone= is the node's failure domain.
+ * - id=, slots= and tokens= apply to haproxy, Redis and Cassandra respectively.
+ * - state=down or state=drain means that the node receives no keys. The keys of other nodes do not
+ *   move as a result, unless the original algorithm moves them (twemproxy, libmemcached, haproxy,
+ *   envoy, modulo).
  *
  * A libketama server list, with ADDRESS [WEIGHT] on each line, is also accepted.
  */

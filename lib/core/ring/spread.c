@@ -1,11 +1,14 @@
 /*
- * Chooses the replicas of each point on a circle so that they are spread across zones.
+ * Chooses the replica nodes for each point of a hash ring so that they lie in different zones
+ * (failure domains).
  *
- * A point's replicas are the next node of each zone, in the order in which the zones appear along
- * the circle. If there are too few zones, the second node of each zone follows, and so on.
+ * Going around the circle from a point, the first node of each zone becomes a replica, in the order
+ * in which the zones appear. If there are fewer zones than replicas, the second node of each zone
+ * follows, and so on.
  *
- * That order is kept in move-to-front lists: one of the zones, and one of the nodes in each zone.
- * The circle is traversed backwards twice, and the first pass only initializes the lists.
+ * To avoid a search from every point, the code walks the circle backwards and keeps that order in
+ * move-to-front lists: a list of the zones, and a list of the nodes in each zone. It walks the
+ * circle twice, and the first pass only initializes the lists.
  */
 #include "core/ring/spread.h"
 

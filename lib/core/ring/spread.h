@@ -1,5 +1,6 @@
 /*
- * Reassigns the replicas of each point on a circle to different zones. Internal to core/ring.
+ * Chooses the replica nodes for each point of a hash ring so that they lie in different zones
+ * (failure domains). Internal to core/ring.
  */
 #ifndef CORE_RING_SPREAD_H
 #define CORE_RING_SPREAD_H

@@ -1,13 +1,13 @@
 /*
- * Selects a key's nodes in the rendezvous and tree layouts by drawing weighted pseudorandom straws.
+ * Selects a key's nodes in the ring layouts "rendezvous" and "tree". Each candidate, a node or a
+ * zone of nodes, draws a pseudorandom "straw", and the shortest straw wins.
  *
  * A straw's length is -ln(u) / weight, where u is between 0 and 1 and depends on the key and the
- * item. Each item therefore wins in proportion to its weight, and changing one weight moves keys
- * only to or from that item.
+ * candidate. Each candidate therefore wins in proportion to its weight, and changing one weight
+ * moves keys only to or from that candidate.
  *
- * A zone's weight includes its inactive nodes, so no other key moves while a node is down.
- *
- * Replicas are drawn in rounds, in which each zone supplies at most one node.
+ * A zone's weight includes its inactive nodes, so that when a node goes down, only that node's keys
+ * move. A key's replicas are drawn in rounds, and each zone supplies at most one node per round.
  */
 #include "core/ring/straws.h"
 

@@ -1,6 +1,6 @@
 /*
- * Implements the layouts rendezvous and tree. For each key, every candidate draws a pseudorandom
- * "straw", and the shortest wins. Internal to core/ring.
+ * Implements the ring layouts "rendezvous" and "tree". For each key, every candidate node or zone
+ * draws a pseudorandom number, its "straw", and the shortest straw wins. Internal to core/ring.
  *
  * Layout rendezvous draws once among all nodes (Thaler and Ravishankar, 1998). Layout tree draws at
  * each level of the zone hierarchy, like the straw2 buckets of CRUSH (Weil et al., 2006).

@@ -1,8 +1,8 @@
 /*
- * Parses Cassandra tokens, and assigns them to nodes.
+ * Parses Cassandra tokens, which are positions on the hash ring, and assigns them to nodes.
  *
  * Tokens are signed 64-bit integers. They are stored with an offset of 2^63, so that they sort like
- * unsigned points.
+ * the unsigned positions of other rings.
  */
 #include "core/ring/tokens.h"
 

@@ -1,6 +1,6 @@
 /*
- * Assigns Cassandra tokens to nodes. A token's node owns the range from the previous token
- * (exclusive) to that token (inclusive).
+ * Assigns Cassandra tokens, which are positions on the hash ring, to nodes. The node of a token
+ * owns the hashes from the previous token (exclusive) to that token (inclusive).
  */
 #ifndef CORE_RING_TOKENS_H
 #define CORE_RING_TOKENS_H

@@ -1,6 +1,10 @@
 /*
- * What the parts of core/runbook share: runbook.c has the states, steps.c the rules for steps,
- * and requests.c what calls and operators may ask.
+ * Private declarations for the three files that implement the rules of a resumable script
+ * (`once step`):
+ *
+ * - runbook.c changes the states of a run and its steps.
+ * - steps.c decides whether a step runs, is skipped or is refused.
+ * - requests.c handles the end of the script, and an operator's requests to mark or forget a step.
  */
 #ifndef CORE_RUNBOOK_INTERNAL_H
 #define CORE_RUNBOOK_INTERNAL_H

@@ -1,8 +1,11 @@
 /*
- * A cron expression in a time zone. It predicts when Debian's cron starts a job, including when the
- * zone's offset changes (see cron(8)):
+ * Predicts when Debian's cron starts a job, given a cron expression and a time zone. hbmon uses
+ * this to know when a job is due.
  *
- * - A job whose minute or hour starts with an asterisk follows the clock. It does not run for
+ * When the zone's offset changes, as for daylight saving time, some local times are skipped or
+ * repeated. The rules are those of cron(8):
+ *
+ * - A job whose minute or hour field starts with an asterisk follows the clock. It does not run for
  *   skipped times, and runs again for repeated times.
  * - Any other job runs once, at the end of the gap, if its time is skipped. It does not run again
  *   if its time is repeated.

@@ -1,10 +1,10 @@
 /*
- * Sends the changes of a shared table to one monitor in acknowledged batches, and reassembles
- * fragmented records.
+ * Sends the changes of the table that hbmon monitors share to one other monitor, in acknowledged
+ * batches, and reassembles the fragmented records that arrive.
  *
- * A batch stores only a range of change numbers, and is encoded from the table each time it is
- * sent. An entry that changes in the meantime leaves its batch for a later one, so a batch can only
- * shrink.
+ * The table numbers its changes. A batch stores only a range of these numbers, and is encoded from
+ * the table each time it is sent. If an entry changes again before a retransmission, it gets a new
+ * number and moves to a later batch. A batch can therefore only shrink.
  */
 #include "core/shared/shared_feed.h"
 

@@ -1,10 +1,14 @@
 /*
- * Delivers the changes of a shared table to one other monitor, over datagrams.
+ * Delivers the changes of the table that hbmon monitors share to one other monitor, reliably, over
+ * datagrams.
  *
  * Changes are sent in batches. A batch is one datagram of small records, or the fragments of one
- * large record. The receiver merges batches in any order, and returns a receipt for each. A batch
- * is sent again once a later request has been answered (as in RACK, RFC 8985), so a receiver that
- * is stalled or dead gets no retransmissions.
+ * large record. The other monitor merges batches in any order, and acknowledges each with a
+ * receipt.
+ *
+ * There is no retransmission timer. A batch counts as lost, and is sent again, once the other
+ * monitor has answered a request that was sent after it (as in RACK, RFC 8985). A monitor that is
+ * stalled or dead therefore gets no retransmissions.
  *
  * Times are monotonic, in milliseconds.
  */

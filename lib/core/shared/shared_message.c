@@ -1,8 +1,9 @@
 /*
  * Encodes and decodes the messages with which monitors replicate their shared table.
  *
- * A probe is padded to the largest size of a status, so a replayed probe cannot amplify traffic.
- * The padding also makes a path that drops large datagrams count as broken.
+ * A PROBE request is padded to the largest size of its STATUS response, so an attacker who replays
+ * a probe cannot amplify traffic. The padding also makes a network path that drops large datagrams
+ * count as broken.
  */
 #include "core/shared/shared_message.h"
 

@@ -1,7 +1,9 @@
 /*
- * The messages with which monitors replicate their shared table. Each is the payload of one
- * authenticated frame, which also carries the name of its sender. A response repeats the head of
- * its request, and is not larger than the request.
+ * The messages with which hbmon monitors replicate their shared table. Each message is the payload
+ * of one authenticated frame, which also carries the name of the sending monitor.
+ *
+ * STATUS is the response to PROBE, and RECEIPT acknowledges RECORDS or a complete set of FRAGMENTs.
+ * A response repeats the head of its request, and is not larger than the request. The formats are:
  *
  *	head		u8 type, u8 link, u64 session, u64 sent_ms, u64 batch
  *	PROBE		head, padding

@@ -1,14 +1,18 @@
 /*
- * One monitor's copy of the entries that all monitors have written.
+ * One hbmon monitor's copy of the shared table, which holds the entries that all monitors have
+ * written.
  *
- * An entry is identified by its topic, key and writer. Of two versions, the one with the higher
- * stamp wins, so copies that have received the same versions are equal, in whatever order the
- * versions arrived (a state-based CRDT; Shapiro et al., 2011). An expired entry is invisible, but
- * is kept for at least an hour, and until every version that it replaced has expired too. Otherwise
- * a monitor that was absent could revive one of them.
+ * An entry is identified by its topic (a category), its key, and the monitor that wrote it. Of two
+ * versions of an entry, the one with the higher stamp (version number) wins. Copies that have
+ * received the same versions are therefore equal, in whatever order the versions arrived (a
+ * state-based CRDT; Shapiro et al., 2011).
  *
- * Each change gets the next local number, so a reader can ask for the changes after a number.
- * All times are Unix times in milliseconds.
+ * An expired entry is invisible, but is kept for at least an hour, and until every version that it
+ * replaced has expired too. Otherwise a monitor that returns after an absence could revive one of
+ * those older versions.
+ *
+ * Each copy numbers its changes consecutively, so a reader can ask for the changes after a given
+ * number. All times are Unix times in milliseconds.
  */
 #ifndef CORE_SHARED_SHARED_TABLE_H
 #define CORE_SHARED_SHARED_TABLE_H

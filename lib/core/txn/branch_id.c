@@ -1,8 +1,9 @@
 /*
- * Formats and parses the IDs under which participants know their branches.
+ * Formats and parses branch IDs. A branch is the part of a tpc-coord transaction that runs in one
+ * participant, and the participant knows the branch by this ID.
  *
- * The parser accepts only the canonical form from branch_id_write, so each branch has exactly one
- * ID.
+ * The parser accepts only the canonical form that branch_id_write produces, so each branch has
+ * exactly one ID.
  */
 #include "core/txn/branch_id.h"
 

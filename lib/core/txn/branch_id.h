@@ -1,5 +1,6 @@
 /*
- * Formats and parses branch IDs, the names under which participants know their branches:
+ * Formats and parses the branch IDs of tpc-coord. A branch is the part of a transaction that runs
+ * in one participant, such as a database, and the participant knows the branch by this ID:
  *
  *	tpc.COORDINATOR.EPOCH.BEGUN.EXPIRES.NUMBER.GID
  *

@@ -1,7 +1,9 @@
 /*
- * Splits the command in a participant's address into words, and quotes words for such a command.
+ * Splits a command line, such as the command of a tpc-coord hook, into words without a shell, and
+ * quotes words for such a command line.
  *
- * No word is longer than its source, so all words fit into one allocation of the same size.
+ * Removing quotes never makes a word longer, so all words fit into one allocation of the size of
+ * the command line.
  */
 #include "core/txn/command_words.h"
 

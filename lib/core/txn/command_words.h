@@ -1,5 +1,7 @@
 /*
- * Splits the command in a participant's address into words. This module does no I/O.
+ * Splits a command line into the words of an argument vector, without a shell. tpc-coord uses this
+ * for the command in the address of a hook participant, and rpc for commands in its configuration.
+ * This module does no I/O.
  *
  * Words are separated by spaces and tabs. Quoting follows the shell, but nothing is expanded:
  * - Single quotes preserve every character.

@@ -1,9 +1,11 @@
 /*
- * Encodes, decodes and copies the description of a transaction, and derives its branch IDs.
+ * Encodes, decodes and copies the description of a tpc-coord transaction (its name, times and
+ * participants), and derives the ID by which each participant knows the transaction.
  *
- * The encoding is: format version, flags, epoch, start time, retention period, plan hash, store,
- * takeover time, gid and participant count. Each participant then has its capabilities, name,
- * address, server and evidence.
+ * The encoding is: format version, flags, coordinator epoch, start time, retention period, plan
+ * hash, store URL, takeover time, transaction name (gid) and participant count. Each participant
+ * then has its capabilities, name, address, server identity, and the evidence with which it can
+ * later determine its outcome.
  */
 #include "core/txn/description.h"
 

@@ -1,6 +1,7 @@
 /*
- * Encodes the description of a transaction, which logs and stores keep: its name, its times and its
- * participants. This module does no I/O.
+ * Encodes the description of a tpc-coord transaction: its name, its times and its participants. The
+ * description is kept in the coordinator's log or in a store, for recovery. This module does no
+ * I/O.
  */
 #ifndef CORE_TXN_DESCRIPTION_H
 #define CORE_TXN_DESCRIPTION_H

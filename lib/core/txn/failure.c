@@ -1,7 +1,7 @@
 /*
  * Encodes and decodes a participant's report of the failure that aborted a transaction.
  *
- * The encoding is the sequence of the fields.
+ * The encoding is simply the fields of struct txn_failure, one after another.
  */
 #include "core/txn/failure.h"
 

@@ -1,6 +1,6 @@
 /*
- * Encodes and decodes the bundle in which remote-file: sends changes and the contents of their
- * sources.
+ * Encodes and decodes the bundle in which a remote-file: participant of tpc-coord sends file
+ * changes, with the contents of the new files, to another host.
  *
  * A broken connection can look like the end of the input. The checksum at the end therefore also
  * proves that the bundle is complete.

@@ -1,6 +1,7 @@
 /*
- * The format in which remote-file: sends changes, with the contents of their sources, to
- * tpc-coord file-hook. In the notation of codec/wire:
+ * The format, called a bundle, in which a remote-file: participant of tpc-coord sends file changes
+ * to `tpc-coord file-hook` on another host. The bundle includes the contents of the new files. In
+ * the notation of codec/wire:
  *
  *	"holdfast-files 1\n"
  *	u64 timeout in milliseconds, u32 number of changes

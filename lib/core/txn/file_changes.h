@@ -1,5 +1,6 @@
 /*
- * Parses the work of a file: participant, which has one change per line:
+ * Parses the list of changes that a tpc-coord transaction makes to a directory. This list is the
+ * work of a participant of type "file:", and has one change per line:
  *
  *	put NAME SOURCE [OPTION...]	create or replace NAME with the contents of SOURCE
  *	mkdir NAME [OPTION...]		create the directory NAME unless it exists

@@ -1,7 +1,8 @@
 /*
- * Separates a hook's "tpc-answer:" line from the rest of its standard output.
+ * Separates the line "tpc-answer: WORD" from the rest of the standard output of a tpc-coord hook.
  *
- * The marker's first letter occurs only once in it, so a failed match never needs backtracking.
+ * The output is matched against the marker "tpc-answer:" one byte at a time. The letter t occurs
+ * only once in the marker, so a failed match never needs backtracking.
  */
 #include "core/txn/hook_output.h"
 

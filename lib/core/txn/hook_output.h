@@ -1,9 +1,10 @@
 /*
- * Separates the answer of a hook from the rest of its standard output.
+ * Separates the answer of a hook from the rest of its standard output. A hook is a user's program
+ * that takes part in a tpc-coord transaction.
  *
- * A hook gives a special answer by printing "tpc-answer: WORD" as its last line. The marker in any
- * other position is an error rather than ordinary output, because ignoring it would turn an
- * intended "no" into a "yes". The parser is pure and uses constant memory.
+ * A hook can give a special answer by printing "tpc-answer: WORD" as its last line. If the marker
+ * "tpc-answer:" appears anywhere else, that is an error. Treating it as ordinary output could turn
+ * an intended "no" into a "yes". The parser is pure and uses constant memory.
  */
 #ifndef CORE_TXN_HOOK_OUTPUT_H
 #define CORE_TXN_HOOK_OUTPUT_H

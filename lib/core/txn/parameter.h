@@ -1,6 +1,7 @@
 /*
- * The parameters of a transaction: named values that reach participants as data, and never become
- * part of the text of their work.
+ * The parameters of a tpc-coord transaction. They are named values that reach the participants as
+ * data, like the bound parameters of SQL, and are never substituted into the text of a statement or
+ * other work.
  */
 #ifndef CORE_TXN_PARAMETER_H
 #define CORE_TXN_PARAMETER_H

@@ -1,11 +1,16 @@
 /*
- * Parses the plan of a transaction; see tpc-coord-plan(5).
+ * Parses the plan of a tpc-coord transaction: the text that lists the participants and the work,
+ * such as SQL, that each must do. See tpc-coord-plan(5). For example:
  *
  *	:amount integer
  *	# Any other line that starts in the first column is an entry: NAME[@LIST] ADDRESS [< FILE]
  *	ledger  pg:host=/run/postgresql dbname=books
  *		update account set balance = balance - 10 where id = 1;
  *	shard@shards.txt  pg:{} < migration.sql
+ *
+ * A line that starts with a colon declares the type of a parameter. An entry defines one
+ * participant, or with @LIST, one participant for each line of the file LIST. With < FILE, the
+ * entry takes work from that file.
  *
  * The indented lines below an entry are its inline work. The indentation of the first such line is
  * removed from all of them, and comment lines and trailing empty lines are dropped.
@@ -32,7 +37,7 @@ enum {
 	TXN_PLAN_JOBS = 64 /* the default for txn_plan.jobs */
 };
 
-/* The origin of a line of inline work. */
+/* Where a line of inline work was written in the plan. */
 struct txn_plan_line {
 	uint32_t number; /* in the plan, starting at 1 */
 	bool had_carriage_return; /* it ended in CRLF */
@@ -45,7 +50,7 @@ struct txn_plan_participant {
 	/* The file whose exact contents follow the inline work, or NULL. */
 	const char *work_file;
 	const char *list_file; /* the LIST of an entry that has not been expanded yet, or NULL */
-	bool joins_previous; /* it comes from the same list as the participant before it */
+	bool joins_previous; /* it comes from the same list file as the previous participant */
 	const struct txn_plan_line *work_lines; /* one for each line of inline work */
 	size_t work_line_count;
 };
@@ -53,21 +58,23 @@ struct txn_plan_participant {
 struct txn_plan {
 	struct txn_plan_participant parts[TXN_BRANCHES_MAX];
 	uint32_t count; /* at least 1 */
-	uint32_t jobs; /* how many members of one list may work at a time; at least 1 */
-	struct txn_parameters declarations; /* the value of each is the name of its type */
+	uint32_t jobs; /* how many participants from one list may work at a time; at least 1 */
+	/* The declared parameters. The value of each is the name of its type. */
+	struct txn_parameters declarations;
 	const char *path; /* the plan's file, for messages; txn_plan_read sets it to "-" */
 };
 
 /*
  * Parse a plan, allocating its strings in the arena. Return 0, or set err and return -EBADMSG. The
- * syntax of addresses and of work is not checked, except as plan_work.h describes.
+ * syntax of addresses and of work is not checked, except for the checks of inline SQL that
+ * plan_work.h describes.
  */
 int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Append the contents of an entry's work_file to its work, which is copied to the arena. Do this
- * before txn_plan_expand.
+ * Append `contents`, which the caller has read from the entry's work_file, to the entry's work. The
+ * combined work is copied to the arena. Call this before txn_plan_expand.
  */
 void txn_plan_set_work(struct txn_plan_participant *part, struct span contents,
 		       struct arena *arena);
@@ -76,8 +83,9 @@ void txn_plan_set_work(struct txn_plan_participant *part, struct span contents,
 struct span txn_plan_inline_work(const struct txn_plan_participant *part);
 
 /*
- * Replace the entry parts[index] with one participant for each line of `list`, the contents of its
- * list_file. Return 0, or set err and return -EBADMSG, after which the plan is unusable.
+ * Replace the entry parts[index] with one participant for each line of `list`, which the caller has
+ * read from the entry's list_file. Return 0, or set err and return -EBADMSG, after which the plan
+ * is unusable.
  */
 int txn_plan_expand(struct txn_plan *p, uint32_t index, struct span list, struct arena *arena,
 		    struct err *err) __attribute__((warn_unused_result));
@@ -88,8 +96,9 @@ struct txn_plan_location {
 };
 
 /*
- * Return where a line of the work of parts[index] was written. work_line starts at 1. If it is 0,
- * or beyond the end of inline work, return the location of the entry.
+ * Return the file and line in which line work_line of the work of parts[index] was written.
+ * work_line starts at 1. If it is 0, or beyond the end of the inline work of an entry without a
+ * work file, return the location of the entry itself.
  */
 struct txn_plan_location txn_plan_locate(const struct txn_plan *p, uint32_t index,
 					 uint64_t work_line);

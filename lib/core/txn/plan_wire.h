@@ -1,6 +1,7 @@
 /*
- * Encodes a loaded plan, in which lists are expanded and files are read, so that a client can pass
- * it to tpc-coord serve. This module does no I/O.
+ * Encodes a transaction's plan so that a client can pass it to `tpc-coord serve`. The client has
+ * already read the files that the plan names and expanded its lists of participants. This module
+ * does no I/O.
  */
 #ifndef CORE_TXN_PLAN_WIRE_H
 #define CORE_TXN_PLAN_WIRE_H

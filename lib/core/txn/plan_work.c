@@ -1,9 +1,10 @@
 /*
- * Checks that the whitespace and comment lines dropped from a plan's inline SQL do not change its
- * meaning.
+ * Checks that the plan parser has not changed the meaning of inline SQL by dropping its
+ * indentation, comment lines and carriage returns.
  *
- * The check reads the work as the server will, and consults the line map for what was dropped. A
- * line that would have continued a string in the first column ends the work, so the string is open.
+ * The check scans the SQL as the database will, and uses the origin that the parser has recorded
+ * for each line to find what was dropped. If a string continues on an unindented line, the parser
+ * has ended the SQL before that line, so the check sees an unclosed string.
  */
 #include "core/txn/plan_work.h"
 

@@ -1,8 +1,9 @@
 /*
- * Checks that the work of a plan's entry reaches its participant with its meaning intact.
+ * Checks that SQL written inline in a tpc-coord plan reaches the database with its meaning intact.
  *
- * Inline work loses its indentation, its comment lines and the carriage returns at the ends of its
- * lines. That is harmless between the tokens of SQL, but it would change the data in a string.
+ * The plan parser removes the indentation of inline SQL, comment lines, and the carriage returns at
+ * the ends of lines. That is harmless between the tokens of SQL, but it would change the data in a
+ * string that spans lines.
  */
 #ifndef CORE_TXN_PLAN_WORK_H
 #define CORE_TXN_PLAN_WORK_H

@@ -1,7 +1,8 @@
 /*
- * The coordinator's state machine for one transaction: two-phase commit with presumed abort (Mohan,
- * Lindsay and Obermarck 1986). It does no I/O. The caller reports events, and carries out the
- * effects that txn_next returns.
+ * The state machine with which tpc-coord coordinates one transaction: two-phase commit with
+ * presumed abort (Mohan, Lindsay and Obermarck 1986). It does no I/O. The caller reports events,
+ * and carries out the effects that txn_next returns. An effect is either a call to a participant or
+ * a record to write to the log.
  *
  *	txn_init(&t, capabilities, count, is_named);
  *	txn_work(&t, 0), txn_work(&t, 1);
@@ -12,14 +13,16 @@
  *	open --commit--> preparing --all yes--> deciding --durable--> committing --> ended
  *	   \_____abort____\__a no, or abort________\__refused_________> aborting ---> ended
  *
- * A transaction has a branch in each participant, such as a database. If the branches simply
- * committed in turn, a crash could leave only some of them committed. Instead, each branch first
- * prepares: it guarantees that it can commit, even after a crash. One durable record then decides
- * for all. For example, with two databases that both have changes and can prepare:
+ * A transaction has a part, called a branch, in each participant, such as a database. If the
+ * branches simply committed in turn, a crash could leave only some of them committed. Instead, each
+ * branch first prepares, or votes yes: it guarantees that it can commit, even after a crash. One
+ * durable record then decides for all. For example, with two databases that both have changes and
+ * can prepare:
  *
  * 1. TXN_RECORD_BEGIN lists the participants.
  * 2. Each branch receives TXN_WORK and then TXN_PREPARE, and answers TXN_DONE to both.
- * 3. TXN_RECORD_COMMIT is forced. Nothing follows until the caller reports it with txn_recorded.
+ * 3. TXN_RECORD_COMMIT is forced, that is, written and synced. Nothing follows until the caller
+ *    confirms that with txn_recorded.
  * 4. Both branches receive TXN_COMMIT, and answer TXN_DONE.
  * 5. TXN_RECORD_END is written without a sync.
  *
@@ -27,12 +30,14 @@
  * branch can have committed, so both are rolled back (presumed abort). If it is the commit record,
  * both receive TXN_COMMIT, possibly for the second time.
  *
- * It supports these variations:
+ * The state machine supports these variations:
+ *
  * - A read-only branch has no second phase.
- * - One branch that cannot prepare may take part as the last agent. It commits after all others are
- *   prepared, its commit is the decision, and its participant can report the outcome later.
- * - If only one branch has changes, it becomes the last agent, provided that it has
- *   TXN_CAN_COMMIT_ALONE.
+ * - One branch that cannot prepare may take part as the "last agent". It commits after all other
+ *   branches are prepared, and its commit is the decision. Its participant must be able to report
+ *   later whether that commit happened.
+ * - If only one branch has changes, it becomes the last agent and commits in one phase, provided
+ *   that it has TXN_CAN_COMMIT_ALONE.
  * - A dry run does the work, collects the votes and aborts.
  */
 #ifndef CORE_TXN_TXN_H
@@ -49,8 +54,8 @@ enum {
 /* Capabilities of a participant, as a bitmask. At least one of the first two is required. */
 enum txn_capability {
 	TXN_CAN_PREPARE = 1,
-	TXN_CAN_COMMIT_ALONE = 2, /* commits in one phase, and can report the outcome later */
-	TXN_CAN_LIST = 4 /* can list its prepared branches */
+	TXN_CAN_COMMIT_ALONE = 2, /* can commit in one phase, and report the outcome later */
+	TXN_CAN_LIST = 4 /* can list its prepared branches, for recovery */
 };
 
 /* The operations that a participant can be asked to perform on a branch. */
@@ -58,7 +63,10 @@ enum txn_verb {
 	TXN_WORK, /* execute statements or accept a payload; more work may follow */
 	TXN_PREPARE, /* guarantee that the branch can be committed, even after a crash */
 	TXN_COMMIT, /* commit a prepared branch */
-	TXN_ROLLBACK, /* roll back in any state, even if the branch is missing or delayed */
+	/*
+	 * Roll back the branch in any state, even if it is missing or an earlier call is delayed.
+	 */
+	TXN_ROLLBACK,
 	TXN_COMMIT_ALONE, /* commit in one phase */
 	TXN_INQUIRE, /* report whether TXN_COMMIT_ALONE happened, and if not, prevent it */
 	TXN_FORGET /* discard the record of a heuristic outcome */
@@ -66,11 +74,14 @@ enum txn_verb {
 
 enum txn_answer {
 	TXN_DONE,
-	/* For work: nothing has changed so far. For prepare: there is nothing to commit or undo. */
+	/*
+	 * In answer to TXN_WORK: the branch has changed nothing so far. In answer to TXN_PREPARE:
+	 * there is nothing to commit or undo.
+	 */
 	TXN_READ_ONLY,
-	TXN_REFUSED, /* failed, and nothing of the branch remains or can appear later */
+	TXN_REFUSED, /* the call failed, and nothing of the branch remains or can appear later */
 	TXN_UNKNOWN, /* the effect is unknown, so the call must be retried or rolled back */
-	/* Heuristic outcomes: the branch was finished without the coordinator. */
+	/* Heuristic outcomes: the branch was finished without the coordinator, such as by hand. */
 	TXN_HEURISTIC_COMMIT,
 	TXN_HEURISTIC_ROLLBACK,
 	TXN_HEURISTIC_MIXED, /* partly committed and partly rolled back */
@@ -90,10 +101,10 @@ enum txn_state {
 };
 
 enum txn_branch_state {
-	TXN_IDLE, /* has not been called yet */
+	TXN_IDLE, /* its participant has not been called yet */
 	TXN_ACTIVE, /* has received work, and may receive more */
 	TXN_PREPARED,
-	TXN_MAYBE, /* has not voted, but may be or become prepared */
+	TXN_MAYBE, /* has not voted, but may be prepared, or may still become so */
 	TXN_OUT, /* takes no part in the second phase */
 	TXN_COMMITTED,
 	TXN_ROLLED_BACK,
@@ -133,9 +144,10 @@ struct txn {
 	enum txn_state state;
 	bool is_committed; /* valid in TXN_COMMITTING and TXN_ENDED */
 	bool is_dry_run; /* set this before txn_commit or txn_restore */
-	bool is_checking; /* in a dry run: the last agent's TXN_WORK stands in for its commit */
+	/* In a dry run, the last agent is checking its work (TXN_WORK) instead of committing. */
+	bool is_checking;
 	bool has_failed; /* a branch has failed its work or its prepare */
-	bool has_passed; /* a dry run has aborted only because it is a dry run */
+	bool has_passed; /* a dry run has found no failure, and has aborted as planned */
 	bool is_resolved; /* an operator has made the decision; see txn_resolve */
 	uint32_t count;
 	uint32_t jobs; /* see txn_join */
@@ -164,23 +176,24 @@ bool txn_can_combine(const unsigned *capabilities, uint32_t count);
 
 /*
  * Initialize a transaction with count branches, numbered from 0. capabilities holds an enum
- * txn_capability bitmask for each, and must satisfy txn_can_combine. is_named means that the user
- * may ask for the outcome later, so even an abort or a read-only commit must be durable.
+ * txn_capability bitmask for each branch, and must satisfy txn_can_combine. is_named means that the
+ * user has named the transaction and may ask for its outcome later, so even an abort or a read-only
+ * commit must be durable.
  */
 void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named);
 
 /*
- * Put a branch in the group of the branch before it. Groups receive their work in order. Within a
- * group, up to `jobs` (at least 1) calls to work or prepare run at a time. Call this before
- * txn_work.
+ * Add a branch to the group of the previous branch. By default, each branch is a group of its own.
+ * Groups receive their work one after another. Within a group, up to `jobs` (at least 1) calls of
+ * TXN_WORK or TXN_PREPARE run concurrently. Call this before txn_work.
  */
 void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
 
 /*
  * Restore the state after a crash. `last` is the transaction's latest record, from TXN_RECORD_BEGIN
- * to TXN_RECORD_ABORT. `agent` comes from TXN_RECORD_AGENT, even if that is not the latest record,
- * or is TXN_NO_BRANCH. Votes are not logged, so a branch that voted TXN_READ_ONLY may be called
- * again.
+ * to TXN_RECORD_ABORT. `agent` is the branch that TXN_RECORD_AGENT names, even if that is not the
+ * latest record, or TXN_NO_BRANCH if there is no such record. Votes are not logged, so a branch
+ * that voted TXN_READ_ONLY may be called again.
  */
 void txn_restore(struct txn *t, enum txn_record last, uint32_t agent);
 
@@ -200,8 +213,9 @@ void txn_commit(struct txn *t);
 bool txn_abort(struct txn *t);
 
 /*
- * Apply an operator's decision in place of a last agent that does not answer. The decision takes
- * effect only once it is durable. Return false if the transaction is not waiting for an agent.
+ * If the last agent does not answer whether it has committed, an operator can decide instead. Apply
+ * such a decision, which takes effect only once it is durable. Return false if the transaction is
+ * not waiting for a last agent.
  */
 bool txn_resolve(struct txn *t, bool is_commit);
 
@@ -211,12 +225,16 @@ bool txn_resolve(struct txn *t, bool is_commit);
  */
 void txn_abandon(struct txn *t);
 
-/* Report a participant's answer. An answer to a call that was superseded is ignored. */
+/*
+ * Report a participant's answer to a call. The answer is ignored if a later call, such as a
+ * rollback, has superseded that call.
+ */
 void txn_answer(struct txn *t, uint32_t branch, enum txn_verb verb, enum txn_answer answer);
 
 /*
- * Report that a forced record is durable. is_refused means instead that it will never be durable,
- * or that another host has decided to abort; an undecided transaction then aborts.
+ * Report that a forced record is durable. If is_refused is set, report instead that the record will
+ * never be durable, or that another host has decided to abort. An undecided transaction then
+ * aborts.
  */
 void txn_recorded(struct txn *t, const struct txn_effect *effect, bool is_refused);
 
@@ -232,7 +250,7 @@ bool txn_next(struct txn *t, struct txn_effect *out) __attribute__((warn_unused_
  */
 bool txn_is_decided(const struct txn *t);
 
-/* Numbers of branches, for display. Each includes the branches that have advanced further. */
+/* Numbers of branches, for display. Each count includes the branches in later stages. */
 struct txn_progress {
 	uint32_t worked, voted, finished;
 };

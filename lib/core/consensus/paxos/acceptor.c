@@ -1,8 +1,10 @@
 /*
- * Implements the acceptor's side of phase 2 (simple, 2.2).
+ * Implements the acceptor's side of Paxos phase 2, in which it accepts the values that the leader
+ * proposes (Paxos Made Simple, 2.2).
  *
- * An acceptor accepts a value in any slot within reach of its chosen prefix, even if it lacks
- * earlier slots, and responds once the record is durable.
+ * An acceptor may accept a value in a slot (log position) even if it lacks earlier slots. The slot
+ * must only be within a fixed distance, the reach, of the prefix of the log that the acceptor knows
+ * to be chosen. The acceptor responds once its record of the value is durable.
  */
 #include "core/consensus/paxos/paxos.h"
 

@@ -1,6 +1,6 @@
 /*
- * Asserts the invariants that hold after every step. They do not depend on the input: no message,
- * however malformed, may violate them.
+ * Asserts the invariants of the Multi-Paxos core, which must hold after it has processed any event.
+ * No message, however malformed, may violate them.
  */
 #include "core/consensus/paxos/paxos.h"
 

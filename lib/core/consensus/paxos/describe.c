@@ -1,5 +1,6 @@
 /*
- * Formats Paxos messages for traces and scenarios. The host appends the entries.
+ * Formats the header of a Paxos message as text, for traces and test scenarios. The caller appends
+ * the text for any log entries in the message.
  */
 #include "base/array.h"
 #include "core/consensus/paxos/paxos.h"

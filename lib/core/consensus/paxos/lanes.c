@@ -1,7 +1,9 @@
 /*
- * Sends phase 2a messages to one member. There are two lanes: new proposals, and older slots that
- * the member missed. New proposals have priority, so a returning member helps to choose new values
- * before it has caught up.
+ * Sends the Paxos leader's proposals (phase 2a messages) to one member.
+ *
+ * The leader keeps two streams, called lanes, for each member: new proposals, and older log
+ * positions that the member has missed. New proposals have priority, so a member that returns after
+ * an outage helps to choose new values before it has caught up.
  */
 #include "core/consensus/paxos/paxos.h"
 

@@ -1,13 +1,16 @@
 /*
- * Tracks the Paxos configuration and the peer table, and validates and counts quorums.
+ * Tracks the configuration (member list) and the table of peers for Multi-Paxos, and validates and
+ * counts quorums.
  *
- * A configuration takes effect when it is known to be chosen. The leader announces that only after
- * every slot that could have been proposed without it is also chosen (leader.c), so a single
- * configuration governs all unchosen slots. Compare simple, 3: "the set of servers that executes
- * instance i + alpha is given by the state after instance i".
+ * A new configuration is proposed in a slot (log position), and takes effect when it is known to be
+ * chosen. Later slots may already have been proposed under the old configuration, so the leader
+ * announces the choice only after all such slots are chosen too (leader.c). A single configuration
+ * therefore governs all unchosen slots. Compare Paxos Made Simple, 3: "the set of servers that
+ * executes instance i + alpha is given by the state after instance i".
  *
- * The quorums of a configuration must intersect each other and the quorums of its predecessor. A
- * leader elected under either configuration then finds every value chosen under the other.
+ * The quorums of a configuration must intersect each other and the quorums of the previous
+ * configuration. A leader elected under either configuration then finds every value chosen under
+ * the other.
  */
 #include "core/consensus/paxos/paxos.h"
 

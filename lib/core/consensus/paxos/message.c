@@ -1,7 +1,10 @@
 /*
- * Encodes and decodes Paxos messages. All types share one layout, because a head is small compared
- * with its payloads and a single decoding path is easier to get right. Each entry is encoded as its
- * kind, followed in a PROMISE by the ballot under which it was accepted.
+ * Encodes and decodes the headers of Paxos messages.
+ *
+ * All message types share one layout. The unused fields cost little, because a header is small
+ * compared with the payloads that follow it, and a single decoder is easier to get right. For each
+ * log entry, the header holds the entry's kind, and in a PROMISE also the ballot under which the
+ * entry was accepted.
  */
 #include "core/consensus/paxos/paxos.h"
 

@@ -1,9 +1,9 @@
 /*
- * Asserts Raft's invariants, which hold between steps regardless of the input.
+ * Asserts the invariants of the Raft core, which must hold after it has processed any event.
  *
- * raft_check asserts the cheap ones after every step in every build, because a core that has
+ * raft_check asserts the cheap invariants after every step in every build, because a core that has
  * violated one must not send another message. raft_check_invariants adds the checks that scan the
- * log or that a host needs before it starts a member.
+ * log, and those that decide whether a member may start after it has replayed its records.
  */
 #include "core/consensus/raft/raft.h"
 

@@ -1,5 +1,6 @@
 /*
- * Formats Raft messages for traces and scenarios. The host appends the entries.
+ * Formats the header of a Raft message as text, for traces and test scenarios. The caller appends
+ * the text for any log entries in the message.
  */
 #include "core/consensus/raft/raft.h"
 #include "core/consensus/text.h"

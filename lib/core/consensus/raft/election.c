@@ -1,8 +1,10 @@
 /*
- * Elects a leader by requesting and granting votes (paper 5.2 and 5.4.1).
+ * Elects a Raft leader by requesting and granting votes. See sections 5.2 and 5.4.1 of the Raft
+ * paper; raft.h has the full references for "paper" and "thesis".
  *
- * Pre-vote (thesis 9.6) keeps a member that rejoins after a partition from deposing the leader. A
- * leader steps down when it loses contact with a quorum (thesis 6.2).
+ * Before a member starts a new term, it asks whether it would win (pre-vote, thesis 9.6). This
+ * keeps a member that rejoins after a partition from deposing the leader. A leader steps down when
+ * it loses contact with a quorum (thesis 6.2); leader.c checks that.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -19,8 +21,9 @@ void raft_reset_election(struct raft *r)
 }
 
 /*
- * A closed session usually means that the leader exited, so campaign soon. The voters are staggered
- * by ID, because a split vote costs a full election timeout.
+ * If the connection to the leader closes, the leader has usually exited, so campaign soon. The
+ * voters campaign one after another in order of ID, because a split vote would cost a full election
+ * timeout.
  */
 void raft_miss_leader(struct raft *r)
 {
@@ -107,7 +110,10 @@ void raft_campaign(struct raft *r, bool is_transfer)
 	raft_reset_election(r);
 	if (!raft_may_lead(r) || r->snapshots.install_index != 0)
 		return;
-	/* A member with a lost body could not replicate that entry, so it must repair it first. */
+	/*
+	 * A leader must be able to send every entry, so a member that has lost the body of an entry
+	 * must fetch that body before it campaigns.
+	 */
 	if (r->log.damaged != UINT64_MAX) {
 		if (r->leader != 0)
 			raft_follow(r, r->term, 0);
@@ -129,8 +135,8 @@ void raft_campaign(struct raft *r, bool is_transfer)
 }
 
 /*
- * Return true if the candidate's log is at least as up-to-date as this one (paper 5.4.1). Damaged
- * entries count, because this member may have acknowledged them.
+ * Return true if the candidate's log is at least as up-to-date as this member's log (paper 5.4.1).
+ * Damaged entries count as present, because this member may have acknowledged them.
  */
 static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
 {
@@ -141,8 +147,8 @@ static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
 }
 
 /*
- * Return true if the leader is known to be alive. Votes are then denied, except during a leadership
- * transfer (thesis 4.2.3).
+ * Return true if the leader is known to be alive. This member then denies votes to other
+ * candidates, except during a leadership transfer (thesis 4.2.3).
  */
 static bool has_live_leader(const struct raft *r)
 {

@@ -1,6 +1,10 @@
 /*
- * Turns pending work into effects, with records before the effects that depend on them. Work that
- * does not fit stays pending, and core_out.more is set. Messages to other members are in send.c.
+ * Produces the output of each step of the Raft core. It turns the work that event handlers have
+ * marked as pending into effects for the host, such as records to store. send.c produces the
+ * messages to other members.
+ *
+ * A record precedes the effects that depend on it. Work that does not fit into the output stays
+ * pending, and core_out.more is set.
  */
 #include "core/consensus/raft/raft.h"
 

@@ -1,6 +1,9 @@
 /*
- * Implements the leader's side of proposals, replication and commitment (paper 5.3 and 5.4.2),
- * ReadIndex reads (thesis 6.4), and leadership transfer (thesis 3.10).
+ * Implements the Raft leader:
+ *
+ * - It accepts proposals, replicates them and commits them (Raft paper, 5.3 and 5.4.2).
+ * - It serves linearizable reads by the ReadIndex method (Ongaro's thesis, 6.4).
+ * - It transfers the leadership to another member on request (thesis 3.10).
  */
 #include "core/consensus/raft/raft.h"
 
@@ -45,7 +48,10 @@ void raft_lead(struct raft *r)
 	r->term_start = r->log.last + 1;
 	r->heartbeat_deadline_ms = r->now_ms + r->config.heartbeat_ms;
 	r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
-	/* A leader learns the commit index only by committing an entry of its term (thesis 6.4). */
+	/*
+	 * Append a no-op, because a new leader learns the commit index only by committing an entry
+	 * of its own term (thesis 6.4).
+	 */
 	append_own(r, CORE_NOOP, &empty_blob);
 	raft_advance_commit(r);
 	assert(r->term_start <= r->log.last);
@@ -104,7 +110,10 @@ static enum core_outcome check_proposal(const struct raft *r, const struct core_
 	    r->commit - r->applied >= r->config.pending_max ||
 	    r->log.last + 1 - r->log.unsaved >= r->config.pending_max)
 		return CORE_FULL;
-	/* Membership must not change until this term has committed (erratum to thesis 4.1). */
+	/*
+	 * The membership must not change until the leader has committed an entry of its own term
+	 * (erratum to thesis 4.1).
+	 */
 	if (event->kind == CORE_CONFIG && r->commit < r->term_start)
 		return CORE_FULL;
 	return log_members_check(&r->members, event, r->commit);
@@ -143,7 +152,10 @@ void raft_advance_commit(struct raft *r)
 	assert(r->role == RAFT_LEADER);
 	if (r->role != RAFT_LEADER || index <= r->commit)
 		return;
-	/* Only entries of the current term are committed by counting replicas (paper 5.4.2). */
+	/*
+	 * An entry that a quorum has stored counts as committed only if it is from the current
+	 * term. Older entries are committed along with it (paper 5.4.2).
+	 */
 	if (!log_epoch(&r->log, index, &epoch) || epoch != r->term)
 		return;
 	assert(index <= r->log.last);
@@ -171,10 +183,13 @@ uint64_t raft_find_epoch(const struct log *log, uint64_t index, uint64_t epoch)
 }
 
 /*
- * Return the next index to try after a rejection, whose hint is the highest position at which the
- * follower's log may match. Terms below the ring are known only on disk, so the follower could
- * return the same hint forever. In that case back up by one batch, and at the base fall back to a
- * snapshot.
+ * Return the next index to send after a follower has rejected an append. The rejection has a hint:
+ * the highest position at which the follower's log may match.
+ *
+ * The terms of entries that have left the ring are known only on disk, so the hint may not help,
+ * and the follower could return the same hint forever. In that case, back up by one batch of
+ * entries. At the start of the retained log (the base), return an index that causes a snapshot to
+ * be sent.
  */
 static uint64_t next_after_refusal(const struct log *log, const struct raft_message *m)
 {
@@ -210,9 +225,12 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	heard(r, from);
 	if (m->is_ok) {
 		if (m->index > r->log.last)
-			return; /* it acknowledges entries that were never sent */
+			return; /* the reply acknowledges entries that were never sent */
 		if (core_progress_matched(p, m->index)) {
-			/* Send the commit index that this follower was too far behind to get. */
+			/*
+			 * This follower lagged behind the commit index and has now been sent all
+			 * entries, so tell it the commit index.
+			 */
 			if (before < r->commit && p->next > r->log.last)
 				from->owes_heartbeat = true;
 			raft_advance_commit(r);
@@ -221,7 +239,10 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 			from->owes_timeout_now = true;
 		return;
 	}
-	/* m->commit is the rejected index. Ignore the rejection if it is stale. */
+	/*
+	 * In a rejection, m->commit is the `index` of the rejected append. Ignore the rejection if
+	 * it does not refer to an append that is still outstanding.
+	 */
 	if (p->state == CORE_PROGRESS_SNAPSHOT ||
 	    (p->state == CORE_PROGRESS_PROBE && m->commit != p->next - 1) ||
 	    (p->state == CORE_PROGRESS_REPLICATE && m->commit >= p->next))
@@ -271,7 +292,10 @@ void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *from, const struc
 
 void raft_read(struct raft *r, const struct core_event *event, struct core_out *out)
 {
-	/* Everything that an earlier leader committed precedes term_start (thesis 6.4). */
+	/*
+	 * A new leader may not know the commit index yet, but everything that an earlier leader
+	 * committed precedes term_start (thesis 6.4).
+	 */
 	uint64_t index = r->commit > r->term_start ? r->commit : r->term_start;
 
 	assert(event->type == CORE_READ);

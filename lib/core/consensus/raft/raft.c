@@ -1,7 +1,9 @@
 /*
- * Initializes the Raft core, and dispatches each event to it.
+ * Implements the common consensus interface (struct core_ops) for Raft: it initializes the core,
+ * and passes each event to its handler.
  *
- * Each step handles the event, runs the timers, and then emits the pending effects.
+ * Each step handles one event, runs the timers, and then emits the pending effects, such as records
+ * to store and messages to send.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -78,7 +80,7 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 			raft_on_want(r, from, m);
 		else
 			raft_on_bodies(r, m, event);
-		return; /* repair is independent of terms */
+		return; /* the repair of lost bodies does not depend on terms */
 	}
 	if (m->term > r->term && !asks)
 		raft_follow(r, m->term, leads ? from->id : 0);
@@ -88,7 +90,7 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 	}
 	if (leads) {
 		if (r->role == RAFT_LEADER || m->term == 0)
-			return; /* forged: a term has only one leader, and term 0 has none */
+			return; /* forged: each term has at most one leader, and term 0 has none */
 		if (r->role != RAFT_FOLLOWER || r->leader != from->id)
 			raft_follow(r, m->term, from->id);
 		r->heard_leader_ms = r->now_ms;
@@ -192,7 +194,10 @@ static void on_heard(struct raft *r, const struct core_event *event)
 	raft_reset_election(r);
 }
 
-/* Shift the quorum deadline so that the current check period keeps its start time. */
+/*
+ * Change the election timeout. A leader checks once per timeout that a quorum has responded, so
+ * shift that deadline by the difference. The current period thus keeps its start time.
+ */
 static void on_election_timeout_changed(struct raft *r, const struct core_event *event)
 {
 	assert(event->type == CORE_SET_ELECTION_TIMEOUT);

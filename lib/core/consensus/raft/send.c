@@ -1,6 +1,9 @@
 /*
- * Emits the pending messages to other members. A message that makes a promise (a vote or an
- * acknowledgement) carries the seq of the record that stores the promise.
+ * Produces the pending Raft messages to other members.
+ *
+ * A vote or an acknowledgement must not be sent before it is on disk. Such a message therefore
+ * carries the sequence number of the record that stores it, and the host sends the message only
+ * when that record is durable.
  */
 #include "core/consensus/raft/raft.h"
 

@@ -1,9 +1,9 @@
 /*
- * Asserts Zab's invariants, which hold between steps regardless of the input.
+ * Asserts the invariants of the Zab core, which must hold after it has processed any event.
  *
- * zab_check asserts the cheap ones after every step in every build, because a core that has
+ * zab_check asserts the cheap invariants after every step in every build, because a core that has
  * violated one must not send another message. zab_check_invariants adds the checks that scan the
- * history or that a host needs before it starts a member.
+ * log, and those that decide whether a member may start after it has replayed its records.
  */
 #include "core/consensus/zab/zab.h"
 

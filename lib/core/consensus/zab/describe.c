@@ -1,5 +1,6 @@
 /*
- * Formats Zab messages for traces and scenarios. The host appends the entries.
+ * Formats the header of a Zab message as text, for traces and test scenarios. The caller appends
+ * the text for any log entries in the message.
  */
 #include "core/consensus/zab/zab.h"
 

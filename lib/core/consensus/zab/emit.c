@@ -1,8 +1,11 @@
 /*
- * Turns pending work into effects, with records before the effects that depend on them. Work that
- * does not fit stays pending, and core_out.more is set.
+ * Produces the output of each step of the Zab core. It turns the work that event handlers have
+ * marked as pending into effects for the host, such as records to store and messages to send. A
+ * record precedes the effects that depend on it. Work that does not fit into the output stays
+ * pending, and core_out.more is set.
  *
- * A promise or an acknowledgement carries the seq of the record that stores it.
+ * A message with a promise or an acknowledgement carries the sequence number of the record that
+ * stores it, and the host sends the message only when that record is durable.
  */
 #include "core/consensus/zab/zab.h"
 

@@ -1,9 +1,10 @@
 /*
- * Implements the follower's side of discovery, synchronization and broadcast (paper, algorithms 1
- * to 3).
+ * Implements the follower's side of Zab's three phases: discovery, synchronization and broadcast
+ * (Zab paper, algorithms 1 to 3).
  *
- * All messages of a synchronization carry its number and arrive in order over one session. An
- * inconsistent message aborts the synchronization and starts a new election.
+ * The follower numbers each attempt to synchronize with a leader. All messages of the attempt carry
+ * that number, and arrive in order over one connection. If a message is inconsistent, the follower
+ * abandons the attempt and starts a new election.
  */
 #include "core/consensus/zab/zab.h"
 

@@ -1,6 +1,6 @@
 /*
- * Implements the leader's side of discovery, synchronization and commitment (paper, algorithms 1 to
- * 3).
+ * Implements the leader's side of Zab: it establishes a new epoch (discovery), brings the
+ * followers' logs up to date (synchronization), and commits entries (Zab paper, algorithms 1 to 3).
  */
 #include "core/consensus/zab/zab.h"
 

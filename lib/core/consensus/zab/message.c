@@ -1,6 +1,8 @@
 /*
- * Encodes and decodes Zab messages. All types share one layout, because a head is small compared
- * with its payloads and a single decoding path is easier to get right.
+ * Encodes and decodes the headers of Zab messages.
+ *
+ * All message types share one layout. The unused fields cost little, because a header is small
+ * compared with the payloads that follow it, and a single decoder is easier to get right.
  */
 #include "core/consensus/zab/zab.h"
 

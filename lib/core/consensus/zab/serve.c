@@ -1,9 +1,9 @@
 /*
- * Serves client requests on the leader: proposals, reads and leadership transfer.
+ * Serves client requests on the Zab leader: proposals, reads and leadership transfers.
  *
- * ZooKeeper serves reads locally and may return stale data. Here, a round of PING and PONG confirms
- * that no quorum had promised a later epoch when the read began (as in ReadIndex, Ongaro's thesis,
- * 6.4).
+ * ZooKeeper serves reads locally and may return stale data. Here, reads are linearizable. Before
+ * the leader serves a read, it exchanges PING and PONG messages with a quorum, which confirms that
+ * no quorum had promised a later epoch when the read began (as in ReadIndex, Ongaro's thesis, 6.4).
  */
 #include "core/consensus/zab/zab.h"
 

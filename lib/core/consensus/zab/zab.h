@@ -5,7 +5,7 @@
  *   systems (DSN 2011).
  * - "Medeiros": Medeiros, ZooKeeper's atomic broadcast protocol (2012), on ZooKeeper's behavior.
  *
- * The protocol has four phases:
+ * Zab calls a member's log its history. The protocol has four phases:
  *
  * - Election picks the member with the most recent history. A wrong result costs time, not safety.
  * - Discovery: FOLLOWERINFO reports the last epoch promised, LEADERINFO proposes a higher one, and
@@ -15,22 +15,25 @@
  *   sends UPTODATE.
  * - Broadcast: PROPOSE, ACK and COMMIT.
  *
- * A zxid is (epoch, counter). Entries store the epoch, and the counter is the offset from the
- * epoch's first entry. That entry is NEWLEADER, which is logged like any other. The last entry's
- * epoch is therefore the paper's current epoch, and it cannot become durable before the history
- * that it represents. ZooKeeper kept it in a separate file and lost entries (ZOOKEEPER-4643).
+ * Zab identifies an entry by a zxid, the pair (epoch, counter). Here, an entry stores only its
+ * epoch, and the counter is its offset from the epoch's first entry. That first entry is NEWLEADER,
+ * which is logged like any other entry. What the paper calls a member's current epoch is therefore
+ * simply the epoch of its last entry, and it cannot become durable before the history that precedes
+ * it. ZooKeeper kept the current epoch in a separate file, and lost entries as a result
+ * (ZOOKEEPER-4643).
  *
- * A history stops before its first damaged entry, and `claim` records how far it once extended.
- * Until a leader has resent the missing entries, the member does not lead and does not support a
- * leader whose history is older than the claim (Alagappan et al., Protocol-Aware Recovery, FAST
- * 2018).
+ * If an entry is corrupt on disk, the member's history stops before that entry, and the field
+ * `claim` records how far the history once extended. Until a leader has resent the missing entries,
+ * the member does not lead, and does not support a leader whose history is older than `claim`
+ * (Alagappan et al., Protocol-Aware Recovery, FAST 2018).
  *
- * A configuration takes effect as soon as it is in the history. Only one voter changes at a time,
- * and only after NEWLEADER is committed. Every majority that promises an epoch or acknowledges an
- * entry therefore intersects every majority of the previous configuration (Ongaro's thesis, 4.1 and
- * its erratum, with promises in place of votes).
+ * A new configuration (member list) takes effect as soon as it is in the history. Only one voter
+ * changes at a time, and only after NEWLEADER is committed. Every majority that promises an epoch
+ * or acknowledges an entry therefore intersects every majority of the previous configuration
+ * (Ongaro's thesis, 4.1 and its erratum, with promises in place of votes).
  *
- * Handlers only update the state and mark work as pending. emit.c turns pending work into effects.
+ * Event handlers only update the state and mark work as pending. emit.c then turns the pending work
+ * into effects for the host, such as records to store and messages to send.
  */
 #ifndef CORE_CONSENSUS_ZAB_ZAB_H
 #define CORE_CONSENSUS_ZAB_ZAB_H

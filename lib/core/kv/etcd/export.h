@@ -1,9 +1,10 @@
 /*
- * Writes the store as an etcd snapshot, in short steps between which entries may be applied. The
- * snapshot shows the store as it was when the export was opened.
+ * Exports the store in etcd's snapshot format. The export runs in short steps, between which log
+ * entries may be applied, and shows the store as it was when the export was opened.
  *
- * It has the revision, the compacted revision, the history, the leases, the users and the roles.
- * Sessions and the owners of leases have no equivalent in etcd and are left out.
+ * The snapshot contains the revision, the compacted revision, the history, the leases, the users
+ * and the roles. Client sessions and the owners of leases have no equivalent in etcd and are left
+ * out.
  *
  * An export counts as the store's one open snapshot (core/kv/snapshot.h). It needs 24 bytes of
  * memory for each version, and a copy of the leases, users and roles.

@@ -1,5 +1,6 @@
 /*
- * Parses the backends of a haproxy configuration.
+ * Parses the backends of a haproxy configuration, so that `hashring import` can convert one of them
+ * to a ring file.
  */
 #ifndef CORE_RING_IMPORT_HAPROXY_CONF_H
 #define CORE_RING_IMPORT_HAPROXY_CONF_H

@@ -1,5 +1,5 @@
 /*
- * Lists the haproxy keywords that import recognizes but does not interpret.
+ * Lists the haproxy keywords that `hashring import` recognizes but does not interpret.
  *
  * See the haproxy configuration manual, sections 4.1 and 5.2.
  */

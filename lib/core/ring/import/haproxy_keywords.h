@@ -1,6 +1,7 @@
 /*
- * The keywords of haproxy that import recognizes but does not interpret, as lists for keywords.h.
- * They are those of haproxy 2.6, with the common additions of later versions.
+ * Lists the haproxy keywords that `hashring import` recognizes but does not interpret, in the
+ * format of keywords.h. They are the keywords of haproxy 2.6, with the common additions of later
+ * versions.
  */
 #ifndef CORE_RING_IMPORT_HAPROXY_KEYWORDS_H
 #define CORE_RING_IMPORT_HAPROXY_KEYWORDS_H

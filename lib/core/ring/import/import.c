@@ -1,7 +1,9 @@
 /*
- * Converts another program's configuration to a ring file, and validates the result.
+ * Converts another program's configuration to a ring file for `hashring import`, and validates the
+ * result.
  *
- * Each format is parsed section by section; see sections.h.
+ * A configuration can have several sections, such as nginx upstreams or haproxy backends, of which
+ * one is imported; see sections.h.
  */
 #include "core/ring/import/import.h"
 

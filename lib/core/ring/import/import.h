@@ -1,6 +1,7 @@
 /*
- * Converts the configurations of other programs to ring files. Only settings that affect key
- * placement are imported. The "peer" is the program whose configuration is read.
+ * Converts the configuration of another program, such as nginx or haproxy, to a ring file for
+ * `hashring import`. That program is called the peer. Only the settings that affect the placement
+ * of keys are imported.
  */
 #ifndef CORE_RING_IMPORT_IMPORT_H
 #define CORE_RING_IMPORT_IMPORT_H

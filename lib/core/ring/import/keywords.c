@@ -1,5 +1,6 @@
 /*
- * Finds keywords and their likely misspellings.
+ * Looks up a word of an imported configuration in a list of keywords, and detects likely
+ * misspellings of those keywords.
  */
 #include "core/ring/import/keywords.h"
 

@@ -1,5 +1,7 @@
 /*
- * Interprets the directives of ngx_http_upstream_module and ngx_stream_upstream_module.
+ * Reads the servers and hash settings of the upstream blocks in an nginx configuration, for
+ * `hashring import`. The directives are those of ngx_http_upstream_module and
+ * ngx_stream_upstream_module.
  */
 #include "core/ring/import/nginx_upstream.h"
 

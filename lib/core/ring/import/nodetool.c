@@ -1,9 +1,9 @@
 /*
- * Parses the output of Cassandra's "nodetool ring".
+ * Parses the output of Cassandra's "nodetool ring" for `hashring import`.
  *
- * Lines have the form ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and state serve as
- * anchors, because a rack name may contain spaces, and one of 12 or more characters is not followed
- * by a space.
+ * Lines have the form ADDRESS RACK STATUS STATE LOAD OWNS TOKEN, but cannot simply be split at
+ * spaces: a rack name may contain spaces, and a rack name of 12 or more characters runs into the
+ * next column. The parser therefore finds the status and state first.
  */
 #include "core/ring/import/nodetool.h"
 

@@ -1,5 +1,7 @@
 /*
- * Writes the first matching section as a ring file, and counts the others.
+ * Collects the sections of a configuration that `hashring import` reads, such as nginx upstreams or
+ * haproxy backends. The first section that places keys by hash and has the requested name, if any,
+ * is written as a ring file. The other sections are only counted.
  */
 #include "core/ring/import/sections.h"
 

@@ -1,9 +1,9 @@
 /*
- * Collects the sections of an imported configuration, and writes the selected one as a ring file.
- * Internal to core/ring/import.
+ * Collects the sections of a configuration that `hashring import` reads, such as nginx upstreams or
+ * haproxy backends, and writes the selected section as a ring file. Internal to core/ring/import.
  *
- * A section's contents are buffered until it ends, because only then is it known whether it is
- * selected. A section is selected if it places keys by hash and matches the requested name, if any.
+ * A section is selected if it places keys by hash and has the name that the user requested, if any.
+ * That is known only when the section ends, so its contents are buffered until then.
  */
 #ifndef CORE_RING_IMPORT_SECTIONS_H
 #define CORE_RING_IMPORT_SECTIONS_H
