@@ -1,8 +1,10 @@
 /*
- * Implements `ckcheck check`, which verifies the files of manifests, PAR2 sets and parity sets.
+ * Implements `ckcheck check`, which verifies the files that manifests, PAR2 sets and parity sets
+ * list.
  *
- * Manifests go to engine/ckcheck/manifest/verify, which writes its own verdicts. This file writes
- * the verdicts and the repair advice for PAR2 sets and parity sets.
+ * Manifests are passed to engine/ckcheck/manifest/verify.c, which prints its own results. For PAR2
+ * sets and parity sets, this file prints the result for each file and the advice on how to repair
+ * it.
  */
 #include "check.h"
 

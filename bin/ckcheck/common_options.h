@@ -1,6 +1,8 @@
 /*
- * Option table rows that several verbs share. config is the tag of the verb's config struct, which
- * must have the members that the macro names. text is the option's help text.
+ * Macros for the option table rows that several verbs of ckcheck share.
+ *
+ * In each macro, `config` is the tag of the verb's configuration struct, which must have the
+ * members that the macro uses. `text` is the option's help text.
  */
 #ifndef CKCHECK_COMMON_OPTIONS_H
 #define CKCHECK_COMMON_OPTIONS_H

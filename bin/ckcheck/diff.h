@@ -1,5 +1,6 @@
 /*
- * ckcheck diff: compares two manifests without reading the listed files.
+ * ckcheck diff: compares two manifests without reading the listed files, or compares the contents
+ * of two directories.
  */
 #ifndef CKCHECK_DIFF_H
 #define CKCHECK_DIFF_H

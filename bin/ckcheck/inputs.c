@@ -1,7 +1,8 @@
 /*
- * Validates the inputs that a command names, before any of them is read.
+ * Checks the input files on a ckcheck command line before any of them is read, mainly to ensure
+ * that at most one of them consumes standard input.
  *
- * cli/standard_input decides which names consume standard input.
+ * cli/standard_input decides which file names refer to standard input.
  */
 #include "inputs.h"
 

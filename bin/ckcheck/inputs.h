@@ -1,5 +1,6 @@
 /*
- * Examines the inputs that a command names, before any of them is read.
+ * Checks the input files on a ckcheck command line before any of them is read: whether more than
+ * one would consume standard input, and whether an operand is a directory.
  */
 #ifndef CKCHECK_INPUTS_H
 #define CKCHECK_INPUTS_H

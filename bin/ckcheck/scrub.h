@@ -1,5 +1,6 @@
 /*
- * ckcheck scrub: verifies part of a manifest on each run, least recently verified first.
+ * ckcheck scrub: rereads the files of a manifest to detect bit rot. A run can be limited to some of
+ * the files, the least recently verified first.
  */
 #ifndef CKCHECK_SCRUB_H
 #define CKCHECK_SCRUB_H

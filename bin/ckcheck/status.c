@@ -1,8 +1,9 @@
 /*
  * Implements `ckcheck status`, which reports the health of an archive.
  *
- * It takes no lock and changes nothing in the archive. An archive that cannot be loaded is reported
- * in the monitoring formats too, so that an older, healthy report does not remain in place.
+ * The command takes no lock and changes nothing in the archive. If the archive cannot be loaded,
+ * the failure is also written in the requested monitoring format (Prometheus or Nagios), so that a
+ * monitoring system does not keep showing an older, healthy report.
  */
 #include "status.h"
 

@@ -1,5 +1,5 @@
 /*
- * ckcheck test: verifies archives and images against their embedded checksums.
+ * ckcheck test: verifies gzip, zlib, zip and PNG files against their embedded checksums.
  */
 #ifndef CKCHECK_TEST_H
 #define CKCHECK_TEST_H

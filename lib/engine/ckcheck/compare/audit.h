@@ -1,5 +1,6 @@
 /*
- * Compares a manifest with the files in a tree, including those that it does not list.
+ * Implements `ckcheck audit`, which verifies the files that a manifest lists, and also searches the
+ * directory tree for new and moved files that the manifest does not list.
  */
 #ifndef ENGINE_CKCHECK_COMPARE_AUDIT_H
 #define ENGINE_CKCHECK_COMPARE_AUDIT_H

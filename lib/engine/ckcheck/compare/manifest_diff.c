@@ -1,8 +1,9 @@
 /*
- * Compares two manifests or two directories, by loading both into one table of names and judging
- * each name.
+ * Compares two manifests or two directories for `ckcheck diff`. The entries of both sides are
+ * loaded into one table, indexed by file name, and the two sides of each name are then compared.
  *
- * No verdict is printed before both manifests are known to be complete and comparable.
+ * When manifests are compared, no result is printed until both are known to be complete and
+ * comparable.
  */
 #include "engine/ckcheck/compare/manifest_diff.h"
 

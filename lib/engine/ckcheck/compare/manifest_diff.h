@@ -1,5 +1,6 @@
 /*
- * Compares two manifests without reading the listed files, or two directories by content.
+ * Implements `ckcheck diff`, which compares either two manifests, without reading the files that
+ * they list, or the contents of two directories.
  */
 #ifndef ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
 #define ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H

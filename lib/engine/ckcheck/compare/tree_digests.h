@@ -1,5 +1,6 @@
 /*
- * Reads a directory tree for diff: the digest of each regular file and the target of each link.
+ * Reads a directory tree so that `ckcheck diff` can compare it with another. Reports the digest of
+ * each regular file and the target of each symbolic link.
  */
 #ifndef ENGINE_CKCHECK_COMPARE_TREE_DIGESTS_H
 #define ENGINE_CKCHECK_COMPARE_TREE_DIGESTS_H

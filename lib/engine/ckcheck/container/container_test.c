@@ -1,8 +1,9 @@
 /*
- * Verifies compressed files and other containers against their embedded checksums.
+ * Verifies container files, such as gzip and zip files, against their embedded checksums for
+ * `ckcheck test`.
  *
- * Each thread decompresses one file at a time, and verdicts are printed in operand
- * order. Files of unrecognized types that are found in directories are counted but not tested.
+ * Each thread decompresses one file at a time, and the results are printed in operand order. When a
+ * directory is searched, files of unrecognized types are counted but not tested.
  */
 #include "engine/ckcheck/container/container_test.h"
 

@@ -1,5 +1,6 @@
 /*
- * Verifies the checksums that compressed files and other containers hold.
+ * Implements `ckcheck test`, which verifies the checksums embedded in container files such as gzip,
+ * zip and PNG files.
  */
 #ifndef ENGINE_CKCHECK_CONTAINER_CONTAINER_TEST_H
 #define ENGINE_CKCHECK_CONTAINER_CONTAINER_TEST_H

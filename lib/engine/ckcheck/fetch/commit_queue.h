@@ -1,5 +1,7 @@
 /*
- * Passes small verified files from the threads that fetch them to one that commits them in batches.
+ * A queue through which the worker threads of `ckcheck fetch` pass small, verified files to a
+ * single committing thread. That thread syncs the files in batches and gives them their final
+ * names.
  */
 #ifndef ENGINE_CKCHECK_FETCH_COMMIT_QUEUE_H
 #define ENGINE_CKCHECK_FETCH_COMMIT_QUEUE_H

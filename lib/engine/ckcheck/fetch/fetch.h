@@ -1,5 +1,7 @@
 /*
- * Makes the files of a manifest intact in a directory, from mirrors or other copies.
+ * Implements `ckcheck fetch`, which downloads or copies the files of a manifest into a directory,
+ * from mirrors or from other directories. Files that already exist are verified, and repaired on
+ * request.
  */
 #ifndef ENGINE_CKCHECK_FETCH_FETCH_H
 #define ENGINE_CKCHECK_FETCH_FETCH_H

@@ -1,7 +1,9 @@
 /*
- * Checks the operands of fetch against its options, and turns them into a plan.
+ * Checks that the operands of `ckcheck fetch` suit its options, and builds from them the list of
+ * files to fetch (plan.h).
  *
- * The name of a single file comes from the command line, and never from a server.
+ * When a single file is fetched with --expect, its local name comes from the command line, and
+ * never from a server.
  */
 #include "engine/ckcheck/fetch/operands.h"
 

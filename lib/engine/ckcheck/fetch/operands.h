@@ -1,5 +1,6 @@
 /*
- * Interprets the operands of fetch: a manifest and its sources, or the URLs of one file.
+ * Interprets the command-line operands of `ckcheck fetch`. They are either a manifest followed by
+ * the mirrors and directories to fetch from, or, with --expect, the URLs of a single file.
  */
 #ifndef ENGINE_CKCHECK_FETCH_OPERANDS_H
 #define ENGINE_CKCHECK_FETCH_OPERANDS_H

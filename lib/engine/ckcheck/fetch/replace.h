@@ -1,5 +1,6 @@
 /*
- * Replaces a file for fetch --repair, and saves its old version.
+ * Replaces a damaged file with a verified copy for `ckcheck fetch --repair`, after saving the old
+ * version.
  */
 #ifndef ENGINE_CKCHECK_FETCH_REPLACE_H
 #define ENGINE_CKCHECK_FETCH_REPLACE_H

@@ -1,5 +1,6 @@
 /*
- * The decisions of fetch that need no I/O.
+ * Makes the decisions of `ckcheck fetch` that need no I/O, such as which file names are acceptable
+ * and which source (mirror or directory) to try next.
  */
 #ifndef ENGINE_CKCHECK_FETCH_RULES_H
 #define ENGINE_CKCHECK_FETCH_RULES_H

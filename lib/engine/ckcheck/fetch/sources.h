@@ -1,5 +1,6 @@
 /*
- * Searches the untrusted sources of fetch, directories and mirrors, for an intact copy of a file.
+ * Obtains an intact copy of a file for `ckcheck fetch` by trying its sources, which are local
+ * directories and mirror servers. No source is trusted, so every copy is verified.
  */
 #ifndef ENGINE_CKCHECK_FETCH_SOURCES_H
 #define ENGINE_CKCHECK_FETCH_SOURCES_H

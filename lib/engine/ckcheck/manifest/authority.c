@@ -1,8 +1,10 @@
 /*
- * Checks that no other user controls the files from which root would protect or repair an archive.
+ * Checks, before ckcheck writes recovery data or repairs files as root, that no other user can
+ * change the archive's manifest, state file or recovery directory.
  *
- * A sticky directory such as /tmp may be above the archive's files, but must not hold them: another
- * user could create one that does not exist yet, such as STATE.new.
+ * A sticky directory such as /tmp may be higher up in the path of these files, but must not be
+ * their direct parent. Another user could otherwise create one of the files that does not exist
+ * yet, such as the pending state file STATE.new.
  */
 #include "engine/ckcheck/manifest/authority.h"
 

@@ -1,8 +1,10 @@
 /*
- * Decides whether root may protect an archive, and repair files from it or from a set.
+ * Decides whether ckcheck, when it runs as root, may write recovery data for an archive, or repair
+ * files from an archive or from a PAR2 or parity set.
  *
- * A user who can change or replace the manifest, the state or the recovery directory could choose
- * the names, contents and owners of the files that a repair writes, and the files that root reads.
+ * It may do so only if no other user can change or replace the manifest, the state file, the
+ * recovery directory or the set. Such a user could choose which files root reads, and the names,
+ * contents and owners of the files that a repair writes.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_AUTHORITY_H
 #define ENGINE_CKCHECK_MANIFEST_AUTHORITY_H

@@ -1,7 +1,9 @@
 /*
- * Refreshes the backup copies of a manifest and its state, and keeps the previous manifest.
+ * Refreshes the backup copies of an archive's manifest and state file, and saves the previous
+ * version of the manifest.
  *
- * The contents are compared on every call, because the copy can become corrupt like any other file.
+ * Every refresh compares the contents of the backup copy with the original, because the copy can
+ * become corrupt like any other file.
  */
 #include "engine/ckcheck/manifest/backup.h"
 

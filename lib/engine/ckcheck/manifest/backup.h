@@ -1,6 +1,7 @@
 /*
- * Keeps the backup copies of a manifest and its state in the recovery directory, and the
- * previous version of the manifest. Files that reveal the manifest get its permissions.
+ * Maintains backups of an archive's manifest and state file: a copy of each in the recovery
+ * directory, and the previous version of the manifest in MANIFEST.previous. Also ensures that files
+ * that reveal the manifest's contents are no more accessible than the manifest itself.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_BACKUP_H
 #define ENGINE_CKCHECK_MANIFEST_BACKUP_H

@@ -1,8 +1,10 @@
 /*
- * Searches directory trees for manifests, PAR2 sets and parity sets.
+ * Searches directory trees for the manifests, PAR2 sets and parity sets that `ckcheck check -r`
+ * verifies.
  *
- * Each manifest or set has keys that identify it however its path is spelled. A file is added only
- * if none of its keys has been seen, so sets with many files and overlapping operands count once.
+ * Each manifest or set is listed only once, even if a set consists of many files or the operands
+ * overlap. Duplicates are detected with lookup keys that do not depend on how a path is spelled,
+ * such as the directory plus the PAR2 set ID.
  */
 #include "engine/ckcheck/manifest/discover.h"
 

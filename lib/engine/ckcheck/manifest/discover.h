@@ -1,10 +1,12 @@
 /*
- * Finds the manifests, PAR2 sets and parity sets in directory trees, for `check -r`.
+ * Finds the manifests, PAR2 sets and parity sets in directory trees, for `ckcheck check -r`.
  *
  * Manifests and PAR2 files are recognized by their names, so that a corrupt one is reported instead
- * of overlooked. If other files can have the same name, the first lines decide. Parity files have
- * no conventional name and are recognized by their contents.
- * Recovery directories are skipped, because the base directories of their sets are elsewhere.
+ * of overlooked. If a name is also used for other kinds of file, the file's first lines decide.
+ * Parity files have no conventional name and are recognized by their contents.
+ *
+ * The recovery directories of archives are skipped, because the file names in their PAR2 sets are
+ * relative to other directories.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_DISCOVER_H
 #define ENGINE_CKCHECK_MANIFEST_DISCOVER_H

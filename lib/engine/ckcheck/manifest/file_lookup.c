@@ -1,7 +1,9 @@
 /*
- * Finds the manifest entries of the files that the user has named.
+ * Finds the manifest entries for the files that the user names in `ckcheck check --manifest`.
  *
- * Indexes the named files under one key for each rule, and collects the entries that have a key.
+ * Each file is indexed under three names: its path relative to the manifest's directory, its path
+ * as typed, and its last path component. As the manifest is read, the entries that match an indexed
+ * name are collected.
  */
 #include "engine/ckcheck/manifest/file_lookup.h"
 

@@ -1,8 +1,10 @@
 /*
- * Finds the manifest entries for files that the user has named, in one pass over the manifest.
+ * Finds the manifest entries for the files that the user names in `ckcheck check --manifest
+ * MANIFEST FILE...`, in one pass over the manifest.
  *
- * A file is looked up relative to the manifest's directory, then as typed, and then by its last
- * component. The first rule that finds an entry decides, whatever the file contains.
+ * Each file is looked up first by its path relative to the manifest's directory, then by its path
+ * as typed, and then by its last path component. The first lookup that finds an entry is final,
+ * even if the file does not match that entry's checksum.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_FILE_LOOKUP_H
 #define ENGINE_CKCHECK_MANIFEST_FILE_LOOKUP_H

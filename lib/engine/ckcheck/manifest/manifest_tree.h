@@ -1,13 +1,13 @@
 /*
- * Chooses the directories to which update and scrub are confined, and opens them as the tree of a
- * loaded manifest. They are:
+ * Chooses and opens the directories outside which `ckcheck update` and `scrub` refuse to access the
+ * files that a manifest lists. These directories, together called the tree, are:
  *
- * - the operands;
- * - the operands of earlier updates, which the state remembers;
- * - for the remaining entries, the working directory.
+ * - the directories that are given as operands;
+ * - the operands of earlier updates, which the state file records;
+ * - the working directory, for entries that are in none of those.
  *
- * A manifest or state that another user can change chooses nothing: the tree is then the operands,
- * or without operands the working directory.
+ * If another user can change the manifest or the state file, neither may widen the tree. The tree
+ * is then only the operands, or the working directory if there are no operands.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_MANIFEST_TREE_H
 #define ENGINE_CKCHECK_MANIFEST_MANIFEST_TREE_H

@@ -1,5 +1,6 @@
 /*
- * Hashes files, and writes their manifest in any supported format.
+ * Implements `ckcheck sum`, which hashes files and writes their checksums as a manifest in any
+ * supported format.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_SUM_H
 #define ENGINE_CKCHECK_MANIFEST_SUM_H

@@ -1,8 +1,8 @@
 /*
- * Logs the summary of the verdicts for one manifest.
+ * Logs the summary line after the files of one manifest have been verified.
  *
- * The summary repeats the first failed names, because they may be buried among thousands of
- * verdicts.
+ * The summary repeats the names of the first few files that failed, because their own output lines
+ * may be buried among thousands of others.
  */
 #include "engine/ckcheck/manifest/tally.h"
 

@@ -1,5 +1,6 @@
 /*
- * Counts the verdicts for one manifest, and logs the summary line.
+ * Counts the results of verifying the files of one manifest (OK, mismatched, missing and so on),
+ * and logs the summary line.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_TALLY_H
 #define ENGINE_CKCHECK_MANIFEST_TALLY_H

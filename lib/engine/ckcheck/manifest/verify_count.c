@@ -1,8 +1,8 @@
 /*
- * Totals the sizes of the listed files for the progress meter of a verification.
+ * Adds up the sizes of the files that manifests list, for the progress meter of a verification.
  *
- * The count rereads the manifests on another thread, while the verifier may change the working
- * directory. All paths are therefore resolved relative to directory descriptors.
+ * The count rereads the manifests on a separate thread, while the verifying thread may change the
+ * working directory. All paths are therefore resolved relative to directory descriptors.
  */
 #include "engine/ckcheck/manifest/verify_count.h"
 

@@ -1,6 +1,9 @@
 /*
- * Adds up the sizes of the files that manifests list, for the progress meter. It follows every name
- * and link, so it must not be given a manifest that a search has found.
+ * Adds up the sizes of the files that manifests list, so that the progress meter of a verification
+ * can show a total.
+ *
+ * The count follows any listed path and symbolic link, wherever it leads. Use it only for manifests
+ * that the user has named, and not for the untrusted ones that `ckcheck check -r` finds.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_VERIFY_COUNT_H
 #define ENGINE_CKCHECK_MANIFEST_VERIFY_COUNT_H

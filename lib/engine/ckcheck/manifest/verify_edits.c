@@ -1,7 +1,10 @@
 /*
- * Gathers the evidence from which check and audit distinguish edited files from corrupt ones.
+ * Collects the file metadata from which `ckcheck check` and `audit` tell edited files from corrupt
+ * ones.
  *
- * The files that match are examined again only if a file that differs has a newer mtime.
+ * A mismatching file with a newer mtime was either edited, or is corrupt in a copy that reset all
+ * mtimes. Only when there is such a file are the matching files examined again, to see whether
+ * their mtimes were reset too.
  */
 #include "engine/ckcheck/manifest/verify_edits.h"
 

@@ -1,7 +1,10 @@
 /*
- * Supplies change_judge with what it needs for `check` and `audit`, which stream the manifest
- * instead of loading it. The state file must be in the default place. Its records are loaded only
- * when a file differs.
+ * Lets `ckcheck check` and `audit` report a file that does not match its checksum as edited rather
+ * than corrupt, using the metadata in the manifest's state file. state/change.h makes the decision.
+ *
+ * These verbs read the manifest as a stream instead of loading it with its state. This module
+ * therefore loads the state records itself, and only once a file mismatches. The state file must be
+ * in the default place, MANIFEST.state.
  */
 #ifndef ENGINE_CKCHECK_MANIFEST_VERIFY_EDITS_H
 #define ENGINE_CKCHECK_MANIFEST_VERIFY_EDITS_H

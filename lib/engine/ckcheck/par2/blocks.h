@@ -1,6 +1,7 @@
 /*
- * Verifies the files of a PAR2 set, and locates each of its blocks (slices). A block may be at its
- * original position, elsewhere in a damaged file, or in another file.
+ * Verifies the files of a PAR2 set, and finds an intact copy of each data block (a "slice" in PAR2)
+ * for a repair. A block may be at its original position, elsewhere in a damaged file, or in another
+ * file.
  */
 #ifndef ENGINE_CKCHECK_PAR2_BLOCKS_H
 #define ENGINE_CKCHECK_PAR2_BLOCKS_H

@@ -1,5 +1,5 @@
 /*
- * Restores the files of one PAR2 set.
+ * Repairs the damaged, missing and renamed files of one PAR2 set, for `ckcheck repair`.
  */
 #ifndef ENGINE_CKCHECK_PAR2_PAR2_REPAIR_H
 #define ENGINE_CKCHECK_PAR2_PAR2_REPAIR_H

@@ -1,5 +1,6 @@
 /*
- * Computes the MD5 of each file of a new PAR2 set, and that of its first 16 KiB.
+ * Computes two MD5s for each file of a new PAR2 set: one of the whole file, and one of its first 16
+ * KiB.
  *
  * Files are hashed in parallel, one per thread. The results are copied into the set only at the
  * end, because other threads read the set in the meantime.

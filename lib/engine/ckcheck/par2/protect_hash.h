@@ -1,7 +1,10 @@
 /*
- * Computes the two per-file MD5s of a new PAR2 set. The MD5 of the first 16 KiB determines the file
- * and set IDs, so it is needed first. The MD5 of a whole file is inherently serial, so it runs in
- * the background while the other processors compute the recovery blocks.
+ * Computes the two MD5s that a new PAR2 set stores for each file: one of the first 16 KiB, and one
+ * of the whole file.
+ *
+ * The MD5 of the first 16 KiB determines the file and set IDs, so it is needed first. The MD5 of a
+ * whole file cannot be parallelized, so it runs in the background while the other processors
+ * compute the recovery blocks.
  *
  *	protect_hash_first(set, tree, paths, jobs, progress);
  *	par2_seal(set);

@@ -1,9 +1,11 @@
 /*
- * Finds the new base directory of each recovery set whose directory was renamed.
+ * Finds the new base directory of a PAR2 recovery set after the directory that holds the set's
+ * files has been renamed.
  *
- * The files that are live in no set are sorted by digest and file name. A few members of each set
- * are looked up among them, and each match whose path ends with the member's name proposes a base.
- * Files that a set has claimed are skipped, so each of several identical directories gets one set.
+ * The manifest's files that no set protects are sorted by digest and file name, and a few files of
+ * the set are looked up among them. If the path of a match ends with the name that the set stores,
+ * the start of that path is a candidate for the base directory. Files that have been assigned to a
+ * set are skipped afterwards, so that several identical directories each get their own set.
  */
 #include "engine/ckcheck/recovery/base_search.h"
 

@@ -1,6 +1,9 @@
 /*
- * Finds the base directories of sets whose directories have been renamed, by comparing the names
- * and digests of their members with the manifest.
+ * Matches an archive's PAR2 recovery sets with their files again after a directory has been
+ * renamed.
+ *
+ * A set stores file names relative to a base directory. This module finds the new base directory by
+ * comparing the names and digests in the set with those in the manifest.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_BASE_SEARCH_H
 #define ENGINE_CKCHECK_RECOVERY_BASE_SEARCH_H

@@ -1,9 +1,10 @@
 /*
- * Saves the version of a file that a repair is about to replace, as DIRECTORY/NAME.
+ * Saves a copy of a damaged file before a repair replaces it. The file NAME is saved as
+ * DIRECTORY/NAME, in a directory that the caller chooses.
  *
- * The copy has mode 0600, and belongs to the caller unless restore_access_hand_over applies. No
- * symbolic link below that directory is followed, and nothing is overwritten: a name that
- * is taken gets a suffix such as ".2".
+ * The copy has mode 0600 and belongs to the user who runs ckcheck, except that root may give it to
+ * the file's owner (repair/restore_access.h). No symbolic link below DIRECTORY is followed, and
+ * nothing is overwritten: a name that is taken gets a suffix such as ".2".
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_DAMAGED_COPY_H
 #define ENGINE_CKCHECK_RECOVERY_DAMAGED_COPY_H

@@ -1,10 +1,16 @@
 /*
- * Divides the files of an archive, by directory, into the groups that become recovery sets.
+ * Divides the files of an archive, by directory, into groups that each get one PAR2 recovery set.
  *
- * Sorting by name makes the items below each directory contiguous. One pass keeps a stack of the
- * items that have no group yet, and settles each directory when it ends: its items form groups if
- * they are numerous enough, or join an existing set of that directory, or stay on the stack for the
- * parent. So at most one small group remains for each anchor, however the files arrive over time.
+ * The items to group (files and existing sets) are sorted by name, so that those below each
+ * directory are contiguous. One pass pushes them onto a stack. At the end of each directory, that
+ * directory's items on the stack:
+ *
+ * - form new groups, if there are enough of them;
+ * - otherwise join an existing set of that directory, if there is one;
+ * - otherwise stay on the stack, to be grouped with those of the parent directory.
+ *
+ * So however the files are added over time, at most one undersized group remains for each top-level
+ * prefix of the names (an "anchor": none, "/", "../" and so on).
  */
 #include "engine/ckcheck/recovery/grouping.h"
 

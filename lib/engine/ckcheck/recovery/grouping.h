@@ -1,13 +1,16 @@
 /*
- * Divides files into the groups that become recovery sets. This module performs no I/O.
+ * Divides the files of an archive into groups, each of which gets one PAR2 recovery set. This
+ * module performs no I/O.
  *
- * A group has at most about GROUP_FILES files and GROUP_BYTES bytes, and a larger file forms its
- * own. A directory with enough files or bytes forms its own groups, so that a change or a rename
- * affects few sets. The files of a smaller directory join those of its parent.
+ * A group has at most about GROUP_FILES files and GROUP_BYTES bytes, and a larger file forms a
+ * group of its own. A directory with enough files or bytes forms its own groups, so that a change
+ * or a rename affects few sets. The files of a smaller directory are grouped with those of its
+ * parent.
  *
- * Names are as in the manifest, without a leading "./". PAR2 names cannot be absolute or contain
- * "..", so such a prefix is always part of a group's base directory, and files with different
- * prefixes of this kind never share a group.
+ * File names are as in the manifest, without a leading "./". A PAR2 set stores names relative to a
+ * base directory, and they cannot be absolute or contain "..". A prefix such as "/" or "../" must
+ * therefore be part of the base directory, and files that differ in such a prefix never share a
+ * group.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_GROUPING_H
 #define ENGINE_CKCHECK_RECOVERY_GROUPING_H

@@ -1,7 +1,9 @@
 /*
- * Decides whether a file's checksums are strong enough to identify its contents for a repair.
+ * Decides whether a file's checksums are strong enough for a repair to identify the file's contents
+ * by checksum.
  *
- * A repair must match all lines of a file, so one line with a cryptographic hash is sufficient.
+ * A manifest may have several lines for one file. The repaired contents must match all of them, so
+ * one line with a cryptographic hash is sufficient.
  */
 #include "engine/ckcheck/recovery/identity.h"
 

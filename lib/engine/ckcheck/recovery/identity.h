@@ -1,7 +1,9 @@
 /*
- * Decides whether a file's checksums identify its contents. A user can forge a file with the CRC or
- * xxHash of another user's file, so such a checksum never justifies taking data from recovery
- * data or from another tree.
+ * Decides whether a file's checksums in the manifest are strong enough for a repair to find the
+ * file's contents by checksum, in recovery data or in another copy of the tree.
+ *
+ * Only a cryptographic hash is strong enough. A user could forge a file with the CRC or xxHash of
+ * another user's file, and have it "repaired" with the other user's data.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_IDENTITY_H
 #define ENGINE_CKCHECK_RECOVERY_IDENTITY_H

@@ -1,7 +1,8 @@
 /*
- * Encodes and decodes the PAR2 packet that lists the members of a recovery set.
+ * Encodes and decodes the PAR2 packet that lists the files ("members") of a recovery set.
  *
- * Names are front-coded because the packet is stored twice, and because every update reads the
+ * To keep the packet small, each name omits the prefix that it shares with the previous name. The
+ * size matters because each set stores the packet twice, and every `ckcheck update` reads the
  * packets of all sets.
  */
 #include "engine/ckcheck/recovery/member_packet.h"

@@ -1,8 +1,9 @@
 /*
- * Encodes and decodes the body of the application-specific PAR2 packet (PAR2_MEMBERS) that ties a
- * set to a manifest. Other PAR2 programs ignore it. This module performs no I/O.
+ * Encodes and decodes the body of ckcheck's own PAR2 packet (PAR2_MEMBERS), which lists the files
+ * ("members") of a recovery set with their digests from the manifest. Other PAR2 programs ignore
+ * this packet. This module performs no I/O.
  *
- * The integers are big-endian:
+ * The body has this layout, with big-endian integers:
  *
  *	u64 block size, u16 recovery blocks, u8 redundancy in percent, u16 members
  *	u32 length, base directory at the time of writing

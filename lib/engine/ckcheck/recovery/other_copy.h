@@ -1,9 +1,11 @@
 /*
- * Repairs files from other copies of the tree, as `scrub --from DIR` asks.
+ * Repairs the files of an archive from other copies of the tree, such as backups, for
+ * `ckcheck scrub --from DIR`.
  *
- * A copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
- * if it is absolute, and no symbolic link is followed. Only contents that match the manifest are
- * taken from it, with their mtime and mode if none are recorded, but never an owner.
+ * A copy is not trusted, and is only read. Each name from the manifest is resolved beneath DIR,
+ * even an absolute name, and no symbolic link is followed. A file is used only if its contents
+ * match the manifest. Its mtime and mode are used if the archive has recorded none, but its owner
+ * never is.
  *
  * The file must have the same name in both trees, and a cryptographic hash in the manifest.
  * Otherwise a user could obtain another user's file by forging one with the same checksum.

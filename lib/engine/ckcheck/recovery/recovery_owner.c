@@ -1,9 +1,13 @@
 /*
- * Claims a recovery directory for one manifest, and refuses one that belongs to another.
+ * Records which manifest a recovery directory belongs to, and refuses to use the directory for
+ * another manifest.
  *
- * A path alone cannot identify the owner, because archives are moved, copied and mounted elsewhere.
- * So a manifest also owns the real directory MANIFEST.recovery next to it. It takes over any other
- * directory only if the recorded manifest is gone and most members of the sets are live.
+ * The recorded path of the manifest is not enough, because archives are moved, copied and mounted
+ * elsewhere. A manifest with a different path may therefore take over the directory in two cases:
+ *
+ * - The directory is MANIFEST.recovery next to that manifest, and is not a symbolic link.
+ * - The recorded manifest no longer exists, and the new one lists most of the files that the
+ *   directory's PAR2 sets protect.
  */
 #include "engine/ckcheck/recovery/recovery_owner.h"
 

@@ -1,6 +1,7 @@
 /*
- * Ties a recovery directory to one manifest, because the renewal for another manifest would delete
- * all its sets. The file "owner" in the directory holds the absolute path of the manifest.
+ * Keeps two manifests from sharing one recovery directory. An update of the second manifest would
+ * delete all PAR2 sets of the first as obsolete. The file "owner" in the directory holds the
+ * absolute path of the manifest to which the directory belongs.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_RECOVERY_OWNER_H
 #define ENGINE_CKCHECK_RECOVERY_RECOVERY_OWNER_H

@@ -1,5 +1,6 @@
 /*
- * Stores a summary of the recovery directory in the state, and uses it to detect lost sets.
+ * Stores a summary of an archive's recovery directory in the state file, and uses it to detect that
+ * PAR2 sets have disappeared.
  *
  * The summary never decides which sets are written or removed, so an outdated one does no harm.
  */

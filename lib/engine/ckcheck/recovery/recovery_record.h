@@ -1,6 +1,7 @@
 /*
- * Keeps a summary of the recovery directory in the state file. The summary reveals the loss of
- * whole sets, and serves a user of status who may not read the sets.
+ * Stores a summary of an archive's recovery directory, such as the number of PAR2 sets, in the
+ * state file. The summary reveals when whole sets have disappeared, and lets `ckcheck status`
+ * report on the sets to a user who is not permitted to read them.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_RECOVERY_RECORD_H
 #define ENGINE_CKCHECK_RECOVERY_RECOVERY_RECORD_H

@@ -1,9 +1,10 @@
 /*
- * Carries out a renewal plan: writes the new recovery sets, and removes the obsolete ones.
+ * Brings an archive's PAR2 recovery sets up to date: writes the new sets that renew_plan.c has
+ * planned, and removes the obsolete ones.
  *
- * Each old set counts the files that still depend on it, and is removed as soon as the last of them
- * is in a durable new set. So renewing a whole archive needs little extra space, and a run that is
- * killed keeps the sets that it has finished.
+ * Each old set has a count of the files that still depend on it, and is removed as soon as the last
+ * of those files is in a durable new set. Rewriting the sets of a whole archive therefore needs
+ * little extra space, and a run that is killed keeps the sets that it has finished.
  */
 #include "engine/ckcheck/recovery/recovery_renew.h"
 

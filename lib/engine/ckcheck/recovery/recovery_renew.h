@@ -1,8 +1,10 @@
 /*
- * Makes the sets of a recovery directory match the manifest.
+ * Brings the PAR2 sets in an archive's recovery directory up to date with the manifest, by writing
+ * new sets and removing obsolete ones. This is called a renewal.
  *
  * A new set is encoded only from data that matches the manifest. An old set is removed only after
- * its live members are in durable newer sets, so the process may be killed at any point.
+ * the files that it still protects are in durable newer sets, so the process may be killed at any
+ * point.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_RECOVERY_RENEW_H
 #define ENGINE_CKCHECK_RECOVERY_RECOVERY_RENEW_H

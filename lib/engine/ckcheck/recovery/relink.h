@@ -1,6 +1,6 @@
 /*
- * Keeps hard links together across a repair. A repair replaces one name of a file, which leaves the
- * corrupt contents under its other names.
+ * Restores the hard links of a repaired file. A repair renames a new file over only one name of the
+ * damaged file, so its other names would otherwise keep the corrupt contents.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_RELINK_H
 #define ENGINE_CKCHECK_RECOVERY_RELINK_H

@@ -1,9 +1,13 @@
 /*
- * Plans which recovery sets a renewal keeps, and which groups of files get new sets.
+ * Decides which of an archive's PAR2 recovery sets are kept when the sets are brought up to date,
+ * and which groups of files get new sets.
  *
- * A set is kept if it is complete, has the requested redundancy, and all its members are live and
- * intact. Any other member uses up redundancy, so the intact files of such a set are grouped again.
- * Sets overlap after an interrupted run, and then the one with more members is preferred.
+ * A set is kept if it is complete, has the requested redundancy, and all its files are intact and
+ * still in the manifest with the same digests. A changed, missing or damaged file uses up some of
+ * the set's redundancy, so the intact files of such a set are put into new groups.
+ *
+ * After an interrupted run, two sets may cover the same file. The set with more files is then
+ * preferred.
  */
 #include "engine/ckcheck/recovery/renew_plan.h"
 

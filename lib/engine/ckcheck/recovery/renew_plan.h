@@ -1,5 +1,6 @@
 /*
- * Decides which sets of an inventory are kept, and which groups of files get new sets.
+ * Plans how to bring an archive's PAR2 recovery sets up to date: decides which existing sets are
+ * kept, and which groups of files get new sets.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_RENEW_PLAN_H
 #define ENGINE_CKCHECK_RECOVERY_RENEW_PLAN_H

@@ -1,8 +1,8 @@
 /*
- * Lists, reads and removes the PAR2 files in a recovery directory.
+ * Lists, reads and removes the PAR2 files in an archive's recovery directory.
  *
- * The files of a set are NAME.par2 and NAME.volFIRST+COUNT.par2. Either one alone makes the set
- * part of the inventory, so that the remains of an interrupted run are found and removed.
+ * A recovery set consists of two files, NAME.par2 and NAME.volFIRST+COUNT.par2. The set is listed
+ * even if only one of them exists, so that the remains of an interrupted run are found and removed.
  */
 #include "engine/ckcheck/recovery/set_files.h"
 

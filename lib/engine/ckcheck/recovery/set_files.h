@@ -1,6 +1,7 @@
 /*
- * Finds, reads and removes the files of the sets in a recovery directory. Files with other names
- * are never touched, except for the temporary files of a killed process.
+ * Lists, reads and removes the PAR2 files in an archive's recovery directory. Files whose names are
+ * not those of a recovery set are never removed, except for the temporary files of a killed
+ * process.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_FILES_H
 #define ENGINE_CKCHECK_RECOVERY_SET_FILES_H

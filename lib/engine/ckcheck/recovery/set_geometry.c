@@ -1,10 +1,12 @@
 /*
- * Chooses the block size and the number of recovery blocks for a new set.
+ * Chooses the block size and the number of recovery blocks for a new PAR2 set of an archive.
  *
- * Encoding time grows with the number of blocks, and tolerance of scattered damage does too. About
- * BLOCKS blocks are a compromise, at which the padding of 500 files adds at most a quarter to the
- * data. Blocks are aligned with sectors, so that a lost sector damages as few as possible. A block
- * is smaller than a sector only if that saves space, as it does for tiny files.
+ * More blocks tolerate scattered damage better, but take longer to encode. The compromise is about
+ * 2,000 data blocks (BLOCKS). Padding each of 500 files to whole blocks then adds at most a quarter
+ * to the data.
+ *
+ * Blocks are aligned with disk sectors, so that a lost sector damages as few blocks as possible. A
+ * block is smaller than a sector only if that saves space, as it does for tiny files.
  */
 #include "engine/ckcheck/recovery/set_geometry.h"
 

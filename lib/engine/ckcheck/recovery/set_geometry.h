@@ -1,5 +1,6 @@
 /*
- * Chooses the block size and the number of recovery blocks of a set. This module performs no I/O.
+ * Chooses the block size and the number of recovery blocks for a new PAR2 set of an archive. This
+ * module performs no I/O.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_GEOMETRY_H
 #define ENGINE_CKCHECK_RECOVERY_SET_GEOMETRY_H

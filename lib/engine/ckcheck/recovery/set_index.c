@@ -1,7 +1,8 @@
 /*
- * Formats and parses index.tsv, which maps each recovery set to its base directory.
+ * Formats and parses index.tsv, which maps each PAR2 recovery set to the base directory of its file
+ * names.
  *
- * The empty base is written as "./", so that every base can be passed to `par2 -B`.
+ * An empty base directory is written as "./", so that every value can be passed to `par2 -B`.
  */
 #include "engine/ckcheck/recovery/set_index.h"
 

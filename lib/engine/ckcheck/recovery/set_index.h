@@ -1,7 +1,10 @@
 /*
- * Reads and writes index.tsv, which has one line for each set: the name of its index file, a tab,
- * and its base directory. People need it to run `par2 -B`. The inventory uses it only as a hint, so
- * malformed lines are ignored. This module performs no I/O.
+ * Formats and parses index.tsv in an archive's recovery directory. The file has one line for each
+ * PAR2 set: the name of the set's .par2 index file, a tab, and the base directory to which the
+ * set's file names are relative.
+ *
+ * Users need the base directory to repair files without ckcheck, with `par2 -B`. ckcheck itself
+ * uses index.tsv only as a hint, and ignores malformed lines. This module performs no I/O.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_INDEX_H
 #define ENGINE_CKCHECK_RECOVERY_SET_INDEX_H

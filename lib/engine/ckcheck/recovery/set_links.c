@@ -1,7 +1,9 @@
 /*
- * Maps each line of a manifest to the recovery sets that hold its contents.
+ * Maps each file in an archive's manifest to the PAR2 recovery sets that hold its contents.
  *
- * The links take 16 bytes per file. New links are prepended, so a line's live links come first.
+ * Each file has a linked list of sets, and the lists take 16 bytes per file. A set may hold the
+ * contents under a name that the manifest still lists, or under a former name. New list elements
+ * are prepended, so that sets of the first kind come first.
  */
 #include "engine/ckcheck/recovery/set_links.h"
 

@@ -1,6 +1,7 @@
 /*
- * Links the lines of the manifest to the sets that hold their contents. Only the modules of this
- * directory use these functions.
+ * Maps each file in an archive's manifest to the PAR2 recovery sets that hold its contents. A
+ * "link" here is one such association, not a file system link. Only the modules of this directory
+ * and update/protect.c use these functions.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_LINKS_H
 #define ENGINE_CKCHECK_RECOVERY_SET_LINKS_H
@@ -14,7 +15,7 @@
 struct recovery_link {
 	uint32_t set : 31; /* index into r->sets */
 	uint32_t is_live : 1; /* otherwise the set has a dead member with the line's digest */
-	uint32_t next; /* 1 + an index into r->tree, or 0 */
+	uint32_t next; /* 1 + an index into r->links, or 0 */
 };
 
 /* Fill in r->leaders. Call this before any link is added. */

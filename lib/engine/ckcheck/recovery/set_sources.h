@@ -1,6 +1,7 @@
 /*
- * Opens a recovery set for a repair, and locates its blocks among the files of the archive. Files
- * that were moved, and duplicates, are found by their digests in the manifest.
+ * Opens one PAR2 recovery set for a repair, and locates the set's intact data blocks among the
+ * files of the archive. Moved files and duplicates can supply blocks too, and are found by their
+ * digests in the manifest.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_SOURCES_H
 #define ENGINE_CKCHECK_RECOVERY_SET_SOURCES_H

@@ -1,10 +1,10 @@
 /*
- * Verifies a group of files against the manifest, and encodes it as one recovery set.
+ * Verifies a group of files against the manifest, and encodes them as one PAR2 recovery set.
  *
  * The files are read twice, normally once from the disk and once from the page cache. The first
  * pass computes the manifest's digest, the MD5 that PAR2 needs, and a CRC-32. The second pass
- * encodes the blocks. The CRCs of the encoded blocks must add up to that of the verified contents,
- * so a file that changes or is misread in between never enters a set.
+ * encodes the blocks. The combined CRCs of the encoded blocks must equal the CRC from the first
+ * pass, so a file that changes or is misread between the passes never enters a set.
  */
 #include "engine/ckcheck/recovery/set_write.h"
 

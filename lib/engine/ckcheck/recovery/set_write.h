@@ -1,5 +1,6 @@
 /*
- * Writes one set of a recovery directory, from data that is shown to match the manifest.
+ * Writes one PAR2 set into an archive's recovery directory. The files are verified against the
+ * manifest first, so that corrupt data is never encoded.
  */
 #ifndef ENGINE_CKCHECK_RECOVERY_SET_WRITE_H
 #define ENGINE_CKCHECK_RECOVERY_SET_WRITE_H

@@ -1,11 +1,14 @@
 /*
- * Finds the listed names that may be aliases of each other.
+ * Finds the names in a manifest or set that the file system may treat as the same file ("aliases"),
+ * such as IMG.JPG and img.jpg on exFAT, so that repairing one does not overwrite the other.
  *
- * A name is respelled if its file exists, although a directory on its path does not list that
- * component byte for byte. Most disks have no such name, and then listing the directories is
- * enough. Otherwise, all files are grouped by size and mtime. A respelled file name may be an alias
- * of any other name in its group. If only a directory is respelled, the file names must be equal
- * too.
+ * A path is "respelled" if its file exists, although one of its components does not appear byte for
+ * byte in the listing of the parent directory. Most disks have no such path, and then listing the
+ * directories is all the work.
+ *
+ * Otherwise, all files are grouped by size and mtime. A path whose last component is respelled may
+ * be an alias of any other path in its group. If only a directory in the path is respelled, the
+ * last components of the two paths must also be equal.
  */
 #include "engine/ckcheck/repair/aliases.h"
 

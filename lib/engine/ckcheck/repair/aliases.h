@@ -1,14 +1,17 @@
 /*
- * Keeps a repair from replacing a file that the disk may take for another listed name.
+ * Keeps a repair from overwriting the wrong file on a file system that treats different names as
+ * the same name.
  *
- * A disk such as exFAT or an SMB share treats several names as one, for example IMG.JPG and
- * img.jpg, or names that differ in a trailing dot. Repairing one of these aliases would destroy the
- * other. This module does not guess how a disk folds names, and cannot use inode numbers, because
- * FUSE may number each spelling. Instead, it uses two facts: aliases have the same size and mtime,
- * and their directory can list only one of the spellings.
+ * On exFAT or an SMB share, for example, IMG.JPG and img.jpg are one file, and so are names that
+ * differ in a trailing dot. If a manifest or set lists two such "aliases" with different contents,
+ * repairing one would destroy the other.
  *
- * The search must precede the first change, because a cache may describe the old file afterwards.
- * It does not notice aliases in a directory that cannot be listed.
+ * This module does not guess which names a file system treats as equal. It cannot compare inode
+ * numbers either, because FUSE may give each spelling its own. Instead, it uses two facts: aliases
+ * have the same size and mtime, and a listing of their directory shows only one of the spellings.
+ *
+ * Search for aliases before repairing any file, because cached metadata may still describe the old
+ * file afterwards. Aliases in a directory that cannot be listed are not detected.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_ALIASES_H
 #define ENGINE_CKCHECK_REPAIR_ALIASES_H

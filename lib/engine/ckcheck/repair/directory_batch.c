@@ -1,8 +1,9 @@
 /*
- * Syncs the parents of the first new directories one by one, and leaves the rest to one syncfs(2).
+ * Creates directories for fetched or restored files, and makes them durable with few syncs.
  *
- * file_batch_prefers_syncfs decides when that begins. Only one file system is deferred, because a
- * tree rarely spans several.
+ * For the first few new directories, the parent is synced at once. When there are enough for
+ * syncfs(2) to be worthwhile (file_batch.c decides), the rest are left to one syncfs at the end.
+ * Syncs are deferred on only one file system, because a tree rarely spans several.
  */
 #include "engine/ckcheck/repair/directory_batch.h"
 

@@ -1,7 +1,9 @@
 /*
- * Creates directories, and makes their names durable with one sync for many of them.
+ * Creates directories for fetched or restored files, and makes many new directories durable with a
+ * single sync.
  *
- * Report no file in a new directory as durable until directory_batch_sync has succeeded.
+ * The caller must not report a file in a new directory as durable until directory_batch_sync has
+ * succeeded.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_DIRECTORY_BATCH_H
 #define ENGINE_CKCHECK_REPAIR_DIRECTORY_BATCH_H

@@ -1,8 +1,10 @@
 /*
- * Computes the Reed-Solomon sums of slices on a thread pool, for PAR2 and parity sets.
+ * Computes Reed-Solomon recovery blocks for PAR2 and parity sets on a thread pool. Each recovery
+ * block is a weighted sum of the input blocks ("slices").
  *
  * Loading is double-buffered: the next batch of slices is read while the pool multiplies the
- * current one. Each job owns a part of the sums, so threads need no locking within a batch.
+ * current batch. Each job of the pool writes its own part of the sums, so threads need no locking
+ * within a batch.
  */
 #include "engine/ckcheck/repair/encode.h"
 

@@ -1,6 +1,8 @@
 /*
- * The Reed-Solomon encoder for PAR2 and parity sets. For each exponent, it computes the sum over
- * all slices of the slice times its constant raised to that exponent, in GF(2^16).
+ * The Reed-Solomon encoder that computes the recovery blocks of PAR2 and parity sets.
+ *
+ * Each input block ("slice") has a constant in GF(2^16), and each recovery block has an exponent. A
+ * recovery block is the sum, over all slices, of slice * constant^exponent.
  *
  * The slices are processed in columns, where a column is the same byte range of every slice. This
  * bounds memory use for sets of any size.

@@ -1,9 +1,9 @@
 /*
- * Makes a batch of new files durable, and then links them under their names.
+ * Syncs a batch of new, unnamed files, and then links them under their final names.
  *
- * One syncfs(2) replaces an fsync(2) of every file. It also waits for the writes of other
- * processes, so small batches do without it. It is used only on file systems where it is known to
- * reach the disk: FUSE, for example, does not pass it on to the server.
+ * For a large batch, one syncfs(2) replaces an fsync(2) of every file. Small batches use fsync,
+ * because syncfs also waits for the writes of other processes. syncfs is used only on file systems
+ * where it is known to reach the disk: FUSE, for example, does not pass it on to the server.
  */
 #include "engine/ckcheck/repair/file_batch.h"
 

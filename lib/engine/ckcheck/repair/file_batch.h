@@ -1,6 +1,8 @@
 /*
- * Creates many files durably, with two rounds of syncs for all of them. A file gets its name only
- * after its data is durable. Unlike file_replace_commit, this never replaces an existing file.
+ * Makes many new files durable at once, for `ckcheck fetch` and `scrub --from`. The whole batch
+ * takes two rounds of syncs: one for the data, and one for the names. A file gets its name only
+ * after its data is durable. Unlike file_replace_commit (os/file.h), this never replaces an
+ * existing file.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_FILE_BATCH_H
 #define ENGINE_CKCHECK_REPAIR_FILE_BATCH_H

@@ -1,9 +1,10 @@
 /*
- * Defines the base directory, the test for edits and the verdict rows that PAR2 and parity repairs
- * share.
+ * Helpers that repairs from PAR2 sets and from RAID parity sets share. They find the directory to
+ * which a set's file names are relative, test whether a file may have been edited, and print the
+ * result for each file.
  *
- * Neither kind of set records the mtimes of its files, so edits are recognized by the mtime of the
- * set itself.
+ * Neither kind of set records the mtimes of its files, so an edit is recognized by comparing the
+ * file's timestamps with the mtime of the set itself.
  */
 #include "engine/ckcheck/repair/repair_rules.h"
 

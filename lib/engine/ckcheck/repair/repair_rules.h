@@ -1,5 +1,7 @@
 /*
- * The rules that repairs from PAR2 sets and from parity sets have in common.
+ * Options and rules that `ckcheck repair` applies to both PAR2 sets and RAID parity sets: which
+ * directory a set's file names are relative to, when a file counts as edited rather than damaged,
+ * and how results are printed.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_REPAIR_RULES_H
 #define ENGINE_CKCHECK_REPAIR_REPAIR_RULES_H

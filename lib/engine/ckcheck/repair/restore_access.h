@@ -1,9 +1,10 @@
 /*
- * Decides who may access a repaired file, and the recovery data from which it can be rebuilt.
+ * Sets the owner and permissions of a repaired file, and of the recovery data that reveals the
+ * file's contents.
  *
- * Another user may have put a file of their own in the place of the damaged one, to receive its
- * contents. So a repaired file takes over the permissions of the file that it replaces only as far
- * as they are known to be right.
+ * A repaired file normally inherits the permissions of the damaged file that it replaces. However,
+ * another user may have put a file of their own under that name, in order to receive the repaired
+ * contents. The permissions are therefore inherited only as far as they are known to be right.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_RESTORE_ACCESS_H
 #define ENGINE_CKCHECK_REPAIR_RESTORE_ACCESS_H

@@ -1,8 +1,9 @@
 /*
- * Reads and hashes the fixed-size slices of files, padding a short slice with zeros.
+ * Reads and hashes the fixed-size blocks ("slices") into which PAR2 and parity sets divide files. A
+ * short slice is padded with zeros.
  *
- * A slice may be larger than memory, so the slices of a run are read in strips that together fit in
- * the L2 cache.
+ * Several consecutive slices are hashed together. A slice may be larger than memory, so each step
+ * reads only a small strip of every slice, and the strips together fit in the L2 cache.
  */
 #include "engine/ckcheck/repair/slices.h"
 

@@ -1,6 +1,7 @@
 /*
- * Reads and hashes slices, the fixed-size pieces of a file that the manual calls blocks. A slice
- * that extends past the end of its file is padded with zeros.
+ * Reads and hashes slices, which are the fixed-size pieces into which PAR2 and parity sets divide a
+ * file. The manual calls them blocks. A slice that extends past the end of its file is padded with
+ * zeros.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_SLICES_H
 #define ENGINE_CKCHECK_REPAIR_SLICES_H

@@ -1,6 +1,6 @@
 /*
- * Parses the algorithm list of `sum -a`: any number of digests, and at most one checksum from
- * codec/crc/checksum.
+ * Parses the list of algorithms in `ckcheck sum -a LIST`. The list may name any number of digests,
+ * such as SHA-256, and at most one simple checksum, such as a CRC (codec/crc/checksum).
  */
 #ifndef ENGINE_CKCHECK_SCAN_ALGORITHMS_H
 #define ENGINE_CKCHECK_SCAN_ALGORITHMS_H

@@ -1,6 +1,7 @@
 /*
- * Implements -C DIR by changing the working directory temporarily. The option does not apply to
- * manifest paths, so callers enter the directory only while they read data files.
+ * Implements ckcheck's option -C DIR by changing the working directory temporarily. The option
+ * applies to the files that a manifest lists, but not to the path of the manifest itself, so
+ * callers enter DIR only while they access the listed files.
  */
 #ifndef ENGINE_CKCHECK_SCAN_CHDIR_H
 #define ENGINE_CKCHECK_SCAN_CHDIR_H

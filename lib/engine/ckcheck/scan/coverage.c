@@ -1,5 +1,6 @@
 /*
- * Counts and reports the files of a tree that no manifest or set covers.
+ * Counts and reports the files in a directory tree that `ckcheck check -r` could not verify,
+ * because no manifest, PAR2 set or parity set lists them.
  *
  * The files are kept in a sorted array, which needs less memory than a map.
  */

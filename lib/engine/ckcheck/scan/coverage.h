@@ -1,6 +1,7 @@
 /*
- * Counts the files of a tree that no manifest or set lists. Files are identified by device and
- * inode, so the spelling of a name does not matter, and hard links count once.
+ * Counts the files in a directory tree that `ckcheck check -r` could not verify, because no
+ * manifest, PAR2 set or parity set lists them. Files are identified by device and inode, so the
+ * spelling of a name does not matter, and hard links count once.
  */
 #ifndef ENGINE_CKCHECK_SCAN_COVERAGE_H
 #define ENGINE_CKCHECK_SCAN_COVERAGE_H

@@ -1,8 +1,12 @@
 /*
- * Reads the owner, group and permissions of a file in the form that an archive records.
+ * Reads the owner, group and permissions of a file, in the form that an archive's state file
+ * records for later repairs.
  *
- * An ACL is recorded as two bounds: a mode that grants no more than the ACL, for a file that has to
- * do without it, and the rights that the ACL of a damaged file must not exceed.
+ * An ACL is not stored. It is summarized by two values:
+ *
+ * - a mode that grants no user more than the ACL did, for a file that is restored without its ACL;
+ * - the most rights that the ACL granted, to detect whether the ACL of a damaged file has been
+ *   widened since.
  */
 #include "engine/ckcheck/scan/file_access.h"
 

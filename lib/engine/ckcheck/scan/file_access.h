@@ -1,6 +1,6 @@
 /*
- * The owner, group and mode of a file. An archive records them with each checksum, so that a repair
- * reveals the contents only to users who could read them before.
+ * Reads and represents the owner, group and mode of a file. An archive's state file records them
+ * for each file, so that a repair reveals the contents only to users who could read them before.
  */
 #ifndef ENGINE_CKCHECK_SCAN_FILE_ACCESS_H
 #define ENGINE_CKCHECK_SCAN_FILE_ACCESS_H

@@ -1,8 +1,10 @@
 /*
- * Computes S3 multipart digests, and searches for the part size if it is unknown.
+ * Computes Amazon S3 multipart digests of a file, and searches for the part size if it is unknown.
  *
- * One pass over the input computes a digest for each combination of algorithm and part size. The
- * likeliest part size gets a pass of its own, because each further one costs as much to compute.
+ * One pass over the file can compute a digest for each combination of algorithm and candidate part
+ * size, but every candidate costs a full hash computation. If the input can be read twice, the
+ * likeliest part size is therefore tried alone first, and the others in a second pass if it does
+ * not match.
  */
 #include "engine/ckcheck/scan/hash_multipart.h"
 

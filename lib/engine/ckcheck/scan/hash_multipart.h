@@ -1,6 +1,7 @@
 /*
- * Computes and verifies the S3 multipart digests of a hash job (codec/digest/multipart), searching
- * for the part size if the job does not specify it.
+ * Computes and verifies Amazon S3 multipart digests (codec/digest/multipart), which hash a file in
+ * parts of a fixed size. If the part size is not given, the module searches for one that yields the
+ * expected digest.
  */
 #ifndef ENGINE_CKCHECK_SCAN_HASH_MULTIPART_H
 #define ENGINE_CKCHECK_SCAN_HASH_MULTIPART_H

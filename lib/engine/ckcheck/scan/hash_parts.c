@@ -1,9 +1,10 @@
 /*
- * Hashes one large file with several threads, each of which reads a part at a time.
+ * Hashes one large file with several threads, each of which reads one part of the file at a time.
  *
- * One mutex protects the assignment of parts to threads and the position of each digest. For a
- * serial digest, a thread waits until its part is next. For a parallelizable digest, it queues the
- * part's intermediate result and moves on without waiting.
+ * One mutex protects the assignment of parts to threads, and the position that each digest has
+ * reached. If an algorithm must process the parts in order, a thread waits until its part is next.
+ * If the algorithm is parallelizable, the thread queues the intermediate result of its part and
+ * moves on without waiting.
  */
 #include "engine/ckcheck/scan/hash_parts.h"
 

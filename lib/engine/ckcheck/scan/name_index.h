@@ -1,9 +1,9 @@
 /*
- * Finds the lines of a manifest by name.
+ * A hash table that finds the lines of an in-memory manifest by file name.
  *
- * Unlike collections/key_table.h, the index stores a hash with each line number. It therefore grows
- * and skips collisions without reading any names, which would cost two cache misses each in a
- * manifest of a million lines. Zero-initialize the struct before use.
+ * Unlike collections/key_table.h, this table stores the hash of the name with each line number. It
+ * can therefore grow, and skip colliding entries, without reading any names. In a manifest of a
+ * million lines, reading a name would cost two cache misses. Zero-initialize the struct before use.
  */
 #ifndef ENGINE_CKCHECK_SCAN_NAME_INDEX_H
 #define ENGINE_CKCHECK_SCAN_NAME_INDEX_H

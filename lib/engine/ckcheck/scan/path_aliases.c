@@ -1,7 +1,9 @@
 /*
- * Lists the spellings under which a manifest may name a directory.
+ * Lists the ways in which a manifest may spell the path of a directory: as the user typed it, as an
+ * absolute path, and relative to the current directory.
  *
- * The aliases are derived from realpath(3) of the directory and of the current directory.
+ * The last two spellings are derived from realpath(3) of the directory and of the current
+ * directory.
  */
 #include "engine/ckcheck/scan/path_aliases.h"
 

@@ -1,7 +1,10 @@
 /*
- * Identifies a manifest and its sidecars, which are the files and the directory that `update` and
- * `scrub` keep next to it, so that directory walks can skip them. Zero-initialize the struct before
- * use. Files beyond SIDECARS_MAX are silently ignored.
+ * Recognizes a manifest and its "sidecars", so that directory walks can skip them. The sidecars are
+ * what `ckcheck update` and `scrub` keep next to the manifest, such as the state file and the
+ * recovery directory.
+ *
+ * Zero-initialize struct sidecars before use. It holds at most SIDECARS_MAX files, and silently
+ * ignores any more.
  */
 #ifndef ENGINE_CKCHECK_SCAN_SIDECARS_H
 #define ENGINE_CKCHECK_SCAN_SIDECARS_H

@@ -1,11 +1,14 @@
 /*
- * Opens, examines and removes files by untrusted names, without leaving the roots of a tree.
+ * Opens, examines and removes files by untrusted names, without leaving a set of permitted root
+ * directories.
  *
  * The kernel resolves a name beneath its root with openat2(2). Before Linux 5.6, and in sandboxes
  * that forbid that call, the components are opened one at a time with O_NOFOLLOW.
  *
- * A link that stays inside a tree is not followed by the open itself. realpath(3) computes another
- * name, which is then opened like any other, so exchanging the link meanwhile gains nothing.
+ * Some callers allow symbolic links that stay inside the roots. Even then, the open itself follows
+ * no link: realpath(3) first resolves the name, and the result is opened under the same
+ * restrictions as any other name. An attacker who swaps the link in between therefore gains
+ * nothing.
  */
 #include "engine/ckcheck/scan/subtree.h"
 

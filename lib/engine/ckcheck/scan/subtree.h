@@ -1,11 +1,12 @@
 /*
- * Opens files by names that another user may control, without leaving the directories that the
- * user of ckcheck has named. No other module of ckcheck passes such a name to the kernel;
+ * Opens files by untrusted names, such as those in a manifest, without leaving the directories that
+ * the user of ckcheck has named. No other module of ckcheck passes such a name to the kernel;
  * dev/check/check-paths enforces that.
  *
- * A tree holds a descriptor for each of those directories, its roots. A name belongs to the root
- * whose path is its longest prefix, and the rest of the name is resolved beneath that descriptor,
- * without ".." and without symbolic links. No name, link or concurrent rename can lead outside.
+ * A struct subtree (a "tree") holds an open descriptor for each of those directories, which are
+ * called its roots. To open a name, the module picks the root whose path is the longest prefix of
+ * the name. The rest of the name is resolved beneath that root's descriptor, without ".." and
+ * without symbolic links. No name, link or concurrent rename can therefore lead outside the roots.
  *
  *	subtree_init(&t, SUBTREE_NO_LINKS);
  *	r = subtree_add(&t, "photos", &subtree_named);

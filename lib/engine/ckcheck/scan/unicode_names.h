@@ -1,13 +1,14 @@
 /*
- * Finds files whose names differ from the listed ones only in Unicode normalization. macOS often
- * writes an accented letter as a letter and a combining accent (NFD), while Linux programs write
- * one character (NFC), and some ways of copying files convert between the two.
+ * Finds a file whose name on disk differs from its name in a manifest or set only in Unicode
+ * normalization. macOS often writes an accented letter as a letter and a combining accent (NFD),
+ * while Linux programs write one character (NFC), and some ways of copying files convert between
+ * the two.
  *
- * Each component of a path is matched separately, and an exact match always wins. A file never
- * stands in for a second listed name, so the caller must first add all names of its list.
+ * Each component of a path is matched separately, and an exact match always wins. One file is never
+ * matched to two listed names, so the caller must add all listed names before it looks up any.
  *
- * ASCII names cost no system calls and no memory. libunistring is loaded only when a name that is
- * not ASCII does not exist.
+ * ASCII names cost no system calls and no memory. libunistring is loaded only when no file is found
+ * under a non-ASCII name.
  */
 #ifndef ENGINE_CKCHECK_SCAN_UNICODE_NAMES_H
 #define ENGINE_CKCHECK_SCAN_UNICODE_NAMES_H

@@ -1,16 +1,21 @@
 /*
- * Orders the files for a scrub, and decides how many of them its budget allows.
+ * Orders the files for `ckcheck scrub`, and decides how many of them the run's budget (a limit on
+ * bytes or time) allows it to read. The files are read in three groups:
  *
- * Files that were not OK are rechecked first, so that they do not stay marked after they have been
- * dealt with. They may use at most half of the budget, which guarantees progress on the others.
- * The old files follow in the order of their last verification. Those that have none come first,
- * in random order, so that runs that lose their verifications still reach every file eventually.
+ * 1. Rechecks: files that were not OK in an earlier run. They come first, so that a file that has
+ *    been fixed does not stay marked. They may use at most half of the budget, which guarantees
+ *    progress on the other files.
+ * 2. Old files: all files in neither of the other groups, the least recently verified first. Those
+ *    that were never verified lead, in random order, so that every file is eventually read even if
+ *    the record of verifications keeps getting lost.
+ * 3. Arrivals ("new files" in the manual): unverified files whose ctime is later than the oldest
+ *    verification of any old file. The ctime is used because the birth time would miss a file that
+ *    is rewritten in place.
  *
- * An arrival (a "new file" in the manual) is an unverified file whose ctime is later than the
- * oldest verification; the birth time would miss a file that is rewritten in place. Arrivals never
- * stop the rereading of old files: they have a size budget of their own, or get the second half of
- * the time that the rechecks leave. An arrival that no run reaches becomes an old file once all old
- * files have been verified again.
+ * Arrivals must never keep the old files from being reread. With a size budget, they get a separate
+ * budget of the same size. With a time budget, they get the second half of the time that the
+ * rechecks leave. An arrival that no run reaches becomes an old file once all old files have been
+ * verified again.
  */
 #include "engine/ckcheck/scrub/schedule.h"
 

@@ -1,5 +1,5 @@
 /*
- * Verifies the recovery files during a scrub, and rewrites the damaged ones.
+ * Verifies an archive's PAR2 recovery sets during `ckcheck scrub`, and rewrites the damaged sets.
  */
 #ifndef ENGINE_CKCHECK_SCRUB_SET_CHECK_H
 #define ENGINE_CKCHECK_SCRUB_SET_CHECK_H

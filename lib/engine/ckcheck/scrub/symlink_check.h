@@ -1,6 +1,6 @@
 /*
- * Verifies and restores the symbolic links of a manifest. Reading a link takes next to no time, so
- * the budget does not apply.
+ * Verifies and restores the symbolic links that a manifest lists, for `ckcheck scrub`. Reading a
+ * link takes almost no time, so links do not count against the scrub's budget of bytes or time.
  */
 #ifndef ENGINE_CKCHECK_SCRUB_SYMLINK_CHECK_H
 #define ENGINE_CKCHECK_SCRUB_SYMLINK_CHECK_H

@@ -1,5 +1,6 @@
 /*
- * Prints the verdicts of a scrub, and decides which findings need a person.
+ * Prints the result for each file of a `ckcheck scrub` run and the summary, and decides which
+ * results need the user's attention and therefore fail the run.
  */
 #ifndef ENGINE_CKCHECK_SCRUB_VERDICTS_H
 #define ENGINE_CKCHECK_SCRUB_VERDICTS_H

@@ -1,8 +1,10 @@
 /*
- * Tells PAR2 sets, parity sets and other files apart, in the same way for every verb.
+ * Determines whether a file belongs to a PAR2 set, to a RAID parity set or to neither, in the same
+ * way for every verb of ckcheck.
  *
- * The writer of a file chooses its kind, so the kind must never decide which directories a verb
- * uses. Both kinds of set have the same base directory; see repair_base_directory.
+ * Whoever wrote the file controls the result, and may be an attacker. The result must therefore
+ * never decide which directories a verb reads or writes. Both kinds of set resolve their file names
+ * against the same base directory; see repair_base_directory in repair/repair_rules.h.
  */
 #ifndef ENGINE_CKCHECK_SET_SET_KIND_H
 #define ENGINE_CKCHECK_SET_SET_KIND_H

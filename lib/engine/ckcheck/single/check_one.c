@@ -1,8 +1,9 @@
 /*
- * Verifies one file against the digest of `check --expect`, and reports the result.
+ * Verifies one file against the digest that is given to `ckcheck check --expect`, and reports the
+ * result.
  *
- * Unlike a name in a manifest, the path is never respelled: the file that is verified must be the
- * one that the user's next command opens.
+ * The path is used exactly as typed. For a name in a manifest, ckcheck also tries other spellings,
+ * but here the verified file must be the very file that the user's next command opens.
  */
 #include "engine/ckcheck/single/check_one.h"
 

@@ -1,7 +1,8 @@
 /*
- * Parses an expected digest from the command line, with its optional algorithm prefix.
+ * Parses a digest that the user gives on the command line, with an optional algorithm prefix such
+ * as "sha256:".
  *
- * Apart from its prefix, a digest is parsed like a manifest line that has no name.
+ * The text after the prefix is parsed like a manifest line that has no file name.
  */
 #include "engine/ckcheck/single/expected.h"
 

@@ -1,5 +1,6 @@
 /*
- * The digests that one input must match, and their syntax on the command line.
+ * Holds the digests that a single file or stream is expected to match, and parses such digests from
+ * the command line, as for `ckcheck check --expect` and `ckcheck pipe`.
  */
 #ifndef ENGINE_CKCHECK_SINGLE_EXPECTED_H
 #define ENGINE_CKCHECK_SINGLE_EXPECTED_H

@@ -1,7 +1,7 @@
 /*
- * Spools the input to an unnamed temporary file, and copies it to standard output
- * only if the digest matches. The next program in the pipeline never sees a partial or altered
- * download.
+ * Implements `ckcheck pipe`. Spools standard input to an unnamed temporary file, and copies it to
+ * standard output only if it matches the expected digest. The next program in the pipeline
+ * therefore never sees a partial or altered download.
  */
 #include "engine/ckcheck/single/pipe.h"
 

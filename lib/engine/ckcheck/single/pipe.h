@@ -1,5 +1,6 @@
 /*
- * Copies standard input only after it has been verified.
+ * Implements `ckcheck pipe`, which copies standard input to standard output only if the whole input
+ * matches an expected digest.
  */
 #ifndef ENGINE_CKCHECK_SINGLE_PIPE_H
 #define ENGINE_CKCHECK_SINGLE_PIPE_H

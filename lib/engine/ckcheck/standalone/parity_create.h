@@ -1,5 +1,6 @@
 /*
- * Creates the one or two parity files of a set.
+ * Implements `ckcheck parity`, which writes one (RAID 5) or two (RAID 6) parity files for the files
+ * that the user names.
  */
 #ifndef ENGINE_CKCHECK_STANDALONE_PARITY_CREATE_H
 #define ENGINE_CKCHECK_STANDALONE_PARITY_CREATE_H

@@ -2,10 +2,10 @@
  * Decides whether a file that no longer matches its checksum was edited or corrupted. Every verb
  * uses change_judge, which implements the table in ckcheck-archive(7).
  *
- * In a copy that has reset the mtimes, as `cp -r` does, a corrupt file looks edited. The other
- * files give the copy away, because they have newer mtimes and unchanged contents. To collect that
- * evidence, zero a struct copy_evidence, call copy_evidence_watch for each file that differs, and
- * then copy_evidence_count for all files.
+ * A newer mtime normally indicates an edit. But `cp -r` gives every file a new mtime, so a corrupt
+ * file in such a copy looks edited. The copy is recognized by its other files, which have newer
+ * mtimes but unchanged contents. To count those files, zero a struct copy_evidence, call
+ * copy_evidence_watch for each file that differs, and then call copy_evidence_count for all files.
  */
 #ifndef ENGINE_CKCHECK_STATE_CHANGE_H
 #define ENGINE_CKCHECK_STATE_CHANGE_H

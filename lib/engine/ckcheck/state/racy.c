@@ -1,8 +1,10 @@
 /*
- * Waits until a file's timestamps are old enough that another write would change its stamp.
+ * Waits, before a recently written file is hashed, until the clock has advanced far enough that
+ * another write would change the file's timestamps. Such a write could otherwise be mistaken for
+ * corruption later.
  *
  * The granularity of a file system's timestamps cannot be queried, so it is inferred from the
- * mtime.
+ * mtime: a whole number of seconds suggests a coarse one, as on FAT.
  */
 #include "engine/ckcheck/state/racy.h"
 

@@ -1,10 +1,11 @@
 /*
- * Keeps racy stamps out of the state.
+ * Avoids recording a file's stamp (size, timestamps and inode) in the state file while another
+ * write could still leave that stamp unchanged.
  *
- * A stamp is racy while the file system's clock still shows the file's timestamps: another write
- * would then change the contents but not the stamp, and an edit would look like corruption. So a
- * file is read only after that time has passed. All files that were written before the update
- * share a single wait.
+ * File timestamps advance in ticks. A stamp is "racy" during the tick in which the file was last
+ * written: a second write in that tick changes the contents but not the stamp, so the edit would
+ * later look like corruption. A file is therefore read only after that tick has passed. One wait
+ * covers all files that were written before the run began.
  */
 #ifndef ENGINE_CKCHECK_STATE_RACY_H
 #define ENGINE_CKCHECK_STATE_RACY_H

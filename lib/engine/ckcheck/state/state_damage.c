@@ -1,10 +1,13 @@
 /*
- * Merges a stop and the records of failed files into a state file.
+ * Adds newly found damage to an archive's existing state file: the records of files that failed
+ * verification, and the header flags that stop later updates from recording changes.
  *
- * A failure replaces the record with the same key. Those that have none are appended.
+ * The record of a failed file replaces the existing record for the same manifest line, or is
+ * appended if there is none.
  *
- * Overwriting a record needs no free space on most file systems. It is only the second choice,
- * because a crash can tear a record, which then fails its checksum.
+ * The state file is normally replaced atomically. If that fails, as on a full disk, the records are
+ * overwritten in place, which needs no free space on most file systems. This is only the fallback,
+ * because a crash can leave a record half written, and the record then fails its checksum.
  */
 #include "engine/ckcheck/state/state_damage.h"
 

@@ -1,10 +1,12 @@
 /*
  * Keeps two processes from changing the same archive at once.
  *
- * The lock is flock(2) on a file that exists only while it is held, or after its holder was killed.
- * The manifest and the state cannot be locked themselves, because they are replaced during a run.
- * Any process that can open a file can lock it, so this one has mode 0600. Root gives it to the
- * owner of its directory.
+ * The lock is flock(2) on a separate lock file, because the manifest and the state file are
+ * replaced during a run and so cannot be locked themselves. The lock file exists only while the
+ * lock is held, or after its holder was killed.
+ *
+ * The lock file has mode 0600, because any process that can open a file can lock it. When ckcheck
+ * runs as root, it gives the lock file to the owner of the directory that contains it.
  */
 #ifndef ENGINE_CKCHECK_STATE_STATE_LOCK_H
 #define ENGINE_CKCHECK_STATE_STATE_LOCK_H

@@ -1,8 +1,11 @@
 /*
- * Identifies the directory that a state describes, to distinguish it from its copies.
+ * Identifies the directory tree that an archive's state file describes, to distinguish that tree
+ * from its copies.
  *
- * Device numbers change between boots, so they are not part of an identity. A snapshot of a file
- * system therefore has the identity of its original, and only its path tells them apart.
+ * The tree is identified by its absolute path, or by its path from the state file's directory. That
+ * directory is identified by its inode and birth time, or by its path if those are unstable. Device
+ * numbers are not used, because they change between boots. A directory in a file system snapshot
+ * can therefore be told from the original only by its path.
  */
 #include "engine/ckcheck/state/state_tree.h"
 

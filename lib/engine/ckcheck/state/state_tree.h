@@ -1,6 +1,7 @@
 /*
- * Ties a state to its tree, which is the directory to which the listed names are relative. What a
- * state knows about the files of one tree says nothing about a copy of them.
+ * Identifies the directory tree that an archive's state file describes, which is the directory to
+ * which the manifest's names are relative. This keeps the state file from being used for a copy of
+ * the tree: verifying the original files says nothing about their copies.
  */
 #ifndef ENGINE_CKCHECK_STATE_STATE_TREE_H
 #define ENGINE_CKCHECK_STATE_STATE_TREE_H

@@ -1,8 +1,11 @@
 /*
- * Decides from the files that remain under each mount point whether a disk may be absent.
+ * Decides whether missing files may be on an unmounted disk, from the files that remain under each
+ * mount point.
  *
- * The first pass creates the groups of the vanished files. The second counts each file in the
- * groups above it, but only up to its own mount point, so a nested disk vouches for no other.
+ * The first pass creates a group for each mount point, or other suspect directory, above a vanished
+ * file. The second pass counts every file in the groups of the directories above it, but only up to
+ * the file's own mount point. A file on a nested mount therefore cannot make the outer disk appear
+ * present.
  */
 #include "engine/ckcheck/state/witness.h"
 

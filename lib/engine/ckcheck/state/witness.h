@@ -1,16 +1,18 @@
 /*
- * Decides whether missing files were deleted, or are on a disk that is absent. This module makes no
- * system call.
+ * Decides whether the missing files of an archive were deleted, or are on a disk that is not
+ * mounted. This module makes no system calls.
  *
- * Files are grouped by the mount point that the last update recorded for them, or else by the
- * working directory. A witness is a regular file of a group that has not been replaced since that
- * update. A group is suspect if it has no witness, and more of its files have vanished than moved.
+ * Files are grouped by the mount point that the last update recorded for them. Files without one
+ * are grouped under the working directory. A "witness" proves that a group's disk is present: it is
+ * a regular file of the group that still exists and has not been replaced since that update. A disk
+ * is suspected to be absent if its group has no witness, and more of the group's files have
+ * vanished than moved.
  *
- * These directories also form groups:
+ * The files below each of these directories also form a group, and get the same test:
  *
- * - an operand that is missing;
- * - a symbolic link that is dangling or not followed; and
- * - for a vanished file without a record, the nearest directory that still exists.
+ * - a directory that was given as an operand and is missing;
+ * - a symbolic link that is dangling or is not followed;
+ * - for a vanished file whose mount point is unknown, the nearest directory above it that exists.
  */
 #ifndef ENGINE_CKCHECK_STATE_WITNESS_H
 #define ENGINE_CKCHECK_STATE_WITNESS_H

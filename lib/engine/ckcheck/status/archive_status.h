@@ -1,6 +1,8 @@
 /*
- * Summarizes an archive from its state and its recovery sets, and decides whether it needs a
- * person. No listed file is read, so the result shows what update and scrub have found.
+ * Summarizes the health of an archive for `ckcheck status`, from its state file and its PAR2
+ * recovery sets, and lists the problems that need the user's attention. The contents of the
+ * protected files are not read, so the result shows what earlier runs of update and scrub have
+ * found.
  */
 #ifndef ENGINE_CKCHECK_STATUS_ARCHIVE_STATUS_H
 #define ENGINE_CKCHECK_STATUS_ARCHIVE_STATUS_H

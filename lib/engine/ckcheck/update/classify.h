@@ -1,6 +1,6 @@
 /*
- * Decides whether a file that no longer matches its checksum was edited or corrupted, and records
- * the result in the manifest.
+ * Decides, for `ckcheck update`, whether a file that differs from the manifest is new, moved,
+ * edited or corrupt, and records the result in the manifest in memory.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_CLASSIFY_H
 #define ENGINE_CKCHECK_UPDATE_CLASSIFY_H

@@ -1,5 +1,7 @@
 /*
- * Tracks the paths whose changes the user has accepted, and saves the results of an update.
+ * Helpers that the modules of `ckcheck update` share. They track the paths whose changes the user
+ * has declared deliberate with --accept or --accept-from, and save the manifest, the state file and
+ * the change log.
  *
  * Accepted paths are compared as text, because the files that they name may no longer exist.
  */

@@ -1,5 +1,6 @@
 /*
- * The options and the working state of one update, which the modules of this directory share.
+ * Defines the options and the in-memory state of one run of `ckcheck update`, which the modules in
+ * this directory share.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_CONTEXT_H
 #define ENGINE_CKCHECK_UPDATE_CONTEXT_H

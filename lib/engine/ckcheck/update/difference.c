@@ -1,7 +1,9 @@
 /*
- * Converts a finished hash job to the record of a file that differs from the manifest.
+ * Builds, from the result of hashing a file, the record that `ckcheck update` keeps for a file that
+ * is unlisted or does not match its checksum.
  *
- * The digests are packed, because a first update of a large tree holds many differences.
+ * The digests are packed without padding to save memory, because the first update of a large tree
+ * holds many such records.
  */
 #include "engine/ckcheck/update/difference.h"
 

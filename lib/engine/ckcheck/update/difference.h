@@ -1,5 +1,6 @@
 /*
- * Describes a file whose current contents are not recorded in the manifest.
+ * Defines the record that `ckcheck update` keeps for each file that is unlisted or does not match
+ * its checksum, until the file is classified as new, moved, edited or corrupt.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_DIFFERENCE_H
 #define ENGINE_CKCHECK_UPDATE_DIFFERENCE_H

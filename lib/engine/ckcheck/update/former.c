@@ -1,8 +1,9 @@
 /*
- * Recovers the checksums that a manifest has lost from a former version of it.
+ * Restores lines that a manifest has lost, for example by truncation, from an earlier copy of the
+ * manifest during `ckcheck update`.
  *
- * A line returns only when the walk finds its file, so that deleting a line and excluding the file
- * still removes that file from the archive.
+ * A lost line is restored only when the directory walk finds its file. A user can therefore still
+ * drop a file from the archive by deleting its line and excluding the file from the walk.
  */
 #include "engine/ckcheck/update/former.h"
 

@@ -1,10 +1,12 @@
 /*
- * Recovers checksums that the manifest has lost, because it was truncated, merged badly, or
- * replaced with an old version. Without them, a corrupt file would be recorded as new or edited.
+ * Lets `ckcheck update` recover checksums that the manifest has lost because it was truncated,
+ * merged badly, or replaced with an old version. Without those checksums, a corrupt file would be
+ * recorded as new or edited.
  *
- * They are taken from the former manifest: the backup copy in the recovery directory if it is
- * another version, or, without such a copy, MANIFEST.previous if another program has changed the
- * manifest.
+ * The checksums are taken from a "former" manifest, which is one of these files:
+ *
+ * - the backup copy in the recovery directory, if it is a different version of the manifest;
+ * - MANIFEST.previous, if there is no backup copy and another program has changed the manifest.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_FORMER_H
 #define ENGINE_CKCHECK_UPDATE_FORMER_H

@@ -1,8 +1,10 @@
 /*
- * Defers files that are being written to the next update, and tracks a random one to notice if the
- * writing never ends.
+ * Lets `ckcheck update` skip files that are still being written until the next update. One skipped
+ * file is tracked across updates, to detect a file that is written continuously and so is never
+ * recorded.
  *
- * The random choice is the file with the lowest hash, seeded with the time of the update.
+ * The tracked file is chosen at random: it is the file whose name has the lowest hash, with the
+ * start time of the update as the seed.
  */
 #include "engine/ckcheck/update/postpone.h"
 

@@ -1,10 +1,11 @@
 /*
- * Leaves files that are being written, such as uploads, for the next update, and notices a file
- * that is always being written.
+ * Lets `ckcheck update` skip files that are still being written, such as uploads, until the next
+ * update, and detects a file that is skipped in every update.
  *
- * The history has room for one postponed file: a hash of its name, and when it was first postponed.
- * That file is tracked for as long as every update postpones it. Then another is chosen at random,
- * so that a new upload each night cannot hide a file that never comes to rest.
+ * The state file has room to track only one skipped file: a hash of its name, and the time when it
+ * was first skipped. That file stays tracked for as long as every update skips it. After that,
+ * another skipped file is chosen at random, so that a new upload each night cannot hide a file that
+ * is written continuously.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_POSTPONE_H
 #define ENGINE_CKCHECK_UPDATE_POSTPONE_H

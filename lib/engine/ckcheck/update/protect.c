@@ -1,9 +1,10 @@
 /*
- * Repairs the corrupt files that an update has found, and renews the recovery sets and backup
- * copies.
+ * Finishes `ckcheck update --protect`: repairs the corrupt files that the update has found, and
+ * brings the PAR2 recovery sets and the backup copies of the manifest and the state file up to
+ * date.
  *
- * The manifest is saved before the sets are renewed. If the process is killed in between, the next
- * run finds the stale sets by comparing them with the manifest.
+ * The manifest is saved before the sets are rewritten. If the process is killed in between, the
+ * next run finds the outdated sets by comparing them with the manifest.
  */
 #include "engine/ckcheck/update/protect.h"
 

@@ -1,6 +1,7 @@
 /*
- * The part of an update that concerns the recovery directory: it repairs the corrupt files that the
- * update has come across, renews the sets, and refreshes the backup copies.
+ * Maintains the recovery data at the end of `ckcheck update --protect`: repairs the corrupt files
+ * that the update has found, brings the PAR2 sets up to date, and refreshes the backup copies of
+ * the manifest and the state file.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_PROTECT_H
 #define ENGINE_CKCHECK_UPDATE_PROTECT_H

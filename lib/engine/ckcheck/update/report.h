@@ -1,5 +1,6 @@
 /*
- * Prints the verdicts of an update, and the summary of its failures.
+ * Prints the result for each file of `ckcheck update`, such as NEW or FAILED, and the final summary
+ * of failures.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_REPORT_H
 #define ENGINE_CKCHECK_UPDATE_REPORT_H

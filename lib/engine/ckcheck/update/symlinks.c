@@ -1,8 +1,9 @@
 /*
- * Records new, changed, moved and missing symbolic links during an update.
+ * Records new, changed, moved and missing symbolic links in the manifest during `ckcheck update`.
  *
- * A new link counts as moved if it has the target of a missing one, so that renaming a directory
- * needs no --delete and does not trigger the guard.
+ * A new link counts as moved if it has the same target as a missing link. Renaming a directory that
+ * contains links therefore needs no --delete, and does not count towards the update's change limit
+ * (guard.h).
  */
 #include "engine/ckcheck/update/symlinks.h"
 

@@ -1,7 +1,9 @@
 /*
- * Keeps the lines of symbolic links up to date. A link cannot be written in place, so one with
- * another target counts as edited, unless scrub finds it in a copy, where no update has run. Every
- * run reads all listed links.
+ * Keeps the manifest's entries for symbolic links up to date. Every run reads all listed links.
+ *
+ * A link cannot be modified in place, so a link with a different target counts as edited rather
+ * than corrupt. The exception is a scrub of a copy of the tree, where no update has ever run:
+ * there, such a link is reported as possibly damaged.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_SYMLINKS_H
 #define ENGINE_CKCHECK_UPDATE_SYMLINKS_H

@@ -1,11 +1,13 @@
 /*
- * Handles listed files that exist below a walked directory, but that the walk has not reached under
- * their listed names. Such a file counts as missing if:
+ * Handles, for `ckcheck update`, files that are in the manifest and still exist, but that the
+ * directory walk did not visit under their listed names. Such a file is treated as missing in two
+ * cases:
  *
- * - the walk has found it under another name that is not a hard link, as happens when a renamed
- *   directory leaves a link behind that -L follows, or when only the case of a name changes on a
- *   file system that ignores case; the update then records a move; or
- * - --exclude matches it and --delete is set, unless it has failed and --force is not set.
+ * - The walk found the same file under another name that is not a hard link. The update then
+ *   records a move. This happens if a renamed directory leaves behind a symbolic link that -L
+ *   follows, or if only the case of a name changes on a case-insensitive file system.
+ * - The file matches --exclude, and --delete is given. If the file has failed verification, --force
+ *   is needed too.
  */
 #ifndef ENGINE_CKCHECK_UPDATE_UNREACHED_H
 #define ENGINE_CKCHECK_UPDATE_UNREACHED_H
