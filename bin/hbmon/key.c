@@ -1,5 +1,6 @@
 /*
- * hbmon key: derives a sender's key, or a job's ping ID, from the monitor's key.
+ * `hbmon key` derives a secret from the monitor's key: either the key with which a sender signs its
+ * heartbeats, or the ID in the URL at which a job reports over HTTP.
  */
 #include <stddef.h>
 #include <sys/stat.h>

@@ -1,5 +1,6 @@
 /*
- * hbmon status: prints the state of the subjects of a monitor on this host.
+ * `hbmon status` asks a monitor on this host for the state of its senders, jobs and probes, and
+ * prints the result.
  */
 #include <stddef.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /*
- * hbmon top: shows the state of all subjects, refreshed every second.
+ * `hbmon top` shows the state of a monitor's senders, jobs and probes, refreshed every second.
  *
  * It draws on the terminal's alternate screen, so the previous contents return on exit.
  */

@@ -1,5 +1,5 @@
 /*
- * Defines the options of hbmon watch, and loads the TLS settings that follow from them.
+ * Defines the options of `hbmon watch`, and loads the TLS certificates and keys that they name.
  */
 #include "watch_options.h"
 

@@ -1,10 +1,12 @@
 /*
- * The control socket, through which status, top, set, ack and forget reach a monitor on this host.
- * A request is one line of text, and the response is a sequence of lines.
+ * The control socket of a monitor: a Unix socket through which `hbmon status`, `top`, `set`, `ack`
+ * and `forget` reach a monitor on this host. A request is one line of text, and the response is a
+ * sequence of lines.
  *
- * By default, the socket is a file in a directory that other users cannot write, so they cannot
- * take its name. The monitor accepts root and its own user. A client accepts a monitor that runs as
- * root, as the client's user, or as the owner of the socket's directory.
+ * By default, the socket is in a directory that other users cannot write to, so they cannot create
+ * a socket at that path first. The monitor accepts clients that run as root or as its own user. A
+ * client accepts a monitor that runs as root, as the client's user, or as the owner of the socket's
+ * directory.
  */
 #ifndef ENGINE_HBMON_CONTROL_H
 #define ENGINE_HBMON_CONTROL_H

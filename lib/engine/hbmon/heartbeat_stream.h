@@ -1,6 +1,10 @@
 /*
- * Reads and writes heartbeat frames on a TCP connection. The connection is idle after the
- * handshake; its main purpose is to reveal, by closing, that the sender has died.
+ * Reads and writes frames of the heartbeat protocol on the TCP connection between a sender and a
+ * monitor.
+ *
+ * The heartbeats themselves travel over UDP, so the connection is normally idle after the
+ * handshake. Its main purpose is fast detection: when the sender dies, the monitor sees the
+ * connection close.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_STREAM_H
 #define ENGINE_HBMON_HEARTBEAT_STREAM_H

@@ -1,8 +1,9 @@
 /*
- * Finds and reads the key files of monitors and senders.
+ * Reads the secret key files of monitors and senders, and determines a sender's name.
  *
- * Each reader rejects the other kind of key file, because a sender that held the monitor's key
- * could impersonate every other sender.
+ * A monitor rejects a sender's key file, and a sender rejects a monitor's key file. All sender keys
+ * are derived from the monitor's key, so a sender that held that key could impersonate every other
+ * sender.
  */
 #include "engine/hbmon/key_files.h"
 

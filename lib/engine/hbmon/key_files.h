@@ -1,6 +1,7 @@
 /*
- * Reads hbmon's key files. A monitor key is any text of at least 16 bytes. A sender key is derived
- * from it by `hbmon key`, and its file includes the sender's name.
+ * Reads the files with the secret keys that authenticate heartbeats. A monitor key is any text of
+ * at least 16 bytes. `hbmon key` derives a key for each sender from the monitor key, and a sender's
+ * key file also contains the sender's name.
  */
 #ifndef ENGINE_HBMON_KEY_FILES_H
 #define ENGINE_HBMON_KEY_FILES_H

@@ -1,7 +1,8 @@
 /*
- * Derives the keys of senders and observers from the current and the previous monitor key.
+ * Derives the secret keys of senders and of other monitors (observers) from the monitor's key.
  *
- * The key number in a frame selects the monitor key, so a frame is verified only once.
+ * During key rotation, there is a current and a previous monitor key. Each frame carries a key
+ * number that tells which of the two applies, so its signature need not be tried against both.
  */
 #include "engine/hbmon/keyring.h"
 

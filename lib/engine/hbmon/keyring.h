@@ -1,6 +1,7 @@
 /*
- * Derives the keys of senders and observers from the monitor's key and a name. During key rotation
- * there are two monitor keys, and keys derived from either are accepted.
+ * Gives a monitor the secret keys that authenticate the messages of senders and of other monitors
+ * (observers). Each key is derived from the monitor's key and the name of the sender or observer.
+ * During key rotation there are two monitor keys, and keys derived from either are accepted.
  */
 #ifndef ENGINE_HBMON_KEYRING_H
 #define ENGINE_HBMON_KEYRING_H

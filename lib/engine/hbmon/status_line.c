@@ -1,5 +1,5 @@
 /*
- * Parses the lines of the status table that a monitor returns.
+ * Parses the lines of the status table that a monitor returns to clients such as `hbmon status`.
  *
  * Timestamps have the format of clock_text: "2026-12-24T03:12:45.678Z".
  */

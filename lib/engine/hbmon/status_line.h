@@ -1,5 +1,6 @@
 /*
- * Parses the status table that a monitor returns on its control socket (control.h).
+ * Parses the status table that a monitor returns on its control socket (control.h) to clients such
+ * as `hbmon status`. Each line describes one monitored item, such as a sender, job or probe.
  */
 #ifndef ENGINE_HBMON_STATUS_LINE_H
 #define ENGINE_HBMON_STATUS_LINE_H

@@ -1,18 +1,22 @@
 /*
- * Schedules an action, which is a run of the hook, for each announced event that the journal
- * delivers. The actions of one subject run in order; those of different subjects run concurrently,
- * at most ACTION_QUEUE_RUNNING_MAX at a time.
+ * Schedules and retries the runs of the hook, the user's command that reacts to state changes. The
+ * journal delivers the events, and each event that is announced (not suppressed) causes one action,
+ * that is, one run of the hook with its retries. The actions for one subject (such as a sender, job
+ * or probe) run in order. Actions for different subjects run concurrently, at most
+ * ACTION_QUEUE_RUNNING_MAX at a time.
  *
- * An attempt that exits with EXIT_UNAVAILABLE or EXIT_RETRY is retried with exponential backoff. A
- * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
- * After that time, or at most five minutes, the action counts as failed while its retries continue.
+ * An attempt that exits with EXIT_UNAVAILABLE or EXIT_RETRY is retried with exponential backoff.
+ * The action for a subject's newest event is retried indefinitely, but the retries for an older
+ * event may delay newer events only for the configured time block_ms. An action that is still being
+ * retried after block_ms or five minutes, whichever is shorter, counts as failed, although its
+ * retries continue.
  *
  * No attempt starts while a subject is in maintenance; its actions stay queued.
  *
  * The result of each attempt is posted as an event, and a subject's next action starts only when
- * that event is durable. After a restart, the unfinished actions run again.
- * Only each subject's first action can be a duplicate, and it starts as attempt 2. These guarantees
- * need an open journal whose disk neither stalls nor fails.
+ * that event is durable. After a restart, the unfinished actions run again. Only the first of them
+ * for each subject can have run before, so it starts with the attempt number 2. These guarantees
+ * hold only if the journal is open and its disk neither stalls nor fails.
  */
 #ifndef ENGINE_HBMON_ACTION_ACTION_QUEUE_H
 #define ENGINE_HBMON_ACTION_ACTION_QUEUE_H

@@ -1,6 +1,7 @@
 /*
- * Finds mistakes in the shell commands of a monitor when they are configured, rather than when a
- * failure needs them. The commands are not run.
+ * Checks the shell commands in a monitor's configuration, such as the hook, without running them. A
+ * mistake is thus found when the configuration is loaded, and not during the outage in which the
+ * command is needed.
  */
 #ifndef ENGINE_HBMON_ACTION_COMMAND_CHECK_H
 #define ENGINE_HBMON_ACTION_COMMAND_CHECK_H

@@ -1,9 +1,11 @@
 /*
- * Runs a shell command for each event of an action queue. The command receives the fields of the
- * event in its environment, and as a JSON object on standard input; see hbmon-watch(1).
+ * Runs the hook (`hbmon watch --hook`), the user's shell command that reacts to state changes. The
+ * command receives the fields of the event in its environment, and as a JSON object on standard
+ * input; see hbmon-watch(1).
  *
- * The runner applies the --hook options, also on reload, and exports the metrics of the hook. Its
- * action queue receives the events directly from the journal.
+ * The runner applies the --hook options at start-up and on reload, and exports the metrics of the
+ * hook. It owns an action queue (action_queue.h), which receives the events directly from the
+ * journal and decides when the command runs.
  */
 #ifndef ENGINE_HBMON_ACTION_HOOK_RUNNER_H
 #define ENGINE_HBMON_ACTION_HOOK_RUNNER_H

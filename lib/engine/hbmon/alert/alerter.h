@@ -1,8 +1,10 @@
 /*
- * Tells receivers about incidents. This module connects core/alert, which makes the decisions, to
- * the subjects' events, the shared state and the receivers of hbmon.conf. See hbmon-alerts(7).
+ * Sends alerts about incidents to the receivers in hbmon.conf, such as mail or a webhook.
+ * core/alert decides what to send and when. This module connects it to the monitor's events, to the
+ * state that the monitors share, and to the receivers. See hbmon-alerts(7).
  *
- * A receiver whose deliveries fail becomes a subject of the type SUBJECT_RECEIVER that is down.
+ * Receivers are monitored too: if the deliveries to a receiver fail, the monitor reports that
+ * receiver as down, in an event of the type SUBJECT_RECEIVER.
  */
 #ifndef ENGINE_HBMON_ALERT_ALERTER_H
 #define ENGINE_HBMON_ALERT_ALERTER_H

@@ -1,7 +1,9 @@
 /*
- * Lists the subjects that a depends-on key names, and rejects unknown names and cycles.
+ * Resolves the depends-on setting of hbmon.conf to the senders, jobs and probes that it names, and
+ * rejects unknown names and dependency cycles.
  *
- * Only declared subjects can be dependencies, so only their sections can form a cycle.
+ * A dependency must be declared by a section of its own, so the search for cycles needs to follow
+ * only those sections.
  */
 #include "engine/hbmon/alert/dependencies.h"
 

@@ -1,6 +1,9 @@
 /*
- * The depends-on key of [sender], [job] and [probe] sections. It is a list of names, each of which
- * stands for all other senders, jobs and probes that are declared with that name.
+ * Implements the depends-on setting of the [sender], [job] and [probe] sections of hbmon.conf,
+ * which suppresses an alert while a dependency is down.
+ *
+ * The value is a list of names. A sender, a job and a probe may have the same name, so each name
+ * refers to all that are declared with that name, except for the dependent one itself.
  */
 #ifndef ENGINE_HBMON_ALERT_DEPENDENCIES_H
 #define ENGINE_HBMON_ALERT_DEPENDENCIES_H

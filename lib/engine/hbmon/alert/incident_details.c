@@ -1,7 +1,9 @@
 /*
- * Encodes and decodes the description of an incident that the monitors share.
+ * Serializes and parses the description of an incident (what has failed, and why), so that monitors
+ * can share it.
  *
- * Strings are stored with their NUL, so that a decoded incident can point into the encoding.
+ * Strings are stored with their terminating NUL, so that a parsed incident can point into the
+ * serialized bytes.
  */
 #include "engine/hbmon/alert/incident_details.h"
 

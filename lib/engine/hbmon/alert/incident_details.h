@@ -1,5 +1,6 @@
 /*
- * Encodes the description of an incident, which the monitors share through core/alert.
+ * Serializes the description of an incident: what has failed, the cause, and any output. core/alert
+ * stores the result with the incident, and shares it with the other monitors.
  */
 #ifndef ENGINE_HBMON_ALERT_INCIDENT_DETAILS_H
 #define ENGINE_HBMON_ALERT_INCIDENT_DETAILS_H

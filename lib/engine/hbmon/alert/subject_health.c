@@ -1,5 +1,6 @@
 /*
- * Translates a subject's event into an observation for core/alert.
+ * Translates an event about a subject (such as a sender, job or probe) into an observation, which
+ * tells core/alert whether the subject is failing or healthy.
  *
  * An event carries its subject's complete state, so the result does not depend on earlier events.
  */

@@ -1,5 +1,7 @@
 /*
- * Translates the events of subjects into observations for core/alert.
+ * Translates an event about a subject (such as a sender, job or probe) into the input of
+ * core/alert. This input, an observation, says whether the subject is failing or healthy, so that
+ * core/alert can open or resolve an incident.
  */
 #ifndef ENGINE_HBMON_ALERT_SUBJECT_HEALTH_H
 #define ENGINE_HBMON_ALERT_SUBJECT_HEALTH_H

@@ -1,12 +1,13 @@
 /*
- * Test messages for `hbmon test-alert`, and the monitor's side of its control requests.
+ * Sends the test messages of `hbmon test-alert`, and handles the requests that this command sends
+ * to a running monitor over the control socket.
  *
- * The requests and responses are lines of tab-separated fields:
+ * Requests and responses are lines of tab-separated fields. There are two requests:
  *
- *	receivers			HASH of the monitor's sections, then NAME, TIMEOUT_MS and
- *					REFRESH_MS of each receiver
- *	test-alert STATUS NUMBER	"ok", or "failed" and the error, once the attempt has ended
- *		STARTED_MS NAME
+ * - "receivers" lists the receivers. The response has a hash of the monitor's configuration
+ *   sections, and then NAME, TIMEOUT_MS and REFRESH_MS of each receiver.
+ * - "test-alert STATUS NUMBER STARTED_MS NAME" sends a test message to the receiver NAME. When the
+ *   attempt has ended, the response is "ok", or "failed" and the error.
  */
 #ifndef ENGINE_HBMON_ALERT_TEST_ALERT_H
 #define ENGINE_HBMON_ALERT_TEST_ALERT_H

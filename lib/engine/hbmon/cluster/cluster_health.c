@@ -1,12 +1,13 @@
 /*
  * Reports the health of the other monitors, this monitor's own faults, and the loss of quorum.
  *
- * Each link has a deadline by which its monitor must be live again. The deadline is long after this
- * monitor's start and after the other's orderly stop, so that monitors can be started and restarted
- * one after another.
+ * Another monitor that is out of contact is reported when a deadline passes. The deadline is
+ * extended if this monitor has just started, or if the other monitor has shut down in an orderly
+ * way, so that monitors can be started and restarted one after another without alerts.
  *
- * The name behind each address is kept in the topic SHARED_MONITOR. A monitor that starts while
- * another is dead therefore reports it under the same name as the rest of the cluster.
+ * The name of the monitor at each address is kept in the shared state (topic SHARED_MONITOR). A
+ * monitor that starts while another is dead can therefore report the dead monitor under the name
+ * that the rest of the cluster uses.
  */
 #include "engine/hbmon/cluster/cluster_health.h"
 

@@ -1,12 +1,15 @@
 /*
- * Reports the other monitors, and this monitor's quorum, as subjects.
+ * Monitors the monitors themselves: the other monitors of the cluster, this monitor's quorum, and
+ * its own faults. Each is reported through the same events as a sender or job.
  *
- * A monitor that stays out of contact is a SUBJECT_MONITOR that is down, and one whose list of
- * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are out of contact.
- * Their health is then unknown, because this monitor may be the one that is cut off.
+ * Another monitor (type SUBJECT_MONITOR) is down if it stays out of contact, and degraded if its
+ * --observers list differs from this monitor's. If too many monitors are out of contact, the quorum
+ * (type SUBJECT_QUORUM) is down. The health of those monitors is then unknown, because this monitor
+ * may be the one that is cut off.
  *
- * This monitor's own SUBJECT_MONITOR is degraded while it has a fault. In a cluster, each monitor
- * gets one up event when it is first in contact. A healthy single monitor reports nothing.
+ * This monitor reports itself as degraded while it has a fault, such as a failed disk. In a
+ * cluster, each monitor is reported as up once, at the first contact. A healthy monitor that runs
+ * alone reports nothing about itself.
  */
 #ifndef ENGINE_HBMON_CLUSTER_CLUSTER_HEALTH_H
 #define ENGINE_HBMON_CLUSTER_CLUSTER_HEALTH_H

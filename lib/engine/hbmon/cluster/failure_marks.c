@@ -1,13 +1,15 @@
 /*
- * Shares an operator's decision to acknowledge or forget a failure with all monitors.
+ * Shares an operator's `hbmon ack` or `hbmon forget` of a failure with all monitors.
  *
- * A mark is an entry of the topic SHARED_OPERATOR. Of a subject's entries, the latest counts.
+ * Each such decision, called a mark, is an entry in the shared state under the topic
+ * SHARED_OPERATOR. If several monitors have an entry for the same subject (such as a sender or
+ * job), the latest entry counts. The format is:
  *
  *	key	's' and the subject's key
  *	value	u8 enum failure_mark, u64 Unix time in milliseconds, u64 the sender's incarnation
  *
- * When in doubt about which failure a mark was meant for, a monitor does not apply it: a needless
- * reminder does less harm than a missing one.
+ * A monitor that cannot tell whether a mark was meant for the current failure does not apply the
+ * mark, because a needless reminder does less harm than a missing one.
  */
 #include "engine/hbmon/cluster/failure_marks.h"
 

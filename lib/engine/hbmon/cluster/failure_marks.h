@@ -1,9 +1,11 @@
 /*
- * Acknowledges and forgets failures on all monitors.
+ * Makes `hbmon ack` and `hbmon forget` take effect on all monitors. Each request is stored in the
+ * shared state as a mark, which says that a failure is acknowledged or forgotten.
  *
- * A mark belongs to one failure of one subject. A monitor that sees the subject recover withdraws
- * the mark everywhere, so it does not pass on to the next failure. A monitor that was absent when
- * the mark was set applies it if it detects the failure soon after the mark has arrived.
+ * A mark applies to a single failure of one subject, such as a sender or job. A monitor that sees
+ * the subject recover withdraws the mark on all monitors, so that the mark does not apply to the
+ * next failure. If a monitor was absent when the mark was set, it applies the mark only if it
+ * detects the failure soon after receiving the mark.
  */
 #ifndef ENGINE_HBMON_CLUSTER_FAILURE_MARKS_H
 #define ENGINE_HBMON_CLUSTER_FAILURE_MARKS_H

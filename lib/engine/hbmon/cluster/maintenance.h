@@ -1,9 +1,13 @@
 /*
- * Maintenance that applies on all monitors.
+ * Makes maintenance (`hbmon set NAME maintenance=on`), which suppresses hooks and alerts, take
+ * effect on all monitors.
  *
- * A request is stored in the shared state as a rule with its selector, so it also covers subjects
- * that appear later. Each selector has one rule. Those that select a subject overlap, except that
- * one that turns maintenance off ends all earlier ones.
+ * A request selects its subjects (such as senders, jobs and probes) by name, pattern, group or
+ * zone. It is stored in the shared state as a rule with that selector, so it also covers subjects
+ * that appear later. A new rule replaces the previous rule with the same selector.
+ *
+ * If several rules select a subject, its maintenance lasts until the last of them ends. However, a
+ * rule that turns maintenance off cancels all earlier rules for the subjects that it selects.
  */
 #ifndef ENGINE_HBMON_CLUSTER_MAINTENANCE_H
 #define ENGINE_HBMON_CLUSTER_MAINTENANCE_H

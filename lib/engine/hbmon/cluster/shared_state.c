@@ -1,10 +1,11 @@
 /*
- * Connects the protocol of core/shared to the clocks, the disk and the subscribers.
+ * Implements the table that redundant monitors share, by connecting the pure replication protocol
+ * of core/shared to the clocks, the disk and the subscribers' callbacks.
  *
- * Every change of the table, whichever monitor wrote it, is appended to an event log in the
- * subdirectory "shared" of the state directory, as one record in base64. The log's checkpoint is
- * the whole table. A change is sent without waiting for the disk: if a crash loses it here, the
- * other monitors send it back.
+ * Every change of the table, whichever monitor made it, is appended as one base64 line to a log
+ * (journal/event_log.h) in the subdirectory "shared" of the state directory. A checkpoint of that
+ * log contains the whole table. A change is sent to the other monitors before it is on disk: if
+ * this monitor loses the change in a crash, the others send it back.
  */
 #include "engine/hbmon/cluster/shared_state.h"
 

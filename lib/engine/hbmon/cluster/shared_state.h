@@ -1,14 +1,17 @@
 /*
- * The state that several monitors share.
+ * A replicated key-value table through which redundant monitors share state, such as job reports,
+ * incidents and operator requests.
  *
- * Each monitor is the only writer of its own table of entries, and holds a replica of every other
- * monitor's table. Entries are relayed around broken links and outlive their writer. Readers merge
- * the entries of a key themselves. With --state, all tables are durable. A monitor that has lost
- * its disk gets its old entries back from the others.
+ * Each monitor is the only writer of its own table, and holds a replica of every other monitor's
+ * table. A key can thus have one entry per monitor, and the caller merges these entries itself. If
+ * two monitors cannot reach each other, the others relay their entries. Entries remain available
+ * after their writer has died. With --state, all tables are durable. A monitor that has lost its
+ * disk gets its old entries back from the others.
  *
  * core/shared has the protocol, the limits and struct shared_view.
  *
- * Without --observers there is only the own table, so users of this module have one code path.
+ * A monitor without --observers has only its own table, but uses the same functions, so callers
+ * need no special case:
  *
  *	position = shared_state_put(s, SHARED_JOB, key, value, expires_ms);
  *	count = shared_state_get(s, SHARED_JOB, key, entries);

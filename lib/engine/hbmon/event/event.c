@@ -1,5 +1,6 @@
 /*
- * Copies, formats and parses events. A copy is one allocation: the struct, followed by its strings.
+ * Copies, formats and parses the events of a monitor. A copied event occupies a single allocation,
+ * which holds the struct followed by its strings.
  */
 #include "engine/hbmon/event/event.h"
 

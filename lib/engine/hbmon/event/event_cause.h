@@ -1,5 +1,6 @@
 /*
- * The cause of a monitor event: why a state changed, or how an action ended.
+ * The cause field of a monitor's event: why a sender, job or probe changed its state, or how a run
+ * of the hook ended.
  */
 #ifndef ENGINE_HBMON_EVENT_EVENT_CAUSE_H
 #define ENGINE_HBMON_EVENT_EVENT_CAUSE_H

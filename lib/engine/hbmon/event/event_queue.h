@@ -1,13 +1,15 @@
 /*
- * Delivers events from their producers (the subject table and the action queues) to subscribers
- * such as standard output and the journal.
+ * Delivers a monitor's events from their producers to subscribers such as standard output and the
+ * journal. The producers are the subject table, which posts state changes, and the action queue,
+ * which posts the results of hooks.
  *
  *	event_queue_subscribe(events, print, me);
  *	event_queue_post(events, &(struct event){ .name = "web1", .state = PEER_DOWN, ... });
  *	...before the loop sleeps: print(me, event)
  *
- * Every subscriber receives every event, in order, and must not block, post events or change the
- * monitor. A slow subscriber retains the event (event_retain) in a bounded queue of its own.
+ * Every subscriber receives every event, in order. Its callback must not block, post events or
+ * change the monitor. A subscriber that cannot handle an event at once keeps a reference to it
+ * (event_retain) in a bounded queue of its own.
  */
 #ifndef ENGINE_HBMON_EVENT_EVENT_QUEUE_H
 #define ENGINE_HBMON_EVENT_EVENT_QUEUE_H

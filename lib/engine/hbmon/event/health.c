@@ -1,7 +1,9 @@
 /*
- * Derives a subject's health from its event, and maps health to levels and availability.
+ * Derives the health of a sender, job or probe from its latest event. Also maps each health to a
+ * Nagios level, and decides whether it counts as uptime or downtime.
  *
- * Health depends only on the latest event, so stored events give the same results as live ones.
+ * Health depends on nothing but the latest event, so events that are read from the journal give the
+ * same results as live ones.
  */
 #include "engine/hbmon/event/health.h"
 

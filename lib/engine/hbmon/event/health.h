@@ -1,6 +1,9 @@
 /*
- * The one model of health for senders, jobs and probes, which hbmon-status(1) documents. Alerts,
- * hbmon status, top and report, the metrics and the status page all derive from its table.
+ * Defines the health of a sender, job or probe: one value, such as up, degraded or down, that
+ * summarizes its state for users. hbmon-status(1) documents the values.
+ *
+ * Alerts, `hbmon status`, `hbmon top`, `hbmon report`, the metrics and the status page all use this
+ * one definition.
  */
 #ifndef ENGINE_HBMON_EVENT_HEALTH_H
 #define ENGINE_HBMON_EVENT_HEALTH_H

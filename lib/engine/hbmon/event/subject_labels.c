@@ -1,7 +1,9 @@
 /*
- * Validates and looks up the labels of subjects, and matches selectors against them.
+ * Validates and looks up the labels (title, group, zone and so on) that hbmon.conf gives to
+ * senders, jobs, probes and monitors. Also evaluates selectors such as group=PATTERN.
  *
- * A type of section has the same name as the type of subject that it declares.
+ * The lookup relies on each type of section being named like the type of subject that it declares:
+ * the labels of a job are in a [job] section.
  */
 #include "engine/hbmon/event/subject_labels.h"
 

@@ -1,5 +1,7 @@
 /*
- * The labels of a subject, which come from its section in hbmon.conf and from matching patterns.
+ * The labels that hbmon.conf gives to a subject (a sender, job, probe or monitor): its title,
+ * group, zone, severity and dependencies. They come from the section with the subject's name, and
+ * from sections whose name is a pattern that matches it.
  */
 #ifndef ENGINE_HBMON_EVENT_SUBJECT_LABELS_H
 #define ENGINE_HBMON_EVENT_SUBJECT_LABELS_H

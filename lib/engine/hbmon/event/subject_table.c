@@ -1,7 +1,10 @@
 /*
- * Holds the last event and the conditions of each subject, and posts an event for each change.
+ * Holds the current state of each subject that a monitor watches (such as a sender, job or probe),
+ * and posts an event for each change. For each subject, the table stores the last event, and
+ * whether the subject is in maintenance, flapping or degraded.
  *
- * Every event carries its subject's complete state, so the last event suffices to restore it.
+ * Every event carries its subject's complete state, so the last event is enough to restore the
+ * subject after a restart.
  */
 #include "engine/hbmon/event/subject_table.h"
 

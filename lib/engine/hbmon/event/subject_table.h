@@ -1,9 +1,11 @@
 /*
- * The table of subjects, which are senders and jobs. It holds each subject's last event and its
- * conditions (core/detect/suppression).
+ * The table of everything that a monitor watches. These subjects are senders, jobs, probes,
+ * monitors, the quorum and alert receivers. The table holds each subject's last event, and whether
+ * the subject is in maintenance, flapping or degraded (core/detect/suppression).
  *
- * Every state change passes through this table, which decides whether it is announced and posts it
- * to the event queue.
+ * Every state change passes through this table, which posts the change to the event queue. The
+ * table also decides whether the change is announced, that is, whether it triggers hooks and
+ * alerts.
  */
 #ifndef ENGINE_HBMON_EVENT_SUBJECT_TABLE_H
 #define ENGINE_HBMON_EVENT_SUBJECT_TABLE_H
@@ -15,7 +17,10 @@
 struct config_sections;
 struct subject_table;
 
-/* A sender or job, stored compactly. Use subject_last_event and subject_name to read it. */
+/*
+ * One sender, job, probe, monitor, quorum or alert receiver (see enum subject_type), stored
+ * compactly. Use subject_last_event and subject_name to read it.
+ */
 struct subject {
 	struct suppression suppression;
 	/* private */
@@ -74,7 +79,7 @@ typedef uint64_t subject_prepare_fn(void *arg, struct subject *s, struct event *
 /* Set the table's one subject_prepare_fn, or remove it with NULL. */
 void subject_table_set_prepare(struct subject_table *s, subject_prepare_fn *prepare, void *arg);
 
-/* Record a state change of a sender or job, and post it to the event queue. */
+/* Record a state change of a subject, and post it to the event queue. */
 void subject_table_update(struct subject_table *s, const struct event *change);
 
 /* Apply a state change that was read from the journal. No event is posted. */

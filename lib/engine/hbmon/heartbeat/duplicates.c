@@ -1,8 +1,10 @@
 /*
- * Tracks additional processes that answer under a sender's name, and reports duplicates.
+ * Detects that several processes send heartbeats under the same sender name. A short overlap is a
+ * normal handover from an old process to a new one, and a long overlap is reported as a duplicate.
  *
- * The length of an overlap is measured on the clock of the untracked process, with send times that
- * must increase. Neither replayed nor delayed pongs can therefore turn a handover into a duplicate.
+ * The overlap is measured with the send times in the additional process's replies to pings. These
+ * times come from that process's own clock, and must increase. A replayed or delayed reply
+ * therefore cannot make a handover look like a duplicate.
  */
 #include "engine/hbmon/heartbeat/duplicates.h"
 

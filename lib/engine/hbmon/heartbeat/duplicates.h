@@ -1,10 +1,13 @@
 /*
- * Keeps track of additional processes that use the name of a sender.
+ * Detects that several processes send heartbeats under the same sender name.
  *
- * The failure detector of a sender tracks one process. Every other process that answers pings under
- * that name has a record here. A process that outlasts a handover is a duplicate, and makes the
- * sender degraded. When a duplicate falls silent, it changes places with the tracked process, so
- * that the failure detector and the observers examine it like any other sender.
+ * The failure detector follows one process per name, the tracked process. This module keeps a
+ * record of every other process that answers pings under that name. A short overlap is normal when
+ * a new process takes over from an old one. A process that overlaps for longer is a duplicate, and
+ * the sender is then reported as degraded.
+ *
+ * When a duplicate falls silent, it swaps roles with the tracked process, so that the failure
+ * detector and the other monitors examine it like any other silent sender.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_DUPLICATES_H
 #define ENGINE_HBMON_HEARTBEAT_DUPLICATES_H

@@ -1,8 +1,9 @@
 /*
- * Looks up in hbmon.conf which senders are expected, how long they may be absent, and when they
- * expire.
+ * Looks up in hbmon.conf which senders are expected, how long a sender may stay away after an
+ * orderly stop, and when the monitor forgets a sender that has stopped.
  *
- * A sender is declared by a section with its exact name. A pattern only supplies settings.
+ * A sender is expected (declared) only if a section has its exact name. A section whose name is a
+ * pattern only supplies settings to the senders that match.
  */
 #include "engine/hbmon/heartbeat/inventory.h"
 

@@ -1,8 +1,9 @@
 /*
- * The [sender] and [monitor] sections of hbmon.conf: which senders are expected, where senders and
- * monitors are located, and when the name of a sender expires. See hbmon.conf(5).
+ * Defines and queries the [sender] and [monitor] sections of hbmon.conf. They say which senders are
+ * expected, in which zones senders and monitors are, and when a sender that has stopped is declared
+ * down or forgotten. See hbmon.conf(5).
  *
- * In all functions, sections may be NULL.
+ * Every function accepts NULL for its `sections` argument.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_INVENTORY_H
 #define ENGINE_HBMON_HEARTBEAT_INVENTORY_H

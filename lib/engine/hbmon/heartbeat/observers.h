@@ -1,8 +1,7 @@
 /*
- * Exchanges views with the other monitors (observers) of the same senders.
- *
- * A monitor asks the others about each sender that it suspects, and answers their questions. Each
- * observer signs with its own derived key.
+ * Asks the other monitors of the same senders, called observers, whether they still hear a sender
+ * that this monitor suspects, and answers their questions in turn. Each monitor signs its messages
+ * with its own key, which is derived from the common monitor key.
  *
  *	o = observers_new(&config, "mon2:7788,mon3:7788");
  *	observers_ask(o, s);                       // repeatedly while s is suspect

@@ -1,8 +1,10 @@
 /*
- * Makes monitors that can talk agree on the state of each sender.
+ * Makes redundant monitors agree on the state of each sender, as long as they can reach each other.
  *
- * When a monitor and the newest shared note about a sender disagree, the newer evidence wins: the
- * monitor either writes a note or adopts the state. docs/PROTOCOLS.md has the design.
+ * Monitors publish what they know about a sender as an entry in the shared state, called a note. If
+ * a monitor's own state for a sender disagrees with the newest note, the more recent information
+ * wins: the monitor either publishes a new note or adopts the state in the note. docs/MONITORS.md
+ * has the design.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_SENDER_SYNC_H
 #define ENGINE_HBMON_HEARTBEAT_SENDER_SYNC_H

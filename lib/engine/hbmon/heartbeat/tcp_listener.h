@@ -1,9 +1,10 @@
 /*
- * Accepts TCP connections from senders and jobs.
+ * Accepts a monitor's TCP connections from heartbeat senders and from periodic jobs.
  *
- * A sender identifies itself and authenticates by answering a ping. The connection then stays idle,
- * and an orderly close suggests that the process has died; a reset does not. A job uses its
- * connection to deliver reports, and keeps it open while it runs.
+ * A sender states its name, and authenticates by answering a ping. Its connection then stays idle,
+ * and serves to detect a crash: a normal close (FIN) suggests that the process has died, whereas a
+ * reset, which may come from a firewall, does not. A job uses its connection to report its start
+ * and end, and keeps the connection open while it runs.
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_TCP_LISTENER_H
 #define ENGINE_HBMON_HEARTBEAT_TCP_LISTENER_H

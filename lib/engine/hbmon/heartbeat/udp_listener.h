@@ -1,5 +1,6 @@
 /*
- * Receives the UDP datagrams of senders and observers.
+ * Receives a monitor's UDP datagrams: the heartbeats and other messages of senders, and the
+ * messages of other monitors (observers).
  */
 #ifndef ENGINE_HBMON_HEARTBEAT_UDP_LISTENER_H
 #define ENGINE_HBMON_HEARTBEAT_UDP_LISTENER_H

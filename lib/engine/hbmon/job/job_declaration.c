@@ -1,5 +1,6 @@
 /*
- * Checks what the option table of a [job] section cannot express, and loads the schedules.
+ * Reads the [job] sections of hbmon.conf into a list of periodic jobs, and loads their schedules.
+ * Also checks the rules that involve several settings, such as that time-zone requires schedule.
  */
 #include "engine/hbmon/job/job_declaration.h"
 

@@ -1,5 +1,6 @@
 /*
- * The jobs that the [job] sections of one configuration declare.
+ * Reads the [job] sections of hbmon.conf into a list of periodic jobs, each with its name, its
+ * schedule and the rule that decides when it has failed.
  */
 #ifndef ENGINE_HBMON_JOB_JOB_DECLARATION_H
 #define ENGINE_HBMON_JOB_JOB_DECLARATION_H

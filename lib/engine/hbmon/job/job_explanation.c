@@ -1,7 +1,9 @@
 /*
- * Describes in words a job failure that has no output of its own, such as a missed run.
+ * Writes a one-line explanation of a job failure that comes with no output from the job, such as a
+ * missed run.
  *
- * The text depends only on the shared records and the declaration, so all monitors write the same.
+ * The text depends only on the job's configuration and on the records that the monitors share, so
+ * all monitors write the same text.
  */
 #include "engine/hbmon/job/job_explanation.h"
 

@@ -1,5 +1,7 @@
 /*
- * Describes the failures that have no output of their own, for the output field of an event.
+ * Writes a one-line explanation when a periodic job has missed a run, hangs, or has disappeared
+ * during a run. Such a failure comes with no output from the job, so the explanation fills the
+ * output field of the event.
  */
 #ifndef ENGINE_HBMON_JOB_JOB_EXPLANATION_H
 #define ENGINE_HBMON_JOB_JOB_EXPLANATION_H

@@ -1,5 +1,5 @@
 /*
- * Defines the keys of a [job] section.
+ * Defines the settings of a [job] section of hbmon.conf, which declares a periodic job.
  */
 #include "engine/hbmon/job/job_section.h"
 

@@ -1,4 +1,7 @@
-/* Creates a schedule (core/schedule/schedule.h) in a zone of the host's time zone database. */
+/*
+ * Creates the schedule of a periodic job (core/schedule/schedule.h) from a cron expression and the
+ * name of a time zone, which is looked up in the host's time zone database.
+ */
 #ifndef ENGINE_HBMON_JOB_SCHEDULE_OPEN_H
 #define ENGINE_HBMON_JOB_SCHEDULE_OPEN_H
 

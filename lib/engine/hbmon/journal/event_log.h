@@ -5,11 +5,16 @@
  *	DIR/events		the current file: a checkpoint, followed by newer lines
  *	DIR/events.1, .2, ...	rotated files, of which EVENT_LOG_FILES_MAX are kept
  *
- * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded. Other
- * corrupt lines are skipped with a warning, and empty lines silently. Each file starts with the
- * line "format N", and a file of another format is refused. Format 1 had no such line.
+ * A checkpoint is a group of lines that holds the complete state, so recovery needs only the
+ * current file.
  *
- * The current file has spare blocks beyond its end, so it can grow a little on a full disk.
+ * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded. Other
+ * corrupt lines are skipped with a warning, and empty lines are skipped silently. Each file starts
+ * with the line "format N", and a file of another format is refused. Files of format 1 had no such
+ * line.
+ *
+ * Spare disk blocks are preallocated beyond the end of the current file, so the file can still grow
+ * a little when the disk is full.
  */
 #ifndef ENGINE_HBMON_JOURNAL_EVENT_LOG_H
 #define ENGINE_HBMON_JOURNAL_EVENT_LOG_H

@@ -2,8 +2,9 @@
  * The journal's record of when the monitor itself was running, so that reports and the status page
  * can exclude the time during which it was stopped or suspended.
  *
- * The monitor writes a line at start-up, every UPTIME_MARK_MS, and at shutdown. Each holds the gap
- * that has just ended, which is usually empty.
+ * The monitor writes an uptime line at start-up, every UPTIME_MARK_MS, and at shutdown. Each line
+ * holds the start and the end of the period just before it in which the monitor was not running.
+ * Usually the monitor has been running all along, and that period is empty.
  */
 #ifndef ENGINE_HBMON_JOURNAL_UPTIME_H
 #define ENGINE_HBMON_JOURNAL_UPTIME_H

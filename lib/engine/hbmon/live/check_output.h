@@ -1,6 +1,9 @@
 /*
- * Holds the output of one check of hbmon until, in temporary files without names. The check writes
- * to pipes, because it would truncate a file by opening /dev/stdout.
+ * Captures the output of one run of the command that `hbmon until` repeats (the check), in unnamed
+ * temporary files.
+ *
+ * The command writes to pipes, and this module copies the data to the files. If the command wrote
+ * to a file directly, it would truncate that file whenever it opened /dev/stdout.
  */
 #ifndef ENGINE_HBMON_LIVE_CHECK_OUTPUT_H
 #define ENGINE_HBMON_LIVE_CHECK_OUTPUT_H

@@ -1,8 +1,10 @@
 /*
- * Runs the user's command with the live names, between the rounds of checks.
+ * Implements `hbmon live NAME... -- COMMAND`, which alternately checks which of the names are live,
+ * and runs the user's command with the live names on its standard input.
  *
- * The command stays in this process group, so it can use the terminal. This process is not a
- * subreaper, so a daemon that the command has started is not its descendant, and is never signaled.
+ * The command stays in hbmon's process group, so it can use the terminal. hbmon does not become a
+ * subreaper. A daemon that the command starts therefore ceases to be a descendant of hbmon, and
+ * hbmon never sends it a signal.
  */
 #include "engine/hbmon/live/controller.h"
 

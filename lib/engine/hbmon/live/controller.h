@@ -1,5 +1,6 @@
 /*
- * The controller of hbmon live, which runs a command with the live names on its standard input.
+ * Implements `hbmon live NAME... -- COMMAND`. This loop, called the controller, alternately checks
+ * which of the names are live, and runs the command with the live names on its standard input.
  */
 #ifndef ENGINE_HBMON_LIVE_CONTROLLER_H
 #define ENGINE_HBMON_LIVE_CONTROLLER_H

@@ -1,8 +1,9 @@
 /*
- * Restores the inherited attributes of this process before exec.
+ * Saves the process attributes that hbmon has inherited, such as the signal mask, and restores them
+ * before hbmon replaces itself with the user's command.
  *
- * The calls whose results are ignored fail only for an attribute that cannot have changed, such as
- * the disposition of SIGKILL.
+ * Some system calls are not checked for errors. They can fail only for an attribute that cannot
+ * have changed anyway, such as the disposition of SIGKILL.
  */
 #include "engine/hbmon/live/inherited.h"
 

@@ -1,6 +1,7 @@
 /*
- * Saves the attributes of this process that a tool may change and that survive exec, so that a
- * command which replaces the tool starts as if the tool's caller had run it.
+ * Saves and restores the process attributes that survive exec, such as the signal mask and the
+ * limit on open files. hbmon may change them before it replaces itself with the user's command.
+ * Restoring them lets the command start as if hbmon's caller had run it directly.
  */
 #ifndef ENGINE_HBMON_LIVE_INHERITED_H
 #define ENGINE_HBMON_LIVE_INHERITED_H

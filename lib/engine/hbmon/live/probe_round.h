@@ -1,5 +1,6 @@
 /*
- * Gives each name a verdict by probing it, with a bounded number of checks at a time.
+ * Finds out which names are live by running health checks against them, for `hbmon live` and
+ * `hbmon wait`. One round checks all names, with a limit on the number of concurrent checks.
  *
  *	probe_round_start(round);
  *	loop_run(loop);			the round stops the loop when it ends

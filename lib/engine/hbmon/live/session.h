@@ -1,6 +1,9 @@
 /*
- * Makes the rounds of hbmon live and hbmon wait, from probes or from a monitor. Its functions block
- * until they have a result, and log their own failures. A termination signal ends them early.
+ * Runs the rounds of `hbmon live` and `hbmon wait`. A round finds out which of the user's names are
+ * live, either by running health checks or by asking a monitor.
+ *
+ * The functions block until they have a result, and log their own failures. A termination signal
+ * makes them return early.
  */
 #ifndef ENGINE_HBMON_LIVE_SESSION_H
 #define ENGINE_HBMON_LIVE_SESSION_H

@@ -1,12 +1,13 @@
 /*
  * Formats a notification as alerts for the API of Prometheus Alertmanager.
  *
- * Alertmanager identifies an alert by its labels. They therefore contain nothing that differs
- * between monitors or changes during an incident; all of that goes into annotations.
+ * Alertmanager identifies an alert by its labels. The labels therefore contain nothing that differs
+ * between monitors or changes during an incident; such values go into annotations.
  *
- * A firing alert has no endsAt, so Alertmanager expires it after its resolve_timeout. With an
- * explicit endsAt, Alertmanager would ignore a resolution whose time is still in the future by its
- * own clock, and even a small clock offset would keep the alert firing.
+ * A firing alert is sent without an end time (endsAt), so Alertmanager expires it after its
+ * resolve_timeout. If the firing alert had an explicit endsAt, Alertmanager would ignore a later
+ * resolution whose time is still in the future by Alertmanager's clock. Even a small clock offset
+ * would then keep the alert firing.
  */
 #include "engine/hbmon/notify/alertmanager.h"
 

@@ -1,7 +1,8 @@
 /*
- * Delivers a message to the standard input of a shell command.
+ * Delivers an alert by running a receiver's shell command, and writing the message to the command's
+ * standard input.
  *
- * The end of the command's output becomes part of the error message.
+ * If the command fails, the last part of its output is included in the error message.
  */
 #include "engine/hbmon/notify/command_delivery.h"
 

@@ -1,5 +1,6 @@
 /*
- * Delivers a message by writing it to the standard input of a shell command.
+ * Delivers an alert by running a receiver's shell command, and writing the message to the command's
+ * standard input.
  */
 #ifndef ENGINE_HBMON_NOTIFY_COMMAND_DELIVERY_H
 #define ENGINE_HBMON_NOTIFY_COMMAND_DELIVERY_H

@@ -1,7 +1,9 @@
 /*
- * Warns about secrets, patterns and alert routes in hbmon.conf that are probably mistakes.
+ * Warns about probable mistakes in hbmon.conf: secrets in world-readable files, section patterns
+ * that match nothing, and alerts that would reach no receiver.
  *
- * A configuration may have thousands of subjects, so similar findings share one warning.
+ * A configuration may declare thousands of senders, jobs and probes, so similar findings are
+ * combined into one warning.
  */
 #include "engine/hbmon/notify/config_warnings.h"
 

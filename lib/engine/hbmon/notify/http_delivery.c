@@ -1,7 +1,7 @@
 /*
- * Sends a message to a receiver's URL, with the receiver's headers and TLS settings.
+ * Sends an alert to a receiver's URL, with the receiver's headers and TLS settings.
  *
- * URLs and headers may contain secrets, so messages show only the host.
+ * URLs and headers may contain secrets, so error messages show only the host of a URL.
  */
 #include "engine/hbmon/notify/http_delivery.h"
 

@@ -1,8 +1,10 @@
 /*
- * Delivers messages to the URLs of a [receiver] section, with its headers and TLS settings.
+ * Delivers alerts over HTTP to the URLs of a [receiver] section, with the headers and TLS settings
+ * of that section.
  *
- * Each receiver has its own HTTP client, and each request has its own connection. Error messages
- * contain neither the path of a URL nor the value of a header, even if the server repeats them.
+ * Each receiver has its own HTTP client, and each request has its own connection. The path of a URL
+ * and the value of a header may be secret, so error messages never contain them, even if the server
+ * repeats them in its response.
  */
 #ifndef ENGINE_HBMON_NOTIFY_HTTP_DELIVERY_H
 #define ENGINE_HBMON_NOTIFY_HTTP_DELIVERY_H

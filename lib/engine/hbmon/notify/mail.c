@@ -1,9 +1,10 @@
 /*
- * Formats a notification as a MIME mail for sendmail.
+ * Formats an alert as a MIME mail for sendmail, with headers that make related mails form a thread.
  *
- * Every mail refers to a message ID for each of its incidents. No mail has those IDs, but mail
- * readers put all mails that refer to one into the same thread. A recovery or reminder about the
- * same incidents as the original alert is also a reply to it.
+ * The References header lists a made-up message ID for each incident in the mail, up to
+ * REFERENCES_MAX. No real mail has such an ID, but mail readers put all mails that refer to the
+ * same ID into one thread. If a recovery notice or a reminder covers the same incidents as the
+ * original alert, it is also a reply to that alert.
  *
  * All monitors give the same alert the same Message-ID, so a duplicate can be recognized.
  */

@@ -1,6 +1,6 @@
 /*
- * Renders a notification as the fields and the JSON that receivers send. The sentences come from
- * wording.c.
+ * Renders an alert notification as the text fields and the JSON object that are sent to receivers.
+ * The English sentences come from wording.c.
  */
 #include "engine/hbmon/notify/message.h"
 

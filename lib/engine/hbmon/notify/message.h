@@ -1,9 +1,10 @@
 /*
- * Renders a notification for people and for programs. Every type of receiver uses this rendering.
+ * Renders an alert notification as text fields for people, such as a summary, and as JSON for
+ * programs. Every type of receiver builds its message from this rendering.
  *
- * All text is valid UTF-8 without control characters, except that the fields text and output may
- * contain newlines and tabs. The rendering does not depend on the current time, so a retry sends
- * the same message.
+ * All fields are valid UTF-8 without control characters, except that the fields "text" and "output"
+ * may contain newlines and tabs. The rendering does not depend on the current time, so a retry
+ * sends the same message.
  */
 #ifndef ENGINE_HBMON_NOTIFY_MESSAGE_H
 #define ENGINE_HBMON_NOTIFY_MESSAGE_H

@@ -1,5 +1,6 @@
 /*
- * Defines the keys of a [receiver] section, and makes the checks that need no file.
+ * Defines the settings of a [receiver] section of hbmon.conf, and validates them as far as is
+ * possible without reading the files that they name.
  */
 #include "engine/hbmon/notify/receiver_settings.h"
 

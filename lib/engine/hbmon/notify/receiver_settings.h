@@ -1,5 +1,6 @@
 /*
- * The keys of a [receiver] section. Private to engine/hbmon/notify.
+ * The settings of a [receiver] section of hbmon.conf, which declares a destination for alerts.
+ * Private to engine/hbmon/notify.
  */
 #ifndef ENGINE_HBMON_NOTIFY_RECEIVER_SETTINGS_H
 #define ENGINE_HBMON_NOTIFY_RECEIVER_SETTINGS_H

@@ -1,8 +1,10 @@
 /*
- * Hides the secrets of a request wherever a server's response repeats them.
+ * Masks the secrets of an HTTP request wherever the server's response repeats them, so that the
+ * response can be quoted in an error message.
  *
- * The text is searched three times: as it is, without JSON escapes, and also without percent
- * escapes. Each of these views knows where its bytes came from.
+ * Three versions of the response are searched: the original, one with JSON escapes decoded, and one
+ * with percent escapes decoded as well. Each version records the original position of its bytes, so
+ * that a match can be masked in the original.
  */
 #include "engine/hbmon/notify/secret_mask.h"
 

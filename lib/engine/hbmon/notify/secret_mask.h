@@ -1,8 +1,10 @@
 /*
- * Hides secrets in the text of a server, which may repeat parts of a request.
+ * Masks secrets in an HTTP server's response before the response is quoted in an error message. A
+ * server may repeat parts of the request, such as a token from the URL or from a header.
  *
- * A secret is recognized as it is and in base64, and each of these also with the escapes of JSON or
- * of URLs. So is the start of a secret, because the text may have been truncated.
+ * A secret is recognized both literally and in base64, and either form may also be JSON-escaped or
+ * percent-encoded. The beginning of a secret is masked too, because the response may have been
+ * truncated in the middle of the secret.
  */
 #ifndef ENGINE_HBMON_NOTIFY_SECRET_MASK_H
 #define ENGINE_HBMON_NOTIFY_SECRET_MASK_H

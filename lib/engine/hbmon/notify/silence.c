@@ -1,9 +1,13 @@
 /*
- * Creates, renews and deletes this monitor's silences in Alertmanager.
+ * Creates, renews and deletes the silences with which this monitor stops Alertmanager's reminders
+ * about incidents that are acknowledged or in maintenance.
  *
- * Posting a silence with its ID extends it if its matchers and starting second are the same.
- * Otherwise Alertmanager replaces it without a gap, and returns a new ID. A silence also hides the
- * recovery of its alerts, so it is replaced or deleted as soon as an incident leaves the set.
+ * To update a silence, the monitor posts it again with its ID. If the matchers and the start time
+ * (to the second) are unchanged, Alertmanager extends the silence. Otherwise Alertmanager replaces
+ * the silence without a gap, and returns a new ID.
+ *
+ * A silence also suppresses the recovery notices of its alerts. It is therefore replaced or deleted
+ * as soon as one of its incidents should no longer be silenced.
  */
 #include "engine/hbmon/notify/silence.h"
 

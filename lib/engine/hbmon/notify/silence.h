@@ -1,8 +1,10 @@
 /*
- * Silences a set of incidents in Alertmanager, which would otherwise keep reminding people of them.
+ * Maintains a silence in Prometheus Alertmanager for the incidents that are acknowledged or in
+ * maintenance. Alertmanager would otherwise keep sending reminders about them.
  *
- * Each URL of the receiver gets one silence, which matches the incidents by ID and therefore never
- * covers a later incident. It expires soon unless it is renewed, so nothing needs to be stored.
+ * The monitor creates one silence at each URL of the receiver. The silence matches the incidents by
+ * ID, and therefore never covers a later incident. It expires soon unless the monitor renews it, so
+ * the monitor need not remember it across a restart.
  */
 #ifndef ENGINE_HBMON_NOTIFY_SILENCE_H
 #define ENGINE_HBMON_NOTIFY_SILENCE_H

@@ -1,8 +1,10 @@
 /*
- * Removes resolved incidents from the Alertmanager silences of all monitors.
+ * Removes resolved incidents from the Alertmanager silences of all monitors, because a silence
+ * would suppress the recovery notice.
  *
- * The silences are listed, and then changed one at a time. A silence that also covers other
- * incidents is replaced by one with the same end, so that those stay silenced without a gap.
+ * The module requests the list of silences, and then changes them one at a time. If a silence also
+ * covers other incidents, it is replaced by a silence for only those incidents, with the same end
+ * time, so that they stay silenced without a gap.
  */
 #include "engine/hbmon/notify/unsilence.h"
 

@@ -1,8 +1,10 @@
 /*
- * Removes resolved incidents from all silences that any monitor has created in Alertmanager.
+ * Removes resolved incidents from the Alertmanager silences that any monitor has created, before
+ * their recovery is sent.
  *
- * Alertmanager drops the recovery of a silenced alert, and a monitor that has crashed cannot update
- * its own silence. Silences that people have created are never changed.
+ * Alertmanager sends no recovery notice for an alert that is silenced. Each monitor normally
+ * updates its own silence, but a monitor that has crashed cannot do so. Silences that people have
+ * created are never changed.
  */
 #ifndef ENGINE_HBMON_NOTIFY_UNSILENCE_H
 #define ENGINE_HBMON_NOTIFY_UNSILENCE_H

@@ -1,7 +1,8 @@
 /*
- * Builds, signs and sends the request of a webhook receiver.
+ * Builds, signs and sends the HTTP request that delivers an alert to a webhook receiver.
  *
- * The built-in templates use only what a section can specify too.
+ * The built-in templates (ntfy and Slack) need no special features: a user could configure the same
+ * requests in a [receiver] section.
  */
 #include "engine/hbmon/notify/webhook.h"
 

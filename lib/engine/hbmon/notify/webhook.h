@@ -1,5 +1,6 @@
 /*
- * Formats the requests of a webhook: a JSON object, or the expansion of a template.
+ * Builds and sends the HTTP request that delivers an alert to a webhook receiver. The body is a
+ * JSON object, or the expansion of a template.
  *
  * The headers follow Standard Webhooks (standardwebhooks.com):
  *

@@ -1,8 +1,9 @@
 /*
- * Writes the English summary and text of a notification.
+ * Writes the English one-line summary and the longer text of an alert notification.
  *
- * The first incidents of a notification are described in full if there are few, and otherwise with
- * one line each. Both the summary and the text begin with the most important incident.
+ * If a notification has few incidents, the text describes them in full. Otherwise it lists the
+ * first incidents with one line each, and counts the rest. Both the summary and the text begin with
+ * the most important incident.
  */
 #include "engine/hbmon/notify/wording.h"
 

@@ -1,8 +1,9 @@
 /*
- * Derives the secret IDs in ping URLs, and maps them to the names of jobs.
+ * Derives the secret IDs in the URLs at which jobs report over HTTP (/ping/ID), and maps these IDs
+ * to job names.
  *
- * The table is indexed by a cryptographic hash of each ID. The timing of a lookup can therefore
- * reveal only parts of a hash, from which no ID can be computed.
+ * To prevent timing attacks, the table is indexed by a cryptographic hash of each ID. The duration
+ * of a lookup can reveal only parts of a hash, from which no ID can be computed.
  */
 #include "engine/hbmon/ping/ping_ids.h"
 

@@ -1,8 +1,10 @@
 /*
- * Maps the secret IDs in ping URLs to the names of jobs.
+ * Maps ping IDs to job names. A job can report to a monitor by requesting the URL /ping/ID, in
+ * which the secret ID identifies and authenticates the job.
  *
- * A job's ID is its ping-id, or else a UUID that is derived from the monitor's key and the job's
- * name. During key rotation, such a job has one ID for each key.
+ * A job's ID is its ping-id setting or, by default, a UUID that is derived from the monitor's key
+ * and the job's name. During key rotation there are two monitor keys, so a job without a ping-id
+ * has two valid IDs.
  */
 #ifndef ENGINE_HBMON_PING_PING_IDS_H
 #define ENGINE_HBMON_PING_PING_IDS_H

@@ -1,9 +1,10 @@
 /*
- * Receives job reports over HTTP, and passes them to the job tracker.
+ * Receives the start and end reports of periodic jobs over HTTP, and passes them to the job
+ * tracker.
  *
- * A request waits for its response until the report is durable. The connection limit bounds the
- * number of waiting requests. No part of a URL is ever logged, because a mistyped ID is still
- * mostly secret.
+ * The server responds to a request only when its report is durable. The limit on connections also
+ * bounds the number of requests that wait for this. No part of a URL is ever logged: the URL
+ * contains the job's secret ID, and even a mistyped ID would reveal most of that secret.
  */
 #include "engine/hbmon/ping/ping_server.h"
 

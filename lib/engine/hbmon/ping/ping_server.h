@@ -1,7 +1,8 @@
 /*
- * Receives job reports over HTTP (--ping-listen) and passes them to the job tracker. The secret ID
- * in the URL authenticates a client. The server has no other route, so a host that may report
- * learns nothing about other subjects. See hbmon-jobs(5).
+ * The HTTP server (--ping-listen) at which periodic jobs report their start and end. It passes the
+ * reports to the job tracker. A secret ID in the URL authenticates the job. The server offers
+ * nothing else, so a host that may send reports learns nothing about other jobs, senders or probes.
+ * See hbmon-jobs(5).
  *
  *	s = ping_server_new(&config);
  *	r = ping_server_start(s, &settings, &err);

@@ -1,7 +1,8 @@
 /*
- * Parses a ping URL into the job's ID, the action and the ID of the run.
+ * Parses the URL with which a periodic job reports over HTTP into the job's secret ID, the action
+ * (start, end or log) and the ID of the run.
  *
- * No valid URL needs percent-encoding, so none is decoded.
+ * No valid URL needs percent-encoding, so percent escapes are not decoded.
  */
 #include "engine/hbmon/ping/ping_url.h"
 

@@ -1,5 +1,6 @@
 /*
- * Parses the URLs with which jobs report over HTTP. The scheme is that of healthchecks:
+ * Parses the URLs with which periodic jobs report over HTTP. They have the same form as those of
+ * the healthchecks.io service:
  *
  *	/ping/ID[/start|/fail|/log|/EXIT-STATUS][?rid=RUN]
  */

@@ -1,8 +1,10 @@
 /*
- * Runs network and command checks under a timeout, and consults the canary about network failures.
+ * Runs health checks, over the network or as shell commands, with a timeout.
  *
- * While any check runs, a timer ticks, and its lateness measures how long this process was stalled:
- * stopped, swapped out, suspended or busy. That time is not held against the target.
+ * A target is not blamed for this host's own problems. If the network could explain a failure, the
+ * canary, a known-good target, is checked to see whether this host is cut off. In addition, a timer
+ * ticks while any check runs. A late tick shows how long this process was stalled (stopped, swapped
+ * out, suspended or busy), and that time is not counted against the target.
  */
 #include "engine/hbmon/probe/probe.h"
 

@@ -1,10 +1,13 @@
 /*
- * Checks one address with a TCP connection, a ping, a TLS handshake or an HTTP request.
+ * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a TLS
+ * handshake or an HTTP request.
  *
- * The process is blamed whenever its host has answered, even if only to refuse the connection.
+ * A failure is attributed to the target's process, and not to its host, whenever the host has
+ * answered, even if only to refuse the connection.
  *
- * An HTTP or TLS check connects as a TCP check does, and then passes the socket to libcurl, which
- * could not tell a missing route on this host from an error that came back from the network.
+ * For an HTTP or TLS check, this module opens the TCP connection itself, and then passes the socket
+ * to libcurl. If libcurl made the connection, a missing route on this host could not be told apart
+ * from an error that came back from the network.
  */
 #include "engine/hbmon/probe/probe_attempt.h"
 

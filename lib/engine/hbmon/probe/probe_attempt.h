@@ -1,6 +1,7 @@
 /*
- * The part of a check that concerns one address: a TCP connection, a ping, a TLS handshake, or one
- * HTTP request on a new connection. Private to probe.c, which enforces the timeout.
+ * Checks one IP address of a health check's target, with a TCP connection, an ICMP ping, a TLS
+ * handshake, or one HTTP request on a new connection. This module is internal to the health checks
+ * of probe.c, which enforces the timeout.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_ATTEMPT_H
 #define ENGINE_HBMON_PROBE_PROBE_ATTEMPT_H

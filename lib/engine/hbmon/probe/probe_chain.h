@@ -1,6 +1,7 @@
 /*
- * The network part of a check: the target URL and the chain of redirects that it leads to. All
- * addresses of each URL are tried in parallel. Private to probe.c, which enforces the timeout.
+ * Performs the network part of a health check: it contacts the target URL, and follows any chain of
+ * HTTP redirects. All IP addresses of each URL are tried in parallel. This module is private to
+ * probe.c, which enforces the timeout.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_CHAIN_H
 #define ENGINE_HBMON_PROBE_PROBE_CHAIN_H

@@ -1,5 +1,6 @@
 /*
- * Opens a probe whose settings come from the command line.
+ * Builds the specification of a health check (probe_spec.h) from command-line options, for
+ * `hbmon probe`, `hbmon live` and `hbmon wait`.
  */
 #include "engine/hbmon/probe/probe_command_line.h"
 

@@ -1,5 +1,6 @@
 /*
- * Opens a probe whose settings come from the command line, for hbmon probe, live and wait.
+ * Builds the specification of a health check (probe_spec.h) from command-line options, for
+ * `hbmon probe`, `hbmon live` and `hbmon wait`.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_COMMAND_LINE_H
 #define ENGINE_HBMON_PROBE_PROBE_COMMAND_LINE_H

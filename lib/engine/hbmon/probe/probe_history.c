@@ -1,10 +1,13 @@
 /*
- * Sums the checks of a probe in time buckets, and saves and restores those buckets.
+ * Sums up the results of a probe's health checks in time buckets, and saves and restores those
+ * buckets as lines of the journal.
  *
- * Each range is a ring, in which a bucket's start time determines its place.
+ * Each time range (an hour, a day and 30 days) has a ring buffer of buckets, in which a bucket's
+ * start time determines its index.
  *
- * A saved line is "checks NAME RANGE START TOTAL CHECKS FAILED MAX LOST", separated by tabs, with
- * LOST in two's complement.
+ * A saved line is "checks NAME RANGE START TOTAL CHECKS FAILED MAX LOST", separated by tabs. The
+ * last six fields are the members of struct probe_bucket. LOST can be negative, and is written as
+ * an unsigned number in two's complement.
  */
 #include "engine/hbmon/probe/probe_history.h"
 

@@ -1,8 +1,11 @@
 /*
- * The checks of one probe, summed in buckets for the last hour, day and 30 days.
+ * Keeps statistics of a probe's health checks (counts, failures and latency) in time buckets that
+ * cover the last hour, the last day and the last 30 days.
  *
- * Availability is first computed from events, which lag behind the checks and ignore sporadic
- * failures. lost_ms is the correction that makes it agree with the checks.
+ * The buckets also correct the probe's availability. Availability is first computed from the
+ * probe's up and down events, but these lag behind the checks and ignore sporadic failures. Each
+ * bucket therefore stores the downtime to add or subtract (lost_ms) so that the result agrees with
+ * the checks.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_HISTORY_H
 #define ENGINE_HBMON_PROBE_PROBE_HISTORY_H

@@ -1,7 +1,8 @@
 /*
- * Builds the request text of HTTP and STARTTLS checks, and matches expected HTTP statuses.
+ * Protocol helpers for health checks: formats the URL of an HTTP request, matches a status against
+ * a list of expected statuses, and provides the STARTTLS dialogs of FTP and LDAP.
  *
- * Requests follow RFC 9112.
+ * HTTP requests follow RFC 9112.
  */
 #include "engine/hbmon/probe/probe_http.h"
 

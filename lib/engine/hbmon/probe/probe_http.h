@@ -1,6 +1,7 @@
 /*
- * The text of an HTTP check: its request, and the statuses that it expects. Also that of
- * STARTTLS where libcurl cannot be used. This module does no I/O.
+ * Protocol helpers for health checks. They format the URL of an HTTP request, and match the
+ * response's status against the expected statuses. They also provide the STARTTLS dialogs of FTP
+ * and LDAP, for which libcurl cannot be used. This module does no I/O.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_HTTP_H
 #define ENGINE_HBMON_PROBE_PROBE_HTTP_H

@@ -1,5 +1,5 @@
 /*
- * Lists the kinds of probe by scheme.
+ * The table that maps the URL scheme of a probe's target to the kind of health check to perform.
  */
 #include "engine/hbmon/probe/probe_kind.h"
 

@@ -1,5 +1,7 @@
 /*
- * The kinds of probe. The scheme of a target selects its kind, which says how it is checked.
+ * Describes the kinds of health check. The URL scheme of a target, such as tcp or https, selects
+ * the kind. The kind says what must succeed: a ping, a TCP connection, a TLS handshake or an HTTP
+ * request.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_KIND_H
 #define ENGINE_HBMON_PROBE_PROBE_KIND_H

@@ -1,7 +1,8 @@
 /*
- * Defines the keys of a [probe] section.
+ * Defines the settings of a [probe] section of hbmon.conf, which declares a periodic health check.
  *
- * Values are validated by probe_spec, whose messages never quote a secret.
+ * The values may contain secrets, so they are validated not here but in probe_spec.c, whose error
+ * messages never quote a secret.
  */
 #include "engine/hbmon/probe/probe_settings.h"
 

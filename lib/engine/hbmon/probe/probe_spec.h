@@ -1,6 +1,7 @@
 /*
- * A probe's validated settings, together with the contents of the files that they name. A spec is
- * immutable and reference counted, so that a check in progress survives a reload.
+ * The specification (spec) of a health check: its validated settings, together with the contents of
+ * the files that they name. A spec is immutable and reference counted, so that a running check can
+ * keep using it after the configuration has been reloaded.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_SPEC_H
 #define ENGINE_HBMON_PROBE_PROBE_SPEC_H

@@ -1,6 +1,8 @@
 /*
- * The probes that a monitor runs. The table schedules their checks, shares its votes with the other
- * monitors, and reports state changes to the subject table; see probe_health.h for the rules.
+ * Runs the probes (periodic health checks) that hbmon.conf declares. The table schedules their
+ * checks, and tells the other monitors whether each probe passes or fails here; this is the
+ * monitor's vote. It passes state changes to the subject table, which posts them as events.
+ * probe_health.h has the rules by which the votes determine the state.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_TABLE_H
 #define ENGINE_HBMON_PROBE_PROBE_TABLE_H

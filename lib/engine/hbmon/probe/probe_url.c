@@ -1,7 +1,9 @@
 /*
- * Parses the URLs of probes, resolves redirects, and decides which of them are trusted.
+ * Parses the target URLs of health checks, resolves redirects, and decides whether the target's
+ * credentials may be sent to a redirect's URL.
  *
- * Paths are not normalized, except for the leading dot segments of a relative redirect.
+ * Paths are not normalized, except that "." and ".." are resolved at the start of a relative
+ * redirect.
  */
 #include "engine/hbmon/probe/probe_url.h"
 

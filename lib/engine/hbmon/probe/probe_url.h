@@ -1,5 +1,6 @@
 /*
- * The rules for the URLs of probes and of the redirects that they follow (RFC 3986).
+ * Parses the target URLs of health checks, resolves the redirects that a check follows (RFC 3986),
+ * and decides whether the target's credentials may be sent to a redirect's URL.
  */
 #ifndef ENGINE_HBMON_PROBE_PROBE_URL_H
 #define ENGINE_HBMON_PROBE_PROBE_URL_H

@@ -1,8 +1,9 @@
 /*
- * Forwards a job's output through pipes, and keeps its end for the report.
+ * Forwards the output of a job under `hbmon run` through pipes, and keeps the last part of that
+ * output for the report to the monitors.
  *
- * A pipe is closed early only if its destination is a broken pipe. The job then gets the SIGPIPE
- * that it would get without the wrapper.
+ * If forwarding fails with EPIPE, the job's pipe is closed too, so the job gets the SIGPIPE that it
+ * would get without hbmon. After any other write error, the pipe stays open.
  */
 #include "engine/hbmon/sender/job_output.h"
 

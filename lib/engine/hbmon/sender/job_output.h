@@ -1,8 +1,9 @@
 /*
- * Forwards the standard output and standard error of a job, and keeps their end for its report.
+ * Forwards the standard output and standard error of a job under `hbmon run` through pipes, and
+ * keeps the last part of that output for the report to the monitors.
  *
- * The pipes outlive the command, because its descendants may still write to them, as tee(1) in a
- * process substitution does.
+ * The pipes stay open after the command has exited, because its descendants may still write to
+ * them, as tee(1) in a process substitution does.
  */
 #ifndef ENGINE_HBMON_SENDER_JOB_OUTPUT_H
 #define ENGINE_HBMON_SENDER_JOB_OUTPUT_H

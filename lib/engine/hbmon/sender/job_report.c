@@ -1,8 +1,10 @@
 /*
- * Delivers the reports of a job to one monitor over TCP, and reconnects after a failure.
+ * Delivers the start and end reports of a job under `hbmon run` to one monitor over TCP, and
+ * reconnects after a failure.
  *
- * An attempt consists of a name lookup, a connection to the first address that works, a handshake,
- * and the reports. Reports may be repeated, because monitors recognize runs by their IDs.
+ * Each attempt resolves the monitor's name, connects to the first address that works,
+ * authenticates, and sends the reports. It is safe to send a report twice, because monitors
+ * recognize each run by its ID.
  */
 #include "engine/hbmon/sender/job_report.h"
 

@@ -1,8 +1,10 @@
 /*
- * Delivers the reports of a job to one monitor over TCP, one at a time.
+ * Delivers the start and end reports of a job under `hbmon run` to one monitor over TCP, one report
+ * at a time.
  *
- * While the job runs, the reporter stays connected, because the monitor takes a closed connection
- * for a killed run. It reconnects whenever the connection breaks, and repeats the start report.
+ * While the job runs, the reporter stays connected, because the monitor interprets a closed
+ * connection as a sign that the run was killed. Whenever the connection breaks, the reporter
+ * reconnects and sends the start report again.
  */
 #ifndef ENGINE_HBMON_SENDER_JOB_REPORT_H
 #define ENGINE_HBMON_SENDER_JOB_REPORT_H

@@ -1,9 +1,14 @@
 /*
- * Receives the sd_notify(3) messages of a command, and detects when the command hangs.
+ * Receives the sd_notify(3) messages of the command that `hbmon send` runs, and detects when the
+ * command hangs.
  *
- * The socket has a path, which a sandbox can hide. It accepts messages from this user, root and
- * descendants. Without a writable TMPDIR, it gets an abstract name, which any process can reach,
- * and then accepts only descendants. That loses the message of a sender that exits at once.
+ * The notification socket normally has a path in the file system, which a sandbox can hide from
+ * other processes. Messages are then accepted from hbmon's user, from root and from hbmon's
+ * descendants.
+ *
+ * Without a writable TMPDIR, the socket gets an abstract name instead. Any process can reach such a
+ * name, so only messages from descendants are accepted. A message is then lost if the process that
+ * sent it exits before hbmon has identified that process.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "engine/hbmon/sender/notify.h"

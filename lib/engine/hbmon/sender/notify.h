@@ -1,6 +1,7 @@
 /*
- * Receives sd_notify(3) messages from a command, and detects that it hangs while it starts, runs
- * or stops. Known lines are forwarded to systemd if it started this process.
+ * Receives the sd_notify(3) messages of the command that `hbmon send` runs, and detects when that
+ * command hangs during start-up, operation or shutdown. If systemd has started hbmon, the
+ * recognized lines of each message are also forwarded to systemd.
  */
 #ifndef ENGINE_HBMON_SENDER_NOTIFY_H
 #define ENGINE_HBMON_SENDER_NOTIFY_H

@@ -1,10 +1,10 @@
 /*
- * Maintains a sender's connection and datagram socket for one monitor.
+ * Maintains a heartbeat sender's TCP connection and UDP socket for one monitor, called a target.
  *
- * The monitor's name is resolved periodically and after every failed round of connection attempts.
- * When the address in use is no longer listed, a new target takes over. The old target is retired:
- * it keeps sending until its connection ends, so that a monitor that still runs at the old address
- * does not report a live sender as down.
+ * The monitor's host name is resolved periodically, and after every failed round of connection
+ * attempts. If the name no longer resolves to the address in use, a new target takes over. The old
+ * target keeps sending until its connection ends, so that a monitor that still runs at the old
+ * address does not report a live sender as down.
  */
 #include "engine/hbmon/sender/target.h"
 

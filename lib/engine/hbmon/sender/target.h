@@ -1,6 +1,7 @@
 /*
- * A sender's endpoint for one monitor. Datagrams are sent whether or not the monitor is listening,
- * and the TCP connection is re-established whenever it ends.
+ * Manages a heartbeat sender's communication with one monitor, called a target. Each target has a
+ * UDP socket and a TCP connection. Datagrams are sent whether or not the monitor is listening, and
+ * the connection is re-established whenever it ends.
  */
 #ifndef ENGINE_HBMON_SENDER_TARGET_H
 #define ENGINE_HBMON_SENDER_TARGET_H

@@ -1,8 +1,9 @@
 /*
- * Writes events to standard output without blocking, and drops them if the reader is too slow.
+ * Writes a monitor's events to standard output without blocking, and drops events if the reader is
+ * too slow.
  *
- * The report of dropped events is written before any later event, so it marks the position of the
- * gap.
+ * A line that reports the number of dropped events is written before any later event, so the reader
+ * can see where events are missing.
  */
 #include "engine/hbmon/status/event_output.h"
 

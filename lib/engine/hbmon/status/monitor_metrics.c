@@ -1,5 +1,6 @@
 /*
- * Counts state changes, and writes the metrics of subjects in the Prometheus text format.
+ * Counts state changes, and writes the metrics of a monitor's senders, jobs and probes in the
+ * Prometheus text format.
  *
  * Metric names follow prometheus.io/docs/practices/naming: base units, and _total for counters.
  */

@@ -1,5 +1,6 @@
 /*
- * Counts a monitor's state changes, and writes them in the Prometheus text format.
+ * Provides the Prometheus metrics about what a monitor watches: counters of state changes, and the
+ * current state of each sender, job and probe.
  */
 #ifndef ENGINE_HBMON_STATUS_MONITOR_METRICS_H
 #define ENGINE_HBMON_STATUS_MONITOR_METRICS_H

@@ -1,7 +1,8 @@
 /*
- * Parses the requests of hbmon set, ack and forget, and applies them to the selected subjects.
+ * Parses the requests that `hbmon set`, `hbmon ack` and `hbmon forget` send to a monitor, and
+ * applies them to the selected senders, jobs and probes.
  *
- * A request is parsed completely before it is applied to any subject.
+ * A request is parsed completely before it is applied, so a malformed request changes nothing.
  */
 #include "engine/hbmon/status/operator_request.h"
 

@@ -1,13 +1,14 @@
 /*
- * Applies the requests of hbmon set, ack and forget. A request consists of tab-separated words, the
- * last of which is a selector (see maintenance_selects).
+ * Applies the requests that `hbmon set`, `hbmon ack` and `hbmon forget` send to a monitor. A
+ * request consists of tab-separated words. The last word selects senders, jobs or probes by name,
+ * pattern, group or zone (see maintenance_selects).
  *
  *	maintain  MILLISECONDS  SELECTOR	0 ends maintenance
  *	degrade   on|off        SELECTOR
  *	acknowledge             SELECTOR
  *	forget                  SELECTOR
  *
- * degrade affects only this monitor. The other requests reach all monitors.
+ * "degrade" affects only this monitor. The other requests are replicated to all monitors.
  */
 #ifndef ENGINE_HBMON_STATUS_OPERATOR_REQUEST_H
 #define ENGINE_HBMON_STATUS_OPERATOR_REQUEST_H

@@ -1,7 +1,8 @@
 /*
- * Renders the status overview and the page of each subject as HTML.
+ * Renders a monitor's status page as HTML: the overview, and a page for each subject, such as a
+ * sender, job or probe.
  *
- * The pages work without their script, so everything that a reader can select is a link with a
+ * The pages must work without JavaScript, so everything that a reader can select is a link with a
  * query string. Links are relative, so that they work behind a proxy under any path.
  */
 #include "engine/hbmon/status/status_page.h"

@@ -1,5 +1,6 @@
 /*
- * Renders the overview or the page of a subject: self-contained HTML with all strings escaped.
+ * Renders a monitor's status page: either the overview, or the page of one subject, such as a
+ * sender, job or probe. The result is self-contained HTML in which all strings are escaped.
  */
 #ifndef ENGINE_HBMON_STATUS_STATUS_PAGE_H
 #define ENGINE_HBMON_STATUS_STATUS_PAGE_H

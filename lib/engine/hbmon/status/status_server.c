@@ -1,5 +1,6 @@
 /*
- * Serves the status page and the metrics over HTTP, and feeds events to the page's timeline.
+ * Serves the status page and the metrics over HTTP. Also feeds the monitor's events to the timeline
+ * (timeline.h), which holds the history that the page shows.
  *
  * Responses are rendered on demand and not cached, because requests are rare.
  */

@@ -1,6 +1,7 @@
 /*
- * The HTTP server for --http, which serves a status page at / and /status.json, and the routes of
- * daemon/metrics_routes.h. Only TLS can authenticate its clients.
+ * The HTTP server of `hbmon watch --http`. It serves the status page at / and /status.json, and the
+ * routes of daemon/metrics_routes.h. The server has no authentication of its own; clients can be
+ * authenticated only through TLS.
  */
 #ifndef ENGINE_HBMON_STATUS_STATUS_SERVER_H
 #define ENGINE_HBMON_STATUS_STATUS_SERVER_H

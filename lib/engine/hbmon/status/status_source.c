@@ -1,7 +1,9 @@
 /*
- * Lists a monitor's subjects with their details, including those that have had no event yet.
+ * Lists the subjects that a monitor watches (such as senders, jobs and probes) with their details,
+ * including those that hbmon.conf declares but that have had no event yet.
  *
- * A type of section has the same name as the type of subject that it declares.
+ * The search for declared subjects relies on each type of section being named like the type of
+ * subject that it declares: a [job] section declares a job.
  */
 #include "engine/hbmon/status/status_source.h"
 

@@ -1,6 +1,7 @@
 /*
- * Gives the status table, the status page and the metrics one list of a monitor's subjects. Unlike
- * the subject table, the list includes declared subjects that have had no event yet.
+ * Lists the subjects that a monitor watches (such as senders, jobs and probes), for `hbmon status`,
+ * the status page and the metrics. Unlike the subject table (event/subject_table.h), this list also
+ * includes subjects that hbmon.conf declares but that have had no event yet.
  */
 #ifndef ENGINE_HBMON_STATUS_STATUS_SOURCE_H
 #define ENGINE_HBMON_STATUS_STATUS_SOURCE_H

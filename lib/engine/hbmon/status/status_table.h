@@ -1,5 +1,6 @@
 /*
- * Writes the table of all subjects that hbmon status requests.
+ * Writes the table with which a monitor answers `hbmon status`. It has one line for each monitored
+ * subject, such as a sender, job or probe.
  */
 #ifndef ENGINE_HBMON_STATUS_STATUS_TABLE_H
 #define ENGINE_HBMON_STATUS_STATUS_TABLE_H

@@ -1,7 +1,9 @@
 /*
- * Selects, groups and counts the subjects that a query of the status page asks for.
+ * Selects, groups and counts the subjects (such as senders, jobs and probes) that the status page
+ * shows for a request.
  *
- * One sort puts the subjects in order of group and urgency, so each group is a slice of one array.
+ * The subjects are sorted once, by group and then by urgency, so each group is a slice of the same
+ * array.
  */
 #include "engine/hbmon/status/status_view.h"
 

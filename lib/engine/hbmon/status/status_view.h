@@ -1,6 +1,9 @@
 /*
- * The content of the status page, which status_page.h renders as HTML and status_json.h as JSON.
- * A view borrows from the monitor, so it must be released before control returns to the loop.
+ * Collects the data that the status page shows for one HTTP request, called a view. status_page.h
+ * renders a view as HTML, and status_json.h as JSON.
+ *
+ * A view points into the monitor's own data, so it must be released before control returns to the
+ * event loop.
  */
 #ifndef ENGINE_HBMON_STATUS_STATUS_VIEW_H
 #define ENGINE_HBMON_STATUS_STATUS_VIEW_H

@@ -1,8 +1,10 @@
 /*
- * Records each subject's health as a bounded list of segments, and computes its availability.
+ * Records the health history of each subject (such as a sender, job or probe) for the status page,
+ * and computes its availability. Each subject has a row, which is a bounded array of time segments.
  *
- * Most senders never change state, so each row's array grows on demand. The monitor's own uptime is
- * one more row, by which the others are weighted; a restart thus costs no memory per subject.
+ * Most senders never change state, so a row grows only on demand. One extra row records when the
+ * monitor itself was running, and the times in the other rows are weighted by that row. A restart
+ * of the monitor thus adds no segments to the subjects' rows.
  *
  * A saved row is "TYPE<tab>NAME", or "-<tab>-" for the monitor, followed by a field
  * "START HEALTH UP DOWN" for each segment.

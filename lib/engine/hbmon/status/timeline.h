@@ -1,9 +1,11 @@
 /*
- * Records the health of each subject during the last 30 days, and when the monitor was not running.
+ * Records the history that the status page shows: the health of each subject (such as a sender, job
+ * or probe) during the last 30 days, and the periods in which the monitor was not running.
  *
- * A subject's history is a list of at most TIMELINE_SEGMENTS_MAX segments. When the list is full,
- * two neighbors are merged, old and short ones first. A merged segment keeps its total uptime and
- * downtime and the most urgent health, so a failure is never lost, but its time becomes less exact.
+ * A subject's history is a list of at most TIMELINE_SEGMENTS_MAX periods, called segments. When the
+ * list is full, two adjacent segments are merged, preferably old and short ones. The merged segment
+ * keeps the total uptime and downtime of both, and the more urgent health. A failure is thus never
+ * lost, but its time becomes less exact.
  */
 #ifndef ENGINE_HBMON_STATUS_TIMELINE_H
 #define ENGINE_HBMON_STATUS_TIMELINE_H
