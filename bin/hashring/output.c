@@ -1,5 +1,6 @@
 /*
- * Expands the patterns of output file names, and replaces files atomically.
+ * Helpers for the hashring verbs that write files: substitute a name for %n in the pattern of an
+ * output file name, and replace a file atomically.
  */
 #include "output.h"
 

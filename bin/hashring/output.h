@@ -1,5 +1,6 @@
 /*
- * Builds output file names from patterns, and replaces files atomically.
+ * Helpers for the hashring verbs that write files: build a file name from a pattern that contains
+ * %n, and replace a file atomically.
  */
 #ifndef HASHRING_OUTPUT_H
 #define HASHRING_OUTPUT_H

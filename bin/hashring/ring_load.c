@@ -1,5 +1,6 @@
 /*
- * Loads and builds rings. Error messages name the file as the user typed it, or -N.
+ * Loads and builds the ring that the command line specifies, either as a file or as a list of nodes
+ * (option -N). An error message names its source: the path as the user typed it, or "-N".
  */
 #include "ring_load.h"
 

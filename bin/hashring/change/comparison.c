@@ -1,6 +1,7 @@
 /*
- * Prints the difference between two rings, measured with the keys on standard input or over the
- * whole key space.
+ * Prints how much data moves when one ring replaces another, for `hashring plan` and
+ * `hashring node`. The movement is measured either for the keys on standard input or for all
+ * possible keys.
  */
 #include "comparison.h"
 

@@ -1,5 +1,6 @@
 /*
- * Reports which keys move between two rings, for the verbs plan and node.
+ * Reports which keys move to other nodes when one ring replaces another, for `hashring plan` and
+ * `hashring node`.
  */
 #ifndef HASHRING_CHANGE_COMPARISON_H
 #define HASHRING_CHANGE_COMPARISON_H

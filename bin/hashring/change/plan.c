@@ -1,5 +1,6 @@
 /*
- * hashring plan reports what a change from one ring to another would move.
+ * `hashring plan` compares an old and a new ring, and reports how much data would move between
+ * which nodes.
  */
 #include <string.h>
 

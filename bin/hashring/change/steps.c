@@ -1,10 +1,12 @@
 /*
- * Builds the intermediate rings of plan --steps.
+ * Builds the intermediate rings of `hashring plan --steps`, by interpolating each node's weight
+ * between the old and the new ring.
  *
- * Weights are integers and are often 1, so interpolation scales all weights up if that moves no
- * keys. Layout ring has the same points with four times the weights and a quarter of the vnodes,
- * and some other layouts depend only on the ratios of the weights. In the remaining layouts,
- * weights are rounded to the nearest integer.
+ * Weights are integers and are often 1, which leaves no values in between. All weights are
+ * therefore scaled up first, if the layout allows that without moving keys. For example, the layout
+ * "ring" places keys identically with four times the weights and a quarter of the virtual nodes per
+ * unit of weight. Some other layouts depend only on the ratios of the weights. In the remaining
+ * layouts, the interpolated weights are rounded to the nearest integer.
  */
 #include "steps.h"
 

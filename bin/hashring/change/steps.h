@@ -1,6 +1,7 @@
 /*
- * Splits a ring change into steps. The intermediate rings interpolate the weights of the old and
- * new rings, so each step moves only some of the keys.
+ * Implements `hashring plan --steps`, which splits a ring change into several smaller changes. The
+ * node weights of the intermediate rings are interpolated between the old and the new ring, so each
+ * step moves only some of the keys.
  */
 #ifndef HASHRING_CHANGE_STEPS_H
 #define HASHRING_CHANGE_STEPS_H

@@ -1,6 +1,8 @@
 /*
- * hashring map prints each record with its nodes. Records are hashed and looked up in batches. For
- * speed, each is hashed in place in the input buffer and copied only once.
+ * `hashring map` prints each input record, followed by the node or nodes that store its key.
+ *
+ * For speed, records are hashed and looked up in batches. Each record is hashed where it lies in
+ * the input buffer, and is copied only once, to the output buffer.
  */
 #include <stddef.h>
 #include <string.h>
@@ -27,7 +29,7 @@ struct map_config {
 	struct record_choice records;
 	uint64_t replicas;
 	int spread; /* enum zones_rule; -1 if not specified */
-	uint64_t cap; /* in thousandths; 0 if not specified */
+	uint64_t cap; /* --cap, in thousandths; 0 if not specified */
 };
 
 enum {
@@ -37,8 +39,9 @@ enum {
 static_assert((int)LINE_SLACK >= (int)STRIDE, "records are copied in strides");
 
 /*
- * The text appended to a record for one node: a tab (except with --node-only), the address and, if
- * there is only one replica, the record terminator.
+ * The precomputed text that follows a record in the output, for one node. It consists of a tab
+ * (except with --node-only), the node's address and, if there is only one replica, the record
+ * terminator.
  */
 struct suffix {
 	const char *text; /* padded, so that STRIDE bytes are readable at any offset */
@@ -87,8 +90,9 @@ static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
 }
 
 /*
- * Copy len bytes and return the end of the copy. At least STRIDE bytes are read and written,
- * because a short fixed-size copy is faster than an exact one.
+ * Copy len bytes and return the end of the copy. At least STRIDE bytes are read and written even if
+ * len is smaller, because a short fixed-size copy is faster than an exact one. Both buffers must
+ * therefore be padded.
  */
 static char *copy_padded(char *to, const char *from, size_t len)
 {
@@ -101,16 +105,16 @@ static char *copy_padded(char *to, const char *from, size_t len)
 /* Write records that have one node each. This is the common case and the tool's hot loop. */
 static void write_singles(struct map_context *m, size_t count)
 {
-	/* Use locals, or the compiler must reload these from m after every copy. */
+	/* Use local variables, or the compiler must reload these from m after every copy. */
 	const struct span *records = m->records, *last = &records[count - 1];
 	const struct suffix *suffixes = m->suffixes;
 	size_t is_whole = !m->config->is_node_only;
-	/* The records of a batch lie in one buffer, in order. */
+	/* The records of a batch are consecutive in one buffer, so this bounds their total size. */
 	size_t input = (size_t)(last->data + last->len - records[0].data);
 	size_t size = input + count * m->suffix_max + 2 * STRIDE;
 	char *start, *at;
 
-	if (size > LIMIT_BLOCK_BYTES) { /* very long records */
+	if (size > LIMIT_BLOCK_BYTES) { /* too large to reserve at once */
 		for (size_t i = 0; i < count; i++) {
 			const struct suffix *s = &suffixes[m->nodes[i]];
 
@@ -206,7 +210,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 		code = input_read(&c->records, path, out, map_records, m);
 	}
 	if (m->bounded != NULL) {
-		(void)out_flush(out); /* output precedes the report; errors are reported at exit */
+		(void)out_flush(out); /* print before the report; write errors are logged at exit */
 		bounded_report(m->bounded);
 	}
 	key_reader_free(m->reader);

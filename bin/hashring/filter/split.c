@@ -1,6 +1,6 @@
 /*
- * hashring split writes each node's records to a separate file. No file is replaced until all of
- * them have been written completely.
+ * `hashring split` distributes the input records to one output file per node, according to their
+ * keys. No existing file is replaced until all output files have been written completely.
  */
 #include <errno.h>
 #include <string.h>

@@ -2,8 +2,9 @@
  * Draws the rectangles, text and node labels that the SVG charts of hashring plot share.
  *
  * Long node names usually differ only in a short part, such as the number in
- * cache-12.eu-west.example.com:11211. They are therefore shortened by what all of them share, and
- * only then around the first byte that distinguishes them.
+ * cache-12.eu-west.example.com:11211. If the names are long, a label therefore omits the suffix
+ * that all names share, and then, if necessary, their common prefix. If the rest is still too long,
+ * it is cut so that the first byte that distinguishes it from the other names stays visible.
  */
 #include "canvas.h"
 

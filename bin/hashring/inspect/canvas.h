@@ -1,6 +1,7 @@
 /*
- * The drawing surface of hashring plot, which is filled from top to bottom. Coordinates are in
- * pixels. Errors are recorded in the buffer.
+ * The SVG canvas on which `hashring plot` draws its charts, from top to bottom. Coordinates are in
+ * pixels. The drawing functions return no errors; a failure is recorded in the buffer that collects
+ * the SVG text.
  */
 #ifndef HASHRING_INSPECT_CANVAS_H
 #define HASHRING_INSPECT_CANVAS_H

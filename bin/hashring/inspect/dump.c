@@ -1,5 +1,6 @@
 /*
- * hashring dump prints the points of a ring, for comparison with another implementation.
+ * `hashring dump` prints the points that a ring places on the hash circle, so that they can be
+ * compared with those of another implementation.
  */
 #include <stddef.h>
 

@@ -1,5 +1,6 @@
 /*
- * hashring explain shows how a key is placed and where it fails over to.
+ * `hashring explain` shows how the ring selects the node for a key, and which nodes would take over
+ * the key if that node failed.
  */
 #include <string.h>
 

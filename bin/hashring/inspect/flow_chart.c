@@ -1,11 +1,14 @@
 /*
- * Draws the data that a ring change moves as a Sankey diagram, with senders on the left and
- * receivers on the right, each sorted by volume.
+ * Draws the data that a ring change moves as a Sankey diagram, for `hashring plot`. The sending
+ * nodes are on the left and the receiving nodes on the right, each side sorted by volume.
  *
- * Replicas that are spread over a few zones mostly stay in theirs, so the zone then sorts first.
+ * If replicas are spread over a few zones, most data moves within its own zone. In that case, the
+ * nodes are sorted by zone first.
  *
- * A side with many nodes shows only a few of them: those that the change affects directly, or else
- * the largest. The others are combined by zone, so that the chart has a bounded size.
+ * If a side has many nodes, only a few are shown individually: the nodes that were themselves
+ * changed. If there are none, the nodes with the largest volume are shown, unless the ring has
+ * between 2 and COMBINED_MAX zones. The other nodes are combined by zone, or into one group if
+ * there are more zones than that, so that the chart has a bounded size.
  */
 #include "flow_chart.h"
 

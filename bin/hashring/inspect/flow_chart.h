@@ -1,5 +1,6 @@
 /*
- * Draws the data that a ring change moves, as bands from the sending to the receiving nodes.
+ * Draws the chart of `hashring plot` that shows the data moved by a ring change. Bands lead from
+ * the nodes that send data to the nodes that receive it (a Sankey diagram).
  */
 #ifndef HASHRING_INSPECT_FLOW_CHART_H
 #define HASHRING_INSPECT_FLOW_CHART_H

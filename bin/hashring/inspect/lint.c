@@ -1,5 +1,6 @@
 /*
- * hashring lint reports pitfalls in a valid ring, each with advice.
+ * `hashring lint` warns about ring settings that are valid but likely to cause problems, and gives
+ * advice with each warning.
  */
 #include <string.h>
 

@@ -1,8 +1,9 @@
 /*
- * Draws the load of each node as a bar chart.
+ * Draws the load of each node as a bar chart, for `hashring plot`.
  *
- * The bars are arranged in panels: one for each zone or, without zones, one for each column. All
- * panels have the same scale. In a very large ring, a panel omits the middle of its sorted bars.
+ * The bars are sorted by load and arranged in panels, which all have the same scale. Each zone gets
+ * a panel. If the ring has no zones, each column of the chart is a panel. For a very large ring, a
+ * panel shows only its highest and lowest bars.
  */
 #include "load_chart.h"
 

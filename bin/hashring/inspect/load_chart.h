@@ -1,5 +1,6 @@
 /*
- * Draws the load of each node as a bar. The bars are grouped by zone and sorted, busiest first.
+ * Draws the bar chart of `hashring plot`, with one bar for the load of each node: its actual share
+ * of the data divided by its fair share. The bars are grouped by zone and sorted, busiest first.
  */
 #ifndef HASHRING_INSPECT_LOAD_CHART_H
 #define HASHRING_INSPECT_LOAD_CHART_H

@@ -1,9 +1,10 @@
 /*
- * hashring plot draws the loads of a ring, or the data that a change moves, as SVG.
+ * `hashring plot` draws an SVG picture of the node loads of a ring, or of the data that a ring
+ * change moves.
  *
- * The picture starts with its conclusion. For a change, that is the share of the data that moves,
- * followed by the flows between nodes and the resulting loads. For a single ring, it is the highest
- * load, followed by all loads.
+ * The most important figure is at the top. The picture of a change shows the share of the data that
+ * moves, then the flows between nodes, and then the resulting loads. The picture of a single ring
+ * shows the highest load, and then all loads.
  */
 #include <math.h>
 #include <stddef.h>

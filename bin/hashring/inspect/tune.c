@@ -1,6 +1,10 @@
 /*
- * hashring tune finds how many points keep every node close to its fair share. It raises vnodes in
- * layout ring, and scales all weights in the other layouts that have points per unit of weight.
+ * `hashring tune` finds how many points on the hash circle a ring needs to keep every node close to
+ * its fair share of the keys.
+ *
+ * To add points in the layout "ring", it raises vnodes, the number of virtual nodes per unit of
+ * weight. In the other layouts whose number of points depends on the weights, it scales up all
+ * weights.
  */
 #include <stddef.h>
 

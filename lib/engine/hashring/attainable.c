@@ -1,9 +1,11 @@
 /*
- * Computes the shares closest to a ring's weights that any placement of replicas could attain.
+ * Computes each node's share of the data in the best possible placement of replicas: the one that
+ * follows the nodes' weights as closely as the limits on replicas per node and per zone allow.
  *
- * Uses water-filling, first among the zones and then among the nodes of each. Every zone or node
- * holds a common level times its weight, except where a limit applies, and bisection finds the
- * level at which all replicas are placed. Amounts are in replicas per key.
+ * The algorithm is water-filling, first among the zones and then among the nodes of each zone.
+ * Every zone or node gets its weight times a common factor, called the level, unless that would
+ * violate its limit. Bisection finds the level at which all replicas are placed. Amounts are
+ * measured in replicas per key.
  */
 #include "engine/hashring/attainable.h"
 

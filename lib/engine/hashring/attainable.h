@@ -1,9 +1,10 @@
 /*
- * Computes how closely any placement of replicas could follow the weights of a ring.
+ * Computes the best balance that any placement of replicas could reach on a ring. Ideally, each
+ * node's share of the data is proportional to its weight; this is its fair share.
  *
- * A node holds at most one replica of a key. If replicas are spread, a zone gets a second replica
- * only after every zone has one. Both rules can make the fair shares unattainable: with three
- * replicas in three zones, each zone holds a third of the data, whatever its weight.
+ * Two rules can make the fair shares unattainable. A node holds at most one replica of a key. With
+ * --spread, a zone gets a second replica of a key only after every zone has one. For example, with
+ * three replicas in three zones, each zone holds a third of the data, whatever its weight.
  */
 #ifndef ENGINE_HASHRING_ATTAINABLE_H
 #define ENGINE_HASHRING_ATTAINABLE_H

@@ -1,9 +1,9 @@
 /*
- * Places keys by consistent hashing with bounded loads, for --cap.
+ * Places keys by consistent hashing with bounded loads, for `hashring map --cap`.
  *
- * Tries a key's owner and then its successors. If all of them are full, the key goes to the least
- * loaded node, so a lookup never fails. Each replica counts as a key, and no node gets two replicas
- * of the same key.
+ * A lookup tries the node that owns the key, and then the next few nodes on the ring. If all of
+ * these are full, the key goes to the least loaded node, so a lookup never fails. Each replica adds
+ * one to the load of its node, and no node gets two replicas of the same key.
  */
 #include "engine/hashring/bounded.h"
 

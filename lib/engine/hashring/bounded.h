@@ -1,11 +1,11 @@
 /*
- * Implements --cap: consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam,
- * arXiv:1608.01350).
+ * Implements `hashring map --cap`: consistent hashing with bounded loads (Mirrokni, Thorup and
+ * Zadimoghaddam, arXiv:1608.01350).
  *
- * A node is full when it has cap times its fair share of the keys seen so far. A key whose node is
- * full goes to the next node with spare capacity, so results depend on the preceding keys. If the
- * next few nodes are full too, the key goes to the least loaded node. Replicas need distinct nodes,
- * which can push a node over the cap.
+ * A node is full when it holds cap times its fair share of the keys seen so far. A key whose node
+ * is full goes to the next node with spare capacity, so results depend on the preceding keys. If
+ * the next few nodes are full too, the key goes to the least loaded node. The replicas of a key
+ * must be on distinct nodes, which can push a node over the cap.
  */
 #ifndef ENGINE_HASHRING_BOUNDED_H
 #define ENGINE_HASHRING_BOUNDED_H

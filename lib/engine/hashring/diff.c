@@ -1,8 +1,10 @@
 /*
  * Computes which replicas move when one ring replaces another.
  *
- * Compares the old and new nodes of each key, or of each arc on which all keys have the same nodes.
- * Until diff_finish, a key has the weight 1, and an arc has its fraction of the circle.
+ * The module compares the old and the new nodes either key by key or arc by arc. An arc is a range
+ * of the hash circle in which all keys have the same nodes. While the totals accumulate, a key
+ * counts as 1, and an arc counts as its fraction of the circle. diff_finish converts the totals to
+ * shares.
  */
 #include "engine/hashring/diff.h"
 

@@ -1,10 +1,13 @@
 /*
- * Computes which replicas move when one ring replaces another.
+ * Computes which replicas must be copied between nodes when one ring replaces another.
  *
- * Nodes are matched by address. A key needs a copy for each node that stores it in the new ring but
- * not in the old one; a different order of the same nodes needs none. Each copy replaces a replica
- * that the new ring no longer has, in the same zone if possible. That replica is also the source of
- * the copy, unless its node is down in the new ring.
+ * The nodes of the two rings are matched by address. A key must be copied to each node that stores
+ * the key in the new ring but not in the old ring. If only the order of a key's nodes changes,
+ * nothing is copied.
+ *
+ * Each node that gains a replica is paired with a node that loses its replica of that key, in the
+ * same zone if possible. The losing node is also the source of the copy, unless it is down in the
+ * new ring.
  *
  * Call diff_init, then diff_add_all or diff_add_keys, and then diff_finish.
  */

@@ -1,5 +1,7 @@
 /*
- * Extracts keys from input records, and generates random keys for estimates.
+ * Extracts the key to hash from each input record: the whole record, one field, or the path in a
+ * line of a checksum manifest. Also generates random keys, with which hashring estimates how a ring
+ * distributes data.
  */
 #ifndef ENGINE_HASHRING_KEYS_H
 #define ENGINE_HASHRING_KEYS_H

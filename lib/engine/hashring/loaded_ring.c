@@ -1,7 +1,9 @@
 /*
- * Tests whether a node of a loaded ring receives keys, and releases the ring.
+ * Helper functions for a loaded ring (a built ring and its specification): test whether a node
+ * receives keys, and free the ring.
  *
- * A node that is up receives no keys if its weight is too small for a point.
+ * Even a node that is up receives no keys if its weight is too small to give it a point on the hash
+ * circle.
  */
 #include "engine/hashring/loaded_ring.h"
 

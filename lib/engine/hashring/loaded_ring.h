@@ -1,5 +1,6 @@
 /*
- * A ring together with the specification from which it was built.
+ * Defines struct loaded_ring, which holds a ring that is ready for lookups together with the parsed
+ * specification (nodes, weights and layout) from which the ring was built.
  */
 #ifndef ENGINE_HASHRING_LOADED_RING_H
 #define ENGINE_HASHRING_LOADED_RING_H

@@ -1,10 +1,12 @@
 /*
- * Computes exactly, without sampling, the share of keys that a change would move under layout
- * modulo.
+ * Computes exactly, without sampling, the fraction of keys that a change of nodes would move under
+ * plain modulo hashing (the layout "modulo").
  *
- * In each ring, a node owns a range of remainders modulo the total weight. By the Chinese remainder
- * theorem, a hash can have a given pair of remainders if and only if they are congruent modulo the
- * greatest common divisor of the two totals, and all such pairs are equally likely.
+ * A key's node is selected by its hash modulo the ring's total weight, and each node owns a range
+ * of these remainders. A key thus has one remainder in the old ring and one in the new ring. By the
+ * Chinese remainder theorem, a pair of remainders can occur if and only if the two are congruent
+ * modulo the greatest common divisor of the two total weights. All such pairs are equally likely,
+ * so it is enough to count them.
  */
 #include "engine/hashring/modulo.h"
 

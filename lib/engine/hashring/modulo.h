@@ -1,5 +1,7 @@
 /*
- * Computes what a change would move under layout modulo, as a baseline for consistent hashing.
+ * Computes the fraction of keys that a change of nodes would move if keys were placed by plain
+ * modulo hashing (the layout "modulo"). This is the baseline against which consistent hashing is
+ * compared.
  */
 #ifndef ENGINE_HASHRING_MODULO_H
 #define ENGINE_HASHRING_MODULO_H

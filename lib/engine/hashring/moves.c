@@ -1,5 +1,7 @@
 /*
- * Totals the moving replicas by route in a hash table, because few of the possible routes occur.
+ * Sums up the replicas that a ring change moves, for each route (source node, destination node, and
+ * the node that drops its replica). The sums are kept in a hash table, because few of the possible
+ * routes occur.
  */
 #include "engine/hashring/moves.h"
 

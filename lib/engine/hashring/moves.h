@@ -1,5 +1,6 @@
 /*
- * A table that totals the replicas that move, by the nodes involved.
+ * A table that sums up the data that moves when one ring replaces another. It has one entry for
+ * each route: the node to copy from, the node to copy to, and the node that drops its replica.
  */
 #ifndef ENGINE_HASHRING_MOVES_H
 #define ENGINE_HASHRING_MOVES_H

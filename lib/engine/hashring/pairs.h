@@ -1,5 +1,6 @@
 /*
- * Matches the nodes of two rings by address.
+ * Pairs the nodes of an old and a new ring by address, to find which nodes a change keeps, adds or
+ * removes.
  */
 #ifndef ENGINE_HASHRING_PAIRS_H
 #define ENGINE_HASHRING_PAIRS_H

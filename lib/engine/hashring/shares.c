@@ -1,6 +1,8 @@
 /*
- * Computes each node's fair share of the keys, and measures its actual share by summing arcs or,
- * for layouts without arcs, by sampling keys.
+ * Computes each node's fair share of the keys from the weights, and measures its actual share.
+ *
+ * The actual share is the total length of the node's arcs of the hash circle. For a layout that has
+ * no arcs, the share is estimated by looking up random keys.
  */
 #include "engine/hashring/shares.h"
 

@@ -1,5 +1,6 @@
 /*
- * Computes each node's fair and actual share of the keys, as fractions from 0 to 1.
+ * Computes each node's fair share of the keys (its part of the total weight) and the share that the
+ * ring actually gives it. Shares are fractions from 0 to 1.
  */
 #ifndef ENGINE_HASHRING_SHARES_H
 #define ENGINE_HASHRING_SHARES_H

@@ -1,5 +1,6 @@
 /*
- * Numbers the zones of a ring, and sets it up to spread replicas across them.
+ * Groups the nodes of a ring by zone, and implements --spread, which places the replicas of a key
+ * in different zones.
  *
  * With --spread, a node without a zone is an error, because its failure domain is unknown.
  */
