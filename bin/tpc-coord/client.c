@@ -1,5 +1,6 @@
 /*
- * tpc-coord begin, exec, commit and abort: each sends one request to tpc-coord serve.
+ * tpc-coord begin, exec, commit and abort: the verbs with which a script runs an interactive
+ * transaction. Each verb sends one request to the `tpc-coord serve` daemon.
  */
 #include "client.h"
 

@@ -1,5 +1,6 @@
 /*
- * Client for the `tpc-coord serve` process of a log directory.
+ * Sends a request to the `tpc-coord serve` daemon that runs for a given log directory, and waits
+ * for the reply.
  */
 #ifndef TPC_COORD_CLIENT_H
 #define TPC_COORD_CLIENT_H

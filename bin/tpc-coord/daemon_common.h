@@ -1,5 +1,6 @@
 /*
- * What serve and recover --every have in common: the configuration file and its validation.
+ * Loads and validates tpc-coord.conf for the two daemons that read it, `tpc-coord serve` and
+ * `tpc-coord recover --every`.
  */
 #ifndef TPC_COORD_DAEMON_COMMON_H
 #define TPC_COORD_DAEMON_COMMON_H

@@ -1,7 +1,6 @@
 /*
- * Prints the failures and warnings of participants, and merges repeated warnings.
- *
- * Two warnings are the same if they differ only in their participant.
+ * Prints the failures and warnings that the participants of a transaction report. If several
+ * participants report the same warning, it is printed only once, with a count.
  */
 #include "diagnostics.h"
 

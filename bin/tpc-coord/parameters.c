@@ -1,5 +1,6 @@
 /*
- * Loads the parameters that -v and --literal supply, from the command line or from files.
+ * Loads the values of a transaction's parameters, which the options -v and --literal supply, from
+ * the command line or from files.
  *
  * Values may be confidential, so messages show only the names of parameters and files.
  */

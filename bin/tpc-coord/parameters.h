@@ -1,5 +1,6 @@
 /*
- * The options that supply parameters: -v NAME=VALUE, -v NAME=@FILE and --literal NAME=VALUE.
+ * The options that supply the values of parameters, such as :amount, to the SQL and other work of a
+ * transaction: -v NAME=VALUE, -v NAME=@FILE and --literal NAME=VALUE.
  */
 #ifndef TPC_COORD_PARAMETERS_H
 #define TPC_COORD_PARAMETERS_H

@@ -1,5 +1,6 @@
 /*
- * Loads a plan together with the lists and work files that it names.
+ * Loads the plan of a transaction, together with the files that the plan names: lists of
+ * participants, and files of work such as SQL.
  */
 #ifndef TPC_COORD_PLAN_FILE_H
 #define TPC_COORD_PLAN_FILE_H

@@ -1,10 +1,11 @@
 /*
- * Prints the result line of a transaction (name, outcome and pending participants), and maps the
- * outcome to an exit status:
+ * Prints the result line of a transaction: its name, its outcome, and the participants that have
+ * not applied the outcome yet ("pending"). It also maps the outcome to an exit status:
+ *
  * - committed: EXIT_YES, or EXIT_UNKNOWN if participants are pending;
  * - aborted: EXIT_NO, EXIT_RETRY if it is retryable, or EXIT_DEADLINE if the deadline caused it;
  * - a dry run that has passed: EXIT_YES, or EXIT_RETRY if participants are pending;
- * - heuristic (mixed): EXIT_MIXED;
+ * - mixed, because a participant ended contrary to the decision (a heuristic outcome): EXIT_MIXED;
  * - in doubt or unknown: EXIT_UNKNOWN.
  *
  * The reason for a failure is logged.

@@ -1,5 +1,6 @@
 /*
- * tpc-coord serve: the coordinator for interactive transactions.
+ * tpc-coord serve: the daemon that coordinates interactive transactions, which clients control step
+ * by step with `tpc-coord begin`, `exec`, `commit` and `abort`.
  */
 #include "base/mem.h"
 #include "base/version.h"

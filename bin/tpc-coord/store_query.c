@@ -1,5 +1,6 @@
 /*
- * Looks up, abandons and resolves the transactions in a store that this process is not running.
+ * Looks up, abandons and resolves transactions that are recorded in a store (--store), but that
+ * this process is not running, such as those of other hosts.
  */
 #include "store_query.h"
 

@@ -1,6 +1,8 @@
 /*
- * Looks up, resolves and abandons transactions in the decision store (--store) that this process is
- * not running. A function that takes a URL blocks, opens its own connection, and must be called
+ * Lets the verbs of tpc-coord look up, resolve and abandon transactions that are recorded in a
+ * store (--store), but that this process is not running, such as those of other hosts.
+ *
+ * A function that takes the URL of a store blocks, opens its own connection, and must be called
  * while no event loop is running.
  */
 #ifndef TPC_COORD_STORE_QUERY_H

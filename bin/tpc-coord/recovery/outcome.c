@@ -1,5 +1,6 @@
 /*
- * tpc-coord outcome: reports the outcome of one transaction without its plan, and changes nothing.
+ * tpc-coord outcome: looks up a transaction by its name, and prints its outcome. It does not need
+ * the transaction's plan, and changes nothing.
  */
 #include "base/mem.h"
 #include "engine/tpc-coord/log/decision_store.h"

@@ -1,5 +1,6 @@
 /*
- * tpc-coord recover: resolves in-doubt transactions, once or periodically.
+ * tpc-coord recover: commits or rolls back the transactions that a crash left in doubt, either once
+ * or, with --every, periodically.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /*
- * One pass of tpc-coord recover, which the verb runs once and the service repeats.
+ * Runs one round of recovery (a "pass") and prints its results. `tpc-coord recover` runs a single
+ * pass, and the daemon `tpc-coord recover --every` repeats it.
  */
 #ifndef TPC_COORD_RECOVERY_RECOVER_PASS_H
 #define TPC_COORD_RECOVERY_RECOVER_PASS_H

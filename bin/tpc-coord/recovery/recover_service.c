@@ -1,9 +1,10 @@
 /*
- * Runs the daemon of tpc-coord recover --every, which repeats recovery passes.
+ * Runs the daemon `tpc-coord recover --every`, which periodically resolves the transactions that
+ * crashes have left in doubt.
  *
- * A pass blocks on stores, participants and the disk, so it runs in its
- * own thread, while the main thread handles signals and serves metrics. The threads share nothing:
- * a pass works on a copy of the settings, and its results are read after the thread has ended.
+ * Each round of recovery blocks on stores, participants and the disk, so it runs in its own thread,
+ * while the main thread handles signals and serves metrics. The threads share nothing: a round
+ * works on a copy of the settings, and its results are read only after its thread has ended.
  */
 #include "recover_service.h"
 

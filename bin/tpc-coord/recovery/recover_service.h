@@ -1,5 +1,6 @@
 /*
- * tpc-coord recover --every: repeats recovery passes as a daemon.
+ * tpc-coord recover --every: a daemon that periodically resolves the transactions that crashes have
+ * left in doubt.
  */
 #ifndef TPC_COORD_RECOVERY_RECOVER_SERVICE_H
 #define TPC_COORD_RECOVERY_RECOVER_SERVICE_H

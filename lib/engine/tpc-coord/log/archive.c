@@ -1,14 +1,18 @@
 /*
- * Writes, searches and expires the files that retain finished transactions outside the log.
+ * Writes, searches and expires the archive files, which retain finished transactions after they
+ * have left the decision log.
  *
- * A file is a hash table on the gid. Numbers are big-endian, and hashes and checksums are XXH3.
+ * Each file is a hash table whose key is the name of the transaction (its gid). Numbers are
+ * big-endian, and hashes and checksums are XXH3. A file has these parts:
  *
  *	header	earliest expiry, latest expiry, number of buckets, checksum of the header
  *	slot	for each bucket: its offset, its size and its checksum
- *	bucket	entries, each the hash of the gid and then, with a length, the body
- *	body	transaction number, committed?, description, body of its TXN_RECORD_END
+ *	bucket	a list of entries; each has the hash of the gid, a length, and a body
+ *	body	transaction number, whether it was committed, its description, and the
+ *		body of its final log record (TXN_RECORD_END)
  *
- * Checksums are seeded with the numbers of the file and the bucket, which detects misplaced data.
+ * Checksums are seeded with the numbers of the file and the bucket, so that data in the wrong place
+ * fails its checksum.
  */
 #include "engine/tpc-coord/log/archive.h"
 

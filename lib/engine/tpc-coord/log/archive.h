@@ -1,11 +1,15 @@
 /*
- * Retains the names and decisions of finished transactions outside the decision log.
+ * The archive of a decision log: files that retain the names and decisions of finished transactions
+ * after these transactions have left the log.
  *
- * The names ensure that a named transaction runs only once. The decisions are needed because a
- * participant that is failed over or restored can bring back a branch that was already committed.
- * Every process replays the whole log, so both move to immutable files, DIR/archive.N, one for each
- * compaction. Opening a log reads none of these files, and a lookup makes three small reads in
- * each. Times are in seconds since 1970.
+ * The names are kept so that a transaction that the user has named runs only once. The decisions
+ * are kept because a database that is failed over or restored can bring back a prepared transaction
+ * that was already committed, and recovery must then commit it again.
+ *
+ * Every process that opens the log replays all of it, so the log must stay short. Each compaction
+ * of the log therefore moves the finished transactions to a new immutable file, DIR/archive.N.
+ * Opening a log reads none of these files, and a lookup makes three small reads in each file. Times
+ * are in seconds since 1970.
  */
 #ifndef ENGINE_TPC_COORD_LOG_ARCHIVE_H
 #define ENGINE_TPC_COORD_LOG_ARCHIVE_H

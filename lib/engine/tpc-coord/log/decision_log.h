@@ -1,6 +1,9 @@
 /*
- * The decision log of a coordinator. Each log has its own directory, which only one process can use
- * at a time. Concurrent writes share one sync (group commit).
+ * The decision log: the write-ahead log in which tpc-coord records its transactions and whether
+ * each was committed, so that they can be finished after a crash.
+ *
+ * Each log has its own directory, which only one process can use at a time. Concurrent writes share
+ * one sync (group commit).
  *
  *	DIR/meta, DIR/lock	see storage/data_directory.h
  *	DIR/log/		see storage/wal.h

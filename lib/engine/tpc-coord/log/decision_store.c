@@ -1,8 +1,10 @@
 /*
- * Runs requests to the stores that hold decisions in a worker thread, on behalf of the event loop.
+ * Runs the blocking requests to the stores that hold commit decisions (--store) in a worker thread,
+ * on behalf of the event loop.
  *
- * Each store has a queue. Only the worker thread uses the connection, and only the loop changes the
- * queue. The first request belongs to the worker until it is done.
+ * Each store has a queue of requests. Only the worker thread uses the store's connection, and only
+ * the loop changes the queue. The request at the head of the queue belongs to the worker thread
+ * until that request is done.
  */
 #include "engine/tpc-coord/log/decision_store.h"
 

@@ -1,6 +1,8 @@
 /*
- * Asynchronous access to the stores that hold decisions (--store); see client/recipes/decision.h.
- * Store requests block, so they run in a worker thread, one at a time for each store.
+ * Gives the event loop of tpc-coord asynchronous access to the stores in which commit decisions are
+ * recorded when --store is given; see client/recipes/decision.h.
+ *
+ * Requests to a store block, so they run in a worker thread, one at a time for each store.
  */
 #ifndef ENGINE_TPC_COORD_LOG_DECISION_STORE_H
 #define ENGINE_TPC_COORD_LOG_DECISION_STORE_H

@@ -1,12 +1,12 @@
 /*
- * Manages the directory that --log names.
+ * Manages the directory that holds the decision logs of tpc-coord (--log).
  *
  * Each process that runs transactions needs exclusive use of a decision log. The directory holds up
  * to LOG_DIRECTORY_LOGS_MAX logs, DIR/0, DIR/1 and so on, and a process takes the first free one.
  * It inherits any transactions that a dead process left in that log.
  *
- * A user-supplied transaction name can be used by only one process at a time, across all logs. To
- * reserve a name, a process locks one byte of DIR/names.
+ * A transaction name that the user has chosen can be used by only one process at a time, across all
+ * logs. To reserve a name, a process locks one byte of the file DIR/names.
  */
 #ifndef ENGINE_TPC_COORD_LOG_LOG_DIRECTORY_H
 #define ENGINE_TPC_COORD_LOG_LOG_DIRECTORY_H

@@ -1,7 +1,8 @@
 /*
- * Writes and reads the notes that say why a transaction is pending.
+ * Writes and reads the small text files that tell other processes why a transaction has not
+ * finished yet.
  *
- * Notes are overwritten in place, so a concurrent reader may briefly find one empty.
+ * A file is overwritten in place, so a concurrent reader may briefly find it empty.
  */
 #include "engine/tpc-coord/log/pending_note.h"
 

@@ -1,8 +1,10 @@
 /*
- * Records why an unfinished transaction is pending, so that other processes can show the reason.
+ * Records why a transaction has not finished yet, so that other processes, such as
+ * `tpc-coord list`, can show the reason.
  *
- * A note is a small text file in DIR/pending. It is only advisory: it is not synced, no decision
- * depends on it, and a failure to write or read it is ignored.
+ * The reason is kept in a "note", a small text file in the subdirectory `pending` of the log
+ * directory. A note is only advisory: it is not synced, no decision depends on it, and a failure to
+ * write or read it is ignored.
  */
 #ifndef ENGINE_TPC_COORD_LOG_PENDING_NOTE_H
 #define ENGINE_TPC_COORD_LOG_PENDING_NOTE_H

@@ -1,8 +1,10 @@
 /*
- * The addresses that this host may use together with a store; see tpc-coord-participants.conf(5).
+ * The list of participant addresses that this host may connect to when transactions are recorded in
+ * a store (--store); see tpc-coord-participants.conf(5).
  *
- * An address configures a client library, and can make it load code. An address from a store
- * therefore only selects an entry of this list, which it must match exactly.
+ * During recovery, a host reads addresses that other hosts have written to the store. An address
+ * configures a database client library, and can make that library load code. An address from a
+ * store is therefore used only if it exactly matches an entry of this list.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_ALLOW_LIST_H
 #define ENGINE_TPC_COORD_PARTICIPANT_ALLOW_LIST_H

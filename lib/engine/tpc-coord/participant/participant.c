@@ -1,5 +1,7 @@
 /*
- * Looks up participant types, normalizes and validates addresses, and passes on reports and hints.
+ * Helpers for all types of participant. They find the type for an address such as "pg:host=db1",
+ * validate addresses and make their paths absolute, and pass a participant's result rows, warnings
+ * and hints to its caller.
  */
 #include "engine/tpc-coord/participant/participant.h"
 

@@ -1,5 +1,6 @@
 /*
- * Converts a report, which is valid only during its callback, to a form that can be kept.
+ * Copies a warning or failure that a participant has reported, so that the coordinator can keep it.
+ * The original report is valid only during its callback.
  */
 #include "engine/tpc-coord/participant/report.h"
 

@@ -1,6 +1,7 @@
 /*
- * What a participant reports about a call besides its answer: result rows, warnings, and the
- * details of a failure. All data is valid only during the callback.
+ * Defines the reports that a participant sends to the coordinator during a call, before its answer:
+ * result rows, warnings, and the details of a failure. The data of a report is valid only during
+ * the callback that receives it.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_REPORT_H
 #define ENGINE_TPC_COORD_PARTICIPANT_REPORT_H

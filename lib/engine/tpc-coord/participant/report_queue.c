@@ -1,8 +1,9 @@
 /*
- * Serializes the reports of participants into a buffer, and delivers them from it later.
+ * Serializes the reports of participants (result rows, warnings and failures) into a buffer, and
+ * later decodes them and passes each to a callback.
  *
- * A queue is a sequence of reports. A C string is stored with its NUL, so that the decoded
- * report can point into the queue; a NULL string is stored as no bytes.
+ * The buffer holds the reports one after another. A C string is stored with its NUL, so that the
+ * decoded report can point into the buffer; a NULL string is stored as no bytes.
  */
 #include "engine/tpc-coord/participant/report_queue.h"
 

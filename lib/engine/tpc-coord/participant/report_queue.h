@@ -1,6 +1,7 @@
 /*
- * Stores the reports of participants in a buffer, so that they can be passed to another thread or
- * process and delivered there. The format is not durable.
+ * Serializes the reports of participants (result rows, warnings and failures) into a buffer, so
+ * that they can be passed to another thread or process and delivered there. The format is not meant
+ * to be stored on disk.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_REPORT_QUEUE_H
 #define ENGINE_TPC_COORD_PARTICIPANT_REPORT_QUEUE_H

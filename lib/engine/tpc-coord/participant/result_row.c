@@ -1,8 +1,9 @@
 /*
  * Prints a result row of an SQL statement as TSV or JSON.
  *
- * cli/row is not used because it writes a missing value as "-", which is also a valid text. \N is
- * unambiguous, since a backslash in a text is doubled.
+ * The usual row printer, cli/row, is not used, because it would write SQL NULL as "-", which is
+ * also a valid text value. TSV output has \N for NULL instead. That is unambiguous, because a
+ * backslash in a text value is doubled.
  */
 #include "engine/tpc-coord/participant/result_row.h"
 

@@ -1,7 +1,8 @@
 /*
- * Counts the transactions that are in doubt or have a mixed outcome, for metrics.
+ * Counts, for metrics, the transactions that are in doubt, and those that need an operator because
+ * a participant ended contrary to the decision (a "mixed" outcome).
  *
- * Logs are read without locking them, so counting never delays a transaction.
+ * The decision logs are read without locking them, so counting never delays a transaction.
  */
 #include "engine/tpc-coord/recovery/backlog.h"
 

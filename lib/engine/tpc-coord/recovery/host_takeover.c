@@ -1,8 +1,10 @@
 /*
- * Finishes the overdue transactions of other hosts, using the decisions in a store.
+ * Finishes the transactions that coordinators on other hosts have left unfinished past their
+ * timeout, using the decisions in a shared store.
  *
- * Each transaction gets its own participant pool, because a pool serves a single coordinator. No
- * local log is written: the store holds the decision and records the end.
+ * Each transaction gets its own pool of participants, because a pool serves a single coordinator.
+ * No local decision log is written: the store holds the decision, and records that the transaction
+ * has ended.
  */
 #include "engine/tpc-coord/recovery/host_takeover.h"
 

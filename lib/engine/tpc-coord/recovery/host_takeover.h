@@ -1,9 +1,10 @@
 /*
- * Recovers the overdue transactions of other hosts, using the decisions in a store. A transaction
- * is overdue when its timeout has passed, because a live coordinator would have decided by then.
+ * Lets recovery finish the transactions that coordinators on other hosts have left unfinished,
+ * using the decisions in a shared store. Only overdue transactions are taken over: those whose
+ * timeout has passed, because a live coordinator would have decided by then.
  *
- * This also finishes transactions of this host that are still open in the store, although the local
- * log has finished or lost them.
+ * This module also finishes transactions of this host that are still open in the store, although
+ * the local decision log has finished or lost them.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_HOST_TAKEOVER_H
 #define ENGINE_TPC_COORD_RECOVERY_HOST_TAKEOVER_H

@@ -1,11 +1,12 @@
 /*
- * Finishes a single branch directly at its participant, without a log.
+ * Lets an operator commit, roll back or forget a single branch (one participant's part of a
+ * transaction) directly at its participant, without a decision log. The participant and its event
+ * loop are created for this one call.
  *
- * The participant and its event loop are created for this one call.
- *
- * A rollback, and the commit of a hook, also succeed for an absent branch, because recovery repeats
- * them. Only a list before the call shows whether there was anything to finish. The call is made
- * even for an unlisted branch, to clean up an interrupted prepare or to learn a better reason.
+ * A rollback succeeds even if the branch does not exist, and so does the commit of a hook, because
+ * recovery must be able to repeat these calls. To tell the operator whether there was anything to
+ * finish, this module first lists the participant's prepared branches. It makes the call even if
+ * the branch is not listed, to clean up an interrupted prepare or to get a better error message.
  */
 #include "engine/tpc-coord/recovery/manual_resolve.h"
 

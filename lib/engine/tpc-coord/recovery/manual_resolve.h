@@ -1,5 +1,7 @@
 /*
- * Finishes a single branch directly at its participant, without a transaction or a log.
+ * Lets an operator commit, roll back or forget a single branch (one participant's part of a
+ * transaction) directly at its participant, for example if the decision log is lost. No log is read
+ * or written.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_MANUAL_RESOLVE_H
 #define ENGINE_TPC_COORD_RECOVERY_MANUAL_RESOLVE_H

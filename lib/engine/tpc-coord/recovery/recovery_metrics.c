@@ -1,5 +1,6 @@
 /*
- * Counts recovery passes, and writes the recovery metrics of serve and recover --every.
+ * Counts the runs of recovery, and writes the recovery metrics of the daemons `tpc-coord serve` and
+ * `tpc-coord recover --every`.
  *
  * Both daemons export the same recovery metrics, so that one set of alerting rules covers them.
  */

@@ -1,5 +1,6 @@
 /*
- * The metrics of recovery, which serve and recover --every export.
+ * The metrics about the recovery of transactions, which the daemons `tpc-coord serve` and
+ * `tpc-coord recover --every` export.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_RECOVERY_METRICS_H
 #define ENGINE_TPC_COORD_RECOVERY_RECOVERY_METRICS_H

@@ -1,8 +1,9 @@
 /*
- * Removes a permanently lost participant from the logs, unless a transaction still needs it.
+ * Removes a permanently lost participant from the decision logs, so that recovery no longer tries
+ * to reach it. The removal is refused if a transaction still needs the participant.
  *
- * Each log is inspected first, and checked again after it has been locked, so a transaction that
- * begins in between keeps its participant.
+ * Each log is first read without a lock, and checked again after it has been locked. A transaction
+ * that begins in between therefore keeps its participant.
  */
 #include "engine/tpc-coord/recovery/retire_participant.h"
 

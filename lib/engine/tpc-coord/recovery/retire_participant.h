@@ -1,6 +1,9 @@
 /*
- * Retires a participant that is permanently lost. Until then, recovery queries every participant
- * that was ever used, because it may have prepared branches that are in no log.
+ * Lets an operator remove a participant that is permanently lost from the decision logs.
+ *
+ * Recovery queries every participant that was ever used, because a participant may hold prepared
+ * transactions that are in no log. Once a participant is removed ("retired"), recovery no longer
+ * tries to reach it.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_RETIRE_PARTICIPANT_H
 #define ENGINE_TPC_COORD_RECOVERY_RETIRE_PARTICIPANT_H

@@ -1,6 +1,6 @@
 /*
- * Resolves the prepared branches of shared participants whose transactions have already ended in
- * the store.
+ * Commits or rolls back prepared transactions that have reappeared in a database server, after a
+ * failover or a restore, although the store (--store) records them as ended.
  */
 #include "engine/tpc-coord/recovery/store_orphan_sweep.h"
 

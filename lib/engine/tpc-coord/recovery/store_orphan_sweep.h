@@ -1,6 +1,7 @@
 /*
- * Resolves prepared branches that reappear, after a failover or a restore, when their transaction
- * has already ended in a store. It is the counterpart of orphan_sweep.h for decisions in a store.
+ * Resolves prepared transactions that reappear in a database, after a failover or a restore,
+ * although the store (--store) records them as ended. orphan_sweep.h does the same for transactions
+ * whose decisions are in a local log.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_STORE_ORPHAN_SWEEP_H
 #define ENGINE_TPC_COORD_RECOVERY_STORE_ORPHAN_SWEEP_H

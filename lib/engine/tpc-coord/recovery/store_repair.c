@@ -1,9 +1,10 @@
 /*
- * Checks and applies an operator's changes to a store: deciding or forgetting a transaction, and
- * retiring a participant.
+ * Checks and applies an operator's changes to the transactions in a store: deciding a transaction,
+ * forgetting a transaction, and removing a participant that is permanently lost.
  *
- * A decision never changes, so a check of it stays valid. The only decision that is made here goes
- * through decision_make, which lets the first writer win.
+ * A recorded decision never changes, so it cannot become outdated after this module has checked it.
+ * The only new decision that this module records goes through decision_make, which lets the first
+ * writer win if several hosts decide at once.
  */
 #include "engine/tpc-coord/recovery/store_repair.h"
 

@@ -1,8 +1,10 @@
 /*
- * An operator's changes to the transactions in a store, from any host.
+ * Lets an operator on any host repair the transactions that are recorded in a store, with
+ * `tpc-coord resolve --store` and `tpc-coord forget --store`.
  *
- * Each function blocks. It returns EXIT_YES, or sets v->err and returns EXIT_NO if the state of the
- * transaction does not allow the change, or the status of a failure of the store.
+ * Each function blocks, and returns EXIT_YES on success. Otherwise, it describes the error in the
+ * `err` field of its store_view. It then returns EXIT_NO if the state of the transaction does not
+ * allow the change, or another exit status if the store has failed.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_STORE_REPAIR_H
 #define ENGINE_TPC_COORD_RECOVERY_STORE_REPAIR_H

@@ -1,8 +1,8 @@
 /*
  * Reads the transactions of all hosts, and the addresses of their participants, from a store.
  *
- * The lists of a store supply only IDs. Each transaction is then read in one request, so that its
- * state is consistent.
+ * Listing the transactions in a store yields only their IDs. Each transaction is then read with a
+ * single request, so that its state is consistent.
  */
 #include "engine/tpc-coord/recovery/store_view.h"
 

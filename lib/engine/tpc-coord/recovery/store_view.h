@@ -1,8 +1,10 @@
 /*
- * Reads the transactions of all hosts from a store. It is the counterpart of inspect.h for a host
- * that has no log. All functions block, and must not be called while an event loop is running.
+ * Reads the transactions that all hosts have recorded in a store, for the verbs that show or repair
+ * them with --store. No local decision log is needed; to read such logs, use inspect.h.
  *
- * Functions that return an exit status set the view's `err` unless it is EXIT_YES, and do not log.
+ * All functions block, and must not be called while an event loop is running. Functions that return
+ * an exit status do not log. If they fail, they describe the error in the `err` field of the struct
+ * store_view.
  */
 #ifndef ENGINE_TPC_COORD_RECOVERY_STORE_VIEW_H
 #define ENGINE_TPC_COORD_RECOVERY_STORE_VIEW_H

@@ -1,9 +1,10 @@
 /*
- * Serves the requests of interactive transactions on the socket of tpc-coord serve.
+ * Handles the requests that clients send to the socket of `tpc-coord serve`, such as those to
+ * begin, add work to, commit or abort an interactive transaction.
  *
- * Each request waits until its transaction reaches the required state; advance_request checks this
- * after every change. A finished transaction is freed when no request waits for it, and later
- * requests are answered from the log.
+ * A request is answered when its transaction has reached the state that the request waits for;
+ * advance_request checks this after every change. A finished transaction is freed when no request
+ * waits for it, and later requests about it are answered from the decision log.
  */
 #include "engine/tpc-coord/service/service.h"
 

@@ -1,7 +1,8 @@
 /*
- * Serves interactive transactions on a Unix socket. Clients begin a transaction, send work, and
- * commit or abort it in separate requests. All transactions share the log and the connections of
- * one session.
+ * The server side of `tpc-coord serve`, which runs interactive transactions for clients on a Unix
+ * socket. A client begins a transaction, sends work such as SQL, and commits or aborts in separate
+ * requests. All transactions share one decision log and one set of connections to participants (a
+ * struct session).
  *
  *	service = service_new(session, path, log, audit, &err);
  *	...run the loop...

@@ -1,8 +1,10 @@
 /*
- * Tracks whether the store of tpc-coord serve works, for the log, the metrics and /readyz.
+ * Tracks whether the store in which `tpc-coord serve` records decisions is working, for the
+ * daemon's log, its metrics and /readyz.
  *
- * The result of the latest request decides. An idle store is probed, so that its failure and its
- * recovery are noticed even if no client begins a transaction.
+ * The store counts as working if the latest request to it succeeded. An idle store is sent test
+ * requests, so that its failure and its recovery are noticed even if no client begins a
+ * transaction.
  */
 #ifndef ENGINE_TPC_COORD_SERVICE_STORE_HEALTH_H
 #define ENGINE_TPC_COORD_SERVICE_STORE_HEALTH_H

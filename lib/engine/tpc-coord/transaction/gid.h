@@ -1,5 +1,6 @@
 /*
- * Validates and generates transaction names (GIDs).
+ * Validates and generates the names of transactions, which are also called global transaction
+ * identifiers (GIDs).
  */
 #ifndef ENGINE_TPC_COORD_TRANSACTION_GID_H
 #define ENGINE_TPC_COORD_TRANSACTION_GID_H

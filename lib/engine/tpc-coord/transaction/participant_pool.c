@@ -1,8 +1,10 @@
 /*
- * Keeps one open participant for each address, and verifies votes against its list of branches.
+ * Keeps one open participant for each address, and verifies a participant's vote to commit by
+ * asking it to list its prepared transactions.
  *
- * Each participant runs one list at a time. A query that arrives during a list waits for the next
- * one, because the running list may predate its branch.
+ * Only one listing runs at a time for each participant. A vote that must be verified during a
+ * listing waits for the next listing, because the running one may have started before the
+ * transaction was prepared.
  */
 #include "engine/tpc-coord/transaction/participant_pool.h"
 

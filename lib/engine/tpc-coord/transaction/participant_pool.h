@@ -1,12 +1,16 @@
 /*
- * The participants that a coordinator has opened, one for each address.
+ * The set of participants that a coordinator has opened, one for each address.
  *
- * The pool verifies votes. A faulty participant may vote yes without having prepared, so a vote
- * counts only if the participant also lists the branch. The vote of a participant that cannot list
- * is trusted.
+ * The pool also asks participants to list their prepared branches (their parts of transactions),
+ * for two purposes:
  *
- * The lists also reveal a stale log. A branch from a later epoch, or from another log that was
- * created at the same location, means that this log lacks decisions.
+ * - To verify votes. A faulty participant may vote yes without having prepared, so a vote counts
+ *   only if the participant also lists the branch. If a participant does not support listing, its
+ *   vote is trusted.
+ * - To detect a stale decision log, such as an old copy. A branch ID names the log that created the
+ *   branch, and that log's epoch, a number that grows as processes use the log. A branch from a
+ *   later epoch, or from another log that was created at the same location, means that this log
+ *   lacks decisions.
  */
 #ifndef ENGINE_TPC_COORD_TRANSACTION_PARTICIPANT_POOL_H
 #define ENGINE_TPC_COORD_TRANSACTION_PARTICIPANT_POOL_H

@@ -1,8 +1,8 @@
 /*
  * Checks a plan and its parameters for errors before the transaction begins.
  *
- * Databases, directories and hooks find their other errors as they work or prepare. That can be
- * rolled back, and is part of a dry run.
+ * Other errors are found by the participants themselves, when they run their work or prepare. Those
+ * steps can still be rolled back, and a dry run performs them too.
  */
 #include "engine/tpc-coord/transaction/plan_check.h"
 

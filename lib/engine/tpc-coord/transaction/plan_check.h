@@ -1,5 +1,6 @@
 /*
- * Finds the errors in a plan that depend only on its text and its parameters.
+ * Checks the plan of a transaction before the transaction begins. It finds the errors that can be
+ * detected from the plan's text and parameters alone, without contacting a participant.
  */
 #ifndef ENGINE_TPC_COORD_TRANSACTION_PLAN_CHECK_H
 #define ENGINE_TPC_COORD_TRANSACTION_PLAN_CHECK_H

@@ -1,6 +1,7 @@
 /*
- * Writes the records of one transaction to the decision log and the store, and reports to core/txn
- * when they are durable.
+ * Writes the records of one transaction, such as its commit decision, to the decision log and, with
+ * --store, to the store. It tells the two-phase commit state machine (core/txn) when a record is
+ * durable.
  */
 #ifndef ENGINE_TPC_COORD_TRANSACTION_RECORDER_H
 #define ENGINE_TPC_COORD_TRANSACTION_RECORDER_H

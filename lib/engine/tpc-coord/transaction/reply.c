@@ -1,7 +1,7 @@
 /*
- * Builds the reply that describes a transaction's result, from its live state or its log entry.
- *
- * A log entry yields fewer details than a running transaction.
+ * Collects the result of a transaction in a struct txn_reply, which can be printed or sent to a
+ * client. The result comes either from a running transaction or from the transaction's entry in the
+ * decision log, which has fewer details.
  */
 #include "engine/tpc-coord/transaction/reply.h"
 

@@ -1,5 +1,6 @@
 /*
- * Describes the result of a transaction as a reply, which can be sent to a client or printed.
+ * Collects the result of a transaction in a struct txn_reply, which can be printed, or sent to a
+ * client of `tpc-coord serve`.
  */
 #ifndef ENGINE_TPC_COORD_TRANSACTION_REPLY_H
 #define ENGINE_TPC_COORD_TRANSACTION_REPLY_H

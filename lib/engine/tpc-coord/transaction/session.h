@@ -1,6 +1,6 @@
 /*
- * Bundles what a process needs to run transactions: an event loop, an exclusively locked decision
- * log, and a participant pool.
+ * A session bundles what a tpc-coord process needs to run transactions: an event loop, an
+ * exclusively locked decision log, and a pool of open participants.
  *
  * Opening a session restores the unfinished transactions that a dead process left in its log. They
  * are recovered concurrently with the session's own transactions. A transaction that is damaged or

@@ -1,6 +1,6 @@
 /*
- * Runs one transaction on the event loop. It drives the state machine in core/txn, calls the
- * participants, and writes the log.
+ * Runs one transaction on the event loop. It drives the two-phase commit state machine in core/txn,
+ * calls the participants, and writes the decision log.
  *
  *	t = transaction_new(&c, &plan, &options, &err);
  *	transaction_commit(t);

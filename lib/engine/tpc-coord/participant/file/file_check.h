@@ -1,6 +1,7 @@
 /*
- * Detects the conditions under which rename(2) or unlink(2) would fail at commit, so that prepare
- * can vote no instead. No file is changed.
+ * Checks, while a file: participant prepares, for the conditions under which rename(2) or unlink(2)
+ * would fail during the commit. The participant can then vote no instead of failing after the
+ * decision. No file is changed.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_CHECK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_CHECK_H

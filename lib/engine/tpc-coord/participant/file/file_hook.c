@@ -1,8 +1,10 @@
 /*
- * Prepares, commits and rolls back the file changes that a remote-file: participant sends.
+ * Prepares, commits and rolls back the file changes that a remote-file: participant on another host
+ * sends to `tpc-coord file-hook`.
  *
- * A rollback creates its marker before it waits for the lock. A running prepare polls for that
- * marker, so a slow validator does not delay the rollback.
+ * The calls for one transaction take turns through a lock file. A rollback creates a marker file
+ * before it waits for that lock. A running prepare polls for the marker and then stops, so a slow
+ * validation command does not delay the rollback.
  */
 #include "engine/tpc-coord/participant/file/file_hook.h"
 

@@ -1,15 +1,19 @@
 /*
- * The receiving side of remote-file:, which applies changes from another host to one directory.
- * Each call is a separate process. Calls can arrive late, twice or out of order, so DIR/.tpc/.calls
- * has these empty files for a branch:
+ * Implements `tpc-coord file-hook`, the receiving side of a remote-file: participant. It prepares,
+ * commits and rolls back the changes that a coordinator on another host makes to one directory.
+ *
+ * Each call is a separate process, and calls can arrive late, twice or out of order. The processes
+ * therefore coordinate through these empty files in DIR/.tpc/.calls, where ID identifies this
+ * directory's part of a transaction (the branch):
  *
  *	ID		locked for the duration of a call
  *	ID+aborted	a rollback has arrived, so a prepare stops or is refused
- *	ID+committed	the commit has begun, so a missing list means that it has finished
- *	ID+mixed	the commit found staged changes missing
+ *	ID+committed	the commit has begun; if the list of prepared changes is gone,
+ *			the commit has also finished
+ *	ID+mixed	the commit found that some staged changes were missing
  *
- * They are deleted once they are 30 days old and the retention period of the transaction is over.
- * All functions block.
+ * These files are deleted once they are 30 days old and the retention period of the transaction is
+ * over. All functions block.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_HOOK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_HOOK_H

@@ -1,8 +1,9 @@
 /*
- * Writes and reads the list of changes that a branch has prepared in a directory.
+ * Writes and reads the file that lists the changes which a transaction has prepared in a directory.
  *
- * The format is a count, the kind, the name, the requested owner and the identity of each change,
- * and an XXH64 checksum. A delete also records missing=ok.
+ * The file consists of the number of changes, the changes, and an XXH64 checksum. Each change has
+ * its kind, the file name, the requested owner, and a number that identifies the file. A deletion
+ * also records whether it has the option missing=ok.
  */
 #include "engine/tpc-coord/participant/file/file_list.h"
 

@@ -1,7 +1,10 @@
 /*
- * Reads and writes the file that lists the changes which a branch has prepared in a directory. The
- * list has the kind, the name, the requested user ID and the identity of each change, but not its
- * source.
+ * Reads and writes the file that lists the changes which a transaction has prepared in a directory,
+ * so that they can be committed or rolled back later, even after a crash.
+ *
+ * For each change, the list has the kind (such as put or delete), the file name, the requested user
+ * ID, and a number by which the file can be recognized after a rename. The list does not say where
+ * the new contents came from.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_LIST_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_LIST_H

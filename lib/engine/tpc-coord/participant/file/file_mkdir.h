@@ -1,10 +1,14 @@
 /*
- * Stages a new directory together with its contents, so that a single rename commits all of them.
+ * Stages a directory that a transaction creates, together with its contents, so that a single
+ * rename commits the whole tree.
  *
- * The staging name is a holder: a directory with mode 700 whose only entry is the new directory.
- * Other users therefore cannot read or change the new tree before the commit, whatever its own
- * owner and mode are. The entry has a reserved name, so a user who renames another directory to the
- * staging name cannot make a rollback delete its contents.
+ * The new directory is built inside a "holder": a staging directory with mode 700 that has no other
+ * entry. Other users therefore cannot read or change the new tree before the commit, whatever the
+ * tree's own owner and mode are.
+ *
+ * Inside the holder, the new directory has a reserved name, and a rollback deletes only the tree
+ * with that name. A user who renames some other directory to the holder's name therefore cannot
+ * make a rollback delete the contents of that directory.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_MKDIR_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_MKDIR_H

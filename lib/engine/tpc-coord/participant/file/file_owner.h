@@ -1,5 +1,6 @@
 /*
- * Applies the mode= and owner= options of a change to a staged file or directory.
+ * Sets the owner and mode of a file or directory that a transaction has staged, as requested by the
+ * options owner= and mode= in the plan.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_OWNER_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_OWNER_H

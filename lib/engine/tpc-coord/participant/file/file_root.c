@@ -1,5 +1,6 @@
 /*
- * Opens the directory of a file participant, its directory of lists, and its subdirectories.
+ * Opens the directory of a file:DIR participant, its subdirectories, and DIR/.tpc, which holds the
+ * lists of prepared changes.
  *
  * A subdirectory is opened one component at a time, so that no symbolic link is followed.
  */

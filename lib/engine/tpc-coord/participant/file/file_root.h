@@ -1,6 +1,9 @@
 /*
- * Confines an operation to DIR, the directory of a file participant, which other users may be able
- * to write. Functions that return int return a negative errno on failure.
+ * Opens DIR, the directory of a file:DIR participant, and its subdirectories in such a way that an
+ * operation cannot be led outside DIR. This matters because other users may be able to write to
+ * DIR.
+ *
+ * Functions that return int return a negative errno on failure.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_ROOT_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_ROOT_H

@@ -1,8 +1,10 @@
 /*
- * Reads the source files of a transaction, and detects a file that changes between two reads.
+ * Reads the source files that a transaction copies into directories, and detects a file that
+ * changes between two reads.
  *
- * Only hashes are kept, because a transaction may have more sources than there are descriptors,
- * and larger ones than fit in memory or in the temporary directory.
+ * Only a hash of each file is kept. Keeping the files open or copying them would not work: a
+ * transaction may have more source files than there are descriptors, and files that are too large
+ * for memory or for the temporary directory.
  */
 #include "engine/tpc-coord/participant/file/file_sources.h"
 

@@ -1,9 +1,11 @@
 /*
- * Ensures that all readers of a file in one transaction get the same bytes.
+ * Ensures that all participants of one transaction get the same bytes when they copy the same
+ * source file.
  *
- * Each participant opens the sources of its puts itself, when its turn comes. The first read of a
- * path records a hash of its contents, and a later read fails if they differ. The hash detects
- * accidents, not attacks: a user who can write to a source chooses its contents anyway.
+ * Each participant opens the source files of its `put` lines itself, at a different time, so a file
+ * could change in between. The first read of a path therefore records a hash of the contents, and a
+ * later read fails if the contents differ. The hash detects accidents, not attacks: a user who can
+ * write to a source file chooses its contents anyway.
  *
  * Several threads may use one object at once.
  */

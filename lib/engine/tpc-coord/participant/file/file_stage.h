@@ -1,20 +1,23 @@
 /*
- * Two-phase changes to the files in a directory. Prepare stages each new file next to its target,
- * and commit renames it.
+ * Implements two-phase commit for changes to the files in a directory, DIR. Prepare writes (stages)
+ * each new file next to its target, and commit renames the staged file over the target.
  *
- *	DIR/.tpc/ID		list of a prepared branch; written last and removed last
- *	DIR/.tpc/ID+draft	the list during prepare, locked by the preparing process
- *	DIR/.tpc/ID+renamed	the list after all files have been renamed
+ * The state is kept in these files. ID identifies the directory's part of a transaction (the
+ * branch), and "link" means a symbolic link.
+ *
+ *	DIR/.tpc/ID		the list of prepared changes; written last and removed last
+ *	DIR/.tpc/ID+draft	that list during prepare, locked by the preparing process
+ *	DIR/.tpc/ID+renamed	that list after the commit has renamed all files
  *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
  *				same path, such as an empty mount point
  *	DIR/.tpc/.mixed-ID	a link that records that the commit found changes missing
- *	DIR/.tpc/.view-ID	the copy of the tree in which validators run (file_validate.h)
- *	DIR/.tpc/.calls		records of the ready-made hook (file_hook.h)
- *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
+ *	DIR/.tpc/.view-ID	a copy of the tree for validation commands (file_validate.h)
+ *	DIR/.tpc/.calls		the state of `tpc-coord file-hook` (file_hook.h)
+ *	SUBDIR/.tpc-HASH	a link that locks one file against other transactions
  *	SUBDIR/.tpc-HASH.new	the staged contents of that file, or a directory (file_mkdir.h)
  *
- * DIR/.tpc is permanent and excludes other users, so only a call that must record something, such
- * as a prepare, creates it.
+ * DIR/.tpc is never removed, and other users cannot use it. It is therefore created only by a call
+ * that must record something, such as a prepare.
  *
  * All functions may block. They may run concurrently in several threads; operations on one
  * branch wait for each other.

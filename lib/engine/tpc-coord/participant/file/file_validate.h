@@ -1,6 +1,7 @@
 /*
- * Runs a validation command in a view: a private copy of the participant's directory to which the
- * staged changes have been applied.
+ * Runs a validator, a user's command that must approve the changes of a file: participant before
+ * they are committed. The validator runs in a "view": a private copy of the participant's directory
+ * to which the staged changes have been applied.
  *
  * The view shares no file with the directory, so a command that writes to it changes neither live
  * nor staged files. Symbolic links that lead into the directory are redirected into the view. If

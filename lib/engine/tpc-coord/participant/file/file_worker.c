@@ -1,8 +1,10 @@
 /*
- * Runs blocking file operations in threads that belong to one directory and can be abandoned.
+ * Runs blocking file operations in threads that can be abandoned if the file system hangs. Each
+ * directory has its own threads.
  *
- * A task moves from the queue of its path to a thread, and then to the queue of its worker, which
- * an eventfd announces to the loop. A thread exits when the queue of its path is empty.
+ * A task first waits in the queue of its directory. A thread runs it, moves it to the submitter's
+ * queue of finished tasks, and wakes the event loop through an eventfd. A thread exits when the
+ * queue of its directory is empty.
  */
 #include "engine/tpc-coord/participant/file/file_worker.h"
 

@@ -1,9 +1,11 @@
 /*
- * Runs operations on a directory in threads that can be abandoned, because a call to a hung file
- * system may never return. Unlike loop_work, it holds up neither other directories nor exit(3).
+ * Runs blocking operations on a directory in threads that can be abandoned, because a system call
+ * on a hung file system may never return. Unlike a thread of the event loop's shared pool
+ * (loop_work), a stuck thread holds up neither the work on other directories nor exit(3).
  *
- * All workers of a process that have the same path share a few threads, so repeated attempts on a
- * hung directory do not accumulate threads. Call these functions only from the loop's thread.
+ * A worker is the object to which operations are submitted. All workers of a process that have the
+ * same path share a few threads, so repeated attempts on a hung directory do not accumulate
+ * threads. Call these functions only from the loop's thread.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_WORKER_H
 #define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_WORKER_H

@@ -1,9 +1,10 @@
 /*
- * Implements the remote-file:COMMAND participant: a hook whose prepare receives a bundle of the
- * changes and the contents of their sources (core/txn/file_bundle.h).
+ * Implements the remote-file:COMMAND participant, with which a transaction changes files on another
+ * host.
  *
- * COMMAND leads to tpc-coord file-hook on another host. Reading the sources blocks, so a worker
- * thread builds the bundle.
+ * COMMAND is run as a hook, and must reach `tpc-coord file-hook` on that host, for example through
+ * ssh. To prepare, it receives a bundle that has the list of changes and the contents of the new
+ * files (core/txn/file_bundle.h). Reading those files blocks, so a worker thread builds the bundle.
  */
 #include <errno.h>
 #include <stdatomic.h>

@@ -1,11 +1,13 @@
 /*
- * Queues, batches and starts the calls of a hook, and turns their results into answers.
+ * Runs a hook, an external program that acts as a participant: queues and batches the calls to it,
+ * starts the program for each call, and turns its exit status and output into an answer.
  *
- * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
- * Other answers are a marked line on standard output (core/txn/hook_output.h).
+ * Exit status 0 means success, such as a vote to commit. Any other status means that the call
+ * failed with an unknown effect. To give another answer, the program prints a specially marked line
+ * on standard output (core/txn/hook_output.h).
  *
- * No branch state is kept between calls. A rollback that overtakes a prepare first terminates that
- * call's process group.
+ * This module keeps no state about a transaction between calls. If a rollback arrives while the
+ * prepare is still running, the process group of the prepare is terminated first.
  */
 #include "engine/tpc-coord/participant/hook/hook.h"
 

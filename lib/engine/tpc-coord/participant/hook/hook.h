@@ -1,6 +1,9 @@
 /*
- * The implementation of participants that are programs; see tpc-coord-hook(7). A participant type
- * that is a hook calls hook_create from its `create`, and uses the other functions as they are.
+ * The code that is shared by all participants that are external programs (hooks); see
+ * tpc-coord-hook(7).
+ *
+ * To define such a participant type, call hook_create from the type's `create` function, and put
+ * the other functions of this header directly into its struct participant_type.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_H

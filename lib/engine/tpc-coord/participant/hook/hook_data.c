@@ -1,5 +1,6 @@
 /*
- * Builds the parameter variables and the standard input for a call of a hook.
+ * Builds the standard input of a hook program, and the TPC_VAR_ environment variables that carry
+ * the parameters of the transaction.
  *
  * Inherited TPC_VAR_ variables are removed, so that a hook cannot mistake them for parameters.
  */

@@ -1,6 +1,6 @@
 /*
- * Passes the data of a call to a hook: parameters in the environment, and the standard input in an
- * anonymous file.
+ * Passes data to a hook, an external program that acts as a participant. The parameters of the
+ * transaction go into environment variables, and the standard input comes from an anonymous file.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_DATA_H
 #define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_DATA_H

@@ -1,9 +1,11 @@
 /*
- * Serializes a hook's calls for one branch with a lock file, even across a coordinator's crash.
+ * Uses a lock file to keep two calls of a hook program for the same branch (a participant's part of
+ * a transaction) from running at once, even across a crash of the coordinator.
  *
- * Only the process that owns a decision log makes calls for its branches, so the files need no
- * protection against concurrent coordinators. They need no sync either, because no call survives a
- * reboot. The branches of a batch are hard links to one file.
+ * Only the process that owns a decision log makes calls for the branches in that log, so the lock
+ * files need no protection against concurrent coordinators. They need no sync either, because no
+ * call survives a reboot. If one call handles a batch of branches, their lock files are hard links
+ * to one file.
  */
 #include "engine/tpc-coord/participant/hook/hook_lock.h"
 

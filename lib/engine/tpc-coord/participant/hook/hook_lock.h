@@ -1,15 +1,18 @@
 /*
- * Serializes the calls of a hook for one branch, even across a crash of the coordinator.
+ * Keeps two calls of a hook program for the same branch (a participant's part of a transaction)
+ * from running at once, even if the coordinator that started the first call has crashed.
  *
- * While a call runs, the file DIRECTORY/ID exists. The hook inherits a lock on it, and its process
- * records its identity and deadline there before the program starts. A file that a crashed
- * coordinator has left delays the next call as follows:
+ * While a call runs, a lock file DIRECTORY/ID exists, where ID is the branch ID. The hook's process
+ * inherits a lock on that file, and records its own identity and deadline there before it executes
+ * the program. If a crashed coordinator has left such a file, the next call is delayed as follows:
  *
  * - While the recorded process is alive, the next call waits. After the deadline, that process and
- *   its descendants are terminated. This also covers programs such as ssh, which close the lock.
+ *   its descendants are terminated. This works even for programs such as ssh, which close the
+ *   inherited descriptor of the lock.
  * - If the process has exited but its descendants hold the lock, the next call waits until the
- *   deadline. They are then taken for daemons, and left running.
- * - If the lock is held and nothing is recorded, the program is about to start, so the call waits.
+ *   deadline. The descendants are then assumed to be daemons, and are left running.
+ * - If the lock is held and nothing is recorded, the program is about to start, so the next call
+ *   waits.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_LOCK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_LOCK_H

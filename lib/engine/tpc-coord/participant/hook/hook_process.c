@@ -1,8 +1,10 @@
 /*
- * Starts and stops the process for one call of a hook, under the lock of its branch.
+ * Starts and stops the process for one call of a hook participant. The process holds a lock file
+ * (hook_lock.h), so that calls for the same participant and transaction do not overlap.
  *
- * A full disk must not keep branches prepared. If the lock cannot be created, a second-phase call
- * therefore runs without it; only a call that starts new work is refused.
+ * On a full disk, the lock file cannot be created, but prepared transactions must still be
+ * finished. A second-phase call, such as a commit or a rollback, then runs without the lock. Only a
+ * call that starts new work is refused.
  */
 #include "engine/tpc-coord/participant/hook/hook_process.h"
 

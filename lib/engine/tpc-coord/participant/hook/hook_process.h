@@ -1,6 +1,8 @@
 /*
- * Runs the program of a hook once. It first waits for any call that a crashed coordinator has left
- * running for the same branch; see hook_lock.h.
+ * Runs the program of a hook participant for one call, such as a prepare or a commit.
+ *
+ * A crashed coordinator may have left an earlier call running for the same participant and
+ * transaction. The new call first waits for that call to end; see hook_lock.h.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_PROCESS_H
 #define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_PROCESS_H

@@ -1,5 +1,5 @@
 /*
- * Defines the participant types that are programs; see tpc-coord-hook(7).
+ * Defines the participant types that are external programs (hooks); see tpc-coord-hook(7).
  *
  * - exec:HOOK is run as HOOK VERB ID, with the verbs prepare, commit, rollback, list, status and
  *   forget. prepare receives the work on standard input.

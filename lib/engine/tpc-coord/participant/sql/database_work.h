@@ -1,6 +1,7 @@
 /*
- * Translates the work of a branch into commands for a database driver, and the driver's results
- * into reports for the caller (report.h). It also checks the row counts that the work expects.
+ * Translates the SQL that a transaction runs on a database participant (its "work") into commands
+ * for the database driver. The rows, warnings and errors that the driver returns become reports for
+ * the coordinator (report.h). If the work specifies an expected row count, this module checks it.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_DATABASE_WORK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_SQL_DATABASE_WORK_H

@@ -1,5 +1,6 @@
 /*
- * Expands the statement templates of a dialect into the SQL for one branch.
+ * Expands the SQL templates for two-phase commit on a database server, by filling in values such as
+ * the branch ID, under which the server knows its part of the transaction.
  *
  * Branch IDs contain no quotes or backslashes, so they need no escaping.
  */

@@ -1,9 +1,12 @@
 /*
- * Samples a database server to find out what blocks a branch that waits for a lock.
+ * Queries a database server to find out which session holds the lock that a transaction is waiting
+ * for, so that the error message for a lock timeout can name that blocker.
  *
- * A sample is one query on PostgreSQL, where a session shows its tag. On MariaDB a tag is the name
- * of a lock, and names cannot be listed. A second query therefore asks which of the likely tags the
- * blocker holds: those of this transaction's branches, and those of the prepared branches.
+ * tpc-coord labels each of its sessions with a tag, which identifies the transaction and the
+ * participant. PostgreSQL shows the tag of a session, so one query is enough. On MariaDB, the tag
+ * is the name of a lock that the session holds, and such names cannot be listed. A second query
+ * therefore tests which of the likely tags the blocker holds: those of this transaction, and those
+ * of the prepared transactions.
  */
 #include "engine/tpc-coord/participant/sql/lock_wait.h"
 

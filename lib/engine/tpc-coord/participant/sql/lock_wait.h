@@ -1,9 +1,11 @@
 /*
- * Finds out what blocks a branch that waits for a lock.
+ * Finds out which session holds the database lock that a transaction is waiting for, so that the
+ * error message for a lock timeout can name that blocker.
  *
- * The server enforces the lock timeout, but its error does not name the blocker, and afterwards the
- * wait is gone. A call that takes long is therefore sampled from a second connection, twice per
- * lock timeout. A fast call costs nothing. If sampling fails, the blocker is merely unknown.
+ * The server enforces the lock timeout, but its error does not name the blocker, and after the
+ * error the server no longer shows the wait. While a slow call is running, this module therefore
+ * queries the server from a second connection, twice per lock timeout. A fast call causes no query.
+ * If the query fails, the blocker is merely unknown.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_LOCK_WAIT_H
 #define ENGINE_TPC_COORD_PARTICIPANT_SQL_LOCK_WAIT_H

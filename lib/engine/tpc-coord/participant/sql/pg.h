@@ -1,5 +1,6 @@
 /*
- * What other modules need from the pg: participant besides struct participant_type.
+ * PostgreSQL-specific SQL that is needed outside the pg: participant itself: a prefix that sets a
+ * safe search path, and the query that finds the commits that were lost in a failover.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_PG_H
 #define ENGINE_TPC_COORD_PARTICIPANT_SQL_PG_H

@@ -1,5 +1,6 @@
 /*
- * Runs the statements of a branch in SQLite, binds their parameters, and collects their rows.
+ * Runs the user's SQL statements for a sqlite: participant, binds their parameters, and collects
+ * their result rows.
  *
  * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
  * parameter of a prepared statement is therefore looked up, and an unknown one is an error.

@@ -1,10 +1,10 @@
 /*
- * Runs the work of one call in an open SQLite transaction: binds parameters, checks row counts and
- * collects result rows.
+ * Runs the user's SQL statements for a sqlite: participant, in a transaction that is already open.
+ * It binds parameters, checks expected row counts and collects result rows.
  *
- * The work proceeds in batches, so that a large result does not accumulate in memory. A worker
- * thread calls sqlite_work_run, and the loop then calls sqlite_work_send_reports. The two calls
- * alternate and never overlap.
+ * The rows are collected in batches, so that a large result does not accumulate in memory. A worker
+ * thread calls sqlite_work_run to produce a batch, and the event loop then calls
+ * sqlite_work_send_reports to deliver it. The two calls alternate and never overlap.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_SQLITE_WORK_H
 #define ENGINE_TPC_COORD_PARTICIPANT_SQL_SQLITE_WORK_H
