@@ -1,5 +1,7 @@
 /*
- * rpc list, ping, stat and drain: call the server's built-in methods, which run no command.
+ * rpc list, ping, stat and drain: list a server's methods, check that it responds, print its
+ * statistics, or shut it down gracefully. Each verb calls a method that is built into the server
+ * and runs no command.
  */
 #include <stddef.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /*
- * The settings of rpc serve, from its command line and rpc.conf(5), and the files that they name.
+ * The settings of `rpc serve`, from its command line and rpc.conf(5), and the methods, credentials
+ * and webhook secrets that are loaded according to those settings.
  */
 #ifndef RPC_SERVE_CONFIG_H
 #define RPC_SERVE_CONFIG_H

@@ -1,7 +1,8 @@
 /*
- * Builds the refusals of calls, and defines in one table what each of them means.
+ * Fills in the response with which a server refuses a call. One table defines, for each reason, the
+ * exit status of the client and whether a retry might succeed.
  *
- * rpc(1) documents the exit statuses in this table.
+ * rpc(1) documents the exit statuses of that table.
  */
 #include "engine/rpc/refusal.h"
 

@@ -1,5 +1,7 @@
 /*
- * What each refusal of codec/protocol/call means for the client and for the server's log.
+ * Describes the reasons for which an rpc server can refuse a call (codec/protocol/call). The server
+ * uses this module to fill in a refusal. The client and the server's log use it to look up the exit
+ * status for a refusal, and whether a retry might succeed.
  */
 #ifndef ENGINE_RPC_REFUSAL_H
 #define ENGINE_RPC_REFUSAL_H

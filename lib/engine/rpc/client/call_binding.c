@@ -1,8 +1,11 @@
 /*
- * Binds the idempotency key of a call inside a step to the scope in which the server remembers it.
+ * When a call with an idempotency key is made inside a step of `once`, tells the `once` run in
+ * which scope (server and caller) the key is remembered. The run can then refuse to let a resumed
+ * script use the key in another scope, where the command would run a second time.
  *
- * A step may use one key on many servers, so each server has its own binding. It is found by the
- * server's ID, because another caller may have another name for the server.
+ * A step may use one key on many servers, so the run keeps a separate record for each server. The
+ * record is found by the server's ID, not by its name, because another caller may know the same
+ * server by another name.
  */
 #include "engine/rpc/client/call_binding.h"
 

@@ -1,6 +1,10 @@
 /*
- * Binds the idempotency key of a call to the key scope in which the server remembers it; see
- * client/step/binding.h.
+ * Protects a call with an idempotency key, made inside a step of `once`, from running twice when
+ * the script is resumed.
+ *
+ * A server remembers a key only within a scope: one caller on that server. These functions tell the
+ * `once` run which scope that is ("bind" the key), so that the run can refuse the same key with a
+ * different scope. See client/step/binding.h.
  */
 #ifndef ENGINE_RPC_CLIENT_CALL_BINDING_H
 #define ENGINE_RPC_CLIENT_CALL_BINDING_H

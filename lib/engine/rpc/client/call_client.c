@@ -1,11 +1,13 @@
 /*
- * Connects to one server on demand, and makes one request at a time.
+ * Connects to one rpc server on demand, and makes one request at a time.
  *
- * A request can be sent only after the server has greeted the client. When the connection fails,
- * the request ends, and the next request makes a new connection.
+ * A request can be sent only after the server has sent its greeting, the first frame of a
+ * connection. When the connection fails, the request ends, and the next request makes a new
+ * connection.
  *
- * The server greets only a client that it has authenticated. A refused key or certificate therefore
- * always means that no call was sent, even in TLS 1.3, where the refusal follows the handshake.
+ * The server greets only a client that it has authenticated. If the server rejects the client's
+ * shared key or certificate, the client therefore knows that it has sent no call. This holds even
+ * in TLS 1.3, where the rejection arrives only after the handshake.
  */
 #include "engine/rpc/client/call_client.h"
 

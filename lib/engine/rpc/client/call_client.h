@@ -1,7 +1,7 @@
 /*
- * A client for one server. It makes one request at a time, over a connection that is opened on
- * demand. Each result distinguishes a command that finished, a command that never started, and an
- * unknown outcome.
+ * The client's connection to one rpc server. It makes one request at a time, and connects on
+ * demand. Each result says which of three things happened: the command finished, the command never
+ * started, or the outcome is unknown.
  *
  *	client = call_client_new(&(struct call_client_config){ .loop = loop, .address = address,
  *			.connect_ms = 5000, .address_ms = 1000 });

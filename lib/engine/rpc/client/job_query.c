@@ -1,8 +1,10 @@
 /*
- * Sends one job request to a server, and resumes it after a lost connection.
+ * Sends one request about jobs, such as list or attach, to an rpc server, and resumes the request
+ * after a lost connection.
  *
- * q->request always describes what is still missing: the output after the last byte received, or
- * the jobs after the last one listed. Every request may therefore be sent again as it is.
+ * As the response arrives, the saved request is updated to ask only for what is still missing: the
+ * output after the last byte received, or the jobs after the last one listed. After a reconnection,
+ * the saved request can therefore be sent again as it is.
  */
 #include "engine/rpc/client/job_query.h"
 

@@ -1,8 +1,10 @@
 /*
- * Sends one job request (list, show, attach, tail, cancel or rerun) to a server, and completes it.
+ * Sends one request about jobs (list, show, attach, tail, cancel or rerun) to an rpc server, and
+ * receives the complete response.
  *
- * Once the server has described a job, the query reconnects after every lost connection, until its
- * deadline. It resumes where it stopped, so no output and no listed job is lost or repeated.
+ * Once the server has sent the description of a job, the query reconnects after every lost
+ * connection, until its deadline. It resumes where it stopped, so no output and no listed job is
+ * lost or repeated.
  */
 #ifndef ENGINE_RPC_CLIENT_JOB_QUERY_H
 #define ENGINE_RPC_CLIENT_JOB_QUERY_H

@@ -1,8 +1,10 @@
 /*
- * Logs finished and refused calls, and counts them by method and outcome.
+ * Logs the finished and refused calls of `rpc serve`, and counts them by method and outcome for the
+ * metrics.
  *
- * A client chooses the name of the method, so only names that exist become label values, and their
- * number is limited. Counts are kept until the server exits, even if a reload removes the method.
+ * A client can send any text as the name of a method. To bound the number of metrics, only the
+ * names of existing methods become label values, and even their number is limited. Counts are kept
+ * until the server exits, even if a reload removes the method.
  */
 #include "engine/rpc/exec/call_log.h"
 

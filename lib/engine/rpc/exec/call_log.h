@@ -1,11 +1,13 @@
 /*
- * Logs the end of calls, and keeps the metrics of calls by method and outcome.
+ * Writes a line to the log of `rpc serve` whenever a call ends, and keeps the metrics of calls by
+ * method and outcome.
  *
  *	info call: finished caller=cert:alice address=10.0.0.7:40112 protocol=rpc method=deploy
  *		outcome=ok status=0 duration_ms=812
  *
- * A client needs no permission to make calls that start no command, so their lines have a budget
- * per outcome and period. The number of the others is logged when the period ends:
+ * A client without any permission can still flood the server with calls that start no command, such
+ * as denied calls. For such calls, only a limited number of lines is written per outcome and
+ * period. The number of suppressed lines is logged when the period ends:
  *
  *	warning call: not logged outcome=denied suppressed=62911
  *

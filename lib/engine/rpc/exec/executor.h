@@ -1,9 +1,10 @@
 /*
- * Runs the commands of calls in a limited number of slots, and queues calls while all slots are
- * busy or their method is at its concurrency.
+ * The executor runs the commands that clients call on `rpc serve`. Only a limited number of
+ * commands run at once, each in a "slot". A call is queued while all slots are busy, or while its
+ * method has reached its own `concurrency` limit.
  *
- * A call with an idempotency key is also recorded for replay; see key_keeper.h. Such a
- * command can keep running after this process dies.
+ * A call with an idempotency key is also recorded, so that a repeated call gets the stored result;
+ * see key_keeper.h. The command of such a call can keep running after the server dies.
  */
 #ifndef ENGINE_RPC_EXEC_EXECUTOR_H
 #define ENGINE_RPC_EXEC_EXECUTOR_H

@@ -1,6 +1,9 @@
 /*
- * The interface through which the executor records calls with a key. The job table implements it,
- * and answers from the loop with command_retry, command_replay and command_settle.
+ * Callbacks through which the executor records each call that has an idempotency key, so that a
+ * repeated call gets the stored result.
+ *
+ * The table of jobs (job/keyed_call.c) implements the callbacks. It responds later, from the event
+ * loop, by calling the executor's functions command_retry, command_replay and command_settle.
  */
 #ifndef ENGINE_RPC_EXEC_KEY_KEEPER_H
 #define ENGINE_RPC_EXEC_KEY_KEEPER_H

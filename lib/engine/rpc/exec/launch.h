@@ -1,14 +1,17 @@
 /*
- * Gives the command of a method its user, working directory and environment.
+ * Sets the user, working directory and environment with which `rpc serve` runs the command of a
+ * method.
  *
  * The environment is built from a list of allowed names, so secrets of the server do not reach the
- * command. The server starts most commands directly. It starts a command through
+ * command. The server starts most commands directly. It uses this internal helper if the method has
+ * its own user, directory or environment settings (launch_is_needed), or if the command runs as a
+ * job (job/job_runner.h):
  *
  *	rpc --launch USER DIRECTORY NAMES COMMAND [ARG...]
  *
- * if launch_is_needed, or if the command runs under a job runner. USER and DIRECTORY may be empty.
- * NAMES lists the variables to pass, separated by commas. Values are never arguments, because ps(1)
- * would show them. These arguments are private, so start them with child_config.is_own_program.
+ * USER and DIRECTORY may be empty. NAMES lists the environment variables to pass, separated by
+ * commas. Their values are never arguments, because ps(1) would show them. This command line is a
+ * private interface of the program, so start it with child_config.is_own_program.
  */
 #ifndef ENGINE_RPC_EXEC_LAUNCH_H
 #define ENGINE_RPC_EXEC_LAUNCH_H

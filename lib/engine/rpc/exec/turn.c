@@ -1,8 +1,9 @@
 /*
- * Limits the concurrent runs of each method by granting turns in order of arrival.
+ * Limits how many commands of each method run at once. Each run waits in its method's queue for a
+ * permit, called a turn, and turns are granted in order of arrival.
  *
- * A method has a queue only while it has turns. Empty queues are removed by the timer, so that a
- * callback cannot free the queue that is being served.
+ * A method has a queue only while it has running or waiting commands. An empty queue is freed
+ * later, by a timer, so that a callback cannot free the queue from which it is being called.
  */
 #include "engine/rpc/exec/turn.h"
 

@@ -1,6 +1,8 @@
 /*
- * Enforces the `concurrency` of methods. Every run of a method, whether a call or a job, takes a
- * turn. Turns are granted in order of arrival, separately for each method name.
+ * Enforces a method's `concurrency` setting, the limit on how many of its commands run at once.
+ *
+ * Every run of a method, whether a call or a job, must first be granted a "turn", which is like a
+ * permit of a semaphore. Turns are granted in order of arrival, separately for each method name.
  *
  *	turn = turn_new(executor_turns(executor), method, start_job, job);
  *	if (turn_is_granted(turn))

@@ -1,12 +1,14 @@
 /*
- * The files of rpc fleet --output-dir. Each host has up to three:
+ * Writes the files in which `rpc fleet --output-dir` saves the result of each host. A host has up
+ * to three files:
  *
  *	NAME.out	standard output, byte for byte
  *	NAME.err	standard error, byte for byte
  *	NAME.status	the state, the exit status or "-", and the reason, separated by tabs
  *
- * The files of an earlier run get the additional suffix .old, until the command exits on that host
- * again. A file without that suffix is therefore always from the latest run that listed the host.
+ * The files of an earlier run are renamed with the additional suffix .old, and are kept until the
+ * command exits on that host again. A file without that suffix is therefore always from the latest
+ * run that listed the host.
  *
  * Functions that return int return a negative errno on failure.
  */

@@ -1,7 +1,9 @@
 /*
- * Derives the state of a fleet's host from the result of its call.
+ * Classifies the result of the call to one host of `rpc fleet`: succeeded, failed, unreachable,
+ * timed out or unknown.
  *
- * A command can exit with any status, so the state is never derived from the status of a command.
+ * A command can exit with any status, including those that rpc itself uses for a timeout or an
+ * unreachable server. A command's own status therefore only distinguishes success from failure.
  */
 #include "engine/rpc/fleet/fleet_host.h"
 

@@ -1,5 +1,6 @@
 /*
- * One host of a fleet, and the outcome of the command there.
+ * Describes one of the hosts on which `rpc fleet` runs a command, and the outcome of the command
+ * there.
  */
 #ifndef ENGINE_RPC_FLEET_FLEET_HOST_H
 #define ENGINE_RPC_FLEET_FLEET_HOST_H

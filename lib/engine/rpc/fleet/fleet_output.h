@@ -1,8 +1,10 @@
 /*
- * Presents the output and the outcome of each host, in one of four forms, with bounded memory.
+ * Presents the output and the outcome of each host of `rpc fleet`, with bounded memory. There are
+ * four forms: prefixed lines, groups of identical results, JSON, or only files in a directory.
  *
- * In the two forms for people, control characters are always escaped, and every line from a host
- * has a prefix. A host can therefore neither drive a terminal nor pose as another host.
+ * In the first two forms, which are for people, control characters are always escaped, and every
+ * line from a host has a prefix. A host can therefore neither control the user's terminal nor pose
+ * as another host.
  */
 #ifndef ENGINE_RPC_FLEET_FLEET_OUTPUT_H
 #define ENGINE_RPC_FLEET_FLEET_OUTPUT_H

@@ -1,8 +1,9 @@
 /*
- * Calls one method on a list of hosts, within a concurrency window and a failure limit.
+ * Calls one method on a list of hosts for `rpc fleet`, with limits on the number of concurrent
+ * calls and of failures.
  *
- * Servers are told apart by the ID in their greeting, not by their names. A second name of a server
- * is refused before its call is sent.
+ * Two names in the list may lead to the same server. Servers are therefore told apart by the ID
+ * that they send when a client connects, and no call is sent to a second name of the same server.
  */
 #include "engine/rpc/fleet/fleet_run.h"
 

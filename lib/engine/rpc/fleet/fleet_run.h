@@ -1,9 +1,11 @@
 /*
- * Calls one method on many hosts, in the order of their list, within a window and a failure limit.
+ * Calls one method on many hosts for `rpc fleet`, in the order of their list. It limits the number
+ * of concurrent calls, and starts no more calls once too many hosts have failed.
  *
- * The client keeps no state. With a key, each server stores its own result, and a run looks up the
- * results of all hosts before it starts any command. A success is therefore always the server's
- * statement, and earlier failures count against the limit wherever they are in the list.
+ * An interrupted run can be resumed with an idempotency key, although the client keeps no state.
+ * Each server stores its own result under the key, and the client looks up the results of all hosts
+ * before it starts any command. A host therefore counts as successful only if its server says so,
+ * and earlier failures count against the failure limit wherever they are in the list.
  */
 #ifndef ENGINE_RPC_FLEET_FLEET_RUN_H
 #define ENGINE_RPC_FLEET_FLEET_RUN_H

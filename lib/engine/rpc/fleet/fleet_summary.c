@@ -1,7 +1,9 @@
 /*
- * Prints the summary of a fleet run, chooses its exit status, and writes its retry file.
+ * Reports the results when `rpc fleet` has finished: prints the summary, chooses the exit status,
+ * and writes the file that lists the hosts to retry.
  *
- * A list of hosts can exceed the limit of a log message, so the summary is written directly.
+ * The summary is written directly to standard error, because its list of hosts can exceed the
+ * maximum length of a log message.
  */
 #include "engine/rpc/fleet/fleet_summary.h"
 

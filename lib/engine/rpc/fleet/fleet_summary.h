@@ -1,5 +1,6 @@
 /*
- * The end of a fleet run: the summary, the exit status and the list of hosts to retry.
+ * Reports the results when `rpc fleet` has finished: prints the summary, chooses the exit status,
+ * and writes the list of hosts to retry.
  */
 #ifndef ENGINE_RPC_FLEET_FLEET_SUMMARY_H
 #define ENGINE_RPC_FLEET_FLEET_SUMMARY_H

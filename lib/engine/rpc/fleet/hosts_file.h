@@ -1,11 +1,12 @@
 /*
  * Parses the list of hosts for rpc fleet.
  *
- * Each line has one name or range. Empty lines are ignored, and a word that starts with '#' begins
- * a comment. A byte order mark and CRLF line ends are accepted.
+ * Each line has one name, or a range such as web[08-10]. Empty lines are ignored, and a word that
+ * starts with '#' begins a comment. A byte order mark and CRLF line ends are accepted.
  *
- * A retry file marks a host whose outcome is unknown as "NAME # unknown" or "# NAME # unknown",
- * optionally followed by a colon and a reason.
+ * The list may also be a retry file, in which an earlier run of `rpc fleet` has listed the hosts
+ * that did not succeed. Such a file marks a host whose outcome is unknown as "NAME # unknown" or
+ * "# NAME # unknown", optionally followed by a colon and a reason.
  */
 #ifndef ENGINE_RPC_FLEET_HOSTS_FILE_H
 #define ENGINE_RPC_FLEET_HOSTS_FILE_H

@@ -1,8 +1,9 @@
 /*
- * Opens, queries, syncs and checkpoints the SQLite database of the job table.
+ * Opens, queries, syncs and checkpoints the SQLite database in which `rpc serve` records its jobs.
  *
- * With synchronous = NORMAL, SQLite syncs only in a checkpoint and in the first write after it. A
- * second connection does both, so that the loop does not wait for the disk.
+ * With synchronous = NORMAL, SQLite syncs only during a checkpoint and in the first write after it.
+ * A second database connection, which another thread can use, performs both the checkpoint and that
+ * first write, so that the event loop does not wait for the disk.
  */
 #include "engine/rpc/job/job_db.h"
 

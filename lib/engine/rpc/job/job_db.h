@@ -1,8 +1,10 @@
 /*
- * The SQLite database of the job table: the file "jobs.db" in the state directory.
+ * The SQLite database in which `rpc serve` records its jobs: the file "jobs.db" in the state
+ * directory.
  *
- * A statement writes to the write-ahead log without a sync, so it survives a crash of the server.
- * It survives a power failure after the next job_db_sync, which many statements share.
+ * A statement writes to SQLite's write-ahead log without a sync. The change survives a crash of the
+ * server at once, but survives a power failure only after the next job_db_sync. One sync covers
+ * many statements.
  *
  * Functions that return int return 0 or a negative errno; -EBADMSG means corruption.
  */

@@ -1,6 +1,9 @@
 /*
- * Records an operator's answer for a job whose outcome is unknown. The job becomes live again, so
- * that its new result is stored and synced like any other before a caller can see it.
+ * Implements the server side of `rpc resolve`, with which an operator declares that a job with an
+ * unknown outcome has succeeded or failed.
+ *
+ * The finished job is loaded back into the list of jobs in memory, so that its new result is stored
+ * and synced like any other result before a caller can see it.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,15 +1,17 @@
 /*
- * The runner: a process that runs the command of one job, spools its output, enforces its timeout
- * and stores its result. It does not depend on the server that started it:
+ * The runner: a process that runs the command of one job, saves its output in a file, enforces its
+ * timeout and stores its result. A runner keeps working if the server that started it dies. Its
+ * command line is:
  *
  *	rpc --run-job ID NUMBER... COMMAND [ARG...]
  *
- * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
- * command. If that file has no result and no runner is alive, the command has therefore not run.
+ * Before it starts the command, the runner durably records the state CALL_JOB_RUNNING in the job's
+ * output file. If that file records no state and no runner is alive, the command has therefore not
+ * run.
  *
- * It flushes the file systems before it stores the result of a command that has exited by itself.
- * After SIGTERM, SIGINT or SIGHUP, the runner terminates the command and leaves that state, as a
- * power failure would.
+ * If the command exits by itself, the runner flushes the file systems before it stores the result.
+ * After SIGTERM, SIGINT or SIGHUP, the runner terminates the command and stores no result. The
+ * recorded state then remains CALL_JOB_RUNNING, as it would after a power failure.
  */
 #ifndef ENGINE_RPC_JOB_JOB_RUNNER_H
 #define ENGINE_RPC_JOB_JOB_RUNNER_H

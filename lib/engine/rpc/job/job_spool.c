@@ -1,7 +1,8 @@
 /*
  * Reads and writes the spool files that hold a job's input, output and result.
  *
- * One process writes an output file while others read it, so a reader accepts only whole pieces.
+ * Output is stored as a sequence of pieces, each with its size. One process appends to an output
+ * file while others read it, so a reader ignores a last piece that is still incomplete.
  */
 #include "engine/rpc/job/job_spool.h"
 

@@ -1,13 +1,15 @@
 /*
- * The files of a job in the directory "spool" of the state directory:
+ * Reads and writes the files that hold a job's input, output and result. They are in the
+ * subdirectory "spool" of the server's state directory, and are named after the job's ID. The
+ * "runner" is the process that supervises the job's command.
  *
  *	ID.in		the input, unless it is empty
  *	ID.out		the result (see stored_job.h), the progress, and pieces of output
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
  *	ID.control	a FIFO: a byte tells the runner to terminate the command
  *
- * ID.out remains after the job has ended, and so does ID.in unless the job has succeeded. A piece
- * of output consists of the stream (u8), the size less 1 (u16) and the bytes.
+ * ID.out remains after the job has ended, and so does ID.in unless the job has succeeded. Each
+ * piece of output is stored as the number of its stream (u8), its size minus 1 (u16) and its bytes.
  *
  * Functions that return int return 0 or a descriptor, or a negative errno.
  */

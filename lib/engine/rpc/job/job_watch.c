@@ -1,7 +1,9 @@
 /*
- * Delivers the acceptance, output and result of a job to its subscribers.
+ * Notifies the subscribers of a job, such as a client that follows its output, when the job is
+ * accepted, produces output, or ends.
  *
- * A released subscription is only marked. The next pass frees it, so a callback can release any.
+ * Releasing a subscription only marks it, and the event loop frees it later. A callback can
+ * therefore safely release any subscription.
  */
 #include <fcntl.h>
 #include <unistd.h>

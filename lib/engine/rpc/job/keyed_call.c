@@ -1,8 +1,13 @@
 /*
- * Records calls with a key as jobs. The executor queues such a call and carries its streams, as for
- * any other call, but starts the command under a runner. The result comes from the job.
+ * Records each call that has an idempotency key as a job, so that a repeated call gets the stored
+ * result.
  *
- * A call whose key is taken starts nothing. It waits for the job of that key, and replays it.
+ * The executor queues such a call and relays its input and output, as for any other call. The
+ * command, however, runs under a runner process (job_runner.h), and the result of the call is the
+ * one that is stored for the job.
+ *
+ * If an earlier call already holds the key, the new call starts no command. It waits for the job of
+ * the earlier call, and then replays that job's output and result.
  */
 #include <stdio.h>
 

@@ -1,5 +1,6 @@
 /*
- * Encodes and decodes a job's database record and the result that its runner stores.
+ * Encodes and decodes the two disk formats of a job: its record in the server's database, and the
+ * result in its output file.
  *
  * All integers are big-endian, and texts have a 32-bit length; see codec/wire.h.
  */

@@ -1,5 +1,6 @@
 /*
- * The disk formats of a job: its record in the database, and the result that its runner stores.
+ * The disk formats of a job: its record in the server's database, and the result that is stored by
+ * the runner, the process that supervises the job's command.
  *
  * A record describes the whole job, so only the latest record of a job is needed.
  */

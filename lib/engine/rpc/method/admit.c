@@ -1,9 +1,9 @@
 /*
- * Decides whether a call may run its method, from its caller, its arguments and the method's
- * program.
+ * Decides whether a call may run its method, by checking the caller, the arguments, and the program
+ * that the method runs.
  *
- * The caller is checked first, so that only authorized callers learn the conditions of a method or
- * make the server evaluate them.
+ * The caller is checked first. Only an authorized caller can therefore learn which arguments a
+ * method allows, or make the server evaluate the conditions on them.
  */
 #include "engine/rpc/method/admit.h"
 

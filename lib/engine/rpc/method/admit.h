@@ -1,5 +1,6 @@
 /*
- * The admission check that precedes every run of a method, whichever way the request has arrived.
+ * Checks whether a caller may run a method with the given arguments. The check precedes every run
+ * of a method, whether the request is a call, a job or a webhook.
  */
 #ifndef ENGINE_RPC_METHOD_ADMIT_H
 #define ENGINE_RPC_METHOD_ADMIT_H

@@ -1,5 +1,6 @@
 /*
- * The identity of a client, and the credential that established it.
+ * Describes a caller, which is a client of `rpc serve`: its name, the credential with which it has
+ * authenticated, and its privileges.
  */
 #ifndef ENGINE_RPC_METHOD_CALLER_H
 #define ENGINE_RPC_METHOD_CALLER_H

@@ -1,5 +1,6 @@
 /*
- * Parses and evaluates the conditions on call arguments and webhook fields.
+ * Parses and evaluates the conditions with which rpc.conf(5) restricts the arguments of a call and
+ * the fields of a webhook, such as "stage in staging production".
  *
  * A regular expression is validated when it is parsed, and compiled again for each call.
  */

@@ -1,13 +1,15 @@
 /*
- * Conditions on the arguments of a call and on the fields of a webhook's body:
+ * Parses and checks the conditions with which rpc.conf(5) restricts the arguments of a method and
+ * the fields in the body of a webhook. A condition has one of these forms:
  *
  *	NAME any
  *	NAME is TEXT        TEXT is the rest of the line
  *	NAME in WORD...     words are quoted as in a command
  *	NAME matches REGEX  REGEX is the rest of the line, and must match the whole value
  *
- * NAME? may be absent. NAME... stands for all remaining arguments, of which there may be none.
- * Messages name the condition, but never contain the value, which may be a secret.
+ * A name that ends in "?" may be absent. A name that ends in "..." stands for all remaining
+ * arguments, of which there may be none. Error messages name the condition, but never contain the
+ * value, which may be a secret.
  */
 #ifndef ENGINE_RPC_METHOD_CONDITION_H
 #define ENGINE_RPC_METHOD_CONDITION_H

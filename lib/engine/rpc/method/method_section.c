@@ -1,7 +1,9 @@
 /*
- * Builds a server's methods from its [method] sections and --method options.
+ * Builds the methods of `rpc serve`, the commands that clients may call, from the [method] sections
+ * of its configuration and from --method options.
  *
- * Values are copied into the arena of the methods, so that they can outlive the sections.
+ * All values are copied into the arena of the list of methods, so that the methods can outlive the
+ * parsed configuration.
  */
 #include "engine/rpc/method/method_section.h"
 

@@ -1,5 +1,6 @@
 /*
- * The [method NAME] sections of rpc.conf(5).
+ * Builds the methods of `rpc serve`, the commands that clients may call, from the [method NAME]
+ * sections of rpc.conf(5) and from --method options.
  */
 #ifndef ENGINE_RPC_METHOD_METHOD_SECTION_H
 #define ENGINE_RPC_METHOD_METHOD_SECTION_H

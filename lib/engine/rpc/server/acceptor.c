@@ -1,12 +1,14 @@
 /*
- * Accepts a server's connections, authenticates them, and hands each to its protocol.
+ * Accepts the connections of `rpc serve`, authenticates each client, and hands the connection to
+ * the handler for its protocol, rpc or HTTP.
  *
  * A connection waits here for its first byte, which identifies the protocol. After a TLS handshake
  * it waits again, for the first decrypted byte, so clients that do not use ALPN work too.
  *
- * A connection reaches a protocol parser only after it has been admitted. Until then it counts
- * against a fixed limit; when that is exceeded, the source with the most such connections loses its
- * oldest one. Admitted connections have a limit of their own; see has_room.
+ * A connection reaches a protocol parser only after it has been authenticated and admitted. The
+ * number of connections that are not admitted yet has a fixed limit. When that limit is exceeded,
+ * the source (a remote network or a local user) with the most such connections loses its oldest
+ * one. Admitted connections have a separate limit; see has_room.
  */
 #include "engine/rpc/server/acceptor.h"
 

@@ -1,7 +1,9 @@
 /*
- * Serves /livez, /readyz and /metrics on the addresses of --listen.
+ * Serves /livez, /readyz and /metrics on the --listen addresses of `rpc serve`.
  *
- * The acceptor has authenticated the caller. Metrics name every method, so they also require trust.
+ * The client has already been authenticated when its connection was accepted. The metrics reveal
+ * the name of every method, so /metrics also requires a trusted caller (is_trusted in struct
+ * caller).
  */
 #include "engine/rpc/server/http_routes.h"
 

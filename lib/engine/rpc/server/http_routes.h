@@ -1,5 +1,6 @@
 /*
- * The HTTP routes on the addresses of --listen: /livez, /readyz and /metrics. None runs a method.
+ * Serves the HTTP paths that `rpc serve` offers on its --listen addresses: /livez, /readyz and
+ * /metrics. None of these paths runs a method.
  */
 #ifndef ENGINE_RPC_SERVER_HTTP_ROUTES_H
 #define ENGINE_RPC_SERVER_HTTP_ROUTES_H

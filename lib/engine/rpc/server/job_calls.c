@@ -1,8 +1,10 @@
 /*
- * Serves the job submissions and job requests of one native connection.
+ * Serves the requests about jobs that arrive on one rpc connection, such as those to submit, list
+ * or follow a job.
  *
- * A submission is collected in memory and reaches the job table only at the end of its input, so a
- * job never runs with partial input. The job table decides which jobs a caller may see.
+ * The input of a submitted job is collected in memory, and the job is created only when that input
+ * is complete, so a job never runs with partial input. Which jobs a caller may see is decided in
+ * job/job_table.c.
  */
 #include "engine/rpc/server/job_calls.h"
 

@@ -1,6 +1,8 @@
 /*
- * The calls of one native connection that concern jobs: those that begin with SUBMIT or
- * JOB_REQUEST. Ending such a call, or the connection, never affects a job that has been submitted.
+ * Serves the requests about jobs that arrive on one rpc connection: submitting a job (a SUBMIT
+ * frame), and listing, following or changing jobs (a JOB_REQUEST frame).
+ *
+ * Once a job has been submitted, the end of the request or of the connection never affects the job.
  */
 #ifndef ENGINE_RPC_SERVER_JOB_CALLS_H
 #define ENGINE_RPC_SERVER_JOB_CALLS_H

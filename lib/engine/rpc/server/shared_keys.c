@@ -1,8 +1,9 @@
 /*
- * Lists a server's named shared keys from its [key] sections and --key-file.
+ * Lists the secret keys that `rpc serve` shares with its clients for authentication, from its
+ * [key NAME] sections and --key-file.
  *
- * The name of a key exists only on the server. A client offers an identity that is derived from the
- * secret, and net/tls finds the name that belongs to it.
+ * Only the server knows the name of a key. In the TLS handshake, a client sends an identity that is
+ * derived from the secret, and net/tls finds the name that belongs to that identity.
  */
 #include "engine/rpc/server/shared_keys.h"
 

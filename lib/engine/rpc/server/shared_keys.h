@@ -1,6 +1,7 @@
 /*
- * A server's named shared keys: the [key NAME] sections of rpc.conf(5), and --key-file, which is
- * the key named "default". A name may have several files, so that its secret can be rotated.
+ * Lists the secret keys that `rpc serve` shares with its clients for authentication. Each key has a
+ * name: it comes from a [key NAME] section of rpc.conf(5), or from --key-file, which is the key
+ * named "default". A name may have several key files, so that its secret can be rotated.
  */
 #ifndef ENGINE_RPC_SERVER_SHARED_KEYS_H
 #define ENGINE_RPC_SERVER_SHARED_KEYS_H

@@ -1,8 +1,10 @@
 /*
- * Decides whether an authenticated delivery runs its method, and chooses its arguments and key.
+ * Decides whether an authenticated webhook request (a "delivery") runs the method that it
+ * addresses, and chooses the arguments and the idempotency key of the job.
  *
- * A delivery that fails `webhook-event` or `match` is a mismatch: it was not meant for the method.
- * One that passes them but has no valid arguments is invalid.
+ * A request that does not satisfy the method's `webhook-event` or `match` settings was not meant
+ * for the method, and is logged as a "mismatch". A request that satisfies them, but whose body does
+ * not supply valid arguments, is logged as "invalid".
  */
 #include "engine/rpc/webhook/delivery.h"
 

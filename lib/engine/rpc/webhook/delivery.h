@@ -1,5 +1,6 @@
 /*
- * Decides whether an authenticated webhook delivery runs its method, and with which arguments.
+ * Decides whether an authenticated webhook request (a "delivery") runs the method that it
+ * addresses, and with which arguments.
  */
 #ifndef ENGINE_RPC_WEBHOOK_DELIVERY_H
 #define ENGINE_RPC_WEBHOOK_DELIVERY_H

@@ -1,7 +1,8 @@
 /*
- * Logs and counts webhook deliveries by outcome.
+ * Logs and counts webhook requests ("deliveries") by outcome.
  *
- * Only a delivery's admission is recorded here. The job table logs and counts its result.
+ * The outcome says only whether the request was accepted, or why it was not. The result of the job
+ * that the request starts is logged and counted in job/job_table.c.
  */
 #include "engine/rpc/webhook/delivery_log.h"
 

@@ -1,11 +1,11 @@
 /*
- * Logs and counts webhook deliveries.
+ * Logs and counts the webhook requests ("deliveries") that `rpc serve` receives.
  *
  *	info webhook: delivery caller=webhook:github address=140.82.115.4:40112 method=deploy
  *		event=push id=72d3162e-cc78 outcome=accepted job=3f2a9c41d07b
  *
- * Every authenticated delivery has one such line. Any peer can send the others, so they go to the
- * audit log, which has a rate limit.
+ * Every authenticated request gets one such line. Any peer can send unauthenticated requests, so
+ * those go to the audit log instead, which has a rate limit.
  */
 #ifndef ENGINE_RPC_WEBHOOK_DELIVERY_LOG_H
 #define ENGINE_RPC_WEBHOOK_DELIVERY_LOG_H

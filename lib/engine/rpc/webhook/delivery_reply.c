@@ -1,10 +1,11 @@
 /*
- * Submits the job of a webhook delivery, and turns its output and result into the HTTP response.
+ * Submits the job for a webhook request, and sends the HTTP response.
  *
- * An HTTP status precedes the body, but an exit status follows the output. Output is therefore held
- * back briefly, and a command that ends meanwhile determines the HTTP status. Otherwise the output
- * is streamed with status 200, and a failure aborts the stream. Either way, a complete response
- * with status 200 means that the command has succeeded.
+ * A method may respond with the output of its command. The HTTP status must then be sent before the
+ * output, but the exit status is known only after the output. The output is therefore held back
+ * briefly, and if the command ends meanwhile, its exit status determines the HTTP status.
+ * Otherwise, the output is streamed with status 200, and the stream is aborted if the command
+ * fails. Either way, a complete response with status 200 means that the command has succeeded.
  */
 #include "engine/rpc/webhook/delivery_reply.h"
 

@@ -1,5 +1,6 @@
 /*
- * Submits the job of a webhook delivery, and turns what happens to it into the HTTP response.
+ * Submits the job for a webhook request, and sends the HTTP response: a refusal, an acknowledgement
+ * of the job, or the output of its command.
  */
 #ifndef ENGINE_RPC_WEBHOOK_DELIVERY_REPLY_H
 #define ENGINE_RPC_WEBHOOK_DELIVERY_REPLY_H

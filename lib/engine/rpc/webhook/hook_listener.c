@@ -1,8 +1,10 @@
 /*
- * Receives webhook requests on --hook-listen, and routes and authenticates them.
+ * Receives webhook requests on the --hook-listen address, finds the method that each request
+ * addresses, and authenticates the request.
  *
- * A request whose body arrives after its headers is routed and authenticated twice. Only the second
- * time admits it, so a reload in between takes effect.
+ * If the body arrives later than the headers, the method is looked up and the request is
+ * authenticated twice: after the headers, and again after the body. Only the second check can
+ * accept the request, so a reload of the configuration in between takes effect.
  */
 #include "engine/rpc/webhook/hook_listener.h"
 

@@ -1,9 +1,11 @@
 /*
- * The listener for --hook-listen, which serves only POST /hooks/METHOD and /livez.
+ * The HTTP listener on which `rpc serve` receives webhooks (--hook-listen). It serves only
+ * POST /hooks/METHOD and /livez.
  *
- * It is meant to face the internet, and a signature can be verified only after the whole body has
- * arrived. The size and duration of a request and the number of connections are therefore limited,
- * and a request whose headers cannot be authentic is refused before its body is read.
+ * The listener is meant to face the internet, yet it can verify a signature only after the whole
+ * body has arrived. It therefore limits the size and duration of a request and the number of
+ * connections. If the headers alone show that a request is not authentic, the request is refused
+ * before its body is read.
  */
 #ifndef ENGINE_RPC_WEBHOOK_HOOK_LISTENER_H
 #define ENGINE_RPC_WEBHOOK_HOOK_LISTENER_H

@@ -1,8 +1,10 @@
 /*
- * Builds the routes of the methods that accept webhooks, and reads their secrets.
+ * Builds the table of methods that accept webhooks, and reads the secrets that authenticate their
+ * requests.
  *
- * No message repeats the value of `webhook` unless it names an existing file, because a user may
- * have written the secret itself there.
+ * A method's `webhook` setting names the file that holds a secret, but a user may have written the
+ * secret itself there by mistake. Error messages therefore repeat the value only if it names an
+ * existing file.
  */
 #include "engine/rpc/webhook/hook_routes.h"
 

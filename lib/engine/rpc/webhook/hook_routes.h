@@ -1,5 +1,6 @@
 /*
- * The methods that accept webhooks, with their secrets. Each is the route POST /hooks/METHOD.
+ * The table of methods that accept webhooks, with the secrets that authenticate their requests.
+ * Each such method is served at POST /hooks/METHOD.
  */
 #ifndef ENGINE_RPC_WEBHOOK_HOOK_ROUTES_H
 #define ENGINE_RPC_WEBHOOK_HOOK_ROUTES_H

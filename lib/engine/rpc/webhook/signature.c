@@ -4,7 +4,8 @@
  * The formats are defined by "Validating webhook deliveries" (GitHub), "Webhooks" (GitLab), the
  * Standard Webhooks specification 1.0.0, and RFC 6750, section 2.1.
  *
- * A token is compared through its MAC, so that the time does not reveal the length of the secret.
+ * Tokens are compared by their MACs, which have a fixed length, so that the time of the comparison
+ * does not reveal the length of the secret.
  */
 #include "engine/rpc/webhook/signature.h"
 

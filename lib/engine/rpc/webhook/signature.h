@@ -1,5 +1,6 @@
 /*
- * Authenticates webhook deliveries, and extracts their delivery ID and event name.
+ * Authenticates a webhook request (a "delivery") by its signature or token, and extracts the
+ * delivery ID and the event name. Each scheme uses these headers:
  *
  *	scheme		credential		delivery ID		event
  *	github		X-Hub-Signature-256	X-GitHub-Delivery	X-GitHub-Event
@@ -7,10 +8,10 @@
  *	standard	webhook-signature	webhook-id		none
  *	bearer		Authorization: Bearer	Idempotency-Key		none
  *
- * A gitlab secret that starts with "whsec_" is a signing token. GitLab then signs as in Standard
- * Webhooks, and X-Gitlab-Token is not accepted. GitLab's delivery ID is webhook-id or, before that
- * header existed, Idempotency-Key. X-Gitlab-Event-UUID is not used, because an event that a webhook
- * has triggered shares it with the original event.
+ * If a gitlab secret starts with "whsec_", it is a signing token. GitLab then signs its requests as
+ * in the Standard Webhooks specification, and X-Gitlab-Token is not accepted. GitLab's delivery ID
+ * is the header webhook-id or, in older versions of GitLab, Idempotency-Key. X-Gitlab-Event-UUID is
+ * not used, because an event that a webhook has triggered has the same UUID as the original event.
  *
  * Verification has two steps, so that a server can refuse most requests before it reads the body:
  *
@@ -22,8 +23,9 @@
  * or a stale timestamp. Tokens and signatures are compared in constant time, and messages never
  * contain them.
  *
- * Only webhook-signature covers the delivery ID and a time, and no scheme covers the event name.
- * With the other credentials, an eavesdropper can replay a request under a new ID, so use TLS.
+ * Only the signature in webhook-signature protects the delivery ID and a timestamp, and no scheme
+ * protects the event name. With the other credentials, an eavesdropper can replay a request under a
+ * new ID, so use TLS.
  */
 #ifndef ENGINE_RPC_WEBHOOK_SIGNATURE_H
 #define ENGINE_RPC_WEBHOOK_SIGNATURE_H
