@@ -1,7 +1,6 @@
 /*
- * Defines the options of paxosd.
- *
- * settings.c validates the values.
+ * Defines the command-line options of paxosd and their help texts. engine/paxosd/member/settings.c
+ * validates the values.
  */
 #include "options.h"
 

@@ -1,5 +1,5 @@
 /*
- * The options of paxosd, most of which are also the keys of paxosd.conf(5).
+ * The command-line options of paxosd. Most of them can also be set in paxosd.conf(5).
  */
 #ifndef PAXOSD_OPTIONS_H
 #define PAXOSD_OPTIONS_H

@@ -1,5 +1,6 @@
 /*
- * Loads and validates the settings, and starts a member.
+ * Implements `paxosd run`: loads and validates the settings, and then runs one cluster member or,
+ * with --dev, a development cluster.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "run.h"

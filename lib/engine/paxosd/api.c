@@ -1,5 +1,7 @@
 /*
- * Routes the requests of the etcd v3 API to their handlers.
+ * Routes the requests of the etcd v3 API to their handlers. A route is one method of the API, such
+ * as /kv/put, and a call is one request to a route. Before a call's message is decoded, the call
+ * must be admitted: the client is authenticated, and its right to use the route is checked.
  *
  * The path prefixes /v3, /v3beta and /v3alpha are equivalent; the last two exist for older clients.
  */
@@ -164,14 +166,14 @@ static const struct api_route *find_route(struct span path, bool *is_versioned_o
 	if (span_starts(path, SPAN_LITERAL("/kv/lease/")) &&
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/grant")) &&
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/keepalive")))
-		path = span_from(path, strlen("/kv")); /* the older paths of three routes */
+		path = span_from(path, strlen("/kv")); /* three lease routes also have a /kv path */
 	for (size_t i = 0; i < ARRAY_COUNT(routes); i++)
 		if (span_equal(path, span_str(routes[i].path)))
 			return &routes[i];
 	return NULL;
 }
 
-/* Reject a message with the error that etcd's gRPC layer would return. */
+/* Reject a message that is too large, with the error that etcd's gRPC layer would return. */
 static void fail_large(struct api_call *call, size_t size)
 {
 	char text[100];
@@ -188,7 +190,7 @@ uint32_t api_message_bytes_max(const struct api *api)
 
 uint32_t api_body_bytes_max(const struct api *api)
 {
-	return 2 * api->config.request_bytes_max; /* base64, with room to spare */
+	return 2 * api->config.request_bytes_max; /* JSON encodes bytes in base64; allow a margin */
 }
 
 void node_api_too_large(void *arg, struct http_request *request)
@@ -199,7 +201,10 @@ void node_api_too_large(void *arg, struct http_request *request)
 		   api_body_bytes_max(api));
 }
 
-/* The client may have withheld its message until it lost its rights, so admit it again. */
+/*
+ * Continue a call whose message has arrived after its headers. The client may have delayed the
+ * message on purpose, and lost its rights in the meantime, so admit the call again.
+ */
 static void on_late_message(struct api_request *request)
 {
 	struct api_call *call = request->user;
@@ -248,7 +253,7 @@ static void serve(struct api_call *call)
 		serve_message(call);
 }
 
-/* Admit and serve a call once this member has applied all acknowledged changes. */
+/* Admit and serve a call after a linearizable read has brought this member up to date. */
 static void serve_late(struct api_call *call)
 {
 	enum kv_error error = api_admit(call);
@@ -281,11 +286,14 @@ static bool may_use_local_state(const struct api_call *call)
 		return true; /* needed to diagnose a member that cannot catch up */
 	if (call->request->token.len > 0 && call->route->right != API_FOR_ALL &&
 	    !kv_auth(replica_kv(call->api->replica))->is_enabled)
-		return false; /* the token suggests that this member is behind */
+		return false; /* this member may not know yet that authentication is enabled */
 	return call->route->right != API_FOR_ROOT && replica_has_caught_up(call->api->replica);
 }
 
-/* Return whether an admitted call is anonymous, and its handler will therefore deny it. */
+/*
+ * Return whether an admitted call is anonymous on a route that leaves the permission check to its
+ * handler. That handler will deny the call.
+ */
 static bool is_without_rights(const struct api_call *call)
 {
 	return call->route->right == API_CHECKED_PER_REQUEST && call->caller.is_restricted &&
@@ -293,9 +301,10 @@ static bool is_without_rights(const struct api_call *call)
 }
 
 /*
- * Most calls are admitted from local state. That state may be stale, so denials and API_FOR_ROOT
- * routes are decided after a linearizable read. So is nearly every call after a restart, when the
- * state may even predate the enabling of authentication.
+ * Most calls are admitted at once, according to this member's copy of the users and roles. That
+ * copy may be stale, so some calls are decided only after a linearizable read: calls that would be
+ * denied, and calls to API_FOR_ROOT routes. Just after a restart, nearly every call waits for such
+ * a read, because the copy may even date from before authentication was enabled.
  */
 void api_dispatch(struct api_call *call)
 {

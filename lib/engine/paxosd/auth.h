@@ -1,18 +1,21 @@
 /*
- * Authenticates and authorizes requests, and writes the audit log. Private to lib/engine/paxosd.
+ * Authenticates and authorizes the API requests (calls) of paxosd, and writes the audit log.
+ * Private to lib/engine/paxosd.
  *
- * Every call passes api_admit before its message is decoded, whatever its route and transport.
- * It passes again if its message arrives later, or if a denial may rest on stale state.
- * The last admission fixes the caller (struct kv_caller), whom all later checks use: those of the
- * handler, that of api_write before an entry is proposed, and that of the store when it is applied.
- * The user is named by the token or, without one, by the common name of a verified client
- * certificate.
+ * Every call must pass api_admit before its message is decoded, whatever its route and transport.
+ * api_admit identifies the user by the login token or, without a token, by the common name of a
+ * verified client certificate. A call is admitted again if its message arrives later than its
+ * headers, or if it was denied on the basis of local state that may be stale.
+ *
+ * The last admission determines the caller (struct kv_caller) for all later permission checks.
+ * Those are made by the handler, by api_write before it proposes a log entry, and by the store when
+ * it applies the entry.
  *
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
  * without storing it. A token expires after a day, or when the password changes, the user is
- * deleted, or the secret is replaced. The day is measured on the log's clock, which the leader
- * keeps within a few minutes of its own.
+ * deleted, or the secret is replaced. The day is measured by the latest timestamp in the replicated
+ * log, which the leader keeps from falling more than a few minutes behind its own clock.
  */
 #ifndef ENGINE_PAXOSD_AUTH_H
 #define ENGINE_PAXOSD_AUTH_H

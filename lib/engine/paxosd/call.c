@@ -1,5 +1,6 @@
 /*
- * Tracks each API request from its arrival, submits its read or write, and sends its response.
+ * Manages each API request (a call) of paxosd from its arrival to its end: submits its read or
+ * write to the replica, and sends its response.
  *
  * Calls are recycled through a free list, so starting one normally allocates nothing.
  */

@@ -1,8 +1,8 @@
 /*
- * Serves the lock and election routes, which save clients from building a queue out of transactions
- * and watches.
+ * Serves the lock and election methods of the etcd API. With these methods, the server queues the
+ * clients, which would otherwise have to build a queue from transactions and watches.
  *
- * As in etcd, these routes report store errors with code 2.
+ * As in etcd, these methods report errors of the store with the gRPC status code 2 (Unknown).
  */
 #include <string.h>
 

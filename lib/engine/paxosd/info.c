@@ -1,8 +1,9 @@
 /*
- * Serves the GET routes for monitoring: the API version, the member's health, and Prometheus
- * metrics.
+ * Serves the HTTP GET endpoints for monitoring paxosd: the API version, the member's health, and
+ * Prometheus metrics.
  *
- * Requests are counted under the names of etcd's gRPC methods, as etcd does for its JSON gateway.
+ * The metrics count each request, even a JSON request, under the name of the corresponding gRPC
+ * method, as etcd does.
  */
 #include <string.h>
 

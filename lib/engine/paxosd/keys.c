@@ -1,10 +1,11 @@
 /*
- * Serves the routes that write keys, compact history and skip revisions.
+ * Serves the API methods that change the store: put, delete, transaction, compaction of the
+ * history, and raising the revision. Each handler proposes the request as a log entry, and builds
+ * the response from the store's reply.
  *
- * Each proposes the request, and builds the response from the store's reply.
- *
- * The work per log entry is limited. A larger deletion is split into several entries, so that it
- * does not block other requests, or is refused if the client wants the deleted values.
+ * One log entry may do only a limited amount of work, so that it does not block other requests. A
+ * deletion of too many keys is therefore split into several entries. If the client has asked for
+ * the deleted values, such a deletion is refused instead.
  */
 #include "base/mem.h"
 #include "core/kv/kv.h"

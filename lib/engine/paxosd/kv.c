@@ -1,8 +1,10 @@
 /*
- * Converts API requests to the store's programs, and its replies and events to API responses.
+ * Converts the requests of the etcd API to programs for the store (core/kv/program.h), and converts
+ * the store's replies and events to API responses.
  *
- * Both directions recurse into nested transactions. The depth is bounded, because the JSON reader
- * stops at LIMIT_JSON_DEPTH and a reply has the same shape as its request.
+ * Both conversions recurse into nested transactions. The depth of the recursion is bounded, because
+ * requests are decoded only up to LIMIT_JSON_DEPTH or LIMIT_PROTOBUF_DEPTH, and a reply has the
+ * same nesting as its request.
  */
 #include "engine/paxosd/kv.h"
 

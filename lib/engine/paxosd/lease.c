@@ -1,8 +1,9 @@
 /*
- * Serves the routes that grant, renew, revoke and inspect leases.
+ * Serves the API methods that grant, renew, revoke and inspect leases.
  *
- * Every request, including a renewal, goes through the log or waits for it. A successful response
- * therefore means that a quorum knows the lease, whichever member leads next.
+ * Every request, even a renewal, is either written to the replicated log or answered after a
+ * linearizable read. A successful response therefore means that a quorum knows the lease, so the
+ * response stays valid whichever member becomes the next leader.
  */
 #include "engine/paxosd/lease.h"
 

@@ -1,4 +1,7 @@
-/* The state that the lease routes share. Private to lib/engine/paxosd. */
+/*
+ * Sets up and frees the state that the API handlers for leases (lease.c) share. Private to
+ * lib/engine/paxosd.
+ */
 #ifndef ENGINE_PAXOSD_LEASE_H
 #define ENGINE_PAXOSD_LEASE_H
 

@@ -1,23 +1,27 @@
 /*
- * Exchanges a user name and password for a token, caches logins, and throttles failed ones.
+ * Serves logins to paxosd, which exchange a user name and password for a token. It caches
+ * successful logins and throttles failed ones.
  *
- * Every call of a shell tool is a new process that logs in, so a repeated login must be cheap,
- * while guessing must stay slow. State is kept per account, which here means a user name as seen
- * from one client address. The attempts of an account are evaluated one at a time:
+ * Every invocation of a shell tool is a new process that logs in, so a repeated login must be
+ * cheap, while guessing passwords must stay slow. State is kept per account, which here means the
+ * pair of a user name and a client address. The login attempts of an account are evaluated one at a
+ * time:
  *
- *   1. Concurrent logins with the same password are one attempt. At most ATTEMPTS_MAX attempts are
- *      pending; a further one is refused without being evaluated.
- *   2. An attempt needs no hash if the account has already proven that password and the password
- *      has not changed since. Only a keyed digest of the password is remembered.
- *   3. Otherwise the password is hashed (password.h). A failure is reported FAILURE_DELAY_MS
- *      after the attempt started, and only then does the next attempt start.
+ * 1. Concurrent logins with the same password count as one attempt. At most ATTEMPTS_MAX attempts
+ *    may be pending; a further attempt is refused without being evaluated.
+ * 2. If the account has already logged in with this password, and the password has not changed
+ *    since, the attempt succeeds without the slow password hash. The cache holds only a keyed
+ *    digest of the password.
+ * 3. Otherwise the password is hashed (password.h). A failure is reported FAILURE_DELAY_MS after
+ *    the attempt started, and only then does the next attempt start.
  *
- * An attempt runs to its end even if its clients disconnect. Otherwise a guesser could take the
- * absence of an immediate answer as a "no" and move on. The cache is per address for the same
- * reason: a fresh address, which is not throttled yet, gets no immediate answer either way.
+ * A cached password is accepted at once, so the lack of an immediate answer shows that a guess is
+ * wrong. Two rules keep an attacker from using that to avoid the delay. First, an attempt runs to
+ * its end even if its clients disconnect. Second, the cache is per address, so a new address, which
+ * is not throttled yet, gets no immediate answer even for the right password.
  *
- * An unknown name takes the same path without the hash, so it costs no CPU time and, as long as a
- * hash finishes within the delay, looks exactly like a wrong password.
+ * An unknown user name is handled in the same way, but without the hash. It thus costs no CPU time,
+ * and looks exactly like a wrong password as long as a hash takes less time than the delay.
  */
 #include "engine/paxosd/login.h"
 

@@ -1,5 +1,6 @@
 /*
- * The login cache and the throttling of failed logins. Private to lib/engine/paxosd.
+ * Sets up and frees the state with which paxosd caches successful logins and throttles failed ones
+ * (login.c). Private to lib/engine/paxosd.
  */
 #ifndef ENGINE_PAXOSD_LOGIN_H
 #define ENGINE_PAXOSD_LOGIN_H

@@ -1,5 +1,6 @@
 /*
- * Serves the maintenance routes for status, alarms and hashes.
+ * Serves the maintenance methods of the etcd API that report a member's status, manage alarms and
+ * hash the store. It also answers requests to defragment (a no-op) and to downgrade (refused).
  */
 #include <string.h>
 

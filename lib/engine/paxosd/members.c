@@ -1,8 +1,8 @@
 /*
- * Serves the routes that list and change the members of the cluster.
+ * Serves the API methods that list and change the members of the cluster.
  *
- * A change is validated against the current members before it is proposed. Errors match those of
- * etcd.
+ * A change is validated against the current member list before it is proposed. The error responses
+ * match those of etcd.
  */
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /*
- * Streams that report the leaders of an election. Private to lib/engine/paxosd.
+ * Sets up and frees the state of the Observe method of etcd's election API, which streams the
+ * successive leaders of an election to a client (observe.c). Private to lib/engine/paxosd.
  */
 #ifndef ENGINE_PAXOSD_OBSERVE_H
 #define ENGINE_PAXOSD_OBSERVE_H

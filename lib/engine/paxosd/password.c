@@ -1,5 +1,6 @@
 /*
- * Queues password hashes for worker threads, and serves the routes that set a password.
+ * Queues the slow password hashes of paxosd for worker threads, and serves the API methods that set
+ * a password: adding a user, and changing a user's password.
  */
 #include "engine/paxosd/password.h"
 

@@ -2,8 +2,9 @@
  * Hashes and checks passwords in worker threads, because hashing is slow by design. Private to
  * lib/engine/paxosd.
  *
- * At most two hashes run in parallel, and at most one per user, so guesses at one user's password
- * leave a thread for the others. Queued checks of the same user and password share one hash.
+ * At most two hashes run in parallel, and at most one per user, so an attacker who guesses one
+ * user's password leaves a thread free for other users. Queued checks of the same user and password
+ * share one hash.
  */
 #ifndef ENGINE_PAXOSD_PASSWORD_H
 #define ENGINE_PAXOSD_PASSWORD_H

@@ -1,10 +1,12 @@
 /*
- * The queue that implements locks and elections. Private to lib/engine/paxosd.
+ * The queue of waiting clients that implements the lock and election methods of the API. Private to
+ * lib/engine/paxosd.
  *
- * To join the queue for NAME, a call puts the key NAME/LEASE (the lease ID in hexadecimal) and
- * attaches it to that lease. The key with the lowest create revision holds the lock. The queue is
- * thus stored entirely in the store, and is shared with etcd clients that build it from
- * transactions and watches. A key is deleted when its lease ends or its client gives up.
+ * To add a client to the queue for NAME, the server puts the key NAME/LEASE (the lease ID in
+ * hexadecimal) and attaches the key to that lease. The client whose key has the lowest create
+ * revision holds the lock. The queue is thus kept entirely in the store, and is compatible with
+ * etcd clients that build the same queue from transactions and watches. A key is deleted when its
+ * lease ends or its client stops waiting.
  */
 #ifndef ENGINE_PAXOSD_QUEUE_H
 #define ENGINE_PAXOSD_QUEUE_H

@@ -1,19 +1,20 @@
 /*
- * Serves the route that reads a range of keys.
+ * Serves the API method that reads a range of keys.
  *
- * A linearizable range first waits until this member has applied all acknowledged writes; a
- * serializable range is read immediately.
+ * A linearizable request first waits until this member has applied all acknowledged writes. A
+ * serializable request, which may return stale data, is served immediately.
  *
- * A small range is answered in one step. A larger one is pinned at its revision (core/kv/pin.h) and
- * read one piece per loop iteration, so that it does not block other requests. A range that is not
- * sorted by key produces its first piece only after all keys have been read and sorted.
+ * A small range is answered in one step. A larger range is read one piece per iteration of the
+ * event loop, so that it does not block other requests. Meanwhile, a pin (core/kv/pin.h) keeps the
+ * range readable at its revision. If the client wants an order other than by key, the first piece
+ * can be sent only after all keys have been read and sorted.
  *
- * If the transport needs the size of the response first, as gRPC does, the range is read twice:
- * once to measure it, which does not touch the values, and once to send it. Otherwise up to
- * BUFFERED_BYTES_MAX are buffered, so that most responses are sent whole.
+ * If the transport needs the size of the response in advance, as gRPC does, the range is read
+ * twice: once to measure it, without touching the values, and once to send it. For other
+ * transports, up to BUFFERED_BYTES_MAX are buffered, so that most responses are sent whole.
  *
- * A response in pieces proceeds at the client's pace and is never held in memory as a whole. Once
- * it has started, an error can only be reported by breaking it off.
+ * A response that is sent in pieces proceeds at the client's pace, and is never held in memory as a
+ * whole. Once it has started, an error can be reported only by aborting the response.
  */
 #include "engine/paxosd/range.h"
 

@@ -1,5 +1,6 @@
 /*
- * Reads and sends large ranges incrementally. Private to lib/engine/paxosd.
+ * Sets up and frees the state with which paxosd reads and sends large ranges of keys in pieces
+ * (range.c). Private to lib/engine/paxosd.
  */
 #ifndef ENGINE_PAXOSD_RANGE_H
 #define ENGINE_PAXOSD_RANGE_H

@@ -1,7 +1,8 @@
 /*
- * Answers queries about users and roles.
+ * Serves the API methods that query users and roles.
  *
- * A user may query its own account and roles; all other queries require the role root.
+ * A user may query its own account and its own roles. All other queries about users and roles
+ * require the role root.
  */
 #include "base/assert.h"
 #include "core/kv/kv.h"

@@ -1,11 +1,14 @@
 /*
- * Serves the two timer-driven routes, which stream a backup and transfer leadership.
+ * Serves the two API methods that proceed on a timer: streaming a backup to a client, and
+ * transferring leadership to another member.
  *
  * A backup is a snapshot of the store, in holdfast's format (core/kv/snapshot.h) or etcd's
- * (core/kv/etcd/export.h). It is read incrementally while the member keeps serving. The next piece
- * is read once the client has consumed most of the pending data. Only one backup runs at a time,
- * and the replica writes no snapshot of its own meanwhile. A client that stops reading is therefore
- * given less time than the transports allow.
+ * (core/kv/etcd/export.h). It is read in pieces while the member keeps serving, and the next piece
+ * is read once the client has consumed most of the pending data.
+ *
+ * Only one backup runs at a time, and the replica cannot write its own snapshots meanwhile. If the
+ * client stops reading, the backup is therefore aborted sooner than the transport's usual timeout
+ * would abort it.
  */
 #include "engine/paxosd/task.h"
 

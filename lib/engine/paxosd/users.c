@@ -1,9 +1,9 @@
 /*
- * Serves the routes that change users and roles, except those that set a password
- * (engine/paxosd/password.c).
+ * Serves the API methods that change users and roles, or enable and disable authentication. The
+ * methods that set a password are in engine/paxosd/password.c.
  *
- * Like all writes, they are authorized again when they are applied. Their responses contain only a
- * header.
+ * Like all writes, these changes are authorized a second time when their log entry is applied.
+ * Their responses contain only a header.
  */
 #include "base/array.h"
 #include "base/limit.h"

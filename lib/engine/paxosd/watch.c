@@ -1,15 +1,17 @@
 /*
- * Executes the requests of watch streams, and sends their events and progress. A response with
- * revision N in its header follows all events of its watch up to N, so a client can always resume
- * after the last revision that it saw.
+ * Serves the Watch method of the API: creates and cancels the watches on a client's stream, and
+ * sends their events and progress notifications. A response with revision N in its header is sent
+ * only after all events of its watch up to N, so a client can always resume after the last revision
+ * that it saw.
  *
- * Requests are received in batches. A batch that creates a watch first waits for a linearizable
- * read. A member that is behind, as after every start, would otherwise report old changes as new
- * and use stale permissions. The next batch is collected meanwhile. No input is read while that
- * batch is full, or while the client does not read the responses.
+ * The requests of a stream are executed in batches. A batch that creates a watch first waits for a
+ * linearizable read. Otherwise, a member that is behind, as after every start, would report old
+ * changes as new, and would use stale permissions. The next batch is collected meanwhile. No more
+ * requests are read while that next batch is full, or while the client does not read its responses.
  *
- * A stream holds a slot (engine/paxosd/slots.h) only while it has watches, so a client that may not
- * read cannot use up the slots. Without a slot, it ends after a few refused creations.
+ * A stream counts against the limit on long-running calls (engine/paxosd/slots.h) only while it has
+ * watches, so a client without read permission cannot exhaust that limit. A stream without watches
+ * is ended after a few of its requests to create a watch have been refused.
  */
 #include "engine/paxosd/watch.h"
 

@@ -1,9 +1,10 @@
 /*
- * The Watch method. Private to lib/engine/paxosd.
+ * Serves the Watch method of the etcd API, which streams the changes of keys to a client. Private
+ * to lib/engine/paxosd.
  *
- * A stream has any number of watches, which the client creates and cancels while it is open. A
- * watch is a cursor in the store's history (core/kv/watch.h). A slow client receives more only
- * after it has read the pending data, so its queue is bounded.
+ * A stream has any number of watches, which the client creates and cancels while the stream is
+ * open. Each watch is a cursor in the store's history (core/kv/watch.h). A slow client is sent more
+ * events only after it has read the pending data, so the output that is queued for it is bounded.
  */
 #ifndef ENGINE_PAXOSD_WATCH_H
 #define ENGINE_PAXOSD_WATCH_H

@@ -1,4 +1,7 @@
-/* Routes gRPC calls by their path, which has the form /SERVICE/METHOD. */
+/*
+ * Routes each gRPC call of paxosd to its API handler by the call's path, which has the form
+ * /SERVICE/METHOD.
+ */
 #include "engine/paxosd/grpc/service.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
- * Serves the API's routes as etcd's gRPC services, and the standard health service, on the HTTP/2
- * connections of an http_server.
+ * Serves the API of paxosd over gRPC, on the HTTP/2 connections of an http_server. It provides
+ * etcd's gRPC services and the standard gRPC health service.
  */
 #ifndef ENGINE_PAXOSD_GRPC_SERVICE_H
 #define ENGINE_PAXOSD_GRPC_SERVICE_H

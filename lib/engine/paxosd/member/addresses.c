@@ -1,7 +1,9 @@
 /*
- * Combines the recorded and the configured peer addresses of members, and listens at this member's.
+ * Chooses the addresses at which a paxosd member connects to its peers and listens for them, by
+ * combining the addresses in the replicated log with those in --cluster.
  *
- * Entries of --cluster are matched by name, because a member that joined has a random ID.
+ * An entry of --cluster is matched to a member by name rather than by ID, because a member that has
+ * joined an existing cluster has a random ID.
  */
 #include "engine/paxosd/member/addresses.h"
 

@@ -1,10 +1,12 @@
 /*
- * Chooses the peer addresses at which a member listens and looks for the other members.
+ * Chooses the addresses at which a paxosd member listens for the other members (its peers) and
+ * connects to them.
  *
- * A member has a recorded address, in the log, and may have a configured one, under its name in
- * --cluster. Either can be outdated: the log cannot change without a quorum, and --cluster does not
- * follow `member update`. Both are therefore used. An address grants no membership, because the
- * handshake checks the IDs of the cluster and of the member that answers.
+ * Each member has an address that is recorded in the replicated log, and may have another that is
+ * configured under its name in --cluster. Either address can be outdated: the log cannot change
+ * without a quorum, and `paxosctl member update` does not change --cluster. Both addresses are
+ * therefore used. A wrong address cannot let a stranger into the cluster, because the handshake
+ * checks the cluster ID and the member ID of the process that answers.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_ADDRESSES_H
 #define ENGINE_PAXOSD_MEMBER_ADDRESSES_H

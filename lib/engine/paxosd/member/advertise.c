@@ -1,5 +1,6 @@
 /*
- * Converts listening addresses to client URLs.
+ * Derives the URLs that a paxosd member advertises to clients from --advertise or from the
+ * addresses at which the member listens.
  */
 #include "engine/paxosd/member/advertise.h"
 

@@ -1,13 +1,16 @@
 /*
- * Chooses the client URLs that a member advertises to the cluster.
+ * Chooses the client URLs that a paxosd member publishes in the cluster's member list.
  *
- * These are the --advertise addresses, or else the listening addresses. A wildcard listening
- * address is replaced by the client address in --cluster if the ports match, or else by the host of
- * the peer address.
+ * The URLs are the --advertise addresses, if any are given. Otherwise they are the addresses at
+ * which the member listens for clients, with these adjustments:
  *
- * A loopback listening address would mislead a remote client, so it is skipped unless the peer
- * address is also local or absent. A listening address with an IPv6 zone (fe80::1%eth0) is always
- * skipped. If no URL remains, the client address in --cluster is used.
+ * - A wildcard address is replaced by the member's client address in --cluster if the ports match.
+ *   Otherwise, it gets the host of the member's peer address.
+ * - A loopback address would mislead a remote client, so it is skipped, unless the member's peer
+ *   address is also local or the member has none.
+ * - An address with an IPv6 zone (fe80::1%eth0) is always skipped.
+ *
+ * If no URL remains, the member's client address in --cluster is used.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_ADVERTISE_H
 #define ENGINE_PAXOSD_MEMBER_ADVERTISE_H

@@ -1,8 +1,9 @@
 /*
- * Opens or creates a member's data directory, and checks it against the options.
+ * Opens or creates the data directory of a paxosd member, and checks it against the options.
  *
- * An existing data directory determines the member's identity. For a new directory, the identity
- * comes from the options or from the cluster being joined.
+ * If the directory exists, it determines the member's identity (its own ID and the cluster's ID).
+ * For a new directory, the identity comes from the options, or from the cluster that the member
+ * joins.
  */
 #include "engine/paxosd/member/data_setup.h"
 

@@ -1,6 +1,7 @@
 /*
- * Opens or creates a member's data directory, and loads its identity, its initial member list and
- * the known incarnations of the members.
+ * Opens or creates the data directory when a paxosd member starts. It loads the IDs of the member
+ * and the cluster, the initial member list, and the table by which members detect a lost or
+ * rolled-back data directory (core/cluster/incarnations).
  */
 #ifndef ENGINE_PAXOSD_MEMBER_DATA_SETUP_H
 #define ENGINE_PAXOSD_MEMBER_DATA_SETUP_H

@@ -1,9 +1,9 @@
 /*
- * Logs advice for the operator of a member that cannot start or is degraded.
+ * Logs advice for the operator of a paxosd member that cannot start or is degraded.
  *
- * A member with irrecoverable damage is replaced by a new member of the same name, which copies the
- * data from the others. That needs a quorum, so a cluster that has lost the data of a majority can
- * only be restored.
+ * If the member's data is damaged beyond repair, the advice is to replace it with a new member of
+ * the same name, which copies the data from the other members. A replacement needs a quorum, so if
+ * a majority of the members have lost their data, the only remedy is `paxosctl restore`.
  */
 #include "engine/paxosd/member/hints.h"
 

@@ -1,5 +1,6 @@
 /*
- * Recognizes this host's member by its data directory, its host name or its addresses.
+ * Determines which member of the cluster this paxosd process is, from its data directory, or by
+ * comparing the host's name and addresses with the entries of --cluster.
  */
 #include "engine/paxosd/member/identity.h"
 

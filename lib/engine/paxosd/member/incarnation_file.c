@@ -1,8 +1,10 @@
 /*
- * Loads and saves a member's table of incarnations.
+ * Loads and saves the table by which paxosd members detect that a data directory was lost or rolled
+ * back (core/cluster/incarnations).
  *
- * DIR/incarnations is a mirrored file (storage/mirrored_file). It contains a u32 count, followed by
- * the four u64 fields of each record.
+ * The table is stored in the file `incarnations` in the data directory, in two copies
+ * (storage/mirrored_file). It consists of a u32 count, followed by the four u64 fields of each
+ * record.
  */
 #include "engine/paxosd/member/incarnation_file.h"
 

@@ -1,9 +1,11 @@
 /*
- * Keeps a member's table of incarnations (core/cluster/incarnations) in its data directory.
+ * Stores, in a member's data directory, the table by which paxosd members detect that a data
+ * directory was lost or rolled back (core/cluster/incarnations). For each peer, the table holds the
+ * random ID of the peer's directory (its incarnation) and version counters (generations).
  *
- * The table also has a record of the member itself, once enough peers have confirmed that it is new
- * (core/cluster/newcomer). Generations are saved in the thread pool, so that no request waits for
- * them.
+ * The table also has a record of the member itself, once enough peers have confirmed that the
+ * member is new (core/cluster/newcomer). Changed generations are saved in the thread pool, so that
+ * no request has to wait for the write.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_INCARNATION_FILE_H
 #define ENGINE_PAXOSD_MEMBER_INCARNATION_FILE_H

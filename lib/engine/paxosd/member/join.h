@@ -1,5 +1,6 @@
 /*
- * Asks the other members of --cluster for this member's identity and the current member list.
+ * Lets a paxosd member with an empty data directory join a running cluster. The member asks the
+ * other members in --cluster for its own ID, the cluster's ID and the current member list.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_JOIN_H
 #define ENGINE_PAXOSD_MEMBER_JOIN_H

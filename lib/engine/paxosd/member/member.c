@@ -1,8 +1,10 @@
 /*
- * Runs one member from startup to shutdown, and connects its replica, peer links and API.
+ * Runs one paxosd member from startup to shutdown, and connects its components: the replica, the
+ * links (connections) to the other members, and the client API.
  *
- * Components are opened in dependency order. Shutdown stops accepting clients, lets pending
- * responses drain, and then closes the remaining connections.
+ * Each component is opened after the components on which it depends. At shutdown, the member stops
+ * accepting clients, waits for the pending responses to be sent, and then closes the remaining
+ * connections.
  */
 #include "engine/paxosd/member/member.h"
 
@@ -37,11 +39,11 @@
 
 enum {
 	WATCH_MS = 500, /* interval for checking membership and leadership */
-	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
+	CHECKS_BEFORE_HINT = 6, /* checks before logging the members that are still awaited */
 	CHECKS_PER_REMINDER = 1200, /* checks between warnings that addresses still differ */
-	ORIGIN_BYTES = 256, /* a longer origin is truncated in the log */
+	ORIGIN_BYTES = 256, /* a longer HTTP Origin header is truncated in the log */
 	SNAPSHOT_ERROR_MS = 10000, /* minimum interval between logged snapshot failures */
-	FRAME_GENERATION = UINT8_MAX, /* above the frame types of the replica */
+	FRAME_GENERATION = UINT8_MAX, /* a frame type that the replica does not use */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
 	HAND_OVER_MS = 500 /* time before trying the next candidate for leader */
@@ -49,7 +51,7 @@ enum {
 
 struct member_context {
 	struct settings *settings;
-	struct daemon_settings *source; /* of settings->config */
+	struct daemon_settings *source; /* loads and reloads settings->config */
 	const struct daemon_log *log;
 	struct loop *loop;
 	struct data_setup data;
@@ -66,13 +68,13 @@ struct member_context {
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
-	struct cluster_members members; /* as last passed to peers */
-	struct cluster_member self; /* with the peer address from which client URLs are derived */
+	struct cluster_members members; /* the member list as last passed to `peers` */
+	struct cluster_member self; /* this member; its client URLs derive from its peer address */
 	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
 	uint64_t log_position; /* commit index plus epoch when the generations last advanced */
-	enum incarnation_verdict verdict; /* on the latest evidence of a peer */
-	bool has_unsaved_generations; /* the last attempt to save them failed */
+	enum incarnation_verdict verdict; /* result of the last check in on_evidence */
+	bool has_unsaved_generations; /* the last attempt to save the generations failed */
 	uint64_t next_progress_ms; /* see progress_report_lag */
 	uint64_t snapshot_failures;
 	uint64_t next_snapshot_error_ms; /* failures before this time are only counted */
@@ -214,7 +216,10 @@ static void on_snapshot_failure(void *arg, int error)
 		   m->settings->data, "why", err.text, "hint", err.hint);
 }
 
-/* Exit immediately and permanently, because this member must neither vote nor respond. */
+/*
+ * Exit immediately, because this member must neither vote nor respond any more. Mark the data
+ * directory first, so that the member cannot be restarted with it.
+ */
 static void quarantine(struct member_context *m, const char *why, const char *reported_by,
 		       enum exit_code code)
 {
@@ -235,9 +240,12 @@ static void on_differs(void *arg)
 		   "majority", EXIT_MALFORMED);
 }
 
-/* --- Incarnations and generations (core/cluster/incarnations) */
+/* --- Detecting a lost or rolled-back data directory (core/cluster/incarnations) */
 
-/* Record an incarnation durably, so that a crash cannot erase it once the link is up. */
+/*
+ * Record the incarnation (the random ID) of a member's data directory. The record is made durable
+ * at once, so that a crash cannot erase it after the link is up.
+ */
 static void record_incarnation(struct member_context *m, uint64_t id, uint64_t incarnation)
 {
 	struct err err;
@@ -257,7 +265,11 @@ static struct peer_evidence on_hello(void *arg, uint64_t peer, uint64_t incarnat
 	return (struct peer_evidence){ record->incarnation, record->generation };
 }
 
-/* Check a peer's evidence. A new member participates once enough peers have confirmed it. */
+/*
+ * Compare what a peer remembers about this member's data directory (the evidence) with the actual
+ * directory, and return whether they are consistent. A new member starts to take part in consensus
+ * once enough peers have confirmed it in this way.
+ */
 static bool on_evidence(void *arg, uint64_t peer, struct peer_evidence evidence)
 {
 	struct member_context *m = arg;
@@ -284,7 +296,10 @@ static void on_lost(void *arg, uint64_t peer)
 		   name_of(m, peer), EXIT_DENIED);
 }
 
-/* If the log has changed, give the peers evidence against the copies that were taken before. */
+/*
+ * If the log has changed, advance this directory's generation (its version counter) for each linked
+ * peer. The peers can then detect a rollback to a copy that was taken before the change.
+ */
 static void advance_generations(struct member_context *m, const struct replica_status *status)
 {
 	struct incarnation_file *file = &m->data.incarnations;
@@ -299,7 +314,10 @@ static void advance_generations(struct member_context *m, const struct replica_s
 	incarnation_file_flush(file);
 }
 
-/* Announce the generations that have become durable. A failed save is retried at the next check. */
+/*
+ * Send each peer the generation that has just become durable. If the save has failed, the next
+ * check_members retries it.
+ */
 static void on_generations_saved(void *arg, const struct incarnations *saved, const struct err *err)
 {
 	struct member_context *m = arg;
@@ -366,7 +384,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_tls_expiry(w, tls_credentials_expiry(tls));
 }
 
-/* This is the check "serving"; lib/engine/paxosd has the others. */
+/* Implement the health check named "serving". engine/paxosd/info.c has the other checks. */
 static const char *why_not_ready(void *arg)
 {
 	const struct member_context *m = arg;
@@ -560,12 +578,15 @@ static int reconfigure_replica(struct member_context *m, const struct paxosd_con
 		err);
 }
 
-/* Adopt new settings. The replica is the last step that can fail, and the first with an effect. */
+/*
+ * Adopt new settings. A reload that fails changes nothing, because reconfiguring the replica is
+ * both the last step that can fail and the first step that has an effect.
+ */
 static int on_reload(void *arg, const void *values, struct err *err)
 {
 	struct member_context *m = arg;
 	struct settings *settings = m->settings;
-	/* A member of --dev has no file, and keeps the settings that its parent chose. */
+	/* A --dev member has no configuration file, and keeps the settings from its parent. */
 	const struct paxosd_config *config =
 		settings->config->dev_members != 0 ? settings->config : values;
 	struct credentials fresh;
@@ -651,7 +672,8 @@ static void open_peers(struct member_context *m)
 				      .arg = m };
 
 	/*
-	 * Register the replica's hook first, so that its messages are sent in the same iteration.
+	 * Register the replica's hook before the hook of peer_net, so that the replica's messages
+	 * are sent in the same iteration of the loop.
 	 */
 	loop_before_sleep(m->loop, on_loop_turn, m);
 	m->peers = peer_net_new(&config);
@@ -722,7 +744,10 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
 		DAEMON_LOG(m->log, INFO, "daemon", "remote clients must authenticate");
-	/* The first job creates the threads that write the log, or ends the process. */
+	/*
+	 * Start the thread pool, which syncs the log, by giving it an empty job. If its threads
+	 * cannot be created, the process then ends before it reports that it is ready.
+	 */
 	loop_background(m->loop, do_nothing, do_nothing, NULL);
 	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->name, "clients",
 		   address_list_text(&bound, text), "tls",
@@ -733,7 +758,10 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 	return 0;
 }
 
-/* Take the name from the data directory, because a member that joins learns it from the cluster. */
+/*
+ * Take this member's name from the data directory rather than from the options, because a member
+ * that has joined a cluster may have learned its name from that cluster.
+ */
 static void adopt_name(struct member_context *m)
 {
 	const struct cluster_member *self =

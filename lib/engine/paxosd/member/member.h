@@ -1,5 +1,6 @@
 /*
- * Runs one member: its data directory, replica, peer links, API and HTTP server share one loop.
+ * Runs one paxosd member: opens its data directory, and then runs its replica, its connections to
+ * the other members, its API and its HTTP server on one event loop.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_MEMBER_H
 #define ENGINE_PAXOSD_MEMBER_MEMBER_H

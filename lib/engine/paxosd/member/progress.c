@@ -1,8 +1,9 @@
 /*
  * Logs a member's progress while it loads its data directory or catches up with the leader.
  *
- * Loading blocks the main thread, so a second thread reports on it. The store is kept in memory,
- * which makes the size of the process a measure of progress for both the snapshot and the log.
+ * Loading blocks the main thread, so a second thread writes the progress messages. They report the
+ * memory use of the process. Because the store is kept in memory, that number grows both while the
+ * snapshot is loaded and while the log is replayed.
  */
 #include "engine/paxosd/member/progress.h"
 

@@ -1,6 +1,7 @@
 /*
- * Marks a data directory that can no longer be trusted, so that its member never serves again, even
- * after a restart at which no peer can report the fault.
+ * Marks a member's data directory as untrustworthy, for example because its store differs from that
+ * of the majority. The member then refuses to start with that directory, even if no other member is
+ * reachable to report the fault again.
  */
 #ifndef ENGINE_PAXOSD_MEMBER_QUARANTINE_H
 #define ENGINE_PAXOSD_MEMBER_QUARANTINE_H

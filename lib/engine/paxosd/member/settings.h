@@ -1,14 +1,16 @@
 /*
- * Turns the options into a member's settings: resolves addresses, derives IDs, reads the
+ * Turns the options of paxosd into a member's settings: resolves addresses, derives IDs, reads the
  * credentials, and validates everything that does not depend on the data directory.
  *
- * With --cluster, a member's ID is a hash of its name and the cluster's ID is a hash of the member
- * list, so the members of a new cluster agree on them without communicating. An existing data
- * directory or the cluster that is joined overrides these IDs (data_setup.h).
+ * With --cluster, a member's ID is a hash of its name, and the cluster's ID is a hash of the member
+ * list. The members of a new cluster thus agree on the IDs without communicating. If the member has
+ * a data directory already, or joins a running cluster, it uses the IDs from there instead
+ * (data_setup.h).
  *
- * The list stays in a configuration while members come and go. It therefore creates a cluster only
- * at a first start that is marked as new. Otherwise it merely tells a member with an empty data
- * directory where to find the cluster (join.h), and supplies changed addresses (addresses.h).
+ * The --cluster list usually stays in the configuration file while members are added and removed,
+ * so it may be outdated. It therefore creates a cluster only at a first start that is marked as
+ * new, as with --new. At other starts, the list merely tells a member with an empty data directory
+ * where to find the cluster (join.h), and supplies addresses that have changed (addresses.h).
  */
 #ifndef ENGINE_PAXOSD_MEMBER_SETTINGS_H
 #define ENGINE_PAXOSD_MEMBER_SETTINGS_H

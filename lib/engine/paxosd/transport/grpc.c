@@ -1,8 +1,10 @@
 /*
- * Carries the API's requests and responses as protobuf messages over gRPC.
+ * Carries the requests and responses of paxosd's API as protobuf messages over gRPC.
  *
- * A request holds at most one unread message. A message that the handler receives at once is
- * decoded from the connection's buffer. Any other is copied, and pauses the call's input.
+ * Each call holds at most one incoming message that its handler has not read yet. If the handler
+ * reads a message as soon as it arrives, the message is decoded directly from the connection's
+ * buffer. Otherwise the message is copied, and the call accepts no more input until the handler has
+ * read it.
  */
 #include "engine/paxosd/transport/grpc.h"
 

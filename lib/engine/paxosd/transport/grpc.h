@@ -1,8 +1,10 @@
 /*
- * The gRPC transport: protobuf messages over the calls of net/grpc/grpc_server.h.
+ * The gRPC transport of paxosd's API, which carries protobuf messages over the calls of
+ * net/grpc/grpc_server.h.
  *
- * The transport enforces the client's deadline, whatever the handler is waiting for: it calls
- * on_gone and ends the call with DeadlineExceeded.
+ * The transport enforces the client's deadline, whatever the handler is waiting for. When the
+ * deadline passes, the transport notifies the handler through the request's on_gone callback, and
+ * ends the call with the status DeadlineExceeded.
  */
 #ifndef ENGINE_PAXOSD_TRANSPORT_GRPC_H
 #define ENGINE_PAXOSD_TRANSPORT_GRPC_H

@@ -1,6 +1,9 @@
 /*
- * The JSON transport: the protocol of etcd's gateway, over HTTP/1.1. The input of a request is its
- * body, which has arrived completely, so receive never returns -EAGAIN.
+ * The JSON transport of paxosd's API, which speaks the protocol of etcd's JSON gateway over
+ * HTTP/1.1.
+ *
+ * The HTTP body has arrived completely before a request is handled. This transport's receive
+ * function (transport.h) therefore never has to wait for input, and never returns -EAGAIN.
  */
 #ifndef ENGINE_PAXOSD_TRANSPORT_JSON_H
 #define ENGINE_PAXOSD_TRANSPORT_JSON_H

@@ -1,16 +1,20 @@
 /*
- * The interface between the API's handlers and the protocols that carry its messages.
+ * The interface between the handlers of paxosd's API and the transports (JSON and gRPC) that carry
+ * its messages.
  *
- * A transport creates an api_request for each call of a method, and owns it. The request ends with
- * answer, answer_encoded, fail, finish or drop, or when on_gone returns. A response has one of
- * three forms:
+ * A transport creates and owns a struct api_request for each call of an API method. The handler
+ * responds through the functions of struct api_transport, in one of three ways:
  *
  *	one message             answer, or answer_encoded
  *	a stream of messages    start_stream, send..., finish
  *	one message in pieces   start_pieces, send_piece..., finish
  *
- * fail may replace a response or end a stream. After start_pieces, only drop can report an error.
- * Handlers use the wrappers in engine/paxosd/call.h where one exists.
+ * To report an error, the handler calls `fail`, either instead of a response or to end a stream.
+ * After start_pieces, the only way to report an error is `drop`, which aborts the response.
+ *
+ * The request ends with answer, answer_encoded, fail, finish or drop. If the client goes away or
+ * its deadline passes first, the request ends when its on_gone callback returns. Handlers use the
+ * wrappers in engine/paxosd/call.h for the functions that have one.
  */
 #ifndef ENGINE_PAXOSD_TRANSPORT_TRANSPORT_H
 #define ENGINE_PAXOSD_TRANSPORT_TRANSPORT_H

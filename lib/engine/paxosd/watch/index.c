@@ -1,8 +1,10 @@
 /*
- * Indexes idle watches by their key ranges, and wakes those that a change concerns.
+ * Finds the watches that must be woken when keys change. Idle watches, which have been sent all
+ * their events so far, are indexed by their key ranges in an interval tree.
  *
- * Watches of equal keys share a range. A range is in the interval tree only while it has idle
- * watches, so a scan visits it at most once, however many of the changes it contains.
+ * Watches of the same key range share one node of the tree. A node is in the tree only while it has
+ * idle watches, and the first matching change wakes them all. A scan of new changes therefore
+ * visits each node at most once, however many of the changes fall into its range.
  */
 #include "engine/paxosd/watch/index.h"
 

@@ -1,8 +1,9 @@
 /*
- * Finds the watches that a change concerns. Private to engine/paxosd/watch.
+ * Finds the watches that must be woken when a key changes. Private to engine/paxosd/watch.
  *
- * Each change is looked up once among the ranges of the idle watches, so it costs time logarithmic
- * in their number, plus a constant for each watch that it wakes.
+ * Each change is looked up once in an index of the key ranges of the idle watches (those that wait
+ * for new events). The cost is logarithmic in the number of ranges, plus a constant for each watch
+ * that is woken.
  */
 #ifndef ENGINE_PAXOSD_WATCH_INDEX_H
 #define ENGINE_PAXOSD_WATCH_INDEX_H

@@ -1,8 +1,10 @@
 /*
- * Caches an encoded watch response, and sends it to other watches that have the same events.
+ * Caches an encoded watch response, so that it can be sent to other watches with the same events
+ * without being encoded again.
  *
- * The fields of a protobuf message may come in any order, so a response is sent as the watch ID
- * followed by the shared rest.
+ * Those responses differ only in the watch ID. The fields of a protobuf message may come in any
+ * order, so each response is sent as its own watch ID followed by the cached bytes of all other
+ * fields.
  */
 #include "engine/paxosd/watch/shared_response.h"
 

@@ -1,11 +1,14 @@
 /*
- * The state of watches and their streams. Private to engine/paxosd/watch.
+ * The data structures for the watches of paxosd's clients, and for the streams that carry them.
+ * Private to engine/paxosd/watch.
  *
- * A watch is in one of two states:
+ * Each watch has a cursor in the store's history, and is in one of two states:
  *
- *	idle      It has been sent all its events up to api_watches.scanned_revision, and waits in
- *	          the index (engine/paxosd/watch/index.h). Its cursor is not advanced meanwhile.
- *	pending   It waits in its stream's queue to read from its cursor.
+ *	idle      The watch has been sent all its events up to api_watches.scanned_revision, and
+ *	          waits in the index (engine/paxosd/watch/index.h) for a change to its keys. Its
+ *	          cursor is not advanced meanwhile.
+ *	pending   The watch may have events to send, and waits in its stream's queue for its turn
+ *	          to read them from its cursor.
  */
 #ifndef ENGINE_PAXOSD_WATCH_STATE_H
 #define ENGINE_PAXOSD_WATCH_STATE_H
