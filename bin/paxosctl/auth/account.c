@@ -1,5 +1,6 @@
 /*
- * Sends requests about users and roles.
+ * Helpers for `paxosctl user`, `paxosctl role` and `paxosctl auth`: runs the action that the first
+ * operand names, sends its requests to the cluster, and prints lists of names.
  */
 #include "account.h"
 

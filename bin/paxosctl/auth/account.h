@@ -1,5 +1,6 @@
 /*
- * Dispatch and request helpers for the verbs user, role and auth.
+ * Helpers that `paxosctl user`, `paxosctl role` and `paxosctl auth` share, to select the action
+ * that the first operand names and to send its requests to the cluster.
  */
 #ifndef PAXOSCTL_AUTH_ACCOUNT_H
 #define PAXOSCTL_AUTH_ACCOUNT_H

@@ -1,5 +1,5 @@
 /*
- * The operations on roles that other verbs use.
+ * Lets other verbs of paxosctl create a role that can read and write the keys under a prefix.
  */
 #ifndef PAXOSCTL_AUTH_ROLE_H
 #define PAXOSCTL_AUTH_ROLE_H

@@ -1,5 +1,7 @@
 /*
- * paxosctl check-history: checks a history for linearizability, using its revisions.
+ * paxosctl check-history: checks whether a recorded history of store operations, as from
+ * `paxosctl bench --history`, is linearizable. The check uses the revisions in the store's
+ * responses to order the operations.
  */
 #include <errno.h>
 #include <stddef.h>

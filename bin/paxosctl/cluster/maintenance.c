@@ -1,5 +1,6 @@
 /*
- * paxosctl alarm and compact: list and disarm alarms, and discard history.
+ * paxosctl alarm, which lists and disarms a cluster's alarms, and paxosctl compact, which discards
+ * old revisions of the store.
  */
 #include <stddef.h>
 

@@ -1,5 +1,5 @@
 /*
- * Formats a member's ID, name, role and URLs.
+ * Prints a cluster member's ID, name, role and URLs as one row of paxosctl's output.
  */
 #include "member_row.h"
 

@@ -1,5 +1,5 @@
 /*
- * The output row of a cluster's member.
+ * Prints a cluster member as one row of paxosctl's output.
  */
 #ifndef PAXOSCTL_CLUSTER_MEMBER_ROW_H
 #define PAXOSCTL_CLUSTER_MEMBER_ROW_H

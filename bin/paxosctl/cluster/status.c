@@ -1,5 +1,6 @@
 /*
- * paxosctl status and health: query each server of the store URL individually.
+ * paxosctl status and paxosctl health: query each server in the store URL separately, and print its
+ * state or whether it is healthy.
  */
 #include <inttypes.h>
 #include <stddef.h>

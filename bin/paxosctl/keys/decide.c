@@ -1,6 +1,6 @@
 /*
- * paxosctl decide: single-value consensus through a write-once register. Every proposer learns the
- * same decided value.
+ * paxosctl decide: lets several processes agree on one value. Each proposes a value for the same
+ * key, the first proposal wins, and every process learns the winning value (a write-once register).
  */
 #include <stddef.h>
 

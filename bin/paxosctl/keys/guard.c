@@ -1,5 +1,6 @@
 /*
- * Wraps an operation and its conditions in one transaction.
+ * Implements the conditional writes of `paxosctl put` and `paxosctl del`, by running the operation
+ * and its conditions as one transaction.
  */
 #include "guard.h"
 

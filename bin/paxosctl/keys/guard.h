@@ -1,5 +1,5 @@
 /*
- * Conditional writes (compare-and-swap) for put and del.
+ * Conditional writes (compare-and-swap) for `paxosctl put` and `paxosctl del`.
  */
 #ifndef PAXOSCTL_KEYS_GUARD_H
 #define PAXOSCTL_KEYS_GUARD_H

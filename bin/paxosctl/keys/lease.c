@@ -1,5 +1,6 @@
 /*
- * paxosctl lease: manages leases, whose keys the store deletes unless they are renewed in time.
+ * paxosctl lease: manages leases. Unless a lease is renewed in time, the store deletes the keys
+ * that are attached to it.
  */
 #include <errno.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 /*
- * Runs the clients of a benchmark, and schedules their requests.
+ * Runs the clients of `paxosctl bench`, and schedules their requests.
  *
- * Without a rate, a client sends its next request as soon as the previous one completes. With a
- * rate, requests are due at even intervals, and time spent waiting for a free client counts as
- * latency.
+ * Without a target rate, each client sends its next request as soon as the previous one completes.
+ * With a target rate, requests are due at even intervals. If all clients are busy when a request is
+ * due, the time that the request waits counts as part of its latency.
  */
 #include "engine/paxosctl/bench/load.h"
 

@@ -1,8 +1,10 @@
 /*
- * A load generator that runs many clients on one thread, each with one request in flight.
+ * The load generator of `paxosctl bench`. It runs many clients on one thread, each with at most one
+ * request in flight.
  *
- * With a rate, requests start on a fixed schedule and latency is measured from the scheduled time.
- * A stalled store therefore cannot hide its delay by blocking the clients (coordinated omission).
+ * With a target rate, requests are due on a fixed schedule, and latency is measured from the time
+ * at which a request was due. A stalled store therefore cannot hide its delay by keeping the
+ * clients from sending (the error known as coordinated omission).
  */
 #ifndef ENGINE_PAXOSCTL_BENCH_LOAD_H
 #define ENGINE_PAXOSCTL_BENCH_LOAD_H

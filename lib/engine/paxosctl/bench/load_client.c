@@ -1,8 +1,9 @@
 /*
- * Chooses and sends the requests of one benchmark client, and records their results.
+ * Chooses and builds the requests of one client of `paxosctl bench`, and records their results.
  *
- * Requests are built by the regular client code. To save time, a successful response is parsed only
- * if a history or a lease needs its contents.
+ * The requests are encoded by the same code that other store clients use. To save time, a
+ * successful response is parsed only if its contents are needed: for the recorded history of
+ * operations, or for a lease.
  */
 #include "engine/paxosctl/bench/load_client.h"
 

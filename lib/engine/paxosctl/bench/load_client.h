@@ -1,5 +1,6 @@
 /*
- * One client of the load generator: builds requests and records responses. Private to bench.
+ * One simulated client of `paxosctl bench`, which builds requests and records their responses.
+ * Private to engine/paxosctl/bench.
  */
 #ifndef ENGINE_PAXOSCTL_BENCH_LOAD_CLIENT_H
 #define ENGINE_PAXOSCTL_BENCH_LOAD_CLIENT_H

@@ -1,6 +1,7 @@
 /*
- * Opens the watch streams of a benchmark, and measures the latency of each event whose value is a
- * timestamp.
+ * Implements the watch workload of `paxosctl bench`: opens the watch streams, and measures how long
+ * each change takes to arrive. The writer stores its send time as the value of the key, and events
+ * with any other value are not measured.
  */
 #include "engine/paxosctl/bench/load_watch.h"
 

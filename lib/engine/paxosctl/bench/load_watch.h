@@ -1,6 +1,7 @@
 /*
- * The watchers of the watch workload. Every stream receives every change, and measures its latency
- * from the send time stored in the value.
+ * The watching clients in the watch workload of `paxosctl bench`. Every client receives every
+ * change, and computes the latency of the change from the send time that the writer has stored in
+ * the value.
  */
 #ifndef ENGINE_PAXOSCTL_BENCH_LOAD_WATCH_H
 #define ENGINE_PAXOSCTL_BENCH_LOAD_WATCH_H

@@ -1,8 +1,9 @@
 /*
- * Adds, removes, updates, promotes and replaces the members of a cluster.
+ * Adds, removes, updates, promotes and replaces the members of a cluster, for `paxosctl member`.
  *
- * The cluster assigns a member's ID. paxosd records a new member's name at once, and etcd only when
- * the member joins. Names are resolved to IDs here, using the current member list.
+ * Users may refer to a member by name, but the API needs the ID that the cluster has assigned, so
+ * this file looks names up in the current member list. paxosd records a new member's name as soon
+ * as the member is added, whereas etcd records the name only when the member joins.
  */
 #include "engine/paxosctl/cluster/member_change.h"
 

@@ -1,9 +1,9 @@
 /*
- * Membership changes. A request that a leader failure interrupts is retried until it takes effect
- * or the store's timeout expires.
+ * Changes the membership of a cluster, for `paxosctl member`. If a leader failure interrupts a
+ * request, the request is retried until it takes effect or the store's timeout expires.
  *
- * Each function prints its errors and returns an exit status. who is a member's name, ID or peer
- * URL. The status is EXIT_NO unless exactly one member matches.
+ * Each function prints its errors and returns an exit status. The parameter `who` selects a member
+ * by name, ID or peer URL. If it matches no member or several, the status is EXIT_NO.
  */
 #ifndef ENGINE_PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 #define ENGINE_PAXOSCTL_CLUSTER_MEMBER_CHANGE_H

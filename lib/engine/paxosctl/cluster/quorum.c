@@ -1,7 +1,9 @@
 /*
- * Checks whether a server has a quorum, and whether the cluster keeps it without a given member.
+ * Checks whether a server can reach a quorum of its cluster, and whether the cluster would still
+ * have a quorum if a given member stopped.
  *
- * Each server is queried individually, so that failover cannot hide a faulty one.
+ * Each server is queried separately, so that the client's failover to another server cannot hide a
+ * faulty one.
  */
 #include "engine/paxosctl/cluster/quorum.h"
 

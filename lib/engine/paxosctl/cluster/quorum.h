@@ -1,5 +1,6 @@
 /*
- * Determines whether a server has a quorum, and whether the cluster keeps it if a member stops.
+ * Checks whether a server can reach a quorum of its cluster, and whether the cluster would still
+ * have a quorum if a given member stopped.
  */
 #ifndef ENGINE_PAXOSCTL_CLUSTER_QUORUM_H
 #define ENGINE_PAXOSCTL_CLUSTER_QUORUM_H

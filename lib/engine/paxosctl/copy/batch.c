@@ -1,8 +1,10 @@
 /*
- * Collects changes to the destination of a copy, and writes them as one conditional transaction.
+ * Collects the changes that `paxosctl copy` makes to the destination store, and writes them as one
+ * transaction, on the condition that none of the keys has changed since it was read.
  *
- * The conditions make a transaction safe to send again after a lost response. If the repetition
- * fails, the first key shows whether the earlier attempt took effect.
+ * That condition makes it safe to send the transaction again after a lost response. If the
+ * condition fails on such a retry, the current value of the batch's first key shows whether the
+ * earlier attempt took effect.
  */
 #include "engine/paxosctl/copy/batch.h"
 

@@ -1,6 +1,7 @@
 /*
- * Collects changes to the destination and writes them as one transaction. Each change requires that
- * its key is still as it was read, so a concurrent write is never overwritten.
+ * Collects the changes that `paxosctl copy` makes to the destination store, and writes them as one
+ * transaction. The transaction requires that no key has changed since it was read, so a concurrent
+ * write by another client is never overwritten.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_BATCH_H
 #define ENGINE_PAXOSCTL_COPY_BATCH_H

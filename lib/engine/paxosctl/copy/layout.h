@@ -1,14 +1,20 @@
 /*
- * What a copy needs to know about the keys of the tools. The layouts are described in
- * client/recipes and in engine/dcount/counter.h.
+ * Classifies the keys that holdfast's tools keep in a store, so that `paxosctl copy` can tell
+ * ordinary data from keys that belong to a running process or to one particular store. The formats
+ * of the keys are described in client/recipes and in engine/dcount/counter.h.
  *
- * A copy without a namespace includes all namespaces, so a key may start with the prefix of one.
+ * A copy that is not limited to one namespace includes all namespaces, so a key may start with a
+ * namespace prefix.
  *
- * No tool depends on a key's version or revisions between calls, except that the create revision of
- * a lock is its token. Only locks, elections and one key of tpc-coord contain a lease ID.
+ * A copied key gets a new version, new revisions and a new lease ID. No tool relies on a key's
+ * version or revisions from one invocation to the next, except that the create revision of a lock
+ * is its fencing token. Only the keys of locks and elections, and one key of tpc-coord, contain a
+ * lease ID.
  *
- * The marker of dlock --stop-on-failure is data, so a halted lock stays halted in the destination.
- * It contains its token, and while its holder runs, the queue entry is active.
+ * The key with which `dlock --stop-on-failure` halts a lock is ordinary data, so a halted lock
+ * stays halted in the destination. The holder's fencing token is part of that key's name, and so
+ * survives the copy. While the command still runs, the holder's key in the lock's queue shows that
+ * the lock is in use.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_LAYOUT_H
 #define ENGINE_PAXOSCTL_COPY_LAYOUT_H

@@ -1,8 +1,10 @@
 /*
- * Maps the leases of a copy's source to leases of its destination, and grants the missing ones.
+ * Maps the leases of the source store to leases of the destination store for `paxosctl copy`, and
+ * grants the destination's leases when they are first needed.
  *
- * The remaining time is read before the new lease is granted, so a copied key never expires earlier
- * than its original, however long the process is paused in between.
+ * The remaining time of the source's lease is read before the new lease is granted. A copied key
+ * therefore never expires earlier than its original, however long the process is paused between the
+ * two requests.
  */
 #include "engine/paxosctl/copy/lease_map.h"
 

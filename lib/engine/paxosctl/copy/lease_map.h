@@ -1,9 +1,11 @@
 /*
- * Maps each lease of the source to one lease of the destination.
+ * Maps each lease of the source store to one lease of the destination store, so that
+ * `paxosctl copy` can copy keys that expire.
  *
- * Leases with the same expiry are not merged, because once and dcount revoke a lease to delete its
- * keys. The map is not stored: a repeated copy recovers it from the keys that both stores have. It
- * is the only part of a copy whose memory grows with the store, by about 50 bytes per lease.
+ * Two leases are never merged, even if they expire at the same time, because `once` and `dcount`
+ * revoke a lease in order to delete just its keys. The map is not saved; a repeated copy rebuilds
+ * it from the keys that both stores have. The map is the only part of a copy whose memory use grows
+ * with the store, by about 50 bytes per lease.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_LEASE_MAP_H
 #define ENGINE_PAXOSCTL_COPY_LEASE_MAP_H

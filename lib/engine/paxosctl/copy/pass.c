@@ -1,14 +1,15 @@
 /*
- * Compares the keys of two stores in one ordered pass, and copies or reports those that differ.
+ * Implements one pass of `paxosctl copy`: scans the source and the destination store in key order,
+ * and copies or reports the keys that differ. Three kinds of key need special care:
  *
- * Keys that only the destination has are ignored, except for the main key of a counter of which the
- * source has only shards. That key would change the value permanently, so it is a difference.
- *
- * A destination that has an identity keeps it, because its own runbooks are bound to it. A runbook
- * that is bound to the source then gets a copied result or is refused, and repeats nothing.
- *
- * The key order puts the output of a request before its record, so an interrupted copy never leaves
- * a record whose output is missing.
+ * - Keys that only the destination has are ignored, with one exception. A `dcount` counter is the
+ *   sum of a main key and of temporary keys (shards). If the source has only shards, a main key in
+ *   the destination would change the sum permanently, so it counts as a difference.
+ * - If the destination already has a key that identifies the store, it keeps that key, because the
+ *   runbooks that have used the destination have recorded that identity. A runbook that has used
+ *   the source then either gets a copied result or is refused, so it repeats no work.
+ * - The stored output of a `once` command sorts before the record of that command, and so is copied
+ *   first. An interrupted copy therefore never leaves a record whose output is missing.
  */
 #include "engine/paxosctl/copy/pass.h"
 

@@ -1,6 +1,7 @@
 /*
- * One pass over the keys of both stores, which compares them in key order. A copy consists of three
- * passes, so that a refused copy writes nothing and a successful one has been verified.
+ * Runs one pass of `paxosctl copy`, which compares the keys of the source and the destination store
+ * in key order. A copy consists of three passes: check, write and verify. A copy that the check
+ * refuses thus writes nothing, and a successful copy has been verified.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_PASS_H
 #define ENGINE_PAXOSCTL_COPY_PASS_H

@@ -1,8 +1,10 @@
 /*
- * Reads, measures and scans the source or the destination of a copy.
+ * Reads keys from the source or the destination store of `paxosctl copy`, counts them, and scans
+ * them in pages.
  *
- * Unlike client/pages, a scan reads each page at the current revision. Leases keep expiring in a
- * store that has no clients, so the first page's revision could be compacted during a long copy.
+ * Unlike client/pages, a scan reads each page at the store's current revision, not at the revision
+ * of the first page. Even without clients, a store's revision advances as leases expire, so the
+ * first page's revision could be compacted during a long copy.
  */
 #include "engine/paxosctl/copy/side.h"
 

@@ -1,8 +1,9 @@
 /*
- * One of the two stores of a copy, and a scan of all its keys.
+ * Represents one side of `paxosctl copy`, the source or the destination store, and scans all its
+ * keys.
  *
- * The functions of this directory that return an exit status have logged any failure. Messages call
- * a store "source" or "destination", because its URL may contain a password.
+ * Any function in this directory that returns an exit status logs its own failures. Messages call a
+ * store "source" or "destination" rather than show its URL, which may contain a password.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_SIDE_H
 #define ENGINE_PAXOSCTL_COPY_SIDE_H

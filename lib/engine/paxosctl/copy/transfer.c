@@ -1,9 +1,10 @@
 /*
- * Directs a copy between two stores: checks both, raises the destination's revision, and runs the
- * passes.
+ * Runs the steps of `paxosctl copy`: checks both stores, raises the destination's revision above
+ * that of the source, and runs the passes that check, write and verify the keys.
  *
- * The revision is raised before the first key is written, so tokens are safe wherever the copy is
- * interrupted, and a compare-and-swap with a revision of the source cannot succeed by accident.
+ * The revision is raised before the first key is written. Wherever the copy is interrupted, the
+ * destination then issues higher fencing tokens than the source did, and a compare-and-swap that
+ * uses a revision from the source cannot succeed by accident.
  */
 #include "engine/paxosctl/copy/transfer.h"
 

@@ -1,5 +1,6 @@
 /*
- * The steps of a copy between two open stores, and the decision whether it has succeeded.
+ * Runs all steps of `paxosctl copy` between two open stores, and decides whether the copy has
+ * succeeded.
  */
 #ifndef ENGINE_PAXOSCTL_COPY_TRANSFER_H
 #define ENGINE_PAXOSCTL_COPY_TRANSFER_H

@@ -1,5 +1,6 @@
 /*
- * Keeps the events whose command has failed, indexed by key and by the time of their retry.
+ * Stores the changes for which the command of `paxosctl watch --exec` has failed, until they are
+ * retried. The changes (events) are indexed by key and by the time of their next retry.
  */
 #include "engine/paxosctl/keys/key_retries.h"
 

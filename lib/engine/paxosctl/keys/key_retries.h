@@ -1,8 +1,10 @@
 /*
- * Stores the events whose command has failed, and schedules their retries.
+ * Stores the changes (events) for which the command of `paxosctl watch --exec` has failed, and
+ * schedules their retries.
  *
- * Each key has at most one stored event, and its own backoff, which doubles from one second up to a
- * minute. To replace a key's event and reset its backoff, the caller first removes the key.
+ * Each key has at most one stored event. It also has its own retry delay, which doubles from one
+ * second up to a minute. To replace a key's event and reset its delay, the caller first removes the
+ * key.
  */
 #ifndef ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H
 #define ENGINE_PAXOSCTL_KEYS_KEY_RETRIES_H

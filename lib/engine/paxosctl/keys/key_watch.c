@@ -1,9 +1,12 @@
 /*
- * Reports the changes to a range of keys, and can resynchronize after a compaction or a restore.
+ * Implements `paxosctl watch`: reports the changes to a range of keys.
  *
- * The revision of each reported key is remembered, so that a read can replace the missed events.
+ * If the store is compacted or restored, the watch can miss changes. With --now, the watch
+ * therefore remembers the revision of each key that it has reported. After such a gap, it reads the
+ * keys again and reports those that differ.
  *
- * Retries alternate with waits for changes, so that failing keys do not block the others.
+ * If the command of --exec fails for a key, it is retried later. The watch alternates between one
+ * retry and a wait for new changes, so that failing keys do not block the other keys.
  */
 #include "engine/paxosctl/keys/key_watch.h"
 

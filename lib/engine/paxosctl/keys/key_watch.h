@@ -1,5 +1,6 @@
 /*
- * Reports the changes to a range of keys, optionally across compactions and restores.
+ * Reports the changes to a range of keys, for `paxosctl watch`. Optionally, the watch continues
+ * even if it has missed changes because the store was compacted or restored.
  */
 #ifndef ENGINE_PAXOSCTL_KEYS_KEY_WATCH_H
 #define ENGINE_PAXOSCTL_KEYS_KEY_WATCH_H

@@ -1,8 +1,9 @@
 /*
- * Proposes a value for a write-once register, and reads or awaits the decided value.
+ * Implements the write-once register of `paxosctl decide`: proposes a value for a key, and reads or
+ * waits for the value that has won.
  *
- * The value is written to a key only if the key does not exist. This is idempotent, so a proposal
- * whose response was lost is retried and then finds its own value.
+ * A proposal writes its value only if the key does not exist. This is idempotent: if the response
+ * is lost, the proposal is retried, and finds its own value if the first attempt had won.
  */
 #include "engine/paxosctl/keys/write_once.h"
 

@@ -1,7 +1,9 @@
 /*
- * A write-once register: the first proposal wins, and every proposer learns that value.
+ * The write-once register of `paxosctl decide`: the first value that is proposed for a key wins,
+ * and every proposer learns that value.
  *
- * Both functions call on_decided once if they return EXIT_YES, and log store errors.
+ * Both functions log errors of the store. If they return EXIT_YES, they have called on_decided
+ * exactly once, with the winning value.
  */
 #ifndef ENGINE_PAXOSCTL_KEYS_WRITE_ONCE_H
 #define ENGINE_PAXOSCTL_KEYS_WRITE_ONCE_H

@@ -1,7 +1,8 @@
 /*
- * Opens an etcd snapshot or database file, and loads a store from it.
+ * Opens an etcd snapshot or database file, and loads a store from it, for `paxosctl restore`.
  *
- * The file is mapped, because its pages are read in the order of the tree.
+ * The file is mapped into memory, because its pages are read in the order of its B+ tree rather
+ * than sequentially.
  */
 #include "engine/paxosctl/offline/etcd_file.h"
 

@@ -1,8 +1,10 @@
 /*
  * Recovers the store from the data directory of a stopped member, for use when the rest of the
- * cluster is lost. All entries of the log are applied, because the member cannot learn which of the
- * last ones were committed. The result may therefore include writes that were never acknowledged,
- * and lack writes that this member had not received.
+ * cluster is lost.
+ *
+ * All entries in the member's log are applied, because without the other members there is no way to
+ * learn which of the last entries were committed. The result may therefore include writes that were
+ * never acknowledged, and may lack writes that this member had not received.
  */
 #ifndef ENGINE_PAXOSCTL_OFFLINE_SALVAGE_H
 #define ENGINE_PAXOSCTL_OFFLINE_SALVAGE_H

@@ -1,6 +1,9 @@
 /*
- * Advances the sequences of `dcount next` in a restored store. A sequence is a key under
- * holdfast/count/ whose value is the last number issued, the word "next" and a marker.
+ * Advances the sequences of `dcount next` in a store that is being restored from a backup, so that
+ * they skip numbers that may have been issued since the backup.
+ *
+ * A sequence is a key under holdfast/count/. Its value consists of the last number issued, the word
+ * "next", and a marker that this module leaves unchanged.
  */
 #ifndef ENGINE_PAXOSCTL_OFFLINE_SEQUENCE_H
 #define ENGINE_PAXOSCTL_OFFLINE_SEQUENCE_H

@@ -1,5 +1,6 @@
 /*
- * Opens a stopped member's data directory for reading, and polls its lock while it is in use.
+ * Opens a stopped member's data directory for reading. If the directory is still locked, as just
+ * after the member was killed, this retries for a short time.
  */
 #include "engine/paxosctl/offline/stopped_member.h"
 

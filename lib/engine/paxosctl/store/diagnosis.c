@@ -1,5 +1,7 @@
 /*
- * Asks the store what it guarantees, and whether it accepts writes and locks.
+ * Judges the health of a local: store or a database for `paxosctl health`. It logs the store's
+ * warnings about its configuration, and checks whether the store has lost data, accepts writes and
+ * grants locks.
  */
 #include "engine/paxosctl/store/diagnosis.h"
 

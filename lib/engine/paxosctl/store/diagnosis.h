@@ -1,5 +1,5 @@
 /*
- * Judges the health of a local store or a database.
+ * Judges the health of a local: store or a database, for `paxosctl health`.
  */
 #ifndef ENGINE_PAXOSCTL_STORE_DIAGNOSIS_H
 #define ENGINE_PAXOSCTL_STORE_DIAGNOSIS_H
