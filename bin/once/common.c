@@ -1,5 +1,6 @@
 /*
- * Opens and reads the run that a verb's operands name.
+ * Helpers for the verbs of `once`: they open the store, and load the record and steps of the
+ * idempotency key that is given on the command line.
  */
 #include "common.h"
 

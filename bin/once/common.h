@@ -1,5 +1,6 @@
 /*
- * What the verbs of once share: their options, and access to a run and its steps.
+ * Declares the options that the verbs of `once` share, and the helpers with which they open the
+ * store and load the record and steps of an idempotency key.
  */
 #ifndef ONCE_COMMON_H
 #define ONCE_COMMON_H

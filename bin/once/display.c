@@ -1,7 +1,8 @@
 /*
- * Prints the progress of a runbook on standard error.
+ * Prints the progress of a script's steps on standard error.
  *
- * Names and notes come from the store, so they are escaped like every diagnostic.
+ * The names of steps and the notes of operators come from the store, so their unprintable
+ * characters are escaped, as in every diagnostic message.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "display.h"

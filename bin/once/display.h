@@ -1,7 +1,10 @@
 /*
- * The lines that show the progress of a runbook, on standard error. They are the same in a log as
- * on a terminal, except for color. While a command runs, they take their place in its output, so
- * they appear in order, and a stalled reader cannot delay the renewal of the lease.
+ * Prints the progress of a script's steps on standard error. The lines are the same in a log as on
+ * a terminal, except for color.
+ *
+ * While the script runs, the lines are inserted into its relayed output (process/output_relay.h)
+ * instead of being written directly. They thus appear in order with the script's own output, and a
+ * stalled reader cannot block `once` and delay the renewal of its lease.
  */
 #ifndef ONCE_DISPLAY_H
 #define ONCE_DISPLAY_H

@@ -1,5 +1,6 @@
 /*
- * Explains the refusals of core/runbook. Each message names the cause and suggests a remedy.
+ * Tells the user why `once` has refused to run a step or to finish a script, as decided by
+ * core/runbook. Each message names the cause and suggests a remedy.
  */
 #ifndef ONCE_EXPLANATION_H
 #define ONCE_EXPLANATION_H

@@ -1,8 +1,11 @@
 /*
- * Refuses a step that could not be resumed, before its command starts.
+ * Checks a `once step` before its command starts, and refuses the step if its usage or redirections
+ * would go wrong when the script is resumed.
  *
- * The shell performs redirections outside the step, and so performs them again when the step is
- * skipped. Descriptors cannot tell a value from a log, so they are used only to refuse.
+ * The shell performs a step's redirections even when the step is skipped. For example, `once step
+ * dump -- pg_dump >file` would empty the file on resumption. A step's descriptors do not reveal
+ * whether its output is data that the script needs or only a log, so they are inspected only to
+ * refuse a step, and never to decide what is stored.
  */
 #ifndef ONCE_REFUSAL_H
 #define ONCE_REFUSAL_H

@@ -1,5 +1,6 @@
 /*
- * Implements once mark, and once forget for a step.
+ * Implements `once mark`, which records a step as done, and `once forget KEY STEP`, which makes a
+ * step run again.
  */
 #include "repair.h"
 

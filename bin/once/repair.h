@@ -1,5 +1,6 @@
 /*
- * How an operator changes a step: by marking it as done, or by having it repeated.
+ * Declares the commands with which an operator changes the state of a step: `once mark` records the
+ * step as done, and `once forget` makes it run again.
  */
 #ifndef ONCE_REPAIR_H
 #define ONCE_REPAIR_H

@@ -1,5 +1,6 @@
 /*
- * Tells the user the result of a call, and replays stored output.
+ * Tells the user the result of `once KEY`, and replays the stored output if the command has already
+ * run.
  */
 #ifndef ONCE_RESULT_H
 #define ONCE_RESULT_H

@@ -1,7 +1,8 @@
 /*
- * Implements once step, which checks its arguments and then runs as one step of the enclosing run.
+ * Implements `once step`, which checks its arguments, and then runs or skips one step of a script.
  *
- * The run learns how each step has left, even after a usage error.
+ * The step connects to the `once` process that has started the script before it parses its options.
+ * That process therefore learns the exit status of every step, even after a usage error.
  */
 #include "step.h"
 

@@ -1,5 +1,6 @@
 /*
- * once step, which asks its run what to do, and runs the command. It uses no store.
+ * Declares `once step`, which runs one step of a script unless that step is already done. The step
+ * does not contact the store, but asks the `once` process that has started the script what to do.
  */
 #ifndef ONCE_STEP_H
 #define ONCE_STEP_H

@@ -1,5 +1,6 @@
 /*
- * Implements once steps, and once show for a step.
+ * Implements `once steps`, which lists the steps of a script in a table, and `once show KEY STEP`,
+ * which prints the log and history of one step.
  */
 #include "steps.h"
 

@@ -1,5 +1,5 @@
 /*
- * once try, which retries a command without a key.
+ * Declares `once try`, which retries a failed command without an idempotency key or a store.
  */
 #ifndef ONCE_TRY_H
 #define ONCE_TRY_H

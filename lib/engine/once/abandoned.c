@@ -1,7 +1,8 @@
 /*
- * Finds and reports other runs of the same script that have stopped unfinished.
+ * Finds runs of the same `once` script, under other idempotency keys, that stopped before they
+ * finished, and reports them to the user.
  *
- * This is only a warning, so a failure to read another run is ignored.
+ * The report is only a warning, so a failure to read another run is ignored.
  */
 #include "engine/once/abandoned.h"
 

@@ -1,5 +1,7 @@
 /*
- * Finds other runs of the same script that have stopped unfinished, because nothing resumes them.
+ * Warns about abandoned runs when `once` starts a script with steps. These are runs of the same
+ * script, under other idempotency keys, that stopped before they finished. Nothing resumes such a
+ * run automatically, so the user may otherwise overlook it.
  */
 #ifndef ENGINE_ONCE_ABANDONED_H
 #define ENGINE_ONCE_ABANDONED_H

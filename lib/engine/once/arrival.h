@@ -1,5 +1,7 @@
 /*
- * Turns the ENTER of a step into the salted hashes that core/runbook compares.
+ * Converts the message with which a `once step` announces itself (STEP_ENTER) into the input of
+ * core/runbook, a struct step_arrival. The step's command, directory and variables become salted
+ * hashes, which core/runbook compares with those of earlier executions of the script.
  */
 #ifndef ENGINE_ONCE_ARRIVAL_H
 #define ENGINE_ONCE_ARRIVAL_H

@@ -1,7 +1,10 @@
 /*
- * Serves the requests with which tools record where an idempotency key is remembered.
+ * Serves the requests with which a tool inside a `once step` binds an idempotency key to the place,
+ * such as a store or a log, that remembers the key. A retry of the step may then use the key only
+ * in that place.
  *
- * A binding counts its uses, so that one without an effect cannot release those of other attempts.
+ * A tool withdraws its request if its use of the key had no effect. Each binding therefore counts
+ * its uses, so that such a withdrawal cannot release a key that another attempt has really used.
  */
 #include "engine/once/bindings.h"
 

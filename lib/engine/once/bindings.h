@@ -1,5 +1,7 @@
 /*
- * The run's side of client/step/binding.h: it records where each key is remembered.
+ * Records in which place, such as a store or a log, a tool inside a `once step` uses an idempotency
+ * key, and refuses a later use of that key in another place. This runs in the `once` process that
+ * has started the script; client/step/binding.h is the tool's side, and explains the purpose.
  */
 #ifndef ENGINE_ONCE_BINDINGS_H
 #define ENGINE_ONCE_BINDINGS_H

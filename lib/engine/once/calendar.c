@@ -1,9 +1,10 @@
 /*
- * Computes the calendar periods of --slot, and formats local times, ages and durations.
+ * Computes the periods of `once --slot`, which runs a command once per period, and formats local
+ * times, ages and durations.
  *
  * A local calendar day lasts 23 to 25 hours, so a fixed 24-hour period in UTC cannot replace it.
- * When daylight saving time begins, two runs of a 01:30 job in Berlin fall into the same such
- * period.
+ * For example, when daylight saving time begins, a daily job at 01:30 in Berlin starts twice within
+ * one UTC day, and its second run would be skipped.
  */
 #include "engine/once/calendar.h"
 

@@ -1,7 +1,9 @@
 /*
- * Calendar periods for --slot, and formatting of local times. Days, weeks, months and formatted
- * times follow the host's time zone (TZ), including daylight saving time. Periods given as a
- * duration are aligned to the Unix epoch instead.
+ * Computes the periods of `once --slot`, which runs a command once per day, week, month or fixed
+ * duration, and formats times for messages.
+ *
+ * Days, weeks, months and formatted times follow the host's time zone (TZ), including daylight
+ * saving time. Periods given as a duration are aligned to the Unix epoch instead.
  */
 #ifndef ENGINE_ONCE_CALENDAR_H
 #define ENGINE_ONCE_CALENDAR_H

@@ -1,7 +1,9 @@
 /*
- * Tracks the connections of steps to their run, and dispatches the messages that they send.
+ * Tracks the connections from `once step` commands to the run (the `once` process that has started
+ * the script), and dispatches the messages that the steps send.
  *
- * A message that does not fit the phase closes the connection.
+ * If a message is not valid in the connection's current phase (enum step_phase), the connection is
+ * closed.
  */
 #include "engine/once/connection.h"
 

@@ -1,12 +1,16 @@
 /*
- * A connection from `once step`, or from a tool that binds a key, as the run sees it. Each request
- * becomes an event of core/runbook, whose decision is answered once it is durable:
+ * Tracks one client connection in the run, the `once` process that has started a script. The client
+ * is a `once step` command, or a tool that binds an idempotency key (client/step/binding.h).
  *
- *	IDLE -> ARRIVING -> STORING -> IDLE, WAITING or RUNNING
- *	RUNNING -> ENDING -> STORING
+ * The run passes each request to core/runbook, stores the resulting decision, and only then
+ * replies. Meanwhile, the connection goes through these phases:
  *
- * While the store is unavailable, a connection stays in its phase, and between its requests the run
- * forwards output and renews its lease. connection.c receives messages, and phases.c acts on them.
+ *	IDLE -> ARRIVING -> STORING -> IDLE, WAITING or RUNNING		the script reaches a step
+ *	RUNNING -> ENDING -> STORING					the step's command ends
+ *
+ * While the store is unavailable, a connection stays in its phase. Between its retries of the
+ * store, the run still forwards output and renews its lease. connection.c receives the messages,
+ * and phases.c acts on them.
  */
 #ifndef ENGINE_ONCE_CONNECTION_H
 #define ENGINE_ONCE_CONNECTION_H

@@ -1,7 +1,9 @@
 /*
- * Encodes and decodes the run headers, steps and key bindings that a store keeps.
+ * Encodes and decodes the records that `once` stores for a script with steps: the header of the
+ * run, the steps, and the bindings of idempotency keys (client/step/binding.h).
  *
- * Each format is a version byte and the members of its structs, in the encoding of codec/wire.
+ * Each record is a version byte followed by the members of its structs, in the encoding of
+ * codec/wire.
  */
 #include "engine/once/format.h"
 

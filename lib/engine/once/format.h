@@ -1,5 +1,7 @@
 /*
- * What a store keeps of a runbook, and its formats. This module does no I/O.
+ * Defines the records that `once` stores for a script with steps, and their binary formats: a
+ * header for the run, a record for each step, and the bindings of idempotency keys
+ * (client/step/binding.h). This module does no I/O.
  */
 #ifndef ENGINE_ONCE_FORMAT_H
 #define ENGINE_ONCE_FORMAT_H

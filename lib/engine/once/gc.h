@@ -1,6 +1,6 @@
 /*
- * Deletes runs, and decides which are old enough for once gc. Both functions log a failure of the
- * store, and return the exit status.
+ * Deletes the stored records of runs, and selects the records that are old enough for `once gc` to
+ * delete. Both functions log any failure of the store, and return an exit status.
  */
 #ifndef ENGINE_ONCE_GC_H
 #define ENGINE_ONCE_GC_H

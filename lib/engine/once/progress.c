@@ -1,5 +1,5 @@
 /*
- * Maps the reasons for the decisions of core/runbook to exit statuses.
+ * Maps each reason for which core/runbook stops a step or a script to an exit status of `once`.
  */
 #include "engine/once/progress.h"
 

@@ -1,5 +1,6 @@
 /*
- * The progress events of a runbook, which bin/once turns into messages.
+ * Defines the events with which the engine of `once` reports the progress of a script, for example
+ * that a step has started, has ended or was skipped. bin/once turns these events into messages.
  */
 #ifndef ENGINE_ONCE_PROGRESS_H
 #define ENGINE_ONCE_PROGRESS_H

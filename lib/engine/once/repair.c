@@ -1,8 +1,10 @@
 /*
- * Stores an operator's decision to mark a step as done or to forget it.
+ * Stores an operator's decision to mark a step as done (`once mark`), or to have it run again
+ * (`once forget`).
  *
- * A run that counts as crashed may only have lost contact with the store. Rewriting its record
- * first takes the run from that call, which would not see the change.
+ * A run may count as crashed although its process is alive, and has only lost contact with the
+ * store. That process would not see the change to the step. The run's own record is therefore
+ * rewritten first, which keeps the old process from continuing the run.
  */
 #include "engine/once/repair.h"
 

@@ -1,6 +1,6 @@
 /*
- * Stores an operator's change to a step. The run's steps must have been loaded. Both functions log
- * a failure of the store, and return the exit status.
+ * Stores an operator's change to a step, for `once mark` and `once forget`. The caller must have
+ * loaded the run's steps. Both functions log any failure of the store, and return an exit status.
  */
 #ifndef ENGINE_ONCE_REPAIR_H
 #define ENGINE_ONCE_REPAIR_H

@@ -1,19 +1,24 @@
 /*
- * Reads and writes a run in its store. The run itself is a request record of the kind "once"
- * (client/recipes/request_record.h). The other keys are:
+ * Reads and writes the data that `once` keeps in the store for one idempotency key, KEY (a run).
+ * The run's main record is a request record of the kind "once" (client/recipes/request_record.h). A
+ * script with steps also has these keys, in which PATH is the name of a step:
  *
- *	holdfast/once-step/KEY<tab>			the header of the run
- *	holdfast/once-step/KEY<tab>PATH			a step
- *	holdfast/once-step-value/KEY<tab>PATH		its value
- *	holdfast/once-step-log/KEY<tab>PATH		the end of its log, unless that is empty
- *	holdfast/once-step-binding/KEY<tab>HASH		where a key with a step's ID is remembered
- *	holdfast/once-open/KEY				"FAMILY DIRECTORY", while it is unfinished
+ *	holdfast/once-step/KEY<tab>			the run's header (struct run_header)
+ *	holdfast/once-step/KEY<tab>PATH			the record of a step
+ *	holdfast/once-step-value/KEY<tab>PATH		the step's output, for --value
+ *	holdfast/once-step-log/KEY<tab>PATH		the end of the step's log, if not empty
+ *	holdfast/once-step-binding/KEY<tab>HASH		a binding; see client/step/binding.h
+ *	holdfast/once-open/KEY				"FAMILY DIRECTORY"
  *
- * A step needs no lease: it is running only as long as the call that started it.
+ * The last key exists only while the run is unfinished. FAMILY is a hash that identifies the
+ * script, and DIRECTORY is the directory in which the run began.
  *
- * When a run has finished, its steps are attached to the lease of its record, so that all expire
- * together. A crash just before that leaves steps without a run, so delete the steps before
- * claiming a run that has no record.
+ * A running step needs no lease of its own: it counts as running only as long as the `once` process
+ * that started the script does.
+ *
+ * When a run has finished, its steps are attached to the lease of its main record, so that all keys
+ * expire together. A crash just before that leaves steps that outlive the main record. Before
+ * starting a run that has no main record, the caller must therefore delete any such steps.
  */
 #ifndef ENGINE_ONCE_RUN_STORE_H
 #define ENGINE_ONCE_RUN_STORE_H

@@ -1,8 +1,10 @@
 /*
- * Serves all step connections during one execution of a run's script.
+ * Serves the connections of all `once step` commands during one execution of a script.
  *
- * A script may start a step as soon as another has failed or died, and the two connections have no
- * order. So after an ENTER, and before the decision, all connections are read once more.
+ * A script may start a step immediately after another step has failed or died. The two steps use
+ * separate connections, so the new step's request may be read before the news of the failure.
+ * Before deciding whether a new step may start, this module therefore reads all connections once
+ * more.
  */
 #include "engine/once/script.h"
 

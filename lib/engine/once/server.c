@@ -1,8 +1,9 @@
 /*
- * Accepts and authenticates the connections of steps, and transfers their messages without
- * blocking.
+ * Accepts and authenticates the connections from `once step` commands, and sends and receives their
+ * messages without blocking.
  *
- * All descriptors are in one edge-triggered epoll set, which the run's own poll(2) can wait for.
+ * All descriptors are in one edge-triggered epoll set, so the main poll(2) loop of `once` has to
+ * wait for only one descriptor.
  */
 #include "engine/once/server.h"
 

@@ -1,6 +1,7 @@
 /*
- * The socket on which a run serves its steps. Nothing here blocks. A connection is ignored until it
- * has shown the run's user and secret.
+ * The Unix socket on which the run (the `once` process that has started a script) accepts
+ * connections from the script's `once step` commands. No function blocks. A connection is ignored
+ * until its peer has proven that it runs as the same user, and has sent the secret from ONCE_RUN.
  */
 #ifndef ENGINE_ONCE_SERVER_H
 #define ENGINE_ONCE_SERVER_H

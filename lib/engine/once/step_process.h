@@ -1,6 +1,8 @@
 /*
- * The work of a `once step` process. It asks its run what to do, and runs the command, because only
- * it has the script's descriptors and environment. It uses no store.
+ * Does the work of a `once step` process. The step asks its run (the `once` process that has
+ * started the script) whether to run the command or skip it. The step then runs the command itself,
+ * because only the step has the script's descriptors and environment. The step never contacts the
+ * store.
  */
 #ifndef ENGINE_ONCE_STEP_PROCESS_H
 #define ENGINE_ONCE_STEP_PROCESS_H
