@@ -1,5 +1,6 @@
 /*
- * Implements dlock acquire, renew and release, for scripts whose work is not a single command.
+ * Implements `dlock acquire`, `dlock renew` and `dlock release`, with which a script holds a lock
+ * across several commands.
  */
 #include <inttypes.h>
 #include <stddef.h>

@@ -1,7 +1,8 @@
 /*
  * Acquires, renews and releases locks that outlive the process that acquired them.
  *
- * A token is resolved to its holder's lease, which is then renewed or revoked.
+ * To renew or release a lock, this module finds the holder that has the given fencing token, and
+ * renews or revokes that holder's lease.
  */
 #include "engine/dlock/detached.h"
 

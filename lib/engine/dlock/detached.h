@@ -1,8 +1,9 @@
 /*
- * Detached locks, which outlive the process that acquired them and are identified by their token.
+ * Implements detached locks, for `dlock acquire`, `dlock renew` and `dlock release`. Such a lock
+ * stays held after the process that acquired it has exited, and is identified by its fencing token.
  *
- * No supervisor is involved: the lock expires after its TTL even if the script is still running, so
- * the protected resource must check the fencing token.
+ * No supervisor terminates the user's script: the lock expires after its TTL even if the script is
+ * still running. The protected resource must therefore check the fencing token.
  */
 #ifndef ENGINE_DLOCK_DETACHED_H
 #define ENGINE_DLOCK_DETACHED_H

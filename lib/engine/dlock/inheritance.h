@@ -1,5 +1,6 @@
 /*
- * Reentrant locking: which locks a process inherits from the dlock that runs it.
+ * Determines, for `dlock --reentrant`, which of the requested locks are already held by an
+ * enclosing dlock, whose command has started this process.
  */
 #ifndef ENGINE_DLOCK_INHERITANCE_H
 #define ENGINE_DLOCK_INHERITANCE_H

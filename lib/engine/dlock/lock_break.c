@@ -1,10 +1,15 @@
 /*
- * Asks the holders of a lock to terminate their commands, and clears the lock's recorded failures.
+ * Implements `dlock break`, which asks the holders of a lock to terminate their commands, and
+ * clears the failures that --stop-on-failure has recorded for the lock.
  *
- * The request is written to the holder's own key. The holder then terminates its command and
- * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
- * its lease, and has terminated its command by then, unless it has --keep-running. A holder
- * that may not signal its command keeps the lock, and says so in its key.
+ * The request is written into the holder's key in the lock's queue. The holder itself then
+ * terminates its command and releases the lock, so mutual exclusion is preserved. There are two
+ * special cases:
+ *
+ * - A holder that cannot reach the store loses its lease. It has terminated its command by then,
+ *   unless it was started with --keep-running.
+ * - A holder that is not permitted to signal its command keeps the lock, and reports that in its
+ *   key.
  */
 #include "engine/dlock/lock_break.h"
 

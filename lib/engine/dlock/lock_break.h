@@ -1,5 +1,6 @@
 /*
- * Terminates the commands that hold a lock, and clears its recorded failures.
+ * Implements `dlock break`, which makes the holders of a lock terminate their commands, and clears
+ * the failures that --stop-on-failure has recorded for the lock.
  */
 #ifndef ENGINE_DLOCK_LOCK_BREAK_H
 #define ENGINE_DLOCK_LOCK_BREAK_H
