@@ -1,5 +1,6 @@
 /*
- * dcount: counters that processes and hosts share.
+ * The entry point of dcount, which provides counters, sequences and limits that are shared between
+ * processes and hosts.
  */
 #include <stddef.h>
 

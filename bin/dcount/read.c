@@ -1,5 +1,5 @@
 /*
- * Implements dcount get, list and watch.
+ * Implements the verbs that read counters: dcount get, list and watch.
  */
 #include <stddef.h>
 

@@ -1,16 +1,17 @@
 /*
- * The layout of counters in a store, and functions to read and delete them.
+ * Defines how the counters of dcount are laid out in a store, and reads and deletes them.
  *
  * The key holdfast/count/NAME holds "VALUE MARK", where MARK is a random ID of the call that wrote
  * it. A sequence (dcount next) holds "VALUE next MARK".
  *
- * A counter may also have shards, whose keys are the counter's key, a NUL and a shard number. The
- * counter's value is the sum of all its keys. Names cannot contain a NUL, so one key range covers
- * exactly one counter.
+ * A counter may also have additional keys, called shards, and its value is the sum of all its keys.
+ * A shard's key is the counter's key, a NUL and a shard number. Names cannot contain a NUL, so one
+ * key range covers exactly one counter.
  *
- * Each shard is a temporary change (limit --per), with its own lease and a number of at least
- * COUNTER_TEMPORARY. It holds "VALUE until END MARK", where END is the end of its window in seconds
- * since the epoch, by the writer's clock. A shard without an END lasts as long as its lease.
+ * Each shard holds one temporary change, made by `dcount limit --per`, which counts only during a
+ * time window. The shard has its own lease, and a shard number of at least COUNTER_TEMPORARY. It
+ * holds "VALUE until END MARK", where END is the end of the window in seconds since the epoch, by
+ * the writer's clock. A shard without an END counts until its lease expires.
  */
 #ifndef ENGINE_DCOUNT_COUNTER_H
 #define ENGINE_DCOUNT_COUNTER_H

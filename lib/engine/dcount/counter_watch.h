@@ -1,7 +1,9 @@
 /*
- * Follows a counter's value. With a condition, this is a barrier.
+ * Implements `dcount watch`, which prints a counter's value whenever it changes. If given a
+ * condition, the watch ends when the value satisfies it, so a script can use it as a barrier.
  *
- * A watch that falls behind a compaction skips to the current value.
+ * If the store has already compacted changes that the watch has not seen, the watch skips to the
+ * current value.
  */
 #ifndef ENGINE_DCOUNT_COUNTER_WATCH_H
 #define ENGINE_DCOUNT_COUNTER_WATCH_H

@@ -2,8 +2,8 @@
  * Applies a change to a counter with optimistic concurrency control: a read, followed by a write
  * that succeeds only if nothing changed in between.
  *
- * Each write carries a random mark. If the response is lost, the key's history shows whether the
- * write took effect, so a change is never applied twice.
+ * Each write includes a random ID (its mark). If the response is lost, the client looks for that ID
+ * in the key's history to learn whether the write took effect, so a change is never applied twice.
  */
 #ifndef ENGINE_DCOUNT_RULE_H
 #define ENGINE_DCOUNT_RULE_H

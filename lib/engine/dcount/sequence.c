@@ -1,7 +1,8 @@
 /*
- * Issues unique numbers from a counter, directly or from a block that is reserved in a file.
+ * Issues unique numbers for `dcount next`. Each number comes either directly from a counter in the
+ * store, or from a block of numbers that was reserved earlier and is kept in a local file.
  *
- * A block file stays locked while a number is issued, so several processes can share it.
+ * The file is locked while a number is issued, so several processes can share it.
  */
 #include "engine/dcount/sequence.h"
 

@@ -1,8 +1,9 @@
 /*
- * Sequences: counters that issue unique numbers.
+ * Issues unique numbers from a counter (a sequence), for `dcount next`.
  *
- * A caller can reserve a block of numbers and issue them from a file. If the file is lost, the rest
- * of its block is never issued.
+ * To save requests to the store, a caller can reserve a block of numbers at once, and keep the
+ * block in a local file from which later calls take their numbers. If the file is lost, the rest of
+ * its block is never issued.
  */
 #ifndef ENGINE_DCOUNT_SEQUENCE_H
 #define ENGINE_DCOUNT_SEQUENCE_H
