@@ -1,7 +1,9 @@
 /*
- * Checks the keys of a history in parallel and reports the results in key order. One
- * non-linearizable key makes the whole history non-linearizable. Otherwise, one undecided key makes
- * it undecided.
+ * Checks whether a history of operations is linearizable. The operations on each key are checked
+ * separately, several keys in parallel, and the results are reported in key order.
+ *
+ * If any key is not linearizable, neither is the history. Otherwise, if the search for any key runs
+ * out of time or memory, the result for the history is undecided.
  */
 #include "check.h"
 

@@ -1,5 +1,6 @@
 /*
- * Streams a file into a history line by line, without holding the whole text in memory.
+ * Reads the history of operations that lincheck is to check. The input is parsed line by line, so
+ * its whole text is never held in memory.
  */
 #include "load.h"
 

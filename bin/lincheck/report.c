@@ -1,7 +1,8 @@
 /*
- * Prints the verdicts of lincheck as TSV or JSON, one record per line.
+ * Prints the results of lincheck as TSV or JSON, one record per line.
  *
- * A violation is a verdict line with a count, followed by that many operation lines.
+ * A key that is not linearizable gets a result line that includes a count, followed by that many
+ * lines with the operations that cannot be ordered.
  */
 #include "report.h"
 

@@ -1,5 +1,6 @@
 /*
- * Prints verdicts as TSV or JSON. lincheck(1) describes the fields.
+ * Prints the results of lincheck (linearizable, not linearizable or undecided) as TSV or JSON.
+ * lincheck(1) describes the fields.
  */
 #ifndef LINCHECK_REPORT_H
 #define LINCHECK_REPORT_H

@@ -1,8 +1,9 @@
 /*
- * Draws the history of one key as an SVG timeline.
+ * Draws the history of operations on one key as an SVG timeline.
  *
- * Events are spaced evenly rather than by clock time, so that every overlap is visible. A window is
- * marked by thick borders and boundary lines as well as by color. If it has more than
+ * Calls and returns are spaced evenly rather than by clock time, so that every overlap is visible.
+ * If the history is not linearizable, the stretch that shows the violation (the window) is marked
+ * by thick borders and boundary lines as well as by color. If the window has more than
  * LIMIT_DRAWN_OPERATIONS operations, only the last ones are drawn.
  */
 #include "svg.h"

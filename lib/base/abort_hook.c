@@ -1,7 +1,9 @@
 /*
- * Reports the reason for an immediate exit, through the installed writer if there is one.
+ * Prints the last message of a process that must exit immediately, as after a failed assertion. The
+ * message goes to stderr, or to the output function that a daemon has installed.
  *
- * The writer is global because a failed assertion has no context in which to look it up.
+ * That function is kept in a global variable, because a failed assertion has no context object in
+ * which to look it up.
  */
 #include "base/abort_hook.h"
 

@@ -1,6 +1,7 @@
 /*
- * Reports the reason for an immediate exit, such as a failed assertion. A daemon hooks in its own
- * writer.
+ * Prints the last message of a process that must exit immediately, as after a failed assertion or
+ * when memory is exhausted. By default the message goes straight to stderr. A daemon can install
+ * its own function to write the message.
  */
 #ifndef BASE_ABORT_HOOK_H
 #define BASE_ABORT_HOOK_H

@@ -1,8 +1,10 @@
 /*
- * Allocates objects from large blocks that are freed together.
+ * Implements the arena allocator, which allocates objects from large blocks and frees them all at
+ * once.
  *
- * The arena is a list of blocks, newest first, and allocates only from the newest. If a request
- * does not fit, the remainder of that block is unused until the next reset.
+ * An arena is a list of blocks, newest first, and allocates only from the newest block. If an
+ * object does not fit there, a new block is added, and the rest of the old block stays unused until
+ * the arena is reset.
  */
 #include "base/arena.h"
 

@@ -18,8 +18,8 @@
 #endif
 
 /*
- * Write "FILE:LINE: FUNCTION: assertion failed: CONDITION" to stderr, run the abort hook, and exit
- * with status 70.
+ * Report "FILE:LINE: FUNCTION: assertion failed: CONDITION" through base/abort_hook, which writes
+ * to stderr by default, and exit with status 70.
  */
 _Noreturn void assert_failed(const char *condition, const char *file, int line,
 			     const char *function);

@@ -1,5 +1,6 @@
 /*
- * Exponential backoff, and jitter for delays after which many clients may retry together.
+ * Computes the delay before a retry: exponential backoff, and random jitter that keeps many clients
+ * from retrying at the same moment.
  */
 #ifndef BASE_BACKOFF_H
 #define BASE_BACKOFF_H

@@ -1,7 +1,7 @@
 /*
- * Size limits shared by several modules. Input that exceeds a limit is rejected with an error that
- * names it, and each limit has a test. A limit that only one module uses belongs in that module's
- * header.
+ * Size limits that several modules share. Input that exceeds a limit is rejected with an error
+ * message that names the limit, and each limit has a test. A limit that only one module uses
+ * belongs in that module's header instead.
  */
 #ifndef BASE_LIMIT_H
 #define BASE_LIMIT_H

@@ -1,7 +1,8 @@
 /*
- * Allocates and frees heap memory, and is the only module that calls malloc. As in git, Postfix and
- * util-linux, memory exhaustion terminates the process, which simplifies every caller. The limits
- * in base/limit.h keep input from causing it.
+ * Allocates and frees heap memory. This is the only module that calls malloc.
+ *
+ * If memory is exhausted, the process exits, as in git, Postfix and util-linux, so callers need not
+ * check for failure. The limits in base/limit.h keep large input from exhausting memory.
  */
 #define BANNED_HOME_OF_MEMORY
 #define BANNED_HOME_OF_EXIT

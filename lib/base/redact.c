@@ -1,7 +1,9 @@
 /*
- * Finds the passwords in URLs and connection strings, and hides or removes them.
+ * Finds the passwords in URLs and database connection strings, and hides or removes them, so that
+ * they do not appear in messages.
  *
- * Only redact_keywords allocates memory, so error paths can always use the other functions.
+ * No function here allocates memory except redact_keywords, so the others are safe to call while
+ * reporting any error.
  */
 #include "base/redact.h"
 

@@ -1,8 +1,10 @@
 /*
- * Hides passwords in URLs before they are shown.
+ * Hides the passwords in URLs before the URLs are printed or logged. base/err and os/log do this
+ * for every message.
  *
- * A password is often the reason why a URL is malformed, so these functions do not parse URLs
- * strictly, and prefer to hide too much. base/err and os/log apply redact_urls to every message.
+ * A special character in a password often makes a URL malformed, and that password must be hidden
+ * too. These functions therefore do not parse URLs strictly, and hide too much rather than too
+ * little.
  */
 #ifndef BASE_REDACT_H
 #define BASE_REDACT_H

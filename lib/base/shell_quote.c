@@ -1,10 +1,12 @@
 /*
- * Quotes words for the POSIX shell, and formats hints that are safe to paste.
+ * Quotes words for the POSIX shell, and formats hints: the lines after an error message that
+ * suggest a command for the user to paste.
  *
  * Single quotes preserve every byte except the quote itself (POSIX.1-2017, XCU 2.2.2).
  *
- * The words of a hint must also survive being displayed. Truncation and escaping could
- * make a command name something else, and hiding a password could remove a closing quote.
+ * Correct quoting is not enough for a hint, because messages are altered for display. Truncating a
+ * hint or escaping its control characters could make the command refer to something else, and
+ * hiding a password could remove a closing quote. This module guards against these changes too.
  */
 #include "base/shell_quote.h"
 

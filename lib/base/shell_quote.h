@@ -1,10 +1,12 @@
 /*
- * Quotes words for the POSIX shell, so that a command in a hint is safe to paste. Another user may
- * have chosen a name, and root may paste the command.
+ * Quotes words for the POSIX shell. An error message is often followed by a hint with a command for
+ * the user to paste. Every name in that command must be quoted, because an attacker may have chosen
+ * the name, and root may paste the command.
  *
  *	log_hint("run: chmod go-w %s", HINT_PATH(path));
  *
- * The format must not put quotes around such a word, or around its command.
+ * The macros add quotes where needed, so the format string must not put quotes of its own around
+ * the %s or around the whole command.
  */
 #ifndef BASE_SHELL_QUOTE_H
 #define BASE_SHELL_QUOTE_H

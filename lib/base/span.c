@@ -1,5 +1,6 @@
 /*
- * Compares, searches, trims and splits spans, without allocating memory or reading past their ends.
+ * Compares, searches, trims and splits spans, which are views of bytes (a pointer and a length). No
+ * function allocates memory or reads past the end of a span.
  */
 #include "base/span.h"
 

@@ -1,6 +1,7 @@
 /*
- * A non-owning view of bytes: a pointer and a length, passed by value. A span can contain any byte,
- * including NUL, and has no terminator. The owner of the bytes determines how long it is valid.
+ * A span is a view of bytes that are owned elsewhere: a pointer and a length, passed by value. It
+ * can contain any byte, including NUL, and is not NUL-terminated. A span is valid only as long as
+ * the memory that it points to.
  *
  *	struct span rest = line, key;
  *	while (span_cut(&rest, '\t', &key))
@@ -29,7 +30,7 @@ static inline struct span span_of(const void *data, size_t len)
 /* Return a view of a NUL-terminated string, excluding the NUL. */
 struct span span_str(const char *text);
 
-/* Return the part of s that starts at offset `from`, which is empty if `from` is past the end. */
+/* Return s without its first `from` bytes. The result is empty if `from` is past the end. */
 struct span span_from(struct span s, size_t from);
 
 /* Return whether two spans are equal, or whether s starts or ends with the given bytes. */
@@ -61,15 +62,18 @@ size_t span_find(struct span s, char c);
 struct span span_trim(struct span s);
 
 /*
- * Move the field before the next separator from *rest to *part_out. Return false once all fields
- * have been consumed. A trailing separator yields a final empty field. An empty span has one empty
- * field, unless its data is NULL.
+ * Split off the next field: store the bytes before the first separator in *part_out, and advance
+ * *rest past that separator. The last field needs no separator. Return false once all fields have
+ * been consumed.
+ *
+ * A trailing separator yields a final empty field. An empty span has one empty field, unless its
+ * data is NULL, in which case it has none.
  */
 bool span_cut(struct span *rest, char separator, struct span *part_out);
 
 /*
- * Move the next word from *rest to *word_out, or return false if there is none. Words are separated
- * by spaces, tabs and carriage returns.
+ * Store the next word of *rest in *word_out, and advance *rest past it. Return false if no word
+ * remains. Words are separated by spaces, tabs and carriage returns.
  */
 bool span_word(struct span *rest, struct span *word_out);
 

@@ -1,8 +1,9 @@
 /*
  * Parses and normalizes URLs, and applies and removes percent-encoding.
  *
- * The parsers of libcurl and uriparser reject a list of hosts with ports, which store URLs have,
- * and loading a library would slow down every store call.
+ * The URL parsers of libcurl and uriparser are not used, for two reasons. They reject a list of
+ * hosts with ports, which the URL of a store can contain. Also, loading a library would slow down
+ * every command that uses a store.
  */
 #include "base/url.h"
 

@@ -3,11 +3,12 @@
  *
  *	SCHEME://[USER[:PASSWORD]@]HOST[:PORT][/PATH][?QUERY][#FRAGMENT]
  *
- * The case of a scheme never matters. Use url_parse for a URL with one host. For a store's list of
- * hosts, use url_split and then url_parse_host on each entry. To show a URL, use base/redact.h.
+ * The scheme is case-insensitive. Use url_parse for a URL with one host. The URL of a store can
+ * list several hosts; for such a URL, use url_split, and then url_parse_host on each host. To print
+ * a URL without its password, use base/redact.h.
  *
- * A function that validates returns NULL or the reason for the failure. A reason never quotes the
- * text, because a mistake can put a password anywhere in it.
+ * The functions that validate text return NULL if it is valid, and otherwise an error message. The
+ * message never quotes the text, because a mistyped URL can have its password in any position.
  */
 #ifndef BASE_URL_H
 #define BASE_URL_H

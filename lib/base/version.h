@@ -1,6 +1,9 @@
 /*
- * The version of the current or upcoming release. The Makefile reads it for `make dist`.
- * Each protocol between holdfast processes has its own version; see docs/PROTOCOLS.md.
+ * Defines the version number of holdfast, which is that of the current or upcoming release. The
+ * Makefile reads it for `make dist`.
+ *
+ * Each protocol between holdfast processes has a separate version number, and this header also has
+ * the function that checks a peer's number; see docs/PROTOCOL-VERSIONS.md.
  */
 #ifndef BASE_VERSION_H
 #define BASE_VERSION_H

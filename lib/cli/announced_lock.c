@@ -1,8 +1,8 @@
 /*
- * Announces a wait for a file lock.
+ * Locks a file, and prints a message if the wait for the lock is long.
  *
- * flock(2) has no timeout, and polling would slow down a contended lock. A thread therefore writes
- * the message while the caller is blocked. It exists only during the wait.
+ * flock(2) has no timeout, and polling would slow down a contended lock. The caller therefore
+ * blocks, and a second thread prints the message. That thread exists only during the wait.
  */
 #include "cli/announced_lock.h"
 

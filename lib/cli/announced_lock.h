@@ -1,5 +1,6 @@
 /*
- * Locks a file, and announces a long wait for its holder at the time that cli/wait_notice sets.
+ * Locks a file, and tells the user that the tool is waiting if another process holds the lock for
+ * long. cli/wait_notice decides how soon the message is printed.
  */
 #ifndef CLI_ANNOUNCED_LOCK_H
 #define CLI_ANNOUNCED_LOCK_H

@@ -1,8 +1,9 @@
 /*
- * Loads the time zone that the user or the host has chosen.
+ * Loads the time zone in which a tool computes local times: either a zone that the user has named,
+ * or the host's local zone.
  *
- * The C library silently uses UTC for a zone that it cannot load, so the tools never ask it for a
- * local time. Free a zone with time_zone_free.
+ * The tools never ask the C library for a local time, because it silently uses UTC if it cannot
+ * load a zone. This module reports an error instead. Free a loaded zone with time_zone_free.
  */
 #ifndef CLI_HOST_ZONE_H
 #define CLI_HOST_ZONE_H

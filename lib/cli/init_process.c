@@ -1,6 +1,9 @@
 /*
- * Runs a minimal init in process 1. The tool stays in the same process group, so it can use the
- * terminal, and receives the terminal's signals directly.
+ * Provides a minimal init for a tool that is started as process 1, as in a container. Process 1
+ * forks, and then forwards signals and reaps orphans while its child does the tool's work.
+ *
+ * The child stays in the process group of process 1, so it can use the terminal, and receives the
+ * terminal's signals directly.
  */
 #include "cli/init_process.h"
 

@@ -1,9 +1,10 @@
 /*
- * Lets a tool that is started as process 1, as in a container, behave as it does elsewhere.
+ * Makes a tool behave normally even if it is started as process 1, as in a container.
  *
- * The kernel discards every signal that process 1 neither catches nor blocks, including those that
- * it sends to itself, and makes it the parent of all orphans; see pid_namespaces(7). A tool
- * therefore never does its work in process 1.
+ * The kernel treats process 1 specially; see pid_namespaces(7). It discards every signal that the
+ * process neither catches nor blocks, even one that the process sends to itself. It also makes
+ * process 1 the parent of all orphans. A tool that is started as process 1 therefore forks, and
+ * does its work in the child.
  */
 #ifndef CLI_INIT_PROCESS_H
 #define CLI_INIT_PROCESS_H

@@ -1,7 +1,10 @@
 /*
- * Table-driven command-line parsing. A tool is a table of verbs, and each verb has a table of
- * options. The tables drive the parser, --help, --version and --dump-options. Scripts in dev/ use
- * the dump to generate completions and to check the man pages.
+ * Table-driven command-line parsing for all tools. Each tool has a table of verbs (subcommands),
+ * and each verb has a table of options. The parser uses these tables, and the output of --help,
+ * --version and --dump-options is generated from them. Scripts in dev/ read the output of
+ * --dump-options to generate shell completions and to check the man pages.
+ *
+ * Each row of an option table names the member of the verb's config struct that receives the value:
  *
  *	static struct map_config map = { .separator = '\t' };
  *	static const struct opt map_options[] = {
@@ -12,11 +15,11 @@
  *	};
  *
  * The parser accepts --name, --name=value, --name value, -x, -xvalue, -x value and -xy. Options may
- * be mixed with operands. Option parsing stops at "--", or at the first word of a command that the
- * verb runs (see command_at). A negative number such as -5 is an operand.
+ * be mixed with operands. Option parsing stops at "--" or, if the verb runs a command, at the first
+ * word of that command. A negative number such as -5 is an operand.
  *
- * A usage error prints its reason on stderr, followed by a hint if there is one, and exits with
- * status 64. --help, -h, "TOOL help" and "TOOL help VERB" print help.
+ * After a usage error, the tool prints the reason and any hint on stderr, and exits with status 64.
+ * --help, -h, "TOOL help" and "TOOL help VERB" print help.
  */
 #ifndef CLI_OPT_H
 #define CLI_OPT_H
@@ -28,7 +31,7 @@
 #include "base/exit.h"
 #include "os/out.h"
 
-/* Each kind is described at its constructor below, such as OPT_FLAG. */
+/* The type of an option's value. Each kind is described below at its macro, such as OPT_FLAG. */
 enum opt_kind {
 	OPT_KIND_FLAG,
 	OPT_KIND_TEXT,
@@ -44,8 +47,8 @@ enum opt_kind {
 };
 
 enum {
-	OPT_OPTIONS_MAX = 128, /* options of one verb */
-	OPT_TEXTS_MAX = 16, /* values of a repeatable option, unless its row sets .max */
+	OPT_OPTIONS_MAX = 128, /* the most options that one verb can have */
+	OPT_TEXTS_MAX = 16, /* the most values of a repeatable option, unless its row sets .max */
 	OPT_TEXTS_CAPACITY = 256 /* the highest .max of a repeatable option */
 };
 
@@ -54,7 +57,10 @@ struct opt_texts {
 	const char *items[OPT_TEXTS_CAPACITY]; /* point into argv */
 };
 
-/* A smaller target for an OPT_TEXTS row without .max, for settings that exist in large numbers. */
+/*
+ * A smaller alternative to struct opt_texts, for an OPT_TEXTS row that does not set .max. It saves
+ * memory if there are many instances of the config struct.
+ */
 struct opt_few_texts {
 	size_t count;
 	const char *items[OPT_TEXTS_MAX];
@@ -68,7 +74,10 @@ enum opt_hint {
 	OPT_HINT_NAME /* the first operand is a name that `TOOL list` prints */
 };
 
-/* Options that many verbs share. Help lists only their names, and refers to their manual page. */
+/*
+ * Marks an option as one of a group that many verbs share. Help lists only the names of such
+ * options, and refers to the manual page that describes them.
+ */
 enum opt_topic {
 	OPT_TOPIC_NONE,
 	OPT_TOPIC_STORE,
@@ -76,14 +85,19 @@ enum opt_topic {
 };
 
 /*
- * How an option affects who can use a daemon. A reload fails if it changes an address together with
- * an access setting; see daemon_settings_reload.
+ * How an option affects who can use a daemon. A new listening address takes effect only after a
+ * restart. If a reload changed both an address and an access setting, the setting that is meant for
+ * the new address would apply to the old one, so such a reload fails; see daemon_settings_reload.
+ *
+ * OPT_ACCESS_REVOKING is for an option that names a key file or a similar file, which is replaced
+ * to revoke clients. Such a replacement is always allowed; only unsetting the option counts as a
+ * change of access.
  */
 enum opt_access {
 	OPT_ACCESS_NONE,
 	OPT_ACCESS_ADDRESS, /* a listening address that access settings protect */
 	OPT_ACCESS_SETTING,
-	OPT_ACCESS_REVOKING /* files whose replacement revokes clients: only unsetting it counts */
+	OPT_ACCESS_REVOKING /* an access setting that counts as changed only if it is unset */
 };
 
 /* A set of options of one verb; see cli/opt_value.h. */
@@ -99,23 +113,23 @@ struct opt_operands {
 };
 
 /*
- * Run a verb and return its exit status. Results go to out, which opt_main flushes and checks
- * afterwards.
+ * The function that runs a verb and returns its exit status. config holds the parsed options. The
+ * function writes its results to out, which opt_main then flushes and checks for write errors.
  */
 typedef enum exit_code opt_run(const void *config, struct opt_operands operands, struct out *out);
 
-/* A row of an option table. Write it with one of the constructors below. */
+/* A row of an option table. Write it with one of the constructor macros below, such as OPT_FLAG. */
 struct opt {
 	const char *name; /* long name without dashes; NULL ends a table */
-	char letter; /* 0: none */
+	char letter; /* the short name, or 0 if there is none */
 	enum opt_kind kind;
 	/* The argument's name in help, such as FILE. If it is PERCENT, a number may end in %. */
 	const char *argument;
 	const char *help; /* one phrase, in lower case, without a period */
-	size_t offset, size; /* of the target member in the verb's config */
-	int value; /* what a flag stores */
-	uint64_t min, max; /* inclusive bounds of numbers, sizes and durations; see OPT_TEXTS_MAX */
-	const char *const *choices; /* OPT_CHOICE: NULL-terminated */
+	size_t offset, size; /* of the member that receives the value in the verb's config struct */
+	int value; /* the value that a flag stores in its member */
+	uint64_t min, max; /* inclusive bounds of a value; for OPT_TEXTS, max limits the count */
+	const char *const *choices; /* OPT_CHOICE: the valid values, terminated by NULL */
 	/* OPT_TEXT, OPT_TEXTS: return the reason why text is invalid, or NULL if it is valid. */
 	const char *(*validate)(const char *text);
 	/*
@@ -126,20 +140,21 @@ struct opt {
 	enum opt_hint hint;
 	enum opt_topic topic;
 	enum opt_access access;
-	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
-	bool is_command; /* gives the command, so that its arguments need not follow "--" */
+	bool is_operand; /* takes the place of the first operand, like --via in `rpc call` */
+	bool is_command; /* its value is the command to run, so no "--" is required */
 	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */
-	bool is_command_line_only; /* not a key in the configuration file of a daemon */
+	bool is_command_line_only; /* cannot be set in the configuration file of a daemon */
 	bool is_hidden; /* omitted from help and completions; for test hooks and aliases */
 	/*
-	 * For a query flag such as --show-store: runs instead of the verb, and no operands are
-	 * required. If the tool's first verb has the flag, the verb may be omitted too.
+	 * For a flag that only asks for information, such as --show-store: the function that runs
+	 * instead of the verb. No operands are then required. If the tool's first verb has such a
+	 * flag, the user may omit the name of the verb too.
 	 */
 	opt_run *answer;
 };
 
 /*
- * The constructors of rows. Their parameters are, in this order:
+ * The constructor macros for the rows of an option table. Their parameters are, in this order:
  *
  *	name, letter	the long name, and the short name or 0
  *	tag, member	the value is stored in this member of `struct tag`
@@ -147,11 +162,11 @@ struct opt {
  *	low, high	for the numeric kinds: inclusive bounds, in the unit of the member
  *	...		the help text, and then any other fields, such as .hint = OPT_HINT_FILE
  *
- * Each comment starts with the type that the member must have. A row does not compile if the member
- * has another type, or if a parameter is missing.
+ * The comment on each macro starts with the C type that the member must have. A row does not
+ * compile if the member has another type, or if a parameter is missing.
  */
 
-/* int: set to 1. */
+/* int: set to 1 if the flag is given. */
 #define OPT_FLAG(name, letter, tag, member, ...) \
 	OPT_FLAG_VALUE(name, letter, tag, member, 1, __VA_ARGS__)
 
@@ -160,7 +175,7 @@ struct opt {
 	OPT_ROW(OPT_KIND_FLAG, OPT_IF_INT, name, letter, tag, member, .value = (number), \
 		.help = __VA_ARGS__)
 
-/* const char *: points into argv. */
+/* const char *: the argument itself, which points into argv. */
 #define OPT_TEXT(name, letter, tag, member, arg, ...) \
 	OPT_ROW(OPT_KIND_TEXT, OPT_IF_TEXT, name, letter, tag, member, .argument = (arg), \
 		.help = __VA_ARGS__)
@@ -180,7 +195,7 @@ struct opt {
 	OPT_ROW(OPT_KIND_NUMBER, OPT_IF_UINT64, name, letter, tag, member, .argument = (arg), \
 		.min = (low), .max = (high), .help = __VA_ARGS__)
 
-/* uint64_t: thousandths, so 0.35 is stored as 350. */
+/* uint64_t: a decimal number in thousandths, so 0.35 is stored as 350. */
 #define OPT_DECIMAL(name, letter, tag, member, arg, low, high, ...) \
 	OPT_ROW(OPT_KIND_DECIMAL, OPT_IF_UINT64, name, letter, tag, member, .argument = (arg), \
 		.min = (low), .max = (high), .help = __VA_ARGS__)
@@ -205,7 +220,7 @@ struct opt {
 	OPT_ROW(OPT_KIND_CHOICE, OPT_IF_INT, name, letter, tag, member, .argument = (arg), \
 		.choices = (names), .help = __VA_ARGS__)
 
-/* int: an open descriptor, which child processes do not inherit. */
+/* int: the number of an open file descriptor, which child processes will not inherit. */
 #define OPT_FD(name, letter, tag, member, arg, ...) \
 	OPT_ROW(OPT_KIND_FD, OPT_IF_INT, name, letter, tag, member, .argument = (arg), \
 		.help = __VA_ARGS__)
@@ -227,7 +242,10 @@ struct opt {
 #define OPT_IF_TEXT(at) const char ** : (at)
 #define OPT_IF_TEXTS(at) struct opt_texts * : (at), struct opt_few_texts * : (at)
 
-/* A heading in a list of verbs or options in --help. Groups are in the order of that list. */
+/*
+ * A heading in the list of verbs or options that --help prints. An array of groups must be in the
+ * same order as the verbs or options.
+ */
 struct opt_group {
 	const char *title; /* NULL terminates a list */
 	const char *first; /* the name of the first verb or option under the heading */
@@ -238,16 +256,20 @@ struct opt_verb {
 	const char *summary;
 	const char *page; /* the manual page that describes the verb; NULL: that of the tool */
 	const char *operands; /* as shown in help, such as "FILE..."; "" for none */
-	const char *instead; /* advice added to an operand count error; may be NULL */
+	const char *instead; /* advice for a wrong number of operands; may be NULL */
 	enum opt_hint hint;
 	size_t operands_min, operands_max;
 	/*
-	 * Position (starting at 1) of the operand that begins a command, or 0 if there is none. All
-	 * later arguments, including options, belong to that command.
+	 * For a verb that runs a command: the position (starting at 1) of the operand that begins
+	 * the command. All later arguments, including options, belong to that command. 0 for other
+	 * verbs.
 	 */
 	size_t command_at;
 	bool needs_dashes; /* the command must follow "--" */
-	/* Warn if an argument of the command is a long option of the verb, unless after "--". */
+	/*
+	 * Warn if an argument of the command is spelled like a long option of the verb, because the
+	 * user has probably put the option too late. Arguments after "--" cause no warning.
+	 */
 	bool warns_of_late_options;
 	const struct opt *options;
 	const struct opt_group *groups; /* NULL: all options are listed under one heading */
@@ -260,9 +282,9 @@ struct opt_tool {
 	const char *summary;
 	const struct opt_verb *const *verbs; /* terminated by NULL */
 	/*
-	 * The verb to run if the first argument is not a verb, or NULL if a verb is required. A
-	 * file operand that is spelled like a verb must then be written with its directory:
-	 * ./check.
+	 * The verb to run if the first argument is not a verb, or NULL if a verb is required. With
+	 * a default verb, a file that has the name of a verb must be written with its directory, as
+	 * in ./check.
 	 */
 	const char *default_verb;
 	bool shows_default_options; /* --help lists the options of the default verb */

@@ -1,6 +1,6 @@
 /*
- * Advises a user who has guessed a verb or an option that does not exist. Advice only follows a
- * refusal: no guess is ever run.
+ * Suggests what to type instead when a user has guessed a verb or an option that does not exist.
+ * The advice only accompanies the usage error: the tool never runs what the user may have meant.
  */
 #ifndef CLI_OPT_ADVICE_H
 #define CLI_OPT_ADVICE_H

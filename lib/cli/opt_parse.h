@@ -1,5 +1,7 @@
 /*
- * Looks up the options of a verb. Used by cli/opt and by the configuration files of daemons.
+ * The lower-level functions of the command-line parser: they look up an option in a verb's table,
+ * and examine the arguments of a verb. Used by the other cli/opt modules, and by the code that
+ * reads the configuration files of daemons.
  */
 #ifndef CLI_OPT_PARSE_H
 #define CLI_OPT_PARSE_H

@@ -1,7 +1,9 @@
 /*
- * Parses the value of an option into a config struct, and copies and compares such values.
+ * Parses the value of an option and stores it in the struct that holds a verb's settings. Also
+ * copies and compares the stored values.
  *
- * The type of an option's member in the config struct follows from its kind; see cli/opt.h.
+ * The kind of an option, such as flag, number or text, determines the C type of its member in that
+ * struct; see cli/opt.h.
  */
 #include "cli/opt_value.h"
 

@@ -1,7 +1,7 @@
 /*
- * Stores, compares and copies the value of one option in a verb's config struct. The command-line
- * parser and the configuration files of daemons share these functions, so both accept the same
- * values.
+ * Stores, compares and copies the value of one option in the struct that holds a verb's settings.
+ * Both the command-line parser and the reader of daemon configuration files use these functions, so
+ * an option accepts the same values in either place.
  */
 #ifndef CLI_OPT_VALUE_H
 #define CLI_OPT_VALUE_H

@@ -1,9 +1,11 @@
 /*
- * Counts the bytes that workers have read, limits their rate, and draws the progress line.
+ * Draws the progress line while worker threads read files. Also counts the bytes that the workers
+ * have read, and limits their read rate.
  *
- * The drawing thread sleeps in poll on an eventfd, so progress_end can wake it immediately. After
- * each line it requests a file name, which the next call to progress_add supplies. At most one name
- * is therefore copied per line.
+ * A separate thread draws the line. It sleeps in poll on an eventfd, so that progress_end can wake
+ * it immediately. The line shows the name of a current file: after each redraw, the drawing thread
+ * asks for a new name, and the next worker that reports progress supplies it. At most one name is
+ * therefore copied per redraw.
  */
 #include "cli/progress.h"
 

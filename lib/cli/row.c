@@ -1,5 +1,6 @@
 /*
- * Formats one list of fields as TSV, JSON or a table.
+ * Writes the records that a tool outputs, each a list of named fields, as tab-separated values,
+ * JSON objects or table rows.
  */
 #include "cli/row.h"
 

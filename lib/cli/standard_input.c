@@ -1,8 +1,8 @@
 /*
- * Determines whether a path refers to standard input, and whether reading it would consume that
- * input.
+ * Determines whether a path, such as "-" or /dev/stdin, refers to standard input, and whether
+ * reading from that path would consume the input.
  *
- * Files are compared by device and inode, because a descriptor has many names.
+ * Files are compared by device and inode, because many different paths can lead to standard input.
  */
 #include "cli/standard_input.h"
 

@@ -1,6 +1,7 @@
 /*
- * Recognizes standard input under any name, so that a tool can refuse to use it for two inputs. The
- * second would appear to be empty.
+ * Recognizes the paths that refer to standard input, such as "-" and /dev/stdin. A tool uses this
+ * to reject a command line that takes two of its inputs from standard input, because reading the
+ * first would leave nothing for the second.
  */
 #ifndef CLI_STANDARD_INPUT_H
 #define CLI_STANDARD_INPUT_H

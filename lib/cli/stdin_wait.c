@@ -1,7 +1,9 @@
 /*
- * Reads standard input to its end, and warns if the wait is long.
+ * Reads all of standard input into a buffer, and warns the user once if no input arrives for a few
+ * seconds.
  *
- * After the warning, or near the limit of the buffer, file_read_fd reads the rest.
+ * The input is polled with a timeout only until the warning has been printed or the buffer is
+ * nearly full. An ordinary blocking read (file_read_fd) then gets the rest.
  */
 #include "cli/stdin_wait.h"
 

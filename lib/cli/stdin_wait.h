@@ -1,6 +1,7 @@
 /*
- * Reports the wait of a tool that starts a command only after the end of standard input. A pipe
- * that is inherited from ssh or a CI runner may never end, and the tool would appear to hang.
+ * Reads all of standard input for a tool that needs the whole input before it starts a command, and
+ * warns the user if the input stalls. A pipe that is inherited from ssh or a CI runner may never be
+ * closed, and without the warning the tool would appear to hang.
  */
 #ifndef CLI_STDIN_WAIT_H
 #define CLI_STDIN_WAIT_H

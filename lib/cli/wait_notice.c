@@ -1,5 +1,5 @@
 /*
- * Times the announcement of a wait.
+ * Decides when a tool that has been waiting, for example for a lock, should tell the user so.
  */
 #include "cli/wait_notice.h"
 

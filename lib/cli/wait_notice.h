@@ -1,7 +1,8 @@
 /*
- * Decides when a tool announces that it is waiting: once, after one second if standard error is a
- * terminal, and otherwise after ten seconds. A short wait thus causes no mail from cron, and a long
- * one is explained in the log. The caller writes the message.
+ * Decides when a tool that is waiting, for example for a lock, should tell the user so. The message
+ * is due only once: after one second if standard error is a terminal, and otherwise after ten
+ * seconds. A short wait in a cron job thus causes no mail, while a long wait is explained in the
+ * log. The caller prints the message.
  *
  * All times are values of clock_now_ms.
  */

@@ -1,9 +1,10 @@
 /*
  * Reads a range of keys in pages that all come from one revision.
  *
- * Item sizes are unknown until they are read. The first page therefore has a limit that always
- * fits, and each later limit is estimated from the size of the previous page. A page that the store
- * refuses as too much work is halved.
+ * The sizes of the items are unknown until they are read. The first page therefore asks for so few
+ * items that they always fit in a response, and the item limit of each later page is estimated from
+ * the size of the previous page. If the store refuses a page as too much work, the page is
+ * requested again with half the limit.
  */
 #include "client/pages.h"
 

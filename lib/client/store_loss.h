@@ -1,8 +1,11 @@
 /*
- * A database store records that it may have lost data in a flush of Redis or a restore of
- * PostgreSQL. The record covers all namespaces, and stays until an operator accepts the loss. The
- * store still serves every request, so that it can be repaired. A caller that would repeat a number
- * or a command because of a missing key must therefore check for a loss after its read.
+ * Lets a tool find out that a database store may have lost data, because Redis was flushed or
+ * PostgreSQL was restored.
+ *
+ * The store records such a loss for all namespaces, until an operator runs `paxosctl accept-loss`.
+ * Meanwhile the store still serves every request, so that it can be repaired, and a lost key looks
+ * as if it had never existed. If a missing key would make the caller issue a number again or run a
+ * command again, the caller must therefore check for a loss after its read.
  */
 #ifndef CLIENT_STORE_LOSS_H
 #define CLIENT_STORE_LOSS_H

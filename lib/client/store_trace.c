@@ -1,6 +1,9 @@
 /*
- * Formats the trace events of stores. A URL is rebuilt from the parts that are known to be
- * harmless, because libpq keeps gaining parameters that hold secrets.
+ * Formats the events about stores and their requests for the diagnostic trace (HOLDFAST_TRACE).
+ *
+ * The trace must not show secrets, so a store's URL is rebuilt from only the parts that are known
+ * to be harmless. Removing the known secrets instead would be unsafe, because libpq keeps gaining
+ * parameters that hold secrets.
  */
 #include "client/store_trace.h"
 

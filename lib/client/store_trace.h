@@ -1,5 +1,6 @@
 /*
- * Describes stores and their requests in the trace (os/trace.h).
+ * Writes events about the selected store and its requests to the diagnostic trace that
+ * HOLDFAST_TRACE enables (os/trace.h).
  */
 #ifndef CLIENT_STORE_TRACE_H
 #define CLIENT_STORE_TRACE_H

@@ -1,5 +1,6 @@
 /*
- * Parses the text form of a transaction, which has one statement per line:
+ * Parses the text form of a store transaction, which `paxosctl txn` reads. It has one statement per
+ * line:
  *
  *	if absent lock          all conditions must hold
  *	if rev config = 7

@@ -1,9 +1,9 @@
 /*
  * Encodes and decodes base64.
  *
- * A fast loop decodes complete groups of four digits. A slower loop handles the rest, starting at
- * the first padding, line break or invalid character. Error offsets match those of Go's decoder,
- * because API clients see them in error messages.
+ * A fast loop decodes complete groups of four characters. A slower loop handles the rest, starting
+ * at the first padding, line break or invalid character. The offset that is reported for invalid
+ * input is the same as in Go's decoder, because clients of the etcd API see it in error messages.
  */
 #include "codec/base64.h"
 

@@ -1,9 +1,10 @@
 /*
- * Buffers input from a callback, so that a parser can peek, skip and seek.
+ * Implements a buffered reader that gets its data from a callback, and lets a parser peek, skip and
+ * seek.
  *
- * Unconsumed bytes are moved to the front of the buffer before each read, so a record is always
- * contiguous. After a seek, the read-ahead starts small and doubles, which keeps random access
- * cheap.
+ * Unconsumed bytes are moved to the front of the buffer before each read, so the bytes that the
+ * parser peeks at are always contiguous. After a seek, the read-ahead starts small and then
+ * doubles, which keeps random access cheap.
  */
 #include "codec/byte_reader.h"
 

@@ -1,5 +1,6 @@
 /*
- * Splits a list of hosts into its entries.
+ * Splits the text of a file that lists hosts into its entries, one per line, and skips blank lines
+ * and comments.
  */
 #include "codec/host_list.h"
 

@@ -1,10 +1,11 @@
 /*
- * Splits a list of hosts into its entries, so that one file suits every tool.
+ * Splits the text of a file that lists hosts into its entries. All tools use this parser, so the
+ * same file works with each of them.
  *
- * Each line is an entry, unless it is blank or its first word starts with '#'. CRLF line ends are
- * accepted. A byte order mark is dropped from the start of any line, since lists may have been
- * concatenated. The caller interprets an entry, including any later '#', which may be part of a URL
- * or a command. All results are views of the caller's text.
+ * Each line is an entry, unless it is blank or its first word starts with '#'. A '#' later in the
+ * line is left for the caller to interpret, because it may be part of a URL or a command. CRLF line
+ * ends are accepted. A byte order mark is dropped from the start of any line, since several files
+ * may have been concatenated. All results point into the caller's text.
  */
 #ifndef CODEC_HOST_LIST_H
 #define CODEC_HOST_LIST_H

@@ -1,9 +1,10 @@
 /*
- * Splits a byte stream into batches of records at a separator byte.
+ * Splits a byte stream at a separator byte into records, such as lines, and returns many records
+ * per call.
  *
- * Each step compares 64 bytes with the separator to build a bit mask, and then iterates over the
- * set bits, as in stage 1 of simdjson (Langdale and Lemire, VLDB 2019). On short lines, calling
- * memchr for each record costs about 50% more.
+ * To find the separators, it compares 64 bytes at a time to build a bit mask, and then iterates
+ * over the set bits, as in stage 1 of simdjson (Langdale and Lemire, VLDB 2019). On short lines,
+ * calling memchr for each record would cost about 50% more.
  */
 #include "codec/line.h"
 

@@ -1,6 +1,7 @@
 /*
- * Matches untrusted text against a Perl-compatible regular expression. Matching blocks the event
- * loop, so its time and memory are limited. Patterns match bytes.
+ * Matches untrusted text against a Perl-compatible regular expression, for hbmon and rpc. Matching
+ * blocks the event loop, so its time and memory are limited. Patterns match bytes, not UTF-8
+ * characters.
  */
 #ifndef CODEC_REGEX_H
 #define CODEC_REGEX_H

@@ -1,9 +1,10 @@
 /*
- * Finds the statements, directives and parameter references in the SQL work of a transaction.
+ * Scans the SQL script of a tpc-coord participant (its "work") for statements, references to
+ * parameters (:NAME), and \expect directives, which give a statement's expected number of rows.
  *
- * Directives divide the work into sections, and codec/sql_text splits each section into statements.
- * A directive applies to the last statement of the section that it ends. The time is linear in the
- * size of the work.
+ * The directives divide the script into sections, and codec/sql_text splits each section into
+ * statements. A directive applies to the last statement before it. Scanning takes time linear in
+ * the size of the script.
  */
 #include "codec/sql_scan.h"
 

@@ -1,6 +1,8 @@
 /*
- * Scans the SQL work of a transaction for statements, \expect directives and references to
- * parameters; see tpc-coord-plan(5). Nothing is allocated, and all spans are views of the work.
+ * Scans the "work" of a tpc-coord participant, the SQL script that it runs in a transaction. Finds
+ * the statements, the references to parameters (:NAME), and the \expect directives, which give a
+ * statement's expected number of rows; see tpc-coord-plan(5). Nothing is allocated, and all results
+ * point into the script.
  *
  *	struct sql_scan scan = { .work = work, .kind = SQL_TEXT_POSTGRES };
  *
@@ -8,7 +10,7 @@
  *		for (ref = zeroed; sql_scan_next_reference(&scan, &statement, &ref);)
  *			...
  *
- * Lines are counted from 1, at the start of the work. A leading byte order mark is skipped.
+ * Lines are counted from 1, at the start of the script. A leading byte order mark is skipped.
  */
 #ifndef CODEC_SQL_SCAN_H
 #define CODEC_SQL_SCAN_H

@@ -5,8 +5,9 @@
  * MariaDB, "Comment Syntax" and "String Literals"; SQLite, "Keywords" and "Comment Syntax"). An
  * unterminated string or comment extends the statement to the end of the text.
  *
- * Each skip_ function returns the offset just past the construct that it skips. For one that
- * is not closed, the functions up to skip_raw_token return an offset beyond the end of the text.
+ * Each skip_ function returns the offset just past the construct that it skips, such as a string or
+ * a comment. If the construct is unterminated, the low-level functions (skip_raw_token and those
+ * above it in this file) signal that by returning an offset beyond the end of the text.
  */
 #include "codec/sql_text.h"
 

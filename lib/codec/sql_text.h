@@ -1,13 +1,14 @@
 /*
- * Splits SQL text into statements by the server's lexical rules. A ';' in a string, a quoted
- * identifier or a comment does not end a statement. Fragments that contain only whitespace and
- * comments are skipped, because MariaDB rejects them.
+ * Splits SQL text into statements, by the lexical rules of PostgreSQL, MariaDB or SQLite. A ';' in
+ * a string, a quoted identifier or a comment does not end a statement. Fragments that contain only
+ * whitespace and comments are skipped, because MariaDB rejects them.
  *
  *	while (sql_text_next_statement(&rest, SQL_TEXT_POSTGRES, &statement))
  *		...
  *
- * A PostgreSQL rule, a routine with a BEGIN ATOMIC ... END body, an SQLite trigger and a MariaDB
- * compound statement (BEGIN NOT ATOMIC, IF, WHILE and so on) are one statement each.
+ * Some constructs contain semicolons but count as one statement: a PostgreSQL rule, a routine with
+ * a BEGIN ATOMIC ... END body, an SQLite trigger, and a MariaDB compound statement (BEGIN NOT
+ * ATOMIC, IF, WHILE and so on).
  */
 #ifndef CODEC_SQL_TEXT_H
 #define CODEC_SQL_TEXT_H

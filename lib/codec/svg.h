@@ -1,5 +1,7 @@
 /*
- * Writes the parts that all standalone SVG drawings share. Errors are recorded in the buffer.
+ * Appends the start, the end and the text elements of a standalone SVG document to a buffer, for
+ * the drawings of hashring and lincheck. An overflow is recorded in the buffer, where the caller
+ * checks for it.
  */
 #ifndef CODEC_SVG_H
 #define CODEC_SVG_H

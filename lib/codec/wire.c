@@ -1,8 +1,10 @@
 /*
- * Reads and writes big-endian integers and length-prefixed byte strings.
+ * Reads and writes the fields of holdfast's binary formats: big-endian integers and length-prefixed
+ * byte strings.
  *
- * A failure sets the remaining input or space to zero. The bounds check that every field needs
- * anyway then makes the error sticky at no extra cost.
+ * After one field has failed, all later fields must fail too. A failure therefore sets the
+ * remaining input or output space to zero, so that the bounds check, which every field needs
+ * anyway, rejects the later fields at no extra cost.
  */
 #include "codec/wire.h"
 

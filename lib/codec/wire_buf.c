@@ -1,8 +1,8 @@
 /*
- * Creates a wire writer that appends to a growable buffer.
+ * Lets the binary encoder of codec/wire append its output to a growable buffer.
  *
- * This is separate from codec/wire because it allocates. The consensus code may link only the part
- * that does not.
+ * This is a separate module because it allocates memory. The consensus code uses codec/wire, and
+ * must not link any encoder that allocates.
  */
 #include "codec/wire_buf.h"
 

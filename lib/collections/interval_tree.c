@@ -1,9 +1,10 @@
 /*
- * Stores intervals of byte strings, and finds one that contains a given key.
+ * Implements an interval tree, which stores ranges of byte-string keys and finds a range that
+ * contains a given key.
  *
- * The tree is a treap (Seidel and Aragon, 1996) ordered by the first key, in which each node also
- * records the highest end in its subtree (Cormen et al., Introduction to Algorithms, "Interval
- * trees").
+ * The tree is a treap (Seidel and Aragon, 1996), ordered by the lower bound of each range. Each
+ * node also records the highest upper bound in its subtree (Cormen et al., Introduction to
+ * Algorithms, "Interval trees").
  */
 #include "collections/interval_tree.h"
 

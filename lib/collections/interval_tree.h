@@ -1,7 +1,7 @@
 /*
- * A set of half-open intervals of byte strings that finds an interval containing a given key in
- * logarithmic expected time. Keys are ordered as by span_compare. Intervals may overlap or be
- * equal.
+ * An interval tree: stores half-open ranges of byte-string keys, and finds a range that contains a
+ * given key in expected logarithmic time. Keys are ordered bytewise, as by span_compare. Intervals
+ * may overlap or be equal.
  *
  * The tree allocates nothing. The caller owns the intervals and their keys, which must neither move
  * nor change while they are in the tree.

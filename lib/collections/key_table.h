@@ -1,7 +1,7 @@
 /*
- * A hash index over an array that the caller owns. The table stores only array indexes ("places")
- * and obtains each element's key through a callback. collections/map.h is simpler to use, but
- * copies every key.
+ * A hash table for finding an element by its key in an array that the caller owns. The table stores
+ * only array indexes (called "places"), and obtains each element's key through a callback.
+ * collections/map.h is simpler to use, but copies every key.
  *
  *	static struct span name_of(const void *things, size_t place)
  *	...

@@ -1,5 +1,6 @@
 /*
- * Maps byte strings to integers with a dense array of entries, indexed by a key_table.
+ * Implements a hash map from byte strings to integers. The entries are stored in one array without
+ * gaps, and a hash table (collections/key_table) finds the array index of a key.
  */
 #include "collections/map.h"
 

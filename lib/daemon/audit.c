@@ -1,7 +1,10 @@
 /*
- * Logs and counts authentication failures, refusals and administrative actions.
+ * Implements a daemon's audit log, which logs and counts authentication failures, refused requests
+ * and administrative actions.
  *
- * Each kind of event has a range of slots in the limiter, which its texts claim for one period.
+ * daemon/log_limit limits the rate of lines. It has numbered slots, each with its own quota of
+ * lines. Each kind of event gets a fixed range of those slots, and each distinct message occupies
+ * one slot of that range until the limiter's period ends.
  */
 #include "daemon/audit.h"
 

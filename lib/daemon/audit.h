@@ -1,14 +1,16 @@
 /*
- * Logs authentication failures, refusals and administrative actions, in the area "audit":
+ * A daemon's audit log, which records authentication failures, refused requests and administrative
+ * actions. Its lines appear in the daemon's ordinary log, with the prefix "audit":
  *
  *	warning audit: wrong password address=10.0.0.7:51234 identity=ci kind=auth_failure
  *
- * Any peer can cause a failure or a refusal, so each distinct event text has a budget of lines per
- * period. Events beyond it are counted, and the count is logged when the period ends:
+ * Any peer can cause failures and refusals at will, so each distinct message, such as "wrong
+ * password", is logged only a limited number of times per period. Further events are only counted,
+ * and the count is logged when the period ends:
  *
  *	warning audit: wrong password suppressed=312 kind=auth_failure
  *
- * Use an audit only in the thread of its loop.
+ * Use a struct audit only in the thread that runs its event loop.
  */
 #ifndef DAEMON_AUDIT_H
 #define DAEMON_AUDIT_H

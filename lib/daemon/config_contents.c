@@ -1,5 +1,6 @@
 /*
- * Hashes the files that reloadable options name, to detect which of them have changed.
+ * Hashes the files that a daemon's reloadable options refer to, such as certificates, in order to
+ * detect which of those files have changed.
  *
  * The hashes only decide what is logged: a reload loads every file whether or not it has changed.
  */

@@ -1,6 +1,7 @@
 /*
- * Detects changes in the files that a daemon's reloadable options name, such as certificates and
- * keys, so that a reload can report them.
+ * Detects changes to the contents of the files that a daemon's reloadable options refer to, such as
+ * certificates and keys. A reload can then log that an option has changed even though its path is
+ * the same.
  */
 #ifndef DAEMON_CONFIG_CONTENTS_H
 #define DAEMON_CONFIG_CONTENTS_H

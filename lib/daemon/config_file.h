@@ -1,6 +1,7 @@
 /*
- * The settings of a daemon: its command line merged with its configuration file, which is read
- * again on SIGHUP. Each long option of the verb is a key. holdfast-daemon(7) describes the format.
+ * Loads the settings of a daemon by merging its command line with its configuration file, and reads
+ * that file again on SIGHUP. Each long option of the daemon's verb can also be set in the file,
+ * under the same name. holdfast-daemon(7) describes the format.
  *
  *	r = daemon_settings_load(&settings, &(struct daemon_settings_spec){
  *		.tool = "rpc", .verb = &serve_verb, .size = sizeof(*given),
@@ -9,8 +10,8 @@
  *		return daemon_fail(r, &err);
  *	config = daemon_settings_values(settings);
  *
- * An error in a value gets a line number if the option's row detects it. For later checks, see
- * daemon_settings_locate.
+ * If the option table rejects a value from the file, the error message includes the line number. To
+ * add the line number to an error that the daemon finds later, call daemon_settings_locate.
  */
 #ifndef DAEMON_CONFIG_FILE_H
 #define DAEMON_CONFIG_FILE_H

@@ -1,9 +1,11 @@
 /*
- * Merges the assignments of configuration files with the options of the command line.
+ * Merges the "key = value" assignments in a daemon's configuration files with the options on its
+ * command line.
  *
- * Each assignment is stored in a scratch copy of the config struct as it is read, so an invalid
- * value is an error even if something overrides it. The values that remain at the end are then
- * stored on top of the command line.
+ * This takes two steps. First, each assignment is validated as it is read, by storing it in a
+ * scratch copy of the daemon's config struct. An invalid value is thus an error even if a later
+ * line or the command line overrides it. Then the assignments that were not overridden are applied
+ * to the settings from the command line.
  */
 #include "daemon/config_merge.h"
 

@@ -1,6 +1,6 @@
 /*
- * Merges the text of configuration files with a verb's command line. It does no I/O.
- * holdfast-daemon(7) describes the rules.
+ * Computes a daemon's settings from the text of its configuration files and the options on its
+ * command line. This module does no I/O. holdfast-daemon(7) describes the rules.
  */
 #ifndef DAEMON_CONFIG_MERGE_H
 #define DAEMON_CONFIG_MERGE_H

@@ -1,12 +1,14 @@
 /*
- * Named sections of a configuration file, such as [job backup]. Each type of section has an option
- * table, whose long names are its keys. holdfast-daemon(7) describes the rules.
+ * Stores and looks up the named sections of a configuration file. For example, [job backup] is a
+ * section of the type "job" with the name "backup". Each type has an option table, whose long
+ * option names are the keys that its sections accept. holdfast-daemon(7) describes the rules.
  *
- * A name that contains *, ? or [ is a shell pattern. Such a section declares nothing. It provides
- * defaults to every matching name of its type, wherever that name is declared. Patterns apply in
- * file order, and the section's own keys apply last.
+ * A section name that contains *, ? or [ is a shell pattern, as in [job db-*]. Such a section does
+ * not declare a job; it only provides defaults for every job whose name matches, wherever that job
+ * is declared. Matching patterns apply in file order, and the keys in the job's own section apply
+ * last. The same holds for the other types.
  *
- * A component that is configured by sections provides:
+ * By convention, a component X that is configured by sections provides:
  *
  *	X_section   its struct config_section_type
  *	X_check     validates the sections, for --check-config

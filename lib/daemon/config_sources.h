@@ -1,9 +1,10 @@
 /*
- * Reads the files that make up a daemon's configuration: FILE, and then the fragments in FILE.d
- * whose names end in ".conf", in bytewise order of their names.
+ * Reads the files that make up a daemon's configuration: first the main file, FILE, and then the
+ * fragments, which are the files FILE.d/NAME.conf, in bytewise order of their names.
  *
- * Each file and the directory of the fragments must be trusted (os/trust.h). Only regular files and
- * /dev/null are read, so that a named pipe cannot block a running daemon.
+ * Each file, and the directory FILE.d, must be trusted, which means that only root or the daemon's
+ * user can change it (os/trust.h). Only regular files and /dev/null are read, so that a named pipe
+ * cannot block a running daemon.
  */
 #ifndef DAEMON_CONFIG_SOURCES_H
 #define DAEMON_CONFIG_SOURCES_H

@@ -1,9 +1,11 @@
 /*
- * A request/reply protocol on a Unix socket, through which local commands reach a daemon.
+ * The control socket of a daemon: the server and the client of a request/reply protocol on a Unix
+ * socket, through which commands on the same host talk to the daemon.
  *
  * Each connection carries one request and one reply. The client ends its request by shutting down
- * its side of the connection. The server never blocks on a client: it passes a long reply as a file
- * descriptor. Each request and reply starts with one byte, the version, which callers do not see.
+ * its side of the connection. So that a slow client cannot block it, the server does not write a
+ * long reply to the socket, but passes the descriptor of a file that contains the reply. Each
+ * request and reply starts with a version byte, which this module adds and removes.
  */
 #ifndef DAEMON_CONTROL_H
 #define DAEMON_CONTROL_H

@@ -1,7 +1,9 @@
 /*
- * Detects invalid and conflicting listening addresses without binding them.
+ * Detects invalid and conflicting listening addresses without binding them, for a daemon's
+ * --check-config.
  *
- * The rules are those of bind(2) on Linux, where [::] also covers IPv4 by default.
+ * Two addresses conflict if bind(2) on Linux would refuse the second. By default, [::] there also
+ * covers the IPv4 addresses.
  */
 #include "daemon/listen_check.h"
 

@@ -1,8 +1,8 @@
 /*
- * Limits the number of log lines per period for each slot of events.
+ * Limits how many lines a daemon logs per period, separately for each category of events (a slot).
  *
- * All slots share one period, which starts with the first event and ends by a timer. An idle daemon
- * therefore never wakes up for its log.
+ * All slots share one period. The first event starts the period, and a timer ends it. No timer runs
+ * between periods, so this module does not keep waking an idle daemon.
  */
 #include "daemon/log_limit.h"
 

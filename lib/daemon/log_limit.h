@@ -1,7 +1,8 @@
 /*
  * Limits the number of log lines per period, so that clients cannot flood a daemon's log.
  *
- * The caller sorts its events into numbered slots, each of which has its own budget of lines.
+ * The caller divides its events into categories, and identifies each category by a number, its
+ * slot. Each slot has its own quota of lines per period.
  */
 #ifndef DAEMON_LOG_LIMIT_H
 #define DAEMON_LOG_LIMIT_H

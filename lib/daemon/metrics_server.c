@@ -1,6 +1,7 @@
 /*
- * Serves the monitoring routes at the --metrics address, on an HTTP server with small limits. All
- * requests are anonymous, so any connection may be evicted.
+ * Serves /metrics, /livez and /readyz at a daemon's --metrics address, on an HTTP server with small
+ * limits. No client is authenticated, so the server may close any connection to make room for a new
+ * one.
  */
 #include "daemon/metrics_server.h"
 

@@ -1,9 +1,10 @@
 /*
- * The listener for --metrics, which serves only the routes of daemon/metrics_routes.h.
+ * The HTTP server at a daemon's --metrics address. It serves only /metrics, /livez and /readyz
+ * (daemon/metrics_routes.h).
  *
- * The listener uses plain HTTP and does not authenticate its clients, so it keeps few connections.
- * A new connection evicts an old one from the address with the most connections, which keeps other
- * clients from locking out a scraper or a probe.
+ * The server uses plain HTTP and does not authenticate its clients, so it allows only a few
+ * connections. At that limit, a new connection evicts an old one from the address with the most
+ * connections. Other clients therefore cannot lock out a metrics scraper or a health check.
  */
 #ifndef DAEMON_METRICS_SERVER_H
 #define DAEMON_METRICS_SERVER_H

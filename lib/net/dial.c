@@ -1,7 +1,8 @@
 /*
- * Tries the addresses of a host in turn, and collects their connection errors.
+ * Connects to a host by trying its addresses in turn, and collects their errors into one message.
  *
- * The position in the address list is kept from one round to the next.
+ * The position in the address list is remembered, so a reconnection starts with the address that
+ * last succeeded.
  */
 #include "net/dial.h"
 

@@ -1,6 +1,7 @@
 /*
- * Connects to a host by trying its addresses in turn, and collects the errors into one message. The
- * next round starts with the address that last succeeded.
+ * Connects to a host that has several addresses by trying them in turn, and collects their errors
+ * into one message. If the same struct dial is used to connect again, it starts with the address
+ * that last succeeded.
  *
  *	dial_begin(&dial, &list);
  *	while ((fd = dial_next(&dial)) >= 0)

@@ -1,6 +1,8 @@
 /*
- * Searches the network interfaces for an address. Trying to bind it would not tell, because hosts
- * with floating addresses often allow binding any address (net.ipv4.ip_nonlocal_bind).
+ * Determines whether an IP address belongs to this host, by searching the network interfaces.
+ *
+ * Trying to bind the address would not be a reliable test, because hosts with floating addresses
+ * often allow binding any address (net.ipv4.ip_nonlocal_bind).
  */
 #include "net/interface.h"
 

@@ -1,5 +1,5 @@
 /*
- * Tells the addresses of this host from those of other hosts.
+ * Determines whether an IP address belongs to this host.
  */
 #ifndef NET_INTERFACE_H
 #define NET_INTERFACE_H

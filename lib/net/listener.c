@@ -1,7 +1,8 @@
 /*
  * Accepts connections on a set of listening sockets, on the event loop.
  *
- * All sockets of a listener pause together when accept fails.
+ * If accept fails, as when descriptors run out, the listener briefly stops accepting on all of its
+ * sockets.
  */
 #include "net/listener.h"
 

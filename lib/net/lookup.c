@@ -1,7 +1,8 @@
 /*
- * Resolves a host's addresses asynchronously, and passes them to a callback.
+ * Resolves a host name without blocking the event loop, and passes the addresses to a callback.
  *
- * Each lookup is the only request of its own resolver.
+ * Each lookup creates a private resolver (net/resolver), makes one request, and then frees the
+ * resolver.
  */
 #include "net/lookup.h"
 

@@ -1,5 +1,6 @@
 /*
- * Resolves host names asynchronously, with net/resolver.
+ * Resolves host names without blocking the event loop, and passes the result to a callback. This is
+ * a simpler interface to net/resolver, for callers that never cancel a lookup.
  *
  *	lookup_begin(loop, SPAN_LITERAL("http://db1:2380"), 7, on_found, me);
  *

@@ -1,5 +1,7 @@
 /*
- * Lets a module that runs its own threads count their work as background jobs of a loop.
+ * Lets a module that runs its own threads, such as net/lookup, tell the event loop that background
+ * work is in progress. The module takes a hold on the loop when the work starts, and releases the
+ * hold when the work ends.
  */
 #ifndef NET_LOOP_HOLD_H
 #define NET_LOOP_HOLD_H

@@ -1,8 +1,9 @@
 /*
- * Resolves host names in a thread, and signals completion on a descriptor.
+ * Resolves host names in a background thread, and makes a descriptor readable when the result is
+ * ready.
  *
- * getaddrinfo cannot be interrupted, so a query belongs to both its caller and its thread, and the
- * last of the two to finish frees it.
+ * getaddrinfo cannot be interrupted, so the thread may still be running when the caller abandons a
+ * query. The caller and the thread therefore share the query, and whichever finishes last frees it.
  */
 #include "net/name_query.h"
 

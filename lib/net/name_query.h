@@ -1,6 +1,7 @@
 /*
- * Resolves host names in a thread, for callers that wait on a descriptor. Programs with an event
- * loop use net/resolver instead.
+ * Resolves host names in a background thread, and provides a descriptor that becomes readable when
+ * the result is ready. This is for code that calls poll or epoll itself; code that runs on net/loop
+ * uses net/resolver instead.
  */
 #ifndef NET_NAME_QUERY_H
 #define NET_NAME_QUERY_H

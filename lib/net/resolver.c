@@ -1,7 +1,8 @@
 /*
- * Resolves host names for an event loop, sharing one query among the requests for a name.
+ * Resolves host names for an event loop. Concurrent requests for the same name share one query.
  *
- * A job is one query of net/name_query, with the requests that wait for it.
+ * Each name that is being resolved has a job, which holds the running query (net/name_query) and
+ * the list of requests that wait for its result.
  */
 #include "net/resolver.h"
 

@@ -1,9 +1,13 @@
 /*
  * Reads and writes a connected socket on the event loop, with or without TLS.
  *
- * Without TLS, every call passes straight to the socket. With TLS, the socket's readiness is not
- * the stream's: the handshake and buffered output need events that the owner does not see, and
- * buffered input needs an event that the socket does not give, for which a timer stands in.
+ * Without TLS, every call passes straight to the socket. With TLS, the events that the caller needs
+ * differ from those of the socket in two ways:
+ *
+ * - The handshake and the flushing of encrypted output need socket events. This module handles
+ *   those events itself, and does not report them to the caller.
+ * - TLS may have buffered input although the socket is not readable. A timer then reports the
+ *   stream as readable.
  */
 #include "net/stream.h"
 

@@ -1,8 +1,9 @@
 /*
  * Queues the event loop's output for a descriptor that may block, and writes it in another thread.
  *
- * Double buffering: one buffer fills while the other is written. Everything added during a write is
- * therefore batched into one write, and into one sync if write_out syncs.
+ * There are two buffers: the loop fills one while the thread writes the other. Everything that is
+ * added during one write is therefore combined into the next write. If the caller's write function
+ * syncs the file, that data also shares one sync.
  */
 #include "net/writer.h"
 

@@ -1,6 +1,6 @@
 /*
- * Access to the system clocks. Only the outer layers (main functions and hosts) read the time; they
- * pass it to the inner layers as an argument.
+ * Reads the system clocks, sleeps, and formats times. The pure algorithms in lib/core never read a
+ * clock: the code that calls them reads the time here, and passes it as an argument.
  */
 #ifndef OS_CLOCK_H
 #define OS_CLOCK_H

@@ -1,7 +1,8 @@
 /*
  * Lists the entries of directories, and removes directory trees.
  *
- * Each level of a removal holds its directory open, so renaming a directory cannot redirect it.
+ * A removal keeps each directory open while it deletes that directory's entries, so another process
+ * cannot redirect the removal by renaming a directory.
  */
 #include "os/directory.h"
 

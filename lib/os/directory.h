@@ -1,5 +1,6 @@
 /*
- * Lists and removes directories. A listing keeps its first error until it is closed:
+ * Lists the entries of a directory, and removes directory trees. An error ends a listing and is
+ * returned by directory_close, so the caller checks for errors only once:
  *
  *	struct directory d = directory_open(AT_FDCWD, path);
  *

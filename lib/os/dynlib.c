@@ -1,5 +1,5 @@
 /*
- * Loads a shared library once, and fills a table with its functions.
+ * Loads a shared library on first use, and fills the caller's table of function pointers.
  *
  * dlsym returns an object pointer. POSIX guarantees that it can be converted to a function pointer.
  */

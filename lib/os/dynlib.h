@@ -1,8 +1,11 @@
 /*
- * Loads shared libraries on first use. Loading a library takes longer than most invocations of a
- * tool, and not every host has all of them installed. A library stays loaded until the process
- * exits. In a self-contained executable (HOLDFAST_STATIC), the libraries are linked, the list of
- * names holds the addresses of the functions instead, and loading cannot fail.
+ * Loads shared libraries on first use, because loading a library takes longer than most invocations
+ * of a tool, and not every host has all the libraries installed. A library stays loaded until the
+ * process exits.
+ *
+ * The caller provides a list of function names, and a struct of function pointers to fill in. In a
+ * statically linked executable (HOLDFAST_STATIC), that list holds the addresses of the functions
+ * instead of their names, and loading cannot fail.
  *
  *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // keeps both lists in sync
  *	static struct { Z_FUNCTIONS(DYNLIB_MEMBER) } z;

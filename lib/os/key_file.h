@@ -1,6 +1,6 @@
 /*
- * Reads files that hold a secret, such as a shared key, a password or a token. os/trust opens
- * and checks them.
+ * Reads files that hold a secret, such as a shared key, a password or a token. The files are opened
+ * through os/trust, which checks their permissions.
  */
 #ifndef OS_KEY_FILE_H
 #define OS_KEY_FILE_H

@@ -1,8 +1,8 @@
 /*
- * Restricts where a process may change the file system, with landlock(7).
+ * Uses landlock(7) to keep a process from writing outside the directories that it specifies.
  *
- * This is a second barrier for code that already confines itself, so a kernel or a sandbox without
- * Landlock is not an error.
+ * The caller's own checks of paths must already keep it inside those directories. Landlock is only
+ * a second line of defense, so it is not an error if the kernel or a sandbox does not offer it.
  */
 #ifndef OS_LANDLOCK_H
 #define OS_LANDLOCK_H

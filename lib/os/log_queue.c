@@ -1,8 +1,9 @@
 /*
- * Writes log lines to standard error, and queues those that it does not accept immediately.
+ * Writes a daemon's log lines to standard error without blocking. Lines that standard error does
+ * not accept immediately are queued for a writer thread.
  *
- * The writer thread exists only while the queue is not empty. A daemon whose reader keeps up has
- * therefore written each line by the time it continues, and loses none if it is killed.
+ * That thread exists only while the queue is not empty. As long as the reader of the log keeps up,
+ * each line is written before the logging call returns, so no line is lost if the daemon is killed.
  */
 #include "os/log_queue.h"
 

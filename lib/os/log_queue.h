@@ -1,10 +1,12 @@
 /*
- * Writes a daemon's log to standard error without waiting for the reader.
+ * Writes a daemon's log to standard error without blocking, even if the process that reads the log
+ * is slow or has stopped reading.
  *
- * A line that standard error does not accept immediately is queued, and a thread writes the queue
- * in order. When the queue is full, lines are dropped and counted, and a notice later takes their
- * place in the log. The flags of standard error are never changed, because other processes share
- * them. A regular file has no reader to wait for, and is written directly.
+ * A line that standard error does not accept immediately is queued, and a thread writes the queued
+ * lines in order. When the queue is full, lines are dropped, and a later line in the log says how
+ * many. Standard error is never switched to non-blocking mode, because other processes share its
+ * flags. If standard error is a regular file, no reader can delay it, so lines are written
+ * directly.
  *
  * The queue is process-wide, and any thread may use it. The child of a fork starts with an empty
  * queue.

@@ -1,8 +1,10 @@
 /*
- * Keeps the contents of pipes, which are identified by device and inode.
+ * Caches secrets that were read from pipes, because a pipe can be read only once. The cache
+ * identifies each pipe by its device and inode numbers.
  *
- * The lock is held while a pipe is read, so that two threads cannot each get a part of it. An error
- * is kept too, because a second read would mistake the rest of the pipe for the whole secret.
+ * The cache's mutex is held while a pipe is read, so that two threads cannot each get a part of the
+ * secret. A read error is cached too, because a second attempt would mistake the rest of the pipe's
+ * data for the whole secret.
  */
 #include "os/piped_secret.h"
 

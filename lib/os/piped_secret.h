@@ -1,10 +1,11 @@
 /*
- * Keeps the secrets that can be read only once: those from a pipe, such as the <(...) of a shell,
- * and from standard input. They stay in memory until the process exits. All functions are
+ * Caches secrets that come from standard input or from a pipe, such as the <(...) of a shell. Such
+ * input can be read only once, but a process may need the secret again, as when a daemon reloads
+ * its configuration. The secrets stay in memory until the process exits. All functions are
  * thread-safe.
  *
- * Never read a revocation list, CA or configuration this way: a reload would report success
- * although it has not seen the new version.
+ * Never read a certificate revocation list, a CA certificate or a configuration through this
+ * module: a reload would get the cached old version, and still report success.
  */
 #ifndef OS_PIPED_SECRET_H
 #define OS_PIPED_SECRET_H

@@ -1,14 +1,17 @@
 /*
- * Resolves a path without being redirected by another user's symbolic link.
+ * Resolves and opens paths, but refuses symbolic links with which another user could redirect the
+ * caller to a file of that user's choice.
  *
- * A link is untrusted if it belongs neither to root nor to the caller, and either the caller is
- * root or the link is in a world-writable directory. An untrusted link is followed only if the
- * directory that contains the final target belongs to the link's owner, so the link grants that
- * user nothing new. If the caller is root, a link of root in another user's directory counts as
- * that user's link, because the user can rename it.
+ * A link that belongs to root or to the caller is trusted. Any other link is untrusted if the
+ * caller is root, or if the link is in a world-writable directory. If the caller is root, a
+ * root-owned link in another user's directory counts as that user's link, because the user can
+ * rename it.
  *
- * In a sticky directory such as /tmp, a link in the last component is never followed unless it
- * belongs to root, the caller or the directory's owner.
+ * An untrusted link is followed only if its owner also owns the directory that contains the final
+ * target. Such a link leads only to a place that its owner already controls.
+ *
+ * In a sticky directory such as /tmp, a link in the last component of the path is never followed
+ * unless it belongs to root, the caller or the directory's owner.
  *
  * The result is an open directory and a name in it. Later operations use the *at() system calls,
  * and are therefore not affected if a directory in the path is renamed or replaced.

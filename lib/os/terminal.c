@@ -1,7 +1,8 @@
 /*
- * Escapes text for a terminal, and classifies its signals.
+ * Escapes the control characters in text for a terminal, and recognizes the signals that a terminal
+ * sends to a whole process group.
  *
- * Text passes piece by piece through a buffer on the stack, so that nothing is allocated.
+ * Text is escaped piece by piece in a buffer on the stack, so that no memory is allocated.
  */
 #include "os/terminal.h"
 

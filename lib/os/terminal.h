@@ -1,6 +1,9 @@
 /*
- * Writes text so that its control characters cannot drive a terminal, and tells which processes a
- * terminal has signaled.
+ * Two services for tools that may run on a terminal:
+ *
+ * - Writes text with its control characters escaped, so that the text cannot control the terminal.
+ * - Tells whether a signal, such as the SIGINT of Ctrl-C, came from the terminal and has therefore
+ *   already reached the whole process group.
  */
 #ifndef OS_TERMINAL_H
 #define OS_TERMINAL_H

@@ -1,8 +1,9 @@
 /*
  * Runs commands concurrently on the event loop, and reports their output and results to callbacks.
  *
- * SIGCHLD does not identify the child, so all commands are polled. Callbacks never run inside a
- * public function: the function sets the task's timer, which then handles the change.
+ * SIGCHLD does not identify every child that has exited, so each SIGCHLD checks all commands. A
+ * public function never invokes a callback directly. It sets a timer for the command instead, and
+ * the callback runs later from the event loop.
  */
 #include "process/child_loop.h"
 

@@ -1,10 +1,11 @@
 /*
- * The pipes between this process and the standard streams of a command.
+ * Manages the pipes between this process and the standard streams of a command that it runs.
  *
- * Once the command has exited, only the output that has been written until then can be read,
- * because descendants may hold the pipes open indefinitely. The caller can let them write for a
- * little longer. A pipe that is then still held is passed to a detached cat(1), which discards the
- * rest, so that the writer does not die of SIGPIPE.
+ * After the command has exited, its descendants may hold the output pipes open indefinitely.
+ * Reading therefore stops after the output that was written before the exit, unless the caller
+ * chooses to wait a little longer. If a descendant then still holds a pipe, the read end is passed
+ * to a detached cat(1), which discards the remaining output, so that the descendant does not die of
+ * SIGPIPE.
  */
 #ifndef PROCESS_CHILD_PIPES_H
 #define PROCESS_CHILD_PIPES_H

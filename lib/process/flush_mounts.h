@@ -1,5 +1,6 @@
 /*
- * Flushes each mounted file system that responds. This is the work of process/flush's child.
+ * Flushes the mounted file systems to disk, but skips those that do not respond, such as a dead
+ * network mount. process/flush calls this in a child process.
  */
 #ifndef PROCESS_FLUSH_MOUNTS_H
 #define PROCESS_FLUSH_MOUNTS_H

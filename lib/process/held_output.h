@@ -1,6 +1,7 @@
 /*
- * Holds the standard output of an attempt that may be retried in a temporary file, so that a reader
- * of data gets only the output of the last attempt. It may be a secret, and is never logged.
+ * Holds back the standard output of a command that `once` may retry, so that a program that reads
+ * the output gets only that of the last attempt. The output is kept in a temporary file. It may
+ * contain secrets, and is never logged.
  */
 #ifndef PROCESS_HELD_OUTPUT_H
 #define PROCESS_HELD_OUTPUT_H

@@ -1,8 +1,9 @@
 /*
- * Collects child processes whose exit status is not needed.
+ * Reaps helper processes and orphans, whose exit status is not needed, before a tool exits.
  *
- * Process 1 of a container is often an application that never reaps. Every process that it inherits
- * then remains a zombie, and counts against the container's process limit.
+ * Otherwise, process 1 would inherit them. In a container, process 1 is often an application that
+ * never reaps, so each inherited process would remain a zombie, and count against the container's
+ * process limit.
  */
 #ifndef PROCESS_REAP_H
 #define PROCESS_REAP_H

@@ -1,13 +1,16 @@
 /*
- * Turns this process into a shelter, which keeps a command's remaining processes from enclosing
- * supervisors.
+ * Turns this process into a *shelter*: an ancestor for the background processes that a command has
+ * left running. The supervisors of enclosing commands can then skip the shelter and its
+ * descendants, instead of waiting for them or terminating them.
  *
- * A shelter is recognized by its process name together with an RLIMIT_RSS of 0, because any program
- * may have the name. Linux does not enforce that limit, always allows lowering it, and shows it to
- * all users in the file that every scan of /proc reads anyway. Unlike a comparison of executables,
- * this also works for a step that runs as another user, or after an upgrade.
+ * A supervisor recognizes a shelter by its process name together with an RLIMIT_RSS of 0; the name
+ * alone is not enough, because any program may have it. That limit is a convenient marker: Linux
+ * does not enforce it, always allows lowering it, and shows it to all users in /proc/PID/stat,
+ * which every scan of /proc reads anyway. Unlike a comparison of executables, the marker also works
+ * for a `once step` that runs as another user, or after an upgrade.
  *
- * The mark is no security boundary: any command can obtain a real shelter by running a step.
+ * The marker is not a security boundary: any command can obtain a real shelter by running `once
+ * step`.
  */
 #include "process/shelter.h"
 

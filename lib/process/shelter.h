@@ -1,9 +1,11 @@
 /*
- * Keeps the processes that a command has left running out of reach of enclosing supervisors.
+ * Protects the background processes that a command has left running, such as a daemon started by a
+ * `once step`, from the supervisors of enclosing commands (process/supervisor.h).
  *
- * An enclosing supervisor would adopt such processes, and could not tell them from its own
- * command's. A shelter is a subreaper that stays above them instead, whatever they fork. A search
- * with DESCENDANTS_UNSHELTERED skips the shelter and everything below it.
+ * An enclosing supervisor would adopt these orphans, and would wait for them or terminate them like
+ * the processes of its own command. A *shelter* prevents that. It is a helper process that stays
+ * their ancestor, as a subreaper, however they fork. Supervisors that search with
+ * DESCENDANTS_UNSHELTERED skip a shelter and all its descendants.
  */
 #ifndef PROCESS_SHELTER_H
 #define PROCESS_SHELTER_H

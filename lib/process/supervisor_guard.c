@@ -1,8 +1,11 @@
 /*
- * Runs the supervisor's guard process, which terminates the command and its descendants.
+ * Implements the guard, the helper process of a supervisor that acts as a backstop. The guard kills
+ * the command and its descendants if the other helper, the command's parent, has died or has failed
+ * to terminate them in time.
  *
- * The guard sleeps in its own session, out of reach of the terminal and of signals to the owner's
- * process group. It wakes at the deadline, when the owner dies, and when the parent exits.
+ * The guard sleeps in its own session, out of reach of the terminal and of signals to the process
+ * group of the tool that has started the supervisor. It wakes at the deadline, when that tool dies,
+ * and when the command's parent exits.
  */
 #include <errno.h>
 #include <fcntl.h>

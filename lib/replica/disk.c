@@ -1,10 +1,11 @@
 /*
- * Watches the sync times and free space of the log's disk, and hands over leadership if the disk
- * stalls.
+ * Monitors the sync times and the free space of the disk that holds a member's log. If the leader's
+ * disk stalls, the leader transfers leadership to another member.
  *
- * A leader hands over only after the others have promptly committed an entry without its disk. An
- * election needs quick syncs on a majority. If the other disks are slow too, or a member is down,
- * handing over would leave the cluster without any leader.
+ * Before the transfer, the leader proposes a test entry, and checks that the other members commit
+ * it promptly without the help of the stalled disk. The test is needed because an election requires
+ * fast syncs on a majority of the members. If the other disks are slow too, or a member is down, a
+ * transfer would leave the cluster without any leader.
  */
 #include "replica/disk.h"
 

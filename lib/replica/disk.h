@@ -1,12 +1,14 @@
 /*
- * Watches the disk that holds the log, and sets replica_node.disk.
+ * Detects that the disk that holds a member's log has become slow or has stalled, and records that
+ * state in replica_node.disk.
  *
  * A sync that hangs causes no error, and the consensus protocols hide it: heartbeats need no disk,
- * and a leader commits with the disks of its followers. The cluster then has no member to spare,
- * although all of them respond. This module times every sync, and syncs an idle log periodically.
+ * and a leader can commit entries as soon as its followers have stored them. All members then still
+ * respond, although the cluster may not survive another failure. This module therefore times every
+ * sync, and syncs the log periodically even if nothing is written.
  *
- * A stalled leader keeps serving clients until it has handed over. A stalled member that does not
- * lead is cut off (replica/lag.h).
+ * A leader with a stalled disk keeps serving clients until it has transferred leadership. Any other
+ * member with a stalled disk rejects requests (replica/lag.h).
  */
 #ifndef REPLICA_DISK_H
 #define REPLICA_DISK_H

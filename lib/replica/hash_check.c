@@ -2,14 +2,17 @@
  * Compares the hashes of the members' stores, and decides by majority vote which store has
  * diverged.
  *
- * After the same log entries, all stores must have the same hash. Each batch carries its sender's
- * hash. A member whose own hash differs asks all members for theirs at that index:
+ * After applying the same log entries, all stores must have the same hash. Each batch of writes
+ * therefore carries the hash of its sender's store at some log index. If a member's own hash at
+ * that index differs, the member asks all members for their hashes at that index. Requests and
+ * responses have this format:
  *
  *	u64 index, u64 hash, bool is_request
  *
- * The hash shared by a majority of the voters is considered correct. A member with a different hash
- * stops, because its responses cannot be trusted, and the other members raise an alarm for it. If
- * no hash has a majority, each member raises an alarm for itself until one does.
+ * The hash that a majority of the voters share is considered correct. A member with a different
+ * hash stops, because its responses cannot be trusted, and the other members raise an alarm that
+ * names that member. If no hash has a majority, each member raises an alarm that names itself,
+ * until some hash has a majority.
  */
 #include "replica/hash_check.h"
 

@@ -1,8 +1,10 @@
 /*
- * Detects stores that have diverged, and determines by majority vote which member is wrong.
+ * Detects that the members of a cluster no longer have identical stores, and determines by a
+ * majority vote on the stores' hashes which member is wrong.
  *
- * A member that is outvoted fails and calls on_differs; the others raise REPLICA_ALARM_CORRUPT for
- * it. If no hash has a majority, each member raises that alarm for itself.
+ * A member that is outvoted stops, and calls replica_config.on_differs. The other members raise the
+ * alarm REPLICA_ALARM_CORRUPT for that member. If no hash has a majority, each member raises that
+ * alarm for itself.
  */
 #ifndef REPLICA_HASH_CHECK_H
 #define REPLICA_HASH_CHECK_H

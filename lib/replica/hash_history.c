@@ -1,6 +1,7 @@
 /*
- * Remembers the store's hash after each recent entry, in a ring indexed by log index modulo its
- * size.
+ * Remembers the hash that a member's store had after each recent log entry, so that members can
+ * compare their stores. The hashes are kept in a ring buffer, indexed by the log index modulo the
+ * size of the buffer.
  */
 #include "replica/hash_history.h"
 

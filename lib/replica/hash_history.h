@@ -1,6 +1,7 @@
 /*
- * The hashes of the store after each of the most recently applied entries. Members apply entries at
- * different times, so they need this history to compare their stores.
+ * Remembers the hash that a member's store had after each of the most recently applied log entries.
+ * Members apply an entry at different times, so they need this history to compare their stores at
+ * the same log index.
  */
 #ifndef REPLICA_HASH_HISTORY_H
 #define REPLICA_HASH_HISTORY_H

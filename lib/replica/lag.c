@@ -1,5 +1,7 @@
 /*
- * Measures how far this member is behind the leader, using a read index request.
+ * Measures how far this member is behind the leader, to decide whether the member can serve
+ * clients. The member asks the leader for its commit index (a read index request), and compares the
+ * answer with the index of the last entry that it has applied itself.
  */
 #include "replica/lag.h"
 

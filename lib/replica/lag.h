@@ -1,9 +1,10 @@
 /*
- * Decides whether this member is current enough to serve clients.
+ * Decides whether this member is sufficiently up to date to serve clients.
  *
- * A member that rejoins may need minutes to catch up, and its own writes and reads would wait that
- * long. It therefore asks the leader for its read index. If the member is far behind that index, it
- * rejects requests, so that clients try another member.
+ * A member that rejoins the cluster may need minutes to catch up, and any write or read that it
+ * accepted would wait that long. The member therefore asks the leader for the leader's commit index
+ * (the read index). If the member is far behind that index, it rejects requests, so that clients
+ * try another member.
  */
 #ifndef REPLICA_LAG_H
 #define REPLICA_LAG_H

@@ -1,8 +1,9 @@
 /*
- * The replica's log: the write-ahead log on disk and a cache of its recent entries.
+ * Manages a member's consensus log: the write-ahead log on disk, and a cache of its recent entries
+ * in memory.
  *
- * Records accumulate during a turn of the event loop. They are then appended with one write and
- * synced on the thread pool. Any I/O error stops the replica (replica_node_fail).
+ * New records are queued during an iteration of the event loop. They are then appended with one
+ * write, and synced on the thread pool. Any I/O error stops the replica (replica_node_fail).
  */
 #ifndef REPLICA_LOG_H
 #define REPLICA_LOG_H

@@ -1,16 +1,19 @@
 /*
- * Carries out membership changes, and tracks whether this member has joined or been removed.
+ * Carries out changes to the membership of a cluster, and tracks whether this member has joined or
+ * been removed.
  *
- * The member that receives a request computes the new configuration from its applied one, and sends
- * it to the leader:
+ * A configuration is a member list that is stored in a log entry. The member that receives a
+ * request for a change takes the last configuration that it has applied (the base), computes the
+ * new configuration from it, and sends this message to the leader:
  *
  *	u64 index of the base configuration, the complete new configuration
  *
- * The leader proposes it only if the base is still the latest configuration. Resending a change is
- * therefore safe. If two changes have the same base, the later one is recomputed.
+ * The leader proposes the new configuration only if the base is still the latest one, so it is safe
+ * to resend a change. If two changes have the same base, the later change is computed again.
  *
- * A non-member that connects is sent the index of the current configuration. If it had joined and
- * knows only an older configuration, it concludes that it has been removed.
+ * When a process connects that is not a member, this member sends it the log index of the current
+ * configuration. If that process was once a member and knows only an older configuration, it
+ * concludes that it has been removed.
  */
 #include "replica/membership.h"
 

@@ -1,6 +1,7 @@
 /*
- * Keeps the table of links to other members, sends frames over them, and records a fatal error of
- * the replica.
+ * Implements the basic services that all modules of a replica use: keeps the table of connections
+ * (links) to the other members, sends messages (frames) over them, and stops the replica after a
+ * fatal error.
  */
 #include "replica/node.h"
 

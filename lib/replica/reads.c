@@ -1,6 +1,7 @@
 /*
- * Serves linearizable reads in rounds, and answers the read index requests of other members on the
- * leader.
+ * Implements linearizable reads on a member. Reads that arrive together form a round, which asks
+ * the leader once for its commit index (the read index), and completes when this member has applied
+ * that index. On the leader, this file also answers those requests from the other members.
  */
 #include "replica/reads.h"
 

@@ -1,9 +1,12 @@
 /*
- * Linearizable reads by the read index method (Ongaro's dissertation, section 6.4).
+ * Serves linearizable reads on any member by the read index method (Ongaro's dissertation, section
+ * 6.4).
  *
- * The leader reports its commit index after a quorum has confirmed its leadership, and a read
- * completes when this member has applied that index. The reads of one turn form a round, which
- * needs only one such request. The same request fetches the leader's timers of leases.
+ * The member asks the leader for its commit index, which the leader reports after a quorum has
+ * confirmed that it still leads. The read completes when the member has applied the log up to that
+ * index. All reads from one iteration of the event loop form a round, and share one such request.
+ * If a read concerns a lease, the same request also fetches the lease's remaining time from the
+ * leader.
  */
 #ifndef REPLICA_READS_H
 #define REPLICA_READS_H

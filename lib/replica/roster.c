@@ -1,7 +1,8 @@
 /*
- * Saves and loads a member's initial member list.
+ * Saves and loads the list of cluster members with which this member was first started.
  *
- * The list is in DIR/members (see storage/mirrored_file), encoded like a configuration entry.
+ * The list is stored in the file `members` in the data directory, in two copies
+ * (storage/mirrored_file). It is encoded like a log entry that changes the membership.
  */
 #include "replica/roster.h"
 

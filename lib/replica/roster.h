@@ -1,6 +1,7 @@
 /*
- * Stores a member's initial member list, from which its log starts, in the data directory. Later
- * starts therefore need no list on the command line.
+ * Stores the initial list of cluster members in a member's data directory, so that later starts
+ * need no list on the command line. This list is the membership at the beginning of the member's
+ * log.
  */
 #ifndef REPLICA_ROSTER_H
 #define REPLICA_ROSTER_H

@@ -1,7 +1,10 @@
 /*
- * Creates the data directories for a new cluster that starts from an existing store. Every member's
- * directory must be written from the same seed. Choose seed.cluster at random, so that members and
- * clients of another cluster are rejected.
+ * Creates the data directories for a new cluster that starts from an existing store, as in
+ * `paxosctl restore`.
+ *
+ * A struct seed describes the new cluster and its initial store, and every member's directory must
+ * be written from the same seed. Choose the cluster ID (seed.cluster) at random, so that the new
+ * cluster rejects the members and clients of any other cluster.
  *
  *	for (each member)
  *		r = seed_write(&seed, member->id, dir, &err);

@@ -1,7 +1,8 @@
 /*
  * Loads the replicated state from a member's snapshot file.
  *
- * The file's first piece is the encoded cluster_state. The remaining pieces are the store.
+ * A snapshot file is a sequence of pieces (storage/snapshot_file). The first piece is the encoded
+ * struct cluster_state, and the remaining pieces hold the contents of the key-value store.
  */
 #include "replica/snapshot_load.h"
 

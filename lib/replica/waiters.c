@@ -1,7 +1,9 @@
 /*
- * Keeps the calls that wait for a result in an array, and completes, expires or cancels them.
+ * Implements the lists of read and write requests that wait for their result from the replica, and
+ * completes, expires or cancels those requests.
  *
- * Completed calls keep their position, so that positions match batch items.
+ * Each list is an array. A completed request keeps its position, so that the nth element of a list
+ * still corresponds to the nth write of a batch.
  */
 #include "replica/waiters.h"
 

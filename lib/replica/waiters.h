@@ -1,6 +1,7 @@
 /*
- * Lists of calls that wait for a result. Each callback runs at most once. A callback may cancel
- * calls, and may add calls to any list except its own.
+ * Lists of the read and write requests (calls) that wait for their result from the replica. Each
+ * call has a deadline and a completion callback, which runs at most once. A callback may cancel
+ * calls, and may add calls to any list except the list that contains its own call.
  */
 #ifndef REPLICA_WAITERS_H
 #define REPLICA_WAITERS_H

@@ -1,9 +1,11 @@
 /*
- * Pending writes.
+ * Collects the writes that a member receives into batches, and tracks each batch until it has been
+ * applied. Each batch becomes one log entry.
  *
- * A write is encoded into the open batch. The batch is then sealed and proposed to the core, or
- * forwarded to the leader, and is sent again if the leader changes or does not respond. Each batch
- * has a number that makes applying it idempotent, so resending it is always safe.
+ * A new write is appended to the open batch. That batch is later sealed (closed to further writes),
+ * and is proposed to the consensus core if this member leads, or else forwarded to the leader. The
+ * batch is sent again if the leader changes or does not respond. Resending is always safe, because
+ * each batch has a number by which the members recognize and skip a duplicate.
  */
 #ifndef REPLICA_WRITES_H
 #define REPLICA_WRITES_H

@@ -1,8 +1,10 @@
 /*
- * Reads, writes and checks the mark that reveals commits missing from an SQLite database.
+ * Reads, writes and checks the commit mark: a record of the latest commit of an SQLite database,
+ * which is kept in a separate file to reveal that the database has lost commits.
  *
- * The file holds two identical copies of the mark, each with a checksum, so that one damaged copy
- * is harmless. Both fit in one sector, which a power failure does not tear.
+ * That file holds two identical copies of the mark, each with a checksum, so that one damaged copy
+ * is harmless. Both copies fit in one disk sector, so a power failure cannot leave them partly
+ * written.
  */
 #include "storage/commit_mark.h"
 

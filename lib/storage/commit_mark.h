@@ -1,7 +1,10 @@
 /*
- * Records the latest commit of an SQLite database in a separate file. SQLite takes a corrupt or
- * truncated write-ahead log for an interrupted write and silently ignores the rest of it, so only a
- * comparison with this record reveals that commits are missing.
+ * Detects that the SQLite database of a local: store has lost commits, by recording the number of
+ * the latest commit in a separate file. That record is called the mark.
+ *
+ * If SQLite's write-ahead log is corrupt or truncated, SQLite assumes an interrupted write, and
+ * silently ignores the rest of the log. Only a comparison with the mark then reveals that commits
+ * are missing.
  *
  * The mark is written after each commit and is not synced. It may therefore be behind the database,
  * which is harmless. Commit numbers wrap around at 2^32.

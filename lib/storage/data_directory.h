@@ -1,15 +1,16 @@
 /*
- * Opens and locks the data directory of a cluster member or a decision log, so that only one
- * process uses it at a time.
+ * Opens and locks the data directory of a paxosd member or of a tpc-coord decision log, so that
+ * only one process uses the directory at a time.
  *
  *	DIR/meta        two checksummed copies of the persistent fields below
  *	DIR/lock        locked while a process uses the directory
  *	DIR/log/        see wal.h
  *	DIR/snapshot.*  see snapshot_file.h
  *
- * A directory belongs to one cluster, member and protocol. Opening it with a different identity
- * fails with an error that shows both values. A directory that was created with the protocol ""
- * adopts the protocol of the first counted boot that specifies one.
+ * A directory belongs to one cluster, member and protocol. An attempt to open it for a different
+ * cluster, member or protocol fails with an error that shows the stored and the requested value. A
+ * directory may be created with the protocol "". It then adopts the protocol of the first open that
+ * specifies one and that counts as a boot (see has_own_count).
  */
 #ifndef STORAGE_DATA_DIRECTORY_H
 #define STORAGE_DATA_DIRECTORY_H

@@ -1,12 +1,15 @@
 /*
- * Holds, tests and waits for the byte locks that show whether a process on this host is alive.
+ * Implements the file locks by which the processes of one host show that they are alive. Each such
+ * process holds a write lock on one byte of a shared file, and other processes test that lock or
+ * wait for its release.
  *
- * Locks are open file description locks (F_OFD_SETLK). They are tested with the process-based
- * F_GETLK, which conflicts with a lock on any descriptor, including this process's own.
+ * The locks are open file description locks (F_OFD_SETLK). They are tested with the traditional
+ * F_GETLK, which reports such a lock whichever descriptor holds it, even a descriptor of this
+ * process.
  *
- * poll cannot wait for a lock, so a helper thread does. To wait for a byte to become free, it
- * requests a read lock. Many waiters can share that lock, and it is not mistaken for a live holder,
- * which always has a write lock.
+ * poll cannot wait for a lock, so a helper thread does the waiting. To wait until a byte is free,
+ * the thread requests a read lock on it. Many waiters can share a read lock, and a waiter is never
+ * mistaken for a live holder, because a holder always has a write lock.
  */
 #include "storage/liveness_lock.h"
 

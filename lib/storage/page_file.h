@@ -1,14 +1,15 @@
 /*
- * Opens an SQLite database so that damage to its pages is detected. The caller loads SQLite first
- * (storage/sqlite_library).
+ * Opens the SQLite database of a local: store in such a way that damage to its pages is detected.
+ * The caller must load SQLite first (storage/sqlite_library).
  *
  * Every page has a checksum (storage/page_format), which is verified whenever the page is read from
- * the database file or the WAL. A page beyond the end of a truncated file fails too. The WAL index
- * in PATH-shm is trusted like any other memory; the first connection rebuilds it from the WAL.
+ * the database file or from SQLite's write-ahead log (WAL). Reading a page beyond the end of a
+ * truncated file fails too. The WAL index in PATH-shm is not checked, because it is only shared
+ * memory, which the first connection rebuilds from the WAL.
  *
- * A WAL that ends too early still looks intact. To detect that, the caller must store a commit
- * number in the first page with every commit (storage/commit_mark). Other programs can read and
- * checkpoint the database, but the pages that they change have wrong checksums.
+ * The checksums cannot reveal that the end of the WAL is missing. To detect that, the caller must
+ * store a commit number in the first page with every commit (storage/commit_mark). Other programs
+ * can read and checkpoint the database, but any page that they change then has a wrong checksum.
  */
 #ifndef STORAGE_PAGE_FILE_H
 #define STORAGE_PAGE_FILE_H

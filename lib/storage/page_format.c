@@ -1,10 +1,14 @@
 /*
- * Computes and verifies the checksum at the end of an SQLite page, without changing the checksum of
- * its WAL frame.
+ * Computes and verifies the checksum that holdfast stores at the end of each SQLite page.
  *
- * The checksum of a WAL frame reads the page as pairs of 32-bit words (x, y), and for each pair
- * computes s0 += x + s1 and then s1 += y + s0. That is linear. Adding (a, b) to one pair adds
- * (a, a + b) to the sums, and subtracting (2a + b, a + b) from the next pair restores them.
+ * By the time that this checksum is inserted, SQLite has already computed its own checksum of the
+ * page, for the page's frame in the write-ahead log. A correction is therefore inserted too, which
+ * leaves SQLite's checksum unchanged.
+ *
+ * The correction is possible because SQLite's checksum is linear. It reads the page as pairs of
+ * 32-bit words (x, y), and for each pair computes s0 += x + s1 and then s1 += y + s0. Adding (a, b)
+ * to one pair adds (a, a + b) to the sums, and subtracting (2a + b, a + b) from the next pair
+ * restores the sums.
  */
 #include "storage/page_format.h"
 

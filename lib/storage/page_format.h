@@ -1,14 +1,16 @@
 /*
- * The layout of the SQLite files of a local store, and the checksum at the end of each page. See
- * https://www.sqlite.org/fileformat2.html for SQLite's part.
+ * Defines the layout of the SQLite files of a local: store, and the checksum that holdfast adds to
+ * the end of each page. See https://www.sqlite.org/fileformat2.html for SQLite's own format.
  *
- * SQLite leaves the last 16 bytes of each page alone:
+ * SQLite does not use the last 16 bytes of each page. They hold:
  *
- *	8 bytes   XXH64 of the bytes before it, seeded with the page number
- *	8 bytes   a correction that cancels the effect of the hash on the checksum of a WAL frame
+ *	8 bytes   the checksum: XXH64 of the preceding bytes, seeded with the page number
+ *	8 bytes   a correction
  *
- * SQLite computes the checksum of a frame before it hands the page to the file. The correction
- * keeps that checksum valid, so that any build of SQLite can recover and checkpoint the WAL.
+ * The correction is needed because SQLite stores its own checksum with each page in its write-ahead
+ * log (WAL), and computes it before these 16 bytes are filled in. The correction cancels the effect
+ * of the XXH64 value on SQLite's checksum, so that any build of SQLite can still recover and
+ * checkpoint the WAL.
  */
 #ifndef STORAGE_PAGE_FORMAT_H
 #define STORAGE_PAGE_FORMAT_H

@@ -2,9 +2,10 @@
  * Reserves disk blocks beyond the end of a file, so that the file can still grow when the disk is
  * full.
  *
- * fallocate with FALLOC_FL_KEEP_SIZE changes neither the size nor the contents of a file. A small
- * write may consume some spare blocks, which the next call replenishes. A large write is refused in
- * advance, because on a full disk its first part would consume them all.
+ * The spare blocks are reserved by fallocate with FALLOC_FL_KEEP_SIZE, which changes neither the
+ * size nor the contents of the file. A small write may use up some spare blocks, and the next call
+ * of prealloc_reserve replaces them. A large write is refused in advance if the disk lacks room for
+ * it, because it would use up all spare blocks and then fail.
  */
 #include "storage/prealloc.h"
 

@@ -1,10 +1,12 @@
 /*
- * Replaces a file of storage/rows with a new one, in steps that can be resumed after a crash.
+ * Replaces the database file of a local: store (storage/rows) with a repaired one, in steps that
+ * can be resumed after a crash.
  *
- * The marker file is never replaced, because running processes hold locks on it. While a
- * replacement is pending, the identity in its mark is one of these:
+ * The store's marker file, PATH-made, is never replaced, because running processes hold locks on
+ * it. That file also records the progress: during a replacement, the `identity` field of its commit
+ * mark (storage/commit_mark) has one of two special values.
  *
- *	BUILDING	The old files are untouched. The next attempt starts again.
+ *	BUILDING	The old files are untouched. After a crash, the next attempt starts again.
  *	RENAMING	The new files are complete. The next attempt does the remaining renames.
  */
 #include "storage/replacement.h"

@@ -1,9 +1,11 @@
 /*
- * Replaces a file of storage/rows with a new one, so that no process sees a state in between.
+ * Replaces the database file of a local: store (storage/rows) with a repaired one, so that no other
+ * process sees an intermediate state.
  *
- * The new file is built as PATH-repair and renamed last. Meanwhile, a lock on the marker file keeps
- * other processes from opening or changing the old file. The commit mark records the progress, so
- * after a crash the file is refused until another replacement has finished.
+ * The new file is built as PATH-repair, and is renamed to PATH last. Meanwhile, a lock on the
+ * store's marker file, PATH-made, keeps other processes from opening or changing the old file. The
+ * progress is recorded in the marker file too (storage/commit_mark). If a crash interrupts a
+ * replacement, the store therefore cannot be opened until another replacement has finished.
  *
  * Functions that return int return 0 or a negative errno.
  */

@@ -1,6 +1,7 @@
 /*
- * A transactional, ordered table of byte strings in a file that the processes of one host share.
- * One process writes at a time, commits are atomic, and readers see a consistent snapshot.
+ * The file of a local: store: a transactional, ordered table of byte strings that the processes of
+ * one host share. One process writes at a time, commits are atomic, and readers see a consistent
+ * snapshot.
  *
  *	rows_begin(rows, ROWS_WRITE, &err);
  *	rows_set(rows, key, value, &err);

@@ -1,10 +1,10 @@
 /*
- * Locates or creates a file that the processes of one host share, and checks that its directory and
- * file system are suitable.
+ * Locates or creates a file that the processes of one host share, such as that of a local: store,
+ * and checks that its directory and file system are suitable.
  *
- * A marker file, PATH-made, records that the file has existed. If only the marker is present, the
- * data was lost, and a new file is created only at the user's request. The marker also carries the
- * locks of storage/liveness_lock.
+ * A marker file, PATH-made, records that the shared file has existed. If only the marker is
+ * present, the data was lost, and a new file is created only at the user's request. Processes also
+ * place their liveness locks (storage/liveness_lock) on the marker file.
  */
 #ifndef STORAGE_SHARED_FILE_H
 #define STORAGE_SHARED_FILE_H

@@ -1,6 +1,6 @@
 /*
- * Writes, reads, finds and removes snapshot files, which consist of compressed and checksummed
- * pieces.
+ * Writes, reads, finds and removes the snapshot files of a cluster member. A snapshot file is a
+ * sequence of pieces, each of which is compressed and checksummed separately.
  *
  * Each piece has this format:
  *

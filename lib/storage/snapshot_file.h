@@ -1,6 +1,7 @@
 /*
- * Reads and writes snapshot files. Each snapshot is one file, DIR/snapshot.INDEX, of compressed and
- * checksummed pieces. A file gets this name only when it is complete.
+ * Reads and writes the files that hold snapshots of a cluster member's store. Each snapshot is one
+ * file, DIR/snapshot.INDEX, where INDEX is the last log entry that the snapshot includes. The file
+ * consists of compressed and checksummed pieces, and gets its name only when it is complete.
  *
  *	r = snapshot_write_open(&w, dir, index);
  *	r = snapshot_write(&w, bytes);			// once for each piece

@@ -1,8 +1,9 @@
 /*
- * Detects that open files have been removed or replaced, and warns about files in temporary
- * directories.
+ * Detects that a file that this process has open has been removed or replaced. It also warns if a
+ * file that must persist is created in a temporary directory.
  *
- * Comparing inode numbers is sufficient, because a number cannot be reused while its file is open.
+ * The check compares the inode number at the file's path with the number recorded when the file was
+ * opened. That is sufficient, because an inode number cannot be reused while its file is open.
  */
 #include "storage/unlink_check.h"
 

@@ -1,6 +1,7 @@
 /*
- * Detects that open files have been removed or replaced. Other processes would then open different
- * files, and would not see the locks that this process holds.
+ * Detects that a file that this process has open has been removed or replaced. Other processes that
+ * open the same path would then get a different file, and would not see the locks that this process
+ * holds.
  *
  *	r = unlink_check_set(&n, paths, &err);	// immediately after opening the files
  *	if (unlink_check_verify(&n, &err) < 0)

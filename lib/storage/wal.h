@@ -1,6 +1,7 @@
 /*
- * A write-ahead log, stored in its own directory. Records are appended in batches and synced
- * together on another thread, while further appends continue (group commit).
+ * A write-ahead log, for the members of a paxosd cluster and the decision log of tpc-coord. The log
+ * is a directory of files, called segments. Its owner (the caller) appends records in batches, and
+ * syncs them together on another thread while further appends continue (group commit).
  *
  *	r = wal_open(&wal, &config, &report, &err);	// passes each record to config.replay
  *	r = wal_append(wal, records, count);		// writes to the page cache
@@ -10,16 +11,19 @@
  *	}
  *	wal_trim(wal, index);				// allows deleting entries up to index
  *
- * Entries may be appended out of index order. A later record for an index replaces the earlier one.
+ * Most records hold an entry, which has an index. Entries may be appended out of index order, and a
+ * later record for an index replaces the earlier one.
  *
- * Replay must distinguish two kinds of damage that look alike. A crash can tear records that were
- * never acknowledged, whereas a faulty disk can corrupt records on which other members rely.
- * Truncating the log at the first bad checksum would silently lose the latter. The log therefore
- * records how far it is durable, and stores each record's header twice (wal_format.h).
+ * When the log is opened and replayed, two kinds of damage look alike. A crash can leave partly
+ * written (torn) records that were never acknowledged, whereas a faulty disk can corrupt records on
+ * which other members rely. Truncating the log at the first bad checksum would silently lose those
+ * acknowledged records. The log therefore records how far it is durable, and stores each record's
+ * header twice (wal_format.h).
  *
- * After a crash, the torn tail is discarded. An acknowledged record whose body is corrupt is
- * replayed with its identity and with is_lost set. If more than a body is lost, every open reports
- * is_forgetful: the member no longer knows what it has promised.
+ * Torn records at the end are discarded. An acknowledged record whose body is corrupt is still
+ * replayed, with its index and epoch and with is_lost set. If more than a body is lost, every
+ * wal_open reports is_forgetful, which means that the member no longer knows what it has promised
+ * to other members.
  *
  * For example, the owner appends records 1 to 3, starts a sync, and meanwhile appends record 4.
  * When the sync ends, sync.number is 3, so the owner may acknowledge only records 1 to 3. The log
@@ -56,8 +60,8 @@ enum {
 
 enum wal_type {
 	/*
-	 * Only the latest state counts. It is stored twice, because it is small and no peer can
-	 * supply it.
+	 * The owner's own state, such as a member's promises. Only the latest such record counts.
+	 * Its body is stored twice, because it is small and no peer can supply it.
 	 */
 	WAL_STATE = 1,
 	WAL_ENTRY = 2,
@@ -68,7 +72,7 @@ struct wal_record {
 	enum wal_type type;
 	uint16_t kind; /* type of an entry, defined by the owner */
 	bool is_lost; /* during replay: the record exists, but its body is corrupt */
-	uint64_t index, epoch; /* identify an entry; WAL_BASE uses only index */
+	uint64_t index, epoch; /* together they identify an entry; WAL_BASE uses only index */
 	struct span body; /* at most LIMIT_WAL_BODY_BYTES; in replay, valid only during the call */
 };
 
@@ -78,12 +82,12 @@ struct wal_config {
 	const char *dir; /* created if necessary, but its parents are not */
 	uint64_t seed; /* checksum seed; must stay the same, and be secret from clients */
 	uint32_t segment_bytes; /* size to which segments grow; 0 means 8 MiB */
-	/* A snapshot covers the entries up to here, so they may be missing. */
+	/* A snapshot covers the entries up to this index, so the log may lack them. */
 	uint64_t snapshot_index;
 	bool was_begun; /* the log existed before, so missing files mean data loss */
 	/*
-	 * Open an undamaged log without a sync. Replayed records may then not be durable, so the
-	 * owner must sync before it relies on them.
+	 * Skip the sync in wal_open if the log is undamaged. The replayed records may then not be
+	 * durable, so the owner must sync before it relies on them.
 	 */
 	bool is_resumed;
 	bool is_read_only; /* change nothing; for inspection */
@@ -95,26 +99,29 @@ struct wal_report {
 	uint64_t records; /* records that were replayed */
 	uint64_t lost_bodies; /* replayed records with is_lost */
 	uint64_t repaired; /* headers that were restored from their copies */
-	uint64_t repaired_copies; /* corrupt copies whose counterparts were intact */
-	bool was_torn; /* an unacknowledged tail was discarded */
+	uint64_t repaired_copies; /* corrupt duplicates that were restored from an intact copy */
+	bool was_torn; /* partly written, unacknowledged records at the end were discarded */
 	uint64_t lost_records; /* acknowledged records that are completely missing */
 	bool is_new; /* the log had no files */
 	uint64_t gone_index; /* highest entry index in segments that no longer exist */
 	uint64_t base_index; /* highest index of a WAL_BASE record */
 	/*
-	 * The log has lost records, a segment, the latest state, or the snapshot that should cover
-	 * its trimmed entries. The member's promises are therefore unknown. Such a log may only be
-	 * read and closed. It is left in place, so that a restart reports the same loss.
+	 * The log has lost records, a segment, the latest WAL_STATE record, or the snapshot that
+	 * should cover its trimmed entries. The member therefore no longer knows what it has
+	 * promised. Such a log may only be read and closed. Its files are left unchanged, so that a
+	 * restart reports the same loss.
 	 */
 	bool is_forgetful;
 };
 
 /*
- * Replay the log, fill in the report, and prepare for appending. A read-only log may only be read
- * and closed. Data loss is not an error, so check report->is_forgetful.
+ * Open the log: pass each record to config->replay, fill in the report, and prepare for appending.
+ * A read-only log may only be read and closed. Data loss does not make this function fail, so check
+ * report->is_forgetful.
  *
- * A log may be opened read-only while its owner adds and deletes segments, which looks like a loss.
- * In that case the result is -EAGAIN: discard the replayed records, and open the log again.
+ * A log may be opened read-only while another process is writing it. If that process adds or
+ * deletes segments meanwhile, data can appear to be lost. The result is then -EAGAIN: discard the
+ * replayed records, and open the log again.
  */
 int wal_open(struct wal **out, const struct wal_config *config, struct wal_report *report,
 	     struct err *err) __attribute__((warn_unused_result));
@@ -133,7 +140,7 @@ enum {
 
 struct wal_sync_file {
 	int fd;
-	char *from, *to; /* rename for a new segment after its sync; otherwise NULL */
+	char *from, *to; /* a new segment is renamed after its sync; NULL for other segments */
 };
 
 struct wal_sync {
@@ -151,8 +158,9 @@ struct wal_sync {
 bool wal_sync_start(struct wal *w, struct wal_sync *sync);
 
 /*
- * Like wal_sync_start, but start a sync even if all records are durable, to test the disk. Every
- * sync leaves a mark in the last segment, so the next one has something to write.
+ * Like wal_sync_start, but start a sync even if all records are durable, to test the disk. Such a
+ * sync still has data to write, because each sync is followed by a new mark (wal_format.h) in the
+ * last segment.
  */
 bool wal_probe_start(struct wal *w, struct wal_sync *sync);
 
@@ -175,25 +183,25 @@ struct wal_maintenance {
 };
 
 /*
- * Start maintenance, and then call wal_maintenance_run on any thread and wal_maintenance_end on the
- * owner's. Return false if nothing is due or maintenance is already running. Failures are not
- * reported here; a persistent one makes a later append fail.
+ * Start maintenance. Return false if no work is due or maintenance is already running. After true,
+ * call wal_maintenance_run on any thread, and then wal_maintenance_end on the owner's thread. These
+ * functions report no failures, but a failure that persists makes a later append fail.
  */
 bool wal_maintenance_start(struct wal *w, struct wal_maintenance *m);
 void wal_maintenance_run(struct wal_maintenance *m);
 void wal_maintenance_end(struct wal *w, const struct wal_maintenance *m);
 
 /*
- * Release the oldest segments that contain only entries up to `index` and superseded states.
- * Maintenance deletes them later. The trim is deferred while a sync is in progress or the latest
- * state is not durable.
+ * Allow the oldest segments to be deleted, if they contain only entries up to `index` and WAL_STATE
+ * records that have been superseded. Maintenance deletes the files later. The trim is deferred
+ * while a sync is in progress or the latest WAL_STATE record is not durable.
  */
 void wal_trim(struct wal *w, uint64_t index);
 
 /*
- * Read the latest record of an entry. `body` is overwritten, and out->body points into it. Return
- * -ENOENT if the log does not have the entry, -EBADMSG if it is corrupt or unreadable, or -EMSGSIZE
- * if it does not fit into `body`.
+ * Read the latest record of the entry at index. `body` is overwritten, and out->body points into
+ * it. Return -ENOENT if the log does not have the entry, -EBADMSG if the entry is corrupt or
+ * unreadable, or -EMSGSIZE if the entry does not fit into `body`.
  */
 int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *body)
 	__attribute__((warn_unused_result));

@@ -1,7 +1,9 @@
 /*
- * Names, creates and deletes segment files. Segments are zeroed in advance, so that fdatasync
- * writes only data blocks and no metadata. A new segment has a temporary name until the sync of its
- * first records has made its head durable.
+ * Names, creates and deletes the segments (files) of the write-ahead log.
+ *
+ * A segment is filled with zeros in advance, so that fdatasync has to write only data blocks and no
+ * metadata. A new segment has a temporary name until its first sync, which makes the segment's own
+ * header (its head) durable together with its first records.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -1,5 +1,6 @@
 /*
- * Encodes record headers and segment heads. Both begin with a checksum of their remaining bytes.
+ * Encodes and decodes the two kinds of header in the write-ahead log: the header of a record, and
+ * the header of a segment file (its head). Each begins with a checksum of its remaining bytes.
  */
 #include "storage/wal_format.h"
 

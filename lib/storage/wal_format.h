@@ -1,16 +1,18 @@
 /*
- * The on-disk format of the log, private to storage/wal. A segment is a file of fixed size:
+ * The on-disk format of the write-ahead log, private to storage/wal. The log consists of segments,
+ * which are files of fixed size with this layout:
  *
  *	head | record record record ...  zeros  ... header header header | head
  *	      (header and body)                (copies, in reverse order)
  *
- * The segment head and each record header are stored twice, far apart, and one fdatasync covers
- * both places. A record with a corrupt body therefore keeps its identity, and a corrupt header can
- * be restored from its copy.
+ * The head (the header of the segment) and the header of each record are stored twice, far apart,
+ * and one fdatasync covers both places. A record with a corrupt body can therefore still be
+ * identified, and a corrupt header can be restored from its copy.
  *
- * The slot for the next header copy holds a mark, which records how far the log is durable. The
- * next record overwrites the mark, and carries the same information. This distinguishes a torn tail
- * from the corruption of acknowledged records.
+ * The place for the next header copy holds a mark, which says up to which record the log is
+ * durable. The next record's header copy overwrites the mark, but contains the same information.
+ * Recovery uses this information to tell an unfinished write at the end of the log from the
+ * corruption of records that were already acknowledged.
  */
 #ifndef STORAGE_WAL_FORMAT_H
 #define STORAGE_WAL_FORMAT_H

@@ -1,6 +1,7 @@
 /*
- * Loads a segment into memory, repairs corrupt copies from their counterparts, and determines how
- * far the log was durable.
+ * Examines one segment (file) of the write-ahead log while the log is being opened. It loads the
+ * segment into memory, repairs data that is stored twice from whichever copy is intact, and
+ * determines up to which record the log was durable.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /*
- * The in-memory state of an open log, private to storage/wal.
+ * The in-memory state of an open write-ahead log, and the functions that the source files of
+ * storage/wal share. Private to storage/wal.
  */
 #ifndef STORAGE_WAL_STATE_H
 #define STORAGE_WAL_STATE_H

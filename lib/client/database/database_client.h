@@ -1,6 +1,7 @@
 /*
- * Sends requests through a driver, and retries them where that cannot apply them twice. Private to
- * client/database.
+ * Sends the requests of a PostgreSQL, Redis or Kubernetes store through that store's driver
+ * (driver.h). A failed request is retried only if the retry cannot apply the request twice. Private
+ * to client/database.
  *
  *	database_client_begin(c, "renew");
  *	database_request_add_number(&c->request, lease);

@@ -1,8 +1,9 @@
 /*
- * Answers requests on behalf of a store that does not exist yet, so that only a request that
- * changes a store creates it. Private to client/database.
+ * Answers requests in the client when the store has not been created in its database yet. A read
+ * thus gets the reply that an empty store would give, and only a request that changes data creates
+ * the store. Private to client/database.
  *
- * Such a store is empty and has revision 0, which no existing store reports to `inspect`.
+ * The `inspect` request reports revision 0 for such a store, and never for a store that exists.
  */
 #ifndef CLIENT_DATABASE_DATABASE_EMPTY_H
 #define CLIENT_DATABASE_DATABASE_EMPTY_H

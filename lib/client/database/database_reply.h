@@ -1,10 +1,10 @@
 /*
- * Decodes the replies of database stores. docs/PROTOCOLS.md describes their fields.
+ * Decodes the replies of database stores. docs/DATABASES.md describes their fields.
  *
- * A reply is read from front to back. Errors are sticky: after a field that is missing or
- * malformed, all reads return zero or an empty span, so the caller checks once, with
- * database_reply_is_complete. Decoded keys and values point into the fields. The memory that is
- * used is proportional to the number of fields, whatever counts they claim.
+ * The caller reads the fields of a reply in order. Errors are sticky: after a field that is missing
+ * or malformed, all reads return zero or an empty span, so the caller checks only once, with
+ * database_reply_is_complete. Decoded keys and values point into the fields. Memory use is
+ * proportional to the number of fields received, even if a count in the reply claims more items.
  */
 #ifndef CLIENT_DATABASE_DATABASE_REPLY_H
 #define CLIENT_DATABASE_DATABASE_REPLY_H

@@ -1,8 +1,10 @@
 /*
- * Encodes commands and programs as the fields of a request to a database store.
+ * Encodes a request to a database store as an array of byte strings (fields).
  *
- * A program is already in preorder, so its operations become instructions one by one. The target of
- * a jump is filled in when the list that it skips has ended.
+ * A program (core/kv/program.h) is encoded as a flat list of instructions, in which jumps skip the
+ * branches that a transaction does not take. The program already lists its operations in preorder,
+ * so one pass translates them. The target of a jump is filled in at the end of the branch that the
+ * jump skips.
  */
 #include "client/database/database_request.h"
 

@@ -1,7 +1,9 @@
 /*
- * The store backend for PostgreSQL and Redis. The server runs each request atomically, in a stored
- * function or a script, and keeps no state for a connection. A driver (client/database/driver.h)
- * provides the transport. The driver for Kubernetes runs the requests itself.
+ * The store backend for PostgreSQL, Redis and Kubernetes. A driver (client/database/driver.h)
+ * carries each request to the server.
+ *
+ * PostgreSQL and Redis run each request atomically, in a stored function or a script, and keep no
+ * state for a connection. Kubernetes cannot run requests, so its driver runs them in the client.
  */
 #ifndef CLIENT_DATABASE_DATABASE_STORE_H
 #define CLIENT_DATABASE_DATABASE_STORE_H

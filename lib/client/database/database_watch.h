@@ -1,5 +1,6 @@
 /*
- * Watches on a database store. Private to client/database.
+ * Implements the watch functions of client/store.h, which report changes to a range of keys, for
+ * database stores. Private to client/database.
  */
 #ifndef CLIENT_DATABASE_DATABASE_WATCH_H
 #define CLIENT_DATABASE_DATABASE_WATCH_H

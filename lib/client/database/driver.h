@@ -3,7 +3,7 @@
  * client/redis and client/kubernetes. Private to lib/client.
  *
  * A driver carries one request to a server and brings back the reply. Both are arrays of byte
- * strings, which docs/PROTOCOLS.md describes and which the driver need not understand. The backend
+ * strings, which docs/DATABASES.md describes and which the driver need not understand. The backend
  * encodes and decodes them, decides what to retry, and polls for watches.
  *
  * A driver embeds struct database_driver as the first member of its own struct. Its open function

@@ -1,5 +1,6 @@
 /*
- * Declarations shared by the two modules of the http:// backend. Private to lib/client.
+ * Declarations shared by http_store.c and http_watch.c, which together implement the store backend
+ * for paxosd and etcd clusters (http:// and https:// URLs). Private to lib/client.
  */
 #ifndef CLIENT_ETCD_HTTP_STORE_H
 #define CLIENT_ETCD_HTTP_STORE_H

@@ -1,7 +1,9 @@
 /*
- * Builds a user's login request, and keeps the token that the store returns.
+ * Builds the login request for a paxosd or etcd cluster, and keeps the token that the cluster
+ * returns.
  *
- * The first colon ends the user name; the password may contain colons.
+ * The credentials have the form NAME:PASSWORD. They are split at the first colon, so the password
+ * may contain colons.
  */
 #include "client/etcd/user.h"
 

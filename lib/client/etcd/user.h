@@ -1,6 +1,6 @@
 /*
- * The user that a tool logs in as: name, password, and the token that the store returned for them.
- * Private to lib/client.
+ * Holds the credentials with which a tool logs in to a paxosd or etcd cluster: the user name, the
+ * password, and the token that the cluster has returned for them. Private to lib/client.
  */
 #ifndef CLIENT_ETCD_USER_H
 #define CLIENT_ETCD_USER_H

@@ -1,9 +1,10 @@
 /*
- * Sends the requests of the Kubernetes store, and classifies the responses.
+ * Sends the HTTP requests of a `kubernetes:` store to the API server, and classifies the responses.
  *
- * A GET carries no resourceVersion, which would let the server respond from a stale cache. The
- * token is read for each request, because the kubelet replaces it. net/http/http_client follows no
- * redirect and uses no proxy, so the token reaches only the chosen server.
+ * A GET never has the resourceVersion parameter, because that parameter would let the server
+ * respond from a stale cache. The bearer token is read from its file for each request, because the
+ * kubelet rotates it. net/http/http_client follows no redirect and uses no proxy, so the token
+ * reaches only the chosen server.
  */
 #include "client/kubernetes/kube_api.h"
 

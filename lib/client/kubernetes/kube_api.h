@@ -1,5 +1,6 @@
 /*
- * The transport of the store `kubernetes:`, which reads and writes one Lease on an API server.
+ * Reads and writes the Lease object that holds a `kubernetes:` store, through HTTP requests to the
+ * Kubernetes API server. This is the real implementation of kube_transport.h.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_API_H
 #define CLIENT_KUBERNETES_KUBE_API_H

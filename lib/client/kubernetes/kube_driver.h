@@ -1,9 +1,10 @@
 /*
- * The driver of the store `kubernetes:`, a small store for locks that is kept in one Lease.
+ * The database driver for a `kubernetes:` store, a small store for locks whose whole contents are
+ * kept in one Kubernetes Lease object.
  *
  * The API server cannot run a request, so the client reads the whole store, runs the request on
  * core/kv, and writes the result back on the condition that no other client has changed the store.
- * docs/PROTOCOLS.md describes the rules and their assumptions.
+ * docs/KUBERNETES.md describes the rules and their assumptions.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_DRIVER_H
 #define CLIENT_KUBERNETES_KUBE_DRIVER_H

@@ -1,8 +1,10 @@
 /*
- * Reads the responses of a Kubernetes API server, and writes the bodies of requests.
+ * Parses the JSON responses of a Kubernetes API server, and writes the JSON requests that create or
+ * patch the Lease object of a `kubernetes:` store.
  *
- * A patch tests only the annotations that it depends on, so renewals of different leases do not
- * conflict, as they would if each replaced the object.
+ * A change is sent as a JSON patch that is conditional only on the annotations that it depends on.
+ * Two clients that renew different leases of the store thus do not conflict, as they would if each
+ * replaced the whole object.
  */
 #include "client/kubernetes/kube_json.h"
 

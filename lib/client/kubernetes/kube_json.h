@@ -1,6 +1,7 @@
 /*
- * Converts between the object of kube_transport.h and the JSON of a Lease (coordination.k8s.io/v1).
- * Each field is an annotation whose name starts with "holdfast/".
+ * Converts between the JSON of a Kubernetes Lease (coordination.k8s.io/v1) and struct kube_object
+ * (kube_transport.h), the map of named fields that holds a `kubernetes:` store. In the JSON, each
+ * field is an annotation whose name starts with "holdfast/".
  */
 #ifndef CLIENT_KUBERNETES_KUBE_JSON_H
 #define CLIENT_KUBERNETES_KUBE_JSON_H

@@ -1,6 +1,7 @@
 /*
- * Reads a pod's environment and service account; see "Accessing the Kubernetes API from a Pod" in
- * the documentation of Kubernetes.
+ * Finds the API server, namespace and credentials for a `kubernetes:` store in the environment and
+ * the service account of the pod in which the tool runs. See "Accessing the Kubernetes API from a
+ * Pod" in the documentation of Kubernetes.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "client/kubernetes/kube_pod.h"

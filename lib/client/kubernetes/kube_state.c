@@ -1,8 +1,11 @@
 /*
- * Decodes, changes and encodes the contents of the store `kubernetes:`.
+ * Decodes the contents of a `kubernetes:` store from the fields (annotations) of its Kubernetes
+ * Lease object, changes them in memory, and encodes the change as a conditional write.
  *
- * Each lease has a field of its own, so a renewal conflicts only with the end of that lease. Any
- * other write changes `state` and `marks`, and tests only the latter, which is far shorter.
+ * The field `state` holds the keys and leases, and the field `marks` holds random IDs of the latest
+ * changes to `state`. A write changes both fields, but is conditional only on `marks`, which is far
+ * shorter. A renewal is the exception: each lease of the store has a field of its own for renewals,
+ * so a renewal conflicts only with a write that ends the same lease.
  */
 #include "client/kubernetes/kube_state.h"
 

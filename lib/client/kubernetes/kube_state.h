@@ -1,7 +1,9 @@
 /*
- * The contents of the store `kubernetes:`, and their format in the fields of its Lease, which
- * docs/PROTOCOLS.md describes. A client decodes the fields, changes the state in memory, and
- * encodes the difference as a conditional write. This module uses no clock and does no I/O.
+ * Holds the contents of a `kubernetes:` store in memory, and converts them to and from the fields
+ * (annotations) of its Kubernetes Lease object. docs/KUBERNETES.md describes the format.
+ *
+ * A client decodes the fields, changes the state in memory, and encodes the difference as a
+ * conditional write. This module uses no clock and does no I/O.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_STATE_H
 #define CLIENT_KUBERNETES_KUBE_STATE_H

@@ -1,9 +1,13 @@
 /*
- * Decides when a lease of the store `kubernetes:` is over.
+ * Decides when a client may treat a lease in a `kubernetes:` store as expired.
  *
- * The server's date alone is not enough: each API server has its own clock, and a few seconds of
- * skew between two of them would give a lock two holders. A client's monotonic clock alone is safe,
- * but clients that do not wait would never end the lease of a holder that has crashed.
+ * A lease has expired if the client has seen no renewal for a whole TTL on its monotonic clock, or
+ * if the wall clocks of both the client and the API server are well past the lease's deadline.
+ *
+ * The server's clock alone would not be enough: each API server has its own clock, and a few
+ * seconds of skew between two of them would give a lock two holders. The monotonic clock alone
+ * would be safe, but clients that do not wait for a lock would never remove the lease of a holder
+ * that has crashed.
  */
 #include "client/kubernetes/kube_time.h"
 

@@ -1,8 +1,10 @@
 /*
- * The decisions of the store `kubernetes:` about time, as pure functions.
+ * Pure functions for the decisions that a `kubernetes:` store bases on time, above all whether the
+ * lease of a lock has expired.
  *
- * No server ends a lease, so a client must decide when it may. That is safe if monotonic clocks run
- * at the same rate, and a client and its API server are not both wrong by over KUBE_SKEW_S.
+ * Kubernetes does not expire these leases, so the clients must decide when to remove one. Their
+ * decision is safe under two assumptions: all monotonic clocks run at the same rate, and the wall
+ * clocks of a client and of its API server are not both wrong by more than KUBE_SKEW_S seconds.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_TIME_H
 #define CLIENT_KUBERNETES_KUBE_TIME_H

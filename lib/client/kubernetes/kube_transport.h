@@ -1,8 +1,10 @@
 /*
- * The interface between the driver of the store `kubernetes:` and the outside world: one object
- * that is a map of fields, two clocks and random numbers. kube_api implements it with a Lease,
- * whose annotations are the fields. A simulation can replace it, because the driver uses nothing
- * else.
+ * The interface through which the driver of a `kubernetes:` store does all its I/O: it reads and
+ * writes one remote object, reads the monotonic and wall clocks, and gets random numbers.
+ *
+ * The object is a map of named fields. kube_api implements it with a Kubernetes Lease, whose
+ * annotations are the fields. Tests can substitute a simulation, because the driver has no other
+ * access to the outside world.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_TRANSPORT_H
 #define CLIENT_KUBERNETES_KUBE_TRANSPORT_H

@@ -1,6 +1,6 @@
 /*
- * Parses a kubernetes: URL. Names become part of a request's path, so only those that Kubernetes
- * allows are accepted.
+ * Parses a kubernetes: URL. The names of the Lease and of its Kubernetes namespace become part of
+ * the path of an HTTP request, so the parser accepts only names that are valid in Kubernetes.
  */
 #include "client/kubernetes/kube_url.h"
 

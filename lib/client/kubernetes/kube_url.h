@@ -3,7 +3,8 @@
  *
  *	kubernetes:[NAME][?server=URL&token_file=PATH&kube_namespace=NAMESPACE]
  *
- * Each parameter is optional. The caller has removed those that all stores share.
+ * Each parameter is optional. The caller must already have removed the parameters that are common
+ * to several kinds of store, such as must_exist.
  */
 #ifndef CLIENT_KUBERNETES_KUBE_URL_H
 #define CLIENT_KUBERNETES_KUBE_URL_H

@@ -1,5 +1,6 @@
 /*
- * Translates the requests of a database store into calls of core/kv, and the results into replies.
+ * Executes requests on the in-memory copy of a `kubernetes:` store. It translates each request of
+ * the database protocol (docs/DATABASES.md) into calls of core/kv, and their results into a reply.
  */
 #include "client/kubernetes/kube_verbs.h"
 

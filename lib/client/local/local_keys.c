@@ -1,11 +1,14 @@
 /*
- * Reads and writes the rows that hold a local store's keys, their past versions and their changes.
+ * Reads and writes the table rows that hold a local: store's keys, their past versions and the
+ * history of changes.
  *
- * Replacing or deleting a key moves its version to a row of kind LOCAL_PAST, so reads of the
- * present never step over history. A large value is in a blob, to which the moved row still refers,
- * so deleting a key needs little disk space.
+ * When a key is replaced or deleted, its old version moves to a separate range of rows
+ * (LOCAL_PAST), so a read of current keys never has to skip old versions. A large value is stored
+ * outside its row, in a blob that stays in place when the row moves, so deleting a key needs little
+ * disk space.
  *
- * Each change row names the past version that it created. Trimming deletes both, oldest first.
+ * Each change also adds a row to the history, which refers to the version that the change replaced.
+ * Trimming the history deletes both of these rows, starting with the oldest change.
  */
 #include "client/local/local_keys.h"
 

@@ -1,6 +1,9 @@
 /*
- * The keys of a local store: their current and past versions, and the list of changes. Private to
- * client/local. All functions need a transaction, and none of them checks whether a lease is over.
+ * Reads and writes the keys of a local: store: their current and past versions, and the history of
+ * changes. Private to client/local.
+ *
+ * Every function must be called inside a transaction. None of them checks whether the lease of a
+ * key has expired or has lost its owner; local_leases.h does that.
  */
 #ifndef CLIENT_LOCAL_LOCAL_KEYS_H
 #define CLIENT_LOCAL_LOCAL_KEYS_H

@@ -1,5 +1,6 @@
 /*
- * Range reads on a local store, with the answers of core/kv/range. Private to client/local.
+ * Reads a range of keys from a local: store, with the same results as core/kv/range gives in a
+ * cluster. Private to client/local.
  */
 #ifndef CLIENT_LOCAL_LOCAL_RANGE_H
 #define CLIENT_LOCAL_LOCAL_RANGE_H

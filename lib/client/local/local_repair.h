@@ -1,5 +1,6 @@
 /*
- * Replaces a corrupt local store with a new one that has its intact keys. Private to client/local.
+ * Repairs a corrupt local: store by replacing it with a new store that contains the keys that are
+ * still readable. Private to client/local.
  */
 #ifndef CLIENT_LOCAL_LOCAL_REPAIR_H
 #define CLIENT_LOCAL_LOCAL_REPAIR_H

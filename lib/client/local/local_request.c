@@ -1,9 +1,9 @@
 /*
- * Runs a request on a local store as a transaction, and repeats it after ending any leases that it
- * found to be over.
+ * Runs a request on a local: store as a transaction. If the request finds leases that have expired
+ * or whose owner has terminated, this module deletes them and repeats the request.
  *
- * Leases are ended in transactions of their own. Those need not be synced, and a request that only
- * reads takes the write lock only if it has found a lease that is over.
+ * The leases are deleted in separate transactions, which need not be synced to disk. A read-only
+ * request thus takes the write lock only if it has found such a lease.
  */
 #include "client/local/local_request.h"
 

@@ -1,6 +1,7 @@
 /*
- * Runs one request on a local store as a transaction, so that it never sees a lease that is over.
- * Private to client/local.
+ * Runs one request on a local: store as a transaction. If the request meets a lease that has
+ * expired or whose owner has terminated, this module deletes the lease with its keys, and repeats
+ * the request. The caller therefore never sees such a lease. Private to client/local.
  */
 #ifndef CLIENT_LOCAL_LOCAL_REQUEST_H
 #define CLIENT_LOCAL_LOCAL_REQUEST_H

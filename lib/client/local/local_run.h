@@ -1,5 +1,7 @@
 /*
- * Runs programs on a local store, in the three passes of core/kv/run. Private to client/local.
+ * Runs a program of comparisons and operations (core/kv/program.h) on a local: store. Like
+ * core/kv/run, it makes three passes: it chooses the branch of each transaction, checks the chosen
+ * operations for errors, and executes them. Private to client/local.
  */
 #ifndef CLIENT_LOCAL_LOCAL_RUN_H
 #define CLIENT_LOCAL_LOCAL_RUN_H

@@ -1,5 +1,6 @@
 /*
- * The local: backend, and the declarations that it shares with its watches. Private to lib/client.
+ * Opens a local: store, which is a file shared by the processes of one host. This header also has
+ * the declarations that local_store.c shares with local_watch.c. Private to lib/client.
  */
 #ifndef CLIENT_LOCAL_LOCAL_STORE_H
 #define CLIENT_LOCAL_LOCAL_STORE_H

@@ -1,8 +1,10 @@
 /*
- * Watches a range of keys in a local store for changes.
+ * Watches a range of keys in a local: store for changes.
  *
- * A watch reads the change rows as other processes add them. It is woken by each commit or, when it
- * waits for a deletion, by the termination of the key's owner.
+ * A watch reads the store's history of changes as other processes add to it. Normally, each commit
+ * wakes the watch. A watch that waits only for the deletion of a key that another process owns, as
+ * in the queue of a lock, is woken only when that owner revokes the key's lease or terminates, or
+ * when the lease expires.
  */
 #include <stddef.h>
 

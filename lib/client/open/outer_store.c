@@ -1,8 +1,11 @@
 /*
- * Passes a wrapper's store to nested tools through the environment, and compares it with theirs.
+ * Passes the --store of a tool that runs a command to the holdfast tools inside that command,
+ * through the environment. It also tells such an inner tool whether its own store URL names the
+ * same store.
  *
- * The comparison of URLs is strict: two names of one server count as different stores, which costs
- * the user an error, whereas the opposite mistake would go unnoticed.
+ * The comparison of URLs is strict: two host names for one server count as different stores. That
+ * mistake only gives the user an error message, whereas treating two different stores as one would
+ * go unnoticed.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #define BANNED_HOME_OF_EXIT

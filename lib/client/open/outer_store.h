@@ -1,7 +1,9 @@
 /*
- * Passes a wrapper's --store and TLS options to the tools that its command runs, so that they do
- * not silently use another store. The variables are separate from HOLDFAST_STORE, which lets an
- * inner tool notice that the two disagree; see store_options_choose.
+ * Passes the --store and TLS options of a wrapper (a tool that runs a command, such as dlock or
+ * once) to the holdfast tools inside that command, so that they do not silently use another store.
+ *
+ * The options are passed in environment variables other than HOLDFAST_STORE, so that an inner tool
+ * can notice when HOLDFAST_STORE names a different store; see store_options_choose.
  */
 #ifndef CLIENT_OPEN_OUTER_STORE_H
 #define CLIENT_OPEN_OUTER_STORE_H

@@ -1,6 +1,7 @@
 /*
- * Checks the parameters of a store's URL, and separates those that the stores share from those of
- * one backend. An unknown parameter is an error, because ignoring it could select another store.
+ * Checks the query parameters of a store's URL, and separates the general ones (namespace and
+ * must_exist) from those that are passed to the backend. An unknown parameter is an error, because
+ * ignoring it could select another store than the user meant.
  */
 #ifndef CLIENT_OPEN_STORE_URL_H
 #define CLIENT_OPEN_STORE_URL_H

@@ -1,6 +1,7 @@
 /*
- * The binary format of PostgreSQL's type bytea[], as array_send and array_recv define it. Only
- * arrays with one dimension and without nulls are supported.
+ * Encodes and decodes the binary format of PostgreSQL's type bytea[], in which the driver sends the
+ * fields of a request and receives those of a reply. PostgreSQL's array_send and array_recv define
+ * the format. Only arrays with one dimension and without nulls are supported.
  */
 #ifndef CLIENT_POSTGRES_POSTGRES_ARRAY_H
 #define CLIENT_POSTGRES_POSTGRES_ARRAY_H

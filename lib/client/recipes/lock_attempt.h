@@ -1,7 +1,8 @@
 /*
- * Acquires a lock within a time limit, despite failures of the store. An attempt joins the queue
- * again if its entry is lost, waits for a store that is unavailable, busy or recovering from a
- * failover, and reports why it waits. It proceeds in steps, so that the caller can handle signals:
+ * Acquires a lock within a time limit, despite failures of the store. An attempt joins the lock's
+ * queue again if its entry is lost, waits for a store that is unavailable, busy or recovering from
+ * a failover, and tells the user why it waits. The caller drives the attempt in a loop, and can
+ * handle signals between the calls:
  *
  *	struct lock_attempt a = { .store = s, .options = options, .wait_ms = UINT64_MAX };
  *	do

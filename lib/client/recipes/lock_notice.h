@@ -1,5 +1,5 @@
 /*
- * Reports the holder of a lock to a user who is waiting:
+ * Tells a user who is waiting for a lock which process holds it, in a message on standard error:
  *
  *	struct lock_notice notice = { 0 };
  *	wait_notice_init(&notice.timing, clock_now_ms());

@@ -1,5 +1,6 @@
 /*
- * Encodes and parses queue entries, and decides which of them hold the lock.
+ * Encodes, parses and reads the entries of a lock's queue in a store, and decides which entries
+ * hold the lock and which are waiting.
  */
 #include "client/recipes/lock_queue.h"
 

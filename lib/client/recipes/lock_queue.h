@@ -1,7 +1,8 @@
 /*
- * The layout of lock queues in a store. Each holder or waiter has one key, attached to its lease.
- * Entries acquire the lock in order of creation, and the create revision is the fencing token. The
- * key and its value are:
+ * Defines how the queues of locks are laid out in a store, and reads them. Each holder or waiter
+ * has one key, its entry, which is attached to its lease. Entries acquire the lock in order of
+ * creation, and the revision at which an entry was created is its fencing token. The key and its
+ * value are:
  *
  *	holdfast/lock/NAME<tab>ID
  *	MODE<tab>SLOTS<tab>KIND<tab>HOST<tab>PID<tab>SECONDS<tab>COMMAND
@@ -9,21 +10,28 @@
  * ID is the lease ID in 16 hexadecimal digits, MODE and KIND are the numbers of the enums below,
  * and SECONDS is the time at which the entry was written.
  *
- * An exclusive lock has one holder, a lock with slots has up to SLOTS, and a shared lock has any
- * number. The entries of a client that takes several locks have the same ID and token.
+ * An exclusive lock has one holder, a lock with slots (a semaphore) has up to SLOTS holders, and a
+ * shared lock has any number. If a client takes several locks, all its entries have the same ID and
+ * token.
  *
- * A holder that stops on failure also has a marker, with the same value but without a lease:
+ * With `dlock --stop-on-failure`, the failure of one holder keeps later clients from getting a
+ * slot. For this, each holder also has a *marker* key, with the same value as its entry but no
+ * lease:
  *
  *	holdfast/lock/NAME<tab>marker-TOKEN
  *
- * TOKEN has 16 hexadecimal digits. The marker is written with the grant of the slot and deleted
- * after success, so a marker without a queue entry is a failure. The release or expiry that frees
- * the slot thus records the failure in the same step. Markers sort after the queue, so one range
- * read returns both. Two ranges would need a transaction, which paxosd writes to its log.
- * A holder that has failed but must keep its slot writes the marker again, which confirms it.
+ * TOKEN has 16 hexadecimal digits. The holder writes its marker when it gets its slot, and deletes
+ * the marker after its command has succeeded. A marker without a queue entry therefore means a
+ * failure, and the release or expiry that frees the slot reveals the failure at the same moment. A
+ * holder that has failed but must keep its slot for now writes its marker a second time, which also
+ * means a failure.
  *
- * An election instead uses etcd's keys, NAME/LEASE with the lease ID in hexadecimal, and values
- * chosen by its users. etcd clients and holdfast clients can therefore share one election.
+ * Markers sort directly after the queue, so one range read returns both. Reading two ranges would
+ * need a transaction, which paxosd writes to its log.
+ *
+ * A leader election instead uses the same keys as etcd, NAME/LEASE with the lease ID in
+ * hexadecimal, and values chosen by its users. etcd clients and holdfast clients can therefore
+ * share one election.
  */
 #ifndef CLIENT_RECIPES_LOCK_QUEUE_H
 #define CLIENT_RECIPES_LOCK_QUEUE_H

@@ -1,8 +1,8 @@
 /*
  * Connects to a Redis server or a sentinel, sends pipelined commands, and reads their replies.
  *
- * No function but redis_connection_wait waits for the network, so that several sentinels can be
- * asked concurrently.
+ * Only redis_connection_wait blocks on the network. The other functions are non-blocking, so that
+ * the caller can query several sentinels concurrently.
  */
 #include "client/redis/redis_connection.h"
 

@@ -1,11 +1,12 @@
 /*
  * Sends the requests of a store to the Redis primary as calls of the script store.lua.
  *
- * A new connection first gets AUTH, SELECT and INFO in one pipeline. The script is sent only after
- * all three have succeeded: a server runs the rest of a pipeline even after an error, and would run
- * it as the default user or in database 0.
+ * On a new connection, the driver first sends AUTH, SELECT and INFO in one pipeline. It sends the
+ * script only after all three have succeeded, because Redis runs the rest of a pipeline even after
+ * an error. A script in the same pipeline could thus run as the default user or in database 0.
  *
- * Any failure closes the connection, so the next call asks the sentinels again.
+ * Any failure closes the connection. If the URL lists sentinels, the next call therefore asks them
+ * again which server is the primary.
  */
 #include "client/redis/redis_driver.h"
 

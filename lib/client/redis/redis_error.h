@@ -1,5 +1,7 @@
 /*
- * Translates the errors of a Redis server into outcomes, and into messages that say what to do.
+ * Classifies the errors of a Redis server as values of enum database_outcome
+ * (client/database/driver.h), which determine whether a request is retried. It also builds error
+ * messages that suggest a remedy.
  */
 #ifndef CLIENT_REDIS_REDIS_ERROR_H
 #define CLIENT_REDIS_REDIS_ERROR_H

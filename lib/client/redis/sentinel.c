@@ -1,9 +1,11 @@
 /*
- * Finds the Redis primary by querying all sentinels and choosing the answer with the highest epoch.
+ * Finds the Redis primary by querying all sentinels, and choosing the answer with the highest
+ * configuration epoch, a number that grows with each failover.
  *
  * Each sentinel gets one pipeline: AUTH, SENTINEL MASTER for the epoch, and then SENTINEL
- * GET-MASTER-ADDR-BY-NAME. Only the last names the new primary while a failover is finishing. In
- * this order, an address is never older than its epoch.
+ * GET-MASTER-ADDR-BY-NAME for the address. The last command is needed because only it names the new
+ * primary while a failover is finishing. The epoch is requested first, so the address is never
+ * older than the epoch that comes with it.
  */
 #include "client/redis/sentinel.h"
 

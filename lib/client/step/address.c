@@ -1,8 +1,11 @@
 /*
- * Formats and parses the address of a run in ONCE_RUN, and authenticates both ends of its socket.
+ * Formats and parses the variable ONCE_RUN, which tells a `once step` command how to connect to its
+ * run (the `once` process that has started the script), and authenticates both ends of that
+ * connection.
  *
- * An abstract socket needs no writable directory and vanishes with its run. It has no permissions,
- * and any user can bind its name afterwards, so each side checks the other's user and secret.
+ * The run listens on an abstract Unix socket, which needs no writable directory and disappears when
+ * the run exits. Such a socket has no permissions, and any user can bind its name after the run has
+ * exited. Each side therefore checks the other side's user ID and secret.
  */
 #include "client/step/address.h"
 

@@ -1,6 +1,10 @@
 /*
- * The variable ONCE_RUN, which tells a step where its run listens, what encloses the step, and
- * which streams the enclosing command was given.
+ * Defines the environment variable ONCE_RUN, through which a `once step` command finds its run: the
+ * `once` process that has started the script.
+ *
+ * The variable holds the name of the run's socket and the secrets that authenticate a connection.
+ * It also identifies the enclosing step, if steps are nested, and the standard streams with which
+ * the script or enclosing step was started.
  */
 #ifndef CLIENT_STEP_ADDRESS_H
 #define CLIENT_STEP_ADDRESS_H

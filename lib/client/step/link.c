@@ -1,8 +1,9 @@
 /*
- * Connects a step to its enclosing run of once(1), and exchanges messages with the run.
+ * Connects a `once step` command to its run (the `once` process that has started the script), and
+ * exchanges messages with the run.
  *
- * The socket is blocking, because a step has no lease to renew, and its supervisor enforces the
- * time limit.
+ * The socket is blocking, because a step has nothing else to do while it waits: the run renews the
+ * lease, and a separate supervisor process enforces the step's time limit.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "client/step/link.h"

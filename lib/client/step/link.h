@@ -1,5 +1,6 @@
 /*
- * A connection to the enclosing run of once(1); see codec/protocol/step_message.h.
+ * The connection from a `once step` command, or from a tool inside a step, to the run: the `once`
+ * process that has started the script. codec/protocol/step_message.h defines the messages.
  */
 #ifndef CLIENT_STEP_LINK_H
 #define CLIENT_STEP_LINK_H

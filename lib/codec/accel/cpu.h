@@ -1,6 +1,7 @@
 /*
- * Reports which instruction set extensions the optimized kernels may use. By default these are all
- * that the processor supports; tests and benchmarks can restrict them.
+ * Reports which of the processor's instruction set extensions, such as AVX2, the optimized routines
+ * may use. By default they may use every extension that the processor supports; tests and
+ * benchmarks can restrict the set.
  */
 #ifndef CODEC_ACCEL_CPU_H
 #define CODEC_ACCEL_CPU_H

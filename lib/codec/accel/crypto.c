@@ -1,8 +1,8 @@
 /*
- * Loads libcrypto on first use, and resolves the functions that the codecs call.
+ * Loads OpenSSL's libcrypto on first use, and looks up the digest functions that lib/codec calls.
  *
- * The header determines the libcrypto version at compile time, and the soname enforces it at run
- * time.
+ * The library is loaded by its versioned name (soname), so its version matches the OpenSSL headers
+ * that were used at compile time.
  */
 #include "codec/accel/crypto.h"
 

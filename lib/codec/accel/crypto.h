@@ -1,7 +1,9 @@
 /*
- * Lazily loaded access to libcrypto, for the codec files listed in dev/check/third-party. Loading
- * the library takes longer than most invocations of a tool, so it is deferred until first use. The
- * library then stays loaded until the process exits.
+ * Gives access to the digest functions of OpenSSL's libcrypto through a table of function pointers.
+ * Its user is codec/digest/digest_crypto.
+ *
+ * Loading the library takes longer than most invocations of a tool, so it is loaded only on first
+ * use. It then stays loaded until the process exits.
  *
  *	const struct crypto *lib = crypto_load(&err);
  *	lib->EVP_MD_CTX_new();

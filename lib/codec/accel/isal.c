@@ -1,5 +1,6 @@
 /*
- * Loads ISA-L on first use, because loading it would take a third of a typical invocation's time.
+ * Loads Intel's ISA-L, a library of fast CRC and compression routines, on first use. Loading it at
+ * start-up would take a third of the time of a typical invocation of a tool.
  */
 #include "codec/accel/isal.h"
 

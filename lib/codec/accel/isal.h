@@ -1,6 +1,7 @@
 /*
- * Lazily loaded access to Intel's ISA-L. The library is optional: without it, codec/crc/crc,
- * codec/crc/crc_any, codec/archive/gz and codec/archive/inflate use slower implementations.
+ * Gives access to Intel's ISA-L, a library of fast CRC and compression routines, which is loaded on
+ * first use. The library is optional: without it, codec/crc/crc, codec/crc/crc_any,
+ * codec/archive/gz and codec/archive/inflate use slower implementations.
  */
 #ifndef CODEC_ACCEL_ISAL_H
 #define CODEC_ACCEL_ISAL_H

@@ -1,6 +1,9 @@
 /*
- * Detects container formats and verifies gzip files (RFC 1952). A gzip file has one or more
- * members, which may be followed by zero padding if it was written to tape.
+ * Detects whether a file is in gzip, zlib, zip or PNG format, and verifies its embedded checksums.
+ * The code for zip and PNG is in separate modules.
+ *
+ * A gzip file (RFC 1952) consists of one or more compressed streams, called members. Zero padding
+ * may follow them if the file was written to tape.
  */
 #include "codec/archive/container.h"
 

@@ -1,6 +1,6 @@
 /*
- * Verifies files that contain checksums of their own contents: gzip, zlib, zip (including zip64)
- * and PNG.
+ * Verifies "containers" for `ckcheck test`: files that include checksums of their own contents. The
+ * formats are gzip, zlib, zip (including zip64) and PNG.
  *
  * A test reads and decompresses the whole file and checks every checksum. It discards the
  * decompressed data and does not open nested archives. Memory use is therefore constant, and the

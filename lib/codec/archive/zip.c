@@ -3,10 +3,11 @@
  *
  * The format is defined in PKWARE's APPNOTE.TXT 6.3, sections 4.3 to 4.5.
  *
- * Data before the first entry, as in a self-extracting archive, shifts all offsets. The shift can
- * be computed because the central directory ends where its end record begins.
+ * If other data precedes the archive, as in a self-extracting program, all recorded offsets are off
+ * by the size of that data. That size can be computed, because the central directory must end
+ * exactly where the "end of central directory" record begins.
  *
- * A zip bomb expands without bound by letting entries share their compressed data. The test
+ * A zip bomb expands without bound by letting entries share their compressed data. Verification
  * therefore stops as soon as the total compressed size of the entries exceeds the size of the file.
  */
 #include "codec/archive/zip.h"

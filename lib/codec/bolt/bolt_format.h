@@ -1,17 +1,21 @@
 /*
- * The file format of bbolt, the B+tree in which etcd keeps its data. Private to codec/bolt.
+ * The file format of bbolt, the B+tree database in which etcd keeps its data. Private to
+ * codec/bolt.
  *
- * A file is an array of pages. Integers are little-endian.
+ * A file is an array of pages, and holds named key-value maps called buckets. Integers are
+ * little-endian.
  *
  * - Page header: ID u64, type u16, element count u16, number of overflow pages u32.
  * - Meta page (pages 0 and 1): magic u32, version u32, page size u32, flags u32, root page u64,
- *   sequence u64, free list page u64, page count u64, transaction u64, and the FNV-1a hash of
- *   those fields. The valid meta page with the higher transaction applies.
+ *   sequence u64, free list page u64, page count u64, transaction u64, and the FNV-1a hash of those
+ *   fields. If both meta pages are valid, the one with the higher transaction number is used.
  * - Leaf element: flags u32, position u32, key size u32, value size u32.
  * - Branch element: position u32, key size u32, child page u64.
- * - The value of a bucket: root page u64, sequence u64. If the root is 0, a leaf page follows.
+ * - The value of an element that is a bucket: root page u64, sequence u64. If the root is 0, the
+ *   bucket's only leaf page follows inline.
  *
- * A position is the distance from the element to its key. The value follows the key.
+ * An element's position is the distance in bytes from the element to its key. The value follows the
+ * key.
  */
 #ifndef CODEC_BOLT_BOLT_FORMAT_H
 #define CODEC_BOLT_BOLT_FORMAT_H

@@ -1,8 +1,9 @@
 /*
- * Validates a bbolt file in memory, and iterates over its buckets and keys.
+ * Validates a file of bbolt, etcd's B+tree database, in memory, and iterates over its buckets
+ * (named maps) and their keys.
  *
  * Walks the tree depth first with an explicit stack. The keys in branch pages only guide searches,
- * so they are not read; the order is checked on the keys of the leaves.
+ * so they are not read. Only the keys in leaf pages are checked for ascending order.
  */
 #include "codec/bolt/bolt_read.h"
 

@@ -1,6 +1,6 @@
 /*
- * Reads a bbolt file that is in memory. A file is a tree of named buckets, and a bucket is an
- * ordered map.
+ * Reads a file of bbolt, etcd's database format, from memory, in order to import an etcd snapshot.
+ * A file is a tree of named buckets, and a bucket is an ordered map.
  *
  *	r = bolt_open(&file, bytes, &err);
  *	bolt_cursor_init(&buckets, &file, NULL);
@@ -10,8 +10,9 @@
  *	}
  *	bolt_release(&file);
  *
- * The input is untrusted. No page is read twice and no two items overlap, so the time and the total
- * size of the items are bounded by the size of the file. Each bucket can therefore be read once.
+ * The input is untrusted, so the reader refuses to visit a page twice, and rejects items that
+ * overlap. The running time and the total size of the items are thus bounded by the size of the
+ * file. As a consequence, the caller can iterate over each bucket only once.
  */
 #ifndef CODEC_BOLT_BOLT_READ_H
 #define CODEC_BOLT_BOLT_READ_H

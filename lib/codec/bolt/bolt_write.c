@@ -1,8 +1,9 @@
 /*
- * Writes a bbolt file sequentially from items that arrive in key order.
+ * Writes a file of bbolt, etcd's B+tree database, sequentially from items that arrive in key order.
  *
- * Builds each tree from the bottom up. A finished page gets the next page number and is added to
- * the unfinished page of the level above. The file has no free list, like those of etcd.
+ * Each tree is built from the leaves up. When a page is finished, it gets the next page number, and
+ * an entry for it is added to the unfinished page one level above. Like etcd's own files, the file
+ * has no list of free pages.
  */
 #include "codec/bolt/bolt_write.h"
 

@@ -1,8 +1,10 @@
 /*
- * Writes a bbolt file from front to back, holding only one unfinished page per tree level.
+ * Writes a file of bbolt, etcd's B+tree database, in order to export a snapshot in etcd's format.
+ * The file is written from front to back, with only one unfinished page per tree level in memory.
  *
- * The meta pages come first but describe the whole file, so the same items are written twice. The
- * first pass only measures, and does not read the values.
+ * The file starts with meta pages that describe the whole file, so the caller must supply the same
+ * items twice. The first pass only computes sizes, and does not read the values. The second pass
+ * produces the output.
  *
  *	w = bolt_writer_new();
  *	add_all(w, NULL);                // bolt_add and bolt_end_bucket, then bolt_end

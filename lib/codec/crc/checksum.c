@@ -1,6 +1,9 @@
 /*
- * Parses checksum specifications, computes the simple sums, and applies the initial and final
- * transformations of CRCs.
+ * Computes the checksums that devices and protocols use, and parses the name or CRC parameters by
+ * which a user selects one.
+ *
+ * Simple sums, such as XOR, Fletcher and Adler, are computed here. For a CRC, codec/crc/crc_any
+ * processes the data, and this file applies the initial value, output reflection and final XOR.
  */
 #include "codec/crc/checksum.h"
 

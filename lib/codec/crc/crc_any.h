@@ -1,10 +1,11 @@
 /*
- * The shift register of a CRC with any polynomial and any width up to 128 bits. codec/crc/checksum
- * applies the initial value, output reflection and final XOR.
+ * Computes the core of a CRC, the polynomial division, for any polynomial and any width up to 128
+ * bits. codec/crc/checksum applies the initial value, output reflection and final XOR.
  *
- * A register is stored so that its lowest byte is combined with the next input byte. A reflected
- * register has that form already. Any other is aligned to the top of the word and then
- * byte-swapped.
+ * The running remainder is called the register. So that one loop serves every CRC, the register is
+ * always stored in a form in which its lowest byte is combined with the next input byte. The
+ * register of a reflected (lowest bit first) CRC has that form already. For any other CRC, the
+ * register is shifted to the top of the 128-bit word and then byte-swapped.
  */
 #ifndef CODEC_CRC_CRC_ANY_H
 #define CODEC_CRC_CRC_ANY_H

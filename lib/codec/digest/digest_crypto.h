@@ -1,6 +1,7 @@
 /*
- * The libcrypto backend of codec/digest/digest, which is its only user. The library is loaded by
- * the first open, because loading it takes longer than computing the CRC of a small file.
+ * Computes digests with OpenSSL's libcrypto, on behalf of codec/digest/digest, which is the only
+ * user of this module. The library is not loaded until digest_crypto_open is first called, because
+ * loading it takes longer than computing the CRC of a small file.
  *
  * Each function behaves like its counterpart in digest.h, except that digest_crypto_end does not
  * reset the state.

@@ -2,7 +2,8 @@
  * Lists the names and sizes of the digest algorithms. They are kept apart from the implementations,
  * so that a program that only parses manifests can be built without libcrypto.
  *
- * XXH3 is always written with a tag, because other tools read 16 bare digits as XXH64.
+ * An XXH3 digest is always written to a manifest with the name of its algorithm, because other
+ * tools take 16 hexadecimal digits without a name for XXH64.
  */
 #include "codec/digest/digest.h"
 

@@ -1,7 +1,8 @@
 /*
- * Computes the digests of S3 multipart uploads, and guesses their part sizes.
+ * Computes the digest that Amazon S3 reports for an object that was uploaded in parts, which is a
+ * digest of the parts' digests. Also guesses the part size, which S3 does not report.
  *
- * The digest of each part is added to the outer digest as soon as the part is complete, so memory
+ * The digest of each part is added to the overall digest as soon as the part is complete, so memory
  * use does not depend on the number of parts.
  */
 #include "codec/digest/multipart.h"

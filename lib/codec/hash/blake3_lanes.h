@@ -1,6 +1,6 @@
 /*
- * A template for the BLAKE3 compression function, with one message in each lane of WORD. The
- * including file defines:
+ * A template for the BLAKE3 compression function. It is compiled either for scalars or for SIMD
+ * vectors, which hash a separate input in each lane (element). The including file defines:
  *
  *	WORD       a GCC vector of 32-bit words, or uint32_t
  *	ROTATE_16  optional: a rotation by 16 bits that is faster than two shifts

@@ -1,5 +1,6 @@
 /*
- * A template for the multi-buffer hash kernels of one instruction set. The including file defines:
+ * A template for the SIMD routines (kernels) that hash several messages at once, one in each lane
+ * of a vector. It is compiled once for each instruction set. The including file defines:
  *
  *	LANES   the number of 32-bit words in a vector register: 4, 8 or 16
  *	KERNEL  the identifier of the struct lanes_kernel to generate

@@ -1,6 +1,7 @@
 /*
- * Instantiates the eight-lane hash kernels for AVX2. On x86-64 the Makefile compiles every *_avx2.c
- * for AVX2. Call these kernels only if the processor supports it.
+ * Compiles the SIMD hash routines of lanes.h for AVX2, whose vectors have eight 32-bit lanes. On
+ * x86-64, the Makefile enables AVX2 for every *_avx2.c, so call these routines only if the
+ * processor supports AVX2.
  */
 #ifdef __AVX2__
 

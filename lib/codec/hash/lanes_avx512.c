@@ -1,6 +1,7 @@
 /*
- * Instantiates the sixteen-lane hash kernels for AVX-512. On x86-64 the Makefile compiles every
- * *_avx512.c for AVX-512. Call these kernels only if the processor supports it.
+ * Compiles the SIMD hash routines of lanes.h for AVX-512, whose vectors have sixteen 32-bit lanes.
+ * On x86-64, the Makefile enables AVX-512 for every *_avx512.c, so call these routines only if the
+ * processor supports AVX-512.
  */
 #ifdef __AVX512F__
 

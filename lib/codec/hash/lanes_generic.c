@@ -1,5 +1,6 @@
 /*
- * Instantiates the four-lane hash kernels for the target's baseline instruction set.
+ * Compiles the SIMD hash routines of lanes.h with vectors of four 32-bit lanes and no optional
+ * instructions, so that this version runs on every processor.
  */
 #define LANES 4
 #define KERNEL lanes_generic

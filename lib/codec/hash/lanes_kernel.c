@@ -1,5 +1,6 @@
 /*
- * Selects hash kernels at run time according to the processor's extensions.
+ * Selects at run time which version of the SIMD hash routines to use (AVX-512, AVX2 or generic),
+ * according to what the processor supports.
  */
 #include "codec/hash/lanes_kernel.h"
 

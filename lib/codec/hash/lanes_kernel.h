@@ -1,7 +1,7 @@
 /*
- * Multi-buffer hash kernels, which process one message in each SIMD lane. There is one set for each
- * instruction set, generated from codec/hash/lanes.h. They are used by codec/hash/md5,
- * codec/hash/blake3, codec/digest/digest_many and their tests.
+ * Declares the SIMD routines (kernels) that hash several messages at once, one in each lane of a
+ * vector. There is one set of routines for each instruction set, generated from codec/hash/lanes.h.
+ * They are used by codec/hash/md5, codec/hash/blake3, codec/digest/digest_many and their tests.
  */
 #ifndef CODEC_HASH_LANES_KERNEL_H
 #define CODEC_HASH_LANES_KERNEL_H

@@ -1,6 +1,7 @@
 /*
- * A template for the block loop of a multi-buffer hash. codec/hash/lanes.h includes it once for
- * each algorithm, after defining:
+ * A template for the loop that feeds the 64-byte blocks of several messages, one message per SIMD
+ * lane, to a hash's compression function. codec/hash/lanes.h includes this file once for each
+ * algorithm, after defining:
  *
  *	ROWS              the name of the function to generate
  *	REGISTERS         the number of vectors to interleave

@@ -1,6 +1,6 @@
 /*
- * A template for the MD5 compression function (RFC 1321), with one message in each lane of WORD.
- * The including file defines:
+ * A template for the MD5 compression function (RFC 1321). It is compiled either for scalars or for
+ * SIMD vectors, which hash a separate message in each lane (element). The including file defines:
  *
  *	WORD           a GCC vector of 32-bit words, or uint32_t
  *	MD5_REGISTERS  the number of WORDs to interleave

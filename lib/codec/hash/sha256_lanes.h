@@ -1,7 +1,7 @@
 /*
- * A template for the SHA-256 compression function (FIPS 180-4, section 6.2), with one message in
- * each lane of WORD. The including file defines WORD as a GCC vector of 32-bit words or as
- * uint32_t.
+ * A template for the SHA-256 compression function (FIPS 180-4, section 6.2). The including file
+ * defines the type WORD: either uint32_t to hash one message, or a GCC vector of 32-bit words to
+ * hash a separate message in each SIMD lane (element).
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /*
- * XXH3 update functions for optional instruction sets. Only codec/hash/xxh and the kernels
- * themselves include this header.
+ * Declares the versions of the XXH3 update function that need an optional instruction set, such as
+ * AVX2. Only codec/hash/xxh and the files that define those versions include this header.
  */
 #ifndef CODEC_HASH_XXH_KERNEL_H
 #define CODEC_HASH_XXH_KERNEL_H

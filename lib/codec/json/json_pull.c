@@ -1,7 +1,8 @@
 /*
- * Parses JSON (RFC 8259) one value at a time, without a library. jansson takes 13 us to build the
- * tree of a 256-byte put request, which is longer than the daemon spends on the rest of that
- * request.
+ * Parses JSON (RFC 8259) one value at a time, without building a tree.
+ *
+ * A library would be too slow: jansson takes 13 microseconds to build the tree of a 256-byte put
+ * request, which is longer than paxosd spends on all the rest of that request.
  */
 #include "codec/json/json_pull.h"
 

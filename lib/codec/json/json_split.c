@@ -1,7 +1,8 @@
 /*
- * Extracts top-level objects from lines of JSON or EDN.
+ * Extracts the top-level {...} objects from lines of JSON or of EDN, Clojure's data notation.
  *
- * Finds the end of an object by counting braces outside strings. The caller validates its contents.
+ * Finds the end of an object by counting the braces outside strings. The caller must validate the
+ * object's contents.
  */
 #include "codec/json/json_split.h"
 

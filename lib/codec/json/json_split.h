@@ -1,6 +1,7 @@
 /*
- * Extracts top-level {...} objects from lines of JSON or EDN. A line can contain several objects,
- * an object can span several lines, and the objects can be enclosed in an array.
+ * Extracts the top-level {...} objects from lines of JSON or of EDN, Clojure's data notation, for
+ * the histories that lincheck reads. A line can contain several objects, an object can span several
+ * lines, and the objects can be enclosed in an array.
  *
  *	struct json_split o = JSON_SPLIT_INIT;
  *	while ((outcome = json_split_next(&o, &line, &object)) == JSON_SPLIT_OBJECT)

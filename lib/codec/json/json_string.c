@@ -1,5 +1,6 @@
 /*
- * Escapes JSON strings in two styles: the minimal one of the tools, and that of Go's encoding/json.
+ * Escapes JSON strings in two styles: a minimal style for the output of the tools, and the style of
+ * Go's encoding/json for responses that must look like etcd's.
  */
 #include "codec/json/json_string.h"
 

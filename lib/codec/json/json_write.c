@@ -1,7 +1,8 @@
 /*
  * Writes JSON objects, arrays and values in compact form.
  *
- * Nesting needs no stack: a comma precedes every value that does not follow an opening bracket.
+ * The writer needs no stack of open objects and arrays, only one flag: it writes a comma before
+ * every member or element that does not directly follow an opening bracket.
  */
 #include "codec/json/json_write.h"
 

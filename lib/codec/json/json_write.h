@@ -1,5 +1,6 @@
 /*
- * Writes compact JSON (RFC 8259) to a tool's output or to a buffer, which records any error.
+ * Writes compact JSON (RFC 8259) to a tool's output stream or to a buffer. Errors are not returned,
+ * but recorded in that stream or buffer.
  *
  *	struct json_write j;
  *	json_open(&j, out);
@@ -9,8 +10,8 @@
  *	json_end_array(&j);
  *	json_close(&j);
  *
- * The key is NULL for an element of an array, and for the outermost value. The caller must end
- * what it begins.
+ * Pass NULL as the key for an element of an array, and for the outermost value. The caller must end
+ * every object and array that it begins.
  */
 #ifndef CODEC_JSON_JSON_WRITE_H
 #define CODEC_JSON_JSON_WRITE_H

@@ -1,15 +1,18 @@
 /*
- * Reads and writes the lines of checksum manifests, such as SHA256SUMS. enum manifest_style lists
- * the formats, and enum manifest_encoding the spellings of a digest. A leading backslash marks a
- * line whose file name is escaped. Records can also be NUL-terminated, and are then never escaped.
- * MANIFEST_BAGIT is only written: the reader treats such a line as untagged and does not decode its
- * name.
+ * Reads and writes the lines of checksum manifests, such as SHA256SUMS. The supported line formats
+ * and digest encodings are listed in the enums below.
+ *
+ * A leading backslash marks a line whose file name is escaped. Records can also end in NUL instead
+ * of a newline, and their names are then not escaped. The BagIt format is supported only for
+ * writing: the reader takes such a line for an ordinary "HEX NAME" line, and does not undo the
+ * percent-encoding of its name.
  *
  * A symbolic link is recorded as "# symlink<TAB>NAME<TAB>TARGET", which other tools take for a
  * comment. Both fields are escaped as in codec/tsv.h, also in a NUL-terminated record.
  *
- * The reader skips other comments. It does not parse signed files, because it could disagree with
- * the program that verifies the signature about which text is signed.
+ * The reader skips other comments. It does not accept a manifest that is wrapped in a signature,
+ * because it could disagree with the program that verifies the signature about which text is
+ * signed.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_H
 #define CODEC_MANIFEST_MANIFEST_H

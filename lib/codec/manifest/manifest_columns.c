@@ -1,8 +1,9 @@
 /*
- * Parses the manifest lines of hashdeep and cksum.
+ * Parses the manifest lines that the programs hashdeep and cksum write.
  *
- * Only one digest of a hashdeep line is verified: the one with the lowest enum digest_id, which
- * prefers SHA-256 to SHA-1 and MD5. File names are not escaped and can contain commas.
+ * A hashdeep line can have several digests of one file, but only one of them is verified: the one
+ * whose algorithm comes first in enum digest_id, so SHA-256 is preferred to SHA-1 and MD5. File
+ * names are not escaped and can contain commas.
  */
 #include "codec/manifest/manifest_columns.h"
 

@@ -1,8 +1,8 @@
 /*
  * Parses and formats the textual forms of a digest, such as hexadecimal and base64.
  *
- * Hexadecimal digits are also valid base64, so text that is hexadecimal, or nearly so, is never
- * decoded as base64.
+ * A string of hexadecimal digits can also be valid base64. To avoid misreading a digest, text that
+ * consists entirely or almost entirely of hexadecimal digits is never decoded as base64.
  */
 #include "codec/manifest/manifest_digest.h"
 

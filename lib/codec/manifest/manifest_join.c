@@ -1,9 +1,11 @@
 /*
- * Joins manifest entries that span several lines into single records.
+ * Converts the multi-line checksum entries of `gpg --print-md` and of Windows' CertUtil into single
+ * lines that the manifest parser can read.
  *
- * gpg does not name the algorithm, and half of a SHA-512 looks like a SHA-256. An entry is
- * therefore complete only at the next line that is not made of digits. manifest_read judges
- * whether the digits form a digest.
+ * gpg wraps a long digest over several lines and does not name the algorithm, so the first half of
+ * a SHA-512 looks like a complete SHA-256. An entry therefore ends only at the next line that does
+ * not consist of hexadecimal digits. The manifest parser then checks that the collected digits form
+ * a valid digest.
  */
 #include "codec/manifest/manifest_join.h"
 

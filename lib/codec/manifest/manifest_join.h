@@ -1,10 +1,11 @@
 /*
- * Converts entries that span several lines into single records for manifest_read:
+ * Converts checksum entries that span several lines into single lines that the manifest parser
+ * (manifest_read) can read. Two programs write such entries:
  *
  *	gpg --print-md        "NAME:" and groups of digits, which continue on further lines
  *	CertUtil -hashfile    "SHA256 hash of NAME:", the digest, and a closing line
  *
- * From the first entry in another format on, all lines are passed through unchanged.
+ * Once an entry in any other format has been seen, all further lines are passed through unchanged.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_JOIN_H
 #define CODEC_MANIFEST_MANIFEST_JOIN_H

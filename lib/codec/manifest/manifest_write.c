@@ -1,6 +1,6 @@
 /*
- * Writes manifest lines that are byte-for-byte identical to those of the tool that defines each
- * format.
+ * Writes the lines of checksum manifests. In each format, a line is byte-for-byte identical to what
+ * the program that defines the format, such as sha256sum, would write.
  */
 #include <string.h>
 

@@ -1,8 +1,10 @@
 /*
- * Reads PAR2 packets into a recovery set, and writes a set as packets.
+ * Parses and writes the packets of PAR2 files, which describe a "recovery set": a group of files
+ * that are protected by the same recovery data.
  *
- * Implements the Parity Volume Set Specification 2.0. Files are sorted by ID, compared as 128-bit
- * little-endian integers, and slices are numbered in that order.
+ * Implements the Parity Volume Set Specification 2.0. The files of a set are sorted by their IDs,
+ * which are compared as 128-bit little-endian integers. The slices (blocks) of the files are
+ * numbered in that order.
  */
 #include "codec/manifest/par2.h"
 

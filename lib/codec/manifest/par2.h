@@ -1,16 +1,17 @@
 /*
- * Encodes and decodes PAR2 2.0 packets and the recovery set that they describe. This module
- * performs no I/O.
+ * Encodes and decodes the packets of PAR2 2.0 files, which ckcheck uses to repair damaged files.
+ * The packets describe a "recovery set": a group of files that are protected by the same recovery
+ * data. This module performs no I/O.
+ *
+ * Each file is divided into slices of equal size, which messages and manuals call blocks. The last
+ * slice of a file is padded with zeros.
  *
  * To read a set, process its packets in any order; duplicates are allowed. For each packet, call
  * par2_header_read, verify the packet's hash, and call par2_add. Then call par2_finish. The caller
  * must also skip the packets of other sets, and set set->id if it is needed.
  *
- * To write a set, call par2_add_file for each file, and then par2_split and par2_seal. Fill in each
- * file's md5 and slices before par2_write.
- *
- * Files are divided into slices, which messages and manuals call blocks. The last slice of a file
- * is padded with zeros.
+ * To write a set, call par2_add_file for each file, and then par2_split and par2_seal. Fill in the
+ * MD5 of each file and the checksums of its slices, and then call par2_write.
  */
 #ifndef CODEC_MANIFEST_PAR2_H
 #define CODEC_MANIFEST_PAR2_H

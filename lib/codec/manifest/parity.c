@@ -1,5 +1,6 @@
 /*
- * Encodes and decodes the header and the table of a parity file.
+ * Encodes and decodes the metadata in the RAID-like parity files of `ckcheck parity`: a header, and
+ * a table of the protected files and their block checksums.
  *
  * Counts in a table are validated before memory is allocated for them, so a malicious file cannot
  * cause allocations of more than a few times its own size.

@@ -1,11 +1,14 @@
 /*
- * Encodes and decodes the table of a parity set. The table lists the set's data files and parity
- * files, with a CRC-32C for each block of each file. Every parity file contains two copies of it:
+ * Encodes and decodes the metadata in the RAID-like parity files of `ckcheck parity`. A parity set
+ * is a group of data files and the one or two parity files that protect them. A table lists all
+ * these files, with a CRC-32C for each block of each file. Every parity file contains two copies of
+ * the table:
  *
  *	header, table, zero padding to a multiple of 4096, parity, table, header
  *
- * The parity is PAR2's Reed-Solomon code applied to whole files, with the exponents 0 and 1.
- * Exponent 0 gives the XOR of the files. All integers in the header and table are big-endian.
+ * The parity data is PAR2's Reed-Solomon code applied to whole files. The first parity file uses
+ * exponent 0, which gives the XOR of the data files, and the second uses exponent 1. All integers
+ * in the header and the table are big-endian.
  */
 #ifndef CODEC_MANIFEST_PARITY_H
 #define CODEC_MANIFEST_PARITY_H

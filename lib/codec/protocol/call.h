@@ -1,33 +1,40 @@
 /*
- * The wire protocol of rpc, which multiplexes concurrent remote command calls over one byte stream.
+ * The wire protocol between rpc clients and servers. A call runs one command on the server, and
+ * many calls can share one connection concurrently.
  *
- * Both sides first send CALL_PREAMBLE, whose first byte distinguishes it from HTTP and TLS. Frames
- * follow:
+ * Both sides first send a fixed preamble, whose first byte distinguishes the protocol from HTTP and
+ * TLS. Everything after the preamble is a frame:
  *
- *	type u8, call u32, length u32, payload
+ *	type u8, call number u32, payload length u32, payload
+ *
+ * An ordinary call goes as follows. INPUT, OUTPUT and ERRORS carry the command's stdin, stdout and
+ * stderr, and "..." means any number of frames.
  *
  *	client					server
- *						<- HELLO: once, as call 0
+ *						<- HELLO: once per connection, as call 0
  *	START method, arguments, timeout ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
  *						<- or only REFUSED: the call was not started
  *
- * A job is a call that runs without a client. docs/PROTOCOLS.md describes these exchanges:
+ * A job is a call that runs without a connected client. docs/RPC-JOBS.md describes these exchanges:
  *
  *	SUBMIT, INPUT... INPUT_END ->		<- OUTPUT the job's ID, END
  *	JOB_REQUEST list or show ->		<- JOB..., END
  *	JOB_REQUEST of another action ->	<- JOB, OUTPUT..., ERRORS..., JOB, END
  *
- * The client sends START only after HELLO, so it knows that a server which never greeted it has not
- * received the call. A server that rejects the connection sends REFUSED instead of HELLO.
+ * The client waits for HELLO before it sends START. If the connection fails before HELLO, the
+ * client therefore knows that the server has not received the call. A server that rejects the
+ * connection sends REFUSED instead of HELLO.
  *
- * The client chooses call numbers and never reuses one on a connection. Each of a call's three
- * streams has its own flow control: the sender may have CALL_WINDOW_BYTES plus one frame in flight,
- * and the receiver returns CREDIT for the bytes that it has passed on.
+ * The client chooses the call numbers, and never reuses a number on a connection. Each of a call's
+ * three streams has its own flow control. The receiver sends CREDIT frames to acknowledge the bytes
+ * that it has passed on, and the sender may have at most CALL_WINDOW_BYTES plus one frame
+ * unacknowledged.
  *
- * The call_write functions append a frame to a buffer, whose error records any overflow. The
- * payload decoders return 0 or -EBADMSG, and the spans that they produce are views of the payload.
+ * The call_write functions append a frame to a buffer, and an overflow is recorded as the buffer's
+ * error. The functions that decode a payload return 0 or -EBADMSG, and the spans that they produce
+ * point into the payload.
  */
 #ifndef CODEC_PROTOCOL_CALL_H
 #define CODEC_PROTOCOL_CALL_H
@@ -48,21 +55,21 @@ enum {
 	CALL_ARGUMENTS_MAX = 65536,
 	CALL_METHOD_BYTES_MAX = 96,
 	CALL_KEY_BYTES_MAX = 120,
-	CALL_SCOPE_BYTES = 32, /* opaque; identifies the database of idempotency keys */
-	CALL_SERVER_ID_BYTES = 32, /* opaque; the same for all callers */
+	CALL_SCOPE_BYTES = 32, /* an opaque ID of the server's database of idempotency keys */
+	CALL_SERVER_ID_BYTES = 32, /* an opaque ID of the server, the same for all callers */
 	CALL_CALLER_BYTES_MAX = 272,
 	CALL_REASON_BYTES_MAX = 1024,
 	CALL_JOB_ID_BYTES_MAX = 64,
 	CALL_JOB_BYTES_MAX = 4096, /* payload of JOB and JOB_REQUEST */
-	CALL_JOBS_PER_PAGE = 1000 /* JOB frames in the response to one CALL_JOB_LIST */
+	CALL_JOBS_PER_PAGE = 1000 /* the most JOB frames in a response to CALL_JOB_LIST */
 };
 
 enum call_type {
 	CALL_START = 1,
 	CALL_INPUT,
 	CALL_INPUT_END,
-	CALL_CANCEL, /* sent by the client; the server then sends END */
-	CALL_CREDIT, /* sent by either side */
+	CALL_CANCEL, /* the client cancels the call; the server then sends END */
+	CALL_CREDIT, /* flow control: the receiver of a stream acknowledges bytes */
 	CALL_OUTPUT,
 	CALL_ERRORS, /* the command's standard error */
 	CALL_END,
@@ -77,7 +84,7 @@ enum call_type {
 struct call_frame {
 	enum call_type type;
 	uint32_t call; /* the call number */
-	struct span payload; /* a view of the input */
+	struct span payload; /* points into the bytes that were decoded */
 };
 
 /*
@@ -92,7 +99,7 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 struct call_hello {
 	char scope[CALL_SCOPE_BYTES], server_id[CALL_SERVER_ID_BYTES];
 	uint64_t retention_ms; /* how long the server remembers an idempotency key */
-	char caller[CALL_CALLER_BYTES_MAX + 1]; /* the server's name for the client */
+	char caller[CALL_CALLER_BYTES_MAX + 1]; /* the name by which the server knows the client */
 };
 
 /* Encode or decode a HELLO frame. */
@@ -103,20 +110,29 @@ int call_read_hello(struct span payload, struct call_hello *out)
 struct call_start {
 	struct span method;
 	struct span key; /* idempotency key under which the result is stored; may be empty */
-	/* See call_input_hash. All calls with this key must have the same value. */
+	/*
+	 * The hash of the call's input, from call_input_hash. All calls with the same idempotency
+	 * key must have the same hash.
+	 */
 	uint64_t input_hash;
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
-	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
+	/*
+	 * Set on a retry if an earlier attempt may have started the command. Such a retry is
+	 * allowed only if the method is idempotent or the call has an idempotency key.
+	 */
 	bool is_repeated;
-	bool is_lookup; /* START with a key only: return the key's result, but start nothing */
-	bool is_detached; /* the frame is SUBMIT */
-	/* SUBMIT only: the key is random, and serves only to recognize a repeated submission. */
+	bool is_lookup; /* only fetch the key's stored result; needs a key, and not for SUBMIT */
+	bool is_detached; /* the frame is SUBMIT rather than START, so the call becomes a job */
+	/*
+	 * SUBMIT only: the user gave no idempotency key, so the client has generated a random key,
+	 * which serves only to recognize a repeated submission.
+	 */
 	bool is_key_generated;
 	uint32_t count; /* number of arguments */
 	struct span arguments; /* `count` NUL-terminated strings; see call_argument */
 };
 
-/* Return the input_hash of a call with this complete input. It is 0 only for empty input. */
+/* Return the hash of a call's complete input, for input_hash. It is 0 only for empty input. */
 uint64_t call_input_hash(struct span input);
 
 /*
@@ -142,12 +158,15 @@ int call_read_submit(struct span payload, struct call_start *out)
 	__attribute__((warn_unused_result));
 
 /*
- * Remove the next argument from *rest, which must not be empty, and return it. It is NUL-terminated
- * and has no other NUL.
+ * Return the next argument from *rest, the unread part of call_start.arguments, and advance *rest
+ * past it. *rest must not be empty. The argument contains no NUL, but is followed by one.
  */
 struct span call_argument(struct span *rest);
 
-/* Encode or decode a CREDIT of `bytes` for a stream: 0 is stdin, 1 is stdout and 2 is stderr. */
+/*
+ * Encode or decode a CREDIT frame, which lets the peer send `bytes` more bytes on a stream. Stream
+ * 0 is stdin, 1 is stdout and 2 is stderr.
+ */
 void call_write_credit(struct buf *out, uint32_t call, unsigned stream, uint32_t bytes);
 int call_read_credit(struct span payload, unsigned *stream_out, uint32_t *bytes_out)
 	__attribute__((warn_unused_result));
@@ -157,7 +176,7 @@ struct call_end {
 	bool is_late; /* the deadline expired */
 	bool is_replayed; /* this is the stored result of an earlier call with the same key */
 	bool is_cut; /* the stored output was truncated */
-	bool is_flooded; /* terminated because its input exceeded the server's limit */
+	bool is_flooded; /* the command was stopped because its input exceeded the server's limit */
 };
 
 /* Encode or decode an END frame. */
@@ -194,7 +213,7 @@ struct call_refused {
 	enum call_refusal why;
 	uint32_t retry_ms; /* suggested delay before a retry; 0 if there is none */
 	struct span text; /* additional detail; may be empty */
-	struct span hint; /* the remedy; a frame omits it if it is empty */
+	struct span hint; /* a suggested remedy; omitted from the frame if it is empty */
 };
 
 /*
@@ -209,19 +228,19 @@ int call_read_refused(struct span payload, struct call_refused *out)
 	__attribute__((warn_unused_result));
 
 enum call_job_action {
-	CALL_JOB_LIST = 1, /* one page, newest first; after the job `id` unless that is empty */
+	CALL_JOB_LIST = 1, /* list a page of jobs, newest first, after the job `id` if given */
 	CALL_JOB_SHOW,
-	CALL_JOB_ATTACH, /* follow the job, skipping the first `bytes` of its output */
-	CALL_JOB_TAIL, /* follow the job, skipping all but the last `bytes` of its output so far */
-	CALL_JOB_CANCEL, /* stop the job, and follow it without its output */
-	CALL_JOB_RERUN, /* follow a new copy of the job; equal `bytes` select the same copy */
-	CALL_JOB_RESOLVE /* turn an unknown outcome into a success if `bytes` is 0, or a failure */
+	CALL_JOB_ATTACH, /* send the job's output until it ends, except the first `bytes` */
+	CALL_JOB_TAIL, /* like ATTACH, but start `bytes` before the current end of the output */
+	CALL_JOB_CANCEL, /* stop the job and wait for it to end, without sending its output */
+	CALL_JOB_RERUN, /* run a copy of the job and attach to it; `bytes` identifies the copy */
+	CALL_JOB_RESOLVE /* set an unknown outcome to success if `bytes` is 0, else to failure */
 };
 
 struct call_job_request {
 	enum call_job_action action;
 	struct span id;
-	uint64_t bytes; /* counts both output streams, in the order in which they were spooled */
+	uint64_t bytes; /* depends on the action; an offset counts stdout and stderr together */
 };
 
 /* Encode or decode a JOB_REQUEST frame. The caller must check the ID against its limit. */
@@ -229,11 +248,14 @@ void call_write_job_request(struct buf *out, uint32_t call, const struct call_jo
 int call_read_job_request(struct span payload, struct call_job_request *out)
 	__attribute__((warn_unused_result));
 
-/* The numbers are also stored in the journal. The states after CALL_JOB_RUNNING are final. */
+/*
+ * The states of a job. Their numbers are also stored in the server's journal of jobs. The states
+ * after CALL_JOB_RUNNING are final.
+ */
 enum call_job_state {
 	CALL_JOB_QUEUED = 1,
 	CALL_JOB_RUNNING,
-	CALL_JOB_EXITED, /* the command ran; see `end`, whose is_late means a timeout */
+	CALL_JOB_EXITED, /* the command has ended; see `end`, where is_late means a timeout */
 	CALL_JOB_CANCELED, /* if the command had started, `end` has its status */
 	CALL_JOB_REFUSED, /* the command did not run and will not run */
 	CALL_JOB_UNKNOWN /* the command may have run, but its result was lost */
@@ -241,15 +263,15 @@ enum call_job_state {
 
 struct call_job {
 	struct span id, method, caller;
-	struct span delivery, event; /* of a webhook; otherwise empty */
-	struct span arguments; /* NUL-terminated strings; a last one without NUL is truncated */
+	struct span delivery, event; /* of the webhook request that created the job, or empty */
+	struct span arguments; /* NUL-terminated strings; the last lacks its NUL if truncated */
 	enum call_job_state state;
 	uint64_t submitted_ms, started_ms, ended_ms; /* since the Unix epoch; 0: not yet */
-	struct call_end end; /* of a command that has run */
+	struct call_end end; /* the result, if the command has run */
 	enum call_refusal refusal; /* only for CALL_JOB_REFUSED */
 	struct span reason; /* explains CALL_JOB_REFUSED and CALL_JOB_UNKNOWN; may be empty */
-	uint64_t output_bytes, dropped_bytes; /* output that was spooled, and that was not */
-	uint64_t offset; /* of the output that follows this frame */
+	uint64_t output_bytes, dropped_bytes; /* output that the server has kept, and has dropped */
+	uint64_t offset; /* position in the job's output of the bytes that follow this frame */
 };
 
 /* Encode or decode a JOB frame. The texts must fit in CALL_JOB_BYTES_MAX, which is not checked. */

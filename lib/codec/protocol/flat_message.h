@@ -1,6 +1,7 @@
 /*
- * Reads and writes the fields of a protobuf message without a schema and without copying. It
- * writes only the two wire types that etcd's storage uses: integers (varints) and byte strings.
+ * Reads and writes the fields of a protobuf message by number, without a schema and without
+ * copying, for uses such as the records in etcd's snapshots. Only the two wire types that those
+ * records need can be written: integers (varints) and byte strings.
  */
 #ifndef CODEC_PROTOCOL_FLAT_MESSAGE_H
 #define CODEC_PROTOCOL_FLAT_MESSAGE_H

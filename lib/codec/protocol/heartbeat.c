@@ -1,8 +1,10 @@
 /*
- * Encodes, decodes and authenticates heartbeat frames, and derives their keys.
+ * Encodes, decodes and authenticates the frames of hbmon's heartbeat protocol, and derives the
+ * secret key of each sender from the monitor's key.
  *
- * Every beat carries the sender's name. A monitor that has just started can therefore derive the
- * key to verify it, and a response is never longer than its request, which prevents amplification.
+ * Every heartbeat carries the sender's name, which has two benefits. A monitor that has just
+ * started can derive the sender's key and verify the first heartbeat that it gets. Also, a response
+ * is never longer than its request, which prevents traffic amplification attacks.
  */
 #include "codec/protocol/heartbeat.h"
 

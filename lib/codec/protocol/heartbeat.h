@@ -1,6 +1,7 @@
 /*
- * The wire format of heartbeats, version 2. A frame is sent as one datagram or, since its header
- * contains its length, on a stream. All integers are big-endian.
+ * The wire format, version 2, of the heartbeats that processes send to an hbmon monitor, and of the
+ * related messages. A frame is sent either as one datagram or on a stream, where the size in its
+ * header delimits it. All integers are big-endian.
  *
  *	offset  size  contents
  *	0       2     "HB"
@@ -9,7 +10,7 @@
  *	4       2     flags
  *	6       2     key number
  *	8       8     XXH3 of the sender's name
- *	16      8     incarnation
+ *	16      8     incarnation, a number that changes each time the sender starts
  *	24      8     sequence number or nonce
  *	32      8     send time in microseconds
  *	40      4     interval in microseconds
@@ -18,10 +19,10 @@
  *	48      ...   fields, each with a 16-bit type, a 16-bit size and data
  *	...     16    truncated HMAC-SHA256 of all preceding bytes, or zeros without a key
  *
- * Each sender has its own key, derived from the monitor's key and the sender's name, so a stolen
- * key can impersonate only that sender. The same applies to monitors that query each other. The key
- * number is derived from the key, which lets a monitor tell the old key from the new during a
- * rotation.
+ * Each sender signs with its own secret key, which is derived from the monitor's key and the
+ * sender's name. A stolen key can therefore impersonate only that sender. Monitors that query each
+ * other have derived keys too. The key number is computed from the key, so that a monitor can tell
+ * the old key from the new one while keys are being rotated.
  *
  *	size = heartbeat_sign(&beat, hmac, frame);
  *	r = heartbeat_read(&beat, span_of(frame, size));    // does not authenticate

@@ -1,6 +1,7 @@
 /*
- * Converts the messages of the store's API (proto/api.proto) between JSON and C structs. The
- * encoding follows that of the etcd v3 gateway, because some clients compare the bytes.
+ * Converts the messages of the etcd v3 API (proto/api.proto) between JSON and C structs. The JSON
+ * is encoded as etcd's own HTTP gateway encodes it, because some clients compare responses byte for
+ * byte.
  *
  *	ProtobufCMessage *message;
  *	r = message_read(&api__put_request__descriptor, &body, &arena, &message, &err);
@@ -18,7 +19,7 @@
  * When writing, fields have the names and order of the schema, 64-bit integers are strings, and
  * fields that are 0, false or empty are omitted, except for the selected member of a oneof.
  *
- * Decoded structs are allocated in the arena. The array of an empty list may be NULL.
+ * Decoded structs are allocated in the caller's arena. The array of an empty list may be NULL.
  */
 #ifndef CODEC_PROTOCOL_MESSAGE_H
 #define CODEC_PROTOCOL_MESSAGE_H

@@ -1,7 +1,10 @@
 /*
- * Decodes JSON into structs by following the message descriptor. LIMIT_JSON_DEPTH bounds the
- * recursion. Type errors use the wording of the etcd gateway (grpc-gateway 1 with Go's
- * encoding/json), because clients display them and some compare them.
+ * Decodes the JSON messages of the etcd v3 API into C structs, guided by each message's protobuf-c
+ * descriptor. LIMIT_JSON_DEPTH bounds the recursion.
+ *
+ * The error messages for a value of the wrong type use the wording of etcd's HTTP gateway
+ * (grpc-gateway 1 with Go's encoding/json), because clients display those messages, and some
+ * clients compare them with expected text.
  */
 #include "codec/protocol/message.h"
 

@@ -1,9 +1,10 @@
 /*
- * Encodes structs as JSON by following the message descriptor.
+ * Encodes the messages of the etcd v3 API from C structs into JSON, guided by each message's
+ * protobuf-c descriptor.
  *
- * Every response of the daemon passes through this code, so each field reserves buffer space once
- * and is written in place. KeyValue messages dominate large responses, and have a specialized
- * encoder that bypasses json_write and takes half the time.
+ * Every JSON response of paxosd passes through this code, so speed matters: each field reserves
+ * buffer space once and is written in place. Large responses consist mostly of KeyValue messages,
+ * which have a specialized encoder that bypasses json_write and takes half the time.
  */
 #include <string.h>
 

@@ -1,9 +1,10 @@
 /*
- * Encodes, validates and decodes Protocol Buffers messages.
+ * Encodes, validates and decodes the Protocol Buffers messages of the etcd v3 API.
  *
- * The reader validates the wire format (protobuf.dev/programming-guides/encoding) against the
- * message descriptor in one pass that allocates nothing, and only then lets protobuf-c decode it.
- * LIMIT_PROTOBUF_DEPTH bounds the recursion of both.
+ * The protobuf-c library is not safe on hostile input. A first pass, which allocates nothing,
+ * therefore validates the wire format (protobuf.dev/programming-guides/encoding) against the
+ * message descriptor, and only then does protobuf-c decode the message. LIMIT_PROTOBUF_DEPTH bounds
+ * the recursion of both passes.
  */
 #include "codec/protocol/protobuf.h"
 

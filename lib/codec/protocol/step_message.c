@@ -1,7 +1,9 @@
 /*
- * Encodes and decodes the messages between `once step` and its run.
+ * Encodes and decodes the messages between a `once step` command in a script and the `once` process
+ * that runs the script.
  *
- * The version matters if a runbook upgrades holdfast itself, so that its later steps are newer.
+ * Each message carries a protocol version, because a script may upgrade holdfast itself. Its later
+ * steps then run a newer `once` than the process that they talk to.
  */
 #include "codec/protocol/step_message.h"
 

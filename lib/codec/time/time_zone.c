@@ -1,8 +1,9 @@
 /*
  * Parses TZif files and POSIX TZ strings, and finds a zone's UTC offset at a given time.
  *
- * A zone is a table of transitions, followed by a yearly rule that applies from the last transition
- * on. "Slim" files, which zic writes by default, rely on the rule even for the current year.
+ * A zone consists of a table of the times at which its offset changes, and a yearly daylight saving
+ * rule that applies after the last entry. The rule is needed not just for the distant future: the
+ * "slim" files that zic(8) writes by default rely on it even for the current year.
  */
 #include "codec/time/time_zone.h"
 

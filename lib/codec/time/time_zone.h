@@ -1,9 +1,10 @@
 /*
- * The UTC offsets of a time zone, from a TZif file (RFC 9636) or a POSIX TZ string.
+ * Finds the UTC offset of a time zone at a given time. A zone is parsed from a TZif file (RFC 9636)
+ * or a POSIX TZ string.
  *
- * The C library can work only in the zone that the TZ variable names, and changing the environment
- * is unsafe in a process with threads. Times in this module are Unix times in seconds, and their
- * magnitude must be below 2^60.
+ * The C library is not used, because it can work only in the zone that the TZ variable names, and
+ * changing the environment is unsafe in a process with threads. Times in this module are Unix times
+ * in seconds, and their magnitude must be below 2^60.
  */
 #ifndef CODEC_TIME_TIME_ZONE_H
 #define CODEC_TIME_TIME_ZONE_H

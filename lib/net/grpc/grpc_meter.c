@@ -1,6 +1,9 @@
 /*
- * Limits a client's HTTP/2 frames with a token bucket over the frame headers of RFC 9113, 4.1. They
- * are read here because libnghttp2 has no callback for the frames that it discards.
+ * Protects the gRPC server from floods of HTTP/2 frames, with a token bucket that charges the
+ * client for each frame.
+ *
+ * This module parses the frame headers (RFC 9113, 4.1) itself, because libnghttp2 has no callback
+ * for the frames that it discards.
  */
 #include "net/grpc/grpc_meter.h"
 

@@ -1,9 +1,12 @@
 /*
- * Limits the HTTP/2 frames that a client may send without doing useful work. Private to net/grpc.
+ * Protects the gRPC server from floods of HTTP/2 frames that do no useful work. Private to
+ * net/grpc.
  *
- * Every frame costs credit, including those that libnghttp2 ignores. The client earns credit with
- * time, and with calls and messages in either direction. Floods of any kind therefore end, while
- * the pings, settings and window updates with which gRPC clients follow their data are paid for.
+ * Each connection has a balance of credit. Every frame from the client costs credit, even a frame
+ * that libnghttp2 ignores. The balance grows as time passes, and with each call and each message in
+ * either direction. A flood of any kind therefore uses up the credit, which ends the connection. A
+ * normal gRPC client earns enough for the pings, settings and window updates that accompany its
+ * data.
  */
 #ifndef NET_GRPC_GRPC_METER_H
 #define NET_GRPC_GRPC_METER_H

@@ -1,8 +1,10 @@
 /*
  * Runs the gRPC server, and provides the functions with which handlers respond to calls.
  *
- * The functions for handlers only queue work. Frames are written by a before-sleep hook. Deferred
- * callbacks run from a timer, so that the hooks of other modules see what they have started.
+ * Those functions only queue work. The queued frames are written just before the event loop sleeps,
+ * by a before-sleep hook (net/loop.h). Deferred callbacks to handlers run from a timer instead of
+ * that hook. Any work that such a callback starts is thus seen by the hooks of other modules before
+ * the loop sleeps.
  */
 #include "net/grpc/grpc_server.h"
 

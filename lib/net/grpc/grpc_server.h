@@ -14,9 +14,10 @@
  *	r = grpc_send(call, response);
  *	grpc_finish(call, GRPC_OK, "");                 // the call ends here
  *
- * The server owns a call, which is valid from the call of the handler until grpc_finish, grpc_reset
- * or on_gone. No callback runs inside a function that takes a call. The output of a connection is
- * collected, and written once per loop iteration.
+ * The server owns each struct grpc_call. A call is valid from the moment that the handler receives
+ * it until grpc_finish, grpc_reset or on_gone ends it. Functions that take a struct grpc_call, such
+ * as grpc_send, never run a callback before they return. The output of a connection is collected,
+ * and written once per iteration of the event loop.
  *
  * The http_server's limits, timeouts, TLS policy and draining apply to these connections too.
  */

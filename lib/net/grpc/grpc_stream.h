@@ -1,7 +1,9 @@
 /*
- * The HTTP/2 stream of one call: its queues, flow control and deadlines. Private to net/grpc.
+ * The HTTP/2 stream that carries one gRPC call, with its message queues, flow control and
+ * deadlines. Private to net/grpc.
  *
- * A stream is freed when HTTP/2 has closed it and the handler's call has ended, in either order.
+ * A stream is freed once both of these have happened, in either order: HTTP/2 has closed the
+ * stream, and the call has ended for the application's handler.
  */
 #ifndef NET_GRPC_GRPC_STREAM_H
 #define NET_GRPC_GRPC_STREAM_H

@@ -1,5 +1,6 @@
 /*
- * The encodings of gRPC: the prefix of a message, compression, and the text of a status.
+ * Encodes and decodes parts of gRPC's wire format: the length prefix of a message, gzip-compressed
+ * messages, and the percent-encoded text of a status.
  */
 #ifndef NET_GRPC_GRPC_WIRE_H
 #define NET_GRPC_GRPC_WIRE_H

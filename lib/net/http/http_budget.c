@@ -1,7 +1,9 @@
 /*
- * Accounts for an HTTP server's connections and buffered bytes by source address.
+ * Counts an HTTP server's connections and buffered bytes for each client address, so that the
+ * server can limit the share of one client.
  *
- * Sources are kept in a chained hash table, keyed by address_network.
+ * The counters are kept in a chained hash table. Its key is the client's IPv4 address or IPv6 /64
+ * prefix (address_network).
  */
 #include "net/http/http_budget.h"
 

@@ -1,9 +1,11 @@
 /*
- * Accounts for the memory that an HTTP server holds for its clients: incomplete requests and unsent
- * responses. Private to net/http/http_server.
+ * Accounts for the memory that an HTTP server holds for its clients. There are two limits, or
+ * budgets: one for incomplete requests, and one for unsent responses. Private to
+ * net/http/http_server.
  *
- * A remote address may use at most half of each budget and of the connections. Loopback clients are
- * exempt from that share, because a local user has other ways to exhaust resources.
+ * One remote address may use at most half of each budget, and half of the allowed connections. That
+ * rule does not apply to loopback clients, because a local user has other ways to exhaust
+ * resources.
  */
 #ifndef NET_HTTP_HTTP_BUDGET_H
 #define NET_HTTP_HTTP_BUDGET_H

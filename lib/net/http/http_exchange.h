@@ -1,6 +1,6 @@
 /*
- * The state of a request that is common to net/http/http_client and net/http/http_loop, and
- * private to them.
+ * The state of one outgoing HTTP request that both HTTP clients need. Private to those clients,
+ * net/http/http_client and net/http/http_loop.
  */
 #ifndef NET_HTTP_HTTP_EXCHANGE_H
 #define NET_HTTP_HTTP_EXCHANGE_H

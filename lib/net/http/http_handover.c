@@ -1,9 +1,11 @@
 /*
- * Hands connections of the HTTP server over to an HTTP/2 module, and carries their output.
+ * Lets an HTTP/2 module (net/grpc) take over connections of the HTTP server, and writes that
+ * module's output to them.
  *
  * A connection that has been handed over stays in the state HTTP_HANDED_OVER until it ends.
  *
- * The server calls the module through a table, so that other tools do not link libnghttp2.
+ * The server calls the HTTP/2 module only through function pointers, so that tools without gRPC
+ * need not link libnghttp2.
  */
 #include "net/http/http_handover.h"
 

@@ -1,11 +1,16 @@
 /*
- * Lets another module speak HTTP/2 on the connections of an http_server. A connection is handed
- * over when its first bytes are those of the HTTP/2 preface, with or without TLS.
+ * Lets another module, in practice net/grpc, serve HTTP/2 on the connections of an http_server. The
+ * server hands a connection over to that module if its first bytes are those of the HTTP/2 preface,
+ * with or without TLS.
  *
- * The server keeps the socket, so that its limits, eviction and TLS policy still apply. The module
- * sees the connection as one endless request, the carrier. It may use the carrier's user,
- * is_anonymous, on_gone and on_drained, the functions of http_server.h that describe the client,
- * http_stream_queued_bytes and http_drop.
+ * The server keeps the socket, so its limits, its eviction of connections and its TLS policy still
+ * apply. The HTTP/2 module sees the whole connection as one endless struct http_request, which is
+ * called the carrier. Of the interface in http_server.h, the module may use these parts with a
+ * carrier:
+ *
+ * - the members user, is_anonymous, on_gone and on_drained;
+ * - the functions that describe the client, such as http_peer_address;
+ * - http_stream_queued_bytes and http_drop.
  */
 #ifndef NET_HTTP_HTTP_HANDOVER_H
 #define NET_HTTP_HTTP_HANDOVER_H

@@ -1,9 +1,11 @@
 /*
- * Recognizes the names of this host in a Host header, as a defense against DNS rebinding.
+ * Checks that the Host header of a request names this host, to protect a local HTTP server from DNS
+ * rebinding.
  *
- * The owner of a web page can make the page's name resolve to 127.0.0.1. The browser then lets the
- * page read the responses of a local server, and sends no Origin header with a GET. Such a request
- * differs from a legitimate one only by its Host, which is a name that the attacker controls.
+ * In that attack, the owner of a web page makes the page's host name resolve to 127.0.0.1. The
+ * visitor's browser then lets the page read the responses of a local server, and sends no Origin
+ * header with a GET. The server can recognize such a request only by its Host header, which
+ * contains the attacker's host name.
  */
 #ifndef NET_HTTP_HTTP_HOST_H
 #define NET_HTTP_HTTP_HOST_H

@@ -1,10 +1,13 @@
 /*
- * Sends the HTTP requests of receivers and probes, with libcurl on net/loop. It is separate
- * from net/http/http_client, which defines requests and outcomes, so that short-lived tools need
- * not load libuv.
+ * An asynchronous HTTP client, built on libcurl and the event loop (net/loop). hbmon uses it to
+ * send alerts and to run health checks (probes).
  *
- * A proxy may itself respond to an http request, typically with a status of 500 or more if it has
- * lost the server. Such a status therefore does not tell whether the server has seen the request.
+ * The types for requests and outcomes come from net/http/http_client. The two clients are separate
+ * modules so that short-lived tools, which use http_client, need not load libuv.
+ *
+ * If a plain http request goes through a proxy, the response may come from the proxy itself,
+ * typically with a status of 500 or more if the proxy has lost its connection to the server. Such a
+ * status therefore does not tell whether the server has seen the request.
  */
 #ifndef NET_HTTP_HTTP_LOOP_H
 #define NET_HTTP_HTTP_LOOP_H

@@ -1,8 +1,8 @@
 /*
- * Parses HTTP/1.x requests incrementally.
+ * Parses HTTP/1.x requests incrementally, with llhttp or http-parser.
  *
- * Wraps the parser library and records offsets instead of pointers. A request that arrives in one
- * read is never copied, and one that arrives in pieces can live in a buffer that moves.
+ * The parts of a request are recorded as offsets instead of pointers, so the caller's buffer may
+ * move while the request arrives in pieces. A request that arrives in one read is never copied.
  */
 #include "net/http/http_parse.h"
 

@@ -1,6 +1,6 @@
 /*
- * Parses the URLs of stores, and formats their request headers. Private to
- * net/http/http_client.
+ * Parses the URL of an HTTP request to a store, and formats the request line and headers. Private
+ * to net/http/http_client.
  */
 #ifndef NET_HTTP_HTTP_TARGET_H
 #define NET_HTTP_HTTP_TARGET_H

@@ -1,5 +1,6 @@
 /*
- * Counts the failures of a mirror, and delays the requests that follow them.
+ * Implements the retry policy for downloads from a mirror (a directory on a web server): counts the
+ * mirror's failures, delays further requests with exponential backoff, and decides when to give up.
  */
 #include "net/http/mirror.h"
 

@@ -1,9 +1,14 @@
 /*
- * A directory on a web server, with the record of failures that concurrent downloads from it share.
+ * Decides when a failed download from a mirror is retried, and when to give up. A mirror is a
+ * directory on a web server from which ckcheck downloads files. Concurrent downloads from one
+ * mirror share one record of its failures.
  *
- * This module decides when a request is repeated, and when a run stops trying. A failure pauses the
- * mirror, and three in a row drop it. In a run that has a struct mirror_patience, temporary
- * failures drop no mirror; the run instead stops waiting after a minute without progress.
+ * After a failure, requests to the mirror pause for a while. After three failures in a row, the
+ * mirror is dropped, which means that it gets no more requests.
+ *
+ * A caller that should keep trying, such as `ckcheck fetch`, uses a struct mirror_patience.
+ * Temporary failures then never drop a mirror; instead, the caller gives up after a minute without
+ * progress on any mirror.
  */
 #ifndef NET_HTTP_MIRROR_H
 #define NET_HTTP_MIRROR_H

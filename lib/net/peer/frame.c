@@ -1,7 +1,8 @@
 /*
- * Encodes and decodes the frames and the hellos that cluster members exchange.
+ * Encodes and decodes the frames (messages) that cluster members exchange, including the hello
+ * frame with which each side of a connection identifies itself.
  *
- * The CRC covers the frame's sequence number, header and payload.
+ * Each frame ends with a CRC, which covers the frame's sequence number, header and payload.
  */
 #include "net/peer/frame.h"
 

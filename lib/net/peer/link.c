@@ -1,21 +1,27 @@
 /*
- * Performs the handshake on one connection between cluster members, and then carries its frames.
+ * Implements a link, which is one connection between two cluster members: performs the handshake,
+ * and then sends and receives frames (messages).
  *
- * The handshake:
+ * The handshake has these steps:
  *
- * - With a key, TLS proves that both sides know it. TLS does not say which member the peer is, and
- *   a connection could even be reflected to its origin, so the hellos name both members.
- * - Both sides send HELLO, and answer an acceptable HELLO with READY.
- * - READY carries the sender's evidence about the recipient's data directory. The recipient checks
- *   it, because only the recipient knows its latest generation, and sends LOST if it disagrees.
- * - Otherwise, BEGIN follows when the side starts participating.
+ * - If the cluster has a secret key, TLS proves that both sides know it.
+ * - Each side sends a HELLO frame, which names both members. TLS alone does not say which member
+ *   the peer is, and an attacker could even route a connection back to the member that opened it.
+ * - Each side answers an acceptable HELLO with READY. READY says what the sender remembers of the
+ *   recipient's data directory (the "evidence" of core/cluster/incarnations.h).
+ * - The recipient compares that evidence with its directory, because only the recipient knows the
+ *   directory's current version. If the directory was lost or rolled back, the recipient sends
+ *   LOST.
+ * - Otherwise, each side sends BEGIN when it starts to take part in the cluster.
  *
- * A side has a session once it has both sent and received BEGIN. Each side sends BEGIN before any
- * application frame, so no frame of a session is missed.
+ * Once a side has both sent and received BEGIN, it has a session, in which the application
+ * exchanges frames. Each side sends BEGIN before any application frame, so no frame of a session is
+ * missed.
  *
- * A renewal is a second link that takes over the session instead of sending BEGIN. Each side sends
- * SWITCH as its last frame on the old link, and reads from the renewal only after it has received
- * the other side's SWITCH, so the frames of the session stay in order.
+ * A session can move to a new link, called a renewal, as when the secret key is replaced. No BEGIN
+ * is sent on a renewal. Each side sends SWITCH as its last frame on the old link, and reads from
+ * the renewal only after it has received the other side's SWITCH, so the session's frames stay in
+ * order.
  */
 #include "net/peer/link.h"
 

@@ -1,9 +1,9 @@
 /*
- * One connection between two cluster members: handshake, authentication and buffering. Private to
- * net/peer/peer, which decides which links should exist.
+ * A link is one connection between two cluster members. This module handles its handshake,
+ * authentication and buffering. Private to net/peer/peer, which decides which links should exist.
  *
- * If the cluster has a key, the connection uses TLS 1.3 with that pre-shared key, and no frame is
- * read before the TLS handshake is complete.
+ * If the cluster has a secret key, the link uses TLS 1.3 with that pre-shared key, and no message
+ * is read before the TLS handshake is complete.
  */
 #ifndef NET_PEER_LINK_H
 #define NET_PEER_LINK_H

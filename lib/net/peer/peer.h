@@ -1,16 +1,19 @@
 /*
- * Maintains sessions between the members of a cluster.
+ * Connects the members of a paxosd cluster to each other, and carries their messages (frames).
  *
- * Of two members, the one with the higher ID connects, and retries indefinitely. After a while
- * without a link the other one connects too, because the first may not know about it yet. For the
- * same reason, an unlisted member is accepted if it has the right cluster ID and key.
+ * Two members exchange frames in a numbered session, which runs over a connection (a link). Within
+ * a session, frames arrive in order and exactly once. If that cannot be ensured, the session is
+ * reported as down, and a new one begins with a different number. If one side ends a session, the
+ * other side soon ends it too.
  *
- * With keys, every link uses TLS 1.3 with a pre-shared key. If tls_credentials_replace removes the
- * key of a link, its session ends, and the members reconnect immediately. peer_net_renew avoids
- * even that interruption.
+ * Of two members, the one with the higher ID connects, and retries indefinitely. That member may
+ * not yet know that the other has joined the cluster, so the member with the lower ID also connects
+ * after a while without a link. For the same reason, a connection from an unknown member is
+ * accepted if it has the right cluster ID and secret key.
  *
- * A session is never up on only one side for long. Frames arrive in order and exactly once, or else
- * the session is reported as down and a new one begins, with a different number.
+ * If the cluster has secret keys, every link uses TLS 1.3 with a pre-shared key. If
+ * tls_credentials_replace removes the key that a link uses, the session ends, and the members
+ * reconnect immediately. To change keys without that interruption, use peer_net_renew.
  *
  *	net = peer_net_new(&config);
  *	r = peer_net_listen(net, &list, &bound, &err);
@@ -18,8 +21,9 @@
  *	...config.on_link(arg, 2, session, true)...
  *	peer_send(net, 2, session, type, parts, count);
  *
- * A before-sleep hook sends the frames of each loop iteration in one write per link, so create the
- * peer_net after registering any hooks that send. Callbacks never run inside peer_send.
+ * The frames of each loop iteration are sent in one write per link, by a before-sleep hook
+ * (net/loop.h). Hooks run in order of registration, so create the peer_net after registering any
+ * hooks that send frames. Callbacks never run inside peer_send.
  */
 #ifndef NET_PEER_PEER_H
 #define NET_PEER_PEER_H

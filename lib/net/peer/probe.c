@@ -1,7 +1,9 @@
 /*
- * Probes for another process that runs with this member's identity.
+ * Detects whether another process is already running as this cluster member, by connecting to an
+ * address and checking the member ID with which that address answers.
  *
- * The probe has its own loop, so that the caller's timers cannot contact a peer in the meantime.
+ * The probe runs on a private event loop. Running the caller's loop would also fire the caller's
+ * timers, which could contact other members before the check is complete.
  */
 #include "net/peer/probe.h"
 

@@ -1,8 +1,10 @@
 /*
- * Detects another process that runs with this member's identity.
+ * Detects whether another process is already running as this cluster member, by connecting to an
+ * address and checking the member ID with which that address answers.
  *
- * The probe ends the handshake after the hellos, so it changes no session and no evidence. The
- * other process logs it as a refused connection.
+ * The probe disconnects as soon as the two sides have exchanged their IDs. It therefore affects
+ * neither the sessions of the other process nor what that process remembers about the members' data
+ * directories. The other process logs the probe as a refused connection.
  */
 #ifndef NET_PEER_PROBE_H
 #define NET_PEER_PROBE_H

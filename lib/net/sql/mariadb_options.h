@@ -1,5 +1,6 @@
 /*
- * Passes the settings of a parsed option file to a libmariadb handle.
+ * Applies the settings from a parsed MariaDB option file, such as ~/.my.cnf, to a libmariadb
+ * connection handle.
  */
 #ifndef NET_SQL_MARIADB_OPTIONS_H
 #define NET_SQL_MARIADB_OPTIONS_H

@@ -3,13 +3,16 @@
  *
  * MariaDB does not infer the type of a parameter, so the client must choose one:
  *
- * - Text is a string, even if it consists of digits. The server compares a string with an integer
- *   or decimal column exactly, whereas the number 7 would match both the texts '7' and '007'.
- * - A number is an integer or a decimal, because arithmetic with a string uses floating point.
- * - Bytes that are not UTF-8 are a BLOB.
+ * - Text is sent as a string, even if it consists of digits. The server compares a string exactly
+ *   with an integer or decimal column. If the text '7' were sent as a number, it would match both
+ *   '7' and '007' in a text column.
+ * - A number is sent as an integer or a decimal, because the server would use floating point for
+ *   arithmetic on a string.
+ * - Bytes that are not valid UTF-8 are sent as a BLOB.
  *
- * The server converts '1 OR x' to 1 and 'abc' to 0 with only a warning, unless the statement
- * changes data in strict mode. These warnings are therefore treated as errors.
+ * Where it needs a number, the server converts the string '1 OR x' to 1 and 'abc' to 0. It gives
+ * only a warning for that, unless the statement changes data in strict mode. This module therefore
+ * treats such warnings as errors.
  */
 #include "net/sql/mariadb_values.h"
 

@@ -1,6 +1,7 @@
 /*
- * Converts the parameters, rows and warnings of MariaDB statements. Private to the driver. No
- * function uses the network.
+ * Converts the parameters, result rows and warnings of SQL statements between the types of
+ * net/sql/sql.h and those of libmariadb. Private to the MariaDB driver, net/sql/sql_mariadb.c. No
+ * function here uses the network.
  */
 #ifndef NET_SQL_MARIADB_VALUES_H
 #define NET_SQL_MARIADB_VALUES_H

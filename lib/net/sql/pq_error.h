@@ -1,5 +1,6 @@
 /*
- * Turns the error messages of libpq into single lines, for stores and participants.
+ * Condenses the multi-line error messages of libpq, PostgreSQL's client library, into single lines.
+ * Both postgres:// stores and the participants of tpc-coord use it.
  */
 #ifndef NET_SQL_PQ_ERROR_H
 #define NET_SQL_PQ_ERROR_H

@@ -1,12 +1,19 @@
 /*
- * Sends commands and their parameters to PostgreSQL as a pipeline, and passes on their results.
+ * Sends SQL statements and their parameters to PostgreSQL in libpq's pipeline mode, and passes on
+ * their results.
  *
- * The server infers the type of each parameter, and parses a value in text format as that type. For
- * bytea, it would remove escapes and convert the encoding, and text format cannot carry NUL. Binary
- * format is exact for bytea, but would reinterpret the bytes for a number.
+ * Each parameter must be sent in either text or binary format, and the right choice depends on its
+ * type, which the server infers:
  *
- * ASCII without NUL and backslashes means the same for every type. A command with any other value
- * starts a new batch, and the previous batch ends by asking for the types of its parameters.
+ * - A bytea needs binary format. In text format, the server would remove backslash escapes and
+ *   convert the encoding, and the value could not contain NUL.
+ * - Other types need text format. In binary format, the server would take the digits of a number
+ *   for its internal representation.
+ *
+ * A value that is ASCII without NUL or backslashes is safe in text format for every type. If a
+ * statement has any other value, the client must know the types first. It therefore ends the
+ * current batch of statements with a request for those types, and sends that statement in the next
+ * batch.
  */
 #include "net/sql/pq_pipeline.h"
 

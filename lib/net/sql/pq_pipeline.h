@@ -1,9 +1,10 @@
 /*
- * Sends the commands of a call to PostgreSQL as a pipeline, and passes their results to the
- * session. Private to the driver, which reads the results and handles errors.
+ * Sends a list of SQL statements with parameters (the commands of a struct sql_call) to PostgreSQL
+ * in libpq's pipeline mode, and passes their results to the struct sql_session. Private to the
+ * PostgreSQL driver, net/sql/sql_postgres.c, which reads the results from libpq and handles errors.
  *
- * The commands are sent in batches, each of which ends with a synchronization point. Most calls
- * need one batch, and therefore one round trip.
+ * The statements are sent in batches, each of which ends with a synchronization point of the
+ * pipeline. Most lists need only one batch, and therefore one round trip.
  */
 #ifndef NET_SQL_PQ_PIPELINE_H
 #define NET_SQL_PQ_PIPELINE_H

@@ -1,6 +1,9 @@
 /*
- * Tracks the current call of a database session, and delivers its rows and result for any driver.
- * on_answer always runs from the loop, never inside `run`, so callers need not handle reentrancy.
+ * Implements the part of a database session that the PostgreSQL and MariaDB drivers share: tracks
+ * the request in progress, and delivers its rows and its result to the caller.
+ *
+ * The result callback, on_answer, always runs from the event loop, and never inside the function
+ * that starts the request (`run`), so callers need not handle reentrancy.
  */
 #include "net/sql/sql_session.h"
 

@@ -1,6 +1,8 @@
 /*
- * The state shared by the drivers of net/sql/sql.h: the current call, its result, and the polling
- * of the socket. Private to the drivers, each of which embeds a session as its first member.
+ * The part of a database session that is the same for the PostgreSQL and MariaDB drivers of
+ * net/sql/sql.h: the request in progress (a struct sql_call), its result, and the polling of the
+ * socket. Private to those drivers. Each driver's own session struct starts with a struct
+ * sql_session.
  */
 #ifndef NET_SQL_SQL_SESSION_H
 #define NET_SQL_SQL_SESSION_H

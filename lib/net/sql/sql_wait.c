@@ -1,10 +1,15 @@
 /*
- * Waits on the socket of a database library, and moves the library past silent addresses.
+ * Waits on the socket of a database library (libpq or libmariadb), and makes the library skip
+ * addresses that do not respond while it is connecting.
  *
- * libpq and libmariadb try addresses in order, but have no timeout in non-blocking mode. Shutting
- * down a socket in its TCP handshake makes them go on to the next address. Neither reveals whether
- * there is one, so if the library fails instead, it starts over. Silence therefore never ends an
- * attempt before its deadline. Each round waits longer, so that a slow network works too.
+ * Both libraries try a host's addresses in order, but have no timeout in non-blocking mode. If a
+ * TCP handshake takes too long, this module shuts down the socket, which makes the library go on to
+ * the next address.
+ *
+ * Neither library reveals whether another address remains. If the library fails after such a
+ * shutdown, this module therefore starts again with the first address. An unresponsive address thus
+ * never ends the attempt before its deadline. Each new round allows more time per address, so that
+ * a slow network works too.
  */
 #include "net/sql/sql_wait.h"
 

@@ -1,6 +1,7 @@
 /*
- * Blocking waits on the socket of a database library. While connecting, they keep a silent address
- * from hiding the next one.
+ * Blocks until the socket of a database library (libpq or libmariadb) is ready, or a deadline
+ * passes. While the library is connecting, this module also makes it move on from an address that
+ * does not respond to the host's next address.
  */
 #ifndef NET_SQL_SQL_WAIT_H
 #define NET_SQL_SQL_WAIT_H

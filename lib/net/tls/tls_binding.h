@@ -1,5 +1,8 @@
 /*
- * Connects a session to its credentials. Private to net/tls.
+ * Ties one TLS session to the credentials (certificates or pre-shared keys) that it uses. The
+ * binding holds the session's SSL object, and records which key or certificate the peer has
+ * presented, so that the peer can be checked again after the credentials are reloaded. Private to
+ * net/tls.
  */
 #ifndef NET_TLS_TLS_BINDING_H
 #define NET_TLS_TLS_BINDING_H

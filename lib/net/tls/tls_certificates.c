@@ -1,9 +1,10 @@
 /*
  * Loads certificates, private keys and revocation lists, and checks for expiry and revocation.
  *
- * Each file is read once and parsed from memory, which gives precise error messages and allows a
- * shell's <(...). Files that would make every handshake fail are refused here, so that a reload
- * keeps the working credentials instead.
+ * Each file is read once and parsed from memory, which gives precise error messages, and allows the
+ * file to be a pipe, such as a shell's <(...). Files that would make every handshake fail are
+ * refused when they are loaded, so that a daemon that reloads them keeps its old, working
+ * credentials.
  */
 #include "net/tls/tls_certificates.h"
 

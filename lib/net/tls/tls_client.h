@@ -1,6 +1,7 @@
 /*
- * The credentials of a client that may run for longer than its certificates last. They are loaded
- * on first use, and loaded again for a new connection if one of their files has changed.
+ * Keeps the TLS credentials of a client up to date, because a client may run for longer than its
+ * certificates are valid. The credentials are loaded on first use, and loaded again before a new
+ * connection if one of their files has changed.
  *
  *	c = tls_client_new(&options, "http/1.1");
  *	r = tls_client_credentials(c, &credentials, &err);      // before each connection

@@ -1,12 +1,14 @@
 /*
- * Builds TLS contexts from certificates or pre-shared keys, and binds sessions to them.
+ * Builds libssl contexts from certificates or pre-shared keys, and creates the SSL object of each
+ * session from them.
  *
- * A shared key is a TLS 1.3 external pre-shared key (RFC 8446, 4.2.11), which libssl models as a
- * resumed session. Its identity is derived from the key, so that a server can select among several.
- * The handshake includes a Diffie-Hellman exchange, so a stolen key does not decrypt past traffic.
+ * A shared secret key is used as a TLS 1.3 external pre-shared key (RFC 8446, 4.2.11), which libssl
+ * treats as a resumed session. The identity that the client sends for the key is derived from the
+ * key itself, so that a server can select among several keys. The handshake includes a
+ * Diffie-Hellman exchange, so a stolen key does not decrypt past traffic.
  *
- * libssl's callbacks read the current credentials through the session's binding, because a reload
- * can happen in the middle of a handshake.
+ * The credentials can be reloaded in the middle of a handshake. libssl's callbacks therefore look
+ * up the current credentials each time, through the session's struct tls_binding.
  */
 #include "net/tls/tls_credentials.h"
 

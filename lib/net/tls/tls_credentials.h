@@ -1,6 +1,7 @@
 /*
- * The credentials and the policy of one side of TLS connections: either certificates, with TLS 1.2
- * or 1.3, or pre-shared keys, with TLS 1.3. libssl is loaded on first use.
+ * Loads and holds the credentials with which a TLS client or server authenticates itself and
+ * verifies its peers. Credentials are either certificates, for TLS 1.2 or 1.3, or pre-shared keys,
+ * for TLS 1.3. libssl is loaded on first use.
  *
  * A daemon reloads its credentials by opening new ones and swapping them in, so a failure leaves
  * the old ones in use:
@@ -9,7 +10,8 @@
  *	if (r == 0)
  *		tls_credentials_replace(current, fresh);
  *
- * Sessions are never resumed, so every connection presents a credential that is valid now.
+ * TLS session resumption is not used, so every connection must present a credential that is
+ * currently valid.
  */
 #ifndef NET_TLS_TLS_CREDENTIALS_H
 #define NET_TLS_TLS_CREDENTIALS_H

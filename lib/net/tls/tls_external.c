@@ -1,8 +1,9 @@
 /*
- * Applies a client's TLS credentials to a connection that another library makes.
+ * Applies a client's TLS credentials to a connection that another library, such as libcurl, makes
+ * with libssl, and records why TLS has failed on that connection.
  *
  * The other library reduces libssl's errors to a few codes, and frees the connection before it
- * reports them. A failure is therefore recorded as it happens, in libssl's info callback.
+ * reports them. This module therefore records a failure as it happens, in libssl's info callback.
  */
 #include "net/tls/tls_external.h"
 

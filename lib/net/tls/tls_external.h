@@ -1,7 +1,7 @@
 /*
- * Applies a client's certificates and TLS policy to a connection that another library makes with
- * libssl, and explains its failure in the terms of net/tls/tls_session. That library must verify
- * the host name.
+ * Applies a client's certificates and TLS policy to a connection that another library, such as
+ * libcurl, makes with libssl. If TLS fails on that connection, this module reports the same errors
+ * and messages as net/tls/tls_session. The other library must verify the host name itself.
  */
 #ifndef NET_TLS_TLS_EXTERNAL_H
 #define NET_TLS_TLS_EXTERNAL_H

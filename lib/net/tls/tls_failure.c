@@ -2,7 +2,8 @@
  * Translates the errors of libssl into messages that say what to fix.
  *
  * A failure is one of three kinds: this side refused the peer's certificate, the peer sent an
- * alert, or libssl found a protocol error. Each message continues "the client" or "the server".
+ * alert, or libssl found a protocol error. The texts in this file are the ends of sentences: "the
+ * client" or "the server" is put in front of them.
  */
 #include "net/tls/tls_failure.h"
 

@@ -1,5 +1,6 @@
 /*
- * Explains why libssl has ended a session, in terms that say what to fix. Private to net/tls.
+ * Translates the libssl error that has ended a TLS session into a message that tells the user what
+ * to fix. Private to net/tls.
  */
 #ifndef NET_TLS_TLS_FAILURE_H
 #define NET_TLS_TLS_FAILURE_H

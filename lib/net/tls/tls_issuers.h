@@ -1,6 +1,7 @@
 /*
- * Counts a server's verified clients by the issuer of their certificates, which shows whether a CA
- * is still in use. The table is bounded, and an issuer keeps its entry once it has one.
+ * Counts a TLS server's verified clients by the issuer of their certificates, so that an operator
+ * can see whether a CA is still in use. The table has a fixed size, and its entries are never
+ * removed.
  */
 #ifndef NET_TLS_TLS_ISSUERS_H
 #define NET_TLS_TLS_ISSUERS_H

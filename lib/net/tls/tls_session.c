@@ -1,12 +1,14 @@
 /*
  * Performs the TLS handshake on a non-blocking socket, and encrypts and decrypts its data.
  *
- * libssl reads from and writes to a memory BIO over two buffers of the session. Unlike those of
- * BIO_s_mem, the buffers are released whenever they are empty, so an idle session holds none.
+ * libssl does not touch the socket: it reads and writes two buffers of the session, through a
+ * custom BIO. Unlike with BIO_s_mem, the buffers are freed whenever they are empty, so an idle
+ * session holds none.
  *
- * A write encrypts one piece at a time. If the socket does not take all of a piece, the caller is
- * told that its bytes were not written, and so keeps them queued and waits for the socket. When the
- * caller presents them again, they are counted without being encrypted a second time.
+ * A write encrypts the caller's data one piece at a time. If the socket accepts only part of an
+ * encrypted piece, the session keeps the rest, but reports the whole piece as not written. The
+ * caller therefore keeps that data queued, and waits until the socket is writable. When the caller
+ * passes the same data again, the session counts it as written without encrypting it a second time.
  */
 #include "net/tls/tls_session.h"
 
