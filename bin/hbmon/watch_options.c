@@ -73,7 +73,7 @@ const struct opt watch_options[] = {
 		 "verify the canary with the system's CAs instead of the TLS options",
 		 .is_reloadable = true),
 	OPT_TEXT("hook", 0, watch_config, hooks.hook, "COMMAND",
-		 "run this shell command when a sender becomes up, down or left",
+		 "run this shell command when a sender, job or probe becomes up, down or left",
 		 .is_reloadable = true),
 	OPT_DURATION("hook-timeout", 0, watch_config, hooks.hook_timeout_ms, "TIME", 1, 86400000,
 		     "terminate a hook and its children after this time (default: 30s)",

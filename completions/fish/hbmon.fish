@@ -135,7 +135,7 @@ complete -c hbmon -n '__hbmon_types watch -ge 0' -l observers -x -d 'other monit
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l quorum -x -d 'monitors that must miss a sender before it is down (default: a majority)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l canary -x -d 'probe target that responds whenever the network works'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l canary-public -d 'verify the canary with the system\'s CAs instead of the TLS options'
-complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook -x -d 'run this shell command when a sender becomes up, down or left'
+complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook -x -d 'run this shell command when a sender, job or probe becomes up, down or left'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l hook-timeout -x -d 'terminate a hook and its children after this time (default: 30s)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l flap-half-life -x -d 'half-life of the flap penalty; 0 disables flap suppression (default: 15m)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
