@@ -41,22 +41,27 @@
  * Only now does A's host apply x and respond to the client. If A then fails and C returns, C cannot
  * be elected without x, because B does not vote for a log that is behind its own.
  *
- * If records that were durable are missing when the host replays them at startup, the member has
- * forgotten its promises: its votes and the entries that it acknowledged. The remaining records
- * sometimes reveal this, for example through an entry whose epoch was never promised. Such a member
- * must not start, because other members may have counted its vote. Replace it with a new member.
+ * At startup, the host replays the stored records to the core. If records that were once durable
+ * are missing, the member has forgotten its promises: its votes, and the entries that it
+ * acknowledged. Other members may have relied on those promises, so the member must not start;
+ * replace it with a new member. ops->check_invariants detects such a loss only if the remaining
+ * records contradict each other, for example if the log has an entry of an epoch that, according to
+ * the records, the member never reached.
  *
- * The host owns the payloads of entries, which are also called blobs or bodies. The core stores
- * pointers to them and never copies them, so the host must keep them valid:
+ * The payload of an entry (struct core_blob, also called its blob or body) belongs to the host. The
+ * core stores only a pointer to each payload, so the host must not free a payload too early:
  *
- * - A blob passed in an event must stay valid until the step is complete, that is, until out.more
- *   is false.
- * - A blob referenced by a CORE_PERSIST must stay valid until a later record replaces its index, a
- *   CORE_TRIM covers it, or it is more than config.window entries before the last entry.
+ * - A payload that the host passes in an event must stay valid until the step is complete, that is,
+ *   until out.more is false.
+ * - If the core asks the host to store the payload (CORE_PERSIST), the payload must stay valid
+ *   until one of three things happens: a later record replaces the entry at that index; a CORE_TRIM
+ *   effect lets the host delete the entry; or the entry falls more than config.window entries
+ *   behind the end of the log.
  *
- * A new leader may propose an old value again, so the epoch of a committed entry can differ from
- * the epoch in which it was accepted, and can differ between members. Hosts must identify their
- * proposals by payload.
+ * To find out whether its proposal was committed, a host must compare the payload of the committed
+ * entry with the payload that it proposed. Comparing epochs does not work, because a new leader may
+ * propose an earlier leader's entry again in its own epoch. The epoch of a committed entry can
+ * therefore differ from the epoch in which the proposal was accepted, and even between members.
  */
 #ifndef CORE_CONSENSUS_CORE_H
 #define CORE_CONSENSUS_CORE_H

@@ -1,12 +1,16 @@
 /*
- * Tracks the write-ahead log records that a consensus core has asked its host to store, but that
- * are not yet durable. The queue holds each record's sequence number (seq) and the index of its
- * last entry, from which the core learns how much of its log is durable. A zeroed struct records is
- * an empty queue.
+ * A queue with which a consensus core (core.h) tracks how much of its log is on disk.
  *
- * If the queue is full, a new record is tracked together with the previous record, and both count
- * as durable when the new record is. The core cannot delay the write instead, because it must pass
- * a payload to CORE_PERSIST in the same step in which it received that payload.
+ * The core asks its host, the code that performs its I/O, to write log entries as write-ahead log
+ * records. The host later reports the sequence number (seq) up to which the records are durable.
+ * For each record that is not yet durable, the queue holds its seq and the log index of its last
+ * entry, and so translates the reported seq into a log index. A zeroed struct records is an empty
+ * queue.
+ *
+ * If the queue is full, a new record shares the last element with the previous record, which then
+ * counts as durable only when the new record does. The core cannot postpone the write until the
+ * queue has room: the payload of an entry is valid only during the step in which the core receives
+ * it, unless the core asks the host to store it (CORE_PERSIST) in that step.
  */
 #ifndef CORE_CONSENSUS_RECORDS_H
 #define CORE_CONSENSUS_RECORDS_H

@@ -4,8 +4,11 @@
  *
  * Within one boot, the clock advances with the host's uptime, so setting the wall clock changes no
  * lease. When the store is first used under another boot ID, the clock continues from the store's
- * last commit, plus the wall-clock time that has passed since. A container with its own boot ID
- * looks like a reboot, but is therefore harmless.
+ * last commit, plus the wall-clock time that has passed since.
+ *
+ * A container can have its own boot ID, so the store can mistake a call from a container for a
+ * reboot. That mistake is harmless: the clock still advances by the time that has passed since the
+ * last commit, and only measures that time with the wall clock instead of the uptime.
  */
 #ifndef CORE_KV_STORE_CLOCK_H
 #define CORE_KV_STORE_CLOCK_H

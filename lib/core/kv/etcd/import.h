@@ -1,9 +1,12 @@
 /*
- * Builds a store from an etcd snapshot. The store has exactly the snapshot's revision, compacted
- * revision, history, leases, users, roles and passwords. The snapshot is untrusted input.
+ * Builds a key-value store (struct kv) from an etcd snapshot, so that paxosctl can migrate the data
+ * of an etcd cluster. The store has exactly the snapshot's revision, compacted revision, history,
+ * leases, users, roles and passwords. The snapshot is untrusted input.
  *
- * Data that a store cannot hold is an error. The members and the consensus state describe the old
- * cluster and are not imported. Every other difference is counted in the report.
+ * The import fails if the snapshot has data that the store cannot hold, such as a key longer than
+ * 64 KiB. The snapshot's member list and consensus state are skipped, because they describe the old
+ * cluster. Anything else that the import drops or changes, such as an alarm or a password that is
+ * not a bcrypt hash, is reported to the caller in struct kv_etcd_import_report.
  */
 #ifndef CORE_KV_ETCD_IMPORT_H
 #define CORE_KV_ETCD_IMPORT_H

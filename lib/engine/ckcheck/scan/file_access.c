@@ -1,12 +1,14 @@
 /*
- * Reads the owner, group and permissions of a file, in the form that an archive's state file
- * records for later repairs.
+ * Reads the owner, group and permissions of a file. ckcheck records them in the state file of a
+ * protected tree, so that a later repair does not reveal the file to additional users.
  *
- * An ACL is not stored. It is summarized by two values:
+ * The state file has no room for an access control list (ACL), so two values stand in for it:
  *
- * - a mode that grants no user more than the ACL did, for a file that is restored without its ACL;
- * - the most rights that the ACL granted, to detect whether the ACL of a damaged file has been
- *   widened since.
+ * - mode: permission bits that grant no user more than the ACL did. A file that is restored without
+ *   its ACL gets this mode.
+ * - acl_rights: the most rights (read, write, execute) that the ACL granted to any user but the
+ *   owner. A repair compares them with the current ACL of the damaged file, and does not keep that
+ *   ACL if it now grants more.
  */
 #include "engine/ckcheck/scan/file_access.h"
 

@@ -1,9 +1,10 @@
 /*
- * Builds, from the result of hashing a file, the record that `ckcheck update` keeps for a file that
- * is unlisted or does not match its checksum.
+ * Builds a struct difference from the result of hashing a file. `ckcheck update` keeps one in
+ * memory for each file that is not in the manifest or does not match its checksum there, until it
+ * has classified the file as new, moved, edited or corrupt.
  *
- * The digests are packed without padding to save memory, because the first update of a large tree
- * holds many such records.
+ * In the first update of a large tree, every file is new and needs such a struct. To save memory, a
+ * file's digests (one per hash algorithm) are therefore stored back to back, without padding.
  */
 #include "engine/ckcheck/update/difference.h"
 

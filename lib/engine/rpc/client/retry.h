@@ -9,8 +9,11 @@
  * - The call has an idempotency key, and goes to a server that would recognize the key, because it
  *   has the same key scope (key_scope.h) as the server of the earlier attempt.
  *
- * Even then, a call is not retried once over 1 MiB of input has been written, unless all input is
- * kept in memory (hashes_input). A call without a key is not retried once it has produced output.
+ * Even in these cases, two things prevent a retry:
+ *
+ * - The caller has written more than 1 MiB of input. Only that much is kept for sending again,
+ *   unless retry_config.hashes_input is set, which keeps all input in memory.
+ * - The call has no idempotency key, and has already produced output.
  *
  * A detached call submits a job, and its output is the job's ID. Such a call always has a key. Once
  * a server may have accepted the job, the call is repeated only to that server.

@@ -3,15 +3,21 @@
  * method.
  *
  * The environment is built from a list of allowed names, so secrets of the server do not reach the
- * command. The server starts most commands directly. It uses this internal helper if the method has
- * its own user, directory or environment settings (launch_is_needed), or if the command runs as a
- * job (job/job_runner.h):
+ * command.
+ *
+ * The server starts most commands directly. If the method has its own user, directory or
+ * environment settings (launch_is_needed), or if the command runs as a job (job/job_runner.h), the
+ * rpc program is started again instead, with the internal option --launch. That process switches to
+ * USER, enters DIRECTORY, builds the environment, and then executes COMMAND:
  *
  *	rpc --launch USER DIRECTORY NAMES COMMAND [ARG...]
  *
  * USER and DIRECTORY may be empty. NAMES lists the environment variables to pass, separated by
- * commas. Their values are never arguments, because ps(1) would show them. This command line is a
- * private interface of the program, so start it with child_config.is_own_program.
+ * commas. Their values are never arguments, because ps(1) would show them.
+ *
+ * This command line is private, and may differ between versions. Start it with the flag
+ * child_config.is_own_program, which executes the same binary as the running process, even if an
+ * upgrade has replaced the file.
  */
 #ifndef ENGINE_RPC_EXEC_LAUNCH_H
 #define ENGINE_RPC_EXEC_LAUNCH_H
