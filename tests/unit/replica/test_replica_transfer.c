@@ -6,8 +6,10 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <sys/stat.h>
 
 #include "base/mem.h"
+#include "replica/node.h"
 #include "storage/snapshot_file.h"
 
 #include "unit/unit.h"
@@ -280,4 +282,66 @@ static void test_replica_transfer__a_member_needs_a_snapshot_that_it_has_started
 		mem_free(to);
 		replicas_end(&c);
 	}
+}
+
+/* Otherwise the peer's download would wait for an upload that has ended. */
+static void test_replica_transfer__a_request_without_an_upload_gets_an_empty_chunk(void **state)
+{
+	static const uint8_t index_and_offset[16] = { 1, [7] = 1 };
+	struct replicas c = { 0 };
+	unsigned chunks = 0;
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	replica_on_frame(c.members[0].replica, AWAY + 1, c.sessions[0][AWAY], REPLICA_FRAME_WANT,
+			 span_of(index_and_offset, sizeof(index_and_offset)));
+	for (const struct replicas_frame *f = c.first; f != NULL; f = f->next)
+		chunks += f->type == REPLICA_FRAME_CHUNK && f->size == sizeof(index_and_offset);
+	assert_int_equal(chunks, 1);
+	replicas_end(&c);
+}
+
+/* Damage one chunk in transit, so that the receiver blames the sender's file. */
+static bool has_caught_up_after_damage(struct replicas *c)
+{
+	struct transfer *t = c->user;
+
+	for (struct replicas_frame *f = c->first; f != NULL && t->chunks == 0; f = f->next)
+		if (f->type == REPLICA_FRAME_CHUNK && f->size > CHUNK_BYTES / 2) {
+			f->bytes[f->size / 2] ^= 1;
+			t->chunks++;
+		}
+	return has_caught_up(c);
+}
+
+/* Put directories where the next snapshots would be written. */
+static void block_snapshots(const struct replicas_member *m)
+{
+	for (uint64_t index = SMALL_VALUES; index < SMALL_VALUES + 200; index++) {
+		char *path = snapshot_path(m->dir.path, index), name[UNIT_PATH_BYTES + 64];
+
+		(void)snprintf(name, sizeof(name), "%s.new", path);
+		assert_int_equal(mkdir(name, 0700), 0);
+		mem_free(path);
+	}
+}
+
+static void test_replica_transfer__a_blamed_snapshot_is_offered_if_it_must_stay(void **state)
+{
+	struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+	struct transfer t = { 0 };
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_stop(&c, AWAY);
+	fill(&c);
+	replicas_until(&c, is_still);
+	for (uint32_t m = 0; m < AWAY; m++)
+		block_snapshots(&c.members[m]);
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, has_caught_up_after_damage);
+	assert_int_equal(t.chunks, 1);
+	replicas_end(&c);
 }
