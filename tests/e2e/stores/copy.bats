@@ -231,8 +231,10 @@ finish_copy()
 }
 
 @test "copy: --overwrite never lets a completed command run again or sooner" {
-	local key job=(sh -c 'echo "$WHERE"; exit "${CODE:-0}"')
+	local key job=(sh job)
 
+	# The variables are in a script, because once would compare those that the command names.
+	echo 'echo "$WHERE"; exit "${CODE:-0}"' >job
 	WHERE=a run ! once -s "$a" crashed -- sh -c 'kill -KILL $$'
 	has_crashed() { once list -s "$a" | grep -q 'crashed.*crashed'; }
 	wait_until 60 has_crashed
