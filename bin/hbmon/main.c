@@ -1,6 +1,7 @@
 /*
  * hbmon: a heartbeat monitor and failure detector. This file lists its verbs.
  */
+#include "os/thread.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -35,5 +36,5 @@ static const struct opt_tool tool = {
 
 int main(int argc, char **argv)
 {
-	return opt_main(&tool, argc, argv);
+	return thread_end_main(opt_main(&tool, argc, argv));
 }

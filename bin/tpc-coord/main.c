@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include "core/txn/txn.h"
+#include "os/thread.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -48,5 +49,5 @@ static void raise_fd_limit(void)
 int main(int argc, char **argv)
 {
 	raise_fd_limit();
-	return opt_main(&tool, argc, argv);
+	return thread_end_main(opt_main(&tool, argc, argv));
 }

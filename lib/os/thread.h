@@ -1,5 +1,5 @@
 /*
- * Starts a background thread for calls that block.
+ * Starts a background thread for calls that block, and abandons one that cannot be interrupted.
  */
 #ifndef OS_THREAD_H
 #define OS_THREAD_H
@@ -23,5 +23,17 @@ static inline int thread_start(pthread_t *out, const pthread_attr_t *attributes,
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return -r;
 }
+
+/*
+ * Detach a thread that may still be inside a library such as OpenSSL when the process exits. A tool
+ * that calls this must pass the result of its main function through thread_end_main.
+ */
+void thread_abandon(pthread_t thread);
+
+/*
+ * Return status, for main to return. If a thread has been abandoned, exit with that status instead,
+ * without running the exit handlers of libraries, which would free what the thread is using.
+ */
+int thread_end_main(int status);
 
 #endif

@@ -24,7 +24,10 @@ struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *op
 /* Return the address that is being tried. Its size is 0 for a Unix socket or during a lookup. */
 struct address sql_dial_address(struct sql_dial *d);
 
-/* Abandon the attempt, and take ownership of its arg. on_done is not called. */
+/*
+ * Abandon the attempt, and take ownership of its arg. on_done is not called. The thread may outlive
+ * the call; see thread_abandon.
+ */
 void sql_dial_cancel(struct sql_dial *d);
 
 #endif
