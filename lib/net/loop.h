@@ -4,7 +4,8 @@
  *	1. Run the before-sleep hooks, in order of registration.
  *	2. Sleep until a descriptor, a timer, a signal or completed work needs attention.
  *	3. Run the callbacks of descriptors, signals and completed work.
- *	4. Run the due timers, earliest first. A timeout thus sees the input that has arrived.
+ *	4. Give turns to the clients whose work had to wait (see struct loop_turn).
+ *	5. Run the due timers, earliest first. A timeout thus sees the input that has arrived.
  *
  * Example:
  *
@@ -23,6 +24,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "collections/fifo.h"
 
 struct loop;
 struct loop_timer;
@@ -69,6 +72,52 @@ struct loop_timer *loop_timer_new(struct loop *loop, loop_fn *on_time, void *arg
  */
 void loop_timer_set(struct loop_timer *timer, uint64_t at_ms);
 void loop_timer_free(struct loop_timer *timer);
+
+/*
+ * A place in the queue of clients that wait for the loop's time.
+ *
+ * Clients can ask for any amount of work, so all their work shares two time slices of
+ * LOOP_SLICE_MS in each iteration: one for input that has just arrived, and one for this queue.
+ * Timers and trusted peers thus get their turn however much the clients send.
+ *
+ * Before it does a piece of work for a client, such as one request, the code asks loop_has_time. If
+ * the answer is no, it requests a turn, and reads no more from that client until the turn comes.
+ *
+ * Embed the struct in the client's state, zeroed. Cancel the turn before freeing that state.
+ */
+struct loop_turn {
+	struct fifo_link link; /* private, like the other members */
+	loop_fn *call;
+	void *arg;
+};
+
+enum {
+	LOOP_SLICE_MS = 5
+};
+
+/* Return whether the current time slice allows another piece of work for a client. */
+bool loop_has_time(const struct loop *loop);
+
+/*
+ * Call `call` once, after the turns that were requested earlier. A turn that is already waiting
+ * keeps its place. The callback should do one piece of work without asking loop_has_time, so that
+ * the client always makes progress, and request another turn if work remains.
+ *
+ * The loop does not sleep while a turn waits, and gives no turns after loop_stop.
+ */
+void loop_turn_request(struct loop *loop, struct loop_turn *turn, loop_fn *call, void *arg);
+
+/* Return whether the turn has been requested, and its callback has not begun. */
+static inline bool loop_turn_is_waiting(const struct loop_turn *turn)
+{
+	return fifo_is_linked(&turn->link);
+}
+
+/* Withdraw the request for a turn, if there is one. */
+static inline void loop_turn_cancel(struct loop_turn *turn)
+{
+	fifo_remove(&turn->link);
+}
 
 /*
  * Call on_signal whenever the signal arrives, for the life of the loop. At most LOOP_SIGNALS_MAX.
