@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -203,13 +204,17 @@ bool address_is_same_host(const struct address *a, const struct address *b)
 
 const char *address_text(const struct address *address, char text[static ADDRESS_TEXT_BYTES])
 {
-	char host[ADDRESS_TEXT_BYTES - 10], port[8];
+	/* A link-local address is followed by "%" and the name of its interface. */
+	char host[sizeof("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff%") + IF_NAMESIZE - 1];
+	char port[sizeof("65535")];
 	struct span mapped = SPAN_LITERAL("::ffff:");
 	bool is_mapped;
 	int r = getnameinfo(address_sockaddr(address), address->size, host, sizeof(host), port,
 			    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
 
-	assert(r == 0); /* numeric conversion of a valid address cannot fail */
+	static_assert(sizeof("[]:") + sizeof(host) - 1 + sizeof(port) - 1 <= ADDRESS_TEXT_BYTES,
+		      "the longest address fits");
+	assert(r == 0); /* the conversion is numeric, and the buffers fit any address */
 	is_mapped = span_starts(span_str(host), mapped) && strchr(host, '.') != NULL;
 	(void)snprintf(text, ADDRESS_TEXT_BYTES,
 		       is_mapped || strchr(host, ':') == NULL ? "%s:%s" : "[%s]:%s",

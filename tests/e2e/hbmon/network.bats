@@ -178,3 +178,22 @@ set_nat_ports()
 	block web mon2
 	wait_until 30 sees mon2 web suspect unreachable
 }
+
+# bats test_tags=ci
+@test "hbmon: the longest IPv6 address, with an interface name, is logged in full" {
+	local interface=br-0123456789ab address=fe80:1111:2222:3333:4444:5555:6666:7777
+
+	start_hosts mon
+	on mon test -d /proc/sys/net/ipv6 || skip "this host has no IPv6"
+	on mon ip -batch - <<-END
+		link set eth0 down
+		link set eth0 name $interface up
+		address add $address/64 dev $interface nodad
+	END
+	exec_on mon hbmon watch -l '[::]:7788' --insecure 2>mon.log 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 grep -qw ready mon.log
+	on mon socat -u - "UDP6:[$address%$interface]:7788,sourceport=65535" <<<'not a heartbeat'
+	wait_until 30 grep -e malformed -e assertion mon.log
+	grep -F "[$address%$interface]:65535" mon.log
+}
