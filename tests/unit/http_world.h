@@ -74,8 +74,10 @@ static inline void flood(struct world *w, struct http_request *request)
 	char *block = mem_zalloc(1, size);
 
 	http_stream_start(request, "text/plain");
-	while (http_stream_send(request, span_of(block, size)) == 0)
-		w->queued_max = http_stream_queued_bytes(request);
+	/* Ever smaller chunks fill the last bytes, where the framing of a chunk matters. */
+	for (size_t chunk_size = size; chunk_size > 0; chunk_size /= 2)
+		while (http_stream_send(request, span_of(block, chunk_size)) == 0)
+			w->queued_max = http_stream_queued_bytes(request);
 	mem_free(block);
 	http_drop(request);
 }
