@@ -35,6 +35,7 @@ struct control_connection {
 	struct control_connection *next, **prev_next;
 	int fd;
 	struct loop_poll *poll; /* only while the request is incomplete */
+	struct loop_turn turn; /* waits while input has arrived that the loop had no time for */
 	struct loop_timer *timer;
 	struct buf request;
 };
@@ -86,6 +87,7 @@ static void close_connection(struct control_connection *c)
 {
 	LIST_UNLINK(c);
 	c->server->count--;
+	loop_turn_cancel(&c->turn);
 	loop_poll_free(c->poll);
 	loop_timer_free(c->timer);
 	fd_release(c->fd);
@@ -121,15 +123,17 @@ static void audit_client(const struct control_server *s, int fd,
 							       .detail = detail });
 }
 
+static void on_readable(void *arg, unsigned events);
+
 /* The request is usually complete when the connection is accepted, so poll only if it is not. */
-static void on_readable(void *arg, unsigned events)
+static void read_request(void *arg)
 {
 	struct control_connection *c = arg;
 	const struct control_server_config *config = &c->server->config;
 	int r = read_to_end(socket_read, c->fd, &c->request);
 	struct err why;
 
-	(void)events; /* read reports any error */
+	loop_turn_cancel(&c->turn);
 	if (r == -EAGAIN && c->poll == NULL)
 		c->poll = loop_poll_new(config->loop, c->fd, on_readable, c);
 	if (r == -EAGAIN && c->poll != NULL) {
@@ -149,6 +153,18 @@ static void on_readable(void *arg, unsigned events)
 	}
 }
 
+static void on_readable(void *arg, unsigned events)
+{
+	struct control_connection *c = arg;
+	struct loop *loop = c->server->config.loop;
+
+	(void)events; /* read reports any error */
+	if (loop_has_time(loop))
+		read_request(c);
+	else
+		loop_turn_request(loop, &c->turn, read_request, c);
+}
+
 static bool is_trusted_client(int fd)
 {
 	uint32_t user;
@@ -162,19 +178,30 @@ static void refuse(const struct control_server *s, int fd, const char *why)
 	fd_release(fd);
 }
 
-/* Return whether another connection fits, if necessary after dropping an incomplete request. */
-static bool make_room(struct control_server *s)
+/* Return the oldest connection whose request has not been read to its end, or NULL. */
+static struct control_connection *oldest_incomplete(const struct control_server *s)
 {
 	struct control_connection *oldest = NULL;
 
-	if (s->count < s->config.connections_max)
-		return true;
 	for (struct control_connection *c = s->connections; c != NULL; c = c->next)
 		if (c->poll != NULL)
 			oldest = c;
-	if (oldest == NULL)
-		return false;
-	close_connection(oldest);
+	return oldest;
+}
+
+/* Return whether another connection fits, if necessary after dropping an incomplete request. */
+static bool make_room(struct control_server *s)
+{
+	while (s->count >= s->config.connections_max) {
+		struct control_connection *oldest = oldest_incomplete(s);
+
+		if (oldest == NULL)
+			return false;
+		if (loop_turn_is_waiting(&oldest->turn))
+			read_request(oldest); /* the client may have sent all of its request */
+		else
+			close_connection(oldest);
+	}
 	return true;
 }
 
@@ -202,7 +229,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	s->count++;
 	c->timer = loop_timer_new(s->config.loop, on_timeout, c);
 	loop_timer_set(c->timer, loop_now_ms(s->config.loop) + REQUEST_TIMEOUT_MS);
-	on_readable(c, LOOP_READABLE);
+	read_request(c); /* the listener limits the time that this takes in each iteration */
 }
 
 int control_server_open(struct control_server **out, const struct control_server_config *config,

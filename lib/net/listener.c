@@ -3,6 +3,10 @@
  *
  * If accept fails, as when descriptors run out, the listener briefly stops accepting on all of its
  * sockets.
+ *
+ * The owner may serve a request as soon as its connection is accepted, so accepting is limited in
+ * time as well as in count. That time is not taken from the slice that clients share (see struct
+ * loop_turn), because busy clients could then keep members and senders from connecting.
  */
 #include "net/listener.h"
 
@@ -10,6 +14,7 @@
 
 #include "base/mem.h"
 #include "net/socket.h"
+#include "os/clock.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -59,6 +64,7 @@ static void on_readable(void *arg, unsigned events)
 {
 	struct listen_socket *p = arg;
 	struct listener *l = p->listener;
+	uint64_t end_ms = clock_now_ms() + LOOP_SLICE_MS;
 	struct address from;
 
 	(void)events;
@@ -73,6 +79,8 @@ static void on_readable(void *arg, unsigned events)
 		}
 		l->is_short = false;
 		l->on_connection(l->arg, fd, &from);
+		if (clock_now_ms() >= end_ms)
+			return;
 	}
 }
 
