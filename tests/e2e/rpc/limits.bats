@@ -31,27 +31,60 @@ load ../../lib/webhook
 	[ "$(rpc call --no-input unix:socket hello)" = hello ]
 }
 
-# bats test_tags=slow,ci
-@test "limits: answers that a caller does not read count against that budget" {
+# Starts a server whose answer to rpc.list has about 15 kB.
+serve_many_methods()
+{
 	local methods=()
 
 	for i in {1..200}; do
 		methods+=(-m "$(printf %060d "$i")=true")
 	done
 	serve --listen unix:socket "${methods[@]}" -m hello='echo hello'
-	# Each of the connections asks for about 30 MB of method lists.
+}
+
+# bats test_tags=slow,ci
+@test "limits: answers that a caller does not read count against that budget" {
+	serve_many_methods
+	# The server keeps 1 MiB of method lists for each of the connections.
 	/usr/bin/python3 - "$server" 3>&- <<-'END' &
 		import signal, socket, struct, sys
 		body = struct.pack(">BQI8sIII", 0, 0, 8, b"rpc.list", 0, 0, 0)
-		frames = (struct.pack(">BII", 1, call, len(body)) + body for call in range(1, 2001))
+		frames = (struct.pack(">BII", 1, call, len(body)) + body for call in range(1, 1001))
 		requests = b"\0rpc\2\r\n\n" + b"".join(frames)
-		links = [socket.create_connection(sys.argv[1].split(":")) for _ in range(6)]
+		links = [socket.create_connection(sys.argv[1].split(":")) for _ in range(70)]
 		for link in links:
 		    link.sendall(requests)
 		signal.pause()
 	END
 	log_has 'unread answers and incomplete requests use too much memory'
 	[ "$(rpc call --no-input unix:socket hello)" = hello ]
+}
+
+@test "limits: a caller that pipelines calls and shuts down its side gets every answer in order" {
+	serve_many_methods
+	# The answers exceed both the caller's memory budget and the limit of a send queue.
+	/usr/bin/python3 - "$server" <<-'END'
+		import socket, struct, sys, threading
+		START, END, CALLS = 1, 8, 6000
+		body = struct.pack(">BQI8sIII", 0, 0, 8, b"rpc.list", 0, 0, 0)
+		calls = list(range(1, CALLS + 1))
+		link = socket.create_connection(sys.argv[1].split(":"))
+		def send():
+		    frames = (struct.pack(">BII", START, call, len(body)) + body for call in calls)
+		    link.sendall(b"\0rpc\2\r\n\n" + b"".join(frames))
+		    link.shutdown(socket.SHUT_WR)
+		sender = threading.Thread(target=send)
+		sender.start()
+		answers, ended = link.makefile("rb"), []
+		answers.read(8)
+		while head := answers.read(9):
+		    kind, call, size = struct.unpack(">BII", head)
+		    answers.read(size)
+		    if kind == END:
+		        ended.append(call)
+		sender.join()
+		assert ended == calls, f"{len(ended)} answers"
+	END
 }
 
 @test "limits: a caller that holds all slots does not delay another caller" {
