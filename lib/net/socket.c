@@ -7,6 +7,7 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -225,6 +226,13 @@ bool socket_is_unanswered(int fd)
 
 	return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_unacked > 0 &&
 	       info.tcpi_last_ack_recv > UNANSWERED_MS;
+}
+
+bool socket_has_error(int fd)
+{
+	struct pollfd state = { .fd = fd };
+
+	return poll(&state, 1, 0) > 0 && (state.revents & POLLERR) != 0;
 }
 
 void socket_end(int fd)

@@ -69,6 +69,9 @@ void socket_watch_host(int fd);
 /* Return whether data is in flight and the peer has acknowledged nothing for 30 s. */
 bool socket_is_unanswered(int fd);
 
+/* Return whether an error, such as a reset by the peer, awaits the next read or write. */
+bool socket_has_error(int fd);
+
 /* Shut down the sending direction. Data that was already written is still delivered. */
 void socket_end(int fd);
 

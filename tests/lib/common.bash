@@ -376,3 +376,12 @@ list_of_store()
 	done
 	echo "${list#,}"
 }
+
+# send_pipelined URL COPIES WANTED: send copies of the HTTP request on standard input to the server
+# of URL, and print at most WANTED responses. See pipeline.py.
+send_pipelined()
+{
+	local address=${1#http://}
+
+	python3 "$HOLDFAST_SOURCE/tests/lib/pipeline.py" "${address%%/*}" "$2" "$3"
+}

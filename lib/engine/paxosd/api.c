@@ -320,6 +320,13 @@ void api_dispatch(struct api_call *call)
 		api_read_then(call, serve_late);
 }
 
+/* Return whether a call of this route waits for other clients, without a time limit. */
+static bool is_open_ended(const struct api_route *route)
+{
+	return route->handler == api_watch || route->handler == api_observe ||
+	       route->handler == api_lock || route->handler == api_campaign;
+}
+
 void api_serve(void *arg, struct http_request *request)
 {
 	struct api *api = arg;
@@ -340,6 +347,7 @@ void api_serve(void *arg, struct http_request *request)
 		http_reply(request, 405, "text/plain; charset=utf-8",
 			   SPAN_LITERAL("Method Not Allowed\n"));
 	} else {
+		request->is_open_ended = is_open_ended(route);
 		api_dispatch(api_start(api, api_json_request(request, &api->body), route));
 	}
 }

@@ -23,6 +23,15 @@ enum http_state {
 	HTTP_CLOSED,
 };
 
+enum http_input {
+	HTTP_INPUT_OPEN,
+	HTTP_INPUT_ENDING, /* the client has stopped sending, but some input may be unread */
+	HTTP_INPUT_ENDED, /* all input has been read */
+};
+
+/* The bytes with which every response starts. */
+#define HTTP_STATUS_PREFIX "HTTP/1.1 "
+
 enum {
 	HTTP_READ_BYTES = 1 << 16
 };
@@ -50,8 +59,8 @@ struct http_owner {
 	void (*on_busy)(struct http_connection *c); /* a request is complete */
 	/* Report the buffered bytes. This may mark this or another connection as broken. */
 	void (*on_held)(struct http_connection *c, uint64_t request_bytes, uint64_t answer_bytes);
-	/* Arrange for http_connection_resume to be called at the end of the iteration. */
-	void (*on_unfinished)(struct http_connection *c);
+	/* is_broken has been set: close the connection at the end of the iteration. */
+	void (*on_broken)(struct http_connection *c);
 	void (*on_tls_failure)(struct http_connection *c, const char *reason);
 	void (*on_closed)(struct http_connection *c);
 };
@@ -72,19 +81,25 @@ struct http_connection {
 	bool is_refused; /* TLS has failed, and that has been reported */
 	bool is_plaintext; /* a request without TLS has been accepted */
 	enum http_state state;
-	bool is_taking; /* parse_requests is running further up the stack */
+	enum http_input input;
+	bool is_probed; /* output was sent early, to find out whether the client has left */
+	bool has_sent_prefix; /* the pending response's HTTP_STATUS_PREFIX was sent early */
+	bool is_taking; /* parse_request is running further up the stack */
 	char *origin; /* a copy of the matching entry of the allowed origins, or NULL */
 	bool is_last; /* close after the current response */
 	bool is_bare; /* HTTP/1.0: streams are not chunked */
 	bool is_head; /* HEAD request: the response has no body */
 	bool is_broken; /* a write failed or a budget was exceeded: close it */
 	unsigned events; /* the events being polled */
+	unsigned pending_events; /* those that have occurred since the last turn */
+	struct loop_turn turn;
 	uint64_t since_ms; /* when it became idle, or its request began to arrive */
 	uint64_t due_ms; /* deadline for an incomplete request or a queued response */
 	uint64_t acked_bytes; /* acknowledged by the client at the last check */
 	uint64_t handover_bytes, handover_due_ms; /* from http_handover_hold */
 	struct http_parse parse;
 	struct buf in; /* incomplete and pipelined requests */
+	size_t in_examined; /* the bytes of `in` that are known to be an incomplete request */
 	struct buf out; /* queued output */
 	size_t out_sent;
 };
@@ -113,8 +128,11 @@ bool http_connection_is_slow(struct http_connection *c);
 /* Report the connection's memory usage to the server. */
 void http_connection_hold(struct http_connection *c);
 
-/* Process the requests buffered in `in`, or close the connection if it is broken. */
-void http_connection_resume(struct http_connection *c);
+/*
+ * Return whether the client has stopped sending and counts as gone: it has reset the connection, or
+ * its request is_open_ended. This makes a system call only if the client has stopped sending.
+ */
+bool http_connection_is_abandoned(const struct http_connection *c);
 
 /*
  * Write or queue output. If the client has gone, the connection closes at the end of the iteration,

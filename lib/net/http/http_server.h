@@ -14,7 +14,10 @@
  *
  * A connection handles one request at a time; pipelined requests wait. The server owns the request,
  * which is valid from the call of the handler until the response is complete, on_gone reports a
- * disconnect, or http_drop is called. A half-closed TCP connection counts as disconnected.
+ * disconnect, or http_drop is called.
+ *
+ * A client that shuts down its sending side still gets its responses, unless its request
+ * is_open_ended. Connections take turns, within the time slices of struct loop_turn.
  *
  * A typical request costs one read and one write, and an idle connection holds no buffer.
  */
@@ -76,6 +79,11 @@ struct http_request {
 	/* The handler may set these before it responds: */
 	const char *headers; /* extra response headers, each ending in "\r\n"; or NULL */
 	bool is_anonymous; /* the client has not authenticated: see connections_max */
+	/*
+	 * The response may wait forever, as for a lock or a watch. A client that shuts down its
+	 * sending side then counts as disconnected, because its later departure would be invisible.
+	 */
+	bool is_open_ended;
 	void *user;
 	/*
 	 * Called if the connection closes before the response is complete; the request then ends. A

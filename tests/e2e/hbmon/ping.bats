@@ -237,3 +237,11 @@ has_running()
 	wait "$client"
 	[ "$(<answer)" = OK ]
 }
+
+@test "hbmon: a monitor with a state file survives 10 MB of pings on one connection" {
+	mkdir state
+	start 'state = state'
+	printf 'GET /ping/%s HTTP/1.1\r\n\r\n' "$id" | send_pipelined "$url" 170000 200 >responses
+	[ "$(grep -c '^200 OK$' responses)" = 200 ]
+	responds 200 "$url"
+}
