@@ -108,3 +108,34 @@ has_ticked()
 	truncate -s +1300 slept # 30 minutes are proven, so 20 remain
 	wait_until 60 eval 'paxosctl get -t 1m key; (($? == 1))'
 }
+
+# Each log entry lets a compaction process 1,024 changes, so the second compaction here needs 58
+# entries to free the tombstones that the first has kept. The members take their snapshots sooner.
+@test "snapshots: members and backups load a snapshot that was taken during a compaction" {
+	launch_three
+	wait_until 120 paxosctl put color red
+	"$HOLDFAST_BUILD/tests/lib/fill_store" "$HOLDFAST_STORE" 60000 old/ '' ''
+	before=$(paxosctl put -t 1m color red)
+	paxosctl del -t 1m --prefix old/
+	paxosctl compact -t 1m $((before + 1))
+	paxosctl bench put -t 1m --clients 1 --count 130 >/dev/null # finishes that compaction
+	paxosctl compact -t 1m "$(paxosctl put -t 1m color blue)"
+	write_megabytes 34
+	paxosctl snapshot -t 1m backup
+	for name in a b c; do
+		wait_until 120 has_snapshots "$name" 1
+	done
+	stop_members
+	host=0
+	for name in a b c; do
+		run -0 paxosctl verify "$name.paxosd"
+		launch "$name" $((++host))
+		run -1 grep 'cannot load' "$name.log"
+	done
+	wait_until 120 reads "$HOLDFAST_STORE" color blue
+	stop_members
+	paxosctl restore backup default.paxosd
+	launch default 1
+	wait_until 120 reads "http://$net.1:2379" color blue
+	run -1 paxosctl get -t 1m -s "http://$net.1:2379" --prefix old/
+}

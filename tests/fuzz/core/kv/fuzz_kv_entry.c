@@ -13,6 +13,7 @@
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
 #include "core/kv/snapshot.h"
+#include "core/kv/state.h"
 
 #include "fuzz/fuzz.h"
 
@@ -54,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct kv *a = kv_new(), *b = kv_new(), *c;
 	struct kv_reply reply;
 
+	a->scrub_step = b->scrub_step = 1; /* so that short inputs leave compactions unfinished */
 	kv_reply_init(&reply);
 	for (uint64_t index = 1; size >= 2; index++) {
 		size_t length = (size_t)data[0] << 8 | data[1];
@@ -63,11 +65,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		kv_apply(a, index, bytes, &reply);
 		fuzz_require(reply.error < KV_ERR_COUNT);
 		kv_apply(b, index, bytes, &reply);
+		fuzz_require(kv_check_invariants(a) == NULL);
 		data += 2 + bytes.len;
 		size -= 2 + bytes.len;
 	}
 	fuzz_require(kv_hash(a) == kv_hash(b));
-	fuzz_require(kv_check_invariants(a) == NULL);
 	c = copy(a);
 	fuzz_require(kv_hash(a) == kv_hash(c));
 	kv_reply_release(&reply);

@@ -1,11 +1,17 @@
 /*
  * Applies a long random log to two stores and the reference model. All three must agree on every
  * reply, and the stores on every hash, although one store is periodically restored from a snapshot.
+ * Other runs save and load the store after every entry, in the native format and in etcd's.
  */
 #include "core/kv/kv.h"
 
+#include "core/kv/bump_revision.h"
+#include "core/kv/compact.h"
+#include "core/kv/etcd/export.h"
+#include "core/kv/etcd/import.h"
 #include "core/kv/limit.h"
 #include "core/kv/snapshot.h"
+#include "core/kv/state.h"
 #include "core/kv/watch.h"
 
 #include "unit/unit.h"
@@ -17,6 +23,7 @@
 enum {
 	ENTRIES = 200000,
 	COMPACT_EVERY = 400,
+	COMPACT_OFTEN_EVERY = 50, /* so that a compaction often starts before the last has ended */
 	PIECE_BYTES = 700
 };
 
@@ -29,6 +36,8 @@ struct world {
 	struct kv_snapshot *snapshot; /* snapshot of store a that is being read */
 	struct buf saved;
 	size_t snapshots;
+	size_t compact_every; /* average number of entries between compactions */
+	size_t compacting_states; /* entries that have left a compaction unfinished */
 	uint64_t client_compaction_ms, watch_floor;
 	char values[ORACLE_OPS * 2][ORACLE_VALUE_BYTES];
 	size_t value_count;
@@ -158,7 +167,7 @@ static struct kv_entry random_entry(struct world *w)
 		random_op(w, &e.program, choice < 40 ? 0 : 3);
 		return e;
 	}
-	if (below(w, COMPACT_EVERY / 25) == 0) {
+	if (below(w, w->compact_every / 25) == 0) {
 		e.type = KV_ENTRY_COMPACT;
 		e.is_automatic = below(w, 2) == 0;
 		e.revision = w->o.revision + 1 - below(w, 30 < w->o.revision ? 30 : 1);
@@ -400,8 +409,10 @@ static void expect_events(struct world *w)
 		assert_true(given++ < events.count);
 		assert_int_equal(e->is_deletion, !c->after.is_live);
 		expect_item(&e->item, c->key, &c->after);
-		assert_int_equal(e->has_prev,
-				 watch.wants_prev && c->before.is_live && c->mod > o->compact);
+		/* An unfinished compaction may not have freed the previous version yet. */
+		if (c->mod > o->compact || kv_scrub_left(w->a.kv) == 0)
+			assert_int_equal(e->has_prev, watch.wants_prev && c->before.is_live &&
+							      c->mod > o->compact);
 		if (e->has_prev)
 			expect_item(&e->prev, c->key, &c->before);
 	}
@@ -431,6 +442,7 @@ static void restore_b(struct world *w)
 	if (kv_restore_end(r, &w->b, &err) < 0)
 		print_message("%s\n", err.text);
 	assert_non_null(w->b);
+	w->b->scrub_step = w->a.kv->scrub_step;
 	kv_restore_free(r);
 }
 
@@ -470,50 +482,202 @@ static void step_snapshot(struct world *w, struct missed *missed)
 	assert_true(kv_hash(w->b) == kv_hash(w->a.kv));
 }
 
-static void test_kv_random__stores_and_oracle_agree(void **state)
+/* --- Comparing the stores with the model */
+
+static struct world *world_new(size_t scrub_step, size_t compact_every)
 {
 	struct world *w = calloc(1, sizeof(*w));
-	struct missed *missed = calloc(1, sizeof(*missed));
-	size_t entries = unit_cases(ENTRIES);
 
-	(void)state;
 	w->random = unit_seed(7);
 	w->a = kvs_new();
 	w->b = kv_new();
+	w->a.kv->scrub_step = w->b->scrub_step = scrub_step;
+	w->compact_every = compact_every;
 	w->o.revision = 1;
 	kv_reply_init(&w->reply_b);
 	buf_init(&w->saved, 1 << 24);
+	return w;
+}
+
+static void world_free(struct world *w)
+{
+	kv_snapshot_close(w->snapshot);
+	kvs_release(&w->a);
+	kv_free(w->b);
+	kv_reply_release(&w->reply_b);
+	buf_release(&w->saved);
+	free(w->o.log);
+	free(w);
+}
+
+static void apply_to_both(struct world *w, const struct kv_entry *e)
+{
+	(void)kvs_apply(&w->a, *e); /* the error is in the reply */
+	kv_apply(w->b, w->a.index, buf_span(&w->a.bytes), &w->reply_b);
+	expect_same_bytes(&w->a.reply, &w->reply_b);
+	assert_true(kv_hash(w->a.kv) == kv_hash(w->b));
+	w->compacting_states += kv_scrub_left(w->a.kv) > 0;
+}
+
+static void compare_with_oracle(struct world *w, size_t entries)
+{
+	struct missed *missed = calloc(1, sizeof(*missed));
+
 	for (size_t i = 0; i < 64; i++)
 		buf_init(&missed->bytes[i], LIMIT_KV_ENTRY_BYTES);
 	for (size_t i = 0; i < entries; i++) {
 		struct kv_entry e = random_entry(w);
 
-		(void)kvs_apply(&w->a, e); /* the error is in the reply */
-		kv_apply(w->b, w->a.index, buf_span(&w->a.bytes), &w->reply_b);
+		apply_to_both(w, &e);
 		expect_reply(w, &e);
-		expect_same_bytes(&w->a.reply, &w->reply_b);
-		assert_true(kv_hash(w->a.kv) == kv_hash(w->b));
 		kv_entry_release(&e);
 		step_snapshot(w, missed);
 		if (i % 10 == 0)
 			expect_events(w);
 		if (i % 4 == 0)
 			expect_page(w);
-		if (i % 500 == 0) {
+		if (i % 500 == 0 || kv_scrub_left(w->a.kv) > 0) {
 			assert_null(kv_check_invariants(w->a.kv));
 			assert_null(kv_check_invariants(w->b));
 		}
 	}
 	print_message("%zu snapshots\n", w->snapshots);
 	assert_true(w->snapshots > entries / 2000);
-	kv_snapshot_close(w->snapshot);
-	kvs_release(&w->a);
-	kv_free(w->b);
-	kv_reply_release(&w->reply_b);
-	buf_release(&w->saved);
 	for (size_t i = 0; i < 64; i++)
 		buf_release(&missed->bytes[i]);
-	free(w->o.log);
-	free(w);
 	free(missed);
+}
+
+static void test_kv_random__stores_and_oracle_agree(void **state)
+{
+	struct world *w = world_new(LIMIT_KV_SCRUB_STEP, COMPACT_EVERY);
+
+	(void)state;
+	compare_with_oracle(w, unit_cases(ENTRIES));
+	world_free(w);
+}
+
+static void test_kv_random__stores_and_oracle_agree_during_compactions(void **state)
+{
+	struct world *w = world_new(1, COMPACT_OFTEN_EVERY);
+	size_t entries = unit_cases(ENTRIES / 4);
+
+	(void)state;
+	compare_with_oracle(w, entries);
+	assert_true(w->compacting_states > entries / 10);
+	world_free(w);
+}
+
+/* --- Saving and loading after every entry */
+
+/* Return a random entry, which may be of a type that the model does not know. */
+static struct kv_entry random_entry_of_any_type(struct world *w)
+{
+	switch (below(w, 50)) {
+	case 0:
+		return (struct kv_entry){ .type = KV_ENTRY_RAISE,
+					  .revision = w->a.kv->revision + below(w, 4) };
+	case 1:
+		return (struct kv_entry){ .type = KV_ENTRY_TICK, .ticks = w->a.kv->ticks };
+	case 2:
+		return (struct kv_entry){ .type = KV_ENTRY_LIMIT,
+					  .work_max = below(w, 2) == 0 ? 0 : below(w, 5000) };
+	case 3:
+	case 4:
+	case 5:
+		/* This compaction keeps the tombstones of the latest revision. */
+		return (struct kv_entry){ .type = KV_ENTRY_COMPACT, .revision = w->a.kv->revision };
+	default:
+		return random_entry(w);
+	}
+}
+
+/* Apply random entries, some of them in sessions, and call check after each. */
+static void check_every_state(size_t entries, void (*check)(struct world *w))
+{
+	struct world *w = world_new(1, COMPACT_OFTEN_EVERY);
+
+	for (size_t i = 0; i < entries; i++) {
+		struct kv_entry e = random_entry_of_any_type(w);
+		bool has_session = below(w, 4) == 0;
+
+		w->a.kv->scrub_step = w->b->scrub_step = 1 + i / 300 % 3;
+		w->a.client = has_session ? 1 + below(w, 2) : 0;
+		w->a.sequence = has_session ? w->a.index + 1 + below(w, 3) : 0;
+		apply_to_both(w, &e);
+		kv_entry_release(&e);
+		w->o.revision = w->a.kv->revision; /* random_entry chooses revisions near it */
+		check(w);
+	}
+	assert_true(w->compacting_states > entries / 10);
+	world_free(w);
+}
+
+static void save(struct kv *kv, struct buf *out)
+{
+	struct kv_snapshot *snapshot = kv_snapshot_open(kv);
+
+	buf_reset(out);
+	while (kv_snapshot_read(snapshot, out, PIECE_BYTES))
+		continue;
+	kv_snapshot_close(snapshot);
+}
+
+static void check_native_format(struct world *w)
+{
+	struct buf again = BUF_INIT(1 << 24);
+
+	save(w->a.kv, &w->saved);
+	restore_b(w);
+	save(w->b, &again);
+	assert_true(span_equal(buf_span(&again), buf_span(&w->saved)));
+	buf_release(&again);
+	if (below(w, 10) == 0) {
+		kv_bump_revision(w->b, 1000, 0); /* as `paxosctl restore` does */
+		assert_null(kv_check_invariants(w->b));
+		restore_b(w);
+	}
+}
+
+static void test_kv_random__every_state_can_be_saved_and_loaded(void **state)
+{
+	(void)state;
+	check_every_state(unit_cases(ENTRIES / 4), check_native_format);
+}
+
+/* Expect the same keys and values at a revision, which the copy must not have compacted. */
+static void expect_same_keys(struct kvs *original, struct kvs *copy, uint64_t revision)
+{
+	char *expected = strdup(kvs_all(original, revision));
+
+	assert_string_equal(kvs_all(copy, revision), expected);
+	free(expected);
+}
+
+static void check_etcd_format(struct world *w)
+{
+	struct kv_etcd_export *export = kv_etcd_export_open(w->a.kv);
+	struct kv_etcd_import_report report;
+	struct kvs copy = kvs_new();
+	struct err err;
+
+	buf_reset(&w->saved);
+	while (kv_etcd_export_read(export, &w->saved, PIECE_BYTES))
+		continue;
+	kv_etcd_export_close(export);
+	kv_free(copy.kv);
+	if (kv_etcd_import(buf_span(&w->saved), &copy.kv, &report, &err) < 0)
+		fail_msg("%s", err.text);
+	assert_int_equal(copy.kv->revision, w->a.kv->revision);
+	assert_int_equal(copy.kv->compact_revision, w->a.kv->compact_revision);
+	assert_int_equal(copy.kv->leases.count, w->a.kv->leases.count);
+	expect_same_keys(&w->a, &copy, copy.kv->compact_revision);
+	expect_same_keys(&w->a, &copy, copy.kv->revision);
+	kvs_release(&copy);
+}
+
+static void test_kv_random__every_state_can_be_exported_and_imported(void **state)
+{
+	(void)state;
+	check_every_state(unit_cases(ENTRIES / 10), check_etcd_format);
 }
