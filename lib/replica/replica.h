@@ -102,6 +102,8 @@ struct replica_config {
 	void (*on_differs)(void *arg);
 	/* Called with a negative errno if a snapshot cannot be saved or read; may be NULL. */
 	void (*on_snapshot_failure)(void *arg, int error);
+	/* Called for each stored or received snapshot that cannot be loaded; may be NULL. */
+	void (*on_snapshot_rejected)(void *arg, const char *path, const struct err *why);
 	void *failure_arg;
 	/* Receives measurements for metrics; may be NULL. */
 	void (*on_duration)(void *arg, enum replica_duration what, uint64_t duration_us);

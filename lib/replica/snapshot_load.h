@@ -4,13 +4,15 @@
 #ifndef REPLICA_SNAPSHOT_LOAD_H
 #define REPLICA_SNAPSHOT_LOAD_H
 
+#include "base/err.h"
 #include "core/cluster/state.h"
 
 /*
  * Load the snapshot at path into *out, which the caller releases with cluster_state_release. This
  * may run on any thread. Return 0, -EBADMSG if the file is corrupt, or another negative errno. On
- * error, *out needs no release.
+ * error, err has the reason without the path, and *out needs no release.
  */
-int snapshot_load(const char *path, struct cluster_state *out) __attribute__((warn_unused_result));
+int snapshot_load(const char *path, struct cluster_state *out, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

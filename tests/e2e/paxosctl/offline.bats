@@ -276,7 +276,7 @@ flip()
 		cp "$file" kept
 		flip "$file" "$at"
 		run -1 paxosctl verify new
-		assert_output_has $'\tsnapshot\t1\tdamaged'
+		assert_output_has "${file#new/}"$'\tsnapshot\t1\tdamaged: the file is corrupt'
 		cp kept "$file"
 	done
 	run -0 paxosctl verify new

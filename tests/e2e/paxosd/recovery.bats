@@ -123,9 +123,26 @@ leave_snapshot()
 	truncate -s 30 old/snapshot.*
 	run -65 paxosctl restore old new
 	assert_output_has 'cannot read the newest snapshot'
+	assert_output_has "cannot load $(echo old/snapshot.*): the file is corrupt"
 	rm old/snapshot.*
 	run -65 paxosctl restore old new
 	[ ! -e new ]
+}
+
+@test "recovery: a member logs each snapshot that it rejects, whether or not it can start" {
+	leave_snapshot
+	intact=$(echo old/snapshot.*)
+	newer=old/snapshot.0000000000000002
+	head -c 30 "$intact" >"$newer"
+	launch default 1 -d old
+	wait_until 120 reads "$HOLDFAST_STORE" shape round
+	grep "cannot load a snapshot.* file=[^ ]*$newer why=.*truncated" default.log
+	stop_member default
+	truncate -s 30 "$intact"
+	run -65 timeout 60 paxosd -d old -l "$net.1:2379" --listen-peer "$net.1:2380"
+	for file in "$newer" "$intact"; do
+		grep "cannot load a snapshot.* file=[^ ]*$file why=.*truncated" <<<"$output"
+	done
 }
 
 @test "recovery: restore keeps the protocol of a directory" {

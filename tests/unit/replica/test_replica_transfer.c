@@ -205,18 +205,38 @@ static bool has_caught_up(struct replicas *c)
 	return away.applied >= first.applied;
 }
 
-static void lose_latest_snapshot(const char *directory, bool keeps_name)
+enum snapshot_loss {
+	DELETED,
+	EMPTIED, /* the sender notices this */
+	TRUNCATED /* only the receiver notices this */
+};
+
+static size_t rejections;
+
+static void count_rejection(void *arg, const char *path, const struct err *why)
+{
+	(void)arg;
+	assert_non_null(strstr(path, "/snapshot."));
+	assert_non_null(strstr(why->text, "truncated"));
+	rejections++;
+}
+
+static void lose_latest_snapshot(const char *directory, enum snapshot_loss loss)
 {
 	char *path = snapshot_path(directory, snapshot_find(directory, UINT64_MAX));
 
-	assert_int_equal(keeps_name ? truncate(path, 0) : unlink(path), 0);
+	if (loss == DELETED)
+		assert_int_equal(unlink(path), 0);
+	else
+		assert_int_equal(truncate(path, loss == EMPTIED ? 0 : 100), 0);
 	mem_free(path);
 }
 
-static void replace_lost_snapshots(bool keeps_name)
+static void replace_lost_snapshots(enum snapshot_loss loss)
 {
 	for (size_t i = 0; core_protocols[i] != NULL && (i == 0 || !unit_is_few()); i++) {
-		struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+		struct replicas c = { .config.snapshot_log_bytes = 1 << 17,
+				      .config.on_snapshot_rejected = count_rejection };
 		struct transfer t = { 0 };
 
 		replicas_make(&c, core_protocols[i]->name, 3);
@@ -226,7 +246,7 @@ static void replace_lost_snapshots(bool keeps_name)
 		fill(&c);
 		replicas_until(&c, is_still);
 		for (uint32_t m = 0; m < AWAY; m++)
-			lose_latest_snapshot(c.members[m].dir.path, keeps_name);
+			lose_latest_snapshot(c.members[m].dir.path, loss);
 		put(&c, "last", SPAN_LITERAL("value"));
 		assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
 		replicas_until(&c, has_caught_up);
@@ -237,13 +257,21 @@ static void replace_lost_snapshots(bool keeps_name)
 static void test_replica_transfer__a_missing_snapshot_is_replaced(void **state)
 {
 	(void)state;
-	replace_lost_snapshots(false);
+	replace_lost_snapshots(DELETED);
 }
 
 static void test_replica_transfer__an_empty_snapshot_is_replaced(void **state)
 {
 	(void)state;
-	replace_lost_snapshots(true);
+	replace_lost_snapshots(EMPTIED);
+}
+
+static void test_replica_transfer__a_rejected_snapshot_is_reported_and_replaced(void **state)
+{
+	(void)state;
+	rejections = 0;
+	replace_lost_snapshots(TRUNCATED);
+	assert_true(rejections > 0);
 }
 
 /*

@@ -60,9 +60,11 @@ static void verify_snapshots(struct damage_search *l, const char *dir)
 	while ((index = snapshot_find(dir, index)) != 0) {
 		char *path = snapshot_path(dir, index);
 		struct cluster_state state;
+		struct err err;
 
-		if (snapshot_load(path, &state) < 0)
-			l->report(l->arg, path_name(path), "snapshot", index, "damaged");
+		if (snapshot_load(path, &state, &err) < 0)
+			l->report(l->arg, path_name(path), "snapshot", index,
+				  ERR_TEXT("damaged: %s", err.text));
 		else if (l->snapshot == 0)
 			l->snapshot = index;
 		cluster_state_release(&state);

@@ -29,8 +29,11 @@ static void load_snapshot(const char *dir, uint64_t self, struct cluster_state *
 
 	while (r < 0 && (index = snapshot_find(dir, index)) != 0) {
 		char *path = snapshot_path(dir, index);
+		struct err err;
 
-		r = snapshot_load(path, out);
+		r = snapshot_load(path, out, &err);
+		if (r < 0)
+			log_warning_cause(&err, "restore: cannot load %s", path);
 		mem_free(path);
 	}
 	if (r < 0)

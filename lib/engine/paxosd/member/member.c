@@ -216,6 +216,15 @@ static void on_snapshot_failure(void *arg, int error)
 		   m->settings->data, "why", err.text, "hint", err.hint);
 }
 
+static void on_snapshot_rejected(void *arg, const char *path, const struct err *why)
+{
+	struct member_context *m = arg;
+
+	m->snapshot_failures++;
+	DAEMON_LOG(m->log, ERROR, "disk", "cannot load a snapshot", "file", path, "why", why->text,
+		   "hint", why->hint);
+}
+
 /*
  * Exit immediately, because this member must neither vote nor respond any more. Mark the data
  * directory first, so that the member cannot be restarted with it.
@@ -633,6 +642,7 @@ static int open_replica(struct member_context *m, struct err *err)
 		.on_failure = on_failure,
 		.on_differs = on_differs,
 		.on_snapshot_failure = on_snapshot_failure,
+		.on_snapshot_rejected = on_snapshot_rejected,
 		.failure_arg = m,
 		.on_duration = member_metrics_on_duration,
 		.duration_arg = &m->metrics,
