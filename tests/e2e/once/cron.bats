@@ -71,9 +71,15 @@ is_not_repeated()
 # console_crontab PAGE NAME: install the file of /etc/cron.d that a page writes in a console block.
 console_crontab()
 {
+	console_command "$1" "cat >/etc/cron.d/$2 "
+}
+
+# console_command GUIDE START: on the host, run the guide's first command that begins with START.
+console_command()
+{
 	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$HOLDFAST_SOURCE/docs/guide/$1.md" |
-		jq -rs --arg start "cat >/etc/cron.d/$2 " \
-			'map(.command | select(startswith($start)))[0]' | in_cron_host sh -e
+		jq -rs --arg start "$2" 'map(.command | select(startswith($start)))[0]' |
+		in_cron_host sh -e
 }
 
 @test "cron: the line of cron-on-one-host repeats a failed backup, but not a successful one" {
@@ -160,29 +166,77 @@ console_crontab()
 	[ -s host/var/log/report.log ]
 }
 
-@test "cron: the nightly snapshot reports a failure, and keeps the existing file" {
+# Set up the nightly backup as its guide does, with a monitor and a server, and run it once.
+start_nightly_backup()
+{
 	make_host
 	console_crontab backup holdfast-backup
+	console_command backup 'cat >/usr/local/bin/back-up-store '
+	console_command backup 'chmod 755 '
 	make_key host/etc/holdfast/hbmon.key
 	doc_block backup 'hbmon key' | in_cron_host sh -e
 	mv host/root/snapshot.key host/etc/holdfast
 	doc_block backup '[job snapshot]' >hbmon.conf
 	watch --config hbmon.conf -k host/etc/holdfast/hbmon.key
 	sed -i "s/:7788/:${monitor#*:}/" host/etc/cron.d/holdfast-backup
-	mkdir -p host/var/backups/holdfast
+	mkdir host/var/backups
+	console_command backup 'mkdir -m 700 '
+	backups=host/var/backups/holdfast
 	url=http://127.0.0.1:$(free_port)
 	echo "store = $url" >host/etc/holdfast.conf
 	paxosd --new -d data -l "${url#*//}" 2>paxosd.log 3>&- 4>&- &
 	server=$!
+	pids+=("$server")
 	wait_until 60 paxosctl put -s "$url" key value
 	run -0 run_cron 03:15
 	assert_output_is ''
 	wait_until 60 has_succeeded snapshot
-	sha256sum host/var/backups/holdfast/???.snapshot >before
+	sha256sum "$backups"/???.snapshot >before
+	paxosctl put -s "$url" key changed
+}
+
+@test "cron: the nightly snapshot reports a failure, and keeps the existing file" {
+	start_nightly_backup
 	kill "$server"
 	wait "$server"
 	run -0 run_cron 03:15
 	assert_output_has "${url#*//}"
 	wait_until 60 has snapshot down exit:69
 	sha256sum -c before
+}
+
+# before_restore COMMAND: make the host's paxosctl run COMMAND before it restores the file in $2.
+before_restore()
+{
+	rm host/local/bin/paxosctl
+	install_job paxosctl <<-END
+		[ "\$1" != restore ] || { $1; }
+		exec "$HOLDFAST_BIN/paxosctl" "\$@"
+	END
+}
+
+@test "cron: the nightly snapshot replaces a file only after a trial restore" {
+	start_nightly_backup
+	script=(env PATH=/usr/local/bin:/usr/bin:/bin back-up-store)
+	before_restore 'truncate -s -1 "$2"'
+	run -0 run_cron 03:15
+	assert_output_has 'the trial restore failed with status 65'
+	assert_output_has 'invalid snapshot'
+	wait_until 60 has snapshot down exit:1
+	before_restore 'kill -KILL $$' # as when memory runs out
+	run -1 in_cron_host "${script[@]}"
+	assert_output_has 'failed with status 137'
+	[ ! -e "$backups/nightly.tmp" ]
+	before_restore 'kill -KILL $PPID; exit'
+	run -137 in_cron_host "${script[@]}"
+	[ -s "$backups/nightly.tmp/new" ]
+	run -75 in_cron_host flock /var/backups/holdfast/nightly.lock "${script[@]}"
+	[ -s "$backups/nightly.tmp/new" ] # it may belong to the run that has the lock
+	sha256sum -c before
+	before_restore true
+	run -0 run_cron 03:15
+	assert_output_is ''
+	[ ! -e "$backups/nightly.tmp" ]
+	run -1 sha256sum -c before
+	paxosctl restore "$backups"/???.snapshot restored
 }
