@@ -708,3 +708,44 @@ static void test_monitor__a_restored_sender_is_never_reported_as_heard(void **st
 	observers_free(w.observers);
 	stop(&w);
 }
+
+/*
+ * Let one loop iteration take stall_ms, and fire a timer that is late by all of it. With many
+ * senders, some timer is always due; here the only timer in the heap is moved instead.
+ */
+static void stall(struct world *w, uint64_t stall_ms)
+{
+	struct sender *s = monitor_find(w->monitor, SPAN_LITERAL("web1"));
+
+	s->due.at = clock_now_ms();
+	fake_clock_advance_ms(stall_ms);
+	monitor_tick(s);
+}
+
+static void test_monitor__continuous_stalls_hide_no_silent_sender(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	for (int i = 0; i < 15; i++) /* five detection times */
+		stall(&w, 1000);
+	assert_int_not_equal(peer_of(&w)->state, PEER_UP);
+	stop(&w);
+}
+
+static void test_monitor__continuous_stalls_stay_excused_for_a_live_sender(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	for (uint64_t number = 4; number < 12; number++) {
+		say(&w, HEARTBEAT_BEAT, 7, number);
+		stall(&w, 60000);
+	}
+	assert_int_equal(change_count(&w), 1);
+	stop(&w);
+}
