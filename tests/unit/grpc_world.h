@@ -43,6 +43,7 @@ struct world {
 	struct grpc_server *grpc;
 	struct grpc_call *call; /* the latest */
 	size_t calls, messages, input_ends, drains, gone;
+	uint64_t cost_us; /* by which each call, message and on_gone advances the clock */
 	bool pauses; /* new calls start paused */
 	bool authenticates;
 	uint64_t user_key; /* of new calls */
@@ -70,11 +71,17 @@ struct client {
 	uint32_t goaway_code;
 };
 
+static inline void world_spend_time(const struct world *w)
+{
+	fake_clock.now_us += w->cost_us;
+}
+
 static inline void world_on_message(struct grpc_call *call, struct span message)
 {
 	bool is_echo = span_equal(call->path, SPAN_LITERAL("/echo"));
 
 	((struct world *)call->user)->messages++;
+	world_spend_time(call->user);
 	if (is_echo || span_equal(call->path, SPAN_LITERAL("/chat")))
 		assert_int_equal(grpc_send(call, message), 0);
 	if (is_echo)
@@ -96,6 +103,7 @@ static inline void world_on_drained(struct grpc_call *call)
 static inline void world_on_gone(struct grpc_call *call)
 {
 	((struct world *)call->user)->gone++;
+	world_spend_time(call->user);
 }
 
 static inline void world_on_call(void *arg, struct grpc_call *call)
@@ -104,6 +112,7 @@ static inline void world_on_call(void *arg, struct grpc_call *call)
 
 	w->call = call;
 	w->calls++;
+	world_spend_time(w);
 	call->user = w;
 	call->is_stream = span_equal(call->path, SPAN_LITERAL("/chat"));
 	call->on_message = world_on_message;

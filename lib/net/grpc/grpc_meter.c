@@ -13,7 +13,6 @@
 
 enum {
 	PREFACE_BYTES = 24,
-	SCAN_COST_MAX = 256,
 	TYPE_HEADERS = 1,
 	TYPE_SETTINGS = 4,
 	TYPE_CONTINUATION = 9
@@ -47,11 +46,11 @@ size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_co
 		       uint64_t now_ms)
 {
 	size_t used = 0;
-	int64_t cost = 0;
+	int64_t cost = 0; /* positive once a frame header has been read */
 
 	grpc_meter_add(m, (int64_t)(now_ms - m->refilled_ms) * GRPC_CREDIT_PER_MS);
 	m->refilled_ms = now_ms;
-	while (used < input.len && (m->payload_left > 0 || cost < SCAN_COST_MAX)) {
+	while (used < input.len && (m->payload_left > 0 || cost == 0)) {
 		size_t left = input.len - used;
 		size_t skipped = left < m->payload_left ? left : m->payload_left;
 
@@ -64,7 +63,7 @@ size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_co
 			continue;
 		m->header_size = 0;
 		m->payload_left = (uint32_t)(m->header[0] << 16 | m->header[1] << 8 | m->header[2]);
-		cost += frame_cost(m, stream_count);
+		cost = frame_cost(m, stream_count);
 	}
 	grpc_meter_add(m, -cost);
 	return used;

@@ -37,9 +37,9 @@ struct grpc_meter {
 void grpc_meter_init(struct grpc_meter *m, uint64_t now_ms);
 
 /*
- * Charge for the frames at the start of input, and return their length, which is not 0 unless input
- * is empty. It stops after a few frames, so that the caller can process them, and earn their
- * credit, before it checks the meter. stream_count is the number of open streams.
+ * Charge for the next frame, and return the length of input up to the end of that frame, which is
+ * not 0 unless input is empty. The caller should process the frame, and so earn its credit, before
+ * it checks the meter. stream_count is the number of open streams.
  */
 size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_count,
 		       uint64_t now_ms);

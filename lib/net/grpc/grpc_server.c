@@ -2,9 +2,9 @@
  * Runs the gRPC server, and provides the functions with which handlers respond to calls.
  *
  * Those functions only queue work. The queued frames are written just before the event loop sleeps,
- * by a before-sleep hook (net/loop.h). Deferred callbacks to handlers run from a timer instead of
- * that hook. Any work that such a callback starts is thus seen by the hooks of other modules before
- * the loop sleeps.
+ * by a before-sleep hook (net/loop.h). Deferred callbacks to handlers run in a turn of their
+ * connection instead of that hook. Any work that such a callback starts is thus seen by the hooks
+ * of other modules before the loop sleeps.
  */
 #include "net/grpc/grpc_server.h"
 
@@ -35,39 +35,26 @@ static struct http_request *carrier_of(const struct grpc_call *call)
 	return stream_of(call)->connection->carrier;
 }
 
-bool grpc_server_is_overloaded(const struct grpc_server *server)
-{
-	return server->work >= GRPC_WORK_MAX;
-}
-
-/* Both loops detach their list first, so that what is added meanwhile waits for its next turn. */
+/* Detach the list first, so that a connection with more output waits for the next iteration. */
 static void before_sleep(void *arg)
 {
 	struct grpc_server *server = arg;
 	struct fifo batch;
 
-	server->work = 0;
 	fifo_init(&batch);
 	fifo_append(&batch, &server->unflushed);
 	while (!fifo_is_empty(&batch))
 		grpc_connection_flush(FIFO_FIRST(&batch, struct grpc_connection, flush_link));
 	buf_release(&server->discarded);
-	if (!fifo_is_empty(&server->unflushed) || server->notified != NULL)
+	if (!fifo_is_empty(&server->unflushed))
 		loop_timer_set(server->later, loop_now_ms(server->config.loop));
 }
 
 static void on_later(void *arg)
 {
 	struct grpc_server *server = arg;
-	struct grpc_stream *batch = server->notified;
 	struct grpc_connection *next;
 
-	server->work = 0; /* deferred messages have their own share */
-	server->notified = NULL;
-	if (batch != NULL)
-		batch->prev_notified = &batch;
-	while (batch != NULL)
-		grpc_stream_notify(batch);
 	if (!server->has_ending)
 		return;
 	server->has_ending = false;

@@ -27,7 +27,7 @@ enum grpc_output_state {
 
 struct grpc_stream {
 	struct grpc_stream *next, **prev_next; /* in the connection */
-	struct grpc_stream *next_notified, **prev_notified; /* NULL: not in that list */
+	struct fifo_link notify_link; /* in the connection's `notified` */
 	struct grpc_connection *connection;
 	struct grpc_call call;
 	int32_t id;
@@ -70,7 +70,7 @@ void grpc_stream_receive(struct grpc_stream *s, struct span bytes);
 /* Take note of the end of a frame: extend the client's window, or report the end of input. */
 void grpc_stream_end_frame(struct grpc_stream *s, bool is_last);
 
-/* Undo a pause. The buffered messages are delivered at the end of the iteration. */
+/* Undo a pause. The buffered messages are delivered in a turn of the connection. */
 void grpc_stream_resume(struct grpc_stream *s);
 
 /* Let the oldest large messages of a connection proceed, as far as its reserve allows. */

@@ -24,9 +24,12 @@
 struct http_handover {
 	void (*on_open)(void *arg, struct http_request *carrier);
 	void *arg;
-	/* Bytes have arrived, starting with the preface. They are valid only during the call. */
-	void (*on_input)(struct http_request *carrier, struct span bytes);
-	bool (*is_overloaded)(const struct http_request *carrier); /* true shortens the next read */
+	/*
+	 * Process the start of the input, which begins with the preface, and return the bytes
+	 * consumed: at least one. The rest is offered again in the connection's next turn (see
+	 * struct loop_turn). The bytes are valid only during the call.
+	 */
+	size_t (*on_input)(struct http_request *carrier, struct span bytes);
 	void (*on_sweep)(struct http_request *carrier); /* once a second; must not close it */
 	void (*on_drain)(struct http_request *carrier); /* see http_server_drain */
 	bool (*is_waiting)(const struct http_request *carrier); /* see http_server_waiting */

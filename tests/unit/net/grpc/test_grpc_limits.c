@@ -182,6 +182,7 @@ static void test_grpc_limits__only_stalled_streams_time_out(void **state)
 	fake_clock_set_step_us(10000);
 	UNTIL(&c, c.seen[3].is_reset && c.seen[5].is_reset && c.seen[7].is_reset);
 	fake_clock_set_step_us(0);
+	client_sync(&c);
 	assert_int_equal(w.gone, 3);
 	put_end(&c, 1);
 	expect_end(&c, 1, "grpc-status: 0\n");
@@ -319,43 +320,85 @@ static void test_grpc_limits__held_input_counts_against_the_budget(void **state)
 	end();
 }
 
+enum {
+	BURST_CLIENTS = 12,
+	CALLBACK_US = 100
+};
+
 static size_t work_seen, work_most;
 
-/* Record the largest number of calls and messages in one iteration. */
+/* Return the number of callbacks that have taken time. */
+static size_t work_done(void)
+{
+	return w.calls + w.messages + w.gone;
+}
+
+/* Record the largest number of callbacks in one iteration. */
 static void measure_iteration(void *arg)
 {
-	size_t work = w.calls + w.messages - work_seen;
+	size_t work = work_done() - work_seen;
 
 	(void)arg;
 	work_most = work > work_most ? work : work_most;
 	work_seen += work;
 }
 
-/* Send a burst from many connections at once: empty messages, or calls with one each. */
-static void expect_burst_is_spread(int calls, int messages)
+static void put_many_messages(struct client *client)
 {
-	static const char empty[60000];
-	static struct client more[12];
+	static const char empty_messages[5 * 2000];
+
+	put_data(client, put_headers(client, CALL("/wait")),
+		 span_of(empty_messages, sizeof(empty_messages)));
+}
+
+static void put_many_small_frames(struct client *client)
+{
+	uint32_t id = put_headers(client, CALL("/wait"));
+
+	for (int i = 0; i < 2000; i++)
+		put_data(client, id, HELLO);
+}
+
+static void put_many_calls(struct client *client)
+{
+	for (int i = 0; i < 700; i++)
+		put_data(client, put_headers(client, CALL("/wait")), HELLO);
+}
+
+static void put_many_reset_calls(struct client *client)
+{
+	for (int i = 0; i < 700; i++)
+		put_number(client, NGHTTP2_RST_STREAM, put_headers(client, CALL("/wait")),
+			   NGHTTP2_CANCEL);
+}
+
+/* Send a burst from many connections at once, each of which causes this many callbacks. */
+static void expect_burst_is_spread(void (*put_burst)(struct client *), size_t callbacks)
+{
+	static struct client more[BURST_CLIENTS];
+	const size_t slice_callbacks = LOOP_SLICE_MS * 1000 / CALLBACK_US + 1;
 
 	begin(defaults, 65535);
+	w.cost_us = CALLBACK_US;
 	work_seen = work_most = 0;
 	loop_before_sleep(w.loop, measure_iteration, NULL);
-	for (size_t i = 0; i < 12; i++) {
+	for (size_t i = 0; i < BURST_CLIENTS; i++) {
 		client_open(&more[i], &w, 65535);
 		client_sync(&more[i]);
 	}
-	for (size_t i = 0; i < 12; i++) {
+	for (size_t i = 0; i < BURST_CLIENTS; i++) {
 		struct buf *out = &more[i].out;
 
-		for (int k = 0; k < calls; k++)
-			put_data(&more[i], put_headers(&more[i], CALL("/wait")),
-				 span_of(empty, 5 * (size_t)messages));
+		put_burst(&more[i]);
 		assert_int_equal(write(more[i].fd, out->data, out->size), out->size);
 	}
-	UNTIL(&c, w.messages == (size_t)(12 * calls * messages));
-	assert_in_range(work_most, 1, 3 * GRPC_WORK_MAX);
+	expect_echo(&c);
+	assert_in_range(work_done(), 0, BURST_CLIENTS * callbacks / 2);
+	UNTIL(&c, work_done() >= BURST_CLIENTS * callbacks + 2); /* the echo causes two */
+	assert_in_range(work_most, 1, 2 * slice_callbacks);
+	assert_int_equal(w.disconnects, 0);
 	loop_remove_hook(w.loop, measure_iteration, NULL);
-	for (size_t i = 0; i < 12; i++)
+	for (size_t i = 0; i < BURST_CLIENTS; i++)
 		client_close(&more[i]);
 	end();
 }
@@ -363,8 +406,10 @@ static void expect_burst_is_spread(int calls, int messages)
 static void test_grpc_limits__a_burst_is_spread_over_iterations(void **state)
 {
 	(void)state;
-	expect_burst_is_spread(1, 12000);
-	expect_burst_is_spread(700, 1);
+	expect_burst_is_spread(put_many_messages, 1 + 2000);
+	expect_burst_is_spread(put_many_small_frames, 1 + 2000);
+	expect_burst_is_spread(put_many_calls, 2 * 700);
+	expect_burst_is_spread(put_many_reset_calls, 2 * 700);
 }
 
 static void test_grpc_limits__only_an_anonymous_connection_with_calls_is_evicted(void **state)
