@@ -156,6 +156,23 @@ void buf_compact(struct buf *b, size_t *sent)
 	}
 }
 
+void buf_remove_front(struct buf *b, size_t size)
+{
+	assert(size <= b->size);
+	if (size == 0)
+		return;
+	b->size -= size;
+	memmove(b->data, b->data + size, b->size + 1); /* including the NUL */
+	if (b->size < b->cap / 4) {
+		char *large = b->data;
+
+		/* Copying frees the large block as a whole, for the next large input. */
+		b->data = mem_copy(large, b->size);
+		b->cap = b->size + 1;
+		mem_free(large);
+	}
+}
+
 void buf_move(struct buf *b, struct buf *from)
 {
 	assert(from->size <= b->max);

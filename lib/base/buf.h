@@ -87,6 +87,12 @@ bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out);
 void buf_compact(struct buf *b, size_t *sent);
 
 /*
+ * Remove the first `size` bytes, and free memory if the buffer has become mostly empty. A few
+ * remaining bytes thus cannot keep a large allocation alive.
+ */
+void buf_remove_front(struct buf *b, size_t size);
+
+/*
  * Replace the contents of b with those of `from` without copying, and leave `from` empty. The
  * contents must fit within the limit of b. The errors of both buffers are cleared.
  */

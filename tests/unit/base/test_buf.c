@@ -21,6 +21,22 @@ static void test_buf__exactly_the_cap_fits(void **state)
 	buf_release(&b);
 }
 
+static void test_buf__removing_most_bytes_frees_their_memory(void **state)
+{
+	struct buf b = BUF_INIT(1 << 20);
+
+	(void)state;
+	buf_remove_front(&b, 0);
+	buf_addf(&b, "%100000s", "abc");
+	buf_remove_front(&b, 99998);
+	assert_string_equal(b.data, "bc");
+	assert_true(b.cap < 100);
+	buf_add_str(&b, "d");
+	buf_remove_front(&b, 1);
+	assert_string_equal(b.data, "cd");
+	buf_release(&b);
+}
+
 static void test_buf__an_addition_past_the_cap_adds_nothing(void **state)
 {
 	struct buf b = BUF_INIT(5);
