@@ -147,6 +147,8 @@ void api_leader(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct span name = message_span(((const Api__LeaderRequest *)message)->name);
 
+	if (!api_queue_check_name(call, name))
+		return;
 	call->kept = mem_alloc(API_QUEUE_KEYS_BYTES(name.len));
 	call->range.keys = api_queue_keys(call->kept, name);
 	api_read_then(call, answer_leader);

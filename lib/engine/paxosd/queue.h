@@ -29,6 +29,7 @@ struct api_waiter {
 	struct loop_timer *timer; /* NULL if the call has no deadline */
 	uint64_t deadline_ms;
 	void (*on_turn)(struct api_waiter *waiter); /* responds to the call */
+	size_t size; /* private: the size of `bytes` */
 	char *bytes; /* private: storage for the spans */
 };
 
@@ -45,6 +46,10 @@ struct api_queue_options {
  * first. The call occupies a stream slot (see engine/paxosd/slots.h), and fails if none is free.
  */
 void api_queue_join(struct api_call *call, const struct api_queue_options *options);
+
+/* Return true if keys can exist under name. Otherwise, fail the call and return false. */
+bool api_queue_check_name(struct api_call *call, struct span name)
+	__attribute__((warn_unused_result));
 
 /*
  * Return the range of keys under name. The range points into bytes, which must have room for

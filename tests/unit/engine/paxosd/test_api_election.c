@@ -208,6 +208,78 @@ static void test_api_election__a_waiter_whose_predecessor_leaves_keeps_waiting(v
 	close_api();
 }
 
+/* Return a static request body in which the text before and after surrounds `size` zero bytes. */
+static const char *with_zeros(const char *before, size_t size, const char *after)
+{
+	static char body[2 << 20];
+	size_t start = strlen(before), digits = size / 3 * 4;
+
+	memcpy(body, before, start);
+	memset(body + start, 'A', digits);
+	memcpy(body + start + digits, after, strlen(after) + 1);
+	return body;
+}
+
+static void test_api_election__a_name_that_is_longer_than_any_key_is_refused(void **state)
+{
+	static const char *paths[] = { "/v3/election/observe", "/v3/election/leader",
+				       "/v3/election/campaign", "/v3/lock/lock" };
+
+	(void)state;
+	open_api();
+	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
+		ask(paths[i], with_zeros("{\"name\":\"", LIMIT_KV_KEY_BYTES + 3, "\"}"), 500,
+		    ERROR("etcdserver: request is too large", "2"));
+	assert_int_equal(host.write_count, 0);
+	close_api();
+}
+
+/* Repeat a waiting request until one is refused. Cancel the others, and return their number. */
+static size_t count_accepted(const char *path, const char *body)
+{
+	static struct http_request requests[2000];
+	size_t count = 0;
+
+	for (;; count++) {
+		assert_true(count < ARRAY_COUNT(requests));
+		requests[count] = request_of("POST", path, body);
+		send(&requests[count]);
+		if (host.is_ended)
+			break;
+	}
+	expect_said(ERROR("etcdserver: too many requests", "8"));
+	for (size_t i = 0; i < count; i++)
+		requests[i].on_gone(&requests[i]);
+	host_turn();
+	return count;
+}
+
+/* Streams may hold 96 MiB together, and get that memory back when they end. */
+static void test_api_election__names_and_values_count_against_the_memory_of_streams(void **state)
+{
+	(void)state;
+	open_with_leases();
+	change("/v3/election/campaign", "{\"name\":\"ZQ==\",\"lease\":7}");
+	assert_in_range(count_accepted("/v3/election/campaign",
+				       with_zeros("{\"name\":\"ZQ==\",\"lease\":8,\"value\":\"",
+						  1 << 20, "\"}")),
+			90, 97);
+	assert_in_range(
+		count_accepted("/v3/election/observe", with_zeros("{\"name\":\"", 60000, "\"}")),
+		750, 840);
+	close_api();
+}
+
+static void test_api_election__the_long_key_of_a_predecessor_counts_for_its_waiters(void **state)
+{
+	(void)state;
+	open_with_leases();
+	change("/v3/kv/put", with_zeros("{\"key\":\"bG8v", 60000, "\"}")); /* "lo/..." */
+	assert_in_range(count_accepted("/v3/lock/lock", "{\"name\":\"bG8=\",\"lease\":8}"), 1400,
+			1680);
+	close_api();
+}
+
 /* Each lookup takes a millisecond, so a time slice is too short for all observers. */
 static void test_api_election__observers_yield_and_still_see_every_leader(void **state)
 {
