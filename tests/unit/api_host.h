@@ -50,6 +50,8 @@ struct host {
 	loop_fn *before_sleep;
 	void *sleep_arg;
 	uint64_t now_ms;
+	struct fifo turns; /* of struct loop_turn */
+	bool is_out_of_time; /* loop_has_time is false, and only host_give_turn() gives turns */
 	struct loop_timer timers[128];
 	size_t timer_count;
 	/* The recorded responses. */
@@ -60,6 +62,7 @@ struct host {
 	size_t queued_bytes;
 	size_t chunk_bytes_max; /* 0: unlimited */
 	uint64_t kept_max; /* largest size passed to http_keep() */
+	uint64_t held_bytes; /* latest size passed to http_hold_input() */
 	bool is_from_elsewhere; /* requests come from another host */
 	struct address address; /* client address */
 	const char *certificate; /* common name of the client's certificate; NULL: plain text */
@@ -91,11 +94,13 @@ static inline void host_open(void)
 						      .peer_urls = "http://p",
 						      .client_urls = "http://c,http://d" } } } };
 	kv_reply_init(&host.reply);
+	fifo_init(&host.turns);
 	fake_clock_start(); /* no time slice ends unless the test advances this clock */
 }
 
 static inline void host_close(void)
 {
+	assert_true(fifo_is_empty(&host.turns));
 	kv_free(host.kv);
 	kv_reply_release(&host.reply);
 	buf_release(&host.entry);
@@ -177,9 +182,37 @@ void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg)
 	host.before_sleep = NULL;
 }
 
+bool loop_has_time(const struct loop *loop)
+{
+	(void)loop;
+	return !host.is_out_of_time;
+}
+
+void loop_turn_request(struct loop *loop, struct loop_turn *turn, loop_fn *call, void *arg)
+{
+	(void)loop;
+	turn->call = call;
+	turn->arg = arg;
+	if (!loop_turn_is_waiting(turn))
+		fifo_push(&host.turns, &turn->link);
+}
+
+/* Run the turn that was requested first. */
+static inline void host_give_turn(void)
+{
+	struct loop_turn *turn;
+
+	assert_false(fifo_is_empty(&host.turns));
+	turn = FIFO_FIRST(&host.turns, struct loop_turn, link);
+	loop_turn_cancel(turn);
+	turn->call(turn->arg);
+}
+
 /* End a turn of the event loop, so that watches see the entries applied during it. */
 static inline void host_turn(void)
 {
+	while (!fifo_is_empty(&host.turns) && !host.is_out_of_time)
+		host_give_turn();
 	while (host.is_applied) {
 		host.is_applied = false;
 		for (size_t i = 0; i < host.hook_count; i++)
@@ -259,6 +292,12 @@ void http_keep(struct http_request *request, uint64_t bytes)
 	(void)request;
 	if (bytes > host.kept_max)
 		host.kept_max = bytes;
+}
+
+void http_hold_input(struct http_request *request, uint64_t bytes)
+{
+	(void)request;
+	host.held_bytes = bytes;
 }
 
 const struct address *http_peer_address(const struct http_request *request)

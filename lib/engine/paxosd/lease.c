@@ -24,6 +24,7 @@
 enum {
 	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
 	RENEWALS_MAX = 256, /* unanswered renewals of one stream */
+	RENEWALS_AT_ONCE = 16, /* a stream then lets the other clients of the loop go first */
 	/* Limits on the renewals that wait for the log. */
 	PENDING_USER_MAX = 512,
 	PENDING_TOTAL_MAX = 4096,
@@ -56,6 +57,7 @@ struct api_renewals {
 	struct share *share;
 	bool is_waiting; /* link is in use */
 	bool has_turn; /* may start one renewal ahead of the waiting streams */
+	struct loop_turn loop_turn; /* for more of the event loop's time */
 	struct fifo queue; /* the unanswered renewals, oldest first */
 	size_t count;
 	bool has_input_ended; /* or a renewal was denied, which will end the stream */
@@ -135,6 +137,9 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
  * A client renews all its leases over one stream. The renewals go through the log concurrently, and
  * are answered in order. When a user's share is full, that user's streams are not read, and then
  * take turns to start one renewal each. A flood thus fails no renewal and barely delays others.
+ *
+ * A renewal of lease 0 needs no write, so the shares do not slow it down. The streams therefore
+ * also take turns with the other clients of the event loop.
  */
 
 static void serve_renewals(struct api_call *call);
@@ -228,6 +233,7 @@ static void end_renewals(struct api_call *call)
 		}
 	}
 	fifo_remove(&all->link);
+	loop_turn_cancel(&all->loop_turn);
 	release_share(all->share);
 	mem_free(all);
 }
@@ -312,21 +318,44 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 	all->is_submitting = false;
 }
 
-/* Answer what is done, and start more renewals while there is input and the client keeps up. */
-static void serve_renewals(struct api_call *call)
+static void on_loop_turn(void *call);
+
+/*
+ * Return whether a stream that has just read `count` messages may read another. If not, queue it
+ * for a turn of the event loop.
+ */
+static bool claim_time(struct api_renewals *all, size_t count, bool is_its_turn)
+{
+	struct loop *loop = all->call->api->loop;
+
+	if (count == 0 && is_its_turn)
+		return true;
+	if (count < RENEWALS_AT_ONCE && loop_has_time(loop))
+		return true;
+	loop_turn_request(loop, &all->loop_turn, on_loop_turn, all->call);
+	return false;
+}
+
+/*
+ * Answer what is done, and start more renewals while there is input and the client keeps up. If the
+ * stream has waited for this turn, it may start one renewal even if the loop has no time.
+ */
+static void advance_renewals(struct api_call *call, bool is_its_turn)
 {
 	struct api_renewals *all = call->renewals;
 	ProtobufCMessage *message;
 	struct err err;
 
-	for (;;) {
+	for (size_t count = 0;; count++) {
 		int r;
 
 		for (; all->count > 0 && oldest_renewal(all)->is_done; remove_oldest_renewal(all))
 			if (!answer_renewal(call, oldest_renewal(all)))
 				return;
 		if (all->has_input_ended || all->count == RENEWALS_MAX ||
-		    (call->is_streaming && !api_may_send(call)) || !claim_turn(all))
+		    (call->is_streaming && !api_may_send(call)))
+			break;
+		if (!claim_time(all, count, is_its_turn) || !claim_turn(all))
 			break;
 		r = api_receive(call, &message, &err);
 		if (r == -EAGAIN)
@@ -345,6 +374,16 @@ static void serve_renewals(struct api_call *call)
 	all->has_turn = false;
 	if (all->has_input_ended && all->count == 0)
 		api_finish(call);
+}
+
+static void serve_renewals(struct api_call *call)
+{
+	advance_renewals(call, call->renewals->has_turn);
+}
+
+static void on_loop_turn(void *call)
+{
+	advance_renewals(call, true);
 }
 
 static void on_stream_ready(struct api_request *request)

@@ -93,7 +93,7 @@ struct http_request {
 	/* A stream's queue has drained. Never runs inside a call from the handler. May be NULL. */
 	http_gone_fn *on_drained;
 	struct http_connection *connection; /* private */
-	uint64_t kept_bytes; /* private */
+	uint64_t kept_bytes, held_input_bytes; /* private */
 };
 
 struct http_server_config {
@@ -273,6 +273,13 @@ size_t http_stream_queued_bytes(const struct http_request *request);
  * when the budget for that is exceeded, the slowest client is disconnected.
  */
 void http_keep(struct http_request *request, uint64_t bytes);
+
+/*
+ * Declare how much of the request the handler has copied and still holds. It counts as an
+ * incomplete request; when the budget for those is exceeded, the oldest client is disconnected.
+ * Raise the number only before the response starts.
+ */
+void http_hold_input(struct http_request *request, uint64_t bytes);
 
 /* Close the connection without a response and end the request. on_gone is not called. */
 void http_drop(struct http_request *request);

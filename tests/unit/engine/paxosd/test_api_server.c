@@ -438,6 +438,56 @@ static void test_api_server__a_limited_number_of_renewals_is_in_progress(void **
 	assert_int_equal(host.cancel_count, 1); /* the host counts only the last write */
 }
 
+static void test_api_server__renewals_take_turns_when_the_loop_has_no_time(void **state)
+{
+	struct http_request first = request_of("POST", "/v3/lease/keepalive", "{}{}{}{}");
+	struct http_request second = request_of("POST", "/v3/lease/keepalive", "{\"ID\":7}{}{}");
+
+	(void)state;
+	open_api();
+	host.is_out_of_time = true;
+	send(&first);
+	send(&second);
+	host_give_turn();
+	assert_int_equal(host.chunk_count, 1);
+	assert_int_equal(host.write_count, 0);
+	host_give_turn();
+	assert_int_equal(host.chunk_count, 2);
+	assert_int_equal(host.write_count, 1);
+	second.on_gone(&second); /* withdraws its turn */
+	host.is_out_of_time = false;
+	host_turn();
+	assert_int_equal(host.chunk_count, 5);
+	assert_true(host.is_ended);
+	close_api();
+}
+
+static void test_api_server__a_body_counts_as_held_until_it_has_been_read(void **state)
+{
+	static const char *calls[][2] = {
+		{ "/v3/lease/keepalive", "{}{} " },
+		{ "/v3/watch", "{\"create_request\":{\"key\":\"YQ==\"}} malformed" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(calls); i++) {
+		struct http_request request = request_of("POST", calls[i][0], calls[i][1]);
+
+		open_api();
+		host.is_starting = host.is_silent = true; /* the call waits for its admission */
+		send(&request);
+		assert_int_equal(host.held_bytes, request.body.len);
+		request.on_gone(&request);
+
+		host.is_starting = host.is_silent = false;
+		send(&request);
+		assert_int_equal(host.held_bytes, 0);
+		if (!host.is_ended)
+			request.on_gone(&request);
+		close_api();
+	}
+}
+
 /* --- Watches. */
 
 static void watch(struct http_request *request, const char *body)
