@@ -159,6 +159,10 @@ void buf_compact(struct buf *b, size_t *sent)
 void buf_remove_front(struct buf *b, size_t size)
 {
 	assert(size <= b->size);
+	if (size == b->size) {
+		buf_release(b);
+		return;
+	}
 	if (size == 0)
 		return;
 	b->size -= size;

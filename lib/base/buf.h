@@ -88,7 +88,7 @@ void buf_compact(struct buf *b, size_t *sent);
 
 /*
  * Remove the first `size` bytes, and free memory if the buffer has become mostly empty. A few
- * remaining bytes thus cannot keep a large allocation alive.
+ * remaining bytes thus cannot keep a large allocation alive. If none remain, this is buf_release.
  */
 void buf_remove_front(struct buf *b, size_t size);
 
