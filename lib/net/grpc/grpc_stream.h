@@ -101,7 +101,4 @@ void grpc_stream_account(struct grpc_stream *s);
 /* Reset the stream if it has missed a deadline. Return its deadline for the budgets. */
 uint64_t grpc_stream_sweep(struct grpc_stream *s);
 
-/* Run the callbacks that are due. This may free the stream. */
-void grpc_stream_notify(struct grpc_stream *s);
-
 #endif
