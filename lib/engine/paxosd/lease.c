@@ -24,7 +24,7 @@
 enum {
 	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
 	RENEWALS_MAX = 256, /* unanswered renewals of one stream */
-	RENEWALS_AT_ONCE = 16, /* a stream then lets the other clients of the loop go first */
+	RENEWALS_AT_ONCE = 16, /* renewals that a stream starts before it yields to other clients */
 	/* Limits on the renewals that wait for the log. */
 	PENDING_USER_MAX = 512,
 	PENDING_TOTAL_MAX = 4096,
@@ -55,8 +55,7 @@ struct api_renewals {
 	struct fifo_link link; /* in share->waiting */
 	struct api_call *call;
 	struct share *share;
-	bool is_waiting; /* link is in use */
-	bool has_turn; /* may start one renewal ahead of the waiting streams */
+	bool has_share_turn; /* may start one renewal ahead of the waiting streams */
 	struct loop_turn loop_turn; /* for more of the event loop's time */
 	struct fifo queue; /* the unanswered renewals, oldest first */
 	size_t count;
@@ -174,28 +173,25 @@ static bool has_room(const struct share *share)
 	return share->pending < PENDING_USER_MAX;
 }
 
-/* Return whether the stream may start a renewal now. If not, queue it for a turn. */
-static bool claim_turn(struct api_renewals *all)
+/* Return whether the share lets the stream start a renewal now. If not, queue the stream there. */
+static bool claim_share(struct api_renewals *all)
 {
 	struct share *share = all->share;
-	bool may_start = all->has_turn || (has_room(share) && fifo_is_empty(&share->waiting));
+	bool may_start = all->has_share_turn || (has_room(share) && fifo_is_empty(&share->waiting));
 
-	all->has_turn = false;
-	if (!may_start && !all->is_waiting) {
-		all->is_waiting = true;
+	all->has_share_turn = false;
+	if (!may_start && !fifo_is_linked(&all->link))
 		fifo_push(&share->waiting, &all->link);
-	}
 	return may_start;
 }
 
-static void give_turns(struct share *share)
+static void give_share_turns(struct share *share)
 {
 	while (!fifo_is_empty(&share->waiting) && has_room(share)) {
 		struct api_renewals *all = FIFO_FIRST(&share->waiting, struct api_renewals, link);
 
 		fifo_remove(&all->link);
-		all->is_waiting = false;
-		all->has_turn = true;
+		all->has_share_turn = true;
 		serve_renewals(all->call);
 	}
 }
@@ -282,7 +278,7 @@ static void on_renewed(void *arg, enum replica_result result, const struct kv_re
 		serve_renewals(renewal->call);
 	}
 	if (!is_immediate)
-		give_turns(share);
+		give_share_turns(share);
 	release_share(share);
 }
 
@@ -338,7 +334,8 @@ static bool claim_time(struct api_renewals *all, size_t count, bool is_its_turn)
 
 /*
  * Answer what is done, and start more renewals while there is input and the client keeps up. If the
- * stream has waited for this turn, it may start one renewal even if the loop has no time.
+ * stream has waited for this turn, in its share or in the event loop, it may start one renewal even
+ * if the loop has no time.
  */
 static void advance_renewals(struct api_call *call, bool is_its_turn)
 {
@@ -355,7 +352,7 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 		if (all->has_input_ended || all->count == RENEWALS_MAX ||
 		    (call->is_streaming && !api_may_send(call)))
 			break;
-		if (!claim_time(all, count, is_its_turn) || !claim_turn(all))
+		if (!claim_time(all, count, is_its_turn) || !claim_share(all))
 			break;
 		r = api_receive(call, &message, &err);
 		if (r == -EAGAIN)
@@ -371,14 +368,14 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 			arena_reset(&call->api->arena);
 		}
 	}
-	all->has_turn = false;
+	all->has_share_turn = false;
 	if (all->has_input_ended && all->count == 0)
 		api_finish(call);
 }
 
 static void serve_renewals(struct api_call *call)
 {
-	advance_renewals(call, call->renewals->has_turn);
+	advance_renewals(call, call->renewals->has_share_turn);
 }
 
 static void on_loop_turn(void *call)
