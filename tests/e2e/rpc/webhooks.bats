@@ -279,8 +279,9 @@ push_body()
 
 @test "webhooks: the server survives 10 MB of copies of a signed delivery on one connection" {
 	serve_hooks 'command = true' 'webhook = github secret'
-	printf '%s\r\n' 'POST /hooks/deploy HTTP/1.1' 'X-GitHub-Event: push' 'X-GitHub-Delivery: a' \
-		"X-Hub-Signature-256: sha256=$(sign $'{}\r\n')" 'Content-Length: 4' '' '{}' >request
+	printf '%s\r\n' 'POST /hooks/deploy HTTP/1.1' 'X-GitHub-Event: push' \
+		'X-GitHub-Delivery: a' "X-Hub-Signature-256: sha256=$(sign $'{}\r\n')" \
+		'Content-Length: 4' '' '{}' >request
 	send_pipelined "$hooks" 55000 1000 <request >responses
 	[ "$(grep -c '^20[02] ' responses)" = 1000 ]
 	github push b '{"another":1}'

@@ -93,8 +93,8 @@ struct api_transport {
 
 	/*
 	 * Keep the token until the request ends, and the input until it has been read. That input
-	 * counts against the server's budget for incomplete requests, and none is decompressed until
-	 * the next receive. Call it at most once each time that the transport passes control.
+	 * counts against the server's budget for incomplete requests, and none is decompressed
+	 * until the next receive. Call it at most once each time that the transport passes control.
 	 */
 	api_request_fn *hold;
 	/*
