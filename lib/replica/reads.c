@@ -214,7 +214,7 @@ void replica_reads_resubmit(struct replica_reads *reads)
 
 static void free_round(struct replica_round *round)
 {
-	mem_free(round->waiters.all);
+	replica_waiters_release(&round->waiters);
 	free_span(round->leases);
 	free_span(round->timers);
 	mem_free(round);
@@ -308,7 +308,7 @@ void replica_reads_release(struct replica_reads *reads)
 		replica_waiters_complete_all(&round->waiters, REPLICA_UNKNOWN);
 		free_round(round);
 	}
-	mem_free(reads->queued.all);
+	replica_waiters_release(&reads->queued);
 	buf_release(&reads->queued_leases);
 	for (size_t i = 0; i < reads->remote_count; i++)
 		free_span(reads->remote[i].timers);

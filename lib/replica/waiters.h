@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "collections/tree.h"
 #include "replica/replica.h"
 
 struct replica_waiter {
@@ -20,14 +21,19 @@ struct replica_waiter {
 
 /*
  * A zeroed struct is an empty list. Completed and canceled calls keep their positions, so a list
- * never shrinks. The list's owner frees `all` with mem_free.
+ * never shrinks. The struct may be moved.
  */
 struct replica_waiters {
 	struct replica_waiter *all;
 	uint32_t count; /* all calls that were added */
 	uint32_t pending; /* calls that have neither completed nor been canceled */
 	size_t cap;
+	struct tree by_arg; /* private: the positions of calls, keyed by arg and position */
+	uint32_t indexed; /* private: the calls from this position on are not in by_arg yet */
 };
+
+/* Free the memory of a list, without running any callback. */
+void replica_waiters_release(struct replica_waiters *w);
 
 /* Append a call. deadline_ms is an absolute loop time. */
 void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void *arg,
