@@ -15,6 +15,7 @@
 
 struct api_waiter {
 	struct api_waiter *next, **prev_next;
+	struct fifo_link unchecked_link; /* in the API's unchecked_waiters */
 	struct api_call *call;
 	struct span name, key, value;
 	struct kv_keys keys; /* the range of all keys under the name */

@@ -4,6 +4,7 @@
  */
 #include "engine/paxosd/api.h"
 
+#include "engine/paxosd/queue.h"
 #include "unit/unit.h"
 
 #include "unit/api_ask.h"
@@ -35,6 +36,15 @@ static uint64_t key_count(void)
 	return status.key_count;
 }
 
+static size_t waiter_count(void)
+{
+	size_t count = 0;
+
+	for (const struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = waiter->next)
+		count++;
+	return count;
+}
+
 static void test_api_election__unlock_passes_the_lock_to_the_next_waiter(void **state)
 {
 	struct http_request second;
@@ -51,6 +61,26 @@ static void test_api_election__unlock_passes_the_lock_to_the_next_waiter(void **
 	/* The last response recorded is the one to the second waiter. */
 	ask("/v3/lock/unlock", "{\"key\":\"bC83\"}", 200,
 	    "{" HEADER("5") ",\"key\":\"bC84\",\"create_revision\":\"3\"}");
+	close_api();
+}
+
+static void test_api_election__waiters_are_checked_in_turns_when_the_loop_has_no_time(void **state)
+{
+	struct http_request waiters[4];
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	for (size_t i = 0; i < ARRAY_COUNT(waiters); i++)
+		wait_for(&waiters[i], "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	host.is_out_of_time = true;
+	change("/v3/lock/unlock", "{\"key\":\"bC83\"}");
+	assert_int_equal(waiter_count(), 3);
+	host_give_turn();
+	assert_int_equal(waiter_count(), 2);
+	/* The others leave before their turn, which must not outlive the API. */
+	waiters[0].on_gone(&waiters[0]);
+	waiters[1].on_gone(&waiters[1]);
 	close_api();
 }
 
