@@ -322,3 +322,47 @@ assert_private_is_unchanged()
 	paxosd --check-config --tls-cert admin.pem --tls-key private/key
 	paxosd --check-config --tls-cert admin.pem --tls-key <(cat admin.key)
 }
+
+# plant_journal DATABASE: makes SQLite's next rollback in DATABASE delete private/victim.
+plant_journal()
+{
+	python3 "$HOLDFAST_SOURCE/tests/lib/plant_journal.py" "$1" private/victim
+}
+
+@test "a planted SQLite journal does not make a local store delete a file" {
+	dcount next --store local:shared/store n
+	plant_journal shared/store
+	run_tool dcount next --store local:shared/store n
+	assert_private_is_unchanged
+	run_tool dcount next --store local:shared/store n
+	assert_status 0
+	((output > 1))
+}
+
+@test "tpc-coord: a planted SQLite journal does not make a participant delete a file" {
+	sqlite3 shared/db 'create table t (a)'
+	printf 'lite sqlite:shared/db\n\tinsert into t values (1)\n' >plan
+	plant_journal shared/db
+	run_tool tpc-coord run --log log plan
+	assert_private_is_unchanged
+	assert_status 1
+	tpc-coord run --log log plan
+	[ "$(sqlite3 shared/db 'select count(*) from t')" = 1 ]
+}
+
+@test "tpc-coord: another user's link does not redirect an SQLite participant" {
+	mkdir hidden
+	sqlite3 hidden/db 'create table t (a)'
+	plant_link ../hidden/db shared/file
+	plant_link ../hidden shared/directory
+	for path in shared/file shared/directory/db; do
+		printf 'lite sqlite:%s\n\tinsert into t values (1)\n' $path >plan
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'symbolic link of another user'
+	done
+	[ "$(sqlite3 hidden/db 'select count(*) from t')" = 0 ]
+	# The same link may lead to the user's own database.
+	chown 65534 hidden
+	tpc-coord run --log log plan
+}

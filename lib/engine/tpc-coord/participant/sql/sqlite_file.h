@@ -1,0 +1,35 @@
+/*
+ * Opens the database of a sqlite: participant. Other programs may use that database, other users
+ * may own its directory, and other code in this process may open and close its file.
+ *
+ * This module changes how SQLite locks every file in the process, so a process that uses it must
+ * open no database by other means.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_SQLITE_FILE_H
+#define ENGINE_TPC_COORD_PARTICIPANT_SQL_SQLITE_FILE_H
+
+#include "base/err.h"
+#include "storage/sqlite_library.h"
+
+struct sqlite_file {
+	sqlite3 *db; /* NULL unless the database is open */
+	int fd; /* while db is set: the file, locked against other branches */
+};
+
+/*
+ * Load SQLite, and make it take locks that survive when another descriptor of the file is closed.
+ * Call this before sqlite_file_open, and always from the same thread. Return 0 or -ELIBACC.
+ */
+int sqlite_file_load_library(struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Open an existing database, following only the links that os/safe_path accepts. Return SQLITE_OK,
+ * SQLITE_BUSY if another branch has the database open, or another SQLite result code.
+ */
+int sqlite_file_open(struct sqlite_file *file, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Close the database if it is open, which rolls back any transaction. */
+void sqlite_file_close(struct sqlite_file *file);
+
+#endif
