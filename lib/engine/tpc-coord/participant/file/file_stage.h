@@ -67,7 +67,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file
 
 struct file_commit {
 	const char *id;
-	const char *directory; /* identity of the directory at prepare; "" if unknown */
+	const char *directory; /* the evidence from the prepare; "" if unknown */
 	bool is_first; /* first attempt, so a missing file cannot be due to an earlier commit */
 	bool is_manual; /* despite is_first, accept changes that are already applied */
 	bool may_have_rebooted; /* wait for missing file systems even on the first attempt */

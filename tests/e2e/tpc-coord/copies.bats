@@ -1,0 +1,144 @@
+#!/usr/bin/env bats
+# Recovery does not take a copy of a database or directory for the original.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	mkdir state original
+	ln -s original current
+	echo old >source
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	case $(stat -f -c %T .) in
+	ext2/ext3 | xfs | btrfs | zfs | f2fs | tmpfs) ;;
+	*) skip 'needs a file system with stable inode numbers' ;;
+	esac
+}
+
+# Crash after the database has committed transaction x, and before the log has recorded that.
+# SQLite deletes its WAL when it closes the database.
+crash_after_sqlite()
+{
+	printf '%s\n' 'one exec:./hook' ' hello' 'lite sqlite:current/db' \
+		' insert into t values (1)' >plan
+	run -137 strace -f -o /dev/null -P "$(realpath current/db-wal)" \
+		-e inject=?unlink,unlinkat:signal=KILL tpc-coord run --log log --id x plan
+	[ "$(sqlite3 current/db 'select count(*) from t')" = 1 ]
+}
+
+# Crash after the decision to commit transaction x, and before the directory has changed.
+crash_before_directory()
+{
+	echo new >source
+	run -137 strace -f -o /dev/null -P page -e inject=?renameat,renameat2:signal=KILL \
+		tpc-coord run --log log --id x plan
+	assert_file_is original/page old
+}
+
+use_directory()
+{
+	printf '%s\n' 'files file:current' ' put page source' >plan
+	tpc-coord run --log log plan
+	printf '%s\n' 'one exec:./hook' ' hello' >>plan
+}
+
+@test "tpc-coord: recovery does not ask a copy of an SQLite database for the outcome" {
+	sqlite3 current/db 'pragma journal_mode = wal; create table t (a)'
+	cp -a original copy
+	crash_after_sqlite
+	ln -sfn copy current
+	run_tool tpc-coord recover --log log
+	assert_status 120
+	assert_stderr_has 'a different database file is now at this path'
+	assert_stderr_has 'tpc-coord resolve'
+	[ "$(sqlite3 copy/db .tables)" = t ]
+	# A rename does not make the original a copy.
+	mv original moved
+	ln -sfn moved current
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	[ -e state/one.x ]
+}
+
+@test "tpc-coord: resolve decides a transaction whose SQLite database was replaced by a copy" {
+	sqlite3 current/db 'pragma journal_mode = wal; create table t (a)'
+	crash_after_sqlite
+	cp original/db restored
+	mv restored original/db
+	run -120 tpc-coord recover --log log
+	tpc-coord resolve --log log --reason restored x commit
+	[ -e state/one.x ]
+	tpc-coord recover --log log
+}
+
+@test "tpc-coord: recovery does not commit in a copy of a directory" {
+	use_directory
+	cp -al original earlier
+	crash_before_directory
+	cp -a original later
+	for copy in earlier later; do
+		ln -sfn $copy current
+		run_tool tpc-coord recover --log log
+		assert_status 75
+		assert_stderr_has 'a different directory is now at this path'
+		assert_stderr_has 'tpc-coord forget --unfinished'
+		assert_file_is $copy/page old
+	done
+	mv original moved
+	ln -sfn moved current
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is moved/page new
+}
+
+@test "tpc-coord: a commit can be finished by hand in a copy of a lost directory" {
+	use_directory
+	crash_before_directory
+	cp -a original copy
+	ln -sfn copy current
+	rm -r original
+	run -75 tpc-coord recover --log log
+	branch=$(ls copy/.tpc)
+	tpc-coord resolve --log log --reason moved --at file:current "$branch" commit
+	tpc-coord forget --log log --unfinished x
+	tpc-coord recover --log log
+	assert_file_is copy/page new
+}
+
+# survives_remount TYPE: crash after a commit of SQLite on a disk of this type, mount the disk
+# again, and recover. The end of the namespaces stops the FUSE daemon and frees the loop device.
+survives_remount()
+{
+	unshare -mpf --mount-proc mount -t tmpfs none . || skip_denied mounts
+	{ losetup -f && [ -w /dev/fuse ]; } || skip_denied 'disk images'
+	truncate -s 8M image
+	"mkfs.${1%-fuse}" image
+	printf '%s\n' 'one exec:./hook' ' hello' 'lite sqlite:current/db' \
+		' insert into t values (1)' >plan
+	# shellcheck disable=SC2016 # the inner shell expands the script
+	unshare -mpf --mount-proc bash -exc 'mount -t "$0" -o loop image original
+		touch original/{1..5} # exFAT numbers files in the order of their first use
+		sqlite3 original/db "pragma journal_mode = wal; create table t (a)"
+		strace -f -o /dev/null -P "$(realpath current/db-wal)" \
+			-e inject=?unlink,unlinkat:signal=KILL \
+			tpc-coord run --log log --id x plan || [ $? = 137 ]
+		[ ! -e state/one.x ]
+		umount original
+		mount -t "$0" -o loop image original
+		tpc-coord recover --log log' "$1"
+	[ -e state/one.x ]
+}
+
+@test "tpc-coord: an SQLite database on ext4 is recovered after a remount" {
+	needs_program mkfs.ext4
+	survives_remount ext4
+}
+
+@test "tpc-coord: an SQLite database on exFAT is recovered after a remount" {
+	type mkfs.exfat mount.exfat-fuse || skip 'exfatprogs or exfat-fuse is not installed'
+	survives_remount exfat-fuse
+}
