@@ -127,6 +127,19 @@ void txn_table_remove(struct txn_table *j, struct txn_entry *t)
 	free_txn(t);
 }
 
+/*
+ * Give a name to the attempt with the highest number. The order of the records does not decide,
+ * because a compaction can copy an earlier attempt behind the records of a later one.
+ */
+static void claim_name(struct txn_table *j, struct txn_entry *t)
+{
+	struct tree_node *name = tree_add(&j->gids, t->description.gid);
+	const struct txn_entry *owner = name->value;
+
+	if (owner == NULL || owner->number < t->number)
+		name->value = t;
+}
+
 /* Adopt the latest valid description, because later records contain more evidence. */
 static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes)
 {
@@ -145,7 +158,7 @@ static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes
 	t->bytes = span_of(body, bytes.len);
 	txn_description_copy(&t->description, &d);
 	if (t->is_damaged)
-		tree_add(&j->gids, d.gid)->value = t;
+		claim_name(j, t);
 	t->is_damaged = false;
 	return true;
 }

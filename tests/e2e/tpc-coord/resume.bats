@@ -96,6 +96,22 @@ killed_at()
 	[ "$(cat applied)" = first ]
 }
 
+# bats test_tags=slow
+@test "tpc-coord: an attempt that resolve has aborted never hides the commit of a retry" {
+	local round
+
+	large_plan "$PWD" >large
+	killed_at prepare
+	expect 0 resolve --reason test "$key" abort
+	expect 0 run --id "$key" plan
+	for round in {1..12}; do
+		expect 0 run large
+		expect 0 run --id "$key" plan
+		[ "$(grep -c first applied)" = 1 ] || fail "it has run again in round $round"
+	done
+	[ ! -e 'the log/0/log/0000000000000001.wal' ] # the log was compacted
+}
+
 @test "tpc-coord: resolve and forget apply to the latest attempt, in any log" {
 	echo 'exit 1' >on-prepare
 	expect 1 run --id "$key" plan

@@ -344,3 +344,115 @@ static void test_decision_log__opening_syncs_only_if_a_transaction_is_unfinished
 	assert_int_equal(count_syncs(), 1);
 	remove_log();
 }
+
+/* --- A model of names that are used for several attempts. */
+
+enum {
+	NAMES = 6,
+	HISTORY_STEPS = 80,
+	FILLER_BYTES = 700 << 10 /* two fillers often cause a compaction, and start a segment */
+};
+
+/* The latest attempt with one name. */
+struct attempt {
+	char gid[2];
+	uint64_t number; /* 0 if there has been none */
+	bool is_running, is_committed;
+};
+
+static void write_unforced(uint16_t kind, uint64_t number, struct span body)
+{
+	const struct txn_log_record record = { .kind = kind, .number = number, .body = body };
+
+	decision_log_write(decisions, &record, NULL, NULL);
+}
+
+static void write_description(const struct attempt *a, enum txn_record kind)
+{
+	const struct txn_description d = { .gid = span_str(a->gid),
+					   .is_named = true,
+					   .is_repeatable = true,
+					   .epoch = a->number >> 32,
+					   .begun_ms = clock_wall_ms(),
+					   .retain_ms = TXN_RETAIN_MS,
+					   .count = 1,
+					   .parts = { { .name = SPAN_LITERAL("a"),
+							.address = SPAN_LITERAL("exec:/a"),
+							.capabilities = TXN_CAN_PREPARE } } };
+	uint8_t room[256];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+
+	txn_description_write(&w, &d);
+	write_unforced((uint16_t)kind, a->number, span_of(room, w.used));
+}
+
+/* Begin or end an attempt. An operator makes half of the decisions, as `tpc-coord resolve` does. */
+static void advance_attempt(struct attempt *a, uint64_t *random)
+{
+	static const struct txn ended = { .count = 1 };
+	uint8_t room[32];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+
+	if (a->is_committed)
+		return;
+	if (!a->is_running) {
+		a->is_running = true;
+		a->number = decision_log_number(decisions);
+		write_description(a, TXN_RECORD_BEGIN);
+		return;
+	}
+	a->is_running = false;
+	a->is_committed = unit_below(random, 3) == 0;
+	if (unit_below(random, 2) == 0)
+		write_unforced(TXN_LOG_RESOLVED, a->number, SPAN_LITERAL("reason"));
+	write_description(a, a->is_committed ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT);
+	txn_log_write_end(&w, clock_wall_ms(), &ended, a->is_committed ? 0 : TXN_END_RELEASED);
+	write_unforced(TXN_RECORD_END, a->number, span_of(room, w.used));
+}
+
+static void check_owner(const struct attempt *a)
+{
+	const struct txn_entry *t;
+
+	assert_int_equal(decision_log_find(decisions, span_str(a->gid), &t, NULL), 0);
+	assert_int_equal(t == NULL ? 0 : t->number, a->number);
+	if (t == NULL)
+		return;
+	assert_int_equal(t->is_ended, !a->is_running);
+	assert_int_equal(t->is_released, !a->is_running && !a->is_committed);
+}
+
+/* Fillers of random sizes move the boundaries of the segments between the attempts. */
+static void check_history(uint64_t *random)
+{
+	static char filler[FILLER_BYTES];
+	struct attempt attempts[NAMES];
+
+	for (size_t i = 0; i < NAMES; i++)
+		attempts[i] = (struct attempt){ .gid = { (char)('a' + i) } };
+	create_log();
+	for (int step = 0; step < HISTORY_STEPS; step++) {
+		const uint64_t event = unit_below(random, 8);
+
+		if (event < 2)
+			write_record(TXN_LOG_RESOLVED, 0,
+				     span_of(filler, unit_below(random, sizeof(filler))));
+		else if (event == 2)
+			reopen_log();
+		else
+			advance_attempt(&attempts[unit_below(random, NAMES)], random);
+		(void)count_syncs(); /* lets a compaction finish */
+		for (size_t i = 0; i < NAMES; i++)
+			check_owner(&attempts[i]);
+	}
+	remove_log();
+}
+
+static void test_decision_log__the_latest_attempt_owns_a_name_in_random_histories(void **state)
+{
+	uint64_t random = unit_seed(6);
+
+	(void)state;
+	for (size_t i = 0; i < unit_cases(20); i++)
+		check_history(&random);
+}
