@@ -4,8 +4,8 @@
  *
  * The encoding is: format version, flags, coordinator epoch, start time, retention period, plan
  * hash, store URL, takeover time, transaction name (gid) and participant count. Each participant
- * then has its capabilities, name, address, server identity, and the evidence with which it can
- * later determine its outcome.
+ * then has a byte with its capabilities and PART_OUT, its name, address and server identity, and
+ * the evidence with which it can later determine its outcome.
  */
 #include "core/txn/description.h"
 
@@ -23,7 +23,8 @@ enum {
 	FLAG_DRY_RUN = 4,
 	FLAG_REPEATABLE = 8,
 	FLAGS_ALL = FLAG_NAMED | FLAG_RETRYABLE | FLAG_DRY_RUN | FLAG_REPEATABLE,
-	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST
+	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST,
+	PART_OUT = 128
 };
 
 struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
@@ -67,7 +68,8 @@ void txn_description_write(struct wire_writer *w, const struct txn_description *
 	wire_put_bytes(w, d->gid);
 	wire_put_u16(w, (uint16_t)d->count);
 	for (uint32_t i = 0; i < d->count; i++) {
-		wire_put_u8(w, (uint8_t)d->parts[i].capabilities);
+		wire_put_u8(w, (uint8_t)(d->parts[i].capabilities |
+					 (d->parts[i].is_out ? PART_OUT : 0U)));
 		wire_put_bytes(w, d->parts[i].name);
 		wire_put_bytes(w, d->parts[i].address);
 		wire_put_bytes(w, d->parts[i].server);
@@ -100,8 +102,10 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < d.count; i++) {
 		struct txn_participant *part = &d.parts[i];
+		const unsigned bits = wire_u8(&w);
 
-		part->capabilities = capabilities[i] = wire_u8(&w);
+		part->is_out = (bits & PART_OUT) != 0;
+		part->capabilities = capabilities[i] = bits & ~(unsigned)PART_OUT;
 		part->name = wire_bytes(&w, BRANCH_GID_BYTES);
 		part->address = wire_bytes(&w, TXN_PLAN_ADDRESS_BYTES);
 		part->server = wire_bytes(&w, TXN_EVIDENCE_BYTES);

@@ -27,6 +27,7 @@ enum {
 struct txn_participant {
 	struct span name, address; /* as in the plan */
 	unsigned capabilities; /* bitmask of enum txn_capability */
+	bool is_out; /* the branch needs no commit or rollback; see txn_is_out */
 	/*
 	 * The server identity and the evidence from the vote (see participant.h); empty if unknown.
 	 */

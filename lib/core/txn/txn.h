@@ -190,10 +190,19 @@ void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool 
 void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
 
 /*
+ * Return whether a branch needs no commit or rollback, for example because it was not used or has
+ * voted read-only. The caller stores this in every record that follows the begin record.
+ */
+bool txn_is_out(const struct txn *t, uint32_t branch);
+
+/* Before txn_restore, report that a record lists this branch as out. It then receives no call. */
+void txn_restore_out(struct txn *t, uint32_t branch);
+
+/*
  * Restore the state after a crash. `last` is the transaction's latest record, from TXN_RECORD_BEGIN
  * to TXN_RECORD_ABORT. `agent` is the branch that TXN_RECORD_AGENT names, even if that is not the
- * latest record, or TXN_NO_BRANCH if there is no such record. Votes are not logged, so a branch
- * that voted TXN_READ_ONLY may be called again.
+ * latest record, or TXN_NO_BRANCH if there is no such record. The begin record precedes the
+ * votes, so if it is the latest, a branch that voted TXN_READ_ONLY receives a rollback.
  */
 void txn_restore(struct txn *t, enum txn_record last, uint32_t agent);
 

@@ -338,6 +338,9 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 		capabilities[i] = t->description.parts[i].capabilities;
 	txn_init(out, capabilities, t->description.count, t->description.is_named);
 	out->is_dry_run = t->description.is_dry_run;
+	for (uint32_t i = 0; i < t->description.count; i++)
+		if (t->description.parts[i].is_out)
+			txn_restore_out(out, i);
 	txn_restore(out, t->last, t->agent);
 	return true;
 }

@@ -248,3 +248,25 @@ roll_out()
 	assert_status 1
 	assert_stderr_has 'exceed 64 MiB'
 }
+
+@test "tpc-coord: recovery sends nothing to a participant that has voted read-only" {
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "$1 $TPC_BRANCH" >>calls
+		case $1:$TPC_BRANCH in
+		prepare:reader) echo 'tpc-answer: read-only' ;;
+		"$CRASH":writer) kill -KILL $PPID ;;
+		list:* | status:*) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x hook
+	printf '%s\n' 'web remote-file:tpc-coord file-hook a' 'reader exec:./hook' ' x' \
+		'writer exec:./hook' ' x' >plan
+	CRASH=commit run -137 tpc-coord run --log log --id x plan
+	run_tool tpc-coord outcome --log log x
+	assert_output_is $'x\tcommitted\tpending:writer'
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'x\tcommitted\t-'
+	run -1 grep 'commit reader' calls
+}

@@ -54,7 +54,9 @@ static enum transaction_outcome outcome_of(const struct txn_entry *t)
  */
 static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 {
-	return !t->is_ended && (t->description.parts[branch].capabilities & TXN_CAN_PREPARE) != 0;
+	const struct txn_participant *part = &t->description.parts[branch];
+
+	return !t->is_ended && !part->is_out && (part->capabilities & TXN_CAN_PREPARE) != 0;
 }
 
 void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names)

@@ -1,7 +1,8 @@
 /*
  * Model-checks the coordinator on small transactions. It explores every order of events: each
  * possible answer from each participant, each record reaching the disk or not, an abort by the
- * user, and a coordinator crash followed by recovery.
+ * user, an operator who decides for a silent last agent, and a coordinator crash followed by
+ * recovery from the log, with or without a compaction.
  *
  * The invariants are:
  *
@@ -9,11 +10,12 @@
  *   then always commits.
  * - Groups work in order, and no group has more calls for work or votes than allowed.
  * - Every participant eventually carries out the decision.
+ * - Only a branch that was prepared receives a commit.
  * - A dry run commits nothing, even through recovery.
  * - An outcome that was reported to the user never changes.
  */
 #include "collections/map.h"
-#include "core/txn/txn.h"
+#include "core/txn/txn_table.h"
 
 #include "unit/unit.h"
 
@@ -43,6 +45,7 @@ struct world {
 	 * The log: records known to be durable, and written records that a crash may keep or lose.
 	 */
 	uint8_t durable, written;
+	bool is_out[TXN_RECORD_ABORT + 1][BRANCHES]; /* what each of the records says */
 	uint32_t agent;
 	bool has_no_vote; /* a participant did not vote yes */
 	bool is_disturbed; /* by an abort, a crash or another host's recovery */
@@ -113,6 +116,8 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 	if (e->verb == TXN_COMMIT)
 		assert_true(w->durable == TXN_RECORD_COMMIT ||
 			    w->truth[w->t.agent % BRANCHES] == DONE);
+	if (e->verb == TXN_COMMIT)
+		assert_int_not_equal(w->truth[i], NOTHING);
 	if (w->is_dry_run)
 		assert_true(e->verb == TXN_WORK || e->verb == TXN_ROLLBACK ||
 			    e->verb == TXN_PREPARE);
@@ -131,6 +136,9 @@ static void begin_record(struct world *w, const struct txn_effect *e)
 		w->agent = e->branch;
 	if (e->record <= TXN_RECORD_ABORT)
 		w->written = (uint8_t)e->record;
+	if (e->record > TXN_RECORD_BEGIN && e->record <= TXN_RECORD_ABORT)
+		for (uint32_t i = 0; i < w->count; i++)
+			w->is_out[e->record][i] = txn_is_out(&w->t, i);
 	if (e->is_forced)
 		w->is_writing[e->record] = true;
 }
@@ -219,9 +227,9 @@ static void answer_all(const struct world *w, uint32_t i)
 		answer_prepare(w, i);
 		break;
 	case TXN_COMMIT:
-		answer(w, i, TXN_DONE, truth == NOTHING ? NOTHING : DONE);
+		answer(w, i, TXN_DONE, DONE);
 		answer(w, i, TXN_UNKNOWN, truth);
-		answer(w, i, TXN_UNKNOWN, truth == NOTHING ? NOTHING : DONE);
+		answer(w, i, TXN_UNKNOWN, DONE);
 		break;
 	case TXN_ROLLBACK:
 		answer(w, i, TXN_DONE, NOTHING);
@@ -257,6 +265,58 @@ static void make_durable(const struct world *from, enum txn_record record)
 	txn_recorded(&w.t, &e, record == TXN_RECORD_COMMIT && w.key != TXN_RECORD_COMMIT);
 	turn(&w);
 	visit(&w);
+}
+
+static void apply_record(void *table, const struct txn_log_record *record)
+{
+	assert_true(txn_table_apply(table, record));
+}
+
+static void replay_record(const struct world *w, enum txn_record record, struct txn_table *table)
+{
+	static struct txn_description d; /* too large for the stack of a deep search */
+	struct txn_log_record r = { .kind = (uint16_t)record, .number = 1 };
+	uint8_t room[256];
+	struct wire_writer body = wire_writer(room, sizeof(room));
+
+	d.gid = span_str("t");
+	d.is_named = w->is_named;
+	d.is_dry_run = w->is_dry_run;
+	d.count = w->count;
+	for (uint32_t i = 0; i < w->count; i++)
+		d.parts[i] =
+			(struct txn_participant){ .name = SPAN_LITERAL("p"),
+						  .capabilities = w->t.branches[i].capabilities,
+						  .is_out = w->is_out[record][i] };
+	txn_description_write(&body, &d);
+	if (record == TXN_RECORD_AGENT)
+		r.kind = (uint16_t)(TXN_LOG_AGENT + w->agent);
+	r.body = span_of(room, body.used);
+	apply_record(table, &r);
+}
+
+/* Restore the coordinator from its durable records. A compaction must not change the result. */
+static void restore(struct world *w)
+{
+	static struct txn from_copy;
+	struct txn_table replayed, compacted;
+
+	txn_table_init(&replayed);
+	txn_table_init(&compacted);
+	replay_record(w, TXN_RECORD_BEGIN, &replayed);
+	if (w->agent != TXN_NO_BRANCH)
+		replay_record(w, TXN_RECORD_AGENT, &replayed);
+	if (w->durable > TXN_RECORD_AGENT)
+		replay_record(w, (enum txn_record)w->durable, &replayed);
+	txn_entry_copy(txn_table_first(&replayed), apply_record, &compacted);
+	assert_true(txn_entry_restore(txn_table_first(&replayed), &w->t));
+	assert_true(txn_entry_restore(txn_table_first(&compacted), &from_copy));
+	assert_int_equal(from_copy.state, w->t.state);
+	assert_int_equal(from_copy.agent, w->t.agent);
+	for (uint32_t i = 0; i < w->count; i++)
+		assert_int_equal(from_copy.branches[i].state, w->t.branches[i].state);
+	txn_table_release(&replayed);
+	txn_table_release(&compacted);
 }
 
 /* Crash the coordinator, keeping or losing the records that were not durable, and recover. */
@@ -298,9 +358,7 @@ static void crash(const struct world *from, bool keeps_all)
 	}
 	if (w.durable < TXN_RECORD_AGENT)
 		w.agent = TXN_NO_BRANCH;
-	txn_init(&w.t, capabilities, w.count, w.is_named);
-	w.t.is_dry_run = w.is_dry_run;
-	txn_restore(&w.t, (enum txn_record)w.durable, w.agent);
+	restore(&w);
 	turn(&w);
 	visit(&w);
 }
@@ -337,6 +395,20 @@ static void recover_elsewhere(const struct world *from)
 	visit(&w);
 }
 
+/* An operator finds out whether the last agent has committed, and decides accordingly. */
+static void resolve(const struct world *from)
+{
+	const uint32_t agent = from->t.agent;
+	struct world w = *from;
+
+	if (!txn_resolve(&w.t, w.truth[agent] == DONE))
+		return;
+	w.has_call[agent] = false;
+	w.is_disturbed = true;
+	turn(&w);
+	visit(&w);
+}
+
 static void visit_all(const struct world *w)
 {
 	struct world other;
@@ -361,6 +433,8 @@ static void visit_all(const struct world *w)
 		other.key = TXN_RECORD_COMMIT;
 		visit(&other);
 	}
+	if (w->t.agent != TXN_NO_BRANCH)
+		resolve(w);
 	if (w->crashes < w->crashes_max) {
 		crash(w, false);
 		crash(w, true);
