@@ -10,6 +10,7 @@ load ../../lib/common
 load ../../lib/store
 load ../../lib/databases
 load ../../lib/coordinator
+load ../../lib/tls
 
 setup_file()
 {
@@ -114,6 +115,30 @@ is_asleep()
 shop_has_prepared()
 {
 	[ -n "$(my 'xa recover')" ]
+}
+
+@test "tpc-coord --store: recover reports a transaction whose store it cannot open" {
+	local at store_url
+
+	store_url=https://127.0.0.1:$(free_port)
+	make_self_signed_certificate server server
+	mkfifo ready
+	paxosd --new -d data -l "${store_url#https://}" --tls-cert server.pem \
+		--tls-key server.key --ready-fd 9 9>ready 2>paxosd.log 3>&- 4>&- &
+	server=$!
+	read -r _ <ready
+	export HOLDFAST_TLS_CA=$PWD/server.pem
+	for ((at = 12; $(pg 'select count(*) from pg_prepared_xacts') == 0; at += 2)); do
+		on log recover
+		DIE_AT=$at coordinator
+		assert_status 137
+	done
+	HOLDFAST_TLS_CA=$PWD/missing run_tool tpc-coord recover --log log
+	assert_stderr_has 'cannot recover'
+	assert_status 75
+	on log recover
+	assert_status 0
+	has 1000 1000
 }
 
 @test "tpc-coord --store: a commit is durable in the log before the store forgets it" {

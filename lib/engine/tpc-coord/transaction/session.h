@@ -95,7 +95,7 @@ struct transaction *session_restored_at(const struct session *s, size_t index);
 /* Return whether a restored transaction has a call or a write in progress. */
 bool session_is_busy(struct session *s);
 
-/* Return the number of restored transactions that have not ended. */
+/* Return the number of earlier transactions that have not ended, or could not be restored. */
 size_t session_unfinished_count(const struct session *s);
 
 #endif
