@@ -238,3 +238,37 @@ run_plan()
 	run_plan
 	assert_status 0
 }
+
+# commit_long_ago: leave the transaction x in doubt, 100 days after SQLite has committed it.
+commit_long_ago()
+{
+	mkdir papers
+	echo new >source
+	plan 'update account set balance = 0'
+	printf '%s\n' 'papers file:papers' ' put page source' >>plan
+	# SQLite commits by deleting its journal. The process stops after that call.
+	strace -f -o trace -P "$PWD/db-journal" -e 'inject=/^unlink:signal=STOP' \
+		tpc-coord run --log log -t 10m --id x plan 3>&- 4>&- &
+	wait_until 60 grep -qs 'stopped by SIGSTOP' trace
+	kill -KILL "$(pgrep -P $!)"
+	wait $! || :
+	sqlite3 db 'update holdfast_tpc set time = time - 100 * 86400'
+}
+
+@test "tpc-coord: recovery finds a commit in SQLite that is more than 90 days old" {
+	needs_strace
+	commit_long_ago
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is papers/page new
+}
+
+@test "tpc-coord: resolve finishes a commit whose row in SQLite has expired" {
+	needs_strace
+	commit_long_ago
+	tpc-coord run --log other - <<<$'lite sqlite:db\n update account set note = 1'
+	[ "$(sqlite3 db 'select count(*) from holdfast_tpc')" = 1 ]
+	mv db away
+	tpc-coord resolve --log log --reason expired x commit
+	assert_file_is papers/page new
+}
