@@ -49,7 +49,7 @@ refused()
 	assert_status 1
 	assert_stderr_has "$message"
 	[ "$(shown)" = "$before" ] || fail "$(shown)"
-	[ "$(find app/.tpc -mindepth 1 ! -name .name)" = '' ]
+	[ "$(find app/.tpc -mindepth 1 ! -name .name ! -name .guard)" = '' ]
 }
 
 needs_second_user()

@@ -97,7 +97,7 @@ shown()
 		run_tool tpc-coord recover --log log
 		assert_status 0
 		[ "$(shown)" = "$before" ] || fail "$(shown)"
-		[ "$(find papers/.tpc -type f)" = "" ]
+		[ "$(find papers/.tpc -type f ! -name .guard)" = "" ]
 	done
 	CRASH=commit run_tool tpc-coord run --log log plan
 	(cd / && tpc-coord recover --log "$OLDPWD/log")
@@ -129,7 +129,7 @@ shown()
 	assert_status 1
 	[[ $stderr == *'no space left on device' ]] || fail "$stderr"
 	[ "$(cat papers/invoice)" = old ]
-	[ "$(find small -type f -o -type l)" = "" ]
+	[ "$(find small -type f ! -name .guard -o -type l)" = "" ]
 }
 
 # bats test_tags=slow

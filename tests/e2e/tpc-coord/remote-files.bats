@@ -270,3 +270,23 @@ roll_out()
 	assert_output_is $'x\tcommitted\t-'
 	run -1 grep 'commit reader' calls
 }
+
+@test "tpc-coord: a lock that has replaced a stale lock is not removed" {
+	local first
+
+	needs_strace
+	capture 'put conf source'
+	tpc-coord file-hook a prepare "$ID-lost" <bundle
+	rm "a/.tpc/$ID-lost" # its lock is now stale
+	# The first prepare stops when it has found the last sign that the lock is stale.
+	strace -D -o first.trace -P "$ID-lost+renamed" -e 'inject=/^faccessat:signal=STOP:when=1' \
+		tpc-coord file-hook a prepare "$ID-first" <bundle 2>first.log 3>&- 4>&- &
+	first=$!
+	wait_until 60 grep -qs 'stopped by SIGSTOP' first.trace
+	tpc-coord file-hook a prepare "$ID-second" <bundle 2>second.log 3>&- 4>&- &
+	wait_until 60 eval "[ -e a/.tpc/$ID-second ] || grep -q -- '-> FLOCK.* $! ' /proc/locks"
+	kill -CONT "$first"
+	wait "$first"
+	[ ! -e "a/.tpc/$ID-second" ] || fail 'two branches have prepared the same file'
+	wait_until 60 grep -q "locked by the branch $ID-first" second.log
+}
