@@ -267,7 +267,7 @@ query()
 	tpc-coord commit --log log "$gid" >/dev/null
 }
 
-@test "tpc-coord: rows have all columns, their names and their exact bytes, in a reused session" {
+@test "tpc-coord: rows have all columns, their names and their exact bytes through serve" {
 	local long note=$'\xf0\x9f\x92\xb6'
 
 	long=$(printf 'x%.0s' {1..1000})

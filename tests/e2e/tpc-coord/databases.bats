@@ -687,20 +687,16 @@ is_preparing()
 }
 
 # A transaction that sees a setting left by an earlier one moves no money.
-@test "tpc-coord: a session is reset for each transaction and replaced if it was terminated" {
+@test "tpc-coord: a transaction of serve sees no setting of an earlier one" {
 	start_serve --log log
 	plan ledger "$pg_address" "update account set balance = balance - 1
 		where coalesce(current_setting('tpc.was_here', true), '') = '';
 		select set_config('tpc.was_here', 'yes', false)" \
 		shop "$my_address" 'update books.account set balance = balance + 1
 		where @was_here is null; set @was_here = 1'
-	for _ in 1 2 3 4; do
+	for _ in 1 2 3 4 5; do
 		tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
 	done
-	pg "select pg_terminate_backend(pid, 5000) from pg_stat_activity
-		where application_name like 'tpc%'" >terminated
-	[ -s terminated ]
-	tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
 	kill "$!"
 	wait "$!"
 	has 995 1005

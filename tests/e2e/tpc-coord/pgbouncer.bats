@@ -106,7 +106,7 @@ is_prepared()
 	has_balance 0
 }
 
-@test "tpc-coord: serve keeps its encoding when it reuses a connection to PgBouncer" {
+@test "tpc-coord: serve keeps its encoding in every transaction behind PgBouncer" {
 	local latin=${PGBOUNCER_STORE%/app}/latin
 
 	postgres_psql "$latin" -c 'create table note(body text)'

@@ -1,6 +1,6 @@
 /*
- * A connection pool for one database server. Sessions stay open between transactions. Their number
- * is limited, and further requests wait for a free session.
+ * A connection pool for one database server. A session that has done no work for a branch stays
+ * open between calls. The number of sessions is limited, and further requests wait for a free one.
  */
 #ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_SQL_POOL_H
 #define ENGINE_TPC_COORD_PARTICIPANT_SQL_SQL_POOL_H
@@ -11,21 +11,20 @@
 
 enum {
 	SQL_POOL_WORK_MAX = 32, /* no new session is opened for work beyond this number */
-	SQL_POOL_MAX = 36 /* the remainder is reserved for finishing transactions */
+	SQL_POOL_MAX = 36, /* the remainder is reserved for finishing transactions */
+	SQL_POOL_SERVER_BYTES = 512
 };
 
 struct sql_pooled {
 	struct sql_session *sql;
-	uint64_t number; /* increases with each session that is opened */
-	bool is_used; /* it has run work, which may have changed its settings */
-	bool is_resetting; /* a reset is running, so it cannot accept a call yet */
-	void *user; /* the holder that waits for the reset, or NULL */
+	char server[SQL_POOL_SERVER_BYTES]; /* the holder's description of the server; first "" */
 	/* private */
 	struct sql_pooled *next;
+	uint64_t opened_ms;
 };
 
 struct sql_pool_wait {
-	bool is_work; /* the session is for work, so SQL_POOL_WORK_MAX applies */
+	bool is_work; /* the session is for work: it must be recent, and SQL_POOL_WORK_MAX applies */
 	void (*on_session)(void *arg, struct sql_pooled *s);
 	void *arg;
 	/* private */
@@ -47,20 +46,20 @@ void sql_pool_close(struct sql_pool *p);
 
 /*
  * Request a session. on_session is called synchronously if one is available, and otherwise when one
- * becomes free. `wait` must stay valid until then. The session may still be connecting or
- * resetting. Give it back with sql_pool_put or sql_pool_end.
+ * becomes free. `wait` must stay valid until then. The session may still be connecting.
+ * Give it back with sql_pool_put or sql_pool_end.
  */
 void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait);
 
 /* Withdraw a request, if it is waiting. */
 void sql_pool_cancel(struct sql_pool_wait *wait);
 
-/* Return the number of the most recently opened session, or 0 if there was none. */
-uint64_t sql_pool_last(const struct sql_pool *p);
+/* Return whether more than half of SQL_POOL_WORK_MAX sessions are open. */
+bool sql_pool_is_crowded(const struct sql_pool *p);
 
 /*
- * Return a session to the pool. It must have no open transaction, and no running call except a
- * reset. This function and sql_pool_end may call a waiter's on_session before they return.
+ * Return a session to the pool. It must have done no work for a branch, and have no running call.
+ * This function and sql_pool_end may call a waiter's on_session before they return.
  */
 void sql_pool_put(struct sql_pool *p, struct sql_pooled *s);
 
