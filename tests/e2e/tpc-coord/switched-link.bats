@@ -28,7 +28,8 @@ commit_through_serve()
 # assert_files PATH...: the releases hold these files, and no staged file, lock or list.
 assert_files()
 {
-	[ "$(find old new ! -type d ! -name .name | sort | xargs)" = "$*" ] || fail "$(find old new)"
+	[ "$(find old new ! -type d ! -path '*/.tpc/.*' | sort | xargs)" = "$*" ] ||
+		fail "$(find old new)"
 }
 
 @test "tpc-coord serve: put and delete follow a link that was switched between transactions" {
