@@ -129,6 +129,23 @@ refuses()
 	assert_output_has 'must be a regular file'
 }
 
+@test "option files: an include or a line that may name another server is never skipped" {
+	local local_server="[client]|$login|$on_a"
+
+	mkdir conf.d empty.d
+	tr '|' '\n' <<<"[client]|$on_b" >conf.d/b.cnf
+	HOME=$PWD refuses 'cannot begin with ~' "$local_server|!include ~/conf.d/b.cnf"
+	HOME=$PWD refuses 'cannot begin with ~' "$local_server|!includedir ~/conf.d"
+	refuses 'or contain #' "$local_server|!include $PWD/conf.d/b.cnf # production"
+	refuses "cannot read $PWD/missing.d" "$local_server|!includedir $PWD/missing.d"
+	refuses "cannot read $PWD/missing.d" "$local_server|?includedir $PWD/missing.d"
+	refuses 'expected !include' "$local_server|?include $PWD/conf.d/b.cnf"
+	refuses 'line 7: expected NAME or NAME=VALUE' "$local_server|host: 127.0.0.2"
+	agrees a "$local_server|!includedir $PWD/empty.d/"
+	commit "$local_server|?includedir $PWD/conf.d" # older versions of mariadb lack it
+	[[ $seen == 'b '* ]] || fail "reached '$seen'" "$(show_run)"
+}
+
 @test "option files: a remote MariaDB 11.4 proves its automatic certificate with the password" {
 	[[ $(my 'select version()') =~ ^(11\.([4-9]|[1-9][0-9])|1[2-9]).*MariaDB ]] ||
 		skip 'needs MariaDB 11.4 or later'

@@ -53,7 +53,7 @@ static void test_option_file__harmless_settings_are_ignored(void **state)
 {
 	static const char *const files[] = {
 		"[client]\nquick\ncompress\nmax_allowed_packet=1G\nport=\nport=65535",
-		"[client]\n[mysqld]\nssl-unknown\nport=x",
+		"[client]\n[mysqld]\nssl-unknown\nport=x\nhost: db",
 		"[client]\nloose-tls-ciphersuites=x\nprotocol=SOCKET",
 		"[client]\n[mysql]\nskip-ssl\nssl-mode=PREFERRED\nuser=a\nssl-cert=a\nhost=\nssl-x",
 		"[tpc-coord]\nhost=b\n[mysql]\nhost=a",
@@ -85,6 +85,10 @@ static void test_option_file__a_file_that_might_be_misread_is_refused(void **sta
 		"[client]\nssl-passphrase=secret",
 		"[client]\nssl-passphrase secret",
 		"[client]\ndns-srv-name=db",
+		"[client]\nhost: db",
+		"[client]\nhost db",
+		"[client]\npassword:secret=",
+		"[client]\n[mysql]\nhost:db",
 		"[client]\nsocket=/s\n[mysql]\nhost=db",
 		"[client]\nhost=db\n[mysql]\nport=3307",
 		"[client]\n[mysql]\nssl",
