@@ -111,6 +111,21 @@ is_asleep()
 	[ -z "$(my 'select * from myisam')" ]
 }
 
+@test "tpc-coord: the manual's init-command lets MySQL compare a column with a user variable" {
+	[ -n "${TEST_MYSQLD:-}" ] || skip 'only MySQL has another default collation than the client'
+	# This is MySQL's default collation, which the build of conda-forge changes.
+	my "create table names(name varchar(9) collate utf8mb4_0900_ai_ci);
+		insert into names values ('a')"
+	cp "$db_dir/my.cnf" my.cnf
+	my_address=mysql:my.cnf plan "set @v = 'a'" "update names set name = 'Zoë' where name = @v"
+	run_tool tpc-coord run --log log plan
+	assert_status 1
+	assert_stderr_has 'Illegal mix of collations'
+	echo 'init-command="SET NAMES utf8mb4"' >>my.cnf
+	tpc-coord run --log log plan
+	[ "$(my 'select hex(name) from names')" = 5A6FC3AB ]
+}
+
 @test "tpc-coord: a user with the documented privileges can commit" {
 	my 'create user clerk@localhost; grant select, insert on books.* to clerk@localhost'
 	[ -z "${TEST_MYSQLD:-}" ] || my 'grant xa_recover_admin on *.* to clerk@localhost'
