@@ -80,6 +80,8 @@ int sql_wait_connect(const struct sql_wait *w, const struct sql_wait_ops *ops, v
 		if (!is_silent(w, fd, address_deadline_ms(w, round))) {
 			int ready = sql_wait_for(w, fd, events, &stop);
 
+			if (stop == -EINTR)
+				return stop; /* even if the socket is ready: a step may block */
 			events = ready < 0 ? ready : ops->step(arg, ready, &fd);
 			continue;
 		}
