@@ -14,7 +14,6 @@
 #include "base/banned.h"
 
 enum {
-	FINISH_MS = 2000, /* time allowed for rollbacks, even after the deadline */
 	PROGRESS_MS = 250,
 	COUNTED_MIN = 5 /* with this many participants, their names no longer fit in a line */
 };
@@ -22,7 +21,7 @@ enum {
 static void start_finishing(struct wait_context *w)
 {
 	w->is_finishing = true;
-	loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
+	loop_timer_set(w->end, loop_now_ms(w->loop) + TRANSACTION_ROLLBACK_MS);
 }
 
 /* An undecided transaction is being aborted at this point, so allow time for its rollbacks. */
@@ -37,13 +36,6 @@ static void on_end(void *arg)
 		start_finishing(w);
 }
 
-/* An abort has no visible effect, so a prompt answer matters more, except to a repair. */
-static bool is_ordinary_abort(const struct transaction *t)
-{
-	return transaction_outcome(t) == TRANSACTION_ABORTED &&
-	       !transaction_protocol(t)->is_resolved;
-}
-
 void wait_notify(struct wait_context *w)
 {
 	const struct transaction *t = w->transaction;
@@ -52,7 +44,7 @@ void wait_notify(struct wait_context *w)
 		return;
 	if (transaction_is_ended(t) && !session_is_busy(w->session))
 		loop_stop(w->loop);
-	else if (!w->is_finishing && (transaction_is_ended(t) || is_ordinary_abort(t)))
+	else if (!w->is_finishing && transaction_is_ended(t))
 		start_finishing(w);
 }
 
@@ -60,11 +52,29 @@ static void on_signal(void *arg)
 {
 	struct wait_context *w = arg;
 
+	if (w->end == NULL)
+		return; /* the session is being closed */
+	if (w->is_interrupted) {
+		loop_stop(w->loop); /* a second signal ends even the grace period */
+		return;
+	}
 	w->is_interrupted = true;
 	if (w->may_abort)
-		(void)transaction_abort(w->transaction, "interrupted",
-					""); /* unless it is decided */
-	loop_timer_set(w->end, loop_now_ms(w->loop));
+		w->has_aborted = transaction_abort(w->transaction, "interrupted", "");
+	if (!w->is_finishing)
+		loop_timer_set(w->end, loop_now_ms(w->loop));
+}
+
+void wait_catch_signals(struct wait_context *w)
+{
+	sigset_t signals = child_termination_signals();
+
+	if (w->is_catching_signals)
+		return;
+	w->is_catching_signals = true;
+	for (int number = 1; number < NSIG; number++)
+		if (sigismember(&signals, number) == 1)
+			loop_signal(w->loop, number, on_signal, w);
 }
 
 static void add_counts(const struct txn *txn, struct buf *text)
@@ -107,7 +117,6 @@ static void show_progress(void *arg)
 void wait_for_transaction(struct wait_context *w)
 {
 	uint64_t now_ms = loop_now_ms(w->loop);
-	sigset_t signals = child_termination_signals();
 	struct wait_notice notice;
 
 	w->end = loop_timer_new(w->loop, on_end, w);
@@ -115,9 +124,7 @@ void wait_for_transaction(struct wait_context *w)
 	loop_timer_set(w->end, now_ms + w->timeout_ms);
 	wait_notice_init(&notice, now_ms);
 	loop_timer_set(w->progress, now_ms + wait_notice_left_ms(&notice, now_ms));
-	for (int number = 1; number < NSIG; number++)
-		if (sigismember(&signals, number) == 1)
-			loop_signal(w->loop, number, on_signal, w);
+	wait_catch_signals(w);
 	wait_notify(w);
 	loop_run(w->loop);
 	log_progress_end();

@@ -13,8 +13,9 @@ struct wait_context {
 	bool may_abort; /* a signal aborts the transaction if it is undecided */
 	uint64_t timeout_ms; /* excludes the grace period; see wait_for_transaction */
 	bool is_interrupted; /* set when a signal arrives */
+	bool has_aborted; /* set if the transaction can no longer commit after that signal */
 	/* private */
-	bool is_finishing;
+	bool is_finishing, is_catching_signals;
 	struct loop_timer *end, *progress;
 };
 
@@ -25,16 +26,21 @@ struct wait_context {
 void wait_notify(struct wait_context *w);
 
 /*
+ * Keep termination signals for wait_for_transaction from now on, so that one that arrives while the
+ * transaction is being created does not kill the process. Only w->loop must be set.
+ */
+void wait_catch_signals(struct wait_context *w);
+
+/*
  * Run the loop until the transaction has ended and the session is not busy (session_is_busy), or
  * until timeout_ms has passed. The result is not printed. Unfinished work is left to recovery.
  *
  * The first of these events replaces the timeout with a grace period of 2 seconds:
- * - the transaction is aborted, other than by an operator's resolve;
  * - the transaction ends while restored transactions are busy;
  * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished.
  *
- * SIGINT, SIGTERM and SIGHUP make the timeout, or the grace period if it has begun, expire at once.
- * They also abort an undecided transaction if may_abort is set.
+ * SIGINT, SIGTERM and SIGHUP make the timeout expire at once, and abort an undecided transaction if
+ * may_abort is set. A second signal also ends the grace period.
  */
 void wait_for_transaction(struct wait_context *w);
 

@@ -117,7 +117,7 @@ entries()
 	sed -i 's/into entry values (1);/& insert into late values (1);/' plan
 	echo 'exit 1' >on-rollback
 	tpc-coord run --log log --id t --retries 100 plan >result 2>error 3>&- &
-	wait_until 60 grep -q 'retry 1 of' error
+	wait_until 60 grep -q 'retry 1 of' error # after the default timeout
 	rm on-rollback
 	wait "$!"
 	[ "$(cat result)" = $'t\tcommitted\t-' ]

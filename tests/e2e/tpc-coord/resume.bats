@@ -87,8 +87,8 @@ killed_at()
 @test "tpc-coord: no verb exits 0 during an unfinished rollback, and no attempt starts" {
 	killed_at prepare
 	echo 'exit 1' >on-rollback
-	expect 75 resolve --reason test "$key" abort
-	expect 75 run --id "$key" plan
+	expect 75 resolve -t 1 --reason test "$key" abort
+	expect 75 run -t 1 --id "$key" plan
 	expect 75 run --dry-run plan
 	[ ! -s applied ]
 	rm on-rollback

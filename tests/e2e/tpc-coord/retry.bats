@@ -176,9 +176,9 @@ assert_blocked()
 		create constraint trigger late after insert on late initially deferred
 			for each row execute function late()"
 	plan plan hook exec:./hook '' ledger "$pg_address" 'insert into late values (1);'
-	echo 'exit 1' >on-rollback
+	echo 'touch aborted; exit 1' >on-rollback
 	conflicts 1
-	coordinator --id t --retries 1 plan
+	hold_clock_until aborted coordinator --id t --retries 1 -t 0.1 plan
 	assert_status 75
 	assert_output_is $'t\taborted\tpending:hook'
 	[ "$(pg 'select last_value from attempt')" = 0 ]

@@ -16,6 +16,10 @@
 #include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/transaction/participant_pool.h"
 
+enum {
+	TRANSACTION_ROLLBACK_MS = 2000 /* a rollback gets this long, however short the timeout is */
+};
+
 /* State that all transactions of one log share. */
 struct coordinator {
 	struct loop *loop;
