@@ -440,7 +440,6 @@ bool sql_text_has_ambiguous_string(struct span text)
 	return false;
 }
 
-/* The word may follow a digit, which is the version number in a MariaDB executable comment. */
 bool sql_text_has_word(struct span text, const char *word)
 {
 	size_t size = strlen(word);
@@ -449,8 +448,7 @@ bool sql_text_has_word(struct span text, const char *word)
 		const char *p = text.data + at;
 
 		if ((p[0] | 0x20) == (word[0] | 0x20) && strncasecmp(p, word, size) == 0 &&
-		    (at == 0 || !is_word(p[-1]) || isdigit((unsigned char)p[-1])) &&
-		    (at + size == text.len || !is_word(p[size])))
+		    (at == 0 || !is_word(p[-1])) && (at + size == text.len || !is_word(p[size])))
 			return true;
 	}
 	return false;

@@ -73,9 +73,8 @@ bool sql_text_has_ambiguous_string(struct span text);
 #define SQL_TEXT_ESCAPE_RULE "a quote cannot be escaped with a backslash, except in E'...'"
 
 /*
- * Return whether `word` occurs in the text as a whole word, ignoring case. It may directly follow a
- * digit, as in MariaDB's versioned comments. Strings and comments are searched too, because servers
- * can execute code in them.
+ * Return whether `word` occurs in the text as a whole word, ignoring case. Strings and comments
+ * are searched too, because a string can contain code, as in PostgreSQL's DO.
  */
 bool sql_text_has_word(struct span text, const char *word);
 

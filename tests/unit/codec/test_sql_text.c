@@ -113,10 +113,9 @@ static void test_sql_text__the_body_of_a_function_belongs_to_its_statement(void 
 static void test_sql_text__finds_whole_words_everywhere(void **state)
 {
 	(void)state;
-	assert_true(sql_text_has_word(span_str("USE"), "use"));
-	assert_true(sql_text_has_word(span_str("a;'use`b`'"), "use"));
-	assert_true(sql_text_has_word(span_str("/*!50000use b*/"), "use"));
-	assert_false(sql_text_has_word(span_str("user house in_use us"), "use"));
+	assert_true(sql_text_has_word(span_str("NOTIFY"), "notify"));
+	assert_true(sql_text_has_word(span_str("do 'begin notify\"b\"; end'"), "notify"));
+	assert_false(sql_text_has_word(span_str("notifying pg_notify v2notify not"), "notify"));
 }
 
 static void test_sql_text__rules_triggers_and_blocks_are_one_statement(void **state)
