@@ -30,8 +30,9 @@ interrupt_at()
 	rm "on-$1"
 }
 
+# The delays between the first six attempts add up to more than 2 seconds.
 @test "tpc-coord: a rollback may take until the deadline" {
-	echo 'sleep 2.5' >on-rollback
+	echo '[ "$(grep -c rollback calls)" -ge 6 ] || exit 1' >on-rollback
 	run_tool tpc-coord run --log log --id x -t 10m plan
 	assert_status 1
 	assert_output_is $'x\taborted\t-'

@@ -51,7 +51,7 @@ assert_files()
 		#!/bin/sh
 		[ "\$1" != list ] || echo 'tpc-answer: unsupported'
 		[ "\$1" = prepare ] || exit 0
-		until ls $PWD/old/.tpc | grep -qv draft; do sleep 0.05; done
+		until ls $PWD/old/.tpc | grep -qv draft; do timeout 0.02 tail -f /dev/null; done
 		[ -e $PWD/agree ]
 	END
 	chmod +x last
