@@ -17,14 +17,14 @@ enum {
 
 struct sql_pooled {
 	struct sql_session *sql;
-	char server[SQL_POOL_SERVER_BYTES]; /* the holder's description of the server; first "" */
+	char server[SQL_POOL_SERVER_BYTES]; /* the server's identity; "" until a caller sets it */
 	/* private */
 	struct sql_pooled *next;
 	uint64_t opened_ms;
 };
 
 struct sql_pool_wait {
-	bool is_work; /* the session is for work: it must be recent, and SQL_POOL_WORK_MAX applies */
+	bool is_work; /* work needs a recent session, and is subject to SQL_POOL_WORK_MAX */
 	void (*on_session)(void *arg, struct sql_pooled *s);
 	void *arg;
 	/* private */

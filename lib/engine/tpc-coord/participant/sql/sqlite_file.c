@@ -52,21 +52,25 @@ static int fcntl_with_description_locks(int fd, int command, ...)
 	return fcntl(fd, command, lock);
 }
 
-int sqlite_file_load_library(struct err *err)
+/* Return whether SQLite now calls the function above. */
+static bool replace_fcntl(sqlite3_vfs *vfs)
 {
 	const sqlite3_syscall_ptr replacement = (sqlite3_syscall_ptr)fcntl_with_description_locks;
+
+	if (vfs->iVersion < 3 || vfs->xGetSystemCall == NULL || vfs->xSetSystemCall == NULL)
+		return false; /* SQLite does not promise this interface */
+	if (vfs->xGetSystemCall(vfs, "fcntl") == replacement)
+		return true; /* other threads may be reading the pointer, so do not write it */
+	return vfs->xSetSystemCall(vfs, "fcntl", replacement) == SQLITE_OK;
+}
+
+int sqlite_file_load_library(struct err *err)
+{
 	int r = sqlite_library_load(err);
-	sqlite3_vfs *vfs;
 
 	if (r < 0)
 		return r;
-	vfs = sqlite->sqlite3_vfs_find(NULL);
-	/* SQLite does not promise this interface. Without it, a transaction would be unsafe. */
-	if (vfs->iVersion < 3 || vfs->xGetSystemCall == NULL || vfs->xSetSystemCall == NULL)
-		return err_set(err, -ELIBACC, "cannot change how this SQLite library locks files");
-	if (vfs->xGetSystemCall(vfs, "fcntl") == replacement)
-		return 0;
-	if (vfs->xSetSystemCall(vfs, "fcntl", replacement) != SQLITE_OK)
+	if (!replace_fcntl(sqlite->sqlite3_vfs_find(NULL)))
 		return err_set(err, -ELIBACC, "cannot change how this SQLite library locks files");
 	return 0;
 }
