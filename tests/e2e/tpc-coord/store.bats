@@ -117,7 +117,7 @@ shop_has_prepared()
 	[ -n "$(my 'xa recover')" ]
 }
 
-@test "tpc-coord --store: recover reports a transaction whose store it cannot open" {
+@test "tpc-coord --store: recover reports a transaction whose store it cannot open or reach" {
 	local at store_url
 
 	store_url=https://127.0.0.1:$(free_port)
@@ -136,6 +136,10 @@ shop_has_prepared()
 	HOLDFAST_TLS_CA=$PWD/missing run_tool tpc-coord recover --log log
 	assert_stderr_has 'cannot recover'
 	assert_status 75
+	make_self_signed_certificate stranger stranger
+	HOLDFAST_TLS_CA=$PWD/stranger.pem run_tool tpc-coord recover --log log
+	assert_stderr_has 'the store: '
+	assert_status 120
 	on log recover
 	assert_status 0
 	has 1000 1000
