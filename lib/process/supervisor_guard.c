@@ -46,12 +46,25 @@ void supervisor_note_interrupt(struct supervisor_page *page)
 		page->is_interrupted = true;
 }
 
+void supervisor_note_late_exit(struct supervisor_page *page)
+{
+	if (page->command == 0 || clock_now_ms() < page->kill_ms)
+		return;
+	if (descendants_start_time(page->command) != 0)
+		return; /* it is still running */
+	if (!page->was_signaled)
+		page->is_late = true;
+}
+
 bool supervisor_kill(const struct supervisor_channels *e)
 {
 	struct supervisor_page *page = e->page;
 	struct descendant *all;
 	size_t count;
 
+	if (page->ended_ms == 0) /* otherwise, background processes are being killed */
+		supervisor_note_late_exit(page);
+	page->was_signaled = true;
 	if (descendants_kill_permitted(e->config.scope))
 		return true;
 	all = descendants_find(e->config.scope, &count);

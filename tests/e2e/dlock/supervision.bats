@@ -52,3 +52,55 @@ start_job_during_scan()
 @test "dlock: a job is awaited although its launcher becomes a daemon during the scan of /proc" {
 	start_job_during_scan 'exec setsid sh await never'
 }
+
+# pause_and_finish INDEX TOOL...: stop a tool and its two helpers, and let its command succeed. Once
+# `meanwhile` has returned, resume the process with that index first. Set `tool` to the tool's ID.
+pause_and_finish()
+{
+	local processes command parent
+
+	"${@:2}" -- sh -c 'echo $$ $PPID >begun; sh await go' 2>err 3>&- &
+	tool=$!
+	wait_until 60 test -s begun
+	read -r command parent <begun
+	processes=("$tool" "$(pgrep -P "$tool" -x lease-guard)" "$parent")
+	kill -STOP "${processes[@]}"
+	echo >go
+	wait_until 60 has_exited "$command"
+	meanwhile
+	kill -CONT "${processes[$1]}"
+	wait_until 60 has_exited "$parent"
+	kill -CONT "${processes[@]}" 2>/dev/null || : # some have exited
+}
+
+# finish_after_expiry INDEX: as above, while another holder takes the lock.
+finish_after_expiry()
+{
+	# shellcheck disable=SC2317 # called by pause_and_finish
+	meanwhile() { dlock job -- true; }
+	pause_and_finish "$1" dlock --ttl 3s job
+	assert_job_status "$tool" 121
+	grep 'the lock was lost, and the command may have finished without it' err
+}
+
+# bats test_tags=slow,ci
+@test "dlock: an exit that the command's parent first sees after the lease's deadline is no success" {
+	finish_after_expiry 2
+}
+
+# bats test_tags=slow
+@test "dlock: a command that finished during a pause is not reported as terminated by the backstop" {
+	finish_after_expiry 1
+}
+
+# bats test_tags=slow
+@test "dlock: a command that finished during a pause is not reported as terminated by dlock" {
+	finish_after_expiry 0
+}
+
+@test "dlock: a pause within the lease does not change the command's status" {
+	# shellcheck disable=SC2317 # called by pause_and_finish
+	meanwhile() { :; }
+	pause_and_finish 2 dlock --ttl 1h job
+	assert_job_status "$tool" 0
+}
