@@ -75,7 +75,7 @@ static enum exit_code refuse(const char *what, int error)
 	return exit_from_errno(error == -EINVAL || error == -ERANGE ? -EBADMSG : error);
 }
 
-enum exit_code guard_file_admit(const char *path, uint64_t token)
+enum exit_code guard_file_admit(const char *path, uint64_t token, int *lock_fd)
 {
 	uint64_t highest = 0;
 	int fd, r;
@@ -94,8 +94,8 @@ enum exit_code guard_file_admit(const char *path, uint64_t token)
 	}
 	if (r == 0 && token > highest)
 		r = write_token(fd, token, path, highest == 0);
-	/* The command and its descendants inherit the descriptor, and with it the file lock. */
-	if (r == 0 && fcntl(fd, F_SETFD, 0) < 0)
-		r = -errno;
-	return r < 0 ? refuse(path, r) : EXIT_YES;
+	if (r < 0)
+		return refuse(path, r);
+	*lock_fd = fd;
+	return EXIT_YES;
 }

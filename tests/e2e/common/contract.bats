@@ -17,7 +17,7 @@ place        shell  blank  input   output  signals  leftovers        success  st
 WRAPPED      none   64     caller  stdout  all      left,left        0        own     none
 dlock        sh     .      .       .       .        awaited,awaited  .        .       lease
 elect        .      127    .       .       .        awaited,awaited  .        .       lease
-guard        .      127    .       .       .        .                .        .       .
+guard        .      127    .       .       .        awaited,awaited  .        .       .
 once         bash   .      .       .       stops    left,awaited     .        .       124
 step         bash   .      .       .       stops    left,awaited     .        .       124
 try          bash   .      .       .       stops    left,awaited     .        .       124
@@ -278,7 +278,7 @@ check_leftovers()
 			wait_until 60 has_exited "$(<pid)"
 			[ -e completed ] && found+=,left || found+=,ended
 		else
-			grep -qE -e '-- setsid -w COMMAND|--leftovers leave' stderr
+			grep -qE -e '-- setsid -w COMMAND|--leftovers leave|with setsid' stderr
 			touch go
 			finish
 			[ -e completed ]
@@ -610,7 +610,7 @@ check_endings()
 # The second signal would cut the trap short.
 # bats test_tags=slow,ci
 @test "endings: a closed terminal reaches a wrapped command exactly once, and nohup protects it" {
-	for place in dlock elect once try run send; do
+	for place in dlock elect guard once try run send; do
 		new_run "exec perl -e '\$SIG{HUP} = sub { mkdir \"first\" or mkdir \"second\" };
 			mkdir \"started\"; select undef, undef, undef, 0.02 until -e \"go\"'"
 		prepare "$place" "$program"
@@ -634,7 +634,7 @@ check_endings()
 
 # bats test_tags=slow,ci
 @test "endings: Ctrl-C ends a loop of the shell around any tool" {
-	for place in dlock elect once try run send until call keyed-call attach fleet; do
+	for place in dlock elect guard once try run send until call keyed-call attach fleet; do
 		new_run 'echo working; touch started; hold'
 		[[ $place != @(attach|fleet) ]] || program=$PWD/command
 		prepare "$place" "$program"

@@ -61,3 +61,18 @@ teardown()
 	assert_job_status $old 121
 	assert_file_is files/report.txt new
 }
+
+# ssh closes the descriptors that it inherits.
+@test "dlock: a newer token waits for a guarded ssh command" {
+	dlock guard seen 5 -- ssh files 'touch begun
+		hbmon wait --wait 5m --probe "exec:test -e {}" ../resume; echo old >>log' 3>&- &
+	old=$!
+	wait_until 60 test -e files/begun
+	dlock guard seen 6 -- sh -c 'echo new >>files/log' 3>&- &
+	new=$!
+	wait_until 60 eval "test -e files/log || grep -q -- '-> FLOCK .* $new ' /proc/locks"
+	touch resume
+	assert_job_status $old 0
+	assert_job_status $new 0
+	assert_file_is files/log $'old\nnew'
+}

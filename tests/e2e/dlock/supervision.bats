@@ -104,3 +104,76 @@ finish_after_expiry()
 	pause_and_finish 2 dlock --ttl 1h job
 	assert_job_status "$tool" 0
 }
+
+# A stale writer has begun, and writes once `go` exists. Check that a newer token waits for it.
+assert_newer_token_waits()
+{
+	local newer
+
+	wait_until 60 test -s begun
+	dlock guard seen 6 -- sh -c 'echo new >>log' 3>&- &
+	newer=$!
+	wait_until 60 eval "has_exited $newer || grep -q -- '-> FLOCK .* $newer ' /proc/locks"
+	echo >go
+	assert_job_status "$newer" 0
+	wait_until 60 grep -q old log
+	assert_file_is log $'old\nnew'
+}
+
+# Write the script `stale`, which closes its descriptors, runs the shell text $1 and writes late.
+write_stale_writer()
+{
+	cat >stale <<-END
+		exec 3>&1 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
+		${1:-}
+		echo >begun; sh await go; echo old >>log
+	END
+}
+
+@test "dlock: guard keeps its lock if the command replaces its descriptors" {
+	write_stale_writer
+	dlock guard seen 5 -- sh stale 3>&- &
+	assert_newer_token_waits
+}
+
+@test "dlock: guard keeps its lock for a background job without descriptors" {
+	write_stale_writer
+	dlock guard seen 5 -- sh -c 'sh stale &' 3>&- &
+	assert_newer_token_waits
+}
+
+# signal_guard SIGNAL: signal a guard whose command has a child that ignores SIGTERM.
+signal_guard()
+{
+	write_stale_writer "trap '' TERM"
+	hold_clock_until never sh -c 'echo $$ >tool; exec "$@"' sh \
+		dlock guard seen 5 -- sh -c 'echo $$ >pid; sh stale & wait' 3>&- &
+	wait_until 60 test -s begun
+	kill -"$1" "$(<tool)"
+	wait_until 60 has_exited "$(<pid)"
+}
+
+@test "dlock: a terminated guard keeps its lock until the command's children have exited" {
+	signal_guard TERM
+	assert_newer_token_waits
+}
+
+@test "dlock: a killed guard keeps its lock until the command's children have exited" {
+	signal_guard KILL
+	assert_newer_token_waits
+}
+
+@test "dlock: a daemon of a guarded command does not block later guards" {
+	dlock guard seen 5 -- sh -c 'setsid sh await never & echo $! >pid' 2>err 3>&-
+	timeout 20 dlock guard seen 6 -- true
+	kill -0 "$(<pid)"
+	grep 'seen: the command left running' err
+}
+
+@test "dlock: guard does not keep the command's input or output open" {
+	{ yes || echo >input-closed; } 3>&- |
+		dlock guard seen 5 -- sh -c 'exec <&- >&-; sh await go' 3>&- |
+		{ cat && echo >output-closed; } 3>&- &
+	wait_until 60 test -e input-closed -a -e output-closed
+	echo >go
+}
