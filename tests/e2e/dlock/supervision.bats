@@ -84,17 +84,17 @@ finish_after_expiry()
 }
 
 # bats test_tags=slow,ci
-@test "dlock: an exit that the command's parent first sees after the lease's deadline is no success" {
+@test "dlock: an exit that is first seen after the lease's deadline is no success" {
 	finish_after_expiry 2
 }
 
 # bats test_tags=slow
-@test "dlock: a command that finished during a pause is not reported as terminated by the backstop" {
+@test "dlock: a late exit is not called a termination if the backstop wakes first" {
 	finish_after_expiry 1
 }
 
 # bats test_tags=slow
-@test "dlock: a command that finished during a pause is not reported as terminated by dlock" {
+@test "dlock: a late exit is not called a termination if dlock itself wakes first" {
 	finish_after_expiry 0
 }
 
