@@ -159,6 +159,20 @@ is_second_after()
 	[ "$(pg 'select count(*) from note; table pg_prepared_xacts')" = 40 ]
 }
 
+@test "tpc-coord: a transaction does not wait for the sessions that its own branches must keep" {
+	seq -f 'shard%g mysql:my.cnf < work' 40 >plan
+	echo 'insert into note values (1)' >work
+	tpc-coord run --log log --timeout 100 plan
+	[ "$(my 'select count(*) from books.note; xa recover')" = 40 ]
+
+	# No branch is prepared before the client commits.
+	seq -f "pg%g $pg_address < work" 40 >>plan
+	start_serve --log log
+	commit_through_serve
+	stop_serve
+	[ "$(my 'select count(*) from books.note') $(pg 'select count(*) from note')" = '80 40' ]
+}
+
 # The first participant takes so long that the session with which the second was checked expires.
 @test "tpc-coord run: a branch that starts late needs no second connection" {
 	printf '%s\n\t%s\n' "slow $pg_address" 'insert into note values (1); select pg_sleep(1.1)' \

@@ -10,8 +10,8 @@
 #include "net/sql/sql.h"
 
 enum {
-	SQL_POOL_WORK_MAX = 32, /* no new session is opened for work beyond this number */
-	SQL_POOL_MAX = 36, /* the remainder is reserved for finishing transactions */
+	SQL_POOL_WORK_MAX = 32, /* sessions for work; see also count_held */
+	SQL_POOL_RESERVE = 4, /* further sessions, for lists and for finishing transactions */
 	SQL_POOL_SERVER_BYTES = 512
 };
 
@@ -21,10 +21,16 @@ struct sql_pooled {
 	/* private */
 	struct sql_pooled *next;
 	uint64_t opened_ms;
+	bool is_work;
 };
 
 struct sql_pool_wait {
 	bool is_work; /* work needs a recent session, and is subject to SQL_POOL_WORK_MAX */
+	/*
+	 * For work: return how many sessions the same transaction holds. SQL_POOL_WORK_MAX does not
+	 * count those, because the transaction would wait for itself.
+	 */
+	size_t (*count_held)(void *arg);
 	void (*on_session)(void *arg, struct sql_pooled *s);
 	void *arg;
 	/* private */
@@ -58,7 +64,7 @@ void sql_pool_cancel(struct sql_pool_wait *wait);
 bool sql_pool_is_crowded(const struct sql_pool *p);
 
 /*
- * Return a session to the pool. It must have done no work for a branch, and have no running call.
+ * Return a session to the pool. It must not have been requested for work, and have no running call.
  * This function and sql_pool_end may call a waiter's on_session before they return.
  */
 void sql_pool_put(struct sql_pool *p, struct sql_pooled *s);
