@@ -129,6 +129,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	const struct transaction *t;
 
 	m.backlog = service_backlog(s->service);
+	backlog_add_unrestored(&m.backlog, s->session);
 	backlog_add_mixed(&m.backlog, s->coordinator->log);
 	for (size_t i = 0; (t = session_restored_at(s->session, i)) != NULL; i++) {
 		backlog_add_transaction(&m.backlog, t);

@@ -117,7 +117,18 @@ shop_has_prepared()
 	[ -n "$(my 'xa recover')" ]
 }
 
-@test "tpc-coord --store: recover reports a transaction whose store it cannot open or reach" {
+# Print the metric of a new serve that has no store of its own.
+count_in_doubt()
+{
+	local server address
+
+	address=127.0.0.1:$(free_port)
+	start_serve --log log --metrics "$address"
+	curl -sS "http://$address/metrics" | grep '^tpc_coord_in_doubt_transactions'
+	stop_serve
+}
+
+@test "tpc-coord --store: a transaction whose store cannot be opened or reached is unfinished" {
 	local at store_url
 
 	store_url=https://127.0.0.1:$(free_port)
@@ -140,6 +151,8 @@ shop_has_prepared()
 	HOLDFAST_TLS_CA=$PWD/stranger.pem run_tool tpc-coord recover --log log
 	assert_stderr_has 'the store: '
 	assert_status 120
+	HOLDFAST_TLS_CA=$PWD/missing count_in_doubt >in-doubt
+	assert_file_is in-doubt 'tpc_coord_in_doubt_transactions 1'
 	on log recover
 	assert_status 0
 	has 1000 1000

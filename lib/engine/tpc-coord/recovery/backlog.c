@@ -24,6 +24,15 @@ void backlog_add_transaction(struct backlog *b, const struct transaction *t)
 		add_in_doubt(b, transaction_begun_ms(t));
 }
 
+void backlog_add_unrestored(struct backlog *b, const struct session *s)
+{
+	const struct txn_table *table = decision_log_table(session_coordinator(s)->log);
+
+	for (const struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
+		if (!t->is_ended && session_has_failed_to_restore(s, t))
+			add_in_doubt(b, t->description.begun_ms);
+}
+
 void backlog_add_mixed(struct backlog *b, struct decision_log *log)
 {
 	const struct txn_entry *t = txn_table_first(decision_log_table(log));

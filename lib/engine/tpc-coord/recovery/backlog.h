@@ -4,6 +4,7 @@
 #ifndef ENGINE_TPC_COORD_RECOVERY_BACKLOG_H
 #define ENGINE_TPC_COORD_RECOVERY_BACKLOG_H
 
+#include "engine/tpc-coord/transaction/session.h"
 #include "engine/tpc-coord/transaction/transaction.h"
 
 /* A zeroed backlog is empty. */
@@ -15,6 +16,9 @@ struct backlog {
 
 /* Count t if transaction_is_in_doubt is true for it. */
 void backlog_add_transaction(struct backlog *b, const struct transaction *t);
+
+/* Count the unfinished transactions that a session could not restore. */
+void backlog_add_unrestored(struct backlog *b, const struct session *s);
 
 /* Count the heuristic outcomes in a log. */
 void backlog_add_mixed(struct backlog *b, struct decision_log *log);

@@ -92,6 +92,9 @@ struct transaction *session_find_restored(const struct session *s, const char *g
 /* Return the restored transaction at this index, or NULL if the index is past the end. */
 struct transaction *session_restored_at(const struct session *s, size_t index);
 
+/* Return whether t was unfinished when the log was opened, but could not be restored. */
+bool session_has_failed_to_restore(const struct session *s, const struct txn_entry *t);
+
 /* Return whether a restored transaction has a call or a write in progress. */
 bool session_is_busy(struct session *s);
 
