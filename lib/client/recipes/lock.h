@@ -181,7 +181,8 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 /*
  * Record a success by deleting this client's marker, if it has one. Return STORE_REFUSED if the
  * lock has been lost or broken, because other clients may already have treated the marker as a
- * failure. If the store is unavailable, retry until the lease's deadline.
+ * failure. If the store is unavailable, retry until the lease's deadline. After this call, the
+ * client must leave the lock.
  */
 enum store_result lock_remove_marker(struct lock *l, struct err *err);
 
@@ -194,8 +195,11 @@ enum store_result lock_confirm_marker(struct lock *l, struct err *err);
 
 /*
  * Keep the lock held independently of this process, under a new lease of time_s seconds that other
- * processes may renew. Return STORE_REFUSED if the lock has already been lost, or if time_s exceeds
- * the store's failover wait. l's resources are freed after any result. Not for LOCK_SLOTS.
+ * processes may renew. Return STORE_REFUSED if the lock has already been lost or broken, or if
+ * time_s exceeds the store's failover wait. After STORE_UNKNOWN, the lock may stay held for time_s
+ * seconds; after any other failure, the new lease holds nothing.
+ *
+ * l's resources are freed after any result. Not for LOCK_SLOTS.
  */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 

@@ -99,8 +99,13 @@ enum exit_code detached_release(struct store *s, const char *name, uint64_t toke
 	if (code != EXIT_YES)
 		return code;
 	result = store_lease_revoke(s, lease, &err);
-	/* The lease may have expired since it was looked up. */
-	return result == STORE_REFUSED ? EXIT_NO : store_report(result, &err);
+	if (result != STORE_REFUSED)
+		return store_report(result, &err);
+	/* The store also refuses a revocation that was repeated after it had succeeded. */
+	code = find_lease(s, name, token, &lease);
+	if (code == EXIT_YES)
+		return store_report(result, &err);
+	return code == EXIT_NO ? EXIT_YES : EXIT_UNKNOWN;
 }
 
 void detached_abandon(struct store *s, const char *name, uint64_t token)

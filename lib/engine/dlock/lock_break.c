@@ -38,8 +38,17 @@ struct break_context {
 	uint64_t revision; /* store revision at which the holder was read */
 	uint64_t expiry_ms; /* for LOCK_OUTLASTS: the lease was last known to last until then */
 	enum lock_kind kind;
+	bool has_acted; /* a holder has been broken, or a failure has been cleared */
 	struct err err;
 };
+
+/* Like store_report, but never claim that nothing has changed after this call has acted. */
+static enum exit_code report(struct break_context *b, enum store_result result)
+{
+	if (result == STORE_UNAVAILABLE && b->has_acted)
+		result = STORE_UNKNOWN;
+	return store_report(result, &b->err);
+}
 
 static void note_if_stuck(struct break_context *b, const struct lock_entry *entry)
 {
@@ -83,7 +92,7 @@ static enum exit_code find_holder(struct break_context *b, const char *name, uin
 		buf_add(&b->key, entries[i].key);
 	}
 	mem_free(entries);
-	return store_report(result, &b->err);
+	return report(b, result);
 }
 
 /*
@@ -236,21 +245,26 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",
 				 name);
 		}
-		code = store_report(result, &b->err);
+		b->has_acted = true;
+		code = report(b, result);
 		if (code == EXIT_YES)
 			code = find_holder(b, name, token, &last);
 	}
 	return is_any_stuck ? EXIT_DENIED : code;
 }
 
+/* The key contains the token, so a late copy of this deletion cannot clear another failure. */
 static enum exit_code clear_failure(struct break_context *b, const char *name, uint64_t token)
 {
 	struct kv_op op = { .type = KV_OP_DELETE };
+	enum exit_code code;
 
 	buf_reset(&b->key);
 	lock_marker_key(name, token, &b->key);
 	op.del.keys.key = buf_span(&b->key);
-	return store_report(store_run_op(b->store, op, &b->reply, &b->err), &b->err);
+	code = report(b, store_run_op(b->store, op, &b->reply, &b->err));
+	b->has_acted = true;
+	return code;
 }
 
 /*

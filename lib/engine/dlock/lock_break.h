@@ -16,7 +16,9 @@
  * - EXIT_YES if a holder was broken or a failure was cleared.
  * - The status of store_report_no_holder if there was neither.
  * - EXIT_DENIED if a holder is not permitted to terminate its command.
- * - EXIT_UNKNOWN if a holder's end cannot be confirmed, or the status of another store error.
+ * - EXIT_UNKNOWN if a holder's end cannot be confirmed, or if the store becomes unavailable after
+ *   part of the work.
+ * - The status of any other store error.
  */
 enum exit_code lock_break(struct store *s, const char *name, uint64_t token, uint64_t timeout_ms);
 

@@ -361,6 +361,44 @@ static void test_lock_states__an_unconfirmed_detach_is_not_a_success(void **stat
 	end();
 }
 
+/* Otherwise `dlock break` would wait for a holder that has never seen its request. */
+static void test_lock_states__a_detach_does_not_overwrite_a_break(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	set_kind(&l, LOCK_BROKEN);
+	assert_int_equal(lock_detach(&l, 600, NULL), STORE_REFUSED);
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	leave(&l);
+	end();
+}
+
+static enum store_result revoke_too_slowly(struct store *s, uint64_t lease, struct err *err)
+{
+	(void)s;
+	(void)lease;
+	fake_clock_advance_ms(5000);
+	err_set(err, 0, "injected");
+	return STORE_UNAVAILABLE;
+}
+
+static void test_lock_states__a_failed_cleanup_matters_only_if_it_outlasts_the_lock(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	world.faulty.lease_revoke = revoke_too_slowly;
+	assert_int_equal(enter(&l, &shared), LOCK_HELD);
+	assert_int_equal(lock_detach(&l, 6, NULL), STORE_DONE);
+	assert_int_equal(enter(&l, &shared), LOCK_HELD);
+	assert_int_equal(lock_detach(&l, 5, NULL), STORE_UNKNOWN);
+	end();
+}
+
 static enum store_result grant_to_host(struct store *s, enum store_owner owner, uint64_t *ttl_s,
 				       uint64_t *lease_out, struct err *err)
 {
