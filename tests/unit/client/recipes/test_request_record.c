@@ -195,3 +195,20 @@ static void test_request_record__an_unacknowledged_restore_can_be_repeated(void 
 	assert_true(is_ours);
 	close_world(&w);
 }
+
+static void test_request_record__a_result_replaces_an_unacknowledged_restore(void **state)
+{
+	bool is_ours = false;
+	struct world w;
+
+	(void)state;
+	open_world(&w, true);
+	start(&w);
+	w.lossy.losses = UINT_MAX;
+	assert_int_equal(request_record_restore(&w.record, &w.lease, &is_ours), STORE_UNKNOWN);
+	w.lossy.losses = 0;
+	assert_int_equal(request_record_finish(&w.record, REQUEST_DONE, 0, &is_ours), STORE_DONE);
+	assert_true(is_ours);
+	assert_int_equal(state_of(&w), REQUEST_DONE);
+	close_world(&w);
+}
