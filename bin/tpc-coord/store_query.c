@@ -366,6 +366,8 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 		record.outcome.is_mixed = record.outcome.is_mixed || record.outcome.is_commit;
 		record.outcome.is_forgotten = true;
 		result = decision_end(store, &txn, &record.outcome, &err);
+		if (result == STORE_UNAVAILABLE)
+			result = STORE_UNKNOWN; /* decision_make may have aborted it */
 	}
 	if (result != STORE_DONE)
 		log_error_cause(&err, "%.*s: cannot finish the transaction in the store",
@@ -375,6 +377,8 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 	decision_record_release(&record);
 	store_free(store);
 	mem_free(url);
+	if (result == STORE_UNKNOWN)
+		return EXIT_UNKNOWN;
 	return result == STORE_DONE ? EXIT_YES : status_of(result);
 }
 

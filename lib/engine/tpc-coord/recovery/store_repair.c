@@ -45,13 +45,17 @@ static enum exit_code abort_undecided(struct store_view *v, struct stored_transa
 					  .reason = span_str(reason) };
 	struct decision_record record = DECISION_RECORD_INIT;
 	enum store_result result = decision_make(v->store, &txn, false, &record, &v->err);
+	bool is_aborted = result == STORE_DONE && record.is_decided && !record.outcome.is_commit;
+	enum exit_code code;
 
-	if (result == STORE_DONE && record.is_decided && !record.outcome.is_commit)
-		result = decision_explain(v->store, &txn, &v->err);
 	decision_record_release(&record);
-	if (result != STORE_DONE)
-		return store_view_status(v, result);
-	return store_view_read(v, &t->branch, &t);
+	if (is_aborted)
+		result = decision_explain(v->store, &txn, &v->err);
+	code = store_view_status(v, result);
+	if (code == EXIT_YES)
+		code = store_view_read(v, &t->branch, &t);
+	/* EXIT_UNAVAILABLE would say that nothing has changed. */
+	return is_aborted && code == EXIT_UNAVAILABLE ? EXIT_UNKNOWN : code;
 }
 
 enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,

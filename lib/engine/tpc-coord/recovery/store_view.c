@@ -43,6 +43,8 @@ enum exit_code store_view_status(struct store_view *v, enum store_result result)
 	if (result == STORE_DONE)
 		return EXIT_YES;
 	(void)err_wrap(&v->err, 0, "cannot use the store");
+	if (result == STORE_UNKNOWN)
+		return EXIT_UNKNOWN;
 	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
 }
 

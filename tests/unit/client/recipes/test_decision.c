@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "unit/client/recipes/late_store.h"
 #include "unit/open_store.h"
 #include "unit/unit.h"
 
@@ -242,5 +243,62 @@ static void test_decision__a_mixed_outcome_is_kept_until_it_is_forgotten(void **
 	end(&w, &a, outcome); /* the original host has returned */
 	assert_int_equal(mixed(&w), 0);
 	assert_int_not_equal(lease_of(&w, "holdfast/tpc/name/a"), 0);
+	close_world(&w);
+}
+
+static void test_decision__a_late_retirement_spares_a_participant_that_has_returned(void **state)
+{
+	const struct span address = SPAN_LITERAL("pg:host=a");
+	struct world w = open_world();
+	struct late_store late = late_store_of(w.store);
+	size_t participants = 0;
+	struct example a, b;
+	bool was_listed;
+
+	(void)state;
+	describe(&a, 1, "a", "");
+	describe(&b, 1, "b", "");
+	end(&w, &a, (struct decision_outcome){ .is_commit = false });
+	/* Delay each request in turn, until the delayed one is the deletion. */
+	for (unsigned skipped = 0; late.held_program.op_count == 0; skipped++) {
+		late_delay(&late, skipped);
+		assert_int_not_equal(
+			decision_retire_participant(&late.store, address, &was_listed, NULL),
+			STORE_DONE);
+	}
+	end(&w, &b, (struct decision_outcome){ .is_commit = false });
+	late_deliver(&late);
+	assert_int_equal(decision_list_participants(w.store, count, &participants, NULL),
+			 STORE_DONE);
+	assert_int_equal(participants, 1);
+	assert_int_equal(decision_retire_participant(w.store, address, &was_listed, NULL),
+			 STORE_DONE);
+	assert_true(was_listed);
+	assert_int_equal(decision_retire_participant(w.store, address, &was_listed, NULL),
+			 STORE_DONE);
+	assert_false(was_listed);
+	close_world(&w);
+}
+
+static void test_decision__a_late_explanation_keeps_the_reason_of_a_mixed_outcome(void **state)
+{
+	struct world w = open_world();
+	struct late_store late = late_store_of(w.store);
+	struct example a, earlier;
+
+	(void)state;
+	describe(&earlier, 1, "earlier", "");
+	end(&w, &earlier, (struct decision_outcome){ .is_commit = false }); /* grants the lease */
+	describe(&a, 1, "a", "");
+	assert_true(begin(&w, &a));
+	assert_false(decide(&w, &a, false));
+	a.txn.reason = SPAN_LITERAL("the coordinator is lost");
+	late_delay(&late, 1);
+	assert_int_equal(decision_explain(&late.store, &a.txn, NULL), STORE_UNKNOWN);
+	a.txn.reason = SPAN_LITERAL("a: committed by hand");
+	end(&w, &a, (struct decision_outcome){ .is_mixed = true, .is_forgotten = true });
+	late_deliver(&late);
+	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
+	assert_true(span_equal(buf_span(&w.record.reason), a.txn.reason));
 	close_world(&w);
 }
