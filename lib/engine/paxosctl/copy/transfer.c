@@ -233,5 +233,6 @@ enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
 	if (code == EXIT_YES && is_lower)
 		log_warning_hint(LOG_TEXT("fencing tokens go back from %" PRIu64, end.revision),
 				 "reset every resource that remembers the highest token");
-	return code;
+	/* EXIT_UNAVAILABLE would say that the destination is unchanged. */
+	return code == EXIT_UNAVAILABLE ? EXIT_UNKNOWN : code;
 }
