@@ -86,10 +86,10 @@ killed_at()
 # bats test_tags=slow
 @test "tpc-coord: no verb exits 0 during an unfinished rollback, and no attempt starts" {
 	killed_at prepare
-	echo 'exit 1' >on-rollback
+	echo '[ "$2" = "$(cat id)" ] || touch second-rollback; exit 1' >on-rollback
 	expect 75 resolve -t 1 --reason test "$key" abort
 	expect 75 run -t 1 --id "$key" plan
-	expect 75 run --dry-run plan
+	hold_clock_until second-rollback expect 75 run -t 1 --dry-run plan
 	[ ! -s applied ]
 	rm on-rollback
 	expect 0 run --id "$key" plan
