@@ -97,8 +97,9 @@ enum store_result run_store_delete_steps(struct once_run *run, bool *is_ours);
 /* --- The index of unfinished runbooks. */
 
 /*
- * Add the run to the index. family identifies its script. Append the keys of the other runs of that
- * family to `others`, each followed by a NUL. Only the first 1,000 entries are searched.
+ * Add the run to the index, unless another process has taken it over. family identifies its script.
+ * Append the keys of the other runs of that family to `others`, each followed by a NUL. Only the
+ * first 1,000 entries are searched.
  */
 enum store_result run_index_add(struct once_run *run, uint64_t family, const char *directory,
 				struct buf *others);

@@ -63,6 +63,10 @@ resumes_like_plain_script()
 	agrees_with_model paxosd
 }
 
+@test "once: random runbooks survive faults and late requests" {
+	MODEL_LATE=1 agrees_with_model paxosd
+}
+
 @test "once: random runbooks survive faults, on etcd" {
 	stores | grep -qx etcd || skip 'needs etcd and a release build'
 	agrees_with_model etcd

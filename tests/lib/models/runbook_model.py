@@ -22,6 +22,9 @@ It requires that:
 Leases outlast every round, and the model revokes them in place of an expiry, so a slow host loses
 no claim. Short delays and time limits select among correct histories, and decide no verdict.
 
+If MODEL_LATE is set, the calls reach the store through a proxy. It fails the connections of many
+writes of once, and delivers those requests after later writes, possibly in a later round.
+
 To fail the server, the model writes "crash", "STOP" or "CONT" to standard output, and waits for a
 line on standard input. The history goes to standard error. The exit status is 1 at the first
 contradiction. A seed determines the runbooks, but not the interleaving.
@@ -41,6 +44,10 @@ import socket
 import subprocess
 import sys
 import time
+
+sys.path.append(os.path.join(os.path.dirname(__file__), os.pardir, "servers"))
+import late_proxy
+import background
 
 PATIENCE = 120  # seconds; the bound of every wait
 PR_SET_CHILD_SUBREAPER = 36
@@ -63,6 +70,7 @@ while read -r order <&3; do eval "$order"; echo >&3; done
 exit 1
 """
 counts = collections.Counter()
+proxy = None  # with MODEL_LATE, the LateWrites through which the calls reach the store
 
 
 def log(text):
@@ -86,6 +94,38 @@ def server(request):
     print(request, flush=True)
     require(select.select([sys.stdin], [], [], PATIENCE)[0] and sys.stdin.readline(),
             f"the server's {request} has failed")
+
+
+class LateWrites(late_proxy.LateProxy):
+    """Holds writes of once, but lets their retries pass, so that no call may fail because of it.
+
+    A delivery follows a later write or the start of a command, but no timer, so the store does not
+    change while the operator works.
+    """
+
+    def __init__(self, seed):
+        super().__init__(os.environ["HOLDFAST_STORE"], percent=90, seed=seed, max_delay=86400,
+                         log=lambda line: log(f"proxy: {line[:250]}"))
+        self.known_bodies = set()
+
+    def choose_fault(self, request):
+        if "holdfast/once" not in request.describe() or request.body in self.known_bodies:
+            return None
+        self.known_bodies.add(request.body)
+        fault = super().choose_fault(request)
+        if fault == "hold":
+            counts["late requests"] += 1
+            request.due_write += self.random.choice([0, 20, 20])  # most outlast their step
+        return fault
+
+    def deliver_others(self, path):
+        """Deliver most requests, except those of a step that has no result to lose yet.
+
+        The oldest request comes last, so that no newer one repairs its damage.
+        """
+        for request in self.held[::-1]:
+            if f'\\t{path}"' not in request.describe() and self.random.random() < 0.8:
+                self.deliver(lambda held: held is request)
 
 
 # --- Processes.
@@ -370,9 +410,10 @@ class Round:
         limit = self.rng.randint(50, 250) if self.is_hurried else 3600000
         log(f"{name}: LIMIT_MS={limit} {line}")
         pathlib.Path(name).touch()
+        store = {"HOLDFAST_STORE": proxy.url} if proxy else {}
         self.calls[name] = subprocess.Popen(
             ["sh", "-c", line], stdin=subprocess.DEVNULL, stdout=sys.stderr, start_new_session=True,
-            env={**os.environ, "LIMIT_MS": str(limit), "VALUES": name})
+            env={**os.environ, **store, "LIMIT_MS": str(limit), "VALUES": name})
 
     def collect(self, name):
         self.statuses.append(self.calls.pop(name).returncode)
@@ -424,6 +465,9 @@ class Round:
                 counts["permitted overlaps"] += 1
         step.runs.append(run)
         if not self.frozen:  # a frozen process may hold the lock of a local store
+            if proxy:  # the next look shows whether a late request has undone a result
+                self.book.look()
+                proxy.deliver_others(step.path)
             row = self.book.look().get(step.path, {})
             require(self.is_disturbed or row.get("state") == "running", f"it is shown as {row}")
         if not run.obeys(":"):
@@ -522,7 +566,12 @@ def finish(book, listener, fault_count):
 
 
 def main():
+    global proxy
     seed, runbooks = map(int, sys.argv[1:3])
+    if os.environ.get("MODEL_LATE"):
+        proxy = LateWrites(seed)
+        background.start(proxy.serve_forever)
+        FAULTS.remove("killed server")  # the proxy would turn each refusal into a lost response
     fault_count = int(sys.argv[3]) if sys.argv[3:] else len(FAULTS)
     listener = socket.create_server(("127.0.0.1", 0))
     os.environ["MODEL_PORT"] = str(listener.getsockname()[1])
@@ -531,7 +580,12 @@ def main():
     pathlib.Path("timeout.sh").write_text('exec timeout "${LIMIT_MS}e-3" "$@"\n')
     for number in range(seed, seed + runbooks):
         finish(Runbook(random.Random(number), f"book{number}"), listener, fault_count)
+        if proxy:  # other faults end most calls before a late request can meet a result
+            book = Runbook(random.Random(number), f"calm{number}")
+            has_succeeded = Round(book, listener, [], is_hurried=False).play()
+            book.review(has_succeeded)
+            require(has_succeeded, f"{book.key} fails because of late requests")
 
 
 if __name__ == "__main__":
-    supervise(main)
+    background.run_main(supervise, main)

@@ -101,6 +101,27 @@ static void test_run_store__a_write_with_an_unknown_outcome_can_be_repeated(void
 	}
 }
 
+static void test_run_store__a_step_that_a_failover_has_lost_can_be_written(void **state)
+{
+	const struct kv_op loss = { .type = KV_OP_DELETE,
+				    .del.keys.key = span_str(ONCE_STEP_PREFIX "key\ta") };
+
+	(void)state;
+	for (int is_manual = 0; is_manual < 2; is_manual++) {
+		uint32_t step;
+		struct world w;
+
+		open_world(&w);
+		step = arrive(&w, "a", is_manual);
+		assert_int_equal(save(&w, step), WRITE_DONE);
+		assert_int_equal(store_run_op(w.lossy.file, loss, &w.other.reply, NULL),
+				 STORE_DONE);
+		assert_int_equal(save(&w, step), WRITE_DONE);
+		assert_int_equal(state_of(&w, "a"), is_manual ? STEP_WAITING : STEP_RUNNING);
+		close_world(&w);
+	}
+}
+
 static void test_run_store__a_step_runs_only_as_long_as_the_call_that_started_it(void **state)
 {
 	struct world w;
