@@ -26,7 +26,10 @@ struct gc_request {
 /* Open the store, and delete the runs that the policy selects. */
 enum exit_code gc_collect(const struct gc_request *gc);
 
-/* Delete a run and its steps. *is_ours is false if the record has changed since it was read. */
+/*
+ * Delete a run and its steps. *is_ours is false if the record has changed since it was read. A
+ * failure to delete the steps is only a warning.
+ */
 enum exit_code gc_delete_run(struct once_run *run, bool *is_ours);
 
 #endif

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "engine/once/run_store.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -70,6 +71,8 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 	run->record.code = 0;
 	if (code == EXIT_YES)
 		code = rewrite_record(run, REQUEST_PENDING);
+	if (code != EXIT_YES)
+		return code;
 	for (; code == EXIT_YES && runbook_next_write(&run->rules, &next);
 	     runbook_written(&run->rules)) {
 		if (next == RUNBOOK_SCRIPT)
@@ -78,5 +81,10 @@ enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
 		change.log = runbook_is_within(&run->rules, next, step) ? &nothing : NULL;
 		code = write_step(run, next, change);
 	}
-	return code;
+	if (code != EXIT_UNAVAILABLE)
+		return code;
+	log_error_hint(LOG_TEXT("%s: the run was reopened, but step %s is not completely forgotten",
+				run->key, run->steps[step]->path),
+		       "repeat this command before you resume the run");
+	return EXIT_UNKNOWN;
 }

@@ -28,7 +28,10 @@
 /* Log the failure of a request for the run, if any, and return the exit status. */
 enum exit_code run_store_report(const struct once_run *run, enum store_result result);
 
-/* Do the same for a change, whose status is EXIT_RETRY unless *is_ours. */
+/*
+ * Do the same for a change. Unless *is_ours, the status is EXIT_RETRY, or EXIT_UNKNOWN if a
+ * response was lost, because the change may then have preceded that of the other process.
+ */
 enum exit_code run_store_report_change(const struct once_run *run, enum store_result result,
 				       const bool *is_ours);
 

@@ -105,7 +105,7 @@ unsigned script_finish(struct script *s, unsigned code, bool is_final)
 		log_error("step %s: finished, but was not recorded",
 			  s->run->steps[s->writer->step]->path);
 	if (s->writer != NULL)
-		s->failure = EXIT_UNAVAILABLE;
+		s->failure = s->writer->has_ended ? EXIT_UNKNOWN : EXIT_UNAVAILABLE;
 	while (s->connections != NULL)
 		step_connection_free(s->connections);
 	step_server_close(&s->server);

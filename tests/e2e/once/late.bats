@@ -1,0 +1,152 @@
+#!/usr/bin/env bats
+# Requests that reach the store after their connection has failed, and failures of the store after a
+# write that has taken effect. The calls use a proxy; $store_url leads directly to the store.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+load ../../lib/common
+load ../../lib/store
+load ../../lib/late_proxy
+load ../../lib/runbook
+
+put='"request_put":\{"key":"holdfast/'
+
+use_proxy()
+{
+	start_store paxosd
+	start_late_proxy "$store_url"
+	export HOLDFAST_STORE=$late_url
+}
+
+@test "late: the start of a step does not replace its result" {
+	use_proxy
+	runbook <<<'once step a --on-crash rerun -- act a; once step b -- act b'
+	late_rule hold "${put}once-step/r.ta"
+	hold_at b
+	late_deliver
+	touch b.fail
+	rm b.hold
+	assert_job_status "$run_pid" 1
+	rm b.fail
+	call 0
+	effects_are a b
+}
+
+@test "late: a live log does not replace a newer one" {
+	use_proxy
+	runbook <<<'once step a -c "echo one >&2; await test -e go; echo two >&2; act a"'
+	late_rule hold "${put}once-step-log/"
+	touch a.hold
+	start_call
+	wait_until 60 sh -c 'once show r a 2>&1 | grep -qx one'
+	touch go
+	wait_until 60 sh -c 'once show r a 2>&1 | grep -qx two'
+	late_deliver
+	once show r a 2>&1 | grep -qx two
+}
+
+@test "late: the withdrawal of a binding does not cancel a later use" {
+	use_proxy
+	echo 'dcount limit -s "local:$AT" --id "$ONCE_ID" n "$1"' >work
+	runbook <<<'once step s -c "sh work 1 || sh work 9; act end"'
+	dcount incr -s local:a n
+	late_rule hold "${put}once-step-binding/" 1
+	AT=a hold_at end
+	late_deliver
+	touch end.fail
+	rm end.hold
+	assert_job_status "$run_pid" 1
+	rm end.fail
+	AT=b call 122
+}
+
+@test "late: a finished run does not return to the index of unfinished runs" {
+	use_proxy
+	runbook <<<'once step a -- act a'
+	late_rule hold "${put}once-open/"
+	call 0
+	late_deliver
+	run_tool paxosctl get holdfast/once-open/r
+	assert_status 1
+}
+
+@test "late: the steps of a reopened run do not expire with its former result" {
+	use_proxy
+	runbook <<<'once step a -- act a; once step b -- act b'
+	late_rule hold "${put}once-step/.*ignore_value"
+	call 0 --keep-for 1h
+	# Deliver the request after forget has detached the steps, and before it reopens the run.
+	late_rule refuse '"value":"pending' 0 100000
+	once forget --store-timeout 60s r b 3>&- &
+	wait_until 60 grep -q '^refuse' "$late_log"
+	late_deliver
+	late_reset
+	assert_job_status $! 0
+	expire_leases
+	call 0 --keep-for 1h
+	effects_are a b b
+}
+
+@test "late: forget and gc succeed if only the removal of the steps fails" {
+	local verb
+
+	use_proxy
+	runbook <<<'once step a -- act a'
+	for verb in 'forget r' 'gc --older 0'; do
+		call 0
+		late_rule lose '"request_delete_range":\{"key":"holdfast/once-open/' 0 100000
+		# shellcheck disable=SC2086 # a verb and its arguments
+		run_tool once $verb
+		assert_status 0
+		[[ $stderr == *'its steps remain'* ]]
+		late_reset
+	done
+	call 0
+	effects_are a a a
+}
+
+# bats test_tags=slow
+@test "late: gc does not exit with 69 after it has deleted a key" {
+	use_proxy
+	once a -- true
+	once b -- true
+	late_rule refuse holdfast/once-run/b 0 100000
+	run_tool once gc --older 0
+	assert_status 120
+	[ "$output" = a ]
+}
+
+# bats test_tags=slow
+@test "late: forget does not exit with 69 after it has reopened a run" {
+	use_proxy
+	runbook <<<'once step a -- act a'
+	call 0
+	late_rule refuse "${put}once-step/" 0 100000
+	run_tool once forget r a
+	assert_status 120
+	late_reset
+	once forget r a
+	call 0
+	effects_are a a
+}
+
+# bats test_tags=slow
+@test "late: a call does not exit with 69 after an attempt has run" {
+	use_proxy
+	late_rule refuse '"request_put".*"value":"running' 1 100000
+	run_tool once --no-wait --retries 1 --retry-delay 1ms k -- false
+	assert_status 120
+}
+
+@test "late: forget does not ask for a repetition if its own deletion may have been applied" {
+	use_proxy
+	once k -- act k
+	late_rule lose request_delete_range
+	late_rule refuse request_delete_range 0 100000
+	once forget --store-timeout 60s k 3>&- &
+	wait_until 60 grep -q '^refuse' "$late_log"
+	once -s "$store_url" k -- act k
+	late_reset
+	assert_job_status $! 120
+	effects_are k k
+}
