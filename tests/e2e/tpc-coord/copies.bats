@@ -39,9 +39,10 @@ crash_before_directory()
 	assert_file_is original/page old
 }
 
+# use_directory [ADDRESS]: write a plan that changes the directory at this address.
 use_directory()
 {
-	printf '%s\n' 'files file:current' ' put page source' >plan
+	printf '%s\n' "files ${1:-file:current}" ' put page source' >plan
 	tpc-coord run --log log plan
 	printf '%s\n' 'one exec:./hook' ' hello' >>plan
 }
@@ -107,6 +108,65 @@ use_directory()
 	tpc-coord forget --log log --unfinished x
 	tpc-coord recover --log log
 	assert_file_is copy/page new
+}
+
+# Commit transaction x through file-hook, and run this command just before the hook's commit.
+run_before_remote_commit()
+{
+	cat >remote <<-'END'
+		#!/bin/sh
+		[ "$1" != commit ] || eval "$BEFORE_COMMIT"
+		exec tpc-coord file-hook current "$@"
+	END
+	chmod +x remote
+	use_directory remote-file:./remote
+	cp -a original earlier
+	echo new >source
+	BEFORE_COMMIT=$1 run tpc-coord run --log log --id x plan
+}
+
+@test "tpc-coord: file-hook does not commit in a copy of a directory" {
+	# shellcheck disable=SC2016 # the hook expands the command
+	run_before_remote_commit 'cp -a original later; cp -al original linked
+		ln -sfn later current; tpc-coord file-hook current "$@"; kill -KILL $PPID; exit 1'
+	assert_file_is later/page old
+	for copy in earlier later linked; do
+		ln -sfn $copy current
+		run_tool tpc-coord recover --log log
+		assert_status 75
+		[ $copy = earlier ] || assert_stderr_has 'a different directory is now at this path'
+		assert_file_is $copy/page old
+	done
+	mv original moved
+	ln -sfn moved current
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is moved/page new
+}
+
+@test "tpc-coord: a commit can be finished by hand in a copy of a lost remote directory" {
+	# shellcheck disable=SC2016 # the hook expands the command
+	run_before_remote_commit 'kill -KILL $PPID; exit 1'
+	cp -a original copy
+	ln -sfn copy current
+	rm -r original
+	run -75 tpc-coord recover --log log
+	branch=$(tpc-coord file-hook current list)
+	# The directory's host does not have the coordinator's log.
+	tpc-coord resolve --log absent --reason moved --at file:current "$branch" commit
+	tpc-coord forget --log log --unfinished x
+	tpc-coord recover --log log
+	assert_file_is copy/page new
+	tpc-coord run --log log plan # no file is still locked
+}
+
+@test "tpc-coord: file-hook commits a branch for which no identity was recorded" {
+	# shellcheck disable=SC2016 # the hook expands the command
+	run_before_remote_commit 'kill -KILL $PPID; exit 1'
+	rm original/.tpc/.calls/*+identity
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is original/page new
 }
 
 # survives_remount TYPE: crash after a commit of SQLite on a disk of this type, mount the disk

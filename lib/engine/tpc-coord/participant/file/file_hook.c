@@ -19,8 +19,10 @@
 #include "base/num.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/file_bundle.h"
+#include "engine/tpc-coord/participant/file/file_root.h"
 #include "engine/tpc-coord/participant/file/file_stage.h"
 #include "engine/tpc-coord/participant/file/file_tree.h"
+#include "engine/tpc-coord/participant/identity.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
@@ -30,6 +32,7 @@
 
 #define CALLS ".calls"
 #define PRUNED ".pruned" /* its modification time is that of the last pruning */
+#define IDENTITY "+identity"
 #define ABORTED "+aborted"
 #define COMMITTED "+committed"
 #define MIXED "+mixed"
@@ -43,7 +46,7 @@ enum {
 struct call_records {
 	const char *id;
 	char dir[PATH_MAX];
-	int lists_fd, calls_fd, lock_fd;
+	int dir_fd, lists_fd, calls_fd, lock_fd;
 	uint64_t deadline_ms; /* of a prepare */
 };
 
@@ -65,7 +68,7 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 	int r;
 
 	*records = (struct call_records){
-		.id = hook->id, .lists_fd = -1, .calls_fd = -1, .lock_fd = -1
+		.id = hook->id, .dir_fd = -1, .lists_fd = -1, .calls_fd = -1, .lock_fd = -1
 	};
 	r = file_stage_init(hook->dir, records->dir, err);
 	if (r < 0)
@@ -75,6 +78,9 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 		return report_no_record(records, err);
 	if (records->lists_fd < 0)
 		return records->lists_fd;
+	records->dir_fd = fd_open_at(records->lists_fd, "..", O_PATH | O_DIRECTORY, 0);
+	if (records->dir_fd < 0)
+		return report(records, records->dir_fd, err);
 	if (mkdirat(records->lists_fd, CALLS, 0700) < 0 && errno != EEXIST)
 		return report(records, -errno, err);
 	records->calls_fd = file_tree_open(records->lists_fd, CALLS);
@@ -86,6 +92,7 @@ static void close_records(struct call_records *records)
 	fd_release(records->lock_fd);
 	fd_release(records->calls_fd);
 	fd_release(records->lists_fd);
+	fd_release(records->dir_fd);
 }
 
 static int open_record(const struct call_records *records, const char *suffix, int flags)
@@ -112,6 +119,39 @@ static int add_marker(const struct call_records *records, const char *suffix, st
 
 	fd_release(fd);
 	return r < 0 ? report(records, r, err) : 0;
+}
+
+/* Durably record the identity of DIR, if it has one. Any copy of the branch then has the record. */
+static int record_identity(const struct call_records *records, struct err *err)
+{
+	char name[NAME_MAX + 1], identity[IDENTITY_BYTES];
+	int r;
+
+	(void)snprintf(name, sizeof(name), "%s" IDENTITY, records->id);
+	if (unlinkat(records->calls_fd, name, 0) < 0 && errno != ENOENT)
+		return report(records, -errno, err); /* a failed prepare has left its record */
+	identity_format(records->dir_fd, identity);
+	if (identity[0] == '\0')
+		return 0;
+	if (symlinkat(identity, records->calls_fd, name) < 0)
+		return report(records, -errno, err);
+	r = fd_sync(records->calls_fd);
+	return r < 0 ? report(records, r, err) : 0;
+}
+
+/* Check that DIR is not a copy of the directory in which the branch was prepared. */
+static int check_identity(const struct call_records *records, struct err *err)
+{
+	char name[NAME_MAX + 1], identity[IDENTITY_BYTES];
+	ssize_t size;
+
+	(void)snprintf(name, sizeof(name), "%s" IDENTITY, records->id);
+	size = readlinkat(records->calls_fd, name, identity, sizeof(identity));
+	if (size < 0 && errno == ENOENT)
+		return 0; /* no identity was recorded */
+	if (size < 0)
+		return report(records, -errno, err);
+	return file_root_check_original(records->dir_fd, span_of(identity, (size_t)size), err);
 }
 
 struct branch_state {
@@ -264,6 +304,8 @@ static enum txn_answer prepare_locked(struct call_records *records,
 	if (state.is_prepared)
 		return TXN_DONE; /* the call was delivered twice */
 	prune(records);
+	if (record_identity(records, err) < 0)
+		return TXN_REFUSED;
 	return stage(records, changes, err);
 }
 
@@ -343,7 +385,7 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 	struct call_records records;
 
 	if (open_records(&records, hook, false, err) == 0 &&
-	    lock_branch(&records, &state, err) == 0)
+	    lock_branch(&records, &state, err) == 0 && check_identity(&records, err) == 0)
 		answer = commit_locked(&records, &state, err);
 	close_records(&records);
 	return answer;

@@ -3,10 +3,12 @@
  * commits and rolls back the changes that a coordinator on another host makes to one directory.
  *
  * Each call is a separate process, and calls can arrive late, twice or out of order. The processes
- * therefore coordinate through these empty files in DIR/.tpc/.calls, where ID identifies this
+ * therefore coordinate through these files in DIR/.tpc/.calls, where ID identifies this
  * directory's part of a transaction (the branch):
  *
  *	ID		locked for the duration of a call
+ *	ID+identity	a symbolic link whose target is the identity (identity.h) of the directory
+ *			in which the branch was prepared; a copy of DIR does not match it
  *	ID+aborted	a rollback has arrived, so a prepare stops or is refused
  *	ID+committed	the commit has begun; if the list of prepared changes is gone,
  *			the commit has also finished

@@ -13,6 +13,7 @@
 
 #include "base/shell_quote.h"
 #include "engine/tpc-coord/participant/file/file_check.h"
+#include "engine/tpc-coord/participant/identity.h"
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
@@ -135,4 +136,14 @@ int file_root_open_parent(struct file_root *root, struct span parent, struct err
 				err);
 	}
 	return root->parent_fd;
+}
+
+int file_root_check_original(int dir_fd, struct span identity, struct err *err)
+{
+	if (identity_matches(dir_fd, identity))
+		return 0;
+	return err_set_hinted(err, -ESTALE, "a different directory is now at this path",
+			      "put the original directory back and run 'tpc-coord recover'; "
+			      "if it is lost, use 'tpc-coord resolve --at file:DIR' on its host, "
+			      "and then 'tpc-coord forget --unfinished'; see tpc-coord-recover(1)");
 }

@@ -43,4 +43,11 @@ int file_root_open_trusted(struct file_root *root, const char *path, bool may_cr
 /* Open a directory below DIR. Return a descriptor that the root owns until the next call. */
 int file_root_open_parent(struct file_root *root, struct span parent, struct err *err);
 
+/*
+ * Check that dir_fd is the directory whose identity (identity.h) a prepare has recorded, and not a
+ * copy. Return 0, or -ESTALE with the remedies in err.
+ */
+int file_root_check_original(int dir_fd, struct span identity, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif
