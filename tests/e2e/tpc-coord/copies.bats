@@ -103,6 +103,7 @@ use_directory()
 	ln -sfn copy current
 	rm -r original
 	run -75 tpc-coord recover --log log
+	grep '^hint: .* resolve .*--at file:DIR .* forget --unfinished' <<<"$output"
 	branch=$(ls copy/.tpc)
 	tpc-coord resolve --log log --reason moved --at file:current "$branch" commit
 	tpc-coord forget --log log --unfinished x
@@ -151,6 +152,7 @@ run_before_remote_commit()
 	ln -sfn copy current
 	rm -r original
 	run -75 tpc-coord recover --log log
+	grep '^hint: .* resolve .*--at file:DIR .* forget --unfinished' <<<"$output"
 	branch=$(tpc-coord file-hook current list)
 	# The directory's host does not have the coordinator's log.
 	tpc-coord resolve --log absent --reason moved --at file:current "$branch" commit

@@ -95,7 +95,7 @@ follow_hint()
 {
 	run_tool tpc-coord recover --log 'my log'
 	assert_status 75
-	assert_stderr_has "permanently lost, run tpc-coord forget $1"
+	[[ $stderr == *"permanently lost, "*"run tpc-coord forget $1"* ]] || fail "$stderr"
 	[[ $stderr != *'run tpc-coord recover'* ]]
 	eval "$(grep -o "tpc-coord forget $1.*" <<<"$stderr")"
 }

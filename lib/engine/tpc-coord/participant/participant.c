@@ -58,6 +58,14 @@ bool participant_is_hook(const char *address)
 	return type == &participant_exec || type == &participant_rpc;
 }
 
+bool participant_is_directory(const char *address)
+{
+	const char *rest;
+	const struct participant_type *type = participant_type_find(address, &rest);
+
+	return type == &participant_file || type == &participant_remote_file;
+}
+
 bool participant_work_is_blank(struct span work)
 {
 	for (size_t i = 0; i < work.len; i++)
@@ -92,11 +100,9 @@ int participant_make_absolute(const char *address, struct span directory, struct
 			      struct arena *arena, struct err *err)
 {
 	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
-	const char *rest;
-	const struct participant_type *type = participant_type_find(address, &rest);
 	int r;
 
-	if (type != &participant_file && type != &participant_remote_file)
+	if (!participant_is_directory(address))
 		return 0;
 	r = file_changes_make_absolute(*work, directory, &text);
 	if (r == 0)
