@@ -34,6 +34,7 @@ struct etcd_call {
 	const ProtobufCMessage *request; /* NULL: an empty request */
 	const ProtobufCMessageDescriptor *answer; /* type of the response */
 	enum etcd_kind kind;
+	bool is_urgent; /* send further copies while it is unanswered; not for ETCD_WRITE */
 	struct arena *arena; /* holds the response */
 };
 

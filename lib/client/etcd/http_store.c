@@ -76,6 +76,7 @@ static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *
 	const ProtobufCMessage *answer;
 	enum store_result result;
 
+	call.is_urgent = true;
 	request.id = (int64_t)lease;
 	result = send_request(s, call, &answer, err);
 	if (result == STORE_DONE)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Clients behind a real HAProxy, whose connections lead to the member n1 when it is cut off from the
-# other two. As after a failed health check, HAProxy then sends only new connections elsewhere.
+# other two, or freezes. As after a failed health check, HAProxy then sends only new connections
+# elsewhere.
 # Takes long: starts first.
 # shellcheck disable=SC2154 # set by run and by network.bash
 # bats file_tags=slow,ci
@@ -26,7 +27,7 @@ teardown()
 	end_jobs
 }
 
-# start_balancer MODE: make HAProxy the store, with n1 as its only active server.
+# start_balancer MODE [SETTING...]: make HAProxy the store, with n1 as its only active server.
 start_balancer()
 {
 	local port
@@ -42,6 +43,7 @@ start_balancer()
 		 timeout connect 1m
 		 timeout client 1h
 		 timeout server 1h
+		$(printf ' %s\n' "${@:2}")
 		 server n1 $(client_of n1)
 		 server n2 $(client_of n2) disabled
 	END
@@ -67,9 +69,14 @@ has_no_leader()
 	! curl -sf "$(url_of n1)/readyz"
 }
 
-cut_off_n1()
+drain_n1()
 {
 	balancer 'set server store/n2 state ready; set server store/n1 state drain'
+}
+
+cut_off_n1()
+{
+	drain_n1
 	network cut n1 '*'
 }
 
@@ -84,6 +91,34 @@ cut_off_n1()
 	wait_until 120 grep -q 'type=renew result=done' trace
 	touch finished
 	assert_job_status $! 0
+}
+
+has_renewed_or_exited()
+{
+	grep -q 'type=renew result=done' trace || ! kill -0 "$1"
+}
+
+# Only the first renewal goes to the frozen member. The lease ends before that request times out.
+@test "balancer: if a member freezes, dlock repeats its renewal on a new connection" {
+	start_balancer http 'stick-table type integer size 1 store http_req_cnt' \
+		'http-request track-sc0 int(1) if { path_end /keepalive }' \
+		'use-server n1 if { sc0_http_req_cnt eq 1 }'
+	drain_n1
+	signal_member STOP n1
+	wait_until 120 paxosctl put ready again
+	HOLDFAST_TRACE=1 dlock --ttl 21s --grace 1s --store-timeout 15s job -- \
+		hbmon until -w 1h -- test -e finished 2>trace 3>&- &
+	wait_until 120 has_renewed_or_exited $!
+	touch finished
+	assert_job_status $! 0
+	grep -q 'type=renew result=done' trace
+}
+
+@test "balancer: a renewal may take longer than the interval between its copies" {
+	start_balancer http 'tcp-request inspect-delay 3s' \
+		'tcp-request content accept if !{ path_end /keepalive } || WAIT_END'
+	token=$(dlock acquire -s "$healthy" --ttl 1h job)
+	dlock renew --store-timeout 8s job "$token"
 }
 
 @test "balancer: behind an HTTP balancer, every kind of watch sees the next change" {
