@@ -244,7 +244,7 @@ void http_reply(struct http_request *request, unsigned status, const char *conte
 void http_reply_buf(struct http_request *request, unsigned status, const char *content_type,
 		    struct buf *body);
 
-/* Start a streaming response, with status 200. */
+/* Start a streaming response, with status 200. It asks proxies not to buffer the response. */
 void http_stream_start(struct http_request *request, const char *content_type);
 
 /*

@@ -33,11 +33,13 @@ static void test_http_server__requests_may_arrive_one_byte_at_a_time(void **stat
 	       ECHO("", "1", "a") ECHO(LAST, "3", "bcd"));
 }
 
+#define UNBUFFERED "X-Accel-Buffering: no\r\n"
+
 static void test_http_server__a_stream_sends_one_chunk_per_write(void **state)
 {
 	(void)state;
 	expect(client_ask, "POST /stream HTTP/1.1\r\n" LAST "\r\n",
-	       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n" LAST
+	       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n" LAST UNBUFFERED
 	       "Transfer-Encoding: chunked\r\n\r\n4\r\none\n\r\n8\r\nand two\n\r\n0\r\n\r\n");
 }
 
@@ -45,14 +47,15 @@ static void test_http_server__an_http_1_0_client_gets_an_unchunked_stream(void *
 {
 	(void)state;
 	expect(client_ask, "POST /stream HTTP/1.0\r\n\r\n",
-	       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n" LAST "\r\none\nand two\n");
+	       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n" LAST UNBUFFERED
+	       "\r\none\nand two\n");
 }
 
 static void test_http_server__an_aborted_stream_has_no_final_chunk(void **state)
 {
 	(void)state;
 	expect(client_ask, "POST /abort HTTP/1.1\r\n\r\n",
-	       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\none\n\r\n");
+	       "HTTP/1.1 200 OK\r\n" UNBUFFERED "Transfer-Encoding: chunked\r\n\r\n4\r\none\n\r\n");
 }
 
 static void test_http_server__headers_are_found_by_their_whole_name_in_any_case(void **state)
