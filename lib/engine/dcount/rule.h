@@ -37,7 +37,7 @@ struct counter_change {
  * - EXIT_YES if the change was applied. out->after is exact. out->before is unreliable if the
  *   result is replayed for an idempotency key, or if other shards changed concurrently.
  * - EXIT_NO if has_expected or has_most prevents the change. out->before is the current value.
- * - EXIT_UNKNOWN if the change may or may not have been applied.
+ * - EXIT_UNKNOWN if the change may have been applied, or was applied but its result is unavailable.
  * - EXIT_KEY_REUSED if the idempotency key was used for another amount.
  * - EXIT_MALFORMED for an overflow or a malformed stored value, or the status of a store error.
  *
