@@ -91,7 +91,8 @@ enum exit_code counter_list(struct store *s, const char *prefix, counter_fn *eac
 
 /*
  * Delete a counter and its idempotency keys. Return EXIT_NO if the counter does not exist, unless a
- * lost response forced a retry, which then returns EXIT_YES. Log any other failure.
+ * lost response forced a retry, which then returns EXIT_YES. Log any other failure. A retried or
+ * late request never deletes a later counter of the same name.
  */
 enum exit_code counter_delete(struct store *s, const char *name);
 

@@ -128,17 +128,8 @@ average_sessions()
 	sort -nc served
 }
 
-@test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
-	dcount incr -t 60s visits
-	postgres_shut_down standby
-	touch_when waiting await_commit
-	run_tool hold_clock_until waiting dcount del -t 500ms visits
-	assert_status 120
-}
-
-# Stop the standby after a call has read the store, and terminate the session of its commit.
-# The write is then visible on the primary alone.
-lose_write_of()
+# Start a call, and stop the standby after the call has read the store. Its commit then waits.
+stall_write_of()
 {
 	postgres_sql "BEGIN; LOCK holdfast.changes IN SHARE MODE; PREPARE TRANSACTION 'gate'"
 	"$@" >answer 3>&- &
@@ -148,6 +139,19 @@ lose_write_of()
 	postgres_shut_down standby
 	postgres_sql "ROLLBACK PREPARED 'gate'"
 	await_commit
+}
+
+@test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
+	dcount incr -t 60s visits
+	stall_write_of hold_clock_until waiting dcount del -t 500ms visits
+	touch waiting
+	assert_job_status "$caller" 120
+}
+
+# Terminate the session of a stalled commit. The write is then visible on the primary alone.
+lose_write_of()
+{
+	stall_write_of "$@"
 	postgres_sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 		WHERE wait_event = 'SyncRep'"
 	wait_until 60 postgres_is_true "bool_or(value LIKE '2 %') FROM holdfast.keys"

@@ -1,0 +1,78 @@
+#!/usr/bin/env bats
+# dcount behind a proxy that loses responses and delivers requests late.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run and by the helpers
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/late_proxy
+
+setup()
+{
+	setup_directory
+	start_store paxosd
+	export HOLDFAST_STORE=$store_url
+	start_late_proxy "$store_url"
+}
+
+teardown()
+{
+	end_jobs
+}
+
+@test "dcount del: a late request does not delete a new counter of the same name" {
+	dcount next invoice
+	late_rule hold /txn
+	dcount del -s "$late_url" -t 1m invoice
+	[ "$(dcount next invoice)" = 1 ]
+	late_deliver
+	[ "$(dcount next invoice)" = 2 ]
+}
+
+@test "dcount del: a late request does not delete the IDs of a new counter that has expired" {
+	dcount limit --per 1h mail 5
+	late_rule hold /txn
+	dcount del -s "$late_url" -t 1m mail
+	dcount limit --per 1h --id first mail 5
+	paxosctl lease revoke "$(paxosctl get --json --prefix holdfast/count/mail | jq -r .lease)"
+	late_deliver
+	dcount limit --per 1h --id first mail 5
+	[ "$(dcount get mail)" = 0 ]
+}
+
+@test "dcount del: after a lost response, it succeeds for every kind of counter" {
+	for change in 'incr c' 'incr --ttl 1h c' 'limit --per 1h c 5'; do
+		# shellcheck disable=SC2086
+		dcount $change
+		late_rule lose /txn
+		dcount del -s "$late_url" -t 1m c
+		run -1 dcount del c
+	done
+}
+
+@test "dcount incr: if the result of an applied change cannot be read, the status is 120" {
+	late_rule lose /txn
+	late_rule refuse '/range .*"revision"' 0 1000000
+	touch_when refused grep -q '^refuse ' "$late_log"
+	run -120 --separate-stderr hold_clock_until refused dcount incr -s "$late_url" -t 1s visits
+	assert_stderr_has 'the change was applied'
+	[ "$(dcount get visits)" = 1 ]
+}
+
+@test "dcount watch: a previous value that was compacted does not count as 0" {
+	dcount set ready 3
+	late_rule refuse /watch 0 1000000
+	dcount watch -s "$late_url" --wait 1h --until 'ge 5' ready >seen 3>&- 4>&- &
+	wait_until 60 test -s seen
+	dcount set ready 3
+	paxosctl compact "$(paxosctl get --json holdfast/count/ready | jq -r .mod_revision)"
+	dcount set ready 5
+	late_reset
+	assert_job_status $! 0
+	assert_file_is seen $'3\n5'
+}
+
+# bats test_tags=slow,ci
+@test "dcount: in random histories with late requests, each status tells what has changed" {
+	python3 "$HOLDFAST_SOURCE/tests/lib/models/counter_model.py" "$store_url" "${SEED:-1}" 120
+}
