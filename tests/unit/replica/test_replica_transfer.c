@@ -373,3 +373,61 @@ static void test_replica_transfer__a_blamed_snapshot_is_offered_if_it_must_stay(
 	assert_int_equal(t.chunks, 1);
 	replicas_end(&c);
 }
+
+static void put_megabytes(struct replicas *c, const char *prefix, int count)
+{
+	static const char value[1 << 20];
+	char key[32];
+
+	for (int i = 0; i < count; i++) {
+		(void)snprintf(key, sizeof(key), "%s%d", prefix, i);
+		put(c, key, span_of(value, sizeof(value)));
+	}
+	replicas_until(c, replicas_are_level);
+	replicas_until(c, is_still);
+}
+
+static uint64_t snapshot_index(const struct replicas *c, uint32_t member)
+{
+	struct replica_status status;
+
+	replica_status(c->members[member].replica, &status);
+	return status.snapshot_index;
+}
+
+/* By default, a member waits for as much log as its snapshot is large, and for at least 32 MB. */
+static void test_replica_transfer__a_loaded_snapshot_postpones_the_next_by_its_size(void **state)
+{
+	const uint32_t restarted = 1;
+	struct replicas c = { .config.snapshot_log_bytes = 40 << 20 };
+	struct transfer t = { 0 };
+	uint64_t loaded, installed;
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	c.user = &t;
+	/* The install replaces this log, so it must not count toward the next snapshot. */
+	put_megabytes(&c, "early", 8);
+	replicas_stop(&c, AWAY);
+	for (int i = 0; i < SMALL_VALUES; i++)
+		put(&c, "small", SPAN_LITERAL("value"));
+	put_megabytes(&c, "stored", 32);
+
+	c.config.snapshot_log_bytes = 0;
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, replicas_are_level);
+	replicas_stop(&c, restarted);
+	assert_int_equal(replicas_start(&c, restarted, NULL), 0);
+	loaded = snapshot_index(&c, restarted);
+	installed = snapshot_index(&c, AWAY);
+	assert_true(loaded > 0);
+	assert_true(installed > 0);
+
+	put_megabytes(&c, "later", 36);
+	assert_int_equal(snapshot_index(&c, restarted), loaded);
+	assert_int_equal(snapshot_index(&c, AWAY), installed);
+	put_megabytes(&c, "last", 6);
+	assert_true(snapshot_index(&c, restarted) > loaded);
+	assert_true(snapshot_index(&c, AWAY) > installed);
+	replicas_end(&c);
+}
