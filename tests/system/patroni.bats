@@ -81,7 +81,6 @@ has_led()
 	wait_until 300 has_led 2 || fail "$(cat patroni.log)"
 	for days in 2 4; do
 		echo "+${days}d" >offset
-		paxosctl put -t 1m tick "$days" # the clock of the log advances with writes
 		wait_until 300 has_led $(($(rounds_as_leader) + 5)) || fail "$(cat patroni.log)"
 		if grep -qi demot patroni.log; then
 			fail "$(cat patroni.log)"

@@ -14,8 +14,8 @@
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
  * without storing it. A token expires after a day, or when the password changes, the user is
- * deleted, or the secret is replaced. The day is measured by the latest timestamp in the replicated
- * log, which the leader keeps from falling more than a few minutes behind its own clock.
+ * deleted, or the secret is replaced. The day is measured by the wall clock of the member that
+ * receives the token.
  */
 #ifndef ENGINE_PAXOSD_AUTH_H
 #define ENGINE_PAXOSD_AUTH_H

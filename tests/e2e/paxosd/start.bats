@@ -175,34 +175,61 @@ refuses_token()
 		grep -q 'invalid auth token'
 }
 
-@test "paxosd: a token expires even if nothing is written" {
-	local library token
+accepts_token()
+{
+	curl -fsS "$HOLDFAST_STORE/v3/kv/range" -H "Authorization: $1" -d '{"key":"aw=="}'
+}
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
-	needs_program faketime
-	library=$(faketime -m now printenv LD_PRELOAD)
-	FAKETIME=-2d LD_PRELOAD=$library start --data d
-	paxosctl put -t 1m color red
+print_root_token()
+{
+	curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" -d '{"name":"root","password":"p"}' |
+		jq -er .token
+}
+
+# start_with_clock OFFSET: start the member in d with a shifted clock, and wait until it leads.
+start_with_clock()
+{
+	LD_PRELOAD=$(faketime -m now printenv LD_PRELOAD) FAKETIME=$1 start --data d
+	paxosctl health -t 1m
+}
+
+enable_auth()
+{
 	auth user/add '{"name":"root","password":"p"}'
 	auth role/add '{"name":"root"}'
 	auth user/grant '{"user":"root","role":"root"}'
 	auth enable '{}'
-	token=$(curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" \
-		-d '{"name":"root","password":"p"}' | jq -er .token)
-	run -1 refuses_token "$token"
+}
+
+# bats test_tags=slow,ci
+@test "paxosd: a token expires after a day, even after a write with a clock that was a year ahead" {
+	local token wrong_token offset
+
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	needs_program faketime
+	start_with_clock +365d
+	enable_auth
+	wrong_token=$(print_root_token)
 	finish
-	start --data d
-	wait_until 30 refuses_token "$token"
+	start_with_clock +0
+	token=$(print_root_token)
+	finish
+	for offset in -14h +14h; do
+		start_with_clock "$offset"
+		accepts_token "$token"
+		finish
+	done
+	start_with_clock +25h
+	refuses_token "$token"
+	refuses_token "$wrong_token"
+	accepts_token "$(print_root_token)"
 }
 
 @test "paxosd: health reports a healthy member to a user without permissions" {
 	start --data d
 	paxosctl put -t 1m color red
-	auth user/add '{"name":"root","password":"p"}'
-	auth role/add '{"name":"root"}'
-	auth user/grant '{"user":"root","role":"root"}'
 	auth user/add '{"name":"ann","password":"p"}'
-	auth enable '{}'
+	enable_auth
 	run_tool paxosctl get color
 	assert_status 77
 	for HOLDFAST_USER in '' ann:p root:p; do

@@ -7,11 +7,13 @@
 #include "unit/unit.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "codec/digest/hmac.h"
 #include "codec/hex.h"
 #include "codec/protocol/protobuf.h"
 #include "engine/paxosd/call.h"
+#include "os/clock.h"
 #include "unit/api_grpc_host.h"
 #include "unit/api_users.h"
 
@@ -97,14 +99,20 @@ static void test_api_auth__forged_and_outdated_tokens_are_rejected(void **state)
 	close_api();
 }
 
-/* Sign a token for root with the cluster's key, as a thief of that key could. */
-static const char *forge_token(uint64_t end_ms)
+/* Return the wall-clock time that lies this many hours ahead, or back if hours is negative. */
+static uint64_t in_hours(int64_t hours)
+{
+	return (uint64_t)((int64_t)clock_wall_ms() + hours * 3600 * 1000);
+}
+
+/* Sign a token for u with the cluster's key, as another member or a thief of that key could. */
+static const char *token_until(uint64_t end_ms)
 {
 	static char token[1024];
 	struct hmac *h = hmac_new(kv_auth(host.kv)->secret);
 	uint8_t sum[HMAC_BYTES];
-	int size = snprintf(token, sizeof(token), "726f6f74.%" PRIu64 ".%" PRIu64 ".",
-			    kv_auth_user(host.kv, SPAN_LITERAL("root"))->since, end_ms);
+	int size = snprintf(token, sizeof(token), "75.%" PRIu64 ".%" PRIu64 ".",
+			    kv_auth_user(host.kv, SPAN_LITERAL("u"))->since, end_ms);
 
 	hmac_add(h, span_of(token, (size_t)size - 1));
 	hmac_end(h, sum);
@@ -114,16 +122,31 @@ static const char *forge_token(uint64_t end_ms)
 	return token;
 }
 
-static void test_api_auth__a_token_with_an_excessive_lifetime_is_rejected(void **state)
+static void expect_accepted(const char *token)
 {
-	const uint64_t hour_ms = 3600 * 1000;
+	ask_as(token, "/v3/kv/range", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1") "}");
+}
 
+static void expect_rejected(const char *token)
+{
+	ask_as(token, "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
+}
+
+static void test_api_auth__a_fresh_token_works_although_the_clocks_differ_by_hours(void **state)
+{
 	(void)state;
 	open_with_users();
-	ask_as(forge_token(24 * hour_ms), "/v3/kv/range", "{\"key\":\"YQ==\"}", 200,
-	       "{" HEADER("1") "}");
-	ask_as(forge_token(26 * hour_ms), "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
-	ask_as(forge_token(UINT64_MAX), "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
+	for (int64_t issuer_ahead_hours = -23; issuer_ahead_hours <= 23; issuer_ahead_hours++)
+		expect_accepted(token_until(in_hours(issuer_ahead_hours + 24)));
+	close_api();
+}
+
+static void test_api_auth__a_token_with_an_excessive_lifetime_is_rejected(void **state)
+{
+	(void)state;
+	open_with_users();
+	expect_rejected(token_until(in_hours(49)));
+	expect_rejected(token_until(UINT64_MAX));
 	close_api();
 }
 
@@ -132,6 +155,26 @@ static void ignore_result(void *arg, enum replica_result result, const struct kv
 	(void)arg;
 	(void)result;
 	(void)reply;
+}
+
+static void test_api_auth__a_wrong_time_in_the_log_does_not_affect_tokens(void **state)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_NOOP, .time_ms = in_hours(365 * 24) };
+	uint64_t earliest_end_ms = in_hours(24), end_ms;
+
+	(void)state;
+	open_with_users();
+	host.is_silent = true;
+	replica_write(NULL, &entry, 0, ignore_result, NULL);
+	host_answer();
+	host.is_silent = false;
+	expect_accepted(user_token);
+	expect_rejected(token_until(in_hours(-1)));
+	expect_rejected(token_until(in_hours(366 * 24)));
+	log_in("u", user_token);
+	end_ms = strtoull(strchr(user_token + strlen("75."), '.') + 1, NULL, 10);
+	assert_in_range(end_ms, earliest_end_ms, in_hours(24));
+	close_api();
 }
 
 static void start_renewals(struct http_request *request, const char *token, const char *body)
@@ -148,28 +191,22 @@ static void test_api_auth__renewals_survive_expiry_and_unrelated_changes(void **
 
 	(void)state;
 	open_with_users();
+	(void)snprintf(user_token, sizeof(user_token), "%s", token_until(in_hours(-1)));
 	host.queued_bytes = 64 << 20; /* pauses the stream after the first renewal */
 	start_renewals(&request, user_token, "{\"ID\":7}{\"ID\":7}");
 	ask_as(root_token, "/v3/auth/role/add", "{\"name\":\"x\"}", 200, "{" HEADER("1") "}");
 	ask_as(root_token, "/v3/auth/user/grant", "{\"user\":\"u\",\"role\":\"x\"}", 200,
 	       "{" HEADER("1") "}");
-	host.is_silent = true;
-	replica_write(NULL,
-		      &(struct kv_entry){ .type = KV_ENTRY_LEASE_RENEW,
-					  .lease = 7,
-					  .caller.user = SPAN_LITERAL("root"),
-					  .time_ms = 48 * 3600 * 1000 },
-		      0, ignore_result, NULL);
-	host_answer();
-	host.is_silent = false;
-	ask_as(user_token, "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
+	expect_rejected(user_token);
 	host.queued_bytes = 0;
 	request.on_drained(&request);
 	expect_said(renewed);
 	start_renewals(&request, user_token, "{\"ID\":7}");
 	expect_said(renewed);
+	/* A member whose clock has fallen far behind must not cost a client its lease either. */
+	start_renewals(&request, token_until(in_hours(365 * 24)), "{\"ID\":7}");
+	expect_said(renewed);
 	/* A new password revokes the token for renewals too. */
-	log_in("root", root_token);
 	ask_as(root_token, "/v3/auth/user/changepw", "{\"name\":\"u\",\"password\":\"new\"}", 200,
 	       "{" HEADER("1") "}");
 	ask_as(user_token, "/v3/lease/keepalive", "{\"ID\":7}", 401, NO_TOKEN);
