@@ -108,10 +108,9 @@ static enum store_result notify_holder(struct break_context *b)
 	if (b->kind == LOCK_KEPT)
 		return store_lease_revoke(b->store, b->lease, &b->err);
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 2, 1, 0 } });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
-							.target = KV_COMPARE_MOD,
-							.result = KV_COMPARE_LESS,
-							.number = (int64_t)b->revision + 1 });
+	kv_program_add_compare(
+		&p,
+		store_not_written_after((struct kv_keys){ .key = buf_span(&b->key) }, b->revision));
 	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
 							.target = KV_COMPARE_CREATE,
 							.number = (int64_t)b->token });
