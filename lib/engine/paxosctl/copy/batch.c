@@ -14,8 +14,7 @@
 
 enum {
 	BATCH_BYTES = 512 << 10, /* a larger change is written alone */
-	KEY_SHOWN_BYTES = 256,
-	ATTEMPTS_MAX = 5 /* consecutive lost responses */
+	KEY_SHOWN_BYTES = 256
 };
 
 void batch_release(struct copy_batch *b)
@@ -73,15 +72,14 @@ static enum store_result send_changes(struct copy_batch *b, bool *is_written)
 	struct kv_program p = { 0 };
 	struct copy_side *to = b->to;
 	enum store_result result;
-	unsigned lost = 0;
+	bool has_lost_response = false;
 
 	build(b, &p);
-	do
-		result = store_run(to->store, &p, &to->reply, &to->err);
-	while (result == STORE_UNKNOWN && ++lost < ATTEMPTS_MAX);
+	result = store_run_idempotent(to->store, &p, &to->reply, &has_lost_response, &to->err);
 	kv_program_release(&p);
-	*is_written = result == STORE_DONE && (to->reply.results[0].succeeded ||
-					       (lost > 0 && is_applied(b->changes, &to->reply)));
+	*is_written =
+		result == STORE_DONE && (to->reply.results[0].succeeded ||
+					 (has_lost_response && is_applied(b->changes, &to->reply)));
 	return result;
 }
 
