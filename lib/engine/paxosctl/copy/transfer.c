@@ -233,6 +233,5 @@ enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
 	if (code == EXIT_YES && is_lower)
 		log_warning_hint(LOG_TEXT("fencing tokens go back from %" PRIu64, end.revision),
 				 "reset every resource that remembers the highest token");
-	/* EXIT_UNAVAILABLE would say that the destination is unchanged. */
-	return code == EXIT_UNAVAILABLE ? EXIT_UNKNOWN : code;
+	return store_exit_after_write(code);
 }

@@ -54,8 +54,7 @@ static enum exit_code abort_undecided(struct store_view *v, struct stored_transa
 	code = store_view_status(v, result);
 	if (code == EXIT_YES)
 		code = store_view_read(v, &t->branch, &t);
-	/* EXIT_UNAVAILABLE would say that nothing has changed. */
-	return is_aborted && code == EXIT_UNAVAILABLE ? EXIT_UNKNOWN : code;
+	return is_aborted ? store_exit_after_write(code) : code;
 }
 
 enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,
