@@ -30,7 +30,7 @@ enum exit_code side_report(const struct copy_side *side, enum store_result resul
 	if (result == STORE_DONE)
 		return EXIT_YES;
 	log_error_cause(&side->err, "%s", side->name);
-	/* transfer_run knows whether the copy has begun to write, and corrects this status. */
+	/* Once the copy has begun to write, transfer_run turns this status into EXIT_UNKNOWN. */
 	return result == STORE_UNKNOWN ? EXIT_UNAVAILABLE : store_exit(result);
 }
 
