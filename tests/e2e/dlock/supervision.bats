@@ -9,8 +9,11 @@ setup()
 {
 	setup_directory
 	export HOLDFAST_STORE=local:$PWD/store.db
-	# `sh await FILE` returns once FILE is not empty, or the test has ended.
-	echo 'until [ -s "$1" ] || [ -e ended ] || [ ! -e await ]; do sleep 0.02; done' >await
+	# `bash await FILE` returns once FILE is not empty, or the test has ended.
+	{
+		declare -f fail wait_until
+		echo 'wait_until 600 test -s "$1" -o -e ended -o ! -e await'
+	} >await
 }
 
 teardown()
@@ -30,9 +33,9 @@ start_job_during_scan()
 {
 	needs_program strace
 	cat >./command <<-END
-		setsid sh -c 'echo >detached; exec sh await never' &
-		sh await detached
-		{ sh await trace; sh await never & $1; } &
+		setsid sh -c 'echo >detached; exec bash await never' &
+		bash await detached
+		{ bash await trace; bash await never & $1; } &
 	END
 	strace -f -qq -o trace -P /proc -e trace=getdents64 -e signal=none \
 		-e inject=getdents64:delay_exit=1s:when=1 \
@@ -50,7 +53,7 @@ start_job_during_scan()
 
 # bats test_tags=slow
 @test "dlock: a job is awaited although its launcher becomes a daemon during the scan of /proc" {
-	start_job_during_scan 'exec setsid sh await never'
+	start_job_during_scan 'exec setsid bash await never'
 }
 
 # pause_and_finish INDEX TOOL...: stop a tool and its two helpers, and let its command succeed. Once
@@ -59,7 +62,7 @@ pause_and_finish()
 {
 	local processes command parent
 
-	"${@:2}" -- sh -c 'echo $$ $PPID >begun; sh await go' 2>err 3>&- &
+	"${@:2}" -- sh -c 'echo $$ $PPID >begun; bash await go' 2>err 3>&- &
 	tool=$!
 	wait_until 60 test -s begun
 	read -r command parent <begun
@@ -126,7 +129,7 @@ write_stale_writer()
 	cat >stale <<-END
 		exec 3>&1 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
 		${1:-}
-		echo >begun; sh await go; echo old >>log
+		echo >begun; bash await go; echo old >>log
 	END
 }
 
@@ -164,7 +167,7 @@ signal_guard()
 }
 
 @test "dlock: a daemon of a guarded command does not block later guards" {
-	dlock guard seen 5 -- sh -c 'setsid sh await never & echo $! >pid' 2>err 3>&-
+	dlock guard seen 5 -- sh -c 'setsid bash await never & echo $! >pid' 2>err 3>&-
 	timeout 20 dlock guard seen 6 -- true
 	kill -0 "$(<pid)"
 	grep 'seen: the command left running' err
@@ -172,7 +175,7 @@ signal_guard()
 
 @test "dlock: guard does not keep the command's input or output open" {
 	{ yes || echo >input-closed; } 3>&- |
-		dlock guard seen 5 -- sh -c 'exec <&- >&-; sh await go' 3>&- |
+		dlock guard seen 5 -- sh -c 'exec <&- >&-; bash await go' 3>&- |
 		{ cat && echo >output-closed; } 3>&- &
 	wait_until 60 test -e input-closed -a -e output-closed
 	echo >go
