@@ -27,14 +27,17 @@ teardown()
 	end_jobs
 }
 
-# start_balancer MODE [SETTING...]: make HAProxy the store, with n1 as its only active server.
+# start_balancer MODE [SETTING...]: make HAProxy the store, with n1 as its only active server. The
+# action lua.delay holds a request for three seconds.
 start_balancer()
 {
 	local port
 
 	port=$(free_port)
+	echo 'core.register_action("delay", { "http-req" }, function() core.sleep(3) end)' >delay.lua
 	cat >haproxy.cfg <<-END
 		global
+		 lua-load delay.lua
 		 stats socket unix@admin level admin
 		 maxconn 100
 		listen store
@@ -115,10 +118,32 @@ has_renewed_or_exited()
 }
 
 @test "balancer: a renewal may take longer than the interval between its copies" {
-	start_balancer http 'tcp-request inspect-delay 3s' \
-		'tcp-request content accept if !{ path_end /keepalive } || WAIT_END'
+	start_balancer http 'http-request lua.delay if { path_end /keepalive }'
 	token=$(dlock acquire -s "$healthy" --ttl 1h job)
 	dlock renew --store-timeout 8s job "$token"
+}
+
+# A renewal takes three seconds, and the balancer refuses any other that arrives meanwhile.
+@test "balancer: the refusal of a copy does not cancel a slow renewal" {
+	start_balancer http 'stick-table type integer size 1 store conn_cur' \
+		'http-request track-sc0 int(1) if { path_end /keepalive }' \
+		'http-request deny deny_status 503 if { sc0_conn_cur gt 1 }' \
+		'http-request lua.delay if { path_end /keepalive }'
+	token=$(dlock acquire -s "$healthy" --ttl 1h job)
+	dlock renew --store-timeout 8s job "$token"
+}
+
+# The first renewal goes to the frozen member, and the balancer refuses the next three.
+@test "balancer: a copy of a renewal that is refused is sent again" {
+	start_balancer http 'stick-table type integer size 1 store http_req_cnt' \
+		'http-request track-sc0 int(1) if { path_end /keepalive }' \
+		'http-request deny deny_status 503 if { sc0_http_req_cnt 2:4 }' \
+		'use-server n1 if { sc0_http_req_cnt eq 1 }'
+	drain_n1
+	signal_member STOP n1
+	wait_until 120 paxosctl put ready again
+	token=$(dlock acquire --store-timeout 60s --ttl 1h job)
+	dlock renew --store-timeout 9s job "$token"
 }
 
 @test "balancer: behind an HTTP balancer, every kind of watch sees the next change" {
