@@ -37,22 +37,29 @@ enum exit_code run_repair_mark(struct once_run *run, uint32_t step, const char *
 {
 	struct span bytes = span_str(value == NULL ? "" : value);
 	struct once_step *s = run->steps[step];
+	bool must_fence = !s->is_stored_waiting && run->record.state == REQUEST_CRASHED;
 	enum exit_code code = EXIT_YES;
 	struct step_event *e;
 
-	if (!s->is_stored_waiting) {
+	if (!s->is_stored_waiting)
 		once_run_begin_event(run, step, STEP_EVENT_MARK, getpid());
-		if (run->record.state == REQUEST_CRASHED)
-			code = rewrite_record(run, REQUEST_CRASHED);
-	}
+	if (must_fence)
+		code = rewrite_record(run, REQUEST_CRASHED);
 	e = once_run_end_event(run, step, STEP_DONE, 0);
 	request_format_where(e->where, getpid());
 	(void)snprintf(e->remark, sizeof(e->remark), "%s", note);
 	s->details.has_value = s->details.wants_value = value != NULL;
 	if (code != EXIT_YES)
 		return code;
-	return write_step(run, step,
+	code = write_step(run, step,
 			  (struct step_change){ .value = &bytes, .condition = STEP_IF_SAME_BOTH });
+	if (code != EXIT_UNAVAILABLE || !must_fence)
+		return code;
+	log_error_hint(LOG_TEXT("%s: the crashed call can no longer continue the run, but step %s "
+				"was not marked",
+				run->key, s->path),
+		       "repeat this command");
+	return EXIT_UNKNOWN;
 }
 
 enum exit_code run_repair_forget(struct once_run *run, uint32_t step)

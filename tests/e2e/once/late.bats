@@ -131,6 +131,23 @@ use_proxy()
 }
 
 # bats test_tags=slow
+@test "late: mark does not exit with 69 after it has fenced a crashed run" {
+	use_proxy
+	runbook <<<'once step a -- act a; once step b -- act b'
+	hold_at a
+	kill -KILL "$run_pid"
+	expire_leases
+	wait_until 60 has_exited a.held
+	late_rule refuse "${put}once-step/" 0 100000
+	run_tool once mark --no-sync --note checked r a
+	assert_status 120
+	late_reset
+	once mark --no-sync --note checked r a
+	call 0
+	effects_are b
+}
+
+# bats test_tags=slow
 @test "late: a call does not exit with 69 after an attempt has run" {
 	use_proxy
 	late_rule refuse '"request_put".*"value":"running' 1 100000
