@@ -18,7 +18,10 @@ bool store_loss_is_pending(const struct store *s);
 /* Log the pending loss and its remedy, after "subject: ". Return EXIT_UNAVAILABLE. */
 enum exit_code store_loss_report(const struct store *s, const char *subject);
 
-/* Clear the record of a loss, if any. Return STORE_REFUSED if the store is not a database. */
+/*
+ * Clear the record of a loss, if any. Return STORE_REFUSED if the store is not a database, or if it
+ * may have lost data again during this call.
+ */
 enum store_result store_loss_accept(struct store *s, struct err *err);
 
 #endif

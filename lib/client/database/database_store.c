@@ -248,12 +248,23 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	return result;
 }
 
+/* The request has the current revision, so that a late copy cannot accept a later loss. */
 static enum store_result accept_loss(struct store *s, struct err *err)
 {
 	struct database_client *c = as_client(s);
+	struct store_info info;
+	enum store_result result = inspect(s, &info, err);
 
-	database_client_begin(c, "accept-loss");
-	return send_command(c, DATABASE_IDEMPOTENT, err);
+	if (result != STORE_DONE)
+		return result;
+	result = send_command(begin(s, "accept-loss", c->seen), DATABASE_IDEMPOTENT, err);
+	if (result != STORE_REFUSED || c->reply.error != KV_ERR_COMPACTED)
+		return result;
+	err_set_hinted(err, 0,
+		       ERR_TEXT("store %s: it may have lost data again while this command ran",
+				c->driver->name),
+		       "check the store, and then repeat the command");
+	return STORE_REFUSED;
 }
 
 /* --- The store. */

@@ -1253,6 +1253,10 @@ BEGIN
     ELSIF verb = 'renew' THEN
         RETURN holdfast.renew(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb = 'accept-loss' THEN
+        -- Every loss compacts the history, so this refuses a request from before the latest one.
+        IF h.is_restored AND holdfast.number(args[1]) < h.compacted THEN
+            RETURN (h, '{error,7}'::bytea[]); -- compacted
+        END IF;
         h.is_restored := false;
         RETURN (h, '{ok}'::bytea[]);
     ELSIF verb IN ('compact', 'raise', 'set-wait') THEN

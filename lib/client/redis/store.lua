@@ -1209,6 +1209,11 @@ verbs['set-wait'] = function()
 end
 
 verbs['accept-loss'] = function()
+	local revision = take_number()
+	-- Every loss compacts the history, so this refuses a request from before the latest one.
+	if head.was_flushed == 1 and revision < head.compacted then
+		fail(ERR.COMPACTED)
+	end
 	return function()
 		set_head('was_flushed', 0)
 	end

@@ -72,6 +72,35 @@ stops_until_accepted()
 	stops_until_accepted 'restored'
 }
 
+@test "loss: a request that was sent before FLUSHDB does not accept that loss" {
+	local request
+
+	any_store_start redis
+	dcount next -t 60s invoice
+	redis_cli primary config set slowlog-log-slower-than 0
+	paxosctl accept-loss -t 60s
+	mapfile -t request < <(redis_cli primary --json slowlog get 128 |
+		jq -r 'map(.[3] | select(index("accept-loss")))[0][]')
+	redis_cli primary flushdb
+	dcount set -t 60s invoice 1
+	redis_cli primary "${request[@]}"
+	is_unwell lost 'is new, or has lost'
+	[ "${request[0]}" = EVALSHA ]
+}
+
+@test "loss: a request that was sent before a restore does not accept that loss" {
+	local seen
+
+	any_store_start postgres
+	dcount next -t 60s invoice
+	seen=$(paxosctl get -t 60s --json holdfast/count/invoice | jq -r .mod_revision)
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
+	postgres_reset
+	postgres_psql "$STORE" -f dump
+	postgres_sql "SELECT holdfast.request_v1('{$seen,accept-loss,$seen}')"
+	is_unwell lost restored
+}
+
 @test "health: fails if PostgreSQL would refuse to create or change the store" {
 	any_store_start postgres
 	postgres_sql 'CREATE PUBLICATION shop FOR ALL TABLES'
