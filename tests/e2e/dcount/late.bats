@@ -59,6 +59,19 @@ teardown()
 	[ "$(dcount get visits)" = 1 ]
 }
 
+@test "dcount incr: if the result of an applied change has been compacted, the status is 120" {
+	late_rule lose /txn
+	late_rule refuse '/range .*"revision"' 0 1000000
+	dcount incr -s "$late_url" -t 1h visits 2>err 3>&- 4>&- &
+	wait_until 60 grep -q '^refuse ' "$late_log"
+	paxosctl put other key
+	paxosctl compact "$(paxosctl get --json other | jq -r .mod_revision)"
+	late_reset
+	assert_job_status $! 120
+	grep 'the change was applied' err
+	[ "$(dcount get visits)" = 1 ]
+}
+
 @test "dcount watch: a previous value that was compacted does not count as 0" {
 	dcount set ready 3
 	late_rule refuse /watch 0 1000000
