@@ -32,7 +32,7 @@ struct replica_log {
 	struct core_entry cache[REPLICA_CACHE_ENTRIES];
 	struct core_entry uncached; /* read from disk while a newer entry occupies its slot */
 	uint64_t body_bytes; /* of the cached bodies */
-	uint64_t evict_next; /* the bodies of the entries below this index have been evicted */
+	uint64_t evict_next; /* the entries below this index have no body left to evict */
 	/* Records that wait for replica_log_flush. */
 	struct wal_record *records;
 	const struct core_blob **record_blobs;
@@ -79,7 +79,10 @@ void replica_log_cache(struct replica_log *log, const struct core_entry *entry);
  */
 void replica_log_reload_body(struct replica_log *log, const struct core_entry *entry);
 
-/* Evict the oldest bodies, up to index last, while the cache exceeds its size limit. */
+/*
+ * Evict the oldest bodies, up to index last, while the cache exceeds its size limit. The bodies of
+ * configurations stay.
+ */
 void replica_log_evict_bodies(struct replica_log *log, uint64_t last);
 
 /* Exempt the entries up to index, which a snapshot has replaced, from the eviction scan. */
