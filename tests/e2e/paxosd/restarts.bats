@@ -48,3 +48,26 @@ restart_three()
 	restart_three
 	reads "$HOLDFAST_STORE" color red
 }
+
+has_started()
+{
+	(($(grep -c ' ready ' log) >= $1))
+}
+
+# bats test_tags=slow
+@test "restarts: a cluster on slow links elects a leader after large values" {
+	local name
+
+	start_network --protocol paxos
+	wait_until 120 paxosctl put color red
+	put_megabytes 25
+	network cut '*' '*'
+	for name in n1 n2 n3; do
+		signal_member KILL "$name"
+	done
+	wait_until 120 has_started 6
+	network slow '*' '*' 2500000 0 0
+	network heal '*' '*'
+	paxosctl put -t 1m color blue
+	assert_sound
+}

@@ -6,6 +6,7 @@
 #include "core/consensus/paxos/paxos.h"
 #include "core/consensus/raft/raft.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "unit/unit.h"
 
@@ -181,6 +182,58 @@ static void test_paxos__a_promise_with_large_entries_is_split(void **state)
 		reported += e->entry_count;
 	}
 	assert_int_equal(reported, 20);
+	mem_free(out);
+	mem_free(r);
+}
+
+static void test_paxos__the_chosen_index_is_stored_after_a_few_large_values(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	struct paxos_message accept = { .type = PAXOS_ACCEPT,
+					.ballot = PAXOS_TAGS + paxos_tag(2),
+					.count = 1 };
+
+	(void)state;
+	for (uint64_t i = 1; i <= 20; i++) {
+		accept.first = accept.last = i;
+		accept.chosen = i - 1;
+		tell(r, accept, i <= 10 ? 4000 : 1, out);
+		assert_int_equal(r->chosen, i - 1);
+		if (i <= 10)
+			assert_true(r->chosen - r->saved <= 1);
+	}
+	assert_int_equal(r->saved, 10); /* small values cause no further records */
+	mem_free(out);
+	mem_free(r);
+}
+
+static void assert_election_timeout(const struct paxos *r, uint64_t timeout_ms)
+{
+	uint64_t wait_ms = paxos_ops.deadline(r) - r->now_ms;
+
+	assert_true(wait_ms >= timeout_ms);
+	assert_true(wait_ms < 2 * timeout_ms);
+}
+
+static void test_paxos__fruitless_ballots_lengthen_the_timeout_until_a_leader_is_heard(void **state)
+{
+	static const uint64_t factors[] = { 1, 1, 1, 1, 2, 4, 8, 16, 32, 64, 64, 64 };
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	struct paxos_message prepare = { .type = PAXOS_PREPARE,
+					 .ballot = paxos_tag(2),
+					 .round = r->rules };
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(factors); i++) {
+		prepare.ballot += PAXOS_TAGS;
+		tell(r, prepare, 0, out);
+		assert_int_equal(r->promised, prepare.ballot);
+		assert_election_timeout(r, factors[i] * r->config.election_ms);
+	}
+	tell(r, (struct paxos_message){ .type = PAXOS_ACCEPT, .ballot = prepare.ballot }, 0, out);
+	assert_election_timeout(r, r->config.election_ms);
 	mem_free(out);
 	mem_free(r);
 }
