@@ -115,7 +115,7 @@ void wal_sweep(const struct wal *w);
 void wal_sync_gather(struct wal *w, struct wal_sync *sync);
 void wal_sync_release(struct wal_sync *sync);
 
-/* Record the location of an entry. Offset 0 marks it as missing. */
+/* Record the location of an entry, in any order of indexes. Offset 0 marks it as missing. */
 void wal_location_set(struct wal *w, uint64_t index, struct wal_location location);
 
 /* Return the space that a body occupies on disk. A state is stored twice. */
