@@ -23,7 +23,7 @@ put_megabytes()
 	local number
 
 	for number in $(seq "$1"); do
-		head -c 1000000 /dev/urandom | paxosctl put -t 1m "large$number" >/dev/null
+		head -c 1000000 /dev/zero | paxosctl put -t 1m "large$number" >/dev/null
 	done
 }
 
@@ -70,4 +70,43 @@ has_started()
 	network heal '*' '*'
 	paxosctl put -t 1m color blue
 	assert_sound
+}
+
+has_snapshot()
+{
+	compgen -G 'a.paxosd/snapshot.*[0-9a-f]'
+}
+
+is_receiving_snapshot()
+{
+	compgen -G 'b.paxosd/snapshot.*'
+}
+
+# bats test_tags=slow
+@test "restarts: a new member starts again after it has received new entries before older ones" {
+	local options=(--protocol paxos --election 2s --heartbeat 1900ms)
+
+	choose_net
+	export HOLDFAST_STORE=http://$net.1:2379
+	"$HOLDFAST_BUILD/tests/lib/servers/network" a "$net.1:2380" "$net.11:2380" \
+		b "$net.2:2380" "$net.12:2380" >network.port 3>&- 4>&- &
+	wait_until 60 test -s network.port
+	launch a 1 --cluster "$(list_of a)" --listen-peer "$net.11:2380" "${options[@]}"
+	paxosctl member add -t 2m b "http://$net.2:2380" >added
+	network id b "$(cut -f 1 added)"
+	put_megabytes 35
+	wait_until 120 has_snapshot
+	put_megabytes 10
+	# A message that arrives while b installs the snapshot makes the leader resend all entries in
+	# order. The delay and the rare heartbeats avoid that.
+	network slow '*' '*' 100000000 150 0
+	launch_joining b 2 --listen-peer "$net.12:2380" "${options[@]}"
+	wait_until 120 is_receiving_snapshot
+	# After the snapshot, the leader sends this value first, and then the ten older ones.
+	paxosctl put -t 1m color red
+	reads "http://$net.2:2379" color red
+	network slow '*' '*' 0 0 0
+	stop_member b
+	launch b 2 --listen-peer "$net.12:2380" "${options[@]}"
+	reads "http://$net.2:2379" color red
 }
