@@ -131,11 +131,16 @@ average_sessions()
 # Start a call, and stop the standby after the call has read the store. Its commit then waits.
 stall_write_of()
 {
-	postgres_sql "BEGIN; LOCK holdfast.changes IN SHARE MODE; PREPARE TRANSACTION 'gate'"
+	# Wait in a trigger, because the call's own lock_timeout expires even if its clock is held.
+	postgres_sql "CREATE FUNCTION holdfast.pass_gate() RETURNS trigger LANGUAGE plpgsql
+			SET lock_timeout = 0
+			AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+		CREATE TRIGGER gate BEFORE INSERT ON holdfast.changes
+			EXECUTE FUNCTION holdfast.pass_gate()"
+	postgres_sql "BEGIN; SELECT pg_advisory_xact_lock(1); PREPARE TRANSACTION 'gate'"
 	"$@" >answer 3>&- &
 	caller=$!
-	wait_until 60 postgres_is_true "count(*) > 0 FROM pg_locks
-		WHERE relation = 'holdfast.changes'::regclass AND NOT granted"
+	wait_until 60 has_sessions '> 0' "wait_event = 'advisory'"
 	postgres_shut_down standby
 	postgres_sql "ROLLBACK PREPARED 'gate'"
 	await_commit
