@@ -34,7 +34,8 @@ start_balancer()
 	local port
 
 	port=$(free_port)
-	echo 'core.register_action("delay", { "http-req" }, function() core.sleep(3) end)' >delay.lua
+	echo 'core.register_action("delay", { "http-req" }, function() core.sleep(3) end)' \
+		>delay.lua
 	cat >haproxy.cfg <<-END
 		global
 		 lua-load delay.lua

@@ -97,8 +97,8 @@ is_receiving_snapshot()
 	put_megabytes 35
 	wait_until 120 has_snapshot
 	put_megabytes 10
-	# A message that arrives while b installs the snapshot makes the leader resend all entries in
-	# order. The delay and the rare heartbeats avoid that.
+	# A message that arrives while b installs the snapshot makes the leader resend all entries
+	# in order. The delay and the rare heartbeats avoid that.
 	network slow '*' '*' 100000000 150 0
 	launch_joining b 2 --listen-peer "$net.12:2380" "${options[@]}"
 	wait_until 120 is_receiving_snapshot
