@@ -10,6 +10,7 @@ load ../../lib/common
 load ../../lib/cluster
 load ../../lib/network
 load ../../lib/chaos
+load ../../lib/metrics
 
 setup()
 {
@@ -105,6 +106,51 @@ leader_cut_off()
 # bats test_tags=ci
 @test "partition: an isolated leader is replaced, serves no stale data and later rejoins" {
 	for_each_protocol leader_cut_off
+}
+
+applied_by()
+{
+	metric "$(url_of "$1")" etcd_server_proposals_applied_total
+}
+
+# has_applied_or_failed NAME INDEX: succeed if the member has applied the log up to INDEX, or has
+# failed to receive a snapshot.
+has_applied_or_failed()
+{
+	[ "$(applied_by "$1")" -ge "$2" ] ||
+		metric_exceeds "$(url_of "$1")" paxosd_snapshot_failures_total 0
+}
+
+# A member takes a snapshot after each 32 MB of log, and would normally keep the log of two.
+slow_member_needs_no_snapshot()
+{
+	local slow=n3 others first index round
+
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	wait_until 60 leads
+	[ "$(cluster_leader)" != n3 ] || slow=n2
+	others=$(urls_without "$slow")
+	# Put directories where received snapshots would be saved, so that a transfer is counted.
+	first=$(applied_by n1)
+	for index in $(seq "$first" $((first + 400))); do
+		printf '%s.paxosd/snapshot.%016x.part\n' "$slow" "$index"
+	done | xargs mkdir
+	head -c 1000000 /dev/zero | tr '\0' x >value
+	network slow "$slow" '*' 1000000 0 0
+	for round in {1..12}; do
+		index=$(applied_by "$slow")
+		for _ in {1..10}; do
+			paxosctl put -t 1m -s "$others" "key$round" <value
+		done
+		wait_until 60 has_applied_or_failed "$slow" $((index + 1))
+	done
+	network slow "$slow" '*' 0 0 0
+	wait_until 120 has_applied_or_failed "$slow" "$(applied_by n1)"
+	metric_is "$(url_of "$slow")" paxosd_snapshot_failures_total 0
+}
+
+@test "partition: the leader keeps the log that it is still sending over a slow link" {
+	for_each_protocol slow_member_needs_no_snapshot
 }
 
 lists()

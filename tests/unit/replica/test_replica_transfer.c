@@ -28,6 +28,7 @@ enum {
 
 struct transfer {
 	uint32_t left; /* unacknowledged writes */
+	uint32_t offers; /* see count_offers */
 	uint32_t chunks; /* chunks sent to the lagging member */
 	uint32_t from; /* index of the sending member */
 	uint64_t applied; /* the sender's applied index at the first chunk */
@@ -203,6 +204,92 @@ static bool has_caught_up(struct replicas *c)
 	replica_status(c->members[0].replica, &first);
 	replica_status(c->members[AWAY].replica, &away);
 	return away.applied >= first.applied;
+}
+
+static uint64_t leader_snapshot_index(struct replicas *c)
+{
+	struct replica_status status;
+
+	replica_status(c->members[replicas_leader(c)].replica, &status);
+	return status.snapshot_index;
+}
+
+/* Count the offers, and lose no frame. */
+static bool count_offers(struct replicas *c, const struct replicas_frame *f)
+{
+	if (f->type == REPLICA_FRAME_OFFER)
+		((struct transfer *)c->user)->offers++;
+	return false;
+}
+
+static bool is_offered(struct replicas *c)
+{
+	return ((struct transfer *)c->user)->offers > 0;
+}
+
+static void test_replica_transfer__a_stuck_peer_postpones_a_snapshot_only_so_long(void **state)
+{
+	enum {
+		THRESHOLD_BYTES = 1 << 17,
+		CATCH_UP_FACTOR = 8
+	};
+	static const char value[THRESHOLD_BYTES];
+	struct replicas c = { .config.snapshot_log_bytes = THRESHOLD_BYTES };
+	struct transfer t = { 0 };
+	uint64_t offered_index;
+	int writes = 0;
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_stop(&c, AWAY);
+	fill(&c);
+	c.loses = count_offers;
+	c.thin = AWAY + 1; /* no chunk ever arrives */
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, is_offered);
+	offered_index = leader_snapshot_index(&c);
+	while (leader_snapshot_index(&c) == offered_index && writes <= CATCH_UP_FACTOR + 1) {
+		put(&c, "meanwhile", span_of(value, sizeof(value)));
+		replicas_until(&c, is_still);
+		writes++;
+	}
+	assert_in_range(writes, CATCH_UP_FACTOR - 1, CATCH_UP_FACTOR + 1);
+	replicas_end(&c);
+}
+
+/* Keep a write pending, so that the next snapshot is due whenever one ends. */
+static bool is_offered_despite_writes(struct replicas *c)
+{
+	if (is_written(c))
+		give(c, "meanwhile", SPAN_LITERAL("value"));
+	return is_offered(c);
+}
+
+static void test_replica_transfer__snapshots_without_a_pause_do_not_starve_a_peer(void **state)
+{
+	struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+	struct transfer t = { 0 };
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_stop(&c, AWAY);
+	fill(&c);
+	c.loses = count_offers;
+	c.config.snapshot_log_bytes = 1;
+	for (uint32_t m = 0; m < AWAY; m++) {
+		replicas_stop(&c, m);
+		assert_int_equal(replicas_start(&c, m, NULL), 0);
+	}
+	put(&c, "last", SPAN_LITERAL("value"));
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, is_offered_despite_writes);
+	replicas_until(&c, is_written);
+	replicas_until(&c, has_caught_up);
+	replicas_end(&c);
 }
 
 enum snapshot_loss {
