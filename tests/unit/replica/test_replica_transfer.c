@@ -259,7 +259,7 @@ static void test_replica_transfer__a_stuck_peer_postpones_a_snapshot_only_so_lon
 	replicas_end(&c);
 }
 
-/* Keep a write pending, so that the next snapshot is due whenever one ends. */
+/* Keep a write pending until a snapshot has been offered. */
 static bool is_offered_despite_writes(struct replicas *c)
 {
 	if (is_written(c))
@@ -267,7 +267,7 @@ static bool is_offered_despite_writes(struct replicas *c)
 	return is_offered(c);
 }
 
-static void test_replica_transfer__snapshots_without_a_pause_do_not_starve_a_peer(void **state)
+static void test_replica_transfer__a_peer_is_served_if_each_write_causes_a_snapshot(void **state)
 {
 	struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
 	struct transfer t = { 0 };
