@@ -93,6 +93,22 @@ add_stranger()
 	run -1 grep -r hunter2 store.db*
 }
 
+@test "once: --max-out 0 of a run keeps the logs of its steps out of the store, but not values" {
+	runbook <<-'END'
+		value=$(once step a --value -c 'echo visible; echo hunter2 >&2')
+		once step b --max-out 1K -c 'echo hunter2; act b'
+		echo "$value" >value
+	END
+	touch b.fail
+	run -1 once --max-out 0 r -- ./runbook
+	assert_output_has hunter2
+	run -1 grep -r hunter2 store.db*
+	rm b.fail
+	run -0 once --max-out 0 r -- ./runbook
+	assert_file_is value visible
+	run -1 grep -r hunter2 store.db*
+}
+
 @test "once: the progress lines show neither values nor arguments" {
 	runbook <<<'v=$(once step a --value -- echo hunter2); once step b -- false "$v"'
 	for _ in 1 2; do
