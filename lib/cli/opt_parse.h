@@ -40,4 +40,11 @@ struct opt_outline {
 /* Describe the arguments of a verb without storing, validating or rearranging them. */
 struct opt_outline opt_outline(const struct opt_verb *verb, int argc, char **argv);
 
+/*
+ * Return whether the arguments of a verb contain `request`, such as "--help", in the place of an
+ * option. It does not count as the value of another option, after an unknown option, or after "--".
+ * If the verb runs a command, it must precede the operands, except in the form NAME --help.
+ */
+bool opt_asks(const struct opt_verb *verb, int argc, char **argv, const char *request);
+
 #endif

@@ -51,3 +51,63 @@ load ../../lib/common
 		[[ $output == *"${words[2]} cannot be repeated"* ]]
 	done
 }
+
+# Print the verb and the spelling, long or short, of each option of the tool $1 that takes a value.
+options_with_values()
+{
+	"$1" --dump-options | awk -F '\t' '$1 == "option" && $7 != "-" {
+		print $2, "--" $3
+		if ($4 != "-") print $2, "-" $4
+	}'
+}
+
+@test "options: no option's value is taken for --help or --version" {
+	local tool
+
+	for tool in "$HOLDFAST_BIN"/*; do
+		options_with_values "$tool" | sed "s|^|${tool##*/} |"
+	done >options
+	(($(wc -l <options) > 900))
+	# The unknown option keeps the verb from running. A separate shell avoids the traps of bats.
+	# shellcheck disable=SC2016 # expanded by that shell
+	run -0 sh -c 'while read -r line; do
+		for value in --help --version; do
+			$line $value --no-such-option </dev/null >/dev/null 2>&1
+			[ $? = 64 ] || echo "$line $value"
+		done
+	done <options'
+	assert_output_is ''
+}
+
+@test "options: a verb runs with --help or --version as the value of an option" {
+	export HOLDFAST_STORE="local:$PWD/store"
+	once --match --version key -- touch ran
+	[ -e ran ]
+	run -122 once --match --help key -- touch ran
+	run -0 dcount incr --id --help jobs
+	assert_output_is 1
+	run -0 dcount incr jobs --id --version
+	assert_output_is 2
+	ckcheck sum -ro --help ran
+	[ -s ./--help ]
+}
+
+@test "options: the value of a mistyped or misplaced option is not taken for a request" {
+	run -64 dcount incr --idd --help jobs
+	run -64 dcount icnr --id --version jobs
+	run -64 dcount --id --version incr jobs
+	run -64 once --older --version gc
+}
+
+@test "options: --help and --version work after a flag, a value or a name" {
+	local line words
+
+	for line in 'dcount incr --id 1' 'dcount incr --id=1 jobs' 'dcount incr --id --' \
+		'ckcheck sum -r' 'ckcheck sum -oSUMS' 'dlock --wait 5' 'dlock name' dcount; do
+		read -ra words <<<"$line"
+		run -0 "${words[@]}" --help
+		[[ ${output,,} == *usage:* ]]
+		run -0 "${words[@]}" --version
+		assert_output_is "$("${words[0]}" --version)"
+	done
+}
