@@ -387,3 +387,31 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 		assert_output_is $'OK\t#1 hit.mp3\nOK\t20240101 trip.jpg'
 	done
 }
+
+@test "ckcheck: an SFV file is recognized by its suffix in any case, whatever precedes it" {
+	echo corrupt >'#1 hit.mp3'
+	echo a >other.mp3
+	for manifest in ALBUM.SFV album.Sfv md5-live.sfv; do
+		printf '%s DDEAA107\n' '#1 hit.mp3' other.mp3 >$manifest
+		run -1 ckcheck check $manifest
+		assert_output_has '#1 hit.mp3'
+	done
+}
+
+@test "ckcheck check -r: PAR2 sets and signed manifests are found by their suffix in any case" {
+	mkdir set signed
+	echo a | tee set/good set/file signed/good >signed/file
+	(cd set && sha256sum good >SHA256SUMS && ckcheck protect -o x.par2 file)
+	for file in set/*.par2; do
+		mv "$file" "${file%.par2}.Par2"
+	done
+	echo b >set/file
+	run ! ckcheck check -r set
+	assert_output_has set/file
+	cd signed
+	sha256sum good >good.sha256
+	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' \
+		"$(sha256sum file)" >SHA256SUMS.ASC
+	run ! ckcheck check -r .
+	assert_output_has SHA256SUMS.ASC
+}

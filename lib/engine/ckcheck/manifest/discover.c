@@ -69,9 +69,9 @@ static bool matches(const char *name, const char *pattern)
 	return fnmatch(pattern, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
-static bool ends_with(const char *path, const char *end)
+static bool has_extension(const char *name, const char *extension)
 {
-	return span_ends(span_str(path), span_str(end));
+	return span_case_ends(span_str(name), span_str(extension));
 }
 
 /* Return whether the path formed by `start` and `end` exists. */
@@ -229,7 +229,7 @@ static bool is_manifest(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
 
-	if (ends_with(name, ".asc"))
+	if (has_extension(name, ".asc"))
 		return is_signed_only(t, path);
 	if (strcmp(name, "InRelease") == 0)
 		return !has_sibling_manifest(t, path, "Release");
@@ -395,7 +395,7 @@ static bool is_sidecar(const struct subtree *t, const char *path)
 					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_PREVIOUS };
 
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
-		if (ends_with(path, ends[i]))
+		if (span_ends(span_str(path), span_str(ends[i])))
 			return has_state_file(t, span_of(path, strlen(path) - strlen(ends[i])));
 	return false;
 }
@@ -425,7 +425,7 @@ static bool recognize(struct search *s, const char *path)
 		consider(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
-	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2") || is_parity_file(s, path))
+	else if (has_extension(name, ".par2") || is_parity_file(s, path))
 		consider(s, path, add_operand_keys);
 	else
 		return false;

@@ -45,7 +45,7 @@ bool is_par2_file(const struct subtree *tree, const char *path)
 	struct span name = span_str(path);
 	struct stat st;
 
-	if (span_ends(name, SPAN_LITERAL(".par2")) || span_ends(name, SPAN_LITERAL(".PAR2")))
+	if (span_case_ends(name, SPAN_LITERAL(".par2")))
 		return true;
 	return subtree_stat_regular(tree, path, &st) == 0 &&
 	       subtree_read_head(tree, path, bytes, sizeof(bytes)).len >= MAGIC_BYTES &&

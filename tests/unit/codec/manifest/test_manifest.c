@@ -303,6 +303,8 @@ static void test_manifest__the_file_name_implies_the_algorithm(void **state)
 		{ "x.crc32", CRC32 },     { "dir.xxh3", XXH3 },
 		{ "CHECKSUMS", 0 },       { "", 0 },
 		{ "x.sfv", CRC32 },       { "B3SUMS", 1 << DIGEST_BLAKE3 },
+		{ "X.SFV", CRC32 },       { "X.B3", 1 << DIGEST_BLAKE3 },
+		{ "X.B2", BLAKE2B },
 	};
 
 	(void)state;
