@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A user replaces a file of their own, whose group they do not belong to and so cannot keep.
+# A user replaces a file whose group or owner they cannot keep.
 # shellcheck disable=SC2154 # set by run
 
 bats_require_minimum_version 1.5.0
@@ -22,12 +22,12 @@ as_user()
 	setpriv --reuid=65534 --regid=65534 --clear-groups "$@"
 }
 
-# old_page MODE
+# old_page MODE [OWNER:GROUP]
 old_page()
 {
 	rm -f site/page
 	echo old >site/page
-	chown 65534:65500 site/page
+	chown "${2:-65534:65500}" site/page
 	chmod "$1" site/page
 }
 
@@ -97,4 +97,90 @@ replace_with()
 	old_page 640
 	run -0 as_user ckcheck sum -o site/page good/page
 	assert_output_has 'site/page: the new file cannot keep group 65500'
+}
+
+# Set `owner` and `group` to the IDs of a user of the user database who is not in group 65534.
+choose_owner()
+{
+	owner=$(id -u daemon) || skip 'needs the user daemon'
+	group=$(id -g daemon)
+}
+
+@test "groups: once try -o and put refuse to take the owner's read access away" {
+	choose_owner
+	for tool in once tpc-coord; do
+		# Without any reader but the owner, the user database does not matter.
+		for file in "660 $owner:65534" "640 $owner:65534" '620 65501:65534'; do
+			# shellcheck disable=SC2086 # split into words
+			old_page $file
+			run ! replace_with "$tool"
+			assert_output_has "cannot keep owner $(stat -c %u site/page)"
+			assert_file_is site/page old
+		done
+	done
+	[ ! -e ran ]
+}
+
+@test "groups: a file changes its owner if the old owner may still read it" {
+	choose_owner
+	run ! getent passwd 65501
+	for tool in once tpc-coord; do
+		for file in "664 $owner:65534" "604 $owner:65534" '660 0:65534' '660 65501:65534'; do
+			# shellcheck disable=SC2086 # split into words
+			old_page $file
+			run -0 replace_with "$tool"
+			assert_file_is site/page new
+			[[ $output != *owner* ]]
+		done
+	done
+}
+
+@test "groups: an old owner in the file's group has the rights of that group" {
+	choose_owner
+	chgrp "$group" site
+	chmod g+s site
+	for tool in once tpc-coord; do
+		old_page 660 "$owner:$group"
+		run -0 replace_with "$tool"
+		[ "$(stat -c %u:%g:%a site/page)" = "65534:$group:660" ]
+		old_page 604 "$owner:$group"
+		run ! replace_with "$tool"
+		assert_output_has "cannot keep owner $owner"
+	done
+}
+
+@test "groups: the owner of a file with an ACL is not checked" {
+	needs_program setfacl
+	choose_owner
+	for tool in once tpc-coord; do
+		old_page 660 "$owner:65534"
+		setfacl -m "u:$owner:r" site/page 2>/dev/null || skip 'needs ACLs'
+		run -0 replace_with "$tool"
+		assert_file_is site/page new
+	done
+}
+
+@test "groups: a repair and other outputs warn if the old owner loses read access" {
+	choose_owner
+	as_user sh -ec 'cp good/page site; cd site; ckcheck sum -o ../SUMS page
+		ckcheck protect --redundancy 100% -o set.par2 page'
+	printf '%s\n' '{:process 0, :type :invoke, :f :read, :value nil}' \
+		'{:process 0, :type :ok, :f :read, :value 1}' >history
+	echo "unix:$PWD/absent" >hosts
+	for command in 'ckcheck repair --overwrite-newer site/set.par2' \
+		'ckcheck sum -o site/page good/page' 'lincheck check --svg site/page history' \
+		'hashring split -N page -o site/%n good/page' \
+		'rpc fleet --no-input --retry-file site/page hosts ping'; do
+		old_page 660 "$owner:65534"
+		# shellcheck disable=SC2086 # split into words
+		run as_user $command
+		assert_output_has "warning: site/page: the new file cannot keep owner $owner"
+		[ "$(stat -c %u site/page)" = 65534 ]
+	done
+	old_page 660 "$owner:65534"
+	run -0 as_user ckcheck scrub --restore page -C site --from good SUMS
+	assert_output_has 'the repaired file gets uid 65534'
+	old_page 660 "$owner:65534"
+	run -1 as_user ckcheck fetch --repair -C site SUMS good
+	assert_file_is site/page old
 }
