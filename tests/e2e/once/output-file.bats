@@ -2,6 +2,7 @@
 # once try --output, and the guide's script for a job that has stalled.
 # shellcheck disable=SC2154 # set by run
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+# shellcheck disable=SC2094 # the files are replaced, not overwritten
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -107,7 +108,6 @@ keeps()
 
 	for option in --stdin --; do
 		rm -f warm
-		# shellcheck disable=SC2094 # the file is replaced only at the end
 		run -75 once try --retries 1 --retry-delay 0 -o out/file \
 			-c "$text" $option <out/file
 		assert_file_is out/file edit
@@ -186,4 +186,67 @@ keeps()
 
 @test "once try -o: a command that cannot start keeps the file" {
 	keeps 127 -- no-such-program </dev/null
+}
+
+# Run a command with the file `n` as its input, after another writer has replaced `n` with "newer".
+with_replaced_input()
+{
+	{
+		echo newer >n.new
+		mv n.new n
+		"$@"
+	} <n
+}
+
+@test "once try -o: an edit of a version that has been replaced is refused" {
+	ln -s n link
+	for options in '-o n' '-o n --stdin' '-o n --retries 1' '-o link' "-o $PWD/n"; do
+		for contents in $'older\n' ''; do
+			printf %s "$contents" >n
+			ln -f n other-name
+			# shellcheck disable=SC2086 # split into words
+			run -75 with_replaced_input once try $options -c 'cat; echo edit'
+			assert_output_has 'older version'
+			assert_file_is n newer
+		done
+	done
+}
+
+@test "once try -o: an input that is current, unread, removed or another file is accepted" {
+	echo a >n
+	once try -o n -c 'cat; echo b' <n
+	once try -o n --stdin -c 'cat; echo c' <n
+	assert_file_is n $'a\nb\nc'
+	with_replaced_input once try -o n -c 'cat n; echo edit'
+	assert_file_is n $'newer\nedit'
+	mkdir other
+	echo old >other/n
+	with_replaced_input once try -o other/n -- cat
+	assert_file_is other/n $'newer\nedit'
+	{
+		rm n
+		once try -o n -c 'cat; echo again'
+	} <n
+	assert_file_is n $'newer\nagain'
+}
+
+@test "once try -o: under dlock, no edit that succeeds is lost" {
+	local store=local:$PWD/locks pids=() pid successes=0
+
+	echo 0 >n
+	for _ in 1 2 3 4; do
+		dlock -s "$store" edit -- once try -o n -- awk '{ print $1 + 1 }' <n &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		! wait "$pid" || successes=$((successes + 1))
+	done
+	assert_file_is n "$successes"
+	pids=()
+	for _ in 1 2 3 4; do
+		dlock -s "$store" edit -- once try -o n -c 'awk "{ print \$1 + 1 }" <n' </dev/null &
+		pids+=($!)
+	done
+	wait "${pids[@]}"
+	assert_file_is n $((successes + 4))
 }
