@@ -5,18 +5,20 @@
  */
 #include "replica/hash_history.h"
 
+#include "base/knob.h"
+
 #include "base/banned.h"
 
 void replica_hash_history_add(struct replica_hash_history *history, uint64_t index, uint64_t hash)
 {
-	history->slots[index % REPLICA_HASH_HISTORY_ENTRIES].index = index;
-	history->slots[index % REPLICA_HASH_HISTORY_ENTRIES].hash = hash;
+	history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].index = index;
+	history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].hash = hash;
 }
 
 bool replica_hash_history_find(const struct replica_hash_history *history, uint64_t index,
 			       uint64_t *hash_out)
 {
-	if (index == 0 || history->slots[index % REPLICA_HASH_HISTORY_ENTRIES].index != index)
+	if (index == 0 || history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].index != index)
 		return false;
 	*hash_out = history->slots[index % REPLICA_HASH_HISTORY_ENTRIES].hash;
 	return true;

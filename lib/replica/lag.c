@@ -5,6 +5,8 @@
  */
 #include "replica/lag.h"
 
+#include "base/knob.h"
+
 #include "base/banned.h"
 
 enum {
@@ -19,7 +21,7 @@ static bool is_late(const struct replica_lag *lag)
 
 static bool is_far(const struct replica_lag *lag)
 {
-	return lag->index > lag->node->state.applied + TOLERATED_ENTRIES;
+	return lag->index > lag->node->state.applied + KNOB(TOLERATED_ENTRIES);
 }
 
 void replica_lag_measure(struct replica_lag *lag)

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/knob.h"
 #include "base/mem.h"
 #include "codec/wire.h"
 
@@ -51,7 +52,7 @@ void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica
 		done(arg, REPLICA_NO_LEADER, NULL);
 		return;
 	}
-	if (reads->queued.count >= REPLICA_WAITING_MAX) {
+	if (reads->queued.count >= KNOB(REPLICA_WAITING_MAX)) {
 		done(arg, REPLICA_BUSY, NULL);
 		return;
 	}
@@ -132,7 +133,7 @@ void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64
 	struct replica_remote_read q = { .peer = peer, .session = session, .id = wire_u64(&w) };
 
 	if (wire_error(&w) < 0 || !reads->node->is_leader ||
-	    reads->remote_count >= REMOTE_READS_MAX)
+	    reads->remote_count >= KNOB(REMOTE_READS_MAX))
 		return;
 	q.timers = replica_housekeeping_encode_timers(reads->housekeeping,
 						      wire_raw(&w, payload.len - sizeof(q.id)));

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/knob.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "os/fd.h"
@@ -123,15 +124,17 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 
 static int write_zeros(int fd, uint32_t from, uint32_t to)
 {
-	char *zeros = mem_zalloc(ZEROS_BYTES, 1);
+	char *zeros = mem_zalloc(KNOB(ZEROS_BYTES), 1);
 	int r = 0;
 
-	for (uint32_t at = from; at < to && r == 0; at += ZEROS_BYTES) {
+	for (uint32_t at = from; at < to && r == 0; at += KNOB(ZEROS_BYTES)) {
 		uint32_t left = to - at;
 
-		r = fd_write_at(fd, span_of(zeros, left < ZEROS_BYTES ? left : ZEROS_BYTES), at);
+		r = fd_write_at(fd,
+				span_of(zeros, left < KNOB(ZEROS_BYTES) ? left : KNOB(ZEROS_BYTES)),
+				at);
 		if (r == 0)
-			r = fd_write_out(fd, at, ZEROS_BYTES);
+			r = fd_write_out(fd, at, KNOB(ZEROS_BYTES));
 	}
 	mem_free(zeros);
 	return r;
@@ -169,7 +172,7 @@ static int make_file(const char *path, uint32_t size, bool is_zeroed)
 
 static uint32_t next_size(const struct wal *w, uint64_t wanted)
 {
-	uint64_t size = WAL_SEGMENT_FIRST_BYTES;
+	uint64_t size = KNOB(WAL_SEGMENT_FIRST_BYTES);
 
 	if (w->segment_count > 0)
 		size = (uint64_t)w->segments[w->segment_count - 1].size * 2;
@@ -215,7 +218,7 @@ static uint32_t zeros_due(const struct wal *w)
 	if (w->spare == SPARE_READY || w->spare == SPARE_FAILED || used < last->size / 8)
 		return 0;
 	due = w->spare_size * (used - last->size / 8) / (last->size / 2);
-	due += ZEROS_BYTES - due % ZEROS_BYTES;
+	due += KNOB(ZEROS_BYTES) - due % KNOB(ZEROS_BYTES);
 	return due < w->spare_size ? (uint32_t)due : w->spare_size;
 }
 
