@@ -180,7 +180,10 @@ enum core_event_type {
 	CORE_READ, /* cookie: request a linearizable read */
 	CORE_TRANSFER, /* peer: transfer the leadership to that peer */
 	CORE_PERSISTED, /* seq: all records up to seq are durable */
-	/* peer, entries: the result of CORE_LOAD, without any entries that were trimmed */
+	/*
+	 * peer, entries: the result of CORE_LOAD, without any entries that were trimmed. The host
+	 * may stop early, but only after two entries: a core can mistake fewer for a trimmed log.
+	 */
 	CORE_LOADED,
 	CORE_APPLIED, /* index: the last entry applied to the state machine */
 	CORE_SNAPSHOT, /* snapshot, index, epoch, membership, peer, is_ok: see enum core_snapshot */
