@@ -79,6 +79,22 @@ check_store()
 	once --diverge PWD= approval -- once step approve --manual
 }
 
+# shellcheck disable=SC2016 # the command's shell expands the variables
+@test "formats: keys keep the values of their variables" {
+	local backup='echo "$DB${UNSET_SUFFIX-}"'
+	local deploy=': "$DB $JOB"; once step ship -- test -e online'
+
+	unpack variables
+	export HOLDFAST_STORE=local:store.db
+	[ "$(DB=shop once -q backup -c "$backup")" = shop ]
+	DB=blog run -122 once backup -c "$backup"
+	DB=shop UNSET_SUFFIX='' run -122 once backup -c "$backup"
+	touch online
+	DB=shop JOB=1 run -122 once --diverge PWD= deploy -c "$deploy"
+	DB=shop JOB=2 run -122 once --diverge PWD= deploy -c "$deploy"
+	DB=shop JOB=3 once --diverge PWD= --diverge JOB= deploy -c "$deploy"
+}
+
 check_member()
 {
 	start_joined --data "$1" -l 127.0.0.1:0

@@ -32,6 +32,18 @@ use_proxy()
 	effects_are a b
 }
 
+@test "late: a claim does not bring back the variables of its attempt" {
+	local text=': "$DB"; once step a -- act a; once step b -- act b'
+
+	use_proxy
+	touch b.fail
+	late_rule hold "${put}once-var/"
+	DB=a run -1 once --no-sync r -c "$text"
+	DB=b run -1 once --no-sync --diverge DB= r -c "$text"
+	late_deliver
+	DB=a run -122 once r -c "$text"
+}
+
 @test "late: a live log does not replace a newer one" {
 	use_proxy
 	runbook <<<'once step a -c "echo one >&2; await test -e go; echo two >&2; act a"'

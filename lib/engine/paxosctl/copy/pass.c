@@ -8,12 +8,13 @@
  * - If the destination already has a key that identifies the store, it keeps that key, because the
  *   runbooks that have used the destination have recorded that identity. A runbook that has used
  *   the source then either gets a copied result or is refused, so it repeats no work.
- * - The stored output of a `once` command sorts before the record of that command, and so is copied
- *   first. An interrupted copy therefore never leaves a record whose output is missing.
+ * - The stored output and variables of a `once` command sort before the record of that command, and
+ *   so are copied first. An interrupted copy therefore never leaves a record that lacks them.
  */
 #include "engine/paxosctl/copy/pass.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/row.h"
@@ -161,6 +162,7 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	struct span name = { 0 };
 	const char *kind = layout_request_of(key, &name);
 	enum exit_code code;
+	bool is_step;
 
 	if (kind == NULL || name.len == 0 || c->to.store == NULL)
 		return EXIT_YES;
@@ -171,8 +173,12 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	if (code == EXIT_YES && to.state != REQUEST_NONE)
 		code = read_record(&c->from, key, &from);
 	*is_ahead = is_result_ahead(&from, &to);
-	/* A step follows its run, whose later attempts may have done more steps. */
-	if (name.data + name.len < key.data + key.len && from.state != REQUEST_DONE)
+	/*
+	 * Later attempts in the destination may have done more steps. If they continue the source's
+	 * run, its record and variables stay too, because they describe those attempts.
+	 */
+	is_step = name.data + name.len < key.data + key.len;
+	if (from.state != REQUEST_DONE && (is_step || strcmp(from.id, to.id) == 0))
 		*is_ahead = *is_ahead || to.attempt > from.attempt;
 	request_record_release(&from);
 	request_record_release(&to);

@@ -1,0 +1,31 @@
+/*
+ * Compares the variables that the command line of `once KEY` names with those of the key's earlier
+ * attempts. call.c states the invariant.
+ *
+ * The functions use run->record.variables, and do not contact the store. Their parameter
+ * `variables` is a list from command_variables_find.
+ */
+#ifndef ENGINE_ONCE_KEY_VARIABLES_H
+#define ENGINE_ONCE_KEY_VARIABLES_H
+
+#include "engine/once/run.h"
+
+struct variable_conflict {
+	struct span name; /* points into the list of variables */
+	bool has_several_values; /* the earlier attempts disagree, so no value matches */
+};
+
+/*
+ * Return whether each variable is excused by --diverge, or has the value that it had in all
+ * recorded attempts. If not, describe the first other variable in *out.
+ */
+bool key_variables_agree(const struct once_run *run, struct span variables,
+			 struct variable_conflict *out);
+
+/* Record the variables of a first attempt, and discard those of any earlier attempts. */
+void key_variables_bind(struct once_run *run, struct span variables);
+
+/* Record the variables of a further attempt. A variable that differs never matches again. */
+void key_variables_add_attempt(struct once_run *run, struct span variables);
+
+#endif
