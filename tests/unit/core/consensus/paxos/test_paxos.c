@@ -237,3 +237,39 @@ static void test_paxos__fruitless_ballots_lengthen_the_timeout_until_a_leader_is
 	mem_free(out);
 	mem_free(r);
 }
+
+static void test_paxos__a_candidate_that_lacks_many_large_values_gets_no_support(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	const struct paxos_peer *candidate = paxos_peer(r, 2);
+	struct paxos_message accept = { .type = PAXOS_ACCEPT,
+					.ballot = PAXOS_TAGS + paxos_tag(2),
+					.count = 1 };
+	struct paxos_message request = { .ballot = accept.ballot + PAXOS_TAGS, .round = r->rules };
+
+	(void)state;
+	for (uint64_t i = 1; i <= 20; i++) {
+		accept.first = accept.last = i;
+		accept.chosen = i - 1;
+		tell(r, accept, 4000, out);
+	}
+	paxos_miss_leader(r);
+	r->election_deadline_ms = UINT64_MAX; /* the other member campaigns first */
+	request.type = PAXOS_ASK;
+	tell(r, request, 0, out);
+	assert_false(candidate->owes_agree);
+	request.type = PAXOS_PREPARE;
+	tell(r, request, 0, out);
+	assert_int_equal(r->promised, accept.ballot);
+
+	request.chosen = 15;
+	request.type = PAXOS_ASK;
+	tell(r, request, 0, out);
+	assert_true(candidate->owes_agree);
+	request.type = PAXOS_PREPARE;
+	tell(r, request, 0, out);
+	assert_int_equal(r->promised, request.ballot);
+	mem_free(out);
+	mem_free(r);
+}
