@@ -9,17 +9,22 @@
 
 #include "base/banned.h"
 
+static size_t slot_of(uint64_t index)
+{
+	return index % KNOB(REPLICA_HASH_HISTORY_ENTRIES);
+}
+
 void replica_hash_history_add(struct replica_hash_history *history, uint64_t index, uint64_t hash)
 {
-	history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].index = index;
-	history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].hash = hash;
+	history->slots[slot_of(index)].index = index;
+	history->slots[slot_of(index)].hash = hash;
 }
 
 bool replica_hash_history_find(const struct replica_hash_history *history, uint64_t index,
 			       uint64_t *hash_out)
 {
-	if (index == 0 || history->slots[index % KNOB(REPLICA_HASH_HISTORY_ENTRIES)].index != index)
+	if (index == 0 || history->slots[slot_of(index)].index != index)
 		return false;
-	*hash_out = history->slots[index % REPLICA_HASH_HISTORY_ENTRIES].hash;
+	*hash_out = history->slots[slot_of(index)].hash;
 	return true;
 }
