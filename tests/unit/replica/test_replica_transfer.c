@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "replica/log.h"
 #include "replica/node.h"
 #include "storage/snapshot_file.h"
 
@@ -516,5 +517,24 @@ static void test_replica_transfer__a_loaded_snapshot_postpones_the_next_by_its_s
 	put_megabytes(&c, "last", 6);
 	assert_true(snapshot_index(&c, restarted) > loaded);
 	assert_true(snapshot_index(&c, AWAY) > installed);
+	replicas_end(&c);
+}
+
+/* Raft reads the member's last entry back for its term. Here, that entry alone fills a batch. */
+static void test_replica_transfer__a_large_last_entry_causes_no_snapshot(void **state)
+{
+	struct replicas c = { 0 };
+	struct transfer t = { 0 };
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	put_megabytes(&c, "large", 1);
+	replicas_stop(&c, AWAY);
+	for (int i = 0; i < REPLICA_WINDOW + 100; i++)
+		put(&c, "small", SPAN_LITERAL("value"));
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, replicas_are_level);
+	assert_int_equal(snapshot_index(&c, AWAY), 0);
 	replicas_end(&c);
 }
