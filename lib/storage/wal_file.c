@@ -124,17 +124,16 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 
 static int write_zeros(int fd, uint32_t from, uint32_t to)
 {
-	char *zeros = mem_zalloc(KNOB(ZEROS_BYTES), 1);
+	const uint32_t step = KNOB(ZEROS_BYTES);
+	char *zeros = mem_zalloc(step, 1);
 	int r = 0;
 
-	for (uint32_t at = from; at < to && r == 0; at += KNOB(ZEROS_BYTES)) {
+	for (uint32_t at = from; at < to && r == 0; at += step) {
 		uint32_t left = to - at;
 
-		r = fd_write_at(fd,
-				span_of(zeros, left < KNOB(ZEROS_BYTES) ? left : KNOB(ZEROS_BYTES)),
-				at);
+		r = fd_write_at(fd, span_of(zeros, left < step ? left : step), at);
 		if (r == 0)
-			r = fd_write_out(fd, at, KNOB(ZEROS_BYTES));
+			r = fd_write_out(fd, at, step);
 	}
 	mem_free(zeros);
 	return r;
