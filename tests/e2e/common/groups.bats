@@ -125,7 +125,8 @@ choose_owner()
 	choose_owner
 	run ! getent passwd 65501
 	for tool in once tpc-coord; do
-		for file in "664 $owner:65534" "604 $owner:65534" '660 0:65534' '660 65501:65534'; do
+		for file in "664 $owner:65534" "604 $owner:65534" '660 0:65534' \
+			'660 65501:65534'; do
 			# shellcheck disable=SC2086 # split into words
 			old_page $file
 			run -0 replace_with "$tool"
