@@ -147,3 +147,29 @@ has_no_hashes()
 	paxosctl copy --overwrite "$HOLDFAST_STORE" local:new
 	DB=a deploy 122 -s local:new
 }
+
+@test "variables: a failure after a crash does not free the key" {
+	local text=': "$DB"; act pay; exit $(cat status)'
+
+	echo 255 >status
+	DB=a run -120 once --no-sync r -c "$text"
+	echo 1 >status
+	DB=a run -1 once --no-sync --on-crash rerun r -c "$text"
+	DB=a run -1 once --no-sync r -c "$text"
+	echo 0 >status
+	DB=b run -122 once --no-sync r -c "$text"
+	assert_output_has 'an earlier run crashed'
+	DB=a run -122 once --no-sync r -- act other
+	DB=a run -0 once --no-sync r -c "$text"
+	effects_are pay pay pay pay
+}
+
+@test "variables: a retry that fails after a crash does not free the key" {
+	local text=': "$DB"; exit $((ONCE_ATTEMPT == 1 ? 137 : 1))'
+
+	DB=a run -1 once --no-sync --on-crash rerun --retries 2 --retry-delay 0 r -c "$text"
+	DB=b run -122 once --no-sync r -c "$text"
+	once forget r
+	DB=b run -1 once --no-sync r -- false
+	DB=b run -0 once --no-sync r -- true
+}

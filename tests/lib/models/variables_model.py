@@ -42,7 +42,7 @@ class Key:
 
     def __init__(self):
         self.attempts = []  # the calls whose attempts bind the key
-        self.has_steps = self.is_done = self.has_crashed = False
+        self.has_steps = self.is_done = self.has_crashed = self.has_ever_crashed = False
 
     def disagrees(self, call):
         compared = [name for name in COMPARED if name not in call.excused]
@@ -65,7 +65,8 @@ class Key:
         self.has_steps |= is_runbook and call.end != "early"
         self.is_done = call.end == "ok"
         self.has_crashed = call.end == "crash" and not self.has_steps
-        if call.end in ("early", "fail") and not self.has_steps:
+        self.has_ever_crashed |= self.has_crashed
+        if call.end in ("early", "fail") and not self.has_steps and not self.has_ever_crashed:
             self.attempts = []  # an ordinary failure frees the key
         return "ran", {"ok": 0, "early": 1, "fail": 1, "crash": 120}[call.end], True
 
