@@ -19,12 +19,6 @@
 #include "base/banned.h"
 
 enum {
-	/*
-	 * Stands for the value of a variable that has differed between attempts. Each value may
-	 * have been used for a part of the work, so storing either would let a later call skip work
-	 * that was done for the other. once_run_hash never returns this number.
-	 */
-	SEVERAL_VALUES = 0,
 	HASH_BYTES = 8,
 	ENTRY_BYTES = 2 * HASH_BYTES
 };

@@ -173,3 +173,35 @@ has_no_hashes()
 	DB=b run -1 once --no-sync r -- false
 	DB=b run -0 once --no-sync r -- true
 }
+
+@test "variables: a step that has run with two values accepts neither without --diverge" {
+	runbook <<-'END'
+		once step outer -c ': "$DB"; once step a -- act a; once step b -- act b'
+		once step c -- act c
+	END
+	touch b.fail c.fail
+	DB=a call 1
+	DB=a call 1 --diverge DB=
+	DB=a call 1
+	rm b.fail
+	DB=b call 1 --diverge DB=
+	rm c.fail
+	DB=a call 122
+	DB=b call 122
+	DB=b follow 0 --diverge
+	effects_are a b c
+}
+
+@test "variables: --diverge allows another path of a runbook only in that call" {
+	runbook <<<'once step a -- act a; once step b -- act b'
+	mkdir other
+	cp runbook other
+	touch b.fail
+	call 1
+	run -1 once --no-sync --diverge PWD= r -- other/runbook
+	rm b.fail
+	run -122 once --no-sync r -- other/runbook
+	run -0 once --no-sync --diverge PWD= r -- other/runbook
+	run -122 once --no-sync r -- other/runbook
+	effects_are a b
+}
