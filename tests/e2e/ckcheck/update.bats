@@ -47,7 +47,8 @@ MOVED\ttree/sub/b\ttree/b
 MISSING\ttree/c'
 	assert_stderr_is \
 		'ckcheck: SUMS: 1 MISSING: tree/c
-hint: their entries are kept; use --delete to remove them'
+hint: their entries are kept; only if the files were deleted deliberately, use --delete, '\
+'which discards their checksums'
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 0
 	assert_output_is $'REMOVED\ttree/c'
@@ -400,7 +401,8 @@ hint: choose another location with --state FILE"
 		run -64 --separate-stderr ckcheck update "$manifest" d
 		assert_output_is ''
 		assert_stderr_is "ckcheck: cannot update $manifest: unsupported manifest format
-hint: recreate the manifest with 'ckcheck sum'"
+hint: a new manifest would record existing damage as correct, so run 'ckcheck check' first; \
+only if all files are intact, recreate the manifest with 'ckcheck sum'"
 		cmp "$manifest" old
 	done
 }

@@ -130,7 +130,7 @@ static enum exit_code load(struct diff *d, const struct verify_config *config,
 		return code;
 	log_error_hint(LOG_TEXT("cannot compare %s: it has multipart or simple checksums",
 				manifest.items[0]),
-		       "recreate the manifest with 'ckcheck sum'");
+		       VERIFY_RECREATE_HINT);
 	return EXIT_MALFORMED;
 }
 
@@ -179,7 +179,7 @@ static bool judge_files(struct diff *d, struct opt_operands manifests)
 			continue;
 		log_error_hint(LOG_TEXT("cannot compare %s with %s: they use different algorithms",
 					manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]),
-			       "create both with the same 'ckcheck sum -a ALG'");
+			       VERIFY_RECREATE_HINT " and the other one's -a ALG");
 		return false;
 	}
 	return true;

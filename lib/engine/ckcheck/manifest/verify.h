@@ -106,6 +106,11 @@ void verify_log_no_files(const char *manifest, const char *verb);
 /* Follows the remedies for the files that update or scrub reports as FAILED. */
 #define VERIFY_FAILED_HINT "'ckcheck status' shows when each FAILED file was last intact"
 
+/* The remedy for a manifest whose format or algorithm does not suit the operation. */
+#define VERIFY_RECREATE_HINT \
+	"a new manifest would record existing damage as correct, so run 'ckcheck check' first; " \
+	"only if all files are intact, recreate the manifest with 'ckcheck sum'"
+
 /* The remedy for files that update or scrub cannot read. */
 #define VERIFY_UNREADABLE_HINT \
 	"if permission is denied, give the user of the job read access; otherwise check the " \

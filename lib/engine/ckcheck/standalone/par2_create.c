@@ -301,7 +301,9 @@ static enum exit_code check_names_unused(const char *stem)
 	if (count > 0)
 		log_error_hint(
 			LOG_TEXT("cannot create the set: %s exists", there[0]),
-			"remove the old set with all its volumes, or choose another name with -o");
+			"choose another name with -o; or run 'ckcheck check' on the old set, and "
+			"only if all files are intact, remove it with all its volumes, because a "
+			"new set cannot repair earlier damage");
 	for (size_t i = 0; i < count; i++)
 		mem_free(there[i]);
 	mem_free(there);

@@ -29,6 +29,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "engine/ckcheck/manifest/verify.h"
 
 #include "base/banned.h"
 
@@ -233,7 +234,7 @@ static enum exit_code require_cryptographic(const struct recovery *r)
 		log_error_hint(
 			LOG_TEXT("cannot write recovery data: %s has no cryptographic hash of %s",
 				 r->lines->name, line->name),
-			"check the files, and then create a new manifest with -a sha256");
+			VERIFY_RECREATE_HINT " and -a sha256");
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;
