@@ -133,14 +133,16 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 		return err_set_hinted(
 			err, -EINVAL,
 			"--insecure cannot be combined with required client certificates",
-			"use --tls-client-auth optional, or omit --insecure");
+			"omit --insecure; only if clients without a certificate may call the "
+			"methods, use --tls-client-auth optional");
 	if (files->cert == NULL)
 		return err_set(err, -EINVAL,
 			       "a TCP listener requires --key-file, --tls-cert or --insecure");
 	if (files->ca == NULL)
 		return err_set_hinted(err, -EINVAL,
 				      "--tls-cert alone does not authenticate clients",
-				      "add --tls-ca, or --insecure to accept any client");
+				      "add --tls-ca; only if anyone who can connect may call the "
+				      "methods, add --insecure to accept any client");
 	return err_set(err, -EINVAL,
 		       "--tls-client-auth %s accepts clients without a certificate, and requires "
 		       "--insecure",

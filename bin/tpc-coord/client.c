@@ -112,7 +112,7 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 		log_error_hint(
 			LOG_TEXT("%.*s: outcome unknown: the coordinator exited before it replied",
 				 (int)request->gid.len, request->gid.data),
-			"run tpc-coord list");
+			"run tpc-coord list with the same --log");
 		*reply = (struct txn_reply){ .why = span_str("") };
 		return EXIT_UNKNOWN;
 	}

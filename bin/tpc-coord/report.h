@@ -17,6 +17,7 @@
 #include "engine/tpc-coord/transaction/reply.h"
 #include "engine/tpc-coord/transaction/transaction.h"
 #include "os/out.h"
+#include "base/shell_quote.h"
 
 /* Print the result of a transaction of this process, and return its exit status. */
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out);
@@ -45,6 +46,18 @@ enum exit_code report_status(const struct txn_reply *reply);
  */
 enum exit_code report_decision_status(struct span gid, const struct txn_reply *reply,
 				      bool is_commit);
+
+enum {
+	REPORT_SOURCE_BYTES = 3 * HINT_WORD_BYTES + 32 /* two parts of a path, and a URL */
+};
+
+/*
+ * Return " --log LOG --store STORE" for a command in a hint, in a form that works in any directory.
+ * An option whose value is NULL is left out. The text lasts until the end of the block.
+ */
+#define REPORT_SOURCE(log, store) report_format_source((char[REPORT_SOURCE_BYTES]){ 0 }, log, store)
+const char *report_format_source(char text[static REPORT_SOURCE_BYTES], const char *log,
+				 const char *store);
 
 /* Set the --log and --store that hints name. Either may be NULL, and neither is copied. */
 void report_set_source(const char *log, const char *store);

@@ -336,8 +336,8 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different "
 					"plan, parameters or source files",
 					q->gid),
-			       "to see its outcome, run tpc-coord outcome %s",
-			       HINT_OPERAND(q->gid));
+			       "to see its outcome, run tpc-coord outcome%s %s",
+			       REPORT_SOURCE(NULL, q->url), HINT_OPERAND(q->gid));
 		*code_out = EXIT_KEY_REUSED;
 	} else {
 		*code_out = report_record(q, &name.id, &record, out);

@@ -40,7 +40,7 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 	if (r == 0 && out->size < size_min)
 		r = err_set_hinted(err, -EBADMSG,
 				   ERR_TEXT("the key is shorter than %zu bytes", size_min),
-				   "create one with (umask 077; openssl rand -hex 32 >FILE)");
+				   "create one with " KEY_FILE_COMMAND("NEW-FILE"));
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 

@@ -13,6 +13,9 @@ enum {
 	KEY_FILE_BYTES_MIN = 16 /* minimum length of a key that must resist guessing */
 };
 
+/* A shell command for hints. It creates a private key file, and fails if the file exists. */
+#define KEY_FILE_COMMAND(path) "(umask 077; set -C; openssl rand -hex 32 >" path ")"
+
 /*
  * Append the secret in path ("-" is standard input) to out, without trailing CR and LF bytes. out
  * must be limited to LIMIT_KEY_FILE_BYTES. The text in err begins with the path. Return 0, an error

@@ -44,15 +44,24 @@ static int refuse_owner(const char *path, const struct stat *st, struct err *err
 	return err_set_hinted(
 		err, -EACCES,
 		ERR_TEXT("%s belongs to another user (uid %u)", path, (unsigned)st->st_uid),
-		"run as that user, with runuser or with User= in the unit, or chown it");
+		"run as that user, with runuser or with User= in the unit; only if you trust its "
+		"contents, and that user can do without it, chown it");
 }
 
 static int check_mode(const char *path, const struct stat *st, struct err *err)
 {
 	if ((st->st_mode & (S_IWGRP | S_IWOTH)) == 0)
 		return 0;
-	return err_set_hinted(err, -EACCES, ERR_TEXT("other users can write to %s", path),
-			      "chmod go-w %s", HINT_PATH(path));
+	(void)err_set(err, -EACCES, "other users can write to %s", path);
+	if (!S_ISDIR(st->st_mode))
+		return err_hint(err, -EACCES, "chmod go-w %s", HINT_PATH(path));
+	/* A sticky directory, such as /tmp, is shared on purpose. */
+	if ((st->st_mode & S_ISVTX) != 0)
+		return err_hint(err, -EACCES, "use a directory of your own");
+	return err_hint(err, -EACCES,
+			"use a directory of your own; only if no other user needs to write to this "
+			"one, run: chmod go-w %s",
+			HINT_PATH(path));
 }
 
 int trust_check_fd(int fd, const char *name, struct err *err)
@@ -265,7 +274,8 @@ static int check_entry(const char *path, const struct stat *st, struct tree_walk
 
 	if (r == 0 && S_ISLNK(st->st_mode) && walk.links == TRUST_REFUSE_LINKS)
 		return err_set_hinted(err, -EACCES, ERR_TEXT("%s is a symbolic link", path),
-				      "remove it");
+				      "if you created the link, move its target into its place; "
+				      "otherwise remove it");
 	if (r == 0 && walk.is_reachable && (S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		r = check_mode(path, st, err);
 	if (r < 0 || !S_ISDIR(st->st_mode) || walk.depth == DEPTH_MAX)

@@ -12,6 +12,7 @@
 #include "os/log.h"
 #include "bin/tpc-coord/store_query.h"
 #include "bin/tpc-coord/verbs.h"
+#include "bin/tpc-coord/report.h"
 
 #include "base/banned.h"
 
@@ -149,7 +150,8 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 	}
 	if (waiting > 0 && s.next_ms == 0)
 		log_warning_hint("no recovery service is running",
-				 "run tpc-coord recover --every 10s as a service");
+				 "run tpc-coord recover --every 10s%s as a service",
+				 REPORT_SOURCE(c->log, NULL));
 	code = s.bad_logs > 0 ? EXIT_MALFORMED : EXIT_YES;
 	inspection_release(&s);
 	return code;

@@ -14,6 +14,7 @@
 #include "os/log.h"
 #include "bin/tpc-coord/daemon_common.h"
 #include "bin/tpc-coord/verbs.h"
+#include "bin/tpc-coord/report.h"
 #include "recover_pass.h"
 #include "recover_service.h"
 
@@ -41,7 +42,7 @@ static bool may_create_log(const struct recover_config *c)
 	return c->log == NULL || c->store != NULL;
 }
 
-static void warn_not_due(const struct resolve_in_doubt_state *state)
+static void warn_not_due(const struct resolve_in_doubt_state *state, const char *store)
 {
 	uint64_t now_ms = clock_wall_ms();
 	uint64_t left_ms = state->last_due_ms > now_ms ? state->last_due_ms - now_ms : 0;
@@ -50,7 +51,7 @@ static void warn_not_due(const struct resolve_in_doubt_state *state)
 		log_warning_hint(LOG_TEXT("transactions of other coordinators that are not due for "
 					  "takeover yet: %zu; the last is due in %" PRIu64 "s",
 					  state->not_due, (left_ms + 999) / 1000),
-				 "run tpc-coord list --store URL");
+				 "run tpc-coord list%s", REPORT_SOURCE(NULL, store));
 }
 
 static enum exit_code recover(struct daemon_settings *settings, struct tls_expiry expiry,
@@ -75,13 +76,13 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 
 		hangup_unblock();
 		code = recover_run_pass(&pass);
-		warn_not_due(&pass.state);
+		warn_not_due(&pass.state, c->store);
 		if (code == EXIT_YES && pass.state.not_due > 0)
 			code = EXIT_RETRY;
 		if (pass.state.taken_over.mixed > 0)
 			log_warning_hint(LOG_TEXT("the store has heuristic outcomes: %" PRIu64,
 						  pass.state.taken_over.mixed),
-					 "run tpc-coord list --store");
+					 "run tpc-coord list%s", REPORT_SOURCE(NULL, c->store));
 	} else {
 		code = recover_service_run(
 			&(struct recover_service_config){ .settings = settings,

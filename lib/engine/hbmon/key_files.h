@@ -10,6 +10,11 @@
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"
 #include "os/key_file.h"
+#include "os/key_file.h"
+
+/* The remedy for a monitor that needs a key. */
+#define KEY_FILES_CREATE_HINT \
+	"if the monitors have no key yet, create one with: " KEY_FILE_COMMAND("hbmon.key")
 
 #define KEY_FILES_OPTION(config, text) \
 	OPT_TEXT("key-file", 'k', config, key_file, "FILE", text, .hint = OPT_HINT_FILE)

@@ -206,7 +206,8 @@ void mariadb_values_fail_unlisted(struct sql_session *s)
 		.state = "",
 		.detail =
 			"A statement with parameters fails if the server may have altered a value.",
-		.hint = "avoid the warnings, or raise max_error_count"
+		.hint = "avoid the warnings, or if they are expected, raise max_error_count, "
+			"which lets each session use more memory"
 	};
 
 	sql_session_fail_with(s, 0, &error);

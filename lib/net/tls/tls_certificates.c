@@ -162,7 +162,8 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 
 	if (key == NULL && is_encrypted)
 		return err_set_hinted(err, -EBADMSG, "the private key is encrypted",
-				      "decrypt it with openssl pkey");
+				      "decrypt it with openssl pkey, into a new file that only "
+				      "this user can read");
 	if (key == NULL)
 		return err_set_hinted(err, -EBADMSG, "contains no private key in PEM format", "%s",
 				      files->key == NULL ? "specify it with --tls-key" : "");

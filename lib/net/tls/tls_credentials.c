@@ -169,11 +169,11 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 		return r;
 	first = find_key(m, span_of(key->identity, sizeof(key->identity)));
 	if (first != NULL && strcmp(first->name, key->name) != 0)
-		return err_set_hinted(
-			err, -EINVAL,
-			ERR_TEXT("%s: key %s has the same secret as key %s (%s)", path, key->name,
-				 first->name, config->key_files[first - m->keys]),
-			"create one for each with (umask 077; openssl rand -hex 32 >FILE)");
+		return err_set_hinted(err, -EINVAL,
+				      ERR_TEXT("%s: key %s has the same secret as key %s (%s)",
+					       path, key->name, first->name,
+					       config->key_files[first - m->keys]),
+				      "create one for each with " KEY_FILE_COMMAND("NEW-FILE"));
 	return 0;
 }
 

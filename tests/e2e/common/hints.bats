@@ -93,3 +93,37 @@ paste_from()
 	eval "set -- $(jq -r . <<<"$hint")"
 	[ "$6" = "${names[1]}" ]
 }
+
+@test "hints: the command that creates a key keeps it private, and never replaces a key" {
+	umask 022
+	for option in '--listen 0.0.0.0:0' '--listen 127.0.0.1:0 --ping-listen 127.0.0.1:0'; do
+		rm -f hbmon.key
+		# shellcheck disable=SC2086 # several words
+		run_tool timeout 60 hbmon watch --config /dev/null --control socket $option
+		command=$(grep -oE '(\(umask|openssl).*hbmon.key\)?' <<<"$stderr")
+		sh -c "$command"
+		cp hbmon.key before
+		run sh -c "$command"
+		cmp before hbmon.key
+		hbmon key -k hbmon.key web >/dev/null
+	done
+}
+
+@test "hints: a directory that is shared like /tmp keeps its mode" {
+	mkdir -m 1777 shared
+	run_tool tpc-coord recover --log shared
+	assert_stderr_has 'other users can write to shared'
+	[[ $stderr != *chmod* ]] || fail "$stderr"
+}
+
+@test "hints: tpc-coord outcome reads the caller's log" {
+	mkdir files
+	echo text >source
+	printf 'files file:%s/files\n\tput %s source\n' "$PWD" a >first
+	printf 'files file:%s/files\n\tput %s source\n' "$PWD" b >second
+	tpc-coord run --log 'my log' --id job first
+	run_tool tpc-coord run --log 'my log' --id job second
+	cd files
+	paste_from 'tpc-coord outcome' >outcome
+	grep -q committed outcome
+}

@@ -101,7 +101,8 @@ all_refuse()
 
 @test "every user refuses a configuration or a state that other users can write" {
 	all_refuse 'conf state' 'chmod 775 top/*' 'chmod go-w top/'
-	all_refuse 'conf state' 'chmod 1757 top/*' 'chmod go-w top/'
+	all_refuse conf 'chmod 1757 top/*' 'chmod go-w top/'
+	all_refuse state 'chmod 1757 top/*' 'use a directory of your own'
 }
 
 @test "root refuses a file that another user owns or can write" {

@@ -19,6 +19,7 @@
 #include "net/http/http_server.h"
 #include "net/tls/tls_credentials.h"
 #include "os/log.h"
+#include "engine/hbmon/key_files.h"
 
 #include "base/banned.h"
 
@@ -248,7 +249,7 @@ static int open_access(struct ping_access *a, const struct ping_server_settings 
 	if (settings->key_files[0] == NULL && ping_ids_count(a->ids) == 0)
 		return err_set_hinted(err, -EINVAL,
 				      "--ping-listen requires --key-file or a job with a ping-id",
-				      "create a key with: openssl rand -hex 32 >hbmon.key");
+				      KEY_FILES_CREATE_HINT);
 	a->allows_plaintext = settings->allows_plaintext;
 	return settings->tls.cert == NULL ? 0 : tls_credentials_open(&a->tls, &tls, err);
 }

@@ -63,7 +63,9 @@ static void end_unanswered(struct probe_attempt *a, const struct http_answer *an
 	/* A pin applies only to the target's own server, and requires a target with TLS. */
 	if (answer->is_self_signed && a->step->is_trusted &&
 	    probe_kind_of(a->step->spec->url.scheme)->has_tls)
-		(void)err_hint(&err, 0, "trust it with --tls-pin sha256//BASE64, or with --tls-ca");
+		(void)err_hint(&err, 0,
+			       "if you have confirmed that it is the server's own, "
+			       "trust it with --tls-pin sha256//BASE64, or with --tls-ca");
 	end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
 	    PRINTABLE_ERR(&err));
 }

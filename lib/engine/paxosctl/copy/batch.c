@@ -116,7 +116,8 @@ static enum exit_code report_failure(const struct copy_batch *b, enum store_resu
 		LOG_TEXT("cannot copy %.*s: a value of %zu bytes is too large for the destination",
 			 first->key.len < KEY_SHOWN_BYTES ? (int)first->key.len : KEY_SHOWN_BYTES,
 			 first->key.data, first->value.len),
-		"delete the key from the source, and repeat the copy");
+		"raise the destination's limit or, only if no client needs the value, delete the "
+		"key from the source; then repeat the copy");
 	return EXIT_NO;
 }
 

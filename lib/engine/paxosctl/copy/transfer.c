@@ -84,7 +84,9 @@ static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revi
 				" to %" PRIu64 ", because etcd cannot skip revisions",
 				c->start.revision, to_revision),
 		       "restore etcd with 'etcdutl snapshot restore --mark-compacted "
-		       "--bump-revision %" PRIu64 "', or pass --allow-lower-tokens",
+		       "--bump-revision %" PRIu64
+		       "', or, if you can reset every resource that would "
+		       "reject the lower tokens, pass --allow-lower-tokens",
 		       c->start.revision - to_revision + REVISION_MARGIN);
 	return EXIT_NO;
 }

@@ -188,8 +188,9 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 		err, -EINVAL,
 		ERR_TEXT("--listen-peer: other hosts can reach %s, so members need a shared key",
 			 address_text(found, text)),
-		"run '(umask 077; head -c 32 /dev/urandom | base64 >/etc/paxosd.key)' once, and "
-		"start every member with --key-file /etc/paxosd.key");
+		"if the cluster has no key yet, run '(umask 077; set -C; head -c 32 /dev/urandom "
+		"| base64 >/etc/paxosd.key)' once, and start every member with --key-file "
+		"/etc/paxosd.key");
 }
 
 /*

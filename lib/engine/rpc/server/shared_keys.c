@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "net/tls/tls_credentials.h"
+#include "os/key_file.h"
 
 #include "base/banned.h"
 
@@ -60,7 +61,7 @@ static int add_section(struct shared_keys *keys, const struct config_section *s,
 					    "the characters ._-@");
 	if (values->files.count == 0)
 		return err_hint(err, config_section_error(s, NULL, err, "file is missing"),
-				"create a key with (umask 077; openssl rand -hex 32 >FILE)");
+				"create a key with " KEY_FILE_COMMAND("FILE"));
 	if (keys->count + values->files.count > SHARED_KEYS_FILES_MAX)
 		return config_section_error(s, NULL, err, "there are more than %d key files",
 					    SHARED_KEYS_FILES_MAX);

@@ -52,7 +52,7 @@ static enum exit_code write_removal(struct decision_log *log, struct span addres
 	if (is_needed(log, address)) {
 		log_error_hint(
 			"cannot retire the participant: an unfinished transaction may need it",
-			"run tpc-coord list");
+			"run tpc-coord list with the same --log");
 		return EXIT_NO;
 	}
 	buf_add_char(&body, 0); /* zero capabilities mark a retired participant */
@@ -95,7 +95,7 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 	}
 	if (has_prepared(s, address)) {
 		log_error_hint("cannot retire the participant: it has prepared branches",
-			       "run tpc-coord orphans");
+			       "run tpc-coord orphans with the same --log");
 		return EXIT_NO;
 	}
 	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {

@@ -34,7 +34,7 @@ static enum exit_code refuse_decided(struct store_view *v, const struct stored_t
 static enum exit_code refuse_undecided(struct store_view *v, const struct stored_transaction *t)
 {
 	return refuse(v, t, "the transaction is undecided",
-		      "abort it with tpc-coord resolve --store");
+		      "abort it with tpc-coord resolve and the same --store");
 }
 
 static enum exit_code abort_undecided(struct store_view *v, struct stored_transaction *t,
@@ -115,8 +115,9 @@ enum exit_code store_repair_forget(struct store_view *v, const struct stored_tra
 		return refuse_undecided(v, t);
 	if (!outcome.is_mixed && !allows_unfinished)
 		return refuse(v, t, "the transaction is unfinished",
-			      "run tpc-coord recover --store, or add --unfinished if a participant "
-			      "is permanently lost");
+			      "run tpc-coord recover with the same --store; only if a "
+			      "participant is permanently lost, add --unfinished, after which "
+			      "recovery no longer finishes the transaction");
 	/* A branch of an abandoned commit that returns is left to the operator. */
 	outcome.is_mixed = outcome.is_mixed || outcome.is_commit;
 	outcome.is_forgotten = true;
@@ -135,7 +136,7 @@ enum exit_code store_repair_retire(struct store_view *v, const char *address)
 		(void)err_set_hinted(&v->err, 0,
 				     "cannot retire the participant: an unfinished or mixed "
 				     "transaction has it",
-				     "run tpc-coord list --store");
+				     "run tpc-coord list with the same --store");
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)

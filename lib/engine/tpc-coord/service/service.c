@@ -534,7 +534,7 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 	}
 	if (is_used || claim == -EEXIST)
 		refuse_with_hint(req, EXIT_KEY_REUSED, "the name is already in use",
-				 "run tpc-coord list --all");
+				 "run tpc-coord list --all with the same --log");
 	else if (claim < 0)
 		refuse_with_hint(req, log_directory_exit_code(claim), err.text, err.hint);
 	else
