@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/num.h"
+#include "base/splitmix.h"
 #include "base/redact.h"
 #include "base/url.h"
 #include "os/trace.h"
@@ -193,6 +194,15 @@ static struct in6_addr host_of(const struct address *address)
 		return v6->sin6_addr;
 	memcpy(host.s6_addr + 12, &v4->sin_addr, 4);
 	return host;
+}
+
+uint64_t address_host_hash(const struct address *address)
+{
+	struct in6_addr host = host_of(address);
+	uint64_t halves[2];
+
+	memcpy(halves, &host, sizeof(halves));
+	return splitmix_of(splitmix_of(halves[0]) ^ halves[1]);
 }
 
 bool address_is_same_host(const struct address *a, const struct address *b)

@@ -80,6 +80,12 @@ bool address_is_loopback(const struct address *address);
  */
 uint64_t address_network(const struct address *address);
 
+/*
+ * Return a hash of the whole IP address, for counting hosts. Addresses for which
+ * address_is_same_host holds have the same hash. For a limit, use address_network instead.
+ */
+uint64_t address_host_hash(const struct address *address);
+
 /* Return whether this is a wildcard address: 0.0.0.0 or [::]. */
 bool address_is_any(const struct address *address);
 

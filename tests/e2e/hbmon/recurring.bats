@@ -42,8 +42,8 @@ start_monitor()
 {
 	mkdir -p "state$1"
 	start "mon$1" setpriv --bounding-set -net_admin hbmon watch -n "mon$1" \
-		-l "10.0.0.1:778$1" --insecure --detect 1s --flap-half-life 0s --config hbmon.conf \
-		--state "state$1" "${@:2}"
+		-l "${listen:-10.0.0.1}:778$1" --insecure --detect 1s --flap-half-life 0s \
+		--config hbmon.conf --state "state$1" "${@:2}"
 }
 
 start_observer()
@@ -260,6 +260,23 @@ end_outage()
 	kill -USR1 "$many"
 	wait_until 60 is_isolated
 	end_outage
+	wait_until 60 has s1 down
+	assert_only_down s1
+}
+
+@test "recurring: the hosts of one IPv6 network count separately in an outage" {
+	local number
+
+	listen='*' start_monitor 1 --detect 2s
+	for number in 1 2 3 4; do
+		on mon ip address add "fd00::$number/64" dev lo nodad
+		monitors="[fd00::$number]:7781" start_sender "s$number"
+		wait_until 60 has "s$number" up
+	done
+	on mon nft add rule inet t in ip6 saddr fd00::/64 drop
+	kill -STOP "$s1"
+	wait_until 60 is_isolated 4
+	lose_senders
 	wait_until 60 has s1 down
 	assert_only_down s1
 }
