@@ -339,3 +339,35 @@ stop_for_the_night()
 	done
 	has dead down
 }
+
+# --- After an outage, a job gets time for its report, but only once.
+
+@test "recurring: a canary that answers one ping a second hides no missed job" {
+	on mon nft add rule inet t in icmp type echo-request drop
+	printf '[job missed-job%s]\nevery = 2s\ngrace = 1s\n' 1 2 >hbmon.conf
+	start_monitor 1 --detect 3s --canary icmp://10.0.0.1
+	wait_until 60 is_isolated 2
+	on mon nft insert rule inet t in icmp type echo-request \
+		limit rate 1/second burst 1 packets accept
+	wait_until 60 eval 'has missed-job1 down && has missed-job2 down'
+}
+
+has_job_state()
+{
+	on mon hbmon status -l 10.0.0.1:7781 backup | grep -qw "$1"
+}
+
+@test "recurring: a job that has been up gets time for its report after the next outage too" {
+	printf '%s\n' '[job backup]' 'every = 2s' 'grace = 1s' >hbmon.conf
+	start_monitor 1 --detect 4s --canary "exec:test -e $PWD/uplink"
+	for _ in 1 2; do
+		rm -f uplink
+		wait_until 60 has_job_state isolated
+		let_pass 4 # any earlier extra time has now run out
+		touch uplink
+		let_pass 2
+		on mon hbmon run -n backup --to 10.0.0.1:7781 --insecure --spool . -- true
+		wait_until 60 has_job_state up
+	done
+	assert_only_down ''
+}

@@ -143,6 +143,7 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 	} else {
 		r->canary.answered_us = clock_now_us();
 		r->canary.cut_off_us = num_min(r->canary.cut_off_us, r->canary.answered_us);
+		r->canary.recovered_us = r->canary.cut_off_us;
 		r->canary.failure = (struct err){ .text = "" };
 	}
 	if (r->canary_failures == CANARY_FALL)

@@ -62,7 +62,8 @@ struct probe_canary {
 	loop_fn *on_checked; /* required with spec */
 	void *arg;
 	uint64_t answered_us; /* its last success */
-	uint64_t cut_off_us; /* when it last recovered; UINT64_MAX while it fails */
+	uint64_t recovered_us; /* its last success that followed a failure, or 0 */
+	uint64_t cut_off_us; /* like recovered_us, but UINT64_MAX while it fails */
 	struct err failure; /* why it keeps failing; otherwise empty */
 };
 
