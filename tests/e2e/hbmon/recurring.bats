@@ -298,7 +298,7 @@ restart_monitor()
 		wait_until 60 is_isolated
 		kill -USR1 "$many"
 		end_outage
-		wait_until 60 has s1 down
+		wait_until 120 has s1 down # a restored sender has 50 s to start
 	done
 	assert_only_down s1
 }
@@ -333,6 +333,45 @@ stop_for_the_night()
 	stop_for_the_night
 	start_monitor 1
 	wait_until 60 on mon hbmon status -l 10.0.0.1:7781
+	for _ in 1 2 3; do
+		restart_monitor
+		let_pass 4
+	done
+	has dead down
+}
+
+# reboot_host: stop the monitor before its two senders, so that it misses their orderly stop.
+reboot_host()
+{
+	monitors=10.0.0.1:7781
+	printf '%s\n' '[receiver log]' 'type = command' "command = cat >>$PWD/alerts" \
+		'group-wait = 0s' >hbmon.conf
+	start_monitor 1 "$@"
+	for name in late dead; do
+		start_sender "$name"
+		wait_until 60 has "$name" up
+	done
+	kill "$mon1"
+	wait "$mon1"
+	kill "$late" "$dead"
+	wait "$late" "$dead" || :
+	start_monitor 1 "$@"
+}
+
+@test "recurring: a service that starts 12 s after its monitor is not down after a reboot" {
+	reboot_host --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
+	let_pass 12
+	start_sender late
+	wait_until 60 grep -qx 'dead down' hooks
+	wait_until 60 grep -qw dead alerts
+	assert_only_down dead
+	run ! grep -x 'late down' hooks
+	run ! grep -w late alerts
+}
+
+@test "recurring: a crash loop does not renew the wait after a reboot" {
+	reboot_host
+	wait_until 60 has dead suspect
 	for _ in 1 2 3; do
 		restart_monitor
 		let_pass 4

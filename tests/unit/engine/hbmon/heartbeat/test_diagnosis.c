@@ -17,6 +17,7 @@
 enum {
 	HOSTS = 8,
 	DETECT_MS = 3000,
+	START_MS = 10000 + 10 * DETECT_MS, /* for senders that start along with the monitor */
 	INTERVAL_MS = 500,
 	STEP_MS = 20,
 	/* Sets of hosts. */
@@ -70,6 +71,8 @@ static int open_socket(unsigned number, struct address *address)
 
 static void start_monitor(struct world *w)
 {
+	const uint64_t first_due_us = (clock_now_ms() + START_MS) * 1000;
+
 	w->monitor = monitor_new(&(struct monitor_config){ .loop = w->loop,
 							   .detect_ms = DETECT_MS,
 							   .name = "mon",
@@ -78,6 +81,7 @@ static void start_monitor(struct world *w)
 	w->diagnosis = diagnosis_new(&(struct diagnosis_config){ .loop = w->loop,
 								 .monitor = w->monitor,
 								 .runner = w->runner,
+								 .first_due_us = first_due_us,
 								 .detect_us = DETECT_MS * 1000 });
 	monitor_restore(w->monitor);
 }
@@ -247,7 +251,36 @@ static void test_diagnosis__a_restarted_monitor_notices_that_its_network_is_late
 	start_monitor(&w);
 	run(&w, 3 * DETECT_MS, 0);
 	assert_int_equal(w.down, 0);
+	run(&w, START_MS - DETECT_MS, ALL - DEAD);
+	assert_int_equal(w.down, DEAD);
+	stop(&w);
+}
+
+static void test_diagnosis__a_restored_sender_has_time_to_start(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	stop_monitor(&w);
+	start_monitor(&w);
+	run(&w, START_MS - DETECT_MS, ALL - DEAD - SLOW);
+	assert_int_equal(w.down, 0);
 	run(&w, 2 * DETECT_MS, ALL - DEAD);
+	assert_int_equal(w.down, DEAD);
+	stop(&w);
+}
+
+static void test_diagnosis__that_time_ends_when_the_sender_is_heard(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	stop_monitor(&w);
+	start_monitor(&w);
+	run(&w, 2 * DETECT_MS, ALL);
+	run(&w, DETECT_MS + STEP_MS, ALL - DEAD);
 	assert_int_equal(w.down, DEAD);
 	stop(&w);
 }
