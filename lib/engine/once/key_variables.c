@@ -11,8 +11,6 @@
  */
 #include "engine/once/key_variables.h"
 
-#include <string.h>
-
 #include "codec/wire_buf.h"
 #include "engine/once/variables.h"
 
@@ -84,6 +82,14 @@ static void add_entry(struct once_run *run, struct span variable, uint64_t value
 	(void)!wire_end(&w); /* the buffer holds more than a store accepts */
 }
 
+static void mark_several_values(struct once_run *run, size_t entry_offset)
+{
+	struct wire_writer w =
+		wire_writer(run->record.variables.data + entry_offset + HASH_BYTES, HASH_BYTES);
+
+	wire_put_u64(&w, SEVERAL_VALUES);
+}
+
 void key_variables_bind(struct once_run *run, struct span variables)
 {
 	struct span variable;
@@ -105,8 +111,7 @@ void key_variables_add_attempt(struct once_run *run, struct span variables)
 		if (matches(run, variable, stored))
 			continue;
 		if (stored.has_entry)
-			memset(run->record.variables.data + stored.offset + HASH_BYTES,
-			       SEVERAL_VALUES, HASH_BYTES);
+			mark_several_values(run, stored.offset);
 		else
 			add_entry(run, variable, SEVERAL_VALUES);
 	}
