@@ -188,6 +188,7 @@ has_no_hashes()
 	rm c.fail
 	DB=a call 122
 	DB=b call 122
+	[[ $stderr == *'several values of $DB'* && $stderr != *restore* ]] || fail "$stderr"
 	DB=b follow 0 --diverge
 	effects_are a b c
 }
