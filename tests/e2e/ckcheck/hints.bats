@@ -21,7 +21,8 @@ follow_hint()
 	local step steps force=(--force)
 
 	[[ $stderr != *'--force --delete'* ]] || force+=(--delete)
-	mapfile -t steps < <(grep -oE 'delete the lines|ckcheck check|--force' <<<"${stderr##*hint: }")
+	mapfile -t steps < <(grep -oE 'delete the lines|ckcheck check|--force' \
+		<<<"${stderr##*hint: }")
 	[ "${#steps[@]}" -gt 0 ] || fail "no remedy: $stderr" || return
 	for step in "${steps[@]}"; do
 		case $step in
