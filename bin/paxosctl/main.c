@@ -12,7 +12,8 @@
 static const struct opt_verb *const verbs[] = {
 	&get_verb, &put_verb, &del_verb, &watch_verb, &txn_verb,
 	&decide_verb, &elect_verb, &lease_verb,
-	&health_verb, &copy_verb, &failover_wait_verb, &accept_loss_verb, &schema_verb,
+	&health_verb, &copy_verb, &failover_wait_verb, &end_recovery_verb, &accept_loss_verb,
+	&schema_verb,
 	&status_verb, &member_verb, &move_leader_verb, &alarm_verb, &compact_verb,
 	&snapshot_verb, &restore_verb,
 	&user_verb, &role_verb, &auth_verb,

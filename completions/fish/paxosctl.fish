@@ -5,7 +5,7 @@ function __paxosctl_types
 	set --local verb none
 	set --local operands
 	set -e words[1]
-	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait accept-loss schema status member move-leader alarm compact snapshot restore user role auth verify dump bench check-history
+	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait end-recovery accept-loss schema status member move-leader alarm compact snapshot restore user role auth verify dump bench check-history
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -31,6 +31,7 @@ complete -c paxosctl -n __fish_use_subcommand -a lease -d 'Grant, renew or revok
 complete -c paxosctl -n __fish_use_subcommand -a health -d 'Check that the store works, and warn about risks.'
 complete -c paxosctl -n __fish_use_subcommand -a copy -d 'Copy counters, results and keys to another store.'
 complete -c paxosctl -n __fish_use_subcommand -a failover-wait -d 'Show or set how long locks wait after a failover.'
+complete -c paxosctl -n __fish_use_subcommand -a end-recovery -d 'Shorten the current wait after a failover.'
 complete -c paxosctl -n __fish_use_subcommand -a accept-loss -d 'Resume sequences and jobs after a flush or a restore.'
 complete -c paxosctl -n __fish_use_subcommand -a schema -d 'Print the SQL that creates a PostgreSQL store.'
 complete -c paxosctl -n __fish_use_subcommand -a status -d 'Print the role and log position of each server.'
@@ -226,6 +227,18 @@ complete -c paxosctl -n '__paxosctl_types failover-wait -ge 0' -s j -l json -d '
 complete -c paxosctl -n '__paxosctl_types failover-wait -ge 0' -s x -l hex -d 'read and print keys and values in hexadecimal'
 complete -c paxosctl -n '__paxosctl_types failover-wait -ge 0' -l help -d 'show this help'
 complete -c paxosctl -n '__paxosctl_types failover-wait -ge 0' -l version -d 'show the version'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l store-timeout -x -d 'timeout for each store request (default: 5s)'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l show-store -d 'print the selected store and its source, then exit'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l tls-cert -r -F -d 'certificate to present to TLS peers'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l tls-key -r -F -d 'private key for --tls-cert'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -s j -l json -d 'print one JSON object per line'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -s x -l hex -d 'read and print keys and values in hexadecimal'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l help -d 'show this help'
+complete -c paxosctl -n '__paxosctl_types end-recovery -ge 0' -l version -d 'show the version'
 complete -c paxosctl -n '__paxosctl_types accept-loss -ge 0' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c paxosctl -n '__paxosctl_types accept-loss -ge 0' -l store-timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c paxosctl -n '__paxosctl_types accept-loss -ge 0' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

@@ -30,6 +30,9 @@ struct store_backend {
 	enum store_result (*inspect)(struct store *s, struct store_info *out, struct err *err);
 	/* NULL if the store needs no recovery period. */
 	enum store_result (*set_failover_wait)(struct store *s, uint64_t wait_s, struct err *err);
+	/* Required if set_failover_wait is set. */
+	enum store_result (*end_recovery)(struct store *s, uint64_t left_s, uint64_t revision,
+					  struct err *err);
 	/* NULL if the store records no loss. See store_loss_accept. */
 	enum store_result (*accept_loss)(struct store *s, struct err *err);
 	/* Required if set_failover_wait is set. */

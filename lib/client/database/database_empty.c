@@ -122,7 +122,7 @@ bool database_empty_answer(const struct span *request, size_t count, struct data
 	} else if (is(verb, "inspect")) {
 		add_words(reply, INSPECTION);
 		database_request_add(reply, SPAN_LITERAL(WARNING));
-	} else if (!is(verb, "accept-loss")) {
+	} else if (!is(verb, "accept-loss") && !is(verb, "end-recovery")) {
 		return false;
 	}
 	return true;

@@ -248,6 +248,39 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	return result;
 }
 
+static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t revision,
+				      struct err *err)
+{
+	struct database_client *c = begin(s, "end-recovery", left_s);
+	enum store_result result;
+
+	database_request_add_number(&c->request, revision);
+	result = send_command(c, DATABASE_IDEMPOTENT, err);
+	if (c->reply.status == DATABASE_STATUS_TTL)
+		err_set_hinted(
+			err, 0,
+			ERR_TEXT("store %s: cannot end the recovery period: a lock with a TTL "
+				 "of %" PRIu64 " s is past its last known deadline, but may "
+				 "have been renewed",
+				 c->driver->name, c->reply.ttl_s),
+			"use a time of at least that TTL; only if the job of that lock has "
+			"ended, free the lock with 'dlock release', and try again");
+	else if (c->reply.error == KV_ERR_COMPACTED)
+		err_set_hinted(
+			err, 0,
+			ERR_TEXT("store %s: another recovery period may have begun while this "
+				 "command ran",
+				 c->driver->name),
+			"check the locks again, and then repeat the command");
+	else if (c->reply.error == KV_ERR_MALFORMED)
+		err_set_hinted(err, 0,
+			       ERR_TEXT("store %s: cannot end the recovery period: the store's "
+					"functions are from a release without end-recovery",
+					c->driver->name),
+			       "wait until the recovery period ends");
+	return result;
+}
+
 /* The request has the current revision, so that a late copy cannot accept a later loss. */
 static enum store_result accept_loss(struct store *s, struct err *err)
 {
@@ -304,6 +337,7 @@ static const struct store_backend backend = {
 	.raise_revision = raise_revision,
 	.inspect = inspect,
 	.set_failover_wait = set_failover_wait,
+	.end_recovery = end_recovery,
 	.accept_loss = accept_loss,
 	.watch_open = database_watch_open,
 	.watch_next = database_watch_next,

@@ -796,6 +796,34 @@ BEGIN
     answer := coalesce(answer, '{ok}');
 END $$;
 
+-- end-recovery SECONDS REVISION
+CREATE FUNCTION holdfast.end_recovery(INOUT h holdfast.head, seconds bigint, revision bigint,
+                                      clock timestamptz, OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+DECLARE
+    longest_overdue bigint := (SELECT max(ttl_s) FROM holdfast.leases
+                               WHERE is_lock AND deadline <= clock);
+BEGIN
+    IF seconds >= holdfast.ms_until(h.recovery_end, clock) / 1000.0 THEN
+        answer := '{ok}';
+    ELSIF revision < h.compacted THEN
+        -- Every recovery period compacts the history, so the request may be for an earlier one.
+        answer := '{error,7}'; -- compacted
+    ELSIF seconds < longest_overdue THEN
+        -- This lock must not expire early, because its renewals may have been lost. It must not get
+        -- a new deadline either, because it may have had another holder since.
+        answer := ARRAY['ttl', holdfast.field(longest_overdue)];
+    ELSE
+        -- The rest of the period would have made up for any renewals that were lost.
+        UPDATE holdfast.leases
+        SET deadline = greatest(deadline,
+                                least(h.recovery_end, clock + make_interval(secs => ttl_s)))
+        WHERE is_lock AND ttl_s > seconds;
+        h.recovery_end := clock + make_interval(secs => seconds);
+        answer := '{ok}';
+    END IF;
+END $$;
+
 ---- Failover
 --
 -- Managed services lack or forbid some of the functions that describe the server. What cannot be
@@ -1259,6 +1287,8 @@ BEGIN
         END IF;
         h.is_restored := false;
         RETURN (h, '{ok}'::bytea[]);
+    ELSIF verb = 'end-recovery' THEN
+        RETURN holdfast.end_recovery(h, holdfast.number(args[1]), holdfast.number(args[2]), clock);
     ELSIF verb IN ('compact', 'raise', 'set-wait') THEN
         RETURN holdfast.administer(h, verb, holdfast.number(args[1]));
     END IF;

@@ -1208,6 +1208,35 @@ verbs['set-wait'] = function()
 	end
 end
 
+verbs['end-recovery'] = function()
+	local left_s = take_number()
+	local revision = take_number()
+	if 1000 * left_s >= recovery_ms() then
+		return nil
+	end
+	-- Every recovery period compacts the history, so the request may be for an earlier one.
+	if revision < head.compacted then
+		fail(ERR.COMPACTED)
+	end
+	local longer = call('ZREVRANGEBYSCORE', LOCKS, '+inf', '(' .. text(left_s))
+	for _, lease in ipairs(longer) do
+		-- Such a lock must not expire early, because its renewals may have been lost. It
+		-- must not get a new deadline either, because it may have had another holder since.
+		if tonumber(call('ZSCORE', DEADLINES, lease)) <= now_ms then
+			refuse('ttl', ttl_of(lease))
+		end
+	end
+	return function()
+		begin_writes()
+		-- The rest of the period would have made up for any renewals that were lost.
+		for _, lease in ipairs(longer) do
+			local kept_ms = math.min(1000 * tonumber(ttl_of(lease)), recovery_ms())
+			call('ZADD', DEADLINES, 'GT', text(now_ms + kept_ms), lease)
+		end
+		set_head('recovery_end_ms', now_ms + 1000 * left_s)
+	end
+end
+
 verbs['accept-loss'] = function()
 	local revision = take_number()
 	-- Every loss compacts the history, so this refuses a request from before the latest one.

@@ -132,6 +132,7 @@ check_member()
 	postgres_sql "UPDATE holdfast.leases SET deadline = now() + '1 day' WHERE NOT is_lock"
 	# The first request notices the restore, after which locks wait as they do after a failover.
 	paxosctl accept-loss -s "$STORE" -t 60s
+	paxosctl end-recovery -s "$STORE" -t 60s 1h # the installed functions have this verb
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	HOLDFAST_STORE=$STORE check_store
 	soon_after tpc-coord outcome --store "$STORE" stored | grep -w committed

@@ -71,10 +71,10 @@ lost_slot()
 	[ "$result" = 121 ]
 }
 
-sets_wait_silently()
+sets_wait_on_replicas()
 {
 	run -0 paxosctl failover-wait -t 60s "$1"
-	[ -z "$output" ]
+	[[ $output != *replicas* ]]
 }
 
 sets_wait_with_warning()
@@ -97,23 +97,23 @@ sets_wait_with_warning()
 
 @test "recovery: failover-wait waits for the standbys of PostgreSQL, or warns" {
 	use postgres
-	sets_wait_silently 2h
+	sets_wait_on_replicas 2h
 	postgres_add_standby standby
 	sets_wait_with_warning 3h
 	[[ $output = *pg_read_all_stats* ]]
-	sets_wait_silently 1h
+	sets_wait_on_replicas 1h
 	postgres_sql 'GRANT pg_read_all_stats TO app'
 	postgres_catch_up standby
-	sets_wait_silently 4h
+	sets_wait_on_replicas 4h
 	postgres_shut_down standby
 	sets_wait_with_warning 5h
 }
 
 @test "recovery: failover-wait waits for the replicas of Redis, or warns" {
 	use redis
-	sets_wait_silently 2h
+	sets_wait_on_replicas 2h
 	redis_add_replica replica
-	sets_wait_silently 3h
+	sets_wait_on_replicas 3h
 	[ "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" = 10800 ]
 	kill -STOP "$(redis_pid replica)"
 	sets_wait_with_warning 4h
