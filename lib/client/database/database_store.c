@@ -141,18 +141,9 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 	database_request_add(&c->request, span_str(lease_kind(owner)));
 	/* A lease whose ID the caller never learns has no keys, so nothing is in doubt. */
 	result = send_command(c, DATABASE_READ, err);
-	if (c->reply.status == DATABASE_STATUS_TTL && s->is_kubernetes)
+	if (c->reply.status == DATABASE_STATUS_TTL)
 		err_set(err, 0, "store %s: a TTL cannot exceed %" PRIu64 " s", c->driver->name,
 			c->reply.ttl_s);
-	else if (c->reply.status == DATABASE_STATUS_TTL)
-		err_set_hinted(
-			err, 0,
-			ERR_TEXT("store %s: a TTL of %" PRIu64
-				 " s exceeds the failover wait of %" PRIu64 " s",
-				 c->driver->name, granted_s, c->reply.ttl_s),
-			"use a shorter TTL, or raise the wait for all clients with 'paxosctl "
-			"failover-wait %" PRIu64 "s'",
-			granted_s);
 	if (result != STORE_DONE)
 		return result;
 	if (is_lock)

@@ -1100,6 +1100,14 @@ local function renewal(lease, ttl)
 	end
 end
 
+-- A server that loses the whole store also loses a raised failover wait.
+local function lock_ttl_limit_s()
+	if #dangers() > 0 then
+		return math.min(head.failover_wait_s, DEFAULT_WAIT_S)
+	end
+	return head.failover_wait_s
+end
+
 function verbs.grant()
 	local lease = take_digits()
 	local ttl_s = take_number()
@@ -1109,8 +1117,8 @@ function verbs.grant()
 		fail(ERR.LEASE_NOT_FOUND)
 	elseif ttl_s > TTL_MAX_S then
 		fail(ERR.TTL_TOO_LARGE)
-	elseif is_lock and ttl_s > head.failover_wait_s then
-		refuse('ttl', text(head.failover_wait_s))
+	elseif is_lock and ttl_s > lock_ttl_limit_s() then
+		refuse('ttl', text(lock_ttl_limit_s()))
 	elseif kind ~= 'keys' and kind ~= 'held' then
 		require_no_recovery()
 	end
@@ -1355,6 +1363,9 @@ function verbs.inspect(results)
 	append(results, 'version', valkey and 'Valkey ' .. valkey or info_field('redis_version'),
 		'failover_wait_s', text(head.failover_wait_s), 'recovery_ms', text(recovery_ms()),
 		'can_lose', boolean(#warnings > 0))
+	if #dangers() > 0 then
+		append(results, 'ttl_max_s', text(DEFAULT_WAIT_S))
+	end
 	if has_replicas() and not info_field('min_slaves_good_slaves') then
 		append(warnings, 'min-replicas-to-write is 0, so a primary that is cut off ' ..
 			'by the network keeps granting locks after a failover')

@@ -41,7 +41,7 @@ basics()
 ttl_limit()
 {
 	run -64 --separate-stderr dlock --ttl 61s "$k" -- touch ran
-	[[ $stderr = *'allows at most 60s'*'hint: '*'paxosctl failover-wait 61s' ]]
+	[[ $stderr = *'allows at most 60s'*'hint: '*'paxosctl failover-wait 61s --store '* ]]
 	run -64 --separate-stderr dlock --ttl 40s --delay 30s "$k" -- touch ran
 	[[ $stderr = *'the TTL plus the delay is 70s'* ]]
 	run -64 paxosctl elect --ttl 2m "$k" me -- touch ran

@@ -49,7 +49,7 @@ basics()
 	paxosctl del key
 
 	run -64 --separate-stderr once --lost-after 61s other -- touch ran
-	[[ $stderr = *'allows at most 60s'*'paxosctl failover-wait 61s' ]]
+	[[ $stderr = *'allows at most 60s'*'paxosctl failover-wait 61s --store '* ]]
 	[ ! -e ran ]
 	paxosctl failover-wait 14s # less than the default of --lost-after
 	once other -- touch ran

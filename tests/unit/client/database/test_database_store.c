@@ -315,14 +315,13 @@ static void test_database__recovery_is_reported_and_stops_only_some_grants(void 
 	assert_true(store_recovery_ms(store) > 80000000);
 }
 
-static void test_database__a_ttl_above_the_failover_wait_has_a_hint(void **state)
+static void test_database__a_refused_ttl_is_reported_with_the_limit(void **state)
 {
 	(void)state;
 	open_store();
 	will_reply("ttl 9 60");
 	assert_int_equal(grant(STORE_PROCESS, 90), STORE_REFUSED);
-	assert_non_null(strstr(err.text, "failover wait of 60 s"));
-	assert_non_null(strstr(err.hint, "paxosctl failover-wait 90s"));
+	assert_non_null(strstr(err.text, "a TTL cannot exceed 60 s"));
 }
 
 /* --- Connections. */

@@ -1,0 +1,69 @@
+#!/usr/bin/env bats
+# What happens to an operator who follows the hints about PostgreSQL and Redis stores literally.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
+
+load ../../lib/common
+load ../../lib/redis
+
+setup()
+{
+	setup_directory
+}
+
+teardown()
+{
+	end_jobs
+	redis_stop
+}
+
+# Run the command at the end of the last hint.
+run_hinted_command()
+{
+	run -0 sh -c "${output##*run: } -t 60s"
+}
+
+@test "store hints: a longer failover wait is offered with its cost, and can be ended" {
+	redis_start
+	run -64 dlock --store "$STORE?namespace=shop" --store-timeout 60s --ttl 1h job -- true
+	assert_output_has 'only if all locks and once jobs may wait for 3600s after each failover'
+	run_hinted_command
+	export HOLDFAST_STORE=$STORE
+	dlock --store-timeout 60s --ttl 1h job -- true
+
+	redis_restart primary
+	run -69 dlock --store-timeout 60s -n job -- true
+	assert_output_has "'paxosctl end-recovery' shortens this period"
+	paxosctl end-recovery -t 60s 1s
+	dlock --store-timeout 60s --ttl 1h -w 60s job -- true
+}
+
+# allows_no_long_lock LINE...: check a server with this configuration.
+allows_no_long_lock()
+{
+	redis_start "$@"
+	export HOLDFAST_STORE="$STORE?accept_data_loss=yes"
+	run -64 dlock --store-timeout 60s -n --ttl 61s job -- touch ran
+	assert_output_has 'can forget or evict its data allows at most 60s'
+	[[ $output != *failover-wait* ]]
+
+	run -0 paxosctl failover-wait -t 60s 1h
+	assert_output_has 'the TTL of a lock still cannot exceed 60 s'
+	paxosctl end-recovery -t 60s 1s
+	dlock --store-timeout 60s -w 60s --ttl 60s job -- true
+	run -64 dlock --store-timeout 60s --ttl 61s job -- touch ran
+	run -64 dlock --store-timeout 60s --ttl 40s --delay 30s job -- touch ran
+	run -64 dlock acquire --store-timeout 60s --ttl 61s job
+	run -64 once --store-timeout 60s --lost-after 61s job -- touch ran
+	[ ! -e ran ]
+	paxosctl put -t 60s --ttl 1h key value
+	paxosctl lease grant -t 60s 1h
+}
+
+@test "store hints: a Redis server without an append-only file grants no long lock" {
+	allows_no_long_lock 'appendonly no'
+}
+
+@test "store hints: a Redis server that can evict keys grants no long lock" {
+	allows_no_long_lock 'maxmemory 100mb' 'maxmemory-policy allkeys-lru'
+}
