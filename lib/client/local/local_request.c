@@ -140,7 +140,7 @@ int local_request_explain(const char *path, int error, struct err *err)
 			HINT_WORD(path));
 	return err_set_hinted(
 		err, error, ERR_TEXT("corrupt: %s", why.text),
-		"restore all its files from a backup, or keep the intact part with: dcount "
-		"list --new-store -s local:%s",
+		"restore all its files from a backup; or, if lost jobs and numbers may repeat, "
+		"keep the intact part with: dcount list --new-store -s local:%s",
 		HINT_WORD(path));
 }

@@ -966,13 +966,18 @@ local function check_server()
 	if share > 0 and share < HISTORY.bytes then
 		HISTORY.bytes = math.max(share, HISTORY_WHEN_FULL.bytes)
 	end
-	local reason = not accepts_data_loss and dangers()[1]
-	if reason then
-		local remedy = can_evict() and 'CONFIG SET maxmemory-policy noeviction' or
-			'CONFIG SET appendonly yes, CONFIG SET appendfsync always'
-		refuse('unsafe', reason, 'on the running server, run ' .. remedy ..
-			' and CONFIG REWRITE' .. (has_aof() and '' or
-			' (a restart to turn on appendonly erases the existing data)'))
+	if accepts_data_loss then
+		return
+	elseif can_evict() then
+		refuse('unsafe', dangers()[1],
+			'use a server that is not a cache, because without eviction this one ' ..
+			'would refuse the writes of all its applications when full')
+	elseif not has_aof() then
+		refuse('unsafe', dangers()[1],
+			'on the running server, run CONFIG SET appendonly yes, ' ..
+			'CONFIG SET appendfsync always and CONFIG REWRITE, ' ..
+			'which slows the writes of all its applications ' ..
+			'(a restart to turn on appendonly erases the existing data)')
 	end
 end
 

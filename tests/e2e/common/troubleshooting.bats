@@ -87,7 +87,7 @@ advised()
 	kill -CONT "$store_pid"
 	assert_status 121
 	assert_output_has 'its lease was not renewed in time'
-	assert_output_has 'increase --ttl'
+	assert_output_has 'set --ttl to four times'
 	wait_until 60 advised paxosctl health
 	: >finish
 	wait "$!"

@@ -67,3 +67,38 @@ allows_no_long_lock()
 @test "store hints: a Redis server that can evict keys grants no long lock" {
 	allows_no_long_lock 'maxmemory 100mb' 'maxmemory-policy allkeys-lru'
 }
+
+@test "store hints: no setting is suggested that would make a full cache refuse writes" {
+	redis_start 'maxmemory 100mb' 'maxmemory-policy allkeys-lru'
+	run -69 dcount next -s "$STORE" -t 60s invoice
+	assert_output_has 'hint: use a server that is not a cache'
+	assert_output_has 'only if jobs and numbers may repeat, add ?accept_data_loss=yes'
+	[[ $output != *'CONFIG SET'* ]]
+
+	redis_add_server durable
+	dcount next -s "$(redis_url durable)" -t 60s invoice
+	dcount next -s "$STORE?accept_data_loss=yes" -t 60s invoice
+}
+
+@test "store hints: after an outage, --keep-running is offered only where it is allowed" {
+	local freeze
+
+	redis_start
+	export HOLDFAST_STORE=$STORE
+	freeze="kill -STOP $(redis_pid primary)"
+	run -121 dlock --ttl 5s --slots 2 pool -c "$freeze; exec tail -f /dev/null"
+	kill -CONT "$(redis_pid primary)"
+	assert_output_has 'a crashed holder then blocks the others for that long'
+	[[ $output != *--keep-running* ]]
+
+	run -121 dlock --ttl 5s job -c "$freeze; exec tail -f /dev/null"
+	kill -CONT "$(redis_pid primary)"
+	assert_output_has 'worse than two commands running at once, add --keep-running'
+
+	mkfifo finish
+	dlock --ttl 5s --keep-running job -c "$freeze; cat finish; touch finished" 2>log 3>&- &
+	wait_until 60 grep -q 'job: ' log
+	kill -CONT "$(redis_pid primary)"
+	: >finish
+	wait_until 60 test -e finished
+}

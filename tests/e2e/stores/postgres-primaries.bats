@@ -41,11 +41,16 @@ teardown()
 	within_ideal_time 60 run_tool dcount next -t 3s -s "$STORE" numbers
 	assert_status 69
 	assert_stderr_has 'superseded by'
-	assert_stderr_has "SET superseded_by = NULL' here"
+	assert_stderr_has 'only to give up all writes since the failover'
+	statement=${stderr##*"run '"}
 
 	postgres_set synchronous_standby_names ''
-	postgres_sql 'UPDATE holdfast.head SET superseded_by = NULL'
-	[ "$(dcount next -t 60s numbers)" = "$number" ]
+	postgres_sql "${statement%"' here"*}"
+	run -69 dcount next -t 60s numbers
+	assert_output_has 'raise lost sequences with dcount set'
+	dcount set -t 60s numbers $((number + 1))
+	paxosctl accept-loss -t 60s
+	[ "$(dcount next -t 60s numbers)" = $((number + 2)) ]
 	postgres_is_true "recovery_end > '-infinity' AND has_synced FROM holdfast.head"
 }
 

@@ -255,7 +255,7 @@ contend_after_failover()
 	[ "$status" != 0 ]
 	assert_stderr_has 'appendonly is no'
 	assert_stderr_has 'CONFIG SET appendonly yes, CONFIG SET appendfsync always and'
-	assert_stderr_has 'for 60 s after it starts or loses keys'
+	assert_stderr_has 'for 60 s after the server starts or loses keys'
 	[ "$(redis_cli primary dbsize)" = 0 ]
 }
 
