@@ -1,0 +1,59 @@
+#!/usr/bin/env bats
+# The lock that outlasts a reboot in docs/guide/howto/rolling-restart.md, with paxosd.
+# bats file_tags=slow,ci
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/member
+
+setup()
+{
+	setup_directory
+	mkdir bin
+	# shellcheck disable=SC2016 # the scripts expand it
+	{
+		printf '#!/bin/sh\necho "$HOST"\n' >bin/hostname
+		printf '#!/bin/sh\necho "$HOST" >>rebooted\n' >bin/reboot
+	}
+	chmod +x bin/*
+	PATH=$PWD/bin:$PATH
+	doc_block rolling-restart '&& reboot' >before-boot
+	doc_block rolling-restart 'hbmon wait --wait 10m' >after-boot
+	start --data data
+}
+
+teardown()
+{
+	kill_all
+}
+
+# after_boot HOST URL WAIT: run the release command of the guide with this health check.
+after_boot()
+{
+	HOST=$1 sh -c "$(sed "s|http://[^ ]*|$2|; s/10m/$3/" after-boot)"
+}
+
+@test "reboot lock: one host reboots, and only that host releases the lock, once it is healthy" {
+	run xargs -P 4 -I {} env HOST={} sh before-boot < <(printf 'host%s\n' 1 2 3 4)
+	[ "$(wc -l <rebooted)" = 1 ]
+	holder=$(cat rebooted)
+	run -1 after_boot other "$HOLDFAST_STORE/health" 60s
+	run -124 after_boot "$holder" "http://127.0.0.1:$(free_port)/health" 200ms
+	HOST=other run -1 sh before-boot
+	assert_file_is rebooted "$holder"
+	run -0 after_boot "$holder" "$HOLDFAST_STORE/health" 60s
+	run -1 after_boot "$holder" "$HOLDFAST_STORE/health" 60s
+	HOST=other run -0 sh before-boot
+	assert_file_is rebooted "$holder"$'\nother'
+}
+
+@test "reboot lock: no host reboots while the store is down, and the lock survives its crash" {
+	HOST=host1 run -0 sh before-boot
+	kill -KILL "$pid"
+	wait "$pid" || true
+	HOST=host2 run ! sh -c "$(sed 's/--exit-code/& --store-timeout 200ms/' before-boot)"
+	start_joined --data data -l 127.0.0.1:0
+	HOST=host2 run -1 sh before-boot
+	[ "$output" = host1 ]
+	assert_file_is rebooted host1
+}
