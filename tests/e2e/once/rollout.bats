@@ -121,7 +121,7 @@ RECORD='echo $HOST >>../ran'
 
 @test "rollout: a second call is refused, and an interrupted host is not repeated" {
 	local pause="'$HOLDFAST_BIN/hbmon' wait --wait 5m --probe 'exec:test -e {}' ../resume"
-	local command="$RECORD; $pause" first
+	local command="$RECORD; $pause; touch ../ended" first
 
 	echo web1 web2 >hosts
 	rollout.sh 1 1 hosts "$command" 3>&- &
@@ -131,6 +131,7 @@ RECORD='echo $HOST >>../ran'
 	kill -TERM $first
 	assert_job_status $first 143
 	touch resume
+	wait_until 60 test -e ended
 	run -1 rollout.sh 1 1 hosts "$command"
 	assert_ran web1
 }
