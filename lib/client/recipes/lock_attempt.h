@@ -14,7 +14,6 @@
 #ifndef CLIENT_RECIPES_LOCK_ATTEMPT_H
 #define CLIENT_RECIPES_LOCK_ATTEMPT_H
 
-#include <inttypes.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -22,9 +21,6 @@
 #include "client/recipes/lock.h"
 #include "client/recipes/lock_notice.h"
 #include "client/store.h"
-
-/* The end of a message about a halted lock. Its arguments are the failed token and the name. */
-#define LOCK_HALTED_HINT "repair the host, then run: dlock break --if-token %" PRIu64 " %s"
 
 enum lock_attempt_outcome {
 	LOCK_ATTEMPT_PENDING,
@@ -50,6 +46,7 @@ struct lock_attempt {
 	bool is_kept_default; /* lower kept_s if it exceeds the store's failover wait */
 	enum store_result result; /* of the last request */
 	uint64_t slot; /* for a held lock with LOCK_SLOTS */
+	uint64_t failed_token; /* for LOCK_ATTEMPT_HALTED: the token of the holder that failed */
 	uint64_t start_ms; /* this and the following members are private */
 	uint64_t outage_steps; /* consecutive steps that did not reach a Kubernetes store */
 	struct lock_notice notice;

@@ -31,6 +31,18 @@ paste_from()
 	done
 }
 
+@test "hints: dlock break repeats the caller's --store, and works in another directory" {
+	export HOLDFAST_STORE=local:$PWD/other
+	mkdir elsewhere
+	for reader in holder waiter; do
+		run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- false
+		[ "$reader" = holder ] ||
+			run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- true
+		(cd elsewhere && paste_from 'dlock break')
+		dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- true
+	done
+}
+
 @test "hints: once names a store with control characters" {
 	once -s "local:$PWD/${paths[3]}" job-1 -- true
 	run_tool once show -s "local:$PWD/${paths[3]}" job
