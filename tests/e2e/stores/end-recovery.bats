@@ -113,6 +113,7 @@ keeps_only_known_locks()
 
 	run -0 paxosctl end-recovery -t 60s 1s
 	assert_output_has 'whose TTL exceeds 1 s, it can now be granted twice'
+	assert_output_has 'as the holder' # a forgotten holder can still be listed as a waiter
 	"have_new_ttl_$kind"
 	dlock --store-timeout 60s -T 60s -w 60s forgotten -- true
 	run -75 dlock --store-timeout 60s -n known -- true
