@@ -63,12 +63,13 @@ complete -c once -n '__once_types run -ge 0' -l tls-key -r -F -d 'private key fo
 complete -c once -n '__once_types run -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c once -n '__once_types run -ge 0' -l help -d 'show this help'
 complete -c once -n '__once_types run -ge 0' -l version -d 'show the version'
-complete -c once -n '__once_types try -eq 0 "*" --retries --retry-delay --retry-on --time-limit --output -o --command -c' -a '(__fish_complete_command)'
-complete -c once -n '__once_types try -ge 1 "*" --retries --retry-delay --retry-on --time-limit --output -o --command -c' -F
-complete -c once -n '__once_types try -ge 0' -l retries -x -d 'retry a failed command up to N times (required without --output)'
+complete -c once -n '__once_types try -eq 0 "*" --retries --retry-delay --retry-on --time-limit --idle-limit --output -o --command -c' -a '(__fish_complete_command)'
+complete -c once -n '__once_types try -ge 1 "*" --retries --retry-delay --retry-on --time-limit --idle-limit --output -o --command -c' -F
+complete -c once -n '__once_types try -ge 0' -l retries -x -d 'retry a failed command up to N times (required without a limit or --output)'
 complete -c once -n '__once_types try -ge 0' -l retry-delay -x -d 'delay before the first retry, doubled for each further one (default: 1s)'
 complete -c once -n '__once_types try -ge 0' -l retry-on -x -d 'retry only after these exit statuses'
 complete -c once -n '__once_types try -ge 0' -l time-limit -x -d 'terminate an attempt after this long, with status 124'
+complete -c once -n '__once_types try -ge 0' -l idle-limit -x -d 'terminate an attempt after this long without output, with status 124'
 complete -c once -n '__once_types try -ge 0' -s o -l output -r -F -d 'replace FILE with the output, only if the command succeeds and prints something'
 complete -c once -n '__once_types try -ge 0' -l stdin -d 'read all of standard input first, and give it to every attempt'
 complete -c once -n '__once_types try -ge 0' -s c -l command -x -d 'run TEXT with bash -euo pipefail; operands after -- become $1, $2, ...'
