@@ -33,14 +33,18 @@ static enum exit_code load_file(const char *path, int layout, struct ring_spec *
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
+static bool is_number(const char *text)
+{
+	return text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
+}
+
 /*
  * Return true if text specifies a number of Kafka partitions. With these layouts, an operand that
  * consists of digits is not a file name.
  */
 static bool is_partition_count(const char *text, int layout)
 {
-	return layout >= 0 && ring_is_kafka((enum ring_layout)layout) && text[0] != '\0' &&
-	       text[strspn(text, "0123456789")] == '\0';
+	return layout >= 0 && ring_is_kafka((enum ring_layout)layout) && is_number(text);
 }
 
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec)
@@ -64,6 +68,13 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 	}
 	if (path != NULL)
 		return load_file(path, layout, spec);
+	if (is_number(nodes)) {
+		log_error_hint(LOG_TEXT("-N %s: expected a list of nodes, not a count", nodes),
+			       "name each node, as in -N a,b,c, or number them with "
+			       "-N \"$(seq -s, %s)\"",
+			       nodes);
+		return EXIT_USAGE;
+	}
 	if (ring_spec_list(spec, span_str(nodes), layout, &err) < 0) {
 		if (layout >= 0 && ring_is_kafka((enum ring_layout)layout))
 			err_hint(&err, 0, "give the number of partitions, as in -N 12");

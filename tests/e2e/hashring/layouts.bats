@@ -17,13 +17,21 @@ ring_of() {
 	hashring map -l kafka -N 12 <keys | cmp - <(hashring map -l kafka --ring list <keys)
 	[ "$(hashring map -n -l kafka --ring 12 <keys | sort -u | wc -l)" = 12 ]
 	[ "$(hashring map -n -l kafka --ring ./12 <keys | sort -u | wc -l)" = 3 ]
-	[ "$(hashring map -n -N 12 <keys | sort -u)" = 12 ]
 	for count in 0 65537; do
 		run -64 hashring map -l librdkafka -N "$count" <keys
 		assert_output_has 'the partition count must be a number from 1 to 65536'
 	done
 	run -64 hashring map -l kafka -N a,b <keys
 	assert_output_has 'as in -N 12'
+}
+
+@test "hashring: in other layouts, a single number is refused as a list of nodes" {
+	run -64 hashring split -N 4 -o 'keys-%n' <<<key
+	assert_output_has 'seq -s, 4'
+	run -64 hashring map -l jump -N 4 <<<key
+	run -64 hashring stats -N 12
+	[ "$(seq 100 | hashring map -n -N "$(seq -s, 4)" | sort -u | wc -l)" = 4 ]
+	[ "$(hashring map -n -N 4:1 <<<key)" = 4 ]
 }
 
 @test "hashring plan: Kafka partition counts are compared exactly" {
