@@ -255,8 +255,8 @@ static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t
 				 "have been renewed",
 				 c->driver->name, c->reply.ttl_s),
 			"use a time of at least that TTL; only if the job of that lock has "
-			"ended, free the lock with 'dlock release', and try again; the lock of "
-			"a once job cannot be freed early");
+			"ended, free the lock with 'dlock release' or 'paxosctl lease revoke', as "
+			"paxosctl-cluster(1) describes, and try again");
 	else if (c->reply.error == KV_ERR_COMPACTED)
 		err_set_hinted(
 			err, 0,

@@ -143,6 +143,44 @@ revives_no_lock()
 	dlock --store-timeout 60s -T 60s -w 60s job -- true
 }
 
+# revoke_lease_of PREFIX: revoke the lease of the newest key with this prefix.
+revoke_lease_of()
+{
+	paxosctl lease revoke -t 60s "$(paxosctl get -t 60s --prefix --json "$1" |
+		jq -rs 'max_by(.create_revision).lease')"
+}
+
+has_waiter()
+{
+	dlock list -t 60s | grep -q waits
+}
+
+frees_other_leases()
+{
+	local job waiter
+
+	once --store-timeout 60s --lost-after 30m job -- tail -f /dev/null 3>&- &
+	job=$!
+	dlock acquire --store-timeout 60s -T 10m lock
+	dlock --store-timeout 60s -T 30m lock -- true 3>&- &
+	waiter=$!
+	wait_until 60 has_waiter
+	wait_until 60 paxosctl get -t 60s holdfast/once-run/job
+	"add_stale_replica_$kind"
+	kill -KILL "$job" "$waiter"
+	"fail_over_$kind"
+	"set_deadlines_$kind" -1
+
+	run -1 paxosctl end-recovery -t 60s 10m
+	assert_output_has "'paxosctl lease revoke'"
+	revoke_lease_of holdfast/once-run/job
+	run -1 paxosctl end-recovery -t 60s 10m
+	revoke_lease_of holdfast/lock/lock
+	paxosctl end-recovery -t 60s 10m
+	run once status -t 60s job
+	assert_output_has crashed
+}
+
 @test "end-recovery: PostgreSQL keeps the locks that it remembers, and grants the others" {
 	use postgres
 	keeps_only_known_locks
@@ -161,6 +199,16 @@ revives_no_lock()
 @test "end-recovery: Redis refuses while a longer lock is past its deadline" {
 	use redis
 	revives_no_lock
+}
+
+@test "end-recovery: the hint frees a dead once job and a dead waiter on PostgreSQL" {
+	use postgres
+	frees_other_leases
+}
+
+@test "end-recovery: the hint frees a dead once job and a dead waiter on Redis" {
+	use redis
+	frees_other_leases
 }
 
 @test "end-recovery: a late request does not end a later period on PostgreSQL" {
