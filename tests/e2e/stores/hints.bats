@@ -88,7 +88,7 @@ allows_no_long_lock()
 	freeze="kill -STOP $(redis_pid primary)"
 	run -121 dlock --ttl 5s --slots 2 pool -c "$freeze; exec tail -f /dev/null"
 	kill -CONT "$(redis_pid primary)"
-	assert_output_has 'a crashed holder then blocks the others for that long'
+	assert_output_has 'a crashed holder then blocks the others for up to that TTL'
 	[[ $output != *--keep-running* ]]
 
 	run -121 dlock --ttl 5s job -c "$freeze; exec tail -f /dev/null"
