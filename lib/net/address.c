@@ -12,8 +12,8 @@
 
 #include "base/assert.h"
 #include "base/num.h"
-#include "base/splitmix.h"
 #include "base/redact.h"
+#include "base/splitmix.h"
 #include "base/url.h"
 #include "os/trace.h"
 
