@@ -24,6 +24,13 @@ uint64_t store_ttl_limit_s(const struct store_info *info)
 void store_ttl_explain(const struct store *s, const struct store_info *info,
 		       struct store_ttl_excess excess, struct err *err)
 {
+	if (s->is_kubernetes) {
+		err_set(err, 0,
+			"%s is %" PRIu64 "s, but a kubernetes: store allows at most %" PRIu64 "s",
+			excess.subject, excess.ttl_s, store_ttl_limit_s(info));
+		err_hint(err, 0, "%s", excess.remedy);
+		return;
+	}
 	if (info->ttl_max_s > 0 && excess.ttl_s > info->ttl_max_s) {
 		err_set(err, 0,
 			"%s is %" PRIu64 "s, but a Redis server that can forget or evict its data "
@@ -39,8 +46,7 @@ void store_ttl_explain(const struct store *s, const struct store_info *info,
 		"%s is %" PRIu64 "s, but the store's failover wait allows at most %" PRIu64 "s",
 		excess.subject, excess.ttl_s, info->failover_wait_s);
 	err_hint(err, 0,
-		 "%s; only if all locks and once jobs may wait for %" PRIu64
-		 "s after each failover "
-		 "or Redis restart, run: paxosctl failover-wait %" PRIu64 "s --store %s",
+		 "%s; only if all locks and once jobs may wait for %" PRIu64 "s after each "
+		 "failover or Redis restart, run: paxosctl failover-wait %" PRIu64 "s --store %s",
 		 excess.remedy, excess.ttl_s, excess.ttl_s, HINT_WORD(s->shown_url));
 }

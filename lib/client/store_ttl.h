@@ -1,6 +1,6 @@
 /*
- * Finds the longest TTL that a PostgreSQL or Redis store allows for a lock, and explains that limit
- * to a user who has asked for more.
+ * Finds the longest TTL that a PostgreSQL, Redis or Kubernetes store allows for a lock, and
+ * explains that limit to a user who has asked for more.
  */
 #ifndef CLIENT_STORE_TTL_H
 #define CLIENT_STORE_TTL_H
@@ -16,7 +16,7 @@ struct store_ttl_excess {
 	const char *remedy; /* how to stay within the limit */
 };
 
-/* Describe the excess in err. The hint also says how to raise the limit, and what that costs. */
+/* Describe the excess in err. If the limit can be raised, the hint says how, and at what cost. */
 void store_ttl_explain(const struct store *s, const struct store_info *info,
 		       struct store_ttl_excess excess, struct err *err);
 
