@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/cron
 load ../../lib/member
 
 setup()
@@ -17,8 +18,9 @@ setup()
 	}
 	chmod +x bin/*
 	PATH=$PWD/bin:$PATH
-	doc_block rolling-restart '&& reboot' >before-boot
-	doc_block rolling-restart 'hbmon wait --wait 10m' >after-boot
+	doc_block rolling-restart '&& reboot' >cron-file
+	sed -n 's|.*/run/reboot-required && ||p' cron-file >before-boot
+	sed -n 's/^@reboot root //p' cron-file >after-boot
 	start --data data
 }
 
@@ -54,6 +56,24 @@ after_boot()
 	HOST=host2 run ! sh -c "$(sed 's/--exit-code/& --store-timeout 200ms/' before-boot)"
 	start_joined --data data -l 127.0.0.1:0
 	HOST=host2 run -1 sh before-boot
-	[ "$output" = host1 ]
+	[ "$(paxosctl decide reboot)" = host1 ]
 	assert_file_is rebooted host1
+}
+
+@test "reboot lock: cron finds reboot in /usr/sbin, and runs it only if the host needs it" {
+	make_cron_host
+	# The stand-in has another name, so that no mistake can reboot this machine.
+	printf '#!/bin/sh\necho rebooting\n' >host/sbin.extra/stand-in
+	chmod +x host/sbin.extra/stand-in
+	{
+		echo "HOLDFAST_STORE=$HOLDFAST_STORE"
+		sed '/^@reboot/d; s|/run/|/srv/|; s/&& reboot$/\&\& stand-in/' cron-file
+	} >host/etc/cron.d/reboot
+	chmod 644 host/etc/cron.d/reboot
+	run -0 run_cron 02:30
+	[ -z "$output" ]
+	run -1 paxosctl decide reboot
+	touch host/srv/reboot-required
+	run -0 run_cron 02:30
+	[ "$output" = rebooting ]
 }

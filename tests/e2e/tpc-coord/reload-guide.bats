@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/console
+load ../../lib/cron
 
 setup()
 {
@@ -163,4 +164,15 @@ run_until_killed()
 	run -1 ./update-site
 	assert_file_is etc/site.conf "return 200 'A';"
 	reloads_to B
+}
+
+@test "reload guide: the cron job finds programs in /usr/sbin, where nginx is installed" {
+	make_cron_host
+	printf '#!/bin/sh\necho found\n' >host/sbin.extra/nginx
+	mkdir host/var/lib/site
+	printf '#!/bin/sh\nnginx\n' >host/var/lib/site/update-site
+	chmod +x host/sbin.extra/nginx host/var/lib/site/update-site
+	doc_block reload-on-change '/var/lib/site/update-site' >host/etc/cron.d/update-site
+	run -0 run_cron 02:30
+	[ "$output" = found ]
 }
