@@ -471,6 +471,7 @@ one_is_down()
 	run -64 paxosctl put --hex 6b6579 </dev/null
 	[ "$(paxosctl get key)" = good ]
 	run -64 paxosctl decide --input name </dev/null
+	run -64 paxosctl decide --exit-code name ""
 	[ "$(paxosctl decide name good)" = good ]
 	paxosctl put empty ''
 	paxosctl get empty | paxosctl put key
