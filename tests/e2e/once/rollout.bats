@@ -81,6 +81,7 @@ RECORD='echo $HOST >>../ran'
 	printf '# web3\n\n' >hosts
 	run -65 rollout.sh 1 2 hosts "$RECORD"
 	run -66 rollout.sh 1 2 missing "$RECORD"
+	run -65 rollout.sh 1 2 <(echo web1 --help) "$RECORD"
 	printf '  web1 web2\r\nweb1 # web3' >hosts
 	run -64 rollout.sh '' 2 hosts "$RECORD"
 	run -64 rollout.sh 1 0 hosts "$RECORD"
