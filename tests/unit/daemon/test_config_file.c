@@ -193,26 +193,31 @@ static void test_config_file__fragments_are_read_in_name_order(void **state)
 	refused("", -EINVAL, "./demo.conf.d/z.conf:2: slots = x: not a number");
 }
 
+static void refused_with_mode(const char *path, mode_t mode, const char *hint)
+{
+	char message[300];
+
+	(void)snprintf(message, sizeof(message),
+		       "cannot load %s: other users can write to %s\nhint: %s", path, path, hint);
+	assert_int_equal(chmod(path, mode), 0);
+	refused("", -EACCES, message);
+	assert_int_equal(chmod(path, 0755), 0);
+}
+
 static void test_config_file__files_that_others_can_write_are_refused(void **state)
 {
-	static const char *const paths[] = { "./demo.conf", "./demo.conf.d",
-					     "./demo.conf.d/a.conf" };
-	char message[200];
-
 	(void)state;
 	begin();
-	put(paths[0], "");
-	put(paths[2], "");
-	for (size_t i = 0; i < 3; i++) {
-		(void)snprintf(message, sizeof(message),
-			       "cannot load %s: other users can write to %s\nhint: chmod go-w %s",
-			       paths[i], paths[i], paths[i]);
-		assert_int_equal(chmod(paths[i], 0775), 0);
-		refused("", -EACCES, message);
-		assert_int_equal(chmod(paths[i], 01757), 0);
-		refused("", -EACCES, message);
-		assert_int_equal(chmod(paths[i], 0755), 0);
-	}
+	put("./demo.conf", "");
+	put("./demo.conf.d/a.conf", "");
+	refused_with_mode("./demo.conf", 0775, "chmod go-w ./demo.conf");
+	refused_with_mode("./demo.conf", 01757, "chmod go-w ./demo.conf");
+	refused_with_mode("./demo.conf.d/a.conf", 0775, "chmod go-w ./demo.conf.d/a.conf");
+	refused_with_mode("./demo.conf.d/a.conf", 01757, "chmod go-w ./demo.conf.d/a.conf");
+	refused_with_mode("./demo.conf.d", 0775,
+			  "use a directory of your own; only if no other user needs to write to "
+			  "this one, run: chmod go-w ./demo.conf.d");
+	refused_with_mode("./demo.conf.d", 01757, "use a directory of your own");
 	(void)load("");
 }
 
