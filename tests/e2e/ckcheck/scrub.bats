@@ -195,3 +195,12 @@ in_days()
 	run -1 ckcheck scrub -q --restore tree S
 	[ "$(stat -c '%n %s %a %y' tree/*)" = "$before" ]
 }
+
+@test "ckcheck scrub: a run that a full log cuts short is not recorded as a success" {
+	mkdir long
+	seq -f long/%0200g 1000 | xargs touch
+	ckcheck update -q L long
+	run -74 sh -c 'ckcheck scrub L >/dev/full'
+	run -1 ckcheck status L
+	[[ $output == *"the last scrub failed with status 74"* ]]
+}
