@@ -66,6 +66,29 @@ assert_replaced()
 	assert_replaced
 }
 
+@test "ckcheck update: a moved file that gives EIO keeps its checksum and recovery data" {
+	mv dst old
+	echo other >old/b
+	ckcheck update --protect 20 M old
+	mv old dst
+	run -74 rotten ckcheck update --delete --protect 20 M dst
+	[[ $output == *$'MOVED\tdst/a\told/a\nUNREADABLE\tdst/a'* && $output != *REMOVED* ]]
+	run -0 rotten ckcheck scrub --repair M
+	assert_replaced
+}
+
+@test "ckcheck update: a renamed file that gives EIO can be restored" {
+	mv dst/a dst/old
+	echo other >dst/b
+	ckcheck update --protect 20 M dst
+	mv dst/old dst/a
+	run -74 rotten ckcheck update --delete --protect 20 M dst
+	run -1 ckcheck status M
+	[[ $output == *critical* ]]
+	run -0 rotten ckcheck scrub --restore dst/a M
+	assert_replaced
+}
+
 @test "ckcheck repair: a PAR2 set replaces a file that gives EIO" {
 	ckcheck protect --redundancy 100 -o set dst/a
 	run -0 rotten ckcheck repair set.par2

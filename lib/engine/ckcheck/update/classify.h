@@ -14,6 +14,12 @@ void classify_add_file(struct update *u, const struct difference *d, const char 
 const char *classify_claim_entry(struct update *u, size_t index);
 
 /*
+ * If the metadata of an unlisted file that cannot be read shows that it was only renamed, list it
+ * with its old checksums. Otherwise --delete would discard them, and its recovery data too.
+ */
+void classify_unreadable_file(struct update *u, const struct update_job *job);
+
+/*
  * Classify the listed files that still have their inodes. The other differences wait until the
  * directories have been walked, because the previous file may turn up there under a new name.
  * Edits are reported but not yet recorded, so that no checkpoint contains them.
