@@ -269,6 +269,34 @@ static void test_file__a_dangling_symlink_is_rejected_and_kept(void **state)
 	unit_dir_remove(&dir);
 }
 
+/* Like /proc/PID/root of a container, the link has a text that names another directory. */
+static void test_file__a_link_in_proc_does_not_lead_to_a_namesake(void **state)
+{
+	struct unit_dir dir = unit_dir_make();
+	char *real = unit_path(&dir, "d"), *namesake = unit_path(&dir, "d (deleted)");
+	char *bystander = unit_path(&dir, "d (deleted)/f"), path[64];
+	int fd;
+
+	(void)state;
+	assert_int_equal(mkdir(real, 0700), 0);
+	fd = fd_open(real, O_RDONLY | O_DIRECTORY, 0);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/f", fd);
+	assert_int_equal(replace(path, "new"), 0);
+	assert_int_equal(unlinkat(fd, "f", 0), 0);
+	assert_int_equal(rmdir(real), 0);
+	assert_int_equal(mkdir(namesake, 0700), 0);
+	put(bystander, SPAN_LITERAL("old"));
+	assert_int_equal(replace(path, "new"), -EACCES);
+	expect_contents(bystander, "old");
+	assert_int_equal(unlink(bystander), 0);
+	assert_int_equal(rmdir(namesake), 0);
+	fd_release(fd);
+	free(bystander);
+	free(namesake);
+	free(real);
+	unit_dir_remove(&dir);
+}
+
 static void test_file__only_regular_files_are_replaced(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
