@@ -38,8 +38,8 @@ static void catch_signal(int number)
 	struct sigaction action = { .sa_handler = remove_and_die, .sa_flags = (int)SA_RESETHAND };
 	struct sigaction old;
 
-	if (sigaction(number, NULL, &old) == 0 && old.sa_handler == SIG_IGN)
-		return;
+	if (sigaction(number, NULL, &old) == 0 && old.sa_handler != SIG_DFL)
+		return; /* the signal does not terminate the process, or is caught here already */
 	sigemptyset(&action.sa_mask);
 	(void)sigaction(number, &action, NULL); /* cannot fail for these signals */
 }

@@ -6,8 +6,8 @@
 
 /*
  * Register path for removal. SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE and SIGXFSZ then unlink it
- * before they terminate the process as usual. A signal that is being ignored remains ignored; any
- * other handler of these signals is replaced. path is copied.
+ * before they terminate the process as usual. A signal that is ignored or has a handler is left
+ * alone, so that a daemon still reloads and drains. path is copied.
  *
  * The call has no effect if path does not fit in PATH_MAX bytes or 32 paths are already registered.
  * It is not thread-safe.

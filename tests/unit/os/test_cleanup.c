@@ -121,3 +121,28 @@ static void test_cleanup__an_ignored_signal_stays_ignored(void **state)
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
+
+static void exit_with_7(int number)
+{
+	(void)number;
+	_exit(7);
+}
+
+static void handle_and_raise(void *arg)
+{
+	sigaction(SIGHUP, &(struct sigaction){ .sa_handler = exit_with_7 }, NULL);
+	cleanup_set(arg);
+	cleanup_clear(arg);
+	raise(SIGHUP);
+}
+
+static void test_cleanup__a_daemon_keeps_its_handlers(void **state)
+{
+	struct unit_child child;
+	char path[] = "unused";
+
+	(void)state;
+	unit_fork(&child, handle_and_raise, path);
+	assert_true(WIFEXITED(child.status));
+	assert_int_equal(WEXITSTATUS(child.status), 7);
+}
