@@ -97,10 +97,11 @@ static bool read_piece(struct child_stream *s)
 static void poll_task(void *arg)
 {
 	struct child_task *t = arg;
-	uint64_t due_ms = child_poll(&t->child);
 	bool is_read = true;
 
-	loop_timer_set(t->timer, due_ms);
+	if (t->is_reported)
+		return; /* one of the last callbacks has set the timer, as child_task_stop does */
+	loop_timer_set(t->timer, child_poll(&t->child));
 	if (!t->child.is_over)
 		return;
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++) {

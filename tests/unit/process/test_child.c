@@ -335,6 +335,8 @@ static void on_end(void *arg, const struct child_result *result)
 
 	t->result = *result;
 	t->has_ended = true;
+	if (t->is_unwanted)
+		child_task_stop(t->task);
 	if (--*t->running == 0)
 		loop_stop(t->loop);
 }
@@ -447,5 +449,20 @@ static void test_child_loop__daemons_are_not_awaited_and_stopped_commands_die(vo
 	assert_false(killed.has_ended);
 	child_loop_free(l);
 	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* no children remain */
+	loop_free(loop);
+}
+
+static void test_child_loop__a_stop_during_the_last_callbacks_does_not_repeat_them(void **state)
+{
+	struct loop *loop = loop_new();
+	struct child_loop *l = child_loop_new(loop);
+	size_t running = 0;
+	struct task t = { .loop = loop, .running = &running, .is_unwanted = true };
+
+	(void)state;
+	start(l, &t, (struct child_config){ .shell = "cat" });
+	assert_int_equal(loop_run(loop), 0);
+	assert_int_equal(running, 0);
+	child_loop_free(l);
 	loop_free(loop);
 }
