@@ -114,6 +114,13 @@ serve_dying()
 	grep -q 'cannot start commands for now: too many open files.*ulimit' log
 }
 
+@test "rpc: a keyed call with too much input has status 65" {
+	offer cat cat
+	serve --max-in 10
+	seq 100 >input
+	run -65 rpc call --id k "$server" cat <input
+}
+
 @test "rpc: oversized requests and invalid method definitions are refused" {
 	serve -m hello='echo hello' --max-in 100K -m cat=cat
 	run_tool rpc call --no-input "$server" "$(printf 'x%.0s' {1..200})"
