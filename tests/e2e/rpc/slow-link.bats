@@ -27,3 +27,18 @@ start_slow_link()
 	start_slow_link
 	[ "$(head -c "$SIZE" /dev/zero | rpc call -r 0 -t 10m unix:slow count)" = "$SIZE" ]
 }
+
+@test "slow link: a draining server waits until its client has read the output and the status" {
+	mkfifo go
+	serve -m "produce=sh -c 'head -c 900000 /dev/zero; exit 7'"
+	{ rpc call --no-input -r 0 "$server" produce || echo $? >status; } 3>&- |
+		{ cat go && wc -c; } >size 3>&- &
+	reader=$!
+	log_has 'call: finished.* method=produce'
+	kill "$served"
+	run -124 timeout 1 tail -s 0.05 --pid "$served" -f /dev/null
+	: >go
+	wait "$reader"
+	[ "$(cat size status)" = $'900000\n7' ]
+	wait "$served"
+}

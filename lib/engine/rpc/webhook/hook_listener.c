@@ -297,6 +297,11 @@ size_t hook_listener_connections(const struct hook_listener *l)
 	return http_server_connections(l->http);
 }
 
+bool hook_listener_is_responding(const struct hook_listener *l)
+{
+	return http_server_waiting(l->http) > 0;
+}
+
 const char *hook_listener_why_not_ready(const struct hook_listener *l)
 {
 	if (l->tls == NULL || tls_credentials_why_expired(tls_credentials_expiry(l->tls)) == NULL)

@@ -63,6 +63,9 @@ void hook_listener_drain(struct hook_listener *l);
 /* Return the number of open connections. */
 size_t hook_listener_connections(const struct hook_listener *l);
 
+/* Return whether a response has not been sent completely. */
+bool hook_listener_is_responding(const struct hook_listener *l);
+
 /* Return a static text if the certificate has expired, and otherwise NULL. */
 const char *hook_listener_why_not_ready(const struct hook_listener *l);
 
