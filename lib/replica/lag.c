@@ -16,7 +16,7 @@ enum {
 
 static bool is_late(const struct replica_lag *lag)
 {
-	return loop_now_ms(lag->node->config.loop) - lag->asked_ms > GRACE_MS;
+	return loop_now_ms(lag->node->config.loop) - lag->since_ms > GRACE_MS;
 }
 
 static bool is_far(const struct replica_lag *lag)
@@ -24,29 +24,38 @@ static bool is_far(const struct replica_lag *lag)
 	return lag->index > lag->node->state.applied + KNOB(TOLERATED_ENTRIES);
 }
 
+static void ask_leader(struct replica_lag *lag)
+{
+	lag->since_ms = loop_now_ms(lag->node->config.loop);
+	replica_node_request_read_index(lag->node, lag->id, span_of(NULL, 0));
+}
+
 void replica_lag_measure(struct replica_lag *lag)
 {
-	lag->id = lag->asked_ms = lag->index = 0;
+	lag->id = lag->since_ms = lag->index = 0;
 	if (!lag->node->is_leader && replica_node_session(lag->node, lag->node->leader) != 0) {
 		lag->id = replica_driver_new_read_id(lag->driver);
-		lag->asked_ms = loop_now_ms(lag->node->config.loop);
-		replica_node_request_read_index(lag->node, lag->id, span_of(NULL, 0));
+		ask_leader(lag);
 	}
 }
 
 void replica_lag_on_read_index(struct replica_lag *lag, uint64_t id, uint64_t index)
 {
-	if (lag->id == id)
-		lag->index = index;
+	if (lag->id != id || lag->index != 0)
+		return;
+	lag->index = index;
+	lag->since_ms = loop_now_ms(lag->node->config.loop); /* the round trip is not a lag */
 }
 
 void replica_lag_update(struct replica_lag *lag)
 {
 	if (lag->id == 0 || is_far(lag))
 		return;
-	/* The request was lost, or its response is stale because catching up took a long time. */
-	if (is_late(lag))
-		replica_lag_measure(lag);
+	if (is_late(lag) && lag->index == 0)
+		ask_leader(
+			lag); /* with the same ID, because the response may still be on its way */
+	else if (is_late(lag))
+		replica_lag_measure(lag); /* catching up took so long that the response is stale */
 	else if (lag->index != 0)
 		lag->id = lag->index = 0;
 }

@@ -21,7 +21,7 @@ struct replica_lag {
 	struct replica_driver *driver;
 	const struct replica_transfer *transfer;
 	uint64_t id; /* of the read index request; 0 if there is no reason to suspect a lag */
-	uint64_t asked_ms;
+	uint64_t since_ms; /* when the response arrived, or else when the request was last sent */
 	uint64_t index; /* the leader's read index; 0 until it arrives */
 };
 

@@ -237,3 +237,18 @@ static void test_replica_leader__survives_heavy_loss_between_distant_members(voi
 	(void)state;
 	for_each_protocol(write_across_continents);
 }
+
+/* A follower that has just connected measures its lag, and sends no writes until it has done so. */
+static void reconnect_across_continents(struct world *w)
+{
+	w->delay_ms = 40;
+	w->is_follower_flapping = true;
+	replicas_link(&w->cluster, w->follower, w->leader, true);
+	put(w, w->follower, "v");
+}
+
+static void test_replica_leader__takes_writes_from_a_distant_follower(void **state)
+{
+	(void)state;
+	for_each_protocol(reconnect_across_continents);
+}
