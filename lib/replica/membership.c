@@ -262,23 +262,34 @@ static void complete_change(struct replica_pending_change *c, enum replica_resul
 static void retry_change(struct replica_membership *membership, struct replica_pending_change *c)
 {
 	struct cluster_members next;
+	enum cluster_refusal refusal;
 
 	if (cluster_members_have(&membership->node->members, &c->what) ||
 	    (membership->is_removed && c->what.type == CLUSTER_REMOVE &&
-	     c->what.member.id == membership->node->config.self))
+	     c->what.member.id == membership->node->config.self)) {
 		complete_change(c, REPLICA_DONE);
-	else if (loop_now_ms(membership->node->config.loop) >= c->deadline_ms)
+		return;
+	}
+	if (loop_now_ms(membership->node->config.loop) >= c->deadline_ms) {
 		complete_change(c, REPLICA_UNKNOWN);
-	else if (compute_members(membership, &c->what, &next) != CLUSTER_OK)
+		return;
+	}
+	refusal = compute_members(membership, &c->what, &next);
+	if (refusal == CLUSTER_TOO_FEW && c->was_forwarded)
+		return; /* the change may still be committed when the missing members return */
+	if (refusal != CLUSTER_OK) {
 		complete_change(c, REPLICA_REFUSED);
-	else
-		forward(membership, &next);
+		return;
+	}
+	c->was_forwarded = true;
+	forward(membership, &next);
 }
 
 static void start_change(struct replica_membership *membership, struct replica_pending_change *c,
 			 const struct cluster_change *what, uint64_t timeout_ms)
 {
 	c->what = *what;
+	c->was_forwarded = false;
 	c->deadline_ms = loop_now_ms(membership->node->config.loop) + timeout_ms;
 	membership->node->next_check_ms = 0; /* submit it in this turn */
 }

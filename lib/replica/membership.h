@@ -18,6 +18,7 @@ struct replica_pending_change {
 	replica_done_fn *done; /* NULL if no change is pending */
 	void *arg;
 	uint64_t deadline_ms;
+	bool was_forwarded; /* the leader may have proposed it */
 };
 
 enum {

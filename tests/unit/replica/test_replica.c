@@ -489,6 +489,53 @@ static void test_replica__requests_fail_fast_without_a_leader(void **state)
 	replicas_end(&c);
 }
 
+static void keep_result(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	(void)reply;
+	*(enum replica_result *)arg = result;
+}
+
+static bool has_lost_its_leader(struct replicas *c)
+{
+	return replicas_leader(c) == c->count;
+}
+
+static bool has_two_members(struct replicas *c)
+{
+	struct replica_status status;
+
+	replica_status(c->members[replicas_leader(c) % c->count].replica, &status);
+	return status.members->count == 2;
+}
+
+/* The quorum is lost just after the removal has been proposed, and returns later. */
+static void test_replica__a_proposed_change_is_not_refused(void **state)
+{
+	struct replicas c = { 0 };
+	struct cluster_change change = { .type = CLUSTER_REMOVE };
+	enum replica_result result = REPLICA_UNKNOWN;
+	uint32_t leader, kept, removed;
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	replicas_until(&c, replicas_are_level);
+	leader = replicas_leader(&c);
+	kept = (leader + 1) % 3;
+	removed = (leader + 2) % 3;
+	replicas_link(&c, removed, leader, false);
+	replicas_link(&c, removed, kept, false);
+	change.member.id = removed + 1;
+	replica_change(c.members[leader].replica, &change, REPLICAS_PATIENCE_MS, keep_result,
+		       &result);
+	replica_turn(c.members[leader].replica);
+	replicas_link(&c, leader, kept, false);
+	replicas_until(&c, has_lost_its_leader);
+	replicas_link(&c, leader, kept, true);
+	replicas_until(&c, has_two_members);
+	assert_int_not_equal(result, REPLICA_REFUSED);
+	replicas_end(&c);
+}
+
 static bool lease_is_over(struct replicas *c)
 {
 	return kv_lease_find(replica_kv(c->members[1].replica), 5) == NULL;
