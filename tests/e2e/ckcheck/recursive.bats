@@ -239,3 +239,17 @@ listed()
 	rm -r "$tree"
 	(($(stat -c %s default) > 2 && $(stat -c %s chosen) <= 2))
 }
+
+# shellcheck disable=SC2016 # the inner shell expands $1
+@test "check -r: the host's files do not stand in for those of a container" {
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
+	listed top SHA256SUMS
+	cp -r top guest
+	echo rotten >guest/f
+	cd guest
+	for path in "/proc/$BASHPID/root$PWD" "/proc/$BASHPID/cwd"; do
+		run -77 --separate-stderr unshare -m sh -c \
+			'mount --bind ../top . && ckcheck check -r "$1"' sh "$path"
+		assert_stderr_has 'leads to a directory that has no path here'
+	done
+}

@@ -32,6 +32,7 @@
 #include "engine/ckcheck/state/state_file.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -454,6 +455,12 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
+static int accept_component(void *arg, const struct safe_path_component *c, struct err *err)
+{
+	(void)arg, (void)c, (void)err;
+	return 0;
+}
+
 static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
@@ -476,6 +483,11 @@ static enum exit_code search_operand(struct search *s, const char *path)
 		if (add_operand_keys(s, path))
 			add_path(s->found, span_str(path), NULL);
 		return EXIT_YES;
+	}
+	/* Unlike realpath, the walk refuses a link such as /proc/PID/root of a container. */
+	if (safe_path_visit(path, accept_component, NULL, &err) == -EACCES) {
+		log_error_cause(&err, "%s", path);
+		return EXIT_DENIED;
 	}
 	for (s->root_size = strlen(path); s->root_size > 1 && path[s->root_size - 1] == '/';)
 		s->root_size--;
