@@ -357,6 +357,26 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	assert_stderr_has 'so the output is incomplete: input/output error'
 }
 
+@test "ckcheck --hmac: a NUL at the end cannot merge the lines into one entry" {
+	make_key key
+	mkdir new
+	echo a >a
+	echo b >b
+	ckcheck sum -z --hmac key -o ZERO a b
+	ckcheck check --hmac key ZERO
+	ckcheck sum --hmac key -o SUMS a b
+	cp a "$(tail -c +67 SUMS)" # the name in the merged entry
+	truncate -s -1 SUMS
+	printf '\0' >>SUMS
+	echo forged | tee a >b
+	for verb in check audit update scrub; do
+		run -1 --separate-stderr ckcheck $verb --hmac key SUMS
+		assert_stderr_has 'SUMS: authentication failed: '
+	done
+	run -1 --separate-stderr ckcheck fetch --hmac key -C new SUMS .
+	assert_stderr_has 'SUMS: authentication failed: '
+}
+
 @test "ckcheck --hmac: recovery sets and weak algorithms are rejected" {
 	make_key key
 	echo a >a

@@ -87,6 +87,23 @@ int mac_append(int fd, struct span key, bool is_zero, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
+/*
+ * Return -EKEYREJECTED unless the HMAC line at `offset` ends like the line before it.
+ * The HMAC does not cover that last byte, and a NUL there would merge all lines into one entry.
+ */
+static int check_terminator(int fd, uint64_t offset, char terminator)
+{
+	char previous;
+	int64_t n;
+
+	if (offset == 0)
+		return 0; /* there are no other lines */
+	n = fd_read_at(fd, &previous, 1, offset - 1);
+	if (n < 0)
+		return (int)n;
+	return n == 1 && previous == terminator ? 0 : -EKEYREJECTED;
+}
+
 /* Like mac_verify, but return -ENODATA if the HMAC line is missing. */
 static int compare(int fd, struct span key)
 {
@@ -102,7 +119,9 @@ static int compare(int fd, struct span key)
 	if (n < LINE_BYTES || memcmp(line, MAC_LINE, PREFIX_BYTES) != 0 ||
 	    hex_decode(span_of(line + PREFIX_BYTES, 2 * HMAC_BYTES), stored) < 0)
 		return -ENODATA;
-	r = compute(fd, size - LINE_BYTES, key, mac);
+	r = check_terminator(fd, size - LINE_BYTES, line[LINE_BYTES - 1]);
+	if (r == 0)
+		r = compute(fd, size - LINE_BYTES, key, mac);
 	return r < 0 ? r : hmac_equal(mac, stored, HMAC_BYTES) ? 0 : -EKEYREJECTED;
 }
 
