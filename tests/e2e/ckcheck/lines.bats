@@ -206,6 +206,19 @@ make_collision()
 	cmp key old
 }
 
+@test "ckcheck sum: -o removes an old state file, but no other file of that name" {
+	put memory vm.state
+	cp vm.state old
+	ckcheck sum -o vm vm.state
+	cmp vm.state old
+	ckcheck check vm
+	mkdir tree
+	put a tree/a
+	ckcheck update S tree
+	ckcheck sum -r -o S tree
+	[ ! -e S.state ]
+}
+
 @test "ckcheck check -z: the first read from a pipe may end after a newline in a name" {
 	put a $'a\nb'
 	sha256sum -z $'a\nb' >SUMS
