@@ -76,6 +76,17 @@ use_directory()
 	tpc-coord recover --log log
 }
 
+@test "tpc-coord: a transaction aborts if its SQLite database is replaced before the commit" {
+	sqlite3 current/db 'create table t (a)'
+	cp current/db restored
+	printf '%s\n' 'lite sqlite:current/db' ' insert into t values (1)' 'files file:state' \
+		' put page source' " validate cat page && mv $PWD/restored $PWD/current/db" >plan
+	run_tool tpc-coord run --log log plan
+	assert_status 1
+	assert_stderr_has 'the database file was moved or replaced'
+	[ ! -e state/page ]
+}
+
 @test "tpc-coord: recovery does not commit in a copy of a directory" {
 	use_directory
 	cp -al original earlier
