@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/databases
 
 setup_file()
@@ -134,6 +135,23 @@ is_asleep()
 	run_tool tpc-coord run --log log plan
 	assert_status 0
 	[ "$(my 'select * from safe')" = 1 ]
+}
+
+@test "tpc-coord: recovery commits and rolls back although autocommit is off" {
+	mkdir state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	export HOOK_DIR=$PWD/state
+	cp "$db_dir/my.cnf" my.cnf
+	echo 'init-command="SET autocommit = 0"' >>my.cnf
+	my_address=mysql:my.cnf plan 'insert into safe values (1)'
+	echo 'gate exec:./hook' >>plan
+	HOOK_KILL=commit:gate run -137 tpc-coord run --log log plan
+	tpc-coord recover --log log
+	# shellcheck disable=SC2016 # expanded by the hook
+	after_prepare 'kill -KILL $PPID' shop mysql:my.cnf 'insert into safe values (2)' >plan
+	run -137 tpc-coord run --log log --jobs 1 plan
+	tpc-coord recover --log log
+	[ "$(my 'select * from safe; xa recover')" = 1 ]
 }
 
 # replace_data OLD [NEW]: move the held server's data to OLD, and resume with NEW or new data.
