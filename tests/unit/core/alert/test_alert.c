@@ -731,6 +731,28 @@ static void test_alert__a_reminder_has_the_latest_details(void **state)
 	world_release(&w);
 }
 
+/* The second receiver takes only critical incidents, and the failure becomes critical later. */
+static void test_alert__an_incident_is_routed_by_its_latest_details(void **state)
+{
+	const struct alert_observation o = { .health = ALERT_FAILING, .is_update = true };
+
+	(void)state;
+	for (size_t witness = 0; witness < 3; witness++) {
+		struct world w = { .count = 3, .receiver_count = 2 };
+
+		world_start(&w);
+		w.nodes[witness].faults[0] = REFUSES; /* so that another monitor has a record too */
+		node_observe(&w.nodes[witness], (struct tag){ 1, 1, ALERT_DEGRADED, 1, 0 }, o);
+		world_run(&w, 20 * SECOND);
+		assert_messages(&w, 0, "F1");
+		assert_messages(&w, 1, "");
+		node_observe(&w.nodes[witness], (struct tag){ 1, 2, ALERT_DEGRADED, 3, 0 }, o);
+		world_run(&w, 20 * SECOND);
+		assert_messages(&w, 1, "F1");
+		world_release(&w);
+	}
+}
+
 static void degrade(struct world *w, uint16_t cause)
 {
 	observe_all(w, (struct tag){ 1, cause, ALERT_DEGRADED, 3, 0 },
