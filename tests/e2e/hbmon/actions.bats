@@ -12,6 +12,11 @@ has_no_zombie()
 	[[ $(ps -o stat= --ppid "$1") != *Z* ]]
 }
 
+has_no_condition()
+{
+	[ "$(hbmon status --listen "$monitor" "$1" | cut -f 8)" = - ]
+}
+
 @test "hbmon: the hooks of a sender run in order" {
 	mkfifo gate
 	exec 5<>gate
@@ -105,6 +110,22 @@ has_no_zombie()
 	done
 	hbmon set --listen "$monitor" a maintenance=off
 	wait_until 60 has_lines 2 a.attempts
+}
+
+@test "hbmon: maintenance that was turned off does not return with a later request" {
+	local selector
+
+	watch --detect 10m
+	send a --interval 1m
+	wait_until 60 has a up heard
+	for selector in a 'a*'; do
+		hbmon set --listen "$monitor" '*' maintenance=on until=+7d
+		hbmon set --listen "$monitor" "$selector" maintenance=off
+		hbmon set --listen "$monitor" "$selector" maintenance=on until=+1h
+		[ "$(hbmon status --listen "$monitor" a | cut -f 8)" = maintenance ]
+		hbmon set --listen "$monitor" "$selector" maintenance=on until=+1ms
+		wait_until 20 has_no_condition a
+	done
 }
 
 @test "hbmon: a monitor that was killed resumes from its saved state" {
