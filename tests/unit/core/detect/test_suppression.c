@@ -222,6 +222,21 @@ static void test_suppression__orderly_restarts_are_not_flapping(void **state)
 	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 20), SUPPRESSION_CHANGED);
 }
 
+static void test_suppression__an_orderly_stop_does_not_revive_past_flapping(void **state)
+{
+	struct suppression o = start();
+
+	(void)state;
+	(void)suppression_change(&o, PEER_DOWN, PEER_GONE, 2);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 3);
+	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 4), SUPPRESSION_FLAPPING);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 5);
+	assert_int_equal(suppression_tick(&o, 60 * MINUTE), SUPPRESSION_STABLE);
+	assert_int_equal(suppression_change(&o, PEER_LEFT, PEER_LEAVE, 600 * MINUTE),
+			 SUPPRESSION_CHANGED);
+	assert_int_equal(suppression_due_ms(&o), UINT64_MAX);
+}
+
 static void test_suppression__restarts_after_crashes_are_flapping(void **state)
 {
 	struct suppression o = start();
