@@ -48,6 +48,24 @@ load ../../lib/hbmon
 	wait_until 30 grep -qx 'down flapping full' hooks
 }
 
+@test "hbmon: a job that was flapping becomes stable after a restart of the monitor" {
+	mkdir state
+	add_job job
+	set -- --config hbmon.conf --state state --flap-half-life 1m \
+		--hook 'echo "$HBMON_STATE $HBMON_CONDITION" >>hooks'
+	watch "$@"
+	for command in true false true false true; do
+		hbmon run -n job --to "$monitor" --spool . -- "$command" || :
+	done
+	wait_until 30 grep -qx 'up flapping' hooks
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch "$@"
+	wait_until 10 has job up stable
+	[ "$(hbmon status --listen "$monitor" job | cut -f 8,14)" = $'-\tup' ]
+}
+
 @test "hbmon: stopping send with a command is not a failure, but killing the command is" {
 	watch
 	for name in TERM INT command failing; do

@@ -383,6 +383,8 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 	else if (o->state == PEER_UNKNOWN)
 		o->state = e->announced; /* the earlier events have been compacted away */
 	o->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
+	/* The penalty is not stored, so the timer announces the end of flapping at once. */
+	o->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
 	o->announced_state = e->announced;
 	o->announced_degraded = e->announced_degraded;
 	o->has_hidden_failure = e->has_hidden_failure;
