@@ -86,6 +86,19 @@ load ../../lib/hbmon
 	wait_until 60 is_back web1
 }
 
+@test "hbmon: heartbeats from before a large forward step of the clock hide no failure" {
+	compile_preload old_clock
+	touch stepped # the kernel's timestamps then seem to be ten years old
+	OLD_CLOCK=stepped OLD_CLOCK_SECONDS=-315360000 LD_PRELOAD=$PWD/old_clock.so \
+		watch --detect 500ms
+	send web1 --interval 100ms
+	wait_until 60 has web1 up heard
+	pass 0.3
+	kill -STOP "$sender"
+	wait_until 20 has web1 down hung
+	kill -CONT "$sender"
+}
+
 @test "hbmon: a monitor that was paused declares no sender down" {
 	SUSPENDED_HOST=$PWD/slept with_clock suspended_host watch --detect 10m
 	for name in a b c; do
