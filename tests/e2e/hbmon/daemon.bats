@@ -149,6 +149,16 @@ start_tls_receiver()
 	[ "$(grep -c $'db\thook\tdown' events)" = 1 ]
 }
 
+# pad_journal ROOM: append a corrupt line that leaves about ROOM bytes until the next rotation.
+pad_journal()
+{
+	local size
+
+	size=$(stat -c %s state/events)
+	head -c "$(((16 << 20) - size - $1))" /dev/zero >>state/events
+	echo >>state/events
+}
+
 @test "hbmon: a hook that a reload adds does not run for earlier events after a restart" {
 	mkdir state
 	start 'state = state'
@@ -168,6 +178,26 @@ start_tls_receiver()
 	kill "$watcher"
 	wait "$watcher"
 	assert_file_is hooks web
+}
+
+@test "hbmon: a hook whose result rotates the journal does not run again after a restart" {
+	mkdir state
+	watch --state state
+	kill "$watcher"
+	wait "$watcher"
+	pad_journal 4000
+	add_job job
+	set -- --config hbmon.conf --state state --hook 'echo "$HBMON_NAME" >>hooks; seq 2000'
+	rm ready
+	watch "$@"
+	wait_until 60 test -e state/events.1
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch "$@"
+	kill "$watcher"
+	wait "$watcher"
+	assert_file_is hooks job
 }
 
 @test "hbmon: a failed reload changes nothing" {
