@@ -114,7 +114,7 @@ all()
 is_acknowledged()
 {
 	awk -F '\t' -v name="$2" -v wanted="$3" '
-		{ for (i = 1; i <= 3; i++) if ($i == name) last = $20 }
+		{ for (i = 1; i <= 3; i++) if ($i == name && $3 != "hook") last = $20 }
 		END { exit last != wanted }' "$1.state/events"
 }
 

@@ -180,6 +180,28 @@ pad_journal()
 	assert_file_is hooks web
 }
 
+@test "hbmon: a hook that is added at a restart does not run for earlier events" {
+	mkdir state
+	for name in before after; do
+		rm -f ready
+		watch --state state
+		hbmon send -n "$name" "$monitor" -- false || :
+		wait_until 60 has "$name" down exit:1
+		kill "$watcher"
+		wait "$watcher"
+		# The next start rotates the journal, so "before" remains only in a checkpoint.
+		[ "$name" = after ] || pad_journal 0
+	done
+	[ -e state/events.1 ]
+	rm ready
+	watch --state state --hook 'echo "$HBMON_NAME" >>hooks'
+	send web
+	wait_until 60 has web hook exit:0
+	kill "$watcher"
+	wait "$watcher"
+	assert_file_is hooks web
+}
+
 @test "hbmon: a hook whose result rotates the journal does not run again after a restart" {
 	mkdir state
 	watch --state state
