@@ -13,7 +13,7 @@ setup()
 	mkdir site good
 	echo new >good/page
 	chown -R 65534:65534 . 2>/dev/null || skip_denied 'other users'
-	chmod a+rx "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR/test"
+	chmod a+x "$BATS_RUN_TMPDIR" "$BATS_RUN_TMPDIR/test"
 	printf '%s\n' 'site file:site' ' put page good/page' >plan
 }
 
