@@ -105,12 +105,13 @@ repairs_a_respelled_name()
 	good=$(realpath "$3") disk=$(realpath "$4")
 	cd "$good"
 	record_aliases "$1" second
-	cp -R --preserve=timestamps SUMS ./*.par2 ./*.parity "$disk"
-	cd "$disk"
-	mkdir -p "$(dirname "p/$2")"
-	cp --preserve=timestamps "$good/p/second" "$good/p/other" p
+	# Each verb gets a new directory. FUSE and SMB cache each spelling separately, so a file that
+	# was repaired under one name would still look intact after damage under the other.
 	for verb in restore fetch par2 raid; do
-		rm -f "p/$2"
+		mkdir -p "$(dirname "$disk/$verb/p/$2")"
+		cd "$disk/$verb"
+		cp --preserve=timestamps "$good"/{SUMS,*.par2,*.parity} .
+		cp --preserve=timestamps "$good/p/second" "$good/p/other" p
 		echo corrupt >"p/$2"
 		repair_with "$verb" "$good"
 		cmp "$good/p/$1" "p/$1"
