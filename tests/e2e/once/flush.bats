@@ -42,6 +42,24 @@ start_call()
 	state_is 'done'
 }
 
+@test "--keep always: a failure is not final if a signal during the flush cancels its retry" {
+	hold_clock_until never start_call --keep always --retries 1 k -- false </dev/null
+	kill -TERM "$pid"
+	rm hung
+	assert_job_status "$pid" 1
+	state_is failed
+}
+
+@test "--may-fail: a failure is no answer if a signal during the flush cancels its retry" {
+	echo 'once step a --may-fail --retries 1 -- false & echo $! >step.pid; wait $!' >runbook
+	hold_clock_until never start_call k -- sh runbook </dev/null
+	wait_until 60 test -s step.pid
+	kill -TERM "$(<step.pid)"
+	rm hung
+	wait "$pid" || true
+	[ "$(once steps k | cut -f 2)" = failed ]
+}
+
 @test "a flush that is killed leaves the outcome unknown, and is not retried" {
 	start_call --retries 1 k -- sh -c 'echo ran >>log' </dev/null
 	kill -KILL "$(<hung)"
