@@ -216,6 +216,18 @@ static void test_file_changes__paths_cannot_escape_the_directory(void **state)
 	arena_release(&arena);
 }
 
+static void test_file_changes__a_carriage_return_does_not_become_part_of_a_name(void **state)
+{
+	static const char *const bad[] = { "link current v2\r\n", "mkdir a\r\n", "delete a\r" };
+	struct arena arena = ARENA_INIT;
+	struct file_changes c;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(bad); i++)
+		assert_int_equal(file_changes_read(&c, span_str(bad[i]), &arena, NULL), -74);
+	arena_release(&arena);
+}
+
 static void test_file_changes__the_limit_counts_changes_and_is_inclusive(void **state)
 {
 	struct buf text = BUF_INIT(1 << 20);
