@@ -74,6 +74,7 @@ struct alert_incident {
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t complete_at; /* until then, entries that others have long had may be missing */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless another may follow */
+	uint64_t *failed_at; /* for each receiver, when its pending message last failed, or 0 */
 	uint64_t cause_at; /* when its newest cause became known here */
 	char *own_record; /* a copy while it is open, in case a step of the clock expires it */
 	uint32_t own_record_size;

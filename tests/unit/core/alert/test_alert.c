@@ -146,6 +146,31 @@ static void test_alert__a_rejected_incident_blocks_no_other(void **state)
 	world_release(&w);
 }
 
+static void test_alert__a_message_that_always_fails_blocks_no_other(void **state)
+{
+	(void)state;
+	for (uint32_t group = 0; group < 2; group++) {
+		struct world w = {
+			.count = 1, .receiver_count = 1, .poison = 7, .does_poison_fail = true
+		};
+		struct tag later = down(1);
+
+		later.group = group;
+		world_start(&w);
+		observe_all(&w, down(7), failing);
+		world_run(&w, 5 * SECOND);
+		observe_all(&w, later, failing);
+		world_run(&w, 40 * SECOND);
+		observe_all(&w, later, healthy);
+		world_run(&w, 40 * SECOND);
+		assert_messages(&w, 0, "F1 R1");
+		w.poison = 0;
+		world_run(&w, 40 * SECOND);
+		assert_messages(&w, 0, "F1 R1 F1");
+		world_release(&w);
+	}
+}
+
 static void test_alert__a_receiver_recovers_when_another_monitor_delivers(void **state)
 {
 	struct world w = { .count = 3, .receiver_count = 2 };

@@ -93,6 +93,7 @@ struct world {
 	bool is_warning[DEPENDENTS];
 	char routed[DEPENDENTS * (1 + sizeof(uint32_t))]; /* those of the last host_route */
 	uint32_t poison; /* a message about this subject is rejected, unless it is 0 */
+	bool does_poison_fail; /* such a message fails instead */
 	struct notice *notices;
 	size_t notice_count, notice_cap, message_count, attempt_count, unrouted_count, get_count;
 };
@@ -379,9 +380,10 @@ static inline enum alert_result end_attempt(struct world *w, struct attempt *a)
 	bool arrives = a->fault == WORKS || a->fault == LOSES_RESPONSE;
 
 	for (size_t i = 0; i < a->count; i++)
-		if (w->poison != 0 && a->notices[i].tag.subject == w->poison)
-			result = ALERT_REJECTED;
-	arrives &= result != ALERT_REJECTED;
+		if (w->poison != 0 && a->notices[i].tag.subject == w->poison) {
+			result = w->does_poison_fail ? ALERT_FAILED : ALERT_REJECTED;
+			arrives = false;
+		}
 	for (size_t i = 0; i < a->count && arrives; i++) {
 		w->notices = mem_room(w->notices, w->notice_count, &w->notice_cap,
 				      sizeof(w->notices[0]));
