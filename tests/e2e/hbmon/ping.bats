@@ -117,6 +117,23 @@ has_running()
 	has_running 1
 }
 
+@test "hbmon: a rid that is used again names a new run" {
+	start
+	curl -fsS "$url/0?rid=a" "$url/0?rid=b" "$url/1?rid=a"
+	wait_until 10 has backup down exit:1
+	# Neither a retry nor a start that was overtaken by its end is a new run.
+	curl -fsS "$url/0?rid=b" "$url/start?rid=b"
+	has_running 0
+	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:1 ]
+	for status in 0 2 0 3; do
+		curl -fsS "$url/start?rid=c" "$url/start?rid=c"
+		has_running 1
+		curl -fsS "$url/$status?rid=c"
+		has_running 0
+	done
+	wait_until 10 has backup down exit:3
+}
+
 @test "hbmon: a flood of pings is refused, and does not affect another job" {
 	local other
 

@@ -1,0 +1,44 @@
+/*
+ * Finds the run that a ping with a rid belongs to. The ID of a rid's first run is a hash of the
+ * rid, and each later run changes only the low bits of that ID.
+ */
+#include "engine/hbmon/job/job_rid.h"
+
+#include "engine/hbmon/job/job_tracker.h"
+
+#include "base/banned.h"
+
+enum {
+	PING_RETRY_MS = 30000, /* for this long after a run's end, its pings may arrive again */
+	RID_USE_MASK = 0xfff /* the bits of a run's ID that differ between uses of one rid */
+};
+
+const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id)
+{
+	const struct job_run *last = NULL;
+
+	for (const struct job_run *run = h->runs; run < h->runs + h->count; run++) {
+		if ((run->id | RID_USE_MASK) != (id | RID_USE_MASK))
+			continue;
+		if (last == NULL || run->start_ms > last->start_ms)
+			last = run;
+	}
+	return last;
+}
+
+uint64_t job_rid_next_id(uint64_t id)
+{
+	return (id & ~(uint64_t)RID_USE_MASK) | ((id + 2) & RID_USE_MASK);
+}
+
+bool job_rid_is_reused(const struct job_ping *ping, const struct job_run *run, uint64_t now_ms)
+{
+	if (run->phase != JOB_ENDED)
+		return false;
+	if (now_ms > run->phase_ms + PING_RETRY_MS)
+		return true;
+	/* If the run has no start of its own, then its end has overtaken this ping. */
+	if (ping->kind == JOB_PING_START)
+		return run->start_ms < run->phase_ms;
+	return run->status == 0 && ping->status != 0;
+}
