@@ -182,3 +182,42 @@ is_second_after()
 	tpc-coord run --log log --timeout 100 plan
 	[ "$(pg 'table note order by 1' | xargs)" = '1 1 2' ]
 }
+
+is_waiting_for_lock()
+{
+	[ "$(pg 'select count(*) from pg_locks where not granted')" = 1 ]
+}
+
+# awaits_reply PID: succeed if this client has connected, and is blocked.
+awaits_reply()
+{
+	[[ $(find "/proc/$1/fd" -lname 'socket:*') && $(<"/proc/$1/stat") == *') S '* ]]
+}
+
+@test "tpc-coord: execs that wait for another participant keep their own parameters and rows" {
+	local clients=()
+
+	sqlite3 db 'create table note(body text)'
+	printf '%s\n' ':v text' "first $pg_address" 'second sqlite:db' >plan
+	start_serve --log log
+	tpc-coord begin --log log --id t --timeout 10m --lock-timeout 0 plan
+	pg "begin; lock table note; prepare transaction 'blocker'"
+	tpc-coord exec --log log t first "insert into note values ('x')" 3>&- 4>&- &
+	clients+=("$!")
+	wait_until 60 is_waiting_for_lock
+	for value in a b; do
+		tpc-coord exec --log log -v "v=$value" t second \
+			'insert into note values (:v); select :v;' >"$value" 3>&- 4>&- &
+		clients+=("$!")
+		wait_until 60 awaits_reply "$!"
+	done
+	run -66 tpc-coord exec --log log t absent 'select 1' # the server has read the others
+	pg "rollback prepared 'blocker'"
+	for client in "${clients[@]}"; do
+		assert_job_status "$client" 0
+	done
+	tpc-coord commit --log log t
+	run -0 sqlite3 db 'select body from note order by body'
+	assert_output_is $'a\nb'
+	[[ $(<a) == a && $(<b) == b ]]
+}

@@ -88,7 +88,7 @@ void transaction_commit(struct transaction *t);
 /*
  * Send more work to the named participant. Return 0, or discard the work and return:
  * - -ENOENT if there is no such participant;
- * - -EBUSY if the participant is busy, so the caller should retry after the next change;
+ * - -EBUSY if its earlier work is unfinished, so the caller should retry after the next change;
  * - -EINVAL if the commit or abort has begun;
  * - an error of branch_check_work.
  * err is set except for -EBUSY. The work is copied.
