@@ -122,6 +122,13 @@ static void on_change(void *arg, struct transaction *t)
 
 /* --- Metrics. */
 
+/* Only the pool knows that a participant has the branches of a log that this one has replaced. */
+static bool is_log_stale(const struct serve_context *s)
+{
+	return decision_log_is_stale(s->coordinator->log) ||
+	       participant_pool_log_is_stale(s->coordinator->participants);
+}
+
 static void write_metrics(void *arg, struct metrics_writer *w)
 {
 	const struct serve_context *s = arg;
@@ -139,8 +146,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_histogram(w, "log_fsync_duration_seconds", "Time taken to sync the decision log.",
 			  decision_log_syncs(s->coordinator->log));
 	metrics_gauge(w, "log_failed", "Whether the log is unusable for new transactions.",
-		      decision_log_error(s->coordinator->log) < 0 ||
-			      decision_log_is_stale(s->coordinator->log));
+		      decision_log_error(s->coordinator->log) < 0 || is_log_stale(s));
 	store_health_write_metrics(s->store_health, w);
 	recovery_metrics_write(&m, w);
 	metrics_tls_expiry(w, s->expiry);
@@ -158,8 +164,8 @@ static const char *why_not_ready(void *arg)
 		return "shutting down";
 	if (decision_log_error(s->coordinator->log) < 0)
 		return "cannot write the log";
-	if (decision_log_is_stale(s->coordinator->log))
-		return "the log is an old copy";
+	if (is_log_stale(s))
+		return "the log was lost or replaced by an old copy";
 	expired = common_why_expired(c->store, c->tls, &s->expiry);
 	return expired != NULL ? expired : store_health_why_not_ready(s->store_health);
 }

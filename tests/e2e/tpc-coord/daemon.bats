@@ -156,6 +156,24 @@ write_mixed_plan()
 	assert_output_is $'x\tcommitted\t-'
 }
 
+@test "tpc-coord: a recover that is interrupted while it looks for orphans does not succeed" {
+	tpc-coord run --log log plan
+	printf '%s\n' '#!/bin/sh' 'touch hung' 'exec tail -f /dev/null' >other
+	tpc-coord recover --log log --timeout 1h 3>&- 4>&- &
+	wait_until 60 test -e hung
+	kill "$!"
+	assert_job_status "$!" 75
+}
+
+@test "tpc-coord: serve is not ready once it has found the branches of a lost log" {
+	leave_pending
+	rm -r log
+	start serve
+	run -1 tpc-coord begin --log log plan
+	exports 'log_failed 1'
+	run -22 curl -sf -m 30 "http://$metrics/readyz"
+}
+
 @test "tpc-coord: serve reports in-doubt and mixed transactions, and logs who forgets one" {
 	leave_pending
 	hang_commit
