@@ -389,6 +389,15 @@ hint: choose another location with --state FILE"
 	cmp SUMS old
 }
 
+@test "ckcheck update: a new archive does not overwrite a file with the name of its state" {
+	mkdir tree
+	echo a >tree/a
+	echo memory >vm.state
+	run -64 ckcheck update vm tree
+	[ "$(cat vm.state)" = memory ]
+	ckcheck update --state other vm tree
+}
+
 @test "ckcheck update: refuses a manifest with any entry that it cannot rewrite" {
 	mkdir d
 	echo a >d/a

@@ -177,7 +177,8 @@ int sidecars_check_state(const char *path, const char *head)
 	}
 	if (n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head)))
 		return 0;
-	log_error("cannot use %s for --state: it exists and is not a state file", path);
+	log_error_hint(LOG_TEXT("cannot use %s: it exists and is not a state file", path),
+		       "choose another location with --state FILE");
 	return -EEXIST;
 }
 

@@ -78,7 +78,7 @@ bool sidecars_is_temporary(const char *name);
 bool sidecars_has(const struct sidecars *o, const struct stat *st);
 
 /*
- * Return 0 if the file named by --state is missing or empty, or starts with `head` (at most 16
+ * Return 0 if the file for the state is missing or empty, or starts with `head` (at most 16
  * bytes). Also return 0 if access is refused, which loading the state reports. Otherwise log an
  * error, and return -EEXIST or the error of the read.
  */
