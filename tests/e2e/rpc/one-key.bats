@@ -151,3 +151,24 @@ start_blocked()
 	run -0 use call k a /dev/null
 	assert_run_count 2
 }
+
+@test "rpc: a drain refuses a call that waits for a queued job with its key" {
+	mkfifo hold
+	offer work "sh -c 'echo run >>runs; test -e go || cat hold'" 'concurrency = 1'
+	serve
+	rpc call --detach --no-input "$server" work
+	job=$(rpc call --detach --no-input --id k "$server" work)
+	{ rpc call --no-input -r 0 --id k "$server" work || echo $? >status; } 3>&- &
+	wait_until 30 has_count waiting 1
+	kill "$served"
+	log_has 'audit: drain'
+	: >hold
+	touch go
+	wait_until 30 test -s status
+	[ "$(cat status)" = 75 ]
+	wait "$served"
+	start_server --listen "$server" --insecure --config server0.conf
+	rpc call --no-input --id k "$server" work
+	rpc attach "$server" "$job"
+	assert_run_count 2
+}

@@ -195,6 +195,18 @@ static void free_watch(struct job_watch *w)
 	mem_free(w);
 }
 
+/* Return whether a submitter waits for the end of a job that only the next server will start. */
+static bool is_stranded(const struct job_watch *w)
+{
+	const struct live_job *j = w->job;
+
+	if (!w->table->is_draining || j == NULL || j->phase != JOB_PHASE_WAITING)
+		return false;
+	if (w->calls.on_refused == NULL)
+		return false; /* a follower does not delay the exit, and reconnects */
+	return !j->record.is_call && !j->record.is_direct;
+}
+
 bool job_watch_advance_all(struct job_table *t)
 {
 	bool is_awaited = false;
@@ -202,6 +214,11 @@ bool job_watch_advance_all(struct job_table *t)
 	for (struct job_watch *next, *w = t->watches; w != NULL; w = next) {
 		if (!w->is_released && w->awaits_acceptance)
 			answer(w);
+		if (!w->is_released && is_stranded(w)) {
+			w->is_released = true;
+			w->calls.on_refused(w->calls.arg,
+					    &(struct call_refused){ .why = CALL_LEAVING });
+		}
 		if (!w->is_released && !w->awaits_acceptance && !w->is_paused &&
 		    (w->calls.on_output == NULL || deliver(w)) && w->job == NULL && !w->is_released)
 			end(w);
