@@ -172,3 +172,16 @@ start_blocked()
 	rpc attach "$server" "$job"
 	assert_run_count 2
 }
+
+@test "rpc jobs: a list that lacks a damaged record is not a success" {
+	start
+	use job first a /dev/null
+	use job second a /dev/null
+	stop_server
+	sqlite3 state/jobs.db "UPDATE jobs SET record = x'0000000000' WHERE seq = 2"
+	start_server --listen "$server" --insecure --config server0.conf
+	run_tool rpc jobs "$server"
+	assert_status 74
+	assert_output_has exited
+	assert_stderr_has 'the server cannot read some of their records'
+}

@@ -34,6 +34,7 @@ struct job_query {
 	uint64_t described; /* JOB frames in the current response */
 	bool was_sent, was_lost;
 	bool is_persistent; /* it reconnects until the deadline */
+	bool has_gap; /* the server has left unreadable jobs out of a page of the list */
 	struct err why; /* the last failure */
 };
 
@@ -53,6 +54,14 @@ static void finish(struct job_query *q, enum exit_code code)
 						     .was_lost = q->was_lost,
 						     .why = q->failures > 0 ? q->why.text : "",
 						     .hint = q->failures > 0 ? q->why.hint : "" });
+}
+
+static void finish_incomplete(struct job_query *q)
+{
+	q->failures++;
+	(void)err_set_hinted(&q->why, 0, "the server cannot read some of their records",
+			     "see the server's log");
+	finish(q, EXIT_IO);
 }
 
 static void set_id(struct job_query *q, struct span id)
@@ -112,8 +121,12 @@ static void on_end(void *arg, const struct call_result *result)
 
 	if (result->outcome == CALL_COMPLETED) {
 		q->failures = 0;
+		if (result->end.code != 0)
+			q->has_gap = true;
 		if (q->request.action == CALL_JOB_LIST && q->described >= CALL_JOBS_PER_PAGE)
 			loop_timer_set(q->retry_timer, now_ms);
+		else if (q->has_gap)
+			finish_incomplete(q);
 		else
 			finish(q, EXIT_YES);
 		return;

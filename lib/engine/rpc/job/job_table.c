@@ -374,31 +374,39 @@ bool job_table_find(struct job_table *t, const struct caller *caller, struct spa
 	return true;
 }
 
-bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
-		    job_visit_fn *visit, void *arg)
+int job_table_list(struct job_table *t, const struct caller *caller, struct span after,
+		   job_visit_fn *visit, void *arg)
 {
 	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
 			   "ORDER BY seq DESC";
 	struct stored_job record;
 	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
 						       : INT64_MAX };
-	bool is_operator = caller->is_admin;
+	bool is_operator = caller->is_admin, has_gap = false;
+	int r;
 
 	if (row.number == 0)
-		return false;
+		return -ENOENT;
 	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
 		is_operator = is_operator || method_has_operator(m, caller);
-	while (job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
-			  caller->name) == 0) {
-		if (job_store_decode(t, 0, &row, &record) < 0 ||
-		    !is_visible(t, &record.info, caller))
+	while ((r = job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
+			       caller->name)) == 0) {
+		if (job_store_decode(t, 0, &row, &record) < 0) {
+			has_gap = true;
+			continue;
+		}
+		if (!is_visible(t, &record.info, caller))
 			continue;
 		update_record(t, &record);
 		if (!visit(arg, &record.info))
 			break;
 	}
 	buf_release(&row.bytes);
-	return true;
+	if (r < 0 && r != -ENOENT) {
+		job_store_warn(t, "cannot read the database", r);
+		return -EIO;
+	}
+	return has_gap ? -EIO : 0;
 }
 
 int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)

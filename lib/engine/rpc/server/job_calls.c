@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/exit.h"
 #include "base/mem.h"
 #include "collections/list.h"
 #include "engine/rpc/job/job_table.h"
@@ -87,9 +88,9 @@ static void refuse_with(struct job_call *call, enum call_refusal why, const char
 	refuse(call, &(struct call_refused){ .why = why, .text = span_str(text) });
 }
 
-static void succeed(struct job_call *call)
+static void end_with(struct job_call *call, uint8_t code)
 {
-	call_write_end(queue_of(call), call->number, &(struct call_end){ .code = 0 });
+	call_write_end(queue_of(call), call->number, &(struct call_end){ .code = code });
 	free_call(call);
 }
 
@@ -283,12 +284,13 @@ static bool add_to_page(void *arg, const struct job_info *job)
 static void list(struct job_call *call, struct span after)
 {
 	struct page page = { .call = call };
+	int r = job_table_list(call->owner->server->jobs, call->owner->caller, after, add_to_page,
+			       &page);
 
-	if (!job_table_list(call->owner->server->jobs, call->owner->caller, after, add_to_page,
-			    &page))
+	if (r == -ENOENT)
 		refuse_with(call, CALL_NO_JOB, "");
 	else
-		succeed(call);
+		end_with(call, r == 0 ? EXIT_YES : EXIT_IO);
 }
 
 /* --- Following and canceling. */
@@ -315,7 +317,7 @@ static void on_job_end(void *arg, const struct job_info *job)
 
 	call->watch = NULL;
 	describe(call, job, job->output_bytes);
-	succeed(call);
+	end_with(call, EXIT_YES);
 }
 
 static void follow(struct job_call *call, const struct job_info *job, uint64_t offset,
@@ -399,7 +401,7 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 		resolve(call, &job, bytes == 0);
 	} else {
 		describe(call, &job, 0);
-		succeed(call);
+		end_with(call, EXIT_YES);
 	}
 }
 
