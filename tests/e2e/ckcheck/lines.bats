@@ -217,6 +217,10 @@ make_collision()
 	ckcheck update S tree
 	ckcheck sum -r -o S tree
 	[ ! -e S.state ]
+	ckcheck update S tree
+	printf X | dd of=S.state conv=notrunc status=none
+	ckcheck sum -r -o S tree
+	[ ! -e S.state ]
 }
 
 @test "ckcheck check -z: the first read from a pipe may end after a newline in a name" {
