@@ -206,3 +206,15 @@ damage()
 	done
 	((code == 0 && mixed > 0))
 }
+
+@test "ckcheck: repair treats each copy of a parity set as a set of its own" {
+	mkdir first
+	seq 9 >first/a
+	seq 99 >first/b
+	ckcheck parity -C first -o p -o q a b
+	cp -a first second
+	rm second/b
+	run -0 --separate-stderr ckcheck repair first/p ./first/q second/p second/q
+	cmp first/b second/b
+	[ "${#lines[@]}" = 8 ]
+}
