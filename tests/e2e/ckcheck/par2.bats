@@ -492,3 +492,9 @@ harm()
 	ckcheck repair set.par2
 	[ "$(stat -c %a secret)" = 600 ]
 }
+
+@test "ckcheck: protect refuses files that need larger blocks than check can read" {
+	truncate -s 1T part{1..33} || skip 'the file system has no large sparse files'
+	run -64 --separate-stderr timeout 20 ckcheck protect -o set.par2 part*
+	assert_stderr_has 'too large for one set'
+}

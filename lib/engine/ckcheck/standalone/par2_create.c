@@ -176,6 +176,7 @@ static uint64_t count_slices(const struct par2_set *set, uint64_t slice_size)
 /*
  * Choose a slice size that gives about BLOCKS slices. Reduce it while padding would add more than
  * an eighth to the data, as with many small files, and increase it to stay within PAR2_SLICES_MAX.
+ * The result never exceeds what a reader accepts.
  */
 static uint64_t choose_slice_size(const struct protect *p)
 {
@@ -191,7 +192,7 @@ static uint64_t choose_slice_size(const struct protect *p)
 	}
 	while (count_slices(p->set, size) > PAR2_SLICES_MAX)
 		size *= 2;
-	return size;
+	return size < LIMIT_PAR2_SLICE_BYTES ? size : LIMIT_PAR2_SLICE_BYTES;
 }
 
 /* Set the slice size and allocate the slices. Return false, after logging, if it is invalid. */
@@ -201,6 +202,11 @@ static bool split_into_slices(struct protect *p)
 
 	if (size % 4 != 0) {
 		log_error("--block-size: not a multiple of 4");
+		return false;
+	}
+	if (count_slices(p->set, LIMIT_PAR2_SLICE_BYTES) > PAR2_SLICES_MAX) {
+		log_error_hint("the files are too large for one set",
+			       "divide them among several sets");
 		return false;
 	}
 	if (size == 0)
