@@ -252,4 +252,6 @@ listed()
 			'mount --bind ../top . && ckcheck check -r "$1"' sh "$path"
 		assert_stderr_has 'leads to a directory that has no path here'
 	done
+	run -77 --separate-stderr unshare -m sh -c \
+		'mount --bind ../top . && env -C "$1" ckcheck check -r .' sh "/proc/$BASHPID/cwd"
 }

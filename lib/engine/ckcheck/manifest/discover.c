@@ -461,6 +461,18 @@ static int accept_component(void *arg, const struct safe_path_component *c, stru
 	return 0;
 }
 
+/*
+ * Return whether realpath would name another directory, because the operand or the working
+ * directory was reached through a link such as /proc/PID/root of a container.
+ */
+static bool is_in_container(const char *path, struct err *err)
+{
+	if (safe_path_visit(path, accept_component, NULL, err) == -EACCES)
+		return true;
+	return path[0] != '/' &&
+	       safe_path_visit("/proc/self/cwd", accept_component, NULL, err) == -EACCES;
+}
+
 static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
@@ -484,8 +496,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 			add_path(s->found, span_str(path), NULL);
 		return EXIT_YES;
 	}
-	/* Unlike realpath, the walk refuses a link such as /proc/PID/root of a container. */
-	if (safe_path_visit(path, accept_component, NULL, &err) == -EACCES) {
+	if (is_in_container(path, &err)) {
 		log_error_cause(&err, "%s", path);
 		return EXIT_DENIED;
 	}
