@@ -187,8 +187,9 @@ int parity_read(struct parity_set *set, struct span table, struct err *err)
 	set->block_size = wire_u64(&w);
 	data_count = wire_u8(&w);
 	parity_count = wire_u8(&w);
-	is_good = wire_error(&w) == 0 && set->block_size >= PARITY_BLOCK_BYTES && data_count > 0 &&
-		  parity_count > 0 && parity_count <= PARITY_SUMS_MAX;
+	is_good = wire_error(&w) == 0 && set->block_size >= PARITY_BLOCK_BYTES &&
+		  set->block_size % 2 == 0 && data_count > 0 && parity_count > 0 &&
+		  parity_count <= PARITY_SUMS_MAX;
 	while (is_good && set->data_count < data_count)
 		is_good = read_file(set, &w, false);
 	while (is_good && set->parity_count < parity_count)

@@ -46,6 +46,24 @@ static void test_parity__a_table_round_trips(void **state)
 	buf_release(&table);
 }
 
+static void test_parity__an_odd_block_size_is_rejected(void **state)
+{
+	struct buf table = BUF_INIT(TABLE_BYTES_MAX);
+	struct parity_set *set = parity_new();
+	struct err err;
+
+	(void)state;
+	set->block_size = PARITY_BLOCK_BYTES + 1;
+	parity_add(set, SPAN_LITERAL("a"), 2, false);
+	parity_add(set, SPAN_LITERAL("p"), 2, true);
+	assert_int_equal(parity_write(set, &table), 0);
+	parity_free(set);
+	set = parity_new();
+	assert_int_equal(parity_read(set, buf_span(&table), &err), -EBADMSG);
+	parity_free(set);
+	buf_release(&table);
+}
+
 static void test_parity__escaping_names_and_truncated_tables_are_rejected(void **state)
 {
 	static const char *const names[] = { "/etc/passwd", "../x", "a/../../x", "./a" };
