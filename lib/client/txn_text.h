@@ -14,8 +14,8 @@
  * get, del, get-prefix or del-prefix followed by a key.
  *
  * Fields are separated by tabs if the line contains one, and otherwise by spaces. The last field
- * extends to the end of the line. The escapes are \t, \n, \r and \\. Empty lines and lines that
- * start with # are ignored.
+ * extends to the end of the line. The escapes are \t, \n, \r and \\. Indentation, empty lines and
+ * lines that start with # are ignored.
  */
 #ifndef CLIENT_TXN_TEXT_H
 #define CLIENT_TXN_TEXT_H

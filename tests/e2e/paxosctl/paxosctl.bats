@@ -175,6 +175,16 @@ transactions()
 	on_each_store transactions
 }
 
+@test "paxosctl: a transaction may be indented with tabs" {
+	local store=local:$BATS_TEST_TMPDIR/store.db
+
+	paxosctl put -s "$store" owner first
+	printf '\tif absent owner\nput owner second\nelse\n\tput\tloser\tsecond\n' >claim
+	run -1 paxosctl txn -s "$store" claim
+	[ "$(paxosctl get -s "$store" owner)" = first ]
+	[ "$(paxosctl get -s "$store" loser)" = second ]
+}
+
 @test "paxosctl: a malformed transaction is refused locally, with its line number" {
 	while IFS='|' read -r text why; do
 		run -65 --separate-stderr paxosctl txn <<<"${text//;/$'\n'}"
@@ -186,6 +196,7 @@ transactions()
 		if rev a = x;get a|line 1: not a number:  x
 		get a;if absent b|line 2: conditions must precede operations
 		get a;else;else|line 3: duplicate else
+		get a;else put b 1|line 2: else must be on a line of its own
 		put a \q|line 1: invalid escape sequence
 		get|line 1: missing key
 		# nothing|the transaction has no operations
