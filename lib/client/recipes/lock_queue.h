@@ -58,7 +58,11 @@ enum lock_mode {
 enum lock_kind {
 	LOCK_RUNS, /* a process, which watches for a request to release the lock */
 	LOCK_KEPT, /* nothing: the lease expires or is revoked externally */
-	LOCK_OUTLASTS, /* as LOCK_RUNS, but the process continues if its lease expires */
+	/*
+	 * As LOCK_RUNS, but the process continues if its lease expires. A request to release the
+	 * lock writes the entry again, and keeps this kind.
+	 */
+	LOCK_OUTLASTS,
 	LOCK_BROKEN, /* a process that has been asked to release the lock */
 	LOCK_STUCK /* a process that cannot terminate the processes named in `command` */
 };

@@ -85,7 +85,9 @@ static enum exit_code find_holder(struct break_context *b, const char *name, uin
 		b->lease = entries[i].lease;
 		b->kind = entries[i].kind;
 		note_if_stuck(b, &entries[i]);
-		entries[i].kind = LOCK_BROKEN;
+		/* A later break must still see that an expiry does not end this holder. */
+		if (entries[i].kind != LOCK_OUTLASTS)
+			entries[i].kind = LOCK_BROKEN;
 		buf_reset(&b->key);
 		buf_reset(&b->value);
 		lock_entry_write(&entries[i], &b->value);
@@ -212,7 +214,10 @@ static enum store_result break_holder(struct break_context *b)
 		result = read_expiry(b);
 	if (result == STORE_DONE)
 		result = notify_holder(b);
-	/* A refusal means that the holder has just released the lock. */
+	if (result == STORE_REFUSED && b->reply.error != KV_OK &&
+	    b->reply.error != KV_ERR_LEASE_NOT_FOUND)
+		return result; /* the holder was not notified, as when the store is full */
+	/* Any other refusal means that the holder has just released the lock. */
 	if (result == STORE_DONE || result == STORE_REFUSED)
 		result = wait_for_end(b);
 	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS || clock_now_ms() < b->expiry_ms)

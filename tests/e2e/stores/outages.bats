@@ -269,3 +269,33 @@ lapse_lock()
 	kill -CONT "$holder"
 	[ "$status" = 1 ] || assert_status 120 # on a slow host, the lock has expired first
 }
+
+@test "outages: an interrupted break does not hide --keep-running from the next one" {
+	any_store_start redis
+	dlock --store-timeout 60s -T 60s --keep-running cut-off -- "${job[@]}" 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+	kill -STOP "$holder"
+	version_is() { [ "$(paxosctl get --json --prefix holdfast/lock/ | jq .version)" = "$1" ]; }
+	dlock break -t 60s cut-off 3>&- &
+	wait_until 60 version_is 2
+	kill "$!"
+	# The third field is the kind of the holder, from which each break learns of the option.
+	kind=$(paxosctl get --json --prefix holdfast/lock/ | jq -r .value | cut -f 3)
+	kill -CONT "$holder"
+	assert_job_status "$holder" 121
+	[ "$kind" = 2 ]
+}
+
+@test "outages: break fails if a full store refuses its request" {
+	start_store paxosd --quota 1M
+	export HOLDFAST_STORE=$store_url
+	dlock --store-timeout 60s -T 1h full -- "${job[@]}" 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+	head -c 600000 /dev/zero >large
+	while paxosctl put -t 60s "large$((n += 1))" <large; do :; done
+	run -69 timeout 20 dlock break -t 60s full
+	assert_output_has 'database space exceeded'
+	finish_job "$holder"
+}
