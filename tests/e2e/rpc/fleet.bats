@@ -211,6 +211,24 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	[ "$(cd results && echo *)" = 'unix:a.err unix:a.out unix:a.status' ]
 }
 
+@test "rpc fleet: a truncated replay is reported, and the complete output is kept" {
+	start_hosts a --state-dir state --job-output-max 1K
+	echo 'seq 100000' >a.sh
+	rpc fleet --id k --output-dir results hosts work >/dev/null
+	for _ in 1 2; do
+		run_tool rpc fleet --id k --output-dir results hosts work
+		seq 100000 | cmp - results/unix:a.out.old
+		[ "$(<results/unix:a.status)" = $'succeeded\t0\toutput truncated' ]
+		assert_status 74
+	done
+
+	echo 'echo 123456' >a.sh
+	run -0 rpc fleet --id small --output-dir results hosts work
+	[ ! -e results/unix:a.out.old ]
+	run -0 rpc fleet --id small --max-file-size 4 --output-dir results hosts work
+	[ "$(<results/unix:a.out.old)" = 123456 ]
+}
+
 @test "rpc fleet: every host gets the input, and a key is refused if the input changes" {
 	start_hosts 'a b'
 	echo cksum >all.sh

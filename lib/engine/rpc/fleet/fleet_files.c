@@ -117,7 +117,8 @@ static int has_file(int dir_fd, const char *host, const char *suffix, struct err
 
 /*
  * Rename a host's files to their old names. If old files still exist, the run that left the others
- * got no result, so the old ones are kept instead. Standard output marks a set, and moves last.
+ * got no complete result, so the old ones are kept instead. Standard output marks a set, and moves
+ * last.
  */
 static int set_aside(int dir_fd, const char *host, struct err *err)
 {
@@ -185,20 +186,22 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 		       struct err *err)
 {
 	char line[2 * LIMIT_ERR_BYTES], code[16] = "-";
+	bool is_truncated = f->is_truncated || h->is_truncated;
+	/* The old files may be the only complete copy of the output that was replayed. */
+	bool is_partial_replay = h->is_replayed && is_truncated;
 	int fd, closed, r = fleet_files_close(f, err);
 
 	if (r == 0 && f->sizes[0] + f->sizes[1] == 0 && !h->has_exited)
 		r = remove_files(dir_fd, h->name, suffixes, err);
-	if (r == 0 && h->has_exited)
+	if (r == 0 && h->has_exited && !is_partial_replay)
 		r = remove_files(dir_fd, h->name, old_suffixes, err);
 	if (r < 0)
 		return r;
 	if (h->has_exited)
 		(void)snprintf(code, sizeof(code), "%u", (unsigned)h->code);
 	(void)snprintf(line, sizeof(line), "%s\t%s\t%s%s%s\n", fleet_host_state_name(h->state),
-		       code, h->reason.text,
-		       f->is_truncated && h->reason.text[0] != '\0' ? "; " : "",
-		       f->is_truncated ? "output truncated" : "");
+		       code, h->reason.text, is_truncated && h->reason.text[0] != '\0' ? "; " : "",
+		       is_truncated ? "output truncated" : "");
 	fd = create_file(dir_fd, h->name, suffixes[2], err);
 	if (fd < 0)
 		return fd;

@@ -7,8 +7,8 @@
  *	NAME.status	the state, the exit status or "-", and the reason, separated by tabs
  *
  * The files of an earlier run are renamed with the additional suffix .old, and are kept until the
- * command exits on that host again. A file without that suffix is therefore always from the latest
- * run that listed the host.
+ * command exits on that host again, or its output is replayed in full. A file without that suffix
+ * is therefore always from the latest run that listed the host.
  *
  * Functions that return int return a negative errno on failure.
  */
