@@ -311,6 +311,12 @@ load ../../lib/hbmon
 	assert_status 64
 }
 
+@test "hbmon: --sd-notify does not pass its own WATCHDOG_PID to the command" {
+	watch
+	WATCHDOG_USEC=60000000 WATCHDOG_PID=1 hbmon send -n web --sd-notify "$monitor" -- env >seen
+	[ "$(grep ^WATCHDOG_ seen)" = WATCHDOG_USEC=60000000 ]
+}
+
 @test "hbmon: --sd-notify forwards only the lines that describe the command's state" {
 	watch
 	cat >manager.py <<-'END'

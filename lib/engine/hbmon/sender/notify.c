@@ -50,7 +50,7 @@ struct notify {
 	bool is_ready, is_hung, is_stopping;
 	bool has_watchdog; /* a period was specified, or the command has sent WATCHDOG=1 */
 	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
-	struct child_variable variables[3]; /* includes the terminator */
+	struct child_variable variables[4]; /* includes the terminator */
 };
 
 /* This needs no /proc. The ID is 0 for a process outside this PID namespace. */
@@ -243,6 +243,8 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 	(void)snprintf(n->period, sizeof(n->period), "%" PRIu64, n->watchdog_us);
 	n->variables[0] = (struct child_variable){ "NOTIFY_SOCKET", n->name };
 	n->variables[1] = (struct child_variable){ "WATCHDOG_USEC", n->period };
+	/* libsystemd disables the watchdog if this variable names another process. */
+	n->variables[2] = (struct child_variable){ "WATCHDOG_PID", NULL };
 	r = open_socket(n);
 	if (r == 0)
 		n->poll = loop_poll_new(config->loop, n->fd, on_message, n);

@@ -36,8 +36,8 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 	__attribute__((warn_unused_result));
 
 /*
- * Return NOTIFY_SOCKET and WATCHDOG_USEC for the command's environment. They are valid until n is
- * freed.
+ * Return NOTIFY_SOCKET and WATCHDOG_USEC for the command's environment, and an entry that removes
+ * WATCHDOG_PID. They are valid until n is freed.
  */
 const struct child_variable *notify_variables(const struct notify *n);
 
