@@ -21,6 +21,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
+#include "process/child_run.h"
 #include "process/reap.h"
 
 #include "base/banned.h"
@@ -200,9 +201,13 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error_cause(&failure.detail, "%s", p.shown);
 		p.code = tls_options_exit(r);
 	} else {
+		sigset_t termination = child_termination_signals();
+
 		reap_adopt_orphans();
 		loop_signal(p.loop, SIGTERM, on_signal, &p);
 		loop_signal(p.loop, SIGINT, on_signal, &p);
+		if (sigismember(&termination, SIGHUP) == 1) /* it stays ignored under nohup */
+			loop_signal(p.loop, SIGHUP, on_signal, &p);
 		p.due_ms = loop_now_ms(p.loop);
 		loop_timer_set(p.timer, p.due_ms);
 		(void)loop_run(p.loop);

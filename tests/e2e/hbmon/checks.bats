@@ -179,6 +179,22 @@ last_request()
 	assert_output_has '1 of 2 addresses failed: 192.0.2.1:80: connection refused'
 }
 
+@test "hbmon probe: SIGHUP terminates the running check" {
+	local prober code=0
+
+	env --default-signal=HUP hbmon probe --once -t 60 "exec:echo \$\$ >check; exec sleep 60" \
+		>result 3>&- 4>&- &
+	prober=$!
+	pids+=("$prober")
+	wait_until 60 test -s check
+	pids+=("$(<check)")
+	kill -HUP "$prober"
+	wait "$prober" || code=$?
+	[ "$code" = 3 ]
+	grep -q interrupted result
+	wait_until 30 sh -c "! grep -qs '^State:.[^Z]' /proc/$(<check)/status"
+}
+
 # start_prober URL: start a single check in the background, and set prober to its process ID.
 start_prober()
 {
