@@ -66,6 +66,7 @@ struct summary {
 
 static void count(struct summary *s, const struct status_line *line)
 {
+	struct span name = line->field[STATUS_NAME];
 	enum health health = health_parse(line->field[STATUS_HEALTH]);
 	bool is_warning = span_equal(line->field[STATUS_SEVERITY],
 				     span_str(severity_names[SEVERITY_WARNING]));
@@ -80,11 +81,13 @@ static void count(struct summary *s, const struct status_line *line)
 	s->level = health_worse_level(s->level, level);
 	if (level == NAGIOS_OK)
 		return;
-	s->has_more = s->has_more || line->field[STATUS_NAME].len + 2 > buf_left(&s->names);
+	s->has_more = s->has_more || name.len + 2 > buf_left(&s->names);
 	if (s->has_more)
 		return;
 	buf_add_str(&s->names, s->names.size == 0 ? ": " : " ");
-	buf_add(&s->names, line->field[STATUS_NAME]);
+	/* A "|" would introduce the performance data. */
+	for (size_t i = 0; i < name.len; i++)
+		buf_add_char(&s->names, name.data[i] == '|' ? '?' : (char)name.data[i]);
 }
 
 static void print_field(struct row *row, const struct status_line *line, enum status_field field)

@@ -141,6 +141,14 @@ start_probe()
 	assert_output_has 'HBMON UNKNOWN - 0 up'
 }
 
+@test "hbmon: a name cannot start the performance data of status --exit-code" {
+	watch
+	run -1 hbmon send -n 'a|b' "$monitor" -- false
+	wait_until 60 grep -q down events
+	run -2 hbmon status --listen "$monitor" --exit-code
+	assert_output_has ': a?b'
+}
+
 @test "hbmon: a command that fails to start is down, once, and is never up" {
 	watch
 	hbmon send -n web "$monitor" -- true
