@@ -125,6 +125,30 @@ start_with_users()
 	[ "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" = 1002 ]
 }
 
+@test "paxosctl restore: --raise continues after a key of the maximum size" {
+	start --data old
+	dcount next invoice
+	paxosctl put "holdfast-ns/a/$(head -c 65522 /dev/zero | tr '\0' k)" v
+	# The successor of this key is the end of the range of counters.
+	paxosctl put "holdfast/count/$(head -c 65521 /dev/zero | tr '\0' '\377')" v
+	paxosctl snapshot saved
+	finish
+	paxosctl restore --raise 100 saved new
+	start --data new
+	[ "$(dcount next invoice)" = 102 ]
+}
+
+@test "paxosctl restore: --raise advances a negative sequence" {
+	start --data old
+	dcount set -- invoice -500
+	[ "$(dcount next invoice)" = -499 ]
+	paxosctl snapshot saved
+	finish
+	paxosctl restore --raise 100 saved new
+	start --data new
+	[ "$(dcount next invoice)" = -398 ]
+}
+
 # restore_at DATE SOURCE DIR: restore with the clock at DATE, and set restored to the new revision.
 restore_at()
 {

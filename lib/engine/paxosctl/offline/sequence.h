@@ -16,8 +16,8 @@
 
 /*
  * Add `by` to every sequence, and store the number of sequences in *count_out. If `by` is 0, only
- * count them. Return 0, or -ERANGE if a sequence would exceed INT64_MAX; the sequences before it
- * then stay advanced.
+ * count them. `by` is at most INT64_MAX. Return 0, -ERANGE if a sequence would exceed INT64_MAX, or
+ * -EIO if the store refuses a read. After an error, the earlier sequences stay advanced.
  */
 int sequences_raise(struct kv *kv, uint64_t by, size_t *count_out, struct err *err)
 	__attribute__((warn_unused_result));
