@@ -92,13 +92,15 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	else if (is_proposal ? c->wait_ms != 0 : c->has_status != 0)
 		log_error("decide: --exit-code requires a value, and --wait cannot be used "
 			  "with one");
-	else if (c->has_status && operands.count == 2 && operands.items[1][0] == '\0')
-		log_error("decide: --exit-code refuses an empty value, with which every caller "
-			  "could win");
 	else if (common_read_key(&c->common, operands.items[0], false, &digits, &name) &&
 		 (operands.count == 1 || is_input ||
 		  common_read(&c->common, operands.items[1], &bytes, &value)))
 		code = is_input ? common_read_input(&c->common, &bytes, &value) : EXIT_YES;
+	if (code == EXIT_YES && c->has_status && value.len == 0) {
+		log_error("decide: --exit-code refuses an empty value, with which every caller "
+			  "could win");
+		code = EXIT_USAGE;
+	}
 	if (code == EXIT_YES) {
 		buf_add_str(&key, prefix);
 		buf_add(&key, name);

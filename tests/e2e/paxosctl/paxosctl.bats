@@ -474,6 +474,15 @@ one_is_down()
 	every_option_works paxosctl bench put --count 1
 }
 
+@test "paxosctl: decide --exit-code refuses an empty line as its input" {
+	export HOLDFAST_STORE=local:$PWD/store
+	run -64 paxosctl decide -e name - <<<''
+	run -64 paxosctl decide -e --input name <<<''
+	run -64 paxosctl decide -e -x 6e616d65 - <<<''
+	[ "$(paxosctl decide -e name - <<<good)" = good ]
+	paxosctl decide other - <<<''
+}
+
 @test "paxosctl: put and decide refuse the empty input that a failed command leaves" {
 	export HOLDFAST_STORE=local:$PWD/store
 	paxosctl put key good
