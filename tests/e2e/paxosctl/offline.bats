@@ -149,6 +149,20 @@ start_with_users()
 	[ "$(dcount next invoice)" = -398 ]
 }
 
+@test "paxosctl verify and restore: report a quarantine mark with its reason" {
+	save
+	paxosctl verify old
+	echo differs >old/quarantine
+	run -1 paxosctl verify old
+	[ "$output" = $'quarantine\tstore\t0\tquarantined: differs' ]
+	run -0 --separate-stderr paxosctl restore old new
+	assert_stderr_has 'old is quarantined, so its data may be wrong: differs'
+	paxosctl verify new
+	: >old/quarantine
+	run -1 paxosctl verify old
+	[ "$output" = $'quarantine\tstore\t0\tquarantined: unknown reason' ]
+}
+
 # restore_at DATE SOURCE DIR: restore with the clock at DATE, and set restored to the new revision.
 restore_at()
 {

@@ -1,6 +1,6 @@
 /*
- * Finds damage in a stopped member's data directory by reading the metadata, the member lists,
- * every snapshot, and then the log.
+ * Finds damage in a stopped member's data directory by reading the metadata, the quarantine mark,
+ * the member lists, every snapshot, and then the log.
  */
 #include "engine/paxosctl/offline/damage.h"
 
@@ -12,6 +12,7 @@
 #include "engine/paxosctl/offline/stopped_member.h"
 #include "replica/snapshot_load.h"
 #include "storage/mirrored_file.h"
+#include "storage/quarantine.h"
 #include "storage/snapshot_file.h"
 #include "storage/wal.h"
 
@@ -26,6 +27,18 @@ struct damage_search {
 	void *arg;
 	uint64_t snapshot; /* index of the newest intact snapshot, or 0 */
 };
+
+static int verify_quarantine(struct damage_search *search, const char *dir, struct err *err)
+{
+	struct buf reason = BUF_INIT(QUARANTINE_REASON_BYTES);
+	int r = quarantine_read(dir, &reason, err);
+
+	if (r > 0)
+		search->report(search->arg, "quarantine", "store", 0,
+			       ERR_TEXT("quarantined: %s", reason.data));
+	buf_release(&reason);
+	return r < 0 ? r : 0;
+}
 
 /*
  * Verify the member list and the incarnations. A restored member has neither file until its first
@@ -130,10 +143,12 @@ int damage_find(const char *dir, damage_fn *report, void *arg, struct err *err)
 	if (r == -EBADMSG) {
 		/* The log cannot be read without the metadata. */
 		report(arg, "meta", "copies", 2, "damaged or missing");
-		return 0;
+		return verify_quarantine(&l, dir, err);
 	}
 	if (r == 0 && directory.has_bad_copy)
 		report(arg, "meta", "copies", 1, "damaged, the other copy is whole");
+	if (r == 0)
+		r = verify_quarantine(&l, dir, err);
 	if (r == 0)
 		r = verify_lists(&l, dir, err);
 	if (r == 0) {

@@ -27,13 +27,13 @@
 #include "engine/paxosd/member/hints.h"
 #include "engine/paxosd/member/member_metrics.h"
 #include "engine/paxosd/member/progress.h"
-#include "engine/paxosd/member/quarantine.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
 #include "net/peer/peer.h"
 #include "os/log_queue.h"
 #include "os/random.h"
 #include "replica/replica.h"
+#include "storage/quarantine.h"
 
 #include "base/banned.h"
 
