@@ -483,6 +483,14 @@ one_is_down()
 	paxosctl decide other - <<<''
 }
 
+@test "paxosctl: hexadecimal input with a NUL byte is malformed" {
+	export HOLDFAST_STORE=local:$PWD/store
+	printf '41\0zz' >input
+	run -65 paxosctl put -x 6b <input
+	run -65 paxosctl decide -x 6b - <input
+	run -1 paxosctl get k
+}
+
 @test "paxosctl: put and decide refuse the empty input that a failed command leaves" {
 	export HOLDFAST_STORE=local:$PWD/store
 	paxosctl put key good
