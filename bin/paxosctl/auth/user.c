@@ -228,9 +228,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct user_config *c = given;
 	struct account a = { .common = &c->common, .config = c, .arena = ARENA_INIT, .out = out };
 
-	if ((c->role != NULL || c->allowed_prefix != NULL) &&
+	if ((c->has_no_password || c->role != NULL || c->allowed_prefix != NULL) &&
 	    strcmp(operands.items[0], "add") != 0) {
-		log_error("user: --role and --allow-prefix apply only to add");
+		log_error("user: --no-password, --role and --allow-prefix apply only to add");
 		return EXIT_USAGE;
 	}
 	return account_run(actions, &user_verb, &a, operands);

@@ -491,6 +491,12 @@ one_is_down()
 	run -1 paxosctl get k
 }
 
+@test "paxosctl: user passwd refuses --no-password" {
+	export HOLDFAST_STORE=local:$PWD/store
+	run -64 --separate-stderr paxosctl user passwd --no-password ann <<<secret
+	assert_stderr_has '--no-password, --role and --allow-prefix apply only to add'
+}
+
 @test "paxosctl: put and decide refuse the empty input that a failed command leaves" {
 	export HOLDFAST_STORE=local:$PWD/store
 	paxosctl put key good
