@@ -277,7 +277,7 @@ static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t
 static enum store_result accept_loss(struct store *s, struct err *err)
 {
 	struct database_client *c = as_client(s);
-	struct store_info info;
+	struct store_info info = { .revision = 0 };
 	enum store_result result = inspect(s, &info, err);
 
 	if (result != STORE_DONE)
