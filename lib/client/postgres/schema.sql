@@ -68,6 +68,8 @@ CREATE TABLE holdfast.head (
     standby_seen_at timestamptz -- when a standby was last seen, to within an hour
 );
 CREATE UNIQUE INDEX head_is_single ON holdfast.head ((true));
+-- A dump adds a NOT VALID constraint only after it has loaded the rows; see is_copy.
+ALTER TABLE holdfast.head ADD CONSTRAINT head_is_loaded CHECK (true) NOT VALID;
 INSERT INTO holdfast.head DEFAULT VALUES;
 
 -- A copy of head.started_at. An unlogged table survives a clean restart, but it is empty after a
@@ -842,13 +844,32 @@ EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported
     RETURN NULL;
 END $$;
 
--- Return the directory of the database and the OID of the head table. One of them changes when a
--- dump is restored or the database is copied, and neither changes with VACUUM FULL.
+-- Return the directory of the database and the OID of the head table. One of them changes when the
+-- store is restored or copied within a cluster, and neither changes with VACUUM FULL.
 CREATE FUNCTION holdfast.location() RETURNS text
 LANGUAGE sql STABLE AS $$
     SELECT concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
                   'holdfast.head'::regclass::oid)
 $$;
+
+-- Return whether the store has been restored or copied since the last write.
+--
+-- A new cluster that is set up like the old one assigns the same OIDs, so the location is not
+-- enough. A restore is also recognized by the order of its transactions: it creates the table, then
+-- loads the row, and then adds the constraint. A request writes the row after both the table and
+-- the constraint, and pg_upgrade keeps a row that is older than both.
+CREATE FUNCTION holdfast.is_copy(h holdfast.head) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF h.location IS NULL THEN
+        RETURN false; -- a new store
+    END IF;
+    RETURN h.location <> holdfast.location() OR EXISTS (
+        SELECT FROM holdfast.head, pg_attribute AS created, pg_constraint AS loaded
+        WHERE created.attrelid = 'holdfast.head'::regclass AND created.attname = 'revision'
+          AND loaded.conrelid = created.attrelid AND loaded.conname = 'head_is_loaded'
+          AND age(head.xmin) BETWEEN age(loaded.xmin) AND age(created.xmin));
+END $$;
 
 -- Return "CLUSTER/TIMELINE", or null. Every promotion starts a new timeline.
 CREATE FUNCTION holdfast.timeline() RETURNS text
@@ -889,7 +910,7 @@ END $$;
 CREATE FUNCTION holdfast.is_intact(h holdfast.head) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    IF h.location <> holdfast.location() OR h.timeline <> holdfast.timeline()
+    IF holdfast.is_copy(h) OR h.timeline <> holdfast.timeline()
        OR NOT h.has_synced OR NOT current_setting('fsync')::boolean THEN
         RETURN false;
     ELSIF EXISTS (SELECT FROM holdfast.marker WHERE started_at = h.started_at) THEN
@@ -972,7 +993,7 @@ BEGIN
         PERFORM holdfast.resume_locks(h, clock);
     END IF;
     h.started_at := pg_postmaster_start_time();
-    h.is_restored := h.is_restored OR (h.location <> holdfast.location()) IS TRUE;
+    h.is_restored := h.is_restored OR holdfast.is_copy(h);
     h.location := holdfast.location();
     h.timeline := holdfast.timeline();
     h.has_synced := true;

@@ -72,6 +72,30 @@ stops_until_accepted()
 	stops_until_accepted 'restored'
 }
 
+# bats test_tags=ci
+@test "loss: a restore is noticed on a new server that assigns the same OIDs" {
+	local location
+
+	any_store_start postgres
+	dcount next -t 60s invoice
+	location=$(postgres_sql 'SELECT holdfast.location()')
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" >dump
+	postgres_stop
+	any_store_start postgres
+	postgres_psql "$STORE" -f dump
+	[ "$(postgres_sql 'SELECT holdfast.location()')" = "$location" ]
+	run -69 dcount next -t 60s invoice
+	is_unwell lost restored
+	postgres_is_true '(SELECT recovery_end > started_at FROM holdfast.head)'
+
+	# Maintenance also rewrites the catalogs, but is no restore.
+	paxosctl accept-loss -t 60s
+	postgres_sql 'REINDEX SCHEMA CONCURRENTLY holdfast'
+	postgres_sql 'VACUUM (FULL, FREEZE) holdfast.head'
+	postgres_restart
+	[ "$(dcount next -t 60s invoice)" = 2 ]
+}
+
 @test "loss: a request that was sent before FLUSHDB does not accept that loss" {
 	local request
 
