@@ -102,6 +102,38 @@ hint: use --base $url/ to download the files"
 	assert_stderr_has 'larger than 1M'
 }
 
+# Replace the web server.
+start_resume_server()
+{
+	kill "$server"
+	python3 "$BATS_TEST_DIRNAME/../../lib/servers/resume_server.py" >port 3>&- &
+	server=$!
+	wait_until 60 test -s port
+	url=http://127.0.0.1:$(<port)
+}
+
+@test "ckcheck: a download is not resumed with another version of the file" {
+	start_resume_server
+	for way in other-tag other-date other-size other-file untagged-file; do
+		run_tool ckcheck sum "$url/$way"
+		assert_status 74
+		assert_output_is ''
+		assert_stderr_has 'cannot resume the interrupted transfer: the file has changed'
+	done
+	run_tool ckcheck sum "$url/shrunk" # the message depends on the version of libcurl
+	assert_status 74
+}
+
+@test "ckcheck: a download is resumed to its end, however the server sends the rest" {
+	sum=$(printf 0123456789 | sha256sum)
+	start_resume_server
+	for way in untagged weak dated status-200 complete-200 parts; do
+		run_tool ckcheck sum "$url/$way"
+		assert_status 0
+		assert_output_is "${sum% -} $url/$way"
+	done
+}
+
 @test "ckcheck: a redirect from https to http is refused" {
 	local secure pid
 
