@@ -15,6 +15,7 @@
 #include "base/redact.h"
 #include "base/splitmix.h"
 #include "base/url.h"
+#include "os/fd.h"
 #include "os/trace.h"
 
 #include "base/banned.h"
@@ -90,6 +91,17 @@ void address_list_add(struct address_list *list, const struct address *address)
 		list->all[list->count++] = *address;
 }
 
+/* Ask the kernel, because getaddrinfo accepts "::" even on a host without IPv6. */
+static bool has_ipv6(void)
+{
+	const int fd = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return errno != EAFNOSUPPORT;
+	fd_release(fd);
+	return true;
+}
+
 int address_resolve(struct span text, struct address_list *list, struct err *err)
 {
 	/* Request one socket type, or each address would be returned once per type. */
@@ -109,10 +121,9 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 			       redact_address(text).text);
 	digits[num_put(port, digits)] = '\0';
 	if (strcmp(host, "*") == 0)
-		hints.ai_flags |= AI_PASSIVE;
-	r = getaddrinfo(hints.ai_flags & AI_PASSIVE ? "::" : host, digits, &hints, &found);
-	if (r != 0 && hints.ai_flags & AI_PASSIVE)
-		r = getaddrinfo("0.0.0.0", digits, &hints, &found); /* a host without IPv6 */
+		r = getaddrinfo(has_ipv6() ? "::" : "0.0.0.0", digits, &hints, &found);
+	else
+		r = getaddrinfo(host, digits, &hints, &found);
 	if (r != 0) {
 		TRACE("lookup-failure reason=%s", gai_strerror(r));
 		return err_set(err, -EHOSTUNREACH, "%s: %s", host, gai_strerror(r));

@@ -25,6 +25,16 @@ enum {
 	UNANSWERED_MS = 30000 /* timeout for data in flight */
 };
 
+int socket_bind(int fd, const struct address *address)
+{
+	const int no = 0;
+
+	if (address_sockaddr(address)->sa_family == AF_INET6 &&
+	    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof(no)) < 0)
+		return -errno;
+	return bind(fd, address_sockaddr(address), address->size) < 0 ? -errno : 0;
+}
+
 /* Return a bound socket. With is_shared, other SO_REUSEPORT sockets may bind the same port. */
 static int bind_to(const struct address *address, bool is_shared, struct address *bound_out)
 {
@@ -36,11 +46,11 @@ static int bind_to(const struct address *address, bool is_shared, struct address
 
 	if (fd < 0)
 		return -errno;
-	if (setsockopt(fd, SOL_SOCKET, is_shared ? SO_REUSEPORT : SO_REUSEADDR, &yes, sizeof(yes)) <
-		    0 ||
-	    bind(fd, address_sockaddr(address), address->size) < 0 ||
-	    getsockname(fd, (struct sockaddr *)(void *)bound.bytes, &size) < 0) {
+	r = setsockopt(fd, SOL_SOCKET, is_shared ? SO_REUSEPORT : SO_REUSEADDR, &yes, sizeof(yes));
+	r = r < 0 ? -errno : socket_bind(fd, address);
+	if (r == 0 && getsockname(fd, (struct sockaddr *)(void *)bound.bytes, &size) < 0)
 		r = -errno;
+	if (r < 0) {
 		fd_release(fd);
 		return r;
 	}

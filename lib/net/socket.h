@@ -12,6 +12,12 @@
 
 #include "net/address.h"
 
+/*
+ * Bind a TCP or UDP socket, and return 0 or a negative errno. The address [::] includes IPv4,
+ * regardless of the host's setting net.ipv6.bindv6only.
+ */
+int socket_bind(int fd, const struct address *address);
+
 /* Return a listening socket or a negative errno. Port 0 picks a free port; see *bound_out. */
 int socket_listen(const struct address *address, struct address *bound_out);
 

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "net/socket.h"
 #include "os/fd.h"
 #include "os/trace.h"
 
@@ -27,8 +28,8 @@ int udp_listen(const struct address *address, int buffer_bytes)
 
 	if (fd < 0)
 		return fd;
-	if (bind(fd, address_sockaddr(address), address->size) < 0) {
-		r = -errno;
+	r = socket_bind(fd, address);
+	if (r < 0) {
 		fd_release(fd);
 		return r;
 	}
