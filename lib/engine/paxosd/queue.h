@@ -6,7 +6,7 @@
  * hexadecimal) and attaches the key to that lease. The client whose key has the lowest create
  * revision holds the lock. The queue is thus kept entirely in the store, and is compatible with
  * etcd clients that build the same queue from transactions and watches. A key is deleted when its
- * lease ends or its client stops waiting.
+ * lease ends or its client stops waiting, unless a retry may hold the lock with that key.
  */
 #ifndef ENGINE_PAXOSD_QUEUE_H
 #define ENGINE_PAXOSD_QUEUE_H
@@ -23,6 +23,7 @@ struct api_waiter {
 	uint64_t revision; /* the key's create revision; 0: its write is pending */
 	uint64_t old_revision; /* create revision of an existing key whose value is being updated */
 	bool is_gone; /* the client disconnected while a write was pending */
+	bool has_client_lease; /* the client chose the lease, so its retries share the key */
 	bool keeps_value; /* do not update the value of an existing key */
 	struct buf predecessor; /* the key just ahead in the queue, when last looked up */
 	uint64_t predecessor_revision; /* its create revision; 0: unknown */

@@ -120,6 +120,80 @@ static void test_api_election__a_disconnected_waiter_leaves_no_key(void **state)
 	close_api();
 }
 
+static const char *const joining_paths[] = { "/v3/lock/lock", "/v3/election/campaign" };
+
+/* The first request is on a member that lags, so its deletion is applied after the retry's turn. */
+static void test_api_election__a_late_deletion_spares_the_key_of_a_granted_retry(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(joining_paths); i++) {
+		struct http_request first, third;
+		struct buf deletion = BUF_INIT(4096);
+
+		open_with_leases();
+		change(joining_paths[i], "{\"name\":\"bA==\",\"lease\":\"7\"}");
+		wait_for(&first, joining_paths[i], "{\"name\":\"bA==\",\"lease\":\"8\"}");
+		host.is_silent = true;
+		first.on_gone(&first);
+		buf_add(&deletion, buf_span(&host.entry));
+		host.is_silent = false;
+		change("/v3/lock/unlock", "{\"key\":\"bC83\"}");
+		change(joining_paths[i], "{\"name\":\"bA==\",\"lease\":\"8\"}");
+		kv_apply(host.kv, ++host.index, buf_span(&deletion), &host.reply);
+		buf_release(&deletion);
+		assert_int_equal(key_count(), 1);
+		wait_for(&third, joining_paths[i], "{\"name\":\"bA==\",\"lease\":\"7\"}");
+		third.on_gone(&third);
+		close_api();
+	}
+}
+
+/* The abandoned request's write is applied either before the retry's write or after it. */
+static void test_api_election__an_abandoned_write_spares_the_key_of_a_granted_retry(void **state)
+{
+	static const char body[] = "{\"name\":\"bA==\",\"lease\":\"8\"}";
+	struct http_request first;
+	struct buf deletion = BUF_INIT(4096);
+
+	(void)state;
+	open_with_leases();
+	host.is_silent = true;
+	wait_for(&first, "/v3/lock/lock", body);
+	first.on_gone(&first);
+	host_answer();
+	buf_add(&deletion, buf_span(&host.entry));
+	host.is_silent = false;
+	change("/v3/lock/lock", body);
+	kv_apply(host.kv, ++host.index, buf_span(&deletion), &host.reply);
+	buf_release(&deletion);
+	assert_int_equal(key_count(), 1);
+	/* The same request arrives after the retry. */
+	host.is_silent = true;
+	wait_for(&first, "/v3/lock/lock", body);
+	first.on_gone(&first);
+	host.is_silent = false;
+	host_answer();
+	assert_int_equal(key_count(), 1);
+	close_api();
+}
+
+/* No retry can share a lease that the server has granted. */
+static void test_api_election__an_abandoned_request_without_a_lease_frees_the_lock(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_api();
+	host.is_silent = true;
+	wait_for(&request, "/v3/lock/lock", "{\"name\":\"bA==\"}");
+	host_answer(); /* the lease */
+	request.on_gone(&request);
+	host.is_silent = false;
+	host_answer(); /* the key */
+	assert_int_equal(key_count(), 0);
+	close_api();
+}
+
 static void test_api_election__shutdown_frees_a_waiter_with_a_write_in_flight(void **state)
 {
 	struct http_request request;
