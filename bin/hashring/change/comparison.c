@@ -240,6 +240,9 @@ static enum exit_code compare(struct comparison_context *p)
 		return EXIT_MALFORMED;
 	}
 	diff_finish(&p->diff);
+	code = comparison_check_estimate(c, &p->diff.totals);
+	if (code != EXIT_YES)
+		return code;
 	if (!c->lists_keys)
 		print_moves(p);
 	else if (is_allowed(c, p->diff.totals.moved))
@@ -269,6 +272,16 @@ enum exit_code comparison_print(const struct comparison *config, const struct lo
 	buf_release(&p->held);
 	mem_free(p);
 	return code;
+}
+
+enum exit_code comparison_check_estimate(const struct comparison *config,
+					 const struct diff_totals *totals)
+{
+	diff_warn_if_unreliable(totals);
+	if (totals->sampling_problem == NULL || config->max_move == COMPARISON_ALL)
+		return EXIT_YES;
+	log_error("--max-move: only hashring plan --keys can check the limit for these rings");
+	return EXIT_USAGE;
 }
 
 enum exit_code comparison_check_limit(const struct comparison *config, double moved)

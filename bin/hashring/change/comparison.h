@@ -32,10 +32,18 @@ struct comparison {
  * Compare two rings that have the same number of replicas. Print the moves to out, and a summary to
  * standard error. If the moves exceed max_move, list no individual keys and return EXIT_NO. If
  * comparison_check_loss fails, print all moves and return EXIT_NO. With reads_keys, empty or
- * invalid input gives EXIT_MALFORMED. All failures are logged.
+ * invalid input gives EXIT_MALFORMED. If comparison_check_estimate fails, print no moves and
+ * return EXIT_USAGE. All failures are logged.
  */
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out);
+
+/*
+ * Warn if the totals are an unreliable estimate. Such an estimate cannot be compared with max_move,
+ * so if that limit is set, also log an error and return EXIT_USAGE.
+ */
+enum exit_code comparison_check_estimate(const struct comparison *config,
+					 const struct diff_totals *totals);
 
 /* Log an error and return EXIT_NO if moved, a fraction of the data, exceeds max_move. */
 enum exit_code comparison_check_limit(const struct comparison *config, double moved);

@@ -159,6 +159,7 @@ static void draw_change(struct canvas *c, const struct ring_loads *old,
 	diff_add_all(&diff);
 	diff_finish(&diff);
 	t = &diff.totals;
+	diff_warn_if_unreliable(t);
 	canvas_text_begin(c, CANVAS_LEFT, HEADLINE_Y, TEXT_HEADLINE);
 	if (t->moved > 0)
 		canvas_add_percent(c, t->moved);

@@ -491,6 +491,19 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b)
 	       balance_equal(&a->balance, &b->balance);
 }
 
+const char *ring_sampling_problem(const struct ring *a, const struct ring *b)
+{
+	if (a->tag_open != b->tag_open || a->tag_close != b->tag_close)
+		return "the rings have different tags";
+	if (!balance_equal(&a->balance, &b->balance))
+		return "the rings have different balance settings";
+	if (a->balance.is_path_only)
+		return "balance uri path-only hashes only the path of a URI";
+	if (a->hash == RING_HASH_NUMBER || b->hash == RING_HASH_NUMBER)
+		return "hash none needs keys that are numbers";
+	return NULL;
+}
+
 /*
  * Compare two partition counts. The pairs of remainders repeat after the least common multiple of
  * the counts, and each pair in that period is equally likely.

@@ -138,6 +138,12 @@ uint64_t ring_point_at(const struct ring *ring, uint64_t hash);
 bool ring_hash_alike(const struct ring *a, const struct ring *b);
 
 /*
+ * Return the reason why keys of random bytes cannot show how many real keys move between two rings,
+ * or NULL if they can. Such keys rarely contain a tag, a path, an address or a number.
+ */
+const char *ring_sampling_problem(const struct ring *a, const struct ring *b);
+
+/*
  * Format a hash or point in decimal as the peer does, which for Cassandra tokens is signed. Return
  * the length; no NUL is written.
  */

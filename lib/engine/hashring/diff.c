@@ -18,6 +18,7 @@
 #include "engine/hashring/keys.h"
 #include "engine/hashring/pairs.h"
 #include "engine/hashring/shares.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -233,6 +234,8 @@ void diff_add_all(struct ring_diff *d)
 	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0)
 		return;
 	d->totals.is_estimate = true;
+	d->totals.sampling_problem =
+		ring_sampling_problem(d->old.loaded->ring, d->new.loaded->ring);
 	keys_draw(add_random_keys, d);
 }
 
@@ -272,6 +275,15 @@ void diff_finish(struct ring_diff *d)
 	t->reowned /= all;
 	t->stranded /= all;
 	t->ideal = ideal_share(d);
+}
+
+void diff_warn_if_unreliable(const struct diff_totals *totals)
+{
+	if (totals->sampling_problem == NULL)
+		return;
+	log_warning_hint(LOG_TEXT("the estimate from random keys is unreliable: %s",
+				  totals->sampling_problem),
+			 "count your own keys with hashring plan --keys OLD NEW");
 }
 
 bool diff_is_needless(const struct ring_diff *d, const struct ring_route *route)

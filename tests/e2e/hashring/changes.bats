@@ -101,3 +101,41 @@ setup() {
 	run -0 hashring plan old - < <(cat new)
 	[[ $output != *warning* ]]
 }
+
+# write_ring LAYOUT LINE...: print a ring file with these lines, and the nodes a, b and c.
+write_ring() {
+	printf '%s\n' 'hashring 1' "layout $1" "${@:2}" 'node '{a,b,c}
+}
+
+@test "hashring plan: --max-move needs --keys if the rings hash different parts of a key" {
+	seq -f '/a/{%g}/b' 300 >keys
+	while IFS=, read -r layout before after; do
+		write_ring "$layout" "$before" >old
+		write_ring "$layout" "$after" >new
+		run -64 hashring plan --max-move 1 old new </dev/null
+		run -0 hashring plan old new </dev/null
+		assert_output_has 'estimate from random keys is unreliable'
+		run -1 hashring plan --keys --max-move 1 old new <keys
+		[[ $output != *unreliable* ]]
+	done <<-END
+		ring,,tag {}
+		haproxy,balance uri depth 1,balance uri depth 2
+	END
+}
+
+@test "hashring plan and node: --max-move is refused if random keys would hash alike" {
+	for setting in 'hash none' 'balance uri path-only'; do
+		write_ring haproxy-map-based "$setting" | tee ring >old
+		cat old - <<<'node d' >new
+		run -64 hashring plan --max-move 50 old new </dev/null
+		run -64 hashring node --ring ring --max-move 50 add d
+		cmp ring old
+	done
+}
+
+@test "hashring plan: an unchanged tag does not make an estimate unreliable" {
+	write_ring jump 'tag {}' >old
+	cat old - <<<'node d' >new
+	run -0 hashring plan --max-move 30 old new </dev/null
+	[[ $output != *unreliable* ]]
+}
