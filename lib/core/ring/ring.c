@@ -156,6 +156,12 @@ static size_t drop_idle(const struct ring *ring, struct point *points, size_t co
 	return kept;
 }
 
+/* Return true if a node loses all its points to another node with the same hashed text. */
+static bool can_lose_all_points(enum ring_layout layout)
+{
+	return graphite_is_c_relay(layout) || layout == RING_LAYOUT_NGINX_CONSISTENT;
+}
+
 /* Count the nodes that take keys and keep at least one point after collisions are resolved. */
 static uint32_t count_point_owners(const struct ring *ring, const struct ring_spec *spec)
 {
@@ -181,8 +187,7 @@ static int check_replicas(const struct ring *ring, const struct ring_spec *spec,
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
 		takers += ring->takes_keys[i];
-	/* In these layouts, a node loses all its points to another with the same hashed text. */
-	if (replicas > 1 && takers >= replicas && graphite_is_c_relay(ring->layout))
+	if (replicas > 1 && takers >= replicas && can_lose_all_points(ring->layout))
 		takers = count_point_owners(ring, spec);
 	if (ring_is_kafka(ring->layout) && replicas > 1)
 		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",

@@ -207,3 +207,9 @@ model() {
 		[ "$stderr" = "" ]
 	done
 }
+
+@test "hashring map: an nginx server that loses all its points cannot hold a replica" {
+	run -0 hashring map -l nginx-consistent -N /s,unix:/s:1,b -R 2 <<<key
+	run -64 hashring map -l nginx-consistent -N /s,unix:/s:1 -R 2 <<<key
+	assert_output_has 'only 1 node receives keys'
+}
