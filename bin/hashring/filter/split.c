@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "codec/manifest/manifest.h"
 #include "core/ring/ring.h"
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
@@ -31,6 +32,7 @@ struct part {
 	char *path;
 	struct file_replace file;
 	struct out out;
+	bool has_records;
 };
 
 struct split {
@@ -38,6 +40,7 @@ struct split {
 	const struct ring *ring;
 	struct part *parts; /* one per node */
 	uint32_t node_count;
+	bool has_records;
 	struct key_reader *reader;
 	uint32_t nodes[INPUT_BATCH * LIMIT_RING_REPLICAS]; /* the replicas of each key */
 };
@@ -72,6 +75,13 @@ static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 	return EXIT_YES;
 }
 
+static void add_record(const struct split *s, struct part *part, struct span record)
+{
+	out_add(&part->out, record);
+	out_char(&part->out, s->config->records.is_zero ? '\0' : '\n');
+	part->has_records = true;
+}
+
 static enum exit_code distribute_records(void *arg, struct span *records, size_t count,
 					 uint64_t number)
 {
@@ -79,15 +89,28 @@ static enum exit_code distribute_records(void *arg, struct span *records, size_t
 	struct key_batch batch = key_reader_extract(s->reader, records, count, number);
 	size_t replicas = ring_replicas(s->ring);
 
+	s->has_records |= batch.count > 0;
 	ring_map(s->ring, batch.keys, batch.count, s->nodes);
 	for (size_t i = 0; i < batch.count; i++)
-		for (size_t j = 0; j < replicas; j++) {
-			struct out *out = &s->parts[s->nodes[i * replicas + j]].out;
-
-			out_add(out, records[i]);
-			out_char(out, s->config->records.is_zero ? '\0' : '\n');
-		}
+		for (size_t j = 0; j < replicas; j++)
+			add_record(s, &s->parts[s->nodes[i * replicas + j]], records[i]);
 	return batch.code;
+}
+
+/*
+ * Mark the empty parts of a manifest, which ckcheck would otherwise reject. Input without records
+ * may come from a failed command, so it must not produce such parts.
+ */
+static enum exit_code mark_empty_shares(struct split *s)
+{
+	if (!s->has_records) {
+		log_error_hint("the input has no records", "check the command that produced it");
+		return EXIT_MALFORMED;
+	}
+	for (uint32_t i = 0; i < s->node_count; i++)
+		if (!s->parts[i].has_records)
+			add_record(s, &s->parts[i], SPAN_LITERAL(MANIFEST_EMPTY_SHARE));
+	return EXIT_YES;
 }
 
 static enum exit_code report(const struct part *part, const struct err *err)
@@ -154,6 +177,8 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 	code = open_parts(s, &loaded.spec);
 	if (code == EXIT_YES)
 		code = input_read(&c->records, path, out, distribute_records, s);
+	if (code == EXIT_YES && c->key.is_manifest)
+		code = mark_empty_shares(s);
 	if (code == EXIT_YES)
 		code = commit_parts(s);
 	release_parts(s);

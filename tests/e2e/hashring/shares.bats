@@ -140,3 +140,20 @@ nodes() {
 		[[ $output != *checksum* ]]
 	done
 }
+
+@test "hashring split --manifest: input without records replaces no file" {
+	echo kept >share-a
+	run -65 hashring split --manifest -N a,b -o share-%n </dev/null
+	run -65 hashring split --manifest -N a,b -o share-%n <<<'# comment'
+	[ "$(cat share-a)" = kept ]
+	[ ! -e share-b ]
+}
+
+@test "hashring split --manifest: ckcheck accepts the part of a node without files" {
+	touch file
+	sha256sum file | hashring split --manifest -N a,b -o share-%n
+	for node in a b; do
+		ckcheck check - <"share-$node"
+	done
+	[ "$(cat share-a share-b | grep -cx '# empty share')" = 1 ]
+}
