@@ -32,7 +32,6 @@
 #include "engine/ckcheck/state/state_file.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -455,24 +454,6 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
-static int accept_component(void *arg, const struct safe_path_component *c, struct err *err)
-{
-	(void)arg, (void)c, (void)err;
-	return 0;
-}
-
-/*
- * Return whether realpath would name another directory, because the operand or the working
- * directory was reached through a link such as /proc/PID/root of a container.
- */
-static bool is_in_container(const char *path, struct err *err)
-{
-	if (safe_path_visit(path, accept_component, NULL, err) == -EACCES)
-		return true;
-	return path[0] != '/' &&
-	       safe_path_visit("/proc/self/cwd", accept_component, NULL, err) == -EACCES;
-}
-
 static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
@@ -496,7 +477,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 			add_path(s->found, span_str(path), NULL);
 		return EXIT_YES;
 	}
-	if (is_in_container(path, &err)) {
+	if (subtree_is_in_container(path, &err)) {
 		log_error_cause(&err, "%s", path);
 		return EXIT_DENIED;
 	}

@@ -575,3 +575,17 @@ int subtree_cursor_examine(struct subtree_cursor *c, const char *name, struct su
 		r = examine_and_close(subtree_open(c->tree, name, O_PATH), out);
 	return r == 0 && !S_ISREG(out->st.st_mode) ? SUBTREE_NOT_REGULAR : r;
 }
+
+static int accept_component(void *arg, const struct safe_path_component *c, struct err *err)
+{
+	(void)arg, (void)c, (void)err;
+	return 0;
+}
+
+bool subtree_is_in_container(const char *path, struct err *err)
+{
+	if (safe_path_visit(path, accept_component, NULL, err) == -EACCES)
+		return true;
+	return path[0] != '/' &&
+	       safe_path_visit("/proc/self/cwd", accept_component, NULL, err) == -EACCES;
+}

@@ -153,6 +153,12 @@ int subtree_explain(struct err *err, int error);
 /* Log an error of these functions as "NAME: description". */
 void subtree_log_error(const char *name, int error);
 
+/*
+ * Return whether realpath would name another directory, because `path` or the working directory was
+ * reached through a link such as /proc/PID/root of a container. If so, err has the reason.
+ */
+bool subtree_is_in_container(const char *path, struct err *err);
+
 /* Keeps a directory open, to examine many of its files with one system call each. */
 struct subtree_cursor {
 	const struct subtree *tree;
