@@ -105,8 +105,8 @@ repairs_a_respelled_name()
 	good=$(realpath "$3") disk=$(realpath "$4")
 	cd "$good"
 	record_aliases "$1" second
-	# Each verb gets a new directory. FUSE and SMB cache each spelling separately, so a file that
-	# was repaired under one name would still look intact after damage under the other.
+	# Each verb gets a new directory. FUSE and SMB cache each spelling separately, so a file
+	# that was repaired under one name would still look intact after damage under the other.
 	for verb in restore fetch par2 raid; do
 		mkdir -p "$(dirname "$disk/$verb/p/$2")"
 		cd "$disk/$verb"

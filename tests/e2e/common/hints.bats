@@ -37,7 +37,8 @@ paste_from()
 	for reader in holder waiter; do
 		run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- false
 		[ "$reader" = holder ] ||
-			run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- true
+			run_tool dlock run -s 'local:a store' --stop-on-failure --slots 1 web \
+				-- true
 		(cd elsewhere && paste_from 'dlock break')
 		dlock run -s 'local:a store' --stop-on-failure --slots 1 web -- true
 	done

@@ -182,8 +182,8 @@ last_request()
 @test "hbmon probe: SIGHUP terminates the running check" {
 	local prober code=0
 
-	env --default-signal=HUP hbmon probe --once -t 60 "exec:echo \$\$ >check; exec sleep 60" \
-		>result 3>&- 4>&- &
+	env --default-signal=HUP hbmon probe --once -t 60 \
+		"exec:echo \$\$ >check; exec tail -f /dev/null" >result 3>&- 4>&- &
 	prober=$!
 	pids+=("$prober")
 	wait_until 60 test -s check
