@@ -177,6 +177,16 @@ keeps()
 	[ "$status/$(<out/file)" != 0/part ]
 }
 
+# The signal arrives when once measures the rest of the output, after the last writer has gone.
+@test "once try -o: a signal that comes together with the end of the output keeps the file" {
+	needs_strace
+	run strace -o trace -e trace=ioctl once try -o out/file -- echo old </dev/null
+	measuring=$(awk '/^ioctl/ { n++ } /FIONREAD/ { print n; exit }' trace)
+	run -143 strace -o trace -e trace=ioctl -e "inject=ioctl:signal=TERM:when=$measuring" \
+		once try -o out/file -- echo part </dev/null
+	[ "$(<out/file)" = old ]
+}
+
 @test "once try -o: a socket of messages on standard input keeps the file" {
 	run -64 perl -MSocket -e 'socketpair(A, B, AF_UNIX, SOCK_SEQPACKET, 0) or die;
 		syswrite A, "part"; close A; open STDIN, "<&B"; exec @ARGV' \
