@@ -327,7 +327,7 @@ lines()
 	refuses 'lib/base/a.c:5: 101 columns' dev/check/tidy lib/base/a.c
 }
 
-@test "tidy: a function is limited to 70 lines" {
+@test "tidy: a function is limited to 70 lines of code" {
 	tidy_tree
 	{ echo '/* x */'; echo 'int f(void)'; echo '{'; lines 68 ';'; echo '}'; } >lib/base/a.c
 	accepts dev/check/tidy lib/base/a.c
@@ -335,6 +335,18 @@ lines()
 	refuses 'lib/base/a.c:3: a function of 71 lines' dev/check/tidy lib/base/a.c
 	{ printf '#!/bin/sh\n# x\nf() {\n'; lines 69 :; echo '}'; } >tests/e2e/a.bash
 	refuses 'tests/e2e/a.bash:3: a function of 71 lines' dev/check/tidy tests/e2e/a.bash
+}
+
+@test "tidy: comments and blank lines do not count towards the limits" {
+	tidy_tree
+	{
+		printf '/* x */\nint f(void)\n{\n'
+		lines 68 $'/*\n * x\n */\n\n; /* x */'
+		echo '}'
+		lines 1000 '/* x */'
+	} >lib/base/a.c
+	{ printf '#!/bin/sh\nf() {\n'; lines 68 $'\t# x\n\n:'; echo '}'; } >tests/e2e/a.bash
+	accepts dev/check/tidy lib/base/a.c tests/e2e/a.bash
 }
 
 @test "tidy: a function may not be named take or tell" {
@@ -347,12 +359,12 @@ lines()
 
 @test "tidy: a file is limited to 1000 lines, and a tool's main.c to 150" {
 	tidy_tree
-	{ echo '/* x */'; lines 999 ';'; } >lib/base/a.c
+	{ echo '/* x */'; lines 1000 ';'; } >lib/base/a.c
 	accepts dev/check/tidy lib/base/a.c
 	echo ';' >>lib/base/a.c
-	refuses 'lib/base/a.c:1001: 1001 lines, 1000 allowed' dev/check/tidy lib/base/a.c
-	{ echo '/* x */'; lines 150 ';'; } >bin/demo/main.c
-	refuses 'bin/demo/main.c:151: 151 lines, 150 allowed' dev/check/tidy bin/demo/main.c
+	refuses 'lib/base/a.c:1002: 1001 lines of code, 1000 allowed' dev/check/tidy lib/base/a.c
+	{ echo '/* x */'; lines 151 ';'; } >bin/demo/main.c
+	refuses 'bin/demo/main.c:152: 151 lines of code, 150 allowed' dev/check/tidy bin/demo/main.c
 }
 
 @test "tidy: a to-do note needs an issue number" {
