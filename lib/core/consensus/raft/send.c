@@ -218,13 +218,16 @@ static void emit_bodies(struct raft *r, struct core_out *out, struct raft_peer *
 				  .index = p->bodies_from - 1 };
 	const struct core_entry *entries;
 	uint64_t bytes;
-	uint32_t count =
-		log_at(&r->log, p->bodies_from) == NULL ? 0 : log_batch(&r->log, p->bodies_from);
+	uint32_t count;
 
 	assert(p->bodies_from != 0);
-	assert(p->bodies_from <= r->log.last + 1);
+	if (log_at(&r->log, p->bodies_from) == NULL) {
+		p->bodies_from = 0; /* the entry has left the ring since the request */
+		return;
+	}
 	if (!effects_fit(out, CORE_BATCH_ENTRIES_MAX))
 		return;
+	count = log_batch(&r->log, p->bodies_from);
 	entries = effects_copy(out, &r->log, p->bodies_from, count);
 	put_entries(r, &m, entries, count, &bytes);
 	if (m.count == 0 || send(r, out, p, r->state_seq, &m, entries))
