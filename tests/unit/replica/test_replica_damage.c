@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/mem.h"
 #include "os/fd.h"
 #include "replica/log.h"
 #include "replica/replica.h"
+#include "storage/snapshot_file.h"
 #include "storage/wal.h"
 
 #include "unit/unit.h"
@@ -303,6 +305,53 @@ static void test_replica_damage__an_old_entry_is_repaired_in_an_idle_cluster(voi
 		check_last(&c);
 		replicas_end(&c);
 	}
+}
+
+static uint64_t newest_snapshot(const struct replicas *c)
+{
+	return snapshot_find(c->members[0].dir.path, UINT64_MAX);
+}
+
+static void write_until_next_snapshot(struct replicas *c)
+{
+	const uint64_t before = newest_snapshot(c);
+
+	while (newest_snapshot(c) == before)
+		write_some(c, 0);
+}
+
+static void restart_with_corrupt_snapshot(struct replicas *c)
+{
+	char *path;
+
+	replicas_stop(c, 0);
+	path = snapshot_path(c->members[0].dir.path, newest_snapshot(c));
+	assert_int_equal(truncate(path, 30), 0);
+	mem_free(path);
+	assert_int_equal(replicas_start(c, 0, NULL), 0);
+}
+
+static void test_replica_damage__a_rejected_snapshot_does_not_become_the_fallback(void **state)
+{
+	struct replicas c = { .config.log_file_bytes = 4096, .config.snapshot_log_bytes = 16384 };
+	struct writer w = { 0 };
+
+	(void)state;
+	replicas_make(&c, "raft", 1);
+	c.user = &w;
+	write_until_next_snapshot(&c);
+	write_until_next_snapshot(&c);
+	restart_with_corrupt_snapshot(&c);
+	write_until_next_snapshot(&c);
+
+	/* The corrupt snapshot now lies between two intact ones. A start trims the log. */
+	c.config.snapshot_log_bytes = 1 << 30;
+	replicas_stop(&c, 0);
+	assert_int_equal(replicas_start(&c, 0, NULL), 0);
+	write_some(&c, 0);
+	restart_with_corrupt_snapshot(&c);
+	check_last(&c);
+	replicas_end(&c);
 }
 
 /* Rename a file or directory within the data directory. */
