@@ -236,26 +236,31 @@ uint64_t snapshot_find(const char *dir, uint64_t below)
 	return found;
 }
 
-/* Remove the files below an index, and unfinished ones if asked. A later call retries failures. */
-static void remove_files(const char *dir, uint64_t below, bool removes_unfinished)
+/* Remove the files below an index that have this suffix (NULL: any). Later calls retry failures. */
+static void remove_files(const char *dir, uint64_t below, const char *suffix)
 {
 	struct directory d = directory_open(AT_FDCWD, dir);
 	uint64_t index;
 	const char *end;
 
 	while (directory_next(&d))
-		if (name_index(d.name, &index, &end) &&
-		    (index < below || (removes_unfinished && strcmp(end, ".new") == 0)))
+		if (name_index(d.name, &index, &end) && index < below &&
+		    (suffix == NULL || strcmp(end, suffix) == 0))
 			(void)unlinkat(d.fd, d.name, 0);
 	(void)directory_close(&d);
 }
 
 void snapshot_clean(const char *dir, uint64_t below)
 {
-	remove_files(dir, below, false);
+	remove_files(dir, below, NULL);
+}
+
+void snapshot_clean_parts(const char *dir, uint64_t below)
+{
+	remove_files(dir, below, ".part");
 }
 
 void snapshot_sweep(const char *dir)
 {
-	remove_files(dir, 0, true);
+	remove_files(dir, UINT64_MAX, ".new");
 }

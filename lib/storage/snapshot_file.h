@@ -80,6 +80,9 @@ uint64_t snapshot_find(const char *dir, uint64_t below);
 /* Delete all snapshots with an index less than `below`, including unfinished ones. */
 void snapshot_clean(const char *dir, uint64_t below);
 
+/* Delete the partially received snapshots with an index less than `below`. */
+void snapshot_clean_parts(const char *dir, uint64_t below);
+
 /* Delete the temporary files of interrupted writers. Partially received snapshots are kept. */
 void snapshot_sweep(const char *dir);
 

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "codec/wire.h"
 #include "replica/log.h"
 #include "replica/node.h"
 #include "storage/snapshot_file.h"
@@ -414,6 +415,49 @@ static void test_replica_transfer__a_request_without_an_upload_gets_an_empty_chu
 	for (const struct replicas_frame *f = c.first; f != NULL; f = f->next)
 		chunks += f->type == REPLICA_FRAME_CHUNK && f->size == sizeof(index_and_offset);
 	assert_int_equal(chunks, 1);
+	replicas_end(&c);
+}
+
+/* Make the first member offer a snapshot, of which it then sends nothing. */
+static void offer(struct replicas *c, uint64_t index)
+{
+	uint8_t index_and_size[16];
+	struct wire_writer w = wire_writer(index_and_size, sizeof(index_and_size));
+
+	wire_put_u64(&w, index);
+	wire_put_u64(&w, CHUNK_BYTES);
+	replica_on_frame(c->members[AWAY].replica, 1, c->sessions[0][AWAY], REPLICA_FRAME_OFFER,
+			 span_of(index_and_size, sizeof(index_and_size)));
+}
+
+static bool has_partial_snapshot(const struct replicas *c, uint64_t index)
+{
+	char *path = snapshot_part_path(c->members[AWAY].dir.path, index);
+	const bool exists = access(path, F_OK) == 0;
+
+	mem_free(path);
+	return exists;
+}
+
+static void test_replica_transfer__interrupted_downloads_do_not_accumulate(void **state)
+{
+	struct replicas c = { .config.snapshot_log_bytes = 1 };
+	struct transfer t = { 0 };
+
+	(void)state;
+	replicas_make(&c, core_protocols[0]->name, 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_until(&c, replicas_are_level);
+	replicas_until(&c, is_still);
+	offer(&c, 1000);
+	assert_true(has_partial_snapshot(&c, 1000));
+	offer(&c, 2000);
+	assert_false(has_partial_snapshot(&c, 1000));
+	assert_true(snapshot_find(c.members[AWAY].dir.path, UINT64_MAX) > 0);
+	/* If two senders keep displacing each other, one of their downloads must still advance. */
+	offer(&c, 1000);
+	assert_true(has_partial_snapshot(&c, 2000));
 	replicas_end(&c);
 }
 
