@@ -12,6 +12,7 @@
 #include "codec/wire.h"
 #include "replica/log.h"
 #include "replica/node.h"
+#include "replica/transfer.h"
 #include "storage/snapshot_file.h"
 
 #include "unit/unit.h"
@@ -291,6 +292,80 @@ static void test_replica_transfer__a_peer_is_served_if_each_write_causes_a_snaps
 	replicas_until(&c, is_offered_despite_writes);
 	replicas_until(&c, is_written);
 	replicas_until(&c, has_caught_up);
+	replicas_end(&c);
+}
+
+static bool is_led_by_first(struct replicas *c)
+{
+	return replicas_leader(c) == 0;
+}
+
+/* Hold back all frames of the second member, so that the leader commits nothing. */
+static uint64_t hold_second(struct replicas *c, const struct replicas_frame *f)
+{
+	(void)c;
+	return f->from == 1 ? UINT64_MAX : 0;
+}
+
+static bool is_hold_over(struct replicas *c)
+{
+	return loop_now_ms(c->loop) >= ((struct transfer *)c->user)->held_until_ms;
+}
+
+/*
+ * Wait until the leader's next turn will queue an upload. Then let the leader commit a write, so
+ * that a snapshot becomes due in the same turn, and run that turn.
+ */
+static bool has_run_contested_turn(struct replicas *c)
+{
+	struct replica *leader = c->members[0].replica;
+	const struct replica_driver *driver = replica_transfers(leader)->driver;
+
+	if (driver->deferred_count == 0 || driver->deferred[0].type != CORE_SEND_SNAPSHOT)
+		return false;
+	for (const struct replicas_frame *f = c->first; f != NULL; f = f->next)
+		if (f->from == 1 && f->to == 0)
+			replica_on_frame(leader, f->from + 1, f->session, f->type,
+					 span_of(f->bytes, f->size));
+	assert_null(replica_transfers(leader)->snapshots->job);
+	replica_turn(leader);
+	assert_non_null(replica_transfers(leader)->snapshots->job);
+	for (const struct replicas_frame *f = c->first; f != NULL; f = f->next)
+		(void)count_offers(c, f);
+	return true;
+}
+
+/*
+ * No offer is made while a snapshot is being written. If a due snapshot came first, snapshots that
+ * follow each other without a pause would therefore starve the peer.
+ */
+static void test_replica_transfer__an_offer_precedes_a_snapshot_that_is_due(void **state)
+{
+	enum {
+		ACKNOWLEDGE_MS = 20 /* enough for a write, and less than the election timeout */
+	};
+	struct replicas c = { .config.snapshot_log_bytes = 1 << 17 };
+	struct transfer t = { 0 };
+	static const char value[1 << 20]; /* makes a snapshot due although a peer is catching up */
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	put(&c, "first", SPAN_LITERAL("value"));
+	replicas_until(&c, replicas_are_level);
+	assert_int_equal(replica_move_leader(c.members[replicas_leader(&c)].replica, 1), 0);
+	replicas_until(&c, is_led_by_first);
+	replicas_stop(&c, AWAY);
+	fill(&c);
+	replicas_until(&c, is_still);
+
+	c.arrival_ms = hold_second;
+	give(&c, "last", span_of(value, sizeof(value)));
+	t.held_until_ms = loop_now_ms(c.loop) + ACKNOWLEDGE_MS;
+	replicas_until(&c, is_hold_over);
+	assert_int_equal(replicas_start(&c, AWAY, NULL), 0);
+	replicas_until(&c, has_run_contested_turn);
+	assert_int_equal(t.offers, 1);
 	replicas_end(&c);
 }
 
