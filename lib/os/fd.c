@@ -28,12 +28,6 @@ enum {
 };
 
 static _Atomic int64_t lease_wait_left_ms = INT64_MAX;
-static uint64_t test_fail_after;
-
-static bool should_inject_failure(void)
-{
-	return test_fail_after != 0 && --test_fail_after == 0;
-}
 
 int fd_guard_standard(void)
 {
@@ -154,11 +148,8 @@ int64_t fd_read_full(int fd, void *bytes, size_t size)
 int fd_write(int fd, struct span bytes)
 {
 	while (bytes.len > 0) {
-		ssize_t n;
+		ssize_t n = write(fd, bytes.data, bytes.len);
 
-		if (should_inject_failure())
-			return -ENOSPC;
-		n = write(fd, bytes.data, bytes.len);
 		if (n >= 0)
 			bytes = span_from(bytes, (size_t)n);
 		else if (errno == EAGAIN)
@@ -188,15 +179,11 @@ int64_t fd_write_some(int fd, struct span bytes)
 
 int fd_sync(int fd)
 {
-	if (should_inject_failure())
-		return -ENOSPC;
 	return fsync(fd) < 0 ? -errno : 0;
 }
 
 int fd_sync_data(int fd)
 {
-	if (should_inject_failure())
-		return -ENOSPC;
 	return fdatasync(fd) < 0 ? -errno : 0;
 }
 
@@ -251,11 +238,8 @@ int64_t fd_read_cached_at(int fd, void *bytes, size_t size, uint64_t offset)
 int fd_write_at(int fd, struct span bytes, uint64_t offset)
 {
 	while (bytes.len > 0) {
-		ssize_t n;
+		ssize_t n = pwrite(fd, bytes.data, bytes.len, (off_t)offset);
 
-		if (should_inject_failure())
-			return -ENOSPC;
-		n = pwrite(fd, bytes.data, bytes.len, (off_t)offset);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
@@ -284,11 +268,9 @@ int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offs
 {
 	skip_pieces(&pieces, &count, 0);
 	while (count > 0) {
-		ssize_t n;
+		ssize_t n =
+			pwritev(fd, pieces, count < IOV_MAX ? (int)count : IOV_MAX, (off_t)offset);
 
-		if (should_inject_failure())
-			return -ENOSPC;
-		n = pwritev(fd, pieces, count < IOV_MAX ? (int)count : IOV_MAX, (off_t)offset);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
@@ -384,9 +366,4 @@ void fd_close_others(const int *kept, size_t count)
 		}
 		from = next < INT32_MAX ? next + 1 : next;
 	}
-}
-
-void fd_test_fail_after(uint64_t count)
-{
-	test_fail_after = count;
 }

@@ -144,10 +144,4 @@ void fd_keep_all_private(void);
  */
 void fd_close_others(const int *kept, size_t count);
 
-/*
- * For tests: make the count-th write or sync from now fail with ENOSPC (1 is the next one; 0
- * disables this).
- */
-void fd_test_fail_after(uint64_t count);
-
 #endif

@@ -246,22 +246,6 @@ static void test_fd__a_read_waits_for_a_non_blocking_standard_input(void **state
 	assert_int_equal(unit_exit_code(&child), 0);
 }
 
-static void test_fd__the_test_hook_fails_the_nth_write(void **state)
-{
-	int fd = fd_open("/dev/null", O_WRONLY, 0);
-
-	(void)state;
-	fd_test_fail_after(3);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), -ENOSPC);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
-	fd_test_fail_after(1);
-	fd_test_fail_after(0);
-	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
-	fd_release(fd);
-}
-
 static void open_without_standard(void *arg)
 {
 	struct unit_dir *dir = arg;

@@ -13,6 +13,7 @@
 #include "os/fd.h"
 #include "os/permissions.h"
 
+#include "unit/full_disk.h"
 #include "unit/unit.h"
 
 /* Return the contents of a file. The caller releases the buffer. */
@@ -377,9 +378,9 @@ static void test_file__any_failure_leaves_a_complete_file_and_no_temporary(void 
 	(void)state;
 	do {
 		put(path, SPAN_LITERAL("old"));
-		fd_test_fail_after(++step);
+		full_disk_at_call(++step);
 		r = replace(path, "new");
-		fd_test_fail_after(0);
+		full_disk_at_call(0);
 		expect_contents(path, step < 3 ? "old" : "new");
 		assert_int_equal(unit_dir_entries(&dir, false), 1);
 	} while (r < 0);

@@ -10,6 +10,7 @@
 #include "base/limit.h"
 #include "os/fd.h"
 
+#include "unit/full_disk.h"
 #include "unit/unit.h"
 
 /* Create an anonymous in-memory file. */
@@ -143,7 +144,7 @@ static void test_out__the_first_error_is_sticky(void **state)
 
 	(void)state;
 	out_open(&out, fd);
-	fd_test_fail_after(1);
+	full_disk_at_call(1);
 	out_char(&out, 'a');
 	assert_int_equal(out_flush(&out), -ENOSPC);
 	out_char(&out, 'b');

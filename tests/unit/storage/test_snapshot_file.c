@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "os/fd.h"
 
+#include "unit/full_disk.h"
 #include "unit/unit.h"
 
 static void write_three(const struct unit_dir *dir, uint64_t index)
@@ -112,11 +113,11 @@ static void test_snapshot_file__a_full_disk_preserves_the_previous_snapshot(void
 
 		write_three(&dir, 7);
 		assert_int_equal(snapshot_write_open(&w, dir.path, 8), 0);
-		fd_test_fail_after(fail);
+		full_disk_at_call(fail);
 		r = snapshot_write(&w, SPAN_LITERAL("x"));
 		if (r == 0)
 			r = snapshot_write_end(&w);
-		fd_test_fail_after(0);
+		full_disk_at_call(0);
 		snapshot_write_release(&w);
 		assert_true(r == 0 || fail <= 4);
 		if (r < 0 && fail < 4)

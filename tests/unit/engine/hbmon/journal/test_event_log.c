@@ -9,6 +9,7 @@
 #include "engine/hbmon/journal/event_log.h"
 #include "os/fd.h"
 #include "unit/fake_clock.h"
+#include "unit/full_disk.h"
 #include "unit/unit.h"
 
 enum {
@@ -170,13 +171,13 @@ static void test_event_log__a_checkpoint_restores_what_a_full_disk_lost(void **s
 	(void)state;
 	begin(&w, 0);
 	add_all(&w, 3);
-	fd_test_fail_after(1);
+	full_disk_at_call(1);
 	w.total += 10;
 	position = event_log_append(w.log, SPAN_LITERAL("10"));
 	(void)loop_run(w.loop);
 	assert_true(event_log_is_stalled(w.log));
 	assert_false(event_log_is_durable(w.log, position));
-	fd_test_fail_after(0);
+	full_disk_at_call(0);
 	await_retry(&w, position);
 	assert_false(event_log_is_stalled(w.log));
 	event_log_free(w.log);

@@ -9,6 +9,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 
+#include "unit/full_disk.h"
 #include "unit/unit.h"
 
 static struct unit_dir dir;
@@ -264,9 +265,9 @@ static void test_decision_log__a_failed_write_or_sync_is_never_reported_as_durab
 	for (uint64_t failing = 1; failing <= 3; failing++) {
 		create_log();
 		assert_int_equal(try_write(), DECISION_LOG_DURABLE);
-		fd_test_fail_after(failing);
+		full_disk_at_call(failing);
 		assert_int_equal(try_write(), DECISION_LOG_UNKNOWN);
-		fd_test_fail_after(0);
+		full_disk_at_call(0);
 		assert_int_equal(try_write(), DECISION_LOG_NOT_WRITTEN);
 		assert_int_equal(decision_log_error(decisions), -ENOSPC);
 		remove_log();
