@@ -221,6 +221,9 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 		[ "$(<results/unix:a.status)" = $'succeeded\t0\toutput truncated' ]
 		assert_status 74
 	done
+	run -74 rpc fleet --id k hosts work
+	run -74 rpc fleet --id k --group-output hosts work
+	run -74 rpc fleet --id k --json hosts work
 
 	echo 'echo 123456' >a.sh
 	run -0 rpc fleet --id small --output-dir results hosts work
