@@ -171,6 +171,42 @@ static void test_alert__a_message_that_always_fails_blocks_no_other(void **state
 	}
 }
 
+static void test_alert__a_batch_that_always_fails_is_split(void **state)
+{
+	(void)state;
+	for (uint32_t poison = 1; poison <= 20; poison++) {
+		struct world w = {
+			.count = 1, .receiver_count = 1, .poison = poison, .does_poison_fail = true
+		};
+
+		world_start(&w);
+		for (uint32_t i = 1; i <= 20; i++)
+			observe_all(&w, down(i), failing);
+		world_run(&w, 180 * SECOND);
+		assert_int_equal(w.notice_count, 19);
+		world_release(&w);
+	}
+}
+
+static void test_alert__an_outage_of_the_receiver_adds_at_most_one_message(void **state)
+{
+	(void)state;
+	for (uint64_t outage_ms = SECOND; outage_ms < 2000 * SECOND; outage_ms *= 3) {
+		struct world w = { .count = 1, .receiver_count = 1 };
+
+		world_start(&w);
+		w.nodes[0].faults[0] = REFUSES;
+		for (uint32_t i = 1; i <= 20; i++)
+			observe_all(&w, down(i), failing);
+		world_run(&w, outage_ms);
+		w.nodes[0].faults[0] = WORKS;
+		world_run(&w, 40 * SECOND);
+		assert_int_equal(w.notice_count, 20);
+		assert_in_range(w.message_count, 1, 2);
+		world_release(&w);
+	}
+}
+
 static void test_alert__a_receiver_recovers_when_another_monitor_delivers(void **state)
 {
 	struct world w = { .count = 3, .receiver_count = 2 };
@@ -625,7 +661,7 @@ static void test_alert__an_undelivered_incident_is_not_history(void **state)
 	run_outage(&w, 1, 20);
 	w.nodes[0].faults[0] = WORKS;
 	world_run(&w, 150 * SECOND);
-	assert_messages(&w, 0, "F20 R20");
+	assert_messages(&w, 0, "F1 F19 R20"); /* the failing message was split */
 	assert_int_equal(count_stored(&w.nodes[0]), 1);
 	world_release(&w);
 }
