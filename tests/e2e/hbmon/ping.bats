@@ -134,6 +134,14 @@ has_running()
 	wait_until 10 has backup down exit:3
 }
 
+@test "hbmon: a failure that repeats a rid is not hidden by a success in between" {
+	start
+	curl -fsS "$url/1?rid=a" "$url/0?rid=b"
+	wait_until 60 has backup up heard
+	curl -fsS "$url/2?rid=a"
+	wait_until 10 has backup down exit:2
+}
+
 @test "hbmon: a flood of pings is refused, and does not affect another job" {
 	local other
 

@@ -31,7 +31,16 @@ uint64_t job_rid_next_id(uint64_t id)
 	return (id & ~(uint64_t)RID_USE_MASK) | ((id + 2) & RID_USE_MASK);
 }
 
-bool job_rid_is_reused(const struct job_ping *ping, const struct job_run *run, uint64_t now_ms)
+static bool has_success_since(const struct job_history *h, uint64_t since_ms)
+{
+	for (const struct job_run *run = h->runs; run < h->runs + h->count; run++)
+		if (run->phase == JOB_ENDED && run->status == 0 && run->phase_ms >= since_ms)
+			return true;
+	return false;
+}
+
+bool job_rid_is_reused(const struct job_history *h, const struct job_ping *ping,
+		       const struct job_run *run, uint64_t now_ms)
 {
 	if (run->phase != JOB_ENDED)
 		return false;
@@ -40,5 +49,6 @@ bool job_rid_is_reused(const struct job_ping *ping, const struct job_run *run, u
 	/* If the run has no start of its own, then its end has overtaken this ping. */
 	if (ping->kind == JOB_PING_START)
 		return run->start_ms < run->phase_ms;
-	return run->status == 0 && ping->status != 0;
+	/* A retry keeps the time of the run's end, so a success since then would hide a failure. */
+	return ping->status != 0 && has_success_since(h, run->phase_ms);
 }

@@ -14,7 +14,8 @@ const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id)
 /* Return the ID for the next use of a rid. It is odd too, and the same on every monitor. */
 uint64_t job_rid_next_id(uint64_t id);
 
-/* Return whether a ping is about a new run, although it has the rid of this one. */
-bool job_rid_is_reused(const struct job_ping *ping, const struct job_run *run, uint64_t now_ms);
+/* Return whether a ping is about a new run, although it has the rid of this run of h. */
+bool job_rid_is_reused(const struct job_history *h, const struct job_ping *ping,
+		       const struct job_run *run, uint64_t now_ms);
 
 #endif
