@@ -74,6 +74,9 @@ static uint16_t warning_bit(enum event_cause_kind cause)
 							CAUSE_PARTIAL,       CAUSE_ISOLATED };
 	size_t i = 0;
 
+	/* Unlisted causes share one bit. A failing canary is critical, and gets the next. */
+	if (cause == CAUSE_NO_RESPONSE)
+		return 2U << (ARRAY_COUNT(causes) + 1);
 	while (i < ARRAY_COUNT(causes) && causes[i] != cause)
 		i++;
 	return (uint16_t)(cause == CAUSE_DEGRADED ? 0 : 2U << i);

@@ -146,3 +146,26 @@ static void test_subject_health__a_subject_that_returns_degraded_has_not_recover
 			 ALERT_UNDECIDED);
 	finish(&f);
 }
+
+static uint16_t causes_of_warning(const struct fixture *f, enum event_cause_kind cause)
+{
+	struct subject_health_room room;
+	struct event e;
+
+	assert_true(subject_degrade(f->subject, (struct event_cause){ .kind = cause }, 0,
+				    SPAN_LITERAL("why")));
+	e = subject_last_event(f->subject);
+	return subject_health_observe(f->subject, &e, ALERT_DEGRADED, &room).failure.causes;
+}
+
+static void test_subject_health__a_failing_canary_is_a_new_cause_after_a_failed_hook(void **state)
+{
+	struct fixture f = start(0);
+	uint16_t known;
+
+	(void)state;
+	change(&f, PEER_UP);
+	known = causes_of_warning(&f, CAUSE_START_FAILED);
+	assert_int_not_equal(causes_of_warning(&f, CAUSE_NO_RESPONSE) & ~known, 0);
+	finish(&f);
+}
