@@ -117,6 +117,10 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 		log_error("a name or pattern must have 1 to %d bytes", MAINTENANCE_SELECTOR_BYTES);
 		return EXIT_USAGE;
 	}
+	if (strchr(name, '\n') != NULL) { /* it would end the request */
+		log_error("a name or pattern cannot contain a newline");
+		return EXIT_USAGE;
+	}
 	r = control_ask(&c->monitor, request, &text, &err);
 	code = r < 0 ? control_exit(r) : EXIT_YES;
 	if (code == EXIT_NO_INPUT)

@@ -192,6 +192,8 @@ load ../../lib/hbmon
 	run -66 hbmon set --listen "$monitor" b degraded=on
 	assert_output_has 'b: no sender or job of that name is up'
 	run -64 hbmon set --listen "$monitor" 'lan\a' maintenance=on degraded=on
+	run -64 hbmon set --listen "$monitor" $'b\nc' maintenance=on
+	run -64 hbmon forget --listen "$monitor" $'b\nc'
 }
 
 @test "hbmon: an invalid option is refused at startup, not at the first failure" {
