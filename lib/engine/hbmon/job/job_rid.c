@@ -4,6 +4,7 @@
  */
 #include "engine/hbmon/job/job_rid.h"
 
+#include "base/assert.h"
 #include "engine/hbmon/job/job_tracker.h"
 
 #include "base/banned.h"
@@ -12,6 +13,8 @@ enum {
 	PING_RETRY_MS = 30000, /* for this long after a run's end, its pings may arrive again */
 	RID_USE_MASK = 0xfff /* the bits of a run's ID that differ between uses of one rid */
 };
+
+static_assert((int)JOB_RUNS_MAX < RID_USE_MASK / 2, "every rid has an unused ID");
 
 const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id)
 {
@@ -26,9 +29,13 @@ const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id)
 	return last;
 }
 
-uint64_t job_rid_next_id(uint64_t id)
+uint64_t job_rid_next_id(const struct job_history *h, uint64_t id)
 {
-	return (id & ~(uint64_t)RID_USE_MASK) | ((id + 2) & RID_USE_MASK);
+	/* The low bits wrap around, and an old run, such as the last success, may still be kept. */
+	do
+		id = (id & ~(uint64_t)RID_USE_MASK) | ((id + 2) & RID_USE_MASK);
+	while (job_history_find(h, id) != NULL);
+	return id;
 }
 
 static bool has_success_since(const struct job_history *h, uint64_t since_ms)

@@ -11,8 +11,11 @@ struct job_ping;
 /* Return the latest of the runs that have used the same rid as the run with this ID, or NULL. */
 const struct job_run *job_rid_last_use(const struct job_history *h, uint64_t id);
 
-/* Return the ID for the next use of a rid. It is odd too, and the same on every monitor. */
-uint64_t job_rid_next_id(uint64_t id);
+/*
+ * Return the ID for the next use of a rid. It is odd too, is not in h, and is the same on all
+ * monitors that know the same runs.
+ */
+uint64_t job_rid_next_id(const struct job_history *h, uint64_t id);
 
 /* Return whether a ping is about a new run, although it has the rid of this run of h. */
 bool job_rid_is_reused(const struct job_history *h, const struct job_ping *ping,
