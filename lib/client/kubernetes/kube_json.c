@@ -35,12 +35,13 @@ typedef void member_fn(struct reader *r, struct span name);
 
 static void read_object(struct reader *r, member_fn *read_member)
 {
-	struct span raw;
+	struct span raw, name;
 	enum json_pull_kind kind = json_pull_value(&r->json, &raw);
 
 	r->is_malformed |= kind != JSON_PULL_OBJECT && kind != JSON_PULL_NULL;
-	while (kind == JSON_PULL_OBJECT && !r->is_malformed && json_pull_member(&r->json, &raw))
-		read_member(r, json_pull_text(raw, &r->out->object.arena));
+	while (kind == JSON_PULL_OBJECT && !r->is_malformed &&
+	       json_pull_member(&r->json, &r->out->object.arena, &name))
+		read_member(r, name);
 }
 
 static struct span copy(struct reader *r, struct span text)

@@ -268,7 +268,8 @@ bool json_pull_item(struct json_pull *p)
 	return pull_next(p, ']', "after array element");
 }
 
-bool json_pull_member(struct json_pull *p, struct span *name)
+/* Like json_pull_member, but leave the escapes in the name. */
+static bool pull_raw_member(struct json_pull *p, struct span *name)
 {
 	if (!pull_next(p, '}', "after object key:value pair"))
 		return false;
@@ -285,6 +286,16 @@ bool json_pull_member(struct json_pull *p, struct span *name)
 	return true;
 }
 
+bool json_pull_member(struct json_pull *p, struct arena *arena, struct span *name)
+{
+	struct span raw;
+
+	if (!pull_raw_member(p, &raw))
+		return false;
+	*name = json_pull_text(raw, arena);
+	return true;
+}
+
 void json_pull_skip(struct json_pull *p)
 {
 	unsigned depth = p->depth;
@@ -297,7 +308,7 @@ void json_pull_skip(struct json_pull *p)
 		if (kind == JSON_PULL_OBJECT || kind == JSON_PULL_ARRAY)
 			is_object[p->depth] = kind == JSON_PULL_OBJECT;
 		while (p->error == 0 && p->depth > depth &&
-		       !(is_object[p->depth] ? json_pull_member(p, &ignored) : json_pull_item(p)))
+		       !(is_object[p->depth] ? pull_raw_member(p, &ignored) : json_pull_item(p)))
 			;
 	} while (p->error == 0 && p->depth > depth);
 }

@@ -1,5 +1,5 @@
 /*
- * A single-pass JSON pull parser that builds no tree and does not allocate.
+ * A single-pass JSON pull parser that builds no tree, and allocates only to unescape text.
  *
  * Errors are sticky: after the first one, every call reports that nothing follows, so the caller
  * checks p.error once at the end. The parser does not validate UTF-8, and ignores text after the
@@ -7,7 +7,7 @@
  *
  *	json_pull_init(&p, text);
  *	if (json_pull_value(&p, &raw) == JSON_PULL_OBJECT)
- *		while (json_pull_member(&p, &name))
+ *		while (json_pull_member(&p, &arena, &name))
  *			if (span_equal(name, SPAN_LITERAL("size")))
  *				kind = json_pull_value(&p, &raw);       // read or skip every value
  *			else
@@ -55,8 +55,11 @@ void json_pull_init(struct json_pull *p, struct span text);
  */
 enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw);
 
-/* Read the raw name of an object's next member, whose value follows. Return false at the end. */
-bool json_pull_member(struct json_pull *p, struct span *name);
+/*
+ * Read the name of an object's next member, whose value follows. Return false at the end. The name
+ * is unescaped as by json_pull_text, so it may be stored in the arena.
+ */
+bool json_pull_member(struct json_pull *p, struct arena *arena, struct span *name);
 
 /*
  * Advance to the next item of an array, which the caller must then read or skip. At the end,
@@ -68,7 +71,7 @@ bool json_pull_item(struct json_pull *p);
 void json_pull_skip(struct json_pull *p);
 
 /*
- * Unescape a string or name that this parser returned; other input is not validated. The result is
+ * Unescape a string that this parser returned; other input is not validated. The result is
  * raw itself if it has no escapes, or a copy in the arena.
  */
 struct span json_pull_text(struct span raw, struct arena *arena);

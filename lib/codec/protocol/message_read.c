@@ -359,7 +359,7 @@ static int read_message(struct message_reader *r, const ProtobufCMessageDescript
 		return 0;
 	if (value.kind != JSON_PULL_OBJECT)
 		return wrong_type(r, value, "map[string]json.RawMessage");
-	while (json_pull_member(&r->json, &name)) {
+	while (json_pull_member(&r->json, r->arena, &name)) {
 		const ProtobufCFieldDescriptor *field = find_field(type, name);
 		int error = 0;
 
@@ -406,7 +406,7 @@ static struct span first_name(struct message_reader *r)
 	struct span name, ignored;
 
 	if (json_pull_value(&r->json, &ignored) == JSON_PULL_OBJECT &&
-	    json_pull_member(&r->json, &name))
+	    json_pull_member(&r->json, r->arena, &name))
 		return name;
 	return SPAN_LITERAL("");
 }

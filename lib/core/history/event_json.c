@@ -38,7 +38,8 @@ static struct span pull_whole(struct json_pull *json)
 }
 
 /* Store the raw text of each recognized member. Entries for absent members are left unchanged. */
-static int read_members(struct span line, struct span members[static MEMBERS], struct err *why)
+static int read_members(struct history_event_reader *r, struct span line,
+			struct span members[static MEMBERS], struct err *why)
 {
 	static const char *const names[MEMBERS] = { "process", "type",  "op",       "f",      "key",
 						    "time",    "value", "revision", "changed" };
@@ -47,7 +48,7 @@ static int read_members(struct span line, struct span members[static MEMBERS], s
 
 	json_pull_init(&json, line);
 	if (json_pull_value(&json, &name) == JSON_PULL_OBJECT)
-		while (json_pull_member(&json, &name)) {
+		while (json_pull_member(&json, &r->arena, &name)) {
 			struct span value = pull_whole(&json);
 
 			for (size_t i = 0; i < MEMBERS; i++)
@@ -150,7 +151,7 @@ enum history_event_outcome history_event_read_json(struct history_event_reader *
 	struct history_event_word process;
 
 	arena_reset(&r->arena);
-	if (read_members(line, members, why) < 0)
+	if (read_members(r, line, members, why) < 0)
 		return HISTORY_EVENT_MALFORMED;
 	out->op = read_string(r, members[members[OP].len > 0 ? OP : F]);
 	if (!read_word(r, members[PROCESS], &process) || process.is_nil)

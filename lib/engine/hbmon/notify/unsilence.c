@@ -43,19 +43,21 @@ static struct span next_value(struct json_pull *p)
 /* Return the text of an object's member, or an empty span. */
 static struct span member(struct span object, const char *name)
 {
+	struct span found = SPAN_LITERAL(""), raw, member_name;
+	struct arena names = ARENA_INIT;
 	struct json_pull p;
-	struct span raw;
 
 	json_pull_init(&p, object);
 	if (json_pull_value(&p, &raw) != JSON_PULL_OBJECT)
-		return SPAN_LITERAL("");
-	while (json_pull_member(&p, &raw)) {
+		return found;
+	while (found.len == 0 && json_pull_member(&p, &names, &member_name)) {
 		struct span value = next_value(&p);
 
-		if (span_equal(raw, span_str(name)))
-			return value;
+		if (span_equal(member_name, span_str(name)))
+			found = value;
 	}
-	return SPAN_LITERAL("");
+	arena_release(&names);
+	return found;
 }
 
 /* Return a member that is a string, with its escapes but without quotes, or an empty span. */

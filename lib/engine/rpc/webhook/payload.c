@@ -73,17 +73,23 @@ int payload_open(struct payload *payload, struct span body, struct err *err)
 	return r;
 }
 
-/* Return whether the raw name of a member equals name once it is unescaped. */
-static bool is_named(struct span raw, struct span name)
+/* Set *at to the value of the named member of the object that p has opened. See descend. */
+static int find_member(struct json_pull *p, struct span wanted, struct span *at)
 {
-	struct arena scratch = ARENA_INIT;
-	bool is_equal;
+	struct arena names = ARENA_INIT;
+	struct span name;
+	size_t matches = 0;
 
-	if (raw.len < name.len || raw.len / ESCAPE_BYTES_MAX > name.len)
-		return false;
-	is_equal = span_equal(json_pull_text(raw, &scratch), name);
-	arena_release(&scratch);
-	return is_equal;
+	for (; json_pull_member(p, &names, &name); json_pull_skip(p)) {
+		if (span_equal(name, wanted)) {
+			*at = p->rest;
+			matches++;
+		}
+	}
+	arena_release(&names);
+	if (matches == 0)
+		return -ENOENT;
+	return matches == 1 ? 0 : -EBADMSG;
 }
 
 /*
@@ -96,7 +102,6 @@ static int descend(struct span *at, struct span component)
 	struct span raw;
 	enum json_pull_kind kind;
 	uint64_t index;
-	int r = -ENOENT;
 
 	json_pull_init(&p, *at);
 	kind = json_pull_value(&p, &raw);
@@ -108,15 +113,7 @@ static int descend(struct span *at, struct span component)
 			}
 		}
 	}
-	for (; kind == JSON_PULL_OBJECT && json_pull_member(&p, &raw); json_pull_skip(&p)) {
-		if (!is_named(raw, component))
-			continue;
-		if (r == 0)
-			return -EBADMSG;
-		*at = p.rest;
-		r = 0;
-	}
-	return r;
+	return kind == JSON_PULL_OBJECT ? find_member(&p, component, at) : -ENOENT;
 }
 
 /* Copy the scalar at the start of `at`. A message is the predicate of a sentence about it. */

@@ -13,13 +13,14 @@
 
 static void test_json_pull__values_are_returned_in_order(void **state)
 {
+	struct arena arena = ARENA_INIT;
 	struct json_pull p;
 	struct span raw, name;
 
 	(void)state;
-	json_pull_init(&p, SPAN_LITERAL(" {\"a\" : [1, -2.5e+3,true,null], \"b\":\"x\"}{} "));
+	json_pull_init(&p, SPAN_LITERAL(" {\"a\" : [1, -2.5e+3,true,null], \"\\u0062\":\"x\"}{} "));
 	assert_int_equal(json_pull_value(&p, &raw), JSON_PULL_OBJECT);
-	assert_true(json_pull_member(&p, &name));
+	assert_true(json_pull_member(&p, &arena, &name));
 	assert_true(unit_same(name, SPAN_LITERAL("a")));
 	assert_int_equal(json_pull_value(&p, &raw), JSON_PULL_ARRAY);
 	assert_true(json_pull_item(&p));
@@ -32,14 +33,16 @@ static void test_json_pull__values_are_returned_in_order(void **state)
 	assert_true(json_pull_item(&p));
 	assert_int_equal(json_pull_value(&p, &raw), JSON_PULL_NULL);
 	assert_false(json_pull_item(&p));
-	assert_true(json_pull_member(&p, &name));
+	assert_true(json_pull_member(&p, &arena, &name));
+	assert_true(unit_same(name, SPAN_LITERAL("b")));
 	assert_int_equal(json_pull_value(&p, &raw), JSON_PULL_STRING);
 	assert_true(unit_same(raw, SPAN_LITERAL("x")));
-	assert_false(json_pull_member(&p, &name));
+	assert_false(json_pull_member(&p, &arena, &name));
 	assert_false(json_pull_is_end(&p));
 	json_pull_skip(&p);
 	assert_true(json_pull_is_end(&p));
 	assert_int_equal(p.error, 0);
+	arena_release(&arena);
 }
 
 static void test_json_pull__skip_consumes_a_whole_nested_value(void **state)
@@ -111,6 +114,7 @@ static void test_json_pull__syntax_errors_are_described(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_COUNT(faults); i++) {
+		struct arena arena = ARENA_INIT;
 		struct json_pull p;
 		struct span name;
 
@@ -119,7 +123,7 @@ static void test_json_pull__syntax_errors_are_described(void **state)
 		assert_int_equal(p.error, -EBADMSG);
 		assert_true(unit_same(span_str(p.reason.text), span_str(faults[i][1])));
 		assert_false(json_pull_item(&p));
-		assert_false(json_pull_member(&p, &name));
+		assert_false(json_pull_member(&p, &arena, &name));
 		assert_int_equal(json_pull_value(&p, &name), JSON_PULL_NONE);
 	}
 }

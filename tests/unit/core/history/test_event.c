@@ -430,3 +430,13 @@ static void test_event__types_have_names(void **state)
 	assert_false(history_event_type_of(SPAN_LITERAL(":info"), &type));
 	assert_false(history_event_type_of(SPAN_LITERAL(""), &type));
 }
+
+static void test_event__a_json_member_name_may_have_escapes(void **state)
+{
+	struct history_event event =
+		accept(HISTORY_EVENT_JSON,
+		       "{\"process\":1,\"type\":\"ok\",\"f\":\"read\",\"v\\u0061lue\":7}");
+
+	(void)state;
+	assert_span(event.value.text, "7");
+}
