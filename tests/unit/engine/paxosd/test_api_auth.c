@@ -843,6 +843,34 @@ static void test_api_auth__the_certificate_of_a_deleted_user_is_refused(void **s
 	close_api();
 }
 
+/* As in etcd. Without that permission, an abandoned request could not leave the queue. */
+static void test_api_auth__a_lock_requires_read_permission_for_its_whole_queue(void **state)
+{
+	static const char body[] = "{\"name\":\"ZQ==\",\"lease\":7}";
+	struct http_request lock = request_of("POST", "/v3/lock/lock", body);
+	struct kv_status status;
+
+	(void)state;
+	open_with_users();
+	host.certificate = "root";
+	change("/v3/lease/grant", "{\"ID\":7,\"TTL\":100}");
+	change("/v3/kv/put", "{\"key\":\"ZS8x\"}"); /* e/1 holds the lock */
+	change("/v3/auth/role/grant", /* only e/7 */
+	       "{\"name\":\"r\",\"perm\":{\"permType\":\"READWRITE\",\"key\":\"ZS83\"}}");
+	ask_as(user_token, "/v3/lock/lock", body, 500, ERROR("etcdserver: permission denied", "2"));
+	ask_as(user_token, "/v3/election/campaign", body, 500,
+	       ERROR("etcdserver: permission denied", "2"));
+	change("/v3/auth/role/grant", /* all of e/ */
+	       "{\"name\":\"r\",\"perm\":{\"key\":\"ZS8=\",\"range_end\":\"ZTA=\"}}");
+	host.certificate = "u";
+	send(&lock);
+	assert_false(host.is_ended);
+	lock.on_gone(&lock);
+	kv_status(host.kv, &status);
+	assert_int_equal(status.key_count, 1);
+	close_api();
+}
+
 static void test_api_auth__a_user_deleted_while_waiting_does_not_get_the_lock(void **state)
 {
 	struct http_request lock = request_of("POST", "/v3/lock/lock", "{\"name\":\"ZQ==\"}");
