@@ -25,7 +25,7 @@ struct pages pages_of(struct kv_range range)
 			       .from = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
 }
 
-/* Continue at the successor of the last key, which is that key followed by a zero byte. */
+/* Continue after the last key of the reply, with a limit that suits the sizes of its items. */
 static void advance_range(struct pages *p, const struct kv_reply *reply)
 {
 	uint64_t bytes = 1, count = reply->item_count;
@@ -41,10 +41,7 @@ static void advance_range(struct pages *p, const struct kv_reply *reply)
 		p->range.revision = reply->revision;
 	if (p->range.limit != 0)
 		p->range.limit -= count;
-	buf_reset(&p->from);
-	buf_add(&p->from, reply->items[count - 1].key);
-	buf_add_char(&p->from, '\0');
-	p->range.keys.key = buf_span(&p->from);
+	p->range.keys.key = store_key_after(reply->items[count - 1].key, &p->from);
 }
 
 enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *reply,

@@ -121,9 +121,8 @@ static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 		scan->limit *= 2;
 	while (scan->limit > fitting && scan->limit > ITEMS_MIN)
 		scan->limit /= 2;
-	buf_reset(&scan->from);
-	buf_add(&scan->from, scan->items[scan->count - 1].key);
-	buf_add_char(&scan->from, '\0');
+	if (!scan->is_last_page)
+		(void)store_key_after(scan->items[scan->count - 1].key, &scan->from);
 }
 
 static enum exit_code read_page(struct side_scan *scan)
@@ -133,15 +132,6 @@ static enum exit_code read_page(struct side_scan *scan)
 	enum store_result result;
 
 	range.keys.key = buf_span(&scan->from);
-	/* A key of the maximum size has no extension: its successor differs in an earlier byte. */
-	if (range.keys.key.len > LIMIT_KV_KEY_BYTES) {
-		struct span last = span_of(scan->from.data, LIMIT_KV_KEY_BYTES);
-		struct buf next = BUF_INIT(LIMIT_KV_KEY_BYTES + 1);
-
-		range.keys.key = store_prefix(last, &next).end;
-		range.keys.key.data = arena_copy(&scan->page, range.keys.key);
-		buf_release(&next);
-	}
 	result = side_read(side, range);
 	if ((result == STORE_UNAVAILABLE || result == STORE_REFUSED) && range.limit > ITEMS_MIN) {
 		range.limit = scan->limit = ITEMS_MIN; /* the values may have become larger */
