@@ -4,6 +4,7 @@
 #include "common.h"
 
 #include "base/limit.h"
+#include "base/num.h"
 #include "cli/row.h"
 #include "engine/dcount/counter.h"
 #include "os/log.h"
@@ -20,7 +21,7 @@ bool common_check_call_id(const char *call)
 
 bool common_parse_number(const char *text, int64_t *out)
 {
-	if (counter_parse(span_str(text), out))
+	if (num_parse_signed(span_str(text), out) == 0)
 		return true;
 	log_error("%s: not a 64-bit integer", text);
 	return false;

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/assert.h"
+#include "base/num.h"
 #include "engine/dcount/counter.h"
 #include "engine/dcount/counter_watch.h"
 #include "os/log.h"
@@ -101,7 +102,7 @@ static bool read_condition(const char *text, struct wait_condition *out)
 	*out = (struct wait_condition){ .is_there = text != NULL };
 	if (text == NULL)
 		return true;
-	if (span_word(&rest, &name) && counter_parse(span_trim(rest), &out->number))
+	if (span_word(&rest, &name) && num_parse_signed(span_trim(rest), &out->number) == 0)
 		for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
 			if (span_equal(name, span_str(kinds[i].name))) {
 				out->less = kinds[i].less;

@@ -75,6 +75,18 @@ int num_parse(struct span text, uint64_t min, uint64_t max, uint64_t *out)
 	return r < 0 ? r : scale(value, 1, min, max, out);
 }
 
+int num_parse_signed(struct span text, int64_t *out)
+{
+	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
+	uint64_t max = is_negative ? (uint64_t)INT64_MAX + 1 : (uint64_t)INT64_MAX;
+	uint64_t magnitude;
+	int r = num_parse(is_negative ? span_from(text, 1) : text, 0, max, &magnitude);
+
+	if (r == 0)
+		*out = (int64_t)(is_negative ? 0 - magnitude : magnitude);
+	return r;
+}
+
 struct unit {
 	const char *name;
 	uint64_t factor;

@@ -1,5 +1,5 @@
 /*
- * Strict parsing, overflow-checked arithmetic and formatting of unsigned numbers.
+ * Strict parsing, overflow-checked arithmetic and formatting of numbers.
  *
  * The parsers require the entire text to be a number, without whitespace, a sign, "0x" or trailing
  * characters. They write their result only on success, and return:
@@ -20,6 +20,9 @@
 /* Parse a decimal integer. */
 int num_parse(struct span text, uint64_t min, uint64_t max, uint64_t *out)
 	__attribute__((warn_unused_result));
+
+/* Parse a decimal integer in the range of int64_t. Only this parser accepts a minus sign. */
+int num_parse_signed(struct span text, int64_t *out) __attribute__((warn_unused_result));
 
 /*
  * Parse a number with up to three decimal places ("8", "0.35"). The result, min and max are in

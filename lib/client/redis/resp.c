@@ -94,11 +94,9 @@ static int add_value(struct resp_reader *r, enum resp_type type, struct span tex
 
 static int add_integer(struct resp_reader *r, struct span line)
 {
-	bool is_negative = span_starts(line, SPAN_LITERAL("-"));
-	uint64_t magnitude;
+	int64_t number;
 
-	if (num_parse(span_from(line, is_negative), 0, (uint64_t)INT64_MAX + is_negative,
-		      &magnitude) < 0)
+	if (num_parse_signed(line, &number) < 0)
 		return -EBADMSG;
 	return add_value(r, RESP_STRING, line);
 }

@@ -56,9 +56,6 @@ struct kv_keys counter_keys(struct buf *ends, const char *name);
 /* Like counter_keys, but exclude the main key. */
 struct kv_keys counter_shards(struct buf *ends, const char *name);
 
-/* Parse a signed 64-bit decimal integer. Return false if text is anything else. */
-bool counter_parse(struct span text, int64_t *out);
-
 /* Parse the number in a stored value. Log an error and return false if it is malformed. */
 bool counter_value(struct span value, int64_t *out);
 

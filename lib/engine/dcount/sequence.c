@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/limit.h"
+#include "base/num.h"
 #include "cli/announced_lock.h"
 #include "codec/crc/crc.h"
 #include "engine/dcount/counter.h"
@@ -83,8 +84,8 @@ static const char *read_state(const struct buf *file, struct state *out)
 	struct span rest = buf_span(file), next, last;
 	struct buf again = BUF_INIT(FILE_BYTES);
 	bool is_ours = file->size > LINE_BYTES && span_word(&rest, &next) &&
-		       span_word(&rest, &last) && counter_parse(next, &out->next) &&
-		       counter_parse(last, &out->last);
+		       span_word(&rest, &last) && num_parse_signed(next, &out->next) == 0 &&
+		       num_parse_signed(last, &out->last) == 0;
 
 	if (is_ours) {
 		write_state(&again, out, span_from(buf_span(file), LINE_BYTES));

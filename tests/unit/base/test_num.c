@@ -40,6 +40,21 @@ static void test_num__one_more_than_64_bits_is_out_of_range(void **state)
 	assert_int_equal(value, UNTOUCHED);
 }
 
+static void test_num__a_signed_number_has_the_range_of_int64(void **state)
+{
+	int64_t value;
+
+	(void)state;
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("-9223372036854775808"), &value), 0);
+	assert_true(value == INT64_MIN);
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("9223372036854775807"), &value), 0);
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("9223372036854775808"), &value), -ERANGE);
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("-9223372036854775809"), &value), -ERANGE);
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("-"), &value), -EINVAL);
+	assert_int_equal(num_parse_signed(SPAN_LITERAL("+1"), &value), -EINVAL);
+	assert_true(value == INT64_MAX);
+}
+
 static void test_num__non_digits_are_rejected(void **state)
 {
 	static const char *const wrong[] = {
