@@ -5,6 +5,7 @@
 #	run_tool hashring map --nodes a,b <keys    sets status, output (stdout), stderr
 #	assert_status 0
 #	assert_output_is $'k\ta'
+#	assert_equal "$(wc -l <log)" 3
 #	wait_until 60 test -s ready
 #	port=$(free_port)
 #
@@ -132,6 +133,35 @@ assert_stderr_is()
 assert_stderr_has()
 {
 	[[ $stderr == *"$1"* ]] || fail "expected in stderr: $1" "$(show_run)"
+}
+
+# assert_equal ACTUAL EXPECTED: unlike [ ], this prints both values if they differ.
+assert_equal()
+{
+	[ $# -eq 2 ] || fail "assert_equal needs 2 arguments, but got $#: $*" >&2 || return 1
+	[ "$1" = "$2" ] || fail "expected: ${2@Q}" "   found: ${1@Q}" >&2
+}
+
+# assert_compare ACTUAL OPERATOR VALUE: the same for another operator of test(1), such as -lt.
+assert_compare()
+{
+	test "$@" || fail "expected: ${*@Q}" >&2
+}
+
+# assert_no_output [-STATUS] COMMAND...: assert that the command exits with STATUS (default: 0), and
+# prints nothing to standard output.
+assert_no_output()
+{
+	local expected_status=0 found_status=0 found_output
+
+	if [[ $1 == -[0-9]* ]]; then
+		expected_status=${1#-}
+		shift
+	fi
+	found_output=$("$@") || found_status=$?
+	[ "$found_status/$found_output" = "$expected_status/" ] ||
+		fail "expected exit status $expected_status and no output from: $*" \
+			"status: $found_status" "stdout: $found_output" >&2
 }
 
 # assert_file_is FILE TEXT

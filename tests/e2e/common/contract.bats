@@ -127,7 +127,7 @@ finish()
 	! has_exited "$tool" || wait "$tool" || status=$?
 }
 
-assert_equal()
+assert_in_place()
 {
 	[ "$1" = "$2" ] || fail "$place: expected $2, but found $1"
 }
@@ -160,7 +160,7 @@ check_blank()
 	new_run :
 	start "$place" ' '
 	finish
-	assert_equal "$status" "$1"
+	assert_in_place "$status" "$1"
 }
 
 # The command reads the caller's input, its event, nothing, or a pipe that stays open and silent.
@@ -184,8 +184,8 @@ check_output()
 	launch 'echo marker'
 	finish
 	[ "$1" = hidden ] || wait_until 60 grep -q marker "$1"
-	assert_equal "$(grep -l marker stdout stderr || echo hidden)" "$1"
-	assert_equal "$status" "$(expected success)"
+	assert_in_place "$(grep -l marker stdout stderr || echo hidden)" "$1"
+	assert_in_place "$status" "$(expected success)"
 }
 
 # signal_tool SIGNAL [SCRIPT]: signal the tool while a command that began with SCRIPT is running.
@@ -226,7 +226,7 @@ check_signals()
 		for name in USR1 USR2 WINCH; do
 			signal_tool "$name" "trap 'touch go' $name"
 			finish
-			assert_equal "$name $status" "$name 0"
+			assert_in_place "$name $status" "$name 0"
 		done
 		;;
 	stops)
@@ -285,7 +285,7 @@ check_leftovers()
 			found+=,awaited
 		fi
 	done
-	assert_equal "${found#,}" "$1"
+	assert_in_place "${found#,}" "$1"
 }
 
 # After a failure or a fatal signal, the tool has the command's own status or this one, or carries
@@ -299,9 +299,9 @@ check_status()
 		finish
 		[ -e ran ]
 		case $1 in
-		own) assert_equal "$status" "${end%% *}" ;;
+		own) assert_in_place "$status" "${end%% *}" ;;
 		again) [[ -e again && $status = 0 ]] ;;
-		*) assert_equal "$status" "$1" ;;
+		*) assert_in_place "$status" "$1" ;;
 		esac
 	done
 }
@@ -330,7 +330,7 @@ check_deadline()
 	case $1 in
 	fails) [ "$status" != 0 ] ;;
 	logged) wait_until 60 grep -q 'timed out' stderr ;;
-	*) assert_equal "$status" "${1/lease/121}" ;;
+	*) assert_in_place "$status" "${1/lease/121}" ;;
 	esac
 	case $place in
 	once | step | keyed-call | job) run -120 "${call[@]}" <stdin ;; # the key is in doubt
@@ -538,7 +538,7 @@ check_ending()
 	esac
 	touch go
 	run "${call[@]}" </dev/null
-	assert_equal "$2 $3: status $status, $(wc -l <effects) effects" \
+	assert_in_place "$2 $3: status $status, $(wc -l <effects) effects" \
 		"$2 $3: status $wanted, 1 effects"
 }
 
