@@ -6,11 +6,32 @@
  */
 #include "codec/json/json_split.h"
 
+#include <string.h>
+
 #include "base/banned.h"
 
 /*
- * Advance to the next '{', skipping whitespace, commas, array brackets and EDN tags such as
- * #jepsen.history.Op. Return false at the end of the line or at any other character.
+ * Advance from a '#' to the last character of the EDN tag or the "#_" that it begins. Return false
+ * if it begins neither.
+ */
+static bool skip_tag(struct json_split *o, struct span *line)
+{
+	size_t size = 1;
+
+	if (span_starts(*line, SPAN_LITERAL("#_"))) {
+		o->discards++;
+		*line = span_from(*line, 1);
+		return true;
+	}
+	while (size < line->len && strchr("{[(# \t", line->data[size]) == NULL)
+		size++;
+	*line = span_from(*line, size - 1);
+	return size > 1;
+}
+
+/*
+ * Advance to the next '{', skipping whitespace, commas, array brackets, EDN comments and EDN tags
+ * such as #jepsen.history.Op. Return false at the end of the line or at any other character.
  */
 static bool find_start(struct json_split *o, struct span *line)
 {
@@ -20,17 +41,22 @@ static bool find_start(struct json_split *o, struct span *line)
 			return true;
 		case '[':
 		case '(':
+			if (o->discards > 0)
+				return false; /* only an object can be discarded */
 			o->lists++;
 			break;
 		case ']':
 		case ')':
-			if (o->lists-- == 0)
+			if (o->discards > 0 || o->lists-- == 0)
 				return false;
 			break;
 		case '#':
-			while (line->len > 1 && line->data[1] != '{' && line->data[1] != ' ')
-				*line = span_from(*line, 1);
+			if (!skip_tag(o, line))
+				return false;
 			break;
+		case ';':
+			*line = span_from(*line, line->len);
+			return false;
 		case ' ':
 		case '\t':
 		case '\r':
@@ -85,12 +111,17 @@ enum json_split_result json_split_next(struct json_split *o, struct span *line, 
 	}
 	if (buf_error(&o->text) < 0)
 		return JSON_SPLIT_MALFORMED;
-	return o->depth > 0 ? JSON_SPLIT_NONE : JSON_SPLIT_OBJECT;
+	if (o->depth > 0)
+		return JSON_SPLIT_NONE;
+	if (o->discards == 0)
+		return JSON_SPLIT_OBJECT;
+	o->discards--;
+	return JSON_SPLIT_DISCARDED;
 }
 
 bool json_split_is_complete(const struct json_split *o)
 {
-	return o->depth == 0 && o->lists == 0;
+	return o->depth == 0 && o->lists == 0 && o->discards == 0;
 }
 
 void json_split_release(struct json_split *o)

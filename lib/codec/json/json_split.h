@@ -4,7 +4,7 @@
  * lines, and the objects can be enclosed in an array.
  *
  *	struct json_split o = JSON_SPLIT_INIT;
- *	while ((outcome = json_split_next(&o, &line, &object)) == JSON_SPLIT_OBJECT)
+ *	if (json_split_next(&o, &line, &object) == JSON_SPLIT_OBJECT)
  *		use(object);                    // valid until the next call
  *	json_split_release(&o);
  */
@@ -21,6 +21,7 @@ struct json_split { /* all members are private */
 	struct buf text; /* accumulates an object that spans several lines */
 	unsigned depth; /* number of open braces */
 	unsigned lists; /* number of open arrays around the objects */
+	unsigned discards; /* number of EDN's "#_" marks whose objects have not ended yet */
 	bool is_quoted, is_escaped;
 };
 
@@ -30,6 +31,7 @@ struct json_split { /* all members are private */
 enum json_split_result {
 	JSON_SPLIT_NONE, /* the line is exhausted */
 	JSON_SPLIT_OBJECT,
+	JSON_SPLIT_DISCARDED, /* an object that "#_" comments out; the line may have more */
 	JSON_SPLIT_MALFORMED /* not an object, or a multi-line object that is too large */
 };
 
