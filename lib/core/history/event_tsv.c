@@ -104,29 +104,35 @@ static int unescape(struct buf *text, size_t size, struct span fields[static FIE
 
 static struct history_event_word word(struct span text)
 {
-	text = span_trim(text);
 	return (struct history_event_word){
 		.is_nil = text.len == 0 || span_equal(text, SPAN_LITERAL("nil")),
 		.text = text,
 	};
 }
 
+/* Unlike span_trim, keep tabs and line ends, which can only come from escapes. */
+static struct span trim_spaces(struct span text)
+{
+	while (span_starts(text, SPAN_LITERAL(" ")))
+		text = span_from(text, 1);
+	while (span_ends(text, SPAN_LITERAL(" ")))
+		text.len--;
+	return text;
+}
+
 /* Parse the text inside the brackets of [OLD NEW] or [OLD,NEW]. */
 static bool read_pair(struct span inside, struct history_event *out)
 {
-	struct span first, second, more;
-	size_t comma = span_find(inside, ',');
+	struct span text = trim_spaces(inside), second;
+	char separator = span_find(text, ',') < text.len ? ',' : ' ';
+	size_t at = span_find(text, separator);
 
-	if (comma < inside.len) {
-		first = span_of(inside.data, comma);
-		second = span_from(inside, comma + 1);
-		if (span_find(second, ',') < second.len)
-			return false;
-	} else if (!span_word(&inside, &first) || !span_word(&inside, &second) ||
-		   span_word(&inside, &more)) {
+	if (at == text.len)
 		return false;
-	}
-	out->value = word(first);
+	second = trim_spaces(span_from(text, at + 1));
+	if (span_find(second, separator) < second.len)
+		return false;
+	out->value = word(trim_spaces(span_of(text.data, at)));
 	out->second = word(second);
 	out->is_pair = true;
 	return true;
