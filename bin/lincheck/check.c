@@ -8,10 +8,14 @@
 #include "check.h"
 
 #include <stddef.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "core/history/history.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
 #include "load.h"
@@ -175,12 +179,27 @@ static enum exit_code check_file(struct check_context *c, const char *path)
 	return code;
 }
 
+/* Return whether the drawing would replace the history. Opening either file reports any error. */
+static bool is_history(const char *drawing, const char *path)
+{
+	struct stat input, output;
+	int r = strcmp(path, "-") == 0 ? fd_stat(STDIN_FILENO, &input) : stat(path, &input);
+
+	return r == 0 && stat(drawing, &output) == 0 && input.st_dev == output.st_dev &&
+	       input.st_ino == output.st_ino;
+}
+
 enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct lincheck_config *cc = config;
 	struct check_context c = { .config = cc };
+	const char *path = operands.count == 0 ? "-" : operands.items[0];
 	enum exit_code code = EXIT_YES;
 
+	if (cc->svg != NULL && is_history(cc->svg, path)) {
+		log_error("--svg: %s is the history itself", cc->svg);
+		return EXIT_USAGE;
+	}
 	if (cc->timeout_ms != 0)
 		c.deadline_ms = clock_now_ms() + cc->timeout_ms;
 	if (cc->svg != NULL)
@@ -190,7 +209,7 @@ enum exit_code check_run(const void *config, struct opt_operands operands, struc
 		c.report = (struct report){ .out = out,
 					    .history = c.history,
 					    .is_json = cc->is_json != 0 };
-		code = check_file(&c, operands.count == 0 ? "-" : operands.items[0]);
+		code = check_file(&c, path);
 		history_free(c.history);
 	}
 	svg_free(c.svg);
