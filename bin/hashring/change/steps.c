@@ -393,6 +393,41 @@ static const char *steps_validate(const struct steps *s)
 	return NULL;
 }
 
+/* Return true if the weight of a node that is not up still affects the keys of other nodes. */
+static bool counts_idle_weight(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_KETAMA || layout == RING_LAYOUT_HASH_RING ||
+	       layout == RING_LAYOUT_DALLI || layout == RING_LAYOUT_MAGLEV ||
+	       layout == RING_LAYOUT_NGINX || layout == RING_LAYOUT_NGINX_IP_HASH;
+}
+
+/*
+ * The steps take a node that is not up for one of weight 0. If the layout counts its real weight,
+ * the first or last step would jump to that weight. Log an error and return false in that case.
+ */
+static bool check_idle_weights(const struct steps *s)
+{
+	if (!counts_idle_weight(s->new->spec.layout))
+		return true;
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		const struct step_node *m = &s->members[i];
+		const struct ring_node *idle = is_up(m->old) ? m->new : m->old;
+
+		if (m->old == NULL || m->new == NULL || stays_out(m))
+			continue;
+		if (is_up(idle) || idle->weight == 0)
+			continue;
+		log_error_hint(
+			LOG_TEXT("--steps: in layout %s, node %s keeps its weight in state %s, so "
+				 "steps would move the keys of other nodes back and forth",
+				 ring_layout_names[s->new->spec.layout], idle->address,
+				 ring_state_names[idle->state]),
+			"change its state without --steps, or change its weight instead");
+		return false;
+	}
+	return true;
+}
+
 enum exit_code steps_print(const struct steps_config *config, const struct loaded_ring *old,
 			   const struct loaded_ring *new, struct out *out)
 {
@@ -408,7 +443,7 @@ enum exit_code steps_print(const struct steps_config *config, const struct loade
 	problem = steps_validate(&s);
 	if (problem != NULL)
 		log_error("--steps: %s", problem);
-	else
+	else if (check_idle_weights(&s))
 		code = print_all(&s);
 	mem_free(s.members);
 	return code;

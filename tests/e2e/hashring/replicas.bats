@@ -160,7 +160,7 @@ model() {
 
 # bats test_tags=slow
 @test "hashring plan --steps: a drained node loses its weight gradually, unlike a failed one" {
-	for layout in ring ketama nginx; do
+	for layout in ring balanced nginx-consistent; do
 		zones 8 8 | sed "1a layout $layout" >old
 		sed -e '/n1a/s/$/ state=down/' -e '/n2a/s/$/ state=drain/' old >new
 		run -0 hashring plan --steps 2 -o st%n old new
@@ -212,4 +212,22 @@ model() {
 	run -0 hashring map -l nginx-consistent -N /s,unix:/s:1,b -R 2 <<<key
 	run -64 hashring map -l nginx-consistent -N /s,unix:/s:1 -R 2 <<<key
 	assert_output_has 'only 1 node receives keys'
+}
+
+@test "hashring plan --steps: no step restores the weight of a drained node" {
+	for layout in ketama hash_ring dalli maglev nginx nginx-ip-hash; do
+		printf '%s\n' 'hashring 1' "layout $layout" 'node '{a,b,c} >up
+		sed '$s/$/ state=drain/' up >drained
+		run -64 hashring plan --steps 2 -o st%n up drained
+		assert_output_has 'node c keeps its weight'
+		run -64 hashring plan --steps 2 -o st%n drained up
+		[ ! -e st1 ]
+	done
+	sed -i 's/layout .*/layout ketama/' up drained
+	for change in weight=0 'weight=0 state=drain'; do
+		sed "\$s/\$/ $change/" up >new
+		run -0 hashring plan --steps 2 up new
+	done
+	cat drained - <<<'node d' >new
+	run -0 hashring plan --steps 2 drained new
 }
