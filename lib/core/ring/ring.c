@@ -184,14 +184,19 @@ static uint32_t count_point_owners(const struct ring *ring, const struct ring_sp
 static int check_replicas(const struct ring *ring, const struct ring_spec *spec, struct err *err)
 {
 	uint32_t replicas = ring->replicas, takers = 0;
+	bool may_lack_owners;
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
 		takers += ring->takes_keys[i];
-	if (replicas > 1 && takers >= replicas && can_lose_all_points(ring->layout))
+	/* If all nodes take keys, one of them keeps a point, which suffices for one replica. */
+	may_lack_owners = replicas > 1 || takers < ring->node_count;
+	if (may_lack_owners && takers >= replicas && can_lose_all_points(ring->layout))
 		takers = count_point_owners(ring, spec);
 	if (ring_is_kafka(ring->layout) && replicas > 1)
 		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",
 			       ring_layout_names[ring->layout], replicas);
+	if (takers == 0)
+		return err_set(err, -EBADMSG, "no node that is up has a point");
 	if (takers < replicas)
 		return err_set(err, -EBADMSG,
 			       "%u replicas requested, but only %u node%s receive%s keys", replicas,

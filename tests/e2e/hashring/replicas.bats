@@ -231,3 +231,11 @@ model() {
 	cat drained - <<<'node d' >new
 	run -0 hashring plan --steps 2 drained new
 }
+
+@test "hashring map: a ring is refused if a server that is down has taken all points" {
+	printf '%s\n' 'hashring 1' 'layout nginx-consistent' 'node /s state=down' \
+		'node unix:/s' >ring
+	run -65 hashring map --ring ring <<<key
+	echo 'node b' >>ring
+	run -0 hashring map --ring ring <<<key
+}
