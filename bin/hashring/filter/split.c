@@ -45,6 +45,16 @@ struct split {
 	uint32_t nodes[INPUT_BATCH * LIMIT_RING_REPLICAS]; /* the replicas of each key */
 };
 
+/* Return the reason why an address could lead out of the directory of -o, or NULL. */
+static const char *address_validate(const char *address)
+{
+	if (strchr(address, '/') != NULL)
+		return "it contains /";
+	if (strcmp(address, ".") == 0 || strcmp(address, "..") == 0)
+		return "it names a directory";
+	return NULL;
+}
+
 static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 {
 	s->parts = mem_zalloc(spec->node_count, sizeof(s->parts[0]));
@@ -53,12 +63,13 @@ static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 		s->parts[i].file = (struct file_replace)FILE_REPLACE_INIT;
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		struct part *part = &s->parts[i];
+		const char *problem = address_validate(spec->nodes[i].address);
 		struct err err;
 		int r;
 
-		if (strchr(spec->nodes[i].address, '/') != NULL) {
-			log_error("cannot use node %s in a file name: it contains /",
-				  spec->nodes[i].address);
+		if (problem != NULL) {
+			log_error("cannot use node %s in a file name: %s", spec->nodes[i].address,
+				  problem);
 			return EXIT_USAGE;
 		}
 		part->path = output_path(s->config->output, spec->nodes[i].address);

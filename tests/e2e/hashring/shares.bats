@@ -157,3 +157,10 @@ nodes() {
 	done
 	[ "$(cat share-a share-b | grep -cx '# empty share')" = 1 ]
 }
+
+@test "hashring split: a node's name cannot lead out of the output directory" {
+	mkdir parts
+	run -64 hashring split -N .. -o parts/%n/x <<<key
+	run -64 hashring split -N . -o parts/.%n/x <<<key
+	[ ! -e x ]
+}
