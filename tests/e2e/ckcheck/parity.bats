@@ -218,3 +218,33 @@ damage()
 	cmp first/b second/b
 	[ "${#lines[@]}" = 8 ]
 }
+
+# shellcheck disable=SC2016 # the inner shell expands its arguments
+@test "ckcheck: repair in a container's directory also repairs the host's set of that path" {
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
+	mkdir host
+	seq 9 >host/a
+	seq 99 >host/b
+	ckcheck parity -C host -o p a b
+	ckcheck protect --redundancy 100 -o host/set.par2 host/a
+	cp -a host guest
+	top=$PWD
+	cd guest
+	for set in set.par2 p; do
+		rm a ../host/a
+		run -0 unshare -m sh -c \
+			'mount --bind ../host . && env -C "$1" ckcheck repair "$2" "$3/$2"' \
+			sh "/proc/$BASHPID/cwd" "$set" "$top/guest"
+		cmp a ../host/a
+	done
+}
+
+@test "ckcheck: repair does not skip a copy of a parity set that links to the first one's files" {
+	mkdir -p first/disk second
+	seq 9 >first/disk/a
+	seq 99 >first/b
+	ckcheck parity -C first -o p disk/a b
+	cp -p first/p second
+	ln -s ../first/disk second/disk
+	run ! ckcheck repair first/p second/p
+}
