@@ -498,3 +498,22 @@ harm()
 	run -64 --separate-stderr timeout 20 ckcheck protect -o set.par2 part*
 	assert_stderr_has 'too large for one set'
 }
+
+@test "ckcheck: repair with a copy for one set also repairs the other named sets" {
+	mkdir old
+	seq 9000 | tee old/a >a
+	seq 99 | tee old/b >b
+	seq 999 | tee old/c >c
+	echo other | tee old/unrelated >d
+	ckcheck protect a
+	ckcheck protect --redundancy 100 b
+	ckcheck parity -o p c d
+	rm a b c
+	run -1 ckcheck repair b.par2 a.par2 p old/unrelated
+	[ ! -e b ]
+	run -0 --separate-stderr ckcheck repair b.par2 a.par2 p old/a
+	[ "$(grep -c ^REPAIRED <<<"$output")" = 3 ]
+	for file in a b c; do
+		cmp "$file" "old/$file"
+	done
+}

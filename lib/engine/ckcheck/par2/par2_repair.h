@@ -17,6 +17,7 @@ struct par2_repair_request {
 	const bool *is_named; /* for each file of the set, whether the user named it; may be NULL */
 	struct opt_operands searched; /* other files to search for lost blocks */
 	bool *is_used; /* for each searched file; set to true if it holds a block that was lost */
+	bool *is_passed_over; /* set to whether the last of the rules below selects no file */
 };
 
 /*
