@@ -514,6 +514,13 @@ const char *ring_sampling_problem(const struct ring *a, const struct ring *b)
 	return NULL;
 }
 
+const char *ring_arcs_problem(const struct ring *ring)
+{
+	if (ring->hash == RING_HASH_NUMBER && !ring->is_avalanched)
+		return "hash none puts similar numbers on the same node";
+	return NULL;
+}
+
 /*
  * Compare two partition counts. The pairs of remainders repeat after the least common multiple of
  * the counts, and each pair in that period is equally likely.

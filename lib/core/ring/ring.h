@@ -143,6 +143,9 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b);
  */
 const char *ring_sampling_problem(const struct ring *a, const struct ring *b);
 
+/* Return the reason why the length of an arc does not show its share of real keys, or NULL. */
+const char *ring_arcs_problem(const struct ring *ring);
+
 /*
  * Format a hash or point in decimal as the peer does, which for Cassandra tokens is signed. Return
  * the length; no NUL is written.

@@ -231,8 +231,10 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
 void diff_add_all(struct ring_diff *d)
 {
 	assert(d->listener == NULL);
-	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0)
+	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0) {
+		d->totals.sampling_problem = ring_arcs_problem(d->new.loaded->ring);
 		return;
+	}
 	d->totals.is_estimate = true;
 	d->totals.sampling_problem =
 		ring_sampling_problem(d->old.loaded->ring, d->new.loaded->ring);

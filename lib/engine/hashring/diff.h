@@ -36,7 +36,7 @@ struct diff_totals {
 	uint64_t keys; /* number of keys counted; 0 if arcs were compared */
 	uint64_t bytes; /* total size of the copies; saturates */
 	bool is_estimate; /* random keys were counted */
-	const char *sampling_problem; /* why that estimate is unreliable, or NULL */
+	const char *sampling_problem; /* why random keys or arcs misrepresent real keys, or NULL */
 };
 
 /* A callback for each copy that diff_add_keys finds. key is an index into its batch. */

@@ -139,3 +139,12 @@ write_ring() {
 	run -0 hashring plan --max-move 30 old new </dev/null
 	[[ $output != *unreliable* ]]
 }
+
+@test "hashring plan: --max-move does not trust the arcs of a ring with hash none" {
+	write_ring haproxy 'hash none' >old
+	sed '/node c/d' old >new
+	run -1 hashring plan --keys --max-move 60 old new < <(seq 99)
+	run -64 hashring plan --max-move 60 old new </dev/null
+	sed -i 's/none/none+avalanche/' old new
+	run -0 hashring plan --max-move 60 old new </dev/null
+}
