@@ -154,6 +154,18 @@ is_asleep()
 	[ "$(my 'select * from safe; xa recover')" = 1 ]
 }
 
+@test "tpc-coord: sql_select_limit=0 hides neither a prepared branch nor a lasting change" {
+	cp "$db_dir/my.cnf" my.cnf
+	echo 'init-command="SET sql_select_limit = 0"' >>my.cnf
+	# shellcheck disable=SC2016 # expanded by the hook
+	after_prepare 'kill -KILL $PPID' shop mysql:my.cnf 'insert into safe values (1)' >plan
+	run -137 tpc-coord run --log log --jobs 1 plan
+	tpc-coord recover --log log
+	[ -z "$(my 'select * from safe; xa recover')" ]
+	my_address=mysql:my.cnf plan 'insert into myisam values (1), (1)'
+	leaves_change
+}
+
 # replace_data OLD [NEW]: move the held server's data to OLD, and resume with NEW or new data.
 replace_data()
 {
