@@ -195,6 +195,13 @@ run_plan()
 	assert_status 0
 }
 
+@test "tpc-coord: a temporary table does not receive SQLite's commit record" {
+	plan 'create temp table holdfast_tpc (id, is_committed, time);' 'delete from account'
+	run_plan
+	assert_status 0
+	[ "$(sqlite3 db 'select is_committed from holdfast_tpc')" = 1 ]
+}
+
 @test "tpc-coord --dry-run: checks SQLite's deferred foreign keys as a commit does" {
 	# A commit tolerates a violation that already exists.
 	sqlite3 db 'create table late (id references account deferrable initially deferred);
