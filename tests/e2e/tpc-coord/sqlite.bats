@@ -195,6 +195,15 @@ run_plan()
 	assert_status 0
 }
 
+@test "tpc-coord: PRAGMA foreign_keys=2 leaves SQLite's foreign keys on" {
+	sqlite3 db 'create table child (id references account on delete cascade);
+		insert into child values (1)'
+	plan 'pragma foreign_keys = 2;' 'delete from account'
+	run_plan
+	assert_status 0
+	[ "$(sqlite3 db 'select count(*) from child')" = 0 ]
+}
+
 @test "tpc-coord: a temporary table does not receive SQLite's commit record" {
 	plan 'create temp table holdfast_tpc (id, is_committed, time);' 'delete from account'
 	run_plan

@@ -64,11 +64,15 @@ static bool is_fixed_pragma(const char *name)
 	return false;
 }
 
+/* SQLite truncates a number to 8 bits, so 256 means off. */
 static bool is_on(const char *value)
 {
+	uint64_t number;
+
 	return sqlite->sqlite3_stricmp(value, "on") == 0 ||
 	       sqlite->sqlite3_stricmp(value, "true") == 0 ||
-	       sqlite->sqlite3_stricmp(value, "yes") == 0 || strcmp(value, "1") == 0;
+	       sqlite->sqlite3_stricmp(value, "yes") == 0 ||
+	       num_parse(span_str(value), 1, UINT8_MAX, &number) == 0;
 }
 
 /*
