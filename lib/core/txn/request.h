@@ -35,7 +35,7 @@ enum {
 struct txn_request {
 	enum txn_request_kind kind;
 	bool is_named; /* TXN_REQUEST_BEGIN: the user chose the gid, so it may be in use */
-	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: time allowed until the decision */
+	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN and _RESOLVE: time allowed until the decision */
 	uint64_t lock_timeout_ms; /* TXN_REQUEST_BEGIN: limit on each wait for a lock, or 0 */
 	/* gid names the transaction. The meaning of name and text depends on the kind. */
 	struct span gid, name, text;

@@ -221,6 +221,9 @@ void txn_commit(struct txn *t);
  */
 bool txn_abort(struct txn *t);
 
+/* Return whether the outcome depends on a last agent that has yet to say whether it committed. */
+bool txn_is_agent_in_doubt(const struct txn *t);
+
 /*
  * If the last agent does not answer whether it has committed, an operator can decide instead. Apply
  * such a decision, which takes effect only once it is durable. Return false if the transaction is

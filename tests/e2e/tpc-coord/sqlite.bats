@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -287,4 +288,44 @@ commit_long_ago()
 	mv db away
 	tpc-coord resolve --log log --reason expired x commit
 	assert_file_is papers/page new
+}
+
+@test "tpc-coord: resolve through serve asks SQLite again before it decides" {
+	needs_strace
+	commit_long_ago
+	mv db away
+	start_serve --log log 2>serve.log
+	wait_until 60 grep -q 'inquire failed' serve.log
+	mv away db
+	run_tool tpc-coord resolve --log log --reason lost -t 10m x abort
+	assert_status 1
+	assert_stderr_has 'already committed'
+	tpc-coord commit --log log x
+	assert_file_is papers/page new
+}
+
+@test "tpc-coord: resolve through serve decides if SQLite is lost" {
+	needs_strace
+	commit_long_ago
+	mv db away
+	start_serve --log log 2>serve.log
+	run tpc-coord resolve --log log --reason lost -t 10m x commit
+	[[ $status == 0 || $status == 120 ]] # the server waits only briefly for the second phase
+	wait_until 60 tpc-coord outcome --log log x
+	assert_file_is papers/page new
+}
+
+@test "tpc-coord: resolve through serve waits for SQLite only until its timeout" {
+	needs_strace
+	commit_long_ago
+	mkfifo statements
+	sqlite3 db <statements >locked 3>&- 4>&- &
+	exec 8>statements
+	echo 'begin immediate; select 1;' >&8
+	wait_until 60 test -s locked
+	start_serve --log log -t 10m 2>serve.log 8>&-
+	run tpc-coord resolve --log log --reason hung -t 0.1 x commit
+	[[ $status == 0 || $status == 120 ]]
+	wait_until 60 test -e papers/page
+	exec 8>&-
 }

@@ -62,6 +62,8 @@ struct request {
 	struct served_transaction *served; /* the transaction that it waits for, or NULL */
 	struct transaction *restored; /* set instead if a dead process began it */
 	bool has_worked, is_late;
+	bool awaits_agent; /* an operator's decision is held back while the last agent is asked */
+	bool has_asked_agent; /* an inquiry has begun since this request arrived */
 	bool is_latest_work; /* no later request has sent work to the same participant */
 	struct buf reports; /* a report_queue of rows and warnings for the reply */
 	bool has_lost_rows, has_lost_warnings; /* they did not fit into `reports` */
@@ -249,15 +251,20 @@ static bool submit_work(struct request *req, struct transaction *t)
 	return true;
 }
 
+static bool resolve_after_inquiry(struct request *req, struct transaction *t);
+
 /* Submit the request's work if possible, and reply if the transaction has progressed enough. */
 static void advance_request(struct request *req)
 {
 	struct transaction *t = transaction_of(req);
-	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
-	bool is_finished = transaction_is_ended(t) || req->is_late;
-	/* After a retryable abort, the client needs the name to be free for its next attempt. */
-	bool awaits_end = req->message.kind > TXN_REQUEST_EXEC || transaction_is_retryable(t);
+	bool is_decided, is_finished, awaits_end;
 
+	if (req->awaits_agent && !resolve_after_inquiry(req, t))
+		return;
+	is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
+	is_finished = transaction_is_ended(t) || req->is_late;
+	/* After a retryable abort, the client needs the name to be free for its next attempt. */
+	awaits_end = req->message.kind > TXN_REQUEST_EXEC || transaction_is_retryable(t);
 	if (req->message.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
 		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
 		return;
@@ -582,6 +589,38 @@ static bool resolve(struct request *req, struct transaction *t)
 	return false;
 }
 
+/* Like resolve, but hold the decision back if the last agent may have committed. */
+static bool start_resolve(struct request *req, struct transaction *t)
+{
+	if (!transaction_is_agent_in_doubt(t))
+		return resolve(req, t);
+	req->awaits_agent = true;
+	req->end_ms = loop_now_ms(req->owner->loop) + req->message.timeout_ms;
+	loop_timer_set(req->timer, req->end_ms);
+	return true;
+}
+
+/*
+ * Call resolve once the last agent has answered, a new inquiry has failed, or the request's timeout
+ * has passed. An earlier inquiry does not count, because the agent may have returned since then.
+ * Return false if the request must wait, or was refused and has been freed.
+ */
+static bool resolve_after_inquiry(struct request *req, struct transaction *t)
+{
+	if (transaction_outcome(t) == TRANSACTION_OPEN && !req->is_late) {
+		if (!transaction_is_waiting(t))
+			return false;
+		if (!req->has_asked_agent && transaction_is_agent_in_doubt(t)) {
+			req->has_asked_agent = true;
+			transaction_ask_agent(t);
+			return false;
+		}
+	}
+	req->awaits_agent = req->is_late = false;
+	req->end_ms = UINT64_MAX; /* the second phase has a limit of its own; see limit_wait */
+	return resolve(req, t);
+}
+
 static void on_forgotten(void *arg, enum decision_log_result result)
 {
 	refuse(arg, result == DECISION_LOG_DURABLE ? EXIT_YES : EXIT_IO, "cannot write the log");
@@ -629,7 +668,7 @@ static void join_served(struct request *req, struct served_transaction *t)
 		refuse_with_hint(req, EXIT_MALFORMED, err.text, err.hint);
 		return;
 	}
-	if (req->message.kind == TXN_REQUEST_RESOLVE && !resolve(req, t->transaction))
+	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, t->transaction))
 		return;
 	if (req->message.kind > TXN_REQUEST_EXEC && t->logged == TRANSACTION_OPEN)
 		note_requester(req, t);
@@ -649,7 +688,7 @@ static void join_restored(struct request *req, struct transaction *t)
 	req->restored = t;
 	if (req->message.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN)
 		refuse_work(req);
-	else if (req->message.kind != TXN_REQUEST_RESOLVE || resolve(req, t))
+	else if (req->message.kind != TXN_REQUEST_RESOLVE || start_resolve(req, t))
 		advance_request(req);
 }
 

@@ -109,6 +109,12 @@ bool transaction_abort(struct transaction *t, const char *why, const char *hint)
  */
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason);
 
+/* Return whether the outcome depends on a last agent that has yet to say whether it committed. */
+bool transaction_is_agent_in_doubt(const struct transaction *t);
+
+/* Ask a last agent that is in doubt now, instead of after the pause between two attempts. */
+void transaction_ask_agent(struct transaction *t);
+
 /* End the transaction at an operator's request. Unfinished branches are left as they are. */
 void transaction_abandon(struct transaction *t);
 
