@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <ftw.h>
 
+#include "engine/tpc-coord/transaction/session.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -456,4 +457,38 @@ static void test_decision_log__the_latest_attempt_owns_a_name_in_random_historie
 	(void)state;
 	for (size_t i = 0; i < unit_cases(20); i++)
 		check_history(&random);
+}
+
+/* The abort record of "first" starts a compaction, which frees the entry that follows it. */
+static void test_decision_log__a_compaction_does_not_disturb_a_session_that_is_opening(void **state)
+{
+	static const struct example examples[] = {
+		{ "first", .last = TXN_RECORD_BEGIN },
+		{ "expired", .is_expired = true, .last = TXN_RECORD_ABORT, .end = TXN_RECORD_MIXED,
+		  .answer = TXN_HEURISTIC_COMMIT },
+		{ "last", .last = TXN_RECORD_BEGIN },
+	};
+	static char filler[1 << 20];
+	char path[sizeof(dir.path) + 2];
+	struct session *session;
+
+	(void)state;
+	dir = unit_dir_make_fast();
+	(void)snprintf(path, sizeof(path), "%s/0", dir.path);
+	memset(filler, 'x', sizeof(filler));
+	loop = loop_new();
+	assert_int_equal(decision_log_open(&decisions, loop, path, 7, NULL), 0);
+	(void)write_example(&examples[0]);
+	/* This record survives its compaction, which postpones the next one until a restart. */
+	write_record(TXN_LOG_RESOLVED, decision_log_last_number(decisions),
+		     span_of(filler, sizeof(filler)));
+	(void)write_example(&examples[1]);
+	(void)write_example(&examples[2]);
+	write_record(TXN_LOG_RESOLVED, 0, span_of(filler, sizeof(filler)));
+	decision_log_close(decisions);
+	decisions = NULL;
+	assert_int_equal(session_open(&session, &(struct session_options){ .log = dir.path }), 0);
+	assert_non_null(session_find_restored(session, "last"));
+	session_close(session);
+	remove_log();
 }
