@@ -17,6 +17,7 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "client/open/options.h"
 #include "client/recipes/lock_queue.h"
 #include "core/kv/limit.h"
@@ -139,24 +140,37 @@ static enum store_result read_expiry(struct break_context *b)
 }
 
 /*
- * Wait until the holder's key is deleted or says that the holder is stuck. A
- * watch waits for its server indefinitely, so when it is idle, a read checks that the store is
- * still reachable.
+ * Read the holder's key while its watch is idle. A watch waits for its server indefinitely, so this
+ * checks that the store is still reachable, and finds what a stalled watch has missed.
  */
+static enum store_result check_idle_watch(struct break_context *b, bool *is_gone)
+{
+	struct kv_op look = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&b->key) };
+	enum store_result result = store_run_op(b->store, look, &b->reply, &b->err);
+	struct lock_entry entry;
+
+	if (result != STORE_DONE || !store_watch_can_stall(b->store))
+		return result;
+	*is_gone = b->reply.item_count == 0;
+	if (!*is_gone && lock_entry_parse(&b->reply.items[0], &entry))
+		note_if_stuck(b, &entry);
+	return STORE_DONE;
+}
+
+/* Wait until the holder's key is deleted or says that the holder is stuck. */
 static enum store_result watch_for_end(struct break_context *b)
 {
 	struct store_watch_options watched = { .keys.key = buf_span(&b->key),
 					       .from_revision = b->revision + 1 };
-	struct kv_op look = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&b->key) };
+	uint64_t idle_ms = b->kind == LOCK_OUTLASTS ? EXPIRY_POLL_MS
+						    : num_min(b->timeout_ms, STORE_WATCH_CHECK_MS);
 	struct store_watch *w = NULL;
 	struct store_events events;
 	bool is_gone = false;
 	enum store_result result = store_watch_open(b->store, &watched, &w, &b->err);
 
 	while (result == STORE_DONE && !is_gone && b->kind != LOCK_STUCK) {
-		result = store_watch_next(w,
-					  b->kind == LOCK_OUTLASTS ? EXPIRY_POLL_MS : b->timeout_ms,
-					  &events, &b->err);
+		result = store_watch_next(w, idle_ms, &events, &b->err);
 		for (size_t i = 0; result == STORE_DONE && i < events.count; i++) {
 			struct lock_entry entry;
 
@@ -165,7 +179,7 @@ static enum store_result watch_for_end(struct break_context *b)
 				note_if_stuck(b, &entry);
 		}
 		if (result == STORE_DONE && events.count == 0)
-			result = store_run_op(b->store, look, &b->reply, &b->err);
+			result = check_idle_watch(b, &is_gone);
 		if (result == STORE_DONE && events.count == 0 && b->kind == LOCK_OUTLASTS)
 			(void)read_expiry(b); /* after a failure, the earlier time applies */
 	}

@@ -74,21 +74,23 @@ enum exit_code write_once_propose(const struct write_once *c, struct store *s, s
 
 /*
  * Wait for the first change to the key, which did not exist before wanted->from_revision. Return
- * EXIT_RETRY if the watch cannot resume, for example after a compaction.
+ * EXIT_RETRY if the key must be read again, because the watch cannot resume or may have stalled.
  */
 static enum exit_code wait_for_decision(const struct write_once *c, struct store *s,
 					const struct store_watch_options *wanted, uint64_t end_ms)
 {
 	struct store_watch *w = NULL;
 	struct store_events events = { .count = 0 };
-	uint64_t now_ms = clock_now_ms();
+	uint64_t now_ms = clock_now_ms(), left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
+	bool reads_again = store_watch_can_stall(s) && left_ms > STORE_WATCH_CHECK_MS;
 	struct err err;
 	enum store_result result = store_watch_open(s, wanted, &w, &err);
 	bool is_open = result == STORE_DONE;
 	enum exit_code code;
 
 	if (is_open)
-		result = store_watch_next(w, end_ms > now_ms ? end_ms - now_ms : 0, &events, &err);
+		result = store_watch_next(w, reads_again ? STORE_WATCH_CHECK_MS : left_ms, &events,
+					  &err);
 	if (is_open && result == STORE_REFUSED) {
 		store_watch_free(w);
 		return EXIT_RETRY;
@@ -97,7 +99,7 @@ static enum exit_code wait_for_decision(const struct write_once *c, struct store
 	if (result == STORE_REFUSED)
 		code = EXIT_UNAVAILABLE; /* status 1 would mean that there is no decision */
 	if (code == EXIT_YES && events.count == 0)
-		code = EXIT_DEADLINE;
+		code = reads_again ? EXIT_RETRY : EXIT_DEADLINE;
 	else if (code == EXIT_YES)
 		c->on_decided(c->arg, &events.items[0].item);
 	store_watch_free(w);
