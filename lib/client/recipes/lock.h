@@ -116,7 +116,7 @@ struct lock {
 	struct buf slot_key; /* empty until lock_acquire_slot has succeeded */
 	struct buf marker_key; /* empty unless this client's marker may exist */
 	struct kv_reply reply;
-	uint64_t revision; /* store revision of the last queue read */
+	uint64_t revision; /* of the last queue read that found this client's entries */
 	uint64_t queue_revision; /* for the hint in struct store_watch_options */
 	uint64_t read_ms; /* time of the last attempt to read the queues */
 	uint64_t held_ms;
@@ -150,6 +150,12 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
  */
 enum store_result lock_refresh(struct lock *l, struct err *err);
 
+/* Whether lock_reclaim takes a lock again that was broken before its lease expired. */
+enum lock_reclaim_rule {
+	LOCK_UNLESS_BROKEN,
+	LOCK_EVEN_IF_BROKEN /* for a holder whose processes cannot be terminated */
+};
+
 /*
  * Make one attempt to get the lock back, for a former holder in state LOCK_ENDED. If the lease no
  * longer exists and the lock is free, the lock is acquired with a new lease and a new token. Not
@@ -159,7 +165,7 @@ enum store_result lock_refresh(struct lock *l, struct err *err);
  * has broken it with `dlock break`. Any other result is returned after a short pause, and the call
  * can be repeated.
  */
-enum store_result lock_reclaim(struct lock *l, struct err *err);
+enum store_result lock_reclaim(struct lock *l, enum lock_reclaim_rule rule, struct err *err);
 
 /*
  * Record in the queue entry that this holder cannot release the lock, because it cannot terminate

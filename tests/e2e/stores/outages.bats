@@ -270,6 +270,29 @@ lapse_lock()
 	[ "$status" = 1 ] || assert_status 120 # on a slow host, the lock has expired first
 }
 
+@test "outages: with --keep-running, dlock does not reclaim a lock that was broken meanwhile" {
+	any_store_start redis
+	for name in first second; do
+		rm -f runs
+		dlock --store-timeout 60s -T 60s --keep-running --also second first -- "${job[@]}" \
+			2>dlock.err 3>&- &
+		holder=$!
+		wait_until 60 test -e runs
+		kill -STOP "$holder"
+		dlock break -t 60s "$name" 3>&- &
+		breaker=$!
+		entry() { paxosctl get -t 60s --json --prefix "holdfast/lock/$name" | jq -r ".$1"; }
+		is_notified() { [ "$(entry version)" = 2 ]; }
+		wait_until 60 is_notified
+		kill "$breaker"
+		paxosctl lease revoke -t 60s "$(entry lease)" # like an expiry
+		kill -CONT "$holder"
+		wait_until 60 grep -qE 'held again|was lost' dlock.err
+		grep -q 'ran dlock break' dlock.err || fail "$(<dlock.err)"
+		assert_job_status "$holder" 121
+	done
+}
+
 @test "outages: an interrupted break does not hide --keep-running from the next one" {
 	any_store_start redis
 	dlock --store-timeout 60s -T 60s --keep-running cut-off -- "${job[@]}" 3>&- &

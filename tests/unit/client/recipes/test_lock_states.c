@@ -265,16 +265,34 @@ static void test_lock_states__a_lost_lock_is_reclaimed_only_if_it_is_free(void *
 	revoke_lease(&l);
 	assert_int_equal(wait_after(&l, 200000), LOCK_ENDED);
 	assert_int_equal(enter(&other, &exclusive), LOCK_HELD);
-	assert_int_equal(lock_reclaim(&l, NULL), STORE_DONE);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
 	assert_int_equal(l.state, LOCK_ENDED);
 	leave(&other);
 	world.losses = 5;
-	assert_int_equal(lock_reclaim(&l, NULL), STORE_UNKNOWN);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_UNKNOWN);
 	assert_int_equal(world.paused_ms, 500);
 	assert_int_equal(count_entries("a", LOCK_RUNS), 1);
-	assert_int_equal(lock_reclaim(&l, NULL), STORE_DONE);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
 	assert_int_equal(l.state, LOCK_HELD);
 	assert_true(l.token > other.token);
+	leave(&l);
+	end();
+}
+
+static void test_lock_states__a_broken_lock_is_reclaimed_only_on_request(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	set_kind(&l, LOCK_OUTLASTS);
+	revoke_lease(&l);
+	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
+	assert_int_equal(l.state, LOCK_ENDED);
+	assert_int_equal(lock_reclaim(&l, LOCK_EVEN_IF_BROKEN, NULL), STORE_DONE);
+	assert_int_equal(l.state, LOCK_HELD);
 	leave(&l);
 	end();
 }
