@@ -32,8 +32,14 @@ static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l
 	return EXIT_USAGE;
 }
 
-/* Find the lease of the holder with this token. Return EXIT_NO if there is no such holder. */
-static enum exit_code find_lease(struct store *s, const char *name, uint64_t token, uint64_t *out)
+struct holder {
+	uint64_t lease;
+	bool is_detached; /* otherwise a process renews the lease, and relies on it */
+};
+
+/* Find the holder with this token. Return EXIT_NO if there is none. */
+static enum exit_code find_holder(struct store *s, const char *name, uint64_t token,
+				  struct holder *out)
 {
 	struct lock_entry *entries = NULL;
 	enum exit_code code;
@@ -47,7 +53,8 @@ static enum exit_code find_lease(struct store *s, const char *name, uint64_t tok
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++)
 		if (entries[i].token == token && entries[i].is_holder) {
-			*out = entries[i].lease;
+			out->lease = entries[i].lease;
+			out->is_detached = entries[i].kind == LOCK_KEPT;
 			code = EXIT_YES;
 		}
 	mem_free(entries);
@@ -83,26 +90,32 @@ enum exit_code detached_confirm_lease(struct store *s, uint64_t lease, bool rene
 
 enum exit_code detached_renew(struct store *s, const char *name, uint64_t token)
 {
-	uint64_t lease = 0;
-	enum exit_code code = find_lease(s, name, token, &lease);
+	struct holder holder = { 0 };
+	enum exit_code code = find_holder(s, name, token, &holder);
 
-	return code == EXIT_YES ? detached_confirm_lease(s, lease, true) : code;
+	return code == EXIT_YES ? detached_confirm_lease(s, holder.lease, true) : code;
 }
 
 enum exit_code detached_release(struct store *s, const char *name, uint64_t token)
 {
 	enum store_result result;
-	uint64_t lease = 0;
+	struct holder holder = { 0 };
 	struct err err;
-	enum exit_code code = find_lease(s, name, token, &lease);
+	enum exit_code code = find_holder(s, name, token, &holder);
 
 	if (code != EXIT_YES)
 		return code;
-	result = store_lease_revoke(s, lease, &err);
+	if (!holder.is_detached) {
+		log_error_hint(
+			LOG_TEXT("cannot release %s: its command may still be running", name),
+			"use dlock break; if the holder has crashed, its lock expires");
+		return EXIT_USAGE;
+	}
+	result = store_lease_revoke(s, holder.lease, &err);
 	if (result != STORE_REFUSED)
 		return store_report(result, &err);
 	/* The store also refuses a revocation that was repeated after it had succeeded. */
-	code = find_lease(s, name, token, &lease);
+	code = find_holder(s, name, token, &holder);
 	if (code == EXIT_YES)
 		return store_report(result, &err);
 	return code == EXIT_NO ? EXIT_YES : EXIT_UNKNOWN;
@@ -110,8 +123,8 @@ enum exit_code detached_release(struct store *s, const char *name, uint64_t toke
 
 void detached_abandon(struct store *s, const char *name, uint64_t token)
 {
-	uint64_t lease = 0;
+	struct holder holder = { 0 };
 
-	if (find_lease(s, name, token, &lease) == EXIT_YES)
-		(void)store_lease_revoke(s, lease, NULL); /* or it expires */
+	if (find_holder(s, name, token, &holder) == EXIT_YES)
+		(void)store_lease_revoke(s, holder.lease, NULL); /* or it expires */
 }

@@ -23,7 +23,10 @@ enum exit_code detached_acquire(struct lock_attempt *attempt, uint64_t *token_ou
 /* Renew a lock for another TTL. Return EXIT_NO if token does not hold it. Errors are logged. */
 enum exit_code detached_renew(struct store *s, const char *name, uint64_t token);
 
-/* Release a lock. Return EXIT_NO if token does not hold it. Errors are logged. */
+/*
+ * Release a lock. Return EXIT_NO if token does not hold it, and EXIT_USAGE if it is not a detached
+ * lock. Errors are logged.
+ */
 enum exit_code detached_release(struct store *s, const char *name, uint64_t token);
 
 /* Like detached_release, but silently leave the lock to expire if it cannot be revoked. */

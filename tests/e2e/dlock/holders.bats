@@ -589,3 +589,11 @@ by_hand()
 @test "dlock: a script acquires, renews and releases a lock by its token" {
 	on_each_store by_hand
 }
+
+@test "dlock: release does not free the lock of a running command" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	# shellcheck disable=SC2016 # for the inner shell
+	dlock -T 1h job -- sh -c 'dlock release job "$DLOCK_TOKEN"; echo "$?" >status
+		dlock check job "$DLOCK_TOKEN"'
+	[ "$(<status)" = 64 ]
+}
