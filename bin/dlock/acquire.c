@@ -3,6 +3,7 @@
  * across several commands.
  */
 #include <inttypes.h>
+#include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -77,6 +78,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	if (code == EXIT_YES)
 		code = detached_acquire(&attempt, &token);
 	if (code == EXIT_YES) {
+		(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 		(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", token);
 		out_add(out, span_str(text));
 		/*

@@ -597,3 +597,12 @@ by_hand()
 		dlock check job "$DLOCK_TOKEN"'
 	[ "$(<status)" = 64 ]
 }
+
+@test "dlock: acquire releases the lock if its token has no reader" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	python3 -c 'import os, subprocess
+reader, writer = os.pipe()
+os.close(reader)
+assert subprocess.call(["dlock", "acquire", "-T", "1h", "job"], stdout=writer) != 0'
+	run -1 dlock who job
+}
