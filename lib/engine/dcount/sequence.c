@@ -151,7 +151,11 @@ static enum exit_code next_of_file(const struct sequence_options *c, const char 
 	if (code == EXIT_YES && state.next > state.last)
 		code = reserve_block(c, name, c->block, &state);
 	if (code == EXIT_YES) {
-		*out = state.next++;
+		*out = state.next;
+		if (state.next < INT64_MAX)
+			state.next++;
+		else
+			state.last--; /* this also leaves the block empty */
 		r = save(fd, &file, &state, name);
 		if (r < 0)
 			code = report_file(c->file, r);
