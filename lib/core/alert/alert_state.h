@@ -134,6 +134,7 @@ struct alert_queue {
 	size_t batch_count, batch_cap;
 	size_t batch_max; /* is lowered to find the incident that makes a message unacceptable */
 	uint64_t failures; /* consecutive failed attempts */
+	uint64_t stuck_attempts; /* failed attempts that count toward splitting; see fill_batch */
 	uint64_t failing_at, retry_at, refresh_at;
 	uint64_t rejected_at; /* of the last rejection; 0 after a later delivery */
 	uint64_t accepted_ms; /* the latest delivery by any monitor */

@@ -182,10 +182,47 @@ static void test_alert__a_batch_that_always_fails_is_split(void **state)
 		world_start(&w);
 		for (uint32_t i = 1; i <= 20; i++)
 			observe_all(&w, down(i), failing);
-		world_run(&w, 180 * SECOND);
+		world_run(&w, 300 * SECOND);
 		assert_int_equal(w.notice_count, 19);
 		world_release(&w);
 	}
+}
+
+static void test_alert__other_deliveries_do_not_put_off_a_split(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .poison = 1, .does_poison_fail = true };
+	size_t delivered_count = 0;
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(&w, down(2), failing);
+	for (uint32_t i = 0; i < 60; i++) {
+		world_run(&w, SECOND);
+		observe_all(&w, down(3 + i / 2), i % 2 == 0 ? failing : healthy);
+	}
+	for (size_t i = 0; i < w.notice_count; i++)
+		delivered_count += w.notices[i].tag.subject == 2;
+	assert_int_equal(delivered_count, 1);
+	world_release(&w);
+}
+
+static void test_alert__a_message_keeps_its_id_during_a_short_outage(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].faults[0] = LOSES_RESPONSE;
+	for (uint32_t i = 1; i <= 20; i++)
+		observe_all(&w, down(i), failing);
+	world_run(&w, 120 * SECOND);
+	w.nodes[0].faults[0] = WORKS;
+	world_run(&w, 40 * SECOND);
+	assert_true(w.message_count > 4);
+	for (size_t i = 0; i < w.notice_count; i++)
+		assert_int_equal(w.notices[i].message_id, w.notices[0].message_id);
+	world_release(&w);
 }
 
 static void test_alert__an_outage_of_the_receiver_adds_at_most_one_message(void **state)
@@ -661,7 +698,7 @@ static void test_alert__an_undelivered_incident_is_not_history(void **state)
 	run_outage(&w, 1, 20);
 	w.nodes[0].faults[0] = WORKS;
 	world_run(&w, 150 * SECOND);
-	assert_messages(&w, 0, "F1 F19 R20"); /* the failing message was split */
+	assert_messages(&w, 0, "F20 R20");
 	assert_int_equal(count_stored(&w.nodes[0]), 1);
 	world_release(&w);
 }
