@@ -73,3 +73,11 @@ has_running()
 	curl -fsS "$first_url?rid=x[1-40]" "$url?rid=y[1-40]"
 	has_running 1
 }
+
+@test "hbmon: a failure is not merged into an old run that only another monitor remembers" {
+	start_pair
+	curl -fsS "$first_url?rid=old" "$first_url/start?rid=open"
+	wait_until 60 has_running 1
+	curl -fsS "$url?rid=open" "$url?rid=[1-40]" "$url/3?rid=old"
+	wait_until 10 has backup down exit:3
+}
