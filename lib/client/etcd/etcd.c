@@ -285,6 +285,36 @@ static bool add_txn(struct kv_reply *reply, const Api__TxnResponse *txn)
 	return true;
 }
 
+/* Return whether a response has one result of the right type for each operation that has run. */
+static bool fits_txn(const Api__TxnRequest *request, const Api__TxnResponse *response)
+{
+	Api__RequestOp *const *ops = response->succeeded ? request->success : request->failure;
+	size_t count = response->succeeded ? request->n_success : request->n_failure;
+
+	if (response->n_responses != count)
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		const Api__ResponseOp *result = response->responses[i];
+
+		/* Both unions number their cases as enum kv_op_type does. */
+		if ((int)result->response_case != (int)ops[i]->request_case)
+			return false;
+		if (ops[i]->request_case == API__REQUEST_OP__REQUEST_REQUEST_TXN &&
+		    !fits_txn(ops[i]->request_txn, result->response_txn))
+			return false;
+	}
+	return true;
+}
+
+int etcd_check_results(const struct etcd_call *call, const ProtobufCMessage *answer,
+		       struct err *err)
+{
+	if (call->answer == &api__txn_response__descriptor &&
+	    !fits_txn((const Api__TxnRequest *)call->request, (const Api__TxnResponse *)answer))
+		return err_set(err, -EBADMSG, "the response does not match the request");
+	return 0;
+}
+
 int etcd_reply(struct kv_reply *reply, const ProtobufCMessage *answer, struct err *err)
 {
 	const ProtobufCMessageDescriptor *type = answer->descriptor;

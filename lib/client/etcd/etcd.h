@@ -59,6 +59,10 @@ struct etcd_call etcd_call_of(const struct kv_program *program, bool may_be_stal
 /* Return whether a program is read-only. */
 bool etcd_is_read(const struct kv_program *program);
 
+/* Return -EBADMSG unless the response to such a call has a result for each operation that ran. */
+int etcd_check_results(const struct etcd_call *call, const ProtobufCMessage *answer,
+		       struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Fill reply from the response to such a call. The items point into the response. Return -EBADMSG
  * if it is not a valid API response.

@@ -28,9 +28,12 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	s->has_responded |= endpoints_has_been_busy(h->cluster);
 	if (result == STORE_REFUSED)
 		reply->error = answer.error;
-	if (result == STORE_DONE && etcd_reply(reply, answer.message, err) < 0)
+	if (result != STORE_DONE)
+		return result;
+	if (etcd_check_results(&call, answer.message, err) < 0 ||
+	    etcd_reply(reply, answer.message, err) < 0)
 		return call.kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
-	return result;
+	return STORE_DONE;
 }
 
 /* Send a call using the store's arena. The response is valid until the next request. */
@@ -63,6 +66,11 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 	if (result == STORE_DONE) {
 		*ttl_s = message_number(((const Api__LeaseGrantResponse *)answer)->ttl);
 		*lease_out = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
+	}
+	/* A key that is attached to lease 0 would never expire. */
+	if (result == STORE_DONE && *lease_out == 0) {
+		err_set(err, 0, "the response has no lease ID");
+		return STORE_UNAVAILABLE;
 	}
 	/* A lease whose ID never arrived has no keys and expires, so nothing is in doubt. */
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;

@@ -11,10 +11,11 @@ teardown()
 	kill_all
 }
 
-# silent_store PATTERN: starts a store that never answers the matching requests.
+# silent_store PATTERN [BODY]: starts a store that answers the matching requests with BODY or never.
 silent_store()
 {
-	"$HOLDFAST_SOURCE/tests/lib/servers/silent_store.pl" "$1" >url 3>&- 4>&- &
+	rm -f url
+	"$HOLDFAST_SOURCE/tests/lib/servers/silent_store.pl" "$@" >url 3>&- 4>&- &
 	wait_until 60 test -s url
 	HOLDFAST_STORE=$(cat url)
 	export HOLDFAST_STORE
@@ -34,6 +35,17 @@ silent_store()
 @test "outage: a lock whose lease was never granted is 69, not 120" {
 	silent_store lease/grant
 	run -69 dlock acquire --store-timeout 300ms a
+}
+
+@test "outage: a response that does not fit its request is no success" {
+	local header='"header":{"revision":"5"}' responses
+
+	for responses in '' '{"response_range":{}}' '{"response_txn":{}},{"response_txn":{}}'; do
+		silent_store kv/ "{$header,\"succeeded\":true,\"responses\":[$responses]}"
+		run -120 dcount incr -t 60s a
+	done
+	silent_store lease/grant "{$header}"
+	run -69 paxosctl lease grant -t 60s 1h
 }
 
 # Starts a member, and sets address to the fixed address on which it can be restarted.
