@@ -855,20 +855,28 @@ $$;
 -- Return whether the store has been restored or copied since the last write.
 --
 -- A new cluster that is set up like the old one assigns the same OIDs, so the location is not
--- enough. A restore is also recognized by the order of its transactions: it creates the table, then
--- loads the row, and then adds the constraint. A request writes the row after both the table and
--- the constraint, and pg_upgrade keeps a row that is older than both.
+-- enough. A restore is also recognized by the order of its transactions. It creates the table and
+-- then loads the row, whereas pg_upgrade keeps a row that is older than the table.
 CREATE FUNCTION holdfast.is_copy(h holdfast.head) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    row_age integer := (SELECT age(xmin) FROM holdfast.head);
+    table_age integer := (SELECT age(xmin) FROM pg_attribute
+                          WHERE attrelid = 'holdfast.head'::regclass AND attname = 'revision');
 BEGIN
     IF h.location IS NULL THEN
         RETURN false; -- a new store
+    ELSIF h.location <> holdfast.location() THEN
+        RETURN true;
+    ELSIF split_part(h.timeline, '/', 1) <> split_part(holdfast.timeline(), '/', 1) THEN
+        RETURN row_age BETWEEN 0 AND table_age; -- the row describes another cluster
     END IF;
-    RETURN h.location <> holdfast.location() OR EXISTS (
-        SELECT FROM holdfast.head, pg_attribute AS created, pg_constraint AS loaded
-        WHERE created.attrelid = 'holdfast.head'::regclass AND created.attname = 'revision'
-          AND loaded.conrelid = created.attrelid AND loaded.conname = 'head_is_loaded'
-          AND age(head.xmin) BETWEEN age(loaded.xmin) AND age(created.xmin));
+    -- Servers that start from one image have the same cluster identifier. A restore loads the row
+    -- before it adds the constraint, and a request writes it afterward. Validating the constraint
+    -- makes it look newer.
+    RETURN EXISTS (SELECT FROM pg_constraint
+                   WHERE conrelid = 'holdfast.head'::regclass AND conname = 'head_is_loaded'
+                     AND NOT convalidated AND row_age BETWEEN age(xmin) AND table_age);
 END $$;
 
 -- Return "CLUSTER/TIMELINE", or null. Every promotion starts a new timeline.
@@ -942,10 +950,12 @@ BEGIN
     IF h.superseded_by IS NOT NULL THEN
         RAISE SQLSTATE 'HF002' USING
             MESSAGE = format('this server is a former primary, superseded by %s', h.superseded_by);
-    -- A restore creates the indexes of a table after it has loaded the rows.
+    -- A restore creates the indexes and head_is_loaded after it has loaded the rows, in any order.
     ELSIF num_nulls(to_regclass('holdfast.head_is_single'), to_regclass('holdfast.keys_by_prefix'),
                     to_regclass('holdfast.changes_by_revision'),
-                    to_regclass('holdfast.leases_by_deadline')) > 0 THEN
+                    to_regclass('holdfast.leases_by_deadline')) > 0
+          OR NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = 'holdfast.head'::regclass
+                         AND conname = 'head_is_loaded') THEN
         RAISE no_data_found USING MESSAGE = 'the store is incomplete';
     ELSIF must_probe THEN
         RAISE SQLSTATE 'HF001' USING

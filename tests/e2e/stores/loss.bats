@@ -96,6 +96,48 @@ stops_until_accepted()
 	[ "$(dcount next -t 60s invoice)" = 2 ]
 }
 
+# bats test_tags=ci
+@test "loss: a restore is noticed if it loads the data separately, or is still running" {
+	local option
+
+	any_store_start postgres
+	dcount next -t 60s invoice
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" --format=custom >dump
+	postgres_stop
+	# Without the run's copy of a data directory, the cluster gets another identifier.
+	BATS_RUN_TMPDIR='' any_store_start postgres
+	for option in --schema-only --data-only; do
+		"$POSTGRES_BIN/pg_restore" -d "$STORE" "$option" dump
+	done
+	run -69 dcount next -t 60s invoice
+	is_unwell lost restored
+
+	# A parallel restore may create the indexes before the constraint.
+	postgres_reset
+	"$POSTGRES_BIN/pg_restore" --list dump | grep -v head_is_loaded >items
+	"$POSTGRES_BIN/pg_restore" -d "$STORE" --use-list items dump
+	run ! postgres_request inspect
+	[[ $output == *incomplete* ]]
+}
+
+@test "loss: neither the validation of constraints nor pg_upgrade is taken for a restore" {
+	any_store_start postgres
+	dcount next -t 60s invoice
+	postgres_shut_down
+	mv "$POSTGRES_DIR/primary" "$POSTGRES_DIR/old"
+	(postgres_exec "$POSTGRES_BIN/initdb" -D "$POSTGRES_DIR/primary" -U postgres -A trust \
+		-E UTF8 --locale=C --no-sync --wal-segsize=1)
+	(postgres_exec env -C "$POSTGRES_DIR" "$POSTGRES_BIN/pg_upgrade" -b "$POSTGRES_BIN" \
+		-d old -D primary -U postgres)
+	cp "$POSTGRES_DIR/old/postgresql.conf" "$POSTGRES_DIR/primary"
+	postgres_resume
+	[ "$(dcount next -t 60s invoice)" = 2 ]
+
+	postgres_sql 'ALTER TABLE holdfast.head VALIDATE CONSTRAINT head_is_loaded'
+	postgres_restart
+	[ "$(dcount next -t 60s invoice)" = 3 ]
+}
+
 @test "loss: a request that was sent before FLUSHDB does not accept that loss" {
 	local request
 
