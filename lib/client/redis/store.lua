@@ -1313,7 +1313,8 @@ end
 
 function verbs.watch(results)
 	local keys = take_keys()
-	local from = take_number()
+	local from_digits = take_digits()
+	local from = tonumber(from_digits) -- rounded if it is above 2^53
 	local flags = take_flags()
 	if from ~= 0 and (from < head.compacted or from <= head.trimmed) then
 		fail(ERR.COMPACTED)
@@ -1328,7 +1329,8 @@ function verbs.watch(results)
 	append(results, '', text(take_queue_position()), '')
 	local count, next_revision =
 		append_events(results, keys, from == 0 and head.revision + 1 or from, flags.p)
-	results[at + 1], results[at + 3] = text(next_revision), text(count)
+	results[at + 1] = next_revision == from and from_digits or text(next_revision)
+	results[at + 3] = text(count)
 end
 
 -- Return the reasons for which an acknowledged write can be lost.

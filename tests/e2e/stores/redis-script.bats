@@ -100,6 +100,7 @@ changes_so_far()
 	assert_reply 'ok 8000000000000002 0' run put a 1 9223372036854775807 ''
 	assert_reply 'ok 1' run 'if' 1 9 a '' 4 1 9223372036854775806
 	assert_reply 'error 13' raise 9007199254740993
+	assert_reply 'ok 9223372036854775807 0 0' watch a '' 9223372036854775807 '' '' '' 0
 }
 
 @test "redis script: an expired key is invisible even if many leases expire at once" {
