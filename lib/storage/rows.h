@@ -48,7 +48,7 @@ void rows_free(struct rows *rows); /* NULL is accepted */
 
 enum rows_mode {
 	ROWS_READ,
-	ROWS_WRITE, /* the commit and all earlier ones are durable */
+	ROWS_WRITE, /* a commit that changes a row is durable, as are all earlier ones */
 	ROWS_WRITE_NO_SYNC /* only a power failure can undo the latest commits */
 };
 
