@@ -208,3 +208,10 @@ shows()
 	[ "$(once gc --older 0 --crashed)" = nightly ]
 	[ -z "$(paxosctl get --prefix holdfast/once)" ]
 }
+
+@test "once gc: a prefix that is longer than any key matches no record" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	once job -- true
+	run -0 once gc --older 0 "$(printf '%070000d' 0)"
+	[ -z "$output" ]
+}
