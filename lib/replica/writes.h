@@ -33,6 +33,7 @@ struct replica_batch {
 	uint64_t copied_bytes; /* see kv_copied_bytes */
 	bool is_submitted; /* to the core or the leader, in this epoch */
 	bool was_submitted; /* in any epoch */
+	bool may_be_logged; /* the core has accepted it, or it was forwarded */
 	uint64_t submitted_ms;
 	uint32_t resends; /* to the current leader */
 };

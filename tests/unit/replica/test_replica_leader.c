@@ -4,6 +4,9 @@
  */
 #include "replica/replica.h"
 
+#include "replica/log.h"
+#include "replica/transfer.h"
+
 #include "unit/unit.h"
 
 #include "unit/fake_clock.h"
@@ -251,4 +254,50 @@ static void test_replica_leader__takes_writes_from_a_distant_follower(void **sta
 {
 	(void)state;
 	for_each_protocol(reconnect_across_continents);
+}
+
+static bool has_no_leader(struct replicas *c)
+{
+	return replicas_leader(c) == c->count;
+}
+
+static bool is_written_everywhere(struct replicas *c)
+{
+	const struct world *w = c->user;
+
+	return !w->is_writing && replicas_are_level(c);
+}
+
+/* The log evicts and counts each body separately, so no two entries may share one. */
+static void test_replica_leader__a_write_that_is_proposed_again_gets_its_own_body(void **state)
+{
+	struct kv_op op = kvs_put_op("k", "value");
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+				  .program = { .ops = &op, .op_count = 1 } };
+	struct world w = { .is_writing = true };
+	const struct core_blob *bodies[2] = { NULL };
+	const struct replica_log *log;
+	struct replica *leader;
+	size_t count = 0;
+
+	(void)state;
+	replicas_make(&w.cluster, "raft", 2);
+	w.cluster.user = &w;
+	replicas_until(&w.cluster, replicas_are_level);
+	leader = w.cluster.members[replicas_leader(&w.cluster)].replica;
+
+	/* The leader steps down, and is elected again because only its log has the write. */
+	replicas_link(&w.cluster, 0, 1, false);
+	replica_write(leader, &entry, REPLICAS_PATIENCE_MS, on_written, &w);
+	replicas_until(&w.cluster, has_no_leader);
+	replicas_link(&w.cluster, 0, 1, true);
+	replicas_until(&w.cluster, is_written_everywhere);
+
+	log = replica_transfers(leader)->log;
+	for (size_t i = 0; i < REPLICA_CACHE_ENTRIES && count < 2; i++)
+		if (log->cache[i].blob != NULL && log->cache[i].kind == CORE_DATA)
+			bodies[count++] = log->cache[i].blob;
+	assert_int_equal(count, 2);
+	assert_true(bodies[0] != bodies[1]);
+	replicas_end(&w.cluster);
 }
