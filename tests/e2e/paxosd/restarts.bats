@@ -5,6 +5,7 @@ load ../../lib/common
 load ../../lib/cluster
 load ../../lib/network
 load ../../lib/members
+load ../../lib/metrics
 
 setup()
 {
@@ -72,41 +73,71 @@ has_started()
 	assert_sound
 }
 
-has_snapshot()
+# latest_snapshot NAME: print the file name of the member's latest snapshot, or fail if it has none.
+latest_snapshot()
 {
-	compgen -G 'a.paxosd/snapshot.*[0-9a-f]'
+	compgen -G "$1.paxosd/snapshot.*[0-9a-f]" | sed 's,.*/,,' | sort | tail -n 1 | grep .
 }
 
-is_receiving_snapshot()
+# Write a megabyte, and succeed if this member has a newer snapshot than e.
+has_newer_snapshot()
 {
-	compgen -G 'b.paxosd/snapshot.*'
+	put_megabytes 1 && [[ $(latest_snapshot "$1") > $(latest_snapshot e) ]]
+}
+
+have_published_client_urls()
+{
+	(($(paxosctl member -t 1m | grep -c :2379) >= $1))
+}
+
+# Write a value, and succeed if e has logged it or an earlier attempt.
+is_new_entry_logged()
+{
+	paxosctl put -t 1m color ultramarine && grep -rq ultramarine e.paxosd/log
 }
 
 # bats test_tags=slow
 @test "restarts: a new member starts again after it has received new entries before older ones" {
-	local options=(--protocol paxos --election 2s --heartbeat 1900ms)
+	local host names=(a b c d) name options snapshot
 
 	choose_net
+	options=(--protocol paxos --cluster "$(list_of a b c d e)")
 	export HOLDFAST_STORE=http://$net.1:2379
-	"$HOLDFAST_BUILD/tests/lib/servers/network" a "$net.1:2380" "$net.11:2380" \
-		b "$net.2:2380" "$net.12:2380" >network.port 3>&- 4>&- &
-	wait_until 60 test -s network.port
-	launch a 1 --cluster "$(list_of a)" --listen-peer "$net.11:2380" "${options[@]}"
-	paxosctl member add -t 2m b "http://$net.2:2380" >added
-	network id b "$(cut -f 1 added)"
+	launch e 5 "${options[@]}" # only to create its directory
+	stop_member e
+	for host in 1 2 3 4; do
+		launch "${names[host - 1]}" "$host" "${options[@]}"
+	done
+	# A member accepts only entries within 1,024 positions of its state, and each published URL
+	# fills that many. So e gets a later snapshot, as if it had crashed just after receiving it.
+	wait_until 120 have_published_client_urls 4
 	put_megabytes 35
-	wait_until 120 has_snapshot
+	wait_until 120 latest_snapshot a
+	cp "a.paxosd/$(latest_snapshot a)" e.paxosd
+	put_megabytes 30
+	for name in "${names[@]}"; do
+		wait_until 120 has_newer_snapshot "$name"
+	done
 	put_megabytes 10
-	# A message that arrives while b installs the snapshot makes the leader resend all entries
-	# in order. The delay and the rare heartbeats avoid that.
-	network slow '*' '*' 100000000 150 0
-	launch_joining b 2 --listen-peer "$net.12:2380" "${options[@]}"
-	wait_until 120 is_receiving_snapshot
-	# After the snapshot, the leader sends this value first, and then the ten older ones.
-	paxosctl put -t 1m color red
-	reads "http://$net.2:2379" color red
-	network slow '*' '*' 0 0 0
-	stop_member b
-	launch b 2 --listen-peer "$net.12:2380" "${options[@]}"
-	reads "http://$net.2:2379" color red
+
+	# After a restart, a leader must send e a snapshot. Block the file that receives it.
+	for name in "${names[@]}"; do
+		stop_member "$name"
+	done
+	for snapshot in [a-d].paxosd/snapshot.*[0-9a-f]; do
+		mkdir -p "e.paxosd/${snapshot#*/}.part"
+	done
+	for host in 1 2 3 4; do
+		launch "${names[host - 1]}" "$host"
+	done
+	launch e 5
+	wait_until 120 metric_exceeds "http://$net.5:2379" paxosd_snapshot_failures_total 0
+	# The leader sends new entries at once, but the older values only after the snapshot.
+	wait_until 120 is_new_entry_logged
+	rmdir e.paxosd/snapshot.*.part
+	reads "http://$net.5:2379" color ultramarine
+
+	stop_member e
+	launch e 5
+	reads "http://$net.5:2379" color ultramarine
 }
