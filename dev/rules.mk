@@ -21,7 +21,9 @@ check-docs: all check-figures
 	@dev/check/check-links
 	@dev/check/check-cited-tests
 	@dev/test/doc-block --check
-.PHONY: check-figures
+.PHONY: check-breaks check-figures
+check-breaks: $(PROTO:%=%.h)
+	@dev/check/check-breaks $(CC) $(ALL_CFLAGS)
 check-figures: $(B)/tests/sim/figures/figures
 	@dev/docs/figures $(B)
 check-headers: $(PROTO:%=%.h)
