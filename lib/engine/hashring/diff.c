@@ -283,8 +283,7 @@ void diff_warn_if_unreliable(const struct diff_totals *totals)
 {
 	if (totals->sampling_problem == NULL)
 		return;
-	log_warning_hint(LOG_TEXT("the estimate from random keys is unreliable: %s",
-				  totals->sampling_problem),
+	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", totals->sampling_problem),
 			 "count your own keys with hashring plan --keys OLD NEW");
 }
 

@@ -114,7 +114,7 @@ write_ring() {
 		write_ring "$layout" "$after" >new
 		run -64 hashring plan --max-move 1 old new </dev/null
 		run -0 hashring plan old new </dev/null
-		assert_output_has 'estimate from random keys is unreliable'
+		assert_output_has 'estimate is unreliable'
 		run -1 hashring plan --keys --max-move 1 old new <keys
 		[[ $output != *unreliable* ]]
 	done <<-END
