@@ -518,6 +518,8 @@ const char *ring_arcs_problem(const struct ring *ring)
 {
 	if (ring->hash == RING_HASH_NUMBER && !ring->is_avalanched)
 		return "hash none puts similar numbers on the same node";
+	if (ring->hash == RING_HASH_DJB2 && !ring->is_avalanched)
+		return "hash djb2 puts similar keys on the same node";
 	return NULL;
 }
 

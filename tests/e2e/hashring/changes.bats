@@ -148,3 +148,12 @@ write_ring() {
 	sed -i 's/none/none+avalanche/' old new
 	run -0 hashring plan --max-move 60 old new </dev/null
 }
+
+@test "hashring plan: --max-move does not trust the arcs of a ring with hash djb2" {
+	write_ring haproxy 'hash djb2' >old
+	sed '/node b/d' old >new
+	run -1 hashring plan --keys --max-move 60 old new < <(seq -f /user/%g 9999)
+	run -64 hashring plan --max-move 60 old new </dev/null
+	sed -i 's/djb2/djb2+avalanche/' old new
+	run -0 hashring plan --max-move 60 old new </dev/null
+}
