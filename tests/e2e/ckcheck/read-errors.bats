@@ -89,6 +89,38 @@ assert_replaced()
 	assert_replaced
 }
 
+@test "ckcheck update: a file that gives EIO keeps its checksum if moved over a listed file" {
+	mv dst/a dst/old
+	echo other | tee dst/a >dst/b
+	ckcheck update M dst
+	cp M before
+	mv dst/old dst/a
+	run -74 rotten ckcheck update --delete M dst
+	cmp M before
+	run -1 ckcheck update --delete M dst
+	cmp M before
+	run -0 ckcheck update --delete --accept dst/a --accept dst/old M dst
+	ckcheck check M
+}
+
+@test "ckcheck update: a file that was moved into an unreadable directory keeps its checksum" {
+	local plain=()
+	((EUID != 0)) || plain=(setpriv --bounding-set=-all --inh-caps=-all)
+	mkdir -m 300 dst/closed
+	"${plain[@]}" test ! -r dst/closed || skip_denied capabilities
+	for name in accepted excluded kept; do echo $name >dst/$name; done
+	ckcheck update --exclude closed M dst
+	mv dst/a dst/closed
+	rm dst/accepted
+	run --separate-stderr "${plain[@]}" \
+		ckcheck update --delete --accept dst/accepted --exclude excluded M dst
+	chmod 700 dst/closed
+	assert_status 74
+	assert_output_is $'MISSING\tdst/a\nREMOVED\tdst/accepted\nREMOVED\tdst/excluded'
+	run -0 ckcheck update --delete --exclude excluded M dst
+	assert_output_is $'MOVED\tdst/closed/a\tdst/a'
+}
+
 @test "ckcheck repair: a PAR2 set replaces a file that gives EIO" {
 	ckcheck protect --redundancy 100 -o set dst/a
 	run -0 rotten ckcheck repair set.par2

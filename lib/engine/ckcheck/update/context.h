@@ -27,7 +27,7 @@ struct update_config {
 	struct verify_config check;
 	int is_deleting; /* remove the entries of missing files */
 	int is_dry_run; /* write nothing */
-	int is_forced; /* disable the guard */
+	int is_forced; /* disable the guard, and delete entries even after read errors */
 	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *accepted_list; /* a file with the names of more such files, or NULL */
@@ -79,6 +79,7 @@ struct update {
 	bool has_kept_previous;
 	bool has_refused_accept; /* a file below an accepted directory stays FAILED */
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
+	bool is_incomplete; /* a file or directory could not be read */
 	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
 	uint64_t waited_ms; /* for racy timestamps */
