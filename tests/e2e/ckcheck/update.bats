@@ -398,6 +398,22 @@ hint: choose another location with --state FILE"
 	ckcheck update --state other vm tree
 }
 
+@test "ckcheck: an unrelated file with the name of the state is not taken for a damaged state" {
+	seq 1000 | tee vm.state >memory
+	ckcheck sum -o vm memory
+	for verb in update scrub; do
+		run -64 ckcheck $verb vm
+		cmp vm.state memory
+	done
+	ckcheck scrub --state other vm
+	# A backup copy shows that the file was a state.
+	ckcheck sum -o S memory
+	ckcheck update --protect 5 S
+	cp memory S.state
+	run -0 ckcheck scrub S
+	assert_output_has 'S.state is damaged; replacing it'
+}
+
 @test "ckcheck update: refuses a manifest with any entry that it cannot rewrite" {
 	mkdir d
 	echo a >d/a

@@ -176,6 +176,19 @@ uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context)
 	return count;
 }
 
+bool state_file_has_records(int fd)
+{
+	char *batch = mem_alloc(BATCH_BYTES);
+	const int64_t n = fd_read_at(fd, batch, BATCH_BYTES, STATE_HEADER_BYTES);
+	struct state_record record;
+	bool is_found = false;
+
+	for (int64_t at = 0; at + STATE_RECORD_BYTES <= n && !is_found; at += STATE_RECORD_BYTES)
+		is_found = parse_record(batch + at, &record);
+	mem_free(batch);
+	return is_found;
+}
+
 void state_file_write_header(struct out *out, const struct state_header *header)
 {
 	char bytes[STATE_HEADER_BYTES] = { 0 };
