@@ -200,3 +200,23 @@ has_open()
 	ckcheck sum -r . >S
 	[ "$(cut -c 67- S | xargs)" = './0 ./a ./d/S.state' ]
 }
+
+# shellcheck disable=SC2016 # the inner shell expands $@
+@test "ckcheck: the host's manifest and state are not used in a container's directory" {
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
+	local host=(unshare -m sh -c 'mount --bind ../host . && env -C "$@"'
+		sh "/proc/$BASHPID/cwd")
+	for place in host guest; do
+		mkdir -p $place/p
+		echo $place >$place/p/a
+		env -C $place ckcheck update S p
+	done
+	cp -r host before
+	cd guest
+	for verb in update scrub status; do
+		run -77 "${host[@]}" ckcheck $verb S
+	done
+	"${host[@]}" ckcheck sum -r -o S p
+	[ ! -e S.state ]
+	diff -r ../host ../before
+}
