@@ -256,3 +256,13 @@ make_tree()
 	assert_stderr_has 'another user can change S'
 	[ ! -L p/file ]
 }
+
+@test "ckcheck scrub --restore: a link is not REPAIRED unless its directory has been synced" {
+	needs_strace
+	make_tree
+	ckcheck update -q S p
+	rm p/file
+	run ! strace -f -o trace -P "$PWD/p" -e inject=fsync:error=EIO \
+		ckcheck scrub -q --restore p/file S
+	assert_output_has 'cannot restore p/file'
+}
