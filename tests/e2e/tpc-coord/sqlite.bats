@@ -329,3 +329,17 @@ commit_long_ago()
 	wait_until 60 test -e papers/page
 	exec 8>&-
 }
+
+# bats test_tags=slow
+@test "tpc-coord: serve drops a resolve that was interrupted before the decision" {
+	needs_strace
+	commit_long_ago
+	mv db away
+	start_serve --log log -t 0.1 2>serve.log
+	kill -STOP "$server"
+	# The client dies when it begins to wait for the reply.
+	run -137 strace -o trace -e inject=recvmsg:error=EINTR:signal=KILL \
+		tpc-coord resolve --log log --reason lost x abort
+	kill -CONT "$server"
+	run -120 tpc-coord commit --log log x
+}

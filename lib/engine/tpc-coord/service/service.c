@@ -616,6 +616,11 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t)
 			return false;
 		}
 	}
+	/* The operator has interrupted the command, and may since have decided otherwise. */
+	if (control_has_hung_up(req->connection)) {
+		refuse(req, EXIT_RETRY, "the request was interrupted");
+		return false;
+	}
 	req->awaits_agent = req->is_late = false;
 	req->end_ms = UINT64_MAX; /* the second phase has a limit of its own; see limit_wait */
 	return resolve(req, t);
