@@ -343,3 +343,25 @@ commit_long_ago()
 	kill -CONT "$server"
 	run -120 tpc-coord commit --log log x
 }
+
+@test "tpc-coord: resolve fails if recovery has meanwhile finished an unnamed transaction" {
+	needs_strace
+	mkdir papers
+	echo new >source
+	plan 'update account set balance = 0'
+	printf '%s\n' 'papers file:papers' ' put page source' >>plan
+	run -137 strace -f -o killed -P "$PWD/db-journal" \
+		-e 'inject=/^unlink:error=EIO:signal=KILL' tpc-coord run --log log -t 10m plan
+	gid=$(tpc-coord list --log log | cut -f1)
+	# resolve opens this file for the third time just before it asks SQLite.
+	strace -o trace -P log/names -e 'inject=/^open:signal=STOP:when=3' \
+		tpc-coord resolve --log log --reason test "$gid" commit 2>errors 3>&- 4>&- &
+	tracer=$!
+	wait_until 60 grep -qs 'stopped by SIGSTOP' trace
+	run_tool tpc-coord recover --log log
+	assert_output_is "$gid"$'\taborted\t-'
+	kill -CONT "$(pgrep -P "$tracer")"
+	wait "$tracer" && status=0 || status=$?
+	[ "$status" = 66 ]
+	grep -q 'already finished' errors
+}
