@@ -89,3 +89,15 @@ teardown()
 @test "dcount: in random histories with late requests, each status tells what has changed" {
 	python3 "$HOLDFAST_SOURCE/tests/lib/models/counter_model.py" "$store_url" "${SEED:-1}" 120
 }
+
+# bats test_tags=slow
+@test "dcount incr: after a lost response, a silent watch ends the call with status 120" {
+	python3 "$HOLDFAST_SOURCE/tests/lib/servers/silent_watch_proxy.py" "$store_url" \
+		>url 2>proxy.log 3>&- 4>&- &
+	wait_until 60 test -s url
+	start_late_proxy "$(<url)"
+	late_rule lose /txn
+	run -120 timeout 40 dcount incr -s "$late_url" -t 1m visits
+	[ -e watches ]
+	[ "$(dcount get visits)" = 1 ]
+}
