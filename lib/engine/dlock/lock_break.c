@@ -39,6 +39,7 @@ struct break_context {
 	uint64_t revision; /* store revision at which the holder was read */
 	uint64_t expiry_ms; /* for LOCK_OUTLASTS: the lease was last known to last until then */
 	enum lock_kind kind;
+	bool was_missing; /* the last read beside the watch did not find the holder's key */
 	bool has_acted; /* a holder has been broken, or a failure has been cleared */
 	struct err err;
 };
@@ -142,6 +143,9 @@ static enum store_result read_expiry(struct break_context *b)
 /*
  * Read the holder's key while its watch is idle. A watch waits for its server indefinitely, so this
  * checks that the store is still reachable, and finds what a stalled watch has missed.
+ *
+ * A restore of the store also removes the key, and only the watch can tell the difference. A
+ * missing key therefore counts only at the second read, after the watch has had time to reconnect.
  */
 static enum store_result check_idle_watch(struct break_context *b, bool *is_gone)
 {
@@ -151,8 +155,9 @@ static enum store_result check_idle_watch(struct break_context *b, bool *is_gone
 
 	if (result != STORE_DONE || !store_watch_can_stall(b->store))
 		return result;
-	*is_gone = b->reply.item_count == 0;
-	if (!*is_gone && lock_entry_parse(&b->reply.items[0], &entry))
+	*is_gone = b->was_missing && b->reply.item_count == 0;
+	b->was_missing = b->reply.item_count == 0;
+	if (!b->was_missing && lock_entry_parse(&b->reply.items[0], &entry))
 		note_if_stuck(b, &entry);
 	return STORE_DONE;
 }
@@ -224,6 +229,7 @@ static enum store_result break_holder(struct break_context *b)
 	enum store_result result = STORE_DONE;
 
 	b->expiry_ms = 0;
+	b->was_missing = false;
 	if (b->kind == LOCK_OUTLASTS)
 		result = read_expiry(b);
 	if (result == STORE_DONE)
