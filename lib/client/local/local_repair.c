@@ -20,6 +20,10 @@
 
 #include "base/banned.h"
 
+enum {
+	READ_ATTEMPTS = 3
+};
+
 struct salvage {
 	struct local_leases from, to;
 	struct buf value;
@@ -27,19 +31,34 @@ struct salvage {
 	uint64_t count; /* keys copied */
 };
 
-/* Read a key's value and lease. Return false if either is unreadable, or the lease is over. */
-static bool read_key(struct salvage *s, struct local_version *v, struct local_lease *lease_out)
+/* Read a key's value into s->value. Return false if it is unreadable. */
+static bool read_value(struct salvage *s, const struct local_version *v)
 {
 	buf_reset(&s->value);
-	if (local_keys_value(s->from.state, v, &s->value, NULL) < 0) {
-		s->from.state->access_count++; /* the error may have ended the scan */
-		return false;
-	}
+	if (local_keys_value(s->from.state, v, &s->value, NULL) >= 0)
+		return true;
+	s->from.state->access_count++; /* the error may have ended the scan */
+	return false;
+}
+
+/*
+ * Read a key's value and lease. Return false if either is unreadable, or the lease is over. SQLite
+ * reports a transient read error as damage, so a read that fails is tried again.
+ */
+static bool read_key(struct salvage *s, struct local_version *v, struct local_lease *lease_out)
+{
+	bool has_value = false;
+	int found = -1;
+
+	for (int i = 0; i < READ_ATTEMPTS && !has_value; i++)
+		has_value = read_value(s, v);
 	v->item.value = buf_span(&s->value);
+	if (!has_value || v->item.lease == 0)
+		return has_value;
 	s->from.over_count = 0;
-	return v->item.lease == 0 ||
-	       (local_leases_find(&s->from, v->item.lease, lease_out, NULL) > 0 &&
-		s->from.over_count == 0);
+	for (int i = 0; i < READ_ATTEMPTS && found < 0; i++)
+		found = local_leases_find(&s->from, v->item.lease, lease_out, NULL);
+	return found > 0 && s->from.over_count == 0;
 }
 
 /* Copy a key with its lease, unless an earlier scan has copied it. */

@@ -111,3 +111,22 @@ set_aside_count()
 	dcount incr --new-store n
 	[ "$(stat -c '%u %a' z/* | sort -u)" = '65534 640' ]
 }
+
+@test "local repair: a value is kept if reading it fails only once" {
+	local step
+
+	needs_strace
+	yes kept | head -c 20000 >value
+	paxosctl put large <value
+	damage
+	cp -a z saved
+	# Find the last read from that value in a repair, and make it fail in a second one.
+	strace -o trace -P "$PWD/z/s.db" -e trace=pread64 dcount get --new-store n
+	step=$(grep -n kept trace | tail -n 1 | cut -d : -f 1)
+	rm -r z
+	mv saved z
+	strace -o trace -P "$PWD/z/s.db" -e trace=pread64 -e "inject=pread64:error=EIO:when=$step" \
+		dcount get --new-store n
+	grep INJECTED trace
+	[ "$(paxosctl get large)" = "$(<value)" ]
+}
