@@ -27,13 +27,13 @@ bool common_parse_number(const char *text, int64_t *out)
 	return false;
 }
 
-void common_print(const struct dcount_options *c, struct out *out, struct span name, int64_t value,
-		  bool is_list)
+void common_print(const struct dcount_options *options, struct out *out, struct span name,
+		  int64_t value, bool is_list)
 {
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : is_list ? ROW_TABLE : ROW_TSV);
-	if (is_list || c->is_json)
+	row_open(&row, out, options->is_json ? ROW_JSON : is_list ? ROW_TABLE : ROW_TSV);
+	if (is_list || options->is_json)
 		row_text(&row, "name", name);
 	row_integer(&row, "value", value);
 	row_close(&row);

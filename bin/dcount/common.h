@@ -35,7 +35,7 @@ bool common_check_call_id(const char *call);
 bool common_parse_number(const char *text, int64_t *out);
 
 /* Print a counter's value. Include its name if is_list is set or the output is JSON. */
-void common_print(const struct dcount_options *c, struct out *out, struct span name, int64_t value,
-		  bool is_list);
+void common_print(const struct dcount_options *options, struct out *out, struct span name,
+		  int64_t value, bool is_list);
 
 #endif

@@ -85,9 +85,9 @@ struct report {
 	struct report_group groups[OPT_TEXTS_MAX][SUBJECT_TYPES];
 };
 
-static bool selects(const char *selector, const struct report_entry *m)
+static bool selects(const char *selector, const struct report_entry *entry)
 {
-	return subject_labels_select(selector, m->name, &m->labels);
+	return subject_labels_select(selector, entry->name, &entry->labels);
 }
 
 static struct report_entry *find_or_add_entry(struct report *r, const struct event *e)
@@ -169,20 +169,20 @@ static void change_quorum(struct report *r, const struct event *e)
 /* Account for a state change. Events that a checkpoint repeats are skipped by their number. */
 static void add_event(struct report *r, const struct event *e)
 {
-	struct report_entry *m;
+	struct report_entry *entry;
 	enum health before, after = health_of(e);
 
 	if (e->kind != EVENT_STATE_CHANGE || e->number <= r->last_number)
 		return;
 	r->last_number = e->number;
 	r->running_ms = e->time_ms;
-	m = find_or_add_entry(r, e);
+	entry = find_or_add_entry(r, e);
 	if (e->type == SUBJECT_QUORUM)
 		change_quorum(r, e);
-	before = m->totals.health;
-	set_health(&m->totals, after, e->time_ms);
+	before = entry->totals.health;
+	set_health(&entry->totals, after, e->time_ms);
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (selects(r->config->groups.items[i], m))
+		if (selects(r->config->groups.items[i], entry))
 			change_group(&r->groups[i][e->type], before, after, e->time_ms);
 }
 
@@ -207,16 +207,17 @@ static void add_gap(struct report *r, struct uptime_gap gap)
 			exclude(&r->groups[i][type].totals, gap);
 }
 
-static void add_checks(struct report *r, const struct probe_record *c)
+static void add_checks(struct report *r, const struct probe_record *record)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	const uint64_t *index = map_find(&r->keys, subject_key(c->name, SUBJECT_PROBE, key));
+	const uint64_t *index = map_find(&r->keys, subject_key(record->name, SUBJECT_PROBE, key));
 
-	if (index == NULL || c->range != PROBE_HISTORY_RANGES ||
-	    c->bucket.start_ms < r->empty.all.from_ms || c->bucket.start_ms > r->empty.all.to_ms)
+	if (index == NULL || record->range != PROBE_HISTORY_RANGES ||
+	    record->bucket.start_ms < r->empty.all.from_ms ||
+	    record->bucket.start_ms > r->empty.all.to_ms)
 		return;
-	r->entries[*index].totals.lost_ms += c->bucket.lost_ms;
-	r->entries[*index].failed_ms += c->bucket.lost_ms > 0 ? c->bucket.lost_ms : 0;
+	r->entries[*index].totals.lost_ms += record->bucket.lost_ms;
+	r->entries[*index].failed_ms += record->bucket.lost_ms > 0 ? record->bucket.lost_ms : 0;
 }
 
 static void read_line(void *arg, struct span line)
@@ -296,10 +297,10 @@ static struct report_totals *correct_group(struct report *r, size_t index, enum 
 	struct report_totals *t = &r->groups[index][type].totals;
 	int64_t up_ms = (int64_t)finish(t).up_ms, best_ms = 0;
 
-	for (struct report_entry *m = r->entries; m < r->entries + r->keys.count; m++)
-		if (m->type == type && selects(r->config->groups.items[index], m)) {
-			best_ms = (int64_t)num_max((uint64_t)best_ms, finish(&m->totals).up_ms);
-			t->lost_ms += m->failed_ms;
+	for (struct report_entry *entry = r->entries; entry < r->entries + r->keys.count; entry++)
+		if (entry->type == type && selects(r->config->groups.items[index], entry)) {
+			best_ms = (int64_t)num_max((uint64_t)best_ms, finish(&entry->totals).up_ms);
+			t->lost_ms += entry->failed_ms;
 		}
 	if (t->lost_ms > up_ms - best_ms)
 		t->lost_ms = up_ms - best_ms;
@@ -327,14 +328,14 @@ static const char *write_entries(struct report *r, struct out *out)
 	const char *missing = NULL;
 
 	for (size_t i = 0; i < r->keys.count; i++) {
-		struct report_entry *m = &r->entries[i];
+		struct report_entry *entry = &r->entries[i];
 		bool is_wanted = r->names.count == 0;
 
 		for (size_t k = 0; k < r->names.count; k++)
-			if (selects(r->names.items[k], m))
+			if (selects(r->names.items[k], entry))
 				is_wanted = is_found[k] = true;
 		if (is_wanted)
-			write_line(r, m->name, m->type, &m->totals, out);
+			write_line(r, entry->name, entry->type, &entry->totals, out);
 	}
 	for (size_t k = 0; k < r->names.count && missing == NULL; k++)
 		if (!is_found[k])

@@ -40,7 +40,7 @@ struct maintenance_request {
 	uint64_t for_ms;
 };
 
-static bool read_word(struct span word, struct maintenance_request *w)
+static bool read_word(struct span word, struct maintenance_request *request)
 {
 	struct span key;
 	bool is_on;
@@ -50,14 +50,14 @@ static bool read_word(struct span word, struct maintenance_request *w)
 	if (span_equal(key, SPAN_LITERAL("until"))) {
 		if (span_starts(word, SPAN_LITERAL("+")))
 			word = span_from(word, 1);
-		w->has_end = true;
-		return num_parse_duration(word, 1, MAINTENANCE_MS_MAX, &w->for_ms) == 0;
+		request->has_end = true;
+		return num_parse_duration(word, 1, MAINTENANCE_MS_MAX, &request->for_ms) == 0;
 	}
 	is_on = span_equal(word, SPAN_LITERAL("on"));
-	w->is_maintenance = span_equal(key, SPAN_LITERAL("maintenance"));
-	w->is_on = is_on;
-	w->condition_count++;
-	return (w->is_maintenance || span_equal(key, SPAN_LITERAL("degraded"))) &&
+	request->is_maintenance = span_equal(key, SPAN_LITERAL("maintenance"));
+	request->is_on = is_on;
+	request->condition_count++;
+	return (request->is_maintenance || span_equal(key, SPAN_LITERAL("degraded"))) &&
 	       (is_on || span_equal(word, SPAN_LITERAL("off")));
 }
 

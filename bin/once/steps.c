@@ -106,9 +106,9 @@ static void add_state(struct row *row, const struct once_run *run, uint32_t step
 	row_number(row, "attempts", run->steps[step]->details.attempts);
 }
 
-static void add_exact_details(struct row *row, const struct step_details *r, uint64_t now_ms)
+static void add_exact_details(struct row *row, const struct step_details *details, uint64_t now_ms)
 {
-	const struct step_event *e = r->history;
+	const struct step_event *e = details->history;
 
 	if (has_duration(e))
 		row_number(row, "duration_ms", duration_of(e, now_ms));
@@ -117,7 +117,7 @@ static void add_exact_details(struct row *row, const struct step_details *r, uin
 	row_time(row, "time", (e->start_ms + e->duration_ms) / 1000);
 	once_add_process(row, e->where);
 	row_optional(row, "note", span_str(e->remark));
-	row_optional(row, "program", span_str(r->program));
+	row_optional(row, "program", span_str(details->program));
 }
 
 static void print_steps(struct once_run *run, bool is_json, struct out *out)
@@ -154,9 +154,9 @@ static void print_steps(struct once_run *run, bool is_json, struct out *out)
 
 static enum exit_code run_steps(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct once_options *c = given;
+	const struct once_options *options = given;
 	struct once_run run;
-	enum exit_code code = once_open(&run, &c->store, operands.items[0]);
+	enum exit_code code = once_open(&run, &options->store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
@@ -164,7 +164,7 @@ static enum exit_code run_steps(const void *given, struct opt_operands operands,
 	if (code == EXIT_YES)
 		code = once_load(&run);
 	if (code == EXIT_YES)
-		print_steps(&run, c->is_json, out);
+		print_steps(&run, options->is_json, out);
 	once_close(&run);
 	return code;
 }
@@ -197,15 +197,15 @@ static void add_event(struct buf *out, const struct step_event *e, uint64_t atte
 	buf_add_char(out, '\n');
 }
 
-static void add_history(struct buf *out, const struct step_details *r)
+static void add_history(struct buf *out, const struct step_details *details)
 {
-	uint64_t attempt = r->attempts;
+	uint64_t attempt = details->attempts;
 
-	for (size_t i = 0; i < r->history_count; i++)
-		attempt -= r->history[i].kind == STEP_EVENT_ATTEMPT;
-	for (size_t i = r->history_count; i-- > 0;) {
-		attempt += r->history[i].kind == STEP_EVENT_ATTEMPT;
-		add_event(out, &r->history[i], attempt);
+	for (size_t i = 0; i < details->history_count; i++)
+		attempt -= details->history[i].kind == STEP_EVENT_ATTEMPT;
+	for (size_t i = details->history_count; i-- > 0;) {
+		attempt += details->history[i].kind == STEP_EVENT_ATTEMPT;
+		add_event(out, &details->history[i], attempt);
 	}
 }
 
@@ -215,20 +215,20 @@ enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out)
 	struct buf errors = BUF_INIT(LIMIT_REPLY_BYTES);
 	struct step_reading reading = { .value = &value, .log = &log };
 	enum exit_code code = run_store_report(run, run_store_read_step(run, step, &reading));
-	const struct step_details *r = &run->steps[step]->details;
+	const struct step_details *details = &run->steps[step]->details;
 	enum step_state state = once_run_record(run, step)->state;
-	bool is_usable = state == STEP_DONE && r->has_value;
+	bool is_usable = state == STEP_DONE && details->has_value;
 
-	add_history(&errors, r);
-	if (r->wants_value)
+	add_history(&errors, details);
+	if (details->wants_value)
 		buf_add(&errors, buf_span(&log));
-	if (r->wants_value && !is_usable)
+	if (details->wants_value && !is_usable)
 		buf_add(&errors, buf_span(&value));
 	else
-		out_add(out, buf_span(r->wants_value ? &value : &log));
+		out_add(out, buf_span(details->wants_value ? &value : &log));
 	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&errors)) < 0)
 		code = EXIT_IO;
-	if (code == EXIT_YES && r->wants_value && !is_usable) {
+	if (code == EXIT_YES && details->wants_value && !is_usable) {
 		log_error("%s: step %s: it has no value (state: %s)", run->key,
 			  run->steps[step]->path, step_state_names[state]);
 		code = EXIT_NO;

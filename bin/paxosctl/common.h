@@ -50,21 +50,21 @@ extern struct paxosctl_options common_config;
  * Open the configured store, which the caller frees. Return EXIT_YES, or print an error and return
  * its exit status.
  */
-enum exit_code common_open(const struct paxosctl_options *c, struct store **out);
+enum exit_code common_open(const struct paxosctl_options *o, struct store **out);
 
 /* Like common_open, but for verbs that need servers. Other kinds of store are refused. */
-enum exit_code common_open_servers(const struct paxosctl_options *c, struct endpoints **out);
+enum exit_code common_open_servers(const struct paxosctl_options *o, struct endpoints **out);
 
 /* Like common_open and common_open_servers, but refuse a namespace: the verb concerns them all. */
-enum exit_code common_open_whole(const struct paxosctl_options *c, struct store **out);
-enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
+enum exit_code common_open_whole(const struct paxosctl_options *o, struct store **out);
+enum exit_code common_open_cluster(const struct paxosctl_options *o, struct endpoints **out);
 
 /*
  * Read a key or value from an operand. *out points into text. With --hex, it points to the decoded
  * bytes, which are appended to b, and is valid until b changes. If the hexadecimal is invalid,
  * print an error and return false.
  */
-bool common_read(const struct paxosctl_options *c, const char *text, struct buf *b,
+bool common_read(const struct paxosctl_options *o, const char *text, struct buf *b,
 		 struct span *out);
 
 /*
@@ -72,19 +72,19 @@ bool common_read(const struct paxosctl_options *c, const char *text, struct buf 
  * set. This keeps a script with an unset variable from mistaking the store's refusal for a negative
  * result.
  */
-bool common_read_key(const struct paxosctl_options *c, const char *text, bool is_prefix,
+bool common_read_key(const struct paxosctl_options *o, const char *text, bool is_prefix,
 		     struct buf *b, struct span *out);
 
 /*
  * Read all of standard input into b, decoding it with --hex. *out excludes a trailing newline.
  * Return EXIT_YES, or print an error and return its exit status.
  */
-enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b, struct span *out);
+enum exit_code common_read_input(const struct paxosctl_options *o, struct buf *b, struct span *out);
 
 /* Start an output row in the format selected by --json and --hex. */
-void common_row(struct row *row, const struct paxosctl_options *c, struct out *out);
+void common_row(struct row *row, const struct paxosctl_options *o, struct out *out);
 
 /* Like common_row, for a row of a table: see ROW_TABLE. */
-void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
+void common_table_row(struct row *row, const struct paxosctl_options *o, struct out *out);
 
 #endif

@@ -53,14 +53,15 @@ static enum exit_code run_dev(struct daemon_settings *source, struct daemon_log 
 	return dev_run(source, log, out);
 }
 
-static int check_ports(const struct settings *p, struct err *err)
+static int check_ports(const struct settings *settings, struct err *err)
 {
 	struct listen_check check = { .count = 0 };
-	int r = listen_check_add_list(&check, "--listen-client", &p->clients, err);
+	int r = listen_check_add_list(&check, "--listen-client", &settings->clients, err);
 
 	if (r == 0)
-		r = listen_check_add_list(&check, "--listen-peer", &p->peers, err);
-	return r < 0 ? r : listen_check_add(&check, "--metrics", p->config->daemon.metrics, err);
+		r = listen_check_add_list(&check, "--listen-peer", &settings->peers, err);
+	return r < 0 ? r
+		     : listen_check_add(&check, "--metrics", settings->config->daemon.metrics, err);
 }
 
 /* Do for --check-config what a running member does with its entry in the data directory. */

@@ -22,9 +22,9 @@ typedef void stdin_reader_fn(void *arg, struct span piece, bool has_failed);
 struct stdin_reader *stdin_reader_new(struct loop *loop, stdin_reader_fn *on_piece, void *arg);
 
 /* Request one callback with at most `bytes` of input. 0 withdraws the request. */
-void stdin_reader_request(struct stdin_reader *i, size_t bytes);
+void stdin_reader_request(struct stdin_reader *reader, size_t bytes);
 
 /* Free the reader, possibly from its own callback. Accepts NULL. */
-void stdin_reader_free(struct stdin_reader *i);
+void stdin_reader_free(struct stdin_reader *reader);
 
 #endif

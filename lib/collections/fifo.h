@@ -30,19 +30,19 @@ struct fifo {
 #define FIFO_ITEM(link, type, member) ((type *)(void *)((char *)(link) - offsetof(type, member)))
 
 /* Return the oldest or the newest item of a queue that is not empty. */
-#define FIFO_FIRST(q, type, member) FIFO_ITEM((q)->ends.next, type, member)
-#define FIFO_LAST(q, type, member) FIFO_ITEM((q)->ends.prev, type, member)
+#define FIFO_FIRST(fifo, type, member) FIFO_ITEM((fifo)->ends.next, type, member)
+#define FIFO_LAST(fifo, type, member) FIFO_ITEM((fifo)->ends.prev, type, member)
 
 /* Initialize an empty queue. */
-static inline void fifo_init(struct fifo *q)
+static inline void fifo_init(struct fifo *fifo)
 {
-	q->ends.next = q->ends.prev = &q->ends;
+	fifo->ends.next = fifo->ends.prev = &fifo->ends;
 }
 
 /* Return whether the queue has no items. */
-static inline bool fifo_is_empty(const struct fifo *q)
+static inline bool fifo_is_empty(const struct fifo *fifo)
 {
-	return q->ends.next == &q->ends;
+	return fifo->ends.next == &fifo->ends;
 }
 
 /* Return whether a link is in a queue. */
@@ -52,15 +52,15 @@ static inline bool fifo_is_linked(const struct fifo_link *link)
 }
 
 /* Return the link after `link`, or NULL at the end of the queue. */
-static inline struct fifo_link *fifo_next(const struct fifo *q, const struct fifo_link *link)
+static inline struct fifo_link *fifo_next(const struct fifo *fifo, const struct fifo_link *link)
 {
-	return link->next == &q->ends ? NULL : link->next;
+	return link->next == &fifo->ends ? NULL : link->next;
 }
 
 /* Return the oldest link, or NULL if the queue is empty. */
-static inline struct fifo_link *fifo_first(const struct fifo *q)
+static inline struct fifo_link *fifo_first(const struct fifo *fifo)
 {
-	return fifo_next(q, &q->ends);
+	return fifo_next(fifo, &fifo->ends);
 }
 
 /* Remove a link from its queue, if it is in one. */
@@ -73,25 +73,25 @@ static inline void fifo_remove(struct fifo_link *link)
 	link->next = link->prev = NULL;
 }
 
-/* Move a link to the end of q, from whichever queue it is in. */
-static inline void fifo_push(struct fifo *q, struct fifo_link *link)
+/* Move a link to the end of fifo, from whichever queue it is in. */
+static inline void fifo_push(struct fifo *fifo, struct fifo_link *link)
 {
 	fifo_remove(link);
-	link->next = &q->ends;
-	link->prev = q->ends.prev;
+	link->next = &fifo->ends;
+	link->prev = fifo->ends.prev;
 	link->prev->next = link;
-	q->ends.prev = link;
+	fifo->ends.prev = link;
 }
 
-/* Move all links of `from` to the end of q, in their order. */
-static inline void fifo_append(struct fifo *q, struct fifo *from)
+/* Move all links of `from` to the end of fifo, in their order. */
+static inline void fifo_append(struct fifo *fifo, struct fifo *from)
 {
 	if (fifo_is_empty(from))
 		return;
-	from->ends.next->prev = q->ends.prev;
-	q->ends.prev->next = from->ends.next;
-	from->ends.prev->next = &q->ends;
-	q->ends.prev = from->ends.prev;
+	from->ends.next->prev = fifo->ends.prev;
+	fifo->ends.prev->next = from->ends.next;
+	from->ends.prev->next = &fifo->ends;
+	fifo->ends.prev = from->ends.prev;
 	fifo_init(from);
 }
 

@@ -62,14 +62,14 @@ static void pause_accepting(struct listener *l, int error)
 
 static void on_readable(void *arg, unsigned events)
 {
-	struct listen_socket *p = arg;
-	struct listener *l = p->listener;
+	struct listen_socket *s = arg;
+	struct listener *l = s->listener;
 	uint64_t end_ms = clock_now_ms() + LOOP_SLICE_MS;
 	struct address from;
 
 	(void)events;
 	for (int i = 0; i < ACCEPTS_MAX; i++) {
-		int fd = socket_accept(p->fd, &from);
+		int fd = socket_accept(s->fd, &from);
 
 		if (fd == -EAGAIN)
 			return;
@@ -86,15 +86,15 @@ static void on_readable(void *arg, unsigned events)
 
 int listener_adopt(struct listener *listener, int fd)
 {
-	struct listen_socket *p = &listener->places[listener->count];
+	struct listen_socket *s = &listener->places[listener->count];
 
 	if (listener->count == ADDRESS_LIST_MAX)
 		return -ENOSPC;
-	*p = (struct listen_socket){ .listener = listener, .fd = fd };
-	p->poll = loop_poll_new(listener->loop, fd, on_readable, p);
-	if (p->poll == NULL)
+	*s = (struct listen_socket){ .listener = listener, .fd = fd };
+	s->poll = loop_poll_new(listener->loop, fd, on_readable, s);
+	if (s->poll == NULL)
 		return -ENOSPC;
-	loop_poll_set(p->poll, LOOP_READABLE);
+	loop_poll_set(s->poll, LOOP_READABLE);
 	listener->count++;
 	return 0;
 }

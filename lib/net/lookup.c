@@ -24,41 +24,41 @@ struct lookup_job {
 
 static void on_resolved(void *arg, const struct lookup *result)
 {
-	struct lookup_job *q = arg;
+	struct lookup_job *job = arg;
 	struct lookup found = *result;
 
-	found.id = q->id;
-	loop_release_hold(q->loop);
-	q->on_found(q->arg, &found);
-	resolver_free(q->resolver);
-	mem_free(q);
+	found.id = job->id;
+	loop_release_hold(job->loop);
+	job->on_found(job->arg, &found);
+	resolver_free(job->resolver);
+	mem_free(job);
 }
 
 static void report_start_error(void *arg)
 {
-	struct lookup_job *q = arg;
+	struct lookup_job *job = arg;
 	struct lookup found = { .id = 0 };
 
-	found.result = err_set_errno(&found.err, q->start_error);
+	found.result = err_set_errno(&found.err, job->start_error);
 	(void)err_wrap(&found.err, 0, "cannot start a name lookup");
-	loop_timer_free(q->timer);
-	on_resolved(q, &found);
+	loop_timer_free(job->timer);
+	on_resolved(job, &found);
 }
 
 void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *on_found, void *arg)
 {
-	struct lookup_job *q = mem_zalloc(1, sizeof(*q));
+	struct lookup_job *job = mem_zalloc(1, sizeof(*job));
 
-	q->loop = loop;
-	q->resolver = resolver_new(loop);
-	q->request = (struct resolver_request){ .on_found = on_resolved, .arg = q };
-	q->id = id;
-	q->on_found = on_found;
-	q->arg = arg;
+	job->loop = loop;
+	job->resolver = resolver_new(loop);
+	job->request = (struct resolver_request){ .on_found = on_resolved, .arg = job };
+	job->id = id;
+	job->on_found = on_found;
+	job->arg = arg;
 	loop_hold(loop);
-	q->start_error = resolver_start(q->resolver, urls, &q->request);
-	if (q->start_error < 0) { /* on_found must not run before this function returns */
-		q->timer = loop_timer_new(loop, report_start_error, q);
-		loop_timer_set(q->timer, 0);
+	job->start_error = resolver_start(job->resolver, urls, &job->request);
+	if (job->start_error < 0) { /* on_found must not run before this function returns */
+		job->timer = loop_timer_new(loop, report_start_error, job);
+		loop_timer_set(job->timer, 0);
 	}
 }

@@ -40,29 +40,29 @@ __attribute__((constructor)) static void use_builtin_name_services(void)
 	(void)__nss_configure_lookup("hosts", "files dns");
 }
 
-static bool load(struct dynlib *l, const char *file)
+static bool load(struct dynlib *lib, const char *file)
 {
 	size_t count = 0;
 
 	(void)file;
-	while (l->names[count] != NULL)
+	while (lib->names[count] != NULL)
 		count++;
-	memcpy(l->functions, l->names, count * sizeof(l->names[0]));
+	memcpy(lib->functions, lib->names, count * sizeof(lib->names[0]));
 	return true;
 }
 #else
 /* Return whether the file exists and has all functions. */
-static bool load(struct dynlib *l, const char *file)
+static bool load(struct dynlib *lib, const char *file)
 {
-	char *place = l->functions;
+	char *place = lib->functions;
 	void *handle = dlopen(file, RTLD_LAZY | RTLD_LOCAL);
 
-	for (size_t i = 0; handle != NULL && l->names[i] != NULL; i++) {
-		void *function = dlsym(handle, l->names[i]);
+	for (size_t i = 0; handle != NULL && lib->names[i] != NULL; i++) {
+		void *function = dlsym(handle, lib->names[i]);
 
 		if (function == NULL) {
-			l->old_file = file;
-			l->missing_name = l->names[i];
+			lib->old_file = file;
+			lib->missing_name = lib->names[i];
 			return false;
 		}
 		memcpy(place + i * sizeof(function), &function, sizeof(function));
@@ -75,13 +75,13 @@ static bool load(struct dynlib *l, const char *file)
  * Try each file, and set the state. If no descriptor is free, which dlopen reports only as text,
  * leave the state unchanged and return -EMFILE or -ENFILE.
  */
-static int load_any(struct dynlib *l)
+static int load_any(struct dynlib *lib)
 {
 	int fd;
 
-	for (size_t i = 0; l->files[i] != NULL; i++) {
-		if (load(l, l->files[i])) {
-			l->state = 1;
+	for (size_t i = 0; lib->files[i] != NULL; i++) {
+		if (load(lib, lib->files[i])) {
+			lib->state = 1;
 			return 0;
 		}
 	}
@@ -89,27 +89,27 @@ static int load_any(struct dynlib *l)
 	if (fd == -EMFILE || fd == -ENFILE)
 		return fd;
 	fd_release(fd);
-	l->state = -1;
+	lib->state = -1;
 	return 0;
 }
 
-int dynlib_load_once(struct dynlib *l, struct err *err)
+int dynlib_load_once(struct dynlib *lib, struct err *err)
 {
 	int r;
 
-	(void)pthread_mutex_lock(&l->mutex); /* fails only if this thread already holds it */
-	r = l->state == 0 ? load_any(l) : 0;
-	(void)pthread_mutex_unlock(&l->mutex);
+	(void)pthread_mutex_lock(&lib->mutex); /* fails only if this thread already holds it */
+	r = lib->state == 0 ? load_any(lib) : 0;
+	(void)pthread_mutex_unlock(&lib->mutex);
 	if (r < 0) {
 		(void)err_set_errno(err, r);
-		return err_wrap(err, -ELIBACC, "cannot load %s", l->files[0]);
+		return err_wrap(err, -ELIBACC, "cannot load %s", lib->files[0]);
 	}
-	if (l->state > 0)
+	if (lib->state > 0)
 		return 0;
-	if (l->old_file != NULL)
+	if (lib->old_file != NULL)
 		return err_set_hinted(
 			err, -ELIBACC,
-			ERR_TEXT("%s is too old: it lacks %s", l->old_file, l->missing_name),
-			"upgrade it (%s)", l->packages);
-	return err_set(err, -ELIBACC, "%s is not installed (%s)", l->files[0], l->packages);
+			ERR_TEXT("%s is too old: it lacks %s", lib->old_file, lib->missing_name),
+			"upgrade it (%s)", lib->packages);
+	return err_set(err, -ELIBACC, "%s is not installed (%s)", lib->files[0], lib->packages);
 }

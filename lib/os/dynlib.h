@@ -46,17 +46,18 @@ struct dynlib {
 	  .files = (const char *const[]){ __VA_ARGS__, NULL }, \
 	  .mutex = PTHREAD_MUTEX_INITIALIZER }
 
-int dynlib_load_once(struct dynlib *l, struct err *err); /* private */
+int dynlib_load_once(struct dynlib *lib, struct err *err); /* private */
 
 /*
  * Load the library and fill in its function pointers, unless that has been done. Return 0, or
  * -ELIBACC if it is not installed, it lacks a function, or no descriptor is free. Only in the last
  * case does a later call try again. This function is thread-safe.
  */
-static inline int dynlib_load(struct dynlib *l, struct err *err)
+static inline int dynlib_load(struct dynlib *lib, struct err *err)
 {
-	return atomic_load_explicit(&l->state, memory_order_acquire) > 0 ? 0
-									 : dynlib_load_once(l, err);
+	return atomic_load_explicit(&lib->state, memory_order_acquire) > 0
+		       ? 0
+		       : dynlib_load_once(lib, err);
 }
 
 #endif

@@ -56,18 +56,18 @@ void supervisor_note_late_exit(struct supervisor_page *page)
 		page->is_late = true;
 }
 
-bool supervisor_kill(const struct supervisor_channels *e)
+bool supervisor_kill(const struct supervisor_channels *channels)
 {
-	struct supervisor_page *page = e->page;
+	struct supervisor_page *page = channels->page;
 	struct descendant *all;
 	size_t count;
 
 	if (page->ended_ms == 0) /* otherwise, background processes are being killed */
 		supervisor_note_late_exit(page);
 	page->was_signaled = true;
-	if (descendants_kill_permitted(e->config.scope))
+	if (descendants_kill_permitted(channels->config.scope))
 		return true;
-	all = descendants_find(e->config.scope, &count);
+	all = descendants_find(channels->config.scope, &count);
 	if (!page->has_survivors)
 		descendants_describe(all, count, page->names);
 	page->has_survivors = true;
@@ -85,10 +85,11 @@ static int wait_ms(uint64_t point_ms)
 }
 
 /* Return when the guard must act, which is SUPERVISOR_LATE_MS after the parent should have. */
-static uint64_t kill_ms(const struct supervisor_channels *e, uint64_t owner_died_ms)
+static uint64_t kill_ms(const struct supervisor_channels *channels, uint64_t owner_died_ms)
 {
-	uint64_t own_ms = owner_died_ms == 0 ? UINT64_MAX : owner_died_ms + e->config.grace_ms;
-	uint64_t page_ms = e->page->kill_ms;
+	uint64_t own_ms =
+		owner_died_ms == 0 ? UINT64_MAX : owner_died_ms + channels->config.grace_ms;
+	uint64_t page_ms = channels->page->kill_ms;
 	uint64_t first_ms = own_ms < page_ms ? own_ms : page_ms;
 
 	return first_ms == UINT64_MAX ? first_ms : first_ms + SUPERVISOR_LATE_MS;
@@ -113,40 +114,41 @@ static bool has_parent(int children)
  * Wait until the parent exits or is overdue. The status pipe would report the exit sooner than
  * SIGCHLD, but waking then would compete with the owner for the CPU.
  */
-static void watch(const struct supervisor_channels *e, int children)
+static void watch(const struct supervisor_channels *channels, int children)
 {
 	/* With no events requested, the control pipe reports only POLLHUP. */
-	struct pollfd fds[] = { { .fd = e->control[0] }, { .fd = children, .events = POLLIN } };
+	struct pollfd fds[] = { { .fd = channels->control[0] },
+				{ .fd = children, .events = POLLIN } };
 	uint64_t owner_died_ms = 0;
 
 	while (has_parent(children)) {
-		(void)poll(fds, 2, wait_ms(kill_ms(e, owner_died_ms)));
+		(void)poll(fds, 2, wait_ms(kill_ms(channels, owner_died_ms)));
 		if (fds[0].revents != 0) {
 			fds[0].fd = -1;
 			owner_died_ms = clock_now_ms();
 		}
 		/* Reread the deadline, which the owner may have extended. */
-		if (clock_now_ms() >= kill_ms(e, owner_died_ms))
+		if (clock_now_ms() >= kill_ms(channels, owner_died_ms))
 			return;
 	}
 }
 
 /* Kill all descendants, and wait for survivors. If the owner dies, only this process can warn. */
-static void kill_command(const struct supervisor_channels *e)
+static void kill_command(const struct supervisor_channels *channels)
 {
-	struct pollfd owner = { .fd = e->control[0] };
+	struct pollfd owner = { .fd = channels->control[0] };
 
-	while (!supervisor_kill(e))
+	while (!supervisor_kill(channels))
 		if (poll(&owner, 1, SUPERVISOR_SURVIVORS_MS) > 0) {
 			log_error(
 				"cannot terminate %s: Operation not permitted; nothing renews the "
 				"lease, so another call may run at the same time",
-				e->page->names);
+				channels->page->names);
 			owner.fd = -1;
 		}
 }
 
-void supervisor_guard(const struct supervisor_channels *e)
+void supervisor_guard(const struct supervisor_channels *channels)
 {
 	int null = fd_open("/dev/null", O_RDWR, 0), children;
 	sigset_t all, child;
@@ -157,14 +159,14 @@ void supervisor_guard(const struct supervisor_channels *e)
 	sigaddset(&child, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
-	fd_release(e->control[1]);
-	supervisor_note_interrupt(e->page);
+	fd_release(channels->control[1]);
+	supervisor_note_interrupt(channels->page);
 	parent = fork();
 	if (parent == 0)
-		supervisor_parent(e);
+		supervisor_parent(channels);
 	if (parent < 0) {
-		e->page->error = errno;
-		e->page->state = SUPERVISOR_STATE_ENDED;
+		channels->page->error = errno;
+		channels->page->state = SUPERVISOR_STATE_ENDED;
 	}
 	(void)prctl(PR_SET_NAME, SUPERVISOR_GUARD_NAME);
 	supervisor_hide_argv(environ[0]);
@@ -172,13 +174,13 @@ void supervisor_guard(const struct supervisor_channels *e)
 	/* Let the command alone close its input and output. kill_command needs standard error. */
 	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)
 		(void)dup2(null, fd);
-	fd_close_others((int[]){ e->control[0], e->config.liveness_fd }, 2);
+	fd_close_others((int[]){ channels->control[0], channels->config.liveness_fd }, 2);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
-	watch(e, children);
-	if (e->page->state != SUPERVISOR_STATE_ENDED)
-		kill_command(e);
-	else if (parent > 0 && !e->page->is_sheltering)
+	watch(channels, children);
+	if (channels->page->state != SUPERVISOR_STATE_ENDED)
+		kill_command(channels);
+	else if (parent > 0 && !channels->page->is_sheltering)
 		reap_helper(parent); /* the deadline may have passed while it was exiting */
 	_exit(0);
 }

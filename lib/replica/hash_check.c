@@ -35,15 +35,15 @@ static void send_hash(struct replica_hash_check *check, uint64_t peer, uint64_t 
 			  (uint64_t[]){ index, hash }, 2, span_of(&flag, sizeof(flag)));
 }
 
-static void add_vote(struct replica_hash_vote *t, uint64_t member, uint64_t hash)
+static void add_vote(struct replica_hash_vote *vote, uint64_t member, uint64_t hash)
 {
-	for (uint32_t i = 0; i < t->count; i++)
-		if (t->votes[i].member == member)
+	for (uint32_t i = 0; i < vote->count; i++)
+		if (vote->votes[i].member == member)
 			return;
-	if (t->count == CORE_MEMBERS_MAX)
+	if (vote->count == CORE_MEMBERS_MAX)
 		return;
-	t->votes[t->count].member = member;
-	t->votes[t->count++].hash = hash;
+	vote->votes[vote->count].member = member;
+	vote->votes[vote->count++].hash = hash;
 }
 
 static void request_hashes(struct replica_hash_check *check, uint64_t index, uint64_t hash)
@@ -56,12 +56,12 @@ static void request_hashes(struct replica_hash_check *check, uint64_t index, uin
 
 static void start_vote(struct replica_hash_check *check, uint64_t index, uint64_t hash)
 {
-	struct replica_hash_vote *t = &check->vote;
+	struct replica_hash_vote *vote = &check->vote;
 
-	*t = (struct replica_hash_vote){ .index = index,
-					 .end_ms =
-						 loop_now_ms(check->node->config.loop) + VOTE_MS };
-	add_vote(t, check->node->config.self, hash);
+	*vote = (struct replica_hash_vote){
+		.index = index, .end_ms = loop_now_ms(check->node->config.loop) + VOTE_MS
+	};
+	add_vote(vote, check->node->config.self, hash);
 	request_hashes(check, index, hash);
 }
 
@@ -80,20 +80,20 @@ static void set_corrupt_alarm(struct replica_hash_check *check, uint64_t member,
 /* Store the hash that a majority of the voters reported. Return false if none has a majority. */
 static bool find_majority_hash(const struct replica_hash_check *check, uint64_t *hash_out)
 {
-	const struct replica_hash_vote *t = &check->vote;
+	const struct replica_hash_vote *vote = &check->vote;
 
-	for (uint32_t i = 0; i < t->count; i++) {
+	for (uint32_t i = 0; i < vote->count; i++) {
 		uint32_t alike = 0;
 
-		for (uint32_t j = 0; j < t->count; j++) {
+		for (uint32_t j = 0; j < vote->count; j++) {
 			const struct cluster_member *m =
-				cluster_members_find(&check->node->members, t->votes[j].member);
+				cluster_members_find(&check->node->members, vote->votes[j].member);
 
 			alike += m != NULL && m->role == CORE_VOTER &&
-				 t->votes[j].hash == t->votes[i].hash;
+				 vote->votes[j].hash == vote->votes[i].hash;
 		}
 		if (alike > cluster_members_count(&check->node->members, CORE_VOTER) / 2) {
-			*hash_out = t->votes[i].hash;
+			*hash_out = vote->votes[i].hash;
 			return true;
 		}
 	}
@@ -103,20 +103,20 @@ static bool find_majority_hash(const struct replica_hash_check *check, uint64_t 
 /* Act on the majority hash, if one exists. The vote stays open for later responses. */
 static void count_votes(struct replica_hash_check *check)
 {
-	const struct replica_hash_vote *t = &check->vote;
+	const struct replica_hash_vote *vote = &check->vote;
 	uint64_t right;
 
 	if (!find_majority_hash(check, &right))
 		return;
-	if (t->votes[0].hash != right) {
+	if (vote->votes[0].hash != right) {
 		check->node->has_failed = true;
 		check->node->config.on_differs(check->node->config.failure_arg);
 		return;
 	}
 	set_corrupt_alarm(check, check->node->config.self, false);
-	for (uint32_t i = 1; i < t->count; i++)
-		if (t->votes[i].hash != right)
-			set_corrupt_alarm(check, t->votes[i].member, true);
+	for (uint32_t i = 1; i < vote->count; i++)
+		if (vote->votes[i].hash != right)
+			set_corrupt_alarm(check, vote->votes[i].member, true);
 }
 
 void replica_hash_check_poll(struct replica_hash_check *check)
@@ -169,18 +169,18 @@ static bool is_awaited(const struct replica_hash_check *check, const struct clus
 
 void replica_hash_check_expire(struct replica_hash_check *check)
 {
-	struct replica_hash_vote *t = &check->vote;
+	struct replica_hash_vote *vote = &check->vote;
 	bool is_complete = true;
 	uint64_t right;
 
-	if (t->index == 0 || loop_now_ms(check->node->config.loop) < t->end_ms)
+	if (vote->index == 0 || loop_now_ms(check->node->config.loop) < vote->end_ms)
 		return;
 	for (uint32_t i = 0; i < check->node->members.count; i++)
 		is_complete = is_complete && !is_awaited(check, &check->node->members.all[i]);
 	/* If a missing response could still decide the vote, the next batch starts a new one. */
 	if (is_complete &&
-	    t->count > cluster_members_count(&check->node->members, CORE_VOTER) / 2 &&
+	    vote->count > cluster_members_count(&check->node->members, CORE_VOTER) / 2 &&
 	    !find_majority_hash(check, &right))
 		set_corrupt_alarm(check, check->node->config.self, true);
-	t->index = 0;
+	vote->index = 0;
 }

@@ -61,69 +61,73 @@ void replacement_allow(const struct liveness_lock *marker)
 	liveness_lock_drop(marker, LOCK_BYTE);
 }
 
-static int save_mark(const struct replacement *p, struct commit_mark mark)
+static int save_mark(const struct replacement *replacement, struct commit_mark mark)
 {
 	int r;
 
-	mark.floor = p->floor > mark.floor ? p->floor : mark.floor;
-	r = commit_mark_write(p->marker.fd, &mark);
-	return r < 0 ? r : fd_sync_data(p->marker.fd);
+	mark.floor = replacement->floor > mark.floor ? replacement->floor : mark.floor;
+	r = commit_mark_write(replacement->marker.fd, &mark);
+	return r < 0 ? r : fd_sync_data(replacement->marker.fd);
 }
 
 /*
  * Create a marker file that is locked and pending from the start. An empty one would make a file
  * that was copied without its WAL look complete. Return -EEXIST if another process was first.
  */
-static int create_pending_marker(struct replacement *p)
+static int create_pending_marker(struct replacement *replacement)
 {
-	char suffix[SUFFIX_BYTES], *draft, *name = shared_file_sibling_path(p->path, "-made");
+	char suffix[SUFFIX_BYTES], *draft,
+		*name = shared_file_sibling_path(replacement->path, "-made");
 	uint64_t number;
 	int r;
 
 	random_fill(&number, sizeof(number));
 	(void)snprintf(suffix, sizeof(suffix), "-repair-%" PRIx64, number);
-	draft = shared_file_sibling_path(p->path, suffix);
-	liveness_lock_init(&p->marker, shared_file_create_like(draft, p->path));
-	r = p->marker.fd < 0 ? p->marker.fd : liveness_lock_hold(&p->marker, LOCK_BYTE);
+	draft = shared_file_sibling_path(replacement->path, suffix);
+	liveness_lock_init(&replacement->marker, shared_file_create_like(draft, replacement->path));
+	r = replacement->marker.fd < 0 ? replacement->marker.fd
+				       : liveness_lock_hold(&replacement->marker, LOCK_BYTE);
 	if (r == 0)
-		r = save_mark(p, (struct commit_mark){ .identity = BUILDING });
+		r = save_mark(replacement, (struct commit_mark){ .identity = BUILDING });
 	if (r == 0 && renameat2(AT_FDCWD, draft, AT_FDCWD, name, RENAME_NOREPLACE) < 0)
 		r = -errno;
 	if (r < 0) {
 		(void)unlink(draft); /* it may not exist */
-		liveness_lock_release(&p->marker);
+		liveness_lock_release(&replacement->marker);
 	}
 	mem_free(draft);
 	mem_free(name);
 	return r;
 }
 
-int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_ms, struct err *err)
+int replacement_lock(struct replacement *replacement, const char *path, uint64_t timeout_ms,
+		     struct err *err)
 {
 	struct commit_mark mark;
 	int r;
 
-	*p = (struct replacement){ .path = path };
-	liveness_lock_init(&p->marker, shared_file_open_marker(path));
-	r = p->marker.fd == -ENOENT ? create_pending_marker(p) : 0;
+	*replacement = (struct replacement){ .path = path };
+	liveness_lock_init(&replacement->marker, shared_file_open_marker(path));
+	r = replacement->marker.fd == -ENOENT ? create_pending_marker(replacement) : 0;
 	if (r == -EEXIST)
-		liveness_lock_init(&p->marker, shared_file_open_marker(path));
+		liveness_lock_init(&replacement->marker, shared_file_open_marker(path));
 	else if (r < 0)
 		return err_set_errno(err, r);
-	r = p->marker.fd < 0 ? p->marker.fd
-			     : liveness_lock_hold_within(&p->marker, LOCK_BYTE, timeout_ms);
+	r = replacement->marker.fd < 0
+		    ? replacement->marker.fd
+		    : liveness_lock_hold_within(&replacement->marker, LOCK_BYTE, timeout_ms);
 	if (r == -EBUSY)
 		return err_set_hinted(err, r, "another process is repairing or changing the store",
 				      "try again later");
 	if (r < 0)
 		return err_set_errno(err, r);
-	r = commit_mark_read_or_unset(p->marker.fd, &mark, NULL);
+	r = commit_mark_read_or_unset(replacement->marker.fd, &mark, NULL);
 	if (r < 0)
 		return err_set_errno(err, r);
-	p->floor = mark.floor;
-	p->is_begun = replacement_is_pending(&mark);
-	p->is_built = mark.identity == RENAMING;
-	p->new_path = shared_file_sibling_path(path, "-repair");
+	replacement->floor = mark.floor;
+	replacement->is_begun = replacement_is_pending(&mark);
+	replacement->is_built = mark.identity == RENAMING;
+	replacement->new_path = shared_file_sibling_path(path, "-repair");
 	return 0;
 }
 
@@ -136,24 +140,24 @@ static void remove_sibling(const char *path, const char *suffix)
 	mem_free(name);
 }
 
-static void remove_new_files(const struct replacement *p)
+static void remove_new_files(const struct replacement *replacement)
 {
 	static const char *const suffixes[] = { "-repair", "-repair-journal", "-repair-wal",
 						"-repair-shm", "-repair-made" };
 
 	for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++)
-		remove_sibling(p->path, suffixes[i]);
+		remove_sibling(replacement->path, suffixes[i]);
 }
 
-int replacement_begin(struct replacement *p, struct err *err)
+int replacement_begin(struct replacement *replacement, struct err *err)
 {
-	char *marker = shared_file_sibling_path(p->path, "-made");
-	const char *model = file_exists(p->path, NULL) != 0 ? p->path : marker;
-	int r = save_mark(p, (struct commit_mark){ .identity = BUILDING });
+	char *marker = shared_file_sibling_path(replacement->path, "-made");
+	const char *model = file_exists(replacement->path, NULL) != 0 ? replacement->path : marker;
+	int r = save_mark(replacement, (struct commit_mark){ .identity = BUILDING });
 
-	remove_new_files(p);
+	remove_new_files(replacement);
 	if (r == 0)
-		r = shared_file_create_like(p->new_path, model);
+		r = shared_file_create_like(replacement->new_path, model);
 	if (r >= 0)
 		r = fd_close(r);
 	mem_free(marker);
@@ -173,74 +177,76 @@ static int move_sibling(const char *from, const char *to, const char *suffix)
 }
 
 /* The main file is moved last, so its name shows whether the others have been moved. */
-static int move_files(const struct replacement *p, const char *from, const char *to)
+static int move_files(const struct replacement *replacement, const char *from, const char *to)
 {
 	int r = move_sibling(from, to, "-wal");
 
 	if (r == 0)
 		r = move_sibling(from, to, "-shm");
 	if (r == 0)
-		r = file_sync_parent(p->new_path);
+		r = file_sync_parent(replacement->new_path);
 	if (r == 0)
 		r = move_sibling(from, to, "");
-	return r < 0 ? r : file_sync_parent(p->new_path);
+	return r < 0 ? r : file_sync_parent(replacement->new_path);
 }
 
 /* The time in the name is that of the new file, so that a later attempt uses the same name. */
-static int set_aside(const struct replacement *p, struct timespec time)
+static int set_aside(const struct replacement *replacement, struct timespec time)
 {
 	char suffix[SUFFIX_BYTES], *aside;
 	int r;
 
 	(void)snprintf(suffix, sizeof(suffix), "-damaged-%lld%03ld", (long long)time.tv_sec,
 		       time.tv_nsec / 1000000);
-	aside = shared_file_sibling_path(p->path, suffix);
-	r = move_files(p, p->path, aside);
+	aside = shared_file_sibling_path(replacement->path, suffix);
+	r = move_files(replacement, replacement->path, aside);
 	if (r == 0)
-		log_warning("created a new store at %s; the old file was moved to %s", p->path,
-			    aside);
+		log_warning("created a new store at %s; the old file was moved to %s",
+			    replacement->path, aside);
 	mem_free(aside);
 	return r;
 }
 
-static int rename_files(const struct replacement *p)
+static int rename_files(const struct replacement *replacement)
 {
 	struct stat built;
 	int r;
 
-	if (stat(p->new_path, &built) < 0)
+	if (stat(replacement->new_path, &built) < 0)
 		return errno == ENOENT ? 0 : -errno;
-	r = file_exists(p->path, NULL);
+	r = file_exists(replacement->path, NULL);
 	if (r > 0)
-		r = set_aside(p, built.st_mtim);
-	return r < 0 ? r : move_files(p, p->new_path, p->path);
+		r = set_aside(replacement, built.st_mtim);
+	return r < 0 ? r : move_files(replacement, replacement->new_path, replacement->path);
 }
 
-int replacement_finish(struct replacement *p, struct err *err)
+int replacement_finish(struct replacement *replacement, struct err *err)
 {
-	int fd = shared_file_open_marker(p->new_path), r = file_sync_parent(p->new_path);
+	int fd = shared_file_open_marker(replacement->new_path),
+	    r = file_sync_parent(replacement->new_path);
 	struct commit_mark mark = { .is_set = false };
 
 	if (r == 0 && !file_is_absent(fd))
 		r = fd < 0 ? fd : commit_mark_read_or_unset(fd, &mark, NULL);
 	fd_release(fd);
-	p->is_built = true;
+	replacement->is_built = true;
 	if (r == 0)
-		r = save_mark(p, (struct commit_mark){ .identity = RENAMING, .floor = mark.floor });
+		r = save_mark(replacement,
+			      (struct commit_mark){ .identity = RENAMING, .floor = mark.floor });
 	if (r == 0)
-		r = rename_files(p);
+		r = rename_files(replacement);
 	if (r == 0)
-		r = save_mark(p, mark);
+		r = save_mark(replacement, mark);
 	if (r < 0)
 		return err_set_errno(err, r);
-	remove_new_files(p);
+	remove_new_files(replacement);
 	return 0;
 }
 
-void replacement_release(struct replacement *p)
+void replacement_release(struct replacement *replacement)
 {
-	if (p->new_path != NULL && !p->is_built)
-		remove_new_files(p);
-	mem_free(p->new_path);
-	liveness_lock_release(&p->marker);
+	if (replacement->new_path != NULL && !replacement->is_built)
+		remove_new_files(replacement);
+	mem_free(replacement->new_path);
+	liveness_lock_release(&replacement->marker);
 }

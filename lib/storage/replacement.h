@@ -30,22 +30,24 @@ struct replacement {
 
 /*
  * Take the exclusive lock, or return -EBUSY after timeout_ms. If the marker file is missing, the
- * replacement counts as begun. p borrows path, and must be released even after a failure.
+ * replacement counts as begun. replacement borrows path, and must be released even after a failure.
  */
-int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int replacement_lock(struct replacement *replacement, const char *path, uint64_t timeout_ms,
+		     struct err *err) __attribute__((warn_unused_result));
 
 /* Make the old file unusable, and create an empty file with its owner and mode at new_path. */
-int replacement_begin(struct replacement *p, struct err *err) __attribute__((warn_unused_result));
+int replacement_begin(struct replacement *replacement, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Move the old file to PATH-damaged-TIME with a warning, and the new one to PATH. The new file must
  * be closed, and its last commit must be durable.
  */
-int replacement_finish(struct replacement *p, struct err *err) __attribute__((warn_unused_result));
+int replacement_finish(struct replacement *replacement, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Release the lock, and delete a new file that was begun but not built. */
-void replacement_release(struct replacement *p);
+void replacement_release(struct replacement *replacement);
 
 /* Return whether a mark shows a replacement that is in progress or was interrupted. */
 bool replacement_is_pending(const struct commit_mark *mark);

@@ -36,49 +36,49 @@ static int find_inode(const char *path, uint64_t *out, struct err *err)
 	return 0;
 }
 
-int unlink_check_set(struct unlink_check *n, char *const *paths, struct err *err)
+int unlink_check_set(struct unlink_check *check, char *const *paths, struct err *err)
 {
 	int r = 0;
 
-	for (n->count = 0; paths[n->count] != NULL; n->count++) {
-		assert(n->count < UNLINK_CHECK_MAX);
-		n->paths[n->count] = paths[n->count];
+	for (check->count = 0; paths[check->count] != NULL; check->count++) {
+		assert(check->count < UNLINK_CHECK_MAX);
+		check->paths[check->count] = paths[check->count];
 		if (r == 0)
-			r = find_inode(paths[n->count], &n->files[n->count], err);
+			r = find_inode(paths[check->count], &check->files[check->count], err);
 	}
 	return r;
 }
 
-void unlink_check_release(struct unlink_check *n)
+void unlink_check_release(struct unlink_check *check)
 {
-	for (size_t i = 0; i < n->count; i++)
-		mem_free(n->paths[i]);
-	n->count = 0;
+	for (size_t i = 0; i < check->count; i++)
+		mem_free(check->paths[i]);
+	check->count = 0;
 }
 
-int unlink_check_verify(const struct unlink_check *n, struct err *err)
+int unlink_check_verify(const struct unlink_check *check, struct err *err)
 {
-	for (size_t i = 0; i < n->count; i++) {
+	for (size_t i = 0; i < check->count; i++) {
 		uint64_t file = 0;
-		int r = find_inode(n->paths[i], &file, err);
+		int r = find_inode(check->paths[i], &file, err);
 
 		if (r < 0)
 			return r;
-		if (file == 0 || file != n->files[i])
+		if (file == 0 || file != check->files[i])
 			return err_set(err, -ESTALE, "%s was %s while in use: its locks are lost",
-				       n->paths[i], file == 0 ? "removed" : "replaced");
+				       check->paths[i], file == 0 ? "removed" : "replaced");
 	}
 	return 0;
 }
 
-void unlink_check_watch(const struct unlink_check *n, int inotify_fd)
+void unlink_check_watch(const struct unlink_check *check, int inotify_fd)
 {
 	/*
 	 * Unlinking an open file changes its link count, which raises IN_ATTRIB. Errors are
 	 * ignored, because waiters also poll.
 	 */
-	for (size_t i = 0; i < n->count; i++)
-		(void)inotify_add_watch(inotify_fd, n->paths[i],
+	for (size_t i = 0; i < check->count; i++)
+		(void)inotify_add_watch(inotify_fd, check->paths[i],
 					IN_ATTRIB | IN_MOVE_SELF | IN_DELETE_SELF);
 }
 

@@ -15,29 +15,30 @@
 
 #include "base/banned.h"
 
-void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
+void wal_repair_copy(struct wal_replay *replay, uint32_t from, uint32_t to, uint32_t size)
 {
-	if (memcmp(p->bytes + from, p->bytes + to, size) == 0)
+	if (memcmp(replay->bytes + from, replay->bytes + to, size) == 0)
 		return;
-	p->report->repaired_copies += p->number <= p->w->durable;
-	memcpy(p->bytes + to, p->bytes + from, size);
-	if (p->config->is_read_only)
+	replay->report->repaired_copies += replay->number <= replay->w->durable;
+	memcpy(replay->bytes + to, replay->bytes + from, size);
+	if (replay->config->is_read_only)
 		return;
-	p->repairs = mem_room(p->repairs, p->repair_count, &p->repair_cap, sizeof(p->repairs[0]));
-	p->repairs[p->repair_count++] =
-		(struct wal_repair){ .segment = p->segment.number,
+	replay->repairs = mem_room(replay->repairs, replay->repair_count, &replay->repair_cap,
+				   sizeof(replay->repairs[0]));
+	replay->repairs[replay->repair_count++] =
+		(struct wal_repair){ .segment = replay->segment.number,
 				     .offset = to,
 				     .size = size,
-				     .bytes = mem_copy(p->bytes + to, size) };
+				     .bytes = mem_copy(replay->bytes + to, size) };
 }
 
-void wal_write_repairs(const struct wal_replay *p)
+void wal_write_repairs(const struct wal_replay *replay)
 {
-	for (size_t i = 0; i < p->repair_count; i++) {
-		const struct wal_repair *repair = &p->repairs[i];
+	for (size_t i = 0; i < replay->repair_count; i++) {
+		const struct wal_repair *repair = &replay->repairs[i];
 
-		for (size_t k = 0; k < p->w->segment_count; k++) {
-			struct wal_segment *s = &p->w->segments[k];
+		for (size_t k = 0; k < replay->w->segment_count; k++) {
+			struct wal_segment *s = &replay->w->segments[k];
 
 			if (s->number != repair->segment)
 				continue;
@@ -49,17 +50,17 @@ void wal_write_repairs(const struct wal_replay *p)
 	}
 }
 
-void wal_free_repairs(struct wal_replay *p)
+void wal_free_repairs(struct wal_replay *replay)
 {
-	for (size_t i = 0; i < p->repair_count; i++)
-		mem_free(p->repairs[i].bytes);
-	mem_free(p->repairs);
+	for (size_t i = 0; i < replay->repair_count; i++)
+		mem_free(replay->repairs[i].bytes);
+	mem_free(replay->repairs);
 }
 
-int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid)
+int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 {
-	char *path = wal_segment_path(p->w, number);
-	int fd = fd_open(path, p->config->is_read_only ? O_RDONLY : O_RDWR, 0);
+	char *path = wal_segment_path(replay->w, number);
+	int fd = fd_open(path, replay->config->is_read_only ? O_RDONLY : O_RDWR, 0);
 	uint32_t back;
 	struct stat st;
 	int64_t n;
@@ -67,44 +68,45 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid)
 	mem_free(path);
 	if (fd < 0)
 		return fd;
-	p->segment = (struct wal_segment){ .number = number, .fd = fd };
+	replay->segment = (struct wal_segment){ .number = number, .fd = fd };
 	*is_valid = false;
 	if (fstat(fd, &st) < 0)
 		return -errno;
 	if (st.st_size < 4 * WAL_HEADER_BYTES || st.st_size > LIMIT_WAL_SEGMENT_BYTES)
 		return 0;
-	p->segment.size = (uint32_t)st.st_size;
-	if (p->segment.size > p->bytes_cap) {
-		p->bytes = mem_resize(p->bytes, p->segment.size, 1);
-		p->bytes_cap = p->segment.size;
+	replay->segment.size = (uint32_t)st.st_size;
+	if (replay->segment.size > replay->bytes_cap) {
+		replay->bytes = mem_resize(replay->bytes, replay->segment.size, 1);
+		replay->bytes_cap = replay->segment.size;
 	}
-	n = fd_read_at(fd, p->bytes, p->segment.size, 0);
+	n = fd_read_at(fd, replay->bytes, replay->segment.size, 0);
 	if (n < 0)
 		return (int)n;
-	back = p->segment.size - WAL_HEADER_BYTES;
-	*is_valid = wal_head_decode(p->bytes, p->w->seed, &p->head);
-	p->number = p->head.first;
+	back = replay->segment.size - WAL_HEADER_BYTES;
+	*is_valid = wal_head_decode(replay->bytes, replay->w->seed, &replay->head);
+	replay->number = replay->head.first;
 	if (*is_valid) {
-		wal_repair_copy(p, 0, back, WAL_HEADER_BYTES);
+		wal_repair_copy(replay, 0, back, WAL_HEADER_BYTES);
 	} else {
-		*is_valid = wal_head_decode(p->bytes + back, p->w->seed, &p->head);
-		p->number = p->head.first;
+		*is_valid = wal_head_decode(replay->bytes + back, replay->w->seed, &replay->head);
+		replay->number = replay->head.first;
 		if (*is_valid)
-			wal_repair_copy(p, back, 0, WAL_HEADER_BYTES);
+			wal_repair_copy(replay, back, 0, WAL_HEADER_BYTES);
 	}
-	*is_valid = *is_valid && p->head.segment == number && p->head.size == p->segment.size;
-	p->segment.first = p->head.first;
+	*is_valid = *is_valid && replay->head.segment == number &&
+		    replay->head.size == replay->segment.size;
+	replay->segment.first = replay->head.first;
 	return 0;
 }
 
-uint64_t wal_find_durable(const struct wal_replay *p)
+uint64_t wal_find_durable(const struct wal_replay *replay)
 {
-	uint64_t durable = p->head.durable;
-	uint32_t size = p->segment.size, at = WAL_HEADER_BYTES, silence = 0;
+	uint64_t durable = replay->head.durable;
+	uint32_t size = replay->segment.size, at = WAL_HEADER_BYTES, silence = 0;
 	struct wal_header h;
 
 	for (uint32_t n = 0; silence < WAL_SILENCE_MAX && (n + 3) * WAL_HEADER_BYTES <= size; n++) {
-		if (!wal_header_decode(p->bytes + wal_copy_at(size, n), p->w->seed, &h)) {
+		if (!wal_header_decode(replay->bytes + wal_copy_at(size, n), replay->w->seed, &h)) {
 			silence++;
 			continue;
 		}
@@ -112,8 +114,8 @@ uint64_t wal_find_durable(const struct wal_replay *p)
 		if (h.durable > durable)
 			durable = h.durable;
 	}
-	while (at <= size - WAL_HEADER_BYTES && wal_header_decode(p->bytes + at, p->w->seed, &h) &&
-	       h.size <= size) {
+	while (at <= size - WAL_HEADER_BYTES &&
+	       wal_header_decode(replay->bytes + at, replay->w->seed, &h) && h.size <= size) {
 		uint64_t next = at + WAL_HEADER_BYTES + wal_stored_size(h.type, h.size);
 
 		if (h.durable > durable)

@@ -152,24 +152,24 @@ struct wal_replay {
  * Open and read a whole segment, and repair a damaged copy of its head. Return 0 or a negative
  * errno. A file that is not a valid segment of this log yields 0 with *is_valid false.
  *
- * Once the file is open, the caller owns p->segment.fd, even if reading fails.
+ * Once the file is open, the caller owns replay->segment.fd, even if reading fails.
  */
-int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
+int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid);
 
 /*
  * Restore redundancy in the loaded segment: copy `size` intact bytes from offset `from` to offset
  * `to` if the two ranges differ. Only wal_write_repairs updates the file.
  */
-void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
+void wal_repair_copy(struct wal_replay *replay, uint32_t from, uint32_t to, uint32_t size);
 
 /*
  * Write the repairs to the segments that were replayed. Call this only if the log has lost no data,
  * because a damaged copy may be the evidence of a loss, which the next open must find too.
  */
-void wal_write_repairs(const struct wal_replay *p);
-void wal_free_repairs(struct wal_replay *p);
+void wal_write_repairs(const struct wal_replay *replay);
+void wal_free_repairs(struct wal_replay *replay);
 
 /* Return the highest `durable` value in the loaded segment's head, headers and header copies. */
-uint64_t wal_find_durable(const struct wal_replay *p);
+uint64_t wal_find_durable(const struct wal_replay *replay);
 
 #endif

@@ -53,44 +53,45 @@ static struct span address_of(const struct loaded_ring *l, uint32_t node)
 	return span_str(l->spec.nodes[node].address);
 }
 
-static void add_route(const struct comparison_context *p, struct row *row,
+static void add_route(const struct comparison_context *comparison, struct row *row,
 		      const struct ring_route *r)
 {
-	row_text(row, "from", address_of(p->old, r->from));
-	row_text(row, "to", address_of(p->new, r->to));
-	if (p->diff.replicas > 1)
-		row_text(row, "drop", address_of(p->old, r->drop));
+	row_text(row, "from", address_of(comparison->old, r->from));
+	row_text(row, "to", address_of(comparison->new, r->to));
+	if (comparison->diff.replicas > 1)
+		row_text(row, "drop", address_of(comparison->old, r->drop));
 }
 
-static void list_key(struct comparison_context *p, const struct moved_key *k, const char *name)
+static void list_key(struct comparison_context *comparison, const struct moved_key *k,
+		     const char *name)
 {
 	char digits[NUM_TEXT_BYTES];
 	struct row row;
 
-	if (p->config->is_json) {
-		row_open(&row, p->out, ROW_JSON);
+	if (comparison->config->is_json) {
+		row_open(&row, comparison->out, ROW_JSON);
 		row_bytes(&row, "key", span_of(name, k->len));
-		add_route(p, &row, &k->route);
-		if (p->has_bytes)
+		add_route(comparison, &row, &k->route);
+		if (comparison->has_bytes)
 			row_number(&row, "bytes", k->bytes);
 		row_close(&row);
 		return;
 	}
 	/* Print the key unescaped, so that other tools can use it. */
-	out_add(p->out, span_of(name, k->len));
-	out_char(p->out, '\t');
-	out_add(p->out, address_of(p->old, k->route.from));
-	out_char(p->out, '\t');
-	out_add(p->out, address_of(p->new, k->route.to));
-	if (p->diff.replicas > 1) {
-		out_char(p->out, '\t');
-		out_add(p->out, address_of(p->old, k->route.drop));
+	out_add(comparison->out, span_of(name, k->len));
+	out_char(comparison->out, '\t');
+	out_add(comparison->out, address_of(comparison->old, k->route.from));
+	out_char(comparison->out, '\t');
+	out_add(comparison->out, address_of(comparison->new, k->route.to));
+	if (comparison->diff.replicas > 1) {
+		out_char(comparison->out, '\t');
+		out_add(comparison->out, address_of(comparison->old, k->route.drop));
 	}
-	if (p->has_bytes) {
-		out_char(p->out, '\t');
-		out_add(p->out, span_of(digits, num_put(k->bytes, digits)));
+	if (comparison->has_bytes) {
+		out_char(comparison->out, '\t');
+		out_add(comparison->out, span_of(digits, num_put(k->bytes, digits)));
 	}
-	out_char(p->out, p->config->records.is_zero ? '\0' : '\n');
+	out_char(comparison->out, comparison->config->records.is_zero ? '\0' : '\n');
 }
 
 /*
@@ -99,24 +100,26 @@ static void list_key(struct comparison_context *p, const struct moved_key *k, co
  */
 static void list_or_hold(void *arg, size_t i, const struct ring_route *route)
 {
-	struct comparison_context *p = arg;
-	struct moved_key k = { .bytes = p->bytes[i], .route = *route, .len = p->names[i].len };
+	struct comparison_context *comparison = arg;
+	struct moved_key k = { .bytes = comparison->bytes[i],
+			       .route = *route,
+			       .len = comparison->names[i].len };
 
-	if (p->config->max_move == COMPARISON_ALL) {
-		list_key(p, &k, p->names[i].data);
+	if (comparison->config->max_move == COMPARISON_ALL) {
+		list_key(comparison, &k, comparison->names[i].data);
 		return;
 	}
-	buf_add(&p->held, span_of(&k, sizeof(k)));
-	buf_add(&p->held, p->names[i]);
+	buf_add(&comparison->held, span_of(&k, sizeof(k)));
+	buf_add(&comparison->held, comparison->names[i]);
 }
 
-static void list_held(struct comparison_context *p)
+static void list_held(struct comparison_context *comparison)
 {
 	struct moved_key k;
 
-	for (size_t at = 0; at < p->held.size; at += sizeof(k) + k.len) {
-		memcpy(&k, p->held.data + at, sizeof(k));
-		list_key(p, &k, p->held.data + at + sizeof(k));
+	for (size_t at = 0; at < comparison->held.size; at += sizeof(k) + k.len) {
+		memcpy(&k, comparison->held.data + at, sizeof(k));
+		list_key(comparison, &k, comparison->held.data + at + sizeof(k));
 	}
 }
 
@@ -137,21 +140,21 @@ static bool is_checksum_line(struct span record)
 
 static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
-	struct comparison_context *p = arg;
+	struct comparison_context *comparison = arg;
 
 	if (number == 1 && count > 0 && is_checksum_line(records[0]))
 		log_warning_hint("the first key is a checksum line, and is hashed as a whole",
 				 "to place files as --manifest does, pass only their paths, "
 				 "without a leading ./");
 	for (size_t i = 0; i < count; i++)
-		if (!keys_cut_bytes(records[i], number + i, &p->names[i], &p->bytes[i],
-				    &p->has_bytes))
+		if (!keys_cut_bytes(records[i], number + i, &comparison->names[i],
+				    &comparison->bytes[i], &comparison->has_bytes))
 			return EXIT_MALFORMED;
-	if (keys_check(p->old->ring, p->names, count, number) < count ||
-	    keys_check(p->new->ring, p->names, count, number) < count)
+	if (keys_check(comparison->old->ring, comparison->names, count, number) < count ||
+	    keys_check(comparison->new->ring, comparison->names, count, number) < count)
 		return EXIT_MALFORMED;
-	diff_add_keys(&p->diff, p->names, p->bytes, count);
-	if (buf_error(&p->held) == 0)
+	diff_add_keys(&comparison->diff, comparison->names, comparison->bytes, count);
+	if (buf_error(&comparison->held) == 0)
 		return EXIT_YES;
 	log_error_hint("--max-move: cannot buffer more than 1 GiB of moves",
 		       "check the limit with --keys, then run --moves without --max-move");
@@ -159,30 +162,30 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 }
 
 /* Print one row for each route on which keys move. */
-static void print_moves(const struct comparison_context *p)
+static void print_moves(const struct comparison_context *comparison)
 {
-	for (size_t i = 0; i < p->diff.moves.count; i++) {
-		const struct ring_move *m = &p->diff.moves.items[i];
+	for (size_t i = 0; i < comparison->diff.moves.count; i++) {
+		const struct ring_move *m = &comparison->diff.moves.items[i];
 		struct row row;
 
-		row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TABLE);
-		add_route(p, &row, &m->route);
+		row_open(&row, comparison->out, comparison->config->is_json ? ROW_JSON : ROW_TABLE);
+		add_route(comparison, &row, &m->route);
 		row_decimal(&row, "percent", m->share * 100);
-		if (p->config->reads_keys)
+		if (comparison->config->reads_keys)
 			row_number(&row, "keys", m->keys);
-		if (p->has_bytes)
+		if (comparison->has_bytes)
 			row_number(&row, "bytes", m->bytes);
 		row_close(&row);
 	}
 }
 
 /* Print how many keys are affected, which with replicas differs from the share of the data. */
-static void print_affected_keys(const struct comparison_context *p)
+static void print_affected_keys(const struct comparison_context *comparison)
 {
-	const struct diff_totals *t = &p->diff.totals;
+	const struct diff_totals *t = &comparison->diff.totals;
 	double keys = (double)t->keys;
 
-	if (p->config->reads_keys)
+	if (comparison->config->reads_keys)
 		log_error("%.0f of %.0f key%s (%.2f %%) need a copy, and %.0f change their owner",
 			  t->copied * keys, keys, num_plural(t->keys), t->copied * 100,
 			  t->reowned * keys);
@@ -191,29 +194,30 @@ static void print_affected_keys(const struct comparison_context *p)
 			  t->copied * 100, t->reowned * 100);
 }
 
-static void print_sums(const struct comparison_context *p)
+static void print_sums(const struct comparison_context *comparison)
 {
-	const struct diff_totals *t = &p->diff.totals;
+	const struct diff_totals *t = &comparison->diff.totals;
 	char size[NUM_TEXT_BYTES], time[NUM_TEXT_BYTES];
 
 	log_error("%.2f %% of the %s move%s, %.2f %% would be ideal; %.2f %% move between "
 		  "unchanged nodes",
-		  t->moved * 100, p->diff.replicas > 1 ? "replicas" : "keys",
+		  t->moved * 100, comparison->diff.replicas > 1 ? "replicas" : "keys",
 		  t->is_estimate ? " (estimated from random keys)" : "", t->ideal * 100,
 		  t->needless * 100);
-	if (p->diff.replicas > 1)
-		print_affected_keys(p);
-	else if (p->new->spec.layout != RING_LAYOUT_MODULO && !ring_is_kafka(p->new->spec.layout))
+	if (comparison->diff.replicas > 1)
+		print_affected_keys(comparison);
+	else if (comparison->new->spec.layout != RING_LAYOUT_MODULO &&
+		 !ring_is_kafka(comparison->new->spec.layout))
 		log_error("modulo would move %.2f %%",
-			  modulo_moved(&p->old->spec, &p->new->spec) * 100);
-	if (p->has_bytes && p->config->rate > 0)
+			  modulo_moved(&comparison->old->spec, &comparison->new->spec) * 100);
+	if (comparison->has_bytes && comparison->config->rate > 0)
 		log_error("%s move, which takes %s", num_format_size(t->bytes, size),
-			  num_format_time(
-				  (uint64_t)((double)t->bytes * 1000 / (double)p->config->rate),
-				  time));
-	else if (p->has_bytes)
+			  num_format_time((uint64_t)((double)t->bytes * 1000 /
+						     (double)comparison->config->rate),
+					  time));
+	else if (comparison->has_bytes)
 		log_error("%s move", num_format_size(t->bytes, size));
-	else if (p->config->rate > 0)
+	else if (comparison->config->rate > 0)
 		log_warning_hint("--bandwidth: the input has no sizes",
 				 "use lines of the form KEY TAB BYTES");
 }
@@ -224,53 +228,54 @@ static bool is_allowed(const struct comparison *config, double moved)
 	       moved * 100 <= (double)config->max_move / 1000 + ROUNDING;
 }
 
-static enum exit_code compare(struct comparison_context *p)
+static enum exit_code compare(struct comparison_context *comparison)
 {
-	const struct comparison *c = p->config;
+	const struct comparison *c = comparison->config;
 	enum exit_code code = EXIT_YES;
 
 	if (c->reads_keys)
-		code = input_read(&c->records, NULL, p->out, count_records, p);
+		code = input_read(&c->records, NULL, comparison->out, count_records, comparison);
 	else
-		diff_add_all(&p->diff);
+		diff_add_all(&comparison->diff);
 	if (code != EXIT_YES)
 		return code;
-	if (c->reads_keys && p->diff.totals.keys == 0) {
+	if (c->reads_keys && comparison->diff.totals.keys == 0) {
 		log_error("standard input has no keys");
 		return EXIT_MALFORMED;
 	}
-	diff_finish(&p->diff);
-	code = comparison_check_estimate(c, &p->diff.totals);
+	diff_finish(&comparison->diff);
+	code = comparison_check_estimate(c, &comparison->diff.totals);
 	if (code != EXIT_YES)
 		return code;
 	if (!c->lists_keys)
-		print_moves(p);
-	else if (is_allowed(c, p->diff.totals.moved))
-		list_held(p);
-	(void)row_flush(p->out); /* rows precede the summary; write errors are reported at exit */
-	print_sums(p);
-	code = comparison_check_loss(&p->diff.totals, p->diff.replicas);
-	return exit_worse(code, comparison_check_limit(c, p->diff.totals.moved));
+		print_moves(comparison);
+	else if (is_allowed(c, comparison->diff.totals.moved))
+		list_held(comparison);
+	(void)row_flush(
+		comparison->out); /* rows precede the summary; write errors are reported at exit */
+	print_sums(comparison);
+	code = comparison_check_loss(&comparison->diff.totals, comparison->diff.replicas);
+	return exit_worse(code, comparison_check_limit(c, comparison->diff.totals.moved));
 }
 
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out)
 {
-	struct comparison_context *p = mem_zalloc(1, sizeof(*p));
+	struct comparison_context *comparison = mem_zalloc(1, sizeof(*comparison));
 	enum exit_code code;
 
-	p->config = config;
-	p->out = out;
-	p->old = old;
-	p->new = new;
-	buf_init(&p->held, LIMIT_HELD_BYTES);
-	diff_init(&p->diff, old, new);
+	comparison->config = config;
+	comparison->out = out;
+	comparison->old = old;
+	comparison->new = new;
+	buf_init(&comparison->held, LIMIT_HELD_BYTES);
+	diff_init(&comparison->diff, old, new);
 	if (config->lists_keys)
-		diff_listen(&p->diff, list_or_hold, p);
-	code = compare(p);
-	diff_release(&p->diff);
-	buf_release(&p->held);
-	mem_free(p);
+		diff_listen(&comparison->diff, list_or_hold, comparison);
+	code = compare(comparison);
+	diff_release(&comparison->diff);
+	buf_release(&comparison->held);
+	mem_free(comparison);
 	return code;
 }
 

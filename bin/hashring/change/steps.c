@@ -85,30 +85,30 @@ static bool is_up(const struct ring_node *n)
 }
 
 /* Return true if the node is up in the old ring and down in the new ring. */
-static bool has_failed(const struct step_node *m)
+static bool has_failed(const struct step_node *node)
 {
-	return is_up(m->old) && m->new != NULL && m->new->state == RING_STATE_DOWN;
+	return is_up(node->old) && node->new != NULL && node->new->state == RING_STATE_DOWN;
 }
 
 /*
  * Return true if the node is in both rings but receives no keys in any step, because it has failed
  * or is up in neither ring. Such a node keeps its points, and has its new state from step 1 on.
  */
-static bool stays_out(const struct step_node *m)
+static bool stays_out(const struct step_node *node)
 {
-	return has_failed(m) ||
-	       (m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new));
+	return has_failed(node) ||
+	       (node->old != NULL && node->new != NULL && !is_up(node->old) && !is_up(node->new));
 }
 
 /*
  * Return the interpolated weight at a step, multiplied by the number of steps and, for layout ring,
  * by vnodes.
  */
-static uint64_t weight_at(const struct steps *s, const struct step_node *m, uint64_t step)
+static uint64_t weight_at(const struct steps *s, const struct step_node *node, uint64_t step)
 {
 	bool is_ring = s->staging == STAGING_POINTS;
-	uint64_t from = is_up(m->old) || stays_out(m) ? m->old->weight : 0;
-	uint64_t to = is_up(m->new) || stays_out(m) ? m->new->weight : 0;
+	uint64_t from = is_up(node->old) || stays_out(node) ? node->old->weight : 0;
+	uint64_t to = is_up(node->new) || stays_out(node) ? node->new->weight : 0;
 
 	return from * (is_ring ? s->old->spec.vnodes : 1) * (s->config->count - step) +
 	       to * (is_ring ? s->new->spec.vnodes : 1) * step;
@@ -122,12 +122,12 @@ static uint32_t choose_weights(struct steps *s, uint64_t step)
 	if (s->staging == STAGING_POINTS)
 		divisor = s->new->spec.vnodes;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct step_node *m = &s->members[i];
+		struct step_node *node = &s->members[i];
 
-		m->weight = weight_at(s, m, step);
+		node->weight = weight_at(s, node, step);
 		if (s->staging != STAGING_PARTS)
-			m->weight = (m->weight + count / 2) / count;
-		divisor = shares_common_divisor(divisor, m->weight);
+			node->weight = (node->weight + count / 2) / count;
+		divisor = shares_common_divisor(divisor, node->weight);
 	}
 	if (s->staging == STAGING_WHOLE || divisor == 0)
 		divisor = 1;
@@ -160,26 +160,26 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 	l->spec.nodes = mem_zalloc(s->member_count, sizeof(l->spec.nodes[0]));
 	l->spec.node_count = 0;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct step_node *m = &s->members[i];
+		struct step_node *node = &s->members[i];
 		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
 
-		m->place = PAIRS_NONE;
-		if (m->weight == 0 && (m->old == NULL || m->new == NULL))
+		node->place = PAIRS_NONE;
+		if (node->weight == 0 && (node->old == NULL || node->new == NULL))
 			continue; /* not added yet, or already removed */
-		if (m->weight > LIMIT_RING_WEIGHT) {
+		if (node->weight > LIMIT_RING_WEIGHT) {
 			log_error_hint(
 				LOG_TEXT(
 					"%s: node %s would need weight %llu, but the maximum is %d",
-					name, (m->new != NULL ? m->new : m->old)->address,
-					(unsigned long long)m->weight, LIMIT_RING_WEIGHT),
+					name, (node->new != NULL ? node->new : node->old)->address,
+					(unsigned long long)node->weight, LIMIT_RING_WEIGHT),
 				"use fewer steps");
 			mem_free(l->spec.nodes);
 			return EXIT_USAGE;
 		}
-		*n = *(m->new != NULL ? m->new : m->old);
-		n->weight = (uint32_t)m->weight;
-		n->state = stays_out(m) ? n->state : RING_STATE_UP;
-		m->place = l->spec.node_count++;
+		*n = *(node->new != NULL ? node->new : node->old);
+		n->weight = (uint32_t)node->weight;
+		n->state = stays_out(node) ? n->state : RING_STATE_UP;
+		node->place = l->spec.node_count++;
 	}
 	code = loaded_ring_build(l, name, &s->config->replicas);
 	if (code != EXIT_YES)
@@ -192,10 +192,11 @@ static void set_last_weights(struct steps *s)
 {
 	s->unit = 1;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct step_node *m = &s->members[i];
+		struct step_node *node = &s->members[i];
 
-		m->weight = is_up(m->new) ? m->new->weight : 0;
-		m->place = m->new != NULL ? (uint32_t)(m->new - s->new->spec.nodes) : PAIRS_NONE;
+		node->weight = is_up(node->new) ? node->new->weight : 0;
+		node->place =
+			node->new != NULL ? (uint32_t)(node->new - s->new->spec.nodes) : PAIRS_NONE;
 	}
 }
 
@@ -256,18 +257,19 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 
 	(void)shares_measure(l->ring, l->spec.node_count, shares);
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		const struct step_node *m = &s->members[i];
-		const struct ring_node *n = m->new != NULL ? m->new : m->old;
+		const struct step_node *node = &s->members[i];
+		const struct ring_node *n = node->new != NULL ? node->new : node->old;
 		uint64_t whole = s->config->count;
 		struct row row;
 
-		if (weight_at(s, m, 0) == weight_at(s, m, whole) && !has_failed(m))
+		if (weight_at(s, node, 0) == weight_at(s, node, whole) && !has_failed(node))
 			continue;
 		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TABLE);
 		row_number(&row, "step", step);
 		row_text(&row, "node", span_str(n->address));
-		row_decimal(&row, "weight", stays_out(m) ? 0 : (double)m->weight / s->unit);
-		row_decimal(&row, "percent", m->place == PAIRS_NONE ? 0 : shares[m->place] * 100);
+		row_decimal(&row, "weight", stays_out(node) ? 0 : (double)node->weight / s->unit);
+		row_decimal(&row, "percent",
+			    node->place == PAIRS_NONE ? 0 : shares[node->place] * 100);
 		row_close(&row);
 	}
 	mem_free(shares);
@@ -359,10 +361,10 @@ static bool has_successor(const struct steps *s)
 
 	map_init(&labels, 0);
 	for (uint32_t i = 0; i < s->member_count && !is_found; i++) {
-		const struct step_node *m = &s->members[i];
+		const struct step_node *node = &s->members[i];
 
-		is_found =
-			!map_add(&labels, span_str((m->new != NULL ? m->new : m->old)->label), i);
+		is_found = !map_add(
+			&labels, span_str((node->new != NULL ? node->new : node->old)->label), i);
 	}
 	map_release(&labels);
 	return is_found;
@@ -382,12 +384,13 @@ static const char *steps_validate(const struct steps *s)
 	if (has_successor(s))
 		return "a node takes over another node's name= and keys, so no steps are needed";
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		const struct step_node *m = &s->members[i];
+		const struct step_node *node = &s->members[i];
 
 		if (old->layout == RING_LAYOUT_HAPROXY &&
-		    !(m->new != NULL ? m->new : m->old)->has_own_id)
+		    !(node->new != NULL ? node->new : node->old)->has_own_id)
 			return "each haproxy server needs an id=, or a change renumbers it";
-		if (m->old != NULL && m->new != NULL &&strcmp(m->old->label, m->new->label) != 0)
+		if (node->old != NULL &&
+		    node->new != NULL &&strcmp(node->old->label, node->new->label) != 0)
 			return "a node has a different name= in the new ring";
 	}
 	return NULL;
@@ -410,10 +413,10 @@ static bool check_idle_weights(const struct steps *s)
 	if (!counts_idle_weight(s->new->spec.layout))
 		return true;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		const struct step_node *m = &s->members[i];
-		const struct ring_node *idle = is_up(m->old) ? m->new : m->old;
+		const struct step_node *node = &s->members[i];
+		const struct ring_node *idle = is_up(node->old) ? node->new : node->old;
 
-		if (m->old == NULL || m->new == NULL || stays_out(m))
+		if (node->old == NULL || node->new == NULL || stays_out(node))
 			continue;
 		if (is_up(idle) || idle->weight == 0)
 			continue;

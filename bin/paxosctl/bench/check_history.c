@@ -39,12 +39,12 @@ static int load(struct history *h, struct span text, uint64_t *line_out, struct 
 	return history_require_success(h, err);
 }
 
-static void print_op(const struct paxosctl_options *c, const struct history *h,
+static void print_op(const struct paxosctl_options *o, const struct history *h,
 		     const struct history_op *op, const char *what, struct out *out)
 {
 	struct row row;
 
-	common_row(&row, c, out);
+	common_row(&row, o, out);
 	row_text(&row, "verdict", span_str(what));
 	row_text(&row, "process", history_process(h, op->process));
 	row_text(&row, "operation", span_str(op->verb->name));
@@ -54,7 +54,7 @@ static void print_op(const struct paxosctl_options *c, const struct history *h,
 	row_close(&row);
 }
 
-static enum exit_code print_result(const struct paxosctl_options *c, const struct history *h,
+static enum exit_code print_result(const struct paxosctl_options *o, const struct history *h,
 				   const char *path, struct out *out)
 {
 	struct history_violation violation;
@@ -62,16 +62,16 @@ static enum exit_code print_result(const struct paxosctl_options *c, const struc
 
 	switch (history_check_revisions(h, &violation)) {
 	case HISTORY_HOLDS:
-		common_row(&row, c, out);
+		common_row(&row, o, out);
 		row_text(&row, "verdict", SPAN_LITERAL("linearizable"));
 		row_number(&row, "keys", history_part_count(h));
 		row_number(&row, "operations", history_called(h));
 		row_close(&row);
 		return EXIT_YES;
 	case HISTORY_FAILS:
-		print_op(c, h, violation.op, violation.what, out);
+		print_op(o, h, violation.op, violation.what, out);
 		if (violation.other != NULL)
-			print_op(c, h, violation.other, "against", out);
+			print_op(o, h, violation.other, "against", out);
 		return EXIT_NO;
 	case HISTORY_NO_REVISIONS:
 		break;

@@ -26,13 +26,13 @@ static enum exit_code request_alarms(struct endpoints *cluster, const Api__Alarm
 	return store_report_answer(result, &err);
 }
 
-static void print(const struct paxosctl_options *c, const Api__AlarmResponse *list, struct out *out)
+static void print(const struct paxosctl_options *o, const Api__AlarmResponse *list, struct out *out)
 {
 	for (size_t i = 0; i < list->n_alarms; i++) {
 		const Api__AlarmMember *alarm = list->alarms[i];
 		struct row row;
 
-		common_table_row(&row, c, out);
+		common_table_row(&row, o, out);
 		row_id(&row, "member", alarm->memberid);
 		row_text(&row, "alarm",
 			 span_str(protobuf_c_enum_descriptor_get_value(&api__alarm_type__descriptor,
@@ -62,7 +62,7 @@ static enum exit_code disarm(struct endpoints *cluster, const Api__AlarmResponse
 static enum exit_code run_alarm(const void *given, struct opt_operands operands, struct out *out)
 {
 	bool is_disarm = operands.count == 1;
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	Api__AlarmRequest request = API__ALARM_REQUEST__INIT;
 	const Api__AlarmResponse *list;
 	struct arena arena = ARENA_INIT;
@@ -73,13 +73,13 @@ static enum exit_code run_alarm(const void *given, struct opt_operands operands,
 		log_error("alarm %s: expected disarm or no operand", operands.items[0]);
 		return EXIT_USAGE;
 	}
-	code = common_open_cluster(c, &cluster);
+	code = common_open_cluster(o, &cluster);
 	if (code == EXIT_YES)
 		code = request_alarms(cluster, &request, &arena, &list);
 	if (code == EXIT_YES && is_disarm) {
 		code = disarm(cluster, list, &arena);
 	} else if (code == EXIT_YES) {
-		print(c, list, out);
+		print(o, list, out);
 		code = list->n_alarms > 0 ? EXIT_NO : EXIT_YES;
 	}
 	arena_release(&arena);

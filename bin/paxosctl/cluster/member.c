@@ -40,7 +40,7 @@ static const struct {
  * Print the members. Without a quorum, fall back to one member's local list, which shows the
  * operator what to restart.
  */
-static enum exit_code print_all(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code print_all(const struct paxosctl_options *o, struct endpoints *cluster,
 				struct out *out)
 {
 	struct member_list list = { .count = 0 };
@@ -52,7 +52,7 @@ static enum exit_code print_all(const struct paxosctl_options *c, struct endpoin
 	    member_list_read_known(&list, cluster, &err) == STORE_DONE)
 		log_warning("member: showing one member's local list, which may be stale");
 	for (size_t i = 0; i < list.count; i++)
-		member_print(c, list.all[i], "", out);
+		member_print(o, list.all[i], "", out);
 	member_list_release(&list);
 	return code;
 }
@@ -70,10 +70,10 @@ static void print_added(void *arg, const Api__Member *member, const char *name)
 	(void)row_flush(p->out); /* errors are reported at exit */
 }
 
-static enum exit_code change(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code change(const struct paxosctl_options *o, struct endpoints *cluster,
 			     enum member_action action, char *const *words, struct out *out)
 {
-	struct member_printer printer = { c, out };
+	struct member_printer printer = { o, out };
 	struct member_listener listener = { print_added, &printer };
 
 	switch (action) {
@@ -82,16 +82,16 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 	case REMOVE:
 		return member_remove(cluster, words[0]);
 	case PROMOTE:
-		return member_promote(&c->store, cluster, words[0]);
+		return member_promote(&o->store, cluster, words[0]);
 	case UPDATE:
-		return member_update(&c->store, cluster, words[0], words[1]);
+		return member_update(&o->store, cluster, words[0], words[1]);
 	case REPLACE:
-		return member_replace(&c->store, cluster, words[0], words[1], &listener);
+		return member_replace(&o->store, cluster, words[0], words[1], &listener);
 	case LIST:
 	case WHATS:
 		break;
 	}
-	return print_all(c, cluster, out);
+	return print_all(o, cluster, out);
 }
 
 static bool is_wildcard(struct span address)
@@ -129,7 +129,7 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	struct endpoints *cluster = NULL;
 	enum member_action action = LIST;
 	char url[LIMIT_URL_BYTES], *words[2] = { NULL };
@@ -161,10 +161,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			return EXIT_USAGE;
 		words[1] = url;
 	}
-	code = common_open_cluster(c, &cluster);
+	code = common_open_cluster(o, &cluster);
 	if (code != EXIT_YES)
 		return code;
-	code = change(c, cluster, action, words, out);
+	code = change(o, cluster, action, words, out);
 	endpoints_free(cluster);
 	return code;
 }

@@ -29,19 +29,19 @@ static void add_urls(struct row *row, bool is_json, const char *name, char *cons
 	buf_release(&all);
 }
 
-void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
+void member_print(const struct paxosctl_options *o, const Api__Member *member, const char *name,
 		  struct out *out)
 {
 	struct row row;
 
-	common_table_row(&row, c, out);
+	common_table_row(&row, o, out);
 	row_id(&row, "member", member->id);
-	if (member->name[0] == '\0' && name[0] == '\0' && c->is_json)
+	if (member->name[0] == '\0' && name[0] == '\0' && o->is_json)
 		row_nothing(&row, "name");
 	else
 		row_text(&row, "name", span_str(member->name[0] != '\0' ? member->name : name));
 	row_text(&row, "role", span_str(member->islearner ? "learner" : "voter"));
-	add_urls(&row, c->is_json, "client_urls", member->clienturls, member->n_clienturls);
-	add_urls(&row, c->is_json, "peer_urls", member->peerurls, member->n_peerurls);
+	add_urls(&row, o->is_json, "client_urls", member->clienturls, member->n_clienturls);
+	add_urls(&row, o->is_json, "peer_urls", member->peerurls, member->n_peerurls);
 	row_close(&row);
 }

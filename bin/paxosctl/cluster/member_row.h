@@ -7,7 +7,7 @@
 #include "bin/paxosctl/common.h"
 
 /* Print a member's row. name is used if the member has not reported its own name yet. */
-void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
+void member_print(const struct paxosctl_options *o, const Api__Member *member, const char *name,
 		  struct out *out);
 
 #endif

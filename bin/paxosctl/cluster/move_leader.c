@@ -11,19 +11,19 @@
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *wanted = operands.count == 0 ? NULL : operands.items[0];
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	struct member_list list = { .count = 0 };
 	struct endpoints *cluster = NULL;
 	uint64_t target = 0;
 	struct err err;
-	enum exit_code code = common_open_cluster(c, &cluster);
+	enum exit_code code = common_open_cluster(o, &cluster);
 
 	if (code == EXIT_YES)
 		code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 	if (code == EXIT_YES)
-		code = leadership_move(&c->store, cluster, &list, wanted, &target);
+		code = leadership_move(&o->store, cluster, &list, wanted, &target);
 	if (code == EXIT_YES)
-		member_print(c, member_of_id(&list, target), "", out);
+		member_print(o, member_of_id(&list, target), "", out);
 	member_list_release(&list);
 	endpoints_free(cluster);
 	return code;

@@ -9,12 +9,12 @@
 
 #include "base/banned.h"
 
-static void print(const struct paxosctl_options *c, const char *path, uint64_t bytes,
+static void print(const struct paxosctl_options *o, const char *path, uint64_t bytes,
 		  struct out *out)
 {
 	struct row row;
 
-	common_row(&row, c, out);
+	common_row(&row, o, out);
 	row_text(&row, "path", span_str(path));
 	row_number(&row, "size", bytes);
 	row_close(&row);
@@ -23,16 +23,16 @@ static void print(const struct paxosctl_options *c, const char *path, uint64_t b
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *path = operands.items[0];
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	struct endpoints *cluster = NULL;
-	enum exit_code code = common_open_cluster(c, &cluster);
+	enum exit_code code = common_open_cluster(o, &cluster);
 	uint64_t size = 0;
 
 	(void)umask(077); /* the file contains all keys and password hashes */
 	if (code == EXIT_YES)
 		code = backup_save(cluster, path, &size);
 	if (code == EXIT_YES)
-		print(c, path, size, out);
+		print(o, path, size, out);
 	endpoints_free(cluster);
 	return code;
 }

@@ -58,16 +58,16 @@ static const char *role_of(const Api__StatusResponse *status)
 
 static void print_status(void *arg, const struct server_response *responses)
 {
-	struct status_output *t = arg;
+	struct status_output *output = arg;
 	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
 	struct row row;
 
-	t->tls_refusals += responses->is_tls_refused;
+	output->tls_refusals += responses->is_tls_refused;
 	if (status == NULL) {
 		log_failure(responses->err);
 		return;
 	}
-	common_table_row(&row, t->common, t->out);
+	common_table_row(&row, output->common, output->out);
 	row_text(&row, "url", span_str(responses->url));
 	row_text(&row, "role", span_str(role_of(status)));
 	row_id(&row, "member", status->header->member_id);
@@ -86,10 +86,10 @@ static void print_status(void *arg, const struct server_response *responses)
 /*
  * Return EXIT_YES if all servers responded, EXIT_NO if some did, or else the status of a failure.
  */
-static enum exit_code exit_of(const struct status_output *t, size_t answered, size_t count)
+static enum exit_code exit_of(const struct status_output *output, size_t answered, size_t count)
 {
 	if (answered == 0)
-		return t->tls_refusals > 0 ? EXIT_DENIED : EXIT_UNAVAILABLE;
+		return output->tls_refusals > 0 ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	return answered < count ? EXIT_NO : EXIT_YES;
 }
 
@@ -109,25 +109,25 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 }
 
 /* Probe a server, print its row and the reason for a failure, and count it. */
-static void examine(struct status_output *t, size_t position, const char *url)
+static void examine(struct status_output *output, size_t position, const char *url)
 {
 	struct server_health h = { .has_quorum = false };
 	bool is_healthy, is_down;
 	char cluster[17] = "";
 	struct row row;
 
-	quorum_probe(t->common->store, url, &h);
+	quorum_probe(output->common->store, url, &h);
 	if (h.has_quorum)
-		t->has_quorum = true;
+		output->has_quorum = true;
 	else if (h.lacks_leader || h.member != 0)
-		t->has_isolated = true;
+		output->has_isolated = true;
 	if (h.lacks_leader)
 		h.failure.hint[0] = '\0'; /* it is meant for a client of one server */
 	is_healthy = h.has_quorum && h.problem[0] == '\0';
 	is_down = !h.has_quorum && h.problem[0] == '\0';
 	if (h.cluster != 0)
 		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, h.cluster);
-	common_table_row(&row, t->common, t->out);
+	common_table_row(&row, output->common, output->out);
 	row_text(&row, "url", span_str(url));
 	row_text(&row, "health", span_str(is_healthy ? "ok" : is_down ? "down" : "unhealthy"));
 	row_number(&row, "took_ms", h.took_ms);
@@ -138,26 +138,27 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	else if (!is_healthy)
 		log_error("%s: %s", url, h.problem);
 	else
-		t->healthy_ids[position] = h.member;
-	t->healthy += is_healthy;
-	t->down += is_down;
-	t->tls_refusals += h.is_tls_refused;
-	t->is_split = t->is_split || (h.cluster != 0 && t->cluster != 0 && h.cluster != t->cluster);
-	t->cluster = t->cluster == 0 ? h.cluster : t->cluster;
+		output->healthy_ids[position] = h.member;
+	output->healthy += is_healthy;
+	output->down += is_down;
+	output->tls_refusals += h.is_tls_refused;
+	output->is_split = output->is_split ||
+			   (h.cluster != 0 && output->cluster != 0 && h.cluster != output->cluster);
+	output->cluster = output->cluster == 0 ? h.cluster : output->cluster;
 }
 
 /* Print the advice that follows from the responses of all servers together. */
-static void advise(const struct status_output *t)
+static void advise(const struct status_output *output)
 {
-	if (t->is_split) {
+	if (output->is_split) {
 		log_error_hint(
 			"health: these servers belong to different clusters",
 			"check the store URL and the data directories: a member may have kept its "
 			"directory from before a restore, or have created a new cluster");
-	} else if (t->has_isolated && t->has_quorum) {
+	} else if (output->has_isolated && output->has_quorum) {
 		log_hint("the cluster has a quorum; see the failing member's log for why it cannot "
 			 "take part");
-	} else if (t->has_isolated) {
+	} else if (output->has_isolated) {
 		log_hint("a majority of the members must be running and connected; start those "
 			 "that are down, and check their logs");
 		log_hint("only if the data of a majority is permanently lost: stop all members, "

@@ -47,13 +47,13 @@ static const struct opt options[] = {
 };
 
 /* Return the election name as a string in b. If it is invalid, print an error and return NULL. */
-static const char *read_name(const struct paxosctl_options *c, const char *text, struct buf *b)
+static const char *read_name(const struct paxosctl_options *o, const char *text, struct buf *b)
 {
 	struct span name;
 
-	if (!common_read(c, text, b, &name))
+	if (!common_read(o, text, b, &name))
 		return NULL;
-	if (!c->is_hex)
+	if (!o->is_hex)
 		buf_add(b, name);
 	buf_add_char(b, '\0');
 	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_valid(b->data))
@@ -65,21 +65,21 @@ static const char *read_name(const struct paxosctl_options *c, const char *text,
 
 /* --- Showing the leader, which has the oldest key under the name */
 
-static void print(const struct paxosctl_options *c, const char *name, const struct kv_item *item,
+static void print(const struct paxosctl_options *o, const char *name, const struct kv_item *item,
 		  struct out *out)
 {
 	struct row row;
 
-	common_row(&row, c, out);
-	if (c->is_json)
+	common_row(&row, o, out);
+	if (o->is_json)
 		row_bytes(&row, "name", span_str(name));
 	row_value(&row, "value", item->value);
-	if (c->is_json)
+	if (o->is_json)
 		row_number(&row, "token", item->create_revision);
 	row_close(&row);
 }
 
-static enum exit_code show_leader(const struct paxosctl_options *c, const char *name,
+static enum exit_code show_leader(const struct paxosctl_options *o, const char *name,
 				  struct out *out)
 {
 	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -95,13 +95,13 @@ static enum exit_code show_leader(const struct paxosctl_options *c, const char *
 	kv_reply_init(&reply);
 	buf_addf(&prefix, "%s/", name);
 	op.range.keys = store_prefix(buf_span(&prefix), &end);
-	code = common_open(c, &s);
+	code = common_open(o, &s);
 	if (code == EXIT_YES)
 		code = store_report(store_run_op(s, op, &reply, &err), &err);
 	if (code == EXIT_YES && reply.item_count == 0)
 		code = store_report_no_holder(s);
 	if (code == EXIT_YES)
-		print(c, name, &reply.items[0], out);
+		print(o, name, &reply.items[0], out);
 	kv_reply_release(&reply);
 	store_free(s);
 	buf_release(&prefix);

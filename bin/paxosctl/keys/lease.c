@@ -18,17 +18,17 @@
 
 #include "base/banned.h"
 
-static void print(const struct paxosctl_options *c, uint64_t lease, uint64_t ttl_s, struct out *out)
+static void print(const struct paxosctl_options *o, uint64_t lease, uint64_t ttl_s, struct out *out)
 {
 	struct row row;
 
-	common_row(&row, c, out);
+	common_row(&row, o, out);
 	row_id(&row, "lease", lease);
 	row_number(&row, "ttl_s", ttl_s);
 	row_close(&row);
 }
 
-static enum exit_code grant(const struct paxosctl_options *c, const char *text, struct out *out)
+static enum exit_code grant(const struct paxosctl_options *o, const char *text, struct out *out)
 {
 	uint64_t ttl_ms, ttl_s, lease;
 	struct store *s = NULL;
@@ -40,12 +40,12 @@ static enum exit_code grant(const struct paxosctl_options *c, const char *text, 
 		return EXIT_USAGE;
 	}
 	ttl_s = (ttl_ms + 999) / 1000;
-	code = common_open(c, &s);
+	code = common_open(o, &s);
 	if (code == EXIT_YES)
 		code = store_report_answer(store_lease_grant(s, STORE_NOBODY, &ttl_s, &lease, &err),
 					   &err);
 	if (code == EXIT_YES)
-		print(c, lease, ttl_s, out);
+		print(o, lease, ttl_s, out);
 	store_free(s);
 	return code;
 }
@@ -83,7 +83,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	return EXIT_LOST;
 }
 
-static enum exit_code renew(const struct paxosctl_options *c, struct store *s, uint64_t id,
+static enum exit_code renew(const struct paxosctl_options *o, struct store *s, uint64_t id,
 			    struct out *out)
 {
 	uint64_t ttl_s;
@@ -93,21 +93,21 @@ static enum exit_code renew(const struct paxosctl_options *c, struct store *s, u
 	if (code == EXIT_YES && ttl_s == 0)
 		code = EXIT_NO;
 	if (code == EXIT_YES)
-		print(c, id, ttl_s, out);
+		print(o, id, ttl_s, out);
 	return code;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct span verb = span_str(operands.items[0]);
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	struct store *s = NULL;
 	enum exit_code code;
 	struct err err;
 	uint64_t id;
 
 	if (span_equal(verb, SPAN_LITERAL("grant")))
-		return grant(c, operands.items[1], out);
+		return grant(o, operands.items[1], out);
 	if (!span_equal(verb, SPAN_LITERAL("renew")) && !span_equal(verb, SPAN_LITERAL("keep")) &&
 	    !span_equal(verb, SPAN_LITERAL("revoke"))) {
 		log_error("lease %s: must be one of grant, renew, keep, revoke", operands.items[0]);
@@ -117,11 +117,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("lease %s: not a lease ID", operands.items[1]);
 		return EXIT_USAGE;
 	}
-	code = common_open(c, &s);
+	code = common_open(o, &s);
 	if (code != EXIT_YES)
 		return code;
 	if (span_equal(verb, SPAN_LITERAL("renew")))
-		code = renew(c, s, id, out);
+		code = renew(o, s, id, out);
 	else if (span_equal(verb, SPAN_LITERAL("keep")))
 		code = keep_alive(s, id, &err);
 	else

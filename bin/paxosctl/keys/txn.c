@@ -12,50 +12,50 @@
 
 #include "base/banned.h"
 
-static void print_number(const struct paxosctl_options *c, struct out *out, const char *what,
+static void print_number(const struct paxosctl_options *o, struct out *out, const char *what,
 			 const char *name, uint64_t number)
 {
 	struct row row;
 
-	common_row(&row, c, out);
+	common_row(&row, o, out);
 	row_text(&row, "result", span_str(what));
 	row_number(&row, name, number);
 	row_close(&row);
 }
 
-static void print_item(const struct paxosctl_options *c, struct out *out,
+static void print_item(const struct paxosctl_options *o, struct out *out,
 		       const struct kv_item *item)
 {
 	struct row row;
 
-	common_row(&row, c, out);
+	common_row(&row, o, out);
 	row_text(&row, "result", SPAN_LITERAL("get"));
 	row_bytes(&row, "key", item->key);
 	row_bytes(&row, "value", item->value);
-	if (c->is_json)
+	if (o->is_json)
 		row_number(&row, "mod_revision", item->mod_revision);
 	row_close(&row);
 }
 
 /* Print the branch that ran and the revision, then each deletion and each key that was read. */
-static void print(const struct paxosctl_options *c, const struct kv_reply *reply, struct out *out)
+static void print(const struct paxosctl_options *o, const struct kv_reply *reply, struct out *out)
 {
-	print_number(c, out, reply->results[0].succeeded ? "then" : "else", "revision",
+	print_number(o, out, reply->results[0].succeeded ? "then" : "else", "revision",
 		     reply->revision);
 	for (size_t i = 1; i < reply->result_count; i++) {
 		const struct kv_result *result = &reply->results[i];
 
 		if (result->type == KV_OP_DELETE)
-			print_number(c, out, "del", "deleted", result->count);
+			print_number(o, out, "del", "deleted", result->count);
 		for (size_t k = 0; result->type == KV_OP_RANGE && k < result->item_count; k++)
-			print_item(c, out, &reply->items[result->first_item + k]);
+			print_item(o, out, &reply->items[result->first_item + k]);
 	}
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *path = operands.count == 0 ? "-" : operands.items[0];
-	const struct paxosctl_options *c = given;
+	const struct paxosctl_options *o = given;
 	struct buf input = BUF_INIT(LIMIT_RECORD_BYTES / 2);
 	struct txn_text text = { 0 };
 	enum exit_code code;
@@ -67,14 +67,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	kv_reply_init(&reply);
 	r = file_read(path, &input, &err);
 	if (r == 0)
-		r = txn_text_read(&text, buf_span(&input), c->is_hex != 0, &err);
+		r = txn_text_read(&text, buf_span(&input), o->is_hex != 0, &err);
 	if (r < 0)
 		log_error_cause(&err, "%s", operands.count == 0 ? "standard input" : path);
-	code = r < 0 ? exit_from_errno(r) : common_open(c, &s);
+	code = r < 0 ? exit_from_errno(r) : common_open(o, &s);
 	if (code == EXIT_YES)
 		code = store_report_answer(store_run(s, &text.program, &reply, &err), &err);
 	if (code == EXIT_YES) {
-		print(c, &reply, out);
+		print(o, &reply, out);
 		code = reply.results[0].succeeded ? EXIT_YES : EXIT_NO;
 	}
 	kv_reply_release(&reply);

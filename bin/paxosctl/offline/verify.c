@@ -19,11 +19,11 @@ struct verify_context {
 static void print_damage(void *arg, const char *where, const char *what, uint64_t number,
 			 const char *fault)
 {
-	struct verify_context *l = arg;
+	struct verify_context *verify = arg;
 	struct row row;
 
-	l->faults++;
-	common_row(&row, l->config, l->out);
+	verify->faults++;
+	common_row(&row, verify->config, verify->out);
 	row_text(&row, "path", span_str(where));
 	row_text(&row, "record", span_str(what));
 	row_number(&row, "number", number);

@@ -10,6 +10,6 @@
  * Print the health of the configured store, whose URL is url, in the columns that a server of a
  * cluster has. Log the risks in its configuration as warnings. Return the exit status.
  */
-enum exit_code health_of_store(const struct paxosctl_options *c, const char *url, struct out *out);
+enum exit_code health_of_store(const struct paxosctl_options *o, const char *url, struct out *out);
 
 #endif

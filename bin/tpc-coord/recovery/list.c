@@ -55,16 +55,16 @@ static const char *state_of(const struct txn_entry *t, bool is_used)
 }
 
 /* Add the participants that hold locks for d. A question mark marks an unreachable one. */
-static void add_locks(const struct inspection *s, uint64_t coordinator,
+static void add_locks(const struct inspection *inspection, uint64_t coordinator,
 		      const struct txn_description *d, struct row *row)
 {
 	struct buf names = BUF_INIT(TXN_DESCRIPTION_BYTES);
 
 	for (uint32_t i = 0; i < d->count; i++) {
 		const struct txn_participant *part = &d->parts[i];
-		bool is_silent = inspection_is_unreachable(s, part->address);
+		bool is_silent = inspection_is_unreachable(inspection, part->address);
 
-		if (!is_silent && !inspection_is_prepared(s, coordinator, d, i))
+		if (!is_silent && !inspection_is_prepared(inspection, coordinator, d, i))
 			continue;
 		if (names.size > 0)
 			buf_add_char(&names, ',');
@@ -76,7 +76,7 @@ static void add_locks(const struct inspection *s, uint64_t coordinator,
 	buf_release(&names);
 }
 
-static void write_txn(const struct inspection *s, const struct inspected_log *log,
+static void write_txn(const struct inspection *inspection, const struct inspected_log *log,
 		      const struct txn_entry *t, bool is_json, struct out *out)
 {
 	uint64_t now_ms = clock_wall_ms(), begun_ms = t->description.begun_ms;
@@ -93,12 +93,14 @@ static void write_txn(const struct inspection *s, const struct inspected_log *lo
 	if (t->is_ended)
 		row_nothing(&row, "locks");
 	else
-		add_locks(s, log->coordinator, &t->description, &row);
-	if (s->next_ms == 0 || t->is_ended || log->is_used)
+		add_locks(inspection, log->coordinator, &t->description, &row);
+	if (inspection->next_ms == 0 || t->is_ended || log->is_used)
 		row_nothing(&row, "next_s");
 	else
-		row_number(&row, "next_s", s->next_ms > now_ms ? (s->next_ms - now_ms) / 1000 : 0);
-	inspection_reason(s, log, t, &reason);
+		row_number(&row, "next_s",
+			   inspection->next_ms > now_ms ? (inspection->next_ms - now_ms) / 1000
+							: 0);
+	inspection_reason(inspection, log, t, &reason);
 	row_optional(&row, "reason", buf_span(&reason));
 	row_close(&row);
 	buf_release(&reason);

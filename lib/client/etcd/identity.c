@@ -59,26 +59,26 @@ static void on_done(void *arg, const struct http_answer *answer)
 }
 
 /* Return the number of servers that reported this cluster ID. */
-static size_t count_of(const struct discovery *a, uint64_t cluster)
+static size_t count_of(const struct discovery *d, uint64_t cluster)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < a->question->count; i++)
-		count += a->servers[i].has_answered && a->servers[i].cluster == cluster;
+	for (size_t i = 0; i < d->question->count; i++)
+		count += d->servers[i].has_answered && d->servers[i].cluster == cluster;
 	return count;
 }
 
 /* Return the most frequently reported cluster ID, or 0 if none was reported. */
-static uint64_t most_common(const struct discovery *a)
+static uint64_t most_common(const struct discovery *d)
 {
 	uint64_t found = 0;
 	size_t most = 0;
 
-	for (size_t i = 0; i < a->question->count; i++) {
-		uint64_t cluster = a->servers[i].cluster;
+	for (size_t i = 0; i < d->question->count; i++) {
+		uint64_t cluster = d->servers[i].cluster;
 
-		if (cluster != 0 && count_of(a, cluster) > most) {
-			most = count_of(a, cluster);
+		if (cluster != 0 && count_of(d, cluster) > most) {
+			most = count_of(d, cluster);
 			found = cluster;
 		}
 	}
@@ -86,49 +86,49 @@ static uint64_t most_common(const struct discovery *a)
 }
 
 /* Return whether the result is final, whatever the remaining servers report. */
-static bool is_decided(const struct discovery *a)
+static bool is_decided(const struct discovery *d)
 {
-	uint64_t wanted = a->question->cluster;
+	uint64_t wanted = d->question->cluster;
 
 	if (wanted != 0)
-		return count_of(a, wanted) > 0;
-	wanted = most_common(a);
-	return wanted != 0 && count_of(a, wanted) > a->question->count / 2;
+		return count_of(d, wanted) > 0;
+	wanted = most_common(d);
+	return wanted != 0 && count_of(d, wanted) > d->question->count / 2;
 }
 
 /* Wait until the result is final or no more responses are expected. Return false if woken. */
-static bool wait_for_responses(struct discovery *a)
+static bool wait_for_responses(struct discovery *d)
 {
-	uint64_t now = clock_now_ms(), end = now + a->question->timeout_ms;
+	uint64_t now = clock_now_ms(), end = now + d->question->timeout_ms;
 	bool is_first = true;
 
 	for (; now < end; now = clock_now_ms()) {
 		size_t answers = 0, waiting = 0;
 
-		for (size_t i = 0; i < a->question->count; i++) {
-			answers += a->servers[i].has_answered;
-			waiting += a->servers[i].exchange != NULL;
+		for (size_t i = 0; i < d->question->count; i++) {
+			answers += d->servers[i].has_answered;
+			waiting += d->servers[i].exchange != NULL;
 		}
-		if (waiting == 0 || is_decided(a))
+		if (waiting == 0 || is_decided(d))
 			return true;
 		if (answers > 0 && is_first) {
 			is_first = false;
 			end = now + SLOW_MS < end ? now + SLOW_MS : end;
 		}
-		if (http_client_run(a->question->http, end - now) == HTTP_CLIENT_WOKEN)
+		if (http_client_run(d->question->http, end - now) == HTTP_CLIENT_WOKEN)
 			return false;
 	}
 	return true;
 }
 
 /* Select the leader if it is known, and otherwise the first responding server in the list. */
-static void choose(const struct discovery *a, struct identity *out)
+static void choose(const struct discovery *d, struct identity *out)
 {
-	size_t count = a->question->count;
+	size_t count = d->question->count;
 
 	out->server = count;
 	for (size_t i = 0; i < count; i++) {
-		const struct server_probe *s = &a->servers[i];
+		const struct server_probe *s = &d->servers[i];
 
 		if (s->has_answered && s->cluster == out->cluster &&
 		    (out->server == count || s->is_leader)) {
@@ -140,34 +140,34 @@ static void choose(const struct discovery *a, struct identity *out)
 }
 
 /* Report a server that does not belong to cluster. */
-static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
+static enum identity_result refuse(const struct discovery *d, uint64_t cluster,
 				   struct identity *out)
 {
 	size_t i = 0;
 
-	while (a->servers[i].cluster == cluster || a->servers[i].cluster == 0)
+	while (d->servers[i].cluster == cluster || d->servers[i].cluster == 0)
 		i++;
 	err_set(&out->reason, 0,
-		a->question->cluster != 0
+		d->question->cluster != 0
 			? "%s belongs to cluster %016llx, but cluster %016llx is "
 			  "required"
 			: "%s belongs to cluster %016llx, but other servers belong to "
 			  "%016llx",
-		a->question->urls[i], (unsigned long long)a->servers[i].cluster,
+		d->question->urls[i], (unsigned long long)d->servers[i].cluster,
 		(unsigned long long)cluster);
-	if (a->question->cluster == 0)
+	if (d->question->cluster == 0)
 		err_hint(&out->reason, 0, "run `paxosctl health`");
 	return IDENTITY_MISMATCH;
 }
 
 /* Report the most informative failure: a server's silence, a refused certificate, or the first. */
-static enum identity_result report_no_response(const struct discovery *a, struct identity *out)
+static enum identity_result report_no_response(const struct discovery *d, struct identity *out)
 {
-	const struct server_probe *s = &a->servers[0];
+	const struct server_probe *s = &d->servers[0];
 	size_t denials = 0;
 
-	for (size_t i = 0; i < a->question->count; i++) {
-		const struct server_probe *other = &a->servers[i];
+	for (size_t i = 0; i < d->question->count; i++) {
+		const struct server_probe *other = &d->servers[i];
 
 		denials += other->is_denied;
 		if (other->is_connected || (other->is_denied && !s->is_connected && !s->is_denied))
@@ -175,39 +175,39 @@ static enum identity_result report_no_response(const struct discovery *a, struct
 	}
 	out->is_connected = s->is_connected;
 	out->is_denied = s->is_denied;
-	out->is_denied_by_all = denials == a->question->count;
+	out->is_denied_by_all = denials == d->question->count;
 	out->is_untrusted = s->is_untrusted;
 	out->reason = s->reason;
 	if (s->reason.text[0] == '\0')
 		err_set(&out->reason, 0, "no response");
-	err_wrap(&out->reason, 0, "%s", a->question->urls[s - a->servers]);
+	err_wrap(&out->reason, 0, "%s", d->question->urls[s - d->servers]);
 	return IDENTITY_NO_RESPONSE;
 }
 
-static enum identity_result evaluate_responses(const struct discovery *a, struct identity *out)
+static enum identity_result evaluate_responses(const struct discovery *d, struct identity *out)
 {
-	uint64_t wanted = a->question->cluster, cluster = wanted != 0 ? wanted : most_common(a);
+	uint64_t wanted = d->question->cluster, cluster = wanted != 0 ? wanted : most_common(d);
 	size_t answers = 0, others = 0;
 
 	*out = (struct identity){ .cluster = cluster };
-	for (size_t i = 0; i < a->question->count; i++) {
-		const struct server_probe *s = &a->servers[i];
+	for (size_t i = 0; i < d->question->count; i++) {
+		const struct server_probe *s = &d->servers[i];
 
 		answers += s->has_answered;
 		others += s->has_answered && s->cluster != 0 && s->cluster != cluster;
 		out->is_connected = out->is_connected || s->is_connected;
 	}
 	if (answers == 0)
-		return report_no_response(a, out);
-	if (others > 0 && !is_decided(a))
-		return refuse(a, cluster, out);
-	if (wanted != 0 && count_of(a, wanted) == 0) {
+		return report_no_response(d, out);
+	if (others > 0 && !is_decided(d))
+		return refuse(d, cluster, out);
+	if (wanted != 0 && count_of(d, wanted) == 0) {
 		err_set(&out->reason, 0, "no server reports the required cluster ID %016llx",
 			(unsigned long long)wanted);
 		return IDENTITY_MISMATCH;
 	}
-	out->is_majority = cluster != 0 && count_of(a, cluster) > a->question->count / 2;
-	choose(a, out);
+	out->is_majority = cluster != 0 && count_of(d, cluster) > d->question->count / 2;
+	choose(d, out);
 	return IDENTITY_FOUND;
 }
 

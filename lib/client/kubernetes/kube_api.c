@@ -62,23 +62,23 @@ static struct kube_api *as_api(struct kube_transport *t)
 /* --- Responses. */
 
 /* Return the result of a request that the server may have executed. */
-static enum kube_result unanswered(const struct exchange *x)
+static enum kube_result unanswered(const struct exchange *exchange)
 {
-	return x->method == METHOD_GET ? KUBE_UNAVAILABLE : KUBE_UNKNOWN;
+	return exchange->method == METHOD_GET ? KUBE_UNAVAILABLE : KUBE_UNKNOWN;
 }
 
-static enum kube_result classify_failure(const struct exchange *x, unsigned status)
+static enum kube_result classify_failure(const struct exchange *exchange, unsigned status)
 {
-	const struct kube_url *url = &x->api->url;
+	const struct kube_url *url = &exchange->api->url;
 
 	if ((status == 401 || status == 403) && url->token_file == NULL &&
-	    x->api->tls.cert == NULL && url_scheme(url->server) == URL_HTTPS)
-		err_hint(x->err, 0, "add token_file=PATH to the URL, or use --tls-cert");
+	    exchange->api->tls.cert == NULL && url_scheme(url->server) == URL_HTTPS)
+		err_hint(exchange->err, 0, "add token_file=PATH to the URL, or use --tls-cert");
 	else if (status == 401)
-		err_hint(x->err, 0,
+		err_hint(exchange->err, 0,
 			 "check that the credentials are for this cluster, and have not expired");
 	else if (status == 403)
-		err_hint(x->err, 0,
+		err_hint(exchange->err, 0,
 			 "bind the account to a Role in namespace %s with rules: "
 			 "[{" LEASE_RULE ", resourceNames: [%s], verbs: [get, patch]}, "
 			 "{" LEASE_RULE ", verbs: [create]}]",
@@ -89,68 +89,70 @@ static enum kube_result classify_failure(const struct exchange *x, unsigned stat
 		return KUBE_DENIED;
 	case 404:
 	case 422: /* a test of the patch failed */
-		return x->method == METHOD_PATCH ? KUBE_CONFLICT : KUBE_UNUSABLE;
+		return exchange->method == METHOD_PATCH ? KUBE_CONFLICT : KUBE_UNUSABLE;
 	case 409:
-		return x->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_CONFLICT;
+		return exchange->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_CONFLICT;
 	case 429:
 		return KUBE_THROTTLED;
 	default:
-		return status >= 500 || status == 408 ? unanswered(x) : KUBE_UNUSABLE;
+		return status >= 500 || status == 408 ? unanswered(exchange) : KUBE_UNUSABLE;
 	}
 }
 
-static enum kube_result classify(const struct exchange *x, const struct http_answer *answer,
+static enum kube_result classify(const struct exchange *exchange, const struct http_answer *answer,
 				 const struct kube_json *body)
 {
 	/* The 404 of a proxy or of a wrong path must not make every lock look free. */
-	bool is_missing = x->method == METHOD_GET && answer->status == 404 &&
+	bool is_missing = exchange->method == METHOD_GET && answer->status == 404 &&
 			  body->kind == KUBE_JSON_STATUS && body->object.uid.len == 0 &&
-			  span_equal(body->subject, span_str(x->api->url.name));
+			  span_equal(body->subject, span_str(exchange->api->url.name));
 
 	if (answer->status / 100 != 2 && !is_missing) {
-		err_set(x->err, 0, "HTTP status %u%s%.*s", answer->status,
+		err_set(exchange->err, 0, "HTTP status %u%s%.*s", answer->status,
 			body->message.len > 0 ? ": " : "", (int)body->message.len,
 			body->message.data);
-		return classify_failure(x, answer->status);
+		return classify_failure(exchange, answer->status);
 	}
 	if (body->kind == KUBE_JSON_FOREIGN_LEASE)
-		err_set_hinted(x->err, 0, "the Lease belongs to another program",
+		err_set_hinted(exchange->err, 0, "the Lease belongs to another program",
 			       "choose an unused name with --store kubernetes:NAME");
 	else if (body->kind != KUBE_JSON_LEASE && !is_missing)
-		err_set(x->err, 0, "the response of %s is not a Lease", x->api->url.server);
+		err_set(exchange->err, 0, "the response of %s is not a Lease",
+			exchange->api->url.server);
 	else if (answer->date_s == 0)
-		err_set(x->err, 0, "the response of %s has no valid Date header",
-			x->api->url.server);
+		err_set(exchange->err, 0, "the response of %s has no valid Date header",
+			exchange->api->url.server);
 	else
 		return KUBE_DONE;
-	return x->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_UNKNOWN;
+	return exchange->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_UNKNOWN;
 }
 
 static void on_done(void *arg, const struct http_answer *answer)
 {
-	struct exchange *x = arg;
+	struct exchange *exchange = arg;
 	struct kube_json body;
 
-	TRACE("kubernetes-response method=%s status=%u", method_names[x->method], answer->status);
-	x->is_done = true;
+	TRACE("kubernetes-response method=%s status=%u", method_names[exchange->method],
+	      answer->status);
+	exchange->is_done = true;
 	if (answer->outcome != HTTP_ANSWERED) {
-		http_answer_explain(answer, x->err);
-		err_wrap(x->err, 0, "%s", x->api->url.server);
-		if (answer->outcome == HTTP_UNKNOWN && x->method != METHOD_GET)
-			x->result = KUBE_UNKNOWN;
+		http_answer_explain(answer, exchange->err);
+		err_wrap(exchange->err, 0, "%s", exchange->api->url.server);
+		if (answer->outcome == HTTP_UNKNOWN && exchange->method != METHOD_GET)
+			exchange->result = KUBE_UNKNOWN;
 		else
-			x->result = answer->is_denied ? KUBE_DENIED : KUBE_UNAVAILABLE;
+			exchange->result = answer->is_denied ? KUBE_DENIED : KUBE_UNAVAILABLE;
 		return;
 	}
 	kube_json_parse(&body, answer->body);
-	x->result = classify(x, answer, &body);
-	if (x->result != KUBE_DONE) {
+	exchange->result = classify(exchange, answer, &body);
+	if (exchange->result != KUBE_DONE) {
 		arena_release(&body.object.arena);
 		return;
 	}
-	arena_release(&x->out->arena);
-	*x->out = body.object;
-	x->out->date_s = answer->date_s;
+	arena_release(&exchange->out->arena);
+	*exchange->out = body.object;
+	exchange->out->date_s = answer->date_s;
 }
 
 /* --- Requests. */
@@ -184,24 +186,25 @@ static int prepare(struct kube_api *api, struct err *err)
 	return r;
 }
 
-static enum kube_result perform(struct exchange *x, const struct http_call *call, int wake_fd)
+static enum kube_result perform(struct exchange *exchange, const struct http_call *call,
+				int wake_fd)
 {
-	struct http_client *client = x->api->client;
+	struct http_client *client = exchange->api->client;
 	struct http_exchange *pending = http_client_start(client, call);
 	int r = 0;
 
 	http_client_wake_on(client, wake_fd);
-	while (!x->is_done && r == 0)
+	while (!exchange->is_done && r == 0)
 		r = http_client_run(client, UINT64_MAX);
 	http_client_wake_on(client, -1);
-	if (x->is_done)
-		return x->result;
+	if (exchange->is_done)
+		return exchange->result;
 	http_client_cancel(client, pending);
 	if (r < 0)
-		err_set_errno(x->err, r);
+		err_set_errno(exchange->err, r);
 	else
-		err_set(x->err, 0, "interrupted");
-	return unanswered(x);
+		err_set(exchange->err, 0, "interrupted");
+	return unanswered(exchange);
 }
 
 static enum kube_result request(struct kube_transport *t, const struct database_call *call,

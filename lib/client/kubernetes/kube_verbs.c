@@ -43,159 +43,161 @@ bool kube_verbs_attaches(const struct database_call *call, uint64_t id)
 
 /* --- Replies. */
 
-static void add(const struct kube_execution *x, uint64_t number)
+static void add(const struct kube_execution *exec, uint64_t number)
 {
-	database_request_add_number(x->reply, number);
+	database_request_add_number(exec->reply, number);
 }
 
-static void add_pair(const struct kube_execution *x, const char *name, uint64_t number)
+static void add_pair(const struct kube_execution *exec, const char *name, uint64_t number)
 {
-	database_request_add(x->reply, span_str(name));
-	add(x, number);
+	database_request_add(exec->reply, span_str(name));
+	add(exec, number);
 }
 
-static void add_status(const struct kube_execution *x, const char *status)
+static void add_status(const struct kube_execution *exec, const char *status)
 {
-	add_pair(x, status, kube_state_revision(x->state));
+	add_pair(exec, status, kube_state_revision(exec->state));
 }
 
 /* Give a reply with one result, to a request that changes nothing. */
-static enum kube_verdict answer(const struct kube_execution *x, const char *status, uint64_t result)
+static enum kube_verdict answer(const struct kube_execution *exec, const char *status,
+				uint64_t result)
 {
-	add_status(x, status);
-	add(x, result);
+	add_status(exec, status);
+	add(exec, result);
 	return KUBE_VERDICT_READ;
 }
 
-static void add_notice(const struct kube_execution *x)
+static void add_notice(const struct kube_execution *exec)
 {
-	if (x->recovery_ms > 0)
-		add_pair(x, "recovering", x->recovery_ms);
+	if (exec->recovery_ms > 0)
+		add_pair(exec, "recovering", exec->recovery_ms);
 }
 
-static void add_item(const struct kube_execution *x, const struct kv_item *item)
+static void add_item(const struct kube_execution *exec, const struct kv_item *item)
 {
-	database_request_add(x->reply, item->key);
-	database_request_add(x->reply, item->value);
-	add(x, item->create_revision);
-	add(x, item->mod_revision);
-	add(x, item->version);
-	add(x, item->lease);
+	database_request_add(exec->reply, item->key);
+	database_request_add(exec->reply, item->value);
+	add(exec, item->create_revision);
+	add(exec, item->mod_revision);
+	add(exec, item->version);
+	add(exec, item->lease);
 }
 
-static void add_result(const struct kube_execution *x, const struct kv_result *result,
+static void add_result(const struct kube_execution *exec, const struct kv_result *result,
 		       uint64_t revision)
 {
 	if (result->type == KV_OP_TXN) {
-		add(x, result->succeeded);
+		add(exec, result->succeeded);
 		return;
 	}
-	add(x, num_min(result->revision, revision));
+	add(exec, num_min(result->revision, revision));
 	if (result->type != KV_OP_PUT)
-		add(x, result->count);
+		add(exec, result->count);
 	if (result->type == KV_OP_RANGE)
-		add(x, result->has_more);
-	add(x, result->item_count);
+		add(exec, result->has_more);
+	add(exec, result->item_count);
 	for (size_t i = 0; i < result->item_count; i++)
-		add_item(x, &x->state->reply.items[result->first_item + i]);
+		add_item(exec, &exec->state->reply.items[result->first_item + i]);
 }
 
 /* --- Leases. */
 
 /* grant ID TTL KIND */
-static enum kube_verdict grant(const struct kube_execution *x)
+static enum kube_verdict grant(const struct kube_execution *exec)
 {
-	struct kube_grant wanted = { kube_verbs_number(x->call, 2), kube_verbs_number(x->call, 3),
-				     span_equal(field(x->call, 4), SPAN_LITERAL("lock")) };
+	struct kube_grant wanted = { kube_verbs_number(exec->call, 2),
+				     kube_verbs_number(exec->call, 3),
+				     span_equal(field(exec->call, 4), SPAN_LITERAL("lock")) };
 
-	if (!wanted.has_process && !span_equal(field(x->call, 4), SPAN_LITERAL("held")))
+	if (!wanted.has_process && !span_equal(field(exec->call, 4), SPAN_LITERAL("held")))
 		return KUBE_VERDICT_UNSUPPORTED;
 	if (wanted.ttl_s > KUBE_TTL_MAX_S)
-		return answer(x, "ttl", KUBE_TTL_MAX_S);
-	if (x->recovery_ms > 0)
-		return answer(x, "recovering", x->recovery_ms);
-	*x->grant = wanted;
-	add_status(x, "ok");
+		return answer(exec, "ttl", KUBE_TTL_MAX_S);
+	if (exec->recovery_ms > 0)
+		return answer(exec, "recovering", exec->recovery_ms);
+	*exec->grant = wanted;
+	add_status(exec, "ok");
 	return KUBE_VERDICT_READ;
 }
 
-static bool names_grant(const struct kube_execution *x)
+static bool names_grant(const struct kube_execution *exec)
 {
-	return x->grant->id != 0 && x->grant->id == kube_verbs_number(x->call, 2);
+	return exec->grant->id != 0 && exec->grant->id == kube_verbs_number(exec->call, 2);
 }
 
-static struct kube_lease *named_lease(const struct kube_execution *x)
+static struct kube_lease *named_lease(const struct kube_execution *exec)
 {
-	return kube_state_lease(x->state, kube_verbs_number(x->call, 2));
+	return kube_state_lease(exec->state, kube_verbs_number(exec->call, 2));
 }
 
 /* renew ID, confirm ID and extend ID */
-static enum kube_verdict confirm(const struct kube_execution *x)
+static enum kube_verdict confirm(const struct kube_execution *exec)
 {
-	struct kube_lease *lease = named_lease(x);
+	struct kube_lease *lease = named_lease(exec);
 
-	add_status(x, "ok");
-	add(x, lease == NULL ? 0 : lease->term.ttl_s);
-	if (kube_verbs_is(x->call, "renew"))
-		add_notice(x);
-	if (lease == NULL || kube_verbs_is(x->call, "confirm"))
+	add_status(exec, "ok");
+	add(exec, lease == NULL ? 0 : lease->term.ttl_s);
+	if (kube_verbs_is(exec->call, "renew"))
+		add_notice(exec);
+	if (lease == NULL || kube_verbs_is(exec->call, "confirm"))
 		return KUBE_VERDICT_READ;
-	lease->term = kube_time_term(lease->term.ttl_s, x->clocks);
-	lease->beat = x->beat;
+	lease->term = kube_time_term(lease->term.ttl_s, exec->clocks);
+	lease->beat = exec->beat;
 	return KUBE_VERDICT_WRITE;
 }
 
 /* revoke ID */
-static enum kube_verdict revoke_lease(const struct kube_execution *x)
+static enum kube_verdict revoke_lease(const struct kube_execution *exec)
 {
-	struct kube_lease *lease = named_lease(x);
+	struct kube_lease *lease = named_lease(exec);
 
-	if (names_grant(x)) {
-		add_status(x, "ok");
+	if (names_grant(exec)) {
+		add_status(exec, "ok");
 		return KUBE_VERDICT_READ;
 	}
 	if (lease == NULL)
-		return answer(x, "error", KV_ERR_LEASE_NOT_FOUND);
-	kube_state_raise(x->state, x->revision);
-	kube_state_revoke(x->state, lease);
-	add_status(x, "ok");
+		return answer(exec, "error", KV_ERR_LEASE_NOT_FOUND);
+	kube_state_raise(exec->state, exec->revision);
+	kube_state_revoke(exec->state, lease);
+	add_status(exec, "ok");
 	return KUBE_VERDICT_WRITE;
 }
 
 /* remaining ID */
-static enum kube_verdict remaining(const struct kube_execution *x)
+static enum kube_verdict remaining(const struct kube_execution *exec)
 {
-	const struct kube_lease *lease = named_lease(x);
+	const struct kube_lease *lease = named_lease(exec);
 
 	if (lease == NULL)
-		return answer(x, "error", KV_ERR_LEASE_NOT_FOUND);
-	add_status(x, "ok");
-	add(x, lease->term.ttl_s);
-	add(x, kube_time_assured_ms(lease->term, x->clocks));
+		return answer(exec, "error", KV_ERR_LEASE_NOT_FOUND);
+	add_status(exec, "ok");
+	add(exec, lease->term.ttl_s);
+	add(exec, kube_time_assured_ms(lease->term, exec->clocks));
 	return KUBE_VERDICT_READ;
 }
 
 /* --- Keys. */
 
-static enum kube_verdict run(const struct kube_execution *x)
+static enum kube_verdict run(const struct kube_execution *exec)
 {
-	struct kube_state *s = x->state;
+	struct kube_state *s = exec->state;
 	uint64_t stored = kube_state_revision(s), revision;
 	bool has_written;
 
-	kube_state_raise(s, x->revision);
-	if (kube_state_run(s, x->call->program) != KV_OK) {
-		add_pair(x, "error", stored);
-		add(x, s->reply.error);
+	kube_state_raise(s, exec->revision);
+	if (kube_state_run(s, exec->call->program) != KV_OK) {
+		add_pair(exec, "error", stored);
+		add(exec, s->reply.error);
 		return KUBE_VERDICT_READ;
 	}
 	/* A client must not see a revision that is not stored, or it would suspect a rollback. */
-	has_written = s->reply.revision > num_max(stored, x->revision);
+	has_written = s->reply.revision > num_max(stored, exec->revision);
 	revision = has_written ? s->reply.revision : stored;
-	add_pair(x, "ok", revision);
+	add_pair(exec, "ok", revision);
 	for (size_t i = 0; i < s->reply.result_count; i++)
-		add_result(x, &s->reply.results[i], revision);
-	add_notice(x);
+		add_result(exec, &s->reply.results[i], revision);
+	add_notice(exec);
 	return has_written ? KUBE_VERDICT_WRITE : KUBE_VERDICT_READ;
 }
 
@@ -210,41 +212,42 @@ static uint64_t queue_position(struct kube_state *s, struct kv_keys queue, uint6
 }
 
 /* watch KEY END FROM FLAGS QUEUE_KEY QUEUE_END QUEUE_REVISION */
-static enum kube_verdict watch(const struct kube_execution *x)
+static enum kube_verdict watch(const struct kube_execution *exec)
 {
-	uint64_t from = kube_verbs_number(x->call, 4), next = kube_state_revision(x->state) + 1;
-	struct kv_keys queue = { field(x->call, 6), field(x->call, 7) };
-	struct kv_watch w = { .keys = { field(x->call, 2), field(x->call, 3) },
+	uint64_t from = kube_verbs_number(exec->call, 4),
+		 next = kube_state_revision(exec->state) + 1;
+	struct kv_keys queue = { field(exec->call, 6), field(exec->call, 7) };
+	struct kv_watch w = { .keys = { field(exec->call, 2), field(exec->call, 3) },
 			      .next_revision = from == 0 ? next : from,
-			      .wants_prev = field(x->call, 5).len > 0 };
+			      .wants_prev = field(exec->call, 5).len > 0 };
 	struct kv_events events;
 
 	kv_events_init(&events);
-	if (kv_watch_read(x->state->kv, &w, &events) != KV_OK) {
+	if (kv_watch_read(exec->state->kv, &w, &events) != KV_OK) {
 		kv_events_release(&events);
-		return answer(x, "error", KV_ERR_COMPACTED);
+		return answer(exec, "error", KV_ERR_COMPACTED);
 	}
-	add_status(x, "ok");
-	add(x, num_max(from, next));
-	add(x, queue_position(x->state, queue, kube_verbs_number(x->call, 8)));
-	add(x, events.count);
+	add_status(exec, "ok");
+	add(exec, num_max(from, next));
+	add(exec, queue_position(exec->state, queue, kube_verbs_number(exec->call, 8)));
+	add(exec, events.count);
 	for (size_t i = 0; i < events.count; i++) {
-		add(x, events.events[i].is_deletion);
-		add(x, events.events[i].has_prev);
-		add_item(x, &events.events[i].item);
+		add(exec, events.events[i].is_deletion);
+		add(exec, events.events[i].has_prev);
+		add_item(exec, &events.events[i].item);
 		if (events.events[i].has_prev)
-			add_item(x, &events.events[i].prev);
+			add_item(exec, &events.events[i].prev);
 	}
 	kv_events_release(&events);
 	return KUBE_VERDICT_READ;
 }
 
-static enum kube_verdict inspect(const struct kube_execution *x)
+static enum kube_verdict inspect(const struct kube_execution *exec)
 {
-	add_status(x, "ok");
-	add_pair(x, "failover_wait_s", KUBE_TTL_MAX_S);
-	add_pair(x, "recovery_ms", x->recovery_ms);
-	add_pair(x, "can_lose", 0);
+	add_status(exec, "ok");
+	add_pair(exec, "failover_wait_s", KUBE_TTL_MAX_S);
+	add_pair(exec, "recovery_ms", exec->recovery_ms);
+	add_pair(exec, "can_lose", 0);
 	return KUBE_VERDICT_READ;
 }
 
@@ -263,23 +266,24 @@ static const struct {
 	{ "inspect", inspect },
 };
 
-enum kube_verdict kube_verbs_execute(const struct kube_execution *x)
+enum kube_verdict kube_verbs_execute(const struct kube_execution *exec)
 {
-	const struct kube_grant *g = x->grant;
+	const struct kube_grant *g = exec->grant;
 
-	database_request_clear(x->reply);
-	if (kube_verbs_attaches(x->call, g->id) ||
-	    (kube_verbs_is(x->call, "renew") && names_grant(x))) {
-		if (x->recovery_ms > 0)
-			return answer(x, "recovering", x->recovery_ms);
-		if (x->state->lease_count == KUBE_LEASES_MAX)
+	database_request_clear(exec->reply);
+	if (kube_verbs_attaches(exec->call, g->id) ||
+	    (kube_verbs_is(exec->call, "renew") && names_grant(exec))) {
+		if (exec->recovery_ms > 0)
+			return answer(exec, "recovering", exec->recovery_ms);
+		if (exec->state->lease_count == KUBE_LEASES_MAX)
 			return KUBE_VERDICT_FULL;
-		kube_state_grant(x->state, (struct kube_lease){ g->id, g->has_process,
-								kube_time_term(g->ttl_s, x->clocks),
-								x->beat });
+		kube_state_grant(exec->state,
+				 (struct kube_lease){ g->id, g->has_process,
+						      kube_time_term(g->ttl_s, exec->clocks),
+						      exec->beat });
 	}
 	for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
-		if (kube_verbs_is(x->call, verbs[i].name))
-			return verbs[i].execute(x);
+		if (kube_verbs_is(exec->call, verbs[i].name))
+			return verbs[i].execute(exec);
 	return KUBE_VERDICT_UNSUPPORTED;
 }

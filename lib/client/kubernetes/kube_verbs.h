@@ -37,8 +37,8 @@ enum kube_verdict {
 	KUBE_VERDICT_UNSUPPORTED
 };
 
-/* Execute the request, and replace the fields of x->reply. */
-enum kube_verdict kube_verbs_execute(const struct kube_execution *x);
+/* Execute the request, and replace the fields of exec->reply. */
+enum kube_verdict kube_verbs_execute(const struct kube_execution *exec);
 
 /* Return whether a request has this verb. */
 bool kube_verbs_is(const struct database_call *call, const char *verb);

@@ -40,20 +40,23 @@ static bool is_selected(const struct kv_range *range, const struct kv_item *item
 }
 
 /* A read of a given revision shows what existed then, whatever has happened to its lease. */
-static int check_lease(struct reading *g, const struct local_version *v, bool tests_owner,
+static int check_lease(struct reading *reading, const struct local_version *v, bool tests_owner,
 		       struct err *err)
 {
-	return g->range->revision != 0 ? 0 : local_leases_check(g->leases, v, tests_owner, err);
+	return reading->range->revision != 0
+		       ? 0
+		       : local_leases_check(reading->leases, v, tests_owner, err);
 }
 
-static int add_item(struct reading *g, const struct local_version *v, struct err *err)
+static int add_item(struct reading *reading, const struct local_version *v, struct err *err)
 {
 	struct kv_item item;
-	int r = local_keys_item(g->leases->state, v, g->range->is_keys_only, &item, err);
+	int r = local_keys_item(reading->leases->state, v, reading->range->is_keys_only, &item,
+				err);
 
 	if (r == 0) {
-		kv_reply_add_item(g->reply, &item);
-		g->result->item_count++;
+		kv_reply_add_item(reading->reply, &item);
+		reading->result->item_count++;
 	}
 	return r;
 }
@@ -95,80 +98,84 @@ static int compare_candidates(const void *left, const void *right)
 }
 
 /* Sort the candidates, and drop those beyond the limit. */
-static void sort_candidates(struct reading *g)
+static void sort_candidates(struct reading *reading)
 {
-	if (g->count > 1)
-		qsort(g->candidates, g->count, sizeof(g->candidates[0]), compare_candidates);
-	while (g->range->limit > 0 && g->count > g->range->limit) {
-		mem_free(g->candidates[--g->count].bytes);
-		g->result->has_more = true;
+	if (reading->count > 1)
+		qsort(reading->candidates, reading->count, sizeof(reading->candidates[0]),
+		      compare_candidates);
+	while (reading->range->limit > 0 && reading->count > reading->range->limit) {
+		mem_free(reading->candidates[--reading->count].bytes);
+		reading->result->has_more = true;
 	}
 }
 
-static int add_candidate(struct reading *g, const struct local_version *v, struct err *err)
+static int add_candidate(struct reading *reading, const struct local_version *v, struct err *err)
 {
-	bool needs_value = v->blob == 0 || g->range->target == KV_SORT_VALUE;
+	bool needs_value = v->blob == 0 || reading->range->target == KV_SORT_VALUE;
 	struct buf copy = BUF_INIT(v->item.key.len + v->value_size);
-	struct candidate c = { .version = *v, .range = g->range };
+	struct candidate c = { .version = *v, .range = reading->range };
 	size_t size;
 	int r;
 
 	buf_add(&copy, v->item.key);
-	r = needs_value ? local_keys_value(g->leases->state, v, &copy, err) : 0;
+	r = needs_value ? local_keys_value(reading->leases->state, v, &copy, err) : 0;
 	c.bytes = buf_detach(&copy, &size);
 	c.version.item.key = span_of(c.bytes, v->item.key.len);
 	c.version.item.value = span_from(span_of(c.bytes, size), v->item.key.len);
 	if (needs_value)
 		c.version.blob = 0;
-	g->candidates = mem_room(g->candidates, g->count, &g->cap, sizeof(g->candidates[0]));
-	g->candidates[g->count++] = c;
-	if (g->range->limit > 0 && g->count >= SURPLUS_LEAST && g->count / 2 >= g->range->limit)
-		sort_candidates(g);
+	reading->candidates = mem_room(reading->candidates, reading->count, &reading->cap,
+				       sizeof(reading->candidates[0]));
+	reading->candidates[reading->count++] = c;
+	if (reading->range->limit > 0 && reading->count >= SURPLUS_LEAST &&
+	    reading->count / 2 >= reading->range->limit)
+		sort_candidates(reading);
 	return r;
 }
 
 /*
  * Only the owners of the returned keys are tested, because each client in a queue reads all of it.
  */
-static int read_sorted(struct reading *g, struct local_scan *scan, struct err *err)
+static int read_sorted(struct reading *reading, struct local_scan *scan, struct err *err)
 {
 	int r;
 
 	while ((r = local_scan_next(scan, err)) > 0) {
-		r = check_lease(g, &scan->version, false, err);
-		g->result->count++;
-		if (r == 0 && is_selected(g->range, &scan->version.item))
-			r = add_candidate(g, &scan->version, err);
+		r = check_lease(reading, &scan->version, false, err);
+		reading->result->count++;
+		if (r == 0 && is_selected(reading->range, &scan->version.item))
+			r = add_candidate(reading, &scan->version, err);
 		if (r < 0)
 			break;
 	}
-	sort_candidates(g);
-	for (size_t i = 0; i < g->count; i++) {
+	sort_candidates(reading);
+	for (size_t i = 0; i < reading->count; i++) {
 		if (r >= 0)
-			r = check_lease(g, &g->candidates[i].version, true, err);
+			r = check_lease(reading, &reading->candidates[i].version, true, err);
 		if (r == 0)
-			r = add_item(g, &g->candidates[i].version, err);
-		mem_free(g->candidates[i].bytes);
+			r = add_item(reading, &reading->candidates[i].version, err);
+		mem_free(reading->candidates[i].bytes);
 	}
-	mem_free(g->candidates);
+	mem_free(reading->candidates);
 	return r < 0 ? r : 0;
 }
 
 /* --- Key order. */
 
-static int read_in_order(struct reading *g, struct local_scan *scan, struct err *err)
+static int read_in_order(struct reading *reading, struct local_scan *scan, struct err *err)
 {
 	int r;
 
 	while ((r = local_scan_next(scan, err)) > 0) {
-		r = check_lease(g, &scan->version, true, err);
-		g->result->count++;
-		if (r == 0 && is_selected(g->range, &scan->version.item)) {
-			g->result->has_more =
-				g->range->limit > 0 && g->result->item_count == g->range->limit;
-			if (g->result->has_more)
+		r = check_lease(reading, &scan->version, true, err);
+		reading->result->count++;
+		if (r == 0 && is_selected(reading->range, &scan->version.item)) {
+			reading->result->has_more =
+				reading->range->limit > 0 &&
+				reading->result->item_count == reading->range->limit;
+			if (reading->result->has_more)
 				break;
-			r = add_item(g, &scan->version, err);
+			r = add_item(reading, &scan->version, err);
 		}
 		if (r < 0)
 			return r;

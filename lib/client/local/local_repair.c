@@ -162,10 +162,10 @@ static int copy_store(struct salvage *s, const struct rows_config *config, struc
 }
 
 /* Build the new store in one transaction. */
-static int build_store(const struct replacement *p, const struct rows_config *config,
+static int build_store(const struct replacement *replacement, const struct rows_config *config,
 		       struct err *err)
 {
-	struct rows_config fresh = { .path = p->new_path,
+	struct rows_config fresh = { .path = replacement->new_path,
 				     .timeout_ms = config->timeout_ms,
 				     .may_replace = true };
 	struct local_state damaged = { .path = NULL }, l = { .path = NULL };
@@ -177,8 +177,8 @@ static int build_store(const struct replacement *p, const struct rows_config *co
 
 	if (r == 0)
 		r = local_state_begin(&l, ROWS_WRITE, err);
-	if (r == 0 && p->floor > l.head.revision) {
-		l.head.revision = l.head.compacted = p->floor;
+	if (r == 0 && replacement->floor > l.head.revision) {
+		l.head.revision = l.head.compacted = replacement->floor;
 		l.has_written = true;
 	}
 	if (r == 0)
@@ -221,23 +221,24 @@ bool local_repair_applies(const char *path, int error)
 }
 
 /* Repair the store, unless another process has done so while this one waited for the lock. */
-static int repair_locked(struct replacement *p, const struct rows_config *config, struct err *err)
+static int repair_locked(struct replacement *replacement, const struct rows_config *config,
+			 struct err *err)
 {
 	struct rows_config exclusive = *config;
 	struct local_state l = { .path = NULL };
 	int r;
 
-	if (p->is_built)
-		return replacement_finish(p, err);
+	if (replacement->is_built)
+		return replacement_finish(replacement, err);
 	exclusive.is_exclusive = true;
-	r = p->is_begun ? -EBADMSG : open_verified(&l, &exclusive, err);
+	r = replacement->is_begun ? -EBADMSG : open_verified(&l, &exclusive, err);
 	local_state_release(&l);
 	if (!local_repair_applies(config->path, r))
 		return r;
-	r = replacement_begin(p, err);
+	r = replacement_begin(replacement, err);
 	if (r == 0)
-		r = build_store(p, config, err);
-	return r < 0 ? r : replacement_finish(p, err);
+		r = build_store(replacement, config, err);
+	return r < 0 ? r : replacement_finish(replacement, err);
 }
 
 int local_repair_open(struct local_state *l, const struct rows_config *config, struct err *err)

@@ -33,43 +33,43 @@ bool png_has_magic(struct span first)
 }
 
 /* Add `size` bytes to *crc, and decompress them if is_data is set. Return false at end of file. */
-static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
+static bool consume_bytes(struct image *image, uint32_t size, bool is_data, uint32_t *crc)
 {
 	while (size > 0) {
-		struct span bytes = byte_reader_peek(m->reader, 1), rest;
+		struct span bytes = byte_reader_peek(image->reader, 1), rest;
 
 		if (bytes.len == 0)
 			return false;
 		bytes.len = bytes.len < size ? bytes.len : size;
 		*crc = crc32_gzip(*crc, bytes);
 		rest = bytes;
-		if (is_data && m->data == INFLATE_MORE)
-			m->data = inflater_add(m->inflater, &rest);
-		byte_reader_skip(m->reader, bytes.len);
+		if (is_data && image->data == INFLATE_MORE)
+			image->data = inflater_add(image->inflater, &rest);
+		byte_reader_skip(image->reader, bytes.len);
 		size -= (uint32_t)bytes.len;
 	}
 	return true;
 }
 
 /* Verify the next chunk and store its type in *type. */
-static int test_chunk(struct image *m, uint32_t *type, struct err *err)
+static int test_chunk(struct image *image, uint32_t *type, struct err *err)
 {
-	struct wire w = wire_reader(byte_reader_peek(m->reader, HEAD_BYTES));
+	struct wire w = wire_reader(byte_reader_peek(image->reader, HEAD_BYTES));
 	uint32_t length = wire_u32(&w), crc = 0;
 
 	*type = wire_u32(&w);
 	if (wire_error(&w) < 0)
-		return byte_reader_fail(m->reader, err, "the image is truncated");
+		return byte_reader_fail(image->reader, err, "the image is truncated");
 	if (length > LENGTH_MAX)
-		return byte_reader_fail(m->reader, err, "the length of a chunk is damaged");
-	byte_reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
-	if (!consume_bytes(m, sizeof(*type), false, &crc) ||
-	    !consume_bytes(m, length, *type == 0x49444154 /* IDAT */, &crc))
-		return byte_reader_fail(m->reader, err, "the image is truncated");
-	w = wire_reader(byte_reader_peek(m->reader, SUM_BYTES));
+		return byte_reader_fail(image->reader, err, "the length of a chunk is damaged");
+	byte_reader_skip(image->reader, HEAD_BYTES - sizeof(*type));
+	if (!consume_bytes(image, sizeof(*type), false, &crc) ||
+	    !consume_bytes(image, length, *type == 0x49444154 /* IDAT */, &crc))
+		return byte_reader_fail(image->reader, err, "the image is truncated");
+	w = wire_reader(byte_reader_peek(image->reader, SUM_BYTES));
 	if (crc != wire_u32(&w))
-		return byte_reader_fail(m->reader, err, "the CRC-32 of a chunk differs");
-	byte_reader_skip(m->reader, SUM_BYTES);
+		return byte_reader_fail(image->reader, err, "the CRC-32 of a chunk differs");
+	byte_reader_skip(image->reader, SUM_BYTES);
 	return 0;
 }
 

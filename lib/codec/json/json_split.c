@@ -14,12 +14,12 @@
  * Advance from a '#' to the last character of the EDN tag or the "#_" that it begins. Return false
  * if it begins neither.
  */
-static bool skip_tag(struct json_split *o, struct span *line)
+static bool skip_tag(struct json_split *split, struct span *line)
 {
 	size_t size = 1;
 
 	if (span_starts(*line, SPAN_LITERAL("#_"))) {
-		o->discards++;
+		split->discards++;
 		*line = span_from(*line, 1);
 		return true;
 	}
@@ -33,7 +33,7 @@ static bool skip_tag(struct json_split *o, struct span *line)
  * Advance to the next '{', skipping whitespace, commas, array brackets, EDN comments and EDN tags
  * such as #jepsen.history.Op. Return false at the end of the line or at any other character.
  */
-static bool find_start(struct json_split *o, struct span *line)
+static bool find_start(struct json_split *split, struct span *line)
 {
 	for (; line->len > 0; *line = span_from(*line, 1)) {
 		switch (line->data[0]) {
@@ -41,17 +41,17 @@ static bool find_start(struct json_split *o, struct span *line)
 			return true;
 		case '[':
 		case '(':
-			if (o->discards > 0)
+			if (split->discards > 0)
 				return false; /* only an object can be discarded */
-			o->lists++;
+			split->lists++;
 			break;
 		case ']':
 		case ')':
-			if (o->discards > 0 || o->lists-- == 0)
+			if (split->discards > 0 || split->lists-- == 0)
 				return false;
 			break;
 		case '#':
-			if (!skip_tag(o, line))
+			if (!skip_tag(split, line))
 				return false;
 			break;
 		case ';':
@@ -70,61 +70,62 @@ static bool find_start(struct json_split *o, struct span *line)
 }
 
 /* Return the number of bytes of the line that belong to the current object. */
-static size_t object_length(struct json_split *o, struct span line)
+static size_t object_length(struct json_split *split, struct span line)
 {
 	size_t at = 0;
 
 	do {
 		char c = line.data[at];
 
-		if (o->is_escaped)
-			o->is_escaped = false;
-		else if (o->is_quoted && c == '\\')
-			o->is_escaped = true;
+		if (split->is_escaped)
+			split->is_escaped = false;
+		else if (split->is_quoted && c == '\\')
+			split->is_escaped = true;
 		else if (c == '"')
-			o->is_quoted = !o->is_quoted;
-		else if (!o->is_quoted && (c == '{' || c == '}'))
-			o->depth = c == '{' ? o->depth + 1 : o->depth - 1;
+			split->is_quoted = !split->is_quoted;
+		else if (!split->is_quoted && (c == '{' || c == '}'))
+			split->depth = c == '{' ? split->depth + 1 : split->depth - 1;
 		at++;
-	} while (at < line.len && o->depth > 0);
+	} while (at < line.len && split->depth > 0);
 	return at;
 }
 
-enum json_split_result json_split_next(struct json_split *o, struct span *line, struct span *object)
+enum json_split_result json_split_next(struct json_split *split, struct span *line,
+				       struct span *object)
 {
-	bool is_begun = o->depth > 0;
+	bool is_begun = split->depth > 0;
 	size_t size;
 
 	if (!is_begun) {
-		buf_reset(&o->text);
-		if (!find_start(o, line))
+		buf_reset(&split->text);
+		if (!find_start(split, line))
 			return line->len == 0 ? JSON_SPLIT_NONE : JSON_SPLIT_MALFORMED;
 	}
-	size = line->len == 0 ? 0 : object_length(o, *line);
+	size = line->len == 0 ? 0 : object_length(split, *line);
 	*object = span_of(line->data, size);
 	*line = span_from(*line, size);
-	if (is_begun || o->depth > 0) {
-		buf_add(&o->text, *object);
-		if (o->depth > 0)
-			buf_add_char(&o->text, '\n');
-		*object = buf_span(&o->text);
+	if (is_begun || split->depth > 0) {
+		buf_add(&split->text, *object);
+		if (split->depth > 0)
+			buf_add_char(&split->text, '\n');
+		*object = buf_span(&split->text);
 	}
-	if (buf_error(&o->text) < 0)
+	if (buf_error(&split->text) < 0)
 		return JSON_SPLIT_MALFORMED;
-	if (o->depth > 0)
+	if (split->depth > 0)
 		return JSON_SPLIT_NONE;
-	if (o->discards == 0)
+	if (split->discards == 0)
 		return JSON_SPLIT_OBJECT;
-	o->discards--;
+	split->discards--;
 	return JSON_SPLIT_DISCARDED;
 }
 
-bool json_split_is_complete(const struct json_split *o)
+bool json_split_is_complete(const struct json_split *split)
 {
-	return o->depth == 0 && o->lists == 0 && o->discards == 0;
+	return split->depth == 0 && split->lists == 0 && split->discards == 0;
 }
 
-void json_split_release(struct json_split *o)
+void json_split_release(struct json_split *split)
 {
-	buf_release(&o->text);
+	buf_release(&split->text);
 }

@@ -43,13 +43,13 @@ enum json_split_result {
  * one line is not checked. Only braces and quotes are matched, so the caller must validate the
  * object's contents.
  */
-enum json_split_result json_split_next(struct json_split *o, struct span *line,
+enum json_split_result json_split_next(struct json_split *split, struct span *line,
 				       struct span *object);
 
 /* Return whether every object and array that was opened has been closed. */
-bool json_split_is_complete(const struct json_split *o);
+bool json_split_is_complete(const struct json_split *split);
 
 /* Free the internal buffer. */
-void json_split_release(struct json_split *o);
+void json_split_release(struct json_split *split);
 
 #endif

@@ -219,7 +219,7 @@ struct alert_receiver_status {
 /* Return the status of a receiver as of the last alert_tick. */
 struct alert_receiver_status alert_receiver_status(const struct alert_core *c, size_t receiver);
 
-typedef void alert_summary_fn(void *arg, const struct alert_summary *i);
+typedef void alert_summary_fn(void *arg, const struct alert_summary *summary);
 
 /*
  * Call each for all open incidents and the newest ended_max ended ones, newest first. The callback

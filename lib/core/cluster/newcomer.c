@@ -15,9 +15,9 @@
 
 #include "base/banned.h"
 
-static uint32_t needed(const struct newcomer *d)
+static uint32_t needed(const struct newcomer *newcomer)
 {
-	uint32_t voters = cluster_members_count(d->first, CORE_VOTER);
+	uint32_t voters = cluster_members_count(newcomer->first, CORE_VOTER);
 
 	return voters - voters / 2;
 }
@@ -31,38 +31,39 @@ struct newcomer newcomer_begin(const struct cluster_members *first, uint64_t sel
 	return (struct newcomer){ .first = first, .self = self };
 }
 
-static bool has_answered(const struct newcomer *d, uint64_t peer)
+static bool has_answered(const struct newcomer *newcomer, uint64_t peer)
 {
-	for (uint32_t i = 0; i < d->count; i++)
-		if (d->by[i] == peer)
+	for (uint32_t i = 0; i < newcomer->count; i++)
+		if (newcomer->by[i] == peer)
 			return true;
 	return false;
 }
 
-bool newcomer_confirm(struct newcomer *d, uint64_t peer)
+bool newcomer_confirm(struct newcomer *newcomer, uint64_t peer)
 {
-	if (d->first == NULL || has_answered(d, peer) ||
-	    cluster_members_find(d->first, peer) == NULL)
+	if (newcomer->first == NULL || has_answered(newcomer, peer) ||
+	    cluster_members_find(newcomer->first, peer) == NULL)
 		return false;
-	assert(d->count < CORE_MEMBERS_MAX);
-	d->by[d->count++] = peer;
-	if (d->count < needed(d))
+	assert(newcomer->count < CORE_MEMBERS_MAX);
+	newcomer->by[newcomer->count++] = peer;
+	if (newcomer->count < needed(newcomer))
 		return false;
-	d->first = NULL;
+	newcomer->first = NULL;
 	return true;
 }
 
-uint32_t newcomer_missing(const struct newcomer *d, char names[static NEWCOMER_TEXT_BYTES])
+uint32_t newcomer_missing(const struct newcomer *newcomer, char names[static NEWCOMER_TEXT_BYTES])
 {
 	size_t used = 0;
 
 	names[0] = '\0';
-	for (uint32_t i = 0; d->first != NULL && i < d->first->count; i++) {
-		const struct cluster_member *m = &d->first->all[i];
+	for (uint32_t i = 0; newcomer->first != NULL && i < newcomer->first->count; i++) {
+		const struct cluster_member *m = &newcomer->first->all[i];
 
-		if (m->id != d->self && !has_answered(d, m->id) && used < NEWCOMER_TEXT_BYTES)
+		if (m->id != newcomer->self && !has_answered(newcomer, m->id) &&
+		    used < NEWCOMER_TEXT_BYTES)
 			used += (size_t)snprintf(names + used, NEWCOMER_TEXT_BYTES - used, "%s%s",
 						 used == 0 ? "" : ",", m->name);
 	}
-	return d->first == NULL ? 0 : needed(d) - d->count;
+	return newcomer->first == NULL ? 0 : needed(newcomer) - newcomer->count;
 }

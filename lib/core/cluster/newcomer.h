@@ -38,7 +38,7 @@ struct newcomer newcomer_begin(const struct cluster_members *first, uint64_t sel
  * Record a confirmation from peer. Return true if it was the last one needed. Repeated
  * confirmations and peers that are not in `first` are ignored.
  */
-bool newcomer_confirm(struct newcomer *d, uint64_t peer);
+bool newcomer_confirm(struct newcomer *newcomer, uint64_t peer);
 
 /*
  * newcomer_missing writes the comma-separated names of the peers that have not confirmed, and
@@ -47,6 +47,6 @@ bool newcomer_confirm(struct newcomer *d, uint64_t peer);
 enum {
 	NEWCOMER_TEXT_BYTES = 512
 };
-uint32_t newcomer_missing(const struct newcomer *d, char names[static NEWCOMER_TEXT_BYTES]);
+uint32_t newcomer_missing(const struct newcomer *newcomer, char names[static NEWCOMER_TEXT_BYTES]);
 
 #endif

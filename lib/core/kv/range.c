@@ -124,16 +124,17 @@ static uint64_t number_of(enum kv_sort_target target, const struct kv_record *re
  * Return a record's sort key: the sort target followed by the key, so that ties are in ascending
  * key order in both directions.
  */
-static struct span sort_key_of(struct kv_cursor *r, const struct kv_record *record)
+static struct span sort_key_of(struct kv_cursor *cursor, const struct kv_record *record)
 {
 	char number[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(number, sizeof(number));
-	bool is_descending = r->range.order == KV_SORT_DESCEND;
-	struct buf *b = &r->sort_key;
+	bool is_descending = cursor->range.order == KV_SORT_DESCEND;
+	struct buf *b = &cursor->sort_key;
 
 	buf_reset(b);
-	wire_put_u64(&w, number_of(r->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
-	if (r->range.target == KV_SORT_VALUE)
+	wire_put_u64(&w,
+		     number_of(cursor->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
+	if (cursor->range.target == KV_SORT_VALUE)
 		add_value(b, kv_record_value(record), is_descending ? UINT8_MAX : 0);
 	else
 		buf_add(b, span_of(number, w.used));
@@ -141,60 +142,63 @@ static struct span sort_key_of(struct kv_cursor *r, const struct kv_record *reco
 	return buf_span(b);
 }
 
-static void remove_sorted(struct kv_cursor *r, struct tree_node *sort_key)
+static void remove_sorted(struct kv_cursor *cursor, struct tree_node *sort_key)
 {
-	r->sorted_bytes -= sizeof(*sort_key) + tree_key(sort_key).len;
-	tree_remove(&r->sorted, sort_key);
+	cursor->sorted_bytes -= sizeof(*sort_key) + tree_key(sort_key).len;
+	tree_remove(&cursor->sorted, sort_key);
 }
 
 /* Insert a record into the sorted results, keeping only the first `limit` of them. */
-static void insert_sorted(struct kv_cursor *r, const struct kv_record *record, struct kv_work *work)
+static void insert_sorted(struct kv_cursor *cursor, const struct kv_record *record,
+			  struct kv_work *work)
 {
-	struct span sort_key = sort_key_of(r, record);
+	struct span sort_key = sort_key_of(cursor, record);
 	struct tree_node *node;
 
 	(void)kv_work_spend(work, sort_key.len); /* the caller checks */
-	if (r->range.limit > 0 && r->sorted.count == r->range.limit) {
-		r->has_more = true;
-		node = tree_last(&r->sorted);
+	if (cursor->range.limit > 0 && cursor->sorted.count == cursor->range.limit) {
+		cursor->has_more = true;
+		node = tree_last(&cursor->sorted);
 		if (span_compare(sort_key, tree_key(node)) > 0)
 			return;
-		remove_sorted(r, node);
+		remove_sorted(cursor, node);
 	}
 	(void)kv_work_spend(work, KV_ITEM_COST); /* likewise */
-	node = tree_add(&r->sorted, sort_key);
+	node = tree_add(&cursor->sorted, sort_key);
 	node->value = (void *)(uintptr_t)kv_record_key(record).len;
-	r->sorted_bytes += sizeof(*node) + sort_key.len;
+	cursor->sorted_bytes += sizeof(*node) + sort_key.len;
 }
 
 /* Return the node that holds the key's version for this cursor, or NULL. */
-static const struct tree_node *find_node(const struct kv *kv, const struct kv_cursor *r,
+static const struct tree_node *find_node(const struct kv *kv, const struct kv_cursor *cursor,
 					 struct span key)
 {
-	const struct tree_node *copy = r->copies == NULL ? NULL : tree_find(r->copies, key);
+	const struct tree_node *copy =
+		cursor->copies == NULL ? NULL : tree_find(cursor->copies, key);
 
 	return copy != NULL ? copy : tree_find(&kv->keys, key);
 }
 
 /* Return the next sorted items. Each is looked up again, because the store may have changed. */
-static void read_sorted(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
+static void read_sorted(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 			struct kv_reply *reply)
 {
-	struct tree_node *sort_key = tree_first(&r->sorted);
+	struct tree_node *sort_key = tree_first(&cursor->sorted);
 
-	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&r->sorted)) {
+	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&cursor->sorted)) {
 		struct span key = tree_key(sort_key);
 		const struct tree_node *node =
-			find_node(kv, r, span_from(key, key.len - (uintptr_t)sort_key->value));
-		const struct kv_record *record = node == NULL ? NULL : record_of(&r->range, node);
+			find_node(kv, cursor, span_from(key, key.len - (uintptr_t)sort_key->value));
+		const struct kv_record *record =
+			node == NULL ? NULL : record_of(&cursor->range, node);
 
 		if (record != NULL) {
 			(void)kv_work_visit(work, node); /* the loop checks */
-			add_item(&r->range, record, work, reply);
+			add_item(&cursor->range, record, work, reply);
 		}
-		remove_sorted(r, sort_key);
+		remove_sorted(cursor, sort_key);
 	}
-	r->is_done = sort_key == NULL;
+	cursor->is_done = sort_key == NULL;
 }
 
 /* --- Reading. */
@@ -205,24 +209,24 @@ static bool is_sorted(const struct kv_range *range)
 }
 
 /* Count a key, and sort or add it if the range selects it. */
-static void read_key(struct kv_cursor *r, const struct tree_node *node, struct kv_work *work,
+static void read_key(struct kv_cursor *cursor, const struct tree_node *node, struct kv_work *work,
 		     struct kv_reply *reply)
 {
-	const struct kv_range *range = &r->range;
+	const struct kv_range *range = &cursor->range;
 	const struct kv_record *record = record_of(range, node);
 
 	(void)kv_work_visit(work, node); /* the caller checks */
 	if (record == NULL)
 		return;
-	r->count++;
+	cursor->count++;
 	if (range->is_count_only || !is_within_bounds(range, record))
 		return;
 	if (is_sorted(range)) {
-		insert_sorted(r, record, work);
-	} else if (range->limit > 0 && r->item_count == range->limit) {
-		r->has_more = true;
+		insert_sorted(cursor, record, work);
+	} else if (range->limit > 0 && cursor->item_count == range->limit) {
+		cursor->has_more = true;
 	} else {
-		r->item_count++;
+		cursor->item_count++;
 		add_item(range, record, work, reply);
 	}
 }
@@ -256,17 +260,17 @@ static const struct tree_node *first_node(const struct tree *keys, const struct 
 }
 
 /* Make the next piece start at node. The key is copied, because the node may be removed. */
-static void stop_at(struct kv_cursor *r, const struct tree_node *node)
+static void stop_at(struct kv_cursor *cursor, const struct tree_node *node)
 {
-	r->is_done = false;
-	buf_reset(&r->next);
-	buf_add(&r->next, tree_key(node));
-	if (!is_reverse_scan(&r->range)) {
-		r->range.keys.key = buf_span(&r->next);
+	cursor->is_done = false;
+	buf_reset(&cursor->next);
+	buf_add(&cursor->next, tree_key(node));
+	if (!is_reverse_scan(&cursor->range)) {
+		cursor->range.keys.key = buf_span(&cursor->next);
 		return;
 	}
-	buf_add_char(&r->next, '\0'); /* the end is exclusive, so use the key's successor */
-	r->range.keys.end = buf_span(&r->next);
+	buf_add_char(&cursor->next, '\0'); /* the end is exclusive, so use the key's successor */
+	cursor->range.keys.end = buf_span(&cursor->next);
 }
 
 /*
@@ -300,88 +304,92 @@ static uint64_t count_live(const struct kv *kv, const struct kv_keys *keys)
 }
 
 /* Count the keys from node to the end of the scan, or as many as the budget allows. */
-static void count_keys(const struct kv *kv, struct kv_cursor *r, const struct tree_node *node,
+static void count_keys(const struct kv *kv, struct kv_cursor *cursor, const struct tree_node *node,
 		       struct kv_work *work)
 {
-	const struct kv_range *range = &r->range;
+	const struct kv_range *range = &cursor->range;
 	bool back = is_reverse_scan(range);
 
-	stop_at(r, node);
-	r->count += count_live(kv, &range->keys);
+	stop_at(cursor, node);
+	cursor->count += count_live(kv, &range->keys);
 	for (;; node = back ? tree_prev(node) : tree_next(node)) {
 		node = tree_seek_newer(&kv->keys, node, revision_of(range), back);
 		if (node == NULL || !kv_keys_contain(&range->keys, tree_key(node)))
 			break;
 		if (work->left == 0) {
-			stop_at(r, node);
-			r->count -= count_live(kv, &range->keys); /* the next piece counts these */
+			stop_at(cursor, node);
+			cursor->count -=
+				count_live(kv, &range->keys); /* the next piece counts these */
 			return;
 		}
 		(void)kv_work_visit(work, node); /* the next iteration or the caller checks */
 		(void)kv_work_spend(work, KV_SEEK_COST);
-		r->count += record_of(range, node) != NULL;
-		r->count -= kv_live(node) != NULL;
+		cursor->count += record_of(range, node) != NULL;
+		cursor->count -= kv_live(node) != NULL;
 	}
-	r->is_done = true;
+	cursor->is_done = true;
 }
 
 /* Return true if the limit has been reached, and any further key would have been an item. */
-static bool is_page_full(const struct kv_cursor *r)
+static bool is_page_full(const struct kv_cursor *cursor)
 {
-	return r->range.limit > 0 && r->item_count == r->range.limit && !has_bounds(&r->range);
+	return cursor->range.limit > 0 && cursor->item_count == cursor->range.limit &&
+	       !has_bounds(&cursor->range);
 }
 
 /*
  * Return true if the remaining keys can affect only the count, and the key tree can supply it. It
  * cannot once compaction has moved versions of the range to a pin.
  */
-static bool is_counting(const struct kv_cursor *r)
+static bool is_counting(const struct kv_cursor *cursor)
 {
-	if (r->copies != NULL && r->copies->count > 0)
+	if (cursor->copies != NULL && cursor->copies->count > 0)
 		return false;
-	return r->range.is_count_only || is_page_full(r) || (r->has_more && !is_sorted(&r->range));
+	return cursor->range.is_count_only || is_page_full(cursor) ||
+	       (cursor->has_more && !is_sorted(&cursor->range));
 }
 
-static void read_keys(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
+static void read_keys(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 		      struct kv_reply *reply)
 {
-	const struct kv_range *range = &r->range;
+	const struct kv_range *range = &cursor->range;
 	const struct tree_node *stored = first_node(&kv->keys, range), *node;
-	const struct tree_node *copy = r->copies == NULL ? NULL : first_node(r->copies, range);
+	const struct tree_node *copy =
+		cursor->copies == NULL ? NULL : first_node(cursor->copies, range);
 	bool back = is_reverse_scan(range);
 
-	r->is_done = true;
+	cursor->is_done = true;
 	while ((node = next_node(&stored, &copy, back)) != NULL &&
 	       kv_keys_contain(&range->keys, tree_key(node))) {
 		if (work->left == 0) {
-			stop_at(r, node);
+			stop_at(cursor, node);
 			break;
 		}
-		if (is_counting(r)) {
-			count_keys(kv, r, node, work);
+		if (is_counting(cursor)) {
+			count_keys(kv, cursor, node, work);
 			break;
 		}
-		read_key(r, node, work, reply);
+		read_key(cursor, node, work, reply);
 	}
-	if (is_page_full(r))
-		r->has_more = r->count > r->item_count;
+	if (is_page_full(cursor))
+		cursor->has_more = cursor->count > cursor->item_count;
 }
 
-static void read_piece(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
+static void read_piece(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 		       struct kv_reply *reply)
 {
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_RANGE);
 	size_t first = reply->item_count;
 
-	if (!r->is_in_order) {
-		read_keys(kv, r, work, reply);
-		r->is_in_order = r->is_done && is_sorted(&r->range);
+	if (!cursor->is_in_order) {
+		read_keys(kv, cursor, work, reply);
+		cursor->is_in_order = cursor->is_done && is_sorted(&cursor->range);
 	}
-	if (r->is_in_order)
-		read_sorted(kv, r, work, reply);
+	if (cursor->is_in_order)
+		read_sorted(kv, cursor, work, reply);
 	result->revision = kv->revision + (kv->sub > 0);
-	result->count = r->count;
-	result->has_more = r->has_more;
+	result->count = cursor->count;
+	result->has_more = cursor->has_more;
 	result->item_count = reply->item_count - first;
 }
 
@@ -393,36 +401,36 @@ struct kv_cursor kv_cursor_of(const struct kv_range *range)
 				   .sort_key = BUF_INIT(SORT_KEY_BYTES) };
 }
 
-void kv_cursor_release(struct kv_cursor *r)
+void kv_cursor_release(struct kv_cursor *cursor)
 {
-	buf_release(&r->next);
-	buf_release(&r->sort_key);
-	tree_release(&r->sorted);
+	buf_release(&cursor->next);
+	buf_release(&cursor->sort_key);
+	tree_release(&cursor->sorted);
 }
 
-enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *cursor, size_t wanted,
 			     struct kv_reply *reply)
 {
-	struct kv_op op = { .type = KV_OP_RANGE, .range = r->range };
+	struct kv_op op = { .type = KV_OP_RANGE, .range = cursor->range };
 	struct kv_program program = { .ops = &op, .op_count = 1 };
 
 	kv_reply_reset(reply);
 	reply->revision = kv->revision;
 	reply->error = kv_program_check(&program);
 	if (reply->error == KV_OK)
-		reply->error = kv_range_check(kv, &r->range);
+		reply->error = kv_range_check(kv, &cursor->range);
 	if (reply->error != KV_OK)
 		return reply->error;
-	if (r->range.revision == 0)
-		r->range.revision = kv->revision;
-	kv_range_continue(kv, r, wanted, reply);
+	if (cursor->range.revision == 0)
+		cursor->range.revision = kv->revision;
+	kv_range_continue(kv, cursor, wanted, reply);
 	return KV_OK;
 }
 
-void kv_range_continue(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+void kv_range_continue(const struct kv *kv, struct kv_cursor *cursor, size_t wanted,
 		       struct kv_reply *reply)
 {
-	read_piece(kv, r, &(struct kv_work){ wanted }, reply);
+	read_piece(kv, cursor, &(struct kv_work){ wanted }, reply);
 }
 
 void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,

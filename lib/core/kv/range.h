@@ -21,7 +21,7 @@ void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_w
 		  struct kv_reply *reply);
 
 /* Add the cursor's next piece to reply, without checking that its revision is readable. */
-void kv_range_continue(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+void kv_range_continue(const struct kv *kv, struct kv_cursor *cursor, size_t wanted,
 		       struct kv_reply *reply);
 
 /* Return a reply item that points into record. */

@@ -131,12 +131,13 @@ int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_param
 
 	for (size_t i = 0; i < parameters->count; i++) {
 		struct txn_parameter p = parameters->items[i];
-		const struct txn_parameter *d = txn_parameters_find(declarations, p.name);
+		const struct txn_parameter *parameter = txn_parameters_find(declarations, p.name);
 
-		if (d != NULL && !set_type(&p, d->value))
-			return err_set(
-				err, -EBADMSG, "the value of :%.*s does not fit its type, %.*s",
-				(int)p.name.len, p.name.data, (int)d->value.len, d->value.data);
+		if (parameter != NULL && !set_type(&p, parameter->value))
+			return err_set(err, -EBADMSG,
+				       "the value of :%.*s does not fit its type, %.*s",
+				       (int)p.name.len, p.name.data, (int)parameter->value.len,
+				       parameter->value.data);
 		items[i] = p;
 	}
 	parameters->items = items;

@@ -27,9 +27,11 @@ static struct span number_key(uint64_t number, uint8_t bytes[static KEY_BYTES])
 	return span_of(bytes, KEY_BYTES);
 }
 
-void txn_table_init(struct txn_table *j)
+void txn_table_init(struct txn_table *table)
 {
-	*j = (struct txn_table){ .txns = TREE_INIT, .gids = TREE_INIT, .participants = TREE_INIT };
+	*table = (struct txn_table){ .txns = TREE_INIT,
+				     .gids = TREE_INIT,
+				     .participants = TREE_INIT };
 }
 
 static void free_txn(struct txn_entry *t)
@@ -39,13 +41,13 @@ static void free_txn(struct txn_entry *t)
 	mem_free(t);
 }
 
-void txn_table_release(struct txn_table *j)
+void txn_table_release(struct txn_table *table)
 {
-	for (struct tree_node *n = tree_first(&j->txns); n != NULL; n = tree_next(n))
+	for (struct tree_node *n = tree_first(&table->txns); n != NULL; n = tree_next(n))
 		free_txn(n->value);
-	tree_release(&j->txns);
-	tree_release(&j->gids);
-	tree_release(&j->participants);
+	tree_release(&table->txns);
+	tree_release(&table->gids);
+	tree_release(&table->participants);
 }
 
 static struct txn_entry *value_of(const struct tree_node *node)
@@ -53,9 +55,9 @@ static struct txn_entry *value_of(const struct tree_node *node)
 	return node == NULL ? NULL : node->value;
 }
 
-struct txn_entry *txn_table_first(const struct txn_table *j)
+struct txn_entry *txn_table_first(const struct txn_table *table)
 {
-	return value_of(tree_first(&j->txns));
+	return value_of(tree_first(&table->txns));
 }
 
 struct txn_entry *txn_table_next(const struct txn_entry *t)
@@ -63,29 +65,29 @@ struct txn_entry *txn_table_next(const struct txn_entry *t)
 	return value_of(tree_next(t->node));
 }
 
-struct txn_entry *txn_table_find(const struct txn_table *j, uint64_t number)
+struct txn_entry *txn_table_find(const struct txn_table *table, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];
 
-	return value_of(tree_find(&j->txns, number_key(number, key)));
+	return value_of(tree_find(&table->txns, number_key(number, key)));
 }
 
-struct txn_entry *txn_table_find_gid(const struct txn_table *j, struct span gid)
+struct txn_entry *txn_table_find_gid(const struct txn_table *table, struct span gid)
 {
-	return value_of(tree_find(&j->gids, gid));
+	return value_of(tree_find(&table->gids, gid));
 }
 
-struct txn_entry *txn_table_find_branch(const struct txn_table *j, const struct branch_id *id)
+struct txn_entry *txn_table_find_branch(const struct txn_table *table, const struct branch_id *id)
 {
-	struct txn_entry *t = txn_table_find_gid(j, id->gid);
+	struct txn_entry *t = txn_table_find_gid(table, id->gid);
 
 	return t != NULL && txn_description_has_branch(&t->description, id) ? t : NULL;
 }
 
-static struct txn_entry *add(struct txn_table *j, uint64_t number)
+static struct txn_entry *add(struct txn_table *table, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];
-	struct tree_node *node = tree_add(&j->txns, number_key(number, key));
+	struct tree_node *node = tree_add(&table->txns, number_key(number, key));
 	struct txn_entry *t = node->value;
 
 	if (t == NULL) {
@@ -116,14 +118,14 @@ uint64_t txn_entry_rank(const struct txn_entry *t)
 	return t->description.is_retryable ? TXN_RANK_FINAL - 1 : TXN_RANK_FINAL;
 }
 
-void txn_table_remove(struct txn_table *j, struct txn_entry *t)
+void txn_table_remove(struct txn_table *table, struct txn_entry *t)
 {
-	struct tree_node *name = tree_find(&j->gids, t->description.gid);
+	struct tree_node *name = tree_find(&table->gids, t->description.gid);
 	uint8_t key[KEY_BYTES];
 
 	if (name != NULL && name->value == t)
-		tree_remove(&j->gids, name);
-	tree_remove(&j->txns, tree_find(&j->txns, number_key(t->number, key)));
+		tree_remove(&table->gids, name);
+	tree_remove(&table->txns, tree_find(&table->txns, number_key(t->number, key)));
 	free_txn(t);
 }
 
@@ -131,9 +133,9 @@ void txn_table_remove(struct txn_table *j, struct txn_entry *t)
  * Give a name to the attempt with the highest number. The order of the records does not decide,
  * because a compaction can copy an earlier attempt behind the records of a later one.
  */
-static void claim_name(struct txn_table *j, struct txn_entry *t)
+static void claim_name(struct txn_table *table, struct txn_entry *t)
 {
-	struct tree_node *name = tree_add(&j->gids, t->description.gid);
+	struct tree_node *name = tree_add(&table->gids, t->description.gid);
 	const struct txn_entry *owner = name->value;
 
 	if (owner == NULL || owner->number < t->number)
@@ -141,7 +143,7 @@ static void claim_name(struct txn_table *j, struct txn_entry *t)
 }
 
 /* Adopt the latest valid description, because later records contain more evidence. */
-static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes)
+static bool describe(struct txn_table *table, struct txn_entry *t, struct span bytes)
 {
 	struct txn_description d;
 	char *body;
@@ -158,7 +160,7 @@ static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes
 	t->bytes = span_of(body, bytes.len);
 	txn_description_copy(&t->description, &d);
 	if (t->is_damaged)
-		claim_name(j, t);
+		claim_name(table, t);
 	t->is_damaged = false;
 	return true;
 }
@@ -256,26 +258,26 @@ static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
 }
 
 /* If this record is lost, the participant is simply logged again on its next use. */
-static bool add_participant(struct txn_table *j, struct span body)
+static bool add_participant(struct txn_table *table, struct span body)
 {
 	struct tree_node *node;
 
 	if (body.len < 2 || body.len > TXN_PLAN_ADDRESS_BYTES + 1)
 		return false;
-	node = tree_find(&j->participants, span_from(body, 1));
+	node = tree_find(&table->participants, span_from(body, 1));
 	if (body.data[0] == 0) {
 		if (node != NULL)
-			tree_remove(&j->participants, node);
+			tree_remove(&table->participants, node);
 		return true;
 	}
-	tree_add(&j->participants, span_from(body, 1))->value =
+	tree_add(&table->participants, span_from(body, 1))->value =
 		(void *)(uintptr_t)(uint8_t)body.data[0];
 	return true;
 }
 
-unsigned txn_table_capabilities(const struct txn_table *j, struct span address)
+unsigned txn_table_capabilities(const struct txn_table *table, struct span address)
 {
-	const struct tree_node *node = tree_find(&j->participants, address);
+	const struct tree_node *node = tree_find(&table->participants, address);
 
 	return node == NULL ? 0 : (unsigned)(uintptr_t)node->value;
 }
@@ -287,7 +289,7 @@ void txn_log_write_lost(struct wire_writer *w, const struct txn_entry *t)
 }
 
 /* This is one record, because recovery would take a lone commit record for an unfinished commit. */
-static bool apply_lost(struct txn_table *j, const struct txn_log_record *r)
+static bool apply_lost(struct txn_table *table, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
 	struct span description = wire_bytes(&w, TXN_DESCRIPTION_BYTES);
@@ -299,32 +301,32 @@ static bool apply_lost(struct txn_table *j, const struct txn_log_record *r)
 		return false;
 	mixed.body =
 		span_from(r->body, (size_t)(description.data - r->body.data) + description.len);
-	t = add(j, r->number);
-	(void)describe(j, t, description); /* it is valid */
+	t = add(table, r->number);
+	(void)describe(table, t, description); /* it is valid */
 	return advance(t, TXN_RECORD_COMMIT, 0) && end(t, &mixed);
 }
 
-bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
+bool txn_table_apply(struct txn_table *table, const struct txn_log_record *r)
 {
 	bool is_agent = r->kind >= TXN_LOG_AGENT && r->kind < TXN_LOG_AGENT + TXN_BRANCHES_MAX;
 	struct txn_entry *t;
 	bool is_good;
 
 	if (r->kind == TXN_LOG_PARTICIPANT)
-		return add_participant(j, r->body);
+		return add_participant(table, r->body);
 	if (r->kind == TXN_LOG_LOST)
-		return apply_lost(j, r);
+		return apply_lost(table, r);
 	if (r->kind == TXN_LOG_TIMELINE)
 		return true;
 	if (is_agent || r->kind == TXN_RECORD_BEGIN || r->kind == TXN_RECORD_COMMIT ||
 	    r->kind == TXN_RECORD_ABORT) {
-		t = add(j, r->number);
-		is_good = describe(j, t, r->body);
+		t = add(table, r->number);
+		is_good = describe(table, t, r->body);
 		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
 			       is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0) &&
 		       is_good;
 	}
-	t = txn_table_find(j, r->number);
+	t = txn_table_find(table, r->number);
 	return t == NULL || update(t, r);
 }
 
@@ -345,13 +347,13 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 	return true;
 }
 
-void txn_table_copy_participants(const struct txn_table *j, txn_table_copy_fn *copy, void *arg)
+void txn_table_copy_participants(const struct txn_table *table, txn_table_copy_fn *copy, void *arg)
 {
-	for (struct tree_node *n = tree_first(&j->participants); n != NULL; n = tree_next(n)) {
+	for (struct tree_node *n = tree_first(&table->participants); n != NULL; n = tree_next(n)) {
 		struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
 		struct txn_log_record r = { .kind = TXN_LOG_PARTICIPANT };
 
-		buf_add_char(&body, (char)txn_table_capabilities(j, tree_key(n)));
+		buf_add_char(&body, (char)txn_table_capabilities(table, tree_key(n)));
 		buf_add(&body, tree_key(n));
 		r.body = buf_span(&body);
 		copy(arg, &r);

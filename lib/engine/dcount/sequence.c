@@ -35,17 +35,17 @@ struct state {
 };
 
 /* Reserve size numbers. The counter holds the last number reserved by any caller. */
-static enum exit_code reserve_block(const struct sequence_options *c, const char *name,
+static enum exit_code reserve_block(const struct sequence_options *options, const char *name,
 				    uint64_t size, struct state *out)
 {
 	struct counter_rule rule = { .is_sum = true,
 				     .is_sequence = true,
 				     .amount = (int64_t)size,
-				     .call = c->call,
-				     .kept_s = c->kept_s };
+				     .call = options->call,
+				     .kept_s = options->kept_s };
 	struct counter_change change = { 0 };
 	struct store *s = NULL;
-	enum exit_code code = counter_open_store(c->store, name, &s);
+	enum exit_code code = counter_open_store(options->store, name, &s);
 
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
@@ -135,21 +135,23 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 	return EXIT_MALFORMED;
 }
 
-static enum exit_code next_of_file(const struct sequence_options *c, const char *name, int64_t *out)
+static enum exit_code next_of_file(const struct sequence_options *options, const char *name,
+				   int64_t *out)
 {
-	int fd = announced_lock_path(c->file, O_RDWR | O_CREAT, 0666), r;
+	int fd = announced_lock_path(options->file, O_RDWR | O_CREAT, 0666), r;
 	struct state state = { .next = 1 };
 	struct buf file = BUF_INIT(FILE_BYTES);
 	enum exit_code code;
 	int64_t size;
 
 	if (fd < 0)
-		return report_file(c->file, fd);
+		return report_file(options->file, fd);
 	size = fd_read_full(fd, buf_room(&file, FILE_BYTES), FILE_BYTES);
 	buf_commit(&file, size < 0 ? 0 : (size_t)size);
-	code = size < 0 ? report_file(c->file, (int)size) : load(c->file, &file, name, &state);
+	code = size < 0 ? report_file(options->file, (int)size)
+			: load(options->file, &file, name, &state);
 	if (code == EXIT_YES && state.next > state.last)
-		code = reserve_block(c, name, c->block, &state);
+		code = reserve_block(options, name, options->block, &state);
 	if (code == EXIT_YES) {
 		*out = state.next;
 		if (state.next < INT64_MAX)
@@ -158,21 +160,21 @@ static enum exit_code next_of_file(const struct sequence_options *c, const char 
 			state.last--; /* this also leaves the block empty */
 		r = save(fd, &file, &state, name);
 		if (r < 0)
-			code = report_file(c->file, r);
+			code = report_file(options->file, r);
 	}
 	fd_release(fd); /* already synced, or an error was reported */
 	buf_release(&file);
 	return code;
 }
 
-enum exit_code sequence_next(const struct sequence_options *c, const char *name, int64_t *out)
+enum exit_code sequence_next(const struct sequence_options *options, const char *name, int64_t *out)
 {
 	struct state state = { 0 };
 	enum exit_code code;
 
-	if (c->file != NULL)
-		return next_of_file(c, name, out);
-	code = reserve_block(c, name, 1, &state);
+	if (options->file != NULL)
+		return next_of_file(options, name, out);
+	code = reserve_block(options, name, 1, &state);
 	if (code == EXIT_YES)
 		*out = state.next;
 	return code;

@@ -52,10 +52,11 @@ uint64_t *pairs_placement_sums(const struct ring_spec *spec)
 			sums[i] = xxh64(span_str(n->zone), sums[i]);
 	}
 	for (uint32_t i = 0; i < spec->entry_count; i++) {
-		const struct ring_node *e = &spec->entries[i];
+		const struct ring_node *node = &spec->entries[i];
 
-		if (e->address != spec->nodes[e->node].address) /* not the first line */
-			sums[e->node] += xxh64(span_str(e->label), e->has_own_id ? e->id : 0);
+		if (node->address != spec->nodes[node->node].address) /* not the first line */
+			sums[node->node] +=
+				xxh64(span_str(node->label), node->has_own_id ? node->id : 0);
 	}
 	for (size_t i = 0; i < spec->token_count; i++)
 		sums[spec->tokens[i].node] += splitmix_of(spec->tokens[i].at + 1);

@@ -20,12 +20,12 @@ struct http_exchange {
 };
 
 /* Deliver or collect a piece of the response body. Return false to abort the request. */
-static inline bool http_exchange_add(struct http_exchange *x, struct span piece)
+static inline bool http_exchange_add(struct http_exchange *exchange, struct span piece)
 {
-	if (x->call.on_body != NULL)
-		return x->call.on_body(x->call.arg, piece);
-	buf_add(&x->body, piece);
-	return buf_error(&x->body) == 0;
+	if (exchange->call.on_body != NULL)
+		return exchange->call.on_body(exchange->call.arg, piece);
+	buf_add(&exchange->body, piece);
+	return buf_error(&exchange->body) == 0;
 }
 
 #endif

@@ -38,15 +38,15 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
  * Free the client, and cancel its requests without callbacks. Do not call it from on_done or
  * on_body. Accepts NULL.
  */
-void http_loop_free(struct http_loop *c);
+void http_loop_free(struct http_loop *http);
 
 /* Start a request, as http_client_start does. call->service is required. */
-struct http_exchange *http_loop_start(struct http_loop *c, const struct http_call *call);
+struct http_exchange *http_loop_start(struct http_loop *http, const struct http_call *call);
 
 /* Cancel a request without calling on_done. Do not call it from on_body. */
-void http_loop_cancel(struct http_loop *c, struct http_exchange *x);
+void http_loop_cancel(struct http_loop *http, struct http_exchange *exchange);
 
 /* End a request now as timed out. This calls on_done. */
-void http_loop_expire(struct http_loop *c, struct http_exchange *x);
+void http_loop_expire(struct http_loop *http, struct http_exchange *exchange);
 
 #endif

@@ -47,17 +47,17 @@ static long on_io(BIO *bio, int operation, const char *bytes, size_t size, int u
 static void on_progress(const SSL *ssl, int where, int value)
 {
 	const struct tls_library *lib = tls_library_load(NULL);
-	struct tls_external *x = lib->SSL_CTX_get_ex_data(lib->SSL_get_SSL_CTX(ssl), 0);
+	struct tls_external *tls = lib->SSL_CTX_get_ex_data(lib->SSL_get_SSL_CTX(ssl), 0);
 	struct tls_binding binding = { .lib = lib, .ssl = (SSL *)(uintptr_t)ssl };
 	unsigned long error = 0;
 
-	if (x == NULL || x->error != 0)
+	if (tls == NULL || tls->error != 0)
 		return;
 	if (where == SSL_CB_HANDSHAKE_DONE) {
-		x->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
-		x->overdue_expiry_s =
+		tls->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
+		tls->overdue_expiry_s =
 			tls_certificates_overdue_expiry_s(lib->SSL_get0_verified_chain(ssl));
-		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)x->context);
+		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)tls->context);
 		lib->BIO_set_callback_ex(lib->SSL_get_wbio(ssl), on_io);
 	}
 	/* libssl reports an alert before it queues the corresponding error. */
@@ -66,8 +66,8 @@ static void on_progress(const SSL *ssl, int where, int value)
 	else if (where == SSL_CB_CONNECT_EXIT && value <= 0)
 		error = lib->ERR_peek_last_error();
 	if (ERR_GET_LIB(error) == ERR_LIB_SSL)
-		x->error = tls_failure_explain(&binding, error, x->failure);
-	x->is_self_signed =
+		tls->error = tls_failure_explain(&binding, error, tls->failure);
+	tls->is_self_signed =
 		lib->SSL_get_verify_result(ssl) == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 }
 
@@ -75,49 +75,49 @@ int tls_external_open(struct tls_external **out, const struct tls_credentials *c
 		      void *context, struct err *err)
 {
 	const struct tls_library *lib = tls_library_load(NULL);
-	struct tls_external *x;
+	struct tls_external *tls;
 
 	if (!tls_binding_share(credentials, context))
 		return err_set(err, -EINVAL, "libssl cannot use the certificates");
-	x = mem_zalloc(1, sizeof(*x));
-	x->context = context;
+	tls = mem_zalloc(1, sizeof(*tls));
+	tls->context = context;
 	(void)lib->SSL_CTX_up_ref(context); /* these fail only if out of memory */
-	(void)lib->SSL_CTX_set_ex_data(context, 0, x);
+	(void)lib->SSL_CTX_set_ex_data(context, 0, tls);
 	lib->SSL_CTX_set_info_callback(context, on_progress);
-	*out = x;
+	*out = tls;
 	return 0;
 }
 
-void tls_external_free(struct tls_external *x)
+void tls_external_free(struct tls_external *tls)
 {
 	const struct tls_library *lib;
 
-	if (x == NULL)
+	if (tls == NULL)
 		return;
 	lib = tls_library_load(NULL);
-	(void)lib->SSL_CTX_set_ex_data(x->context, 0, NULL); /* the slot exists */
-	lib->SSL_CTX_free(x->context);
-	mem_free(x);
+	(void)lib->SSL_CTX_set_ex_data(tls->context, 0, NULL); /* the slot exists */
+	lib->SSL_CTX_free(tls->context);
+	mem_free(tls);
 }
 
-int tls_external_error(const struct tls_external *x, const char **text_out)
+int tls_external_error(const struct tls_external *tls, const char **text_out)
 {
-	if (x->error != 0)
-		*text_out = x->failure;
-	return x->error;
+	if (tls->error != 0)
+		*text_out = tls->failure;
+	return tls->error;
 }
 
-bool tls_external_is_self_signed(const struct tls_external *x)
+bool tls_external_is_self_signed(const struct tls_external *tls)
 {
-	return x != NULL && x->is_self_signed;
+	return tls != NULL && tls->is_self_signed;
 }
 
-uint64_t tls_external_expiry_s(const struct tls_external *x)
+uint64_t tls_external_expiry_s(const struct tls_external *tls)
 {
-	return x == NULL ? 0 : x->expiry_s;
+	return tls == NULL ? 0 : tls->expiry_s;
 }
 
-uint64_t tls_external_overdue_expiry_s(const struct tls_external *x)
+uint64_t tls_external_overdue_expiry_s(const struct tls_external *tls)
 {
-	return x == NULL ? 0 : x->overdue_expiry_s;
+	return tls == NULL ? 0 : tls->overdue_expiry_s;
 }

@@ -20,25 +20,25 @@ int tls_external_open(struct tls_external **out, const struct tls_credentials *c
 		      void *context, struct err *err) __attribute__((warn_unused_result));
 
 /* Stop observing the connection, which may stay open. Accepts NULL. */
-void tls_external_free(struct tls_external *x);
+void tls_external_free(struct tls_external *tls);
 
 /*
  * Return 0 if TLS has not failed. Otherwise return -EKEYREJECTED or -EPROTO, and set *text_out to
- * the reason, which is valid as long as x.
+ * the reason, which is valid as long as tls.
  */
-int tls_external_error(const struct tls_external *x, const char **text_out);
+int tls_external_error(const struct tls_external *tls, const char **text_out);
 
-/* Return whether the server's certificate was refused as self-signed. x may be NULL. */
-bool tls_external_is_self_signed(const struct tls_external *x);
+/* Return whether the server's certificate was refused as self-signed. tls may be NULL. */
+bool tls_external_is_self_signed(const struct tls_external *tls);
 
 /*
  * Return the Unix time at which the first certificate of the server's verified chain expires, or 0
- * if x is NULL or the handshake is incomplete.
+ * if tls is NULL or the handshake is incomplete.
  */
-uint64_t tls_external_expiry_s(const struct tls_external *x);
+uint64_t tls_external_expiry_s(const struct tls_external *tls);
 
 /* Likewise, but consider only the certificates that are overdue for renewal. */
-uint64_t tls_external_overdue_expiry_s(const struct tls_external *x);
+uint64_t tls_external_overdue_expiry_s(const struct tls_external *tls);
 
 /* The reason to report if the other library finds that the host name does not match. */
 #define TLS_EXTERNAL_WRONG_NAME "the server's certificate is issued for another name"

@@ -17,44 +17,45 @@
  * Only slots accepted under the leader's ballot count; a slot from an older ballot may hold a
  * different value.
  */
-static void learn(struct paxos *r, uint64_t chosen)
+static void learn(struct paxos *paxos, uint64_t chosen)
 {
-	assert(r->role == PAXOS_FOLLOWER);
-	paxos_extend(r);
-	if (chosen > r->accepted)
-		chosen = r->accepted;
-	if (chosen > r->chosen)
-		paxos_choose(r, chosen);
-	assert(r->chosen <= r->accepted);
+	assert(paxos->role == PAXOS_FOLLOWER);
+	paxos_extend(paxos);
+	if (chosen > paxos->accepted)
+		chosen = paxos->accepted;
+	if (chosen > paxos->chosen)
+		paxos_choose(paxos, chosen);
+	assert(paxos->chosen <= paxos->accepted);
 }
 
-static void accept_entry(struct paxos *r, const struct core_entry *entry)
+static void accept_entry(struct paxos *paxos, const struct core_entry *entry)
 {
-	const struct paxos_slot *slot = paxos_slot(r, entry->index);
+	const struct paxos_slot *slot = paxos_slot(paxos, entry->index);
 
-	assert(entry->epoch == r->promised);
+	assert(entry->epoch == paxos->promised);
 	assert(entry->blob != NULL);
-	if (entry->index <= r->chosen)
+	if (entry->index <= paxos->chosen)
 		return;
 	if (slot == NULL || slot->ballot != entry->epoch || slot->blob == NULL)
-		paxos_put(r, entry);
+		paxos_put(paxos, entry);
 }
 
-void paxos_on_accept(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m,
+void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct paxos_message *m,
 		     const struct core_entry *entries)
 {
 	uint64_t last = m->count == 0 ? 0 : m->first + m->count - 1;
 
 	assert(from->is_up);
-	assert(m->ballot == r->promised);
-	assert(r->role == PAXOS_FOLLOWER);
+	assert(m->ballot == paxos->promised);
+	assert(paxos->role == PAXOS_FOLLOWER);
 	from->number = m->number;
 	if (m->is_last || m->round != from->round)
 		from->owes_answer = true;
 	from->round = m->round;
-	if (r->snapshots.install_index == 0 && !r->is_stuck)
-		learn(r, m->chosen);
-	if (r->snapshots.install_index != 0 || r->is_stuck || last > r->chosen + r->reach) {
+	if (paxos->snapshots.install_index == 0 && !paxos->is_stuck)
+		learn(paxos, m->chosen);
+	if (paxos->snapshots.install_index != 0 || paxos->is_stuck ||
+	    last > paxos->chosen + paxos->reach) {
 		/* Report this in the response. The leader resends everything afterward. */
 		from->has_ignored = true;
 		from->owes_answer = from->owes_answer || m->count > 0;
@@ -63,8 +64,8 @@ void paxos_on_accept(struct paxos *r, struct paxos_peer *from, const struct paxo
 	if (m->count == 0)
 		return;
 	for (uint32_t i = 0; i < m->count; i++)
-		accept_entry(r, &entries[i]);
-	learn(r, m->chosen);
+		accept_entry(paxos, &entries[i]);
+	learn(paxos, m->chosen);
 	/* Only the latest run above a gap is reported. The rest follow once the gap is filled. */
 	if (!from->owes_accepted || from->last + 1 != m->first)
 		from->first = m->first;

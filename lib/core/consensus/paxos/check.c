@@ -8,86 +8,87 @@
 
 #include "base/banned.h"
 
-static void check_slots(const struct paxos *r)
+static void check_slots(const struct paxos *paxos)
 {
-	assert(r->applied <= r->chosen);
-	assert(r->commit_emitted <= r->chosen);
-	assert(r->saved <= r->chosen);
-	assert(r->snapshot_index <= r->chosen);
-	assert(r->floor <= r->chosen);
-	assert(r->disk_floor <= r->floor);
-	assert(r->chosen <= r->accepted);
-	assert(r->accepted <= r->last);
-	assert(r->last <= r->chosen + r->config.window);
-	assert(r->unsaved_first > r->unsaved_last || r->unsaved_last <= r->last);
+	assert(paxos->applied <= paxos->chosen);
+	assert(paxos->commit_emitted <= paxos->chosen);
+	assert(paxos->saved <= paxos->chosen);
+	assert(paxos->snapshot_index <= paxos->chosen);
+	assert(paxos->floor <= paxos->chosen);
+	assert(paxos->disk_floor <= paxos->floor);
+	assert(paxos->chosen <= paxos->accepted);
+	assert(paxos->accepted <= paxos->last);
+	assert(paxos->last <= paxos->chosen + paxos->config.window);
+	assert(paxos->unsaved_first > paxos->unsaved_last || paxos->unsaved_last <= paxos->last);
 }
 
-static void check_disk(const struct paxos *r)
+static void check_disk(const struct paxos *paxos)
 {
-	assert(r->state_seq <= r->seq);
-	assert(r->snapshots.install_index == 0 || r->snapshots.install_index >= r->chosen);
-	assert(r->snapshots.install_index == 0 || r->role != PAXOS_LEADER);
+	assert(paxos->state_seq <= paxos->seq);
+	assert(paxos->snapshots.install_index == 0 ||
+	       paxos->snapshots.install_index >= paxos->chosen);
+	assert(paxos->snapshots.install_index == 0 || paxos->role != PAXOS_LEADER);
 }
 
-static void check_members(const struct paxos *r)
+static void check_members(const struct paxos *paxos)
 {
-	uint32_t voters = paxos_count(r->voters);
+	uint32_t voters = paxos_count(paxos->voters);
 
-	assert(r->members.count > 0);
-	assert(r->members.count <= CORE_MEMBERS_MAX);
-	assert(r->peer_count <= PAXOS_PEERS_MAX);
-	assert(r->quorum_elect <= voters);
-	assert(r->quorum_commit <= voters);
+	assert(paxos->members.count > 0);
+	assert(paxos->members.count <= CORE_MEMBERS_MAX);
+	assert(paxos->peer_count <= PAXOS_PEERS_MAX);
+	assert(paxos->quorum_elect <= voters);
+	assert(paxos->quorum_commit <= voters);
 	/* The two quorums must intersect (flexible, 3). */
-	assert(r->quorum_elect + r->quorum_commit > voters);
+	assert(paxos->quorum_elect + paxos->quorum_commit > voters);
 }
 
-static void check_peer(const struct paxos *r, const struct paxos_peer *p)
+static void check_peer(const struct paxos *paxos, const struct paxos_peer *p)
 {
-	assert(p->id != r->config.self);
+	assert(p->id != paxos->config.self);
 	assert(p->answered <= p->sent);
-	if (r->role != PAXOS_LEADER)
+	if (paxos->role != PAXOS_LEADER)
 		return;
-	assert(p->fresh <= r->last + 1);
-	assert(p->round_acked <= r->reads.sent);
-	assert(!p->is_match_known || p->match <= r->last);
+	assert(p->fresh <= paxos->last + 1);
+	assert(p->round_acked <= paxos->reads.sent);
+	assert(!p->is_match_known || p->match <= paxos->last);
 	assert(!p->is_match_known || p->fresh != 0);
 }
 
-static void check_leader(const struct paxos *r)
+static void check_leader(const struct paxos *paxos)
 {
-	assert(r->leader == r->config.self);
-	assert(r->ballot == r->promised);
-	assert(paxos_count(r->promises & r->voters) >= r->quorum_elect);
-	assert(r->last <= r->chosen + r->reach);
-	assert(r->start <= r->last);
-	assert(r->durable <= r->last);
-	assert(r->reads.sent <= r->reads.wanted);
-	assert(r->reads.count <= r->config.pending_max);
+	assert(paxos->leader == paxos->config.self);
+	assert(paxos->ballot == paxos->promised);
+	assert(paxos_count(paxos->promises & paxos->voters) >= paxos->quorum_elect);
+	assert(paxos->last <= paxos->chosen + paxos->reach);
+	assert(paxos->start <= paxos->last);
+	assert(paxos->durable <= paxos->last);
+	assert(paxos->reads.sent <= paxos->reads.wanted);
+	assert(paxos->reads.count <= paxos->config.pending_max);
 }
 
-void paxos_check(const struct paxos *r)
+void paxos_check(const struct paxos *paxos)
 {
-	check_slots(r);
-	check_disk(r);
-	check_members(r);
-	for (uint32_t i = 0; i < r->peer_count; i++)
-		check_peer(r, &r->peers[i]);
-	switch (r->role) {
+	check_slots(paxos);
+	check_disk(paxos);
+	check_members(paxos);
+	for (uint32_t i = 0; i < paxos->peer_count; i++)
+		check_peer(paxos, &paxos->peers[i]);
+	switch (paxos->role) {
 	case PAXOS_FOLLOWER:
-		assert(r->leader != r->config.self);
-		assert(r->transfer_to == 0);
+		assert(paxos->leader != paxos->config.self);
+		assert(paxos->transfer_to == 0);
 		break;
 	case PAXOS_ASKING:
-		assert(r->leader == 0);
-		assert(r->ballot > r->promised);
+		assert(paxos->leader == 0);
+		assert(paxos->ballot > paxos->promised);
 		break;
 	case PAXOS_PREPARING:
-		assert(r->leader == 0);
-		assert(r->ballot == r->promised);
+		assert(paxos->leader == 0);
+		assert(paxos->ballot == paxos->promised);
 		break;
 	case PAXOS_LEADER:
-		check_leader(r);
+		check_leader(paxos);
 		break;
 	}
 }

@@ -13,30 +13,30 @@
 
 #include "base/banned.h"
 
-static struct paxos_message accept_of(const struct paxos *r, const struct paxos_peer *p)
+static struct paxos_message accept_of(const struct paxos *paxos, const struct paxos_peer *p)
 {
-	assert(r->role == PAXOS_LEADER);
+	assert(paxos->role == PAXOS_LEADER);
 	return (struct paxos_message){ .type = PAXOS_ACCEPT,
-				       .ballot = r->ballot,
-				       .chosen = r->chosen,
-				       .round = r->reads.sent,
+				       .ballot = paxos->ballot,
+				       .chosen = paxos->chosen,
+				       .round = paxos->reads.sent,
 				       .number = p->sent,
 				       .is_last = p->owes_beat };
 }
 
 /* Send one ACCEPT with up to count entries. Return the number sent. */
-static uint32_t send_accept(struct paxos *r, struct core_out *out, struct paxos_peer *p,
+static uint32_t send_accept(struct paxos *paxos, struct core_out *out, struct paxos_peer *p,
 			    const struct core_entry *entries, uint32_t count)
 {
-	struct paxos_message m = accept_of(r, p);
+	struct paxos_message m = accept_of(paxos, p);
 	uint64_t bytes;
 
 	assert(count > 0);
 	m.first = entries[0].index;
-	m.count = effects_batch(&r->config, entries, count, &bytes);
+	m.count = effects_batch(&paxos->config, entries, count, &bytes);
 	assert(m.count > 0);
-	m.number += core_progress_slots(&r->config, bytes);
-	if (!paxos_send(r, out, p, r->state_seq, m, entries))
+	m.number += core_progress_slots(&paxos->config, bytes);
+	if (!paxos_send(paxos, out, p, paxos->state_seq, m, entries))
 		return 0;
 	p->sent = m.number;
 	p->owes_beat = p->owes_chosen = false;
@@ -44,13 +44,13 @@ static uint32_t send_accept(struct paxos *r, struct core_out *out, struct paxos_
 	return m.count;
 }
 
-void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
+void paxos_emit_far(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
-	bool is_on_disk = p->old.next > r->disk_floor && !p->needs_snapshot;
+	bool is_on_disk = p->old.next > paxos->disk_floor && !p->needs_snapshot;
 
 	assert(!p->is_snapshot_out);
 	assert(p->is_up);
-	if (!is_on_disk && r->snapshot_index < p->old.next) {
+	if (!is_on_disk && paxos->snapshot_index < p->old.next) {
 		out->wants_snapshot = true;
 		return;
 	}
@@ -62,44 +62,44 @@ void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 	p->needs_snapshot = false;
 }
 
-void paxos_emit_loaded(struct paxos *r, struct core_out *out)
+void paxos_emit_loaded(struct paxos *paxos, struct core_out *out)
 {
-	struct paxos_peer *p = paxos_peer(r, r->loaded_for);
-	const struct core_entry *entries = r->loaded;
+	struct paxos_peer *p = paxos_peer(paxos, paxos->loaded_for);
+	const struct core_entry *entries = paxos->loaded;
 	uint32_t count = 0;
 
-	assert(r->loaded_for != 0);
-	assert(r->loaded_count <= CORE_BATCH_ENTRIES_MAX);
-	r->loaded_for = 0;
-	if (p == NULL || r->role != PAXOS_LEADER || !p->is_load_out)
+	assert(paxos->loaded_for != 0);
+	assert(paxos->loaded_count <= CORE_BATCH_ENTRIES_MAX);
+	paxos->loaded_for = 0;
+	if (p == NULL || paxos->role != PAXOS_LEADER || !p->is_load_out)
 		return;
 	p->is_load_out = false;
-	while (count < r->loaded_count && entries[count].blob != NULL)
+	while (count < paxos->loaded_count && entries[count].blob != NULL)
 		count++;
 	if (count == 0)
 		p->needs_snapshot = true;
 	else if (p->is_up && p->is_match_known && entries[0].index == p->old.next)
-		p->old.next += send_accept(r, out, p, entries, count);
+		p->old.next += send_accept(paxos, out, p, entries, count);
 }
 
 /*
  * Send one ACCEPT with the ring's slots from *next up to at most last, and advance *next. Return
  * false if out is full.
  */
-static bool send_slots(struct paxos *r, struct core_out *out, struct paxos_peer *p, uint64_t *next,
-		       uint64_t last)
+static bool send_slots(struct paxos *paxos, struct core_out *out, struct paxos_peer *p,
+		       uint64_t *next, uint64_t last)
 {
 	const struct core_entry *entries;
 	uint32_t count = 0, sent;
 
 	assert(*next <= last);
 	while (count < CORE_BATCH_ENTRIES_MAX && *next + count <= last &&
-	       paxos_slot(r, *next + count) != NULL)
+	       paxos_slot(paxos, *next + count) != NULL)
 		count++;
-	entries = paxos_copy(r, out, *next, count);
+	entries = paxos_copy(paxos, out, *next, count);
 	if (entries == NULL)
 		return false;
-	sent = send_accept(r, out, p, entries, count);
+	sent = send_accept(paxos, out, p, entries, count);
 	out->entries_used -= count - sent;
 	*next += sent;
 	return sent > 0;
@@ -110,42 +110,42 @@ static bool send_slots(struct paxos *r, struct core_out *out, struct paxos_peer 
  * most half of the in-flight limit. The member accepts only slots within reach of its chosen
  * prefix, and `last` is a conservative estimate of that bound.
  */
-static void emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer *p)
+static void emit_lanes(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
-	uint64_t last = (p->match < r->chosen ? p->match : r->chosen) + r->reach;
+	uint64_t last = (p->match < paxos->chosen ? p->match : paxos->chosen) + paxos->reach;
 
 	assert(p->answered <= p->sent);
-	if (last > r->last)
-		last = r->last;
-	while (p->sent - p->answered < r->config.inflight_max) {
+	if (last > paxos->last)
+		last = paxos->last;
+	while (p->sent - p->answered < paxos->config.inflight_max) {
 		bool is_fresh = p->fresh != 0 && p->fresh <= last;
 		uint64_t *next = is_fresh ? &p->fresh : &p->old.next;
 
-		if (!is_fresh && (p->sent - p->answered > r->config.inflight_max / 2 ||
+		if (!is_fresh && (p->sent - p->answered > paxos->config.inflight_max / 2 ||
 				  !p->is_match_known || p->old.next >= p->old.end ||
 				  p->old.next > last || p->is_load_out || p->is_snapshot_out))
 			return;
-		if (paxos_slot(r, *next) != NULL) {
-			if (!send_slots(r, out, p, next, is_fresh ? last : p->old.end - 1))
+		if (paxos_slot(paxos, *next) != NULL) {
+			if (!send_slots(paxos, out, p, next, is_fresh ? last : p->old.end - 1))
 				return;
 		} else if (is_fresh) {
 			/* The next slot has left the ring. Move everything to the old lane. */
 			if (p->old.next >= p->old.end)
 				p->old.next = p->fresh;
-			p->old.end = p->fresh = r->last + 1;
+			p->old.end = p->fresh = paxos->last + 1;
 		} else {
-			paxos_emit_far(r, out, p);
+			paxos_emit_far(paxos, out, p);
 			return;
 		}
 	}
 }
 
-void paxos_emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer *p)
+void paxos_emit_lanes(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
 	assert(p->is_up);
-	assert(r->role == PAXOS_LEADER);
-	emit_lanes(r, out, p);
+	assert(paxos->role == PAXOS_LEADER);
+	emit_lanes(paxos, out, p);
 	if ((p->owes_beat || p->owes_chosen) &&
-	    paxos_send(r, out, p, r->state_seq, accept_of(r, p), NULL))
+	    paxos_send(paxos, out, p, paxos->state_seq, accept_of(paxos, p), NULL))
 		p->owes_beat = p->owes_chosen = false;
 }

@@ -56,100 +56,102 @@ bool paxos_quorums_are_valid(const struct core_config *config, const struct core
 	       q.elect + q.commit > q.voters && has_unique_tags(members, members);
 }
 
-bool paxos_may_follow(const struct paxos *r, const struct core_members *next)
+bool paxos_may_follow(const struct paxos *paxos, const struct core_members *next)
 {
-	struct quorums old = quorums_of(&r->config, &r->members);
-	struct quorums new = quorums_of(&r->config, next);
+	struct quorums old = quorums_of(&paxos->config, &paxos->members);
+	struct quorums new = quorums_of(&paxos->config, next);
 	uint32_t both = new.voters;
 
 	assert(next->count > 0);
-	assert(r->role == PAXOS_LEADER);
-	for (uint32_t i = 0; i < r->members.count; i++)
-		both += r->members.all[i].role == CORE_VOTER &&
-			core_role_of(next, r->members.all[i].id) != CORE_VOTER;
-	return paxos_quorums_are_valid(&r->config, next) && has_unique_tags(&r->members, next) &&
+	assert(paxos->role == PAXOS_LEADER);
+	for (uint32_t i = 0; i < paxos->members.count; i++)
+		both += paxos->members.all[i].role == CORE_VOTER &&
+			core_role_of(next, paxos->members.all[i].id) != CORE_VOTER;
+	return paxos_quorums_are_valid(&paxos->config, next) &&
+	       has_unique_tags(&paxos->members, next) &&
 	       old.elect + new.commit > both &&new.elect + old.commit > both;
 }
 
-struct paxos_peer *paxos_peer(struct paxos *r, uint64_t id)
+struct paxos_peer *paxos_peer(struct paxos *paxos, uint64_t id)
 {
-	assert(r->peer_count <= PAXOS_PEERS_MAX);
-	for (uint32_t i = 0; i < r->peer_count; i++)
-		if (r->peers[i].id == id)
-			return &r->peers[i];
+	assert(paxos->peer_count <= PAXOS_PEERS_MAX);
+	for (uint32_t i = 0; i < paxos->peer_count; i++)
+		if (paxos->peers[i].id == id)
+			return &paxos->peers[i];
 	return NULL;
 }
 
-uint32_t paxos_bit(const struct paxos *r, const struct paxos_peer *peer)
+uint32_t paxos_bit(const struct paxos *paxos, const struct paxos_peer *peer)
 {
-	assert(peer < r->peers + PAXOS_PEERS_MAX);
-	assert(peer >= r->peers);
-	return 1u << (peer - r->peers);
+	assert(peer < paxos->peers + PAXOS_PEERS_MAX);
+	assert(peer >= paxos->peers);
+	return 1u << (peer - paxos->peers);
 }
 
 /* Clear a peer's table entry, so that its acks and promise do not count for the next occupant. */
-static void forget(struct paxos *r, struct paxos_peer *peer)
+static void forget(struct paxos *paxos, struct paxos_peer *peer)
 {
-	uint32_t bit = paxos_bit(r, peer);
+	uint32_t bit = paxos_bit(paxos, peer);
 
 	assert(peer->role == (enum core_role)0);
 	assert(!peer->is_up);
-	for (uint32_t i = 0; i < r->config.window; i++)
-		r->ring[i].acks &= ~bit;
-	r->promises &= ~bit;
+	for (uint32_t i = 0; i < paxos->config.window; i++)
+		paxos->ring[i].acks &= ~bit;
+	paxos->promises &= ~bit;
 	memset(peer, 0, sizeof(*peer));
 }
 
-struct paxos_peer *paxos_peer_make(struct paxos *r, uint64_t id)
+struct paxos_peer *paxos_peer_make(struct paxos *paxos, uint64_t id)
 {
-	struct paxos_peer *peer = paxos_peer(r, id);
+	struct paxos_peer *peer = paxos_peer(paxos, id);
 
 	assert(id != 0);
-	assert(id != r->config.self);
+	assert(id != paxos->config.self);
 	for (uint32_t i = 0; peer == NULL && i < PAXOS_PEERS_MAX; i++) {
-		struct paxos_peer *p = &r->peers[i];
+		struct paxos_peer *p = &paxos->peers[i];
 
 		/* Reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && p->role == (enum core_role)0)) {
 			if (p->id != 0)
-				forget(r, p);
+				forget(paxos, p);
 			p->id = id;
 			peer = p;
-			if (i >= r->peer_count)
-				r->peer_count = i + 1;
+			if (i >= paxos->peer_count)
+				paxos->peer_count = i + 1;
 		}
 	}
 	return peer;
 }
 
-void paxos_set_members(struct paxos *r, const struct core_members *members)
+void paxos_set_members(struct paxos *paxos, const struct core_members *members)
 {
-	struct quorums q = quorums_of(&r->config, members);
+	struct quorums q = quorums_of(&paxos->config, members);
 
 	assert(members->count > 0);
-	r->members = *members;
-	r->quorum_elect = q.elect;
-	r->quorum_commit = q.commit;
-	r->voters = core_role_of(members, r->config.self) == CORE_VOTER ? PAXOS_SELF_BIT : 0;
-	for (uint32_t i = 0; i < r->peer_count; i++)
-		if (core_role_of(members, r->peers[i].id) == (enum core_role)0)
-			r->peers[i].role = (enum core_role)0;
+	paxos->members = *members;
+	paxos->quorum_elect = q.elect;
+	paxos->quorum_commit = q.commit;
+	paxos->voters =
+		core_role_of(members, paxos->config.self) == CORE_VOTER ? PAXOS_SELF_BIT : 0;
+	for (uint32_t i = 0; i < paxos->peer_count; i++)
+		if (core_role_of(members, paxos->peers[i].id) == (enum core_role)0)
+			paxos->peers[i].role = (enum core_role)0;
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct core_member *member = &members->all[i];
 		struct paxos_peer *peer;
 
-		if (member->id == r->config.self)
+		if (member->id == paxos->config.self)
 			continue;
-		peer = paxos_peer_make(r, member->id);
+		peer = paxos_peer_make(paxos, member->id);
 		assert(peer != NULL);
 		if (member->role == CORE_VOTER) {
-			r->voters |= paxos_bit(r, peer);
+			paxos->voters |= paxos_bit(paxos, peer);
 			/* A candidate must also request a promise from a new voter. */
 			peer->owes_request = peer->owes_request || peer->role != CORE_VOTER;
 		}
 		peer->role = member->role;
 	}
-	assert(paxos_count(r->voters) == q.voters);
+	assert(paxos_count(paxos->voters) == q.voters);
 }
 
 /* Population count from Hacker's Delight, 5-1. */

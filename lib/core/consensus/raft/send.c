@@ -154,35 +154,35 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 
 static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
-	struct core_progress *g = &p->progress;
+	struct core_progress *progress = &p->progress;
 
 	assert(r->role == RAFT_LEADER);
 	assert(raft_is_member(r, p->id));
-	while (core_progress_may_send(g) &&
-	       (g->next <= r->log.last || g->state == CORE_PROGRESS_PROBE)) {
+	while (core_progress_may_send(progress) &&
+	       (progress->next <= r->log.last || progress->state == CORE_PROGRESS_PROBE)) {
 		uint64_t before_epoch;
 		uint32_t count;
 
-		if (g->wants_snapshot && g->next > r->snapshot_index) {
+		if (progress->wants_snapshot && progress->next > r->snapshot_index) {
 			out->wants_snapshot = true;
-			core_progress_wait(g);
+			core_progress_wait(progress);
 			return;
 		}
-		if (g->wants_snapshot || g->next <= r->log.base_index) {
+		if (progress->wants_snapshot || progress->next <= r->log.base_index) {
 			if (effects_send_snapshot(out, p->id, p->session))
-				core_progress_snapshot(g);
+				core_progress_snapshot(progress);
 			return;
 		}
-		if (!log_epoch(&r->log, g->next - 1, &before_epoch) ||
-		    (g->next < r->log.first && g->next <= r->log.last)) {
+		if (!log_epoch(&r->log, progress->next - 1, &before_epoch) ||
+		    (progress->next < r->log.first && progress->next <= r->log.last)) {
 			emit_load(r, out, p);
 			return;
 		}
-		count = log_batch(&r->log, g->next);
+		count = log_batch(&r->log, progress->next);
 		if (!effects_fit(out, count))
 			return;
-		if (!send_append(r, out, p, effects_copy(out, &r->log, g->next, count), count,
-				 before_epoch))
+		if (!send_append(r, out, p, effects_copy(out, &r->log, progress->next, count),
+				 count, before_epoch))
 			return;
 	}
 }

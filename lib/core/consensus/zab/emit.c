@@ -185,23 +185,23 @@ static void use_loaded(struct zab *z, struct core_out *out)
 
 static void emit_stream(struct zab *z, struct core_out *out, struct zab_peer *p)
 {
-	struct core_progress *g = &p->progress;
+	struct core_progress *progress = &p->progress;
 
-	assert(g->state == CORE_PROGRESS_REPLICATE);
-	assert(g->match < g->next);
-	while (g->next <= z->log.last && core_progress_may_send(g)) {
+	assert(progress->state == CORE_PROGRESS_REPLICATE);
+	assert(progress->match < progress->next);
+	while (progress->next <= z->log.last && core_progress_may_send(progress)) {
 		const struct core_entry *entries;
-		uint32_t count = log_batch(&z->log, g->next);
+		uint32_t count = log_batch(&z->log, progress->next);
 
-		if (g->next <= z->log.base_index) {
-			zab_mark_behind(p, g->next - 1);
+		if (progress->next <= z->log.base_index) {
+			zab_mark_behind(p, progress->next - 1);
 			return;
 		}
-		if (g->next < z->log.first) {
-			emit_load(out, p, g->next);
+		if (progress->next < z->log.first) {
+			emit_load(out, p, progress->next);
 			return;
 		}
-		entries = effects_copy(out, &z->log, g->next, count);
+		entries = effects_copy(out, &z->log, progress->next, count);
 		if (entries == NULL || !send_entries(z, out, p, entries, count))
 			return;
 	}

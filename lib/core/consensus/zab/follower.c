@@ -86,20 +86,20 @@ static void report(struct zab *z, uint64_t index, bool is_new)
  * Promise each epoch only once, to one leader (paper, step f.1.1). The promise counts toward the
  * leader's quorum only if its history is at least as recent as anything this member has ever held.
  */
-static void on_leaderinfo(struct zab *z, const struct zab_head *m)
+static void on_leaderinfo(struct zab *z, const struct zab_head *head)
 {
-	struct zab_vote ours = zab_end(z), its = { .epoch = m->epoch, .index = m->index };
-	bool is_new = m->promised > z->promised && !zab_is_newer(&ours, &its);
+	struct zab_vote ours = zab_end(z), its = { .epoch = head->epoch, .index = head->index };
+	bool is_new = head->promised > z->promised && !zab_is_newer(&ours, &its);
 
-	if (m->promised < z->promised) {
+	if (head->promised < z->promised) {
 		zab_look(z);
 		return;
 	}
-	if (m->promised > z->promised) {
-		z->promised = m->promised;
+	if (head->promised > z->promised) {
+		z->promised = head->promised;
 		z->owes_state = true;
 	}
-	assert(z->promised == m->promised);
+	assert(z->promised == head->promised);
 	assert(z->promised <= z->seen);
 	report(z, z->log.last, is_new);
 }
@@ -108,13 +108,13 @@ static void on_leaderinfo(struct zab *z, const struct zab_head *m)
  * Handle TRUNC. If this history contains the given position, remove everything after it. Otherwise,
  * report an earlier position that may match.
  */
-static void on_trunc(struct zab *z, const struct zab_head *m)
+static void on_trunc(struct zab *z, const struct zab_head *head)
 {
-	uint64_t position = zab_find(&z->log, m->index, m->epoch), epoch;
+	uint64_t position = zab_find(&z->log, head->index, head->epoch), epoch;
 
 	if (position < z->commit)
 		position = z->commit; /* committed entries match on all members */
-	if (position == m->index && log_epoch(&z->log, position, &epoch) && epoch == m->epoch)
+	if (position == head->index && log_epoch(&z->log, position, &epoch) && epoch == head->epoch)
 		zab_truncate(z, position + 1);
 	assert(position >= z->commit);
 	assert(position <= z->log.last);

@@ -130,13 +130,13 @@ void zab_leave(struct zab *z, uint64_t successor)
 		zab_look(z);
 }
 
-static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct zab_head *m)
+static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(from->is_up);
-	assert(m->promised <= z->seen);
+	assert(head->promised <= z->seen);
 	/* A follower may rejoin within a session, which invalidates the messages in flight. */
 	from->phase = ZAB_JOINED;
-	from->sync = m->sync;
+	from->sync = head->sync;
 	from->is_uptodate = false;
 	from->load = 0;
 	if (z->role == ZAB_DISCOVERY)
@@ -146,7 +146,7 @@ static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct z
 		 * The follower promised a later epoch to a failed leader. Restart with a higher
 		 * one.
 		 */
-		if (m->promised > z->promised)
+		if (head->promised > z->promised)
 			zab_leave(z, z->config.self);
 		else
 			send_epoch(z, from);
@@ -236,13 +236,13 @@ void zab_mark_behind(struct zab_peer *p, uint64_t index)
 	p->stuck_at = index;
 }
 
-static void on_ackepoch(struct zab *z, struct zab_peer *from, const struct zab_head *m)
+static void on_ackepoch(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(from->phase >= ZAB_ASKED);
-	assert(m->promised == z->promised);
-	from->end = (struct zab_vote){ .epoch = m->epoch, .index = m->index, .id = from->id };
-	from->is_end = m->is_end;
-	from->has_promised = from->has_promised || m->is_new;
+	assert(head->promised == z->promised);
+	from->end = (struct zab_vote){ .epoch = head->epoch, .index = head->index, .id = from->id };
+	from->is_end = head->is_end;
+	from->has_promised = from->has_promised || head->is_new;
 	from->phase = ZAB_MATCHING;
 	if (z->role == ZAB_PROMISE)
 		close_history(z);
@@ -290,38 +290,38 @@ void zab_advance_commit(struct zab *z)
 		zab_look(z);
 }
 
-static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *m)
+static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(z->role >= ZAB_PROMISE);
-	assert(m->type == ZAB_ACK);
-	if (from->phase != ZAB_STREAMING || m->index > z->log.last ||
-	    !core_progress_matched(&from->progress, m->index))
+	assert(head->type == ZAB_ACK);
+	if (from->phase != ZAB_STREAMING || head->index > z->log.last ||
+	    !core_progress_matched(&from->progress, head->index))
 		return;
 	zab_advance_commit(z);
 	if (!from->is_uptodate)
 		send_commit(z, from);
-	if (z->role == ZAB_BROADCAST && z->transfer_to == from->id && m->index == z->log.last)
+	if (z->role == ZAB_BROADCAST && z->transfer_to == from->id && head->index == z->log.last)
 		zab_leave(z, from->id);
 }
 
-void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head *m)
+void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
-	assert(m->from == from->id);
-	assert(m->type != ZAB_VOTE);
-	if (m->type == ZAB_FOLLOWERINFO) {
-		on_followerinfo(z, from, m);
+	assert(head->from == from->id);
+	assert(head->type != ZAB_VOTE);
+	if (head->type == ZAB_FOLLOWERINFO) {
+		on_followerinfo(z, from, head);
 		return;
 	}
-	if (z->role < ZAB_PROMISE || m->promised != z->promised || m->sync != from->sync ||
+	if (z->role < ZAB_PROMISE || head->promised != z->promised || head->sync != from->sync ||
 	    from->phase < ZAB_ASKED)
 		return;
 	from->progress.heard_ms = z->now_ms;
-	if (m->type == ZAB_ACKEPOCH) {
-		on_ackepoch(z, from, m);
-	} else if (m->type == ZAB_ACK) {
-		on_ack(z, from, m);
-	} else if (m->round > from->round_acked && m->round <= z->reads.sent) {
-		from->round_acked = m->round;
+	if (head->type == ZAB_ACKEPOCH) {
+		on_ackepoch(z, from, head);
+	} else if (head->type == ZAB_ACK) {
+		on_ack(z, from, head);
+	} else if (head->round > from->round_acked && head->round <= z->reads.sent) {
+		from->round_acked = head->round;
 		zab_confirm_reads(z);
 	}
 }

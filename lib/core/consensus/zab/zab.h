@@ -217,7 +217,7 @@ void zab_revote(struct zab *z);
 void zab_send_vote(struct zab *z, struct zab_peer *to);
 
 /* Handle a peer's vote, in any role. */
-void zab_on_vote(struct zab *z, struct zab_peer *from, const struct zab_head *m);
+void zab_on_vote(struct zab *z, struct zab_peer *from, const struct zab_head *head);
 
 /* Run the election timers. */
 void zab_tick_looking(struct zab *z);
@@ -262,7 +262,7 @@ void zab_lead(struct zab *z);
 void zab_leave(struct zab *z, uint64_t successor);
 
 /* Handle FOLLOWERINFO, ACKEPOCH, ACK or PONG. */
-void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head *m);
+void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head *head);
 
 /* Find where a follower's history diverges from the leader's, and set its phase accordingly. */
 void zab_match(struct zab *z, struct zab_peer *p);

@@ -102,11 +102,11 @@ static bool cut_word(struct span *rest, struct span *word)
 }
 
 /* Report an unknown word. For a defaults section, the backends that inherit it get the warning. */
-static void add_unknown(struct haproxy_parser *r, struct span word, const char *placing)
+static void add_unknown(struct haproxy_parser *p, struct span word, const char *placing)
 {
-	sections_add_unknown(r->sections, word, placing);
-	if (r->is_in_defaults && r->now.unknown.data == NULL)
-		r->now.unknown = word;
+	sections_add_unknown(p->sections, word, placing);
+	if (p->is_in_defaults && p->now.unknown.data == NULL)
+		p->now.unknown = word;
 }
 
 /* Return the field of s that holds the argument of keyword, or NULL if there is none. */
@@ -121,7 +121,7 @@ static struct span *server_field(struct haproxy_server *s, struct span keyword)
 }
 
 /* Apply the keywords of a server line. Later keywords override earlier ones. */
-static void read_server_words(struct haproxy_parser *r, struct haproxy_server *s, struct span rest)
+static void read_server_words(struct haproxy_parser *p, struct haproxy_server *s, struct span rest)
 {
 	struct span word, ignored;
 
@@ -131,13 +131,13 @@ static void read_server_words(struct haproxy_parser *r, struct haproxy_server *s
 		if (value != NULL || keywords_have(haproxy_server_options, word) ||
 		    span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"))) {
 			if (!cut_word(&rest, value != NULL ? value : &ignored))
-				sections_reject(r->sections, word, "missing value");
+				sections_reject(p->sections, word, "missing value");
 		} else if (keywords_have("disabled enabled", word)) {
 			s->is_disabled = keywords_have("disabled", word);
 		} else if (keywords_have("backup no-backup", word)) {
 			s->is_backup = keywords_have("backup", word);
 		} else if (!keywords_have(haproxy_server_flags, word)) {
-			add_unknown(r, span_of(word.data, span_find(word, '=')),
+			add_unknown(p, span_of(word.data, span_find(word, '=')),
 				    "backup disabled enabled hash-key id no-backup track weight");
 		}
 	}
@@ -154,46 +154,47 @@ static void add_index_key(struct buf *to, struct span backend, struct span name)
 }
 
 /* Add s to the index unless its name is taken. Return the first server with that name. */
-static const struct haproxy_server *index_server(struct server_index *x,
+static const struct haproxy_server *index_server(struct server_index *servers,
 						 const struct haproxy_server *s)
 {
 	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES + 1);
 	uint64_t place;
 
 	add_index_key(&key, s->backend, s->name);
-	if (map_add(&x->places, buf_span(&key), x->count)) {
-		x->items = mem_room(x->items, x->count, &x->cap, sizeof(x->items[0]));
-		x->items[x->count++] = *s;
+	if (map_add(&servers->places, buf_span(&key), servers->count)) {
+		servers->items = mem_room(servers->items, servers->count, &servers->cap,
+					  sizeof(servers->items[0]));
+		servers->items[servers->count++] = *s;
 	}
-	place = *map_find(&x->places, buf_span(&key));
+	place = *map_find(&servers->places, buf_span(&key));
 	buf_release(&key);
-	return &x->items[place];
+	return &servers->items[place];
 }
 
 /* Return the server that s tracks, or NULL if the text does not define it. */
-static const struct haproxy_server *find_tracked(const struct server_index *x,
+static const struct haproxy_server *find_tracked(const struct server_index *servers,
 						 const struct haproxy_server *s)
 {
 	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES + 1);
 	const uint64_t *place;
 
 	add_index_key(&key, s->backend, s->track);
-	place = map_find(&x->places, buf_span(&key));
+	place = map_find(&servers->places, buf_span(&key));
 	buf_release(&key);
-	return place != NULL ? &x->items[*place] : NULL;
+	return place != NULL ? &servers->items[*place] : NULL;
 }
 
 /* Return true if s is disabled, or tracks a disabled server directly or through others. */
-static bool starts_disabled(struct haproxy_parser *r, const struct haproxy_server *s)
+static bool starts_disabled(struct haproxy_parser *p, const struct haproxy_server *s)
 {
 	struct span track = s->track;
 
 	for (int depth = 0; s != NULL && depth < LIMIT_TRACK_DEPTH; depth++) {
 		if (s->is_disabled || s->track.len == 0)
 			return s->is_disabled;
-		s = find_tracked(r->index, s);
+		s = find_tracked(p->index, s);
 	}
-	sections_warn(r->sections, track, "cannot find the tracked server; assuming that it is up");
+	sections_warn(p->sections, track, "cannot find the tracked server; assuming that it is up");
 	return false;
 }
 
@@ -208,31 +209,31 @@ static bool is_duplicate(const struct haproxy_server *s, const struct haproxy_se
  * Parse "server NAME ADDRESS [KEYWORD...]" in a backend. The server is written when its section
  * ends, because hash-type may follow it.
  */
-static void add_server(struct haproxy_parser *r, struct span keyword, struct span rest)
+static void add_server(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
-	struct sections *m = r->sections;
-	struct haproxy_server s = r->now.server;
+	struct sections *sections = p->sections;
+	struct haproxy_server s = p->now.server;
 	const struct haproxy_server *first;
 
 	if (!cut_word(&rest, &s.name) || !cut_word(&rest, &s.address)) {
-		sections_add_unread(m, keyword);
+		sections_add_unread(sections, keyword);
 		return;
 	}
-	s.backend = m->section;
-	read_server_words(r, &s, rest);
-	first = index_server(r->index, &s);
-	if (is_duplicate(&s, first) && r->now.unread.data == NULL) /* .if may exclude either */
-		sections_reject(m, s.name, "duplicate server name");
-	s.is_disabled = starts_disabled(r, &s);
+	s.backend = sections->section;
+	read_server_words(p, &s, rest);
+	first = index_server(p->index, &s);
+	if (is_duplicate(&s, first) && p->now.unread.data == NULL) /* .if may exclude either */
+		sections_reject(sections, s.name, "duplicate server name");
+	s.is_disabled = starts_disabled(p, &s);
 	if (!s.is_disabled && keywords_have_any("none", s.init_addr) &&
 	    ring_is_host_name(s.address))
 		sections_warn_hint(
-			m, s.address,
+			sections, s.address,
 			"with init-addr none, this server gets no keys if its name does not "
 			"resolve",
 			"in that case, give its node state=down");
-	r->servers = mem_room(r->servers, r->server_count, &r->server_cap, sizeof(r->servers[0]));
-	r->servers[r->server_count++] = s;
+	p->servers = mem_room(p->servers, p->server_count, &p->server_cap, sizeof(p->servers[0]));
+	p->servers[p->server_count++] = s;
 }
 
 static bool is_usable(const struct haproxy_server *s)
@@ -244,18 +245,18 @@ static bool is_usable(const struct haproxy_server *s)
  * If no other server is usable, activate the first backup server, or all of them with "option
  * allbackups".
  */
-static void activate_backups(struct haproxy_parser *r)
+static void activate_backups(struct haproxy_parser *p)
 {
-	for (size_t i = 0; i < r->server_count; i++)
-		if (is_usable(&r->servers[i]) && !r->servers[i].is_backup)
+	for (size_t i = 0; i < p->server_count; i++)
+		if (is_usable(&p->servers[i]) && !p->servers[i].is_backup)
 			return;
-	for (size_t i = 0; i < r->server_count; i++) {
-		if (!is_usable(&r->servers[i]))
+	for (size_t i = 0; i < p->server_count; i++) {
+		if (!is_usable(&p->servers[i]))
 			continue;
-		r->servers[i].is_backup = false;
-		sections_warn(r->sections, r->servers[i].address,
+		p->servers[i].is_backup = false;
+		sections_warn(p->sections, p->servers[i].address,
 			      "only backup servers remain, so the ring has this server as up");
-		if (!r->now.uses_all_backups)
+		if (!p->now.uses_all_backups)
 			return;
 	}
 }
@@ -264,18 +265,19 @@ static void activate_backups(struct haproxy_parser *r)
  * Write a server's node line. Only consistent hashing uses IDs. Backup servers are kept, because
  * they affect the automatic IDs.
  */
-static void write_server(struct sections *m, const struct haproxy_server *s, bool is_consistent)
+static void write_server(struct sections *sections, const struct haproxy_server *s,
+			 bool is_consistent)
 {
 	if (is_consistent && s->hash_key.len > 0 && !keywords_have("id", s->hash_key))
-		sections_refuse(m, s->hash_key, "only hash-key id is supported");
-	sections_begin_node(m, s->address);
+		sections_refuse(sections, s->hash_key, "only hash-key id is supported");
+	sections_begin_node(sections, s->address);
 	if (s->weight.len > 0)
-		sections_add_fact(m, "weight", s->weight);
+		sections_add_fact(sections, "weight", s->weight);
 	if (is_consistent && s->id.len > 0)
-		sections_add_fact(m, "id", s->id);
+		sections_add_fact(sections, "id", s->id);
 	if (s->is_disabled || s->is_backup)
-		sections_add_fact(m, "state", span_str(s->is_disabled ? "down" : "backup"));
-	buf_add_char(&m->nodes, '\n');
+		sections_add_fact(sections, "state", span_str(s->is_disabled ? "down" : "backup"));
+	buf_add_char(&sections->nodes, '\n');
 }
 
 /* Return a balance method without its argument, such as hdr for hdr(host). */
@@ -292,9 +294,9 @@ bool haproxy_is_hashing(struct span balance)
 }
 
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
-static void read_hash_type(struct haproxy_parser *r, struct span keyword, struct span rest)
+static void read_hash_type(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
-	struct haproxy_settings *s = &r->now;
+	struct haproxy_settings *s = &p->now;
 	struct span method = SPAN_LITERAL(""), modifier;
 
 	(void)cut_word(&rest, &method); /* a missing method is rejected below */
@@ -304,19 +306,19 @@ static void read_hash_type(struct haproxy_parser *r, struct span keyword, struct
 	s->is_avalanched = cut_word(&rest, &modifier);
 	if (!keywords_have("consistent map-based", method) ||
 	    (s->is_avalanched && !keywords_have("avalanche", modifier)))
-		sections_reject(r->sections, keyword,
+		sections_reject(p->sections, keyword,
 				"expected hash-type map-based|consistent [FUNCTION [avalanche]]");
 }
 
-static void read_balance(struct haproxy_parser *r, struct span rest)
+static void read_balance(struct haproxy_parser *p, struct span rest)
 {
-	struct haproxy_settings *s = &r->now;
+	struct haproxy_settings *s = &p->now;
 	struct span word;
 
 	s->is_hashing = haproxy_is_hashing(rest);
 	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
 	if (!s->is_hashing && cut_word(&rest, &word))
-		(void)sections_reject_misspelling(r->sections, method_name(word), HASHING_METHODS);
+		(void)sections_reject_misspelling(p->sections, method_name(word), HASHING_METHODS);
 }
 
 /* Return true if the arguments of "balance" select a method that reads an HTTP request. */
@@ -328,20 +330,20 @@ static bool needs_http(struct span balance)
 }
 
 /* Record what haproxy hashes, and refuse a method that transforms the key. */
-static void set_key(struct sections *m, struct span balance)
+static void set_key(struct sections *sections, struct span balance)
 {
 	struct span rest = balance, method, word;
 
-	if (balance_parse(balance, &m->balance) || !cut_word(&rest, &method))
+	if (balance_parse(balance, &sections->balance) || !cut_word(&rest, &method))
 		return;
-	m->key = balance;
+	sections->key = balance;
 	if (keywords_have("source uri", method))
-		sections_refuse(m, balance, "unknown balance option");
+		sections_refuse(sections, balance, "unknown balance option");
 	while (cut_word(&rest, &word))
 		if (keywords_have("use_domain_only", word))
-			sections_refuse(m, balance, "use_domain_only is not supported");
+			sections_refuse(sections, balance, "use_domain_only is not supported");
 		else if (keywords_have("hash", method) && keywords_have("src dst", word))
-			sections_refuse(m, balance,
+			sections_refuse(sections, balance,
 					"hashing a binary address is supported only for "
 					"balance source");
 }
@@ -362,17 +364,17 @@ static bool continues_with(struct span rest, const char *list)
 	return cut_word(&rest, &word) && starts_with(rest, list);
 }
 
-static void read_setting(struct haproxy_parser *r, struct span keyword, struct span rest)
+static void read_setting(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	const struct span none = span_of(NULL, 0);
-	struct haproxy_settings *s = &r->now;
+	struct haproxy_settings *s = &p->now;
 
 	if (keywords_have("default-server", keyword))
-		read_server_words(r, &s->server, rest);
+		read_server_words(p, &s->server, rest);
 	else if (keywords_have("balance", keyword))
-		read_balance(r, rest);
+		read_balance(p, rest);
 	else if (keywords_have("hash-type", keyword))
-		read_hash_type(r, keyword, rest);
+		read_hash_type(p, keyword, rest);
 	else if (keywords_have("hash-balance-factor", keyword))
 		s->factor = starts_with(rest, "0") ? none : keyword;
 	else if (keywords_have("mode", keyword))
@@ -391,7 +393,7 @@ static void read_setting(struct haproxy_parser *r, struct span keyword, struct s
 	else if (keywords_have("server-template .if .elif .else", keyword))
 		s->unread = s->unread.data == NULL ? keyword : s->unread;
 	else if (!keywords_have(haproxy_proxy_keywords, keyword))
-		add_unknown(r, keyword, PLACING_KEYWORDS);
+		add_unknown(p, keyword, PLACING_KEYWORDS);
 }
 
 /* Return true if the arguments of "bind" describe an IPv6 socket that also accepts IPv4 clients. */
@@ -413,99 +415,99 @@ static bool is_dual_stack(struct span rest)
 }
 
 /* Record a line, in a frontend or a backend, that can change a key before it is hashed. */
-static void read_key_change(struct haproxy_parser *r, struct span keyword, struct span rest)
+static void read_key_change(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	bool is_http = keywords_have("http-request", keyword);
 
 	if (keywords_have("bind", keyword) && is_dual_stack(rest))
-		r->dual_stack = keyword;
+		p->dual_stack = keyword;
 	else if ((is_http && starts_with(rest, "set-src")) ||
 		 (keywords_have("tcp-request", keyword) && continues_with(rest, "set-src")))
-		r->source_rewrite = keyword;
+		p->source_rewrite = keyword;
 	else if (is_http &&
 		 starts_with(rest, "normalize-uri replace-path replace-pathq replace-uri "
 				   "set-path set-pathq set-query set-uri"))
-		r->uri_rewrite = keyword;
+		p->uri_rewrite = keyword;
 }
 
 /* Warn about the lines that change the keys of the selected backend. */
-static void warn_key_changes(const struct haproxy_parser *r)
+static void warn_key_changes(const struct haproxy_parser *p)
 {
-	struct sections *m = r->sections;
+	struct sections *sections = p->sections;
 
-	if (m->taken_balance.method == BALANCE_SOURCE && r->dual_stack.data != NULL)
-		sections_warn_hint(m, r->dual_stack,
+	if (sections->taken_balance.method == BALANCE_SOURCE && p->dual_stack.data != NULL)
+		sections_warn_hint(sections, p->dual_stack,
 				   "haproxy hashes an IPv4 client of a dual-stack bind line as "
 				   "::ffff:A.B.C.D",
 				   "give hashring such addresses in that form");
-	if (m->taken_balance.method == BALANCE_SOURCE && r->source_rewrite.data != NULL)
+	if (sections->taken_balance.method == BALANCE_SOURCE && p->source_rewrite.data != NULL)
 		sections_warn_hint(
-			m, r->source_rewrite,
+			sections, p->source_rewrite,
 			"haproxy hashes a client address after this rule has replaced it",
 			"give hashring the new address");
-	if (m->taken_balance.method == BALANCE_URI && r->uri_rewrite.data != NULL)
-		sections_warn_hint(m, r->uri_rewrite,
+	if (sections->taken_balance.method == BALANCE_URI && p->uri_rewrite.data != NULL)
+		sections_warn_hint(sections, p->uri_rewrite,
 				   "haproxy hashes a URI after this rule has rewritten it",
 				   "give hashring the rewritten URI");
 }
 
 /* Report the settings of a backend that a ring cannot express. */
-static void check_settings(struct sections *m, const struct haproxy_settings *s)
+static void check_settings(struct sections *sections, const struct haproxy_settings *s)
 {
 	if (s->unread.data != NULL)
-		sections_add_unread(m, s->unread);
+		sections_add_unread(sections, s->unread);
 	if (s->is_consistent && s->factor.data != NULL)
-		sections_refuse(m, s->factor,
+		sections_refuse(sections, s->factor,
 				"placement depends on load, as with map --cap; import a copy "
 				"without this line");
 	if (s->use_server.data != NULL)
-		sections_refuse(m, s->use_server,
+		sections_refuse(sections, s->use_server,
 				"this rule overrides the hash; import a copy without this line");
 	if (s->is_hashing && !s->is_http && needs_http(s->balance))
 		sections_refuse(
-			m, s->balance,
+			sections, s->balance,
 			"without mode http, haproxy uses round robin instead of this method");
 	if (s->state_file.data != NULL)
 		sections_warn(
-			m, s->state_file,
+			sections, s->state_file,
 			"the ring lacks the weights and states that haproxy loads from a file");
 	if (s->persistence.data != NULL)
-		sections_warn_persistence(m, s->persistence);
+		sections_warn_persistence(sections, s->persistence);
 	if (s->unknown.data != NULL)
-		sections_warn_unknown(m, s->unknown);
+		sections_warn_unknown(sections, s->unknown);
 }
 
-static void end_section(struct haproxy_parser *r)
+static void end_section(struct haproxy_parser *p)
 {
-	struct sections *m = r->sections;
-	const struct haproxy_settings *s = &r->now;
+	struct sections *sections = p->sections;
+	const struct haproxy_settings *s = &p->now;
 
-	if (r->is_in_defaults) {
-		r->defaults = mem_room(r->defaults, r->count, &r->cap, sizeof(r->defaults[0]));
-		r->defaults[r->count++] = *s;
+	if (p->is_in_defaults) {
+		p->defaults = mem_room(p->defaults, p->count, &p->cap, sizeof(p->defaults[0]));
+		p->defaults[p->count++] = *s;
 	}
-	if (m->section.data == NULL)
+	if (sections->section.data == NULL)
 		return;
-	activate_backups(r);
+	activate_backups(p);
 	/* An unsupported line may hide the balance method, so treat the section as a candidate. */
 	if (s->is_hashing || (s->is_consistent && s->unread.data != NULL))
-		m->layout = span_str(s->is_consistent ? "haproxy" : "haproxy-map-based");
-	for (size_t i = 0; i < r->server_count; i++)
-		write_server(m, &r->servers[i], s->is_consistent);
-	r->server_count = 0;
+		sections->layout = span_str(s->is_consistent ? "haproxy" : "haproxy-map-based");
+	for (size_t i = 0; i < p->server_count; i++)
+		write_server(sections, &p->servers[i], s->is_consistent);
+	p->server_count = 0;
 	if (s->is_hashing)
-		set_key(m, s->balance);
-	m->hash = s->function;
-	m->is_avalanched = s->is_avalanched;
-	check_settings(m, s);
-	sections_end(m);
+		set_key(sections, s->balance);
+	sections->hash = s->function;
+	sections->is_avalanched = s->is_avalanched;
+	check_settings(sections, s);
+	sections_end(sections);
 }
 
 /*
  * Start a section from its header, such as "defaults [NAME] [from NAME]" or "backend NAME [from
  * NAME]".
  */
-static void begin_section(struct haproxy_parser *r, struct span kind, struct span rest)
+static void begin_section(struct haproxy_parser *p, struct span kind, struct span rest)
 {
 	bool is_backend = keywords_have("backend listen", kind);
 	struct span words[3];
@@ -513,44 +515,44 @@ static void begin_section(struct haproxy_parser *r, struct span kind, struct spa
 
 	while (count < 3 && cut_word(&rest, &words[count]))
 		count++;
-	r->is_in_defaults = keywords_have("defaults", kind);
-	r->is_in_proxy = is_backend || keywords_have("defaults frontend", kind);
-	r->now = is_backend && r->count > 0 ? r->defaults[r->count - 1]
+	p->is_in_defaults = keywords_have("defaults", kind);
+	p->is_in_proxy = is_backend || keywords_have("defaults frontend", kind);
+	p->now = is_backend && p->count > 0 ? p->defaults[p->count - 1]
 					    : (struct haproxy_settings){ .is_hashing = false };
 	if (count >= 2 && keywords_have("from", words[count - 2])) {
-		const uint64_t *place = map_find(&r->places, words[count - 1]);
+		const uint64_t *place = map_find(&p->places, words[count - 1]);
 
-		r->now = place != NULL ? r->defaults[*place]
+		p->now = place != NULL ? p->defaults[*place]
 				       : (struct haproxy_settings){ .unread = kind };
 		count -= 2;
 	}
 	if (is_backend && count > 0)
-		sections_begin(r->sections, words[0]);
-	if (r->is_in_defaults && count > 0)
-		(void)map_add(&r->places, words[0], r->count); /* "from" needs a unique name */
+		sections_begin(p->sections, words[0]);
+	if (p->is_in_defaults && count > 0)
+		(void)map_add(&p->places, words[0], p->count); /* "from" needs a unique name */
 }
 
-static void read_line(struct haproxy_parser *r, struct span keyword, struct span rest)
+static void read_line(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	if (keywords_have("global defaults frontend backend listen userlist peers resolvers "
 			  "mailers cache program ring http-errors fcgi-app log-forward "
 			  "crt-store acme log-profile traces",
 			  keyword)) {
-		end_section(r);
-		begin_section(r, keyword, rest);
-	} else if (!r->is_in_proxy) {
-		(void)sections_reject_misspelling(r->sections, keyword, "backend defaults listen");
+		end_section(p);
+		begin_section(p, keyword, rest);
+	} else if (!p->is_in_proxy) {
+		(void)sections_reject_misspelling(p->sections, keyword, "backend defaults listen");
 	} else if (!keywords_have("server", keyword)) {
-		read_setting(r, keyword, rest);
-		read_key_change(r, keyword, rest);
-	} else if (r->sections->section.data != NULL) {
-		add_server(r, keyword, rest);
+		read_setting(p, keyword, rest);
+		read_key_change(p, keyword, rest);
+	} else if (p->sections->section.data != NULL) {
+		add_server(p, keyword, rest);
 	}
 }
 
-static void read_text(struct sections *m, struct server_index *index, struct span text)
+static void read_text(struct sections *sections, struct server_index *index, struct span text)
 {
-	struct haproxy_parser r = { .sections = m, .index = index };
+	struct haproxy_parser r = { .sections = sections, .index = index };
 	struct span line, keyword;
 
 	map_init(&r.places, 0);
@@ -564,7 +566,7 @@ static void read_text(struct sections *m, struct server_index *index, struct spa
 	mem_free(r.servers);
 }
 
-void haproxy_read(struct sections *m, struct span text)
+void haproxy_read(struct sections *sections, struct span text)
 {
 	/* No section is named by a newline, so the first pass writes no ring. */
 	struct sections discarded = { .wanted = SPAN_LITERAL("\n"),
@@ -574,7 +576,7 @@ void haproxy_read(struct sections *m, struct span text)
 	map_init(&index.places, 0);
 	read_text(&discarded, &index, text);
 	sections_release(&discarded);
-	read_text(m, &index, text);
+	read_text(sections, &index, text);
 	map_release(&index.places);
 	mem_free(index.items);
 }

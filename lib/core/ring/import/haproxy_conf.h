@@ -14,9 +14,9 @@
 bool haproxy_is_hashing(struct span balance);
 
 /*
- * Parse text, and report each backend and listen section to m. Errors and warnings are recorded in
- * m, which keeps views of text.
+ * Parse text, and report each backend and listen section to sections. Errors and warnings are
+ * recorded in sections, which keeps views of text.
  */
-void haproxy_read(struct sections *m, struct span text);
+void haproxy_read(struct sections *sections, struct span text);
 
 #endif

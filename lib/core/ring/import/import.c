@@ -34,11 +34,11 @@ const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "
  * master keeps its slots until a replica takes over, and is skipped once it has none, like a
  * master whose address another node has taken over.
  */
-static void read_redis(struct sections *m, struct span text)
+static void read_redis(struct sections *sections, struct span text)
 {
 	struct span line, words[8], slots;
 
-	sections_begin(m, SPAN_LITERAL("cluster"));
+	sections_begin(sections, SPAN_LITERAL("cluster"));
 	while (span_cut(&text, '\n', &line)) {
 		size_t count = 0;
 		bool is_first = true;
@@ -49,17 +49,17 @@ static void read_redis(struct sections *m, struct span text)
 		if (count < 8 || !keywords_have_any("master", words[2]) ||
 		    (span_trim(line).len == 0 && keywords_have_any("fail noaddr", words[2])))
 			continue;
-		m->layout = SPAN_LITERAL("redis");
-		sections_begin_node(m, span_of(words[1].data, span_find(words[1], '@')));
+		sections->layout = SPAN_LITERAL("redis");
+		sections_begin_node(sections, span_of(words[1].data, span_find(words[1], '@')));
 		for (; span_word(&line, &slots); is_first = false) {
 			if (slots.data[0] == '[')
 				continue;
-			buf_add_str(&m->nodes, is_first ? " slots=" : ",");
-			buf_add(&m->nodes, slots);
+			buf_add_str(&sections->nodes, is_first ? " slots=" : ",");
+			buf_add(&sections->nodes, slots);
 		}
-		buf_add_char(&m->nodes, '\n');
+		buf_add_char(&sections->nodes, '\n');
 	}
-	sections_end(m);
+	sections_end(sections);
 }
 
 /* A Cassandra node and the comma-separated list of its tokens so far. */
@@ -76,16 +76,16 @@ struct owners {
 };
 
 /* Tokens are checked here, because the ring file has all tokens of a node on one line. */
-static void add_token(struct sections *m, struct owners *o, const struct nodetool_line *line)
+static void add_token(struct sections *sections, struct owners *o, const struct nodetool_line *line)
 {
 	uint64_t *place = map_find(&o->places, line->address);
 	struct owner *owner;
 	uint64_t at;
 
 	if (!ring_token_parse(line->token, &at))
-		sections_refuse(m, line->token, "not a token of Murmur3Partitioner");
+		sections_refuse(sections, line->token, "not a token of Murmur3Partitioner");
 	else if (!map_add(&o->tokens, line->token, 0))
-		sections_refuse(m, line->token, "this token already has an owner");
+		sections_refuse(sections, line->token, "this token already has an owner");
 	if (place == NULL) {
 		(void)map_add(&o->places, line->address, o->count);
 		o->items = mem_room(o->items, o->count, &o->cap, sizeof(o->items[0]));
@@ -100,20 +100,20 @@ static void add_token(struct sections *m, struct owners *o, const struct nodetoo
 }
 
 /* End the current datacenter, and write its nodes. */
-static void end_datacenter(struct sections *m, struct owners *o)
+static void end_datacenter(struct sections *sections, struct owners *o)
 {
-	if (o->count > 0 || m->fault.at != NULL)
-		m->layout = SPAN_LITERAL("cassandra");
+	if (o->count > 0 || sections->fault.at != NULL)
+		sections->layout = SPAN_LITERAL("cassandra");
 	for (size_t i = 0; i < o->count; i++) {
 		struct owner *owner = &o->items[i];
 
-		sections_begin_node(m, owner->address);
-		buf_add_str(&m->nodes, " zone=");
+		sections_begin_node(sections, owner->address);
+		buf_add_str(&sections->nodes, " zone=");
 		for (size_t k = 0; k < owner->rack.len; k++)
-			buf_add_char(&m->nodes,
+			buf_add_char(&sections->nodes,
 				     owner->rack.data[k] == ' ' ? '_' : owner->rack.data[k]);
-		sections_add_fact(m, "tokens", buf_span(&owner->tokens));
-		buf_add_char(&m->nodes, '\n');
+		sections_add_fact(sections, "tokens", buf_span(&owner->tokens));
+		buf_add_char(&sections->nodes, '\n');
 		buf_release(&owner->tokens);
 	}
 	o->count = 0;
@@ -121,14 +121,14 @@ static void end_datacenter(struct sections *m, struct owners *o)
 	map_init(&o->places, 0);
 	map_release(&o->tokens);
 	map_init(&o->tokens, 0);
-	sections_end(m);
+	sections_end(sections);
 }
 
 /*
  * Parse the output of nodetool ring. Each "Datacenter: NAME" heading is followed by one line per
  * token. A node that is down keeps its tokens, but a joining node does not own any yet.
  */
-static void read_cassandra(struct sections *m, struct span text)
+static void read_cassandra(struct sections *sections, struct span text)
 {
 	struct owners owners = { .count = 0 };
 	struct nodetool_line owner;
@@ -140,42 +140,42 @@ static void read_cassandra(struct sections *m, struct span text)
 		int r = nodetool_read_line(line, &owner);
 
 		if (r < 0)
-			sections_add_unread(m, owner.address);
+			sections_add_unread(sections, owner.address);
 		else if (r > 0 && !span_equal(owner.state, SPAN_LITERAL("Joining")))
-			add_token(m, &owners, &owner);
+			add_token(sections, &owners, &owner);
 		if (r != 0 || !span_word(&line, &word) ||
 		    !span_equal(word, SPAN_LITERAL("Datacenter:")))
 			continue;
-		end_datacenter(m, &owners);
-		sections_begin(m, span_trim(line));
+		end_datacenter(sections, &owners);
+		sections_begin(sections, span_trim(line));
 	}
-	end_datacenter(m, &owners);
+	end_datacenter(sections, &owners);
 	map_release(&owners.places);
 	map_release(&owners.tokens);
 	mem_free(owners.items);
 }
 
 /* Parse a server list, which needs only its layout to become a ring file. */
-static int read_ketama(struct sections *m, struct span text, struct err *err)
+static int read_ketama(struct sections *sections, struct span text, struct err *err)
 {
 	struct ring_spec spec, lines;
 	int r = ring_spec_parse(&spec, text, RING_LAYOUT_KETAMA, err);
 
 	if (r < 0)
 		return r;
-	sections_begin(m, SPAN_LITERAL("servers"));
-	m->layout = SPAN_LITERAL("ketama");
+	sections_begin(sections, SPAN_LITERAL("servers"));
+	sections->layout = SPAN_LITERAL("ketama");
 	lines = ring_spec_lines(&spec);
 	for (uint32_t i = 0; i < lines.node_count; i++)
-		buf_addf(&m->nodes, "node %s weight=%u\n", lines.nodes[i].address,
+		buf_addf(&sections->nodes, "node %s weight=%u\n", lines.nodes[i].address,
 			 lines.nodes[i].weight);
-	sections_end(m);
+	sections_end(sections);
 	ring_spec_release(&spec);
 	return 0;
 }
 
 /* Report that no section matches, or that several do. */
-static int refuse_sections(const struct sections *m, enum ring_import_format format,
+static int refuse_sections(const struct sections *sections, enum ring_import_format format,
 			   struct err *err)
 {
 	static const char *const kinds[][2] = {
@@ -186,11 +186,12 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
 		{ "section", " in a list of servers" }
 	};
-	int len = (int)(m->wanted.len > 200 ? 200 : m->wanted.len);
+	int len = (int)(sections->wanted.len > 200 ? 200 : sections->wanted.len);
 
-	err_set(err, 0, "%s %s%s%.*s%s", m->found == 0 ? "no" : "more than one", kinds[format][0],
-		len > 0 ? " " : "", len, len > 0 ? m->wanted.data : "", kinds[format][1]);
-	if (m->found > 0 && len == 0)
+	err_set(err, 0, "%s %s%s%.*s%s", sections->found == 0 ? "no" : "more than one",
+		kinds[format][0], len > 0 ? " " : "", len, len > 0 ? sections->wanted.data : "",
+		kinds[format][1]);
+	if (sections->found > 0 && len == 0)
 		err_hint(err, 0, "select one with --section");
 	return -EBADMSG;
 }
@@ -208,23 +209,24 @@ static struct span quote_line(struct span text, const char *at)
 }
 
 /* Report an error with the number and text of the offending line. */
-static int refuse_line(struct sections *m, struct sections_error fault, struct err *err)
+static int refuse_line(struct sections *sections, struct sections_error fault, struct err *err)
 {
-	struct span line = quote_line(m->text, fault.at);
+	struct span line = quote_line(sections->text, fault.at);
 
-	return err_set(err, -EBADMSG, "line %u: %s: %.*s", sections_line_of(m, fault.at), fault.why,
-		       (int)line.len, line.data);
+	return err_set(err, -EBADMSG, "line %u: %s: %.*s", sections_line_of(sections, fault.at),
+		       fault.why, (int)line.len, line.data);
 }
 
 /* Format a warning as "line N: WHY: TEXT (also line N, N)". */
-static void format_warning(struct sections *m, const struct sections_warning *w, struct err *to)
+static void format_warning(struct sections *sections, const struct sections_warning *w,
+			   struct err *to)
 {
-	struct span line = quote_line(m->text, w->at[0]);
+	struct span line = quote_line(sections->text, w->at[0]);
 	struct buf others = BUF_INIT(LIMIT_ERR_BYTES);
-	uint32_t first = sections_line_of(m, w->at[0]), last = first;
+	uint32_t first = sections_line_of(sections, w->at[0]), last = first;
 
 	for (size_t i = 1; i < w->count; i++) {
-		uint32_t number = sections_line_of(m, w->at[i]);
+		uint32_t number = sections_line_of(sections, w->at[i]);
 
 		if (number != last)
 			buf_addf(&others, "%s%u", others.size == 0 ? " (also line " : ", ", number);
@@ -239,23 +241,23 @@ static void format_warning(struct sections *m, const struct sections_warning *w,
 	buf_release(&others);
 }
 
-/* Check that exactly one section was written to m->to, and that it is a valid ring. */
-static int check_result(struct sections *m, enum ring_import_format format,
+/* Check that exactly one section was written to sections->to, and that it is a valid ring. */
+static int check_result(struct sections *sections, enum ring_import_format format,
 			enum ring_layout *layout_out, struct err *err)
 {
 	struct ring_spec spec;
 	int r;
 
-	if (m->mistake.at != NULL)
-		return refuse_line(m, m->mistake, err);
-	if (m->found != 1)
-		return refuse_sections(m, format, err);
-	if (m->refused.at != NULL)
-		return refuse_line(m, m->refused, err);
-	if (m->error < 0 || buf_error(m->to) < 0)
+	if (sections->mistake.at != NULL)
+		return refuse_line(sections, sections->mistake, err);
+	if (sections->found != 1)
+		return refuse_sections(sections, format, err);
+	if (sections->refused.at != NULL)
+		return refuse_line(sections, sections->refused, err);
+	if (sections->error < 0 || buf_error(sections->to) < 0)
 		return err_set(err, -EBADMSG, "too large");
-	r = ring_spec_parse_generated(&spec, buf_span(m->to), m->ring_lines.numbers,
-				      m->ring_lines.count, err);
+	r = ring_spec_parse_generated(&spec, buf_span(sections->to), sections->ring_lines.numbers,
+				      sections->ring_lines.count, err);
 	if (r < 0)
 		return r;
 	*layout_out = spec.layout;

@@ -34,13 +34,13 @@ struct upstream {
 /* Parse "server ADDRESS [PARAMETER...];". Backup servers are not part of the ring. */
 static void add_server(struct upstream *u, const struct nginx_directive *d)
 {
-	struct sections *m = u->sections;
+	struct sections *sections = u->sections;
 	struct nginx_server s = { .address = d->words[1] };
 	bool is_backup = false;
 
 	for (size_t i = 1; i < d->count; i++)
 		if (span_find(d->words[i], '\n') < d->words[i].len)
-			sections_add_unread(m, d->words[0]);
+			sections_add_unread(sections, d->words[0]);
 	for (size_t i = 2; i < d->count; i++) {
 		struct span word = d->words[i], name = span_of(word.data, span_find(word, '='));
 
@@ -52,10 +52,10 @@ static void add_server(struct upstream *u, const struct nginx_directive *d)
 			is_backup = true;
 		else if (!keywords_have("fail_timeout max_conns max_fails resolve route slow_start",
 					name))
-			sections_add_unknown(m, name, "weight down backup");
+			sections_add_unknown(sections, name, "weight down backup");
 	}
 	if (sections_is_zero(s.weight))
-		sections_reject(m, s.weight, "the weight must be at least 1");
+		sections_reject(sections, s.weight, "the weight must be at least 1");
 	if (is_backup)
 		return;
 	u->servers = mem_room(u->servers, u->count, &u->cap, sizeof(u->servers[0]));
@@ -66,28 +66,28 @@ static void add_server(struct upstream *u, const struct nginx_directive *d)
  * Write a server's node line. has_twin is true if the server has no port, and the upstream also
  * lists it with the default port. Consistent hashing places the two spellings differently.
  */
-static void write_server(struct sections *m, const struct nginx_server *s, bool has_twin)
+static void write_server(struct sections *sections, const struct nginx_server *s, bool has_twin)
 {
-	bool is_consistent = keywords_have("nginx-consistent", m->layout);
+	bool is_consistent = keywords_have("nginx-consistent", sections->layout);
 
 	if (ring_is_host_name(s->address))
 		sections_warn_hint(
-			m, s->address,
+			sections, s->address,
 			"if this name has several addresses, nginx places keys differently "
 			"from this ring",
 			"list the addresses instead");
 	if (has_twin && is_consistent)
-		sections_warn(m, s->address,
+		sections_warn(sections, s->address,
 			      "this server is also listed with :80, and is two nodes in the ring "
 			      "because nginx hashes each spelling");
-	sections_begin_node(m, s->address);
+	sections_begin_node(sections, s->address);
 	if (has_twin && !is_consistent)
-		buf_add_str(&m->nodes, ":80");
+		buf_add_str(&sections->nodes, ":80");
 	if (s->weight.data != NULL)
-		sections_add_fact(m, "weight", s->weight);
+		sections_add_fact(sections, "weight", s->weight);
 	if (s->is_down)
-		sections_add_fact(m, "state", SPAN_LITERAL("down"));
-	buf_add_char(&m->nodes, '\n');
+		sections_add_fact(sections, "state", SPAN_LITERAL("down"));
+	buf_add_char(&sections->nodes, '\n');
 }
 
 static void write_servers(const struct upstream *u)
@@ -109,18 +109,19 @@ static void write_servers(const struct upstream *u)
 }
 
 /* Parse "hash KEY [consistent];". */
-static void set_hash(struct sections *m, const struct nginx_directive *d)
+static void set_hash(struct sections *sections, const struct nginx_directive *d)
 {
 	const struct span binary = SPAN_LITERAL("binary_remote_addr");
 
 	if (d->count != 2 && (d->count != 3 || !keywords_have("consistent", d->words[2]))) {
-		sections_reject(m, d->words[0], "expected hash KEY [consistent]");
+		sections_reject(sections, d->words[0], "expected hash KEY [consistent]");
 		return;
 	}
-	m->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
-	m->key = d->words[1];
-	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
-		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
+	sections->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
+	sections->key = d->words[1];
+	if (memmem(sections->key.data, sections->key.len, binary.data, binary.len) != NULL)
+		sections_refuse(sections, sections->key,
+				"a binary key cannot be given as a line of text");
 }
 
 /* Return true if d lacks its semicolon, and so runs into the next directive or a brace. */
@@ -138,28 +139,28 @@ static bool is_unterminated(const struct nginx_directive *d)
 /* Apply a directive that has at least one word. nginx uses the last method in an upstream. */
 static void read_directive(struct upstream *u, const struct nginx_directive *d)
 {
-	struct sections *m = u->sections;
+	struct sections *sections = u->sections;
 	struct span name = d->words[0];
 
 	if (is_unterminated(d)) {
-		sections_reject(m, name, "missing ; after this directive");
+		sections_reject(sections, name, "missing ; after this directive");
 	} else if (d->has_more_words || keywords_have("include state", name)) {
-		sections_add_unread(m, name);
+		sections_add_unread(sections, name);
 	} else if (keywords_have("server", name) && d->count == 1) {
-		sections_reject(m, name, "expected server ADDRESS");
+		sections_reject(sections, name, "expected server ADDRESS");
 	} else if (keywords_have("server", name)) {
 		add_server(u, d);
 	} else if (keywords_have("hash", name)) {
-		set_hash(m, d);
+		set_hash(sections, d);
 	} else if (keywords_have("ip_hash", name)) {
-		m->layout = SPAN_LITERAL("nginx-ip-hash");
-		m->key = span_of(NULL, 0);
+		sections->layout = SPAN_LITERAL("nginx-ip-hash");
+		sections->key = span_of(NULL, 0);
 	} else if (keywords_have("least_conn least_time random", name)) {
-		m->layout = span_of(NULL, 0);
+		sections->layout = span_of(NULL, 0);
 	} else if (keywords_have("sticky", name)) {
-		sections_warn_persistence(m, name);
+		sections_warn_persistence(sections, name);
 	} else if (!keywords_have(OTHER_DIRECTIVES, name)) {
-		sections_add_unknown(m, name, PLACING_DIRECTIVES);
+		sections_add_unknown(sections, name, PLACING_DIRECTIVES);
 	}
 }
 
@@ -167,46 +168,47 @@ static void read_directive(struct upstream *u, const struct nginx_directive *d)
  * Skip the block that d opens inside an upstream. It belongs to a module, such as
  * balancer_by_lua_block, unless the upstream lacks its closing brace.
  */
-static void skip_block(struct sections *m, const struct nginx_directive *d, struct span *text)
+static void skip_block(struct sections *sections, const struct nginx_directive *d,
+		       struct span *text)
 {
 	struct nginx_directive inner;
 	size_t depth = 1;
 
 	if (d->count > 0 && keywords_have("server upstream", d->words[0]))
-		sections_reject(m, m->section, "missing } after this upstream");
-	sections_add_unread(m, d->count > 0 ? d->words[0] : m->section);
+		sections_reject(sections, sections->section, "missing } after this upstream");
+	sections_add_unread(sections, d->count > 0 ? d->words[0] : sections->section);
 	while (depth > 0 && nginx_cut_directive(text, &inner))
 		if (inner.end != ';')
 			depth = inner.end == '{' ? depth + 1 : depth - 1;
 }
 
 /* Consume the body of an upstream, including its closing brace. */
-static void read_upstream(struct sections *m, struct span name, struct span *text)
+static void read_upstream(struct sections *sections, struct span name, struct span *text)
 {
-	struct upstream u = { .sections = m };
+	struct upstream u = { .sections = sections };
 	struct nginx_directive d;
 	bool is_complete;
 
-	sections_begin(m, name);
+	sections_begin(sections, name);
 	do {
 		is_complete = nginx_cut_directive(text, &d);
 		if (d.end == '{')
-			skip_block(m, &d, text);
+			skip_block(sections, &d, text);
 		else if (d.count > 0)
 			read_directive(&u, &d);
 	} while (is_complete && d.end != '}');
 	if (!is_complete)
-		sections_reject(m, name, "missing } after this upstream");
+		sections_reject(sections, name, "missing } after this upstream");
 	write_servers(&u);
-	sections_end(m);
+	sections_end(sections);
 	mem_free(u.servers);
 }
 
-void nginx_read(struct sections *m, struct span text)
+void nginx_read(struct sections *sections, struct span text)
 {
 	struct nginx_directive d;
 
 	while (nginx_cut_directive(&text, &d))
 		if (d.end == '{' && d.count == 2 && keywords_have("upstream", d.words[0]))
-			read_upstream(m, d.words[1], &text);
+			read_upstream(sections, d.words[1], &text);
 }

@@ -8,9 +8,9 @@
 #include "core/ring/import/sections.h"
 
 /*
- * Parse text, and report each upstream to m. Errors and warnings are recorded in m, which keeps
- * views of text.
+ * Parse text, and report each upstream to sections. Errors and warnings are recorded in sections,
+ * which keeps views of text.
  */
-void nginx_read(struct sections *m, struct span text);
+void nginx_read(struct sections *sections, struct span text);
 
 #endif

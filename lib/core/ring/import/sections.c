@@ -21,69 +21,71 @@ static void add_source(struct sections_lines *lines, uint32_t number)
 	lines->numbers[lines->count++] = number;
 }
 
-void sections_release(struct sections *m)
+void sections_release(struct sections *sections)
 {
-	buf_release(&m->nodes);
-	mem_free(m->node_lines.numbers);
-	mem_free(m->ring_lines.numbers);
+	buf_release(&sections->nodes);
+	mem_free(sections->node_lines.numbers);
+	mem_free(sections->ring_lines.numbers);
 }
 
 /* Counting resumes at the previous position, because nodes are written in input order. */
-uint32_t sections_line_of(struct sections *m, const char *at)
+uint32_t sections_line_of(struct sections *sections, const char *at)
 {
-	size_t offset = (uintptr_t)at - (uintptr_t)m->text.data;
+	size_t offset = (uintptr_t)at - (uintptr_t)sections->text.data;
 
-	if (at == NULL || offset > m->text.len)
+	if (at == NULL || offset > sections->text.len)
 		return 0;
-	if (offset < m->counted_bytes) {
-		m->counted_bytes = 0;
-		m->counted_lines = 0;
+	if (offset < sections->counted_bytes) {
+		sections->counted_bytes = 0;
+		sections->counted_lines = 0;
 	}
-	for (; m->counted_bytes < offset; m->counted_bytes++)
-		m->counted_lines += m->text.data[m->counted_bytes] == '\n';
-	return m->counted_lines + 1;
+	for (; sections->counted_bytes < offset; sections->counted_bytes++)
+		sections->counted_lines += sections->text.data[sections->counted_bytes] == '\n';
+	return sections->counted_lines + 1;
 }
 
-void sections_begin(struct sections *m, struct span name)
+void sections_begin(struct sections *sections, struct span name)
 {
-	m->section = name;
-	m->layout = m->hash = m->tag = m->key = span_of(NULL, 0);
-	m->balance = (struct balance){ .method = BALANCE_KEY };
-	m->is_avalanched = false;
-	m->fault.at = NULL;
-	m->warnings.count = 0;
-	buf_reset(&m->nodes);
-	m->node_lines.count = 0;
+	sections->section = name;
+	sections->layout = sections->hash = sections->tag = sections->key = span_of(NULL, 0);
+	sections->balance = (struct balance){ .method = BALANCE_KEY };
+	sections->is_avalanched = false;
+	sections->fault.at = NULL;
+	sections->warnings.count = 0;
+	buf_reset(&sections->nodes);
+	sections->node_lines.count = 0;
 }
 
-void sections_refuse(struct sections *m, struct span from, const char *why)
+void sections_refuse(struct sections *sections, struct span from, const char *why)
 {
-	if (m->fault.at == NULL)
-		m->fault = (struct sections_error){ .at = from.data, .why = why };
+	if (sections->fault.at == NULL)
+		sections->fault = (struct sections_error){ .at = from.data, .why = why };
 }
 
-void sections_add_unread(struct sections *m, struct span from)
+void sections_add_unread(struct sections *sections, struct span from)
 {
-	sections_refuse(m, from, "unsupported line that may define nodes");
+	sections_refuse(sections, from, "unsupported line that may define nodes");
 }
 
-void sections_reject(struct sections *m, struct span from, const char *why)
+void sections_reject(struct sections *sections, struct span from, const char *why)
 {
-	bool is_other =
-		m->section.data != NULL && m->wanted.len > 0 && !span_equal(m->wanted, m->section);
+	bool is_other = sections->section.data != NULL && sections->wanted.len > 0 &&
+			!span_equal(sections->wanted, sections->section);
 
-	if (m->mistake.at == NULL && !is_other)
-		m->mistake = (struct sections_error){ .at = from.data, .why = why };
+	if (sections->mistake.at == NULL && !is_other)
+		sections->mistake = (struct sections_error){ .at = from.data, .why = why };
 }
 
-void sections_warn(struct sections *m, struct span from, const char *why)
+void sections_warn(struct sections *sections, struct span from, const char *why)
 {
-	sections_warn_hint(m, from, why, "");
+	sections_warn_hint(sections, from, why, "");
 }
 
-void sections_warn_hint(struct sections *m, struct span from, const char *why, const char *hint)
+void sections_warn_hint(struct sections *sections, struct span from, const char *why,
+			const char *hint)
 {
-	struct sections_warnings *all = m->section.data != NULL ? &m->warnings : &m->taken_warnings;
+	struct sections_warnings *all =
+		sections->section.data != NULL ? &sections->warnings : &sections->taken_warnings;
 	struct sections_warning *w;
 	size_t i = 0;
 
@@ -104,28 +106,29 @@ void sections_warn_hint(struct sections *m, struct span from, const char *why, c
 		w->has_more = true;
 }
 
-void sections_warn_persistence(struct sections *m, struct span from)
+void sections_warn_persistence(struct sections *sections, struct span from)
 {
-	sections_warn(m, from, "the ring does not predict requests that follow this persistence");
+	sections_warn(sections, from,
+		      "the ring does not predict requests that follow this persistence");
 }
 
-bool sections_reject_misspelling(struct sections *m, struct span word, const char *placing)
+bool sections_reject_misspelling(struct sections *sections, struct span word, const char *placing)
 {
 	if (!keywords_resemble(placing, word))
 		return false;
-	sections_reject(m, word, "misspelled keyword");
+	sections_reject(sections, word, "misspelled keyword");
 	return true;
 }
 
-void sections_warn_unknown(struct sections *m, struct span word)
+void sections_warn_unknown(struct sections *sections, struct span word)
 {
-	sections_warn(m, word, "ignoring an unknown keyword, which may affect placement");
+	sections_warn(sections, word, "ignoring an unknown keyword, which may affect placement");
 }
 
-void sections_add_unknown(struct sections *m, struct span word, const char *placing)
+void sections_add_unknown(struct sections *sections, struct span word, const char *placing)
 {
-	if (!sections_reject_misspelling(m, word, placing) && m->section.data != NULL)
-		sections_warn_unknown(m, word);
+	if (!sections_reject_misspelling(sections, word, placing) && sections->section.data != NULL)
+		sections_warn_unknown(sections, word);
 }
 
 bool sections_is_zero(struct span weight)
@@ -136,68 +139,69 @@ bool sections_is_zero(struct span weight)
 }
 
 /* Start a line of the ring file with name and value. value may be a view of the input. */
-static void begin_setting(struct sections *m, const char *name, struct span value)
+static void begin_setting(struct sections *sections, const char *name, struct span value)
 {
-	add_source(&m->ring_lines, sections_line_of(m, value.data));
-	buf_addf(m->to, "\n%s ", name);
-	buf_add(m->to, value);
+	add_source(&sections->ring_lines, sections_line_of(sections, value.data));
+	buf_addf(sections->to, "\n%s ", name);
+	buf_add(sections->to, value);
 }
 
-static void write_ring(struct sections *m)
+static void write_ring(struct sections *sections)
 {
-	add_source(&m->ring_lines, 0);
-	buf_add_str(m->to, "hashring 1");
-	begin_setting(m, "layout", m->layout);
-	if (m->hash.len > 0) {
-		begin_setting(m, "hash", m->hash);
-		buf_add_str(m->to, m->is_avalanched ? "+avalanche" : "");
+	add_source(&sections->ring_lines, 0);
+	buf_add_str(sections->to, "hashring 1");
+	begin_setting(sections, "layout", sections->layout);
+	if (sections->hash.len > 0) {
+		begin_setting(sections, "hash", sections->hash);
+		buf_add_str(sections->to, sections->is_avalanched ? "+avalanche" : "");
 	}
-	if (m->balance.method != BALANCE_KEY) {
-		begin_setting(m, "balance", SPAN_LITERAL(""));
-		balance_format(&m->balance, m->to);
+	if (sections->balance.method != BALANCE_KEY) {
+		begin_setting(sections, "balance", SPAN_LITERAL(""));
+		balance_format(&sections->balance, sections->to);
 	}
-	if (m->tag.len == 2 && m->tag.data[0] == '#') {
-		begin_setting(m, "tag", span_of(m->tag.data, 0));
-		buf_addf(m->to, "\"#%c\"", m->tag.data[1]);
-	} else if (m->tag.len > 0) {
-		begin_setting(m, "tag", m->tag);
+	if (sections->tag.len == 2 && sections->tag.data[0] == '#') {
+		begin_setting(sections, "tag", span_of(sections->tag.data, 0));
+		buf_addf(sections->to, "\"#%c\"", sections->tag.data[1]);
+	} else if (sections->tag.len > 0) {
+		begin_setting(sections, "tag", sections->tag);
 	}
-	buf_add_char(m->to, '\n');
-	buf_add(m->to, buf_span(&m->nodes));
-	for (size_t i = 0; i < m->node_lines.count; i++)
-		add_source(&m->ring_lines, m->node_lines.numbers[i]);
-	m->error = buf_error(&m->nodes);
+	buf_add_char(sections->to, '\n');
+	buf_add(sections->to, buf_span(&sections->nodes));
+	for (size_t i = 0; i < sections->node_lines.count; i++)
+		add_source(&sections->ring_lines, sections->node_lines.numbers[i]);
+	sections->error = buf_error(&sections->nodes);
 }
 
-void sections_end(struct sections *m)
+void sections_end(struct sections *sections)
 {
-	bool is_wanted = m->section.data != NULL && m->layout.len > 0 &&
-			 (m->wanted.len == 0 || span_equal(m->wanted, m->section));
-	struct span name = m->section;
+	bool is_wanted =
+		sections->section.data != NULL && sections->layout.len > 0 &&
+		(sections->wanted.len == 0 || span_equal(sections->wanted, sections->section));
+	struct span name = sections->section;
 
-	m->count += name.data != NULL;
-	m->section = span_of(NULL, 0);
-	if (!is_wanted || m->found++ > 0)
+	sections->count += name.data != NULL;
+	sections->section = span_of(NULL, 0);
+	if (!is_wanted || sections->found++ > 0)
 		return;
-	m->taken = name;
-	m->taken_key = m->key;
-	m->taken_balance = m->balance;
-	m->refused = m->fault;
-	m->taken_warnings = m->warnings;
-	write_ring(m);
+	sections->taken = name;
+	sections->taken_key = sections->key;
+	sections->taken_balance = sections->balance;
+	sections->refused = sections->fault;
+	sections->taken_warnings = sections->warnings;
+	write_ring(sections);
 }
 
-void sections_add_fact(struct sections *m, const char *key, struct span value)
+void sections_add_fact(struct sections *sections, const char *key, struct span value)
 {
-	buf_add_char(&m->nodes, ' ');
-	buf_add_str(&m->nodes, key);
-	buf_add_char(&m->nodes, '=');
-	buf_add(&m->nodes, value);
+	buf_add_char(&sections->nodes, ' ');
+	buf_add_str(&sections->nodes, key);
+	buf_add_char(&sections->nodes, '=');
+	buf_add(&sections->nodes, value);
 }
 
-void sections_begin_node(struct sections *m, struct span address)
+void sections_begin_node(struct sections *sections, struct span address)
 {
-	add_source(&m->node_lines, sections_line_of(m, address.data));
-	buf_add_str(&m->nodes, "node ");
-	buf_add(&m->nodes, address);
+	add_source(&sections->node_lines, sections_line_of(sections, address.data));
+	buf_add_str(&sections->nodes, "node ");
+	buf_add(&sections->nodes, address);
 }

@@ -67,72 +67,73 @@ struct sections {
 	int error; /* -EMSGSIZE if the selected section's nodes overflowed, else 0 */
 };
 
-/* Free the buffers of m. */
-void sections_release(struct sections *m);
+/* Free the buffers of sections. */
+void sections_release(struct sections *sections);
 
-/* Return the number of the input line that contains `at`, or 0 if `at` is not in m->text. */
-uint32_t sections_line_of(struct sections *m, const char *at);
+/* Return the number of the input line that contains `at`, or 0 if `at` is not in sections->text. */
+uint32_t sections_line_of(struct sections *sections, const char *at);
 
 /* Start a section and reset the per-section state. name is retained as a view. */
-void sections_begin(struct sections *m, struct span name);
+void sections_begin(struct sections *sections, struct span name);
 
 /*
  * Record an error at the position `from` in the text. Only a section's first error is kept, and it
  * is reported only if that section is selected. why must be a static string.
  */
-void sections_refuse(struct sections *m, struct span from, const char *why);
+void sections_refuse(struct sections *sections, struct span from, const char *why);
 
 /*
  * Record an error for an unsupported line at `from` that may define nodes, so that no node is
  * silently omitted.
  */
-void sections_add_unread(struct sections *m, struct span from);
+void sections_add_unread(struct sections *sections, struct span from);
 
 /*
  * Record a mistake for which the peer rejects its configuration. The first mistake is reported even
  * if its section does not place keys by hash, because the mistake may be the reason. It is ignored
  * only in a section other than the one requested by name.
  */
-void sections_reject(struct sections *m, struct span from, const char *why);
+void sections_reject(struct sections *sections, struct span from, const char *why);
 
 /*
  * Record a warning for the current section, or for the selected section once that has ended and no
  * other is open. why must be a static string. Warnings with the same text are combined.
  */
-void sections_warn(struct sections *m, struct span from, const char *why);
-void sections_warn_hint(struct sections *m, struct span from, const char *why, const char *hint);
+void sections_warn(struct sections *sections, struct span from, const char *why);
+void sections_warn_hint(struct sections *sections, struct span from, const char *why,
+			const char *hint);
 
 /* Warn that the line at `from` makes some requests bypass the hash. */
-void sections_warn_persistence(struct sections *m, struct span from);
+void sections_warn_persistence(struct sections *sections, struct span from);
 
 /*
  * Reject an unknown word if it resembles one in `placing`, a list of keywords that affect
  * placement, and return true. Otherwise, return false.
  */
-bool sections_reject_misspelling(struct sections *m, struct span word, const char *placing);
+bool sections_reject_misspelling(struct sections *sections, struct span word, const char *placing);
 
 /* Warn about an unknown word, which may belong to a module or a newer version of the peer. */
-void sections_warn_unknown(struct sections *m, struct span word);
+void sections_warn_unknown(struct sections *sections, struct span word);
 
 /* Reject an unknown word if it is a misspelling, and otherwise warn about it. */
-void sections_add_unknown(struct sections *m, struct span word, const char *placing);
+void sections_add_unknown(struct sections *sections, struct span word, const char *placing);
 
 /* Return true if weight is the number 0. */
 bool sections_is_zero(struct span weight);
 
 /*
- * End the current section, and write it to m->to if it is the first that matches. A section counts
- * as placing keys by hash only if the caller has set m->layout.
+ * End the current section, and write it to sections->to if it is the first that matches. A section
+ * counts as placing keys by hash only if the caller has set sections->layout.
  */
-void sections_end(struct sections *m);
+void sections_end(struct sections *sections);
 
 /* Append the attribute key=value to the current node line. */
-void sections_add_fact(struct sections *m, const char *key, struct span value);
+void sections_add_fact(struct sections *sections, const char *key, struct span value);
 
 /*
- * Start a node line in m->nodes. The caller appends the newline. Errors in this node will cite the
- * input line that contains address.
+ * Start a node line in sections->nodes. The caller appends the newline. Errors in this node will
+ * cite the input line that contains address.
  */
-void sections_begin_node(struct sections *m, struct span address);
+void sections_begin_node(struct sections *sections, struct span address);
 
 #endif

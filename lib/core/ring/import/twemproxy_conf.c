@@ -73,53 +73,53 @@ static bool has_port(struct span address)
 }
 
 /* Parse "- HOST:PORT:WEIGHT [NAME]" or "- /PATH:WEIGHT [NAME]". */
-static void add_server(struct sections *m, struct span line)
+static void add_server(struct sections *sections, struct span line)
 {
 	struct span rest = unquote(span_from(line, 1)), address, weight, name;
 
 	if (!span_word(&rest, &address) || !cut_last_number(&address, &weight) ||
 	    (address.data[0] != '/' && !has_port(address))) {
-		sections_reject(m, line, "expected HOST:PORT:WEIGHT");
+		sections_reject(sections, line, "expected HOST:PORT:WEIGHT");
 		return;
 	}
 	if (sections_is_zero(weight))
-		sections_reject(m, line, "the weight must be at least 1");
-	sections_begin_node(m, address);
-	sections_add_fact(m, "weight", weight);
+		sections_reject(sections, line, "the weight must be at least 1");
+	sections_begin_node(sections, address);
+	sections_add_fact(sections, "weight", weight);
 	if (span_word(&rest, &name))
-		sections_add_fact(m, "name", name);
+		sections_add_fact(sections, "name", name);
 	if (span_word(&rest, &name))
-		sections_reject(m, line, "expected at most one name after HOST:PORT:WEIGHT");
-	buf_add_char(&m->nodes, '\n');
+		sections_reject(sections, line, "expected at most one name after HOST:PORT:WEIGHT");
+	buf_add_char(&sections->nodes, '\n');
 }
 
-static void set_distribution(struct sections *m, struct span value)
+static void set_distribution(struct sections *sections, struct span value)
 {
 	if (keywords_have("ketama", value))
-		m->layout = SPAN_LITERAL("twemproxy");
+		sections->layout = SPAN_LITERAL("twemproxy");
 	else if (keywords_have("modula", value))
-		m->layout = SPAN_LITERAL("twemproxy-modula");
+		sections->layout = SPAN_LITERAL("twemproxy-modula");
 	else if (keywords_resemble("ketama modula", value))
-		sections_reject(m, value, "expected distribution ketama, modula or random");
+		sections_reject(sections, value, "expected distribution ketama, modula or random");
 	else
-		m->layout = span_of(NULL, 0);
+		sections->layout = span_of(NULL, 0);
 }
 
-static void apply_setting(struct sections *m, struct span key, struct span value)
+static void apply_setting(struct sections *sections, struct span key, struct span value)
 {
 	if (keywords_have("servers", key)) {
 		if (value.len > 0 && value.data[0] != '&')
-			sections_add_unread(m, key); /* a list in brackets, or an alias */
+			sections_add_unread(sections, key); /* a list in brackets, or an alias */
 	} else if (keywords_have(PLACING_KEYS, key) && value.len == 0) {
-		sections_reject(m, key, "missing value");
+		sections_reject(sections, key, "missing value");
 	} else if (keywords_have("hash", key)) {
-		m->hash = value;
+		sections->hash = value;
 	} else if (keywords_have("hash_tag", key)) {
-		m->tag = value;
+		sections->tag = value;
 	} else if (keywords_have("distribution", key)) {
-		set_distribution(m, value);
+		set_distribution(sections, value);
 	} else if (!keywords_have(OTHER_KEYS, key)) {
-		sections_add_unknown(m, key, PLACING_KEYS);
+		sections_add_unknown(sections, key, PLACING_KEYS);
 	}
 }
 
@@ -127,7 +127,7 @@ static void apply_setting(struct sections *m, struct span key, struct span value
  * Parse "KEY: VALUE" and return the key. A value on the next line is consumed from *text. keys
  * holds the earlier keys of the pool.
  */
-static struct span read_setting(struct sections *m, struct yaml_line line, struct span *text,
+static struct span read_setting(struct sections *sections, struct yaml_line line, struct span *text,
 				struct map *keys)
 {
 	size_t colon = span_find(line.text, ':');
@@ -136,19 +136,19 @@ static struct span read_setting(struct sections *m, struct yaml_line line, struc
 	struct yaml_line next;
 
 	if (colon == line.text.len || (value.len > 0 && (unsigned char)value.data[0] > ' '))
-		sections_reject(m, line.text, "expected KEY: VALUE or - SERVER");
+		sections_reject(sections, line.text, "expected KEY: VALUE or - SERVER");
 	if (!map_add(keys, key, 0))
-		sections_reject(m, line.text, "duplicate key");
+		sections_reject(sections, line.text, "duplicate key");
 	if (value.len == 0 && !keywords_have("servers", key) && cut_line(&rest, &next) &&
 	    next.indent > line.indent) {
 		value = next.text;
 		*text = rest;
 	}
-	apply_setting(m, key, unquote(value));
+	apply_setting(sections, key, unquote(value));
 	return key;
 }
 
-void twemproxy_read(struct sections *m, struct span text)
+void twemproxy_read(struct sections *sections, struct span text)
 {
 	struct span key = SPAN_LITERAL(""); /* of the latest setting */
 	struct yaml_line line;
@@ -158,19 +158,21 @@ void twemproxy_read(struct sections *m, struct span text)
 	while (cut_line(&text, &line)) {
 		if (line.text.data[0] == '-') {
 			if (keywords_have("servers", key))
-				add_server(m, line.text);
+				add_server(sections, line.text);
 			else if (key.len == 0 || keywords_have(PLACING_KEYS " " OTHER_KEYS, key))
-				sections_reject(m, line.text, "expected servers: before this line");
+				sections_reject(sections, line.text,
+						"expected servers: before this line");
 		} else if (line.indent > 0) {
-			key = read_setting(m, line, &text, &keys);
+			key = read_setting(sections, line, &text, &keys);
 		} else {
-			sections_end(m);
-			sections_begin(m, span_of(line.text.data, span_find(line.text, ':')));
-			m->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
+			sections_end(sections);
+			sections_begin(sections,
+				       span_of(line.text.data, span_find(line.text, ':')));
+			sections->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
 			key.len = 0;
 			map_release(&keys);
 		}
 	}
-	sections_end(m);
+	sections_end(sections);
 	map_release(&keys);
 }

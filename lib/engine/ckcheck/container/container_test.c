@@ -83,12 +83,12 @@ struct test_source {
 
 static int64_t read_input(void *context, void *bytes, size_t size, uint64_t offset)
 {
-	struct test_source *i = context;
-	int64_t n = i->size == UINT64_MAX ? fd_read_full(i->fd, bytes, size)
-					  : fd_read_at(i->fd, bytes, size, offset);
+	struct test_source *source = context;
+	int64_t n = source->size == UINT64_MAX ? fd_read_full(source->fd, bytes, size)
+					       : fd_read_at(source->fd, bytes, size, offset);
 
 	if (n > 0)
-		progress_add(i->progress, i->path, (uint64_t)n);
+		progress_add(source->progress, source->path, (uint64_t)n);
 	return n;
 }
 

@@ -48,10 +48,10 @@ int authority_check_file(const char *path, struct err *err)
 	return without_hint(r, err);
 }
 
-int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
+int authority_check(const struct manifest_edit *edit, const struct manifest_edit_options *options,
 		    struct err *err)
 {
-	const char *const paths[] = { l->path,           l->state,       l->recovery,
+	const char *const paths[] = { edit->path,        edit->state,    edit->recovery,
 				      options->manifest, options->state, options->recovery };
 	int r = 0;
 
@@ -59,8 +59,8 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 		return 0;
 	for (size_t i = 0; i < ARRAY_COUNT(paths) && r == 0; i++)
 		r = authority_check_file(paths[i], err);
-	if (r == 0 && (access(l->recovery, F_OK) == 0 || subtree_is_unknown(-errno)))
-		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
+	if (r == 0 && (access(edit->recovery, F_OK) == 0 || subtree_is_unknown(-errno)))
+		r = trust_check_state(edit->recovery, TRUST_ALLOW_LINKS, err);
 	return without_hint(r, err);
 }
 
@@ -76,27 +76,28 @@ bool authority_refuses_path(const char *path)
 	return is_refused;
 }
 
-bool authority_trusts_manifest(const struct manifest_edit *l)
+bool authority_trusts_manifest(const struct manifest_edit *edit)
 {
 	if (geteuid() == 0)
-		return l->is_trusted;
-	return !l->exists || (trust_has_owner(&l->before) && (l->before.st_mode & S_IWOTH) == 0);
+		return edit->is_trusted;
+	return !edit->exists ||
+	       (trust_has_owner(&edit->before) && (edit->before.st_mode & S_IWOTH) == 0);
 }
 
-enum exit_code authority_refuse_protect(const struct manifest_edit *l)
+enum exit_code authority_refuse_protect(const struct manifest_edit *edit)
 {
-	log_error("cannot protect %s as root: %s", l->name, l->distrust.text);
-	authority_log_hint(l);
+	log_error("cannot protect %s as root: %s", edit->name, edit->distrust.text);
+	authority_log_hint(edit);
 	return EXIT_DENIED;
 }
 
 /* The command copies, because a user who has a file open could still write to it after a move. */
-void authority_log_hint(const struct manifest_edit *l)
+void authority_log_hint(const struct manifest_edit *edit)
 {
-	const char *const paths[] = { l->path, l->state, l->recovery };
+	const char *const paths[] = { edit->path, edit->state, edit->recovery };
 	struct buf files = BUF_INIT(SIZE_MAX);
 
-	if (!l->exists) {
+	if (!edit->exists) {
 		log_hint("run ckcheck as the owner of the files, or keep the manifest and its "
 			 "recovery data in a directory that only root can write, such as %s",
 			 SUGGESTED_DIRECTORY);

@@ -25,23 +25,24 @@ int authority_check_file(const char *path, struct err *err) __attribute__((warn_
 
 /*
  * Return 0 if the caller is not root, or if only root can change the files of the archive, under
- * both the paths in `l` and the names in `options`. Otherwise return a negative errno. Call this
+ * both the paths in `edit` and the names in `options`. Otherwise return a negative errno. Call this
  * before reading the files: once they have passed, no other user can make them fail.
  */
-int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
+int authority_check(const struct manifest_edit *edit, const struct manifest_edit_options *options,
 		    struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Return whether the names in the manifest, and the roots in its state, are the caller's or root's
- * own. Root requires l->is_trusted. For other users, the manifest must belong to them or to root.
+ * own. Root requires edit->is_trusted. For other users, the manifest must belong to them or to
+ * root.
  */
-bool authority_trusts_manifest(const struct manifest_edit *l);
+bool authority_trusts_manifest(const struct manifest_edit *edit);
 
 /* Log why root does not protect an archive that has failed authority_check. Return EXIT_DENIED. */
-enum exit_code authority_refuse_protect(const struct manifest_edit *l);
+enum exit_code authority_refuse_protect(const struct manifest_edit *edit);
 
 /* Log the remedy for a failure of authority_check, with a command that carries it out. */
-void authority_log_hint(const struct manifest_edit *l);
+void authority_log_hint(const struct manifest_edit *edit);
 
 /*
  * Return true, after logging why, if root may not follow a link in `path` (os/safe_path.h). Each

@@ -75,23 +75,23 @@ static bool has_extension(const char *name, const char *extension)
 }
 
 /* Return whether the path formed by `start` and `end` exists. */
-static bool exists(const struct subtree *t, struct span start, const char *end)
+static bool exists(const struct subtree *subtree, struct span start, const char *end)
 {
 	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
 	bool is_there;
 
 	buf_add(&path, start);
 	buf_add_str(&path, end);
-	is_there = buf_error(&path) == 0 && subtree_has(t, path.data);
+	is_there = buf_error(&path) == 0 && subtree_has(subtree, path.data);
 	buf_release(&path);
 	return is_there;
 }
 
 /* Return 1 if a file starts with `text`, 0 if it does not, or a negative errno. */
-static int file_starts_with(const struct subtree *t, const char *path, const char *text)
+static int file_starts_with(const struct subtree *subtree, const char *path, const char *text)
 {
 	char start[64];
-	const int fd = subtree_open_regular(t, path, NULL);
+	const int fd = subtree_open_regular(subtree, path, NULL);
 	const int64_t n = fd < 0 ? fd : fd_read_at(fd, start, sizeof(start), 0);
 
 	fd_release(fd);
@@ -139,7 +139,8 @@ static bool sample_record(void *context, struct span record, uint64_t number)
 }
 
 /* Count the kinds of a file's first records. Return the result of opening or reading it. */
-static int read_sample(struct sample *s, const struct subtree *t, const char *path, bool is_found)
+static int read_sample(struct sample *s, const struct subtree *subtree, const char *path,
+		       bool is_found)
 {
 	const struct manifest_file_handler reading = { .context = s,
 						       .record = sample_record,
@@ -147,7 +148,7 @@ static int read_sample(struct sample *s, const struct subtree *t, const char *pa
 						       .joins_lines = true,
 						       .is_found = is_found,
 						       .refuses_signed = !is_found };
-	const int fd = subtree_open_regular(t, path, NULL);
+	const int fd = subtree_open_regular(subtree, path, NULL);
 	int r;
 
 	s->names = (struct buf)BUF_INIT(LIMIT_RECORD_BYTES);
@@ -161,11 +162,11 @@ static int read_sample(struct sample *s, const struct subtree *t, const char *pa
  * Return whether at least a quarter of a file's first lines are checksums. A file that cannot be
  * read counts as a manifest, so that its check reports the error.
  */
-static bool has_checksum_lines(const struct subtree *t, const char *path)
+static bool has_checksum_lines(const struct subtree *subtree, const char *path)
 {
 	const struct verify_config any = { .alg = -1 };
 	struct sample s = { .reader = verify_manifest_reader(&any, path) };
-	const int r = read_sample(&s, t, path, true);
+	const int r = read_sample(&s, subtree, path, true);
 	const bool is_other_data = r == -EBADMSG || r == -EMSGSIZE || r == -EINVAL;
 
 	return (subtree_is_unknown(r) && !is_other_data) ||
@@ -173,21 +174,21 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 }
 
 /* As above, a file that cannot be read counts as signed. */
-static bool is_clear_signed(const struct subtree *t, const char *path)
+static bool is_clear_signed(const struct subtree *subtree, const char *path)
 {
-	const int r = file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+	const int r = file_starts_with(subtree, path, "-----BEGIN PGP SIGNED MESSAGE-----");
 
 	return r > 0 || subtree_is_unknown(r);
 }
 
 bool discover_is_data_file(const char *path)
 {
-	const struct subtree *t = &subtree_anywhere;
+	const struct subtree *subtree = &subtree_anywhere;
 	struct stat st;
 
-	return subtree_stat(t, path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 &&
-	       !has_manifest_name(path_name(path)) && !is_clear_signed(t, path) &&
-	       !has_checksum_lines(t, path);
+	return subtree_stat(subtree, path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 &&
+	       !has_manifest_name(path_name(path)) && !is_clear_signed(subtree, path) &&
+	       !has_checksum_lines(subtree, path);
 }
 
 bool discover_is_unparsable(const struct verify_config *config, const char *path, struct err *why)
@@ -202,10 +203,10 @@ bool discover_is_unparsable(const struct verify_config *config, const char *path
 }
 
 /* Return whether the directory of `path` has a file with this name that lists checksums. */
-static bool has_sibling_manifest(const struct subtree *t, const char *path, const char *name)
+static bool has_sibling_manifest(const struct subtree *subtree, const char *path, const char *name)
 {
 	char *directory = path_dir(path), *sibling = path_join(span_str(directory), span_str(name));
-	const bool has_it = has_checksum_lines(t, sibling);
+	const bool has_it = has_checksum_lines(subtree, sibling);
 
 	mem_free(sibling);
 	mem_free(directory);
@@ -213,41 +214,41 @@ static bool has_sibling_manifest(const struct subtree *t, const char *path, cons
 }
 
 /* Return whether NAME.asc is a clear-signed manifest that has no unsigned version NAME. */
-static bool is_signed_only(const struct subtree *t, const char *path)
+static bool is_signed_only(const struct subtree *subtree, const char *path)
 {
 	const char *name = path_name(path);
 	char *stem = mem_copy(name, strlen(name) - strlen(".asc"));
 	bool is_it = (has_manifest_name(stem) || has_ambiguous_name(stem)) &&
-		     is_clear_signed(t, path) && !has_sibling_manifest(t, path, stem);
+		     is_clear_signed(subtree, path) && !has_sibling_manifest(subtree, path, stem);
 
 	mem_free(stem);
 	return is_it;
 }
 
 /* Return whether a file may be a manifest. A signed one counts, so that its refusal is reported. */
-static bool is_manifest(const struct subtree *t, const char *path)
+static bool is_manifest(const struct subtree *subtree, const char *path)
 {
 	const char *name = path_name(path);
 
 	if (has_extension(name, ".asc"))
-		return is_signed_only(t, path);
+		return is_signed_only(subtree, path);
 	if (strcmp(name, "InRelease") == 0)
-		return !has_sibling_manifest(t, path, "Release");
+		return !has_sibling_manifest(subtree, path, "Release");
 	return has_manifest_name(name) ||
 	       (has_ambiguous_name(name) &&
-		(has_checksum_lines(t, path) || is_clear_signed(t, path))) ||
+		(has_checksum_lines(subtree, path) || is_clear_signed(subtree, path))) ||
 	       (strstr(name, "manifest-") != NULL && entry_name_probe_bagit(path) != 0);
 }
 
-static bool is_recovery_directory(const struct subtree *t, struct span path)
+static bool is_recovery_directory(const struct subtree *subtree, struct span path)
 {
 	const struct span end = SPAN_LITERAL(SIDECAR_RECOVERY);
 
-	if (span_ends(path, end) && exists(t, span_of(path.data, path.len - end.len), ""))
+	if (span_ends(path, end) && exists(subtree, span_of(path.data, path.len - end.len), ""))
 		return true;
-	return exists(t, path, "/" RECOVERY_OWNER_FILE) &&
-	       exists(t, path, "/" RECOVERY_MANIFEST_COPY) &&
-	       exists(t, path, "/" RECOVERY_STATE_COPY);
+	return exists(subtree, path, "/" RECOVERY_OWNER_FILE) &&
+	       exists(subtree, path, "/" RECOVERY_MANIFEST_COPY) &&
+	       exists(subtree, path, "/" RECOVERY_STATE_COPY);
 }
 
 static bool is_in_recovery_directory(struct search *s, const char *path)
@@ -369,7 +370,7 @@ static void consider(struct search *s, const char *path,
  * Return whether a file has a state file, which identifies a manifest of any name. If that is
  * unreadable or damaged, the contents of the file itself decide.
  */
-static bool has_state_file(const struct subtree *t, struct span manifest)
+static bool has_state_file(const struct subtree *subtree, struct span manifest)
 {
 	char *path = mem_copy(manifest.data, manifest.len);
 	struct buf state = BUF_INIT(LIMIT_RECORD_BYTES);
@@ -378,25 +379,27 @@ static bool has_state_file(const struct subtree *t, struct span manifest)
 	int r;
 
 	buf_addf(&state, "%s" SIDECAR_STATE, path);
-	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(t, state.data, &st);
-	if (r == 0 && st.st_size > 0 && file_starts_with(t, state.data, STATE_FILE_PREFIX) > 0)
+	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(subtree, state.data, &st);
+	if (r == 0 && st.st_size > 0 &&
+	    file_starts_with(subtree, state.data, STATE_FILE_PREFIX) > 0)
 		is_it = true;
 	else
-		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(t, path);
+		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(subtree, path);
 	buf_release(&state);
 	mem_free(path);
 	return is_it;
 }
 
 /* Return whether a file is one that update keeps next to a manifest. */
-static bool is_sidecar(const struct subtree *t, const char *path)
+static bool is_sidecar(const struct subtree *subtree, const char *path)
 {
 	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
 					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_PREVIOUS };
 
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
 		if (span_ends(span_str(path), span_str(ends[i])))
-			return has_state_file(t, span_of(path, strlen(path) - strlen(ends[i])));
+			return has_state_file(subtree,
+					      span_of(path, strlen(path) - strlen(ends[i])));
 	return false;
 }
 

@@ -38,14 +38,14 @@ struct span manifest_tree_recorded_root(const struct manifest_edit_line *line);
  * Make the working directory the tree of the state (state_tree.h). If the state belongs to another
  * tree and `is_forced` is not set, log that and return false.
  */
-bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced);
+bool manifest_tree_claim_state(struct manifest_edit *edit, bool is_forced);
 
 /*
- * Open l->tree from the current working directory, and restrict the writes of this thread to it and
- * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
+ * Open edit->tree from the current working directory, and restrict the writes of this thread to it
+ * and to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
  * return EXIT_DENIED. If any name is relative, first claim the state, or return EXIT_USAGE.
  */
-enum exit_code manifest_tree_open(struct manifest_edit *l,
+enum exit_code manifest_tree_open(struct manifest_edit *edit,
 				  const struct manifest_tree_config *config);
 
 #endif

@@ -9,46 +9,46 @@
 
 #include "base/banned.h"
 
-void move_detect_init(struct move_detect *a)
+void move_detect_init(struct move_detect *moves)
 {
-	*a = (struct move_detect){ .count = 0 };
-	map_init(&a->digests, 0);
-	map_init(&a->longest, 0);
+	*moves = (struct move_detect){ .count = 0 };
+	map_init(&moves->digests, 0);
+	map_init(&moves->longest, 0);
 }
 
-void move_detect_release(struct move_detect *a)
+void move_detect_release(struct move_detect *moves)
 {
-	map_release(&a->digests);
-	map_release(&a->longest);
-	mem_free(a->files);
+	map_release(&moves->digests);
+	map_release(&moves->longest);
+	mem_free(moves->files);
 }
 
-void move_detect_add(struct move_detect *a, struct span digest, size_t id)
+void move_detect_add(struct move_detect *moves, struct span digest, size_t id)
 {
-	uint64_t *first = map_find(&a->digests, digest);
-	uint64_t *longest = map_find(&a->longest, span_of(&id, sizeof(id)));
+	uint64_t *first = map_find(&moves->digests, digest);
+	uint64_t *longest = map_find(&moves->longest, span_of(&id, sizeof(id)));
 
 	if (longest == NULL)
 		/* Cannot be a duplicate. */
-		(void)map_add(&a->longest, span_of(&id, sizeof(id)), digest.len);
+		(void)map_add(&moves->longest, span_of(&id, sizeof(id)), digest.len);
 	else if (digest.len > *longest)
 		*longest = digest.len;
-	a->files = mem_room(a->files, a->count, &a->cap, sizeof(a->files[0]));
-	a->files[a->count++] =
+	moves->files = mem_room(moves->files, moves->count, &moves->cap, sizeof(moves->files[0]));
+	moves->files[moves->count++] =
 		(struct move_detect_file){ .id = id, .next = first == NULL ? 0 : *first };
 	if (first == NULL)
-		(void)map_add(&a->digests, digest, a->count); /* cannot be a duplicate */
+		(void)map_add(&moves->digests, digest, moves->count); /* cannot be a duplicate */
 	else
-		*first = a->count;
+		*first = moves->count;
 }
 
-int64_t move_detect_pop_digest(struct move_detect *a, struct span digest)
+int64_t move_detect_pop_digest(struct move_detect *moves, struct span digest)
 {
-	uint64_t *first = map_find(&a->digests, digest);
+	uint64_t *first = map_find(&moves->digests, digest);
 
 	while (first != NULL && *first != 0) {
-		const struct move_detect_file *file = &a->files[*first - 1];
-		uint64_t *longest = map_find(&a->longest, span_of(&file->id, sizeof(file->id)));
+		const struct move_detect_file *file = &moves->files[*first - 1];
+		uint64_t *longest = map_find(&moves->longest, span_of(&file->id, sizeof(file->id)));
 
 		*first = file->next;
 		if (*longest != digest.len)
@@ -59,13 +59,13 @@ int64_t move_detect_pop_digest(struct move_detect *a, struct span digest)
 	return MOVE_DETECT_NONE;
 }
 
-int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job)
+int64_t move_detect_pop(struct move_detect *moves, const struct hash_job *job)
 {
 	int64_t found = MOVE_DETECT_NONE;
 
 	for (unsigned id = 0; id < DIGEST_COUNT && found == MOVE_DETECT_NONE; id++)
 		if ((job->algs >> id & 1) != 0)
 			found = move_detect_pop_digest(
-				a, span_of(job->digests[id], digest_alg(id)->size));
+				moves, span_of(job->digests[id], digest_alg(id)->size));
 	return found;
 }

@@ -28,22 +28,22 @@ enum {
 };
 
 /* Initialize an empty index. Free it with move_detect_release. */
-void move_detect_init(struct move_detect *a);
-void move_detect_release(struct move_detect *a);
+void move_detect_init(struct move_detect *moves);
+void move_detect_release(struct move_detect *moves);
 
 /*
  * Add a digest of a missing file. The caller chooses `id`, which move_detect_pop returns. If one id
  * has several digests, only the longest counts, because the others may be CRCs.
  */
-void move_detect_add(struct move_detect *a, struct span digest, size_t id);
+void move_detect_add(struct move_detect *moves, struct span digest, size_t id);
 
 /*
  * Return the id of a missing file that has this digest, and remove it from the index. Return
  * MOVE_DETECT_NONE if there is no such file.
  */
-int64_t move_detect_pop_digest(struct move_detect *a, struct span digest);
+int64_t move_detect_pop_digest(struct move_detect *moves, struct span digest);
 
 /* Like move_detect_pop_digest, for any of the digests of a job whose verdict is HASH_DONE. */
-int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job);
+int64_t move_detect_pop(struct move_detect *moves, const struct hash_job *job);
 
 #endif

@@ -37,23 +37,24 @@ typedef void verify_edits_fn(void *context, const char *path, bool is_edit);
 
 /*
  * Open the state of the local file `manifest`, if it has a readable one. Return false, after
- * logging, if the state shows that the manifest is corrupt. Release `d` in either case.
+ * logging, if the state shows that the manifest is corrupt. Release `edits` in either case.
  */
-bool verify_edits_open(struct verify_edits *d, const char *manifest, const struct subtree *tree);
+bool verify_edits_open(struct verify_edits *edits, const char *manifest,
+		       const struct subtree *tree);
 
 /* Free the resources, and zero the struct. */
-void verify_edits_release(struct verify_edits *d);
+void verify_edits_release(struct verify_edits *edits);
 
 /* Note that a file matches its line. `key` is the line's state_file_key. */
-void verify_edits_add_match(struct verify_edits *d, const char *path, uint64_t key);
+void verify_edits_add_match(struct verify_edits *edits, const char *path, uint64_t key);
 
 /*
  * Return whether a file that does not match its line may have been edited. That depends on the
  * other files, so its verdict is then left to verify_edits_decide.
  */
-bool verify_edits_defer(struct verify_edits *d, const char *path, uint64_t key);
+bool verify_edits_defer(struct verify_edits *edits, const char *path, uint64_t key);
 
 /* Pass each deferred file to fn. Call this once, after all files have been verified. */
-void verify_edits_decide(struct verify_edits *d, verify_edits_fn *fn, void *context);
+void verify_edits_decide(struct verify_edits *edits, verify_edits_fn *fn, void *context);
 
 #endif

@@ -120,9 +120,9 @@ static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_sc
 	int is_found = 0, r = 0;
 
 	while (*link != 0 && r == 0) {
-		struct scan_target *w = &s->wanted[*link - 1];
+		struct scan_target *target = &s->wanted[*link - 1];
 
-		if (w->slice->crc == ~(value ^ s->start) && digest == NULL) {
+		if (target->slice->crc == ~(value ^ s->start) && digest == NULL) {
 			r = digest_open(&digest, DIGEST_MD5, NULL);
 			if (r == 0)
 				r = hash_window(s, offset, digest, &ignored);
@@ -130,13 +130,13 @@ static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_sc
 				r = digest_end(digest, hash);
 		}
 		if (r == 0 && digest != NULL &&
-		    memcmp(hash, &w->slice->md5, sizeof(w->slice->md5)) == 0) {
-			found(context, w->number, offset);
-			*link = w->next;
+		    memcmp(hash, &target->slice->md5, sizeof(target->slice->md5)) == 0) {
+			found(context, target->number, offset);
+			*link = target->next;
 			s->left--;
 			is_found = 1;
 		} else {
-			link = &w->next;
+			link = &target->next;
 		}
 	}
 	digest_free(digest);

@@ -93,19 +93,20 @@ char *protect_write_volume_path(const char *stem, size_t recovery_count)
 	return volume_path(stem, &only, recovery_count, recovery_count);
 }
 
-static void set_permissions(const struct protect_write *c, const struct file_replace *file,
+static void set_permissions(const struct protect_write *protect, const struct file_replace *file,
 			    const char *path)
 {
-	if (c->is_private)
-		restore_access_hand_over(file->fd, file->dir_fd, c->stats, c->set->file_count);
-	restore_access_restrict(file->fd, path, c->stats, c->set->file_count);
+	if (protect->is_private)
+		restore_access_hand_over(file->fd, file->dir_fd, protect->stats,
+					 protect->set->file_count);
+	restore_access_restrict(file->fd, path, protect->stats, protect->set->file_count);
 }
 
-static int open_output(const struct protect_write *c, struct file_replace *file, const char *path,
-		       struct err *err)
+static int open_output(const struct protect_write *protect, struct file_replace *file,
+		       const char *path, struct err *err)
 {
-	return c->is_private ? file_replace_open_private(file, path, err)
-			     : file_replace_open_secret(file, path, err);
+	return protect->is_private ? file_replace_open_private(file, path, err)
+				   : file_replace_open_secret(file, path, err);
 }
 
 static int open_volumes(struct write_context *w, struct err *err)
@@ -295,12 +296,12 @@ void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint6
 
 static void write_rows(const struct write_context *w, const char *index)
 {
-	const struct protect_write *c = w->config;
+	const struct protect_write *protect = w->config;
 
 	for (size_t i = 0; i < w->volume_count; i++)
-		protect_write_row(c->json, w->volumes[i].name, w->volumes[i].count,
-				  c->set->slice_size);
-	protect_write_row(c->json, index, 0, c->set->slice_size);
+		protect_write_row(protect->json, w->volumes[i].name, w->volumes[i].count,
+				  protect->set->slice_size);
+	protect_write_row(protect->json, index, 0, protect->set->slice_size);
 }
 
 /* Return whether a commit, even one that failed, has given the file its name. */

@@ -141,13 +141,13 @@ int rebuild_patch(struct rebuild *r, size_t file, int fd)
 	int error = 0;
 
 	for (size_t i = 0; i < f->slice_count && error == 0; i++) {
-		const struct block_location *p = &r->blocks->locations[f->slice_first + i];
+		const struct block_location *location = &r->blocks->locations[f->slice_first + i];
 
-		if (!p->is_known)
+		if (!location->is_known)
 			error = write_reconstructed(r, f, i, fd);
-		else if (p->is_corrected)
-			error = fd_write_at(fd, span_of(&p->correction.value, 1),
-					    p->offset + p->correction.at);
+		else if (location->is_corrected)
+			error = fd_write_at(fd, span_of(&location->correction.value, 1),
+					    location->offset + location->correction.at);
 	}
 	return error;
 }

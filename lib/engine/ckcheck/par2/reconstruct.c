@@ -48,53 +48,55 @@ static void transpose_inverse(uint16_t *matrix, size_t count)
 }
 
 /* Choose recovery blocks with an invertible matrix, and invert it. Return false if that fails. */
-static bool choose_recovery_blocks(struct reconstruction *s, const uint16_t *lost)
+static bool choose_recovery_blocks(struct reconstruction *reconstruction, const uint16_t *lost)
 {
-	const struct volumes *v = s->blocks->volumes;
-	size_t count = s->blocks->lost, next = count, bad;
+	const struct volumes *v = reconstruction->blocks->volumes;
+	size_t count = reconstruction->blocks->lost, next = count, bad;
 
-	memcpy(s->chosen, v->recovery, count * sizeof(*s->chosen));
+	memcpy(reconstruction->chosen, v->recovery, count * sizeof(*reconstruction->chosen));
 	for (;;) {
 		for (size_t i = 0; i < count; i++)
-			s->exponents[i] = (uint16_t)s->chosen[i].exponent;
-		reed_solomon_matrix(lost, s->exponents, count, s->factors);
-		bad = reed_solomon_invert(s->factors, count);
+			reconstruction->exponents[i] = (uint16_t)reconstruction->chosen[i].exponent;
+		reed_solomon_matrix(lost, reconstruction->exponents, count,
+				    reconstruction->factors);
+		bad = reed_solomon_invert(reconstruction->factors, count);
 		if (bad == count)
 			break;
 		if (next == v->recovery_count)
 			return false;
 		/* Equation `bad` is linearly dependent: drop it and append the next one. */
-		memmove(s->chosen + bad, s->chosen + bad + 1,
-			(count - bad - 1) * sizeof(*s->chosen));
-		s->chosen[count - 1] = v->recovery[next++];
+		memmove(reconstruction->chosen + bad, reconstruction->chosen + bad + 1,
+			(count - bad - 1) * sizeof(*reconstruction->chosen));
+		reconstruction->chosen[count - 1] = v->recovery[next++];
 	}
-	transpose_inverse(s->factors, count);
+	transpose_inverse(reconstruction->factors, count);
 	return true;
 }
 
 static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
-	struct reconstruction *s = context;
+	struct reconstruction *reconstruction = context;
 	int r;
 
-	if (!s->blocks->locations[slice].is_known)
+	if (!reconstruction->blocks->locations[slice].is_known)
 		return 0;
-	r = blocks_read(s->blocks, &s->reader, slice, at, to, size);
+	r = blocks_read(reconstruction->blocks, &reconstruction->reader, slice, at, to, size);
 	return r < 0 ? r : 1;
 }
 
 /* Add the recovery blocks to the sums of the surviving blocks. In GF(2^16), this subtracts. */
-static int add_recovery(struct reconstruction *s, uint64_t at, char *const *sums, size_t size)
+static int add_recovery(struct reconstruction *reconstruction, uint64_t at, char *const *sums,
+			size_t size)
 {
-	const struct volumes *v = s->blocks->volumes;
+	const struct volumes *v = reconstruction->blocks->volumes;
 	char *bytes = mem_alloc_aligned(ALIGNMENT, size);
 	int r = 0;
 
-	for (size_t i = 0; i < s->blocks->lost && r == 0; i++) {
-		const struct recovery_block *from = &s->chosen[i];
+	for (size_t i = 0; i < reconstruction->blocks->lost && r == 0; i++) {
+		const struct recovery_block *from = &reconstruction->chosen[i];
 
-		r = slice_read(&s->recovery_reader, v->paths[from->volume], from->offset + at,
-			       UINT64_MAX, bytes, size);
+		r = slice_read(&reconstruction->recovery_reader, v->paths[from->volume],
+			       from->offset + at, UINT64_MAX, bytes, size);
 		if (r == 0)
 			gf16_add_one(sums[i], bytes, size, 1);
 	}
@@ -105,11 +107,11 @@ static int add_recovery(struct reconstruction *s, uint64_t at, char *const *sums
 static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
-	struct reconstruction *s = context;
-	const uint64_t slice_size = s->blocks->volumes->set->slice_size;
-	size_t count = s->blocks->lost;
+	struct reconstruction *reconstruction = context;
+	const uint64_t slice_size = reconstruction->blocks->volumes->set->slice_size;
+	size_t count = reconstruction->blocks->lost;
 	char *buffer, **blocks;
-	int r = add_recovery(s, at, sums, size);
+	int r = add_recovery(reconstruction, at, sums, size);
 
 	if (r < 0)
 		return r;
@@ -123,7 +125,7 @@ static int solve_column(void *context, uint64_t at, char *const *sums, size_t si
 			.outputs = blocks,
 			.inputs = (const char *const *)(sums + i),
 			.input_count = count - i < BATCH ? count - i : BATCH,
-			.factors = s->factors + i * count,
+			.factors = reconstruction->factors + i * count,
 			.stride = count,
 			.size = size,
 		};
@@ -131,54 +133,56 @@ static int solve_column(void *context, uint64_t at, char *const *sums, size_t si
 		encode_add(pool, &products, count);
 	}
 	for (size_t i = 0; i < count; i += SLICES_BATCH)
-		slices_hash(s->results + i, (const char *const *)(blocks + i),
+		slices_hash(reconstruction->results + i, (const char *const *)(blocks + i),
 			    count - i < SLICES_BATCH ? count - i : SLICES_BATCH, at, size,
 			    slice_size);
 	for (size_t i = 0; i < count && r == 0; i++)
-		r = fd_write_at(s->fd, span_of(blocks[i], size), i * slice_size + at);
+		r = fd_write_at(reconstruction->fd, span_of(blocks[i], size), i * slice_size + at);
 	mem_free(blocks);
 	mem_free(buffer);
 	return r;
 }
 
 /* Return whether every reconstructed block has its expected MD5. */
-static bool verify_results(const struct reconstruction *s)
+static bool verify_results(const struct reconstruction *reconstruction)
 {
-	const struct par2_set *set = s->blocks->volumes->set;
-	const struct par2_slice *result = s->results;
+	const struct par2_set *set = reconstruction->blocks->volumes->set;
+	const struct par2_slice *result = reconstruction->results;
 
 	for (size_t f = 0; f < set->file_count; f++) {
 		const struct par2_file *file = &set->files[f];
 
 		for (size_t i = 0; i < file->slice_count; i++)
-			if (!s->blocks->locations[file->slice_first + i].is_known &&
+			if (!reconstruction->blocks->locations[file->slice_first + i].is_known &&
 			    memcmp(&result++->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
 				return false;
 	}
 	return true;
 }
 
-static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
+static int reconstruct(struct reconstruction *reconstruction, uint64_t jobs, struct err *err)
 {
-	const struct par2_set *set = s->blocks->volumes->set;
+	const struct par2_set *set = reconstruction->blocks->volumes->set;
 	struct encode_job recode = { .jobs = jobs,
 				     .slice_count = set->slice_count,
 				     .slice_size = set->slice_size,
-				     .exponents = s->exponents,
-				     .sum_count = s->blocks->lost,
-				     .context = s,
+				     .exponents = reconstruction->exponents,
+				     .sum_count = reconstruction->blocks->lost,
+				     .context = reconstruction,
 				     .load = load,
 				     .done = solve_column };
 	int r;
 
 	/* For each slice, either the slice itself or one recovery block is read. */
-	progress_expect(s->blocks->volumes->progress, set->slice_count * set->slice_size);
+	progress_expect(reconstruction->blocks->volumes->progress,
+			set->slice_count * set->slice_size);
 	r = encode_run(&recode);
 	if (r < 0)
 		return err_set_errno(err, r);
-	return verify_results(s) ? 0
-				 : err_set_hinted(err, -EAGAIN, "a file changed during the repair",
-						  "run the repair again");
+	return verify_results(reconstruction)
+		       ? 0
+		       : err_set_hinted(err, -EAGAIN, "a file changed during the repair",
+					"run the repair again");
 }
 
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)

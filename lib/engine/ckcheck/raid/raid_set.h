@@ -42,19 +42,19 @@ int raid_set_probe(const struct subtree *tree, const char *path);
 /* Return EXIT_YES, or log an error and return EXIT_MALFORMED if the file has a newer format. */
 enum exit_code raid_file_check_version(const struct subtree *tree, const char *path);
 
-/* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
-enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, const char *path,
+/* Read the table of the parity file at `path`, and log any error. Release `set` in either case. */
+enum exit_code raid_set_open(struct raid_set *set, const struct subtree *tree, const char *path,
 			     struct progress *progress) __attribute__((warn_unused_result));
 
 /* Like raid_set_open, but log nothing, and return 0 or a negative errno. */
-int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *path,
+int raid_set_load(struct raid_set *set, const struct subtree *tree, const char *path,
 		  struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Prefix the names with repair_base_directory(directory, path). Return EXIT_YES, or log an error
  * and return EXIT_USAGE if `directory` is NULL and the set has a parity file in a subdirectory.
  */
-enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *directory)
+enum exit_code raid_set_place(struct raid_set *set, const char *path, const char *directory)
 	__attribute__((warn_unused_result));
 
 /*
@@ -62,30 +62,30 @@ enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *
  * where the name that the set records for `path` leads to it, or else the file's own directory.
  * The set thus chooses its base, so the result must not become the root of a tree.
  */
-void raid_set_locate(struct raid_set *m, const char *path);
+void raid_set_locate(struct raid_set *set, const char *path);
 
 /*
  * Verify all files, which are in `tree` from now on, with `jobs` threads (0: one per processor).
  * Fail like raid_file_check_version if a parity file has a newer format.
  */
-enum exit_code raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs);
+enum exit_code raid_set_check(struct raid_set *set, const struct subtree *tree, uint64_t jobs);
 
-void raid_set_release(struct raid_set *m);
+void raid_set_release(struct raid_set *set);
 
 /*
  * Return true, after logging an error, if the parity files hold different intact tables, as after
  * a crash between writing the two. A repair from the older table would undo changes.
  */
-bool raid_set_report_mismatch(const struct raid_set *m, const char *path);
+bool raid_set_report_mismatch(const struct raid_set *set, const char *path);
 
 /* Return whether a file differs from the set and may have been edited since the set was written. */
-bool raid_set_file_is_newer(const struct raid_set *m, size_t file);
+bool raid_set_file_is_newer(const struct raid_set *set, size_t file);
 
 /* Return the byte offset of a file's first block: 0 for data, and past the table for parity. */
-uint64_t raid_set_offset(const struct raid_set *m, size_t file);
+uint64_t raid_set_offset(const struct raid_set *set, size_t file);
 
 /* Return whether this block is bad in more files than the parity can restore. */
-bool raid_set_is_block_lost(const struct raid_set *m, size_t block);
+bool raid_set_is_block_lost(const struct raid_set *set, size_t block);
 
 /*
  * Write the header and table to both ends of a parity file with `length` bytes of parity. Return 0

@@ -23,16 +23,17 @@ bool identity_algs_are_cryptographic(uint32_t algs)
 	return algs != 0 && (algs & ~(uint32_t)CRYPTOGRAPHIC_ALGS) == 0;
 }
 
-bool identity_is_cryptographic(const struct manifest_edit *l, const struct manifest_edit_line *line)
+bool identity_is_cryptographic(const struct manifest_edit *edit,
+			       const struct manifest_edit_line *line)
 {
 	size_t index = line->first;
 
 	do {
-		const uint32_t algs = l->items[index].algs | l->items[index].algs_fallback;
+		const uint32_t algs = edit->items[index].algs | edit->items[index].algs_fallback;
 
 		if (identity_algs_are_cryptographic(algs))
 			return true;
-		index = l->items[index].next;
+		index = edit->items[index].next;
 	} while (index != 0);
 	return false;
 }

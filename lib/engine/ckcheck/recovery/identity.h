@@ -14,7 +14,7 @@
 bool identity_algs_are_cryptographic(uint32_t algs);
 
 /* Return whether one of the lines of this line's file can match only by a cryptographic hash. */
-bool identity_is_cryptographic(const struct manifest_edit *l,
+bool identity_is_cryptographic(const struct manifest_edit *edit,
 			       const struct manifest_edit_line *line);
 
 #endif

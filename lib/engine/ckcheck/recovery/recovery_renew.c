@@ -40,54 +40,55 @@ struct renewal {
 	enum exit_code code;
 };
 
-static bool is_obsolete(const struct renewal *n, size_t set)
+static bool is_obsolete(const struct renewal *renewal, size_t set)
 {
-	return set < n->old_count && !n->plan.is_kept[set] && n->dependents[set] == 0 &&
-	       !n->r->sets[set].is_removed;
+	return set < renewal->old_count && !renewal->plan.is_kept[set] &&
+	       renewal->dependents[set] == 0 && !renewal->r->sets[set].is_removed;
 }
 
-static void remove_set(struct renewal *n, size_t set)
+static void remove_set(struct renewal *renewal, size_t set)
 {
-	n->code = exit_worse(n->code, set_files_remove(&n->r->sets[set]));
+	renewal->code = exit_worse(renewal->code, set_files_remove(&renewal->r->sets[set]));
 }
 
-static void count_dependents(struct renewal *n)
+static void count_dependents(struct renewal *renewal)
 {
-	n->dependents = mem_zalloc(n->old_count, sizeof(*n->dependents));
-	for (size_t line = 0; line < n->r->line_count; line++)
-		for (const struct recovery_link *link = set_links_first(n->r, line);
-		     link != NULL && n->r->leaders[line] == line && !n->plan.is_covered[line];
-		     link = set_links_next(n->r, link))
-			n->dependents[link->set]++;
+	renewal->dependents = mem_zalloc(renewal->old_count, sizeof(*renewal->dependents));
+	for (size_t line = 0; line < renewal->r->line_count; line++)
+		for (const struct recovery_link *link = set_links_first(renewal->r, line);
+		     link != NULL && renewal->r->leaders[line] == line &&
+		     !renewal->plan.is_covered[line];
+		     link = set_links_next(renewal->r, link))
+			renewal->dependents[link->set]++;
 }
 
 /* Record that the members of the newest set no longer depend on old sets. */
-static void release_old_sets(struct renewal *n)
+static void release_old_sets(struct renewal *renewal)
 {
-	const struct recovery_set *set = &n->r->sets[n->r->set_count - 1];
+	const struct recovery_set *set = &renewal->r->sets[renewal->r->set_count - 1];
 
 	for (size_t i = 0; i < set->member_count; i++) {
-		uint32_t line = n->r->leaders[set->members[i].line];
+		uint32_t line = renewal->r->leaders[set->members[i].line];
 
-		if (n->plan.is_covered[line])
+		if (renewal->plan.is_covered[line])
 			continue;
-		n->plan.is_covered[line] = true;
-		for (const struct recovery_link *link = set_links_first(n->r, line); link != NULL;
-		     link = set_links_next(n->r, link)) {
-			if (link->set >= n->old_count)
+		renewal->plan.is_covered[line] = true;
+		for (const struct recovery_link *link = set_links_first(renewal->r, line);
+		     link != NULL; link = set_links_next(renewal->r, link)) {
+			if (link->set >= renewal->old_count)
 				continue;
-			n->dependents[link->set]--;
-			if (is_obsolete(n, link->set))
-				remove_set(n, link->set);
+			renewal->dependents[link->set]--;
+			if (is_obsolete(renewal, link->set))
+				remove_set(renewal, link->set);
 		}
 	}
 }
 
-static bool is_every_file_covered(const struct renewal *n)
+static bool is_every_file_covered(const struct renewal *renewal)
 {
-	for (size_t i = 0; i < n->r->line_count; i++)
-		if (set_links_is_file(n->r, i) && set_links_first(n->r, i) == NULL &&
-		    recovery_size_of(n->r->lines, &n->r->lines->items[i]) > 0)
+	for (size_t i = 0; i < renewal->r->line_count; i++)
+		if (set_links_is_file(renewal->r, i) && set_links_first(renewal->r, i) == NULL &&
+		    recovery_size_of(renewal->r->lines, &renewal->r->lines->items[i]) > 0)
 			return false;
 	return true;
 }
@@ -96,19 +97,19 @@ static bool is_every_file_covered(const struct renewal *n)
  * Remove the sets on which no file depended. A set without a readable list of members may still
  * let par2 repair a file, so it stays until every file has another set.
  */
-static void remove_unused_sets(struct renewal *n)
+static void remove_unused_sets(struct renewal *renewal)
 {
 	int is_covered = -1; /* not known yet */
 
-	for (size_t i = 0; i < n->old_count; i++) {
-		const struct recovery_set *set = &n->r->sets[i];
+	for (size_t i = 0; i < renewal->old_count; i++) {
+		const struct recovery_set *set = &renewal->r->sets[i];
 
-		if (!is_obsolete(n, i))
+		if (!is_obsolete(renewal, i))
 			continue;
 		if (set->member_count == 0 && is_covered < 0)
-			is_covered = is_every_file_covered(n);
+			is_covered = is_every_file_covered(renewal);
 		if (set->member_count > 0 || is_covered > 0)
-			remove_set(n, i);
+			remove_set(renewal, i);
 	}
 }
 
@@ -142,27 +143,28 @@ static enum exit_code write_index(const struct recovery *r)
 }
 
 /* Write the set of one group. Return 0, or a negative errno after logging. */
-static int write_group(struct renewal *n, struct set_writer *writer, const struct renew_group *g)
+static int write_group(struct renewal *renewal, struct set_writer *writer,
+		       const struct renew_group *g)
 {
-	const uint32_t *lines = n->plan.lines + g->first;
+	const uint32_t *lines = renewal->plan.lines + g->first;
 	struct err err;
 	int r = set_write(writer, lines, g->count, g->redundancy, &err);
 
 	if (r > 0)
-		release_old_sets(n);
+		release_old_sets(renewal);
 	if (r >= 0)
 		return 0;
 	if (r == -ENOSPC || r == -EDQUOT)
 		(void)err_hint(&err, r,
 			       "the old sets are kept; free some space and run the command again");
 	log_error_cause(&err, "cannot write the recovery set for %s%s in %s",
-			n->r->lines->items[lines[0]].name, g->count > 1 ? " and its neighbors" : "",
-			n->r->directory);
-	n->code = exit_worse(n->code, exit_not_written(r));
+			renewal->r->lines->items[lines[0]].name,
+			g->count > 1 ? " and its neighbors" : "", renewal->r->directory);
+	renewal->code = exit_worse(renewal->code, exit_not_written(r));
 	return r;
 }
 
-static void write_groups(struct renewal *n)
+static void write_groups(struct renewal *renewal)
 {
 	uint64_t indexed_ms = clock_now_ms();
 	struct set_writer *writer;
@@ -171,15 +173,16 @@ static void write_groups(struct renewal *n)
 
 	if (hash_probe(1u << DIGEST_MD5, &err) < 0) {
 		log_error_cause(&err, "cannot write recovery data");
-		n->code = exit_worse(n->code, EXIT_UNAVAILABLE);
+		renewal->code = exit_worse(renewal->code, EXIT_UNAVAILABLE);
 		return;
 	}
-	writer = set_writer_new(n->r, n->options, n->result, n->plan.bytes);
-	for (size_t i = 0; i < n->plan.group_count && failures < FAILURES_MAX; i++) {
-		failures = write_group(n, writer, &n->plan.groups[i]) < 0 ? failures + 1 : 0;
+	writer = set_writer_new(renewal->r, renewal->options, renewal->result, renewal->plan.bytes);
+	for (size_t i = 0; i < renewal->plan.group_count && failures < FAILURES_MAX; i++) {
+		failures = write_group(renewal, writer, &renewal->plan.groups[i]) < 0 ? failures + 1
+										      : 0;
 		if (clock_now_ms() - indexed_ms < INDEX_EVERY_MS)
 			continue;
-		n->code = exit_worse(n->code, write_index(n->r));
+		renewal->code = exit_worse(renewal->code, write_index(renewal->r));
 		indexed_ms = clock_now_ms();
 	}
 	set_writer_free(writer);

@@ -147,7 +147,7 @@ static void submit_batch(struct columns *c, struct batch *b)
 /* Fill a batch, starting at *slice and advancing it. Return 0 or a negative errno. */
 static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
 {
-	const struct encode_job *r = c->r;
+	const struct encode_job *job = c->r;
 	struct gf16_sums *sums = &b->sums;
 	int n = 0;
 
@@ -155,12 +155,13 @@ static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_
 	b->at = at;
 	sums->size = size;
 	sums->input_count = 0;
-	for (; *slice < r->slice_count && sums->input_count < ENCODE_BATCH && n >= 0; ++*slice) {
-		n = r->load(r->context, *slice, at, b->buffer + sums->input_count * c->size, size);
+	for (; *slice < job->slice_count && sums->input_count < ENCODE_BATCH && n >= 0; ++*slice) {
+		n = job->load(job->context, *slice, at, b->buffer + sums->input_count * c->size,
+			      size);
 		if (n <= 0)
 			continue;
-		reed_solomon_factors(c->constants[*slice], r->exponents, r->sum_count,
-				     b->factors + sums->input_count * r->sum_count);
+		reed_solomon_factors(c->constants[*slice], job->exponents, job->sum_count,
+				     b->factors + sums->input_count * job->sum_count);
 		sums->input_count++;
 	}
 	return n < 0 ? n : 0;
@@ -169,41 +170,41 @@ static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_
 /* Compute the sums of one column, and pass them to the `done` callback. */
 static int add_column(struct columns *c, uint64_t at, size_t size)
 {
-	const struct encode_job *r = c->r;
+	const struct encode_job *job = c->r;
 	size_t slice = 0;
 	int result = 0;
 
-	memset(c->sum_buffer, 0, r->sum_count * c->size);
-	for (size_t i = 0; slice < r->slice_count && result == 0; i ^= 1) {
+	memset(c->sum_buffer, 0, job->sum_count * c->size);
+	for (size_t i = 0; slice < job->slice_count && result == 0; i ^= 1) {
 		result = load_batch(c, &c->batches[i], &slice, at, size);
 		if (result == 0)
 			submit_batch(c, &c->batches[i]);
 	}
 	thread_pool_drain(c->pool);
-	return result < 0 ? result : r->done(r->context, at, c->sums, size, c->pool);
+	return result < 0 ? result : job->done(job->context, at, c->sums, size, c->pool);
 }
 
 /*
  * Return the widest column that the memory limits allow. Each column costs a pass over the files.
  */
-static size_t column_size(const struct encode_job *r)
+static size_t column_size(const struct encode_job *job)
 {
-	size_t size = SUMS_BYTES_MAX / r->sum_count / ALIGNMENT * ALIGNMENT;
+	size_t size = SUMS_BYTES_MAX / job->sum_count / ALIGNMENT * ALIGNMENT;
 
 	size = size < COLUMN_BYTES_MIN ? COLUMN_BYTES_MIN : size;
 	size = size > COLUMN_BYTES_MAX ? COLUMN_BYTES_MAX : size;
-	return r->slice_size < size ? (size_t)r->slice_size : size;
+	return job->slice_size < size ? (size_t)job->slice_size : size;
 }
 
 static void open_columns(struct columns *c)
 {
-	const struct encode_job *r = c->r;
+	const struct encode_job *job = c->r;
 
-	c->constants = mem_zalloc(r->slice_count, sizeof(*c->constants));
-	reed_solomon_constants(c->constants, r->slice_count);
-	c->sums = mem_zalloc(r->sum_count, sizeof(*c->sums));
-	c->sum_buffer = mem_alloc_aligned(ALIGNMENT, r->sum_count * c->size);
-	for (size_t i = 0; i < r->sum_count; i++)
+	c->constants = mem_zalloc(job->slice_count, sizeof(*c->constants));
+	reed_solomon_constants(c->constants, job->slice_count);
+	c->sums = mem_zalloc(job->sum_count, sizeof(*c->sums));
+	c->sum_buffer = mem_alloc_aligned(ALIGNMENT, job->sum_count * c->size);
+	for (size_t i = 0; i < job->sum_count; i++)
 		c->sums[i] = c->sum_buffer + i * c->size;
 	for (size_t i = 0; i < 2; i++) {
 		struct batch *b = &c->batches[i];
@@ -211,11 +212,11 @@ static void open_columns(struct columns *c)
 		b->buffer = mem_alloc_aligned(ALIGNMENT, ENCODE_BATCH * c->size);
 		for (size_t n = 0; n < ENCODE_BATCH; n++)
 			b->inputs[n] = b->buffer + n * c->size;
-		b->factors = mem_zalloc(ENCODE_BATCH * r->sum_count, sizeof(*b->factors));
+		b->factors = mem_zalloc(ENCODE_BATCH * job->sum_count, sizeof(*b->factors));
 		b->sums = (struct gf16_sums){ .outputs = c->sums,
 					      .inputs = b->inputs,
 					      .factors = b->factors,
-					      .stride = r->sum_count };
+					      .stride = job->sum_count };
 	}
 }
 
@@ -230,20 +231,20 @@ static void release_columns(struct columns *c)
 	}
 }
 
-int encode_run(const struct encode_job *r)
+int encode_run(const struct encode_job *job)
 {
-	struct thread_pool_config config = { .threads = thread_pool_threads(r->jobs),
+	struct thread_pool_config config = { .threads = thread_pool_threads(job->jobs),
 					     .window = WINDOW,
 					     .job_size = sizeof(struct share),
 					     .work = work,
 					     .done = ignore };
-	struct columns c = { .r = r, .size = column_size(r) };
+	struct columns c = { .r = job, .size = column_size(job) };
 	int result = 0;
 
 	c.pool = thread_pool_open(&config);
 	open_columns(&c);
-	for (uint64_t at = 0; at < r->slice_size && result == 0; at += c.size) {
-		uint64_t left = r->slice_size - at;
+	for (uint64_t at = 0; at < job->slice_size && result == 0; at += c.size) {
+		uint64_t left = job->slice_size - at;
 
 		result = add_column(&c, at, left < c.size ? (size_t)left : c.size);
 	}

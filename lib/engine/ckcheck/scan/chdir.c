@@ -16,31 +16,31 @@
 
 #include "base/banned.h"
 
-bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via)
+bool chdir_enter(struct chdir_scope *scope, const char *dir, const struct subtree *via)
 {
 	struct err err;
 	int fd, r;
 
-	v->left = -1;
+	scope->left = -1;
 	if (dir == NULL)
 		return true;
-	v->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
-	fd = v->left < 0 ? v->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
+	scope->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	fd = scope->left < 0 ? scope->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
 	r = fd < 0 ? fd : fchdir(fd) < 0 ? -errno : 0;
 	fd_release(fd);
 	if (r == 0)
 		return true;
-	chdir_leave(v);
+	chdir_leave(scope);
 	(void)subtree_explain(&err, r);
 	log_error_cause(&err, "-C %s", dir);
 	return false;
 }
 
-void chdir_leave(struct chdir_scope *v)
+void chdir_leave(struct chdir_scope *scope)
 {
 	/* This should not fail, because it was the working directory before. */
-	if (v->left >= 0 && fchdir(v->left) < 0)
+	if (scope->left >= 0 && fchdir(scope->left) < 0)
 		log_error("cannot return to the original working directory");
-	fd_release(v->left);
-	v->left = -1;
+	fd_release(scope->left);
+	scope->left = -1;
 }

@@ -25,9 +25,9 @@ struct chdir_scope {
  * after logging, on failure. The change affects all threads. After success, call chdir_leave with
  * the same scope.
  */
-bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via);
+bool chdir_enter(struct chdir_scope *scope, const char *dir, const struct subtree *via);
 
 /* Return to the previous directory, if chdir_enter changed it. */
-void chdir_leave(struct chdir_scope *v);
+void chdir_leave(struct chdir_scope *scope);
 
 #endif

@@ -14,23 +14,23 @@ enum {
 	NAMES_MAX = 5
 };
 
-void failure_sample_add(struct failure_sample *n, const char *path)
+void failure_sample_add(struct failure_sample *sample, const char *path)
 {
 	static const char more[] = " and more";
-	const size_t used = strlen(n->text), left = sizeof(n->text) - used;
-	const bool is_first = n->count++ == 0;
+	const size_t used = strlen(sample->text), left = sizeof(sample->text) - used;
+	const bool is_first = sample->count++ == 0;
 
-	if (n->is_full)
+	if (sample->is_full)
 		return;
-	n->is_full = n->count > NAMES_MAX || strlen(path) + 2 + sizeof(more) > left;
-	if (!n->is_full)
-		(void)snprintf(n->text + used, left, "%s%s", is_first ? ": " : ", ",
+	sample->is_full = sample->count > NAMES_MAX || strlen(path) + 2 + sizeof(more) > left;
+	if (!sample->is_full)
+		(void)snprintf(sample->text + used, left, "%s%s", is_first ? ": " : ", ",
 			       path); /* fits */
 	else if (!is_first)
-		memcpy(n->text + used, more, sizeof(more));
+		memcpy(sample->text + used, more, sizeof(more));
 }
 
-const char *failure_sample_text(const struct failure_sample *n)
+const char *failure_sample_text(const struct failure_sample *sample)
 {
-	return n->text;
+	return sample->text;
 }

@@ -17,12 +17,12 @@ struct failure_sample {
 };
 
 /* Add a copy of a name. At most five are kept, and fewer if they exceed half a log line. */
-void failure_sample_add(struct failure_sample *n, const char *path);
+void failure_sample_add(struct failure_sample *sample, const char *path);
 
 /*
  * Return ": a, b", followed by " and more" if names were dropped, or "" if none were kept. The
- * string belongs to `n`.
+ * string belongs to `sample`.
  */
-const char *failure_sample_text(const struct failure_sample *n);
+const char *failure_sample_text(const struct failure_sample *sample);
 
 #endif

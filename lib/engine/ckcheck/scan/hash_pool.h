@@ -45,10 +45,10 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config);
  * This call may wait for earlier jobs and deliver their results. Only the first job for standard
  * input ("-") gets its data; later ones see end of file.
  */
-void *hash_pool_job(struct hash_pool *c, struct span path);
+void *hash_pool_job(struct hash_pool *pool, struct span path);
 
 /* Queue the job that hash_pool_job returned last. */
-void hash_pool_submit(struct hash_pool *c);
+void hash_pool_submit(struct hash_pool *pool);
 
 /*
  * Like hash_pool_submit, but read a file with hard links only once. `st` is the status of the job's
@@ -56,18 +56,18 @@ void hash_pool_submit(struct hash_pool *c);
  * and algorithms, this job gets its result, unless that read failed or more algorithms must be
  * tried.
  */
-void hash_pool_submit_file(struct hash_pool *c, struct hash_job *job, const struct stat *st);
+void hash_pool_submit_file(struct hash_pool *pool, struct hash_job *job, const struct stat *st);
 
 /* Return the pool's progress meter, so that related work can share it. */
-struct progress *hash_pool_progress(struct hash_pool *c);
+struct progress *hash_pool_progress(struct hash_pool *pool);
 
 /* Deliver all pending results and flush the output. Call this before blocking on input. */
-void hash_pool_pause(struct hash_pool *c);
+void hash_pool_pause(struct hash_pool *pool);
 
 /* Wait for all pending jobs and deliver their results. */
-void hash_pool_drain(struct hash_pool *c);
+void hash_pool_drain(struct hash_pool *pool);
 
 /* Deliver all pending results, stop the threads and the progress meter, and free the pool. */
-void hash_pool_close(struct hash_pool *c);
+void hash_pool_close(struct hash_pool *pool);
 
 #endif

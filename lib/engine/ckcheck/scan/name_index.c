@@ -15,61 +15,61 @@ enum {
 };
 
 /* Return the slot that holds this name, or the empty slot in which to insert it. */
-static struct name_slot *find_slot(const struct name_index *t, name_index_fn *name_of,
+static struct name_slot *find_slot(const struct name_index *names, name_index_fn *name_of,
 				   const void *lines, struct span name, uint32_t hash)
 {
-	size_t mask = t->slot_count - 1, at = hash & mask;
+	size_t mask = names->slot_count - 1, at = hash & mask;
 
-	while (t->slots[at].number != 0 &&
-	       (t->slots[at].hash != hash ||
-		!span_equal(name_of(lines, t->slots[at].number - 1), name)))
+	while (names->slots[at].number != 0 &&
+	       (names->slots[at].hash != hash ||
+		!span_equal(name_of(lines, names->slots[at].number - 1), name)))
 		at = (at + 1) & mask;
-	return &t->slots[at];
+	return &names->slots[at];
 }
 
-static void grow(struct name_index *t)
+static void grow(struct name_index *names)
 {
-	size_t count = t->slot_count == 0 ? FIRST_SLOTS : 2 * t->slot_count;
+	size_t count = names->slot_count == 0 ? FIRST_SLOTS : 2 * names->slot_count;
 	struct name_slot *slots = mem_zalloc(count, sizeof(slots[0]));
 
-	for (size_t i = 0; i < t->slot_count; i++) {
-		size_t at = t->slots[i].hash & (count - 1);
+	for (size_t i = 0; i < names->slot_count; i++) {
+		size_t at = names->slots[i].hash & (count - 1);
 
-		if (t->slots[i].number == 0)
+		if (names->slots[i].number == 0)
 			continue;
 		while (slots[at].number != 0)
 			at = (at + 1) & (count - 1);
-		slots[at] = t->slots[i];
+		slots[at] = names->slots[i];
 	}
-	mem_free(t->slots);
-	t->slots = slots;
-	t->slot_count = count;
+	mem_free(names->slots);
+	names->slots = slots;
+	names->slot_count = count;
 }
 
-uint32_t name_index_find(const struct name_index *t, name_index_fn *name_of, const void *lines,
+uint32_t name_index_find(const struct name_index *names, name_index_fn *name_of, const void *lines,
 			 struct span name)
 {
-	if (t->count == 0)
+	if (names->count == 0)
 		return 0;
-	return find_slot(t, name_of, lines, name, (uint32_t)xxh3(name, 0))->number;
+	return find_slot(names, name_of, lines, name, (uint32_t)xxh3(name, 0))->number;
 }
 
-uint32_t *name_index_add(struct name_index *t, name_index_fn *name_of, const void *lines,
+uint32_t *name_index_add(struct name_index *names, name_index_fn *name_of, const void *lines,
 			 struct span name)
 {
 	uint32_t hash = (uint32_t)xxh3(name, 0);
 	struct name_slot *slot;
 
-	if (t->count >= t->slot_count / 4 * 3)
-		grow(t);
-	slot = find_slot(t, name_of, lines, name, hash);
+	if (names->count >= names->slot_count / 4 * 3)
+		grow(names);
+	slot = find_slot(names, name_of, lines, name, hash);
 	slot->hash = hash;
-	t->count += slot->number == 0;
+	names->count += slot->number == 0;
 	return &slot->number;
 }
 
-void name_index_release(struct name_index *t)
+void name_index_release(struct name_index *names)
 {
-	mem_free(t->slots);
-	*t = (struct name_index){ .count = 0 };
+	mem_free(names->slots);
+	*names = (struct name_index){ .count = 0 };
 }

@@ -26,17 +26,17 @@ struct name_index {
 typedef struct span name_index_fn(const void *lines, size_t index);
 
 /* Return the index + 1 of the line with this name, or 0 if there is none. */
-uint32_t name_index_find(const struct name_index *t, name_index_fn *name_of, const void *lines,
+uint32_t name_index_find(const struct name_index *names, name_index_fn *name_of, const void *lines,
 			 struct span name);
 
 /*
  * Return the place that holds the index + 1 of the line with this name. If the place holds 0, the
  * name is new, and the caller must fill it in before the next call.
  */
-uint32_t *name_index_add(struct name_index *t, name_index_fn *name_of, const void *lines,
+uint32_t *name_index_add(struct name_index *names, name_index_fn *name_of, const void *lines,
 			 struct span name);
 
 /* Free the index and leave it empty. */
-void name_index_release(struct name_index *t);
+void name_index_release(struct name_index *names);
 
 #endif

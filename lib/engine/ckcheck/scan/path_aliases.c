@@ -30,30 +30,32 @@ static const char *strip_current(const char *real)
 	return real + size + (real[size] == '/');
 }
 
-void path_aliases_find(struct path_aliases *s, const char *directory)
+void path_aliases_find(struct path_aliases *aliases, const char *directory)
 {
-	s->count = 0;
-	s->directories[s->count++] = directory;
-	if (realpath(directory, s->real) == NULL)
+	aliases->count = 0;
+	aliases->directories[aliases->count++] = directory;
+	if (realpath(directory, aliases->real) == NULL)
 		return;
-	s->directories[s->count++] = s->real;
-	s->directories[s->count] = strip_current(s->real);
-	s->count += s->directories[s->count] != NULL;
+	aliases->directories[aliases->count++] = aliases->real;
+	aliases->directories[aliases->count] = strip_current(aliases->real);
+	aliases->count += aliases->directories[aliases->count] != NULL;
 }
 
-struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path)
+struct span path_aliases_name(struct path_aliases *aliases, size_t index, const char *path)
 {
-	const char *directory = s->directories[index], *below = path;
+	const char *directory = aliases->directories[index], *below = path;
 	bool has_slash = directory[0] == '\0' || strcmp(directory, "/") == 0;
 
 	if (index == 0)
 		return path_strip_dot(path);
-	for (const char *given = s->directories[0]; *given != '\0' && *given == *below; given++)
+	for (const char *given = aliases->directories[0]; *given != '\0' && *given == *below;
+	     given++)
 		below++;
 	below += strspn(below, "/");
 	/* Truncation is harmless: such a result is longer than any valid path. */
-	(void)snprintf(s->name, sizeof(s->name), "%s%s%s", directory, has_slash ? "" : "/", below);
-	return span_str(s->name);
+	(void)snprintf(aliases->name, sizeof(aliases->name), "%s%s%s", directory,
+		       has_slash ? "" : "/", below);
+	return span_str(aliases->name);
 }
 
 /* Return the length of the part of `name` that decides where it starts: "/", or up to a "..". */

@@ -24,18 +24,19 @@ struct path_aliases {
 };
 
 /*
- * Fill `s` with the spellings of `directory`, which must outlive `s`. Do not copy `s`: it contains
- * pointers into itself. The relative spelling is present only for the current directory and those
- * below it. If `directory` cannot be resolved, only the typed spelling is present.
+ * Fill `aliases` with the spellings of `directory`, which must outlive `aliases`. Do not copy
+ * `aliases`: it contains pointers into itself. The relative spelling is present only for the
+ * current directory and those below it. If `directory` cannot be resolved, only the typed spelling
+ * is present.
  */
-void path_aliases_find(struct path_aliases *s, const char *directory);
+void path_aliases_find(struct path_aliases *aliases, const char *directory);
 
 /*
  * Return `path`, a file found below the directory, in spelling number `index` (0 to count - 1) and
  * without "./". `path` must start with the directory as typed. The result is valid until the next
  * call.
  */
-struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path);
+struct span path_aliases_name(struct path_aliases *aliases, size_t index, const char *path);
 
 /* Remembers a spelling of a directory beneath the current one. Zero it after a chdir. */
 struct path_aliases_cache {

@@ -27,28 +27,28 @@ enum {
 	HEAD_BYTES = 16
 };
 
-static void add(struct sidecars *o, const struct stat *st)
+static void add(struct sidecars *sidecars, const struct stat *st)
 {
-	if (o->count == SIDECARS_MAX || sidecars_has(o, st))
+	if (sidecars->count == SIDECARS_MAX || sidecars_has(sidecars, st))
 		return;
-	o->items[o->count].device = st->st_dev;
-	o->items[o->count++].inode = st->st_ino;
+	sidecars->items[sidecars->count].device = st->st_dev;
+	sidecars->items[sidecars->count++].inode = st->st_ino;
 }
 
-void sidecars_add(struct sidecars *o, const char *path)
+void sidecars_add(struct sidecars *sidecars, const char *path)
 {
 	struct stat st;
 
 	if (subtree_stat(&subtree_own, path, &st) == 0)
-		add(o, &st);
+		add(sidecars, &st);
 }
 
-void sidecars_add_fd(struct sidecars *o, int fd)
+void sidecars_add_fd(struct sidecars *sidecars, int fd)
 {
 	struct stat st;
 
 	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-		add(o, &st);
+		add(sidecars, &st);
 }
 
 static bool stat_directory(const char *path, struct stat *st)
@@ -60,48 +60,48 @@ static bool stat_directory(const char *path, struct stat *st)
 	return exists;
 }
 
-static void add_name(struct sidecars *o, const char *path)
+static void add_name(struct sidecars *sidecars, const char *path)
 {
 	const char *name = path_name(path);
-	struct sidecar_name *n = &o->names[o->name_count];
+	struct sidecar_name *n = &sidecars->names[sidecars->name_count];
 	struct stat st;
 
-	sidecars_add(o, path);
-	if (o->name_count == ARRAY_COUNT(o->names) || strlen(name) > NAME_MAX ||
+	sidecars_add(sidecars, path);
+	if (sidecars->name_count == ARRAY_COUNT(sidecars->names) || strlen(name) > NAME_MAX ||
 	    !stat_directory(path, &st))
 		return;
 	n->device = st.st_dev;
 	n->inode = st.st_ino;
 	memcpy(n->name, name, strlen(name) + 1);
-	o->name_count++;
+	sidecars->name_count++;
 }
 
-void sidecars_add_manifest(struct sidecars *o, const char *manifest)
+void sidecars_add_manifest(struct sidecars *sidecars, const char *manifest)
 {
 	char *recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
 
-	add_name(o, manifest);
-	sidecars_add(o, recovery); /* it may be a link to a directory inside the tree */
+	add_name(sidecars, manifest);
+	sidecars_add(sidecars, recovery); /* it may be a link to a directory inside the tree */
 	mem_free(recovery);
 }
 
-void sidecars_add_state(struct sidecars *o, const char *state)
+void sidecars_add_state(struct sidecars *sidecars, const char *state)
 {
 	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING, SIDECAR_LOG };
 
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		char *path = sidecars_path(state, ends[i]);
 
-		add_name(o, path);
+		add_name(sidecars, path);
 		mem_free(path);
 	}
 }
 
-/* Return whether `path`, whose last component is shortened to `name`, is among o->names. */
-static bool is_named(const struct sidecars *o, const char *path, struct span name)
+/* Return whether `path`, whose last component is shortened to `name`, is among sidecars->names. */
+static bool is_named(const struct sidecars *sidecars, const char *path, struct span name)
 {
-	for (unsigned i = 0; i < o->name_count; i++) {
-		const struct sidecar_name *n = &o->names[i];
+	for (unsigned i = 0; i < sidecars->name_count; i++) {
+		const struct sidecar_name *n = &sidecars->names[i];
 		struct stat st;
 
 		if (span_equal(name, span_str(n->name)) && stat_directory(path, &st) &&
@@ -112,18 +112,18 @@ static bool is_named(const struct sidecars *o, const char *path, struct span nam
 }
 
 /* Return whether `path` without its last `cut` bytes names a regular file that was added. */
-static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
+static bool has_stem(const struct sidecars *sidecars, const char *path, size_t cut)
 {
 	char *stem = mem_copy(path, strlen(path) - cut);
 	struct stat st;
 	bool has = subtree_stat(&subtree_own, stem, &st) == 0 && S_ISREG(st.st_mode) &&
-		   sidecars_has(o, &st);
+		   sidecars_has(sidecars, &st);
 
 	mem_free(stem);
 	return has;
 }
 
-bool sidecars_has_name(const struct sidecars *o, const char *path)
+bool sidecars_has_name(const struct sidecars *sidecars, const char *path)
 {
 	static const char *const ends[] = { SIDECAR_STATE,
 					    SIDECAR_STATE SIDECAR_LOCK,
@@ -134,14 +134,14 @@ bool sidecars_has_name(const struct sidecars *o, const char *path)
 					    SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 
-	if (is_named(o, path, name))
+	if (is_named(sidecars, path, name))
 		return true;
 	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
 		size_t cut = strlen(ends[i]);
 
 		if (span_ends(name, span_of(ends[i], cut)) &&
-		    (is_named(o, path, span_of(name.data, name.len - cut)) ||
-		     has_stem(o, path, cut)))
+		    (is_named(sidecars, path, span_of(name.data, name.len - cut)) ||
+		     has_stem(sidecars, path, cut)))
 			return true;
 	}
 	return false;
@@ -153,10 +153,11 @@ bool sidecars_is_temporary(const char *name)
 	       span_ends(span_str(name), SPAN_LITERAL(".tmp"));
 }
 
-bool sidecars_has(const struct sidecars *o, const struct stat *st)
+bool sidecars_has(const struct sidecars *sidecars, const struct stat *st)
 {
-	for (unsigned i = 0; i < o->count; i++)
-		if (o->items[i].inode == st->st_ino && o->items[i].device == st->st_dev)
+	for (unsigned i = 0; i < sidecars->count; i++)
+		if (sidecars->items[i].inode == st->st_ino &&
+		    sidecars->items[i].device == st->st_dev)
 			return true;
 	return false;
 }

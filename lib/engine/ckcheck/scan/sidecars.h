@@ -52,16 +52,16 @@ struct sidecars {
 #define RECOVERY_OWNER_FILE "owner"
 
 /* Add the file at `path`, if it exists. */
-void sidecars_add(struct sidecars *o, const char *path);
+void sidecars_add(struct sidecars *sidecars, const char *path);
 
 /* Add the open file, if it is a regular file. */
-void sidecars_add_fd(struct sidecars *o, int fd);
+void sidecars_add_fd(struct sidecars *sidecars, int fd);
 
 /* Add a manifest and its default sidecars, which need not exist yet. */
-void sidecars_add_manifest(struct sidecars *o, const char *manifest);
+void sidecars_add_manifest(struct sidecars *sidecars, const char *manifest);
 
 /* Add the state file that --state names, which need not exist yet. */
-void sidecars_add_state(struct sidecars *o, const char *state);
+void sidecars_add_state(struct sidecars *sidecars, const char *state);
 
 /*
  * Return whether a walk must skip `path` because of its name. Such a name is one of these:
@@ -69,13 +69,13 @@ void sidecars_add_state(struct sidecars *o, const char *state);
  * - that of an added manifest or state file;
  * - that of any added file, followed by the suffix of a sidecar.
  */
-bool sidecars_has_name(const struct sidecars *o, const char *path);
+bool sidecars_has_name(const struct sidecars *sidecars, const char *path);
 
 /* Return whether `name` is that of a temporary file, which a killed process may have left. */
 bool sidecars_is_temporary(const char *name);
 
 /* Return whether the file with this device and inode has been added. */
-bool sidecars_has(const struct sidecars *o, const struct stat *st);
+bool sidecars_has(const struct sidecars *sidecars, const struct stat *st);
 
 /*
  * Return 0 if the file for the state is missing or empty, or starts with `head` (at most 16

@@ -122,39 +122,39 @@ static bool cut_component(struct span *path)
  * Return the descriptor of the deepest open root above `name`, and store the rest of the name. If
  * there is none, return the error of a root that could not be opened, or else SUBTREE_OUTSIDE.
  */
-static int find_root(const struct subtree *t, const char *name, const char **rest_out)
+static int find_root(const struct subtree *subtree, const char *name, const char **rest_out)
 {
 	struct span prefix = spelling_of(name);
 	int fd = SUBTREE_OUTSIDE;
 
 	do {
-		const uint64_t *index = map_find(&t->spellings, prefix);
+		const uint64_t *index = map_find(&subtree->spellings, prefix);
 		const char *rest = prefix.data + prefix.len;
 
 		if (index == NULL || has_dot_dot(rest))
 			continue;
-		fd = t->roots[*index];
+		fd = subtree->roots[*index];
 		rest += strspn(rest, "/");
 		*rest_out = *rest == '\0' ? "." : rest;
 	} while (fd < 0 && cut_component(&prefix));
 	return fd;
 }
 
-void subtree_init(struct subtree *t, enum subtree_links links)
+void subtree_init(struct subtree *subtree, enum subtree_links links)
 {
 	int fd = open_with_openat2(AT_FDCWD, "", O_PATH);
 
-	*t = (struct subtree){ .links = links, .has_openat2 = fd == -ENOENT };
-	map_init(&t->spellings, 0);
+	*subtree = (struct subtree){ .links = links, .has_openat2 = fd == -ENOENT };
+	map_init(&subtree->spellings, 0);
 }
 
-void subtree_release(struct subtree *t)
+void subtree_release(struct subtree *subtree)
 {
-	for (size_t i = 0; i < t->count; i++)
-		fd_release(t->roots[i]);
-	mem_free(t->roots);
-	map_release(&t->spellings);
-	*t = (struct subtree){ .roots = NULL };
+	for (size_t i = 0; i < subtree->count; i++)
+		fd_release(subtree->roots[i]);
+	mem_free(subtree->roots);
+	map_release(&subtree->spellings);
+	*subtree = (struct subtree){ .roots = NULL };
 }
 
 /* An alias comes from a second lookup, which a link may have led to another user's directory. */
@@ -167,41 +167,42 @@ static bool leads_to(const struct subtree *via, const char *alias, int fd)
 	       named.st_dev == opened.st_dev && named.st_ino == opened.st_ino;
 }
 
-int subtree_add(struct subtree *t, const char *directory, const struct subtree *via)
+int subtree_add(struct subtree *subtree, const char *directory, const struct subtree *via)
 {
-	const uint64_t *known = map_find(&t->spellings, spelling_of(directory));
+	const uint64_t *known = map_find(&subtree->spellings, spelling_of(directory));
 	struct path_aliases aliases;
 	int fd;
 
 	if (directory[0] == '\0')
 		return -ENOENT;
 	if (known != NULL)
-		return t->roots[*known] < 0 ? t->roots[*known] : 0;
-	if (t->count == 1)
+		return subtree->roots[*known] < 0 ? subtree->roots[*known] : 0;
+	if (subtree->count == 1)
 		fd_raise_limit(); /* there may be thousands of operands */
 	fd = subtree_open(via, directory, O_PATH | O_DIRECTORY);
-	t->roots = mem_room(t->roots, t->count, &t->cap, sizeof(*t->roots));
-	t->roots[t->count] = fd;
+	subtree->roots =
+		mem_room(subtree->roots, subtree->count, &subtree->cap, sizeof(*subtree->roots));
+	subtree->roots[subtree->count] = fd;
 	path_aliases_find(&aliases, directory);
 	for (size_t i = 0; i < aliases.count; i++)
 		if (i == 0 || leads_to(via, aliases.directories[i], fd))
-			(void)map_add(&t->spellings, spelling_of(aliases.directories[i]),
-				      t->count); /* an earlier root keeps its spellings */
-	t->count++;
+			(void)map_add(&subtree->spellings, spelling_of(aliases.directories[i]),
+				      subtree->count); /* an earlier root keeps its spellings */
+	subtree->count++;
 	return fd < 0 ? fd : 0;
 }
 
-bool subtree_is_root(const struct subtree *t, const char *name)
+bool subtree_is_root(const struct subtree *subtree, const char *name)
 {
-	return t->count > 0 && map_find(&t->spellings, spelling_of(name)) != NULL;
+	return subtree->count > 0 && map_find(&subtree->spellings, spelling_of(name)) != NULL;
 }
 
-int subtree_root_depth(const struct subtree *t, const char *name)
+int subtree_root_depth(const struct subtree *subtree, const char *name)
 {
 	struct span prefix = spelling_of(name);
 	int depth = 0;
 
-	while (map_find(&t->spellings, prefix) == NULL)
+	while (map_find(&subtree->spellings, prefix) == NULL)
 		if (!cut_component(&prefix))
 			return SUBTREE_OUTSIDE;
 	if (has_dot_dot(prefix.data + prefix.len))
@@ -212,12 +213,14 @@ int subtree_root_depth(const struct subtree *t, const char *name)
 }
 
 /* A link to an own file has files of ckcheck next to it, and its target is replaced in place. */
-void subtree_restrict_writes(const struct subtree *t, const char *const *own_files, size_t count)
+void subtree_restrict_writes(const struct subtree *subtree, const char *const *own_files,
+			     size_t count)
 {
-	int *fds = mem_zalloc(t->count + 2 * count + 1, sizeof(*fds)), *own = fds + t->count;
+	int *fds = mem_zalloc(subtree->count + 2 * count + 1, sizeof(*fds)),
+	    *own = fds + subtree->count;
 
-	for (size_t i = 0; i < t->count; i++)
-		fds[i] = t->roots[i];
+	for (size_t i = 0; i < subtree->count; i++)
+		fds[i] = subtree->roots[i];
 	for (size_t i = 0; i < count; i++) {
 		struct safe_path target = { .dir_fd = -1 };
 
@@ -227,7 +230,7 @@ void subtree_restrict_writes(const struct subtree *t, const char *const *own_fil
 		own[2 * i + 1] = target.dir_fd;
 	}
 	trace_keep_open();
-	landlock_restrict_writes(fds, t->count + 2 * count);
+	landlock_restrict_writes(fds, subtree->count + 2 * count);
 	for (size_t i = 0; i < 2 * count; i++)
 		fd_release(own[i]);
 	mem_free(fds);
@@ -235,15 +238,15 @@ void subtree_restrict_writes(const struct subtree *t, const char *const *own_fil
 
 /* --- Opening. */
 
-static int open_without_links(const struct subtree *t, const char *name, int flags)
+static int open_without_links(const struct subtree *subtree, const char *name, int flags)
 {
 	const char *rest = NULL;
-	const int root_fd = name[0] == '\0' ? -ENOENT : find_root(t, name, &rest);
+	const int root_fd = name[0] == '\0' ? -ENOENT : find_root(subtree, name, &rest);
 	int fd;
 
 	if (root_fd < 0)
 		return root_fd;
-	if (!t->has_openat2)
+	if (!subtree->has_openat2)
 		return open_by_components(root_fd, rest, flags);
 	fd = open_with_openat2(root_fd, rest, flags);
 	/* fd_open_at waits for a lease, and retries after a signal. */
@@ -251,7 +254,7 @@ static int open_without_links(const struct subtree *t, const char *name, int fla
 }
 
 /* A missing file is judged by the nearest existing directory above it. */
-static int open_through_inner_links(const struct subtree *t, const char *name, int flags)
+static int open_through_inner_links(const struct subtree *subtree, const char *name, int flags)
 {
 	char real[PATH_MAX], *path = (flags & O_NOFOLLOW) != 0 ? path_dir(name) : NULL;
 	int fd = realpath(path != NULL ? path : name, real) == NULL ? -errno : 0;
@@ -260,7 +263,7 @@ static int open_through_inner_links(const struct subtree *t, const char *name, i
 	if (fd == 0) {
 		path = path_join(span_str(real),
 				 span_str((flags & O_NOFOLLOW) != 0 ? path_name(name) : "."));
-		fd = open_without_links(t, (flags & O_NOFOLLOW) != 0 ? path : real, flags);
+		fd = open_without_links(subtree, (flags & O_NOFOLLOW) != 0 ? path : real, flags);
 		mem_free(path);
 		return fd;
 	}
@@ -271,7 +274,7 @@ static int open_through_inner_links(const struct subtree *t, const char *name, i
 		exists = realpath(above.len == 0 ? "." : path, real) != NULL;
 		mem_free(path);
 		if (exists)
-			return subtree_root_depth(t, real) < 0 ? SUBTREE_OUTSIDE : fd;
+			return subtree_root_depth(subtree, real) < 0 ? SUBTREE_OUTSIDE : fd;
 	}
 	return fd;
 }
@@ -287,16 +290,17 @@ static int open_through_trusted_links(const char *name, int flags)
 	return fd;
 }
 
-int subtree_open(const struct subtree *t, const char *name, int flags)
+int subtree_open(const struct subtree *subtree, const char *name, int flags)
 {
-	const int fd = t->is_unbounded ? SUBTREE_LINK : open_without_links(t, name, flags);
+	const int fd =
+		subtree->is_unbounded ? SUBTREE_LINK : open_without_links(subtree, name, flags);
 
-	switch (t->links) {
+	switch (subtree->links) {
 	case SUBTREE_NO_LINKS:
 		break;
 	case SUBTREE_INNER_LINKS:
 		if (fd == SUBTREE_LINK || fd == SUBTREE_OUTSIDE)
-			return open_through_inner_links(t, name, flags);
+			return open_through_inner_links(subtree, name, flags);
 		break;
 	case SUBTREE_TRUSTED_LINKS:
 		return fd == SUBTREE_LINK ? open_through_trusted_links(name, flags) : fd;
@@ -318,9 +322,9 @@ static bool is_endless(int fd, const struct stat *st)
 		fs.f_type == TRACEFS_MAGIC || fs.f_type == DEBUGFS_MAGIC);
 }
 
-int subtree_open_regular(const struct subtree *t, const char *name, struct stat *st)
+int subtree_open_regular(const struct subtree *subtree, const char *name, struct stat *st)
 {
-	int fd = subtree_open(t, name, O_RDONLY | O_NOCTTY | O_NONBLOCK), r;
+	int fd = subtree_open(subtree, name, O_RDONLY | O_NOCTTY | O_NONBLOCK), r;
 	struct stat own = { .st_mode = 0 };
 
 	if (fd < 0)
@@ -333,29 +337,32 @@ int subtree_open_regular(const struct subtree *t, const char *name, struct stat 
 	return r < 0 ? r : SUBTREE_NOT_REGULAR;
 }
 
-struct span subtree_read_head(const struct subtree *t, const char *name, char *buffer, size_t size)
+struct span subtree_read_head(const struct subtree *subtree, const char *name, char *buffer,
+			      size_t size)
 {
-	const int fd = subtree_open_regular(t, name, NULL);
+	const int fd = subtree_open_regular(subtree, name, NULL);
 	const int64_t n = fd < 0 ? 0 : fd_read_at(fd, buffer, size, 0);
 
 	fd_release(fd);
 	return span_of(buffer, n < 0 ? 0 : (size_t)n);
 }
 
-int subtree_open_parent(const struct subtree *t, const char *name)
+int subtree_open_parent(const struct subtree *subtree, const char *name)
 {
 	char *directory = path_dir(name);
 	int fd = has_dot_dot(path_name(name)) ? SUBTREE_OUTSIDE
-		 : t->is_unbounded            ? subtree_open(t, directory, O_PATH | O_DIRECTORY)
-				   : open_without_links(t, directory, O_PATH | O_DIRECTORY);
+		 : subtree->is_unbounded
+			 ? subtree_open(subtree, directory, O_PATH | O_DIRECTORY)
+			 : open_without_links(subtree, directory, O_PATH | O_DIRECTORY);
 
 	mem_free(directory);
 	return fd;
 }
 
-struct directory subtree_list(const struct subtree *t, const char *directory)
+struct directory subtree_list(const struct subtree *subtree, const char *directory)
 {
-	return directory_of_fd(subtree_open(t, directory, O_RDONLY | O_DIRECTORY | O_NONBLOCK));
+	return directory_of_fd(
+		subtree_open(subtree, directory, O_RDONLY | O_DIRECTORY | O_NONBLOCK));
 }
 
 /* --- Examining and changing entries. */
@@ -368,38 +375,39 @@ static int stat_and_close(int fd, struct stat *st)
 	return r;
 }
 
-int subtree_stat(const struct subtree *t, const char *name, struct stat *st)
+int subtree_stat(const struct subtree *subtree, const char *name, struct stat *st)
 {
-	if (t->links == SUBTREE_ALL_LINKS)
+	if (subtree->links == SUBTREE_ALL_LINKS)
 		return stat(name, st) < 0 ? -errno : 0;
-	return stat_and_close(subtree_open(t, name, O_PATH), st);
+	return stat_and_close(subtree_open(subtree, name, O_PATH), st);
 }
 
-int subtree_lstat(const struct subtree *t, const char *name, struct stat *st)
+int subtree_lstat(const struct subtree *subtree, const char *name, struct stat *st)
 {
-	if (t->is_unbounded)
+	if (subtree->is_unbounded)
 		return lstat(name, st) < 0 ? -errno : 0;
-	return stat_and_close(subtree_open(t, name, O_PATH | O_NOFOLLOW), st);
+	return stat_and_close(subtree_open(subtree, name, O_PATH | O_NOFOLLOW), st);
 }
 
 /* Complete the result `r` of an lstat: follow a link if the tree does, and require a file. */
-static int require_regular(const struct subtree *t, const char *name, struct stat *st, int r)
+static int require_regular(const struct subtree *subtree, const char *name, struct stat *st, int r)
 {
-	if (r == 0 && S_ISLNK(st->st_mode) && t->links != SUBTREE_NO_LINKS)
-		r = subtree_stat(t, name, st);
+	if (r == 0 && S_ISLNK(st->st_mode) && subtree->links != SUBTREE_NO_LINKS)
+		r = subtree_stat(subtree, name, st);
 	return r == 0 && !S_ISREG(st->st_mode) ? SUBTREE_NOT_REGULAR : r;
 }
 
-int subtree_stat_regular(const struct subtree *t, const char *name, struct stat *st)
+int subtree_stat_regular(const struct subtree *subtree, const char *name, struct stat *st)
 {
-	return require_regular(t, name, st, subtree_lstat(t, name, st));
+	return require_regular(subtree, name, st, subtree_lstat(subtree, name, st));
 }
 
 /* The directory is opened first, because `name` itself may be the path of a root. */
-int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
+int subtree_read_symlink(const struct subtree *subtree, const char *name,
+			 struct subtree_symlink *out)
 {
 	char *directory = path_dir(name);
-	const int dir_fd = subtree_open(t, directory, O_PATH | O_DIRECTORY);
+	const int dir_fd = subtree_open(subtree, directory, O_PATH | O_DIRECTORY);
 	const int fd =
 		dir_fd < 0 ? dir_fd : fd_open_at(dir_fd, path_name(name), O_PATH | O_NOFOLLOW, 0);
 	int r = fd < 0 ? fd : fd_stat(fd, &out->st);
@@ -425,36 +433,36 @@ bool subtree_is_unknown(int result)
 	       result != SUBTREE_UNTRUSTED_LINK && result != SUBTREE_OUTSIDE;
 }
 
-bool subtree_has(const struct subtree *t, const char *name)
+bool subtree_has(const struct subtree *subtree, const char *name)
 {
 	struct stat st;
 
-	return subtree_lstat(t, name, &st) == 0;
+	return subtree_lstat(subtree, name, &st) == 0;
 }
 
-int subtree_remove(const struct subtree *t, const char *name)
+int subtree_remove(const struct subtree *subtree, const char *name)
 {
-	const int dir_fd = subtree_open_parent(t, name);
+	const int dir_fd = subtree_open_parent(subtree, name);
 	int r = dir_fd < 0 ? dir_fd : unlinkat(dir_fd, path_name(name), 0) < 0 ? -errno : 0;
 
 	fd_release(dir_fd);
 	return r;
 }
 
-int subtree_make_directory(const struct subtree *t, const char *name, mode_t mode)
+int subtree_make_directory(const struct subtree *subtree, const char *name, mode_t mode)
 {
-	const int dir_fd = subtree_open_parent(t, name);
+	const int dir_fd = subtree_open_parent(subtree, name);
 	int r = dir_fd < 0 ? dir_fd : mkdirat(dir_fd, path_name(name), mode) < 0 ? -errno : 0;
 
 	fd_release(dir_fd);
 	return r;
 }
 
-bool subtree_is_missing(const struct subtree *t, int error)
+bool subtree_is_missing(const struct subtree *subtree, int error)
 {
 	if (error == SUBTREE_NOT_REGULAR || error == SUBTREE_LINK ||
 	    error == SUBTREE_UNTRUSTED_LINK)
-		return !t->is_unbounded && t->links != SUBTREE_INNER_LINKS;
+		return !subtree->is_unbounded && subtree->links != SUBTREE_INNER_LINKS;
 	return file_is_absent(error);
 }
 
@@ -492,9 +500,11 @@ void subtree_log_error(const char *name, int error)
 
 /* --- Cursors. */
 
-void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *t)
+void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *subtree)
 {
-	*c = (struct subtree_cursor){ .tree = t, .directory = BUF_INIT(SIZE_MAX), .fd = INT_MIN };
+	*c = (struct subtree_cursor){ .tree = subtree,
+				      .directory = BUF_INIT(SIZE_MAX),
+				      .fd = INT_MIN };
 }
 
 void subtree_cursor_release(struct subtree_cursor *c)

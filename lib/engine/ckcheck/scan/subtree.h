@@ -69,57 +69,59 @@ struct subtree {
  */
 extern const struct subtree subtree_anywhere, subtree_named, subtree_own;
 
-void subtree_init(struct subtree *t, enum subtree_links links);
-void subtree_release(struct subtree *t);
+void subtree_init(struct subtree *subtree, enum subtree_links links);
+void subtree_release(struct subtree *subtree);
 
 /*
  * Open `directory` in the tree `via`, and make it a root under all its spellings (path_aliases.h).
  * If that fails, the names below it that belong to no other root give the same error.
  */
-int subtree_add(struct subtree *t, const char *directory, const struct subtree *via);
+int subtree_add(struct subtree *subtree, const char *directory, const struct subtree *via);
 
 /* Return whether `name` is the path of a root. No file is accessed. */
-bool subtree_is_root(const struct subtree *t, const char *name);
+bool subtree_is_root(const struct subtree *subtree, const char *name);
 
 /*
  * Return the number of slashes in `name` that end a component of its root's path, not counting a
  * leading "./", or SUBTREE_OUTSIDE. No file is accessed.
  */
-int subtree_root_depth(const struct subtree *t, const char *name);
+int subtree_root_depth(const struct subtree *subtree, const char *name);
 
 /*
  * Let this thread write only beneath the roots, and beneath the directories that hold `own_files`,
  * as far as the kernel supports that (os/landlock.h). An own file may itself be a directory.
  */
-void subtree_restrict_writes(const struct subtree *t, const char *const *own_files, size_t count);
+void subtree_restrict_writes(const struct subtree *subtree, const char *const *own_files,
+			     size_t count);
 
 /* Open a file of any type, like fd_open. `flags` must not include O_CREAT. */
-int subtree_open(const struct subtree *t, const char *name, int flags)
+int subtree_open(const struct subtree *subtree, const char *name, int flags)
 	__attribute__((warn_unused_result));
 
 /* Open a regular file for reading, and store its status unless `st` is NULL. */
-int subtree_open_regular(const struct subtree *t, const char *name, struct stat *st)
+int subtree_open_regular(const struct subtree *subtree, const char *name, struct stat *st)
 	__attribute__((warn_unused_result));
 
 /* Read the first `size` bytes of a regular file into `buffer`. Return none after any error. */
-struct span subtree_read_head(const struct subtree *t, const char *name, char *buffer, size_t size);
+struct span subtree_read_head(const struct subtree *subtree, const char *name, char *buffer,
+			      size_t size);
 
 /*
  * Open the directory that holds `name`, with O_PATH, in order to change its entry path_name(name)
  * with a call such as renameat(2).
  */
-int subtree_open_parent(const struct subtree *t, const char *name)
+int subtree_open_parent(const struct subtree *subtree, const char *name)
 	__attribute__((warn_unused_result));
 
 /* Start listing a directory. The caller ends the listing with directory_close. */
-struct directory subtree_list(const struct subtree *t, const char *directory);
+struct directory subtree_list(const struct subtree *subtree, const char *directory);
 
 /* Like stat(2) and lstat(2). */
-int subtree_stat(const struct subtree *t, const char *name, struct stat *st);
-int subtree_lstat(const struct subtree *t, const char *name, struct stat *st);
+int subtree_stat(const struct subtree *subtree, const char *name, struct stat *st);
+int subtree_lstat(const struct subtree *subtree, const char *name, struct stat *st);
 
 /* Get the status of the file that subtree_open_regular would open, also for SUBTREE_NOT_REGULAR. */
-int subtree_stat_regular(const struct subtree *t, const char *name, struct stat *st);
+int subtree_stat_regular(const struct subtree *subtree, const char *name, struct stat *st);
 
 /* A symbolic link, as subtree_read_symlink finds it. */
 struct subtree_symlink {
@@ -128,8 +130,8 @@ struct subtree_symlink {
 };
 
 /* Read a symbolic link without following it. A file of any other type gives -ENOENT. */
-int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
-	__attribute__((warn_unused_result));
+int subtree_read_symlink(const struct subtree *subtree, const char *name,
+			 struct subtree_symlink *out) __attribute__((warn_unused_result));
 
 /*
  * Return whether the result of a lookup leaves it unknown what the name refers to. An absent file,
@@ -138,14 +140,14 @@ int subtree_read_symlink(const struct subtree *t, const char *name, struct subtr
 bool subtree_is_unknown(int result);
 
 /* Return whether a name is known to exist, if only as a dangling link. */
-bool subtree_has(const struct subtree *t, const char *name);
+bool subtree_has(const struct subtree *subtree, const char *name);
 
 /* Like unlink(2) and mkdir(2). */
-int subtree_remove(const struct subtree *t, const char *name);
-int subtree_make_directory(const struct subtree *t, const char *name, mode_t mode);
+int subtree_remove(const struct subtree *subtree, const char *name);
+int subtree_make_directory(const struct subtree *subtree, const char *name, mode_t mode);
 
 /* Return whether an error means that the tree has no such file, rather than that it is refused. */
-bool subtree_is_missing(const struct subtree *t, int error);
+bool subtree_is_missing(const struct subtree *subtree, int error);
 
 /* Describe an error of these functions in `err`, and return it. */
 int subtree_explain(struct err *err, int error);
@@ -166,7 +168,7 @@ struct subtree_cursor {
 	int fd; /* private: of `directory`, or an error; INT_MIN before the first file */
 };
 
-void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *t);
+void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *subtree);
 void subtree_cursor_release(struct subtree_cursor *c);
 
 /* Like subtree_lstat and subtree_stat_regular. */

@@ -74,13 +74,14 @@ static bool has_vanished(const struct walker *w, int r)
 	return r == -ENOENT && w->config->ignores_vanished && w->depth > 0;
 }
 
-static void add_name(struct walk_directory *f, const char *name, unsigned char type)
+static void add_name(struct walk_directory *directory, const char *name, unsigned char type)
 {
-	f->offsets = mem_room(f->offsets, f->count, &f->cap, sizeof(f->offsets[0]));
-	buf_add_char(&f->names, (char)type);
-	f->offsets[f->count] = (uint32_t)f->names.size;
-	buf_add(&f->names, span_of(name, strlen(name) + 1));
-	f->count += buf_error(&f->names) == 0;
+	directory->offsets = mem_room(directory->offsets, directory->count, &directory->cap,
+				      sizeof(directory->offsets[0]));
+	buf_add_char(&directory->names, (char)type);
+	directory->offsets[directory->count] = (uint32_t)directory->names.size;
+	buf_add(&directory->names, span_of(name, strlen(name) + 1));
+	directory->count += buf_error(&directory->names) == 0;
 }
 
 /* Return whether the directory is already on the stack, which indicates a symbolic link loop. */
@@ -142,11 +143,11 @@ static const char *skip_reason(struct walker *w, const char *path, const struct 
 
 static void pop_directory(struct walker *w)
 {
-	struct walk_directory *f = &w->stack[--w->depth];
+	struct walk_directory *directory = &w->stack[--w->depth];
 
-	buf_release(&f->names);
-	mem_free(f->offsets);
-	mem_free(f->path);
+	buf_release(&directory->names);
+	mem_free(directory->offsets);
+	mem_free(directory->path);
 }
 
 static bool matches_pattern(const char *pattern, const char *path, bool is_directory)
@@ -315,14 +316,14 @@ void walk(const char *path, struct walk_config *config)
 	mem_free(w.stack);
 }
 
-void walk_add_operands(struct subtree *t, struct opt_operands operands)
+void walk_add_operands(struct subtree *subtree, struct opt_operands operands)
 {
 	struct stat st;
 
 	for (size_t i = 0; i < operands.count; i++)
 		if (subtree_stat(&subtree_anywhere, operands.items[i], &st) == 0 &&
 		    S_ISDIR(st.st_mode))
-			(void)subtree_add(t, operands.items[i],
+			(void)subtree_add(subtree, operands.items[i],
 					  &subtree_anywhere); /* walk reports it */
 }
 

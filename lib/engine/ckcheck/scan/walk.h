@@ -70,7 +70,7 @@ struct walk_config {
 void walk(const char *path, struct walk_config *config);
 
 /* Add the operands that are directories to a tree, following any link in their own paths. */
-void walk_add_operands(struct subtree *t, struct opt_operands operands);
+void walk_add_operands(struct subtree *subtree, struct opt_operands operands);
 
 /*
  * Return whether an --exclude pattern keeps a walk of `directory` from the file `path`, which must

@@ -102,16 +102,16 @@ static void mark_missing(struct scrub *s, size_t index)
  * Times have a resolution of one second. If a file was verified in the current second, move all
  * times back by one, so that the files of this run will still be the most recent ones.
  */
-static void make_room_in_time(struct manifest_edit *l)
+static void make_room_in_time(struct manifest_edit *edit)
 {
 	const uint64_t now_s = clock_wall_ms() / 1000;
 	bool is_tied = false;
 
-	for (size_t i = 0; i < l->count && !is_tied; i++)
-		is_tied = l->items[i].verified_s == now_s;
-	for (size_t i = 0; i < l->count && is_tied; i++)
-		if (l->items[i].verified_s > 1)
-			l->items[i].verified_s--;
+	for (size_t i = 0; i < edit->count && !is_tied; i++)
+		is_tied = edit->items[i].verified_s == now_s;
+	for (size_t i = 0; i < edit->count && is_tied; i++)
+		if (edit->items[i].verified_s > 1)
+			edit->items[i].verified_s--;
 }
 
 struct place {

@@ -17,29 +17,29 @@
 
 static void check_one(struct scrub *s, size_t index)
 {
-	struct manifest_edit *l = &s->lines;
-	struct manifest_edit_line *line = &l->items[index];
+	struct manifest_edit *edit = &s->lines;
+	struct manifest_edit_line *line = &edit->items[index];
 	struct subtree_symlink found;
 	struct err err;
 
-	s->files[index].finding = (uint8_t)reading_finding_of(symlinks_examine(l, line, &found));
+	s->files[index].finding = (uint8_t)reading_finding_of(symlinks_examine(edit, line, &found));
 	if (s->config->restored.count == 0 || line->condition == CONDITION_GOOD)
 		return;
-	if (!l->is_private) {
+	if (!edit->is_private) {
 		log_error("cannot restore %s: another user can change %s or its state", line->name,
-			  l->name);
+			  edit->name);
 	} else if (line->stamp.access.mode == 0 && geteuid() == 0) {
 		/* Programs trust root's links, and a user may have chosen this target. */
 		log_error_hint(LOG_TEXT("cannot restore %s: its owner is not recorded", line->name),
 			       "copy the link with 'cp -a'");
-	} else if (restore_symlink(&l->tree, line->name, manifest_edit_target(line),
+	} else if (restore_symlink(&edit->tree, line->name, manifest_edit_target(line),
 				   &line->stamp.access, &err) < 0) {
 		log_error_cause(&err, "cannot restore %s", line->name);
-	} else if (symlinks_examine(l, line, &found) == CONDITION_GOOD) {
+	} else if (symlinks_examine(edit, line, &found) == CONDITION_GOOD) {
 		s->files[index].finding = FINDING_REPAIRED;
 		change_log_add(s->log, "REPAIRED", line->name, NULL);
-		l->history.repaired_files++;
-		l->history.repaired_s = clock_wall_ms() / 1000;
+		edit->history.repaired_files++;
+		edit->history.repaired_s = clock_wall_ms() / 1000;
 	}
 }
 

@@ -233,14 +233,14 @@ static int probe_algorithms(const struct expected_digests *e, struct err *err)
 }
 
 /* Compare the temporary file with one entry. Set err for a status other than yes or no. */
-static enum exit_code verify_line(struct pipe_input *r, const struct manifest_entry *line, int file,
-				  struct err *err)
+static enum exit_code verify_line(struct pipe_input *input, const struct manifest_entry *line,
+				  int file, struct err *err)
 {
 	struct hash_job job = { .path = (char[]){ "" }, .source = HASH_OPEN, .fd = file };
 
-	verify_expect(&job, line, r->part_size);
+	verify_expect(&job, line, input->part_size);
 	if (line->part_count == 0 && line->encoding != MANIFEST_INTEGRITY)
-		job.algs_guess = r->expected->algs_guess;
+		job.algs_guess = input->expected->algs_guess;
 	hash_one(&job, NULL);
 	if (job.verdict == HASH_UNKNOWN) {
 		*err = job.err;
@@ -252,64 +252,65 @@ static enum exit_code verify_line(struct pipe_input *r, const struct manifest_en
 		return EXIT_IO;
 	}
 	if (hash_match(&job) != DIGEST_COUNT)
-		r->matched |= 1u << hash_match(&job);
+		input->matched |= 1u << hash_match(&job);
 	return hash_match_name(&job) != NULL ? EXIT_YES : EXIT_NO;
 }
 
 /* Like verify_line, for all expected digests. */
-static enum exit_code verify_input(struct pipe_input *r, int file, struct err *err)
+static enum exit_code verify_input(struct pipe_input *input, int file, struct err *err)
 {
 	enum exit_code code = EXIT_YES;
 
-	for (size_t i = 0; i < r->expected->count; i++) {
-		const enum exit_code own = verify_line(r, &r->expected->lines[i], file, err);
+	for (size_t i = 0; i < input->expected->count; i++) {
+		const enum exit_code own =
+			verify_line(input, &input->expected->lines[i], file, err);
 
-		if (own == EXIT_YES && r->expected->is_choice)
+		if (own == EXIT_YES && input->expected->is_choice)
 			return EXIT_YES;
 		code = exit_worse(code, own);
 	}
-	if (code != EXIT_NO || r->expected->unsupported == NULL)
+	if (code != EXIT_NO || input->expected->unsupported == NULL)
 		return code;
 	(void)err_set(err, -ENOTSUP,
 		      "cannot verify the input: the manifest's name indicates %s, which is not "
 		      "supported",
-		      r->expected->unsupported);
+		      input->expected->unsupported);
 	return EXIT_UNAVAILABLE;
 }
 
 /* Warn if no entry has matched by the algorithm that the manifest's name indicates. */
-static void warn_if_misnamed(const struct pipe_input *r)
+static void warn_if_misnamed(const struct pipe_input *input)
 {
-	const struct expected_digests *e = r->expected;
-	int id = r->matched == 0 ? DIGEST_COUNT : __builtin_ctz(r->matched);
+	const struct expected_digests *e = input->expected;
+	int id = input->matched == 0 ? DIGEST_COUNT : __builtin_ctz(input->matched);
 
-	if ((r->matched & e->algs_named) == 0 && manifest_is_untagged(e->lines))
+	if ((input->matched & e->algs_named) == 0 && manifest_is_untagged(e->lines))
 		(void)entry_name_warn_misnamed(e->manifest, e->algs_named, (enum digest_id)id);
 }
 
-static int spool_input(struct pipe_input *r, int file, struct err *err)
+static int spool_input(struct pipe_input *input, int file, struct err *err)
 {
 	int64_t n = 0;
 	int written = 0;
 
-	while (written == 0 && (n = fd_read(STDIN_FILENO, r->piece, PIECE_BYTES)) > 0) {
-		struct span piece = span_of(r->piece, (size_t)n);
+	while (written == 0 && (n = fd_read(STDIN_FILENO, input->piece, PIECE_BYTES)) > 0) {
+		struct span piece = span_of(input->piece, (size_t)n);
 
 		written = fd_write(file, piece);
-		progress_add(&r->progress, "standard input", piece.len);
+		progress_add(&input->progress, "standard input", piece.len);
 	}
 	if (n < 0)
 		return err_wrap(err, err_set_errno(err, (int)n), "standard input");
 	return written < 0 ? err_wrap(err, err_set_errno(err, written), keep_failure) : 0;
 }
 
-static int copy_to_output(struct pipe_input *r, int file, struct out *out, struct err *err)
+static int copy_to_output(struct pipe_input *input, int file, struct out *out, struct err *err)
 {
 	uint64_t at = 0;
 	int64_t n;
 
-	while ((n = fd_read_at(file, r->piece, PIECE_BYTES, at)) > 0) {
-		out_add(out, span_of(r->piece, (size_t)n));
+	while ((n = fd_read_at(file, input->piece, PIECE_BYTES, at)) > 0) {
+		out_add(out, span_of(input->piece, (size_t)n));
 		at += (uint64_t)n;
 	}
 	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n),
@@ -320,31 +321,31 @@ static int copy_to_output(struct pipe_input *r, int file, struct out *out, struc
 static enum exit_code copy_if_verified(const struct pipe_config *c,
 				       const struct expected_digests *expected, struct out *out)
 {
-	struct pipe_input *r = mem_zalloc(1, sizeof(*r));
+	struct pipe_input *input = mem_zalloc(1, sizeof(*input));
 	enum exit_code code = EXIT_IO;
 	struct err err;
 	int file = file_open_temporary();
 
-	r->expected = expected;
-	r->part_size = c->part_size;
-	progress_start(&r->progress, (enum progress_mode)c->progress);
+	input->expected = expected;
+	input->part_size = c->part_size;
+	progress_start(&input->progress, (enum progress_mode)c->progress);
 	if (file < 0)
 		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
 	else if (probe_algorithms(expected, &err) < 0)
 		code = EXIT_UNAVAILABLE;
-	else if (spool_input(r, file, &err) == 0)
-		code = verify_input(r, file, &err);
-	progress_end(&r->progress);
+	else if (spool_input(input, file, &err) == 0)
+		code = verify_input(input, file, &err);
+	progress_end(&input->progress);
 	if (code == EXIT_YES)
-		warn_if_misnamed(r);
-	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
+		warn_if_misnamed(input);
+	if (code == EXIT_YES && copy_to_output(input, file, out, &err) < 0)
 		code = EXIT_IO;
 	if (code == EXIT_NO)
 		log_error("checksum mismatch: the input was discarded");
 	else if (code != EXIT_YES)
 		log_failure(&err);
 	fd_release(file); /* the temporary file is discarded */
-	mem_free(r);
+	mem_free(input);
 	return code;
 }
 

@@ -61,14 +61,14 @@ static enum exit_code reject_outside(const char *path)
 	return EXIT_USAGE;
 }
 
-static enum exit_code check_name(const struct parity_context *m, const char *path)
+static enum exit_code check_name(const struct parity_context *parity, const char *path)
 {
 	struct stat st;
 
 	if (!path_is_inside(path_strip_dot(path)) ||
-	    subtree_stat(&m->tree, path, &st) == SUBTREE_LINK)
+	    subtree_stat(&parity->tree, path, &st) == SUBTREE_LINK)
 		return reject_outside(path);
-	if (is_named(m->set, path_strip_dot(path))) {
+	if (is_named(parity->set, path_strip_dot(path))) {
 		log_error("cannot use %s: specified twice", path);
 		return EXIT_USAGE;
 	}
@@ -82,7 +82,7 @@ static enum exit_code reject_duplicates(const char *path, const char *other)
 	return EXIT_USAGE;
 }
 
-static enum exit_code add_operands(struct parity_context *m, struct opt_operands operands)
+static enum exit_code add_operands(struct parity_context *parity, struct opt_operands operands)
 {
 	uint64_t largest = 0;
 
@@ -92,7 +92,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 	}
 	for (size_t i = 0; i < operands.count; i++) {
 		const char *path = operands.items[i];
-		int r = subtree_stat_regular(&m->tree, path, &m->stats[i]);
+		int r = subtree_stat_regular(&parity->tree, path, &parity->stats[i]);
 
 		if (r == SUBTREE_OUTSIDE || r == SUBTREE_LINK)
 			return reject_outside(path);
@@ -100,40 +100,41 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 			subtree_log_error(path, r);
 			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
-		file_access_make_plain(&m->tree, path, &m->stats[i]);
+		file_access_make_plain(&parity->tree, path, &parity->stats[i]);
 		for (size_t j = 0; j < i; j++)
-			if (m->stats[j].st_dev == m->stats[i].st_dev &&
-			    m->stats[j].st_ino == m->stats[i].st_ino)
+			if (parity->stats[j].st_dev == parity->stats[i].st_dev &&
+			    parity->stats[j].st_ino == parity->stats[i].st_ino)
 				return reject_duplicates(path, operands.items[j]);
-		if ((uint64_t)m->stats[i].st_size > largest)
-			largest = (uint64_t)m->stats[i].st_size;
+		if ((uint64_t)parity->stats[i].st_size > largest)
+			largest = (uint64_t)parity->stats[i].st_size;
 	}
-	m->set->block_size = parity_block_size(largest);
+	parity->set->block_size = parity_block_size(largest);
 	for (size_t i = 0; i < operands.count; i++) {
-		enum exit_code code = check_name(m, operands.items[i]);
+		enum exit_code code = check_name(parity, operands.items[i]);
 
 		if (code != EXIT_YES)
 			return code;
-		parity_add(m->set, path_strip_dot(operands.items[i]), (uint64_t)m->stats[i].st_size,
-			   false);
-		m->progress.bytes_total += (uint64_t)m->stats[i].st_size;
+		parity_add(parity->set, path_strip_dot(operands.items[i]),
+			   (uint64_t)parity->stats[i].st_size, false);
+		parity->progress.bytes_total += (uint64_t)parity->stats[i].st_size;
 	}
 	return EXIT_YES;
 }
 
 /* Return whether an existing file may be replaced by parity. If not, log the reason. */
-static bool may_replace(const struct parity_context *m, const char *path, const struct stat *st)
+static bool may_replace(const struct parity_context *parity, const char *path,
+			const struct stat *st)
 {
 	bool is_protected = false;
 
-	for (size_t f = 0; f < m->set->data_count; f++)
-		is_protected |=
-			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
+	for (size_t f = 0; f < parity->set->data_count; f++)
+		is_protected |= parity->stats[f].st_dev == st->st_dev &&
+				parity->stats[f].st_ino == st->st_ino;
 	if (is_protected)
 		log_error("cannot replace %s: it is one of the input files", path);
-	else if (!is_raid_file(&m->tree, path))
+	else if (!is_raid_file(&parity->tree, path))
 		log_error("cannot replace %s: not a parity file", path);
-	else if (!m->config->is_replacing)
+	else if (!parity->config->is_replacing)
 		log_error_hint(LOG_TEXT("cannot create %s: file exists", path),
 			       "verify the files with 'ckcheck check', then use --replace");
 	else
@@ -141,9 +142,9 @@ static bool may_replace(const struct parity_context *m, const char *path, const 
 	return false;
 }
 
-static enum exit_code add_outputs(struct parity_context *m)
+static enum exit_code add_outputs(struct parity_context *parity)
 {
-	const struct opt_texts *outputs = &m->config->outputs;
+	const struct opt_texts *outputs = &parity->config->outputs;
 
 	if (outputs->count == 0 || outputs->count > PARITY_SUMS_MAX) {
 		log_error_hint("-o FILE is required, once or twice",
@@ -152,27 +153,28 @@ static enum exit_code add_outputs(struct parity_context *m)
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; i < outputs->count; i++) {
-		enum exit_code code = check_name(m, outputs->items[i]);
+		enum exit_code code = check_name(parity, outputs->items[i]);
 		struct stat st;
 		int r;
 
 		if (code == EXIT_YES)
-			code = raid_file_check_version(&m->tree, outputs->items[i]);
+			code = raid_file_check_version(&parity->tree, outputs->items[i]);
 		if (code != EXIT_YES)
 			return code;
-		if (set_kind_of(&m->tree, outputs->items[i]) == SET_PAR2) {
+		if (set_kind_of(&parity->tree, outputs->items[i]) == SET_PAR2) {
 			log_error("cannot use %s: it would be read as a PAR2 file",
 				  outputs->items[i]);
 			return EXIT_USAGE;
 		}
-		r = subtree_stat(&m->tree, outputs->items[i], &st);
+		r = subtree_stat(&parity->tree, outputs->items[i], &st);
 		if (subtree_is_unknown(r)) {
 			subtree_log_error(outputs->items[i], r);
 			return exit_from_errno(r);
 		}
-		if (r == 0 && !may_replace(m, outputs->items[i], &st))
+		if (r == 0 && !may_replace(parity, outputs->items[i], &st))
 			return EXIT_NO;
-		parity_add(m->set, path_strip_dot(outputs->items[i]), parity_length(m->set), true);
+		parity_add(parity->set, path_strip_dot(outputs->items[i]),
+			   parity_length(parity->set), true);
 	}
 	return EXIT_YES;
 }
@@ -181,59 +183,59 @@ static enum exit_code add_outputs(struct parity_context *m)
 
 static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 {
-	struct parity_context *m = context;
-	struct parity_file *file = &m->set->files[index];
+	struct parity_context *parity = context;
+	struct parity_file *file = &parity->set->files[index];
 	uint64_t left = at < file->size ? file->size - at : 0;
 	int r;
 
 	if (left == 0)
 		return 0;
-	r = slice_read(&m->reader, file->name, at, file->size, to, size);
+	r = slice_read(&parity->reader, file->name, at, file->size, to, size);
 	if (r < 0)
 		return r;
 	left = left < size ? left : size;
-	parity_add_crc(file, m->set->block_size, at, span_of(to, (size_t)left));
+	parity_add_crc(file, parity->set->block_size, at, span_of(to, (size_t)left));
 	return 1;
 }
 
 static int write_parity(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
-	struct parity_context *m = context;
+	struct parity_context *parity = context;
 	int r = 0;
 
 	(void)pool;
-	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
+	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++) {
 		const struct span bytes = span_of(sums[i], size);
 
-		parity_add_crc(&m->set->files[m->set->data_count + i], m->set->block_size, at,
-			       bytes);
-		r = fd_write_at(m->outputs[i].fd, bytes, m->offset + at);
+		parity_add_crc(&parity->set->files[parity->set->data_count + i],
+			       parity->set->block_size, at, bytes);
+		r = fd_write_at(parity->outputs[i].fd, bytes, parity->offset + at);
 	}
 	return r;
 }
 
 /* Return 0 if no input has changed since it was first examined, or else -EAGAIN. */
-static int check_unchanged(const struct parity_context *m, struct err *err)
+static int check_unchanged(const struct parity_context *parity, struct err *err)
 {
-	for (size_t f = 0; f < m->set->data_count; f++) {
-		const struct stat *old = &m->stats[f];
+	for (size_t f = 0; f < parity->set->data_count; f++) {
+		const struct stat *old = &parity->stats[f];
 		struct stat now;
 
-		if (subtree_stat(&m->tree, m->set->files[f].name, &now) < 0 ||
-		    hash_source_has_changed(old, &now, m->set->files[f].size))
+		if (subtree_stat(&parity->tree, parity->set->files[f].name, &now) < 0 ||
+		    hash_source_has_changed(old, &now, parity->set->files[f].size))
 			return err_set(err, -EAGAIN, "%s changed while it was being read",
-				       m->set->files[f].name);
+				       parity->set->files[f].name);
 	}
 	return 0;
 }
 
 /* Open a new parity file, which is no more accessible than any input or the file it replaces. */
-static int open_output(struct parity_context *m, size_t index, struct err *err)
+static int open_output(struct parity_context *parity, size_t index, struct err *err)
 {
-	const char *path = m->config->outputs.items[index];
-	const int dir_fd = subtree_open_parent(&m->tree, path);
-	struct file_replace *file = &m->outputs[index];
+	const char *path = parity->config->outputs.items[index];
+	const int dir_fd = subtree_open_parent(&parity->tree, path);
+	struct file_replace *file = &parity->outputs[index];
 	int r = dir_fd < 0 ? subtree_explain(err, dir_fd)
 			   : file_replace_open_at(file, dir_fd, path, err);
 	struct stat old;
@@ -242,76 +244,77 @@ static int open_output(struct parity_context *m, size_t index, struct err *err)
 	if (r == 0)
 		r = file_set_default_mode(file, err);
 	if (r == 0)
-		restore_access_restrict(file->fd, path, m->stats, m->set->data_count);
-	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0) {
-		file_access_make_plain(&m->tree, path, &old);
+		restore_access_restrict(file->fd, path, parity->stats, parity->set->data_count);
+	if (r == 0 && subtree_stat(&parity->tree, path, &old) == 0) {
+		file_access_make_plain(&parity->tree, path, &old);
 		restore_access_restrict(file->fd, path, &old, 1);
 	}
 	return r;
 }
 
-static int write_outputs(struct parity_context *m, struct err *err)
+static int write_outputs(struct parity_context *parity, struct err *err)
 {
 	const uint16_t exponents[PARITY_SUMS_MAX] = { 0, 1 };
-	const struct encode_job recode = { .jobs = m->config->jobs,
-					   .slice_count = m->set->data_count,
-					   .slice_size = parity_length(m->set),
+	const struct encode_job recode = { .jobs = parity->config->jobs,
+					   .slice_count = parity->set->data_count,
+					   .slice_size = parity_length(parity->set),
 					   .exponents = exponents,
-					   .sum_count = m->set->parity_count,
-					   .context = m,
+					   .sum_count = parity->set->parity_count,
+					   .context = parity,
 					   .load = load,
 					   .done = write_parity };
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
-	int r = parity_write(m->set, &table); /* only to determine the table's size */
+	int r = parity_write(parity->set, &table); /* only to determine the table's size */
 
 	if (r < 0)
 		r = err_set(err, r, "the table of file names and checksums is too large");
-	m->offset = parity_offset(table.size);
-	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
-		r = open_output(m, i, err);
+	parity->offset = parity_offset(table.size);
+	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++)
+		r = open_output(parity, i, err);
 	if (r == 0) {
 		r = encode_run(&recode);
-		r = r < 0 ? err_set_errno(err, r) : check_unchanged(m, err);
+		r = r < 0 ? err_set_errno(err, r) : check_unchanged(parity, err);
 	}
 	buf_reset(&table);
 	if (r == 0)
-		r = parity_write(m->set, &table);
-	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
-		r = raid_set_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
+		r = parity_write(parity->set, &table);
+	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++) {
+		r = raid_set_write_table(parity->outputs[i].fd, buf_span(&table),
+					 recode.slice_size);
 		if (r == 0) /* sync first, so that the two commits are close together */
-			r = fd_sync(m->outputs[i].fd);
+			r = fd_sync(parity->outputs[i].fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
-	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
-		r = file_replace_commit(&m->outputs[i], err);
+	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++)
+		r = file_replace_commit(&parity->outputs[i], err);
 	buf_release(&table);
 	return r;
 }
 
-static enum exit_code make_parity(struct parity_context *m, struct opt_operands operands)
+static enum exit_code make_parity(struct parity_context *parity, struct opt_operands operands)
 {
-	enum exit_code code = add_operands(m, operands);
+	enum exit_code code = add_operands(parity, operands);
 	struct err err;
 	int r;
 
 	if (code == EXIT_YES)
-		code = add_outputs(m);
+		code = add_outputs(parity);
 	if (code != EXIT_YES)
 		return code;
-	progress_start(&m->progress, (enum progress_mode)m->config->progress);
-	r = write_outputs(m, &err);
-	progress_end(&m->progress);
+	progress_start(&parity->progress, (enum progress_mode)parity->config->progress);
+	r = write_outputs(parity, &err);
+	progress_end(&parity->progress);
 	if (r < 0)
-		log_error_cause(&err, "cannot write %s", m->config->outputs.items[0]);
+		log_error_cause(&err, "cannot write %s", parity->config->outputs.items[0]);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 
-static void write_rows(const struct parity_context *m, struct out *out)
+static void write_rows(const struct parity_context *parity, struct out *out)
 {
-	for (size_t i = 0; i < m->set->parity_count; i++)
-		protect_write_row(out, m->config->outputs.items[i],
-				  m->set->files[m->set->data_count + i].block_count,
-				  m->set->block_size);
+	for (size_t i = 0; i < parity->set->parity_count; i++)
+		protect_write_row(out, parity->config->outputs.items[i],
+				  parity->set->files[parity->set->data_count + i].block_count,
+				  parity->set->block_size);
 }
 
 enum exit_code parity_create(const struct parity_config *config, struct opt_operands operands,

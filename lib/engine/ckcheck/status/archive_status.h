@@ -49,11 +49,11 @@ struct archive_status_input {
 };
 
 /*
- * Examine the listed files in l->tree, and forget the verifications of those that were replaced.
+ * Examine the listed files in edit->tree, and forget the verifications of those that were replaced.
  * Return true if missing files have no witness (state/witness.h), or if most verified files are
  * absent, inaccessible or replaced.
  */
-bool archive_status_survey(struct manifest_edit *l);
+bool archive_status_survey(struct manifest_edit *edit);
 
 /*
  * Summarize an archive. Names must be relative to the working directory, because a file without a
@@ -65,9 +65,9 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
  * Return the worst condition among the lines of the file whose first line has this index. Return
  * CONDITION_COUNT if that line is a comment, or not the first of its file.
  */
-enum file_condition archive_status_condition(const struct manifest_edit *l, size_t index);
+enum file_condition archive_status_condition(const struct manifest_edit *edit, size_t index);
 
 /* Return whether this is the first line of a file that has failed, and is now missing. */
-bool archive_status_is_removed(const struct manifest_edit *l, size_t index);
+bool archive_status_is_removed(const struct manifest_edit *edit, size_t index);
 
 #endif

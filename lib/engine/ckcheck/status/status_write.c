@@ -111,18 +111,18 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 }
 
 /* Return the name of the failure of the file with this index, or NULL if it has not failed. */
-static const char *failure_of(const struct manifest_edit *l, size_t index)
+static const char *failure_of(const struct manifest_edit *edit, size_t index)
 {
-	if (archive_status_is_removed(l, index))
+	if (archive_status_is_removed(edit, index))
 		return "missing";
-	return failure_names[archive_status_condition(l, index)];
+	return failure_names[archive_status_condition(edit, index)];
 }
 
-static void add_failure(struct row *row, const struct manifest_edit *l, size_t index)
+static void add_failure(struct row *row, const struct manifest_edit *edit, size_t index)
 {
-	row_text(row, "condition", span_str(failure_of(l, index)));
-	row_text(row, "path", span_str(l->items[index].name));
-	row_time(row, "last_verified", line_verdict_worst(l, &l->items[index])->verified_s);
+	row_text(row, "condition", span_str(failure_of(edit, index)));
+	row_text(row, "path", span_str(edit->items[index].name));
+	row_time(row, "last_verified", line_verdict_worst(edit, &edit->items[index])->verified_s);
 }
 
 void status_write_text(const struct archive_status *s, struct out *out)
@@ -181,10 +181,10 @@ void status_write_json(const struct archive_status *s, struct out *out)
 }
 
 void status_write_metrics(const struct archive_status *s, enum nagios level,
-			  const struct manifest_edit *l, struct out *out)
+			  const struct manifest_edit *edit, struct out *out)
 {
-	const struct metrics_label labels[] = { { .name = "manifest", .value = l->path },
-						{ .name = "state", .value = l->state } };
+	const struct metrics_label labels[] = { { .name = "manifest", .value = edit->path },
+						{ .name = "state", .value = edit->state } };
 	struct buf text = BUF_INIT(METRICS_BYTES_MAX);
 	struct metrics_writer w = { .out = &text, .tool = "ckcheck" };
 	struct fields fields = { .items[0].name = NULL };

@@ -16,11 +16,11 @@ void status_write_text(const struct archive_status *s, struct out *out);
 void status_write_json(const struct archive_status *s, struct out *out);
 
 /*
- * Write Prometheus metrics that are labeled with the paths in `l`. If s is NULL, write only the
+ * Write Prometheus metrics that are labeled with the paths in `edit`. If s is NULL, write only the
  * health, which is `level`.
  */
 void status_write_metrics(const struct archive_status *s, enum nagios level,
-			  const struct manifest_edit *l, struct out *out);
+			  const struct manifest_edit *edit, struct out *out);
 
 /* Write the line of a Nagios plugin, with performance data. */
 void status_write_nagios(const struct archive_status *s, struct out *out);

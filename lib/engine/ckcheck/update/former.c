@@ -24,12 +24,12 @@
  * Return whether the backup of the state belongs to another version of the manifest. The state
  * itself forgets that as soon as a scrub saves it.
  */
-static bool is_other_version(const struct manifest_edit *l, const char *state_copy)
+static bool is_other_version(const struct manifest_edit *edit, const char *state_copy)
 {
 	int fd = subtree_open(&subtree_own, state_copy, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct state_header header;
 	bool is_other = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
-			header.manifest.checksum != l->identity.checksum;
+			header.manifest.checksum != edit->identity.checksum;
 
 	fd_release(fd);
 	return is_other;
@@ -56,18 +56,18 @@ static void load(struct update *u, char *manifest, const char *state)
 
 void former_load(struct update *u)
 {
-	const struct manifest_edit *l = &u->lines;
-	char *copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
-	char *state_copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
-	char *previous = sidecars_path(l->path, SIDECAR_PREVIOUS);
+	const struct manifest_edit *edit = &u->lines;
+	char *copy = path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	char *state_copy = path_join(span_str(edit->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
+	char *previous = sidecars_path(edit->path, SIDECAR_PREVIOUS);
 	struct stat st;
 	const int r = subtree_lstat(&subtree_own, copy, &st);
 
 	if (r == 0 || subtree_is_unknown(r)) {
-		if (l->is_foreign || is_other_version(l, state_copy))
+		if (edit->is_foreign || is_other_version(edit, state_copy))
 			load(u, copy, state_copy);
-	} else if (l->is_foreign) {
-		load(u, previous, l->state);
+	} else if (edit->is_foreign) {
+		load(u, previous, edit->state);
 	}
 	mem_free(copy);
 	mem_free(state_copy);

@@ -15,36 +15,37 @@
 
 #include "base/banned.h"
 
-static void set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
+static void set_verified(struct manifest_edit *edit, struct manifest_edit_line *line,
 			 const struct subtree_symlink *found)
 {
-	manifest_edit_set_verified(l, line, (struct stamp){ .access = file_access_of(&found->st) });
+	manifest_edit_set_verified(edit, line,
+				   (struct stamp){ .access = file_access_of(&found->st) });
 }
 
-enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_edit_line *line,
+enum file_condition symlinks_examine(struct manifest_edit *edit, struct manifest_edit_line *line,
 				     struct subtree_symlink *found)
 {
 	const struct file_access *access = &line->stamp.access;
-	const int r = subtree_read_symlink(&l->tree, line->name, found);
+	const int r = subtree_read_symlink(&edit->tree, line->name, found);
 	enum file_condition condition = CONDITION_EDITED;
 
 	if (r == 0 && strcmp(found->target, manifest_edit_target(line)) == 0) {
 		const struct file_access now = file_access_of(&found->st);
 
 		/* An update that finds nothing new does not write the state. */
-		if (l->mode != EDIT_MANIFEST || line->condition != CONDITION_GOOD ||
+		if (edit->mode != EDIT_MANIFEST || line->condition != CONDITION_GOOD ||
 		    line->verified_s == 0 || access->uid != now.uid || access->gid != now.gid)
-			set_verified(l, line, found);
+			set_verified(edit, line, found);
 		return CONDITION_GOOD;
 	}
 	if (r < 0)
-		condition =
-			subtree_is_missing(&l->tree, r) ? CONDITION_MISSING : CONDITION_UNREADABLE;
-	else if (l->mode != EDIT_MANIFEST && l->history.updated_s == 0)
+		condition = subtree_is_missing(&edit->tree, r) ? CONDITION_MISSING
+							       : CONDITION_UNREADABLE;
+	else if (edit->mode != EDIT_MANIFEST && edit->history.updated_s == 0)
 		condition = CONDITION_DOUBTFUL;
 	if (condition == CONDITION_UNREADABLE)
 		subtree_log_error(line->name, r);
-	l->is_cache_changed |= line->condition != condition;
+	edit->is_cache_changed |= line->condition != condition;
 	line->condition = (uint8_t)condition;
 	return condition;
 }

@@ -16,7 +16,7 @@
  * CONDITION_EDITED, CONDITION_DOUBTFUL in a copy, CONDITION_MISSING, or CONDITION_UNREADABLE after
  * logging the error.
  */
-enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_edit_line *line,
+enum file_condition symlinks_examine(struct manifest_edit *edit, struct manifest_edit_line *line,
 				     struct subtree_symlink *found);
 
 /* Prepare for the walk. */

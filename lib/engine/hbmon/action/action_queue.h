@@ -89,33 +89,33 @@ struct action_queue_config {
 struct action_queue *action_queue_new(const struct action_queue_config *config);
 
 /* Free the queue, which may be NULL, and release its events. */
-void action_queue_free(struct action_queue *s);
+void action_queue_free(struct action_queue *queue);
 
 /*
  * Replace the policy, and start the scheduled retries now, because a new configuration may have
  * removed the cause of their failure. Forget the recorded failures.
  */
-void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy);
+void action_queue_set_policy(struct action_queue *queue, const struct action_policy *policy);
 
 /*
  * Record that e and the earlier events of its subject need no action, so that a restart does not
  * queue them. Do nothing if the subject has pending actions.
  */
-void action_queue_skip(struct action_queue *s, const struct event *e);
+void action_queue_skip(struct action_queue *queue, const struct event *e);
 
 /* Finish the current attempt. cause and output are copied into the event that reports it. */
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output);
 
 /* Return whether no action is running, completing or ready. Scheduled retries do not count. */
-bool action_queue_is_idle(const struct action_queue *s);
+bool action_queue_is_idle(const struct action_queue *queue);
 
 /* Return the number of unfinished events, including those that await a retry. */
-size_t action_queue_pending_count(const struct action_queue *s);
+size_t action_queue_pending_count(const struct action_queue *queue);
 
 /*
  * Return the name of a subject whose last action has failed permanently or for too long, and set
  * *cause. Of several, return the most recent. Return NULL if there is none.
  */
-const char *action_queue_last_failure(const struct action_queue *s, struct event_cause *cause);
+const char *action_queue_last_failure(const struct action_queue *queue, struct event_cause *cause);
 
 #endif

@@ -77,58 +77,60 @@ static void copy_name(char to[static SHARED_NAME_BYTES + 1], struct span from)
 	(void)snprintf(to, SHARED_NAME_BYTES + 1, "%.*s", (int)from.len, from.data);
 }
 
-static void recall_name(const struct cluster_health *h, struct watched *m)
+static void recall_name(const struct cluster_health *h, struct watched *watched)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
-	size_t count = shared_state_get(h->config.shared, SHARED_MONITOR, m->key, entries);
+	size_t count = shared_state_get(h->config.shared, SHARED_MONITOR, watched->key, entries);
 
 	for (size_t i = 0; i < count; i++)
-		if ((m->name[0] == '\0' || entries[i].is_own) &&
+		if ((watched->name[0] == '\0' || entries[i].is_own) &&
 		    heartbeat_name_is_valid(entries[i].value))
-			copy_name(m->name, entries[i].value);
+			copy_name(watched->name, entries[i].value);
 }
 
-static void update_name(const struct cluster_health *h, struct watched *m)
+static void update_name(const struct cluster_health *h, struct watched *watched)
 {
-	const char *name = m->link->name;
+	const char *name = watched->link->name;
 
-	if (name[0] == '\0' && m->name[0] == '\0')
-		recall_name(h, m);
-	if (name[0] == '\0' || (m->is_name_stored && strcmp(name, m->name) == 0))
+	if (name[0] == '\0' && watched->name[0] == '\0')
+		recall_name(h, watched);
+	if (name[0] == '\0' || (watched->is_name_stored && strcmp(name, watched->name) == 0))
 		return;
-	copy_name(m->name, span_str(name));
-	m->is_name_stored = true;
-	if (m->link->role == SHARED_LINK_OTHER)
-		(void)shared_state_put(h->config.shared, SHARED_MONITOR, m->key, span_str(name),
-				       clock_wall_ms() + name_lifetime_ms);
+	copy_name(watched->name, span_str(name));
+	watched->is_name_stored = true;
+	if (watched->link->role == SHARED_LINK_OTHER)
+		(void)shared_state_put(h->config.shared, SHARED_MONITOR, watched->key,
+				       span_str(name), clock_wall_ms() + name_lifetime_ms);
 }
 
 const char *cluster_health_name(const struct cluster_health *h, uint32_t link)
 {
-	const struct watched *m = &h->all[link];
+	const struct watched *watched = &h->all[link];
 
-	if (m->name[0] == '\0' || m->link->role != SHARED_LINK_OTHER ||
-	    strcmp(m->name, shared_state_name(h->config.shared)) == 0)
-		return m->address;
+	if (watched->name[0] == '\0' || watched->link->role != SHARED_LINK_OTHER ||
+	    strcmp(watched->name, shared_state_name(h->config.shared)) == 0)
+		return watched->address;
 	for (uint32_t i = 0; i < h->sync->link_count; i++) {
 		const struct watched *other = &h->all[i];
-		bool is_remembered = m->link->name[0] == '\0';
+		bool is_remembered = watched->link->name[0] == '\0';
 
-		if (i != link && (strcmp(other->reported, m->name) == 0 ||
-				  (is_remembered && strcmp(other->name, m->name) == 0)))
-			return m->address;
+		if (i != link && (strcmp(other->reported, watched->name) == 0 ||
+				  (is_remembered && strcmp(other->name, watched->name) == 0)))
+			return watched->address;
 	}
-	return m->name;
+	return watched->name;
 }
 
 void cluster_health_each(const struct cluster_health *h, cluster_health_monitor_fn *each, void *arg)
 {
 	for (uint32_t i = 0; i < h->sync->link_count; i++) {
-		const struct watched *m = &h->all[i];
+		const struct watched *watched = &h->all[i];
 
-		if (m->link->role != SHARED_LINK_SELF)
-			each(arg, m->reported[0] != '\0' ? m->reported : cluster_health_name(h, i),
-			     shared_sync_is_live(h->sync, m->link, clock_now_ms()));
+		if (watched->link->role != SHARED_LINK_SELF)
+			each(arg,
+			     watched->reported[0] != '\0' ? watched->reported
+							  : cluster_health_name(h, i),
+			     shared_sync_is_live(h->sync, watched->link, clock_now_ms()));
 	}
 }
 
@@ -145,152 +147,157 @@ static void post(const struct cluster_health *h, struct event *e)
 }
 
 /* Return the monitor's subject, or NULL if it has none or has been forgotten. */
-static struct subject *subject_of(const struct cluster_health *h, const struct watched *m)
+static struct subject *subject_of(const struct cluster_health *h, const struct watched *watched)
 {
-	struct subject *s =
-		subject_table_find(h->config.subjects, span_str(m->reported), SUBJECT_MONITOR);
+	struct subject *s = subject_table_find(h->config.subjects, span_str(watched->reported),
+					       SUBJECT_MONITOR);
 
 	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
 }
 
-static void post_monitor(const struct cluster_health *h, struct watched *m, enum peer_state state,
-			 const char *output)
+static void post_monitor(const struct cluster_health *h, struct watched *watched,
+			 enum peer_state state, const char *output)
 {
-	struct event e = { .name = m->reported,
+	struct event e = { .name = watched->reported,
 			   .type = SUBJECT_MONITOR,
 			   .state = state,
-			   .cause = { .kind = state == PEER_UP ? CAUSE_HEARD : m->cause },
-			   .address = m->address,
+			   .cause = { .kind = state == PEER_UP ? CAUSE_HEARD : watched->cause },
+			   .address = watched->address,
 			   .output = span_str(output) };
 
-	if (m->reported[0] == '\0')
-		copy_name(m->reported, span_str(cluster_health_name(h, (uint32_t)(m - h->all))));
-	if (state == PEER_DOWN && m->link->current_ms != 0)
-		e.silent_ms = clock_now_ms() - m->link->current_ms;
+	if (watched->reported[0] == '\0')
+		copy_name(watched->reported,
+			  span_str(cluster_health_name(h, (uint32_t)(watched - h->all))));
+	if (state == PEER_DOWN && watched->link->current_ms != 0)
+		e.silent_ms = clock_now_ms() - watched->link->current_ms;
 	post(h, &e);
 }
 
 /* Report a missed deadline. Silence counts only while this monitor has had a quorum. */
-static void report_overdue(const struct cluster_health *h, struct watched *m, uint64_t now_ms)
+static void report_overdue(const struct cluster_health *h, struct watched *watched, uint64_t now_ms)
 {
 	bool was_isolated = now_ms < h->isolated_ms + CONFIRM_DETECTS * h->sync->detect_ms;
 	struct err why = { .text = "it does not respond" };
 
-	m->cause = CAUSE_SILENT;
-	if (m->link->role == SHARED_LINK_DUPLICATE) {
-		m->cause = CAUSE_MISCONFIGURED;
+	watched->cause = CAUSE_SILENT;
+	if (watched->link->role == SHARED_LINK_DUPLICATE) {
+		watched->cause = CAUSE_MISCONFIGURED;
 		(void)err_set_hinted(
 			&why, 0,
 			ERR_TEXT("it is not counted, because its name %s is already in use",
-				 m->link->name),
+				 watched->link->name),
 			"give each monitor its own --name, and list it only once");
-	} else if (shared_sync_is_heard(h->sync, m->link, now_ms)) {
-		m->cause = CAUSE_MISCONFIGURED;
+	} else if (shared_sync_is_heard(h->sync, watched->link, now_ms)) {
+		watched->cause = CAUSE_MISCONFIGURED;
 		(void)err_set_hinted(&why, 0, "it responds, but does not send its state",
 				     "check that its "
 				     "--observers list all monitors");
-	} else if (m->link->left_ms != 0) {
-		m->cause = CAUSE_LEAVE;
+	} else if (watched->link->left_ms != 0) {
+		watched->cause = CAUSE_LEAVE;
 		(void)err_set(&why, 0, "it was stopped and has not returned");
-	} else if (m->link->name[0] == '\0') {
+	} else if (watched->link->name[0] == '\0') {
 		(void)err_set_hinted(&why, 0, "it has not responded since its observer started",
 				     "check that it "
 				     "runs with the same --key-file and --observers");
 	}
-	if (!was_isolated || m->cause == CAUSE_MISCONFIGURED) {
-		m->verdict = VERDICT_DOWN;
-		post_monitor(h, m, PEER_DOWN, PRINTABLE_ERR(&why));
+	if (!was_isolated || watched->cause == CAUSE_MISCONFIGURED) {
+		watched->verdict = VERDICT_DOWN;
+		post_monitor(h, watched, PEER_DOWN, PRINTABLE_ERR(&why));
 		return;
 	}
-	m->cause = CAUSE_ISOLATED;
-	if (m->verdict == NO_VERDICT)
-		post_monitor(h, m, PEER_SUSPECT, PRINTABLE_ERR(&why));
-	m->verdict = VERDICT_UNKNOWN;
+	watched->cause = CAUSE_ISOLATED;
+	if (watched->verdict == NO_VERDICT)
+		post_monitor(h, watched, PEER_SUSPECT, PRINTABLE_ERR(&why));
+	watched->verdict = VERDICT_UNKNOWN;
 }
 
 /* End the monitor's failure. A subject under its address or a former name is then removed. */
-static void report_up(const struct cluster_health *h, struct watched *m)
+static void report_up(const struct cluster_health *h, struct watched *watched)
 {
 	struct subject *s;
 
-	if (m->verdict != NO_VERDICT)
-		post_monitor(h, m, PEER_UP, "");
-	m->verdict = NO_VERDICT;
-	if (m->reported[0] == '\0' || strcmp(m->reported, m->link->name) == 0)
+	if (watched->verdict != NO_VERDICT)
+		post_monitor(h, watched, PEER_UP, "");
+	watched->verdict = NO_VERDICT;
+	if (watched->reported[0] == '\0' || strcmp(watched->reported, watched->link->name) == 0)
 		return;
-	s = subject_of(h, m);
+	s = subject_of(h, watched);
 	if (s != NULL)
 		subject_retire(s);
-	m->reported[0] = '\0';
+	watched->reported[0] = '\0';
 }
 
 /* Give a live monitor its subject, so that requests can select it and its uptime is counted. */
-static void introduce(const struct cluster_health *h, struct watched *m)
+static void introduce(const struct cluster_health *h, struct watched *watched)
 {
-	if (m->link->role == SHARED_LINK_OTHER && subject_of(h, m) == NULL &&
-	    strcmp(cluster_health_name(h, (uint32_t)(m - h->all)), m->link->name) == 0)
-		post_monitor(h, m, PEER_UP, "");
+	if (watched->link->role == SHARED_LINK_OTHER && subject_of(h, watched) == NULL &&
+	    strcmp(cluster_health_name(h, (uint32_t)(watched - h->all)), watched->link->name) == 0)
+		post_monitor(h, watched, PEER_UP, "");
 }
 
-static void check_roster(const struct cluster_health *h, struct watched *m, struct shared_view v,
-			 uint64_t now_ms)
+static void check_roster(const struct cluster_health *h, struct watched *watched,
+			 struct shared_view v, uint64_t now_ms)
 {
-	struct subject *s = subject_of(h, m);
+	struct subject *s = subject_of(h, watched);
 	bool is_degraded = s != NULL && s->suppression.is_degraded;
 	struct err why;
 
-	if (!v.is_settled || m->link->roster.count == 0)
+	if (!v.is_settled || watched->link->roster.count == 0)
 		return;
-	if (!shared_sync_is_mismatched(h->sync, m->link, now_ms)) {
-		m->mismatch_due_ms = 0;
+	if (!shared_sync_is_mismatched(h->sync, watched->link, now_ms)) {
+		watched->mismatch_due_ms = 0;
 		if (is_degraded)
 			(void)subject_set_degraded(s, false);
 		return;
 	}
-	if (m->mismatch_due_ms == 0)
-		m->mismatch_due_ms = now_ms + CONFIRM_DETECTS * h->sync->detect_ms;
-	if (now_ms < m->mismatch_due_ms || is_degraded)
+	if (watched->mismatch_due_ms == 0)
+		watched->mismatch_due_ms = now_ms + CONFIRM_DETECTS * h->sync->detect_ms;
+	if (now_ms < watched->mismatch_due_ms || is_degraded)
 		return;
 	(void)err_set_hinted(
 		&why, 0,
 		ERR_TEXT("its monitors differ from those of %s: it has %u with a quorum of %u, "
 			 "against %u and %u",
-			 shared_state_name(h->config.shared), m->link->roster.count,
-			 m->link->roster.quorum, v.count, v.quorum),
+			 shared_state_name(h->config.shared), watched->link->roster.count,
+			 watched->link->roster.quorum, v.count, v.quorum),
 		"use the same --observers and --quorum everywhere");
 	if (s == NULL)
-		post_monitor(h, m, PEER_UP, "");
-	(void)subject_degrade(subject_of(h, m), (struct event_cause){ .kind = CAUSE_MISCONFIGURED },
-			      0, span_str(PRINTABLE_ERR(&why)));
+		post_monitor(h, watched, PEER_UP, "");
+	(void)subject_degrade(subject_of(h, watched),
+			      (struct event_cause){ .kind = CAUSE_MISCONFIGURED }, 0,
+			      span_str(PRINTABLE_ERR(&why)));
 }
 
-static void check_monitor(const struct cluster_health *h, struct watched *m, struct shared_view v,
-			  uint64_t now_ms)
+static void check_monitor(const struct cluster_health *h, struct watched *watched,
+			  struct shared_view v, uint64_t now_ms)
 {
-	const struct shared_link *l = m->link;
+	const struct shared_link *l = watched->link;
 	uint64_t detect_ms = h->sync->detect_ms;
 	bool is_duplicate = l->role == SHARED_LINK_DUPLICATE;
 
 	if (l->role == SHARED_LINK_SELF || shared_sync_is_live(h->sync, l, now_ms)) {
-		m->due_ms = 0;
-		report_up(h, m);
-		introduce(h, m);
-		check_roster(h, m, v, now_ms);
+		watched->due_ms = 0;
+		report_up(h, watched);
+		introduce(h, watched);
+		check_roster(h, watched, v, now_ms);
 		return;
 	}
-	m->mismatch_due_ms = 0;
-	if (m->due_ms == 0 || (is_duplicate && m->due_ms > now_ms + CONFIRM_DETECTS * detect_ms))
-		m->due_ms = now_ms + (is_duplicate ? CONFIRM_DETECTS : 1) * detect_ms;
+	watched->mismatch_due_ms = 0;
+	if (watched->due_ms == 0 ||
+	    (is_duplicate && watched->due_ms > now_ms + CONFIRM_DETECTS * detect_ms))
+		watched->due_ms = now_ms + (is_duplicate ? CONFIRM_DETECTS : 1) * detect_ms;
 	if (l->left_ms != 0)
-		m->due_ms = num_max(m->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
-	m->due_ms = num_max(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
+		watched->due_ms = num_max(watched->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
+	watched->due_ms =
+		num_max(watched->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
 	/* When the network returns, a monitor responds some time before its state has arrived. */
-	if (m->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
+	if (watched->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
 	    v.is_isolated && !is_duplicate)
-		m->due_ms = num_max(m->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
-	if (v.is_settled && now_ms >= m->due_ms &&
-	    (m->verdict != VERDICT_DOWN || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
-		report_overdue(h, m, now_ms);
+		watched->due_ms = num_max(watched->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
+	if (v.is_settled && now_ms >= watched->due_ms &&
+	    (watched->verdict != VERDICT_DOWN ||
+	     (is_duplicate && watched->cause != CAUSE_MISCONFIGURED)))
+		report_overdue(h, watched, now_ms);
 }
 
 /* --- This monitor. */
@@ -481,14 +488,14 @@ static void restore_subject(void *arg, struct subject *s)
 	    (address == NULL || strcmp(address, "-") == 0))
 		return;
 	for (uint32_t i = 0; address != NULL && i < h->sync->link_count; i++) {
-		struct watched *m = &h->all[i];
+		struct watched *watched = &h->all[i];
 
-		if (m->reported[0] == '\0' && strcmp(m->address, address) == 0) {
-			copy_name(m->reported, span_str(subject_name(s)));
-			m->verdict = s->state == PEER_DOWN      ? VERDICT_DOWN
-				     : s->state == PEER_SUSPECT ? VERDICT_UNKNOWN
-								: NO_VERDICT;
-			m->cause = subject_last_event(s).reason.kind;
+		if (watched->reported[0] == '\0' && strcmp(watched->address, address) == 0) {
+			copy_name(watched->reported, span_str(subject_name(s)));
+			watched->verdict = s->state == PEER_DOWN      ? VERDICT_DOWN
+					   : s->state == PEER_SUSPECT ? VERDICT_UNKNOWN
+								      : NO_VERDICT;
+			watched->cause = subject_last_event(s).reason.kind;
 			return;
 		}
 	}
@@ -503,13 +510,14 @@ struct cluster_health *cluster_health_new(const struct cluster_health_config *co
 	h->config = *config;
 	h->sync = shared_state_sync(config->shared);
 	for (uint32_t i = 0; i < h->sync->link_count; i++) {
-		struct watched *m = &h->all[i];
+		struct watched *watched = &h->all[i];
 
-		(void)span_cut(&rest, ',', &m->key);
-		m->key.len = m->key.len < SHARED_KEY_BYTES ? m->key.len : SHARED_KEY_BYTES;
-		copy_name(m->address, m->key);
-		m->link = &h->sync->links[i];
-		m->due_ms = clock_now_ms() + GRACE_DETECTS * h->sync->detect_ms;
+		(void)span_cut(&rest, ',', &watched->key);
+		watched->key.len =
+			watched->key.len < SHARED_KEY_BYTES ? watched->key.len : SHARED_KEY_BYTES;
+		copy_name(watched->address, watched->key);
+		watched->link = &h->sync->links[i];
+		watched->due_ms = clock_now_ms() + GRACE_DETECTS * h->sync->detect_ms;
 	}
 	subject_table_each(config->subjects, restore_subject, h);
 	h->timer = loop_timer_new(config->loop, check, h);

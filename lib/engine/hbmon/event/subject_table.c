@@ -110,11 +110,12 @@ static void set_last(struct subject *s, const struct event *e)
 
 /* --- Time. Suppression uses the loop's clock, and events use the wall clock. */
 
-static uint64_t until_wall_ms(const struct suppression *o)
+static uint64_t until_wall_ms(const struct suppression *suppression)
 {
-	return o->maintenance_until_ms == 0 || o->maintenance_until_ms == UINT64_MAX
-		       ? o->maintenance_until_ms
-		       : o->maintenance_until_ms + clock_wall_offset_ms();
+	return suppression->maintenance_until_ms == 0 ||
+			       suppression->maintenance_until_ms == UINT64_MAX
+		       ? suppression->maintenance_until_ms
+		       : suppression->maintenance_until_ms + clock_wall_offset_ms();
 }
 
 static uint64_t until_loop_ms(uint64_t until_ms)
@@ -142,16 +143,16 @@ static void schedule_timer(struct subject *s)
 
 static void post_event(struct subject *s, const struct event *change, enum suppression_result news)
 {
-	const struct suppression *o = &s->suppression;
+	const struct suppression *suppression = &s->suppression;
 	struct event e = *change, *added;
 
-	e.condition = suppression_condition(o, loop_now_ms(s->owner->config.loop));
+	e.condition = suppression_condition(suppression, loop_now_ms(s->owner->config.loop));
 	e.is_announced = news != SUPPRESSION_QUIET;
-	e.announced = o->announced_state;
-	e.announced_degraded = o->announced_degraded;
-	e.has_hidden_failure = o->has_hidden_failure;
-	e.maintenance_until_ms = until_wall_ms(o);
-	if (!o->is_degraded)
+	e.announced = suppression->announced_state;
+	e.announced_degraded = suppression->announced_degraded;
+	e.has_hidden_failure = suppression->has_hidden_failure;
+	e.maintenance_until_ms = until_wall_ms(suppression);
+	if (!suppression->is_degraded)
 		e.warnings = 0;
 	added = event_queue_post(s->owner->config.events, &e);
 	if (s->state != PEER_DOWN)
@@ -372,23 +373,23 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 {
 	struct subject *subject = subject_table_find(s, span_str(e->name), e->type);
 	enum peer_state state = e->state;
-	struct suppression *o;
+	struct suppression *suppression;
 
 	if (subject == NULL)
 		subject = add_subject(s, e);
 	subject->state = state;
-	o = &subject->suppression;
+	suppression = &subject->suppression;
 	if (state != PEER_SUSPECT)
-		o->state = state;
-	else if (o->state == PEER_UNKNOWN)
-		o->state = e->announced; /* the earlier events have been compacted away */
-	o->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
+		suppression->state = state;
+	else if (suppression->state == PEER_UNKNOWN)
+		suppression->state = e->announced; /* the earlier events have been compacted away */
+	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
 	/* The penalty is not stored, so the timer announces the end of flapping at once. */
-	o->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
-	o->announced_state = e->announced;
-	o->announced_degraded = e->announced_degraded;
-	o->has_hidden_failure = e->has_hidden_failure;
-	o->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);
+	suppression->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
+	suppression->announced_state = e->announced;
+	suppression->announced_degraded = e->announced_degraded;
+	suppression->has_hidden_failure = e->has_hidden_failure;
+	suppression->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);
 	set_last(subject, e);
 }
 

@@ -52,9 +52,9 @@ static struct duplicate *find_process(const struct shared_name *n, uint64_t inca
 	return NULL;
 }
 
-static bool is_duplicate(const struct duplicate *p)
+static bool is_duplicate(const struct duplicate *duplicate)
 {
-	return p->is_confirmed && !p->has_ended;
+	return duplicate->is_confirmed && !duplicate->has_ended;
 }
 
 static bool has_duplicate(const struct shared_name *n)
@@ -78,15 +78,15 @@ static struct duplicate *add_process(struct shared_name *n)
 	return NULL;
 }
 
-static void remove_process(struct shared_name *n, struct duplicate *p)
+static void remove_process(struct shared_name *n, struct duplicate *duplicate)
 {
-	*p = n->all[--n->count];
+	*duplicate = n->all[--n->count];
 }
 
-/* Return a state machine with the interval of p, for computing its time limits. */
-static struct peer peer_of(const struct duplicate *p)
+/* Return a state machine with the interval of duplicate, for computing its time limits. */
+static struct peer peer_of(const struct duplicate *duplicate)
 {
-	return (struct peer){ .detector.interval_us = p->interval_us };
+	return (struct peer){ .detector.interval_us = duplicate->interval_us };
 }
 
 /* --- The condition. */
@@ -149,31 +149,32 @@ static void schedule(const struct shared_name *n)
 		       loop_now_ms(c->loop) + c->rules->detect_us / 1000 / CHECKS_PER_DETECT + 1);
 }
 
-static bool is_obsolete(const struct shared_name *n, const struct duplicate *p, uint64_t now_us)
+static bool is_obsolete(const struct shared_name *n, const struct duplicate *duplicate,
+			uint64_t now_us)
 {
-	const struct peer peer = peer_of(p);
+	const struct peer peer = peer_of(duplicate);
 	uint64_t detect_us = peer_detect_us(&peer, n->owner->config.rules);
 
-	if (p->has_ended)
-		return now_us - p->heard_us > KEEP_DETECTS * detect_us;
+	if (duplicate->has_ended)
+		return now_us - duplicate->heard_us > KEEP_DETECTS * detect_us;
 	/* The silence of a duplicate is examined, unless the name is down already. */
-	return (!p->is_confirmed || n->sender->peer.state == PEER_DOWN) &&
-	       now_us - p->heard_us > detect_us;
+	return (!duplicate->is_confirmed || n->sender->peer.state == PEER_DOWN) &&
+	       now_us - duplicate->heard_us > detect_us;
 }
 
 /*
- * The tracked process must have been heard since p became overdue. Otherwise two dead processes
- * would change places forever.
+ * The tracked process must have been heard since duplicate became overdue. Otherwise two dead
+ * processes would change places forever.
  */
-static bool needs_examination(const struct shared_name *n, const struct duplicate *p,
+static bool needs_examination(const struct shared_name *n, const struct duplicate *duplicate,
 			      uint64_t now_us)
 {
-	const struct peer peer = peer_of(p);
-	uint64_t due_us = p->heard_us + peer_suspect_us(&peer, n->owner->config.rules);
+	const struct peer peer = peer_of(duplicate);
+	uint64_t due_us = duplicate->heard_us + peer_suspect_us(&peer, n->owner->config.rules);
 	const struct sender *s = n->sender;
 
-	return is_duplicate(p) && ((s->peer.state == PEER_UP && s->heard_us > due_us) ||
-				   (s->peer.state == PEER_LEFT && now_us > due_us));
+	return is_duplicate(duplicate) && ((s->peer.state == PEER_UP && s->heard_us > due_us) ||
+					   (s->peer.state == PEER_LEFT && now_us > due_us));
 }
 
 static void check(void *arg)
@@ -244,26 +245,26 @@ void duplicates_free(struct duplicates *d)
 void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct duplicate *process)
 {
 	struct shared_name *n = find_or_add_name(d, s);
-	struct duplicate *p = find_process(n, process->incarnation);
+	struct duplicate *duplicate = find_process(n, process->incarnation);
 	struct duplicate before = { .first_sent_us = process->last_sent_us };
 
-	if (p != NULL)
-		before = *p;
+	if (duplicate != NULL)
+		before = *duplicate;
 	else
-		p = add_process(n);
-	if (p == NULL || process->last_sent_us < before.last_sent_us ||
+		duplicate = add_process(n);
+	if (duplicate == NULL || process->last_sent_us < before.last_sent_us ||
 	    (process->last_sent_us == before.last_sent_us && before.incarnation != 0))
 		return;
-	*p = *process;
-	p->first_sent_us = before.first_sent_us;
-	if (p->address.size == 0)
-		p->address = before.address;
-	p->view = LOCATE_SILENT;
-	p->has_ended = false;
-	p->is_confirmed = before.is_confirmed ||
-			  p->last_sent_us - p->first_sent_us >=
-				  DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us;
-	if (is_duplicate(p) && !is_duplicate(&before)) {
+	*duplicate = *process;
+	duplicate->first_sent_us = before.first_sent_us;
+	if (duplicate->address.size == 0)
+		duplicate->address = before.address;
+	duplicate->view = LOCATE_SILENT;
+	duplicate->has_ended = false;
+	duplicate->is_confirmed = before.is_confirmed ||
+				  duplicate->last_sent_us - duplicate->first_sent_us >=
+					  DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us;
+	if (is_duplicate(duplicate) && !is_duplicate(&before)) {
 		n->keep_until_us = 0;
 		report(n);
 	}
@@ -272,39 +273,39 @@ void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct 
 void duplicates_add_leave(struct duplicates *d, struct sender *s, uint64_t incarnation)
 {
 	const struct shared_name *n = find_name(d, s);
-	struct duplicate *p = n == NULL ? NULL : find_process(n, incarnation);
+	struct duplicate *duplicate = n == NULL ? NULL : find_process(n, incarnation);
 
-	if (p == NULL)
+	if (duplicate == NULL)
 		return;
-	p->has_ended = true;
-	p->view = LOCATE_LEFT;
-	p->last_sent_us = UINT64_MAX; /* a delayed pong does not revive it */
+	duplicate->has_ended = true;
+	duplicate->view = LOCATE_LEFT;
+	duplicate->last_sent_us = UINT64_MAX; /* a delayed pong does not revive it */
 }
 
 void duplicates_exchange(struct duplicates *d, struct sender *s, uint64_t incarnation)
 {
 	struct shared_name *n = find_name(d, s);
-	struct duplicate *p = n == NULL ? NULL : find_process(n, incarnation);
+	struct duplicate *duplicate = n == NULL ? NULL : find_process(n, incarnation);
 	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
 	bool has_exited = s->peer.cause == PEER_EXIT || s->peer.state == PEER_LEFT;
 
-	if (p == NULL)
+	if (duplicate == NULL)
 		return;
-	if (!p->is_confirmed) {
-		remove_process(n, p);
+	if (!duplicate->is_confirmed) {
+		remove_process(n, duplicate);
 		return;
 	}
-	*p = (struct duplicate){ .incarnation = s->incarnation,
-				 .token = s->token,
-				 .heard_us = s->heard_us,
-				 .last_sent_us =
-					 has_exited ? UINT64_MAX : s->peer.detector.last_sent_us,
-				 .interval_us = s->peer.detector.interval_us,
-				 .address = s->address,
-				 .key = s->key,
-				 .view = is_alive ? LOCATE_SILENT : monitor_view(s),
-				 .is_confirmed = true,
-				 .has_ended = !is_alive || monitor_has_given_up(s) };
+	*duplicate = (struct duplicate){ .incarnation = s->incarnation,
+					 .token = s->token,
+					 .heard_us = s->heard_us,
+					 .last_sent_us = has_exited ? UINT64_MAX
+								    : s->peer.detector.last_sent_us,
+					 .interval_us = s->peer.detector.interval_us,
+					 .address = s->address,
+					 .key = s->key,
+					 .view = is_alive ? LOCATE_SILENT : monitor_view(s),
+					 .is_confirmed = true,
+					 .has_ended = !is_alive || monitor_has_given_up(s) };
 }
 
 void duplicates_report(struct duplicates *d, struct sender *s)

@@ -25,10 +25,10 @@ struct sender_sync_config {
 /* Start following the events and the shared state. config is copied. */
 struct sender_sync *sender_sync_new(const struct sender_sync_config *config);
 
-/* Stop using the monitor. y may be NULL. */
-void sender_sync_stop(struct sender_sync *y);
+/* Stop using the monitor. sync may be NULL. */
+void sender_sync_stop(struct sender_sync *sync);
 
-/* Free y, which may be NULL. Free the event queue first. */
-void sender_sync_free(struct sender_sync *y);
+/* Free sync, which may be NULL. Free the event queue first. */
+void sender_sync_free(struct sender_sync *sync);
 
 #endif

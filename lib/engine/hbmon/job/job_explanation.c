@@ -25,39 +25,43 @@ static void add_time(const struct job_rule *rule, uint64_t time_ms, struct buf *
 		 offset_s < 0 ? '-' : '+', minutes / 60, minutes % 60);
 }
 
-static void explain_missed(const struct job_explanation *x, struct buf *out)
+static void explain_missed(const struct job_explanation *explanation, struct buf *out)
 {
 	char number[NUM_TEXT_BYTES];
 
 	buf_add_str(out, "due: ");
-	add_time(x->rule, x->result->id, out);
-	buf_addf(out, "; schedule: %.200s", x->schedule);
-	buf_addf(out, "; %s: %s; last success: ", x->rule->needs_success ? "deadline" : "grace",
-		 num_duration_text(x->rule->grace_ms, number));
-	if (x->record->success_ms == 0)
+	add_time(explanation->rule, explanation->result->id, out);
+	buf_addf(out, "; schedule: %.200s", explanation->schedule);
+	buf_addf(out, "; %s: %s; last success: ",
+		 explanation->rule->needs_success ? "deadline" : "grace",
+		 num_duration_text(explanation->rule->grace_ms, number));
+	if (explanation->record->success_ms == 0)
 		buf_add_str(out, "none");
 	else
-		add_time(x->rule, x->record->success_ms, out);
+		add_time(explanation->rule, explanation->record->success_ms, out);
 }
 
-static void explain_run(const struct job_explanation *x, const struct job_run *run, struct buf *out)
+static void explain_run(const struct job_explanation *explanation, const struct job_run *run,
+			struct buf *out)
 {
-	uint64_t limit_ms = job_run_limit_ms(x->rule, run);
+	uint64_t limit_ms = job_run_limit_ms(explanation->rule, run);
 	char number[NUM_TEXT_BYTES];
 
 	buf_add_str(out, "started: ");
-	add_time(x->rule, run->start_ms, out);
+	add_time(explanation->rule, run->start_ms, out);
 	buf_addf(out, "; limit: %s", limit_ms == 0 ? "none" : num_duration_text(limit_ms, number));
-	if (x->host.len > 0)
-		buf_addf(out, "; host: %.*s", (int)x->host.len, x->host.data);
+	if (explanation->host.len > 0)
+		buf_addf(out, "; host: %.*s", (int)explanation->host.len, explanation->host.data);
 }
 
-void job_explanation_write(const struct job_explanation *x, struct buf *out)
+void job_explanation_write(const struct job_explanation *explanation, struct buf *out)
 {
-	const struct job_run *run = job_history_find(&x->record->history, x->result->id);
+	const struct job_run *run =
+		job_history_find(&explanation->record->history, explanation->result->id);
 
-	if (x->result->cause == PEER_MISSED)
-		explain_missed(x, out);
-	else if (run != NULL && (x->result->cause == PEER_HUNG || x->result->cause == PEER_GONE))
-		explain_run(x, run, out);
+	if (explanation->result->cause == PEER_MISSED)
+		explain_missed(explanation, out);
+	else if (run != NULL && (explanation->result->cause == PEER_HUNG ||
+				 explanation->result->cause == PEER_GONE))
+		explain_run(explanation, run, out);
 }

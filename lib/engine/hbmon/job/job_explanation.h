@@ -21,6 +21,6 @@ struct job_explanation {
  * Append one line without a newline if the job is missed, hung or gone, and otherwise nothing.
  * Times are in the zone of the schedule, or in UTC if there is none.
  */
-void job_explanation_write(const struct job_explanation *x, struct buf *out);
+void job_explanation_write(const struct job_explanation *explanation, struct buf *out);
 
 #endif

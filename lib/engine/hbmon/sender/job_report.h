@@ -44,19 +44,19 @@ struct job_reporter *job_reporter_new(const struct job_outbox *outbox, struct sp
  * gives up after a failed attempt, unless the monitor is waiting for that end. The caller must set
  * its own timeout.
  */
-void job_reporter_finish(struct job_reporter *d);
+void job_reporter_finish(struct job_reporter *reporter);
 
 /* Return the progress. The result is valid as long as the reporter. */
-const struct job_delivery *job_reporter_delivery(const struct job_reporter *d);
+const struct job_delivery *job_reporter_delivery(const struct job_reporter *reporter);
 
 /*
  * Close the connection after the loop has stopped. If the end of the run has not been sent yet,
  * send it first, so that a slow monitor does not take the run for killed.
  */
-void job_reporter_close(struct job_reporter *d);
+void job_reporter_close(struct job_reporter *reporter);
 
 /* Free the reporter, which may be NULL. The loop must have no background work. */
-void job_reporter_free(struct job_reporter *d);
+void job_reporter_free(struct job_reporter *reporter);
 
 /* Parse and consume the first of consecutive frames. Return false if there is no valid one. */
 bool job_report_next(struct span *reports, struct heartbeat *out);

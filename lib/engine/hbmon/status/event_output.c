@@ -22,84 +22,85 @@ struct event_output {
 	uint64_t dropped;
 };
 
-static bool add(struct event_output *l, const struct event *e)
+static bool add(struct event_output *output, const struct event *e)
 {
-	event_write(e, &l->line, l->config.form);
-	return writer_add(l->writer, out_drain(&l->line));
+	event_write(e, &output->line, output->config.form);
+	return writer_add(output->writer, out_drain(&output->line));
 }
 
-static void write_dropped(struct event_output *l)
+static void write_dropped(struct event_output *output)
 {
 	struct event e = { .time_ms = clock_wall_ms(),
 			   .name = "-",
 			   .kind = EVENT_DROPPED,
 			   .cause = { .kind = CAUSE_UNREAD },
-			   .number = l->dropped,
+			   .number = output->dropped,
 			   .address = "-" };
 
-	if (l->dropped > 0 && add(l, &e))
-		l->dropped = 0;
+	if (output->dropped > 0 && add(output, &e))
+		output->dropped = 0;
 }
 
 static void print(void *arg, struct event *e)
 {
-	struct event_output *l = arg;
+	struct event_output *output = arg;
 
-	write_dropped(l);
-	if (l->dropped > 0 || !add(l, e))
-		l->dropped++;
+	write_dropped(output);
+	if (output->dropped > 0 || !add(output, e))
+		output->dropped++;
 }
 
 static void on_written(void *arg)
 {
-	struct event_output *l = arg;
+	struct event_output *output = arg;
 	struct err err;
 
-	if (writer_error(l->writer) < 0) {
-		err_set_errno(&err, writer_error(l->writer));
+	if (writer_error(output->writer) < 0) {
+		err_set_errno(&err, writer_error(output->writer));
 		log_error_cause(&err, "cannot write output");
-		l->config.on_error(l->config.arg);
+		output->config.on_error(output->config.arg);
 		return;
 	}
-	write_dropped(l);
-	if (event_output_is_idle(l))
-		l->config.on_idle(l->config.arg);
+	write_dropped(output);
+	if (event_output_is_idle(output))
+		output->config.on_idle(output->config.arg);
 }
 
-bool event_output_is_idle(const struct event_output *l)
+bool event_output_is_idle(const struct event_output *output)
 {
-	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
+	return writer_error(output->writer) < 0 ||
+	       writer_written(output->writer) == writer_added(output->writer);
 }
 
-bool event_output_check_written(const struct event_output *l)
+bool event_output_check_written(const struct event_output *output)
 {
-	if (!event_output_is_idle(l))
+	if (!event_output_is_idle(output))
 		log_error(
 			"cannot write output: it is not being read, and the last events are lost");
-	return event_output_is_idle(l);
+	return event_output_is_idle(output);
 }
 
 struct event_output *event_output_new(const struct event_output_config *config)
 {
-	struct event_output *l = mem_zalloc(1, sizeof(*l));
+	struct event_output *output = mem_zalloc(1, sizeof(*output));
 	struct writer_config writer = { .loop = config->loop,
 					.fd = config->fd,
 					.bytes_max = EVENT_OUTPUT_BYTES_MAX,
 					.on_done = on_written,
-					.arg = l };
+					.arg = output };
 
-	l->config = *config;
-	l->writer = writer_new(&writer);
-	out_open(&l->line, -1);
-	event_queue_subscribe(config->events, print, l);
-	return l;
+	output->config = *config;
+	output->writer = writer_new(&writer);
+	out_open(&output->line, -1);
+	event_queue_subscribe(config->events, print, output);
+	return output;
 }
 
-void event_output_free(struct event_output *l)
+void event_output_free(struct event_output *output)
 {
-	if (l == NULL)
+	if (output == NULL)
 		return;
-	out_release(&l->line);
-	writer_free(l->writer);
-	mem_free(l);
+	out_release(&output->line);
+	writer_free(output->writer);
+	mem_free(output);
 }

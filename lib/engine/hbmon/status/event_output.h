@@ -27,15 +27,15 @@ struct event_output_config {
 struct event_output *event_output_new(const struct event_output_config *config);
 
 /* Free the output, which may be NULL. The loop must have no background work. */
-void event_output_free(struct event_output *l);
+void event_output_free(struct event_output *output);
 
 /* Return whether all events have been written, or writing has failed. */
-bool event_output_is_idle(const struct event_output *l);
+bool event_output_is_idle(const struct event_output *output);
 
 /*
  * Call before exiting. If lines are still queued, log an error and return false. An earlier write
  * error does not count: on_error has reported it.
  */
-bool event_output_check_written(const struct event_output *l);
+bool event_output_check_written(const struct event_output *output);
 
 #endif

@@ -37,11 +37,12 @@ static void add_headers(struct buf *out)
 			 "Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\n");
 }
 
-static void reply_view(const struct status_server *w, struct http_request *request, bool is_json)
+static void reply_view(const struct status_server *server, struct http_request *request,
+		       bool is_json)
 {
-	struct status_view view = { .name = w->name,
-				    .source = w->config.get_source(w->config.arg),
-				    .timeline = w->timeline };
+	struct status_view view = { .name = server->name,
+				    .source = server->config.get_source(server->config.arg),
+				    .timeline = server->timeline };
 	struct buf body = BUF_INIT(LIMIT_HTTP_REPLY_BYTES);
 	unsigned status;
 
@@ -51,7 +52,7 @@ static void reply_view(const struct status_server *w, struct http_request *reque
 					"and group=NAME or TYPE=NAME\n"));
 		return;
 	}
-	event_queue_flush(w->config.events); /* so that the history agrees with the states */
+	event_queue_flush(server->config.events); /* so that the history agrees with the states */
 	view.now_ms = clock_wall_ms();
 	status_view_fill(&view);
 	if (is_json)
@@ -60,7 +61,7 @@ static void reply_view(const struct status_server *w, struct http_request *reque
 		status_page_write(&view, &body);
 	status = view.query.subject[0] != '\0' && view.entry_count == 0 ? 404 : 200;
 	status_view_release(&view);
-	request->headers = w->headers.data;
+	request->headers = server->headers.data;
 	if (buf_error(&body) < 0) /* a partial page would look complete */
 		http_reply(request, 500, "text/plain",
 			   SPAN_LITERAL("response too large: too many subjects\n"));
@@ -72,16 +73,16 @@ static void reply_view(const struct status_server *w, struct http_request *reque
 
 static void on_request(void *arg, struct http_request *request)
 {
-	const struct status_server *w = arg;
+	const struct status_server *server = arg;
 
-	if (metrics_respond(&w->config.metrics, request))
+	if (metrics_respond(&server->config.metrics, request))
 		return;
 	if (!span_equal(request->method, SPAN_LITERAL("GET")))
 		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
 	else if (span_equal(request->path, SPAN_LITERAL("/")))
-		reply_view(w, request, false);
+		reply_view(server, request, false);
 	else if (span_equal(request->path, SPAN_LITERAL("/status.json")))
-		reply_view(w, request, true);
+		reply_view(server, request, true);
 	else
 		http_reply(request, 404, "text/plain",
 			   SPAN_LITERAL("not found; try /, /status.json or /metrics\n"));
@@ -89,58 +90,58 @@ static void on_request(void *arg, struct http_request *request)
 
 static void add_to_timeline(void *arg, struct event *e)
 {
-	struct status_server *w = arg;
+	struct status_server *server = arg;
 
 	if (e->kind == EVENT_STATE_CHANGE)
-		timeline_add(w->timeline, e);
+		timeline_add(server->timeline, e);
 }
 
 static void add_gap(void *arg, struct uptime_gap gap)
 {
-	struct status_server *w = arg;
+	struct status_server *server = arg;
 
-	timeline_add_gap(w->timeline, gap.from_ms, gap.to_ms);
+	timeline_add_gap(server->timeline, gap.from_ms, gap.to_ms);
 }
 
 static void save_history(void *arg)
 {
-	const struct status_server *w = arg;
+	const struct status_server *server = arg;
 
-	timeline_save(w->timeline, journal_store_history, w->config.journal);
+	timeline_save(server->timeline, journal_store_history, server->config.journal);
 }
 
 static void restore_history(void *arg, struct span line)
 {
-	struct status_server *w = arg;
+	struct status_server *server = arg;
 
-	(void)timeline_restore(w->timeline, line); /* on failure, the page shows no data */
+	(void)timeline_restore(server->timeline, line); /* on failure, the page shows no data */
 }
 
-int status_server_listen(struct status_server *w, const char *address, const char *name,
+int status_server_listen(struct status_server *server, const char *address, const char *name,
 			 struct err *err)
 {
 	struct address_list list = { .count = 0 }, bound;
 	int r = address_resolve(span_str(address), &list, err);
 
-	(void)snprintf(w->name, sizeof(w->name), "%s", name);
+	(void)snprintf(server->name, sizeof(server->name), "%s", name);
 
 	if (r == 0)
-		r = http_server_listen(w->server, &list, &bound, err);
+		r = http_server_listen(server->server, &list, &bound, err);
 	return r < 0 ? err_wrap(err, r, "--http %s", address) : 0;
 }
 
 struct status_server *status_server_new(const struct status_server_config *config)
 {
-	struct status_server *w = mem_zalloc(1, sizeof(*w));
+	struct status_server *server = mem_zalloc(1, sizeof(*server));
 
-	w->config = *config;
-	buf_init(&w->headers, LIMIT_LOG_LINE_BYTES);
-	add_headers(&w->headers);
-	w->timeline = timeline_new();
-	w->server = http_server_new(
+	server->config = *config;
+	buf_init(&server->headers, LIMIT_LOG_LINE_BYTES);
+	add_headers(&server->headers);
+	server->timeline = timeline_new();
+	server->server = http_server_new(
 		&(struct http_server_config){ .loop = config->loop,
 					      .handler = on_request,
-					      .arg = w,
+					      .arg = server,
 					      .on_full = audit_connection_limit,
 					      .full_arg = config->audit,
 					      .on_tls_failure = audit_tls_failure,
@@ -150,37 +151,37 @@ struct status_server *status_server_new(const struct status_server_config *confi
 					      .origin_arg = config->audit,
 					      .public_url = config->page_url,
 					      .connections_max = 64 });
-	event_queue_subscribe(config->events, add_to_timeline, w);
+	event_queue_subscribe(config->events, add_to_timeline, server);
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_replay = add_to_timeline,
 							.on_gap = add_gap,
 							.on_checkpoint = save_history,
 							.on_history = restore_history,
-							.arg = w });
-	return w;
+							.arg = server });
+	return server;
 }
 
-void status_server_set_tls(struct status_server *w, struct tls_credentials *credentials,
+void status_server_set_tls(struct status_server *server, struct tls_credentials *credentials,
 			   bool allows_plaintext)
 {
-	http_server_set_tls(w->server, credentials, allows_plaintext);
+	http_server_set_tls(server->server, credentials, allows_plaintext);
 }
 
-void status_server_write_metrics(const struct status_server *w, struct metrics_writer *writer)
+void status_server_write_metrics(const struct status_server *server, struct metrics_writer *writer)
 {
-	if (w == NULL)
+	if (server == NULL)
 		metrics_plaintext(writer, 0, 0);
 	else
-		metrics_plaintext(writer, http_server_plaintext_connections(w->server),
-				  http_server_plaintext_requests(w->server));
+		metrics_plaintext(writer, http_server_plaintext_connections(server->server),
+				  http_server_plaintext_requests(server->server));
 }
 
-void status_server_free(struct status_server *w)
+void status_server_free(struct status_server *server)
 {
-	if (w == NULL)
+	if (server == NULL)
 		return;
-	http_server_free(w->server);
-	timeline_free(w->timeline);
-	buf_release(&w->headers);
-	mem_free(w);
+	http_server_free(server->server);
+	timeline_free(server->timeline);
+	buf_release(&server->headers);
+	mem_free(server);
 }

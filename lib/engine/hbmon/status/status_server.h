@@ -33,17 +33,17 @@ struct status_server *status_server_new(const struct status_server_config *confi
  * Start listening at address, which is HOST:PORT. name is the monitor's name, and is copied. Return
  * 0 or a negative errno.
  */
-int status_server_listen(struct status_server *w, const char *address, const char *name,
+int status_server_listen(struct status_server *server, const char *address, const char *name,
 			 struct err *err) __attribute__((warn_unused_result));
 
 /* Turn TLS on or off for new connections; see http_server_set_tls. */
-void status_server_set_tls(struct status_server *w, struct tls_credentials *credentials,
+void status_server_set_tls(struct status_server *server, struct tls_credentials *credentials,
 			   bool allows_plaintext);
 
-/* Write the metrics of plain-text clients. If w is NULL, they are 0. */
-void status_server_write_metrics(const struct status_server *w, struct metrics_writer *writer);
+/* Write the metrics of plain-text clients. If server is NULL, they are 0. */
+void status_server_write_metrics(const struct status_server *server, struct metrics_writer *writer);
 
 /* Free the server, which may be NULL. Free the event queue first. */
-void status_server_free(struct status_server *w);
+void status_server_free(struct status_server *server);
 
 #endif

@@ -24,11 +24,11 @@ static const struct sender *sender_of(const struct status_source *source, const 
 }
 
 /* Return the current silence of a sender. If that is unknown, use the value in its last event. */
-static uint64_t silent_ms(const struct table_output *w, const struct event *e)
+static uint64_t silent_ms(const struct table_output *output, const struct event *e)
 {
-	const struct sender *s = sender_of(w->source, e);
+	const struct sender *s = sender_of(output->source, e);
 
-	return s == NULL || s->heard_us == 0 ? e->silent_ms : (w->now_us - s->heard_us) / 1000;
+	return s == NULL || s->heard_us == 0 ? e->silent_ms : (output->now_us - s->heard_us) / 1000;
 }
 
 static bool is_stale(const struct status_source *source, const struct event *e)
@@ -51,7 +51,7 @@ static const char *or_empty(const char *text)
 /* Write one subject's line. The fields are not escaped; the client does that for its output. */
 static void write_entry(void *arg, const struct status_entry *entry)
 {
-	const struct table_output *w = arg;
+	const struct table_output *output = arg;
 	struct event e = status_entry_event(entry);
 	char since[CLOCK_TEXT_BYTES], silent[NUM_TEXT_BYTES] = "", number[NUM_TEXT_BYTES] = "";
 	char reason[EVENT_CAUSE_TEXT_BYTES];
@@ -74,15 +74,15 @@ static void write_entry(void *arg, const struct status_entry *entry)
 	};
 
 	if (e.number != 0) {
-		silent[num_put(silent_ms(w, &e), silent)] = '\0';
+		silent[num_put(silent_ms(output, &e), silent)] = '\0';
 		number[num_put(e.number, number)] = '\0';
 	}
 	for (size_t i = 0; i < STATUS_FIELDS; i++) {
 		if (i > 0)
-			out_char(w->out, '\t');
-		out_add(w->out, span_str(fields[i]));
+			out_char(output->out, '\t');
+		out_add(output->out, span_str(fields[i]));
 	}
-	out_add(w->out, span_str(is_stale(w->source, &e) ? "\tstale\n" : "\n"));
+	out_add(output->out, span_str(is_stale(output->source, &e) ? "\tstale\n" : "\n"));
 }
 
 void status_table_write(const struct status_source *s, struct out *out)

@@ -214,11 +214,11 @@ static void catch_signal(int number)
 	(void)sigaction(number, &action, NULL); /* cannot fail for these signals */
 }
 
-int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
+int load_run(struct endpoints *e, const struct load_config *config, struct load_result *out,
 	     struct err *err)
 {
-	struct bench_load l = { .cluster = c,
-				.authorization = endpoints_authorization(c),
+	struct bench_load l = { .cluster = e,
+				.authorization = endpoints_authorization(e),
 				.config = config,
 				.result = out };
 	struct load_watch *watch = NULL;

@@ -52,7 +52,7 @@ struct load_result {
  * The signal handlers stay installed, and after a signal later calls send no requests. Return 0
  * even if requests failed, or a negative errno if the load could not run.
  */
-int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
+int load_run(struct endpoints *e, const struct load_config *config, struct load_result *out,
 	     struct err *err);
 
 #endif

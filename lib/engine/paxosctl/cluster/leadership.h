@@ -12,7 +12,7 @@
  * applied the most entries. *target_out is the leader's ID after EXIT_YES. Return EXIT_NO if there
  * is no such voter. Failures are logged.
  */
-enum exit_code leadership_move(const struct store_options *c, struct endpoints *cluster,
+enum exit_code leadership_move(const struct store_options *o, struct endpoints *cluster,
 			       const struct member_list *list, const char *wanted,
 			       uint64_t *target_out);
 

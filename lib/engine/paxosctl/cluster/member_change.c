@@ -55,11 +55,11 @@ struct hint {
 };
 
 /* Print a hint whose command addresses the same servers as this one. */
-static void suggest(const struct store_options *c, struct endpoints *cluster, struct hint hint)
+static void suggest(const struct store_options *o, struct endpoints *cluster, struct hint hint)
 {
 	struct buf words = BUF_INIT(SIZE_MAX / 2); /* bounded by the arguments and one response */
 
-	for (size_t i = 0; c->url != NULL && i < endpoints_count(cluster); i++)
+	for (size_t i = 0; o->url != NULL && i < endpoints_count(cluster); i++)
 		buf_addf(&words, "%s%s", i == 0 ? " -s " : ",",
 			 HINT_WORD(endpoints_url(cluster, i)));
 	buf_addf(&words, " %s", HINT_OPERAND(hint.who));
@@ -120,10 +120,10 @@ static void read_id(void *arg, const struct server_response *responses)
 }
 
 /* Return whether a member responds at one of its client URLs. */
-static bool is_alive(const struct store_options *c, const struct endpoints *cluster,
+static bool is_alive(const struct store_options *o, const struct endpoints *cluster,
 		     const Api__Member *member)
 {
-	struct store_options options = *c;
+	struct store_options options = *o;
 	char url[LIMIT_URL_BYTES];
 	uint64_t id = 0;
 
@@ -144,7 +144,7 @@ static bool is_linked(const Api__StatusResponse *status, const Api__Member *memb
 }
 
 /* Find out whether a member runs. Ask the cluster too, because this host may not reach it. */
-static enum exit_code probe(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code probe(const struct store_options *o, struct endpoints *cluster,
 			    const Api__Member *member, bool *is_running_out)
 {
 	struct arena arena = ARENA_INIT;
@@ -157,7 +157,7 @@ static enum exit_code probe(const struct store_options *c, struct endpoints *clu
 	code = store_report_answer(endpoints_request(cluster, &call, &answer, &err), &err);
 	if (code == EXIT_YES)
 		*is_running_out = is_linked((const Api__StatusResponse *)answer.message, member) ||
-				  is_alive(c, cluster, member);
+				  is_alive(o, cluster, member);
 	arena_release(&arena);
 	return code;
 }
@@ -261,7 +261,7 @@ enum exit_code member_remove(struct endpoints *cluster, const char *who)
 /* --- Updating and promoting */
 
 /* A running member may have moved already, or may have been named by mistake, so only warn. */
-static enum exit_code update(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code update(const struct store_options *o, struct endpoints *cluster,
 			     const Api__Member *old, const char *url)
 {
 	Api__MemberUpdateRequest request = API__MEMBER_UPDATE_REQUEST__INIT;
@@ -275,7 +275,7 @@ static enum exit_code update(const struct store_options *c, struct endpoints *cl
 	request.n_peerurls = 1;
 	request.peerurls = &new_url;
 	if (old->n_peerurls > 0 && !has_address(old->peerurls, old->n_peerurls, url))
-		code = probe(c, cluster, old, &is_running);
+		code = probe(o, cluster, old, &is_running);
 	if (code == EXIT_YES)
 		code = store_report_answer(post(cluster, call, &err), &err);
 	if (code == EXIT_YES && is_running)
@@ -285,7 +285,7 @@ static enum exit_code update(const struct store_options *c, struct endpoints *cl
 	return code;
 }
 
-enum exit_code member_update(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_update(const struct store_options *o, struct endpoints *cluster,
 			     const char *who, const char *url)
 {
 	enum exit_code code;
@@ -295,20 +295,20 @@ enum exit_code member_update(const struct store_options *c, struct endpoints *cl
 	if (old != NULL)
 		code = check_address(&list, old->id, url);
 	if (old != NULL && code == EXIT_YES)
-		code = update(c, cluster, old, url);
+		code = update(o, cluster, old, url);
 	member_list_release(&list);
 	return code;
 }
 
 /* Report a learner that has not caught up. The cause is usually on the new member's host. */
-static enum exit_code report_lagging(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code report_lagging(const struct store_options *o, struct endpoints *cluster,
 				     const char *who, const struct err *err)
 {
 	log_failure(err);
 	log_error_hint(LOG_TEXT("member %s has not caught up in time", who),
 		       "check that it was started with an empty data directory, --cluster and the "
 		       "cluster's key, and read its log");
-	suggest(c, cluster,
+	suggest(o, cluster,
 		(struct hint){ "to keep waiting", "promote --store-timeout 1h", who, NULL });
 	return EXIT_NO;
 }
@@ -326,7 +326,7 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
  * Wait until the member with this ID is a voter. If id is 0, first wait for a member that matches
  * who, because a member of etcd has no name until it joins.
  */
-static enum exit_code await_voter(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code await_voter(const struct store_options *o, struct endpoints *cluster,
 				  const char *who, uint64_t id)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
@@ -353,27 +353,27 @@ static enum exit_code await_voter(const struct store_options *c, struct endpoint
 		if (clock_now_ms() >= end_ms && id == 0)
 			return report_no_match(who);
 		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)
-			return report_lagging(c, cluster, who, &err);
+			return report_lagging(o, cluster, who, &err);
 		if (result == STORE_REFUSED)
 			endpoints_wait(cluster, PROMOTE_STEP_MS);
 	}
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_promote(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_promote(const struct store_options *o, struct endpoints *cluster,
 			      const char *who)
 {
-	return await_voter(c, cluster, who, 0);
+	return await_voter(o, cluster, who, 0);
 }
 
 /* --- Replacing */
 
 /* Refuse a running voter. */
-static enum exit_code check_stopped(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code check_stopped(const struct store_options *o, struct endpoints *cluster,
 				    const Api__Member *voter)
 {
 	bool is_running = false;
-	enum exit_code code = probe(c, cluster, voter, &is_running);
+	enum exit_code code = probe(o, cluster, voter, &is_running);
 
 	if (!is_running)
 		return code;
@@ -383,7 +383,7 @@ static enum exit_code check_stopped(const struct store_options *c, struct endpoi
 }
 
 /* Check that old may be removed, and that the cluster will then have room for a learner. */
-static enum exit_code check_replaceable(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code check_replaceable(const struct store_options *o, struct endpoints *cluster,
 					const struct member_list *list, const Api__Member *old)
 {
 	for (size_t i = 0; i < list->count; i++) {
@@ -394,24 +394,24 @@ static enum exit_code check_replaceable(const struct store_options *c, struct en
 		log_error(
 			"cannot replace %s: the learner %s must first become a voter or be removed",
 			label_of(old), other);
-		suggest(c, cluster,
+		suggest(o, cluster,
 			(struct hint){ "to wait for it", "promote --store-timeout 1h", other,
 				       NULL });
 		return EXIT_NO;
 	}
-	return old->islearner ? EXIT_YES : check_stopped(c, cluster, old);
+	return old->islearner ? EXIT_YES : check_stopped(o, cluster, old);
 }
 
-static void suggest_add(const struct store_options *c, struct endpoints *cluster, const char *name,
+static void suggest_add(const struct store_options *o, struct endpoints *cluster, const char *name,
 			const char *url)
 {
-	suggest(c, cluster,
+	suggest(o, cluster,
 		(struct hint){ "if it was removed and has not been added again", "add", name,
 			       url == NULL ? "HOST:PORT" : url });
 }
 
 /* Remove the old member first, because it raises the size of the quorum without voting. */
-static enum exit_code replace(const struct store_options *c, struct endpoints *cluster,
+static enum exit_code replace(const struct store_options *o, struct endpoints *cluster,
 			      const Api__Member *old, const char *url,
 			      const struct member_listener *listener)
 {
@@ -427,12 +427,12 @@ static enum exit_code replace(const struct store_options *c, struct endpoints *c
 	if (code == EXIT_YES)
 		code = add(cluster, old->name, url, listener, &id);
 	if (code == EXIT_YES)
-		return await_voter(c, cluster, old->name[0] == '\0' ? url : old->name, id);
-	suggest_add(c, cluster, old->name, url);
+		return await_voter(o, cluster, old->name[0] == '\0' ? url : old->name, id);
+	suggest_add(o, cluster, old->name, url);
 	return code;
 }
 
-enum exit_code member_replace(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_replace(const struct store_options *o, struct endpoints *cluster,
 			      const char *who, const char *url,
 			      const struct member_listener *listener)
 {
@@ -455,11 +455,11 @@ enum exit_code member_replace(const struct store_options *c, struct endpoints *c
 		goto out;
 	if (old == NULL) {
 		log_error("cannot replace member %s: no such member", who);
-		suggest_add(c, cluster, who, url);
+		suggest_add(o, cluster, who, url);
 		code = EXIT_NO;
 		goto out;
 	}
-	code = check_replaceable(c, cluster, &list, old);
+	code = check_replaceable(o, cluster, &list, old);
 	if (code == EXIT_YES && url == NULL) {
 		log_error_hint(
 			LOG_TEXT("cannot replace %s: it has %zu peer URLs", who, old->n_peerurls),
@@ -467,7 +467,7 @@ enum exit_code member_replace(const struct store_options *c, struct endpoints *c
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)
-		code = replace(c, cluster, old, url, listener);
+		code = replace(o, cluster, old, url, listener);
 out:
 	member_list_release(&list);
 	return code;

@@ -29,14 +29,14 @@ enum exit_code member_add(struct endpoints *cluster, const char *name, const cha
 enum exit_code member_remove(struct endpoints *cluster, const char *who);
 
 /* Change a member's peer URL, and warn if it is running. Return EXIT_NO if the URL is in use. */
-enum exit_code member_update(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_update(const struct store_options *o, struct endpoints *cluster,
 			     const char *who, const char *url);
 
 /*
  * Wait until a member is a voter, requesting its promotion if necessary. Return EXIT_NO if it has
  * not joined and caught up within the store's timeout.
  */
-enum exit_code member_promote(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_promote(const struct store_options *o, struct endpoints *cluster,
 			      const char *who);
 
 /*
@@ -47,7 +47,7 @@ enum exit_code member_promote(const struct store_options *c, struct endpoints *c
  * Change nothing and return EXIT_NO if the member is a running voter, if the address is otherwise
  * in use, or if another member is a learner.
  */
-enum exit_code member_replace(const struct store_options *c, struct endpoints *cluster,
+enum exit_code member_replace(const struct store_options *o, struct endpoints *cluster,
 			      const char *who, const char *url,
 			      const struct member_listener *listener);
 

@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-static enum store_result request_members(struct member_list *list, struct endpoints *c,
+static enum store_result request_members(struct member_list *list, struct endpoints *e,
 					 bool is_linearizable, struct err *err)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
@@ -25,7 +25,7 @@ static enum store_result request_members(struct member_list *list, struct endpoi
 
 	request.linearizable = is_linearizable;
 	arena_reset(&list->arena);
-	result = endpoints_request(c, &call, &answer, err);
+	result = endpoints_request(e, &call, &answer, err);
 	list->count = 0;
 	if (result == STORE_DONE) {
 		list->count = ((const Api__MemberListResponse *)answer.message)->n_members;
@@ -34,15 +34,15 @@ static enum store_result request_members(struct member_list *list, struct endpoi
 	return result;
 }
 
-enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err)
+enum store_result member_list_read(struct member_list *list, struct endpoints *e, struct err *err)
 {
-	return request_members(list, c, true, err);
+	return request_members(list, e, true, err);
 }
 
-enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
+enum store_result member_list_read_known(struct member_list *list, struct endpoints *e,
 					 struct err *err)
 {
-	return request_members(list, c, false, err);
+	return request_members(list, e, false, err);
 }
 
 void member_list_release(struct member_list *list)

@@ -21,10 +21,10 @@ struct member_list {
 };
 
 /* Read the current members, which requires a quorum. On failure the list is empty. */
-enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err);
+enum store_result member_list_read(struct member_list *list, struct endpoints *e, struct err *err);
 
 /* Read one member's local list, which needs no quorum but may be stale. */
-enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
+enum store_result member_list_read_known(struct member_list *list, struct endpoints *e,
 					 struct err *err);
 void member_list_release(struct member_list *list);
 

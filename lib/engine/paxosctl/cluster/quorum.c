@@ -107,14 +107,14 @@ struct stop_plan {
 };
 
 /* Return whether a member is a healthy voter, and is not the one to be stopped. */
-static bool remains(const struct stop_plan *r, uint64_t id)
+static bool remains(const struct stop_plan *plan, uint64_t id)
 {
-	const Api__Member *member = member_of_id(&r->list, id);
+	const Api__Member *member = member_of_id(&plan->list, id);
 
-	if (id == 0 || id == r->stopped || member == NULL || member->islearner)
+	if (id == 0 || id == plan->stopped || member == NULL || member->islearner)
 		return false;
 	for (size_t i = 0; i < LIMIT_ENDPOINTS; i++)
-		if (r->healthy_ids[i] == id)
+		if (plan->healthy_ids[i] == id)
 			return true;
 	return false;
 }
@@ -123,13 +123,13 @@ static bool remains(const struct stop_plan *r, uint64_t id)
 static void read_links(void *arg, const struct server_response *responses)
 {
 	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
-	struct stop_plan *r = arg;
+	struct stop_plan *plan = arg;
 
 	if (status == NULL && responses->result != STORE_DENIED)
-		r->missing_link = *responses->err;
+		plan->missing_link = *responses->err;
 	for (size_t i = 0; status != NULL && i < status->n_unlinked; i++)
-		if (remains(r, member_find(&r->list, status->unlinked[i])))
-			(void)err_set(&r->missing_link, -ENOTCONN, "%s has no link to %s",
+		if (remains(plan, member_find(&plan->list, status->unlinked[i])))
+			(void)err_set(&plan->missing_link, -ENOTCONN, "%s has no link to %s",
 				      status->name, status->unlinked[i]);
 }
 
@@ -137,40 +137,40 @@ static void read_links(void *arg, const struct server_response *responses)
  * Wait until the remaining voters have links to each other, and return false after the timeout.
  * Followers are healthy without those links, but need them to elect another leader.
  */
-static bool await_links(struct stop_plan *r, struct endpoints *cluster)
+static bool await_links(struct stop_plan *plan, struct endpoints *cluster)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
 
 	for (;;) {
-		r->missing_link.text[0] = r->missing_link.hint[0] = '\0';
+		plan->missing_link.text[0] = plan->missing_link.hint[0] = '\0';
 		for (size_t i = 0; i < endpoints_count(cluster); i++)
-			if (remains(r, r->healthy_ids[i]))
-				(void)request_one(r->options, endpoints_url(cluster, i), ask_status,
-						  read_links, r);
-		if (r->missing_link.text[0] == '\0' || clock_now_ms() >= end_ms)
-			return r->missing_link.text[0] == '\0';
+			if (remains(plan, plan->healthy_ids[i]))
+				(void)request_one(plan->options, endpoints_url(cluster, i),
+						  ask_status, read_links, plan);
+		if (plan->missing_link.text[0] == '\0' || clock_now_ms() >= end_ms)
+			return plan->missing_link.text[0] == '\0';
 		endpoints_wait(cluster, LINK_POLL_MS);
 	}
 }
 
 /* Return whether the remaining voters are a connected majority. If not, report the reason. */
-static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, const char *name)
+static bool has_quorum_left(struct stop_plan *plan, struct endpoints *cluster, const char *name)
 {
 	size_t voters = 0, remaining = 0;
 
-	for (size_t i = 0; i < r->list.count; i++) {
-		voters += !r->list.all[i]->islearner;
-		remaining += remains(r, r->list.all[i]->id);
+	for (size_t i = 0; i < plan->list.count; i++) {
+		voters += !plan->list.all[i]->islearner;
+		remaining += remains(plan, plan->list.all[i]->id);
 	}
-	if (r->stopped == 0)
+	if (plan->stopped == 0)
 		log_error_hint(LOG_TEXT("--without %s: no such member, or more than one", name),
 			       "see 'paxosctl member list'");
 	else if (remaining <= voters / 2)
 		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
 			  "has only %zu besides it",
 			  name, voters / 2 + 1, remaining);
-	else if (!await_links(r, cluster))
-		log_error_cause(&r->missing_link, "do not stop %s", name);
+	else if (!await_links(plan, cluster))
+		log_error_cause(&plan->missing_link, "do not stop %s", name);
 	else
 		return true;
 	return false;

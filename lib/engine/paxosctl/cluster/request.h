@@ -34,17 +34,17 @@ bool request_one(const struct store_options *options, const char *url, struct et
 		 ask_fn *each, void *arg);
 
 /*
- * Call request_one for each server in turn, in the order of c's URLs. Each gets the full
+ * Call request_one for each server in turn, in the order of e's URLs. Each gets the full
  * timeout. Return the number of successes.
  */
-size_t request_each(const struct store_options *options, struct endpoints *c, struct etcd_call call,
+size_t request_each(const struct store_options *options, struct endpoints *e, struct etcd_call call,
 		    ask_fn *each, void *arg);
 
 /*
- * Write the URL at which to contact a member that advertises url, and return text. If c uses only
+ * Write the URL at which to contact a member that advertises url, and return text. If e uses only
  * https, so does the result, which keeps a stale advertisement from exposing a password.
  */
-const char *request_member_url(const struct endpoints *c, const char *url,
+const char *request_member_url(const struct endpoints *e, const char *url,
 			       char text[static LIMIT_URL_BYTES]);
 
 #endif

@@ -222,13 +222,13 @@ static enum exit_code watch(struct watch_context *w)
 	return result == STORE_REFUSED ? EXIT_NO : code;
 }
 
-enum exit_code key_watch_run(const struct key_watch *c, struct store *s)
+enum exit_code key_watch_run(const struct key_watch *key, struct store *s)
 {
-	struct watch_context w = { .config = c,
+	struct watch_context w = { .config = key,
 				   .store = s,
-				   .wanted = c->wanted,
+				   .wanted = key->wanted,
 				   .known = TREE_INIT,
-				   .left = c->count == 0 ? UINT64_MAX : c->count };
+				   .left = key->count == 0 ? UINT64_MAX : key->count };
 	enum exit_code code = watch(&w);
 
 	if (code == EXIT_YES)

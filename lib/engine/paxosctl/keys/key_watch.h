@@ -37,6 +37,6 @@ struct key_watch {
  *
  * This changes the store's wake descriptor.
  */
-enum exit_code key_watch_run(const struct key_watch *c, struct store *s);
+enum exit_code key_watch_run(const struct key_watch *watch, struct store *s);
 
 #endif

@@ -41,10 +41,10 @@ static enum store_result propose_once(struct store *s, struct span key, struct s
 	return result;
 }
 
-enum exit_code write_once_propose(const struct write_once *c, struct store *s, struct span key,
+enum exit_code write_once_propose(const struct write_once *once, struct store *s, struct span key,
 				  struct span value)
 {
-	uint64_t end_ms = clock_now_ms() + c->timeout_ms;
+	uint64_t end_ms = clock_now_ms() + once->timeout_ms;
 	enum store_result result;
 	enum exit_code code;
 	bool is_unknown = false;
@@ -67,7 +67,7 @@ enum exit_code write_once_propose(const struct write_once *c, struct store *s, s
 		code = EXIT_UNKNOWN;
 	}
 	if (code == EXIT_YES)
-		c->on_decided(c->arg, &reply.items[0]);
+		once->on_decided(once->arg, &reply.items[0]);
 	kv_reply_release(&reply);
 	return code;
 }
@@ -76,7 +76,7 @@ enum exit_code write_once_propose(const struct write_once *c, struct store *s, s
  * Wait for the first change to the key, which did not exist before wanted->from_revision. Return
  * EXIT_RETRY if the key must be read again, because the watch cannot resume or may have stalled.
  */
-static enum exit_code wait_for_decision(const struct write_once *c, struct store *s,
+static enum exit_code wait_for_decision(const struct write_once *once, struct store *s,
 					const struct store_watch_options *wanted, uint64_t end_ms)
 {
 	struct store_watch *w = NULL;
@@ -101,29 +101,30 @@ static enum exit_code wait_for_decision(const struct write_once *c, struct store
 	if (code == EXIT_YES && events.count == 0)
 		code = reads_again ? EXIT_RETRY : EXIT_DEADLINE;
 	else if (code == EXIT_YES)
-		c->on_decided(c->arg, &events.items[0].item);
+		once->on_decided(once->arg, &events.items[0].item);
 	store_watch_free(w);
 	return code;
 }
 
-enum exit_code write_once_read(const struct write_once *c, struct store *s, struct span key)
+enum exit_code write_once_read(const struct write_once *once, struct store *s, struct span key)
 {
 	struct store_watch_options wanted = { .keys.key = key };
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = key };
-	uint64_t end_ms = clock_now_ms() + c->wait_ms;
+	uint64_t end_ms = clock_now_ms() + once->wait_ms;
 	struct kv_reply reply;
 	enum exit_code code;
 	struct err err;
 
-	store_set_wait(s, c->wait_ms);
+	store_set_wait(s, once->wait_ms);
 	kv_reply_init(&reply);
 	do {
 		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
 		wanted.from_revision = reply.revision + 1;
 		if (code == EXIT_YES && reply.item_count > 0)
-			c->on_decided(c->arg, &reply.items[0]);
+			once->on_decided(once->arg, &reply.items[0]);
 		else if (code == EXIT_YES)
-			code = c->wait_ms == 0 ? EXIT_NO : wait_for_decision(c, s, &wanted, end_ms);
+			code = once->wait_ms == 0 ? EXIT_NO
+						  : wait_for_decision(once, s, &wanted, end_ms);
 	} while (code == EXIT_RETRY);
 	kv_reply_release(&reply);
 	return code;

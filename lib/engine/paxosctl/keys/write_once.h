@@ -21,10 +21,10 @@ struct write_once {
 };
 
 /* Propose value for key. Return EXIT_UNKNOWN if the proposal may or may not have won. */
-enum exit_code write_once_propose(const struct write_once *c, struct store *s, struct span key,
+enum exit_code write_once_propose(const struct write_once *once, struct store *s, struct span key,
 				  struct span value);
 
 /* Read the decision. If there is none, return EXIT_NO, or EXIT_DEADLINE after wait_ms. */
-enum exit_code write_once_read(const struct write_once *c, struct store *s, struct span key);
+enum exit_code write_once_read(const struct write_once *once, struct store *s, struct span key);
 
 #endif

@@ -44,7 +44,7 @@ static int verify_quarantine(struct damage_search *search, const char *dir, stru
  * Verify the member list and the incarnations. A restored member has neither file until its first
  * start, but its snapshot contains the members.
  */
-static int verify_lists(struct damage_search *l, const char *dir, struct err *err)
+static int verify_lists(struct damage_search *search, const char *dir, struct err *err)
 {
 	static const char *const names[] = { "members", "incarnations" };
 	int r = 0;
@@ -54,19 +54,19 @@ static int verify_lists(struct damage_search *l, const char *dir, struct err *er
 
 		r = mirrored_file_load(dir, names[i], &b, err);
 		if (r == 1)
-			l->report(l->arg, names[i], "copies", 1,
-				  "damaged, the other copy is whole");
+			search->report(search->arg, names[i], "copies", 1,
+				       "damaged, the other copy is whole");
 		else if (r == -EBADMSG)
-			l->report(l->arg, names[i], "copies", 2, "damaged");
+			search->report(search->arg, names[i], "copies", 2, "damaged");
 		else if (r == -ENOENT && i == 0 && snapshot_find(dir, UINT64_MAX) == 0)
-			l->report(l->arg, names[i], "copies", 2, "missing");
+			search->report(search->arg, names[i], "copies", 2, "missing");
 		r = r == -ENOENT || r == -EBADMSG ? 0 : r;
 		buf_release(&b);
 	}
 	return r < 0 ? r : 0;
 }
 
-static void verify_snapshots(struct damage_search *l, const char *dir)
+static void verify_snapshots(struct damage_search *search, const char *dir)
 {
 	uint64_t index = UINT64_MAX;
 
@@ -76,10 +76,10 @@ static void verify_snapshots(struct damage_search *l, const char *dir)
 		struct err err;
 
 		if (snapshot_load(path, &state, &err) < 0)
-			l->report(l->arg, path_name(path), "snapshot", index,
-				  ERR_TEXT("damaged: %s", err.text));
-		else if (l->snapshot == 0)
-			l->snapshot = index;
+			search->report(search->arg, path_name(path), "snapshot", index,
+				       ERR_TEXT("damaged: %s", err.text));
+		else if (search->snapshot == 0)
+			search->snapshot = index;
 		cluster_state_release(&state);
 		mem_free(path);
 	}
@@ -87,24 +87,24 @@ static void verify_snapshots(struct damage_search *l, const char *dir)
 
 static void on_record(void *arg, const struct wal_record *record)
 {
-	struct damage_search *l = arg;
+	struct damage_search *search = arg;
 
 	if (record->is_lost)
-		l->report(l->arg, "log", record->type == WAL_ENTRY ? "entry" : "state",
-			  record->index, "damaged");
+		search->report(search->arg, "log", record->type == WAL_ENTRY ? "entry" : "state",
+			       record->index, "damaged");
 }
 
-static int verify_log(struct damage_search *l, const char *dir,
+static int verify_log(struct damage_search *search, const char *dir,
 		      const struct data_directory *directory, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
 	struct wal_config how = { .dir = path,
 				  .seed = directory->secret,
 				  .was_begun = directory->has_log,
-				  .snapshot_index = l->snapshot,
+				  .snapshot_index = search->snapshot,
 				  .is_read_only = true,
 				  .replay = on_record,
-				  .arg = l };
+				  .arg = search };
 	struct wal_report report;
 	struct wal *wal = NULL;
 	uint64_t gone;
@@ -112,25 +112,26 @@ static int verify_log(struct damage_search *l, const char *dir,
 
 	mem_free(path);
 	if (r == -ENOENT) {
-		l->report(l->arg, "log", "files", 0, "missing");
+		search->report(search->arg, "log", "files", 0, "missing");
 		return 0;
 	}
 	if (r < 0)
 		return r;
 	wal_close(wal);
 	if (report.repaired_copies > 0)
-		l->report(l->arg, "log", "copies", report.repaired_copies,
-			  "damaged, the other copy is whole");
+		search->report(search->arg, "log", "copies", report.repaired_copies,
+			       "damaged, the other copy is whole");
 	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
 	if (report.lost_records > 0)
-		l->report(l->arg, "log", "records", report.lost_records, "lost");
+		search->report(search->arg, "log", "records", report.lost_records, "lost");
 	else if (report.is_new && report.is_forgetful)
-		l->report(l->arg, "log", "files", 0, "missing");
-	else if (gone > l->snapshot)
-		l->report(l->arg, "log", "entries", gone,
-			  "missing up to here, and no snapshot has them");
+		search->report(search->arg, "log", "files", 0, "missing");
+	else if (gone > search->snapshot)
+		search->report(search->arg, "log", "entries", gone,
+			       "missing up to here, and no snapshot has them");
 	else if (report.is_forgetful)
-		l->report(l->arg, "log", "files", 1, "damaged, or the latest state is lost");
+		search->report(search->arg, "log", "files", 1,
+			       "damaged, or the latest state is lost");
 	return 0;
 }
 

@@ -45,7 +45,7 @@ static bool may_create_store(const struct settings *settings)
 }
 
 /* Choose the identity for a new directory: from the running cluster, or as a new cluster. */
-static int choose_identity(struct data_setup *h, const struct settings *settings,
+static int choose_identity(struct data_setup *setup, const struct settings *settings,
 			   struct data_directory_identity *identity, struct err *err)
 {
 	struct join join = { .cluster = 0 };
@@ -53,7 +53,7 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 
 	if (!settings->is_new && join_has_servers(settings)) {
 		r = join_query(&join, settings, err);
-		h->first = join.members;
+		setup->first = join.members;
 		identity->cluster = join.cluster;
 		identity->member = join.self;
 		identity->protocol = join.protocol;
@@ -62,7 +62,7 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 	if (!may_create_store(settings))
 		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
 			       settings->data);
-	h->first = settings->members;
+	setup->first = settings->members;
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
 	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
@@ -70,15 +70,16 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 }
 
 /* Check the name against an existing directory, and take the member ID from the directory. */
-static int check_identity(struct data_setup *h, const struct settings *settings,
+static int check_identity(struct data_setup *setup, const struct settings *settings,
 			  struct data_directory_identity *identity, struct err *err)
 {
-	const struct cluster_member *self = cluster_members_find(&h->first, h->directory.member);
+	const struct cluster_member *self =
+		cluster_members_find(&setup->first, setup->directory.member);
 
 	if (self == NULL || strcmp(self->name, settings->name) != 0)
 		return err_set(err, -EINVAL, "data directory %s belongs to member %s, not %s",
 			       settings->data, self == NULL ? "?" : self->name, settings->name);
-	identity->member = h->directory.member;
+	identity->member = setup->directory.member;
 	return 0;
 }
 
@@ -87,22 +88,23 @@ static int check_identity(struct data_setup *h, const struct settings *settings,
  * members. A lost list is rebuilt from --cluster if that hashes to the cluster ID. A member that
  * has known other members must never assume that it is alone, because it would elect itself.
  */
-static int recover_roster(struct data_setup *h, const struct settings *settings, struct err *err)
+static int recover_roster(struct data_setup *setup, const struct settings *settings,
+			  struct err *err)
 {
-	int r = incarnation_file_load(&h->incarnations, settings->data, err);
-	bool is_list = settings->cluster != 0 && settings->cluster == h->directory.cluster;
+	int r = incarnation_file_load(&setup->incarnations, settings->data, err);
+	bool is_list = settings->cluster != 0 && settings->cluster == setup->directory.cluster;
 
-	h->first = settings->members;
+	setup->first = settings->members;
 	if (r < 0)
 		return r;
-	if (settings->cluster == 0 && h->directory.member != settings->self)
+	if (settings->cluster == 0 && setup->directory.member != settings->self)
 		return err_set(err, -EINVAL,
 			       "data directory %s does not belong to member %s; check --name",
 			       settings->data, settings->name);
 	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0;
-	if (is_list || h->incarnations.known.count == 0)
-		return roster_save(&h->first, settings->data, err);
+	if (is_list || setup->incarnations.known.count == 0)
+		return roster_save(&setup->first, settings->data, err);
 	return err_set(err, -EBADMSG,
 		       "%s has lost its member list; pass the original --cluster, or replace "
 		       "the member",
@@ -125,11 +127,11 @@ static bool are_same_members(const struct cluster_members *a, const struct clust
  * Return whether --cluster is absent or matches the directory's initial member list. Comparing
  * cluster IDs is not enough, because a restored cluster has a new ID.
  */
-static bool matches_cluster_option(const struct data_setup *h, const struct settings *settings)
+static bool matches_cluster_option(const struct data_setup *setup, const struct settings *settings)
 {
 	struct cluster_members first;
 
-	return settings->cluster == 0 || settings->cluster == h->directory.cluster ||
+	return settings->cluster == 0 || settings->cluster == setup->directory.cluster ||
 	       (roster_load(&first, settings->data, NULL) == 0 &&
 		are_same_members(&first, &settings->members));
 }
@@ -158,7 +160,7 @@ static int check_directory(const char *dir, struct err *err)
 }
 
 /* Save the member list before the identity, so that a log never exists without the list. */
-static int create_roster(struct data_setup *h, const struct settings *settings, struct err *err)
+static int create_roster(struct data_setup *setup, const struct settings *settings, struct err *err)
 {
 	int r;
 
@@ -167,37 +169,39 @@ static int create_roster(struct data_setup *h, const struct settings *settings, 
 		return err_wrap(err, r, "cannot create directory %s", settings->data);
 	}
 	r = check_directory(settings->data, err); /* another user may have created it first */
-	return r < 0 ? r : roster_save(&h->first, settings->data, err);
+	return r < 0 ? r : roster_save(&setup->first, settings->data, err);
 }
 
-static int open_directory(struct data_setup *h, const struct settings *settings, struct err *err)
+static int open_directory(struct data_setup *setup, const struct settings *settings,
+			  struct err *err)
 {
 	struct data_directory_identity identity = { .cluster = settings->cluster,
 						    .member = settings->self,
 						    .protocol = settings->config->protocol };
 	int r = check_directory(settings->data, err);
 
-	h->directory = (struct data_directory){ .lock_fd = -1 };
+	setup->directory = (struct data_directory){ .lock_fd = -1 };
 	if (r == 0)
-		r = data_directory_inspect(&h->directory, settings->data, err);
-	if (r == 0 && is_cluster_option_binding(settings) && !matches_cluster_option(h, settings)) {
+		r = data_directory_inspect(&setup->directory, settings->data, err);
+	if (r == 0 && is_cluster_option_binding(settings) &&
+	    !matches_cluster_option(setup, settings)) {
 		r = reject_cluster_option(settings, err);
 	} else if (r == 0) {
-		identity.cluster = h->directory.cluster;
-		r = roster_load(&h->first, settings->data, err);
+		identity.cluster = setup->directory.cluster;
+		r = roster_load(&setup->first, settings->data, err);
 		if (r == -ENOENT)
-			r = recover_roster(h, settings, err);
+			r = recover_roster(setup, settings, err);
 		else if (r == 0)
-			r = check_identity(h, settings, &identity, err);
+			r = check_identity(setup, settings, &identity, err);
 	} else if (r == -ENOENT) {
-		r = choose_identity(h, settings, &identity, err);
+		r = choose_identity(setup, settings, &identity, err);
 		if (r == 0)
-			r = create_roster(h, settings, err);
+			r = create_roster(setup, settings, err);
 	}
-	if (identity.protocol == NULL && h->directory.protocol[0] == '\0')
+	if (identity.protocol == NULL && setup->directory.protocol[0] == '\0')
 		identity.protocol = "paxos"; /* the directory is new or has just been restored */
-	data_directory_release(&h->directory);
-	return r < 0 ? r : data_directory_open(&h->directory, settings->data, &identity, err);
+	data_directory_release(&setup->directory);
+	return r < 0 ? r : data_directory_open(&setup->directory, settings->data, &identity, err);
 }
 
 /* Remove the mark of a first start. If that fails, the next start tries again. */
@@ -209,42 +213,42 @@ static void remove_new_file(const char *dir)
 	mem_free(path);
 }
 
-int data_setup_open(struct data_setup *h, const struct settings *settings,
+int data_setup_open(struct data_setup *setup, const struct settings *settings,
 		    const struct daemon_log *log, struct err *err)
 {
 	uint64_t until_ms = clock_now_ms() + BUSY_MS;
-	int r = open_directory(h, settings, err);
+	int r = open_directory(setup, settings, err);
 
 	if (r == -EBUSY)
 		DAEMON_LOG(log, WARNING, "daemon",
 			   "waiting for another process to release the data directory", "data",
 			   settings->data);
-	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
+	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(setup, settings, err))
 		clock_pause(BUSY_STEP_MS);
 	if (r == 0 && settings->is_new)
 		remove_new_file(settings->data);
-	if (r == 0 && h->directory.is_new)
+	if (r == 0 && setup->directory.is_new)
 		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
 			   settings->data);
 	if (r == 0 && settings->config->is_new && settings->config->dev_members == 0 &&
-	    !h->directory.is_new)
+	    !setup->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",
 			   "the data directory already has a store; remove --new, which would "
 			   "create an empty store if the disk were not mounted",
 			   "data", settings->data);
-	return r < 0 ? r : incarnation_file_load(&h->incarnations, settings->data, err);
+	return r < 0 ? r : incarnation_file_load(&setup->incarnations, settings->data, err);
 }
 
-bool data_setup_is_known(struct data_setup *h, uint64_t commit)
+bool data_setup_is_known(struct data_setup *setup, uint64_t commit)
 {
-	uint64_t self = h->directory.member;
-	bool is_confirmed = incarnations_find(&h->incarnations.known, self) != NULL;
+	uint64_t self = setup->directory.member;
+	bool is_confirmed = incarnations_find(&setup->incarnations.known, self) != NULL;
 
-	h->newcomer = newcomer_begin(&h->first, self, commit > 0 || is_confirmed);
-	return h->newcomer.first == NULL;
+	setup->newcomer = newcomer_begin(&setup->first, self, commit > 0 || is_confirmed);
+	return setup->newcomer.first == NULL;
 }
 
-void data_setup_close(struct data_setup *h)
+void data_setup_close(struct data_setup *setup)
 {
-	data_directory_release(&h->directory);
+	data_directory_release(&setup->directory);
 }

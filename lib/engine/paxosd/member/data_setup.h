@@ -31,12 +31,12 @@ struct data_setup {
  * - -EBUSY: the directory is still locked.
  * - -EBADMSG: the directory is damaged.
  */
-int data_setup_open(struct data_setup *h, const struct settings *settings,
+int data_setup_open(struct data_setup *setup, const struct settings *settings,
 		    const struct daemon_log *log, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Release the data directory. This is also safe after a failed open. */
-void data_setup_close(struct data_setup *h);
+void data_setup_close(struct data_setup *setup);
 
 /*
  * Return whether the member may participate immediately. Otherwise, start waiting for other members
@@ -45,6 +45,6 @@ void data_setup_close(struct data_setup *h);
  * commit is the commit index of its log. A nonzero index shows that the member has participated
  * before, or that its directory was restored.
  */
-bool data_setup_is_known(struct data_setup *h, uint64_t commit);
+bool data_setup_is_known(struct data_setup *setup, uint64_t commit);
 
 #endif

@@ -76,57 +76,59 @@ static uint64_t cluster_id(const struct cluster_members *members)
 	return id == 0 ? 1 : id;
 }
 
-const struct cluster_member *settings_find_listed(const struct settings *p, const char *name)
+const struct cluster_member *settings_find_listed(const struct settings *settings, const char *name)
 {
-	return cluster_members_find(&p->listed, cluster_member_id(span_str(name)));
+	return cluster_members_find(&settings->listed, cluster_member_id(span_str(name)));
 }
 
 /* Find this member in the list. A member that is not listed can still join, under the host name. */
-static int find_name(struct settings *p, struct err *err)
+static int find_name(struct settings *settings, struct err *err)
 {
-	int r = identity_find(p->name, &p->members, p->config->listen_peer, err);
+	int r = identity_find(settings->name, &settings->members, settings->config->listen_peer,
+			      err);
 
 	if (r != -ENOENT)
 		return r;
-	identity_host_name(p->name);
-	return p->is_new ? -EINVAL : 0;
+	identity_host_name(settings->name);
+	return settings->is_new ? -EINVAL : 0;
 }
 
-/* Set p->name. p->members holds the list of --cluster, if there is one. */
-static int choose_name(struct settings *p, struct err *err)
+/* Set settings->name. settings->members holds the list of --cluster, if there is one. */
+static int choose_name(struct settings *settings, struct err *err)
 {
-	const struct paxosd_config *c = p->config;
+	const struct paxosd_config *c = settings->config;
 	struct cluster_member stored;
 
 	if (c->name != NULL)
-		(void)snprintf(p->name, sizeof(p->name), "%s", c->name);
+		(void)snprintf(settings->name, sizeof(settings->name), "%s", c->name);
 	else if (c->data != NULL && identity_read(&stored, c->data))
-		memcpy(p->name, stored.name, sizeof(p->name));
+		memcpy(settings->name, stored.name, sizeof(settings->name));
 	else if (c->cluster != NULL)
-		return find_name(p, err);
+		return find_name(settings, err);
 	else
-		(void)snprintf(p->name, sizeof(p->name), "%s", RUN_NAME);
-	if (settings_check_name(p->name) != NULL)
+		(void)snprintf(settings->name, sizeof(settings->name), "%s", RUN_NAME);
+	if (settings_check_name(settings->name) != NULL)
 		return err_set_hinted(err, -EINVAL,
-				      ERR_TEXT("\"%s\" is not a valid member name", p->name),
+				      ERR_TEXT("\"%s\" is not a valid member name", settings->name),
 				      "specify --name");
 	return 0;
 }
 
 /* Adopt the list if it describes this member, which a list for a new cluster must. */
-static int adopt_cluster(struct settings *p, struct err *err)
+static int adopt_cluster(struct settings *settings, struct err *err)
 {
-	const struct cluster_member *listed = cluster_members_find(&p->members, p->self);
+	const struct cluster_member *listed =
+		cluster_members_find(&settings->members, settings->self);
 	struct cluster_member stored;
 
-	if (listed == NULL && p->is_new)
+	if (listed == NULL && settings->is_new)
 		return err_set(err, -EINVAL, "--cluster: this member (%s) is not in the list",
-			       p->name);
-	if (listed == NULL || (!p->is_new && identity_read(&stored, p->data) &&
+			       settings->name);
+	if (listed == NULL || (!settings->is_new && identity_read(&stored, settings->data) &&
 			       strcmp(listed->peer_urls, stored.peer_urls) != 0))
-		p->members = (struct cluster_members){ .count = 0 };
+		settings->members = (struct cluster_members){ .count = 0 };
 	else
-		p->cluster = cluster_id(&p->members);
+		settings->cluster = cluster_id(&settings->members);
 	return 0;
 }
 
@@ -139,30 +141,31 @@ static bool is_marked_new(const char *dir)
 	return is_marked;
 }
 
-static int resolve_identity(struct settings *p, struct err *err)
+static int resolve_identity(struct settings *settings, struct err *err)
 {
-	const struct paxosd_config *c = p->config;
-	char path[sizeof(p->name) + 16];
+	const struct paxosd_config *c = settings->config;
+	char path[sizeof(settings->name) + 16];
 	struct cluster_member stored;
-	int r = c->cluster == NULL ? 0
-				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
+	int r = c->cluster == NULL
+			? 0
+			: cluster_members_parse(&settings->members, span_str(c->cluster), err);
 
 	if (r < 0)
 		err_wrap(err, r, "--cluster");
-	p->listed = p->members;
-	p->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
+	settings->listed = settings->members;
+	settings->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
 	if (r == 0)
-		r = choose_name(p, err);
+		r = choose_name(settings, err);
 	if (r < 0)
 		return r;
-	(void)snprintf(path, sizeof(path), "./%s.paxosd", p->name);
-	p->data =
+	(void)snprintf(path, sizeof(path), "./%s.paxosd", settings->name);
+	settings->data =
 		c->data == NULL ? mem_copy(path, strlen(path)) : mem_copy(c->data, strlen(c->data));
 	/* A member that joined keeps the name it was added with, even in the default directory. */
-	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, p->data))
-		memcpy(p->name, stored.name, sizeof(p->name));
-	p->self = cluster_member_id(span_str(p->name));
-	return c->cluster == NULL ? 0 : adopt_cluster(p, err);
+	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, settings->data))
+		memcpy(settings->name, stored.name, sizeof(settings->name));
+	settings->self = cluster_member_id(span_str(settings->name));
+	return c->cluster == NULL ? 0 : adopt_cluster(settings, err);
 }
 
 /* --- Addresses. */
@@ -176,13 +179,13 @@ static const struct address *find_public_address(const struct address_list *list
 	return NULL;
 }
 
-int settings_validate_peers(const struct settings *p, const struct address_list *list,
+int settings_validate_peers(const struct settings *settings, const struct address_list *list,
 			    struct err *err)
 {
 	const struct address *found = find_public_address(list);
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (found == NULL || p->credentials.peers != NULL)
+	if (found == NULL || settings->credentials.peers != NULL)
 		return 0;
 	return err_set_hinted(
 		err, -EINVAL,
@@ -197,12 +200,12 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
  * Replace port 0 with a free port. This happens now, because the address is advertised before the
  * member listens. Only one of a name's addresses is kept.
  */
-static int choose_port(struct settings *p, struct address_list *list, struct err *err)
+static int choose_port(struct settings *settings, struct address_list *list, struct err *err)
 {
 	char text[ADDRESS_TEXT_BYTES];
 	int holder = -1;
 
-	if (p->config->daemon.is_check ||
+	if (settings->config->daemon.is_check ||
 	    !span_ends(span_str(address_text(&list->all[0], text)), SPAN_LITERAL(":0")))
 		return 0;
 	for (uint32_t i = 0; i < list->count && holder < 0; i++)
@@ -210,16 +213,16 @@ static int choose_port(struct settings *p, struct address_list *list, struct err
 	list->count = 1;
 	if (holder < 0)
 		return err_set_errno(err, holder);
-	p->reserved_fds[p->reserved_count++] = holder;
+	settings->reserved_fds[settings->reserved_count++] = holder;
 	return 0;
 }
 
-bool settings_needs_passwords(const struct settings *p)
+bool settings_needs_passwords(const struct settings *settings)
 {
-	return find_public_address(&p->clients) != NULL && !p->config->is_insecure;
+	return find_public_address(&settings->clients) != NULL && !settings->config->is_insecure;
 }
 
-static int read_address(struct settings *p, const char *option, struct span text,
+static int read_address(struct settings *settings, const char *option, struct span text,
 			struct address_list *out, struct err *err)
 {
 	struct address_list list = { .count = 0 };
@@ -227,77 +230,78 @@ static int read_address(struct settings *p, const char *option, struct span text
 
 	if (r < 0)
 		return err_wrap(err, r, "%s", option);
-	r = choose_port(p, &list, err);
+	r = choose_port(settings, &list, err);
 	for (uint32_t i = 0; i < list.count && r == 0; i++)
 		address_list_add(out, &list.all[i]);
 	return r;
 }
 
-static int read_clients(struct settings *p, struct err *err)
+static int read_clients(struct settings *settings, struct err *err)
 {
 	static const struct opt_texts standard = { .count = 1, .items = { "127.0.0.1:2379" } };
-	const struct opt_texts *all = &p->config->listen_client;
+	const struct opt_texts *all = &settings->config->listen_client;
 	int r = 0;
 
 	if (all->count == 0)
 		all = &standard;
 	for (size_t i = 0; i < all->count && r == 0; i++)
-		r = read_address(p, "--listen-client", span_str(all->items[i]), &p->clients, err);
+		r = read_address(settings, "--listen-client", span_str(all->items[i]),
+				 &settings->clients, err);
 	return r;
 }
 
 /* Without --cluster, make this member the only one. Others can be added later. */
-static void add_self(struct settings *p, struct span peer)
+static void add_self(struct settings *settings, struct span peer)
 {
-	struct cluster_member self = { .id = p->self, .role = CORE_VOTER };
+	struct cluster_member self = { .id = settings->self, .role = CORE_VOTER };
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (cluster_members_find(&p->members, p->self) != NULL)
+	if (cluster_members_find(&settings->members, settings->self) != NULL)
 		return;
-	(void)snprintf(self.name, sizeof(self.name), "%s", p->name);
+	(void)snprintf(self.name, sizeof(self.name), "%s", settings->name);
 	if (span_ends(peer, SPAN_LITERAL(":0")))
-		peer = span_str(address_text(&p->peers.all[0], text));
+		peer = span_str(address_text(&settings->peers.all[0], text));
 	if (peer.len > 0 && peer.len <= CORE_ADDRESS_BYTES_MAX / 2)
 		cluster_member_set_url(self.peer_urls, peer);
-	advertise_urls(p, p->config, &self, self.client_urls);
-	(void)cluster_members_put(&p->members, &self); /* an empty list has room */
+	advertise_urls(settings, settings->config, &self, self.client_urls);
+	(void)cluster_members_put(&settings->members, &self); /* an empty list has room */
 }
 
-int settings_resolve(struct settings *p, const struct paxosd_config *config,
+int settings_resolve(struct settings *settings, const struct paxosd_config *config,
 		     const struct paxosd_config *given, struct err *err)
 {
 	struct span peer = span_of(NULL, 0);
 	struct cluster_member stored;
 	int r;
 
-	*p = (struct settings){ .config = config, .given = given };
+	*settings = (struct settings){ .config = config, .given = given };
 	r = settings_validate_timeouts(config, err);
 	if (r == 0)
-		r = resolve_identity(p, err);
+		r = resolve_identity(settings, err);
 	if (r == 0)
-		r = credentials_open(&p->credentials, config, err);
+		r = credentials_open(&settings->credentials, config, err);
 	if (r == 0)
-		r = read_clients(p, err);
+		r = read_clients(settings, err);
 	/* A member that has a log can start even if its listed address is unusable. */
 	if (config->listen_peer != NULL)
 		peer = span_str(config->listen_peer);
-	else if (r == 0 && p->members.count > 1 &&
-		 (config->daemon.is_check || !identity_read(&stored, p->data)))
+	else if (r == 0 && settings->members.count > 1 &&
+		 (config->daemon.is_check || !identity_read(&stored, settings->data)))
 		peer = cluster_member_address(
-			cluster_members_find(&p->members, p->self)->peer_urls);
+			cluster_members_find(&settings->members, settings->self)->peer_urls);
 	if (r == 0 && peer.len > 0)
-		r = read_address(p, "--listen-peer", peer, &p->peers, err);
+		r = read_address(settings, "--listen-peer", peer, &settings->peers, err);
 	if (r == 0)
-		r = settings_validate_peers(p, &p->peers, err);
+		r = settings_validate_peers(settings, &settings->peers, err);
 	if (r == 0)
-		add_self(p, peer);
+		add_self(settings, peer);
 	return r;
 }
 
-void settings_release(struct settings *p)
+void settings_release(struct settings *settings)
 {
-	for (size_t i = 0; i < p->reserved_count; i++)
-		fd_release(p->reserved_fds[i]); /* it only reserved a port */
-	mem_free(p->data);
-	credentials_release(&p->credentials);
+	for (size_t i = 0; i < settings->reserved_count; i++)
+		fd_release(settings->reserved_fds[i]); /* it only reserved a port */
+	mem_free(settings->data);
+	credentials_release(&settings->credentials);
 }

@@ -45,21 +45,22 @@ const char *settings_check_origin(const char *text);
 const char *settings_check_protocol(const char *text);
 
 /*
- * Fill p from config, which is the command line (given) merged with the configuration file. Both
- * must outlive p. The data directory may be read, but is neither locked nor changed.
+ * Fill settings from config, which is the command line (given) merged with the configuration file.
+ * Both must outlive settings. The data directory may be read, but is neither locked nor changed.
  *
  * Return 0, -EINVAL for a usage error, or another negative errno, for example from reading a key
  * file. Call settings_release in either case.
  */
-int settings_resolve(struct settings *p, const struct paxosd_config *config,
+int settings_resolve(struct settings *settings, const struct paxosd_config *config,
 		     const struct paxosd_config *given, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Return the entry of --cluster with this name, or NULL. */
-const struct cluster_member *settings_find_listed(const struct settings *p, const char *name);
+const struct cluster_member *settings_find_listed(const struct settings *settings,
+						  const char *name);
 
 /* Free the settings and release the reserved ports. */
-void settings_release(struct settings *p);
+void settings_release(struct settings *settings);
 
 /* Return -EINVAL unless the heartbeat interval is shorter than the election timeout. */
 int settings_validate_timeouts(const struct paxosd_config *config, struct err *err)
@@ -69,10 +70,10 @@ int settings_validate_timeouts(const struct paxosd_config *config, struct err *e
  * Return whether the member listens for clients on a non-loopback address without --insecure, so
  * that remote clients must authenticate.
  */
-bool settings_needs_passwords(const struct settings *p);
+bool settings_needs_passwords(const struct settings *settings);
 
 /* Return -EINVAL if other hosts can reach an address in list and there is no key; otherwise 0. */
-int settings_validate_peers(const struct settings *p, const struct address_list *list,
+int settings_validate_peers(const struct settings *settings, const struct address_list *list,
 			    struct err *err) __attribute__((warn_unused_result));
 
 #endif

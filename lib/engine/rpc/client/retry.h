@@ -87,21 +87,21 @@ struct retry_events {
 struct retry *retry_start(const struct retry_config *config, const struct retry_events *events);
 
 /* Return how many bytes of input may be written now. After 0, wait for on_room. */
-size_t retry_room(const struct retry *a);
+size_t retry_room(const struct retry *retry);
 
 /* Add input for the command, at most as many bytes as retry_room returned. bytes is copied. */
-void retry_write(struct retry *a, struct span bytes);
+void retry_write(struct retry *retry, struct span bytes);
 
 /* Mark the end of input. */
-void retry_end_input(struct retry *a);
+void retry_end_input(struct retry *retry);
 
 /* Return whether a server has received the call, so that its command may have started. */
-bool retry_may_have_started(const struct retry *a);
+bool retry_may_have_started(const struct retry *retry);
 
 /* Stop retrying, and terminate the command if the call was sent. on_end follows. */
-void retry_cancel(struct retry *a);
+void retry_cancel(struct retry *retry);
 
 /* Abandon a call that has not ended, without calling on_end. Accepts NULL. */
-void retry_free(struct retry *a);
+void retry_free(struct retry *retry);
 
 #endif

@@ -63,13 +63,13 @@ struct executor *executor_new(const struct executor_config *config);
  * Kill the running commands, and refuse all remaining calls with CALL_LEAVING, including those
  * whose command had started. Accepts NULL.
  */
-void executor_free(struct executor *c);
+void executor_free(struct executor *e);
 
 /*
  * Change the limits. Calls that were already accepted are not affected, except that queued calls
  * start as running_max allows.
  */
-void executor_set_limits(struct executor *c, const struct executor_limits *limits);
+void executor_set_limits(struct executor *e, const struct executor_limits *limits);
 
 /*
  * Queue a call and store its handle in *out. method, start, caller and calls are copied. No
@@ -79,7 +79,7 @@ void executor_set_limits(struct executor *c, const struct executor_limits *limit
  * arguments are not allowed, or a repeated call is not safe. why->text is valid until the next
  * call.
  */
-bool executor_add(struct executor *c, const struct method *method, const struct call_start *start,
+bool executor_add(struct executor *e, const struct method *method, const struct call_start *start,
 		  const struct caller *caller, const struct command_callbacks *calls,
 		  struct command **out, struct call_refused *why)
 	__attribute__((warn_unused_result));
@@ -114,20 +114,20 @@ void command_detach(struct command *c);
  * Refuse new calls, and call on_idle when no running or queued call is left. on_idle may run more
  * than once.
  */
-void executor_drain(struct executor *c, loop_fn *on_idle, void *arg);
-bool executor_is_draining(const struct executor *c);
+void executor_drain(struct executor *e, loop_fn *on_idle, void *arg);
+bool executor_is_draining(const struct executor *e);
 
 /* Return whether all processes of the server have been signaled; see watchdog_was_signaled. */
-bool executor_saw_shutdown(const struct executor *c);
+bool executor_saw_shutdown(const struct executor *e);
 
 /* Return the queues that enforce `concurrency`, so that jobs count together with calls. */
-struct turns *executor_turns(const struct executor *c);
+struct turns *executor_turns(const struct executor *e);
 
 struct executor_counts {
 	uint64_t running, waiting, started, failed, refused, replayed;
 };
 
 /* Return the current numbers of running and waiting calls, and the totals since startup. */
-struct executor_counts executor_count(const struct executor *c);
+struct executor_counts executor_count(const struct executor *e);
 
 #endif

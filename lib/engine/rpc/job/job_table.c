@@ -443,7 +443,7 @@ static void retain_arguments(struct job_info *info, struct span arguments)
 }
 
 /* Fill in a record except for its ID. Return false if the request exceeds a limit of the format. */
-static bool build_record(const struct job_request *request, struct stored_job *r)
+static bool build_record(const struct job_request *request, struct stored_job *stored)
 {
 	const struct call_start *start = request->start;
 	struct sha256 hash = sha256_start(sha256_kernel());
@@ -451,36 +451,38 @@ static bool build_record(const struct job_request *request, struct stored_job *r
 	const char *owner = request->owner != NULL ? request->owner : request->caller->name;
 	char number[NUM_TEXT_BYTES];
 
-	*r = (struct stored_job){ .info = { .state = CALL_JOB_QUEUED,
-					    .submitted_ms = clock_wall_ms() },
-				  .is_direct = request->is_direct,
-				  .is_call = request->is_call,
-				  .lacks_input = request->is_call || request->is_direct,
-				  .caller_kind = request->caller->kind,
-				  .uid = request->caller->uid,
-				  .is_trusted = request->caller->is_trusted,
-				  .rerun_id = request->rerun_id,
-				  .input_hash = start->input_hash,
-				  .timeout_ms = start->timeout_ms,
-				  .count = start->count };
-	if (r->is_direct) {
-		r->info.state = CALL_JOB_RUNNING;
-		r->info.started_ms = r->info.submitted_ms;
+	*stored = (struct stored_job){ .info = { .state = CALL_JOB_QUEUED,
+						 .submitted_ms = clock_wall_ms() },
+				       .is_direct = request->is_direct,
+				       .is_call = request->is_call,
+				       .lacks_input = request->is_call || request->is_direct,
+				       .caller_kind = request->caller->kind,
+				       .uid = request->caller->uid,
+				       .is_trusted = request->caller->is_trusted,
+				       .rerun_id = request->rerun_id,
+				       .input_hash = start->input_hash,
+				       .timeout_ms = start->timeout_ms,
+				       .count = start->count };
+	if (stored->is_direct) {
+		stored->info.state = CALL_JOB_RUNNING;
+		stored->info.started_ms = stored->info.submitted_ms;
 	} else {
-		r->input_bytes = request->input.len;
+		stored->input_bytes = request->input.len;
 	}
-	retain_arguments(&r->info, start->arguments);
-	memcpy(r->credential, request->caller->credential, sizeof(r->credential));
+	retain_arguments(&stored->info, start->arguments);
+	memcpy(stored->credential, request->caller->credential, sizeof(stored->credential));
 	sha256_add(&hash, start->arguments);
 	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
 	sha256_end(&hash, sum);
-	memcpy(r->digest, sum, sizeof(r->digest));
-	return copy_text(r->info.method, sizeof(r->info.method), span_str(request->method->name)) &&
-	       copy_text(r->info.caller, sizeof(r->info.caller), span_str(request->caller->name)) &&
-	       copy_text(r->info.owner, sizeof(r->info.owner), span_str(owner)) &&
-	       copy_text(r->info.key, sizeof(r->info.key), start->key) &&
-	       copy_text(r->info.delivery, sizeof(r->info.delivery), request->delivery) &&
-	       copy_text(r->info.event, sizeof(r->info.event), request->event) &&
+	memcpy(stored->digest, sum, sizeof(stored->digest));
+	return copy_text(stored->info.method, sizeof(stored->info.method),
+			 span_str(request->method->name)) &&
+	       copy_text(stored->info.caller, sizeof(stored->info.caller),
+			 span_str(request->caller->name)) &&
+	       copy_text(stored->info.owner, sizeof(stored->info.owner), span_str(owner)) &&
+	       copy_text(stored->info.key, sizeof(stored->info.key), start->key) &&
+	       copy_text(stored->info.delivery, sizeof(stored->info.delivery), request->delivery) &&
+	       copy_text(stored->info.event, sizeof(stored->info.event), request->event) &&
 	       start->arguments.len <= CALL_START_BYTES_MAX &&
 	       request->input.len <= JOB_INPUT_BYTES_MAX;
 }
@@ -504,13 +506,14 @@ enum job_key_state job_key_state_of(const struct job_info *job)
 	return outcome_of(job) == JOB_OUTCOME_OK ? JOB_KEY_SUCCEEDED : JOB_KEY_FAILED;
 }
 
-bool job_is_in_doubt(const struct stored_job *r)
+bool job_is_in_doubt(const struct stored_job *stored)
 {
-	enum job_key_state state = job_key_state_of(&r->info);
+	enum job_key_state state = job_key_state_of(&stored->info);
 
 	if (state == JOB_KEY_UNUSED)
-		return r->rerun_id != 0; /* the job that it was to repeat may have started */
-	return state == JOB_KEY_IN_DOUBT || (state == JOB_KEY_CANCELED && r->info.started_ms != 0);
+		return stored->rerun_id != 0; /* the job that it was to repeat may have started */
+	return state == JOB_KEY_IN_DOUBT ||
+	       (state == JOB_KEY_CANCELED && stored->info.started_ms != 0);
 }
 
 void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why)
@@ -563,20 +566,20 @@ static uint64_t count_queued(const struct job_table *t)
  * overflow area of the same size. One caller may use half of that area, and half of total_max for
  * the input of one method.
  */
-static bool has_queue_room(const struct job_table *t, const struct stored_job *r,
+static bool has_queue_room(const struct job_table *t, const struct stored_job *stored,
 			   struct call_refused *why)
 {
 	uint64_t max = t->config.limits.queued_max, all = count_queued(t);
 	uint64_t of_caller = 0, of_pair = 0, input_bytes = 0;
 
-	if (all < max && r->input_bytes == 0)
+	if (all < max && stored->input_bytes == 0)
 		return true;
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
 		if (j->phase > JOB_PHASE_WAITING || j->is_attached ||
-		    strcmp(j->record.info.caller, r->info.caller) != 0)
+		    strcmp(j->record.info.caller, stored->info.caller) != 0)
 			continue;
 		of_caller++;
-		if (strcmp(j->record.info.method, r->info.method) != 0)
+		if (strcmp(j->record.info.method, stored->info.method) != 0)
 			continue;
 		of_pair++;
 		input_bytes += j->record.input_bytes;
@@ -584,26 +587,27 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *r
 	if (all >= max &&
 	    (all >= 2 * max || of_caller >= max + max / 2 || of_pair * QUEUE_SHARES >= max))
 		return refusal_set(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
-	if (input_bytes > 0 && r->input_bytes > 0 &&
-	    input_bytes + r->input_bytes > t->config.limits.total_max / 2)
+	if (input_bytes > 0 && stored->input_bytes > 0 &&
+	    input_bytes + stored->input_bytes > t->config.limits.total_max / 2)
 		return refusal_set(why, CALL_BUSY,
 				   "the caller has too much queued input (see job-disk-max)");
 	return true;
 }
 
 static bool has_room(struct job_table *t, const struct job_request *request,
-		     const struct stored_job *r, struct call_refused *why)
+		     const struct stored_job *stored, struct call_refused *why)
 {
 	if (job_store_is_deleted(t))
 		return refusal_set(why, CALL_NO_STORE,
 				   "the state directory or its database has been deleted");
 	if (t->needs_repair)
 		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
-	if (!r->is_call && !has_queue_room(t, r, why))
+	if (!stored->is_call && !has_queue_room(t, stored, why))
 		return false;
 	if (t->record_count >= JOBS_MAX)
 		return refusal_set(why, CALL_BUSY, "too many jobs are retained (see keep-for)");
-	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len, r->info.caller))
+	if (!job_store_make_room(t, stored->input_bytes + request->start->arguments.len,
+				 stored->info.caller))
 		return refusal_set(why, CALL_BUSY,
 				   "the jobs use too much space (see job-disk-max)");
 	return true;
@@ -629,7 +633,7 @@ static void on_input_written(void *arg)
 }
 
 static struct live_job *add_job(struct job_table *t, const struct job_request *request,
-				struct stored_job *r)
+				struct stored_job *stored)
 {
 	const struct caller admin = { .is_admin = true };
 	uint8_t id[JOB_ID_BYTES / 2];
@@ -638,19 +642,19 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 
 	do {
 		random_fill(id, sizeof(id));
-		hex_encode(span_of(id, sizeof(id)), r->info.id);
-	} while (job_find_live(t, r->info.id) != NULL ||
-		 job_table_find(t, &admin, span_str(r->info.id), &other));
-	j = job_new(t, r);
+		hex_encode(span_of(id, sizeof(id)), stored->info.id);
+	} while (job_find_live(t, stored->info.id) != NULL ||
+		 job_table_find(t, &admin, span_str(stored->info.id), &other));
+	j = job_new(t, stored);
 	j->caller = *request->caller;
 	j->is_new = j->is_dirty = true;
-	j->is_attached = r->is_call;
+	j->is_attached = stored->is_call;
 	buf_init(&j->arguments, CALL_START_BYTES_MAX);
 	buf_add(&j->arguments, request->start->arguments);
 	j->record.arguments = buf_span(&j->arguments);
 	buf_init(&j->input, JOB_INPUT_BYTES_MAX);
 	buf_add(&j->input, request->input);
-	if (r->input_bytes > 0) {
+	if (stored->input_bytes > 0) {
 		j->phase = JOB_PHASE_INPUT;
 		loop_work(t->config.loop, write_input, on_input_written, j);
 	}
@@ -788,10 +792,10 @@ bool job_table_submit(struct job_table *t, const struct job_request *request,
 }
 
 /* Read the input of a job that is to run again. Return false and set *why if it cannot run. */
-static bool read_input(struct job_table *t, const struct stored_job *r, struct buf *input,
+static bool read_input(struct job_table *t, const struct stored_job *stored, struct buf *input,
 		       struct call_refused *why)
 {
-	const struct job_info *info = &r->info;
+	const struct job_info *info = &stored->info;
 	int fd, error;
 
 	if (info->arguments_bytes > 0 && info->arguments[info->arguments_bytes - 1] != '\0')
@@ -804,7 +808,7 @@ static bool read_input(struct job_table *t, const struct stored_job *r, struct b
 	fd_release(fd);
 	if (error < 0 && error != -ENOENT)
 		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
-	if (r->lacks_input || input->size != r->input_bytes)
+	if (stored->lacks_input || input->size != stored->input_bytes)
 		return refusal_set(why, CALL_DENIED,
 				   "the server has not kept the input of the job");
 	return true;

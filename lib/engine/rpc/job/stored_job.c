@@ -133,19 +133,19 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 		assert(buf_error(out) < 0);
 }
 
-static void get_command(struct wire *w, struct stored_job *r)
+static void get_command(struct wire *w, struct stored_job *stored)
 {
-	r->is_canceled = wire_bool(w);
-	r->attempts = wire_u8(w);
-	r->caller_kind = (enum caller_kind)wire_u8(w);
-	r->uid = wire_u32(w);
-	r->is_trusted = wire_bool(w);
-	get_text(w, r->credential, sizeof(r->credential));
-	r->timeout_ms = wire_u64(w);
-	r->arguments = wire_bytes(w, CALL_START_BYTES_MAX);
-	for (size_t i = 0; i < r->arguments.len; i++)
-		r->count += r->arguments.data[i] == '\0';
-	if (r->arguments.len > 0 && r->arguments.data[r->arguments.len - 1] != '\0')
+	stored->is_canceled = wire_bool(w);
+	stored->attempts = wire_u8(w);
+	stored->caller_kind = (enum caller_kind)wire_u8(w);
+	stored->uid = wire_u32(w);
+	stored->is_trusted = wire_bool(w);
+	get_text(w, stored->credential, sizeof(stored->credential));
+	stored->timeout_ms = wire_u64(w);
+	stored->arguments = wire_bytes(w, CALL_START_BYTES_MAX);
+	for (size_t i = 0; i < stored->arguments.len; i++)
+		stored->count += stored->arguments.data[i] == '\0';
+	if (stored->arguments.len > 0 && stored->arguments.data[stored->arguments.len - 1] != '\0')
 		wire_fail(w);
 }
 

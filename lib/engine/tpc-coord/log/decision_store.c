@@ -117,12 +117,12 @@ void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls
 		s->must_reconnect = true;
 }
 
-static void free_request(struct queued_request *w)
+static void free_request(struct queued_request *queued)
 {
-	decision_record_release(&w->record);
-	mem_free(w->reason);
-	mem_free(w->description);
-	mem_free(w);
+	decision_record_release(&queued->record);
+	mem_free(queued->reason);
+	mem_free(queued->description);
+	mem_free(queued);
 }
 
 void decision_stores_free(struct decision_stores *all)
@@ -184,19 +184,20 @@ const char *decision_store_url(const struct decision_store *s)
 	return s->url;
 }
 
-static enum decision_answer decide(struct store *store, struct queued_request *w)
+static enum decision_answer decide(struct store *store, struct queued_request *queued)
 {
-	const struct decision_request *q = &w->request;
+	const struct decision_request *request = &queued->request;
 
-	w->has_failed = decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record,
-				      &w->why) != STORE_DONE;
-	if (w->has_failed)
+	queued->has_failed = decision_make(store, &request->txn, request->verb == DECISION_COMMIT,
+					   &queued->record, &queued->why) != STORE_DONE;
+	if (queued->has_failed)
 		return DECISION_IS_UNKNOWN;
-	if (w->record.is_decided)
-		return w->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
-	if (clock_wall_ms() / 1000 <= q->expires_s)
+	if (queued->record.is_decided)
+		return queued->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	if (clock_wall_ms() / 1000 <= request->expires_s)
 		return DECISION_IS_ABORT; /* it never reached the store */
-	(void)err_set(&w->why, 0, "the decision has expired; see tpc-coord forget --unfinished");
+	(void)err_set(&queued->why, 0,
+		      "the decision has expired; see tpc-coord forget --unfinished");
 	return DECISION_IS_UNKNOWN;
 }
 
@@ -204,35 +205,40 @@ static enum decision_answer decide(struct store *store, struct queued_request *w
 static void run_request(void *arg)
 {
 	struct decision_store *s = arg;
-	struct queued_request *w = s->first;
-	const struct decision_request *q = &w->request;
+	struct queued_request *queued = s->first;
+	const struct decision_request *request = &queued->request;
 	bool is_begun;
 
-	w->answer = DECISION_IS_UNKNOWN;
-	switch (q->verb) {
+	queued->answer = DECISION_IS_UNKNOWN;
+	switch (request->verb) {
 	case DECISION_BEGIN:
-		w->has_failed = decision_store_check_durable(s->store, &w->why) != STORE_DONE ||
-				decision_begin(s->store, &q->txn, &is_begun, &w->why) != STORE_DONE;
-		if (!w->has_failed)
-			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
+		queued->has_failed =
+			decision_store_check_durable(s->store, &queued->why) != STORE_DONE ||
+			decision_begin(s->store, &request->txn, &is_begun, &queued->why) !=
+				STORE_DONE;
+		if (!queued->has_failed)
+			queued->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
 		break;
 	case DECISION_COMMIT:
 	case DECISION_ABORT:
-		w->answer = decide(s->store, w);
-		if (q->verb == DECISION_ABORT && w->answer != DECISION_IS_UNKNOWN && !s->has_warned)
-			w->is_at_risk =
-				decision_store_check_durable(s->store, &w->why) == STORE_REFUSED;
+		queued->answer = decide(s->store, queued);
+		if (request->verb == DECISION_ABORT && queued->answer != DECISION_IS_UNKNOWN &&
+		    !s->has_warned)
+			queued->is_at_risk = decision_store_check_durable(s->store, &queued->why) ==
+					     STORE_REFUSED;
 		break;
 	case DECISION_END:
-		w->has_failed = decision_end(s->store, &q->txn, &q->outcome, &w->why) != STORE_DONE;
-		if (!w->has_failed)
-			w->answer = DECISION_DONE;
+		queued->has_failed = decision_end(s->store, &request->txn, &request->outcome,
+						  &queued->why) != STORE_DONE;
+		if (!queued->has_failed)
+			queued->answer = DECISION_DONE;
 		break;
 	case DECISION_PROBE:
-		w->has_failed = decision_probe(s->store, &w->why) != STORE_DONE ||
-				decision_store_check_durable(s->store, &w->why) != STORE_DONE;
-		if (!w->has_failed)
-			w->answer = DECISION_DONE;
+		queued->has_failed =
+			decision_probe(s->store, &queued->why) != STORE_DONE ||
+			decision_store_check_durable(s->store, &queued->why) != STORE_DONE;
+		if (!queued->has_failed)
+			queued->answer = DECISION_DONE;
 		break;
 	}
 }
@@ -263,41 +269,43 @@ static void start_request(struct decision_store *s)
 static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
-	struct queued_request *w = s->first;
-	const struct decision_reply reply = { .answer = w->answer,
-					      .why = w->why.text,
-					      .hint = w->has_failed ? w->why.hint : "",
-					      .description = buf_span(&w->record.description) };
+	struct queued_request *queued = s->first;
+	const struct decision_reply reply = { .answer = queued->answer,
+					      .why = queued->why.text,
+					      .hint = queued->has_failed ? queued->why.hint : "",
+					      .description =
+						      buf_span(&queued->record.description) };
 
-	if (w->is_at_risk) {
-		log_warning_hint(LOG_TEXT("recovering although %s", w->why.text), "%s",
-				 w->why.hint);
+	if (queued->is_at_risk) {
+		log_warning_hint(LOG_TEXT("recovering although %s", queued->why.text), "%s",
+				 queued->why.hint);
 		s->has_warned = true;
 	}
-	s->first = w->next;
+	s->first = queued->next;
 	if (s->first != NULL)
 		start_request(s);
 	if (s->observer != NULL)
-		s->observer(s->observer_arg, w->has_failed ? PRINTABLE_ERR(&w->why) : NULL);
-	if (w->request.on_answer != NULL)
-		w->request.on_answer(w->request.arg, &reply);
-	free_request(w);
+		s->observer(s->observer_arg,
+			    queued->has_failed ? PRINTABLE_ERR(&queued->why) : NULL);
+	if (queued->request.on_answer != NULL)
+		queued->request.on_answer(queued->request.arg, &reply);
+	free_request(queued);
 }
 
 void decision_store_submit(struct decision_store *s, const struct decision_request *request)
 {
-	struct queued_request *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
+	struct queued_request *queued = mem_zalloc(1, sizeof(*queued)), **at = &s->first;
 
-	w->request = *request;
-	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
-	w->request.txn.description.data = w->description;
-	w->reason = mem_copy(request->txn.reason.data, request->txn.reason.len);
-	w->request.txn.reason.data = w->reason;
-	w->record = (struct decision_record)DECISION_RECORD_INIT;
+	queued->request = *request;
+	queued->description = mem_copy(request->txn.description.data, request->txn.description.len);
+	queued->request.txn.description.data = queued->description;
+	queued->reason = mem_copy(request->txn.reason.data, request->txn.reason.len);
+	queued->request.txn.reason.data = queued->reason;
+	queued->record = (struct decision_record)DECISION_RECORD_INIT;
 	while (*at != NULL)
 		at = &(*at)->next;
-	*at = w;
-	if (s->first == w)
+	*at = queued;
+	if (s->first == queued)
 		start_request(s);
 }
 
@@ -331,7 +339,7 @@ bool decision_store_is_idle(const struct decision_store *s)
 
 void decision_store_cancel_callbacks(struct decision_store *s, const void *arg)
 {
-	for (struct queued_request *w = s->first; w != NULL; w = w->next)
-		if (w->request.arg == arg)
-			w->request.on_answer = NULL;
+	for (struct queued_request *queued = s->first; queued != NULL; queued = queued->next)
+		if (queued->request.arg == arg)
+			queued->request.on_answer = NULL;
 }

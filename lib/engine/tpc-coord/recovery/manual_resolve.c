@@ -35,41 +35,42 @@ struct manual_resolution {
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
 {
-	struct manual_resolution *e = arg;
+	struct manual_resolution *resolution = arg;
 
-	e->answer = answer;
-	(void)err_set(&e->why, 0, "%s", why);
-	loop_stop(e->loop);
+	resolution->answer = answer;
+	(void)err_set(&resolution->why, 0, "%s", why);
+	loop_stop(resolution->loop);
 }
 
 static void on_branch(void *arg, struct span id)
 {
-	struct manual_resolution *e = arg;
+	struct manual_resolution *resolution = arg;
 
-	if (span_equal(id, span_str(e->id)))
-		e->presence = PRESENCE_PREPARED;
+	if (span_equal(id, span_str(resolution->id)))
+		resolution->presence = PRESENCE_PREPARED;
 }
 
-/* Set e->presence. Return false if no time is left for the call. */
+/* Set resolution->presence. Return false if no time is left for the call. */
 static bool find_branch(const struct participant_type *type, void *participant,
-			uint64_t deadline_ms, struct manual_resolution *e)
+			uint64_t deadline_ms, struct manual_resolution *resolution)
 {
-	const struct participant_list list = { .prefix = span_str(e->id),
+	const struct participant_list list = { .prefix = span_str(resolution->id),
 					       .deadline_ms = deadline_ms,
 					       .on_branch = on_branch,
 					       .on_end = on_answer,
-					       .arg = e };
+					       .arg = resolution };
 
-	e->presence = PRESENCE_ABSENT;
+	resolution->presence = PRESENCE_ABSENT;
 	if (type->list == NULL)
 		return true; /* this type never has prepared branches */
 	type->list(participant, &list);
-	loop_run(e->loop);
-	if (e->answer != TXN_DONE) {
-		e->presence = e->answer == TXN_REFUSED ? PRESENCE_UNKNOWN : PRESENCE_LIST_FAILED;
-		e->list_failure = e->why;
+	loop_run(resolution->loop);
+	if (resolution->answer != TXN_DONE) {
+		resolution->presence =
+			resolution->answer == TXN_REFUSED ? PRESENCE_UNKNOWN : PRESENCE_LIST_FAILED;
+		resolution->list_failure = resolution->why;
 	}
-	return e->answer != TXN_UNKNOWN || loop_now_ms(e->loop) < deadline_ms;
+	return resolution->answer != TXN_UNKNOWN || loop_now_ms(resolution->loop) < deadline_ms;
 }
 
 static void call_branch(const struct participant_host *host, const char *address,
@@ -94,31 +95,32 @@ static void call_branch(const struct participant_host *host, const char *address
 	type->release(participant);
 }
 
-static enum exit_code report(const struct manual_resolution *e, const char *address,
+static enum exit_code report(const struct manual_resolution *resolution, const char *address,
 			     enum txn_verb verb)
 {
-	if (e->presence == PRESENCE_ABSENT &&
-	    (e->answer == TXN_DONE || e->answer == TXN_HEURISTIC_HAZARD)) {
-		log_error_hint(LOG_TEXT("%s: %s: no such prepared branch", address, e->id),
+	if (resolution->presence == PRESENCE_ABSENT &&
+	    (resolution->answer == TXN_DONE || resolution->answer == TXN_HEURISTIC_HAZARD)) {
+		log_error_hint(LOG_TEXT("%s: %s: no such prepared branch", address, resolution->id),
 			       "check the ID and the address; the branch may already be committed "
 			       "or rolled back");
 		return EXIT_NO_INPUT;
 	}
-	if (e->answer != TXN_DONE) {
-		log_error_hint(LOG_TEXT("%s: %s %s: %s %s", address, txn_verb_names[verb], e->id,
-					txn_answer_names[e->answer], e->why.text),
-			       "%s", e->why.hint);
+	if (resolution->answer != TXN_DONE) {
+		log_error_hint(LOG_TEXT("%s: %s %s: %s %s", address, txn_verb_names[verb],
+					resolution->id, txn_answer_names[resolution->answer],
+					resolution->why.text),
+			       "%s", resolution->why.hint);
 		return EXIT_UNKNOWN;
 	}
-	if (e->presence == PRESENCE_LIST_FAILED) {
+	if (resolution->presence == PRESENCE_LIST_FAILED) {
 		log_error_hint(LOG_TEXT("%s: cannot confirm that %s existed: the list failed: %s",
-					address, e->id, e->list_failure.text),
+					address, resolution->id, resolution->list_failure.text),
 			       "the decision was delivered; check the participant's data");
 		return EXIT_UNKNOWN;
 	}
-	if (e->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
+	if (resolution->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
 		log_warning("%s: cannot confirm that %s existed: no list of branches", address,
-			    e->id);
+			    resolution->id);
 	return EXIT_YES;
 }
 

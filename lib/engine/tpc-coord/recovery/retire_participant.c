@@ -32,13 +32,14 @@ static bool is_needed(struct decision_log *log, struct span address)
 	return false;
 }
 
-static bool has_prepared(const struct inspection *s, struct span address)
+static bool has_prepared(const struct inspection *inspection, struct span address)
 {
 	struct branch_id id;
 
-	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
+	for (struct tree_node *n = tree_first(&inspection->branches); n != NULL; n = tree_next(n))
 		if (span_equal(span_str(n->value), address) && branch_id_read(tree_key(n), &id) &&
-		    (inspection_find_log(s, &id) != NULL || inspection_owns_branch(s, &id)))
+		    (inspection_find_log(inspection, &id) != NULL ||
+		     inspection_owns_branch(inspection, &id)))
 			return true;
 	return false;
 }
@@ -84,22 +85,23 @@ static enum exit_code remove_from(const char *dir, unsigned number, struct span 
 	return code;
 }
 
-static enum exit_code remove_from_all(const struct inspection *s, const char *dir,
+static enum exit_code remove_from_all(const struct inspection *inspection, const char *dir,
 				      struct span address)
 {
 	enum exit_code code = EXIT_NO_INPUT;
 
-	if (s->bad_logs > 0) {
+	if (inspection->bad_logs > 0) {
 		log_error("cannot retire the participant: an unreadable log may need it");
 		return EXIT_MALFORMED;
 	}
-	if (has_prepared(s, address)) {
+	if (has_prepared(inspection, address)) {
 		log_error_hint("cannot retire the participant: it has prepared branches",
 			       "run tpc-coord orphans with the same --log");
 		return EXIT_NO;
 	}
-	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {
-		const struct inspected_log *log = &s->logs[i];
+	for (size_t i = 0; i < inspection->count && (code == EXIT_YES || code == EXIT_NO_INPUT);
+	     i++) {
+		const struct inspected_log *log = &inspection->logs[i];
 
 		if (txn_table_capabilities(decision_log_table(log->log), address) == 0)
 			continue;

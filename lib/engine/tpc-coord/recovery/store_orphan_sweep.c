@@ -13,12 +13,12 @@
 #include "base/banned.h"
 
 /* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
-static enum exit_code find_ended(struct store_view *v, const struct inspection *s,
+static enum exit_code find_ended(struct store_view *v, const struct inspection *inspection,
 				 struct tree *ended)
 {
 	enum exit_code code = EXIT_YES;
 
-	for (struct tree_node *n = tree_first(&s->branches); n != NULL && code == EXIT_YES;
+	for (struct tree_node *n = tree_first(&inspection->branches); n != NULL && code == EXIT_YES;
 	     n = tree_next(n)) {
 		struct stored_transaction *t;
 		struct branch_id id;

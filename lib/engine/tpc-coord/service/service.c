@@ -552,12 +552,12 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 
 static void audit_resolve(const struct request *req)
 {
-	const struct txn_request *m = &req->message;
+	const struct txn_request *request = &req->message;
 	struct err detail; /* truncates a long reason */
 
-	(void)err_set(&detail, 0, "%.*s %s: %.*s", (int)m->gid.len, m->gid.data,
+	(void)err_set(&detail, 0, "%.*s %s: %.*s", (int)request->gid.len, request->gid.data,
 		      wanted_record(req) == TXN_RECORD_COMMIT ? "commit" : "abort",
-		      (int)m->text.len, m->text.data);
+		      (int)request->text.len, request->text.data);
 	control_audit_admin(req->connection, "transaction resolved", detail.text);
 }
 

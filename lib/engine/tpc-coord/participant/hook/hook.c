@@ -106,52 +106,54 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 	return NULL;
 }
 
-static void free_waiting(struct invocation *c)
+static void free_waiting(struct invocation *invocation)
 {
-	while (c != NULL) {
-		struct invocation *next = c->next;
+	while (invocation != NULL) {
+		struct invocation *next = invocation->next;
 
-		mem_free(c);
-		c = next;
+		mem_free(invocation);
+		invocation = next;
 	}
 }
 
-static void free_call(struct invocation *c)
+static void free_call(struct invocation *invocation)
 {
-	LIST_UNLINK(c);
-	hook_process_free(c->process);
-	free_waiting(c->batch);
-	buf_release(&c->output);
-	buf_release(&c->input);
-	mem_free(c);
+	LIST_UNLINK(invocation);
+	hook_process_free(invocation->process);
+	free_waiting(invocation->batch);
+	buf_release(&invocation->output);
+	buf_release(&invocation->input);
+	mem_free(invocation);
 }
 
 /* Only list, status and the batch verbs return data, unless the output is a reason. */
-static bool returns_data(const struct invocation *c)
+static bool returns_data(const struct invocation *invocation)
 {
-	return c->call == NULL || c->asks_status || c->owner->config.prints_reasons;
+	return invocation->call == NULL || invocation->asks_status ||
+	       invocation->owner->config.prints_reasons;
 }
 
 /* Copy output that is not data to standard error. */
-static void forward_output(struct invocation *c)
+static void forward_output(struct invocation *invocation)
 {
-	if (!log_queue_write(buf_span(&c->output), false))
-		(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* nowhere to report it */
-	buf_reset(&c->output);
+	if (!log_queue_write(buf_span(&invocation->output), false))
+		(void)!fd_write(STDERR_FILENO,
+				buf_span(&invocation->output)); /* nowhere to report it */
+	buf_reset(&invocation->output);
 }
 
 /*
  * Evaluate a hook that has exited. Return 0 if it succeeded, with its answer word in *word_out
- * (empty if it gave none, and valid until c is freed). Otherwise return a negative errno.
+ * (empty if it gave none, and valid until invocation is freed). Otherwise return a negative errno.
  */
-static int evaluate_exit(struct invocation *c, const struct child_result *result,
+static int evaluate_exit(struct invocation *invocation, const struct child_result *result,
 			 struct span *word_out, struct err *err)
 {
-	int r = hook_output_end(&c->parser, &c->output, word_out, err);
+	int r = hook_output_end(&invocation->parser, &invocation->output, word_out, err);
 
-	if (!returns_data(c))
-		forward_output(c);
-	if (buf_error(&c->output) < 0)
+	if (!returns_data(invocation))
+		forward_output(invocation);
+	if (buf_error(&invocation->output) < 0)
 		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
 	if (result->is_late)
 		return err_set(err, -ETIMEDOUT, "timed out and %s terminated",
@@ -170,9 +172,10 @@ static enum txn_answer reject_answer(struct span word, const char *verb, struct 
 }
 
 /* Interpret the answer word of a call that exited with status 0. */
-static enum txn_answer answer_of(const struct invocation *c, struct span word, struct err *why)
+static enum txn_answer answer_of(const struct invocation *invocation, struct span word,
+				 struct err *why)
 {
-	enum txn_verb verb = c->call->verb;
+	enum txn_verb verb = invocation->call->verb;
 	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
 	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
 
@@ -198,20 +201,21 @@ static void read_reason(struct span output, struct err *why)
 
 static void on_end(void *arg, const struct child_result *result)
 {
-	struct invocation *c = arg;
-	const struct participant_call *call = c->call, *after = c->after;
-	struct hook *h = c->owner;
+	struct invocation *invocation = arg;
+	const struct participant_call *call = invocation->call, *after = invocation->after;
+	struct hook *h = invocation->owner;
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct err why = { .text = "" };
 	struct span word;
 
-	if (evaluate_exit(c, result, &word, &why) == 0)
-		answer = answer_of(c, word, &why);
-	if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
-		read_reason(span_of(c->output.data, c->output.size - 1), &why); /* no newline */
-	else if (buf_error(&c->output) == 0)
-		forward_output(c); /* it may explain the failure */
-	free_call(c);
+	if (evaluate_exit(invocation, result, &word, &why) == 0)
+		answer = answer_of(invocation, word, &why);
+	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1)
+		read_reason(span_of(invocation->output.data, invocation->output.size - 1),
+			    &why); /* no newline */
+	else if (buf_error(&invocation->output) == 0)
+		forward_output(invocation); /* it may explain the failure */
+	free_call(invocation);
 	h->count--;
 	if (after != NULL)
 		start_call(h, after, after->deadline_ms);
@@ -223,51 +227,52 @@ static void on_end(void *arg, const struct child_result *result)
 
 static struct invocation *add_call(struct hook *h)
 {
-	struct invocation *c = mem_zalloc(1, sizeof(*c));
+	struct invocation *invocation = mem_zalloc(1, sizeof(*invocation));
 
-	c->owner = h;
-	buf_init(&c->output, HOOK_LIST_BYTES);
-	buf_init(&c->input, HOOK_LIST_BYTES);
-	LIST_PUSH(&h->calls, c);
-	return c;
+	invocation->owner = h;
+	buf_init(&invocation->output, HOOK_LIST_BYTES);
+	buf_init(&invocation->input, HOOK_LIST_BYTES);
+	LIST_PUSH(&h->calls, invocation);
+	return invocation;
 }
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
-	struct invocation *c = arg;
+	struct invocation *invocation = arg;
 
 	(void)stream; /* only standard output is a pipe */
-	hook_output_feed(&c->parser, piece, &c->output);
-	if (!returns_data(c))
-		forward_output(c);
-	if (buf_error(&c->output) < 0)
-		hook_process_stop(c->process);
+	hook_output_feed(&invocation->parser, piece, &invocation->output);
+	if (!returns_data(invocation))
+		forward_output(invocation);
+	if (buf_error(&invocation->output) < 0)
+		hook_process_stop(invocation->process);
 	return true;
 }
 
 /* Answer a call whose program was not started. */
 static void on_failure(void *arg, const char *why)
 {
-	struct invocation *c = arg;
-	const struct participant_call *call = c->call;
-	struct hook *h = c->owner;
+	struct invocation *invocation = arg;
+	const struct participant_call *call = invocation->call;
+	struct hook *h = invocation->owner;
 
-	free_call(c);
+	free_call(invocation);
 	h->count--;
 	loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 	call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN, why);
 }
 
 /* Complete the configuration, and start the program. On failure, set err and return false. */
-static bool spawn(struct invocation *c, struct hook_process_config *config, struct err *err)
+static bool spawn(struct invocation *invocation, struct hook_process_config *config,
+		  struct err *err)
 {
-	config->host = c->owner->host;
-	config->command = &c->owner->command;
+	config->host = invocation->owner->host;
+	config->command = &invocation->owner->command;
 	config->callbacks.on_output = on_output;
-	config->callbacks.arg = c;
+	config->callbacks.arg = invocation;
 	config->on_failure = on_failure;
-	c->process = hook_process_start(config, err);
-	return c->process != NULL;
+	invocation->process = hook_process_start(config, err);
+	return invocation->process != NULL;
 }
 
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
@@ -279,19 +284,19 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
  */
 static void on_status(void *arg, const struct child_result *result)
 {
-	struct invocation *c = arg;
-	const struct participant_call *call = c->call;
+	struct invocation *invocation = arg;
+	const struct participant_call *call = invocation->call;
 	struct span word = SPAN_LITERAL("");
-	bool is_known = evaluate_exit(c, result, &word, NULL) == 0;
-	struct span state = span_trim(buf_span(&c->output));
+	bool is_known = evaluate_exit(invocation, result, &word, NULL) == 0;
+	struct span state = span_trim(buf_span(&invocation->output));
 	bool is_commit = call->verb == TXN_COMMIT;
 	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
 	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
-	struct hook *h = c->owner;
-	uint64_t deadline_ms = loop_now_ms(h->host->loop) + c->timeout_ms;
+	struct hook *h = invocation->owner;
+	uint64_t deadline_ms = loop_now_ms(h->host->loop) + invocation->timeout_ms;
 
 	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
-	free_call(c);
+	free_call(invocation);
 	h->count--;
 	if (!is_committed && !is_aborted) {
 		launch(h, call, deadline_ms, false);
@@ -315,7 +320,7 @@ static void start_call(struct hook *h, const struct participant_call *call, uint
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status)
 {
-	struct invocation *c = add_call(h);
+	struct invocation *invocation = add_call(h);
 	uint64_t now_ms = loop_now_ms(h->host->loop);
 	bool has_data = call->verb == TXN_PREPARE;
 	struct hook_process_config config = {
@@ -327,14 +332,14 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 	};
 	struct err err;
 
-	c->call = call;
-	c->asks_status = asks_status;
-	c->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+	invocation->call = call;
+	invocation->asks_status = asks_status;
+	invocation->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
 	h->count++;
 	if (has_data)
 		config.input = call->work;
-	if (!spawn(c, &config, &err))
-		on_failure(c, err.text);
+	if (!spawn(invocation, &config, &err))
+		on_failure(invocation, err.text);
 }
 
 /*
@@ -350,52 +355,52 @@ static bool is_second_phase(const struct participant_call *call)
 	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
 }
 
-static void append(struct hook *h, struct invocation *c)
+static void append(struct hook *h, struct invocation *invocation)
 {
-	c->next = NULL;
-	*h->last_waiting = c;
-	h->last_waiting = &c->next;
-	h->waiting_prepares += c->call->verb == TXN_PREPARE;
+	invocation->next = NULL;
+	*h->last_waiting = invocation;
+	h->last_waiting = &invocation->next;
+	h->waiting_prepares += invocation->call->verb == TXN_PREPARE;
 }
 
 static void enqueue(struct hook *h, const struct participant_call *call)
 {
 	uint64_t now_ms = loop_now_ms(h->host->loop);
-	struct invocation *c = mem_zalloc(1, sizeof(*c));
+	struct invocation *invocation = mem_zalloc(1, sizeof(*invocation));
 
-	c->owner = h;
-	c->call = call;
-	c->timeout_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
-	append(h, c);
+	invocation->owner = h;
+	invocation->call = call;
+	invocation->timeout_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
+	append(h, invocation);
 }
 
 static void dequeue(struct hook *h, struct invocation **at)
 {
-	struct invocation *c = *at;
+	struct invocation *invocation = *at;
 
-	*at = c->next;
-	if (c->next == NULL)
+	*at = invocation->next;
+	if (invocation->next == NULL)
 		h->last_waiting = at;
-	h->waiting_prepares -= c->call->verb == TXN_PREPARE;
-	c->next = NULL;
+	h->waiting_prepares -= invocation->call->verb == TXN_PREPARE;
+	invocation->next = NULL;
 }
 
 /* Cancel the queued prepare that this rollback overtakes. Return false if there is none. */
 static bool cancel_waiting(struct hook *h, const struct participant_call *rollback)
 {
-	struct invocation **at = &h->waiting, *c;
+	struct invocation **at = &h->waiting, *invocation;
 	const struct participant_call *call;
 
 	if (h->waiting_prepares == 0)
 		return false;
 	while (*at != NULL && strcmp((*at)->call->id, rollback->id) != 0)
 		at = &(*at)->next;
-	c = *at;
-	if (c == NULL)
+	invocation = *at;
+	if (invocation == NULL)
 		return false;
-	call = c->call;
+	call = invocation->call;
 	dequeue(h, at);
-	mem_free(c);
+	mem_free(invocation);
 	call->on_answer(call->arg, TXN_REFUSED, "");
 	rollback->on_answer(rollback->arg, TXN_DONE, "");
 	return true;
@@ -417,21 +422,21 @@ static void read_ids(struct span output, struct tree *ids)
  */
 static void on_batch_end(void *arg, const struct child_result *result)
 {
-	struct invocation *c = arg, *batch = c->batch, *next;
+	struct invocation *invocation = arg, *batch = invocation->batch, *next;
 	size_t count = 0;
 	bool was_asked = !result->is_late;
 	struct tree done = TREE_INIT;
 	struct err why = { .text = "" };
-	struct hook *h = c->owner;
+	struct hook *h = invocation->owner;
 	struct span word;
 
-	if (evaluate_exit(c, result, &word, &why) == 0 && word.len == 0)
-		read_ids(buf_span(&c->output), &done);
+	if (evaluate_exit(invocation, result, &word, &why) == 0 && word.len == 0)
+		read_ids(buf_span(&invocation->output), &done);
 	for (next = batch; next != NULL; next = next->next)
 		count += tree_find(&done, span_str(next->call->id)) != NULL;
 	h->has_no_batch = h->has_no_batch || (result->code == 0 && count == 0);
-	c->batch = NULL;
-	free_call(c);
+	invocation->batch = NULL;
+	free_call(invocation);
 	h->count--;
 	for (; batch != NULL; batch = next) {
 		const struct participant_call *call = batch->call;
@@ -456,15 +461,17 @@ static size_t count_alike(const struct hook *h)
 	enum txn_verb verb = h->waiting->call->verb;
 	size_t count = 0;
 
-	for (const struct invocation *c = h->waiting;
-	     c != NULL && count < BATCH_MAX && c->call->verb == verb && !c->is_single; c = c->next)
+	for (const struct invocation *invocation = h->waiting;
+	     invocation != NULL && count < BATCH_MAX && invocation->call->verb == verb &&
+	     !invocation->is_single;
+	     invocation = invocation->next)
 		count++;
 	return count;
 }
 
 static void start_batch(struct hook *h, size_t count)
 {
-	struct invocation *c = add_call(h), **last = &c->batch;
+	struct invocation *invocation = add_call(h), **last = &invocation->batch;
 	const char *ids[BATCH_MAX];
 	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
 					      .batch_ids = ids,
@@ -477,15 +484,16 @@ static void start_batch(struct hook *h, size_t count)
 		struct invocation *one = h->waiting;
 
 		dequeue(h, &h->waiting);
-		buf_addf(&c->input, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
+		buf_addf(&invocation->input, "%s\t%s\t%s\n", one->call->id, one->call->gid,
+			 one->call->name);
 		ids[config.batch_count++] = one->call->id;
 		*last = one;
 		last = &one->next;
 	}
 	h->count++;
-	config.input = buf_span(&c->input);
-	if (!spawn(c, &config, NULL))
-		on_batch_end(c, &failure);
+	config.input = buf_span(&invocation->input);
+	if (!spawn(invocation, &config, NULL))
+		on_batch_end(invocation, &failure);
 }
 
 /*
@@ -493,13 +501,14 @@ static void start_batch(struct hook *h, size_t count)
  */
 static void start_one(struct hook *h)
 {
-	struct invocation *c = h->waiting;
-	const struct participant_call *call = c->call;
-	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->timeout_ms
-						     : call->deadline_ms;
+	struct invocation *invocation = h->waiting;
+	const struct participant_call *call = invocation->call;
+	uint64_t deadline_ms = is_second_phase(call)
+				       ? loop_now_ms(h->host->loop) + invocation->timeout_ms
+				       : call->deadline_ms;
 
 	dequeue(h, &h->waiting);
-	mem_free(c);
+	mem_free(invocation);
 	start_call(h, call, deadline_ms);
 }
 
@@ -531,11 +540,12 @@ void hook_call(void *participant, const struct participant_call *call)
 		call->on_answer(call->arg, is_valid ? TXN_DONE : TXN_REFUSED, why.text);
 		return;
 	}
-	for (struct invocation *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
-		if (c->call != NULL && c->call->verb == TXN_PREPARE &&
-		    strcmp(c->call->id, call->id) == 0) {
-			c->after = call;
-			hook_process_stop(c->process);
+	for (struct invocation *invocation = h->calls;
+	     invocation != NULL && call->verb == TXN_ROLLBACK; invocation = invocation->next)
+		if (invocation->call != NULL && invocation->call->verb == TXN_PREPARE &&
+		    strcmp(invocation->call->id, call->id) == 0) {
+			invocation->after = call;
+			hook_process_stop(invocation->process);
 			return;
 		}
 	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
@@ -551,12 +561,12 @@ void hook_call(void *participant, const struct participant_call *call)
 /* --- Lists. */
 
 /* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
-static enum txn_answer list_answer(struct invocation *c, const struct child_result *result,
+static enum txn_answer list_answer(struct invocation *invocation, const struct child_result *result,
 				   struct err *why)
 {
 	struct span word;
 
-	if (evaluate_exit(c, result, &word, why) < 0) {
+	if (evaluate_exit(invocation, result, &word, why) < 0) {
 		(void)err_wrap(why, 0, "list failed");
 		return TXN_UNKNOWN;
 	}
@@ -567,11 +577,11 @@ static enum txn_answer list_answer(struct invocation *c, const struct child_resu
 
 static void on_list_end(void *arg, const struct child_result *result)
 {
-	struct invocation *c = arg;
-	const struct participant_list *list = c->list;
+	struct invocation *invocation = arg;
+	const struct participant_list *list = invocation->list;
 	struct err why = { .text = "" };
-	enum txn_answer answer = list_answer(c, result, &why);
-	struct span rest = buf_span(&c->output), line;
+	enum txn_answer answer = list_answer(invocation, result, &why);
+	struct span rest = buf_span(&invocation->output), line;
 
 	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
 		if (span_starts(line, list->prefix))
@@ -579,21 +589,21 @@ static void on_list_end(void *arg, const struct child_result *result)
 	if ((result->code == EXIT_UNAVAILABLE || result->code == EXIT_RETRY) &&
 	    list->on_outage != NULL)
 		list->on_outage(list->arg);
-	free_call(c);
+	free_call(invocation);
 	list->on_end(list->arg, answer, why.text);
 }
 
 void hook_list(void *participant, const struct participant_list *list)
 {
-	struct invocation *c = add_call(participant);
+	struct invocation *invocation = add_call(participant);
 	struct hook_process_config config = { .verb = "list",
 					      .deadline_ms = list->deadline_ms,
 					      .callbacks.on_end = on_list_end };
 	struct err err;
 
-	c->list = list;
-	if (!spawn(c, &config, &err)) {
-		free_call(c);
+	invocation->list = list;
+	if (!spawn(invocation, &config, &err)) {
+		free_call(invocation);
 		list->on_end(list->arg, TXN_UNKNOWN, err.text);
 	}
 }
