@@ -220,6 +220,6 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 enum store_result lock_leave(struct lock *l, struct err *err);
 
 /* Free l's resources without contacting the store. The queue entry expires with its lease. */
-void lock_release(struct lock *l);
+void lock_free_resources(struct lock *l);
 
 #endif

@@ -58,7 +58,7 @@ struct lock_attempt {
 /*
  * Take the next step, which returns early if the store_wake_on descriptor is readable. The first
  * step initializes l. After any step, the caller may end the attempt, and must then pass l to
- * lock_leave, lock_detach or lock_release. err is set for HALTED, TTL_TOO_LONG and FAILED.
+ * lock_leave, lock_detach or lock_free_resources. err is set for HALTED, TTL_TOO_LONG and FAILED.
  */
 enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l,
 					    struct err *err);

@@ -99,7 +99,7 @@ static void work(struct lock *l, struct tenure *t, uint64_t work_ms)
 			sim_trace("has lost its lock");
 			if (t->since_ms >= clients.calm_ms)
 				sim_fail("LOST: task %zu lost its lock without a fault", t->task);
-			lock_release(l);
+			lock_free_resources(l);
 			return;
 		}
 		t->until_ms = task_true_ms(l->lease.deadline_ms);

@@ -167,7 +167,7 @@ static enum store_result join(const char *name)
 	struct lock l;
 	enum store_result result = enter(&l, name);
 
-	lock_release(&l);
+	lock_free_resources(&l);
 	return result;
 }
 
@@ -262,8 +262,8 @@ static void test_kube_driver__a_frozen_client_does_not_renew_with_an_old_date(vo
 	server.client_lag_ms = 0;
 	assert_int_equal(enter(&waiter, "a"), STORE_DONE);
 	assert_int_equal(waiter.state, LOCK_WAITING);
-	lock_release(&holder);
-	lock_release(&waiter);
+	lock_free_resources(&holder);
+	lock_free_resources(&waiter);
 }
 
 static void test_kube_driver__a_late_first_write_leaves_a_full_ttl(void **state)
@@ -274,7 +274,7 @@ static void test_kube_driver__a_late_first_write_leaves_a_full_ttl(void **state)
 	server.next_delay_ms = 16000;
 	assert_int_equal(enter(&l, "a"), STORE_DONE);
 	assert_int_equal(lease_left_ms(&l.lease), 15000);
-	lock_release(&l);
+	lock_free_resources(&l);
 }
 
 static void test_kube_driver__a_copy_loses_its_leases_and_recovers(void **state)
@@ -287,7 +287,7 @@ static void test_kube_driver__a_copy_loses_its_leases_and_recovers(void **state)
 	server.uid = "second";
 	assert_int_equal(store_lease_renew(store, l.lease.id, &ttl_s, &why), STORE_DONE);
 	assert_int_equal(ttl_s, 0);
-	lock_release(&l);
+	lock_free_resources(&l);
 	outlast_recovery();
 }
 
@@ -336,7 +336,7 @@ static enum lock_attempt_outcome attempt(struct lock_options options)
 	a.options.command = "migrate";
 	a.options.is_quiet = true;
 	outcome = lock_attempt_step(&a, &l, &why);
-	lock_release(&l);
+	lock_free_resources(&l);
 	return outcome;
 }
 
@@ -432,7 +432,7 @@ static void test_kube_driver__a_waiter_polls_less_and_less_until_the_expiry(void
 	assert_int_equal(l.state, LOCK_HELD);
 	assert_true(clock_now_ms() - start_ms > 15000);
 	assert_true(server.reads <= 22);
-	lock_release(&l);
+	lock_free_resources(&l);
 }
 
 /* The fixture has a detached lock "deploy", and a holder and a waiter of "migrate". */
@@ -458,7 +458,7 @@ static void test_kube_driver__the_format_of_version_1_0_is_read(void **state)
 	assert_int_equal(enter(&l, "deploy"), STORE_DONE);
 	assert_int_equal(l.state, LOCK_WAITING);
 	assert_int_equal(server.count, 4);
-	lock_release(&l);
+	lock_free_resources(&l);
 }
 
 static void test_kube_driver__a_newer_or_corrupt_state_is_left_alone(void **state)
