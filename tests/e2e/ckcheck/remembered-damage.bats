@@ -163,6 +163,17 @@ assert_remembered()
 	assert_remembered 1
 }
 
+@test "ckcheck update: a file that was renamed over a FAILED one keeps its own checksum" {
+	tamper p/1
+	run -1 update
+	mv p/2 p/1
+	run -1 update
+	run -1 update
+	ckcheck scrub -q --restore p/1 --restore p/2 S
+	cmp p/1 backup/1
+	cmp p/2 backup/2
+}
+
 @test "ckcheck update: rotating the names of several FAILED files releases none" {
 	for i in 1 2 3 4; do
 		touch -d "2020-02-0$i 12:00:00.123456789" "p/$i"
@@ -176,7 +187,7 @@ assert_remembered()
 	mv p/1 p/2
 	mv p/4 p/1
 	run -1 update
-	ckcheck scrub -q --restore p/2 --restore p/3 S
+	ckcheck scrub -q --restore p/2 --restore p/3 --restore p/4 S
 	assert_remembered 1
 }
 
