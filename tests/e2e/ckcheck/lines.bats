@@ -243,3 +243,15 @@ make_collision()
 	run -69 ckcheck check multipart.sfv # the part size is unknown
 	assert_output_has 'a= 352442c2'
 }
+
+@test "ckcheck sum: -o keeps a file with the name of the state if it cannot read that file" {
+	local plain=()
+	((EUID != 0)) || plain=(setpriv --bounding-set=-all --inh-caps=-all)
+	put a a
+	put memory vm.state
+	chmod 0 vm.state
+	"${plain[@]}" test ! -r vm.state || skip_denied capabilities
+	run -0 --separate-stderr "${plain[@]}" ckcheck sum -o vm a
+	[ -e vm.state ]
+	assert_stderr_has 'cannot read vm.state'
+}

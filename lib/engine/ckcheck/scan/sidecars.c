@@ -179,7 +179,7 @@ int sidecars_check_state(const char *path, const char *head)
 	if (n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head)))
 		return 0;
 	log_error_hint(LOG_TEXT("cannot use %s: it exists and is not a state file", path),
-		       "choose another location with --state FILE");
+		       SIDECARS_NOT_STATE_HINT);
 	return -EEXIST;
 }
 

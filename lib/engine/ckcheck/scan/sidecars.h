@@ -94,4 +94,8 @@ char *sidecars_path(const char *path, const char *end);
 /* Return whether two paths name the same file, or would once it is created. */
 bool sidecars_are_same(const char *a, const char *b);
 
+#define SIDECARS_NOT_STATE_HINT \
+	"choose another location with --state FILE; if it is a state file that was destroyed, " \
+	"remove it"
+
 #endif
