@@ -520,6 +520,10 @@ const char *ring_arcs_problem(const struct ring *ring)
 		return "hash none puts similar numbers on the same node";
 	if (ring->hash == RING_HASH_DJB2 && !ring->is_avalanched)
 		return "hash djb2 puts similar keys on the same node";
+	if (ring->hash == RING_HASH_SDBM && !ring->is_avalanched)
+		return "hash sdbm puts similar keys on the same node";
+	if (ring->hash == RING_HASH_FNV1_64)
+		return "hash fnv1_64 puts similar keys on the same node";
 	return NULL;
 }
 

@@ -157,3 +157,15 @@ write_ring() {
 	sed -i 's/djb2/djb2+avalanche/' old new
 	run -0 hashring plan --max-move 60 old new </dev/null
 }
+
+@test "hashring plan: --max-move does not trust the arcs of hash sdbm or fnv1_64" {
+	write_ring haproxy 'hash sdbm' >sdbm
+	write_ring twemproxy 'hash fnv1_64' >fnv
+	seq -f /img/%g 999 >sdbm.keys
+	seq -f /u/%g 999 >fnv.keys
+	for ring in sdbm fnv; do
+		sed '/node b/d' $ring >new
+		run -1 hashring plan --keys --max-move 60 $ring new <$ring.keys
+		run -64 hashring plan --max-move 60 $ring new </dev/null
+	done
+}
