@@ -114,7 +114,11 @@ uint64_t wal_find_durable(const struct wal_replay *replay)
 		if (h.durable > durable)
 			durable = h.durable;
 	}
-	while (at <= size - WAL_HEADER_BYTES &&
+	/*
+	 * Follow the records. If they fill the segment, the copies of the headers and of the head
+	 * come next. The head has a valid checksum too, but must not be decoded as a header.
+	 */
+	while (at < wal_copy_at(size, 0) &&
 	       wal_header_decode(replay->bytes + at, replay->w->seed, &h) && h.size <= size) {
 		uint64_t next = at + WAL_HEADER_BYTES + wal_stored_size(h.type, h.size);
 
