@@ -70,7 +70,13 @@ enum {
 #define ETCD_ALARM_TYPES "ii"
 enum {
 	ETCD_ALARM_MEMBER = 1,
-	ETCD_ALARM_TYPE /* 1: NOSPACE, 2: CORRUPT */
+	ETCD_ALARM_TYPE
+};
+
+/* The values of ETCD_ALARM_TYPE. */
+enum {
+	ETCD_ALARM_NOSPACE = 1,
+	ETCD_ALARM_CORRUPT = 2
 };
 
 #endif
