@@ -116,11 +116,13 @@ static enum kv_error delete_user(struct kv_auth *auth, struct span name)
 	return KV_OK;
 }
 
+/* Change a user's password, or grant or revoke one of the user's roles. */
 static enum kv_error change_user(struct kv_auth *auth, const struct kv_auth_change *change)
 {
 	struct kv_user *user = find(&auth->users, change->user);
 	struct tree_node *granted;
 
+	/* Revoking the role root from the user root would lock the administrator out. */
 	if (change->op == KV_AUTH_USER_REVOKE && auth->is_enabled &&
 	    span_equal(change->user, root) && span_equal(change->role, root))
 		return KV_ERR_AUTH_MANAGEMENT;
@@ -129,7 +131,7 @@ static enum kv_error change_user(struct kv_auth *auth, const struct kv_auth_chan
 	if (change->op == KV_AUTH_USER_PASSWORD) {
 		release(user->password);
 		user->password = copy(change->secret);
-		user->since = auth->revision;
+		user->since = auth->revision; /* invalidates the user's older tokens */
 		return KV_OK;
 	}
 	granted = tree_find(&user->roles, change->role);
@@ -139,7 +141,7 @@ static enum kv_error change_user(struct kv_auth *auth, const struct kv_auth_chan
 		tree_remove(&user->roles, granted);
 		return KV_OK;
 	}
-	/* The role root needs no permissions, so it can be granted without having been added. */
+	/* Grant the role. The role root needs no permissions, so it need not have been added. */
 	if (find(&auth->roles, change->role) == NULL && !span_equal(change->role, root))
 		return KV_ERR_ROLE_NOT_FOUND;
 	(void)tree_add(&user->roles, change->role); /* a set: no value */
@@ -158,12 +160,13 @@ static enum kv_error add_role(struct kv_auth *auth, struct span name)
 	return KV_OK;
 }
 
+/* Delete a role, and revoke it from every user. */
 static enum kv_error delete_role(struct kv_auth *auth, struct span name)
 {
 	struct tree_node *node = tree_find(&auth->roles, name);
 
 	if (auth->is_enabled && span_equal(name, root))
-		return KV_ERR_AUTH_MANAGEMENT;
+		return KV_ERR_AUTH_MANAGEMENT; /* that would lock the administrator out */
 	if (node == NULL)
 		return KV_ERR_ROLE_NOT_FOUND;
 	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n)) {
@@ -196,6 +199,7 @@ static uint32_t find_permission(const struct kv_role *role, const struct kv_keys
 	return i;
 }
 
+/* Set the role's access to a key range, and insert the permission if the range is new. */
 static enum kv_error grant_keys(struct kv_role *role, const struct kv_auth_change *change)
 {
 	bool is_there;
@@ -297,20 +301,21 @@ static bool adds_nothing(enum kv_auth_op op)
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 {
 	struct kv_auth *auth = &kv->auth;
-	size_t size = change->user.len + change->role.len + change->secret.len +
-		      change->keys.key.len + change->keys.end.len;
-	uint64_t before = kv_auth_hash(auth, NULL);
+	size_t added_size = change->user.len + change->role.len + change->secret.len +
+			    change->keys.key.len + change->keys.end.len;
+	uint64_t old_hash = kv_auth_hash(auth, NULL);
 	enum kv_error error;
 
 	/* All auth data must fit in one snapshot frame. 64 bytes cover the fixed-size fields. */
-	if (!adds_nothing(change->op) && size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
+	if (!adds_nothing(change->op) && added_size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
 		return KV_ERR_REQUEST_TOO_LARGE;
+	/* Advance the revision first, because a new password records it. */
 	auth->revision++;
 	error = apply_change(auth, change);
 	if (error != KV_OK)
 		auth->revision--;
 	else
-		kv->items_hash += kv_auth_hash(auth, &auth->bytes) - before;
+		kv->items_hash += kv_auth_hash(auth, &auth->bytes) - old_hash;
 	return error;
 }
 
@@ -447,20 +452,24 @@ static void check_permission(const struct kv_auth *auth, const struct kv_auth_ch
 		wire_fail(w);
 }
 
+/*
+ * Decode the roles of a snapshot, and replay the changes that add them and their permissions. Fail
+ * w if roles or permissions are duplicated or out of order.
+ */
 static void get_roles(struct kv_auth *auth, struct wire *w)
 {
-	uint32_t roles = wire_u32(w);
+	uint32_t role_count = wire_u32(w);
 
-	for (uint32_t i = 0; i < roles && wire_error(w) == 0; i++) {
+	for (uint32_t i = 0; i < role_count && wire_error(w) == 0; i++) {
 		struct kv_auth_change change = { .op = KV_AUTH_ROLE_ADD };
-		uint32_t count;
+		uint32_t permission_count;
 
 		change.role = wire_bytes(w, LIMIT_NAME_BYTES);
 		replay(auth, w, change);
 		check_last(&auth->roles, change.role, w);
-		count = wire_u32(w);
+		permission_count = wire_u32(w);
 		change.op = KV_AUTH_ROLE_GRANT;
-		for (uint32_t j = 0; j < count && wire_error(w) == 0; j++) {
+		for (uint32_t j = 0; j < permission_count && wire_error(w) == 0; j++) {
 			change.access = get_access(w);
 			change.keys.key = wire_bytes(w, LIMIT_KV_KEY_BYTES);
 			change.keys.end = wire_bytes(w, LIMIT_KV_KEY_BYTES);
@@ -470,15 +479,19 @@ static void get_roles(struct kv_auth *auth, struct wire *w)
 	}
 }
 
+/*
+ * Decode the users of a snapshot, and replay the changes that add them and grant their roles. Fail
+ * w if users or their roles are duplicated or out of order.
+ */
 static void get_users(struct kv_auth *auth, struct wire *w)
 {
-	uint32_t users = wire_u32(w);
+	uint32_t user_count = wire_u32(w);
 
-	for (uint32_t i = 0; i < users && wire_error(w) == 0; i++) {
+	for (uint32_t i = 0; i < user_count && wire_error(w) == 0; i++) {
 		struct kv_auth_change change = { .op = KV_AUTH_USER_ADD };
 		struct kv_user *user;
-		uint64_t since;
-		uint32_t count;
+		uint64_t since; /* the auth revision at which the password was set */
+		uint32_t role_count;
 
 		change.user = wire_bytes(w, LIMIT_NAME_BYTES);
 		change.secret = wire_bytes(w, LIMIT_NAME_BYTES);
@@ -489,14 +502,14 @@ static void get_users(struct kv_auth *auth, struct wire *w)
 			return;
 		user = tree_find(&auth->users, change.user)->value;
 		user->since = since;
-		count = wire_u32(w);
+		role_count = wire_u32(w);
 		change.op = KV_AUTH_USER_GRANT;
-		for (uint32_t j = 0; j < count && wire_error(w) == 0; j++) {
+		for (uint32_t j = 0; j < role_count && wire_error(w) == 0; j++) {
 			change.role = wire_bytes(w, LIMIT_NAME_BYTES);
 			replay(auth, w, change);
 			check_last(&user->roles, change.role, w);
 			if (user->roles.count != j + 1)
-				wire_fail(w);
+				wire_fail(w); /* the role is listed twice */
 		}
 	}
 }
@@ -511,8 +524,10 @@ bool kv_auth_decode(struct kv *kv, struct wire *w)
 	assert(auth->revision == 0);
 	get_roles(auth, w);
 	get_users(auth, w);
-	if (wire_error(w) < 0 || revision == 0)
+	if (wire_error(w) < 0)
 		return false;
+	if (revision == 0)
+		return false; /* a snapshot has this data only after a first change */
 	set_secret(auth, secret);
 	auth->is_enabled = is_enabled;
 	auth->revision = revision;

@@ -47,8 +47,11 @@ static struct span permitted_end(const struct kv *kv, const struct kv_user *user
 		for (uint32_t i = 0; i < role->count; i++) {
 			const struct kv_permission *p = &role->permissions[i];
 
-			if (!allows(p, access) || p->keys.end.len == 0 ||
-			    !kv_keys_contain(&p->keys, key))
+			if (!allows(p, access))
+				continue;
+			if (p->keys.end.len == 0)
+				continue; /* a permission for a single key */
+			if (!kv_keys_contain(&p->keys, key))
 				continue;
 			if (span_equal(p->keys.end, endless))
 				return endless;
@@ -85,11 +88,14 @@ bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_ac
 	if (user == NULL)
 		return false;
 	if (keys->end.len == 0)
-		return may_key(kv, user, access, keys->key);
+		return may_key(kv, user, access, keys->key); /* a single key */
+	/* Walk from the end of one permission to the next, until the range is covered. */
 	do {
 		end = permitted_end(kv, user, access, key);
-		if (end.len == 0 || span_equal(end, endless))
-			return end.len > 0;
+		if (end.len == 0)
+			return false; /* a gap: no permission contains key */
+		if (span_equal(end, endless))
+			return true;
 		assert(span_compare(end, key) > 0);
 		key = end;
 	} while (span_equal(keys->end, endless) || span_compare(key, keys->end) < 0);
@@ -105,9 +111,9 @@ static struct span last_attached(const struct kv *kv, uint64_t lease)
 					 : tree_first_from(&kv->attached, kv_number_span(&next_id));
 	struct tree_node *last = next == NULL ? tree_last(&kv->attached) : tree_prev(next);
 
-	return last != NULL && span_starts(tree_key(last), kv_number_span(&id))
-		       ? span_from(tree_key(last), sizeof(id))
-		       : SPAN_LITERAL("");
+	if (last == NULL || !span_starts(tree_key(last), kv_number_span(&id)))
+		return SPAN_LITERAL("");
+	return span_from(tree_key(last), sizeof(id));
 }
 
 bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint64_t lease)
@@ -119,6 +125,7 @@ bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint
 
 	if (kv_auth_is_root(kv, caller))
 		return true;
+	/* Visit the lease's keys in order. Each entry of kv->attached is a lease ID and a key. */
 	for (; n != NULL && span_starts(tree_key(n), kv_number_span(&id)); n = tree_next(n)) {
 		struct kv_keys keys = { .key = span_from(tree_key(n), sizeof(id)) };
 
@@ -143,6 +150,10 @@ static bool may_access(const struct kv *kv, const struct kv_caller *caller, enum
 	return kv_auth_may(kv, caller, access, &keys);
 }
 
+/*
+ * Return true if the caller may run one operation. A write that returns the previous values also
+ * needs read access. *last receives the last permission that was checked.
+ */
 static bool may_op(const struct kv *kv, const struct kv_caller *caller, const struct kv_op *op,
 		   struct kv_denial *last)
 {
@@ -153,15 +164,17 @@ static bool may_op(const struct kv *kv, const struct kv_caller *caller, const st
 		return may_access(kv, caller, KV_ACCESS_READ, op->range.keys, last);
 	case KV_OP_PUT:
 		key = (struct kv_keys){ .key = op->put.key };
-		return may_access(kv, caller, KV_ACCESS_WRITE, key, last) &&
-		       (!op->put.wants_prev || may_access(kv, caller, KV_ACCESS_READ, key, last));
+		if (!may_access(kv, caller, KV_ACCESS_WRITE, key, last))
+			return false;
+		return !op->put.wants_prev || may_access(kv, caller, KV_ACCESS_READ, key, last);
 	case KV_OP_DELETE:
-		return may_access(kv, caller, KV_ACCESS_WRITE, op->del.keys, last) &&
-		       (!op->del.wants_prev ||
-			may_access(kv, caller, KV_ACCESS_READ, op->del.keys, last));
+		if (!may_access(kv, caller, KV_ACCESS_WRITE, op->del.keys, last))
+			return false;
+		return !op->del.wants_prev ||
+		       may_access(kv, caller, KV_ACCESS_READ, op->del.keys, last);
 	case KV_OP_NONE:
 	case KV_OP_TXN:
-		return true;
+		return true; /* the caller checks a transaction's compares and operations */
 	}
 	return false;
 }

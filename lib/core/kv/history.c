@@ -106,7 +106,7 @@ void kv_history_append(struct tree_node *node, struct kv_record *record)
 	struct history *h;
 
 	if (node->value == NULL) {
-		node->value = record;
+		node->value = record; /* a single version needs no array */
 		return;
 	}
 	h = is_array(node) ? array_of(node) : make_array(node);
@@ -173,14 +173,16 @@ static void shrink(struct tree_node *node)
 {
 	struct history *h = array_of(node);
 	uint32_t used = h->count - h->base;
+	bool has_hidden = h->head != h->base;
+	bool is_single_record = used == 1 && !has_hidden;
 
-	if (used == 0 || (used == 1 && h->head == h->base)) {
+	if (used == 0 || is_single_record) {
 		node->value = used == 0 ? NULL : h->records[h->base];
 		mem_free(h);
 		return;
 	}
 	if (h->base < h->cap / 2)
-		return;
+		return; /* less than half of the array is empty at the front */
 	memmove(h->records, h->records + h->base, used * sizeof(struct kv_record *));
 	h->head -= h->base;
 	h->count = used;
@@ -203,7 +205,7 @@ void kv_history_drop_oldest(struct tree_node *node)
 	assert(h->base == h->head);
 	assert(h->head < h->count);
 	mem_free(h->records[h->base]);
-	h->base = ++h->head;
+	h->base = ++h->head; /* both advance, because no record is hidden */
 	shrink(node);
 }
 

@@ -42,6 +42,7 @@ struct kv_pin *kv_pin_new(struct kv *kv, const struct kv_range *range)
 		.kv = kv,
 		.keys = range->keys,
 		.revision = range->revision == 0 ? kv->revision : range->revision,
+		/* A read of keys only still needs the values if it sorts by them. */
 		.needs_values = !range->is_count_only &&
 				(!range->is_keys_only || range->target == KV_SORT_VALUE),
 	};
@@ -94,10 +95,14 @@ bool kv_pin_is_orphaned(const struct kv_pin *pin)
 	return pin->kv->is_orphaned;
 }
 
+/* Return true if the pin must copy a version that compaction is about to remove. */
 static bool needs(const struct kv_pin *pin, const struct kv_record *record)
 {
-	return pin->revision < pin->kv->compact_revision && record->mod_revision <= pin->revision &&
-	       !pin->is_revoked && kv_history_at(record->node, pin->revision) == record &&
+	if (pin->revision >= pin->kv->compact_revision)
+		return false; /* the store itself can still serve the pinned revision */
+	if (record->mod_revision > pin->revision || pin->is_revoked)
+		return false;
+	return kv_history_at(record->node, pin->revision) == record &&
 	       kv_keys_contain(&pin->keys, kv_record_key(record));
 }
 

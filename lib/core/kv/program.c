@@ -67,8 +67,8 @@ static void attach_op(struct kv_op *op, struct txn_frame *txn_frame)
 
 enum kv_error kv_program_link(struct kv_program *p)
 {
-	struct txn_frame frames[LIMIT_KV_TXN_DEPTH];
-	size_t depth = 0, compares = 0;
+	struct txn_frame frames[LIMIT_KV_TXN_DEPTH]; /* transactions that await operations */
+	size_t depth = 0, compares_used = 0;
 
 	if (p->op_count > LIMIT_KV_TXN_OPS_ALL_CEILING)
 		return KV_ERR_TOO_MANY_OPS;
@@ -78,18 +78,20 @@ enum kv_error kv_program_link(struct kv_program *p)
 		op->parent = 0;
 		op->in_failure = false;
 		depth = close_complete_txns(frames, depth);
-		if (i > 0 && depth == 0)
-			return KV_ERR_MALFORMED;
-		if (i > 0)
+		/* Every operation except the top-level one belongs to an open transaction. */
+		if (i > 0) {
+			if (depth == 0)
+				return KV_ERR_MALFORMED;
 			attach_op(op, &frames[depth - 1]);
+		}
 		if (op->type != KV_OP_TXN)
 			continue;
-		op->txn.first_compare = (uint32_t)compares;
-		if (op->txn.compare_count > p->compare_count - compares)
+		op->txn.first_compare = (uint32_t)compares_used;
+		if (op->txn.compare_count > p->compare_count - compares_used)
 			return KV_ERR_MALFORMED;
-		compares += op->txn.compare_count;
+		compares_used += op->txn.compare_count;
 		if (op->txn.success_count == 0 && op->txn.failure_count == 0)
-			continue;
+			continue; /* it contains no operations, so it is already complete */
 		if (depth == LIMIT_KV_TXN_DEPTH)
 			return KV_ERR_TOO_MANY_OPS;
 		frames[depth++] = (struct txn_frame){
@@ -98,9 +100,12 @@ enum kv_error kv_program_link(struct kv_program *p)
 			.failure_left = op->txn.failure_count,
 		};
 	}
-	if (p->op_count == 0 || close_complete_txns(frames, depth) > 0 ||
-	    compares < p->compare_count)
+	if (p->op_count == 0)
 		return KV_ERR_MALFORMED;
+	if (close_complete_txns(frames, depth) > 0)
+		return KV_ERR_MALFORMED; /* a transaction lacks some of its operations */
+	if (compares_used < p->compare_count)
+		return KV_ERR_MALFORMED; /* some compares belong to no transaction */
 	return KV_OK;
 }
 

@@ -67,11 +67,12 @@ static enum kv_error check_txn(const struct kv_program *p, const struct kv_txn *
 	return KV_OK;
 }
 
+/* Validate one operation. budget is the length that each list of a transaction may have. */
 static enum kv_error check_op(const struct kv_program *p, const struct kv_op *op, uint32_t budget)
 {
 	switch (op->type) {
 	case KV_OP_NONE:
-		return KV_ERR_KEY_NOT_FOUND;
+		return KV_ERR_KEY_NOT_FOUND; /* etcd's error for an empty operation */
 	case KV_OP_RANGE:
 		return check_keys(&op->range.keys);
 	case KV_OP_PUT:
@@ -138,8 +139,11 @@ static size_t lower_bound(const struct put_key *put_key, size_t count, struct sp
 	return low;
 }
 
-/* Check that no delete covers a put that can run with it. The number of pairs is limited. */
-static enum kv_error check_deletes(const struct kv_program *p, const struct put_key *put_key,
+/*
+ * Check that no delete covers the key of a put, unless the two are in opposite branches of a
+ * transaction and so cannot both run. sorted_puts lists the program's puts by key.
+ */
+static enum kv_error check_deletes(const struct kv_program *p, const struct put_key *sorted_puts,
 				   size_t count)
 {
 	size_t pairs = 0;
@@ -149,11 +153,14 @@ static enum kv_error check_deletes(const struct kv_program *p, const struct put_
 
 		if (p->ops[op].type != KV_OP_DELETE)
 			continue;
-		for (size_t i = lower_bound(put_key, count, keys->key);
-		     i < count && kv_keys_end_after(keys, put_key[i].key); i++) {
-			if (!are_exclusive(p, op, put_key[i].op))
+		/* Visit the puts whose keys are in the deleted range. */
+		for (size_t i = lower_bound(sorted_puts, count, keys->key);
+		     i < count && kv_keys_end_after(keys, sorted_puts[i].key); i++) {
+			if (!are_exclusive(p, op, sorted_puts[i].op))
 				return KV_ERR_DUPLICATE_KEY;
-			if (++pairs > LIMIT_KV_TXN_OPS_ALL * LIMIT_KV_TXN_OPS_ALL)
+			/* Limit the time that this quadratic check can take. */
+			pairs++;
+			if (pairs > LIMIT_KV_TXN_OPS_ALL * LIMIT_KV_TXN_OPS_ALL)
 				return KV_ERR_WORK_LIMIT;
 		}
 	}
@@ -178,10 +185,12 @@ static enum kv_error check_duplicates(const struct kv_program *p)
 
 enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max)
 {
-	uint16_t budgets[LIMIT_KV_TXN_OPS_ALL_CEILING]; /* operations allowed in nested lists */
+	/* For each transaction, the length that the lists of its nested transactions may have. */
+	uint16_t budgets[LIMIT_KV_TXN_OPS_ALL_CEILING];
 	enum kv_error error;
 
 	assert(ops_max <= LIMIT_KV_TXN_OPS_CEILING);
+	/* The total may be the larger of a fixed limit and one transaction with two full lists. */
 	if (p->op_count > LIMIT_KV_TXN_OPS_ALL && p->op_count > 1 + 2 * ops_max)
 		return KV_ERR_TOO_MANY_OPS;
 	error = kv_program_link(p);
@@ -190,6 +199,7 @@ enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max)
 		uint32_t budget = i == 0 ? ops_max : budgets[op->parent];
 
 		error = check_op(p, op, budget);
+		/* Nested transactions get what this one's longest list has left. */
 		if (error == KV_OK && op->type == KV_OP_TXN)
 			budgets[i] = (uint16_t)(budget - longest_list(&op->txn));
 	}

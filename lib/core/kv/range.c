@@ -93,8 +93,12 @@ static void add_item(const struct kv_range *range, const struct kv_record *recor
 /* --- Ranges sorted by a target other than the key. */
 
 /*
- * Append an encoding of value that sorts like the value even when a key follows it: a zero byte
- * becomes 0 255, and 0 0 ends it. Every byte is XORed with mask, which reverses the order if 255.
+ * Append an encoding of value that sorts like the value, even when a key follows it:
+ *
+ * - A zero byte is escaped as 0x00 0xff.
+ * - The terminator is 0x00 0x00, so a value sorts before any longer value that starts with it.
+ *
+ * Every byte is XORed with mask: 0x00 for ascending order, or 0xff for descending order.
  */
 static void add_value(struct buf *b, struct span value, uint8_t mask)
 {
@@ -106,18 +110,20 @@ static void add_value(struct buf *b, struct span value, uint8_t mask)
 		uint8_t byte = (uint8_t)value.data[i];
 
 		out[size] = byte ^ mask;
-		out[size + 1] = (uint8_t)~mask; /* overwritten unless the byte is zero */
+		out[size + 1] = (uint8_t)~mask; /* the escape; kept only after a zero byte */
 		size += byte == 0 ? 2 : 1;
 	}
-	out[size] = out[size + 1] = mask;
+	out[size] = out[size + 1] = mask; /* the terminator */
 	buf_commit(b, size + 2);
 }
 
 static uint64_t number_of(enum kv_sort_target target, const struct kv_record *record)
 {
-	return target == KV_SORT_VERSION  ? record->version
-	       : target == KV_SORT_CREATE ? record->create_revision
-					  : record->mod_revision;
+	if (target == KV_SORT_VERSION)
+		return record->version;
+	if (target == KV_SORT_CREATE)
+		return record->create_revision;
+	return record->mod_revision;
 }
 
 /*
@@ -132,6 +138,7 @@ static struct span sort_key_of(struct kv_cursor *cursor, const struct kv_record 
 	struct buf *b = &cursor->sort_key;
 
 	buf_reset(b);
+	/* Sort keys are compared bytewise, so inverting all bits gives descending order. */
 	wire_put_u64(&w,
 		     number_of(cursor->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
 	if (cursor->range.target == KV_SORT_VALUE)
@@ -155,8 +162,9 @@ static void insert_sorted(struct kv_cursor *cursor, const struct kv_record *reco
 	struct span sort_key = sort_key_of(cursor, record);
 	struct tree_node *node;
 
-	(void)kv_work_spend(work, sort_key.len); /* the caller checks */
+	(void)kv_work_spend(work, sort_key.len); /* the caller checks the budget */
 	if (cursor->range.limit > 0 && cursor->sorted.count == cursor->range.limit) {
+		/* The results are full: drop the last one, or this record if it sorts later. */
 		cursor->has_more = true;
 		node = tree_last(&cursor->sorted);
 		if (span_compare(sort_key, tree_key(node)) > 0)
@@ -165,6 +173,7 @@ static void insert_sorted(struct kv_cursor *cursor, const struct kv_record *reco
 	}
 	(void)kv_work_spend(work, KV_ITEM_COST); /* likewise */
 	node = tree_add(&cursor->sorted, sort_key);
+	/* Store the length of the key, so that it can be cut from the end of the sort key. */
 	node->value = (void *)(uintptr_t)kv_record_key(record).len;
 	cursor->sorted_bytes += sizeof(*node) + sort_key.len;
 }
@@ -179,16 +188,21 @@ static const struct tree_node *find_node(const struct kv *kv, const struct kv_cu
 	return copy != NULL ? copy : tree_find(&kv->keys, key);
 }
 
-/* Return the next sorted items. Each is looked up again, because the store may have changed. */
+/*
+ * Move the next sorted items to reply, until the budget is spent. Each item is looked up again,
+ * because the store may have changed since the scan.
+ */
 static void read_sorted(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 			struct kv_reply *reply)
 {
 	struct tree_node *sort_key = tree_first(&cursor->sorted);
 
 	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&cursor->sorted)) {
-		struct span key = tree_key(sort_key);
-		const struct tree_node *node =
-			find_node(kv, cursor, span_from(key, key.len - (uintptr_t)sort_key->value));
+		/* A sort key ends with the item's key, whose length is the node's value. */
+		struct span bytes = tree_key(sort_key);
+		size_t key_size = (uintptr_t)sort_key->value;
+		struct span key = span_from(bytes, bytes.len - key_size);
+		const struct tree_node *node = find_node(kv, cursor, key);
 		const struct kv_record *record =
 			node == NULL ? NULL : record_of(&cursor->range, node);
 
@@ -217,14 +231,14 @@ static void read_key(struct kv_cursor *cursor, const struct tree_node *node, str
 
 	(void)kv_work_visit(work, node); /* the caller checks */
 	if (record == NULL)
-		return;
+		return; /* the key does not exist at the range's revision */
 	cursor->count++;
 	if (range->is_count_only || !is_within_bounds(range, record))
 		return;
 	if (is_sorted(range)) {
 		insert_sorted(cursor, record, work);
 	} else if (range->limit > 0 && cursor->item_count == range->limit) {
-		cursor->has_more = true;
+		cursor->has_more = true; /* the limit excludes this key */
 	} else {
 		cursor->item_count++;
 		add_item(range, record, work, reply);
@@ -260,7 +274,7 @@ static const struct tree_node *first_node(const struct tree *keys, const struct 
 }
 
 /* Make the next piece start at node. The key is copied, because the node may be removed. */
-static void stop_at(struct kv_cursor *cursor, const struct tree_node *node)
+static void resume_at(struct kv_cursor *cursor, const struct tree_node *node)
 {
 	cursor->is_done = false;
 	buf_reset(&cursor->next);
@@ -274,25 +288,28 @@ static void stop_at(struct kv_cursor *cursor, const struct tree_node *node)
 }
 
 /*
- * Return whichever of a store's node and a pin's node comes first in the scan, and advance past it.
- * If both have the same key, only the pin's has a version at the cursor's revision.
+ * Merge two scans: one of the store's keys, and one of the copies that a pin has made of compacted
+ * versions. Return the node that comes first, or NULL at the end, and advance its scan.
  */
 static const struct tree_node *next_node(const struct tree_node **stored,
-					 const struct tree_node **copy, bool back)
+					 const struct tree_node **copy, bool is_reverse)
 {
 	const struct tree_node **first = *copy == NULL ? stored : copy, *node;
 
 	if (*stored != NULL && *copy != NULL) {
 		int order = span_compare(tree_key(*stored), tree_key(*copy));
+		/* The lower key comes first, or the higher key in a reverse scan. */
+		bool is_stored_first = (order > 0) == is_reverse;
 
+		/* For the same key, only the copy has a version at the cursor's revision. */
 		if (order == 0)
-			*stored = back ? tree_prev(*stored) : tree_next(*stored);
-		else if ((order > 0) == back)
+			*stored = is_reverse ? tree_prev(*stored) : tree_next(*stored);
+		else if (is_stored_first)
 			first = stored;
 	}
 	node = *first;
 	if (node != NULL)
-		*first = back ? tree_prev(node) : tree_next(node);
+		*first = is_reverse ? tree_prev(node) : tree_next(node);
 	return node;
 }
 
@@ -303,29 +320,33 @@ static uint64_t count_live(const struct kv *kv, const struct kv_keys *keys)
 	       tree_count_before(&kv->keys, tree_first_from(&kv->keys, keys->key));
 }
 
-/* Count the keys from node to the end of the scan, or as many as the budget allows. */
+/*
+ * Count the keys from node to the end of the scan, or as many as the budget allows. Start with the
+ * number that are live now, and correct it for each key that was created or deleted after the
+ * range's revision.
+ */
 static void count_keys(const struct kv *kv, struct kv_cursor *cursor, const struct tree_node *node,
 		       struct kv_work *work)
 {
 	const struct kv_range *range = &cursor->range;
-	bool back = is_reverse_scan(range);
+	bool is_reverse = is_reverse_scan(range);
 
-	stop_at(cursor, node);
+	resume_at(cursor, node); /* narrows range->keys to the part that is still to be counted */
 	cursor->count += count_live(kv, &range->keys);
-	for (;; node = back ? tree_prev(node) : tree_next(node)) {
-		node = tree_seek_newer(&kv->keys, node, revision_of(range), back);
+	for (;; node = is_reverse ? tree_prev(node) : tree_next(node)) {
+		node = tree_seek_newer(&kv->keys, node, revision_of(range), is_reverse);
 		if (node == NULL || !kv_keys_contain(&range->keys, tree_key(node)))
 			break;
 		if (work->left == 0) {
-			stop_at(cursor, node);
-			cursor->count -=
-				count_live(kv, &range->keys); /* the next piece counts these */
+			resume_at(cursor, node);
+			/* The next piece counts the remaining keys. */
+			cursor->count -= count_live(kv, &range->keys);
 			return;
 		}
 		(void)kv_work_visit(work, node); /* the next iteration or the caller checks */
 		(void)kv_work_spend(work, KV_SEEK_COST);
-		cursor->count += record_of(range, node) != NULL;
-		cursor->count -= kv_live(node) != NULL;
+		cursor->count += record_of(range, node) != NULL ? 1 : 0; /* it was live then */
+		cursor->count -= kv_live(node) != NULL ? 1 : 0; /* it was counted as live now */
 	}
 	cursor->is_done = true;
 }
@@ -341,7 +362,7 @@ static bool is_page_full(const struct kv_cursor *cursor)
  * Return true if the remaining keys can affect only the count, and the key tree can supply it. It
  * cannot once compaction has moved versions of the range to a pin.
  */
-static bool is_counting(const struct kv_cursor *cursor)
+static bool needs_only_count(const struct kv_cursor *cursor)
 {
 	if (cursor->copies != NULL && cursor->copies->count > 0)
 		return false;
@@ -349,6 +370,10 @@ static bool is_counting(const struct kv_cursor *cursor)
 	       (cursor->has_more && !is_sorted(&cursor->range));
 }
 
+/*
+ * Scan the rest of the cursor's range, until its end or until the budget is spent. The scan merges
+ * the store's keys with the copies that a pin has made of compacted versions, if there are any.
+ */
 static void read_keys(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 		      struct kv_reply *reply)
 {
@@ -356,41 +381,47 @@ static void read_keys(const struct kv *kv, struct kv_cursor *cursor, struct kv_w
 	const struct tree_node *stored = first_node(&kv->keys, range), *node;
 	const struct tree_node *copy =
 		cursor->copies == NULL ? NULL : first_node(cursor->copies, range);
-	bool back = is_reverse_scan(range);
+	bool is_reverse = is_reverse_scan(range);
 
-	cursor->is_done = true;
-	while ((node = next_node(&stored, &copy, back)) != NULL &&
+	cursor->is_done = true; /* unless resume_at clears it */
+	while ((node = next_node(&stored, &copy, is_reverse)) != NULL &&
 	       kv_keys_contain(&range->keys, tree_key(node))) {
 		if (work->left == 0) {
-			stop_at(cursor, node);
+			resume_at(cursor, node);
 			break;
 		}
-		if (is_counting(cursor)) {
+		if (needs_only_count(cursor)) {
 			count_keys(kv, cursor, node, work);
 			break;
 		}
 		read_key(cursor, node, work, reply);
 	}
+	/* Once the limit is reached, any further key that was counted is an omitted item. */
 	if (is_page_full(cursor))
 		cursor->has_more = cursor->count > cursor->item_count;
 }
 
+/*
+ * Add the cursor's next piece to reply as one result. A range that is sorted by anything other than
+ * the key is first scanned completely, and its items are returned only after that.
+ */
 static void read_piece(const struct kv *kv, struct kv_cursor *cursor, struct kv_work *work,
 		       struct kv_reply *reply)
 {
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_RANGE);
-	size_t first = reply->item_count;
+	size_t first_item = reply->item_count;
 
-	if (!cursor->is_in_order) {
+	if (!cursor->is_sorting_done) {
 		read_keys(kv, cursor, work, reply);
-		cursor->is_in_order = cursor->is_done && is_sorted(&cursor->range);
+		cursor->is_sorting_done = cursor->is_done && is_sorted(&cursor->range);
 	}
-	if (cursor->is_in_order)
+	if (cursor->is_sorting_done)
 		read_sorted(kv, cursor, work, reply);
-	result->revision = kv->revision + (kv->sub > 0);
+	/* If the same request has already changed keys, report the revision being written. */
+	result->revision = kv->revision + (kv->sub > 0 ? 1 : 0);
 	result->count = cursor->count;
 	result->has_more = cursor->has_more;
-	result->item_count = reply->item_count - first;
+	result->item_count = reply->item_count - first_item;
 }
 
 struct kv_cursor kv_cursor_of(const struct kv_range *range)
@@ -411,6 +442,7 @@ void kv_cursor_release(struct kv_cursor *cursor)
 enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *cursor, size_t wanted,
 			     struct kv_reply *reply)
 {
+	/* Wrap the range in a program, to validate it like any other request. */
 	struct kv_op op = { .type = KV_OP_RANGE, .range = cursor->range };
 	struct kv_program program = { .ops = &op, .op_count = 1 };
 
@@ -421,6 +453,7 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *cursor, size
 		reply->error = kv_range_check(kv, &cursor->range);
 	if (reply->error != KV_OK)
 		return reply->error;
+	/* Record the current revision, because later pieces must show the same one. */
 	if (cursor->range.revision == 0)
 		cursor->range.revision = kv->revision;
 	kv_range_continue(kv, cursor, wanted, reply);

@@ -16,7 +16,7 @@
 enum {
 	FLAG_SUCCEEDED = 1,
 	FLAG_HAS_MORE = 2,
-	FLAGS = 3
+	ALL_FLAGS = 3
 };
 
 void kv_reply_init(struct kv_reply *reply)
@@ -105,13 +105,14 @@ static void get_item(struct wire *w, struct kv_reply *reply)
 		kv_reply_add_item(reply, &item);
 }
 
+/* Decode one result and its items, and add them to reply. */
 static void get_result(struct wire *w, struct kv_reply *reply)
 {
 	uint8_t type = wire_u8(w), flags = wire_u8(w);
 	struct kv_result *result;
-	uint32_t items;
+	uint32_t item_count;
 
-	if (type == KV_OP_NONE || type > KV_OP_TXN || flags > FLAGS) {
+	if (type == KV_OP_NONE || type > KV_OP_TXN || flags > ALL_FLAGS) {
 		wire_fail(w);
 		return;
 	}
@@ -120,8 +121,8 @@ static void get_result(struct wire *w, struct kv_reply *reply)
 	result->has_more = flags & FLAG_HAS_MORE;
 	result->revision = wire_u64(w);
 	result->count = wire_u64(w);
-	items = wire_u32(w);
-	for (uint32_t i = 0; i < items && wire_error(w) == 0; i++)
+	item_count = wire_u32(w);
+	for (uint32_t i = 0; i < item_count && wire_error(w) == 0; i++)
 		get_item(w, reply);
 	result->item_count = reply->item_count - result->first_item;
 }

@@ -28,8 +28,8 @@
 #include "base/banned.h"
 
 /* The results of pass 1, indexed by operation. */
-struct taken {
-	bool is_taken[LIMIT_KV_TXN_OPS_ALL_CEILING];
+struct selection {
+	bool is_selected[LIMIT_KV_TXN_OPS_ALL_CEILING];
 	bool succeeded[LIMIT_KV_TXN_OPS_ALL_CEILING];
 	struct kv_work work;
 };
@@ -52,7 +52,7 @@ static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *reco
 static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_work *work)
 {
 	const struct tree_node *node = tree_first_from(&kv->keys, c->keys.key);
-	bool is_any = false;
+	bool has_live_key = false;
 
 	for (; node != NULL && kv_keys_end_after(&c->keys, tree_key(node));
 	     node = tree_next(node)) {
@@ -60,7 +60,7 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 		struct kv_item item;
 
 		if (record == NULL)
-			continue;
+			continue; /* the key is compacted, and only an open snapshot retains it */
 		if (!kv_work_visit(work, node) || !kv_work_spend(work, cost_of(c, record)))
 			return false;
 		if (kv_record_is_deletion(record))
@@ -68,9 +68,9 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 		item = kv_item_of(record);
 		if (!kv_compare_holds(c, &item))
 			return false;
-		is_any = true;
+		has_live_key = true;
 	}
-	return is_any || kv_compare_holds(c, NULL);
+	return has_live_key || kv_compare_holds(c, NULL);
 }
 
 static bool all_hold(const struct kv *kv, const struct kv_program *p, const struct kv_txn *txn,
@@ -83,17 +83,20 @@ static bool all_hold(const struct kv *kv, const struct kv_program *p, const stru
 }
 
 /* Select the operations to run (pass 1). */
-static void choose(const struct kv *kv, const struct kv_program *p, struct taken *taken)
+static void select_operations(const struct kv *kv, const struct kv_program *p,
+			      struct selection *selection)
 {
-	taken->work.left = kv_work_budget(kv);
+	selection->work.left = kv_work_budget(kv);
 	for (size_t i = 0; i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
 
-		taken->is_taken[i] = i == 0 || (taken->is_taken[op->parent] &&
-						taken->succeeded[op->parent] != op->in_failure);
+		/* An operation runs if its transaction runs and takes the branch that it is in. */
+		selection->is_selected[i] =
+			i == 0 || (selection->is_selected[op->parent] &&
+				   selection->succeeded[op->parent] != op->in_failure);
 		if (op->type == KV_OP_TXN)
-			taken->succeeded[i] =
-				taken->is_taken[i] && all_hold(kv, p, &op->txn, &taken->work);
+			selection->succeeded[i] = selection->is_selected[i] &&
+						  all_hold(kv, p, &op->txn, &selection->work);
 	}
 }
 
@@ -131,15 +134,16 @@ static enum kv_error check_put(const struct kv *kv, const struct kv_put *put)
 	return KV_OK;
 }
 
-static enum kv_error check_taken(const struct kv *kv, const struct kv_program *p,
-				 const struct taken *taken)
+/* Check the preconditions of the operations that were selected to run (pass 2). */
+static enum kv_error check_selected(const struct kv *kv, const struct kv_program *p,
+				    const struct selection *selection)
 {
 	enum kv_error error = KV_OK;
 
 	for (size_t i = 0; error == KV_OK && i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
 
-		if (!taken->is_taken[i])
+		if (!selection->is_selected[i])
 			continue;
 		if (op->type == KV_OP_PUT)
 			error = check_put(kv, &op->put);
@@ -158,6 +162,10 @@ static void add_previous(struct kv_reply *reply, const struct kv_record *record,
 	kv_reply_add_item(reply, &item);
 }
 
+/*
+ * Put a key, and add the result to reply. Pass 2 has checked that the key exists if the put keeps
+ * its current value (ignores_value) or lease (ignores_lease).
+ */
 static void run_put(struct kv *kv, const struct kv_put *put, struct kv_work *work,
 		    struct kv_reply *reply)
 {
@@ -182,6 +190,7 @@ static void run_put(struct kv *kv, const struct kv_put *put, struct kv_work *wor
 	result->item_count = reply->item_count - result->first_item;
 }
 
+/* Delete the live keys of a range, and add the result to reply. */
 static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_work *work,
 		       struct kv_reply *reply)
 {
@@ -193,9 +202,9 @@ static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_wor
 		const struct kv_record *before = kv_live(node);
 
 		if (!kv_work_delete(work, node))
-			return;
+			return; /* the budget is spent, so the request will be rolled back */
 		if (before == NULL)
-			continue;
+			continue; /* already deleted */
 		if (del->wants_prev)
 			add_previous(reply, before, work);
 		kv_write_delete(kv, node);
@@ -217,15 +226,15 @@ static void run_txn(const struct kv_txn *txn, bool succeeded, struct kv_reply *r
  * Run the selected operations (pass 3), and return false if the work budget ran out. The caller
  * then commits the revision or rolls it back.
  */
-static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *taken,
-		      struct kv_reply *reply)
+static bool run_selected(struct kv *kv, const struct kv_program *p, struct selection *selection,
+			 struct kv_reply *reply)
 {
-	struct kv_work *work = &taken->work;
+	struct kv_work *work = &selection->work;
 
 	for (size_t i = 0; i < p->op_count && work->left > 0; i++) {
 		const struct kv_op *op = &p->ops[i];
 
-		if (!taken->is_taken[i])
+		if (!selection->is_selected[i])
 			continue;
 		switch (op->type) {
 		case KV_OP_NONE:
@@ -240,7 +249,7 @@ static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *t
 			run_delete(kv, &op->del, work, reply);
 			break;
 		case KV_OP_TXN:
-			run_txn(&op->txn, taken->succeeded[i], reply);
+			run_txn(&op->txn, selection->succeeded[i], reply);
 			break;
 		}
 	}
@@ -266,15 +275,17 @@ uint64_t kv_copied_bytes(const struct kv *kv, const struct kv_program *program)
 enum kv_error kv_run(struct kv *kv, struct kv_program *program, struct kv_reply *reply)
 {
 	enum kv_error error = kv_program_check_within(program, LIMIT_KV_TXN_OPS_CEILING);
-	struct taken taken;
+	struct selection selection;
 
 	if (error != KV_OK)
 		return error;
-	choose(kv, program, &taken);
-	error = taken.work.left == 0 ? KV_ERR_WORK_LIMIT : check_taken(kv, program, &taken);
+	select_operations(kv, program, &selection);
+	if (selection.work.left == 0)
+		return KV_ERR_WORK_LIMIT; /* the comparisons alone have spent the budget */
+	error = check_selected(kv, program, &selection);
 	if (error != KV_OK)
 		return error;
-	if (!run_taken(kv, program, &taken, reply)) {
+	if (!run_selected(kv, program, &selection, reply)) {
 		kv_write_roll_back(kv);
 		kv_reply_reset(reply);
 		return KV_ERR_WORK_LIMIT;

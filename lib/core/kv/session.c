@@ -33,15 +33,24 @@ static uint64_t hash_of(const struct kv_session *s)
 
 static void unlink_session(struct kv *kv, struct kv_session *s)
 {
-	*(s->older == NULL ? &kv->oldest : &s->older->newer) = s->newer;
-	*(s->newer == NULL ? &kv->newest : &s->newer->older) = s->older;
+	if (s->older == NULL)
+		kv->oldest = s->newer;
+	else
+		s->older->newer = s->newer;
+	if (s->newer == NULL)
+		kv->newest = s->older;
+	else
+		s->newer->older = s->older;
 }
 
 static void link_newest(struct kv *kv, struct kv_session *s)
 {
 	s->newer = NULL;
 	s->older = kv->newest;
-	*(kv->newest == NULL ? &kv->oldest : &kv->newest->newer) = s;
+	if (kv->newest == NULL)
+		kv->oldest = s;
+	else
+		kv->newest->newer = s;
 	kv->newest = s;
 }
 
@@ -96,6 +105,7 @@ static uint32_t lower_bound(const struct kv_session *s, uint64_t sequence)
 	return i;
 }
 
+/* Insert a copy of an encoded reply into the session's results, in order of sequence number. */
 static void add_result(struct kv *kv, struct kv_session *s, uint64_t sequence, struct span bytes)
 {
 	uint32_t i = lower_bound(s, sequence);
@@ -156,7 +166,7 @@ static void touch(struct kv *kv, struct kv_session *s)
 }
 
 /* Fill in reply from a cached result. */
-static void repeat(const struct kv_session_result *r, struct kv_reply *reply)
+static void reply_from_cache(const struct kv_session_result *r, struct kv_reply *reply)
 {
 	int error = kv_reply_decode(reply, span_of(r->bytes, r->size));
 
@@ -172,6 +182,7 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 	assert(entry->sequence > 0);
 	reply->revision = kv->revision;
 	if (s == NULL) {
+		/* Only request 1 of a client that cannot have been evicted opens a session. */
 		if (entry->sequence != 1 || entry->client <= kv->session_floor) {
 			reply->error = KV_ERR_SESSION_EXPIRED;
 			return false;
@@ -184,11 +195,11 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 	touch(kv, s);
 	i = lower_bound(s, entry->sequence);
 	if (i < s->count && s->results[i].sequence == entry->sequence) {
-		repeat(&s->results[i], reply);
+		reply_from_cache(&s->results[i], reply);
 		return false;
 	}
 	if (entry->sequence <= s->forgotten) {
-		reply->error = KV_ERR_SEQUENCE_OLD;
+		reply->error = KV_ERR_SEQUENCE_OLD; /* its result may have been evicted */
 		return false;
 	}
 	return true;
@@ -200,7 +211,8 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
  */
 static struct span encode(struct kv *kv, const struct kv_reply *reply)
 {
-	struct kv_reply head = { .error = KV_ERR_RESULT_DROPPED, .revision = reply->revision };
+	struct kv_reply placeholder = { .error = KV_ERR_RESULT_DROPPED,
+					.revision = reply->revision };
 	struct buf *b = &kv->scratch;
 	struct wire_writer w;
 	int error;
@@ -212,7 +224,7 @@ static struct span encode(struct kv *kv, const struct kv_reply *reply)
 		return buf_span(b);
 	buf_reset(b);
 	w = wire_buf(b);
-	kv_reply_encode(&head, &w);
+	kv_reply_encode(&placeholder, &w);
 	error = wire_end(&w);
 	assert(error == 0);
 	return buf_span(b);
@@ -225,6 +237,7 @@ void kv_session_keep(struct kv *kv, const struct kv_entry *entry, const struct k
 	assert(s != NULL);
 	add_result(kv, s, entry->sequence, encode(kv, reply));
 	if (s->count > LIMIT_KV_SESSION_RESULTS) {
+		/* Evict the oldest result, and remember its number to reject a late retry. */
 		kv->items_hash -= hash_of(s);
 		s->forgotten = s->results[0].sequence;
 		kv->items_hash += hash_of(s);

@@ -32,7 +32,7 @@ bool store_clock_resume(struct store_clock *c, const struct host_time *host, boo
 	uint64_t now_ms = c->commit_ms;
 
 	if (has_live_owner || memcmp(c->boot_id, host->boot_id, sizeof(c->boot_id)) == 0)
-		return false;
+		return false; /* the host has not rebooted */
 	if (c->commit_wall_ms >= PLAUSIBLE_WALL_MS && host->wall_ms > c->commit_wall_ms)
 		now_ms += host->wall_ms - c->commit_wall_ms;
 	if (now_ms > RESUMED_MAX_MS)

@@ -33,7 +33,9 @@ static struct kv_event *add_event(struct kv_events *events)
 
 static bool wants(const struct kv_watch *watch, const struct kv_record *record)
 {
-	if (kv_record_is_deletion(record) ? watch->no_deletes : watch->no_puts)
+	bool is_filtered_out = kv_record_is_deletion(record) ? watch->no_deletes : watch->no_puts;
+
+	if (is_filtered_out)
 		return false;
 	return kv_keys_contain(&watch->keys, kv_record_key(record));
 }
@@ -61,7 +63,7 @@ static size_t bytes_of(const struct kv_event *event)
 /* The progress of one read. */
 struct read_context {
 	size_t complete_count; /* events in the revisions before the current one */
-	size_t whole_bytes; /* their size */
+	size_t complete_bytes; /* their size */
 };
 
 /* Return true if the read has reached a limit. This is checked before each revision. */
@@ -72,22 +74,24 @@ static bool is_full(const struct kv_watch *watch, const struct kv_events *events
 }
 
 /*
- * Return true if the read must stop before this event because of bytes_max. The next read resumes
- * at the start of the revision if earlier revisions have events, or at this event if the revision
- * may be fragmented.
+ * End the read before an event that would exceed bytes_max, if that is possible, and return true.
+ * Return false if the event is to be added. sub is the event's position within its revision.
  */
-static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
-		      const struct read_context *r, struct kv_events *events)
+static bool stop_if_too_large(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
+			      const struct read_context *r, struct kv_events *events)
 {
 	if (watch->bytes_max == 0 || events->bytes + bytes_of(event) <= watch->bytes_max)
 		return false;
+	/* If earlier revisions have events, return only those, and reread this revision later. */
 	if (r->complete_count > 0) {
 		events->count = r->complete_count;
-		events->bytes = r->whole_bytes;
+		events->bytes = r->complete_bytes;
 		return true;
 	}
-	if (!watch->may_fragment || events->count == 0)
-		return false;
+	if (!watch->may_fragment)
+		return false; /* the revision must be returned whole */
+	if (events->count == 0)
+		return false; /* a fragment has at least one event */
 	watch->next_sub = sub;
 	events->is_fragment = true;
 	return true;
@@ -103,14 +107,20 @@ static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct k
 	const struct tree_node *node;
 	const struct kv_record *kept;
 
-	if (watch->keys.end.len > 0 || watch->next_revision < kv->watch_floor)
-		return false;
+	if (watch->keys.end.len > 0)
+		return false; /* a range */
+	if (watch->next_revision < kv->watch_floor)
+		return false; /* no watch continues across a restore or a requested compaction */
 	node = tree_find(&kv->keys, watch->keys.key);
 	kept = node == NULL ? NULL : kv_history_at(node, kv->compact_revision);
-	if (kept == NULL || kv_record_is_deletion(kept) ||
-	    kept->mod_revision > watch->next_revision)
-		return false;
-	/* etcd's Go client resumes at, not after, the revision at which it created a watch. */
+	if (kept == NULL || kv_record_is_deletion(kept))
+		return false; /* an absent key */
+	if (kept->mod_revision > watch->next_revision)
+		return false; /* the key has changed, perhaps more than once */
+	/*
+	 * A change at exactly next_revision is still an event to deliver. This occurs because
+	 * etcd's Go client resumes at, not after, the revision at which it created a watch.
+	 */
 	if (kept->mod_revision == watch->next_revision && wants(watch, kept)) {
 		struct kv_event event = event_of(watch, kept);
 
@@ -134,17 +144,18 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 		events->compact_revision = kv->compact_revision;
 		return KV_ERR_COMPACTED;
 	}
-	/* The changes of a revision are consecutive, so next_sub is an offset from its first. */
+	/* next_sub skips the changes of next_revision that earlier fragments have covered. */
 	for (size_t i = kv_changes_from(&kv->changes, watch->next_revision) + watch->next_sub;
 	     i < kv->changes.count; i++) {
 		const struct kv_record *record = kv_changes_get(&kv->changes, i);
 		struct kv_event event;
 
 		if (record->mod_revision > watch->next_revision) {
+			/* A new revision starts, so the events so far form complete revisions. */
 			watch->next_revision = record->mod_revision;
 			watch->next_sub = 0;
 			r.complete_count = events->count;
-			r.whole_bytes = events->bytes;
+			r.complete_bytes = events->bytes;
 			if (is_full(watch, events))
 				return KV_OK;
 		}
@@ -152,11 +163,12 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 		if (!wants(watch, record))
 			continue;
 		event = event_of(watch, record);
-		if (overflows(watch, &event, record->sub, &r, events))
+		if (stop_if_too_large(watch, &event, record->sub, &r, events))
 			return KV_OK;
 		*add_event(events) = event;
 		events->bytes += bytes_of(&event);
 	}
+	/* The watch has caught up. One that starts at a future revision stays there. */
 	if (watch->next_revision <= kv->revision) {
 		watch->next_revision = kv->revision + 1;
 		watch->next_sub = 0;

@@ -21,6 +21,7 @@ void kv_write_record(struct kv *kv, struct kv_record *record)
 
 	assert(before == NULL || before->mod_revision < record->mod_revision);
 	kv_history_append(record->node, record);
+	/* The tree tracks which keys are live, so update it after a creation or deletion. */
 	if (!was_live || before->create_revision != record->create_revision)
 		tree_resummarize(&kv->keys, record->node);
 	kv->items_hash += kv_hash_record(record);
@@ -30,6 +31,7 @@ void kv_write_record(struct kv *kv, struct kv_record *record)
 		kv->key_count++;
 	if (was_live && kv_record_is_deletion(record))
 		kv->key_count--;
+	/* Replaced versions and tombstones are history, which compaction can free. */
 	if (was_live)
 		kv->history_bytes += kv_record_cost(before);
 	if (kv_record_is_deletion(record))
@@ -74,7 +76,7 @@ void kv_write_delete(struct kv *kv, struct tree_node *node)
 
 uint64_t kv_write_revision(const struct kv *kv)
 {
-	return kv->revision + (kv->sub > 0);
+	return kv->revision + (kv->sub > 0 ? 1 : 0);
 }
 
 void kv_write_end(struct kv *kv)
@@ -96,6 +98,7 @@ static void undo_change(struct kv *kv)
 	kv->items_hash -= kv_hash_record(record);
 	kv->bytes -= kv_record_cost(record);
 	kv->record_count--;
+	/* The previous version becomes live again, and the undone one no longer counts. */
 	if (was_live) {
 		kv->key_count++;
 		kv->history_bytes -= kv_record_cost(before);
@@ -107,7 +110,7 @@ static void undo_change(struct kv *kv)
 	kv_changes_pop_newest(&kv->changes);
 	kv_history_drop_newest(node);
 	if (node->value == NULL)
-		tree_remove(&kv->keys, node);
+		tree_remove(&kv->keys, node); /* the change was the key's only version */
 	else
 		tree_resummarize(&kv->keys, node);
 }
