@@ -48,7 +48,7 @@ void addresses_report(const struct settings *settings, const struct cluster_memb
 	const struct cluster_member *listed = find_differing(settings, recorded);
 
 	if (before != NULL && strcmp(before->peer_urls, recorded->peer_urls) == 0)
-		return;
+		return; /* it was reported when this address was recorded */
 	if (listed != NULL)
 		DAEMON_LOG(log, WARNING, "cluster", "peer addresses differ; trying both", "member",
 			   recorded->name, "recorded", recorded->peer_urls, "configured",
@@ -86,9 +86,10 @@ int addresses_check_vacated(const struct settings *settings, const struct cluste
 	struct address_list recorded = { .count = 0 };
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (!listens_elsewhere(settings, self) ||
-	    address_resolve_urls(span_str(self->peer_urls), &recorded, NULL) < 0)
+	if (!listens_elsewhere(settings, self))
 		return 0;
+	if (address_resolve_urls(span_str(self->peer_urls), &recorded, NULL) < 0)
+		return 0; /* there is no address to probe */
 	for (uint32_t i = 0; i < recorded.count; i++)
 		if (peer_probe_finds_self(&config, &recorded.all[i]))
 			return err_set_hinted(err, -EADDRINUSE,
@@ -100,24 +101,25 @@ int addresses_check_vacated(const struct settings *settings, const struct cluste
 }
 
 /*
- * Listen at the addresses of urls that are not in *bound, the result of an earlier call or empty.
- * On failure, *bound is unchanged.
+ * Listen at those addresses of urls that are not yet in *bound, which is empty or the result of an
+ * earlier call. On success, *bound holds the newly bound addresses, if there are any.
  */
 static int listen_at(const struct settings *settings, const char *urls, struct peer_net *peers,
 		     struct address_list *bound, struct err *err)
 {
-	struct address_list found = { .count = 0 }, all = *bound, fresh = { .count = 0 };
+	struct address_list found = { .count = 0 }, merged = *bound, unbound = { .count = 0 };
 	int r = address_resolve_urls(span_str(urls), &found, err);
 
 	if (r == 0)
 		r = settings_validate_peers(settings, &found, err);
+	/* address_list_add skips duplicates, so the tail of merged has the unbound addresses. */
 	for (uint32_t i = 0; i < found.count; i++)
-		address_list_add(&all, &found.all[i]);
-	for (uint32_t i = bound->count; i < all.count; i++)
-		address_list_add(&fresh, &all.all[i]);
-	if (r < 0 || fresh.count == 0)
+		address_list_add(&merged, &found.all[i]);
+	for (uint32_t i = bound->count; i < merged.count; i++)
+		address_list_add(&unbound, &merged.all[i]);
+	if (r < 0 || unbound.count == 0)
 		return r;
-	r = peer_net_listen(peers, &fresh, &found, err);
+	r = peer_net_listen(peers, &unbound, &found, err);
 	if (r == 0)
 		*bound = found;
 	return r;
@@ -139,7 +141,7 @@ static void warn_of_loopback(struct span address, const struct address_list *bou
 	char name[CORE_ADDRESS_BYTES_MAX + 1], text[ADDRESS_TEXT_BYTES];
 
 	if (bound->count == 0 || advertise_is_local(address))
-		return;
+		return; /* nothing is bound, or loopback was intended */
 	for (uint32_t i = 0; i < bound->count; i++)
 		if (!address_is_loopback(&bound->all[i]))
 			return;
@@ -154,28 +156,35 @@ static void warn_of_loopback(struct span address, const struct address_list *bou
 int addresses_listen(const struct settings *settings, struct cluster_member *self,
 		     struct peer_net *peers, const struct daemon_log *log, struct err *err)
 {
-	const struct cluster_member *listed = find_differing(settings, self);
+	/* This member's entry in --cluster, but only if it differs from the recorded address. */
+	const struct cluster_member *configured = find_differing(settings, self);
 	const char *listen_peer = settings->config->listen_peer;
-	bool is_fixed = listen_peer != NULL || settings->config->dev_members != 0;
+	bool has_explicit_address = listen_peer != NULL || settings->config->dev_members != 0;
 	struct address_list bound = { .count = 0 };
 	int r = 0;
 
-	if (is_fixed) {
+	if (has_explicit_address) {
 		r = peer_net_listen(peers, &settings->peers, &bound, err);
-	} else if (listed != NULL) {
-		r = listen_at(settings, listed->peer_urls, peers, &bound, err);
+	} else if (configured != NULL) {
+		/*
+		 * Prefer the configured address. Add the recorded one, unless --cluster gives it to
+		 * another member. That address is usually gone, so ignore a failure.
+		 */
+		r = listen_at(settings, configured->peer_urls, peers, &bound, err);
 		if (r < 0)
 			DAEMON_LOG(log, WARNING, "cluster",
 				   "cannot use the configured peer address", "why", err->text,
 				   "hint", err->hint);
-		/* A former address is usually gone, and another member on this host may need it. */
 		else if (!is_reassigned(settings, self))
 			(void)listen_at(settings, self->peer_urls, peers, &bound, NULL);
 	}
-	if (bound.count > 0 && listed != NULL && identity_is_local(listed, listen_peer))
-		memcpy(self->peer_urls, listed->peer_urls, sizeof(self->peer_urls));
-	if (bound.count == 0 && !is_fixed && self->peer_urls[0] != '\0') {
+	/* Use the configured address as this member's own, if it listens there. */
+	if (bound.count > 0 && configured != NULL && identity_is_local(configured, listen_peer))
+		memcpy(self->peer_urls, configured->peer_urls, sizeof(self->peer_urls));
+	/* Otherwise, if nothing is bound yet, listen at the recorded address. */
+	if (bound.count == 0 && !has_explicit_address && self->peer_urls[0] != '\0') {
 		r = listen_at(settings, self->peer_urls, peers, &bound, err);
+		/* -EINVAL is a usage error, such as a missing key, which has its own hint. */
 		if (r < 0 && r != -EINVAL)
 			DAEMON_LOG(log, INFO, "cluster",
 				   "if the address has changed, put the new one in the cluster "

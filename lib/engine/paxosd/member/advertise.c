@@ -64,32 +64,38 @@ void advertise_urls(const struct settings *settings, const struct paxosd_config 
 		    const struct cluster_member *self, char urls[static CORE_ADDRESS_BYTES_MAX + 1])
 {
 	struct span peer = cluster_member_address(self->peer_urls),
-		    given = listed_client_address(settings, self);
-	struct span none = span_of(NULL, 0), peer_host = peer;
+		    listed_client = listed_client_address(settings, self);
+	struct span no_port = span_of(NULL, 0), peer_host = peer;
 	const char *scheme = advertise_scheme(config);
-	bool is_alone = advertise_is_local(peer);
+	bool is_peer_local = advertise_is_local(peer);
 	char text[ADDRESS_TEXT_BYTES];
 
 	urls[0] = '\0';
+	/* Reduce the peer address to its host. */
 	peer_host.len -= port_of(peer).len;
 	if (peer_host.len == 0)
 		peer_host = SPAN_LITERAL("127.0.0.1");
 	for (size_t i = 0; i < config->advertise.count; i++)
-		append_url(urls, scheme, span_str(config->advertise.items[i]), none);
+		append_url(urls, scheme, span_str(config->advertise.items[i]), no_port);
+	/* Without --advertise, derive a URL from each listening address. */
 	for (uint32_t i = 0; i < settings->clients.count && config->advertise.count == 0; i++) {
 		const struct address *address = &settings->clients.all[i];
-		struct span one = span_str(address_text(address, text)), port = port_of(one);
+		struct span listening = span_str(address_text(address, text)),
+			    port = port_of(listening);
 
-		if (address_is_any(address) && given.len > 0 && span_ends(given, port))
-			append_url(urls, scheme, given, none);
+		/* A wildcard takes its host from --cluster, or else from the peer address. */
+		if (address_is_any(address) && listed_client.len > 0 &&
+		    span_ends(listed_client, port))
+			append_url(urls, scheme, listed_client, no_port);
 		else if (address_is_any(address))
 			append_url(urls, scheme, peer_host, port);
-		else if ((is_alone || !address_is_loopback(address)) &&
-			 span_find(one, '%') == one.len) /* skip link-local: fe80::1%eth0 */
-			append_url(urls, scheme, one, none);
+		else if (!is_peer_local && address_is_loopback(address))
+			continue; /* it would mislead remote clients */
+		else if (span_find(listening, '%') == listening.len) /* no zone: fe80::1%eth0 */
+			append_url(urls, scheme, listening, no_port);
 	}
-	if (urls[0] == '\0' && given.len > 0)
-		append_url(urls, scheme, given, none);
+	if (urls[0] == '\0' && listed_client.len > 0)
+		append_url(urls, scheme, listed_client, no_port);
 }
 
 void advertise_guess_url(const struct settings *settings, const struct cluster_member *other,
@@ -117,7 +123,7 @@ static bool matches_url(const struct tls_credentials *tls, struct span url)
 	host.len -= port_of(host).len;
 	if (span_starts(host, SPAN_LITERAL("[")))
 		host = span_of(host.data + 1, span_find(host, ']') - 1);
-	host.len -= span_ends(host, SPAN_LITERAL(".")); /* a fully qualified name */
+	host.len -= span_ends(host, SPAN_LITERAL(".")) ? 1 : 0; /* a fully qualified name */
 	memmove(text, host.data, host.len);
 	text[host.len] = '\0';
 	return tls_credentials_match_host(tls, text);

@@ -51,6 +51,7 @@ static int choose_identity(struct data_setup *setup, const struct settings *sett
 	struct join join = { .cluster = 0 };
 	int r;
 
+	/* Unless this start is marked as new, join the other members of --cluster. */
 	if (!settings->is_new && join_has_servers(settings)) {
 		r = join_query(&join, settings, err);
 		setup->first = join.members;
@@ -63,6 +64,7 @@ static int choose_identity(struct data_setup *setup, const struct settings *sett
 		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
 			       settings->data);
 	setup->first = settings->members;
+	/* The cluster ID is the hash of --cluster, or else random. It must not be 0. */
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
 	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
@@ -84,15 +86,15 @@ static int check_identity(struct data_setup *setup, const struct settings *setti
 }
 
 /*
- * Handle a missing member list. A restored directory needs none, because its snapshot has the
- * members. A lost list is rebuilt from --cluster if that hashes to the cluster ID. A member that
- * has known other members must never assume that it is alone, because it would elect itself.
+ * Handle a data directory that has no initial member list (roster), and rebuild the list if that is
+ * safe. settings->cluster is the hash of --cluster, or 0 if no such list describes this member.
  */
 static int recover_roster(struct data_setup *setup, const struct settings *settings,
 			  struct err *err)
 {
 	int r = incarnation_file_load(&setup->incarnations, settings->data, err);
-	bool is_list = settings->cluster != 0 && settings->cluster == setup->directory.cluster;
+	bool is_original_list =
+		settings->cluster != 0 && settings->cluster == setup->directory.cluster;
 
 	setup->first = settings->members;
 	if (r < 0)
@@ -101,9 +103,13 @@ static int recover_roster(struct data_setup *setup, const struct settings *setti
 		return err_set(err, -EINVAL,
 			       "data directory %s does not belong to member %s; check --name",
 			       settings->data, settings->name);
-	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
-		return 0;
-	if (is_list || setup->incarnations.known.count == 0)
+	if (!is_original_list && snapshot_find(settings->data, UINT64_MAX) != 0)
+		return 0; /* a restored directory, whose snapshot has the members */
+	/*
+	 * A member that has ever known another must not assume that it is alone, because it would
+	 * elect itself. It needs the original list.
+	 */
+	if (is_original_list || setup->incarnations.known.count == 0)
 		return roster_save(&setup->first, settings->data, err);
 	return err_set(err, -EBADMSG,
 		       "%s has lost its member list; pass the original --cluster, or replace "
@@ -172,6 +178,10 @@ static int create_roster(struct data_setup *setup, const struct settings *settin
 	return r < 0 ? r : roster_save(&setup->first, settings->data, err);
 }
 
+/*
+ * Determine this member's identity, from an existing data directory or for a new one, and then open
+ * and lock the directory with that identity. The roster is the initial member list.
+ */
 static int open_directory(struct data_setup *setup, const struct settings *settings,
 			  struct err *err)
 {
@@ -183,24 +193,25 @@ static int open_directory(struct data_setup *setup, const struct settings *setti
 	setup->directory = (struct data_directory){ .lock_fd = -1 };
 	if (r == 0)
 		r = data_directory_inspect(&setup->directory, settings->data, err);
+	/* --cluster must match an existing directory at a first start, or if the roster is lost. */
 	if (r == 0 && is_cluster_option_binding(settings) &&
 	    !matches_cluster_option(setup, settings)) {
 		r = reject_cluster_option(settings, err);
-	} else if (r == 0) {
+	} else if (r == 0) { /* an existing directory */
 		identity.cluster = setup->directory.cluster;
 		r = roster_load(&setup->first, settings->data, err);
 		if (r == -ENOENT)
 			r = recover_roster(setup, settings, err);
 		else if (r == 0)
 			r = check_identity(setup, settings, &identity, err);
-	} else if (r == -ENOENT) {
+	} else if (r == -ENOENT) { /* an absent or empty directory */
 		r = choose_identity(setup, settings, &identity, err);
 		if (r == 0)
 			r = create_roster(setup, settings, err);
 	}
 	if (identity.protocol == NULL && setup->directory.protocol[0] == '\0')
 		identity.protocol = "paxos"; /* the directory is new or has just been restored */
-	data_directory_release(&setup->directory);
+	data_directory_release(&setup->directory); /* it was opened only for inspection */
 	return r < 0 ? r : data_directory_open(&setup->directory, settings->data, &identity, err);
 }
 
@@ -223,13 +234,16 @@ int data_setup_open(struct data_setup *setup, const struct settings *settings,
 		DAEMON_LOG(log, WARNING, "daemon",
 			   "waiting for another process to release the data directory", "data",
 			   settings->data);
-	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(setup, settings, err))
+	while (r == -EBUSY && clock_now_ms() < until_ms) {
 		clock_pause(BUSY_STEP_MS);
+		r = open_directory(setup, settings, err);
+	}
 	if (r == 0 && settings->is_new)
-		remove_new_file(settings->data);
+		remove_new_file(settings->data); /* the mark of a first start has been used */
 	if (r == 0 && setup->directory.is_new)
 		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
 			   settings->data);
+	/* Warn of a leftover --new, except under --dev, which passes it at every start. */
 	if (r == 0 && settings->config->is_new && settings->config->dev_members == 0 &&
 	    !setup->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",

@@ -76,27 +76,28 @@ static int reserve_address(struct span address, int *fd_out, struct address *out
 static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 {
 	struct span client = SPAN_LITERAL("127.0.0.1:0"), peer = client;
-	const struct cluster_member *before = NULL;
-	struct cluster_members first = { .count = 0 };
+	const struct cluster_member *previous = NULL;
+	struct cluster_members roster = { .count = 0 };
 	char text[ADDRESS_TEXT_BYTES];
 	int r;
 
-	if (roster_load(&first, m->data, NULL) == 0)
-		before = cluster_members_find(&first, cluster_member_id(span_str(m->name)));
-	if (before != NULL && first.count != d->count)
+	if (roster_load(&roster, m->data, NULL) == 0)
+		previous = cluster_members_find(&roster, cluster_member_id(span_str(m->name)));
+	if (previous != NULL && roster.count != d->count)
 		return err_set_hinted(err, -EINVAL,
 				      ERR_TEXT("%s contains a cluster of %u member%s", d->dir,
-					       first.count, num_plural(first.count)),
-				      "use --dev %u", first.count);
-	if (before != NULL) {
-		client = cluster_member_address(before->client_urls);
-		peer = cluster_member_address(before->peer_urls);
+					       roster.count, num_plural(roster.count)),
+				      "use --dev %u", roster.count);
+	if (previous != NULL) {
+		client = cluster_member_address(previous->client_urls);
+		peer = cluster_member_address(previous->peer_urls);
 	}
 	r = reserve_address(client, &m->reserved[0], &m->client, err);
 	if (r == 0)
 		r = reserve_address(peer, &m->reserved[1], &m->peer, err);
 	if (r < 0)
 		return r;
+	/* Append NAME=PEER/CLIENT to the list that the members get as --cluster. */
 	buf_addf(&d->cluster, "%s%s=%s", d->cluster.size == 0 ? "" : ",", m->name,
 		 address_text(&m->peer, text));
 	buf_addf(&d->cluster, "/%s", address_text(&m->client, text));
@@ -115,14 +116,18 @@ static int make_key(struct dev *d, struct err *err)
 	(void)snprintf(d->key_file, sizeof(d->key_file), "%s/dev.key", d->dir);
 	r = file_replace_open_secret(&file, d->key_file, err);
 	(void)umask(mask);
-	if (r == 0 && (r = fd_write(file.fd, span_of(key, sizeof(key)))) < 0)
-		(void)err_set_errno(err, r);
+	if (r == 0) {
+		r = fd_write(file.fd, span_of(key, sizeof(key)));
+		if (r < 0)
+			(void)err_set_errno(err, r);
+	}
 	if (r == 0)
 		r = file_replace_commit(&file, err);
 	file_replace_release(&file);
 	return r < 0 ? err_wrap(err, r, "cannot write the members' key") : 0;
 }
 
+/* Create the cluster's directory, name the members and reserve their ports, and generate a key. */
 static int prepare(struct dev *d, struct err *err)
 {
 	const char *temp = d->config->temp_dir;
@@ -188,26 +193,28 @@ static int start(struct dev *d, struct dev_member *m)
 {
 	pid_t parent = getpid();
 	sigset_t none;
-	int ends[2];
+	int ready_pipe[2];
 	char byte;
-	int64_t n;
+	int64_t read_size;
 
-	if (pipe(ends) < 0)
+	if (pipe(ready_pipe) < 0)
 		return -errno;
 	m->pid = fork();
 	if (m->pid == 0) {
+		/* Unblock the supervisor's signals, and die together with the supervisor. */
 		sigemptyset(&none);
 		(void)sigprocmask(SIG_SETMASK, &none, NULL);
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		fd_release(ends[0]);
+		fd_release(ready_pipe[0]);
 		if (getppid() != parent)
 			_exit(EXIT_IO); /* the parent died before prctl */
-		run_member(d, m, ends[1]);
+		run_member(d, m, ready_pipe[1]);
 	}
-	fd_release(ends[1]);
-	n = m->pid < 0 ? -EAGAIN : fd_read(ends[0], &byte, 1);
-	fd_release(ends[0]);
-	return n == 1 ? 0 : -ECHILD;
+	fd_release(ready_pipe[1]); /* so that the read ends if the child exits */
+	/* The member writes to the pipe once it is ready. A negative pid is a failed fork. */
+	read_size = m->pid < 0 ? -EAGAIN : fd_read(ready_pipe[0], &byte, 1);
+	fd_release(ready_pipe[0]);
+	return read_size == 1 ? 0 : -ECHILD;
 }
 
 static void print_members(const struct dev *d, struct out *out)
@@ -228,15 +235,15 @@ static void print_members(const struct dev *d, struct out *out)
 /* Restart members that die, until this process receives a termination signal. */
 static void supervise_members(struct dev *d, const sigset_t *signals)
 {
-	struct timespec rest = { .tv_nsec = REST_MS * 1000000 };
+	struct timespec restart_delay = { .tv_nsec = REST_MS * 1000000 };
 	pid_t pid;
 
 	for (;;) {
-		int number = sigwaitinfo(signals, NULL);
+		int signal_number = sigwaitinfo(signals, NULL);
 
-		if (number < 0)
+		if (signal_number < 0)
 			continue; /* interrupted by a stop or a suspend */
-		if (number != SIGCHLD)
+		if (signal_number != SIGCHLD)
 			return;
 		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
 			for (size_t i = 0; i < d->count; i++) {
@@ -246,13 +253,14 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 					continue;
 				DAEMON_LOG(d->log, WARNING, "dev", "member died", "member",
 					   m->name);
-				(void)nanosleep(&rest, NULL);
+				(void)nanosleep(&restart_delay, NULL);
 				(void)start(d, m); /* a failure raises SIGCHLD again */
 			}
 		}
 	}
 }
 
+/* Terminate the members and wait for them, release their ports, and delete temporary data. */
 static void stop_members(struct dev *d)
 {
 	for (size_t i = 0; i < d->count; i++)
@@ -286,8 +294,10 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 			   .log = log,
 			   .count = config->dev_members,
 			   .cluster = BUF_INIT(1 << 16) };
+	/* No sockets hold the members' ports yet. */
 	for (size_t i = 0; i < d->count; i++)
 		d->members[i].reserved[0] = d->members[i].reserved[1] = -1;
+	/* Block the signals for which supervise_members waits. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
 	sigaddset(&signals, SIGINT);
@@ -298,9 +308,11 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 	r = prepare(d, &err);
 	if (r == 0)
 		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
-	for (size_t i = 0; i < d->count && r == 0; i++)
-		if ((r = start(d, &d->members[i])) < 0)
+	for (size_t i = 0; i < d->count && r == 0; i++) {
+		r = start(d, &d->members[i]);
+		if (r < 0)
 			(void)err_set(&err, r, "member %s did not start", d->members[i].name);
+	}
 	if (r == 0) {
 		print_members(d, out);
 		supervise_members(d, &signals);

@@ -98,10 +98,12 @@ static void hint_cannot_join(const struct settings *settings, const struct daemo
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
 			const struct daemon_log *log)
 {
+	/* The cluster began with one member, which has never known another. */
 	bool is_alone = setup->first.count == 1 && setup->incarnations.known.count == 0;
 
-	if (error == -ENOMEDIUM)
+	if (error == -ENOMEDIUM) /* the directory is empty, and the start is not marked as new */
 		hint_new_store(settings, log);
+	/* Joining has failed: the directory is empty, and no member list was received. */
 	if (error == -EHOSTUNREACH && setup->directory.cluster == 0 && setup->first.count == 0)
 		hint_cannot_join(settings, log);
 	if (error == -ENOSPC)
@@ -109,6 +111,7 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 			   "free some space or move the data directory to a larger disk, then "
 			   "restart",
 			   "data", settings->data);
+	/* The data is damaged. Without other members to copy from, only a restore helps. */
 	if (error == -EBADMSG && is_alone)
 		DAEMON_LOG(log, ERROR, "disk",
 			   "move the data directory aside and restore the latest snapshot, "

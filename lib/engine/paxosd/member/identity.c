@@ -80,8 +80,10 @@ static bool is_covered(const struct address *address, const struct address_list 
 {
 	for (uint32_t i = 0; i < listening->count; i++) {
 		const struct address *one = &listening->all[i];
+		bool accepts = address_is_any(one) ? is_same_port(one, address)
+						   : address_equal(one, address);
 
-		if (address_is_any(one) ? is_same_port(one, address) : address_equal(one, address))
+		if (accepts)
 			return true;
 	}
 	return false;
@@ -135,14 +137,19 @@ int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 	for (uint32_t i = 0; i < members->count; i++)
 		if (has_host_name(&members->all[i]))
 			found[count++] = &members->all[i];
+	/* If the host's name does not identify exactly one member, go by its addresses. */
 	if (count != 1) {
-		/* Check first, so that a name server that returns in between is harmless. */
+		/*
+		 * An unresolvable address may be this host's. Check that before the search, or a
+		 * name server that recovers in between would hide the failure.
+		 */
 		int r = check_resolvable(members, err);
 
 		count = find_local(found, members, NULL);
 		if (count == 0 && r < 0)
 			return r;
 	}
+	/* Among several members on this host, --listen-peer may select one. */
 	if (count > 1 && listen_peer != NULL && find_local(narrowed, members, listen_peer) == 1) {
 		found[0] = narrowed[0];
 		count = 1;

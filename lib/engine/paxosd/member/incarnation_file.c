@@ -103,7 +103,7 @@ static void finish_save(void *arg)
 
 void incarnation_file_flush(struct incarnation_file *f)
 {
-	f->is_requested = f->is_saving;
+	f->is_requested = f->is_saving; /* repeat the flush after a running save */
 	if (f->is_saving || !f->is_dirty)
 		return;
 	f->is_dirty = false;

@@ -38,7 +38,7 @@
 #include "base/banned.h"
 
 enum {
-	WATCH_MS = 500, /* interval for checking membership and leadership */
+	CHECK_MS = 500, /* interval for checking membership and leadership */
 	CHECKS_BEFORE_HINT = 6, /* checks before logging the members that are still awaited */
 	CHECKS_PER_REMINDER = 1200, /* checks between warnings that addresses still differ */
 	ORIGIN_BYTES = 256, /* a longer HTTP Origin header is truncated in the log */
@@ -65,12 +65,12 @@ struct member_context {
 	struct opt_texts origins; /* borrowed by http */
 	struct audit *audit;
 	struct metrics_server *metrics_server; /* NULL without --metrics */
-	struct loop_timer *watch, *drain;
+	struct loop_timer *check_timer, *drain_timer;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
 	struct cluster_members members; /* the member list as last passed to `peers` */
 	struct cluster_member self; /* this member; its client URLs derive from its peer address */
-	uint32_t check_count; /* calls of check_members */
+	uint32_t check_count; /* calls of check_periodically */
 	uint64_t leader, epoch;
 	uint64_t log_position; /* commit index plus epoch when the generations last advanced */
 	enum incarnation_verdict verdict; /* result of the last check in on_evidence */
@@ -150,6 +150,11 @@ static bool is_proven(void *arg, uint64_t peer)
 	return peer_is_authenticated(m->peers, peer);
 }
 
+/*
+ * Log a problem with a connection to another member. peer is 0 if the other side is unknown, in
+ * which case the refusal goes to the audit log. address is NULL if no single connection is
+ * concerned.
+ */
 static void on_warning(void *arg, uint64_t peer, const struct address *address, const char *what)
 {
 	struct member_context *m = arg;
@@ -324,8 +329,9 @@ static void advance_generations(struct member_context *m, const struct replica_s
 }
 
 /*
- * Send each peer the generation that has just become durable. If the save has failed, the next
- * check_members retries it.
+ * Send each peer the generation (the version counter of this data directory) that has just become
+ * durable, with which the peer can detect a rollback. If the save has failed, log that once; the
+ * next periodic check retries it.
  */
 static void on_generations_saved(void *arg, const struct incarnations *saved, const struct err *err)
 {
@@ -370,6 +376,7 @@ static void on_loop_turn(void *arg)
 
 /* --- Monitoring */
 
+/* Write all metrics of the member, for /metrics. */
 static void write_metrics(void *arg, struct metrics_writer *w)
 {
 	const struct member_context *m = arg;
@@ -434,20 +441,25 @@ static bool is_transfer_pending(struct member_context *m, const struct replica_s
 	return m->hand_over_ms != 0;
 }
 
+/*
+ * Poll during shutdown. Stop the event loop once all responses are sent and leadership has been
+ * handed over, or when the time for that has run out.
+ */
 static void on_drain(void *arg)
 {
 	struct member_context *m = arg;
 	uint64_t now_ms = loop_now_ms(m->loop);
 	struct replica_status status;
-	bool is_leading;
+	bool is_handing_over, is_drained;
 
 	replica_status(m->replica, &status);
-	is_leading = is_transfer_pending(m, &status);
-	if ((http_server_waiting(m->http) == 0 && !is_leading) || now_ms >= m->drain_until_ms) {
+	is_handing_over = is_transfer_pending(m, &status);
+	is_drained = http_server_waiting(m->http) == 0 && !is_handing_over;
+	if (is_drained || now_ms >= m->drain_until_ms) {
 		api_stop(m->api);
 		loop_stop(m->loop);
 	} else {
-		loop_timer_set(m->drain, now_ms + DRAIN_STEP_MS);
+		loop_timer_set(m->drain_timer, now_ms + DRAIN_STEP_MS);
 	}
 }
 
@@ -457,7 +469,7 @@ static void start_shutdown(struct member_context *m)
 	replica_abandon_snapshot(m->replica); /* or the loop would wait for it */
 	incarnation_file_flush(&m->data.incarnations);
 	http_server_drain(m->http);
-	loop_timer_set(m->drain, 0);
+	loop_timer_set(m->drain_timer, 0);
 }
 
 static void on_signal(void *arg)
@@ -495,7 +507,11 @@ static void set_members(struct member_context *m, const struct cluster_members *
 	}
 }
 
-static void check_members(void *arg)
+/*
+ * Run the periodic checks: follow changes of the membership and the leader, keep the records that
+ * detect a rollback current, and log conditions that need the operator's attention.
+ */
+static void check_periodically(void *arg)
 {
 	struct member_context *m = arg;
 	struct replica_status status;
@@ -504,7 +520,7 @@ static void check_members(void *arg)
 	check_directory(m);
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
-	if (status.is_removed && m->drain_until_ms == 0) {
+	if (status.is_removed && m->drain_until_ms == 0) { /* and not yet shutting down */
 		DAEMON_LOG(m->log, ERROR, "cluster",
 			   "exiting because this member was removed from the cluster", "name",
 			   m->settings->name);
@@ -525,13 +541,16 @@ static void check_members(void *arg)
 	progress_report_lag(&m->next_progress_ms, &status, loop_now_ms(m->loop), m->log);
 	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
 	hints_disk_stalled(&m->is_stalled, status.is_disk_stalled, m->log);
+	/* Once, shortly after the start, say which members a new member still waits for. */
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
+	/* At long intervals, repeat the warnings about differing peer addresses. */
 	for (uint32_t i = 0; i < m->members.count && m->check_count % CHECKS_PER_REMINDER == 0; i++)
 		addresses_report(m->settings, NULL, &m->members.all[i], m->log);
-	loop_timer_set(m->watch, loop_now_ms(m->loop) + WATCH_MS);
+	loop_timer_set(m->check_timer, loop_now_ms(m->loop) + CHECK_MS);
 }
 
+/* Close the components, each before those on which it depends. */
 static void close_all(struct member_context *m)
 {
 	metrics_server_free(m->metrics_server);
@@ -541,8 +560,8 @@ static void close_all(struct member_context *m)
 	audit_free(m->audit);
 	replica_close(m->replica);
 	peer_net_free(m->peers);
-	loop_timer_free(m->watch);
-	loop_timer_free(m->drain);
+	loop_timer_free(m->check_timer);
+	loop_timer_free(m->drain_timer);
 	data_setup_close(&m->data);
 	if (loop_has_background(m->loop)) { /* do not wait for a stalled name lookup */
 		log_queue_flush();
@@ -568,6 +587,7 @@ static void set_client_policy(struct member_context *m)
 	api_set_watch_progress_ms(m->api, settings->config->watch_progress_ms);
 }
 
+/* Pass the reloadable settings of c, and the advertised client URLs, to the replica. */
 static int reconfigure_replica(struct member_context *m, const struct paxosd_config *c,
 			       struct err *err)
 {
@@ -588,8 +608,9 @@ static int reconfigure_replica(struct member_context *m, const struct paxosd_con
 }
 
 /*
- * Adopt new settings. A reload that fails changes nothing, because reconfiguring the replica is
- * both the last step that can fail and the first step that has an effect.
+ * Adopt new settings and credentials, after SIGHUP. A reload that fails changes nothing, because
+ * reconfiguring the replica is both the last step that can fail and the first step that has an
+ * effect.
  */
 static int on_reload(void *arg, const void *values, struct err *err)
 {
@@ -613,7 +634,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 		set_client_policy(m);
 		http_server_close_revoked(m->http);
 		if (settings->credentials.peers != NULL)
-			peer_net_renew(m->peers);
+			peer_net_renew(m->peers); /* reconnect with the new key */
 	}
 	credentials_release(&fresh);
 	return r;
@@ -621,6 +642,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 
 /* --- Startup */
 
+/* Load the replica from the data directory. At the first start, record that its log exists. */
 static int open_replica(struct member_context *m, struct err *err)
 {
 	const struct paxosd_config *c = m->settings->config;
@@ -661,6 +683,7 @@ static int open_replica(struct member_context *m, struct err *err)
 	return r;
 }
 
+/* Create the network of links to the other members. No link starts before peer_net_begin. */
 static void open_peers(struct member_context *m)
 {
 	struct peer_config config = { .loop = m->loop,
@@ -714,6 +737,10 @@ static void do_nothing(void *arg)
 	(void)arg;
 }
 
+/*
+ * Create the API and its HTTP and gRPC servers, listen for clients, and log that the member is
+ * ready.
+ */
 static int listen_to_clients(struct member_context *m, struct err *err)
 {
 	struct api_config config = { .loop = m->loop,
@@ -783,10 +810,11 @@ static void adopt_name(struct member_context *m)
 	memcpy(m->settings->name, self->name, sizeof(self->name));
 }
 
+/* Open the member's components in the order of their dependencies, and start listening. */
 static int open_all(struct member_context *m, struct err *err)
 {
 	struct replica_status status;
-	int r = quarantine_check(m->settings->data, err);
+	int r = quarantine_check(m->settings->data, err); /* refuse data that was marked as bad */
 
 	if (r == 0)
 		r = data_setup_open(&m->data, m->settings, m->log, err);
@@ -801,6 +829,9 @@ static int open_all(struct member_context *m, struct err *err)
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	hints_corrupt_records(status.damaged, m->log);
+	/*
+	 * A new member links to its peers only after enough of them have confirmed that it is new.
+	 */
 	if (data_setup_is_known(&m->data, status.commit))
 		peer_net_begin(m->peers);
 	r = listen_to_peers(m, err);
@@ -829,8 +860,8 @@ enum exit_code member_run(struct settings *settings, struct daemon_settings *sou
 						    .arg = &m };
 	m.loop = loop_new();
 	m.audit = audit_new(log, m.loop);
-	m.watch = loop_timer_new(m.loop, check_members, &m);
-	m.drain = loop_timer_new(m.loop, on_drain, &m);
+	m.check_timer = loop_timer_new(m.loop, check_periodically, &m);
+	m.drain_timer = loop_timer_new(m.loop, on_drain, &m);
 	r = open_all(&m, &err);
 	if (r < 0) {
 		DAEMON_LOG(m.log, ERROR, "daemon", "cannot start", "why", err.text, "hint",
@@ -838,7 +869,7 @@ enum exit_code member_run(struct settings *settings, struct daemon_settings *sou
 		hints_start_failed(r, &m.data, settings, log);
 		m.code = daemon_exit_status(r);
 	} else {
-		loop_timer_set(m.watch, 0);
+		loop_timer_set(m.check_timer, 0);
 		daemon_run(&(struct daemon_config){ .loop = m.loop,
 						    .on_shutdown = on_signal,
 						    .arg = &m,

@@ -90,6 +90,7 @@ static const char *id_text(uint64_t id, char text[static NUM_TEXT_BYTES])
 	return text;
 }
 
+/* Write this member's ID and role, and what it knows about the cluster. */
 static void write_roles(const struct replica_status *s, struct metrics_writer *w)
 {
 	const struct cluster_member *self = cluster_members_find(s->members, s->self);
@@ -135,6 +136,7 @@ static void write_consensus(const struct member_metrics *m, const struct replica
 	metrics_gauge(w, "snapshot_index", "Last entry of the latest snapshot.", s->snapshot_index);
 }
 
+/* Write the store's size, history and alarms. */
 static void write_store(const struct replica *replica, const struct replica_status *s,
 			struct metrics_writer *w)
 {
@@ -156,6 +158,7 @@ static void write_store(const struct replica *replica, const struct replica_stat
 	metrics_gauge(w, "store_versions", "Versions of all keys.", kv.version_count);
 	metrics_gauge(w, "store_leases", "Number of active leases.", kv.lease_count);
 	metrics_begin(w, "alarm_active", METRICS_GAUGE, "Whether any member has this alarm.");
+	/* Each array lists the members with that alarm, and ends with 0. */
 	metrics_sample(w, &(struct metrics_label){ "alarm", "NOSPACE" }, 1, s->no_space[0] != 0);
 	metrics_sample(w, &(struct metrics_label){ "alarm", "CORRUPT" }, 1, s->corrupt[0] != 0);
 }

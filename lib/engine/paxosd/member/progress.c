@@ -71,6 +71,7 @@ void progress_report_lag(uint64_t *next_ms, const struct replica_status *status,
 	bool is_behind = status->download_size != 0 || status->catch_up_index != 0;
 	char done[NUM_TEXT_BYTES], total[NUM_TEXT_BYTES];
 
+	/* The member was behind before. Without a leader, it cannot know that it has caught up. */
 	if (!is_behind && *next_ms != 0 && status->leader != 0) {
 		DAEMON_LOG(log, INFO, "cluster", "caught up", "applied",
 			   text_of(status->applied, done));

@@ -93,7 +93,10 @@ static int find_name(struct settings *settings, struct err *err)
 	return settings->is_new ? -EINVAL : 0;
 }
 
-/* Set settings->name. settings->members holds the list of --cluster, if there is one. */
+/*
+ * Set settings->name from the first source that has one: --name, the data directory, this host's
+ * entry in --cluster (settings->members), or the default.
+ */
 static int choose_name(struct settings *settings, struct err *err)
 {
 	const struct paxosd_config *c = settings->config;
@@ -114,18 +117,25 @@ static int choose_name(struct settings *settings, struct err *err)
 	return 0;
 }
 
-/* Adopt the list if it describes this member, which a list for a new cluster must. */
+/*
+ * Derive the cluster ID from --cluster if that list describes this member, which a list for a new
+ * cluster must. Otherwise discard the list of members.
+ */
 static int adopt_cluster(struct settings *settings, struct err *err)
 {
 	const struct cluster_member *listed =
 		cluster_members_find(&settings->members, settings->self);
 	struct cluster_member stored;
+	bool has_other_address;
 
 	if (listed == NULL && settings->is_new)
 		return err_set(err, -EINVAL, "--cluster: this member (%s) is not in the list",
 			       settings->name);
-	if (listed == NULL || (!settings->is_new && identity_read(&stored, settings->data) &&
-			       strcmp(listed->peer_urls, stored.peer_urls) != 0))
+	/* The existing data directory was created with another peer address than is listed. */
+	has_other_address = listed != NULL && !settings->is_new &&
+			    identity_read(&stored, settings->data) &&
+			    strcmp(listed->peer_urls, stored.peer_urls) != 0;
+	if (listed == NULL || has_other_address)
 		settings->members = (struct cluster_members){ .count = 0 };
 	else
 		settings->cluster = cluster_id(&settings->members);
@@ -141,26 +151,27 @@ static bool is_marked_new(const char *dir)
 	return is_marked;
 }
 
+/* Parse --cluster, and determine the cluster's ID and this member's name, directory and ID. */
 static int resolve_identity(struct settings *settings, struct err *err)
 {
 	const struct paxosd_config *c = settings->config;
-	char path[sizeof(settings->name) + 16];
+	char default_path[sizeof(settings->name) + 16];
 	struct cluster_member stored;
-	int r = c->cluster == NULL
-			? 0
-			: cluster_members_parse(&settings->members, span_str(c->cluster), err);
+	int r = 0;
 
+	if (c->cluster != NULL)
+		r = cluster_members_parse(&settings->members, span_str(c->cluster), err);
 	if (r < 0)
 		err_wrap(err, r, "--cluster");
-	settings->listed = settings->members;
+	settings->listed = settings->members; /* it stays, even if the members are discarded */
 	settings->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
 	if (r == 0)
 		r = choose_name(settings, err);
 	if (r < 0)
 		return r;
-	(void)snprintf(path, sizeof(path), "./%s.paxosd", settings->name);
-	settings->data =
-		c->data == NULL ? mem_copy(path, strlen(path)) : mem_copy(c->data, strlen(c->data));
+	(void)snprintf(default_path, sizeof(default_path), "./%s.paxosd", settings->name);
+	settings->data = c->data == NULL ? mem_copy(default_path, strlen(default_path))
+					 : mem_copy(c->data, strlen(c->data));
 	/* A member that joined keeps the name it was added with, even in the default directory. */
 	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, settings->data))
 		memcpy(settings->name, stored.name, sizeof(settings->name));
@@ -203,17 +214,19 @@ int settings_validate_peers(const struct settings *settings, const struct addres
 static int choose_port(struct settings *settings, struct address_list *list, struct err *err)
 {
 	char text[ADDRESS_TEXT_BYTES];
-	int holder = -1;
+	int reserved_fd = -1;
 
-	if (settings->config->daemon.is_check ||
-	    !span_ends(span_str(address_text(&list->all[0], text)), SPAN_LITERAL(":0")))
+	if (settings->config->daemon.is_check)
+		return 0; /* --check-config binds nothing */
+	if (!span_ends(span_str(address_text(&list->all[0], text)), SPAN_LITERAL(":0")))
 		return 0;
-	for (uint32_t i = 0; i < list->count && holder < 0; i++)
-		holder = socket_reserve(&list->all[i], &list->all[0]);
+	/* Reserve a port at the first address that can be bound, and store it in all[0]. */
+	for (uint32_t i = 0; i < list->count && reserved_fd < 0; i++)
+		reserved_fd = socket_reserve(&list->all[i], &list->all[0]);
 	list->count = 1;
-	if (holder < 0)
-		return err_set_errno(err, holder);
-	settings->reserved_fds[settings->reserved_count++] = holder;
+	if (reserved_fd < 0)
+		return err_set_errno(err, reserved_fd);
+	settings->reserved_fds[settings->reserved_count++] = reserved_fd;
 	return 0;
 }
 
@@ -282,7 +295,11 @@ int settings_resolve(struct settings *settings, const struct paxosd_config *conf
 		r = credentials_open(&settings->credentials, config, err);
 	if (r == 0)
 		r = read_clients(settings, err);
-	/* A member that has a log can start even if its listed address is unusable. */
+	/*
+	 * Take the peer address from --listen-peer, or else from this member's entry in --cluster.
+	 * That entry is resolved only for --check-config or an empty data directory, so that a
+	 * member with a log can start even if its listed address is unusable.
+	 */
 	if (config->listen_peer != NULL)
 		peer = span_str(config->listen_peer);
 	else if (r == 0 && settings->members.count > 1 &&
@@ -294,7 +311,7 @@ int settings_resolve(struct settings *settings, const struct paxosd_config *conf
 	if (r == 0)
 		r = settings_validate_peers(settings, &settings->peers, err);
 	if (r == 0)
-		add_self(settings, peer);
+		add_self(settings, peer); /* unless --cluster has listed it */
 	return r;
 }
 
