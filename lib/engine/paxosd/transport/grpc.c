@@ -117,6 +117,10 @@ static int decode(struct span bytes, const ProtobufCMessageDescriptor *type, str
 	return error;
 }
 
+/*
+ * Decode the call's unread message, if it has one, and let the client send more. Return -EAGAIN if
+ * no message has arrived yet, or -ENODATA if the input has ended.
+ */
 static int receive(struct api_request *request, const ProtobufCMessageDescriptor *type,
 		   struct arena *arena, ProtobufCMessage **message_out, struct err *err)
 {
@@ -124,10 +128,11 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	int error;
 
 	if (r->is_paused) {
-		grpc_hold_input(r->call, 0);
+		grpc_hold_input(r->call, 0); /* no bytes are held any longer */
 		grpc_resume_input(r->call);
 	}
 	r->is_paused = false;
+	/* After -EAGAIN, the handler must be notified when input arrives. */
 	r->is_waiting = !r->has_input && !r->is_input_ended;
 	if (!r->has_input)
 		return r->is_input_ended ? -ENODATA : -EAGAIN;
@@ -327,6 +332,10 @@ static void report_input(struct grpc_request *r)
 	r->request.on_input(&r->request);
 }
 
+/*
+ * Offer a new message to the API. If the handler does not read it at once, keep a copy, and accept
+ * no more input until it has.
+ */
 static void on_message(struct grpc_call *call, struct span message)
 {
 	struct grpc_request *r = call->user;
@@ -338,6 +347,7 @@ static void on_message(struct grpc_call *call, struct span message)
 	r->input = message;
 	r->has_input = true;
 	r->is_input_ended = !r->method.has_input_stream;
+	/* The handler may end the request and free r, which then sets this flag. */
 	r->is_released = &is_released;
 	if (r->is_started)
 		report_input(r);
@@ -354,12 +364,13 @@ static void on_message(struct grpc_call *call, struct span message)
 	}
 }
 
+/* Handle the end of the client's messages, which is an error if a required message is missing. */
 static void on_input_end(struct grpc_call *call)
 {
 	struct grpc_request *r = call->user;
 
 	if (r->is_input_ended)
-		return;
+		return; /* the method's only message has arrived */
 	r->is_input_ended = true;
 	if (r->method.has_input_stream) {
 		report_input(r);
