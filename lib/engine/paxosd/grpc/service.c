@@ -51,6 +51,7 @@ static bool read_health(struct api *api, struct api_request *request,
 		return false;
 	}
 	api__health_check_response__init(response);
+	/* Only the empty name, which stands for the whole server, is known. */
 	if (((const Api__HealthCheckRequest *)message)->service[0] == '\0')
 		response->status = API__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
 	else
@@ -87,6 +88,7 @@ static void watch_health(void *api, const void *method, struct api_request *requ
 
 /* --- Routing */
 
+/* Start the call of an API route. Fail it at once if it requires a leader and none is known. */
 static void start_route(void *arg, const void *route, struct api_request *request)
 {
 	struct api *api = arg;
@@ -156,37 +158,38 @@ static void refuse(struct grpc_call *call, struct span service, struct span meth
 
 static void split_path(struct span path, struct span *service_out, struct span *method_out)
 {
-	path = span_from(path, span_starts(path, SPAN_LITERAL("/")));
+	path = span_from(path, span_starts(path, SPAN_LITERAL("/")) ? 1 : 0);
 	*service_out = span_of(path.data, span_find(path, '/'));
 	*method_out = span_from(path, service_out->len + 1);
 }
 
+/* Route a new gRPC call to an API handler or to the health service, or refuse it. */
 static void on_call(void *arg, struct grpc_call *call)
 {
 	struct api_grpc *grpc = arg;
-	struct api_grpc_method how = { .arg = grpc->api };
+	struct api_grpc_method serving = { .arg = grpc->api };
 	const struct api_route *route;
 	struct span service, method;
 
 	split_path(call->path, &service, &method);
 	route = find_route(service, method);
 	if (route != NULL) {
-		how.has_input_stream = route->shape == API_BIDI_STREAM;
-		how.has_output_stream = route->shape != API_UNARY;
-		how.needs_admission = true;
-		how.start = start_route;
-		how.method = route;
+		serving.has_input_stream = route->shape == API_BIDI_STREAM;
+		serving.has_output_stream = route->shape != API_UNARY;
+		serving.needs_admission = true;
+		serving.start = start_route;
+		serving.method = route;
 	} else if (span_equal(service, span_str(health_service))) {
-		how.has_output_stream = span_equal(method, SPAN_LITERAL("Watch"));
-		if (how.has_output_stream)
-			how.start = watch_health;
+		serving.has_output_stream = span_equal(method, SPAN_LITERAL("Watch"));
+		if (serving.has_output_stream)
+			serving.start = watch_health;
 		else if (span_equal(method, SPAN_LITERAL("Check")))
-			how.start = check_health;
+			serving.start = check_health;
 	}
-	if (how.start == NULL)
+	if (serving.start == NULL)
 		refuse(call, service, method);
 	else
-		api_grpc_accept(grpc->api->loop, call, &how);
+		api_grpc_accept(grpc->api->loop, call, &serving);
 }
 
 static void on_disconnect(void *arg, const struct address *address, const char *reason)
