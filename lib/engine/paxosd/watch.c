@@ -33,6 +33,7 @@
 #include "base/banned.h"
 
 enum {
+	NO_WATCH_ID = -1, /* in a response that concerns no single watch */
 	MESSAGE_BYTES = 1 << 20, /* target size of the keys and values in one message */
 	CHANGES = 1 << 18, /* changes that all watches may scan in vain per time slice */
 	WATCH_BYTES = 400, /* memory of a watch without its keys */
@@ -99,9 +100,9 @@ static void restart_interval(struct api *api, struct api_watch *watch)
 	if (!watch->wants_progress)
 		return;
 	watch->sent_ms = loop_now_ms(api->loop);
-	if (fifo_is_empty(&all->notified))
+	if (fifo_is_empty(&all->progress_queue))
 		loop_timer_set(all->notify_timer, due_ms(api, watch));
-	fifo_push(&all->notified, &watch->notify_link);
+	fifo_push(&all->progress_queue, &watch->notify_link);
 }
 
 /*
@@ -112,8 +113,9 @@ static void notify_due(struct api *api)
 {
 	struct api_watches *all = api->watches;
 
-	while (!fifo_is_empty(&all->notified)) {
-		struct api_watch *watch = FIFO_FIRST(&all->notified, struct api_watch, notify_link);
+	while (!fifo_is_empty(&all->progress_queue)) {
+		struct api_watch *watch =
+			FIFO_FIRST(&all->progress_queue, struct api_watch, notify_link);
 
 		if (due_ms(api, watch) > loop_now_ms(api->loop)) {
 			loop_timer_set(all->notify_timer, due_ms(api, watch));
@@ -126,8 +128,8 @@ static void notify_due(struct api *api)
 }
 
 /*
- * After a compaction, wake the watches that the next one may overtake, for a progress notification.
- * Otherwise a client could be unable to resume although it missed nothing.
+ * After a compaction, schedule a progress notification for each watch that the next compaction may
+ * overtake. Otherwise its client could be unable to resume although it missed nothing.
  */
 static void notify_compaction(struct api *api)
 {
@@ -137,11 +139,12 @@ static void notify_compaction(struct api *api)
 
 	kv_status(replica_kv(api->replica), &status);
 	if (status.compact_revision == all->compact_revision)
-		return;
+		return; /* no new compaction */
 	all->compact_revision = status.compact_revision;
+	/* A watch is at risk if its client's position is in the older half of the history. */
 	middle = status.compact_revision + (status.revision - status.compact_revision) / 2;
-	for (struct fifo_link *link = fifo_first(&all->notified); link != NULL;
-	     link = fifo_next(&all->notified, link)) {
+	for (struct fifo_link *link = fifo_first(&all->progress_queue); link != NULL;
+	     link = fifo_next(&all->progress_queue, link)) {
 		struct api_watch *watch = FIFO_ITEM(link, struct api_watch, notify_link);
 
 		if (watch->announced_revision < middle) {
@@ -185,6 +188,7 @@ static void add_future_start(struct api_watch *watch)
 {
 	uint8_t key[sizeof(watch->start_revision) + sizeof(watch->id)];
 
+	/* The key is the revision in big-endian order, followed by the ID to make it unique. */
 	for (size_t i = 0; i < 8; i++)
 		key[i] = (uint8_t)(watch->start_revision >> (56 - 8 * i));
 	memcpy(key + 8, &watch->id, sizeof(watch->id));
@@ -192,7 +196,10 @@ static void add_future_start(struct api_watch *watch)
 	watch->start_node->value = watch;
 }
 
-/* Add a watch, copying its keys. The ID must be unused, and the store must have been scanned. */
+/*
+ * Add a watch to a stream, copying its keys. Its ID must be unused, and all->scanned_revision must
+ * be the store's current revision.
+ */
 static struct api_watch *add_watch(struct api_stream *stream, const struct watch_options *options)
 {
 	struct api *api = stream->call->api;
@@ -207,14 +214,17 @@ static struct api_watch *add_watch(struct api_stream *stream, const struct watch
 	watch->id_node = tree_add(&stream->watches, span_of(&watch->id, sizeof(watch->id)));
 	assert(watch->id_node->value == NULL);
 	watch->id_node->value = watch;
+	/* Remember a future start, because no progress may be reported before it. */
 	if (watch->start_revision > all->scanned_revision)
 		add_future_start(watch);
+	/* Without a start revision, the watch begins with the next change. */
 	if (watch->start_revision == 0)
 		watch->cursor.next_revision = all->scanned_revision + 1;
 	watch->cursor.bytes_max = MESSAGE_BYTES;
 	watch->announced_revision = watch->cursor.next_revision - 1;
 	restart_interval(api, watch);
 	api_watch_index_add(all, watch, &options->cursor.keys);
+	/* The watch either waits for a change, or first has past events to send. */
 	if (watch->cursor.next_revision > all->scanned_revision)
 		api_watch_make_idle(all, watch);
 	else
@@ -241,7 +251,7 @@ static void remove_watch(struct api_watch *watch)
 	tree_remove(&stream->watches, watch->id_node);
 	mem_free(watch);
 	if (stream->watches.count == 0)
-		api_slot_set_idle(stream->call);
+		api_slot_set_idle(stream->call); /* it no longer counts as a long-running call */
 }
 
 /*
@@ -321,11 +331,14 @@ static int send_events(struct api *api, struct api_watch *watch)
 	watch->announced_revision = api->events.events[api->events.count - 1].item.mod_revision;
 	watch->owes_progress = false;
 	restart_interval(api, watch);
+	/* Only small gRPC responses are cached. Encode any other for this watch alone. */
 	if (call->request->transport->send_protobuf == NULL ||
-	    !api_shared_response_can_keep(&api->events))
-		return api_try_send(call, &events_response(api, revision, watch->id)->base)
-			       ? 0
-			       : -EMSGSIZE;
+	    !api_shared_response_can_keep(&api->events)) {
+		Api__WatchResponse *response = events_response(api, revision, watch->id);
+
+		return api_try_send(call, &response->base) ? 0 : -EMSGSIZE;
+	}
+	/* Watches with the same events share one encoding, which has no watch ID. */
 	if (!api_shared_response_matches(shared, revision, &api->events)) {
 		api_shared_response_keep(shared, &api->events, events_response(api, revision, 0));
 		arena_reset(&api->arena);
@@ -348,7 +361,10 @@ static bool finish_watch(struct api *api, struct api_watch *watch)
 	return api_send(watch->stream->call, &response_of(api, revision, watch->id)->base);
 }
 
-/* Read once from the cursor of the first pending watch, and send the result. */
+/*
+ * Read the next events of a stream's first pending watch, and send them. Return false if the stream
+ * has ended.
+ */
 static bool feed_watch(struct api *api, struct api_watch *watch)
 {
 	struct api_watches *all = api->watches;
@@ -358,7 +374,8 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 
 	watch->cursor.changes_max = all->changes_left;
 	if (kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events) != KV_OK)
-		return end_watch(watch, "", events->compact_revision);
+		return end_watch(watch, "", events->compact_revision); /* it was compacted */
+	/* Charge the changes that did not match to the budget of this time slice. */
 	skipped = events->changes - events->count;
 	all->changes_left -= skipped < all->changes_left ? skipped : all->changes_left;
 	if (events->count > 0) {
@@ -372,13 +389,16 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 			return cancel_too_large(watch, events->events[0].item.mod_revision);
 	}
 	if (watch->cursor.next_revision > all->scanned_revision)
-		return finish_watch(api, watch);
+		return finish_watch(api, watch); /* it has caught up */
+	/* Move it to the back of the queue, unless more fragments of a revision must follow. */
 	if (!stream->is_fragmenting)
 		fifo_push(&stream->pending, &watch->link);
 	return true;
 }
 
 /*
+ * Answer a progress request, unless that must wait. Return false if the stream has ended.
+ *
  * A client resumes every watch of the stream after the reported revision, so it must be neither
  * ahead of nor behind what any watch was sent, nor before the start of a watch. As in etcd, a
  * stream without watches gets no response.
@@ -388,13 +408,13 @@ static bool answer_progress(struct api *api, struct api_stream *stream)
 	const struct tree_node *latest = tree_last(&stream->future_starts);
 	uint64_t revision = api->watches->scanned_revision;
 
-	if (!fifo_is_empty(&stream->pending) ||
-	    (latest != NULL &&
-	     revision < ((const struct api_watch *)latest->value)->start_revision))
-		return true;
+	if (!fifo_is_empty(&stream->pending))
+		return true; /* a watch still has events to send */
+	if (latest != NULL && revision < ((const struct api_watch *)latest->value)->start_revision)
+		return true; /* a watch starts in the future */
 	stream->owes_progress = false;
 	return stream->watches.count == 0 ||
-	       api_send(stream->call, &response_of(api, revision, -1)->base);
+	       api_send(stream->call, &response_of(api, revision, NO_WATCH_ID)->base);
 }
 
 /*
@@ -414,13 +434,14 @@ static bool feed_stream(struct api_stream *stream)
 /* --- Executing requests. The functions that return bool return false if the stream ended. */
 
 /* Return the reason for refusing a watch, using etcd's text where it has one, or NULL. */
-static const char *refuse_watch(struct api_stream *stream, const struct api_watch_request *request)
+static const char *reason_to_refuse(struct api_stream *stream,
+				    const struct api_watch_request *request)
 {
 	const struct kv_keys *keys = &request->options.cursor.keys;
 	enum kv_error error;
 
 	if (request->has_negative_start)
-		return kv_error_text(KV_ERR_COMPACTED);
+		return kv_error_text(KV_ERR_COMPACTED); /* it precedes all history */
 	error = api_check_again(stream->call);
 	if (error == KV_OK)
 		error = api_check_keys(stream->call, KV_ACCESS_READ, keys);
@@ -428,6 +449,7 @@ static const char *refuse_watch(struct api_stream *stream, const struct api_watc
 		return denial_of(stream, error);
 	if (keys->key.len > LIMIT_KV_KEY_BYTES || keys->end.len > LIMIT_KV_KEY_BYTES)
 		return kv_error_text(KV_ERR_REQUEST_TOO_LARGE);
+	/* An empty end means a single key, and a single NUL means no upper bound. */
 	if (keys->end.len > 0 && !span_equal(keys->end, span_of("", 1)) &&
 	    span_compare(keys->end, keys->key) <= 0)
 		return "mvcc: watcher range is empty";
@@ -438,16 +460,22 @@ static const char *refuse_watch(struct api_stream *stream, const struct api_watc
 	return NULL;
 }
 
+/*
+ * Create a watch, or refuse it, and send the response. A refusal is reported as a watch that is
+ * both created and canceled. Return false if the stream has ended.
+ */
 static bool create(struct api_stream *stream, const struct api_watch_request *request)
 {
 	struct api *api = stream->call->api;
-	const char *reason = refuse_watch(stream, request);
+	const char *refusal = reason_to_refuse(stream, request);
 	Api__WatchResponse *response;
 
-	if (reason == NULL && stream->watches.count == 0 &&
+	/* With its first watch, the stream starts to count as a long-running call. */
+	if (refusal == NULL && stream->watches.count == 0 &&
 	    !api_slot_acquire(stream->call, API_SLOT_STREAM))
 		return false;
-	stream->refusals = reason != NULL && stream->watches.count == 0 ? stream->refusals + 1 : 0;
+	/* Count consecutive refusals, but only while the stream has no watches. */
+	stream->refusals = refusal != NULL && stream->watches.count == 0 ? stream->refusals + 1 : 0;
 	if (stream->refusals > REFUSALS_MAX) {
 		api_log_refusal(stream->call, "too many refused watches",
 				stream->call->caller.user);
@@ -455,13 +483,13 @@ static bool create(struct api_stream *stream, const struct api_watch_request *re
 			 "holdfast: too many refused watches");
 		return false;
 	}
-	response = response_of(api, api->watches->scanned_revision, -1);
+	response = response_of(api, api->watches->scanned_revision, NO_WATCH_ID);
 	response->created = true;
-	if (reason == NULL) {
+	if (refusal == NULL) {
 		response->watch_id = add_watch(stream, &request->options)->id;
 	} else {
 		response->canceled = true;
-		response->cancel_reason = arena_copy(&api->arena, span_str(reason));
+		response->cancel_reason = arena_copy(&api->arena, span_str(refusal));
 	}
 	return api_send(stream->call, &response->base);
 }
@@ -481,6 +509,7 @@ static bool cancel(struct api_stream *stream, int64_t id)
 	return api_send(stream->call, &response->base);
 }
 
+/* Execute one request of a stream, or ignore an empty one. Return false if the stream ended. */
 static bool execute(struct api_stream *stream, const struct api_watch_request *request)
 {
 	switch (request->kind) {
@@ -500,7 +529,7 @@ static bool execute(struct api_stream *stream, const struct api_watch_request *r
 
 static bool can_execute(const struct api_stream *stream)
 {
-	return stream->requests != NULL && !stream->is_confirming && !stream->is_fragmenting;
+	return stream->requests != NULL && !stream->awaits_read && !stream->is_fragmenting;
 }
 
 static size_t bytes_of_request(const struct api_watch_request *request)
@@ -510,6 +539,7 @@ static size_t bytes_of_request(const struct api_watch_request *request)
 	return sizeof(*request) + keys->key.len + keys->end.len;
 }
 
+/* Execute the current batch while the time slice lasts. Return false if the stream ended. */
 static bool execute_requests(struct api_stream *stream)
 {
 	for (size_t count = 0; can_execute(stream) && has_time_for_request(stream, count);
@@ -529,6 +559,7 @@ static bool execute_requests(struct api_stream *stream)
 
 /* --- Receiving requests. */
 
+/* Convert a request to create a watch. The result holds its own copy of the keys. */
 static struct api_watch_request *new_create_request(const Api__WatchCreateRequest *message)
 {
 	struct kv_keys keys = api_kv_keys(message->key, message->range_end);
@@ -609,6 +640,10 @@ static void add_request(struct api_watch_batch *batch, struct api_watch_request 
 	batch->has_creation |= request->kind == API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
 }
 
+/*
+ * Read requests into the stream's next batch, until that is full or the input or time runs out.
+ * Return false if a malformed request has ended the stream.
+ */
 static bool receive_requests(struct api_stream *stream)
 {
 	for (size_t count = 0; can_receive(stream) && has_time_for_request(stream, count);
@@ -618,6 +653,7 @@ static bool receive_requests(struct api_stream *stream)
 		int r = api_receive(stream->call, &message, &err);
 
 		if (r == -EAGAIN || r == -ENODATA) {
+			/* No message is available: not yet (-EAGAIN), or never again (-ENODATA). */
 			stream->has_input = false;
 			stream->has_input_ended = r == -ENODATA;
 			break;
@@ -657,10 +693,14 @@ static void postpone(struct api_stream *stream)
 	set_lag_timer(stream->call->api);
 }
 
-/* Queue a stream for what it waits for, and count its requests against the budget. */
+/*
+ * Put a stream into the queue for whatever it waits for. Also report the memory of its unexecuted
+ * requests to the transport, which counts it against the server's budget.
+ */
 static void schedule(struct api_stream *stream)
 {
 	struct api_request *request = stream->call->request;
+	bool has_work;
 
 	if (stream->declared_bytes != stream->request_bytes)
 		request->transport->keep(request, stream->request_bytes);
@@ -668,11 +708,12 @@ static void schedule(struct api_stream *stream)
 	fifo_remove(&stream->link);
 	stream->is_behind = is_blocked(stream);
 	if (stream->is_behind)
-		return;
-	if (!fifo_is_empty(&stream->pending) || can_execute(stream) || can_receive(stream) ||
-	    can_start_batch(stream))
-		postpone(stream);
-	else if (stream->owes_progress) /* for the store to reach the start of a watch */
+		return; /* on_drained resumes it when the client has read its responses */
+	has_work = !fifo_is_empty(&stream->pending) || can_execute(stream) || can_receive(stream) ||
+		   can_start_batch(stream);
+	if (has_work)
+		postpone(stream); /* until the next time slice */
+	else if (stream->owes_progress) /* the store must first reach the start of a watch */
 		fifo_push(&stream->call->api->watches->ready, &stream->link);
 }
 
@@ -682,29 +723,39 @@ static bool start_batch(struct api_stream *stream)
 	if (!can_start_batch(stream))
 		return false;
 	stream->requests = stream->next_batch.first;
-	stream->is_confirming = stream->next_batch.has_creation;
+	stream->awaits_read = stream->next_batch.has_creation;
 	stream->next_batch = (struct api_watch_batch){ .count = 0 };
-	return stream->is_confirming;
+	return stream->awaits_read;
 }
 
 static void on_confirmed(struct api_call *call);
 
-/* Do what a stream is ready for. The stream may have ended afterwards. */
+/* Return whether the client has closed its side, and no request or watch remains. */
+static bool is_finished(const struct api_stream *stream)
+{
+	return stream->has_input_ended && stream->requests == NULL &&
+	       stream->next_batch.count == 0 && stream->watches.count == 0;
+}
+
+/*
+ * Advance a stream: receive requests if may_receive is set, execute them, and send events. The
+ * stream may have ended afterwards.
+ */
 static void serve(struct api_stream *stream, bool may_receive)
 {
 	if (may_receive && !is_blocked(stream)) {
 		if (!receive_requests(stream))
 			return;
 		if (start_batch(stream)) {
+			/* The batch creates a watch, so it waits for a linearizable read. */
 			schedule(stream);
 			api_read_then(stream->call, on_confirmed);
 			return;
 		}
 	}
 	if (!execute_requests(stream) || !feed_stream(stream))
-		return;
-	if (stream->has_input_ended && stream->requests == NULL && stream->next_batch.count == 0 &&
-	    stream->watches.count == 0)
+		return; /* the stream has ended */
+	if (is_finished(stream))
 		api_finish(stream->call);
 	else
 		schedule(stream);
@@ -724,7 +775,7 @@ static void resume(struct api_stream *stream, bool may_receive)
 /* This can run inside serve, so it leaves the next batch for later rather than recurse. */
 static void on_confirmed(struct api_call *call)
 {
-	call->stream->is_confirming = false;
+	call->stream->awaits_read = false;
 	resume(call->stream, false);
 }
 
@@ -747,25 +798,29 @@ static void on_drained(struct api_request *request)
 /* Serve each stream of a queue once, as far as a new time slice allows. Postpone the rest. */
 static void serve_queue(struct api *api, struct fifo *queue)
 {
-	struct fifo streams;
+	const bool may_receive = true;
+	struct fifo unserved;
 
 	if (fifo_is_empty(queue))
 		return;
-	fifo_init(&streams);
-	fifo_append(&streams, queue);
+	/* Work on a private list, because serving a stream can put it back into the queue. */
+	fifo_init(&unserved);
+	fifo_append(&unserved, queue);
 	start_turn(api);
 	do
-		serve(FIFO_FIRST(&streams, struct api_stream, link), true);
-	while (!fifo_is_empty(&streams) && has_time(api));
-	if (fifo_is_empty(&streams))
+		serve(FIFO_FIRST(&unserved, struct api_stream, link), may_receive);
+	while (!fifo_is_empty(&unserved) && has_time(api));
+	if (fifo_is_empty(&unserved))
 		return;
 	if (queue == &api->watches->lagging) {
-		fifo_append(&streams, queue); /* those that had no turn come first */
-		fifo_append(queue, &streams);
+		/* Put the unserved streams back, ahead of those that have had a turn. */
+		fifo_append(&unserved, queue);
+		fifo_append(queue, &unserved);
 		set_lag_timer(api);
 	}
-	while (!fifo_is_empty(&streams))
-		postpone(FIFO_FIRST(&streams, struct api_stream, link));
+	/* The unserved streams of any other queue join the lagging queue. */
+	while (!fifo_is_empty(&unserved))
+		postpone(FIFO_FIRST(&unserved, struct api_stream, link));
 }
 
 static void on_applied(void *arg)
@@ -810,7 +865,7 @@ static void end_stream(struct api_call *call)
 {
 	struct api_stream *stream = call->stream;
 
-	if (stream->is_confirming)
+	if (stream->awaits_read)
 		replica_cancel(call->api->replica, call);
 	free_requests(stream->requests);
 	free_requests(stream->next_batch.first);
@@ -852,7 +907,7 @@ void api_watch_open(struct api *api)
 		xxh3(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)), 0);
 	fifo_init(&all->ready);
 	fifo_init(&all->lagging);
-	fifo_init(&all->notified);
+	fifo_init(&all->progress_queue);
 	all->lag_timer = loop_timer_new(api->loop, on_lag_time, api);
 	all->notify_timer = loop_timer_new(api->loop, on_notify_time, api);
 	replica_on_applied(api->replica, on_applied, api);

@@ -45,6 +45,7 @@ static struct tree_node *node_of(struct api_watches *all, const struct kv_keys *
 	return node;
 }
 
+/* Create the index entry for a key range. An unbounded range gets an interval without an end. */
 static struct api_watch_range *new_range(struct tree_node *node, const struct kv_keys *keys)
 {
 	struct api_watch_range *range = mem_zalloc(1, sizeof(*range));
@@ -52,6 +53,7 @@ static struct api_watch_range *new_range(struct tree_node *node, const struct kv
 	range->node = node;
 	fifo_init(&range->idle);
 	range->interval.first = keys->key;
+	/* A single key ends at its successor: the key and the NUL that node_of stores after it. */
 	if (keys->end.len == 0)
 		range->interval.end = span_of(keys->key.data, keys->key.len + 1);
 	else if (!span_equal(keys->end, span_of("", 1)))
@@ -130,11 +132,13 @@ void api_watch_scan(struct api_watches *all, const struct kv *kv, struct kv_even
 {
 	const struct interval_tree *ranges = &all->idle_ranges;
 	struct kv_status status;
+	/* Read the changes of all keys: a single NUL as key and end selects everything. */
 	struct kv_watch cursor = { .keys = { .key = span_of("", 1), .end = span_of("", 1) },
 				   .next_revision = all->scanned_revision + 1,
 				   .changes_max = SCAN_CHANGES };
 
 	kv_status(kv, &status);
+	/* Stop early once no idle watch is left. */
 	while (cursor.next_revision <= status.revision && ranges->root != NULL) {
 		if (kv_watch_read(kv, &cursor, events) != KV_OK) {
 			/* A snapshot has skipped changes, which may concern any watch. */
@@ -146,6 +150,7 @@ void api_watch_scan(struct api_watches *all, const struct kv *kv, struct kv_even
 			const struct kv_item *item = &events->events[i].item;
 			struct interval *found;
 
+			/* A woken watch resumes after scanned_revision, so at this change. */
 			all->scanned_revision = item->mod_revision - 1;
 			while ((found = interval_tree_find(ranges, item->key)) != NULL)
 				wake_range(all, found);

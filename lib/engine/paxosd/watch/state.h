@@ -30,7 +30,7 @@ struct loop_timer;
 
 struct api_watch {
 	struct fifo_link link; /* among the idle watches of its range, or in stream->pending */
-	struct fifo_link notify_link; /* in api_watches.notified, if wants_progress */
+	struct fifo_link notify_link; /* in api_watches.progress_queue, if wants_progress */
 	struct api_stream *stream;
 	struct api_watch_range *range; /* owns cursor.keys */
 	struct tree_node *id_node, *start_node; /* in the stream's trees; start_node may be NULL */
@@ -64,7 +64,7 @@ struct api_stream {
 	int64_t next_id;
 	struct api_watch_request *requests; /* the rest of the current batch */
 	struct api_watch_batch next_batch;
-	bool is_confirming; /* the requests wait for a linearizable read */
+	bool awaits_read; /* the requests wait for a linearizable read */
 	bool has_input; /* api_receive may return more */
 	bool has_input_ended;
 	bool is_behind; /* it waits for a time slice or for its client; a new event cannot help */
@@ -87,7 +87,7 @@ struct api_watches {
 	uint64_t until_us;
 	struct api_shared_response shared; /* the last response with events */
 	/* Progress notifications. */
-	struct fifo notified; /* watches, ordered by sent_ms */
+	struct fifo progress_queue; /* watches, ordered by sent_ms */
 	struct loop_timer *notify_timer;
 	uint64_t compact_revision; /* the last compaction that has been handled */
 	size_t bytes; /* the memory of all watches */
