@@ -150,6 +150,10 @@ const struct api_route *api_routes(size_t *count_out)
 	return routes;
 }
 
+/*
+ * Return the route for a path such as /v3/kv/put, or NULL. *is_versioned_out says whether the path
+ * has a version prefix, even if no route matches.
+ */
 static const struct api_route *find_route(struct span path, bool *is_versioned_out)
 {
 	static const struct span versions[] = { { "/v3/", 4 },
@@ -157,16 +161,17 @@ static const struct api_route *find_route(struct span path, bool *is_versioned_o
 						{ "/v3alpha/", 9 } };
 	size_t version = 0;
 
-	while (version < 3 && !span_starts(path, versions[version]))
+	while (version < ARRAY_COUNT(versions) && !span_starts(path, versions[version]))
 		version++;
-	*is_versioned_out = version < 3;
-	if (version == 3)
+	*is_versioned_out = version < ARRAY_COUNT(versions);
+	if (version == ARRAY_COUNT(versions))
 		return NULL;
-	path = span_from(path, versions[version].len - 1);
+	path = span_from(path, versions[version].len - 1); /* keep the slash */
+	/* All lease routes except grant and keepalive also have an alias under /kv. */
 	if (span_starts(path, SPAN_LITERAL("/kv/lease/")) &&
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/grant")) &&
 	    !span_equal(path, SPAN_LITERAL("/kv/lease/keepalive")))
-		path = span_from(path, strlen("/kv")); /* three lease routes also have a /kv path */
+		path = span_from(path, strlen("/kv"));
 	for (size_t i = 0; i < ARRAY_COUNT(routes); i++)
 		if (span_equal(path, span_str(routes[i].path)))
 			return &routes[i];
@@ -221,25 +226,26 @@ static void serve_message(struct api_call *call)
 	const struct api_route *route = call->route;
 	struct api *api = call->api;
 	ProtobufCMessage *message;
-	size_t size = 0;
+	size_t protobuf_size = 0; /* measured only if the message may be too large */
 	struct err err;
 	int error = api_receive(call, &message, &err);
 
-	if (error == -EAGAIN) {
+	if (error == -EAGAIN) { /* the message has not arrived yet */
 		call->request->on_input = on_late_message;
 		return;
 	}
-	if (error == -ENODATA)
+	if (error == -ENODATA) /* an empty body */
 		message = message_empty(route->type, &api->arena);
+	/* The limits apply to the protobuf encoding, even if the message arrived as JSON. */
 	if (error == 0 && call->request->message_bytes > api->config.request_bytes_max)
-		size = protobuf_c_message_get_packed_size(message);
-	if (size > api_message_bytes_max(api))
-		fail_large(call, size);
-	else if (error == -EMSGSIZE || size > api->config.request_bytes_max)
+		protobuf_size = protobuf_c_message_get_packed_size(message);
+	if (protobuf_size > api_message_bytes_max(api))
+		fail_large(call, protobuf_size); /* etcd's gRPC layer would refuse it */
+	else if (error == -EMSGSIZE || protobuf_size > api->config.request_bytes_max)
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
 	else if (error == -EBADMSG)
 		api_fail(call, call->request->transport->malformed_code, err.text);
-	else if (error < 0 && error != -ENODATA)
+	else if (error < 0 && error != -ENODATA) /* such as an undefined enum value */
 		api_fail(call, API_INVALID_ARGUMENT, err.text);
 	else
 		route->handler(call, message);
@@ -312,6 +318,7 @@ void api_dispatch(struct api_call *call)
 		call->refusal = api_admit(call);
 		call->is_provisional = call->refusal == KV_OK && !is_without_rights(call);
 	}
+	/* The input must be kept if the call waits for a read, or is a stream of requests. */
 	if (!call->is_provisional || call->route->shape == API_BIDI_STREAM)
 		call->request->transport->hold(call->request);
 	if (call->is_provisional)
@@ -337,8 +344,9 @@ void api_serve(void *arg, struct http_request *request)
 	request->headers = API_CORS_HEADERS;
 	request->is_anonymous = true; /* until it is admitted or logs in */
 	if (span_equal(request->method, SPAN_LITERAL("OPTIONS"))) {
-		http_reply(request, 200, NULL, SPAN_LITERAL(""));
+		http_reply(request, 200, NULL, SPAN_LITERAL("")); /* a CORS preflight request */
 	} else if (route == NULL) {
+		/* Try the monitoring endpoints. The two error texts are those of etcd. */
 		if (!api_info(api, request))
 			http_reply(request, 404, "text/plain; charset=utf-8",
 				   is_versioned ? SPAN_LITERAL("Not Found\n")

@@ -45,7 +45,7 @@ struct api_call *api_start(struct api *api, struct api_request *request,
 		api->free_calls = call->next;
 	*call = (struct api_call){ .api = api, .request = request, .route = route };
 	call->start_us = clock_now_us();
-	call->code = API_CANCELED;
+	call->code = API_CANCELED; /* until there is a response */
 	request->user = call;
 	request->on_gone = on_gone;
 	if (route != NULL)
@@ -79,6 +79,7 @@ void api_end(struct api_call *call)
 {
 	struct api *api = call->api;
 
+	/* This has no effect if a response has already logged the real outcome. */
 	api_log_outcome(call, "the client disconnected");
 	if (call->on_end != NULL)
 		call->on_end(call);
@@ -228,6 +229,7 @@ void api_fail_kv(struct api_call *call, enum kv_error error)
 
 bool api_is_queue(const struct api_call *call)
 {
+	/* The services are v3lockpb.Lock and v3electionpb.Election. */
 	return span_starts(span_str(call->route->service), SPAN_LITERAL("v3"));
 }
 
@@ -246,6 +248,7 @@ uint64_t api_timeout(const struct api_call *call)
 	return wanted != 0 && wanted < most ? wanted : most;
 }
 
+/* Fail the call with etcd's error for the replica's result, which must be a failure. */
 void api_fail_result(struct api_call *call, enum replica_result result)
 {
 	switch (result) {
@@ -268,6 +271,7 @@ void api_fail_result(struct api_call *call, enum replica_result result)
 		assert(!"only membership changes are refused");
 		return;
 	case REPLICA_UNKNOWN:
+		/* A timeout: the error says whether it was the client's or the server's. */
 		if (api_timeout(call) == call->request->timeout_ms)
 			api_fail(call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 		else
@@ -307,8 +311,9 @@ void api_write(struct api_call *call, replica_done_fn *done, void *arg)
 	if (error == KV_OK) {
 		error = api_check_entry(call, entry);
 		if (error != KV_OK && api_retry_denied(call, error))
-			return;
+			return; /* the call is handled again once this member has caught up */
 	}
+	/* From here on, a denial is final: the store checks the entry when it applies it. */
 	call->is_provisional = false;
 	if (error == KV_OK)
 		replica_write(call->api->replica, entry, api_timeout(call), done, arg);

@@ -39,6 +39,7 @@ void api_lock(struct api_call *call, const ProtobufCMessage *message)
 							  .on_turn = on_locked });
 }
 
+/* Respond to a campaign whose key has reached the head of the queue. */
 static void on_elected(struct api_waiter *waiter)
 {
 	struct api_call *call = waiter->call;
@@ -87,6 +88,7 @@ static void on_proclaimed(void *call, enum replica_result result, const struct k
 		api_fail(call, API_UNKNOWN, "election: not leader");
 }
 
+/* Update the value of an election's leader, provided that the client is still the leader. */
 void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__ProclaimRequest *request = (const Api__ProclaimRequest *)message;
@@ -98,6 +100,7 @@ void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 		return;
 	}
 	program = &api_entry(call, KV_ENTRY_WRITE)->program;
+	/* Run the put only if the leader's key is still the one created at leader->rev. */
 	api_add_guard(program, message_span(leader->key), (uint64_t)leader->rev);
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_PUT,
 						   .put = { .key = message_span(leader->key),
@@ -106,7 +109,7 @@ void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 	api_write(call, on_proclaimed, call);
 }
 
-/* Resigning succeeds even if leadership was already lost. */
+/* Give up leadership by deleting the leader's key. This succeeds even if it was already lost. */
 void api_resign(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__LeaderKey *leader = ((const Api__ResignRequest *)message)->leader;
@@ -117,6 +120,7 @@ void api_resign(struct api_call *call, const ProtobufCMessage *message)
 		return;
 	}
 	program = &api_entry(call, KV_ENTRY_WRITE)->program;
+	/* Delete the key only if it is still the one created at leader->rev. */
 	api_add_guard(program, message_span(leader->key), (uint64_t)leader->rev);
 	kv_program_add_op(program,
 			  (struct kv_op){ .type = KV_OP_DELETE,
@@ -126,6 +130,7 @@ void api_resign(struct api_call *call, const ProtobufCMessage *message)
 
 /* --- Querying the leader */
 
+/* Respond with the election's current leader: the oldest key in call->range.keys. */
 static void answer_leader(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -137,6 +142,7 @@ static void answer_leader(struct api_call *call)
 	} else if (api_queue_first(api, call->range.keys, 0) == NULL) {
 		api_fail(call, API_UNKNOWN, "election: no leader");
 	} else {
+		/* api_queue_first has left the leader in api->reply. */
 		response = api_response(api, &api__leader_response__descriptor, api_revision(api));
 		response->kv = api_kv_item(&api->reply.items[0], &api->arena);
 		api_answer(call, &response->base);

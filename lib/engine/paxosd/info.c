@@ -80,25 +80,37 @@ static bool is_named_corrupt(const struct replica_status *s)
 	return false;
 }
 
+/* Return why the process cannot serve clients, for example during shutdown, or NULL. */
+static const char *why_not_serving(const struct api *api)
+{
+	const struct metrics_source *process = api->config.metrics;
+
+	if (process == NULL || process->why_not_ready == NULL)
+		return NULL;
+	return process->why_not_ready(process->arg);
+}
+
 /*
- * Run all checks. A full store or disk does not affect readiness, because clients must be able to
- * delete keys. A known leader implies a quorum, because a leader without one steps down; /health
- * confirms that with a read.
+ * Run all health checks. Each row of the table has a name, the endpoints that include the check,
+ * whether it has failed, and the reason for a failure.
+ *
+ * A full store or disk does not affect readiness, because clients must be able to delete keys. A
+ * known leader implies a quorum, because a leader without one steps down; /health confirms that
+ * with a read.
  */
 static void list_checks(const struct api *api, const struct replica_status *s,
 			struct check out[static CHECK_COUNT])
 {
-	const struct metrics_source *process = api->config.metrics;
-	const char *why = process == NULL || process->why_not_ready == NULL
-				  ? NULL
-				  : process->why_not_ready(process->arg);
+	const char *why = why_not_serving(api);
 	const struct cluster_member *self = cluster_members_find(s->members, s->self);
 	const struct check checks[] = {
+		/* no_space and corrupt list the members with that alarm, and end with 0. */
 		{ "NOSPACE", IN_HEALTH | IN_LOCAL_HEALTH, s->no_space[0] != 0, "ALARM NOSPACE" },
 		{ "CORRUPT", IN_HEALTH | IN_LOCAL_HEALTH, s->corrupt[0] != 0, "ALARM CORRUPT" },
 		{ "serving", IN_READYZ | IN_HEALTH, why != NULL, why },
 		{ "disk_sync", IN_READYZ | IN_HEALTH, s->is_disk_stalled, "the disk is stalled" },
 		{ "disk_space", IN_HEALTH, s->is_disk_nearly_full, "the disk is nearly full" },
+		/* This never fails, because a local read needs only memory. */
 		{ "serializable_read", IN_LIVEZ | IN_READYZ, false, NULL },
 		{ "linearizable_read", IN_READYZ,
 		  s->leader == 0 || replica_is_cut_off(api->replica),
@@ -210,10 +222,13 @@ static void write_started(const struct api *api, struct metrics_writer *w)
 	}
 }
 
-/* Of the more than 700 combinations of method and code, write OK and those that have occurred. */
+/*
+ * Write the count of completed requests for each method and gRPC status code. There are more than
+ * 700 combinations, so write only OK and the codes that have occurred.
+ */
 static void write_handled(const struct api *api, struct metrics_writer *w)
 {
-	struct metrics_label labels[4];
+	struct metrics_label labels[4]; /* the code, and three labels for the method */
 	size_t count;
 	const struct api_route *routes = api_routes(&count);
 
@@ -223,7 +238,8 @@ static void write_handled(const struct api *api, struct metrics_writer *w)
 		for (size_t code = 0; code < CODE_COUNT; code++) {
 			labels[0] = (struct metrics_label){ "grpc_code", code_names[code] };
 			if (code == API_OK || api->stats[i].handled[code] > 0)
-				metrics_sample(w, labels, 4, api->stats[i].handled[code]);
+				metrics_sample(w, labels, ARRAY_COUNT(labels),
+					       api->stats[i].handled[code]);
 		}
 	}
 }
@@ -271,7 +287,10 @@ void api_write_metrics(const struct api *api, struct metrics_writer *w)
 
 /* --- Routes */
 
-/* Return the reason why the member is unhealthy, in the words of etcd, or "" if it is healthy. */
+/*
+ * Return the reason why the member is unhealthy, in the words of etcd, or "" if it is healthy.
+ * result is that of the linearizable read with which /health tests the quorum.
+ */
 static const char *health_reason(const struct api *api, struct span query,
 				 enum replica_result result)
 {
@@ -284,6 +303,7 @@ static const char *health_reason(const struct api *api, struct span query,
 
 	if (reason[0] != '\0' || result == REPLICA_DONE)
 		return reason;
+	/* The local checks have passed, but the read has failed. */
 	replica_status(api->replica, &status);
 	if (result == REPLICA_NO_LEADER || status.leader == 0)
 		return "RAFT NO LEADER";
@@ -352,7 +372,10 @@ static bool accept_method(struct http_request *request)
 	return false;
 }
 
-/* Serve the path root, which runs all checks of the route, or root/CHECK. */
+/*
+ * Serve a path such as /readyz (root), which runs all checks of the route, or /readyz/CHECK, which
+ * reports only the named check. Return false, without responding, for any other path.
+ */
 static bool serve_route(const struct api *api, struct http_request *request, struct span root,
 			unsigned route)
 {
@@ -365,6 +388,7 @@ static bool serve_route(const struct api *api, struct http_request *request, str
 	rest = span_from(request->path, root.len);
 	count = run_checks(api, route, request->query, checks);
 	if (rest.len > 0) {
+		/* Select the check whose name follows the slash. */
 		while (first < count &&
 		       !span_equal(span_from(rest, 1), span_str(checks[first].name)))
 			first++;

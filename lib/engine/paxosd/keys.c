@@ -27,26 +27,27 @@ static void on_written(void *arg, enum replica_result result, const struct kv_re
 
 static void delete_keys(struct api_call *call, struct kv_delete del);
 
-/* Continue a batched deletion. Once a batch has succeeded, any failure is an unknown outcome. */
+/* Handle the result of one batch of a range deletion: start the next batch, or respond. */
 static void on_delete(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
 	ProtobufCMessage *response;
 
-	if (call->deleted > 0 && (result != REPLICA_DONE || reply->error != KV_OK)) {
+	/* If an earlier batch has deleted keys, report any failure as an unknown outcome. */
+	if (call->deleted_count > 0 && (result != REPLICA_DONE || reply->error != KV_OK)) {
 		api_fail_result(call, REPLICA_UNKNOWN);
 		return;
 	}
 	if (api_has_failed(call, result, reply))
 		return;
-	call->deleted += reply->results[0].count;
-	if (call->range.keys.key.len > 0) {
+	call->deleted_count += reply->results[0].count;
+	if (call->range.keys.key.len > 0) { /* part of the range remains */
 		delete_keys(call, (struct kv_delete){ .keys = call->range.keys });
 		return;
 	}
 	response =
 		api_kv_response(reply, api_header(call->api, reply->revision), &call->api->arena);
-	((Api__DeleteRangeResponse *)response)->deleted = (int64_t)call->deleted;
+	((Api__DeleteRangeResponse *)response)->deleted = (int64_t)call->deleted_count;
 	api_answer(call, response);
 }
 
@@ -62,20 +63,23 @@ static void delete_keys(struct api_call *call, struct kv_delete del)
 {
 	struct kv_program *program = &api_entry(call, KV_ENTRY_WRITE)->program;
 	const struct kv *kv = replica_kv(call->api->replica);
-	struct kv_keys left = { .key = { .len = 0 }, .end = del.keys.end };
-	char *kept = call->kept; /* del may still point into it */
+	struct kv_keys remaining = { .key = { .len = 0 }, .end = del.keys.end }; /* none so far */
+	char *previous_storage = call->kept; /* del may still point into it */
 
 	call->kept = NULL;
-	/* Splitting scans the range, so it is done only for a client that may delete it. */
+	/*
+	 * Shorten a range that is too large for one entry, unless the client wants the deleted
+	 * values. Splitting scans the range, so it is done only for a client that may delete it.
+	 */
 	if (!del.wants_prev && kv_auth_may(kv, &call->caller, KV_ACCESS_WRITE, &del.keys) &&
 	    kv_limit_delete_range(kv, &del.keys)) {
-		left.key = del.keys.end;
-		left = api_keep_keys(call, &left);
+		remaining.key = del.keys.end;
+		remaining = api_keep_keys(call, &remaining);
 	}
-	call->range.keys = left;
+	call->range.keys = remaining;
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_DELETE, .del = del });
 	api_write(call, on_delete, call);
-	mem_free(kept);
+	mem_free(previous_storage);
 }
 
 void api_delete_range(struct api_call *call, const ProtobufCMessage *message)
@@ -89,6 +93,7 @@ void api_txn(struct api_call *call, const ProtobufCMessage *message)
 	api_write(call, on_written, call);
 }
 
+/* Discard the history before the requested revision. */
 void api_compact(struct api_call *call, const ProtobufCMessage *message)
 {
 	int64_t revision = ((const Api__CompactionRequest *)message)->revision;

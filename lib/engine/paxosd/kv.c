@@ -111,6 +111,7 @@ static void add_compare(const Api__Compare *compare, struct kv_program *program)
 		});
 }
 
+/* Append one operation of a transaction to program. An empty one is rejected later. */
 static void add_op(const Api__RequestOp *op, struct kv_program *program)
 {
 	switch (op->request_case) {
@@ -261,12 +262,15 @@ static ProtobufCMessage *next_response(const struct kv_reply *reply, size_t *nex
 	for (size_t i = 0; i < txn->n_responses; i++) {
 		Api__ResponseOp *op = txn->responses[i] = arena_alloc(arena, 1, sizeof(*op));
 		const struct kv_result *inner = &reply->results[*next];
+		Api__ResponseHeader *op_header;
 
-		header = inner_header(inner->type == KV_OP_TXN ? 0 : inner->revision, arena);
+		/* The result of a nested transaction has no revision. */
+		op_header = inner_header(inner->type == KV_OP_TXN ? 0 : inner->revision, arena);
 		api__response_op__init(op);
+		/* The API and the store number the kinds of operation alike. */
 		op->response_case = (Api__ResponseOp__ResponseCase)inner->type;
-		/* The pointers to the four kinds of response are in a union. */
-		op->response_txn = (Api__TxnResponse *)next_response(reply, next, header, arena);
+		/* response_txn is in a union, so it can receive any of the four kinds. */
+		op->response_txn = (Api__TxnResponse *)next_response(reply, next, op_header, arena);
 	}
 	return &txn->base;
 }

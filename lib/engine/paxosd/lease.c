@@ -81,19 +81,21 @@ static void grant(struct api_call *call)
 {
 	struct kv_entry *entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
 
-	entry->lease = call->has_choice ? api_choose_lease(call) : call->id;
+	entry->lease = call->is_id_chosen_by_server ? api_choose_lease(call) : call->id;
 	entry->ttl_s = call->ttl_s;
 	api_write(call, on_granted, call);
 }
 
+/* Respond to a request for a lease, once the store has applied the grant. */
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
 	struct api *api = call->api;
 	Api__LeaseGrantResponse *response;
 
-	if (result == REPLICA_DONE && reply->error == KV_ERR_LEASE_EXISTS && call->has_choice) {
-		grant(call);
+	if (result == REPLICA_DONE && reply->error == KV_ERR_LEASE_EXISTS &&
+	    call->is_id_chosen_by_server) {
+		grant(call); /* the random ID was taken, so try another */
 		return;
 	}
 	if (api_has_failed(call, result, reply))
@@ -113,7 +115,7 @@ void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
 		return;
 	}
 	call->id = (uint64_t)request->id;
-	call->has_choice = request->id == 0;
+	call->is_id_chosen_by_server = request->id == 0;
 	call->ttl_s = request->ttl < TTL_MIN_S ? TTL_MIN_S : (uint64_t)request->ttl;
 	grant(call);
 }
@@ -174,64 +176,68 @@ static bool has_room(const struct share *share)
 }
 
 /* Return whether the share lets the stream start a renewal now. If not, queue the stream there. */
-static bool claim_share(struct api_renewals *all)
+static bool claim_share(struct api_renewals *renewals)
 {
-	struct share *share = all->share;
-	bool may_start = all->has_share_turn || (has_room(share) && fifo_is_empty(&share->waiting));
+	struct share *share = renewals->share;
+	bool may_start =
+		renewals->has_share_turn || (has_room(share) && fifo_is_empty(&share->waiting));
 
-	all->has_share_turn = false;
-	if (!may_start && !fifo_is_linked(&all->link))
-		fifo_push(&share->waiting, &all->link);
+	renewals->has_share_turn = false;
+	if (!may_start && !fifo_is_linked(&renewals->link))
+		fifo_push(&share->waiting, &renewals->link);
 	return may_start;
 }
 
 static void give_share_turns(struct share *share)
 {
 	while (!fifo_is_empty(&share->waiting) && has_room(share)) {
-		struct api_renewals *all = FIFO_FIRST(&share->waiting, struct api_renewals, link);
+		struct api_renewals *renewals =
+			FIFO_FIRST(&share->waiting, struct api_renewals, link);
 
-		fifo_remove(&all->link);
-		all->has_share_turn = true;
-		serve_renewals(all->call);
+		fifo_remove(&renewals->link);
+		renewals->has_share_turn = true;
+		serve_renewals(renewals->call);
 	}
 }
 
-static struct renewal *oldest_renewal(const struct api_renewals *all)
+static struct renewal *oldest_renewal(const struct api_renewals *renewals)
 {
-	return FIFO_FIRST(&all->queue, struct renewal, link);
+	return FIFO_FIRST(&renewals->queue, struct renewal, link);
 }
 
-static void remove_oldest_renewal(struct api_renewals *all)
+static void remove_oldest_renewal(struct api_renewals *renewals)
 {
-	struct renewal *renewal = oldest_renewal(all);
+	struct renewal *renewal = oldest_renewal(renewals);
 
 	fifo_remove(&renewal->link);
-	all->count--;
+	renewals->count--;
 	mem_free(renewal);
 }
 
 /*
- * Pending renewals are not canceled. They stay in the log's queue anyway, so they must count until
- * they are done, or a client could exceed its share by resetting streams.
+ * Free the state of a keepalive stream that has ended.
+ *
+ * Pending renewals are not canceled. They stay in the log's queue anyway, so they must count
+ * against the user's share until they are done, or a client could exceed it by resetting streams.
  */
 static void end_renewals(struct api_call *call)
 {
-	struct api_renewals *all = call->renewals;
+	struct api_renewals *renewals = call->renewals;
 
-	while (!fifo_is_empty(&all->queue)) {
-		struct renewal *renewal = oldest_renewal(all);
+	while (!fifo_is_empty(&renewals->queue)) {
+		struct renewal *renewal = oldest_renewal(renewals);
 
 		if (renewal->is_done) {
-			remove_oldest_renewal(all);
+			remove_oldest_renewal(renewals);
 		} else {
 			renewal->call = NULL;
 			fifo_push(&call->api->abandoned_renewals, &renewal->link);
 		}
 	}
-	fifo_remove(&all->link);
-	loop_turn_cancel(&all->loop_turn);
-	release_share(all->share);
-	mem_free(all);
+	fifo_remove(&renewals->link);
+	loop_turn_cancel(&renewals->loop_turn);
+	release_share(renewals->share);
+	mem_free(renewals);
 }
 
 /*
@@ -257,11 +263,16 @@ static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
 	return api_send(call, &response->base);
 }
 
+/*
+ * Record the result of a renewal, and free its place in the user's share of pending renewals. Then
+ * resume its stream, and the user's other streams that wait for such a place.
+ */
 static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct renewal *renewal = arg;
 	struct share *share = renewal->share;
-	bool is_immediate = renewal->call != NULL && renewal->call->renewals->is_submitting;
+	/* If this runs inside replica_write, the stream's loop is active and continues itself. */
+	bool is_inside_submit = renewal->call != NULL && renewal->call->renewals->is_submitting;
 
 	share->pending--;
 	share->api->pending_renewals--;
@@ -271,47 +282,52 @@ static void on_renewed(void *arg, enum replica_result result, const struct kv_re
 		renewal->revision = reply->revision;
 		renewal->ttl_s = reply->error == KV_OK ? reply->ttl_s : 0;
 	}
-	if (renewal->call == NULL) {
+	if (renewal->call == NULL) { /* the stream has ended */
 		fifo_remove(&renewal->link);
 		mem_free(renewal);
-	} else if (!is_immediate) {
+	} else if (!is_inside_submit) {
 		serve_renewals(renewal->call);
 	}
-	if (!is_immediate)
+	if (!is_inside_submit)
 		give_share_turns(share);
 	release_share(share);
 }
 
+/*
+ * Authorize a renewal and propose it. It joins the stream's queue even if it needs no write, so
+ * that the responses keep the order of the requests.
+ */
 static void start_renewal(struct api_call *call, uint64_t lease)
 {
-	struct api_renewals *all = call->renewals;
+	struct api_renewals *renewals = call->renewals;
 	struct renewal *renewal = mem_alloc(sizeof(*renewal));
 	struct api *api = call->api;
 	struct kv_entry *entry;
 
 	*renewal = (struct renewal){ .call = call,
-				     .share = all->share,
+				     .share = renewals->share,
 				     .lease = lease,
 				     .result = REPLICA_DONE,
 				     .denial = api_check_again(call) };
-	fifo_push(&all->queue, &renewal->link);
-	all->count++;
+	fifo_push(&renewals->queue, &renewal->link);
+	renewals->count++;
 	if (renewal->denial == KV_OK)
 		renewal->denial = api_check_lease(call, lease);
 	if (renewal->denial != KV_OK || lease == 0) {
-		all->has_input_ended = renewal->denial != KV_OK;
+		/* Answer without a write: lease 0 never exists, and a denial ends the stream. */
+		renewals->has_input_ended = renewal->denial != KV_OK;
 		renewal->revision = api_revision(api);
 		renewal->is_done = true;
 		return;
 	}
 	entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
 	entry->lease = lease;
-	all->share->references++;
-	all->share->pending++;
+	renewals->share->references++;
+	renewals->share->pending++;
 	api->pending_renewals++;
-	all->is_submitting = true;
+	renewals->is_submitting = true; /* on_renewed may run before the write returns */
 	replica_write(api->replica, entry, api_timeout(call), on_renewed, renewal);
-	all->is_submitting = false;
+	renewals->is_submitting = false;
 }
 
 static void on_loop_turn(void *call);
@@ -320,45 +336,51 @@ static void on_loop_turn(void *call);
  * Return whether a stream that has just read `count` messages may read another. If not, queue it
  * for a turn of the event loop.
  */
-static bool claim_time(struct api_renewals *all, size_t count, bool is_its_turn)
+static bool claim_time(struct api_renewals *renewals, size_t count, bool is_its_turn)
 {
-	struct loop *loop = all->call->api->loop;
+	struct loop *loop = renewals->call->api->loop;
 
 	if (count == 0 && is_its_turn)
 		return true;
 	if (count < RENEWALS_AT_ONCE && loop_has_time(loop))
 		return true;
-	loop_turn_request(loop, &all->loop_turn, on_loop_turn, all->call);
+	loop_turn_request(loop, &renewals->loop_turn, on_loop_turn, renewals->call);
 	return false;
 }
 
 /*
- * Answer what is done, and start more renewals while there is input and the client keeps up. If the
- * stream has waited for this turn, in its share or in the event loop, it may start one renewal even
- * if the loop has no time.
+ * Send the responses of a keepalive stream's completed renewals, in order, and start more renewals
+ * while there is input and the client keeps up. Finish the stream after its last response.
+ *
+ * is_its_turn means that the stream has waited, for its user's share of pending renewals or for the
+ * event loop. It may then start one renewal even if the loop has no time.
  */
 static void advance_renewals(struct api_call *call, bool is_its_turn)
 {
-	struct api_renewals *all = call->renewals;
+	struct api_renewals *renewals = call->renewals;
 	ProtobufCMessage *message;
 	struct err err;
 
-	for (size_t count = 0;; count++) {
+	for (size_t read_count = 0;; read_count++) {
 		int r;
 
-		for (; all->count > 0 && oldest_renewal(all)->is_done; remove_oldest_renewal(all))
-			if (!answer_renewal(call, oldest_renewal(all)))
-				return;
-		if (all->has_input_ended || all->count == RENEWALS_MAX ||
-		    (call->is_streaming && !api_may_send(call)))
+		for (; renewals->count > 0 && oldest_renewal(renewals)->is_done;
+		     remove_oldest_renewal(renewals))
+			if (!answer_renewal(call, oldest_renewal(renewals)))
+				return; /* the stream has ended */
+		if (renewals->has_input_ended || renewals->count == RENEWALS_MAX)
 			break;
-		if (!claim_time(all, count, is_its_turn) || !claim_share(all))
-			break;
+		if (call->is_streaming && !api_may_send(call))
+			break; /* the client must first read its responses */
+		if (!claim_time(renewals, read_count, is_its_turn))
+			break; /* queued for a later turn of the event loop */
+		if (!claim_share(renewals))
+			break; /* queued until the user has fewer pending renewals */
 		r = api_receive(call, &message, &err);
 		if (r == -EAGAIN)
-			break;
+			break; /* no request has arrived yet */
 		if (r == -ENODATA) {
-			all->has_input_ended = true;
+			renewals->has_input_ended = true;
 		} else if (r < 0) {
 			api_fail(call, API_UNKNOWN, err.text);
 			return;
@@ -368,8 +390,8 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 			arena_reset(&call->api->arena);
 		}
 	}
-	all->has_share_turn = false;
-	if (all->has_input_ended && all->count == 0)
+	renewals->has_share_turn = false;
+	if (renewals->has_input_ended && renewals->count == 0)
 		api_finish(call);
 }
 
@@ -437,6 +459,7 @@ static enum kv_error check_inspection(struct api_call *call)
 	return error;
 }
 
+/* Respond with the remaining and the granted TTL of the lease call->id, and its keys if wanted. */
 static void answer_timetolive(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -453,7 +476,7 @@ static void answer_timetolive(struct api_call *call)
 	response =
 		api_response(api, &api__lease_time_to_live_response__descriptor, api_revision(api));
 	response->id = (int64_t)call->id;
-	response->ttl = -1;
+	response->ttl = -1; /* as in etcd, for a lease that does not exist */
 	if (lease != NULL) {
 		response->ttl = left_ms > 0 ? left_ms / 1000 : 0;
 		response->grantedttl = (int64_t)lease->ttl_s;
@@ -487,6 +510,7 @@ static bool may_see(const struct api_call *call, const struct kv_lease *lease)
 	       (lease->key_count > 0 && kv_auth_may_lease(kv, &call->caller, lease->id));
 }
 
+/* Respond with the IDs of the leases that the caller may see. */
 static void answer_leases(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -494,20 +518,20 @@ static void answer_leases(struct api_call *call)
 	Api__LeaseLeasesResponse *response;
 	const struct kv_lease *lease = kv_lease_first(kv);
 	struct kv_status status;
-	Api__LeaseStatus *all;
+	Api__LeaseStatus *entries;
 
 	kv_status(kv, &status);
 	response = api_response(api, &api__lease_leases_response__descriptor, status.revision);
 	response->leases = arena_alloc(&api->arena, status.lease_count, sizeof(*response->leases));
-	all = arena_alloc(&api->arena, status.lease_count, sizeof(*all));
+	entries = arena_alloc(&api->arena, status.lease_count, sizeof(*entries));
 	for (; lease != NULL; lease = kv_lease_next(lease)) {
-		Api__LeaseStatus *next = &all[response->n_leases];
+		Api__LeaseStatus *entry = &entries[response->n_leases];
 
 		if (!may_see(call, lease))
 			continue;
-		api__lease_status__init(next);
-		next->id = (int64_t)lease->id;
-		response->leases[response->n_leases++] = next;
+		api__lease_status__init(entry);
+		entry->id = (int64_t)lease->id;
+		response->leases[response->n_leases++] = entry;
 	}
 	api_answer(call, &response->base);
 }

@@ -155,7 +155,7 @@ static void add_to_cache(const struct api_attempt *attempt)
 
 	if (api->verified_count == VERIFIED_MAX)
 		empty_cache(api);
-	api->verified_count += !account->is_verified;
+	api->verified_count += account->is_verified ? 0 : 1;
 	account->is_verified = true;
 	account->since = attempt->since;
 	memcpy(account->digest, attempt->digest, HMAC_BYTES);
@@ -169,6 +169,7 @@ static struct span logged_name(const struct account *account)
 	return user_of(account) == NULL ? SPAN_LITERAL("") : name_of(account);
 }
 
+/* Respond to a login with a token, or log and report why it has failed. */
 static void answer(struct api_call *call, const struct account *account, enum outcome outcome)
 {
 	struct api *api = call->api;
@@ -225,9 +226,10 @@ static void finish_if_due(struct api_attempt *attempt)
 {
 	struct account *account = attempt->account;
 
-	if (attempt->outcome == OUTCOME_CHECKING ||
-	    (attempt->outcome != OUTCOME_CORRECT && attempt->delay != NULL))
+	if (attempt->outcome == OUTCOME_CHECKING)
 		return;
+	if (attempt->outcome != OUTCOME_CORRECT && attempt->delay != NULL)
+		return; /* a failure is reported only after the delay */
 	finish_attempt(account, attempt->outcome);
 	evaluate_next(account);
 }
@@ -269,16 +271,18 @@ static void evaluate_next(struct account *account)
 		free_account_if_unused(account);
 		return;
 	}
+	/* A failure is recorded in attempt->outcome, and reported only when this timer expires. */
 	attempt->delay = loop_timer_new(api->loop, on_delay_over, attempt);
 	loop_timer_set(attempt->delay, loop_now_ms(api->loop) + FAILURE_DELAY_MS);
+	/* The user does not exist, or did not when the attempt arrived. */
 	if (user == NULL || attempt->password == NULL) {
 		attempt->outcome = OUTCOME_WRONG;
 		return;
 	}
-	attempt->since = user->since;
+	attempt->since = user->since; /* to detect a change of the password during the check */
 	if (!api_password_check(api, name_of(account), attempt->password, user->password,
 				on_checked, attempt))
-		attempt->outcome = OUTCOME_OVERLOADED;
+		attempt->outcome = OUTCOME_OVERLOADED; /* the queue of hashes is full */
 }
 
 /* Find or add the pending attempt with this password. Return NULL if there is no room. */
@@ -296,6 +300,7 @@ static struct api_attempt *attempt_of(struct account *account, const char *passw
 	*link = mem_zalloc(1, sizeof(**link));
 	(*link)->account = account;
 	memcpy((*link)->digest, digest, HMAC_BYTES);
+	/* For an unknown user, nothing is hashed, so the password is not needed. */
 	if (user_of(account) != NULL)
 		(*link)->password = mem_copy(password, strlen(password));
 	return *link;
@@ -310,6 +315,7 @@ static void leave_attempt(struct api_call *call)
 	*link = call->next;
 }
 
+/* Accept a cached password at once, or attach the call to an attempt that checks the password. */
 static void log_in(struct api_call *call, struct span name, const char *password)
 {
 	struct account *account = account_of(call, name);
@@ -318,6 +324,7 @@ static void log_in(struct api_call *call, struct span name, const char *password
 	uint8_t digest[HMAC_BYTES];
 
 	digest_of(call->api, name, password, digest);
+	/* While attempts are pending, even a cached password waits, so that guessing stays slow. */
 	if (is_idle && is_cached(account, digest)) {
 		answer(call, account, OUTCOME_CORRECT);
 		return;
@@ -327,7 +334,10 @@ static void log_in(struct api_call *call, struct span name, const char *password
 		answer(call, account, OUTCOME_OVERLOADED);
 		return;
 	}
-	/* Without a slot the attempt still runs, so the client's retry finds its result cached. */
+	/*
+	 * If too many logins are waiting, this fails the call. The attempt still runs, so the
+	 * client's retry finds its result cached.
+	 */
 	if (api_slot_acquire(call, API_SLOT_LOGIN)) {
 		call->attempt = attempt;
 		call->on_end = leave_attempt;
@@ -338,12 +348,13 @@ static void log_in(struct api_call *call, struct span name, const char *password
 		evaluate_next(account);
 }
 
+/* Serve a login. An oversized name or password fails like a wrong one, but without a check. */
 void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
 	struct span name = span_str(request->name);
 
-	api_denial_on_login(call);
+	api_denial_on_login(call); /* an earlier request without credentials needs no log line */
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
 		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
 	} else if (name.len > LIMIT_NAME_BYTES ||

@@ -14,7 +14,7 @@
 #include "base/banned.h"
 
 enum {
-	AHEAD = 8 /* prefetch distance while hashing, in items */
+	PREFETCH_DISTANCE = 8 /* in items, while hashing */
 };
 
 /* --- Alarms. */
@@ -71,42 +71,44 @@ static void list_unlinked(struct api *api, const struct replica_status *r, Api__
 	}
 }
 
+/* Respond with this member's version, log positions, store size and problems, from local state. */
 void api_status(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct api *api = call->api;
 	Api__AlarmMember *alarms[2 * CORE_MEMBERS_MAX];
 	Api__StatusResponse *response;
 	const struct cluster_member *self;
-	struct replica_status r;
+	struct replica_status replica;
 	struct kv_status kv;
-	size_t count;
+	size_t alarm_count;
 
 	(void)message;
-	replica_status(api->replica, &r);
+	replica_status(api->replica, &replica);
 	kv_status(replica_kv(api->replica), &kv);
 	response = api_response(api, &api__status_response__descriptor, kv.revision);
 	response->version = arena_copy(&api->arena, SPAN_LITERAL(API_VERSION));
 	response->dbsize = response->dbsizeinuse = (int64_t)kv.bytes;
-	response->dbsizequota = (int64_t)r.quota_bytes;
+	response->dbsizequota = (int64_t)replica.quota_bytes;
 	response->storageversion = message_text(API_SERIES);
 	response->downgradeinfo =
 		(Api__DowngradeInfo *)message_empty(&api__downgrade_info__descriptor, &api->arena);
-	response->leader = r.leader;
-	response->raftindex = r.commit;
-	response->raftterm = r.epoch;
-	response->raftappliedindex = r.applied;
-	self = cluster_members_find(r.members, r.self);
+	response->leader = replica.leader;
+	response->raftindex = replica.commit;
+	response->raftterm = replica.epoch;
+	response->raftappliedindex = replica.applied;
+	self = cluster_members_find(replica.members, replica.self);
 	response->islearner = self != NULL && self->role == CORE_LEARNER;
 	response->name = arena_copy(&api->arena, span_str(self == NULL ? "" : self->name));
 	response->release = arena_copy(&api->arena, SPAN_LITERAL(HOLDFAST_VERSION));
 	response->problem = arena_copy(&api->arena, span_str(api_problem(api)));
-	list_unlinked(api, &r, response);
-	count = all_alarms(&api->arena, &r, API__ALARM_TYPE__NONE, alarms);
-	response->errors = arena_alloc(&api->arena, count + 1, sizeof(response->errors[0]));
-	if (r.leader == 0)
+	list_unlinked(api, &replica, response);
+	/* As in etcd, the errors are a missing leader and the alarms. NONE selects every type. */
+	alarm_count = all_alarms(&api->arena, &replica, API__ALARM_TYPE__NONE, alarms);
+	response->errors = arena_alloc(&api->arena, alarm_count + 1, sizeof(response->errors[0]));
+	if (replica.leader == 0)
 		response->errors[response->n_errors++] =
 			arena_copy(&api->arena, SPAN_LITERAL("etcdserver: no leader"));
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < alarm_count; i++) {
 		char text[64];
 
 		(void)snprintf(text, sizeof(text), "memberID:%llu alarm:%s ",
@@ -122,6 +124,7 @@ static Api__AlarmResponse *alarm_response(struct api *api)
 	return api_response(api, &api__alarm_response__descriptor, api_revision(api));
 }
 
+/* List the alarms of the requested type and member. NONE and the member ID 0 select all. */
 static void answer_alarms(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -194,25 +197,29 @@ static void on_alarm_set(void *arg, enum replica_result result, const struct kv_
 		answer_changed_alarm(call);
 }
 
+/*
+ * Raise or disarm the alarm call->alarm for the member call->id. The ID 0 means this member when
+ * raising, and all members when disarming, one after the other.
+ */
 static void change_alarm(struct api_call *call)
 {
-	bool is_on = call->change == API__ALARM_REQUEST__ALARM_ACTION__ACTIVATE;
+	bool is_raising = call->change == API__ALARM_REQUEST__ALARM_ACTION__ACTIVATE;
 	struct api *api = call->api;
 	enum kv_error error = api_check_root(call);
 	struct replica_status status;
 
 	replica_status(api->replica, &status);
 	if (error == KV_OK)
-		api_log_action(call, is_on ? "alarm raise" : "alarm disarm", "%s of %llu",
+		api_log_action(call, is_raising ? "alarm raise" : "alarm disarm", "%s of %llu",
 			       alarm_name((Api__AlarmType)call->alarm),
 			       (unsigned long long)call->id);
 	if (error != KV_OK)
 		api_refuse(call, error);
-	else if (is_on && call->id == 0)
+	else if (is_raising && call->id == 0)
 		set_alarm(call, status.self);
-	else if (is_on && cluster_members_find(status.members, call->id) == NULL)
+	else if (is_raising && cluster_members_find(status.members, call->id) == NULL)
 		api_fail(call, API_NOT_FOUND, "etcdserver: member not found");
-	else if (is_on)
+	else if (is_raising)
 		set_alarm(call, call->id);
 	else if (member_to_disarm(call) != 0)
 		set_alarm(call, member_to_disarm(call));
@@ -264,12 +271,16 @@ static uint32_t hash_item(uint32_t crc, const struct kv_item *item)
 	return crc32c(crc, item->value);
 }
 
-/* Hash only the data visible at a revision, so that the time of compaction does not matter. */
+/*
+ * Respond with a checksum of all keys at the requested revision, or at the current one. Only the
+ * data visible at that revision counts, so that the time of compaction does not matter.
+ */
 void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 {
 	int64_t revision = ((const Api__HashKVRequest *)message)->revision;
 	struct api *api = call->api;
 	Api__HashKVResponse *response;
+	/* A single NUL as both key and end selects all keys. */
 	struct kv_range range = { .keys = { .key = { "", 1 }, .end = { "", 1 } },
 				  .revision = revision > 0 ? (uint64_t)revision : 0 };
 	enum kv_error error;
@@ -282,9 +293,9 @@ void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 		return;
 	}
 	for (size_t i = 0; i < api->reply.item_count; i++) {
-		if (i + AHEAD < api->reply.item_count) {
-			__builtin_prefetch(api->reply.items[i + AHEAD].key.data);
-			__builtin_prefetch(api->reply.items[i + AHEAD].value.data);
+		if (i + PREFETCH_DISTANCE < api->reply.item_count) {
+			__builtin_prefetch(api->reply.items[i + PREFETCH_DISTANCE].key.data);
+			__builtin_prefetch(api->reply.items[i + PREFETCH_DISTANCE].value.data);
 		}
 		crc = hash_item(crc, &api->reply.items[i]);
 	}
@@ -292,6 +303,7 @@ void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 	response = api_response(api, &api__hash_kvresponse__descriptor, status.revision);
 	response->hash = crc;
 	response->hash_revision = revision > 0 ? revision : (int64_t)status.revision;
+	/* As in etcd, -1 means that the store has never been compacted. */
 	response->compact_revision =
 		status.compact_revision == 0 ? -1 : (int64_t)status.compact_revision;
 	api_answer(call, &response->base);

@@ -44,19 +44,20 @@ static void leave_out_loopback(struct api_call *call, Api__Member *m, bool is_se
 {
 	char text[ADDRESS_TEXT_BYTES], url[ADDRESS_TEXT_BYTES + sizeof("https://")];
 	struct address address;
-	size_t count = 0;
+	size_t kept = 0;
 
 	for (size_t i = 0; i < m->n_clienturls; i++)
 		if (!is_loopback(m->clienturls[i]))
-			m->clienturls[count++] = m->clienturls[i];
-	if (count == 0 && m->n_clienturls > 0 && is_self &&
+			m->clienturls[kept++] = m->clienturls[i];
+	/* This member had only loopback URLs, so substitute the address that the client reached. */
+	if (kept == 0 && m->n_clienturls > 0 && is_self &&
 	    call->request->transport->own_address(call->request, &address)) {
 		(void)snprintf(url, sizeof(url), "%s://%s",
 			       api_tls(call) == NULL ? "http" : "https",
 			       address_text(&address, text));
-		m->clienturls[count++] = arena_copy(&call->api->arena, span_str(url));
+		m->clienturls[kept++] = arena_copy(&call->api->arena, span_str(url));
 	}
-	m->n_clienturls = count;
+	m->n_clienturls = kept;
 }
 
 static Api__Member *member(struct arena *arena, const struct cluster_member *from)
@@ -72,6 +73,7 @@ static Api__Member *member(struct arena *arena, const struct cluster_member *fro
 	return to;
 }
 
+/* Return the member list as messages in the arena. A remote client gets no loopback URLs. */
 static Api__Member **all_members(struct api_call *call, size_t *count_out)
 {
 	bool is_from_here = api_is_local_peer(call);
@@ -138,10 +140,11 @@ static void answer_changed(struct api_call *call)
 	api_answer(call, &response->base);
 }
 
+/* Fail a membership change with etcd's error for the reason why the cluster refuses it. */
 static void fail_refused(struct api_call *call, enum cluster_refusal refusal)
 {
 	switch (refusal) {
-	case CLUSTER_OK: /* the conflict has just cleared */
+	case CLUSTER_OK: /* it was refused, but would be accepted by now, so ask for a retry */
 		api_fail_result(call, REPLICA_BUSY);
 		return;
 	case CLUSTER_NOT_FOUND:
@@ -221,30 +224,32 @@ static bool is_url(struct span url)
  */
 static bool keep_urls(struct api_call *call, char *const *urls, size_t count, const char *name)
 {
-	struct buf all = BUF_INIT(2 * (CORE_ADDRESS_BYTES_MAX + 1));
-	bool is_good = count > 0;
+	struct buf text = BUF_INIT(2 * (CORE_ADDRESS_BYTES_MAX + 1));
+	bool is_valid = count > 0;
 
 	for (size_t i = 0; i < count; i++) {
-		is_good = is_good && is_url(span_str(urls[i])) &&
-			  all.size + strlen(urls[i]) + 1 <= CORE_ADDRESS_BYTES_MAX;
-		if (!is_good)
+		is_valid = is_valid && is_url(span_str(urls[i])) &&
+			   text.size + strlen(urls[i]) + 1 <= CORE_ADDRESS_BYTES_MAX;
+		if (!is_valid)
 			break;
 		if (i > 0)
-			buf_add_char(&all, ',');
-		buf_add_str(&all, "http://"); /* in lower case, because URLs are compared as text */
-		buf_add(&all, url_after_scheme(span_str(urls[i])));
+			buf_add_char(&text, ',');
+		/* Write the scheme in lower case, because URLs are compared as text. */
+		buf_add_str(&text, "http://");
+		buf_add(&text, url_after_scheme(span_str(urls[i])));
 	}
-	if (is_good) {
-		buf_add_char(&all, '\0');
-		buf_add_str(&all, name);
-		(void)api_keep(call, buf_span(&all));
+	if (is_valid) {
+		buf_add_char(&text, '\0');
+		buf_add_str(&text, name);
+		(void)api_keep(call, buf_span(&text));
 	} else {
 		api_fail(call, API_INVALID_ARGUMENT, "etcdserver: given member URLs are invalid");
 	}
-	buf_release(&all);
-	return is_good;
+	buf_release(&text);
+	return is_valid;
 }
 
+/* Add a member with the requested peer URLs and an optional name. */
 void api_member_add(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__MemberAddRequest *request = (const Api__MemberAddRequest *)message;
@@ -259,7 +264,7 @@ void api_member_add(struct api_call *call, const ProtobufCMessage *message)
 	 * Use a random ID. Reusing a former member's ID is unsafe, because its promises are lost.
 	 */
 	random_fill(&call->id, sizeof(call->id));
-	call->id |= 1;
+	call->id |= 1; /* the ID 0 means no member */
 	call->change = CLUSTER_ADD;
 	propose(call);
 }

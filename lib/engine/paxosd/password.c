@@ -77,6 +77,7 @@ static bool may_start(const struct api_work *work)
 
 static void on_computed(void *arg);
 
+/* Move each queued hash that may start now to a worker thread, oldest first. */
 static void start_works(struct api *api)
 {
 	struct api_work **link = &api->queued_works;
@@ -92,7 +93,7 @@ static void start_works(struct api *api)
 		work->next = api->running_works;
 		api->running_works = work;
 		loop_work(api->loop, compute, on_computed, work);
-		link = &api->queued_works;
+		link = &api->queued_works; /* search again from the head */
 	}
 }
 
@@ -123,7 +124,10 @@ static bool is_same_check(const struct api_work *a, const struct api_work *b)
 	       hmac_equal((const uint8_t *)a->password, (const uint8_t *)b->password, size);
 }
 
-/* Move the queued checks that are identical to work into a list that starts with work. */
+/*
+ * Give the result of work to all queued checks of the same user and password. Move those checks
+ * from the queue to a list that starts with work.
+ */
 static void collect_same_checks(struct api_work *work)
 {
 	struct api_work **link = &work->api->queued_works, *last = work;
@@ -133,6 +137,7 @@ static void collect_same_checks(struct api_work *work)
 			link = &(*link)->next;
 			continue;
 		}
+		/* Append the check to the list, and unlink it from the queue. */
 		last->next = *link;
 		last = *link;
 		last->result = work->result;
@@ -162,12 +167,14 @@ static void store_password(const struct api_work *work)
 		store_hash(call, work->op, work->name, span_of(work->stored, sizeof(work->stored)));
 }
 
+/* Deliver the result of a finished hash, also to identical queued checks, and start more hashes. */
 static void on_computed(void *arg)
 {
 	struct api_work *work = arg, *next;
 	struct api *api = work->api;
 	struct api_work **link = &api->running_works;
 
+	/* Remove the work from the running list. */
 	while (*link != work)
 		link = &(*link)->next;
 	*link = work->next;
@@ -175,9 +182,9 @@ static void on_computed(void *arg)
 	for (; work != NULL; work = next) {
 		next = work->next;
 		if (work->done != NULL)
-			work->done(work->arg, work->result);
+			work->done(work->arg, work->result); /* a password check */
 		else if (work->call != NULL)
-			store_password(work);
+			store_password(work); /* a new password, and its client still waits */
 		free_work(work);
 	}
 	start_works(api);
@@ -212,6 +219,7 @@ static unsigned choose_bcrypt_cost(const struct api *api, const char *name)
 	return cost;
 }
 
+/* Validate a new password, and queue its hash. The change op is proposed when that is done. */
 static void hash_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			  const char *password)
 {
@@ -241,18 +249,21 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 	}
 }
 
-/* As in etcd, `password` takes precedence over `hashed`, which is a bcrypt hash in base64. */
+/*
+ * Set a user's password from plain text, or from `hashed`, which is a bcrypt hash in base64. As in
+ * etcd, `password` takes precedence. If both are empty, hash_password reports that.
+ */
 static void set_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			 const char *password, const char *hashed)
 {
-	struct span text = span_str(hashed);
+	struct span encoded = span_str(hashed);
 	char hash[BCRYPT_HASH_BYTES];
 	size_t size = 0;
 
-	if (*password != '\0' || text.len == 0)
+	if (*password != '\0' || encoded.len == 0)
 		hash_password(call, op, name, password);
-	else if (text.len == base64_size(sizeof(hash)) &&
-		 base64_decode(text, hash, &size, NULL) == 0 &&
+	else if (encoded.len == base64_size(sizeof(hash)) &&
+		 base64_decode(encoded, hash, &size, NULL) == 0 &&
 		 bcrypt_is_supported(span_of(hash, size)))
 		store_hash(call, op, name, span_of(hash, size));
 	else

@@ -59,15 +59,15 @@ struct api_range_cursor {
 	uint32_t orphaned_checks;
 };
 
-static void set_blocked(struct api_range_cursor *r, bool is_blocked)
+static void set_blocked(struct api_range_cursor *cursor, bool is_blocked)
 {
-	struct api *api = r->call->api;
+	struct api *api = cursor->call->api;
 
-	r->is_blocked = is_blocked;
-	fifo_push(is_blocked ? &api->blocked_cursors : &api->cursors, &r->link);
+	cursor->is_blocked = is_blocked;
+	fifo_push(is_blocked ? &api->blocked_cursors : &api->cursors, &cursor->link);
 }
 
-static void wake(struct api *api)
+static void keep_loop_awake(struct api *api)
 {
 	loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
 }
@@ -84,62 +84,63 @@ static void do_nothing(void *arg)
 
 static void end_cursor(struct api_call *call)
 {
-	struct api_range_cursor *r = call->cursor;
-	struct kv *orphaned = kv_pin_free(r->pin);
+	struct api_range_cursor *cursor = call->cursor;
+	struct kv *orphaned = kv_pin_free(cursor->pin);
 
 	if (orphaned != NULL) /* freeing a large store would stall the loop */
 		loop_background(call->api->loop, free_store, do_nothing, orphaned);
-	fifo_remove(&r->link);
-	kv_cursor_release(&r->keys);
-	buf_release(&r->buffered);
-	mem_free(r);
+	fifo_remove(&cursor->link);
+	kv_cursor_release(&cursor->keys);
+	buf_release(&cursor->buffered);
+	mem_free(cursor);
 }
 
-static void fail(struct api_range_cursor *r, enum kv_error error)
+static void fail(struct api_range_cursor *cursor, enum kv_error error)
 {
-	if (r->call->is_streaming)
-		api_drop(r->call);
+	if (cursor->call->is_streaming)
+		api_drop(cursor->call);
 	else
-		api_fail_kv(r->call, error);
+		api_fail_kv(cursor->call, error);
 }
 
 /* --- Encoding */
 
-static const struct api_transport *transport_of(const struct api_range_cursor *r)
+static const struct api_transport *transport_of(const struct api_range_cursor *cursor)
 {
-	return r->call->request->transport;
+	return cursor->call->request->transport;
 }
 
 /* Add the reply's items to the measured size, and return the size of their values. */
-static size_t measure_items(struct api_range_cursor *r, const struct kv_reply *reply)
+static size_t measure_items(struct api_range_cursor *cursor, const struct kv_reply *reply)
 {
 	size_t value_bytes = 0;
 	Api__KeyValue item;
 
 	for (size_t i = 0; i < reply->item_count; i++) {
 		api_kv_fill_item(&item, &reply->items[i]);
-		r->measured_bytes += transport_of(r)->range_item_bytes(&item);
+		cursor->measured_bytes += transport_of(cursor)->range_item_bytes(&item);
 		value_bytes += item.value.len;
 	}
-	r->measured_count += reply->item_count;
+	cursor->measured_count += reply->item_count;
 	return value_bytes;
 }
 
-static void encode_items(struct api_range_cursor *r, const struct kv_reply *reply, struct buf *out)
+static void encode_items(struct api_range_cursor *cursor, const struct kv_reply *reply,
+			 struct buf *out)
 {
 	Api__KeyValue item;
 
 	for (size_t i = 0; i < reply->item_count; i++) {
 		api_kv_fill_item(&item, &reply->items[i]);
-		transport_of(r)->encode_range_item(out, &item, r->encoded_count++ == 0);
+		transport_of(cursor)->encode_range_item(out, &item, cursor->encoded_count++ == 0);
 	}
 }
 
-static void note_end(struct api_range_cursor *r, uint64_t item_count)
+static void record_end_fields(struct api_range_cursor *cursor, uint64_t item_count)
 {
-	const struct kv_result *result = &r->call->api->reply.results[0];
+	const struct kv_result *result = &cursor->call->api->reply.results[0];
 
-	r->end = (struct api_range_end){ item_count > 0, result->has_more, result->count };
+	cursor->end = (struct api_range_end){ item_count > 0, result->has_more, result->count };
 }
 
 /* --- Sending */
@@ -151,163 +152,172 @@ static void on_drained(struct api_request *request)
 	if (!call->cursor->is_blocked)
 		return;
 	set_blocked(call->cursor, false);
-	wake(call->api);
+	keep_loop_awake(call->api);
 }
 
 /* Start the response with the buffered bytes. Return false if that has ended the call. */
-static bool start_pieces(struct api_range_cursor *r, uint64_t total_bytes)
+static bool start_pieces(struct api_range_cursor *cursor, uint64_t total_bytes)
 {
-	struct api_call *call = r->call;
+	struct api_call *call = cursor->call;
 
 	call->is_streaming = true;
 	call->request->on_drained = on_drained;
-	transport_of(r)->start_pieces(call->request, total_bytes);
-	if (transport_of(r)->send_piece(call->request, buf_span(&r->buffered)) < 0) {
+	transport_of(cursor)->start_pieces(call->request, total_bytes);
+	if (transport_of(cursor)->send_piece(call->request, buf_span(&cursor->buffered)) < 0) {
 		api_drop(call);
 		return false;
 	}
-	buf_release(&r->buffered);
+	buf_release(&cursor->buffered);
 	return true;
 }
 
-static void wait_for_client(struct api_range_cursor *r)
+static void wait_for_client(struct api_range_cursor *cursor)
 {
-	if (api_queued_bytes(r->call) > 0)
-		set_blocked(r, true);
+	if (api_queued_bytes(cursor->call) > 0)
+		set_blocked(cursor, true);
 }
 
 /* Send api->range_piece, which may be empty, and end the call if it is the last piece. */
-static void send_piece(struct api_range_cursor *r, bool is_last)
+static void send_piece(struct api_range_cursor *cursor, bool is_last)
 {
-	struct api_call *call = r->call;
+	struct api_call *call = cursor->call;
 	struct buf *piece = &call->api->range_piece;
 
 	if (is_last)
-		transport_of(r)->encode_range_end(piece, &r->end);
-	if (piece->size > 0 && transport_of(r)->send_piece(call->request, buf_span(piece)) < 0)
+		transport_of(cursor)->encode_range_end(piece, &cursor->end);
+	if (piece->size > 0 && transport_of(cursor)->send_piece(call->request, buf_span(piece)) < 0)
 		api_drop(call);
 	else if (is_last)
 		api_finish(call);
 	else
-		wait_for_client(r);
+		wait_for_client(cursor);
 }
 
 /* Send the items in api->reply, which have not been measured. */
-static void stream_items(struct api_range_cursor *r)
+static void stream_items(struct api_range_cursor *cursor)
 {
-	struct api *api = r->call->api;
+	struct api *api = cursor->call->api;
 
 	buf_reset(&api->range_piece);
-	encode_items(r, &api->reply, &api->range_piece);
-	note_end(r, r->encoded_count);
-	send_piece(r, r->keys.is_done);
+	encode_items(cursor, &api->reply, &api->range_piece);
+	record_end_fields(cursor, cursor->encoded_count);
+	send_piece(cursor, cursor->keys.is_done);
 }
 
-/* Send the items in api->reply. After the last measured one, no keys need to be counted again. */
-static void send_measured_items(struct api_range_cursor *r)
+/*
+ * Send the items in api->reply during the second pass, whose total size has been announced. The
+ * response ends after the last measured item, because the first pass has already counted the keys.
+ */
+static void send_measured_items(struct api_range_cursor *cursor)
 {
-	struct api *api = r->call->api;
+	struct api *api = cursor->call->api;
 	const Api__RangeResponse *part =
 		(Api__RangeResponse *)api_kv_response(&api->reply, NULL, &api->arena);
 	int error = 0;
 
 	if (part->n_kvs > 0)
-		error = transport_of(r)->send_range_items(r->call->request, part->kvs, part->n_kvs);
-	r->encoded_count += part->n_kvs;
-	assert(r->encoded_count == r->measured_count || !r->keys.is_done);
+		error = transport_of(cursor)->send_range_items(cursor->call->request, part->kvs,
+							       part->n_kvs);
+	cursor->encoded_count += part->n_kvs;
+	assert(cursor->encoded_count == cursor->measured_count || !cursor->keys.is_done);
 	arena_reset(&api->arena);
-	buf_reset(&api->range_piece);
+	buf_reset(&api->range_piece); /* send_piece adds only the closing fields, if any */
 	if (error < 0)
-		api_drop(r->call);
+		api_drop(cursor->call);
 	else
-		send_piece(r, r->encoded_count == r->measured_count);
+		send_piece(cursor, cursor->encoded_count == cursor->measured_count);
 }
 
 /* Buffer the items in api->reply. Respond if they are the last, or if the buffer is full. */
-static void buffer_items(struct api_range_cursor *r)
+static void buffer_items(struct api_range_cursor *cursor)
 {
-	encode_items(r, &r->call->api->reply, &r->buffered);
-	if (r->keys.is_done) {
-		note_end(r, r->encoded_count);
-		transport_of(r)->encode_range_end(&r->buffered, &r->end);
-		api_answer_written(r->call, &r->buffered);
-	} else if (r->buffered.size > BUFFERED_BYTES_MAX && start_pieces(r, 0)) {
-		r->stage = STAGE_STREAMING;
-		wait_for_client(r);
+	encode_items(cursor, &cursor->call->api->reply, &cursor->buffered);
+	if (cursor->keys.is_done) {
+		record_end_fields(cursor, cursor->encoded_count);
+		transport_of(cursor)->encode_range_end(&cursor->buffered, &cursor->end);
+		api_answer_written(cursor->call, &cursor->buffered);
+	} else if (cursor->buffered.size > BUFFERED_BYTES_MAX && start_pieces(cursor, 0)) {
+		cursor->stage = STAGE_STREAMING;
+		wait_for_client(cursor);
 	}
 }
 
-/* Announce the measured size, and rewind the cursor for sending. */
-static void end_measuring(struct api_range_cursor *r)
+/*
+ * Finish the first pass: compute the size of the whole response, start the response with that size,
+ * and rewind the cursor for the second pass, which sends the items.
+ */
+static void end_measuring(struct api_range_cursor *cursor)
 {
-	struct buf *end = &r->call->api->range_piece;
+	struct buf *trailer = &cursor->call->api->range_piece;
 	uint64_t total_bytes;
 
-	note_end(r, r->measured_count);
-	buf_reset(end);
-	transport_of(r)->encode_range_end(end, &r->end);
-	total_bytes = r->buffered.size + r->measured_bytes + end->size;
+	record_end_fields(cursor, cursor->measured_count);
+	buf_reset(trailer);
+	transport_of(cursor)->encode_range_end(trailer, &cursor->end);
+	total_bytes = cursor->buffered.size + cursor->measured_bytes + trailer->size;
 	if (total_bytes > API_PIECES_BYTES_MAX) {
-		api_fail_too_large(r->call);
-	} else if (r->measured_count == 0) {
-		buf_add(&r->buffered, buf_span(end));
-		api_answer_written(r->call, &r->buffered);
-	} else if (start_pieces(r, total_bytes)) {
-		kv_cursor_release(&r->keys);
-		r->keys = kv_cursor_of(&r->call->range);
-		r->stage = STAGE_SENDING;
+		api_fail_too_large(cursor->call);
+	} else if (cursor->measured_count == 0) {
+		/* Without items, the header and the trailer are the whole response. */
+		buf_add(&cursor->buffered, buf_span(trailer));
+		api_answer_written(cursor->call, &cursor->buffered);
+	} else if (start_pieces(cursor, total_bytes)) {
+		kv_cursor_release(&cursor->keys);
+		cursor->keys = kv_cursor_of(&cursor->call->range);
+		cursor->stage = STAGE_SENDING;
 	}
 }
 
 /* --- Reading */
 
 /* Read the next piece into api->reply. Return false if an error has ended the call. */
-static bool read_piece(struct api_range_cursor *r)
+static bool read_piece(struct api_range_cursor *cursor)
 {
-	enum kv_error error = kv_pin_read(r->pin, &r->keys, PIECE_BYTES, &r->call->api->reply);
+	enum kv_error error =
+		kv_pin_read(cursor->pin, &cursor->keys, PIECE_BYTES, &cursor->call->api->reply);
 
-	if (error == KV_OK && r->keys.sorted_bytes > SORTED_BYTES)
+	if (error == KV_OK && cursor->keys.sorted_bytes > SORTED_BYTES)
 		error = KV_ERR_WORK_LIMIT;
 	if (error != KV_OK) {
-		fail(r, error);
+		fail(cursor, error);
 		return false;
 	}
-	transport_of(r)->keep(r->call->request, r->keys.sorted_bytes);
+	transport_of(cursor)->keep(cursor->call->request, cursor->keys.sorted_bytes);
 	return true;
 }
 
 /* Measure the items in api->reply. Values take no time to measure, so more pieces may follow. */
-static void measure(struct api_range_cursor *r)
+static void measure(struct api_range_cursor *cursor)
 {
-	const struct kv_reply *reply = &r->call->api->reply;
-	size_t value_bytes = measure_items(r, reply);
+	const struct kv_reply *reply = &cursor->call->api->reply;
+	size_t value_bytes = measure_items(cursor, reply);
 
-	for (int i = 1; i < MEASURED_PIECES_MAX && !r->keys.is_done; i++) {
+	for (int i = 1; i < MEASURED_PIECES_MAX && !cursor->keys.is_done; i++) {
 		if (value_bytes < PIECE_BYTES - PIECE_BYTES / MEASURED_PIECES_MAX)
-			break;
-		if (!read_piece(r))
+			break; /* this piece was not mostly values, so it took time */
+		if (!read_piece(cursor))
 			return;
-		value_bytes = measure_items(r, reply);
+		value_bytes = measure_items(cursor, reply);
 	}
-	if (r->keys.is_done)
-		end_measuring(r);
+	if (cursor->keys.is_done)
+		end_measuring(cursor);
 }
 
 /* Process the piece in api->reply. This may end the call. */
-static void process_piece(struct api_range_cursor *r)
+static void process_piece(struct api_range_cursor *cursor)
 {
-	switch (r->stage) {
+	switch (cursor->stage) {
 	case STAGE_BUFFERING:
-		buffer_items(r);
+		buffer_items(cursor);
 		break;
 	case STAGE_MEASURING:
-		measure(r);
+		measure(cursor);
 		break;
 	case STAGE_STREAMING:
-		stream_items(r);
+		stream_items(cursor);
 		break;
 	case STAGE_SENDING:
-		send_measured_items(r);
+		send_measured_items(cursor);
 		break;
 	}
 }
@@ -319,17 +329,17 @@ static void process_piece(struct api_range_cursor *r)
 static void before_sleep(void *arg)
 {
 	struct api *api = arg;
-	struct api_range_cursor *r;
+	struct api_range_cursor *cursor;
 
-	api->is_newest_next = !api->is_newest_next;
+	api->is_oldest_turn = !api->is_oldest_turn;
 	if (fifo_is_empty(&api->cursors))
 		return;
-	r = api->is_newest_next ? FIFO_FIRST(&api->cursors, struct api_range_cursor, link)
-				: FIFO_LAST(&api->cursors, struct api_range_cursor, link);
-	if (read_piece(r))
-		process_piece(r);
+	cursor = api->is_oldest_turn ? FIFO_FIRST(&api->cursors, struct api_range_cursor, link)
+				     : FIFO_LAST(&api->cursors, struct api_range_cursor, link);
+	if (read_piece(cursor))
+		process_piece(cursor);
 	if (!fifo_is_empty(&api->cursors))
-		wake(api);
+		keep_loop_awake(api);
 }
 
 static bool has_cursors(const struct api *api)
@@ -342,11 +352,12 @@ static void expire_orphaned(const struct fifo *cursors)
 	struct fifo_link *next;
 
 	for (struct fifo_link *link = fifo_first(cursors); link != NULL; link = next) {
-		struct api_range_cursor *r = FIFO_ITEM(link, struct api_range_cursor, link);
+		struct api_range_cursor *cursor = FIFO_ITEM(link, struct api_range_cursor, link);
 
 		next = fifo_next(cursors, link);
-		if (kv_pin_is_orphaned(r->pin) && ++r->orphaned_checks > ORPHANED_CHECKS_MAX)
-			fail(r, KV_ERR_COMPACTED);
+		if (kv_pin_is_orphaned(cursor->pin) &&
+		    ++cursor->orphaned_checks > ORPHANED_CHECKS_MAX)
+			fail(cursor, KV_ERR_COMPACTED);
 	}
 }
 
@@ -361,31 +372,38 @@ static void on_check(void *arg)
 		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
 }
 
-/* Queue a cursor for a range whose first piece is in api->reply. */
+/*
+ * Set up a range that needs more than one piece, and process its first piece, which is in
+ * api->reply. The event loop reads the others.
+ */
 static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 {
-	struct api_range_cursor *r = mem_zalloc(1, sizeof(*r));
+	struct api_range_cursor *cursor = mem_zalloc(1, sizeof(*cursor));
 	struct api *api = call->api;
 
-	r->call = call;
-	r->stage = transport_of(r)->range_item_bytes == NULL ? STAGE_BUFFERING : STAGE_MEASURING;
-	/* A pin does not change the replicated state. */
-	r->pin = kv_pin_new((struct kv *)(uintptr_t)replica_kv(api->replica), &call->range);
-	r->keys = *keys;
-	buf_init(&r->buffered, LIMIT_HTTP_REPLY_BYTES);
-	transport_of(r)->encode_range_begin(&r->buffered, api_header(api, api->reply.revision));
+	cursor->call = call;
+	/* A transport that can measure items needs the size of the response in advance. */
+	cursor->stage =
+		transport_of(cursor)->range_item_bytes == NULL ? STAGE_BUFFERING : STAGE_MEASURING;
+	/* A pin does not change the replicated state, so const can be cast away. */
+	cursor->pin = kv_pin_new((struct kv *)(uintptr_t)replica_kv(api->replica), &call->range);
+	cursor->keys = *keys;
+	buf_init(&cursor->buffered, LIMIT_HTTP_REPLY_BYTES);
+	transport_of(cursor)->encode_range_begin(&cursor->buffered,
+						 api_header(api, api->reply.revision));
 	arena_reset(&api->arena);
+	/* While cursors exist, check periodically whether a snapshot has replaced their store. */
 	if (!has_cursors(api))
 		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
-	fifo_push(&api->cursors, &r->link);
-	wake(api);
-	call->cursor = r;
+	fifo_push(&api->cursors, &cursor->link);
+	keep_loop_awake(api);
+	call->cursor = cursor;
 	call->on_end = end_cursor;
-	process_piece(r);
+	process_piece(cursor);
 }
 
 /* Read the first piece. Respond if that completes the range; otherwise continue later. */
-static void begin(struct api_call *call)
+static void start_reading(struct api_call *call)
 {
 	struct api *api = call->api;
 	struct kv_cursor keys = kv_cursor_of(&call->range);
@@ -405,12 +423,14 @@ static void begin(struct api_call *call)
 						 &api->arena));
 }
 
+/* Validate a range request, and read it now (serializable) or once this member is up to date. */
 void api_range(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__RangeRequest *range = (const Api__RangeRequest *)message;
 	struct kv_program *program;
 	enum kv_error error;
 
+	/* Borrow the scratch entry's program only for validation; nothing is proposed. */
 	program = &api_entry(call, KV_ENTRY_NOOP)->program;
 	call->range = api_kv_range(range);
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_RANGE, .range = call->range });
@@ -421,9 +441,9 @@ void api_range(struct api_call *call, const ProtobufCMessage *message)
 	}
 	call->range.keys = api_keep_keys(call, &call->range.keys);
 	if (range->serializable)
-		begin(call);
+		start_reading(call);
 	else
-		api_read_then(call, begin);
+		api_read_then(call, start_reading);
 }
 
 void api_range_open(struct api *api)

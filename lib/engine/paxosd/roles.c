@@ -31,6 +31,7 @@ static char **names_of(struct api *api, const struct tree *tree, size_t *count_o
 	return names;
 }
 
+/* Respond with the roles of a user, whose name the handler has kept in call->range. */
 static void answer_user(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -95,6 +96,7 @@ static Api__Permission **root_permissions(struct api *api)
 	return permissions_of(api, &(struct kv_role){ .permissions = &everything, .count = 1 });
 }
 
+/* Respond with the permissions of a role, whose name the handler has kept in call->range. */
 static void answer_role(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -102,9 +104,9 @@ static void answer_role(struct api_call *call)
 	struct span name = call->range.keys.key;
 	const struct kv_role *role = kv_auth_role(kv, name);
 	const struct kv_user *user = kv_auth_user(kv, call->caller.user);
-	enum kv_error error =
-		check_root_or_own(call, user != NULL && tree_find(&user->roles, name) != NULL);
-	bool is_root = span_equal(name, SPAN_LITERAL("root"));
+	bool caller_has_role = user != NULL && tree_find(&user->roles, name) != NULL;
+	enum kv_error error = check_root_or_own(call, caller_has_role);
+	bool is_root_role = span_equal(name, SPAN_LITERAL("root"));
 	Api__AuthRoleGetResponse *response;
 
 	if (error == KV_OK && role == NULL)
@@ -114,8 +116,9 @@ static void answer_role(struct api_call *call)
 		return;
 	}
 	response = api_response(api, &api__auth_role_get_response__descriptor, api_revision(api));
-	response->n_perm = is_root ? 1 : role->count;
-	response->perm = is_root ? root_permissions(api) : permissions_of(api, role);
+	/* As in etcd, the role root is reported with one permission for everything. */
+	response->n_perm = is_root_role ? 1 : role->count;
+	response->perm = is_root_role ? root_permissions(api) : permissions_of(api, role);
 	api_answer(call, &response->base);
 }
 

@@ -103,6 +103,7 @@ static void wait_for_client(struct api_task *task)
 			 "holdfast: the snapshot was aborted because the client stopped reading");
 }
 
+/* Send the next piece of a backup, and set the timer that calls this function again. */
 static void send_piece(void *arg)
 {
 	struct api_task *task = arg;
@@ -120,13 +121,13 @@ static void send_piece(void *arg)
 		wait_for_client(task);
 		return;
 	}
-	task->queued_bytes = 0; /* the next wait starts afresh */
+	task->queued_bytes = 0; /* restart the detection of a stalled client */
 	buf_reset(&task->piece);
 	has_more = task->etcd != NULL ? kv_etcd_export_read(task->etcd, &task->piece, PIECE_BYTES)
 				      : kv_snapshot_read(task->snapshot, &task->piece, PIECE_BYTES);
 	if (has_more && task->piece.size == 0) {
 		wait_ms(task, NEXT_MS);
-		return;
+		return; /* an export for etcd yields no bytes while it prepares */
 	}
 	task->sent_bytes += task->piece.size;
 	response = arena_alloc(&api->arena, 1, sizeof(*response));
@@ -143,6 +144,7 @@ static void send_piece(void *arg)
 		api_finish(call);
 }
 
+/* Start to stream a backup, in the format that the client expects. */
 void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct api *api = call->api;
@@ -197,6 +199,7 @@ static void poll_leader(void *arg)
 		wait_ms(task, POLL_MS);
 }
 
+/* Transfer leadership to another member, and respond once that member leads. */
 void api_move_leader(struct api_call *call, const ProtobufCMessage *message)
 {
 	uint64_t target = ((const Api__MoveLeaderRequest *)message)->targetid;

@@ -30,6 +30,7 @@ static const char *key_text(struct span key, char text[static KEY_TEXT_BYTES])
 	return text;
 }
 
+/* Describe a change for the audit log: the action, and those operands that are not empty. */
 static void log_change(struct api_call *call, const struct kv_auth_change *change)
 {
 	static const char *const actions[] = { [KV_AUTH_ENABLE] = "auth enable",
