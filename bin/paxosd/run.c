@@ -64,7 +64,10 @@ static int check_ports(const struct settings *settings, struct err *err)
 		     : listen_check_add(&check, "--metrics", settings->config->daemon.metrics, err);
 }
 
-/* Do for --check-config what a running member does with its entry in the data directory. */
+/*
+ * For --check-config, warn if the certificate matches none of the URLs that the member would
+ * advertise. A running member does the same with its entry in the data directory.
+ */
 static void check_certificate(const struct settings *settings, struct daemon_log *log)
 {
 	const struct paxosd_config *c = settings->config;
@@ -76,7 +79,10 @@ static void check_certificate(const struct settings *settings, struct daemon_log
 		self = cluster_members_find(&settings->members, settings->self);
 	if (self == NULL)
 		return;
-	/* Only the cluster knows the host that replaces a joining member's wildcard address. */
+	/*
+	 * Skip the check for a member that is not in --cluster and would advertise a wildcard
+	 * address: only the cluster that it joins knows the host that replaces the wildcard.
+	 */
 	for (uint32_t i = 0; is_unlisted && c->advertise.count == 0 && i < settings->clients.count;
 	     i++)
 		if (address_is_any(&settings->clients.all[i]))
@@ -86,6 +92,7 @@ static void check_certificate(const struct settings *settings, struct daemon_log
 	advertise_check_certificate(settings, urls, log);
 }
 
+/* Resolve and validate the settings. Then run the member, or stop there for --check-config. */
 static enum exit_code run_member(struct daemon_settings *source, const struct paxosd_config *given,
 				 struct daemon_log *log)
 {
@@ -132,7 +139,10 @@ enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, st
 	if (r < 0)
 		return daemon_fail(r, &err);
 	fd_raise_limit();
-	/* Leave libuv a thread for the log during password hashing and snapshots. */
+	/*
+	 * Enlarge libuv's thread pool, unless the environment sets its size, so that syncs of the
+	 * log find a free thread during password hashing and snapshots.
+	 */
 	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
 	code = given->dev_members != 0 ? run_dev(source, &log, out)
 				       : run_member(source, given, &log);
