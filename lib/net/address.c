@@ -27,27 +27,30 @@ enum {
 static_assert(ADDRESS_BYTES >= sizeof(struct sockaddr_in6),
 	      "the buffer holds any IPv4 or IPv6 address");
 
-/* Split "host:port", removing the brackets around an IPv6 address. */
+/*
+ * Split "host:port", removing the brackets around an IPv6 address. Return false if text is
+ * malformed.
+ */
 static bool cut_port(struct span text, char host[static HOST_BYTES], uint64_t *port_out)
 {
-	size_t colon = text.len;
+	size_t port_start = text.len;
 
-	while (colon > 0 && text.data[colon - 1] != ':')
-		colon--;
-	if (colon == 0 || num_parse(span_from(text, colon), 0, UINT16_MAX, port_out) < 0)
+	while (port_start > 0 && text.data[port_start - 1] != ':')
+		port_start--;
+	if (port_start == 0 || num_parse(span_from(text, port_start), 0, UINT16_MAX, port_out) < 0)
 		return false;
-	text.len = colon - 1;
+	text.len = port_start - 1;
 	if (text.len >= 2 && text.data[0] == '[' && text.data[text.len - 1] == ']') {
 		text = span_from(text, 1);
 		text.len--;
 	} else if (span_find(text, ':') < text.len) {
-		return false;
+		return false; /* an IPv6 address without brackets */
 	}
 	if (text.len == 0 || text.len >= HOST_BYTES)
 		return false;
 	memcpy(host, text.data, text.len);
 	host[text.len] = '\0';
-	return strpbrk(host, "[]") == NULL;
+	return strpbrk(host, "[]") == NULL; /* any other bracket is misplaced */
 }
 
 bool address_is_valid(struct span text)
@@ -108,12 +111,12 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
 	struct addrinfo *found = NULL;
 	char host[HOST_BYTES], digits[NUM_TEXT_BYTES];
-	struct address written;
+	struct address numeric;
 	uint64_t port;
 	int r;
 
-	if (address_parse(text, &written)) {
-		address_list_add(list, &written); /* faster than the resolver */
+	if (address_parse(text, &numeric)) {
+		address_list_add(list, &numeric); /* faster than the resolver */
 		return 0;
 	}
 	if (!cut_port(text, host, &port))
@@ -228,18 +231,18 @@ const char *address_text(const struct address *address, char text[static ADDRESS
 	/* A link-local address is followed by "%" and the name of its interface. */
 	char host[sizeof("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff%") + IF_NAMESIZE - 1];
 	char port[sizeof("65535")];
-	struct span mapped = SPAN_LITERAL("::ffff:");
-	bool is_mapped;
+	struct span mapped_prefix = SPAN_LITERAL("::ffff:");
+	bool is_mapped, needs_brackets;
 	int r = getnameinfo(address_sockaddr(address), address->size, host, sizeof(host), port,
 			    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
 
 	static_assert(sizeof("[]:") + sizeof(host) - 1 + sizeof(port) - 1 <= ADDRESS_TEXT_BYTES,
 		      "the longest address fits");
 	assert(r == 0); /* the conversion is numeric, and the buffers fit any address */
-	is_mapped = span_starts(span_str(host), mapped) && strchr(host, '.') != NULL;
-	(void)snprintf(text, ADDRESS_TEXT_BYTES,
-		       is_mapped || strchr(host, ':') == NULL ? "%s:%s" : "[%s]:%s",
-		       host + (is_mapped ? mapped.len : 0), port);
+	is_mapped = span_starts(span_str(host), mapped_prefix) && strchr(host, '.') != NULL;
+	needs_brackets = !is_mapped && strchr(host, ':') != NULL; /* a true IPv6 address */
+	(void)snprintf(text, ADDRESS_TEXT_BYTES, needs_brackets ? "[%s]:%s" : "%s:%s",
+		       host + (is_mapped ? mapped_prefix.len : 0), port);
 	return text;
 }
 

@@ -47,9 +47,10 @@ void dial_failed(struct dial *d, int error)
 	struct err reason;
 
 	if (d->left == 0)
-		return;
+		return; /* every address has already failed */
 	TRACE("connect-failure reason=%s", strerror(-error));
 	d->error = err_set_errno(&reason, error);
+	/* Append "ADDRESS: REASON" to the errors of the earlier addresses. */
 	(void)err_set(&d->why, error, "%s%s%s: %s", earlier.text,
 		      earlier.text[0] == '\0' ? "" : ", ", address_text(&d->list.all[d->at], text),
 		      reason.text);

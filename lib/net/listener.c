@@ -34,16 +34,16 @@ struct listener {
 	struct loop *loop;
 	listener_fn *on_connection;
 	void *arg;
-	struct listen_socket places[ADDRESS_LIST_MAX];
+	struct listen_socket sockets[ADDRESS_LIST_MAX];
 	size_t count;
 	struct loop_timer *pause;
-	bool is_short; /* a failure has been reported, and no accept has succeeded since */
+	bool has_reported_failure; /* and no accept has succeeded since */
 };
 
 static void watch(struct listener *l, unsigned events)
 {
 	for (size_t i = 0; i < l->count; i++)
-		loop_poll_set(l->places[i].poll, events);
+		loop_poll_set(l->sockets[i].poll, events);
 }
 
 static void on_pause_over(void *arg)
@@ -55,21 +55,22 @@ static void pause_accepting(struct listener *l, int error)
 {
 	watch(l, 0);
 	loop_timer_set(l->pause, loop_now_ms(l->loop) + PAUSE_MS);
-	if (!l->is_short)
+	if (!l->has_reported_failure)
 		l->on_connection(l->arg, error, NULL);
-	l->is_short = true;
+	l->has_reported_failure = true;
 }
 
+/* Accept the connections that wait on one socket, up to ACCEPTS_MAX or for one time slice. */
 static void on_readable(void *arg, unsigned events)
 {
-	struct listen_socket *s = arg;
-	struct listener *l = s->listener;
+	struct listen_socket *listening = arg;
+	struct listener *l = listening->listener;
 	uint64_t end_ms = clock_now_ms() + LOOP_SLICE_MS;
 	struct address from;
 
 	(void)events;
 	for (int i = 0; i < ACCEPTS_MAX; i++) {
-		int fd = socket_accept(s->fd, &from);
+		int fd = socket_accept(listening->fd, &from);
 
 		if (fd == -EAGAIN)
 			return;
@@ -77,7 +78,7 @@ static void on_readable(void *arg, unsigned events)
 			pause_accepting(l, fd);
 			return;
 		}
-		l->is_short = false;
+		l->has_reported_failure = false;
 		l->on_connection(l->arg, fd, &from);
 		if (clock_now_ms() >= end_ms)
 			return;
@@ -86,7 +87,7 @@ static void on_readable(void *arg, unsigned events)
 
 int listener_adopt(struct listener *listener, int fd)
 {
-	struct listen_socket *s = &listener->places[listener->count];
+	struct listen_socket *s = &listener->sockets[listener->count];
 
 	if (listener->count == ADDRESS_LIST_MAX)
 		return -ENOSPC;
@@ -120,15 +121,18 @@ int listener_add(struct listener *listener, const struct address_list *list,
 
 	for (uint32_t i = 0; i < list->count; i++) {
 		r = add(listener, &list->all[i], &bound.all[bound.count]);
-		bound.count += r == 0;
-		if (r == 0 || r == -EADDRNOTAVAIL || r == -EAFNOSUPPORT)
+		bound.count += r == 0 ? 1 : 0;
+		if (r == 0)
 			continue;
+		if (r == -EADDRNOTAVAIL || r == -EAFNOSUPPORT)
+			continue; /* this host lacks the address, or its family */
 		(void)err_set_errno(err, r);
 		return err_wrap(err, r, "cannot listen at %s", address_text(&list->all[i], text));
 	}
 	*bound_out = bound;
 	if (bound.count > 0)
 		return 0;
+	/* The list is empty, or every address was skipped. */
 	(void)err_set_errno(err, r);
 	return err_wrap(err, r, "cannot listen at %s",
 			list->count == 0 ? "no address" : address_text(&list->all[0], text));
@@ -150,8 +154,8 @@ void listener_free(struct listener *listener)
 	if (listener == NULL)
 		return;
 	for (size_t i = 0; i < listener->count; i++) {
-		loop_poll_free(listener->places[i].poll);
-		fd_release(listener->places[i].fd);
+		loop_poll_free(listener->sockets[i].poll);
+		fd_release(listener->sockets[i].fd);
 	}
 	loop_timer_free(listener->pause);
 	mem_free(listener);

@@ -60,7 +60,7 @@ int name_query_start(struct name_query **out, struct span urls)
 	pthread_attr_t attributes;
 	int r;
 
-	atomic_init(&q->references, 2);
+	atomic_init(&q->references, 2); /* the caller and the thread */
 	atomic_init(&q->result, -EINPROGRESS);
 	q->urls = mem_copy(urls.data, urls.len);
 	(void)pthread_attr_init(&attributes); /* these calls cannot fail with valid arguments */
@@ -69,7 +69,7 @@ int name_query_start(struct name_query **out, struct span urls)
 	r = q->fd < 0 ? -errno : thread_start(&q->thread, &attributes, resolve, q);
 	(void)pthread_attr_destroy(&attributes);
 	if (r < 0) {
-		q->references = 1;
+		q->references = 1; /* the thread has not started */
 		release(q);
 		return r;
 	}
@@ -89,7 +89,9 @@ int name_query_result(const struct name_query *q, struct address_list *list, str
 void name_query_free(struct name_query *q)
 {
 	/* Neither call can fail, and a thread that has a result is about to return. */
-	(void)(q->result == -EINPROGRESS ? pthread_detach(q->thread)
-					 : pthread_join(q->thread, NULL));
+	if (q->result == -EINPROGRESS)
+		(void)pthread_detach(q->thread);
+	else
+		(void)pthread_join(q->thread, NULL);
 	release(q);
 }

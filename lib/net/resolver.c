@@ -38,6 +38,7 @@ static void unlink_job(struct job *j)
 	mem_free(j->urls);
 }
 
+/* Pass the result of a job's query to every request that waits for it, and free the job. */
 static void on_resolved(void *arg, unsigned events)
 {
 	struct job *j = arg;
@@ -49,12 +50,16 @@ static void on_resolved(void *arg, unsigned events)
 	while (j->requests != NULL) {
 		struct resolver_request *request = j->requests;
 
-		resolver_cancel(request);
+		resolver_cancel(request); /* removes it from j->requests */
 		request->on_found(request->arg, &found);
 	}
 	mem_free(j);
 }
 
+/*
+ * Start a query for urls, and add its job to the resolver. Return 0, the error of name_query_start,
+ * or -ENOSPC if the loop cannot poll the query's descriptor.
+ */
 static int start_job(struct resolver *r, struct span urls, struct job **out)
 {
 	struct job *j = mem_zalloc(1, sizeof(*j));

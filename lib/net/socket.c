@@ -19,9 +19,9 @@
 
 enum {
 	BACKLOG = 1024,
-	SILENT_S = 10, /* idle time before the first keepalive probe */
-	ASK_S = 5,
-	ASK_COUNT = 3,
+	KEEPALIVE_IDLE_S = 10, /* idle time before the first keepalive probe */
+	KEEPALIVE_INTERVAL_S = 5,
+	KEEPALIVE_PROBES = 3,
 	UNANSWERED_MS = 30000 /* timeout for data in flight */
 };
 
@@ -96,7 +96,8 @@ int socket_accept(int listening, struct address *from_out)
 	} while (fd < 0 && (errno == EINTR || errno == ECONNABORTED));
 	if (fd < 0)
 		return -errno;
-	from.size = size > sizeof(from.bytes) ? 0 : (uint16_t)size; /* too long for IP */
+	/* An address that does not fit is not an IP address, and is reported as none (size 0). */
+	from.size = size > sizeof(from.bytes) ? 0 : (uint16_t)size;
 	*from_out = from;
 	set_no_delay(fd);
 	return fd;
@@ -218,9 +219,9 @@ void socket_watch_host(int fd)
 		int level, name, value;
 	} all[] = {
 		{ SOL_SOCKET, SO_KEEPALIVE, 1 },
-		{ IPPROTO_TCP, TCP_KEEPIDLE, SILENT_S },
-		{ IPPROTO_TCP, TCP_KEEPINTVL, ASK_S },
-		{ IPPROTO_TCP, TCP_KEEPCNT, ASK_COUNT },
+		{ IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S },
+		{ IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S },
+		{ IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES },
 	};
 
 	for (size_t i = 0; i < ARRAY_COUNT(all); i++)

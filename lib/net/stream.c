@@ -75,22 +75,36 @@ static void on_timer(void *arg)
 	report(s, buffered_events(s));
 }
 
+/*
+ * Advance the TLS handshake, unless a server's limit on handshakes postpones this step. The step is
+ * then retried in the next iteration, because the socket stays ready.
+ */
+static void continue_handshake(struct stream *s)
+{
+	bool is_server = s->acceptor != NULL;
+	bool is_complete;
+
+	if (is_server && !tls_credentials_admit_handshake(s->acceptor, loop_now_ms(s->loop),
+							  tls_session_sent_bytes(s->tls) > 0))
+		return;
+	is_complete = tls_session_handshake(s->tls) == 0;
+	report(s, is_complete ? buffered_events(s) : 0);
+}
+
+/* Handle the events of the socket: advance TLS, and report to the owner the events that remain. */
 static void on_socket(void *arg, unsigned events)
 {
 	struct stream *s = arg;
 
 	if (s->tls == NULL || s->is_lingering) {
-		s->on_event(s->arg, events);
+		s->on_event(s->arg, events); /* no TLS, or its input is only being discarded */
 		return;
 	}
 	if (tls_session_status(s->tls) == -EAGAIN) {
-		/* A postponed step is retried in the next iteration, as the socket stays ready. */
-		if (s->acceptor == NULL ||
-		    tls_credentials_admit_handshake(s->acceptor, loop_now_ms(s->loop),
-						    tls_session_sent_bytes(s->tls) > 0))
-			report(s, tls_session_handshake(s->tls) == 0 ? buffered_events(s) : 0);
+		continue_handshake(s);
 		return;
 	}
+	/* The owner cannot write while encrypted output is still waiting for the socket. */
 	if (events & LOOP_WRITABLE && tls_session_flush(s->tls) == -EAGAIN)
 		events &= ~(unsigned)LOOP_WRITABLE;
 	report(s, events & s->watched);

@@ -34,8 +34,9 @@ int udp_listen(const struct address *address, int buffer_bytes)
 		return r;
 	}
 	(void)udp_set_buffer(fd, buffer_bytes);
-	(void)setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &yes, sizeof(yes)); /* optional */
-	(void)setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &yes, sizeof(yes)); /* optional */
+	/* Ask for arrival times and the count of dropped datagrams. Both are optional. */
+	(void)setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &yes, sizeof(yes));
+	(void)setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &yes, sizeof(yes));
 	return fd;
 }
 
@@ -64,7 +65,7 @@ int udp_connect(const struct address *address)
 }
 
 enum {
-	NOTES_BYTES = CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(uint32_t))
+	CONTROL_BYTES = CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(uint32_t))
 };
 
 /* Extract the arrival time and the drop counter from a datagram's ancillary data. */
@@ -88,7 +89,7 @@ int udp_receive(int fd, struct udp_batch *out)
 {
 	struct mmsghdr messages[UDP_BATCH];
 	struct iovec parts[UDP_BATCH];
-	_Alignas(struct cmsghdr) char notes[UDP_BATCH][NOTES_BYTES];
+	_Alignas(struct cmsghdr) char control[UDP_BATCH][CONTROL_BYTES];
 	int count;
 
 	for (int i = 0; i < UDP_BATCH; i++) {
@@ -98,8 +99,8 @@ int udp_receive(int fd, struct udp_batch *out)
 				     .msg_namelen = sizeof(out->from[i].bytes),
 				     .msg_iov = &parts[i],
 				     .msg_iovlen = 1,
-				     .msg_control = notes[i],
-				     .msg_controllen = NOTES_BYTES },
+				     .msg_control = control[i],
+				     .msg_controllen = CONTROL_BYTES },
 		};
 	}
 	do

@@ -91,6 +91,10 @@ static bool is_stale_socket(const char *path)
 	return other == -ECONNREFUSED;
 }
 
+/*
+ * Return a socket that listens at path and has this mode, or a negative errno. A socket file on
+ * which no process is listening is replaced.
+ */
 static int listen_at(const char *path, mode_t mode, struct err *err)
 {
 	struct sockaddr_un name;
