@@ -38,10 +38,10 @@ struct grpc_stream {
 	bool is_closed; /* in HTTP/2 */
 	bool is_authenticated, is_paused;
 	bool has_message; /* one has been delivered */
-	bool is_frame_useful; /* the arriving DATA frame earns its cost back */
+	bool is_frame_refundable; /* the arriving DATA frame earns its cost back */
 	bool has_headers; /* those of the response have been submitted */
 	bool has_sent_data;
-	bool is_drained; /* on_drained is due */
+	bool needs_on_drained; /* on_drained is due */
 	unsigned status;
 	char *text; /* of the status, while it waits behind the queue; may be NULL */
 	struct buf in; /* incomplete and undelivered messages */

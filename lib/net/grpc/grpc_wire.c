@@ -15,7 +15,8 @@
 
 enum {
 	GZIP_WINDOW_BITS = 16 + MAX_WBITS, /* adding 16 selects the gzip format */
-	ENCODED_CHARACTER_BYTES_MAX = 12
+	ESCAPE_BYTES = 3, /* %XX */
+	ENCODED_CHARACTER_BYTES_MAX = 4 * ESCAPE_BYTES /* UTF-8 has up to four bytes */
 };
 
 void grpc_wire_put_prefix(char prefix[GRPC_PREFIX_BYTES], uint32_t size)
@@ -37,15 +38,17 @@ struct span grpc_wire_encode_text(const char *text, char room[GRPC_TEXT_BYTES])
 {
 	size_t size = 0;
 
-	for (const char *at = text; *at != '\0' && size + 3 <= GRPC_TEXT_BYTES; at++) {
+	for (const char *at = text; *at != '\0' && size + ESCAPE_BYTES <= GRPC_TEXT_BYTES; at++) {
 		unsigned char c = (unsigned char)*at;
+		bool starts_character = (c & 0xc0) != 0x80; /* not a UTF-8 continuation byte */
+		bool is_plain = c > ' ' && c <= '~' && c != '%';
+		bool may_be_cut_after = size + 1 + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES;
 		/* A header value must not start or end with a space (RFC 9113, 8.2.1). */
-		bool is_edge = at == text || at[1] == '\0' ||
-			       size + 1 + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES;
+		bool is_edge = at == text || at[1] == '\0' || may_be_cut_after;
 
-		if ((c & 0xc0) != 0x80 && size + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES)
-			break;
-		if ((c > ' ' && c <= '~' && c != '%') || (c == ' ' && !is_edge)) {
+		if (starts_character && size + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES)
+			break; /* the whole character might not fit */
+		if (is_plain || (c == ' ' && !is_edge)) {
 			room[size++] = *at;
 			continue;
 		}
