@@ -43,7 +43,10 @@ bool curl_tls_is_self_signed(const struct curl_tls *t);
 /* Return the Unix time at which the first of the server's certificates expires, or 0. */
 uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
 
-/* Likewise, but consider only the certificates that are overdue for renewal. */
+/*
+ * Return the earliest expiry, in Unix time, of the server's certificates that are overdue for
+ * renewal, or 0 if none is.
+ */
 uint64_t curl_tls_overdue_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
 
 /* Return when the server's own certificate becomes valid, or 0 if libcurl has not reported it. */

@@ -31,7 +31,7 @@ struct download {
 	uint64_t size_max, size; /* size: bytes received */
 	pthread_t thread;
 	int ends[2]; /* the pipe: read end, write end */
-	bool is_left; /* the reader has closed the pipe */
+	bool has_reader_left; /* the reader has closed the pipe */
 	int error; /* the result */
 	struct err err;
 };
@@ -74,11 +74,15 @@ static int on_piece(void *context, struct span bytes, struct err *err)
 	struct download *d = context;
 	const int r = fd_write(d->ends[1], bytes);
 
-	d->is_left = r < 0;
+	d->has_reader_left = r < 0;
 	d->size += bytes.len;
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
+/*
+ * Run the transfer's thread: request the file, and after a temporary failure request the rest, for
+ * as long as the mirror's retry policy allows. The result is left in d->error.
+ */
 static void *run(void *arg)
 {
 	struct download *d = arg;
@@ -92,9 +96,10 @@ static void *run(void *arg)
 		.context = d,
 	};
 	struct http_get_result result;
-	unsigned failures = 0;
+	unsigned failures = 0; /* in a row */
 	uint64_t round;
 
+	/* This error remains if the mirror has been dropped before the first request. */
 	d->error = err_set(&d->err, -EIO, "not requested, because the server keeps failing");
 	while (mirror_wait(d->mirror, &round)) {
 		struct mirror_outcome outcome;
@@ -106,8 +111,11 @@ static void *run(void *arg)
 		failures = outcome.is_failure ? failures + 1 : 0;
 		if (d->patience != NULL && !outcome.is_failure)
 			mirror_patience_renew(d->patience);
-		if (outcome.is_final || (d->size > 0 && !result.has_version) ||
-		    !mirror_may_retry(d->mirror, d->patience, failures))
+		if (outcome.is_final)
+			break; /* it has succeeded, or a retry would not help */
+		if (d->size > 0 && !result.has_version)
+			break; /* resuming needs an ETag or a date for If-Range */
+		if (!mirror_may_retry(d->mirror, d->patience, failures))
 			break;
 	}
 	fd_release(d->ends[1]); /* signals the end of file */
@@ -136,6 +144,7 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 	d = mem_zalloc(1, sizeof(*d));
 	d->client = client;
 	d->size_max = size_max;
+	/* A mirror records the server's failures. Use a private one if the caller shares none. */
 	mirror_init(&d->own_mirror, "");
 	d->patience = tls->patience;
 	d->own_mirror.health.is_patient = d->patience != NULL;
@@ -168,7 +177,7 @@ int download_close(struct download *d, struct err *err)
 		return 0;
 	fd_release(d->ends[0]); /* the thread's next write fails */
 	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
-	r = d->error < 0 && !d->is_left ? err_copy(err, d->error, &d->err) : 0;
+	r = d->error < 0 && !d->has_reader_left ? err_copy(err, d->error, &d->err) : 0;
 	free_download(d);
 	return r;
 }

@@ -70,24 +70,24 @@ struct http_connection {
 	struct http_owner *owner;
 	struct http_connection *next, **prev_next; /* in the server's list */
 	struct http_connection *older, *newer; /* in the server's idle list */
-	bool is_listed, is_used; /* is_used: it has had a request */
+	bool is_in_idle_list, is_used; /* is_used: it has had a request */
 	bool is_screened; /* its headers have passed the screen, and its body is arriving */
 	void *peer; /* from http_server_adopt */
 	struct address from; /* the client; its size is 0 if unknown */
 	struct http_source *source; /* the client's budget; NULL for a local client */
 	uint64_t held[HTTP_HELD_KINDS]; /* as last reported to the budget */
 	struct stream *stream; /* NULL once it is closed */
-	bool has_input; /* its first byte has arrived */
-	bool is_refused; /* TLS has failed, and that has been reported */
+	bool has_first_byte; /* its first byte has arrived */
+	bool has_tls_failed; /* TLS has failed, and that has been reported */
 	bool is_plaintext; /* a request without TLS has been accepted */
 	enum http_state state;
 	enum http_input input;
 	bool is_probed; /* output was sent early, to find out whether the client has left */
 	bool has_sent_prefix; /* the pending response's HTTP_STATUS_PREFIX was sent early */
-	bool is_taking; /* parse_request is running further up the stack */
+	bool is_dispatching; /* parse_request is running further up the stack */
 	char *origin; /* a copy of the matching entry of the allowed origins, or NULL */
-	bool is_last; /* close after the current response */
-	bool is_bare; /* HTTP/1.0: streams are not chunked */
+	bool is_last_request; /* close after the current response */
+	bool is_http_1_0; /* HTTP/1.0: streams are not chunked */
 	bool is_head; /* HEAD request: the response has no body */
 	bool is_broken; /* a write failed or a budget was exceeded: close it */
 	unsigned events; /* the events being polled */

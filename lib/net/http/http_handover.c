@@ -73,6 +73,6 @@ void http_handover_end(struct http_request *carrier)
 
 	assert(c->state == HTTP_HANDED_OVER);
 	c->handover_bytes = 0;
-	c->is_last = true;
+	c->is_last_request = true;
 	http_connection_answered(c);
 }

@@ -49,15 +49,17 @@ uint64_t http_parse_timeout(struct span text)
 {
 	static const struct {
 		char unit;
-		uint64_t times, per;
+		uint64_t times, per; /* one unit is times/per milliseconds */
 	} units[] = { { 'H', 3600000, 1 }, { 'M', 60000, 1 }, { 'S', 1000, 1 },
 		      { 'm', 1, 1 },       { 'u', 1, 1000 },  { 'n', 1, 1000000 } };
-	struct span digits = { .data = text.data, .len = text.len - (text.len > 0) };
+	size_t unit_len = text.len > 0 ? 1 : 0;
+	struct span digits = { .data = text.data, .len = text.len - unit_len };
 	uint64_t count;
 
 	/* gRPC allows at most eight digits, so the product cannot overflow. */
 	if (num_parse(digits, 0, 99999999, &count) < 0)
 		return 0;
+	/* Adding 1 rounds up, and keeps a valid timeout from becoming 0. */
 	for (size_t i = 0; i < ARRAY_COUNT(units); i++)
 		if (text.data[text.len - 1] == units[i].unit)
 			return count * units[i].times / units[i].per + 1;
@@ -136,24 +138,37 @@ static void find_method(struct http_parse *p)
 	p->method.size = (uint32_t)strlen(http_method_str(parser_of(p)->method));
 }
 
+/*
+ * Finish the request line and the headers, for the parser. Return 0, or -1 after setting p->status
+ * if the request must be refused.
+ */
 static int on_head(http_parser *parser)
 {
 	struct http_parse *p = parser->data;
 
 	if (p->is_value)
-		end_header(p);
+		end_header(p); /* the last one is still pending */
 	cut_url(p);
 	find_method(p);
 	p->has_head = p->is_head_new = true;
 	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
-		p->status = 400;
+		p->status = 400; /* this server is not a proxy */
+	/*
+	 * Refuse a body whose stated length is too large (UINT64_MAX: none is stated), unless the
+	 * caller keeps only the end of the body.
+	 */
 	if (!p->keeps_tail && parser->content_length != UINT64_MAX &&
 	    parser->content_length > p->body_bytes_max)
 		p->status = 413;
 	return p->status == 0 ? 0 : -1;
 }
 
+/*
+ * Append a piece to the body, for the parser. The piece is moved within the caller's buffer, over
+ * any chunk framing. Beyond body_bytes_max, fail with status 413 or, with keeps_tail, drop the
+ * oldest bytes.
+ */
 static int on_body(http_parser *parser, const char *at, size_t size)
 {
 	struct http_parse *p = parser->data;
@@ -164,12 +179,13 @@ static int on_body(http_parser *parser, const char *at, size_t size)
 		p->body.from = (uint32_t)(at - p->data);
 	if (size > p->body_bytes_max - p->body.size) {
 		size_t added = size < p->body_bytes_max ? size : p->body_bytes_max;
-		size_t kept = p->body_bytes_max - added;
+		size_t kept = p->body_bytes_max - added; /* of the earlier body */
 
 		if (!p->keeps_tail) {
 			p->status = 413;
 			return -1;
 		}
+		/* Keep the last `kept` bytes of the body, and the last `added` of this piece. */
 		memmove(data + p->body.from, data + p->body.from + p->body.size - kept, kept);
 		p->body.size = (uint32_t)kept;
 		at += size - added;
@@ -204,6 +220,12 @@ void http_parse_start(struct http_parse *p)
 	p->body_bytes_max = LIMIT_HTTP_BODY_BYTES;
 }
 
+/* Return the number of bytes that precede the body, or all that were parsed if it has not begun. */
+static size_t bytes_before_body(const struct http_parse *p)
+{
+	return p->body.size == 0 ? p->used : p->body.from;
+}
+
 enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size)
 {
 	struct span new_bytes = span_of(data + p->given, *size - p->given);
@@ -219,18 +241,19 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 	if (result == HTTP_PARSE_DONE)
 		return HTTP_PARSE_DONE;
 	if (!p->has_head && p->used > LIMIT_HTTP_HEAD_BYTES)
-		p->status = 431;
+		p->status = 431; /* Request Header Fields Too Large */
 	/* Until the body has a byte, its framing stays in the buffer. llhttp does not limit it. */
-	if (p->status == 0 && (p->body.size == 0 ? p->used : p->body.from) > BEFORE_BODY_BYTES_MAX)
+	if (p->status == 0 && bytes_before_body(p) > BEFORE_BODY_BYTES_MAX)
 		p->status = 400;
 	if (result != HTTP_PARSE_MORE || p->status != 0) {
 		p->status = p->status == 0 ? 400 : p->status;
 		return HTTP_PARSE_BAD;
 	}
 	assert(new_bytes.len == 0);
+	/* on_body has compacted the body, so whatever follows it is used-up chunk framing. */
 	if (p->body.size > 0)
 		*size = p->body.from + p->body.size;
-	p->given = *size;
+	p->given = *size; /* the next call continues here */
 	return HTTP_PARSE_MORE;
 }
 

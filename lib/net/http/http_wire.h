@@ -27,13 +27,13 @@ struct http_wire {
 	char *server; /* owned; HOST:PORT */
 	struct name_query *query; /* NULL unless the name is being resolved */
 	struct dial dial;
-	uint64_t address_late_ms; /* while connecting: when to try the next address */
+	uint64_t address_deadline_ms; /* while connecting: when to try the next address */
 	struct tls_client *tls; /* borrowed; NULL: plain text */
 	struct tls_session *session; /* NULL unless a TLS connection is open */
 	enum http_wire_phase phase;
 	int epoll_fd, fd; /* fd is -1 while disconnected */
 	uint32_t events; /* registered epoll events; 0: not registered */
-	bool is_used; /* it has carried an earlier request */
+	bool is_reused; /* it has carried an earlier request */
 	/* the current request */
 	struct buf head;
 	size_t sent; /* bytes of the headers and body sent so far */
@@ -48,9 +48,9 @@ struct http_wire {
 	struct err *failure; /* storage for reason and its hint, or NULL */
 	bool is_untrusted; /* see struct http_answer */
 	/* set by net/http/http_client */
-	struct address timed_out; /* tried last among the addresses of a name */
+	struct address timed_out_address; /* tried last among the addresses of a name */
 	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
-	uint64_t late_ms, connect_late_ms;
+	uint64_t deadline_ms, connect_deadline_ms;
 	/* The request timed out; the connection is idle in the pool. */
 	bool is_late, is_kept;
 };
@@ -75,6 +75,8 @@ void http_wire_fail(struct http_wire *w, int error, const char *reason);
 
 /* Return whether an idle connection can be reused; the server may have closed it. */
 bool http_wire_is_alive(const struct http_wire *w);
+
+/* Close the socket and its TLS session, or abandon the name lookup. w can connect again. */
 void http_wire_close(struct http_wire *w);
 
 /* Return the error message of a failed request. err receives the hint, and may store the text. */

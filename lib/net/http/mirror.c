@@ -32,32 +32,45 @@ struct mirror_outcome mirror_outcome_of(const struct http_get_result *result, ui
 	};
 }
 
-void mirror_health_record(struct mirror_health *h, struct mirror_outcome outcome, uint64_t now_ms)
+/* Return whether a failure counts toward dropping the mirror. */
+static bool is_strike(const struct mirror_health *h, const struct mirror_outcome *outcome)
 {
+	return outcome->is_final || !h->is_patient;
+}
+
+void mirror_health_record(struct mirror_health *health, struct mirror_outcome outcome,
+			  uint64_t now_ms)
+{
+	/* The end of the pause that the server has asked for with Retry-After. */
 	const uint64_t asked_ms = now_ms + num_min(outcome.retry_after_ms, MIRROR_PATIENCE_MS);
 	uint64_t pause_ms = MIRROR_PAUSE_MS;
 
-	if (mirror_health_is_dropped(*h))
+	if (mirror_health_is_dropped(*health))
 		return;
 	if (!outcome.is_failure) {
-		h->failures = h->strikes = 0;
-		/* A server that limits connections now has a free one. */
-		if (h->is_patient)
-			h->ready_ms = h->asked_ms;
+		health->failures = health->strikes = 0;
+		/*
+		 * A server that limits its connections now has a free one. If the caller keeps
+		 * trying, end the backoff, and keep only the pause that the server has asked for.
+		 */
+		if (health->is_patient)
+			health->ready_ms = health->asked_ms;
 		return;
 	}
-	if (outcome.round == h->round) {
-		pause_ms = backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, h->failures);
-		h->failures++;
-		h->strikes += outcome.is_final || !h->is_patient;
-		h->round++;
-		h->failed_ms = now_ms;
+	/* Count the failure only if no other one was counted since this request started. */
+	if (outcome.round == health->round) {
+		pause_ms = backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, health->failures);
+		health->failures++;
+		/* Strikes drop the mirror. A patient caller forgives temporary failures. */
+		health->strikes += is_strike(health, &outcome) ? 1 : 0;
+		health->round++;
+		health->failed_ms = now_ms;
 	}
 	if (outcome.is_final)
-		return;
-	h->may_serve_others = outcome.may_serve_others;
-	h->asked_ms = num_max(h->asked_ms, asked_ms);
-	h->ready_ms = num_max(h->ready_ms, num_max(asked_ms, now_ms + pause_ms));
+		return; /* the request is not repeated, so it needs no pause */
+	health->may_serve_others = outcome.may_serve_others;
+	health->asked_ms = num_max(health->asked_ms, asked_ms);
+	health->ready_ms = num_max(health->ready_ms, num_max(asked_ms, now_ms + pause_ms));
 }
 
 uint64_t mirror_health_due_ms(struct mirror_health h, bool is_retry)
@@ -74,7 +87,7 @@ bool mirror_patience_wait(struct mirror_patience *p, uint64_t due_ms)
 {
 	uint64_t now_ms = clock_now_ms();
 
-	if (p->end_ms == 0)
+	if (p->end_ms == 0) /* the first wait since the last progress */
 		p->end_ms = now_ms + MIRROR_PATIENCE_MS;
 	if (now_ms >= p->end_ms) {
 		log_warning("giving up after a minute without progress");
