@@ -40,13 +40,13 @@
 enum {
 	READ_BYTES = 1 << 18,
 	KEPT_BYTES_MAX = 1 << 20, /* a larger buffer is released when empty */
-	UNPROVEN_BYTES_MAX = 1024, /* frame size limit before authentication */
+	UNAUTHENTICATED_BYTES_MAX = 1024, /* frame size limit before authentication */
 	MOVING_MS = 20, /* minimum interval between FRAME_MOVING reports */
-	ASK_MS = 500, /* interval between round-trip measurements */
-	ASK_BYTES_MAX = 16 << 10 /* skip the measurement if a longer queue would distort it */
+	PING_INTERVAL_MS = 500, /* interval between round-trip measurements */
+	PING_QUEUE_BYTES_MAX = 16 << 10 /* a longer queue would distort the measurement */
 };
 
-static const char has_key[] = "has a key, but this member has none";
+static const char peer_has_key_reason[] = "has a key, but this member has none";
 
 void link_fail(struct link *l, const char *why)
 {
@@ -65,7 +65,7 @@ void link_fail(struct link *l, const char *why)
 static void watch(struct link *l)
 {
 	bool waits_to_write =
-		l->state == LINK_CONNECTING || l->state == LINK_SECURING || l->is_stuck;
+		l->state == LINK_CONNECTING || l->state == LINK_SECURING || l->is_socket_full;
 
 	stream_watch(l->stream, (l->predecessor == NULL ? LOOP_READABLE : 0) |
 					(waits_to_write ? LOOP_WRITABLE : 0));
@@ -82,7 +82,7 @@ static void reject(struct link *l, const char *why)
 {
 	l->owner->on_warning(l, why);
 	l->state = LINK_LINGERING;
-	l->is_stuck = false;
+	l->is_socket_full = false;
 	watch(l);
 	if (l->is_dialer || stream_linger(l->stream))
 		link_fail(l, NULL);
@@ -113,8 +113,10 @@ void link_flush(struct link *l)
 	struct iovec rest;
 	int64_t n;
 
-	if (l->out.size == 0 || l->is_stuck || l->is_broken || l->state == LINK_LINGERING)
+	if (l->out.size == 0 || l->is_socket_full)
 		return;
+	if (l->is_broken || l->state == LINK_LINGERING)
+		return; /* the link is being closed */
 	rest = (struct iovec){ l->out.data + l->out_sent, l->out.size - l->out_sent };
 	n = stream_write(l->stream, &rest, 1);
 	if (n < 0 && n != -EAGAIN) {
@@ -128,12 +130,13 @@ void link_flush(struct link *l)
 		return;
 	}
 	buf_compact(&l->out, &l->out_sent);
-	l->is_stuck = true;
+	l->is_socket_full = true;
 	watch(l);
 }
 
 /* --- Handshake */
 
+/* Start the exchange of hellos, once the connection and any TLS handshake are complete. */
 static void send_hello(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
@@ -201,22 +204,26 @@ static void on_first_byte(struct link *l)
 	}
 }
 
+/*
+ * Send the hello if the TLS handshake has succeeded, and give the link up if it has failed. Do
+ * nothing while the handshake is in progress (-EAGAIN).
+ */
 static void on_tls_result(struct link *l)
 {
 	int r = stream_status(l->stream);
 	struct err why;
 
-	if (r == -EPROTO)
+	if (r == 0) {
+		send_hello(l);
+	} else if (r == -EKEYREJECTED) {
+		reject(l, "has a different key");
+	} else if (r == -EPROTO) {
 		(void)err_set(&why, r, "%s%s", tls_session_error(stream_tls(l->stream)),
 			      l->is_dialer ? "; it may have no key, or be older than 1.0" : "");
-	if (r == 0)
-		send_hello(l);
-	else if (r == -EKEYREJECTED)
-		reject(l, "has a different key");
-	else if (r == -EPROTO)
 		reject(l, why.text);
-	else if (r != -EAGAIN)
-		link_fail(l, NULL);
+	} else if (r != -EAGAIN) {
+		link_fail(l, NULL); /* the connection was lost, which needs no warning */
+	}
 }
 
 static void send_ready(struct link *l, uint64_t incarnation)
@@ -235,14 +242,15 @@ static void send_ready(struct link *l, uint64_t incarnation)
 	link_send(l, FRAME_READY, &part, 1);
 }
 
+/* Check the peer's first frame, which must be an acceptable hello, and answer it with READY. */
 static void on_hello(struct link *l, const struct frame *frame)
 {
 	struct frame_hello hello;
 	struct err mismatch;
-	const char *why = mismatch.text;
+	const char *why; /* the reason to reject the hello, or NULL */
 
 	if (frame->type == FRAME_KEY_REQUIRED) {
-		link_fail(l, has_key);
+		link_fail(l, peer_has_key_reason);
 		return;
 	}
 	if (frame->type != FRAME_HELLO || frame_hello_decode(&hello, frame->payload) < 0) {
@@ -251,10 +259,13 @@ static void on_hello(struct link *l, const struct frame *frame)
 	}
 	if (version_check("member", hello.version, FRAME_VERSION, &mismatch) == 0)
 		why = l->owner->validate_hello(l, &hello);
+	else
+		why = mismatch.text;
 	if (why != NULL) {
 		link_fail(l, why);
 		return;
 	}
+	/* The side that connects says whether this link is a renewal. */
 	if (!l->is_dialer)
 		l->renewal = hello.renewal;
 	send_ready(l, hello.incarnation);
@@ -265,6 +276,10 @@ bool link_is_authenticated(const struct link *l)
 	return l->owner->config->keys != NULL || l->is_dialer;
 }
 
+/*
+ * Handle the peer's READY. The link comes up if this member's data directory agrees with the peer's
+ * evidence. Otherwise the directory was lost or rolled back, and this side sends LOST.
+ */
 static void on_ready(struct link *l, const struct frame *frame)
 {
 	const struct peer_config *config = l->owner->config;
@@ -286,8 +301,8 @@ static void on_ready(struct link *l, const struct frame *frame)
 	link_send(l, FRAME_LOST, NULL, 0);
 	link_flush(l);
 	/* Believe only an authenticated peer, or an attacker could shut down a member. */
-	l->is_doubted = !link_is_authenticated(l);
-	if (config->on_lost != NULL && !l->is_doubted)
+	l->is_accusation_unverified = !link_is_authenticated(l);
+	if (config->on_lost != NULL && !l->is_accusation_unverified)
 		config->on_lost(config->arg, l->peer);
 }
 
@@ -297,9 +312,9 @@ static void report_session(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
 
-	if (!l->has_begun || !l->is_awaited || l->is_reported || l->is_broken)
+	if (!l->has_begun || !l->has_peer_begun || l->is_session_reported || l->is_broken)
 		return;
-	l->is_reported = true;
+	l->is_session_reported = true;
 	config->on_link(config->arg, l->peer, l->session, true);
 }
 
@@ -328,16 +343,18 @@ void link_continue(struct link *l, struct link *old)
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
 	struct span part = span_of(bytes, sizeof(bytes));
 
-	assert(old->is_reported);
+	assert(old->is_session_reported);
 	assert(old->predecessor == NULL);
 	l->session = old->session;
 	l->trip = old->trip;
-	l->has_begun = l->is_awaited = l->is_reported = true;
+	/* The session has already begun, so the renewal needs no BEGIN and no report. */
+	l->has_begun = l->has_peer_begun = l->is_session_reported = true;
 	l->predecessor = old;
 	old->successor = l;
 	wire_put_u64(&w, l->renewal);
 	link_send(old, FRAME_SWITCH, &part, 1);
 	old->is_retired = true;
+	/* If the peer's SWITCH has already arrived, the renewal can be read at once. */
 	if (old->switched_to != 0)
 		finish_switch(l);
 	watch(l);
@@ -356,9 +373,9 @@ void link_end(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
 
-	if (!l->is_reported || l->is_retired)
+	if (!l->is_session_reported || l->is_retired)
 		return;
-	l->is_reported = false;
+	l->is_session_reported = false;
 	config->on_link(config->arg, l->peer, l->session, false);
 }
 
@@ -370,13 +387,13 @@ static void on_ping(struct link *l, const struct frame *frame)
 	uint64_t ping_sent_us = wire_u64(&w), took_us;
 
 	if (wire_done(&w) < 0)
-		return;
+		return; /* a ping without a timestamp only keeps the link alive */
 	if (frame->type == FRAME_PING) {
 		link_send(l, FRAME_PONG, &frame->payload, 1);
 		return;
 	}
 	if (l->ping_sent_us == 0 || ping_sent_us != l->ping_sent_us)
-		return;
+		return; /* the pong does not answer the outstanding ping */
 	took_us = clock_now_us() - ping_sent_us;
 	l->ping_sent_us = 0;
 	round_trip_add(&l->trip, took_us / 1000);
@@ -389,10 +406,11 @@ static void report_moving(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
 
-	if (l->is_reported && config->on_moving != NULL)
+	if (l->is_session_reported && config->on_moving != NULL)
 		config->on_moving(config->arg, l->peer, l->session);
 }
 
+/* Handle a frame on a link whose handshake is complete. */
 static void on_session_frame(struct link *l, const struct frame *frame)
 {
 	const struct peer_config *config = l->owner->config;
@@ -406,13 +424,15 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 	if (frame->type == FRAME_LOST)
 		link_fail(l, "has a lost or rolled-back data directory, and must be replaced");
 	if (frame->type == FRAME_BEGIN) {
-		l->is_awaited = true;
+		l->has_peer_begun = true;
 		report_session(l);
 	}
-	if (frame->type >= FRAME_OWN && l->is_reported)
+	/* The higher types belong to the application, which gets them once it knows the session. */
+	if (frame->type >= FRAME_OWN && l->is_session_reported)
 		config->on_frame(config->arg, l->peer, l->session, frame->type, frame->payload);
 }
 
+/* Pass a received frame to the handler for the link's state. Other states ignore frames. */
 static void dispatch_frame(struct link *l, const struct frame *frame)
 {
 	switch (l->state) {
@@ -423,6 +443,7 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 		on_ready(l, frame);
 		break;
 	case LINK_UP:
+		/* Ignore whatever follows the peer's SWITCH, its last frame on this link. */
 		if (l->switched_to == 0)
 			on_session_frame(l, frame);
 		break;
@@ -436,6 +457,19 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 	}
 }
 
+/* Return whether the link may process frames. A renewal waits for SWITCH on its predecessor. */
+static bool may_dispatch(const struct link *l)
+{
+	return !l->is_broken && l->state != LINK_CLOSED && l->predecessor == NULL;
+}
+
+/* Return whether the peer has started a TLS handshake where a hello in plain text was expected. */
+static bool is_unexpected_tls(const struct link *l, const struct span *input)
+{
+	return l->state == LINK_GREETING && stream_tls(l->stream) == NULL &&
+	       input->data[0] == TLS_FIRST_BYTE;
+}
+
 /* Dispatch the complete frames in `in`, and move the remainder to the front. */
 static void read_frames(struct link *l)
 {
@@ -443,17 +477,18 @@ static void read_frames(struct link *l)
 	struct frame frame;
 	enum frame_result result = FRAME_MORE;
 
-	while (!l->is_broken && l->state != LINK_CLOSED && l->predecessor == NULL &&
-	       (result = frame_read(&l->in_sequence, rest, &frame)) == FRAME_COMPLETE) {
+	while (may_dispatch(l)) {
+		result = frame_read(&l->in_sequence, rest, &frame);
+		if (result != FRAME_COMPLETE)
+			break;
 		dispatch_frame(l, &frame);
 		rest = span_from(rest, frame.size);
 	}
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
 	if (result == FRAME_BAD) {
-		if (l->state == LINK_GREETING && stream_tls(l->stream) == NULL &&
-		    rest.data[0] == TLS_FIRST_BYTE)
-			reject(l, has_key);
+		if (is_unexpected_tls(l, &rest))
+			reject(l, peer_has_key_reason);
 		else
 			link_fail(l, "sent a corrupt frame");
 		return;
@@ -462,7 +497,7 @@ static void read_frames(struct link *l)
 		clear_buffer(&l->in);
 		return;
 	}
-	if (l->state < LINK_UP && rest.len > UNPROVEN_BYTES_MAX) {
+	if (l->state < LINK_UP && rest.len > UNAUTHENTICATED_BYTES_MAX) {
 		link_fail(l, "sent too much data before authenticating");
 		return;
 	}
@@ -470,9 +505,13 @@ static void read_frames(struct link *l)
 	l->in.size = rest.len;
 }
 
+/*
+ * Read once from the stream, and dispatch the complete frames. While a large frame is arriving,
+ * periodically tell the peer and the application that the link is making progress.
+ */
 static void read_more(struct link *l)
 {
-	size_t size = l->state < LINK_UP ? UNPROVEN_BYTES_MAX : READ_BYTES;
+	size_t size = l->state < LINK_UP ? UNAUTHENTICATED_BYTES_MAX : READ_BYTES;
 	char *room = buf_room(&l->in, size);
 	int64_t n;
 
@@ -482,7 +521,10 @@ static void read_more(struct link *l)
 		fail_stream(l, (int)n);
 		return;
 	}
-	/* Part of a TLS record is progress too: a slow link needs a long time for a whole one. */
+	/*
+	 * With TLS, -EAGAIN means that part of a record has arrived. That counts as progress,
+	 * because a slow link needs a long time for a whole record.
+	 */
 	if (n == -EAGAIN && stream_tls(l->stream) == NULL)
 		return;
 	l->received_ms = loop_now_ms(l->owner->config->loop);
@@ -490,32 +532,42 @@ static void read_more(struct link *l)
 		buf_commit(&l->in, (size_t)n);
 		read_frames(l);
 	}
-	if (l->state != LINK_UP || l->is_broken || (n > 0 && l->in.size == 0) ||
-	    l->received_ms - l->moved_ms < MOVING_MS)
+	if (l->state != LINK_UP || l->is_broken)
 		return;
+	if (n > 0 && l->in.size == 0)
+		return; /* no incomplete frame remains */
+	if (l->received_ms - l->moved_ms < MOVING_MS)
+		return; /* progress was reported only a moment ago */
 	l->moved_ms = l->received_ms;
 	link_send(l, FRAME_MOVING, NULL, 0);
 	report_moving(l);
 }
 
+/*
+ * Write and read as the socket's events allow. If the peer's SWITCH has now arrived, continue with
+ * the input of the renewal that succeeds this link.
+ */
 static void transfer(struct link *l, unsigned events)
 {
-	struct link *next = l->successor;
+	struct link *successor = l->successor;
+	bool has_input = (events & (LOOP_READABLE | LOOP_HANGUP)) != 0;
 
-	if (events & LOOP_WRITABLE && l->is_stuck) {
-		l->is_stuck = false;
+	if (events & LOOP_WRITABLE && l->is_socket_full) {
+		l->is_socket_full = false;
 		watch(l);
 		link_flush(l);
 	}
-	if (events & (LOOP_READABLE | LOOP_HANGUP) && !l->is_broken && l->predecessor == NULL)
+	/* A renewal is not read while its predecessor is still delivering frames. */
+	if (has_input && !l->is_broken && l->predecessor == NULL)
 		read_more(l);
-	if (next == NULL || l->is_broken || l->switched_to == 0)
-		return;
-	finish_switch(next);
-	watch(next);
-	read_frames(next); /* those that arrived together with READY */
+	if (successor == NULL || l->is_broken || l->switched_to == 0)
+		return; /* no switch to a renewal is due */
+	finish_switch(successor);
+	watch(successor);
+	read_frames(successor); /* those that arrived together with READY */
 }
 
+/* Handle the events of the link's stream, according to the state of the link. */
 static void on_event(void *arg, unsigned events)
 {
 	struct link *l = arg;
@@ -560,6 +612,25 @@ static void send_ping(struct link *l)
 	link_send(l, FRAME_PING, &part, 1);
 }
 
+/* Return whether to measure the round trip now. A long queue would distort the measurement. */
+static bool is_measurement_due(const struct link *l, uint64_t now_ms)
+{
+	if (l->ping_sent_us != 0 || now_ms < l->next_ping_ms)
+		return false;
+	return l->out.size - l->out_sent + socket_unsent_bytes(stream_fd(l->stream)) <=
+	       PING_QUEUE_BYTES_MAX;
+}
+
+/* Return the warning about a handshake that has timed out, or NULL if it needs none. */
+static const char *handshake_timeout_warning(const struct link *l)
+{
+	if (l->is_dialer)
+		return NULL; /* net/peer/peer reports a member that stays unreachable */
+	if (l->state >= LINK_LINGERING)
+		return NULL; /* the handshake had already ended with a refusal */
+	return "did not authenticate in time";
+}
+
 void link_tick(struct link *l, uint64_t now_ms)
 {
 	uint64_t silence_ms = l->owner->config->silence_ms;
@@ -567,9 +638,7 @@ void link_tick(struct link *l, uint64_t now_ms)
 	/* The handshake has a fixed deadline, which a trickle of bytes does not extend. */
 	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
 		l->error = -ETIMEDOUT;
-		link_fail(l, l->is_dialer || l->state >= LINK_LINGERING
-				     ? NULL
-				     : "did not authenticate in time");
+		link_fail(l, handshake_timeout_warning(l));
 		return;
 	}
 	if (now_ms - l->received_ms > silence_ms) {
@@ -577,16 +646,16 @@ void link_tick(struct link *l, uint64_t now_ms)
 		link_fail(l, l->state == LINK_UP ? "stopped responding" : NULL);
 		return;
 	}
+	/* Close a link that a renewal has replaced, once both sides have sent their SWITCH. */
 	if (l->is_retired && l->switched_to != 0 && l->out.size == 0)
 		link_fail(l, NULL);
 	if (l->state != LINK_UP)
 		return;
-	if (l->ping_sent_us == 0 && now_ms >= l->next_ping_ms &&
-	    l->out.size - l->out_sent + socket_unsent_bytes(stream_fd(l->stream)) <=
-		    ASK_BYTES_MAX) {
-		l->next_ping_ms = now_ms + ASK_MS;
+	if (is_measurement_due(l, now_ms)) {
+		l->next_ping_ms = now_ms + PING_INTERVAL_MS;
 		send_ping(l);
 	} else if (now_ms - l->last_sent_ms > silence_ms / 5) {
+		/* Send an empty ping, so that the peer does not time an idle link out. */
 		link_send(l, FRAME_PING, NULL, 0);
 	}
 }
@@ -608,6 +677,7 @@ struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uin
 	buf_init(&l->out, LIMIT_PEER_QUEUE_BYTES);
 	l->is_dialer = peer != 0;
 	l->state = l->is_dialer ? LINK_CONNECTING : LINK_DETECTING;
+	/* An incoming connection can be greeted at once, unless TLS must come first. */
 	if (!l->is_dialer && owner->config->keys == NULL)
 		send_hello(l);
 	else

@@ -45,8 +45,8 @@ struct link {
 	enum link_state state;
 	bool is_dialer;
 	bool is_broken; /* to be closed at the end of the loop iteration */
-	bool has_begun, is_awaited; /* FRAME_BEGIN was sent; FRAME_BEGIN was received */
-	bool is_reported; /* on_link has reported the session as up */
+	bool has_begun, has_peer_begun; /* FRAME_BEGIN was sent; FRAME_BEGIN was received */
+	bool is_session_reported; /* on_link has reported the session as up */
 	uint64_t peer; /* 0 until the peer has identified itself */
 	uint64_t session;
 	uint64_t renewal; /* as in the hello of the connecting side */
@@ -57,7 +57,7 @@ struct link {
 	struct stream *stream;
 	struct address address; /* the remote address */
 	bool is_expected; /* it comes from the host of a known member */
-	bool is_doubted; /* it accused this member without being authenticated */
+	bool is_accusation_unverified; /* it accused this member without being authenticated */
 	uint64_t begun_ms, received_ms, last_sent_ms;
 	uint64_t moved_ms; /* when progress on a large frame was last reported */
 	uint64_t ping_sent_us; /* when the latest unanswered FRAME_PING was sent; 0: none */
@@ -66,7 +66,7 @@ struct link {
 	struct frame_sequence in_sequence, out_sequence;
 	struct buf in, out;
 	size_t out_sent;
-	bool is_stuck; /* the socket is full; waiting until it is writable */
+	bool is_socket_full; /* the socket is full; waiting until it is writable */
 };
 
 /*
@@ -102,6 +102,8 @@ void link_end(struct link *l);
  * Queue a frame; link_flush sends it. The link fails if the queue exceeds LIMIT_PEER_QUEUE_BYTES.
  */
 void link_send(struct link *l, uint8_t type, const struct span *parts, size_t count);
+
+/* Write as much of the queue as the socket accepts. The rest follows when it becomes writable. */
 void link_flush(struct link *l);
 
 /* Enforce the timeouts and send pings. Call it periodically. */

@@ -67,6 +67,10 @@ bool peer_probe_finds_self(const struct peer_config *config, const struct addres
 
 	p.config.loop = loop;
 	p.config.arg = &p;
+	/*
+	 * Connect as if to member config->self. validate_hello sets p.is_found from the answer, and
+	 * always rejects it, which breaks the link and so stops the loop.
+	 */
 	p.link = fd < 0 ? NULL : link_new(&owner, fd, config->self, 0);
 	if (p.link != NULL) {
 		loop_timer_set(timeout, loop_now_ms(loop) + PROBE_MS);
