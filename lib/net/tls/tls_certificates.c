@@ -117,6 +117,7 @@ static int check_usage(struct loader *l, X509 *certificate, struct err *err)
 			      is_server ? "serverAuth" : "clientAuth");
 }
 
+/* Give libssl our own certificate (is_first), or a further one of its chain. */
 static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, struct err *err)
 {
 	const struct tls_library *lib = l->lib;
@@ -133,6 +134,10 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
 	return is_first ? check_period(l, "certificate", start_s, end_s, err) : 0;
 }
 
+/*
+ * Load our own certificate, and the intermediate certificates that follow it in the file. A client
+ * may turn out to omit them, if the certificate is only for servers (see check_usage).
+ */
 static int parse_chain(struct loader *l, BIO *input, struct err *err)
 {
 	X509 *certificate;
@@ -141,8 +146,9 @@ static int parse_chain(struct loader *l, BIO *input, struct err *err)
 
 	while (r == 0 &&
 	       (certificate = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
-		bool is_first = count++ == 0;
+		bool is_first = count == 0;
 
+		count++;
 		if (is_first)
 			r = check_usage(l, certificate, err);
 		if (r == 0 && !l->omits_certificate)
@@ -152,6 +158,10 @@ static int parse_chain(struct loader *l, BIO *input, struct err *err)
 	return r < 0 ? r : check_end(l, count, "certificate", err);
 }
 
+/*
+ * Load our private key, from --tls-key or else from the certificate's file. Refuse a key that is
+ * encrypted, that other users can read, or that does not match the certificate.
+ */
 static int parse_key(struct loader *l, BIO *input, struct err *err)
 {
 	const struct tls_options *files = &l->config->files;
@@ -178,6 +188,7 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 
 /* --- Verification of peers */
 
+/* Add the file's revocation lists to the store, and record when the first of them expires. */
 static int parse_crls(struct loader *l, BIO *input, struct err *err)
 {
 	const struct tls_library *lib = l->lib;
@@ -186,11 +197,11 @@ static int parse_crls(struct loader *l, BIO *input, struct err *err)
 	int r = 0;
 
 	while (r == 0 && (crl = lib->PEM_read_bio_X509_CRL(input, NULL, refuse_passphrase, NULL))) {
-		const ASN1_TIME *next = lib->X509_CRL_get0_nextUpdate(crl);
-		uint64_t end_s = next == NULL ? UINT64_MAX : seconds_of(l, next);
+		const ASN1_TIME *next_update = lib->X509_CRL_get0_nextUpdate(crl);
+		uint64_t end_s = next_update == NULL ? UINT64_MAX : seconds_of(l, next_update);
 
 		count++;
-		if (next != NULL)
+		if (next_update != NULL)
 			keep_earlier(&l->expiry.crl_s, end_s);
 		r = check_period(l, "revocation list",
 				 seconds_of(l, lib->X509_CRL_get0_lastUpdate(crl)), end_s, err);
@@ -214,12 +225,15 @@ static bool has_crl(const X509_STORE *store, const X509 *authority, X509 *certif
 		X509_CRL *crl = lib->X509_OBJECT_get0_X509_CRL(lib->OPENSSL_sk_value(objects, i));
 		X509_REVOKED *entry;
 
-		if (crl != NULL &&
-		    lib->X509_NAME_cmp(lib->X509_CRL_get_issuer(crl),
-				       lib->X509_get_subject_name(authority)) == 0 &&
-		    (certificate == NULL ||
-		     lib->X509_CRL_get0_by_cert(crl, &entry, certificate) == 1) &&
-		    lib->X509_CRL_verify(crl, lib->X509_get0_pubkey(authority)) == 1)
+		if (crl == NULL)
+			continue; /* the object is a certificate */
+		if (lib->X509_NAME_cmp(lib->X509_CRL_get_issuer(crl),
+				       lib->X509_get_subject_name(authority)) != 0)
+			continue; /* the list is that of another CA */
+		if (certificate != NULL &&
+		    lib->X509_CRL_get0_by_cert(crl, &entry, certificate) != 1)
+			continue; /* it does not revoke the certificate */
+		if (lib->X509_CRL_verify(crl, lib->X509_get0_pubkey(authority)) == 1)
 			return true;
 	}
 	return false;
@@ -252,11 +266,11 @@ void tls_certificates_write_id(const STACK_OF(X509) * chain, char id[static TLS_
 {
 	const struct tls_library *lib = tls_library_load(NULL);
 	const OPENSSL_STACK *certificates = (const void *)chain;
-	int last = lib->OPENSSL_sk_num(certificates) - 1;
+	int anchor_index = lib->OPENSSL_sk_num(certificates) - 1;
 
 	(void)snprintf(id, TLS_PEER_ID_BYTES, "%" PRIu64,
-		       hash_public_key(lib, lib->OPENSSL_sk_value(certificates, last)));
-	for (int i = 0; i < last; i++) {
+		       hash_public_key(lib, lib->OPENSSL_sk_value(certificates, anchor_index)));
+	for (int i = 0; i < anchor_index; i++) {
 		const X509 *certificate = lib->OPENSSL_sk_value(certificates, i);
 		char *serial =
 			lib->i2s_ASN1_INTEGER(NULL, lib->X509_get0_serialNumber(certificate));
@@ -269,19 +283,25 @@ void tls_certificates_write_id(const STACK_OF(X509) * chain, char id[static TLS_
 	}
 }
 
+/*
+ * Return whether the list revokes a certificate of a peer ID. The ID contains " ISSUER-HASH:SERIAL"
+ * for each certificate, so this checks each serial number that follows the hash of the list's
+ * issuer.
+ */
 static bool crl_lists_id(const struct tls_library *lib, X509_CRL *crl, const char *id)
 {
-	char issuer[NAME_BYTES], text[TLS_PEER_ID_BYTES];
+	char issuer_tag[NAME_BYTES], serial_text[TLS_PEER_ID_BYTES];
 	bool is_listed = false;
 
-	(void)snprintf(issuer, sizeof(issuer), " %lu:",
+	(void)snprintf(issuer_tag, sizeof(issuer_tag), " %lu:",
 		       lib->X509_NAME_hash_ex(lib->X509_CRL_get_issuer(crl), NULL, NULL, NULL));
-	while (!is_listed && (id = strstr(id, issuer)) != NULL) {
+	while (!is_listed && (id = strstr(id, issuer_tag)) != NULL) {
 		ASN1_INTEGER *serial;
 
-		id += strlen(issuer);
-		(void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(id, " "), id);
-		serial = lib->s2i_ASN1_INTEGER(NULL, text);
+		id += strlen(issuer_tag);
+		(void)snprintf(serial_text, sizeof(serial_text), "%.*s", (int)strcspn(id, " "), id);
+		serial = lib->s2i_ASN1_INTEGER(NULL, serial_text);
+		/* A serial number that cannot be parsed counts as revoked. */
 		is_listed = serial == NULL || lib->X509_CRL_get0_by_serial(crl, NULL, serial) == 1;
 		lib->ASN1_INTEGER_free(serial);
 	}
@@ -294,22 +314,27 @@ bool tls_certificates_accept_id(const SSL_CTX *context, const char *id)
 	const OPENSSL_STACK *objects =
 		(const void *)lib->X509_STORE_get0_objects(lib->SSL_CTX_get_cert_store(context));
 	bool is_trusted = false;
-	uint64_t anchor;
+	uint64_t anchor_hash;
 
-	if (num_parse(span_of(id, strcspn(id, " ")), 0, UINT64_MAX, &anchor) < 0)
+	/* The ID's first word is the hash of its trust anchor's public key. */
+	if (num_parse(span_of(id, strcspn(id, " ")), 0, UINT64_MAX, &anchor_hash) < 0)
 		return false;
 	for (int i = 0; i < lib->OPENSSL_sk_num(objects); i++) {
+		/* Each object is either a CA certificate or a revocation list. */
 		const X509 *ca = lib->X509_OBJECT_get0_X509(lib->OPENSSL_sk_value(objects, i));
 		X509_CRL *crl = lib->X509_OBJECT_get0_X509_CRL(lib->OPENSSL_sk_value(objects, i));
 
 		if (crl != NULL && crl_lists_id(lib, crl, id))
 			return false;
-		is_trusted = is_trusted || (ca != NULL && hash_public_key(lib, ca) == anchor);
+		is_trusted = is_trusted || (ca != NULL && hash_public_key(lib, ca) == anchor_hash);
 	}
 	return is_trusted;
 }
 
-/* To check revocation, libssl needs the chain up to the root, and a list of each CA. */
+/*
+ * Check that a CA of --tls-ca can be used together with --tls-crl. To check revocation, libssl
+ * needs the chain up to the root, and a revocation list of each CA.
+ */
 static int check_authority(const struct loader *l, const X509 *authority, struct err *err)
 {
 	const struct tls_library *lib = l->lib;
@@ -346,6 +371,7 @@ static int check_authorities(struct loader *l, BIO *input, struct err *err)
 	return r;
 }
 
+/* Add the file's CA certificates to the store, and record when the last of them expires. */
 static int parse_authorities(struct loader *l, BIO *input, struct err *err)
 {
 	X509 *authority;
@@ -392,29 +418,42 @@ static int read_afresh(const char *path, struct buf *text, struct err *err)
 	return r;
 }
 
-/*
- * Read and parse the file at path, if there is one. A piped key or certificate is read with
- * trust_read, which keeps it for later loads. CAs and revocation lists are never kept.
- */
+/* Return whether the certificates of peers are checked against revocation lists. */
+static bool checks_revocation(const struct loader *l)
+{
+	const struct tls_credentials_config *config = l->config;
+
+	if (config->files.crl == NULL)
+		return false;
+	return !config->is_server || config->client_auth != TLS_CLIENT_AUTH_NONE;
+}
+
+/* Read the file at path, if there is one, and load it with `parse`. option names it in errors. */
 static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
 		     struct err *err)
 {
-	bool has_key = parse == parse_key || (parse == parse_chain && l->config->files.key == NULL);
+	bool is_certificate = parse == parse_chain;
+	/* Without --tls-key, the private key is in the certificate's file. */
+	bool has_key = parse == parse_key || (is_certificate && l->config->files.key == NULL);
 	int r;
 
 	if (path == NULL)
 		return 0;
 	buf_reset(&l->text);
-	if (has_key || (parse == parse_chain && piped_secret_is_piped(path)))
+	/*
+	 * trust_read keeps what it reads from a pipe for later loads. That is wanted for a key or a
+	 * certificate, but CAs and revocation lists are always read afresh.
+	 */
+	if (has_key || (is_certificate && piped_secret_is_piped(path)))
 		r = trust_read(path, TRUST_INPUT, &l->text, &l->mode, err);
 	else
 		r = read_afresh(path, &l->text, err);
 	if (r == 0)
 		r = parse_text(l, parse, err);
-	if (r == 0 && parse == parse_chain && has_key && !l->omits_certificate)
+	/* Load the key that accompanies the certificate, unless the certificate is not used. */
+	if (r == 0 && is_certificate && has_key && !l->omits_certificate)
 		r = parse_text(l, parse_key, err);
-	if (r == 0 && parse == parse_authorities && l->config->files.crl != NULL &&
-	    !(l->config->is_server && l->config->client_auth == TLS_CLIENT_AUTH_NONE))
+	if (r == 0 && parse == parse_authorities && checks_revocation(l))
 		r = parse_text(l, check_authorities, err);
 	if (l->text.size > 0)
 		explicit_bzero(l->text.data, l->text.size);
@@ -450,10 +489,14 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
 	buf_release(&l.text);
 	if (r < 0)
 		return r;
+	/* A client without --tls-ca trusts the system's CAs. */
 	if (!config->is_server && config->files.ca == NULL &&
 	    lib->SSL_CTX_set_default_verify_paths(context) != 1)
 		return library_error(&l, "cannot load the system's CA certificates", err);
-	/* As in libcurl, an intermediate CA can be the trust anchor, except with --tls-crl. */
+	/*
+	 * With --tls-crl, check the whole chain for revocation, which requires the root CA.
+	 * Otherwise an intermediate CA can be the trust anchor, as in libcurl.
+	 */
 	(void)lib->X509_STORE_set_flags(l.store,
 					config->files.crl != NULL
 						? X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
@@ -467,6 +510,10 @@ bool tls_certificates_is_overdue(uint64_t start_s, uint64_t end_s)
 	return end_s <= start_s || end_s - (end_s - start_s) / 6 <= clock_wall_ms() / 1000;
 }
 
+/*
+ * Return the earliest expiry in chain, or 0 if there is none. With is_overdue_only, consider only
+ * the certificates that are overdue for renewal.
+ */
 static uint64_t earliest_expiry_s(const STACK_OF(X509) * chain, bool is_overdue_only)
 {
 	const struct loader l = { .lib = tls_library_load(NULL) };
@@ -515,8 +562,13 @@ int tls_certificates_trace(int is_valid, X509_STORE_CTX *check)
 	char subject[128] = "", issuer[128] = "";
 	struct tm end = { 0 };
 
-	/* Verification ends at the first failure, or else with the peer's own certificate. */
-	if (!trace_is_on() || (is_valid && lib->X509_STORE_CTX_get_error_depth(check) > 0))
+	if (!trace_is_on())
+		return is_valid;
+	/*
+	 * libssl calls this for each certificate of the chain. Trace only in the last call: at the
+	 * first failure, or else at the peer's own certificate (depth 0).
+	 */
+	if (is_valid && lib->X509_STORE_CTX_get_error_depth(check) > 0)
 		return is_valid;
 	/* A field that cannot be converted stays blank. */
 	(void)lib->X509_NAME_oneline(lib->X509_get_subject_name(peer), subject, sizeof(subject));

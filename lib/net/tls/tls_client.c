@@ -26,7 +26,7 @@ struct tls_client {
 	struct err stale; /* why the changed files cannot be loaded; empty if they are current */
 };
 
-/* Hash the files. Pipes are skipped, because they can be read only once. */
+/* Return one hash of the contents of all TLS files that are specified and readable. */
 static uint64_t hash_files(const struct tls_options *files)
 {
 	const char *const paths[] = { files->ca != NULL ? files->ca : tls_options_default_ca(),
@@ -37,16 +37,20 @@ static uint64_t hash_files(const struct tls_options *files)
 
 	for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
 		buf_reset(&text);
-		if (paths[i] == NULL || stat(paths[i], &info) < 0 || !S_ISREG(info.st_mode) ||
-		    file_read(paths[i], &text, NULL) < 0 || text.size == 0)
+		if (paths[i] == NULL || stat(paths[i], &info) < 0)
+			continue;
+		if (!S_ISREG(info.st_mode))
+			continue; /* a pipe can be read only once */
+		if (file_read(paths[i], &text, NULL) < 0 || text.size == 0)
 			continue;
 		hash = xxh64(buf_span(&text), hash);
-		explicit_bzero(text.data, text.size);
+		explicit_bzero(text.data, text.size); /* it may be a private key */
 	}
 	buf_release(&text);
 	return hash;
 }
 
+/* Load the files as the client's credentials, and store their hash. A failure changes nothing. */
 static int load(struct tls_client *c, const struct tls_options *files, uint64_t hash,
 		struct err *err)
 {

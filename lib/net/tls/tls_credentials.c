@@ -30,6 +30,7 @@
 enum {
 	PROTOCOLS_BYTES_MAX = 64,
 	SECURITY_LEVEL = 2, /* at least 112 bits: RSA 2048, and no SHA-1 signatures */
+	REPLACE_EXISTING = 1, /* for SSL_CTX_use_cert_and_key */
 	FIRST_STEPS_MAX = 8, /* see tls_credentials_admit_handshake */
 	LATER_STEPS_MAX = 16
 };
@@ -70,27 +71,32 @@ static struct tls_binding *binding_of(const SSL *ssl)
 
 /* --- Pre-shared keys */
 
+/*
+ * Read a key file, and derive two values from it with HMAC: the secret that TLS uses, and the
+ * public identity by which a client names the key.
+ */
 static int read_key(struct shared_key *key, const char *path, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
 
 	if (r == 0) {
-		struct hmac *h = hmac_new(buf_span(&text));
+		struct hmac *hmac = hmac_new(buf_span(&text));
 		uint8_t sum[HMAC_BYTES];
 		uint64_t number = 0;
 		char identity[TLS_KEY_IDENTITY_BYTES + 1];
 
-		hmac_add(h, SPAN_LITERAL("holdfast tls secret"));
-		hmac_end(h, key->secret);
-		hmac_add(h, SPAN_LITERAL("holdfast tls identity"));
-		hmac_end(h, sum);
-		hmac_free(h);
+		hmac_add(hmac, SPAN_LITERAL("holdfast tls secret"));
+		hmac_end(hmac, key->secret);
+		hmac_add(hmac, SPAN_LITERAL("holdfast tls identity"));
+		hmac_end(hmac, sum);
+		hmac_free(hmac);
+		/* The identity shows the first 8 bytes of the second HMAC in hexadecimal. */
 		for (size_t i = 0; i < sizeof(number); i++)
 			number = number << 8 | sum[i];
 		(void)snprintf(identity, sizeof(identity), "holdfast-%016llx",
 			       (unsigned long long)number);
-		memcpy(key->identity, identity, sizeof(key->identity));
+		memcpy(key->identity, identity, sizeof(key->identity)); /* without the NUL */
 	}
 	buf_release(&text);
 	return r;
@@ -153,30 +159,33 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 {
 	const char *path = config->key_files[m->key_count];
 	struct shared_key *key = &m->keys[m->key_count];
-	const struct shared_key *first;
-	size_t size = strlen(path);
+	const struct shared_key *first_with_secret;
+	size_t path_len = strlen(path);
+	/* key->file keeps only the end of a long path. */
+	size_t cut_len = path_len < sizeof(key->file) ? 0 : path_len + 1 - sizeof(key->file);
 	int r;
 
 	if (config->key_names != NULL) {
 		assert(strlen(config->key_names[m->key_count]) < sizeof(key->name));
 		(void)snprintf(key->name, sizeof(key->name), "%s", config->key_names[m->key_count]);
 	}
-	(void)snprintf(key->file, sizeof(key->file), "%s",
-		       path + (size < sizeof(key->file) ? 0 : size + 1 - sizeof(key->file)));
+	(void)snprintf(key->file, sizeof(key->file), "%s", path + cut_len);
 	m->key_count++;
 	r = read_key(key, path, err);
 	if (r < 0)
 		return r;
-	first = find_key(m, span_of(key->identity, sizeof(key->identity)));
-	if (first != NULL && strcmp(first->name, key->name) != 0)
+	/* One secret cannot have two names. If no earlier key has it, this finds `key` itself. */
+	first_with_secret = find_key(m, span_of(key->identity, sizeof(key->identity)));
+	if (first_with_secret != NULL && strcmp(first_with_secret->name, key->name) != 0)
 		return err_set_hinted(err, -EINVAL,
 				      ERR_TEXT("%s: key %s has the same secret as key %s (%s)",
-					       path, key->name, first->name,
-					       config->key_files[first - m->keys]),
+					       path, key->name, first_with_secret->name,
+					       config->key_files[first_with_secret - m->keys]),
 				      "create one for each with " KEY_FILE_COMMAND("NEW-FILE"));
 	return 0;
 }
 
+/* Read the pre-shared keys, and configure the context to use them, with TLS 1.3 only. */
 static int set_keys(struct tls_credentials *c, const struct tls_credentials_config *config,
 		    struct err *err)
 {
@@ -221,6 +230,7 @@ static int verify_mode(const struct tls_credentials_config *config)
 	return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
 }
 
+/* Refuse contradictory or incomplete certificate options. Return 0 or -EINVAL. */
 static int check_options(const struct tls_credentials_config *config, struct err *err)
 {
 	const struct tls_options *files = &config->files;
@@ -233,6 +243,7 @@ static int check_options(const struct tls_credentials_config *config, struct err
 		return err_set(err, -EINVAL, "a TLS server requires --tls-cert");
 	if (files->ca != NULL || config->client_auth == TLS_CLIENT_AUTH_NONE)
 		return 0;
+	/* A server without a CA cannot verify clients, so refuse the options that ask for that. */
 	if (config->client_auth != TLS_CLIENT_AUTH_AUTO)
 		return err_set(err, -EINVAL, "--tls-client-auth %s requires --tls-ca",
 			       tls_client_auth_names[config->client_auth]);
@@ -256,6 +267,7 @@ static int set_certificates(struct tls_credentials *c, const struct tls_credenti
 
 /* --- Versions, ciphers and application protocols */
 
+/* Select a server's application protocol among those that the client offers (ALPN), for libssl. */
 static int on_protocols(SSL *ssl, const unsigned char **out, unsigned char *size,
 			const unsigned char *offered, unsigned offered_size, void *arg)
 {
@@ -265,7 +277,7 @@ static int on_protocols(SSL *ssl, const unsigned char **out, unsigned char *size
 
 	(void)arg;
 	if (m->protocols_size == 0)
-		return SSL_TLSEXT_ERR_NOACK;
+		return SSL_TLSEXT_ERR_NOACK; /* continue without ALPN */
 	if (b->lib->SSL_select_next_proto(&chosen, size, m->protocols, m->protocols_size, offered,
 					  offered_size) != OPENSSL_NPN_NEGOTIATED)
 		return SSL_TLSEXT_ERR_ALERT_FATAL;
@@ -301,8 +313,8 @@ static bool set_groups(const struct tls_library *lib, SSL_CTX *context)
 }
 
 /*
- * Allow only forward-secret AEAD ciphers. A stricter policy of the system stays in effect. Return
- * false if libssl rejects a restriction.
+ * Restrict a context to TLS 1.2 or later with forward-secret AEAD ciphers. A stricter policy of the
+ * system stays in effect. Return false if libssl rejects a restriction.
  */
 static bool set_policy(const struct tls_library *lib, SSL_CTX *context)
 {
@@ -311,6 +323,7 @@ static bool set_policy(const struct tls_library *lib, SSL_CTX *context)
 		return false;
 	if (lib->SSL_CTX_get_security_level(context) < SECURITY_LEVEL)
 		lib->SSL_CTX_set_security_level(context, SECURITY_LEVEL);
+	/* Turn off renegotiation, and every form of session resumption. */
 	(void)lib->SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
 	(void)lib->SSL_CTX_set_num_tickets(context, 0);
 	(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
@@ -487,17 +500,21 @@ const char *tls_binding_recheck(struct tls_binding *b)
 {
 	const struct tls_material *m = &b->credentials->material;
 
+	/*
+	 * After a reload, return why the peer is no longer acceptable, or NULL if it still is. The
+	 * reason continues "the client" or "the server".
+	 */
 	if (b->generation == b->credentials->generation)
-		return NULL;
+		return NULL; /* no reload since the last check */
 	b->generation = b->credentials->generation;
 	if (b->uses_key)
 		return recheck_key(b, m);
-	if (b->presented == NULL)
+	if (b->presented == NULL) /* the peer has presented no certificate */
 		return m->requires_certificate ? "'s certificate is missing" : NULL;
-	return m->has_crl && tls_certificates_are_revoked(m->context,
-							  b->lib->SSL_get0_verified_chain(b->ssl))
-		       ? "'s certificate is revoked"
-		       : NULL;
+	if (m->has_crl &&
+	    tls_certificates_are_revoked(m->context, b->lib->SSL_get0_verified_chain(b->ssl)))
+		return "'s certificate is revoked";
+	return NULL;
 }
 
 bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context)
@@ -507,14 +524,19 @@ bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *conte
 	X509 *certificate = lib->SSL_CTX_get0_certificate(own);
 	STACK_OF(X509) *chain = NULL;
 
+	/* Give the other library's context our policy, our CAs and our client certificate. */
 	set_policy(lib, context);
 	lib->ERR_clear_error();
 	lib->SSL_CTX_set_verify(context, SSL_VERIFY_PEER, tls_certificates_trace);
+	/* The argument 1 makes libssl take its own reference to the store of CAs. */
 	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_VERIFY_CERT_STORE, 1,
 			      lib->SSL_CTX_get_cert_store(own)) != 1)
 		return false;
-	return certificate == NULL ||
-	       (lib->SSL_CTX_ctrl(own, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain) == 1 &&
-		lib->SSL_CTX_use_cert_and_key(context, certificate,
-					      lib->SSL_CTX_get0_privatekey(own), chain, 1) == 1);
+	if (certificate == NULL)
+		return true; /* the client has no certificate */
+	if (lib->SSL_CTX_ctrl(own, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain) != 1)
+		return false;
+	return lib->SSL_CTX_use_cert_and_key(context, certificate,
+					     lib->SSL_CTX_get0_privatekey(own), chain,
+					     REPLACE_EXISTING) == 1;
 }

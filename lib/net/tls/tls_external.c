@@ -36,14 +36,21 @@ static long on_io(BIO *bio, int operation, const char *bytes, size_t size, int u
 	const SSL_CTX *context = (const void *)lib->BIO_get_callback_arg(bio);
 
 	(void)bytes, (void)unused, (void)unused_too;
-	if (operation != (BIO_CB_WRITE | BIO_CB_RETURN) || result > 0 ||
-	    lib->BIO_test_flags(bio, BIO_FLAGS_SHOULD_RETRY) ||
-	    lib->SSL_CTX_get_ex_data(context, 0) == NULL)
+	if (operation != (BIO_CB_WRITE | BIO_CB_RETURN))
 		return result;
+	if (result > 0 || lib->BIO_test_flags(bio, BIO_FLAGS_SHOULD_RETRY))
+		return result; /* the write has not failed */
+	if (lib->SSL_CTX_get_ex_data(context, 0) == NULL)
+		return result; /* the connection is no longer observed */
 	*done = size;
 	return 1;
 }
 
+/*
+ * Observe the connection, as libssl's info callback: record the expiry of the server's certificates
+ * after the handshake, and the first TLS failure. For an alert, `value` has the level in its high
+ * byte and the alert's number in its low byte.
+ */
 static void on_progress(const SSL *ssl, int where, int value)
 {
 	const struct tls_library *lib = tls_library_load(NULL);
@@ -51,20 +58,23 @@ static void on_progress(const SSL *ssl, int where, int value)
 	struct tls_binding binding = { .lib = lib, .ssl = (SSL *)(uintptr_t)ssl };
 	unsigned long error = 0;
 
-	if (tls == NULL || tls->error != 0)
+	if (tls == NULL)
+		return; /* tls_external_free has ended the observation */
+	if (tls->error != 0)
 		return;
 	if (where == SSL_CB_HANDSHAKE_DONE) {
 		tls->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
 		tls->overdue_expiry_s =
 			tls_certificates_overdue_expiry_s(lib->SSL_get0_verified_chain(ssl));
+		/* on_io hides a write error that would mask the server's refusal in TLS 1.3. */
 		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)tls->context);
 		lib->BIO_set_callback_ex(lib->SSL_get_wbio(ssl), on_io);
 	}
-	/* libssl reports an alert before it queues the corresponding error. */
+	/* libssl reports an alert before it queues the corresponding error, so build that here. */
 	if (where == SSL_CB_READ_ALERT && value >> 8 == SSL3_AL_FATAL)
 		error = ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + (value & 0xff));
 	else if (where == SSL_CB_CONNECT_EXIT && value <= 0)
-		error = lib->ERR_peek_last_error();
+		error = lib->ERR_peek_last_error(); /* a step of the handshake has not succeeded */
 	if (ERR_GET_LIB(error) == ERR_LIB_SSL)
 		tls->error = tls_failure_explain(&binding, error, tls->failure);
 	tls->is_self_signed =

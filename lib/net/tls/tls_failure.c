@@ -107,10 +107,14 @@ static const char *explain_certificate(const struct tls_binding *b, long reason)
 	X509 *own = lib->SSL_get_certificate(b->ssl);
 	bool is_refusal =
 		reason == ALERT(SSL_AD_UNKNOWN_CA) || reason == ALERT(SSL_AD_BAD_CERTIFICATE);
-	/* TLS 1.2 has no alert for a missing certificate. Only a request for one lists types. */
+	/*
+	 * TLS 1.2 has no alert for a missing certificate, and sends a general one. That the server
+	 * has asked for a certificate shows in its list of acceptable certificate types.
+	 */
 	bool is_request_unmet = reason == ALERT(SSL_AD_HANDSHAKE_FAILURE) &&
 				lib->SSL_ctrl(b->ssl, SSL_CTRL_GET_CLIENT_CERT_TYPES, 0, NULL) > 0;
 
+	/* We have no certificate, but the server wants one. */
 	if (own == NULL && (is_refusal || is_request_unmet))
 		return look_up(rejections, ALERT(SSL_AD_CERTIFICATE_REQUIRED));
 	if (is_refusal && lib->X509_self_signed(own, 0) == 1)
@@ -128,24 +132,27 @@ int tls_failure_explain(const struct tls_binding *b, unsigned long error,
 {
 	const struct tls_library *lib = b->lib;
 	const char *peer = lib->SSL_is_server(b->ssl) ? "client" : "server";
-	long reason = ERR_GET_REASON(error), verified = lib->SSL_get_verify_result(b->ssl);
+	long reason = ERR_GET_REASON(error), verify_result = lib->SSL_get_verify_result(b->ssl);
 	const char *why, *detail = "";
 	int r = -EKEYREJECTED;
 
+	/* First look for a problem with a key, the peer's certificate or our own certificate. */
 	if (b->uses_key)
-		why = explain_key(b, reason, verified);
-	else if (verified == X509_V_ERR_CERT_HAS_EXPIRED &&
+		why = explain_key(b, reason, verify_result);
+	else if (verify_result == X509_V_ERR_CERT_HAS_EXPIRED &&
 		 tls_certificates_has_expired_issuer(lib->SSL_get0_verified_chain(b->ssl)))
 		why = "'s certificate is issued by a CA that has expired";
-	else if (verified != X509_V_OK)
-		why = look_up(refusals, verified);
+	else if (verify_result != X509_V_OK)
+		why = look_up(refusals, verify_result);
 	else
 		why = explain_certificate(b, reason);
-	if (why == NULL && verified != X509_V_OK) {
+	if (why == NULL && verify_result != X509_V_OK) {
+		/* The verification has failed for a reason that has no text of ours. */
 		why = "'s certificate is invalid: ";
-		detail = lib->X509_verify_cert_error_string(verified);
+		detail = lib->X509_verify_cert_error_string(verify_result);
 	}
 	if (why == NULL) {
+		/* No credential is at fault, so this is a protocol error. */
 		r = -EPROTO;
 		why = look_up(mismatches, reason);
 	}

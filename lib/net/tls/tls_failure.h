@@ -17,7 +17,10 @@ enum {
  */
 int tls_failure_describe(const struct tls_binding *b, char text[static TLS_FAILURE_BYTES]);
 
-/* Like tls_failure_describe, for an error code of libssl that need not be in the queue. */
+/*
+ * Describe an error code of libssl, which need not be in the error queue. Return -EKEYREJECTED if
+ * it concerns a certificate or key, and otherwise -EPROTO.
+ */
 int tls_failure_explain(const struct tls_binding *b, unsigned long error,
 			char text[static TLS_FAILURE_BYTES]);
 

@@ -15,6 +15,10 @@ struct tls_issuer *tls_issuers_enter(struct tls_issuers *issuers, const char *na
 	const char *wanted = name == NULL ? "(unnamed)" : name;
 	size_t i = 0;
 
+	/*
+	 * Find the issuer's entry, or the first free one. If the table is full, stop at the extra
+	 * entry at TLS_ISSUERS_MAX, which all further issuers share.
+	 */
 	while (i < issuers->count && i < TLS_ISSUERS_MAX &&
 	       strcmp(issuers->all[i].name, wanted) != 0)
 		i++;

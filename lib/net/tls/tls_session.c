@@ -39,7 +39,7 @@ struct tls_session {
 	int fd;
 	struct buf in, out; /* ciphertext */
 	size_t in_used, out_sent;
-	size_t unreported; /* plain text that is encrypted, but not yet reported as written */
+	size_t unreported_bytes; /* plain text that is encrypted, but not yet reported as written */
 	uint64_t sent_bytes;
 	uint64_t client_expiry_s; /* on a server, of the client's certificate; otherwise 0 */
 	bool is_established;
@@ -58,6 +58,7 @@ static struct tls_session *session_of(BIO *bio)
 	return tls_library_load(NULL)->BIO_get_data(bio);
 }
 
+/* Give libssl ciphertext from the input buffer. If that is empty, tell libssl to retry later. */
 static int bio_read(BIO *bio, char *bytes, int size)
 {
 	struct tls_session *s = session_of(bio);
@@ -194,7 +195,7 @@ bool tls_session_is_untrusted(const struct tls_session *s)
 }
 
 /* Return the error that has ended the session, or 0. */
-static int check(struct tls_session *s)
+static int check_usable(struct tls_session *s)
 {
 	const char *why = s->error == 0 ? tls_binding_recheck(&s->binding) : NULL;
 
@@ -216,17 +217,25 @@ bool tls_session_has_refused_certificate(const struct tls_session *s)
 /* Convert the result of send or recv. An interrupted call is retried at the next event. */
 static int64_t io_result(ssize_t n)
 {
-	return n >= 0 ? n : errno == EINTR ? -EAGAIN : -errno;
+	if (n >= 0)
+		return n;
+	return errno == EINTR ? -EAGAIN : -errno;
 }
 
-/* Read up to about size bytes, if the input buffer is empty. Return 0, -EAGAIN or an error. */
+/*
+ * Read ciphertext from the socket, if the input buffer is empty. size is only a suggestion. Return
+ * 0, -EAGAIN or an error. The end of input gives 0, and sets s->has_ended.
+ */
 static int receive(struct tls_session *s, size_t size)
 {
 	int64_t n;
 
 	if (s->in.size > 0)
 		return 0;
-	size = size < READ_BYTES_MIN ? READ_BYTES_MIN : size > PIECE_BYTES ? PIECE_BYTES : size;
+	if (size < READ_BYTES_MIN)
+		size = READ_BYTES_MIN;
+	else if (size > PIECE_BYTES)
+		size = PIECE_BYTES;
 	n = io_result(recv(s->fd, buf_room(&s->in, size), size, 0));
 	if (n > 0) {
 		buf_commit(&s->in, (size_t)n);
@@ -245,6 +254,7 @@ int tls_session_flush(struct tls_session *s)
 		int64_t n = io_result(send(s->fd, s->out.data + s->out_sent,
 					   s->out.size - s->out_sent, MSG_NOSIGNAL));
 
+		/* If the session has already failed, keep that error and its message. */
 		if (n < 0 && n != -EAGAIN)
 			s->write_error = s->error != 0 ? s->error : describe_errno(s, (int)n);
 		s->out_sent += n < 0 ? 0 : (size_t)n;
@@ -252,6 +262,7 @@ int tls_session_flush(struct tls_session *s)
 		if (s->write_error == 0 && s->out_sent < s->out.size)
 			return -EAGAIN;
 	}
+	/* Everything has been sent or, after a write error, never will be. */
 	buf_release(&s->out);
 	s->out_sent = 0;
 	return s->write_error;
@@ -271,7 +282,7 @@ static int finish_handshake(struct tls_session *s)
 	find_name(s);
 	count_issuer(&s->binding);
 	(void)tls_session_flush(s); /* the next write reports a failure */
-	return check(s);
+	return check_usable(s);
 }
 
 int tls_session_handshake(struct tls_session *s)
@@ -281,7 +292,10 @@ int tls_session_handshake(struct tls_session *s)
 
 	if (s->error != 0 || s->is_established)
 		return s->error;
-	/* Read only once per call, so that a fast sender cannot occupy the caller. */
+	/*
+	 * Read only once per call, so that a fast sender cannot occupy the caller. A client has
+	 * nothing to read until it has sent its first message.
+	 */
 	if (lib->SSL_is_server(s->binding.ssl) || s->sent_bytes > 0)
 		(void)receive(s, RECORD_BYTES); /* an error is recorded in s */
 	if (s->error != 0)
@@ -292,6 +306,7 @@ int tls_session_handshake(struct tls_session *s)
 		return finish_handshake(s);
 	if (lib->SSL_get_error(s->binding.ssl, r) != SSL_ERROR_WANT_READ)
 		return fail_in_library(s);
+	/* libssl needs more input. Send its output, and wait for the peer's answer. */
 	if (s->has_ended)
 		return fail(s, -ECONNRESET, " closed the connection during the TLS handshake");
 	r = tls_session_flush(s);
@@ -314,18 +329,21 @@ static size_t decrypt(struct tls_session *s, char *bytes, size_t size, bool is_p
 	size_t total = 0, n = 0;
 
 	while (total < size && has_buffered_input(s)) {
-		int why;
+		int r, why;
 
 		lib->ERR_clear_error();
-		if ((is_peek ? lib->SSL_peek_ex : lib->SSL_read_ex)(s->binding.ssl, bytes + total,
-								    size - total, &n) == 1) {
+		if (is_peek)
+			r = lib->SSL_peek_ex(s->binding.ssl, bytes + total, size - total, &n);
+		else
+			r = lib->SSL_read_ex(s->binding.ssl, bytes + total, size - total, &n);
+		if (r == 1) {
 			total += n;
 			s->has_received = true;
 			continue;
 		}
 		why = lib->SSL_get_error(s->binding.ssl, 0);
 		if (why == SSL_ERROR_ZERO_RETURN)
-			s->has_ended = true;
+			s->has_ended = true; /* the peer has sent close_notify */
 		else if (why != SSL_ERROR_WANT_READ)
 			(void)fail_in_library(s);
 		break;
@@ -339,7 +357,7 @@ static int64_t read_or_peek(struct tls_session *s, void *bytes, size_t size, boo
 
 	assert(s->is_established || s->error != 0);
 	assert(size > 0);
-	if (check(s) < 0 || s->has_ended)
+	if (check_usable(s) < 0 || s->has_ended)
 		return s->error;
 	n = decrypt(s, bytes, size, is_peek);
 	if (n == 0 && s->error == 0 && !s->has_ended && receive(s, size) == 0)
@@ -359,7 +377,9 @@ int tls_session_peek(struct tls_session *s)
 	unsigned char byte = 0;
 	int64_t n = read_or_peek(s, &byte, 1, true);
 
-	return n > 0 ? byte : n == 0 ? -ENODATA : (int)n;
+	if (n > 0)
+		return byte;
+	return n == 0 ? -ENODATA : (int)n;
 }
 
 bool tls_session_has_input(const struct tls_session *s)
@@ -389,6 +409,7 @@ static struct span next_record(const struct iovec *parts, size_t count, size_t s
 		skipped = 0;
 		if (part.len > RECORD_BYTES - size)
 			part.len = RECORD_BYTES - size;
+		/* No copy is needed if this part alone fills the record, or is all that remains. */
 		if (size == 0 && (part.len == RECORD_BYTES || i + 1 == count))
 			return part;
 		memcpy(room + size, part.data, part.len);
@@ -397,21 +418,25 @@ static struct span next_record(const struct iovec *parts, size_t count, size_t s
 	return span_of(room, size);
 }
 
-/* Encrypt the next piece of parts into the output buffer. Return 0 or an error. */
+/*
+ * Encrypt the next piece of parts, which starts `skipped` bytes into them, into the output buffer.
+ * A piece has as many records as fit into PIECE_BYTES. s->unreported_bytes counts their plain text.
+ * Return 0 or an error.
+ */
 static int encrypt_piece(struct tls_session *s, const struct iovec *parts, size_t count,
 			 size_t skipped)
 {
 	char room[RECORD_BYTES];
 
-	while (s->unreported + RECORD_BYTES <= PIECE_BYTES) {
-		struct span record = next_record(parts, count, skipped + s->unreported, room);
+	while (s->unreported_bytes + RECORD_BYTES <= PIECE_BYTES) {
+		struct span record = next_record(parts, count, skipped + s->unreported_bytes, room);
 
 		if (record.len == 0)
 			break;
 		s->binding.lib->ERR_clear_error();
 		if (s->binding.lib->SSL_write(s->binding.ssl, record.data, (int)record.len) <= 0)
 			return fail_in_library(s);
-		s->unreported += record.len;
+		s->unreported_bytes += record.len;
 	}
 	return 0;
 }
@@ -427,7 +452,7 @@ static int explain_write_error(struct tls_session *s, int error)
 int64_t tls_session_write(struct tls_session *s, const struct iovec *parts, size_t count)
 {
 	size_t total = 0, written = 0;
-	int r = check(s);
+	int r = check_usable(s);
 
 	assert(s->is_established || s->error != 0);
 	for (size_t i = 0; i < count; i++)
@@ -435,17 +460,21 @@ int64_t tls_session_write(struct tls_session *s, const struct iovec *parts, size
 	while (r == 0 && written < total) {
 		size_t n;
 
-		if (s->unreported == 0)
+		/* A piece that an earlier call has encrypted, but not reported, goes first. */
+		if (s->unreported_bytes == 0)
 			r = encrypt_piece(s, parts, count, written);
 		if (r == 0)
 			r = tls_session_flush(s);
 		if (r < 0)
 			break;
-		n = s->unreported < total - written ? s->unreported : total - written;
-		s->unreported -= n;
+		/* The kernel has the whole piece, so count its plain text as written. */
+		n = s->unreported_bytes < total - written ? s->unreported_bytes : total - written;
+		s->unreported_bytes -= n;
 		written += n;
 	}
-	return written > 0 || r == 0 ? (int64_t)written : explain_write_error(s, r);
+	if (written > 0 || r == 0)
+		return (int64_t)written; /* the next call reports any error */
+	return explain_write_error(s, r);
 }
 
 bool tls_session_has_output(const struct tls_session *s)
@@ -469,6 +498,7 @@ uint64_t tls_session_sent_bytes(const struct tls_session *s)
 
 /* --- Setup and state */
 
+/* Create a session whose SSL object reads and writes the session's buffers, through the BIO. */
 static struct tls_session *new_session(struct tls_credentials *credentials, int fd)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -504,16 +534,22 @@ static bool expect_host(const struct tls_binding *b, struct span host)
 	X509_VERIFY_PARAM *wanted = b->lib->SSL_get0_param(b->ssl);
 	char name[NAME_BYTES];
 
+	/* Remove an IPv6 address's brackets and zone, and the final dot of a name. */
 	if (span_starts(host, SPAN_LITERAL("[")))
 		host = span_of(host.data + 1, span_find(host, ']') - 1);
-	host.len = span_find(host, '%'); /* the zone of an IPv6 address */
-	host.len -= span_ends(host, SPAN_LITERAL(".")); /* a fully qualified name */
-	if (host.len == 0 || host.len >= sizeof(name) || host.data[0] == '.')
-		return false; /* libssl would accept any name, or any subdomain */
+	host.len = span_find(host, '%');
+	host.len -= span_ends(host, SPAN_LITERAL(".")) ? 1 : 0;
+	if (host.len == 0)
+		return false; /* libssl would accept any name */
+	if (host.len >= sizeof(name))
+		return false;
+	if (host.data[0] == '.')
+		return false; /* libssl would accept any subdomain */
 	memcpy(name, host.data, host.len);
 	name[host.len] = '\0';
 	if (b->lib->X509_VERIFY_PARAM_set1_ip_asc(wanted, name) == 1)
-		return true;
+		return true; /* it is an IP address */
+	/* It is a name, which is also sent to the server (SNI). */
 	b->lib->X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	return b->lib->X509_VERIFY_PARAM_set1_host(wanted, name, 0) == 1 &&
 	       b->lib->SSL_ctrl(b->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
