@@ -103,14 +103,18 @@ static const char *identity_text(struct span identity, char text[static LIMIT_NA
 	return size == 0 ? "-" : text;
 }
 
+/* Write an event to the daemon's log, with its peer's address and identity. */
 static void log_event(const struct audit *a, enum audit_kind kind, const struct audit_event *e)
 {
 	char address[ADDRESS_TEXT_BYTES], identity[LIMIT_NAME_BYTES + 1], detail[DETAIL_BYTES];
 	bool has_address = e->address != NULL && e->address->size > 0;
-	const char *words[11] = { "audit",    e->what,
-				  "address",  has_address ? address_text(e->address, address) : "-",
-				  "identity", identity_text(e->identity, identity) };
-	size_t count = 6;
+	/* The area and the text, up to four keys with their values, and a final NULL. */
+	const char *words[2 + 4 * 2 + 1] = {
+		"audit",    e->what,
+		"address",  has_address ? address_text(e->address, address) : "-",
+		"identity", identity_text(e->identity, identity)
+	};
+	size_t count = 6; /* the words above */
 
 	if (e->detail != NULL) {
 		(void)snprintf(detail, sizeof(detail), "%s", e->detail);

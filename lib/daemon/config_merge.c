@@ -69,11 +69,16 @@ static const struct opt_verb *sibling_at(const struct merger *m, size_t index)
 	return m->input->siblings == NULL ? NULL : m->input->siblings[index];
 }
 
+/*
+ * Handle a section header, which is either [VERB], for the running verb or a sibling that shares
+ * the file, or a named section such as [job backup].
+ */
 static int enter_section(struct merger *m, const struct ini_entry *entry, struct err *err)
 {
 	const char *name = entry->section;
 	const struct opt_verb *verb = m->input->verb;
 
+	/* Find the verb with this name, trying the running one first. NULL means none. */
 	for (size_t i = 0; verb != NULL && strcmp(verb->name, name) != 0; i++)
 		verb = sibling_at(m, i);
 	if (verb == NULL && m->input->section_types != NULL) {
@@ -124,6 +129,10 @@ static int check_value(const struct merger *m, const struct opt *o, const char *
 	return err_set(err, -EINVAL, "must be yes or no");
 }
 
+/*
+ * Validate one "key = value" line and record it for option o. The value replaces those of earlier
+ * files, except that a list accumulates. An empty value restores the default.
+ */
 static int assign(struct merger *m, const struct opt *o, const struct ini_entry *entry,
 		  struct err *err)
 {
@@ -131,6 +140,7 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 	struct config_origin *origin;
 	const char *text;
 
+	/* Only a list (OPT_KIND_TEXTS) may be set twice in the same scope of one file. */
 	if (o->kind != OPT_KIND_TEXTS && a->earlier_line[m->scope] != 0)
 		return err_set(err, -EINVAL, "%s is already set on line %zu", o->name,
 			       a->earlier_line[m->scope]);
@@ -139,15 +149,19 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 		a->texts.count = 0;
 		a->origins = NULL;
 	}
-	if (entry->value[0] == '\0' || (o->kind == OPT_KIND_FLAG && is_no(entry->value)))
+	if (entry->value[0] == '\0')
 		return 0;
+	if (o->kind == OPT_KIND_FLAG && is_no(entry->value))
+		return 0; /* like an empty value, "no" leaves a flag unset */
 	text = arena_copy(&m->result->memory, span_str(entry->value));
-	if (o->kind == OPT_KIND_TEXTS) /* lets opt_store enforce the length of the list */
+	/* check_value appends to the scratch list, so fill that first to enforce its length. */
+	if (o->kind == OPT_KIND_TEXTS)
 		memcpy((char *)m->scratch + o->offset, &a->texts, sizeof(a->texts));
 	if (check_value(m, o, text, err) < 0)
 		return err_wrap(err, -EINVAL, "%s = %.*s", o->name, QUOTED_BYTES,
 				redact_address(span_str(text)).text);
 	a->texts.items[a->texts.count++] = text;
+	/* Remember the file and the line, for later error messages. */
 	origin = arena_alloc(&m->result->memory, 1, sizeof(*origin));
 	*origin = (struct config_origin){
 		.next = a->origins, .option = o, .text = text, .path = m->path, .line = entry->line
@@ -169,14 +183,16 @@ static int assign_in_named_section(const struct merger *m, const struct ini_entr
 	return r < 0 ? -EINVAL : 0;
 }
 
+/* Handle one section header or "key = value" line of a configuration file. */
 static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 {
 	struct merger *m = arg;
 	const struct opt *o;
-	bool is_ours;
+	bool is_ours; /* the key is for the running verb, not for one that shares the file */
 
 	if (entry->key == NULL)
 		return enter_section(m, entry, err);
+	/* A file with a password in a store's URL must be protected like a secret. */
 	if (strcmp(entry->key, "store") == 0 && redact_has_password(entry->value) &&
 	    trust_check_secret(m->mode, m->path, err) < 0)
 		return -EPERM;
@@ -232,10 +248,14 @@ static int check_conflicts(const struct merger *m, const struct opt *o, struct e
 	return 0;
 }
 
+/*
+ * Apply the values that the files have assigned to option o, unless the command line overrides
+ * them.
+ */
 static int store_option(const struct merger *m, const struct opt *o, struct err *err)
 {
 	const struct assignment *a = assignment_of(m, o);
-	struct config_origin *first = a->origins;
+	struct config_origin *last_origin = a->origins;
 	int r = check_conflicts(m, o, err);
 
 	if (r < 0)
@@ -249,9 +269,10 @@ static int store_option(const struct merger *m, const struct opt *o, struct err 
 			return err_wrap(err, -EINVAL, "%s:%zu: %s", a->origins->path,
 					a->origins->line, o->name);
 	opt_set_add(&m->result->from_file, m->input->verb, o);
-	while (first->next != NULL)
-		first = first->next;
-	first->next = m->result->origins;
+	/* Put this option's list of origins (file and line) in front of the result's list. */
+	while (last_origin->next != NULL)
+		last_origin = last_origin->next;
+	last_origin->next = m->result->origins;
 	m->result->origins = a->origins;
 	return 0;
 }
@@ -272,6 +293,7 @@ int config_merge_run(struct config_merge *merge, const struct config_merge_input
 	merge->sections = config_sections_new(input->section_types);
 	m.scratch = mem_zalloc(1, input->size);
 	m.assignments = mem_zalloc(option_count, sizeof(m.assignments[0]));
+	/* First collect the assignments of all files, and then apply each option that has any. */
 	for (size_t i = 0; i < input->source_count && r == 0; i++)
 		r = read_source(&m, &input->sources[i], err);
 	for (size_t i = 0; i < option_count && r == 0; i++)
@@ -320,10 +342,12 @@ void config_merge_locate(const struct config_merge *merge, struct err *err)
 	const struct config_origin *best = NULL;
 
 	/* One item of a list may be a prefix of another, so the longest match wins. */
-	for (const struct config_origin *o = merge->origins; o != NULL; o = o->next)
-		if ((has_option ? names_option(err->text, o) : names_path(err->text, o)) &&
-		    (best == NULL || strlen(o->text) > strlen(best->text)))
+	for (const struct config_origin *o = merge->origins; o != NULL; o = o->next) {
+		bool is_named = has_option ? names_option(err->text, o) : names_path(err->text, o);
+
+		if (is_named && (best == NULL || strlen(o->text) > strlen(best->text)))
 			best = o;
+	}
 	if (best != NULL)
 		(void)err_wrap(err, 0, "%s:%zu", best->path, best->line);
 }

@@ -125,7 +125,10 @@ static void audit_client(const struct control_server *s, int fd,
 
 static void on_readable(void *arg, unsigned events);
 
-/* The request is usually complete when the connection is accepted, so poll only if it is not. */
+/*
+ * Read what has arrived of a connection's request. If it is complete, check its version byte and
+ * pass the rest to on_request. Otherwise wait for more.
+ */
 static void read_request(void *arg)
 {
 	struct control_connection *c = arg;
@@ -134,6 +137,7 @@ static void read_request(void *arg)
 	struct err why;
 
 	loop_turn_cancel(&c->turn);
+	/* The request is usually complete at once, so the poll is created only when needed. */
 	if (r == -EAGAIN && c->poll == NULL)
 		c->poll = loop_poll_new(config->loop, c->fd, on_readable, c);
 	if (r == -EAGAIN && c->poll != NULL) {
@@ -142,9 +146,9 @@ static void read_request(void *arg)
 	}
 	loop_poll_free(c->poll);
 	c->poll = NULL;
-	loop_timer_set(c->timer, UINT64_MAX);
+	loop_timer_set(c->timer, UINT64_MAX); /* the timeout applies only to reading */
 	if (r < 0 || c->request.size == 0) {
-		close_connection(c);
+		close_connection(c); /* reading or polling has failed, or the client sent nothing */
 	} else if (version_check("control", (uint8_t)c->request.data[0], version, &why) < 0) {
 		audit_client(c->server, c->fd, audit_refusal, "incompatible client", why.text);
 		control_reply(c, SPAN_LITERAL("\n")); /* the client reads only the version */
@@ -205,6 +209,7 @@ static bool make_room(struct control_server *s)
 	return true;
 }
 
+/* Start reading the request of a new client, unless it is not allowed or there are too many. */
 static void on_connection(void *arg, int fd, const struct address *from)
 {
 	struct control_server *s = arg;
@@ -222,6 +227,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		return;
 	}
 	c = mem_alloc(sizeof(*c));
+	/* The buffer also holds the version byte, and the room for one more read. */
 	*c = (struct control_connection){
 		.server = s, .fd = fd, .request = BUF_INIT(s->config.request_bytes + 1 + READ_BYTES)
 	};
@@ -316,7 +322,10 @@ void control_reply(struct control_connection *c, struct span reply)
 	int fd;
 
 	if (reply.len <= READ_BYTES) {
-		/* A failure means that the client has gone. */
+		/*
+		 * Send a short reply directly, after the version byte. Errors are ignored, because
+		 * they mean that the client has gone.
+		 */
 		if (reply.len > 0 && send(c->fd, &version, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
 			(void)send(c->fd, reply.data, reply.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 		close_connection(c);
@@ -345,6 +354,10 @@ static int send_all(int fd, struct span bytes)
 	return 0;
 }
 
+/*
+ * Receive the server's version byte, and append the reply. The reply either follows on the socket,
+ * or is in a file whose descriptor accompanies that byte.
+ */
 static int receive_reply(int fd, struct buf *reply, struct err *err)
 {
 	const struct cmsghdr *head;
@@ -362,6 +375,7 @@ static int receive_reply(int fd, struct buf *reply, struct err *err)
 		return -EMFILE; /* the descriptor could not be received */
 	head = CMSG_FIRSTHDR(&m.header);
 	r = version_check("control", (uint8_t)m.byte, version, err);
+	/* Without a descriptor, the reply is on the socket. */
 	if (head == NULL || head->cmsg_type != SCM_RIGHTS)
 		return r < 0 ? r : read_to_end(fd_read, fd, reply);
 	memcpy(&file, CMSG_DATA(head), sizeof(file));
@@ -380,5 +394,7 @@ int control_exchange(int fd, struct span request, struct buf *reply, struct err 
 	socket_end(fd);
 	if (r == 0)
 		r = receive_reply(fd, reply, err);
-	return r == -EAGAIN ? -ETIMEDOUT : r == -EPIPE ? -ECONNRESET : r;
+	if (r == -EAGAIN)
+		return -ETIMEDOUT; /* the socket is blocking, so its timeout has expired */
+	return r == -EPIPE ? -ECONNRESET : r;
 }

@@ -17,7 +17,7 @@
 struct parser {
 	size_t line;
 	char section[INI_SYNTAX_SECTION_BYTES + 1];
-	size_t disabled_line; /* of a commented-out header within this section, or 0 */
+	size_t disabled_header_line; /* of a commented-out header within this section, or 0 */
 	bool has_disabled_body; /* another comment has followed that header */
 	ini_entry_fn *on_entry;
 	void *arg;
@@ -69,26 +69,35 @@ static bool is_disabled_header(struct span line)
 }
 
 /*
- * Refuse a key whose header is commented out, because it would join the previous section. A block
- * that is commented out as a whole ends at an empty line.
+ * Refuse a key that follows a commented-out header, such as "#[job a]", because the key would join
+ * the previous section. This is called for every line, and keeps the number of such a header's line
+ * in p->disabled_header_line (0: none).
  */
 static int check_disabled_header(struct parser *p, struct span line)
 {
 	if (line.len == 0) {
+		/*
+		 * If further comments have followed the header, the whole section was commented
+		 * out, and it ends at this empty line.
+		 */
 		if (p->has_disabled_body)
-			p->disabled_line = 0;
+			p->disabled_header_line = 0;
 	} else if (line.data[0] == '[') {
-		p->disabled_line = 0;
+		p->disabled_header_line = 0; /* a real header starts a new section */
 	} else if (line.data[0] == '#' || line.data[0] == ';') {
+		/*
+		 * This comment is either such a header or a line below one. A header before the
+		 * first section is ignored.
+		 */
 		p->has_disabled_body = !is_disabled_header(line);
 		if (!p->has_disabled_body && p->section[0] != '\0')
-			p->disabled_line = p->line;
-	} else if (p->disabled_line != 0) {
+			p->disabled_header_line = p->line;
+	} else if (p->disabled_header_line != 0) {
 		return err_set_hinted(
 			p->err, -EINVAL,
 			ERR_TEXT("the header on line %zu is commented out, so this key "
 				 "would apply to [%s]",
-				 p->disabled_line, p->section),
+				 p->disabled_header_line, p->section),
 			"comment out the keys too, or delete that header");
 	}
 	return 0;
@@ -116,10 +125,13 @@ static int parse_line(struct parser *p, struct span line)
 
 	if (r == 0)
 		r = check_disabled_header(p, line);
-	if (r < 0 || line.len == 0 || line.data[0] == '#' || line.data[0] == ';')
+	if (r < 0)
 		return r;
+	if (line.len == 0 || line.data[0] == '#' || line.data[0] == ';')
+		return r; /* an empty line or a comment */
 	if (line.data[0] == '[')
 		return report_header(p, line);
+	/* Refuse a line without a key, one without "=", and the form "key: value". */
 	if (equals == 0 || equals == line.len || span_find(line, ':') < equals)
 		return err_set(p->err, -EINVAL, "expected KEY = VALUE, [SECTION] or a comment");
 	if (span_ends(line, SPAN_LITERAL(" \\")))
@@ -152,7 +164,10 @@ bool ini_syntax_is_quoted(struct span text)
 	       text.data[text.len - 1] == text.data[0];
 }
 
-/* Return the first of the marks that begins an unquoted word, or NUL. */
+/*
+ * Return the first of the comment characters in `marks` that begins an unquoted word of value, or
+ * NUL. Quotes and backslashes are interpreted as in the shell.
+ */
 static char find_comment(const char *value, const char *marks)
 {
 	bool is_word_start = true;
@@ -165,11 +180,15 @@ static char find_comment(const char *value, const char *marks)
 			return c;
 		is_word_start = c == ' ' || c == '\t';
 		if (c == '\\' && *end != '\0')
-			at++;
+			at++; /* skip the escaped character */
 		if (c != '"' && c != '\'')
 			continue;
-		while (*end != '\0' && *end != c)
-			end += c == '"' && end[0] == '\\' && end[1] != '\0' ? 2 : 1;
+		/* c opens a quotation. Skip to its end, if it has one. */
+		while (*end != '\0' && *end != c) {
+			bool is_escape = c == '"' && end[0] == '\\' && end[1] != '\0';
+
+			end += is_escape ? 2 : 1;
+		}
 		if (*end == c)
 			at = end;
 	}
@@ -180,6 +199,7 @@ int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
 {
 	bool is_command = strcmp(entry->key, "command") == 0;
 	char mark = find_comment(entry->value, is_command ? "#" : "#;");
+	/* In "env = NAME=VALUE", the quotes to look for are those around VALUE. */
 	const char *equals = strcmp(entry->key, "env") == 0 ? strchr(entry->value, '=') : NULL;
 
 	if (mark != '\0')

@@ -83,10 +83,14 @@ int listen_check_socket(const char *option, const char *value, const char *path,
 	if (r < 0)
 		return err_wrap(err, r, "%s %s", option, value);
 	dir = path_dir(path);
-	r = stat(dir, &st) < 0 ? -errno : S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
+	if (stat(dir, &st) < 0)
+		r = -errno;
+	else
+		r = S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
 	if (r < 0)
 		(void)err_wrap(err, err_set_errno(err, r), "%s %s: cannot use the directory %s",
 			       option, value, dir);
+	/* Only a path that cannot become a directory is an error. The rest are warnings. */
 	if (r < 0 && r != -ENOTDIR)
 		log_warning_hint(err->text, "create it before the daemon starts, for example with "
 					    "RuntimeDirectory= in a systemd unit");

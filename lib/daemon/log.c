@@ -37,6 +37,7 @@
 static_assert(LIMIT_LOG_LINE_BYTES <= PIPE_BUF, "a write of one line is atomic");
 
 enum {
+	LINE_END_BYTES = 2, /* for "}" and the newline */
 	TEXT_BYTES_MAX = LIMIT_LOG_LINE_BYTES - 256 /* leaves room for the time, level and area */
 };
 
@@ -117,7 +118,7 @@ static void add_printable_field(struct buf *out, struct span field)
 	printable_add(out, field, false);
 }
 
-/* Append a field unless it is too long. Two bytes stay free for the end of the line. */
+/* Append a key and its value, with passwords in URLs hidden. Omit a field that does not fit. */
 static void add_field(struct buf *line, bool is_json, const char *key, const char *value)
 {
 	struct buf field = BUF_INIT(LIMIT_LOG_LINE_BYTES), escaped = BUF_INIT(LIMIT_LOG_LINE_BYTES);
@@ -134,12 +135,13 @@ static void add_field(struct buf *line, bool is_json, const char *key, const cha
 		add_json_string(&field, span_str(redacted));
 	else
 		buf_add_str(&field, redacted);
+	/* A text log may be read on a terminal, so its fields must also be printable. */
 	if (is_json)
 		buf_add(&escaped, buf_span(&field));
 	else
 		add_printable_field(&escaped, buf_span(&field));
 	if (buf_error(&field) == 0 && buf_error(&escaped) == 0 &&
-	    escaped.size + 2 <= buf_left(line))
+	    escaped.size + LINE_END_BYTES <= buf_left(line))
 		buf_add(line, buf_span(&escaped));
 	buf_release(&field);
 	buf_release(&escaped);
@@ -162,6 +164,10 @@ static void add_text(struct buf *line, bool is_json, struct span text)
 	buf_release(&escaped);
 }
 
+/*
+ * Format an event as a complete line. words holds the area, the text, alternating keys and values,
+ * and NULL. For journald, the line starts with its priority and has no time.
+ */
 static void add_event(struct buf *line, const struct daemon_log *log, enum daemon_log_level level,
 		      const char *const *words)
 {
@@ -184,10 +190,11 @@ static void add_event(struct buf *line, const struct daemon_log *log, enum daemo
 		buf_addf(line, "%s %s: ", levels[level].name, words[0]);
 	}
 	add_text(line, is_json, span_str(words[1]));
-	for (const char *const *at = words + 2; *at != NULL; at += 2) {
-		assert(at[1] != NULL);
-		if (at[1][0] != '\0' || strcmp(at[0], "hint") != 0)
-			add_field(line, is_json, at[0], at[1]);
+	for (const char *const *pair = words + 2; *pair != NULL; pair += 2) {
+		assert(pair[1] != NULL);
+		if (pair[1][0] == '\0' && strcmp(pair[0], "hint") == 0)
+			continue; /* an empty hint is omitted */
+		add_field(line, is_json, pair[0], pair[1]);
 	}
 	if (is_json)
 		json_end_object(&j);

@@ -58,9 +58,14 @@ static void add_name(const struct metrics_writer *w)
 	buf_add(w->out, name);
 }
 
+/*
+ * Append a label as name="value", and escape the value. If it is not valid UTF-8, write its bytes
+ * above 0x7f as the text \xNN, because Prometheus would otherwise reject the whole scrape.
+ */
 static void add_label(struct buf *out, bool is_first, const char *name, const char *value)
 {
-	bool is_utf8 = utf8_is_valid(span_str(value)); /* or Prometheus rejects the whole scrape */
+	bool is_utf8 = utf8_is_valid(span_str(value));
+	/* The start of the value that needs no escapes, and is copied in one piece. */
 	size_t plain_size = is_utf8 ? strcspn(value, "\"\\\n") : 0;
 
 	buf_add_char(out, is_first ? '{' : ',');

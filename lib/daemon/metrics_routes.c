@@ -15,6 +15,7 @@
 
 static const char plain_text[] = "text/plain; charset=utf-8";
 
+/* Respond with the daemon's own metrics, followed by those that every daemon has. */
 static void reply_metrics(const struct metrics_source *source, struct http_request *request)
 {
 	struct buf body = BUF_INIT(LIMIT_HTTP_REPLY_BYTES);
@@ -53,7 +54,7 @@ bool metrics_respond(const struct metrics_source *source, struct http_request *r
 	bool is_readiness = span_equal(request->path, SPAN_LITERAL("/readyz"));
 
 	if (source->serve_checks != NULL && source->serve_checks(source->arg, request))
-		return true;
+		return true; /* the daemon has its own responses to health checks */
 	if (!is_metrics && !is_readiness && !span_equal(request->path, SPAN_LITERAL("/livez")))
 		return false;
 	if (!span_equal(request->method, SPAN_LITERAL("GET")) &&
@@ -65,7 +66,7 @@ bool metrics_respond(const struct metrics_source *source, struct http_request *r
 	} else if (is_readiness) {
 		reply_readiness(source, request);
 	} else {
-		http_reply(request, 200, plain_text, SPAN_LITERAL("ok\n"));
+		http_reply(request, 200, plain_text, SPAN_LITERAL("ok\n")); /* /livez */
 	}
 	return true;
 }

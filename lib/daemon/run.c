@@ -95,8 +95,8 @@ void daemon_run(const struct daemon_config *config)
 	(void)loop_run(config->loop); /* callbacks report their own errors */
 	loop_timer_free(state.watchdog);
 	loop_signal_discard(config->loop, &state);
-	hangup_block(); /* loop_free restores the default action */
-	announce_stop(&state);
+	hangup_block(); /* or a SIGHUP after loop_free would terminate the process */
+	announce_stop(&state); /* unless a signal has already caused that */
 }
 
 bool daemon_is_supervised(void)
