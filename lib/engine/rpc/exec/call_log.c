@@ -91,12 +91,14 @@ static bool admit_line(struct call_log *l, const struct call_record *call, enum 
 	return log_limit_admit(l->unstarted, outcome, CALL_LOG_UNSTARTED_MAX);
 }
 
+/* Write the log line of one call. The fields reason and key_file appear only if they are set. */
 static void write_line(const struct call_log *l, const struct call_record *call,
 		       const struct verdict *v, uint64_t duration_us)
 {
 	const struct caller *caller = call->caller;
 	char address[ADDRESS_TEXT_BYTES] = "unix", method[CALL_METHOD_BYTES_MAX + 1] = "";
 	char status[NUM_TEXT_BYTES], duration[NUM_TEXT_BYTES];
+	/* The component and the event, and then pairs of key and value, up to the first NULL. */
 	const char *words[] = {
 		/* clang-format off */
 		"call", "finished",
@@ -114,6 +116,7 @@ static void write_line(const struct call_log *l, const struct call_record *call,
 	};
 	size_t count = 0;
 
+	/* Append key_file after the last field, which is either reason or duration_ms. */
 	while (words[count] != NULL)
 		count++;
 	if (caller->key_file[0] != '\0') {
@@ -143,7 +146,7 @@ static struct verdict judge_end(const struct call_record *call, const struct cal
 	return (struct verdict){ call->is_canceled ? CANCELED : FAILED, end->code, NULL };
 }
 
-static enum outcome judge_refusal(enum call_refusal why)
+static enum outcome outcome_of_refusal(enum call_refusal why)
 {
 	switch (why) {
 	case CALL_BUSY:
@@ -214,9 +217,10 @@ void call_log_refusal(struct call_log *l, const struct call_record *call,
 {
 	const struct caller *caller = call->caller;
 	struct err reason;
-	struct verdict verdict = { judge_refusal(why->why), refusal_meaning_of(why->why).code,
+	struct verdict verdict = { outcome_of_refusal(why->why), refusal_meaning_of(why->why).code,
 				   reason.text };
 
+	/* This fills in the text to which verdict.reason points. */
 	call_explain_refusal(why, &reason);
 	if (call->is_canceled) {
 		verdict.outcome = CANCELED;

@@ -80,17 +80,18 @@ static void unlink_turn(struct turn *t)
 		q->granted_count--;
 }
 
-static bool is_below(const struct queue *q, uint64_t limit)
+static bool is_below_limit(const struct queue *q, uint64_t limit)
 {
 	return limit == 0 || q->granted_count < limit;
 }
 
+/* Grant waiting turns as far as the limit of each method allows, and free the empty queues. */
 static void serve_queues(void *arg)
 {
 	struct turns *all = arg;
 
 	for (struct queue *next, *q = all->queues; q != NULL; q = next) {
-		while (q->waiting != NULL && is_below(q, q->limit)) {
+		while (q->waiting != NULL && is_below_limit(q, q->limit)) {
 			struct turn *t = q->waiting;
 
 			unlink_turn(t);
@@ -155,7 +156,7 @@ bool turns_have_room(const struct turns *all, const struct method *method)
 {
 	const struct queue *q = find_queue(all, method->name);
 
-	return q == NULL || (q->waiting == NULL && is_below(q, method->concurrency));
+	return q == NULL || (q->waiting == NULL && is_below_limit(q, method->concurrency));
 }
 
 struct turn *turn_new(struct turns *all, const struct method *method, loop_fn *on_granted,
