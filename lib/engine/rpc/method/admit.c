@@ -32,8 +32,11 @@ bool admit_call(const struct method *method, const struct call_start *start,
 	if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		return refusal_set(why, CALL_NOT_REPEATABLE, "");
 	r = trust_check_program_path(method->words[0], method->uid, reason);
+	if (r == 0)
+		return true;
 	if (r != -EACCES)
-		return r == 0 || refusal_set(why, CALL_NOT_RUNNABLE, reason->text);
+		return refusal_set(why, CALL_NOT_RUNNABLE, reason->text);
+	/* The program is not trustworthy. The details go to the log, and not to the caller. */
 	log_warning_cause(reason, "not running method %s", method->name);
 	return refusal_set(why, CALL_NOT_RUNNABLE,
 			   "an untrusted user can modify the program; see the server's log");

@@ -18,6 +18,7 @@
 
 #define FORMS "NAME any, NAME is TEXT, NAME in WORD... or NAME matches REGEX"
 
+/* Parse a condition's name and its suffix, which is "?", "..." or nothing. */
 static int parse_name(struct condition *c, struct span name, struct arena *a, struct err *err)
 {
 	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -25,7 +26,10 @@ static int parse_name(struct condition *c, struct span name, struct arena *a, st
 
 	c->is_optional = span_ends(name, SPAN_LITERAL("?"));
 	c->is_rest = span_ends(name, SPAN_LITERAL("..."));
-	name.len -= c->is_rest ? 3 : (size_t)c->is_optional;
+	if (c->is_rest)
+		name.len -= sizeof("...") - 1;
+	else if (c->is_optional)
+		name.len -= sizeof("?") - 1;
 	c->name = arena_copy(a, name);
 	if (name.len == 0 || name.len > CONDITION_NAME_BYTES ||
 	    strspn(c->name, allowed) != name.len || c->name[name.len - 1] == '.')
@@ -56,18 +60,24 @@ int condition_parse(struct condition *out, const char *text, struct arena *a, st
 						 [CONDITION_IS] = "is",
 						 [CONDITION_IN] = "in",
 						 [CONDITION_MATCHES] = "matches" };
-	struct span rest = span_str(text), name, word;
+	struct span rest = span_str(text), name, operator_word;
 	struct condition c = { .kind = CONDITION_ANY };
 	size_t kind = 0;
+	bool has_operand, needs_operand;
 	int r;
 
-	if (!span_word(&rest, &name) || !span_word(&rest, &word))
+	if (!span_word(&rest, &name) || !span_word(&rest, &operator_word))
 		return err_set(err, -EINVAL, "expected " FORMS);
-	while (kind <= CONDITION_MATCHES && !span_equal(word, span_str(operators[kind])))
+	while (kind <= CONDITION_MATCHES && !span_equal(operator_word, span_str(operators[kind])))
 		kind++;
 	rest = span_trim(rest);
-	if (kind > CONDITION_MATCHES || (kind == CONDITION_ANY) != (rest.len == 0))
+	if (kind > CONDITION_MATCHES) /* an unknown operator */
 		return err_set(err, -EINVAL, "expected " FORMS);
+	has_operand = rest.len > 0;
+	needs_operand = kind != CONDITION_ANY;
+	if (has_operand != needs_operand)
+		return err_set(err, -EINVAL, "expected " FORMS);
+	/* Only the words of `in` are unquoted. */
 	if (kind != CONDITION_IN && ini_syntax_is_quoted(rest))
 		return err_set_hinted(err, -EINVAL, "the quotes would be part of the value",
 				      "remove them");
@@ -95,7 +105,7 @@ static bool is_listed(const struct condition *c, struct span value)
 static int check_values(const struct condition *c, const struct span *values, size_t count,
 			size_t *index_out, struct err *err)
 {
-	struct err limit;
+	struct err exceeded_limit;
 	int r;
 
 	for (size_t i = 0; i < count; i++) {
@@ -109,10 +119,13 @@ static int check_values(const struct condition *c, const struct span *values, si
 	}
 	if (c->kind != CONDITION_MATCHES)
 		return 0;
-	r = regex_match_whole(c->operand, values, count, index_out, &limit);
+	r = regex_match_whole(c->operand, values, count, index_out, &exceeded_limit);
 	if (r < 0)
-		return err_set(err, -EACCES, "matching %s exceeded %s", c->name, limit.text);
-	return r == 1 ? 0 : err_set(err, -EACCES, "%s must match %s", c->name, c->operand);
+		return err_set(err, -EACCES, "matching %s exceeded %s", c->name,
+			       exceeded_limit.text);
+	if (r == 1)
+		return 0; /* all values match */
+	return err_set(err, -EACCES, "%s must match %s", c->name, c->operand);
 }
 
 int condition_check(const struct condition *c, struct span value, struct err *err)
@@ -126,9 +139,10 @@ int condition_check(const struct condition *c, struct span value, struct err *er
 static int check_dashes(const struct condition *c, const struct span *values, size_t count,
 			size_t *index_out, struct err *err)
 {
-	if (c->kind == CONDITION_IS || c->kind == CONDITION_IN ||
-	    c->operand[c->operand[0] == '^'] == '-')
-		return 0;
+	if (c->kind == CONDITION_IS || c->kind == CONDITION_IN)
+		return 0; /* the condition lists the exact values */
+	if (c->operand[c->operand[0] == '^' ? 1 : 0] == '-')
+		return 0; /* the pattern begins with "-" or "^-" */
 	for (*index_out = 0; *index_out < count; ++*index_out)
 		if (span_starts(values[*index_out], SPAN_LITERAL("-")))
 			return err_set(err, -EACCES, "%s must not start with \"-\"", c->name);
@@ -151,15 +165,25 @@ int conditions_check_order(struct conditions list, struct err *err)
 	return 0;
 }
 
+static bool has_excess_arguments(struct conditions list, size_t count)
+{
+	return count > list.count && !list.items[list.count - 1].is_rest;
+}
+
+/*
+ * Check that `count` arguments cover all required conditions, and that each argument has a
+ * condition. Return 0, or -EACCES with the method's usage.
+ */
 static int check_count(struct conditions list, size_t count, struct err *err)
 {
 	struct buf usage = BUF_INIT(CONDITIONS_MAX * (CONDITION_NAME_BYTES + 8));
+	/* Required arguments come first, so only the first absent one needs to be checked. */
 	bool is_missing =
 		count < list.count && !list.items[count].is_optional && !list.items[count].is_rest;
 
 	if (list.count == 0)
 		return count == 0 ? 0 : err_set(err, -EACCES, "the method accepts no arguments");
-	if (!is_missing && (count <= list.count || list.items[list.count - 1].is_rest))
+	if (!is_missing && !has_excess_arguments(list, count))
 		return 0;
 	conditions_write_usage(list, &usage);
 	if (is_missing)
@@ -184,13 +208,14 @@ int conditions_check_arguments(struct conditions list, struct span arguments, si
 		(void)span_cut(&arguments, '\0', &values[i]); /* there are count strings */
 	for (size_t i = 0; r == 0 && i < list.count && i < count; i++) {
 		const struct condition *c = &list.items[i];
-		size_t index = 0, covered = c->is_rest ? count - i : 1;
+		size_t refused_index = 0; /* among the values that this condition covers */
+		size_t covered = c->is_rest ? count - i : 1; /* NAME... covers all that remain */
 
-		r = check_values(c, values + i, covered, &index, err);
+		r = check_values(c, values + i, covered, &refused_index, err);
 		if (r == 0)
-			r = check_dashes(c, values + i, covered, &index, err);
+			r = check_dashes(c, values + i, covered, &refused_index, err);
 		if (r < 0)
-			(void)err_wrap(err, r, "argument %zu", i + index + 1);
+			(void)err_wrap(err, r, "argument %zu", i + refused_index + 1);
 	}
 	mem_free(values);
 	return r;

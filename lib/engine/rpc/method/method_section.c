@@ -94,6 +94,7 @@ static int check_variable(struct span name, struct err *err)
 	return 0;
 }
 
+/* Read the env keys. NAME passes on a variable of the server, and NAME=VALUE sets one. */
 static int read_environment(struct method *m, const struct opt_few_texts *env, struct arena *a,
 			    struct err *err)
 {
@@ -102,10 +103,10 @@ static int read_environment(struct method *m, const struct opt_few_texts *env, s
 
 	for (size_t i = 0; r == 0 && i < env->count; i++) {
 		const char *text = env->items[i];
-		size_t size = strcspn(text, "=");
+		size_t name_size = strcspn(text, "=");
 
-		r = check_variable(span_of(text, size), err);
-		if (r == 0 && text[size] == '\0')
+		r = check_variable(span_of(text, name_size), err);
+		if (r == 0 && text[name_size] == '\0')
 			r = method_add_variable(m, text, err);
 		else if (r == 0)
 			buf_addf(&settings, "%s\n", text);
@@ -136,13 +137,14 @@ static int read_conditions(struct conditions *out, const struct opt_few_texts *t
 static int read_grants(struct method *m, const struct opt_few_texts *allow, struct arena *a,
 		       struct err *err)
 {
+	const bool is_operator = false;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < allow->count; i++)
 		if (strcmp(allow->items[i], "any") == 0)
 			m->allows_any = true;
 		else
-			r = method_add_grant(m, copy(a, allow->items[i]), false, err);
+			r = method_add_grant(m, copy(a, allow->items[i]), is_operator, err);
 	return r;
 }
 
@@ -166,6 +168,7 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 			   struct err *err)
 {
 	const struct values *v = s->values;
+	const bool is_operator = true;
 	int r;
 
 	m->timeout_ms = v->timeout_ms;
@@ -181,7 +184,7 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 	if (read_grants(m, &v->allow, a, err) < 0)
 		return fail_at(s, "allow", -EINVAL, err);
 	for (size_t i = 0; i < v->operators.count; i++)
-		if (method_add_grant(m, copy(a, v->operators.items[i]), true, err) < 0)
+		if (method_add_grant(m, copy(a, v->operators.items[i]), is_operator, err) < 0)
 			return fail_at(s, "operator", -EINVAL, err);
 	r = read_conditions(&m->arguments, &v->arguments, a, err);
 	if (r == 0)
@@ -198,6 +201,7 @@ static const char *const *copy_all(struct arena *a, const struct opt_few_texts *
 	return items;
 }
 
+/* Read the keys that configure webhooks. All of them require the key webhook. */
 static int read_webhooks(struct method *m, const struct config_section *s, struct arena *a,
 			 struct err *err)
 {
@@ -240,16 +244,24 @@ static int read_command(struct method *m, const char *command, struct arena *a, 
 	return method_resolve_program(m, a, err);
 }
 
+static bool looks_like_shell_syntax(const char *word)
+{
+	/* A comment, an expansion or a control operator. */
+	if (strchr("#$`|&;", word[0]) != NULL)
+		return true;
+	/* A redirection, such as ">file" or "2>&1". */
+	return strspn(word + strspn(word, "012"), "<>") != 0;
+}
+
 /* Warn about the first word that the author probably expected a shell to interpret. */
 static void warn_about_shell_syntax(const struct method *m, const char *command)
 {
 	if (strpbrk(command, "'\"\\") != NULL)
 		return; /* the word may be quoted */
-	for (size_t i = 1; i < m->count; i++) {
+	for (size_t i = 1; i < m->count; i++) { /* word 0 is the program */
 		const char *word = m->words[i];
 
-		if (strchr("#$`|&;", word[0]) == NULL &&
-		    strspn(word + strspn(word, "012"), "<>") == 0)
+		if (!looks_like_shell_syntax(word))
 			continue;
 		log_warning_hint(LOG_TEXT("method %s: %s is passed to %s as an argument, because "
 					  "no shell runs the command",
@@ -259,6 +271,7 @@ static void warn_about_shell_syntax(const struct method *m, const char *command)
 	}
 }
 
+/* Build the method of a [method] section, and add it to `all`. */
 static int add_method(struct methods *all, const struct config_section *s, struct err *err)
 {
 	const struct values *v = s->values;

@@ -54,7 +54,9 @@ int method_add_variable(struct method *m, const char *name, struct err *err)
 	return 0;
 }
 
-/* Parse the value of allow or operator: NAME, user:NAME, uid:N or cert:NAME. */
+/*
+ * Parse the value of allow or operator: cert:NAME, key:NAME, uid:N, user:NAME or a bare user NAME.
+ */
 int method_add_grant(struct method *m, const char *who, bool is_operator, struct err *err)
 {
 	struct method_grant grant = { .kind = CALLER_USER };
@@ -64,15 +66,16 @@ int method_add_grant(struct method *m, const char *who, bool is_operator, struct
 	if (m->grant_count == METHOD_ALLOWED_MAX)
 		return err_set(err, -EINVAL, "more than %d allow and operator keys",
 			       METHOD_ALLOWED_MAX);
-	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
+	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > strlen("cert:")) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
-	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > 4) {
+	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > strlen("key:")) {
 		grant = (struct method_grant){ .kind = CALLER_KEY, .name = who };
 	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
-		   num_parse(span_from(s, 4), 0, UINT32_MAX - 1, &uid) == 0) {
+		   num_parse(span_from(s, strlen("uid:")), 0, UINT32_MAX - 1, &uid) == 0) {
 		grant.uid = (uint32_t)uid;
 	} else {
-		const char *name = span_starts(s, SPAN_LITERAL("user:")) ? who + 5 : who;
+		const char *name =
+			span_starts(s, SPAN_LITERAL("user:")) ? who + strlen("user:") : who;
 		const struct passwd *entry = getpwnam(name);
 
 		if (entry == NULL)
@@ -195,9 +198,11 @@ static bool is_granted(const struct method *m, const struct caller *caller, bool
 	for (size_t i = 0; i < m->grant_count; i++) {
 		const struct method_grant *grant = &m->grants[i];
 
-		if (grant->kind == caller->kind && grant->is_operator == as_operator &&
-		    (grant->kind == CALLER_USER ? grant->uid == caller->uid
-						: strcmp(grant->name, caller->name) == 0))
+		if (grant->kind != caller->kind || grant->is_operator != as_operator)
+			continue;
+		if (grant->kind == CALLER_USER && grant->uid == caller->uid)
+			return true;
+		if (grant->kind != CALLER_USER && strcmp(grant->name, caller->name) == 0)
 			return true;
 	}
 	return false;
@@ -226,8 +231,11 @@ bool method_allows(const struct method *m, const struct caller *caller)
 
 	if (caller->kind == CALLER_WEBHOOK)
 		return m->webhook_count > 0; /* its route has selected the method */
-	if (caller->is_admin || is_granted(m, caller, false) ||
-	    (caller->is_rerun && method_has_operator(m, caller)))
+	if (caller->is_admin || is_granted(m, caller, false))
 		return true;
-	return (m->allows_any && is_remote) || (m->allows_trusted && caller->is_trusted);
+	if (caller->is_rerun && method_has_operator(m, caller))
+		return true;
+	if (m->allows_any && is_remote)
+		return true;
+	return m->allows_trusted && caller->is_trusted;
 }
