@@ -36,6 +36,8 @@ enum {
 	STAGE_MS = 10000, /* timeout for a first byte, and for the handshake */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	ADMITTED_MAX = 65536, /* likewise */
+	CHECK_INTERVAL_MS = 1000, /* between two checks for timeouts */
+	FIRST_CALL_NUMBER = 1,
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
 };
@@ -58,8 +60,8 @@ struct pending_connection {
 	bool is_same_host; /* it comes from this host */
 	bool is_unix; /* it uses a Unix socket */
 	bool is_admitted; /* the caller is authenticated and may use the server */
-	bool is_unidentified; /* the name of its user could not be looked up */
-	bool is_excess; /* the caller is authenticated, but has too many connections */
+	bool has_user_lookup_failed; /* the name of its user could not be looked up */
+	bool is_over_limit; /* the caller is authenticated, but has too many connections */
 };
 
 struct acceptor {
@@ -99,15 +101,16 @@ static bool has_room(const struct acceptor *a, const struct caller *caller)
 		return true;
 	own = rpc_connection_count_of(a->config.server, caller);
 	for (const struct pending_connection *p = a->first; p != NULL; p = p->next)
-		own += p->is_admitted && caller_is_same(&p->caller, caller);
+		if (p->is_admitted && caller_is_same(&p->caller, caller))
+			own++;
 	return own + total < a->admitted_max;
 }
 
-/* Admit a connection whose caller has been authenticated, or mark it as excess. */
+/* Admit a connection whose caller has been authenticated, unless the caller is over its limit. */
 static void admit(struct pending_connection *p)
 {
-	p->is_excess = !has_room(p->acceptor, &p->caller);
-	if (p->is_excess)
+	p->is_over_limit = !has_room(p->acceptor, &p->caller);
+	if (p->is_over_limit)
 		return;
 	uncount(p);
 	p->is_admitted = true;
@@ -161,6 +164,7 @@ static void report_tls_failure(const struct pending_connection *p, const char *r
 			  tls_session_has_refused_certificate(stream_tls(p->stream)));
 }
 
+/* Close the oldest unadmitted connection of the source with the most. The list is newest first. */
 static void evict_one(struct acceptor *a)
 {
 	struct pending_connection *victim = NULL;
@@ -188,18 +192,21 @@ static void enter_stage(struct pending_connection *p, enum stage stage)
 	stream_watch(p->stream, stage == HANDSHAKING ? LOOP_WRITABLE : LOOP_READABLE);
 }
 
+/* Return why a connection was not admitted, as a message for its client. */
 static const char *refusal_text(const struct pending_connection *p)
 {
 	const struct acceptor *a = p->acceptor;
 
-	if (p->is_excess)
+	if (p->is_over_limit)
 		return "the caller has too many connections";
-	if (p->is_unidentified)
+	if (p->has_user_lookup_failed)
 		return "the server cannot look up the caller's user name";
 	if (p->is_unix)
 		return "no method of this server allows this user";
+	/* The handshake has succeeded, but yielded no name for the caller. */
 	if (stream_tls(p->stream) != NULL)
 		return "the client certificate must have exactly one valid common name";
+	/* In the remaining cases, a TCP client has used plain text, but the server requires TLS. */
 	if (a->authenticator.has_key)
 		return "the server requires authentication with --key-file";
 	if (a->authenticator.is_insecure)
@@ -214,13 +221,15 @@ static const char *refusal_text(const struct pending_connection *p)
 static void refuse(struct pending_connection *p, bool is_http)
 {
 	const char *text = refusal_text(p);
-	bool is_busy = p->is_unidentified || p->is_excess;
+	/* These causes are temporary, so the client may retry. */
+	bool is_busy = p->has_user_lookup_failed || p->is_over_limit;
 	const struct call_refused why = {
 		.why = is_busy ? CALL_BUSY : CALL_DENIED,
 		.text = span_str(text),
 	};
 	struct buf out = BUF_INIT(CALL_DATA_BYTES_MAX);
 	struct iovec part;
+	bool requires_tls;
 
 	if (is_http) {
 		buf_addf(&out,
@@ -228,13 +237,14 @@ static void refuse(struct pending_connection *p, bool is_http)
 			 is_busy ? "503 Service Unavailable" : "403 Forbidden", text);
 	} else {
 		buf_add(&out, CALL_PREAMBLE);
-		call_write_refused(&out, 1, &why);
+		call_write_refused(&out, FIRST_CALL_NUMBER, &why);
 	}
 	part = (struct iovec){ .iov_base = out.data, .iov_len = out.size };
 	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
 	buf_release(&out);
 	stream_end(p->stream);
-	if (p->acceptor->config.tls != NULL && !p->is_unix && stream_tls(p->stream) == NULL)
+	requires_tls = p->acceptor->config.tls != NULL && !p->is_unix;
+	if (requires_tls && stream_tls(p->stream) == NULL)
 		report_tls_failure(p, TLS_PLAINTEXT_REASON);
 	else
 		report(p, is_busy ? audit_refusal : audit_auth_failure, "caller refused", text);
@@ -262,7 +272,7 @@ static void hand_over(struct pending_connection *p, bool is_http)
 	struct stream *stream = p->stream;
 
 	assert(p->is_admitted);
-	p->stream = NULL;
+	p->stream = NULL; /* the handler takes ownership */
 	if (is_http) {
 		struct caller *caller = mem_alloc(sizeof(*caller));
 
@@ -281,24 +291,29 @@ static void detect_protocol(struct pending_connection *p)
 	struct tls_credentials *tls = p->acceptor->config.tls;
 	int first = stream_peek(p->stream);
 	bool starts_tls = first == TLS_FIRST_BYTE && stream_tls(p->stream) == NULL;
+	bool is_http = first != CALL_FIRST_BYTE; /* unless it starts TLS */
 
 	if (first == -EAGAIN)
 		return;
 	if (first < 0) {
 		close_pending(p);
 	} else if (starts_tls && (tls == NULL || p->is_unix)) {
-		refuse_tls(p);
+		refuse_tls(p); /* this address does not offer TLS */
 	} else if (starts_tls) {
 		socket_watch_host(stream_fd(p->stream));
 		stream_accept_tls(p->stream, tls);
 		enter_stage(p, HANDSHAKING);
 	} else if (!p->is_admitted) {
-		refuse(p, first != CALL_FIRST_BYTE);
+		refuse(p, is_http);
 	} else {
-		hand_over(p, first != CALL_FIRST_BYTE);
+		hand_over(p, is_http);
 	}
 }
 
+/*
+ * If the TLS handshake has ended, authenticate the client and wait for its first byte. A client
+ * that is not admitted is refused only then, in its own protocol.
+ */
 static void end_handshake(struct pending_connection *p)
 {
 	const struct tls_session *tls = stream_tls(p->stream);
@@ -337,27 +352,31 @@ static void on_event(void *arg, unsigned events)
 
 /* --- Accepting and identifying callers. */
 
-/* Take the caller's identity from the socket where that is possible, and count the connection. */
+/*
+ * Authenticate the caller if that needs no TLS handshake, and count the connection against its
+ * source, which is a local user or a network.
+ */
 static void identify(struct pending_connection *p)
 {
 	struct acceptor *a = p->acceptor;
 	bool is_authenticated;
-	uint64_t origin;
+	uint64_t source;
 
 	if (p->is_unix) {
 		int r = authenticate_unix_peer(&a->authenticator, stream_fd(p->stream), &p->caller);
 
 		is_authenticated = r == 0;
-		p->is_unidentified = r == -EAGAIN;
+		p->has_user_lookup_failed = r == -EAGAIN;
 	} else {
 		is_authenticated = a->config.tls == NULL &&
 				   authenticate_anonymous(&a->authenticator, &p->caller);
 	}
 	/* Local users are numbered down from UINT64_MAX, which avoids all unicast networks. */
-	origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->caller.address);
+	source = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->caller.address);
+	/* For --per-peer, all loopback TCP clients keep the source 0. */
 	if (p->is_unix || !p->is_same_host)
-		p->caller.source = origin;
-	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
+		p->caller.source = source;
+	p->bucket = xxh3(span_of(&source, sizeof(source)), 0) % BUCKETS;
 	a->buckets[p->bucket]++;
 	a->unadmitted++;
 	if (is_authenticated)
@@ -394,6 +413,9 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		evict_one(a);
 }
 
+/*
+ * Close the pending connections that have timed out, and check the established ones for dead peers.
+ */
 static void on_time(void *arg)
 {
 	struct acceptor *a = arg;
@@ -409,33 +431,34 @@ static void on_time(void *arg)
 		close_pending(p);
 	}
 	rpc_connection_check_all(a->config.server);
-	loop_timer_set(a->timer, now_ms + 1000);
+	loop_timer_set(a->timer, now_ms + CHECK_INTERVAL_MS);
 }
 
 /* --- Opening and closing. */
 
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 {
-	struct address_list list = { .count = 0 }, all = { .count = 0 };
+	struct address_list resolved = { .count = 0 }, listening = { .count = 0 };
 	char text[ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES];
 	int r;
 
 	if (strncmp(address, "unix:", 5) == 0) {
-		int fd = a->is_public ? unix_socket_listen_public(address + 5, err)
-				      : unix_socket_listen(address + 5, err);
+		const char *path = address + 5;
+		int fd = a->is_public ? unix_socket_listen_public(path, err)
+				      : unix_socket_listen(path, err);
 
 		if (fd < 0)
 			return fd;
 		a->paths = mem_resize(a->paths, a->path_count + 1, sizeof(a->paths[0]));
-		a->paths[a->path_count++] = mem_copy(address + 5, strlen(address + 5));
+		a->paths[a->path_count++] = mem_copy(path, strlen(path));
 		buf_add_str(bound, address);
 		return listener_adopt(a->listener, fd);
 	}
-	r = address_resolve(span_str(address), &list, err);
+	r = address_resolve(span_str(address), &resolved, err);
 	if (r == 0)
-		r = listener_add(a->listener, &list, &all, err);
+		r = listener_add(a->listener, &resolved, &listening, err);
 	if (r == 0)
-		buf_add_str(bound, address_list_text(&all, text));
+		buf_add_str(bound, address_list_text(&listening, text));
 	return r;
 }
 
@@ -449,6 +472,7 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 		(struct authenticator){ .server = config->server,
 					.has_key = config->tls != NULL &&
 						   tls_credentials_are_keys(config->tls) };
+	/* Admitted and unadmitted connections each get at most a quarter of the descriptors. */
 	a->admitted_max = ADMITTED_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < ADMITTED_MAX)
 		a->admitted_max = files.rlim_cur / 4;
@@ -456,7 +480,7 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 	a->loop = config->server->loop;
 	a->listener = listener_new(a->loop, on_connection, a);
 	a->timer = loop_timer_new(a->loop, on_time, a);
-	loop_timer_set(a->timer, loop_now_ms(a->loop) + 1000);
+	loop_timer_set(a->timer, loop_now_ms(a->loop) + CHECK_INTERVAL_MS);
 	return a;
 }
 

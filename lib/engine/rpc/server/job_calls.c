@@ -57,7 +57,7 @@ static struct buf *queue_of(const struct job_call *call)
 	return call_link_out(call->owner->link);
 }
 
-static void discard_submission(struct job_call *call)
+static void release_submission(struct job_call *call)
 {
 	struct job_upload *upload = &call->upload;
 
@@ -71,7 +71,7 @@ static void discard_submission(struct job_call *call)
 static void free_call(struct job_call *call)
 {
 	job_watch_release(call->watch);
-	discard_submission(call);
+	release_submission(call);
 	LIST_UNLINK(call);
 	call->owner->count--;
 	mem_free(call);
@@ -140,6 +140,9 @@ static void on_refused(void *arg, const struct call_refused *why)
 	refuse(call, why);
 }
 
+/*
+ * Pass a submission whose input is complete to the job table, which answers through the callbacks.
+ */
 static void submit(struct job_call *call)
 {
 	struct rpc_server *s = call->owner->server;
@@ -155,7 +158,7 @@ static void submit(struct job_call *call)
 
 	start.input_hash = call_input_hash(request.input);
 	if (job_table_submit(s->jobs, &request, &calls, &call->watch, &why))
-		discard_submission(call);
+		release_submission(call); /* the table has its own copy */
 	else
 		refuse(call, &why);
 }
@@ -165,7 +168,10 @@ static bool has_same_caller(const struct job_call *a, const struct job_call *b)
 	return strcmp(a->owner->caller->name, b->owner->caller->name) == 0;
 }
 
-/* Return whether the uploads of the server, or of call's caller, fit after ending stalled ones. */
+/*
+ * Return whether the incomplete submissions hold at most max bytes: those of call's caller if
+ * of_caller is set, or else all. While they hold more, refuse the stalled ones to make room.
+ */
 static bool fit_uploads(const struct job_call *call, bool of_caller, size_t max)
 {
 	const struct rpc_server *s = call->owner->server;
@@ -176,9 +182,12 @@ static bool fit_uploads(const struct job_call *call, bool of_caller, size_t max)
 			total += u->bytes;
 	for (struct job_upload *next, *u = s->uploads; u != NULL && total > max; u = next) {
 		next = u->next;
-		if (u->call == call || (of_caller && !has_same_caller(u->call, call)) ||
-		    loop_now_ms(s->loop) < u->listed_ms + STALLED_MS)
+		if (u->call == call)
+			continue; /* this one needs the room */
+		if (of_caller && !has_same_caller(u->call, call))
 			continue;
+		if (loop_now_ms(s->loop) < u->listed_ms + STALLED_MS)
+			continue; /* it has not stalled yet */
 		total -= u->bytes;
 		refuse_submission(
 			u->call, CALL_BUSY,
@@ -194,13 +203,15 @@ static bool reserve(struct job_call *call, size_t bytes)
 	struct job_upload *upload = &call->upload;
 
 	upload->bytes += bytes;
+	/* A small submission that is the only call on its connection is exempt from the limits. */
 	if (upload->bytes <= SMALL_BYTES && call->owner->count == 1)
 		return true;
-	if (upload->call == NULL) {
+	if (upload->call == NULL) { /* it is not in the server's list yet */
 		upload->call = call;
 		upload->listed_ms = loop_now_ms(s->loop);
 		LIST_PUSH(&s->uploads, upload);
 	}
+	/* It must fit within the limit for its caller, and then within that for all callers. */
 	if (fit_uploads(call, true, CALLER_BYTES_MAX) &&
 	    fit_uploads(call, false, COLLECTED_BYTES_MAX))
 		return true;
@@ -222,7 +233,10 @@ static void collect_input(struct job_call *call, struct span piece)
 	call_write_credit(queue_of(call), call->number, STDIN_FILENO, (uint32_t)piece.len);
 }
 
-/* Authorize the call before its input arrives. The job table does so again. */
+/*
+ * Begin to collect a job's submission. Authorize it before its input arrives, although the job
+ * table does so again. A refusal frees the call.
+ */
 static void begin_submission(struct job_call *call, struct span payload)
 {
 	const struct job_calls *all = call->owner;
@@ -240,13 +254,15 @@ static void begin_submission(struct job_call *call, struct span payload)
 	} else if (all->count > CALLS_MAX) {
 		refuse_submission(call, CALL_BUSY, SPAN_LITERAL(""));
 	} else {
-		(void)reserve(call, payload.len); /* nothing follows either way */
+		(void)reserve(call, payload.len); /* this sends its own refusal */
 	}
 }
 
 /* --- Listing. */
 
-static void describe(const struct job_call *call, const struct job_info *job, uint64_t offset)
+/* Send a JOB frame. offset is the position in the job's output of the bytes that follow it. */
+static void send_description(const struct job_call *call, const struct job_info *job,
+			     uint64_t offset)
 {
 	call_write_job(
 		queue_of(call), call->number,
@@ -277,7 +293,7 @@ static bool add_to_page(void *arg, const struct job_info *job)
 {
 	struct page *page = arg;
 
-	describe(page->call, job, 0);
+	send_description(page->call, job, 0);
 	return ++page->count < CALL_JOBS_PER_PAGE;
 }
 
@@ -316,7 +332,7 @@ static void on_job_end(void *arg, const struct job_info *job)
 	struct job_call *call = arg;
 
 	call->watch = NULL;
-	describe(call, job, job->output_bytes);
+	send_description(call, job, job->output_bytes);
 	end_with(call, EXIT_YES);
 }
 
@@ -327,9 +343,15 @@ static void follow(struct job_call *call, const struct job_info *job, uint64_t o
 					     .on_end = on_job_end,
 					     .arg = call };
 
-	describe(call, job, offset);
+	send_description(call, job, offset);
 	memcpy(call->followed, job->id, sizeof(call->followed));
 	call->watch = job_table_follow(call->owner->server->jobs, job, offset, &calls);
+}
+
+/* Follow a job until it ends, without sending its output. */
+static void await_end(struct job_call *call, const struct job_info *job)
+{
+	follow(call, job, 0, false);
 }
 
 static void cancel(struct job_call *call, const struct job_info *job)
@@ -338,20 +360,20 @@ static void cancel(struct job_call *call, const struct job_info *job)
 	struct err err;
 
 	if (r == 0) {
-		follow(call, job, 0, false);
+		await_end(call, job);
 		return;
 	}
 	(void)err_wrap(&err, err_set_errno(&err, r), "cannot cancel the job");
 	refuse_with(call, CALL_BUSY, err.text);
 }
 
-static void resolve(struct job_call *call, const struct job_info *job, bool is_done)
+static void resolve(struct job_call *call, const struct job_info *job, bool has_succeeded)
 {
 	const struct job_calls *all = call->owner;
 	struct call_refused why;
 
-	if (job_table_resolve(all->server->jobs, all->caller, job->id, is_done, &why))
-		follow(call, job, 0, false);
+	if (job_table_resolve(all->server->jobs, all->caller, job->id, has_succeeded, &why))
+		await_end(call, job);
 	else
 		refuse(call, &why);
 }
@@ -374,10 +396,12 @@ static void rerun(struct job_call *call, const struct call_job_request *request)
 		refuse(call, &why);
 }
 
+/* Serve a JOB_REQUEST frame. The meaning of request->bytes depends on the action. */
 static void serve_request(struct job_call *call, const struct call_job_request *request)
 {
 	const struct job_calls *all = call->owner;
 	uint64_t bytes = request->bytes;
+	const bool wants_output = true;
 	struct call_refused why;
 	struct job_info job;
 
@@ -392,15 +416,19 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job)) {
 		refuse_with(call, CALL_NO_JOB, "");
 	} else if (request->action == CALL_JOB_ATTACH) {
-		follow(call, &job, bytes, true);
+		follow(call, &job, bytes, wants_output); /* skip the first `bytes` */
 	} else if (request->action == CALL_JOB_TAIL) {
-		follow(call, &job, job.output_bytes > bytes ? job.output_bytes - bytes : 0, true);
+		uint64_t tail_offset = job.output_bytes > bytes ? job.output_bytes - bytes : 0;
+
+		follow(call, &job, tail_offset, wants_output);
 	} else if (request->action == CALL_JOB_CANCEL) {
 		cancel(call, &job);
 	} else if (request->action == CALL_JOB_RESOLVE) {
-		resolve(call, &job, bytes == 0);
-	} else {
-		describe(call, &job, 0);
+		bool has_succeeded = bytes == 0;
+
+		resolve(call, &job, has_succeeded);
+	} else { /* CALL_JOB_SHOW */
+		send_description(call, &job, 0);
 		end_with(call, EXIT_YES);
 	}
 }
@@ -427,14 +455,19 @@ int job_calls_start(struct job_calls *all, const struct call_frame *frame)
 	struct call_job_request request = { .action = CALL_JOB_LIST };
 	struct call_start start;
 	struct job_call *call;
+	int r;
 
-	if ((frame->type == CALL_SUBMIT ? call_read_submit(frame->payload, &start)
-					: call_read_job_request(frame->payload, &request)) < 0)
+	if (frame->type == CALL_SUBMIT)
+		r = call_read_submit(frame->payload, &start); /* only to validate it */
+	else
+		r = call_read_job_request(frame->payload, &request);
+	if (r < 0)
 		return -EBADMSG;
 	call = mem_zalloc(1, sizeof(*call));
 	*call = (struct job_call){ .owner = all,
 				   .number = frame->call,
-				   .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
+				   .credit = { [STDOUT_FILENO] = CALL_WINDOW_BYTES,
+					       [STDERR_FILENO] = CALL_WINDOW_BYTES } };
 	LIST_PUSH(&all->first, call);
 	all->count++;
 	if (frame->type == CALL_SUBMIT)
@@ -452,12 +485,15 @@ int job_calls_receive(struct job_calls *all, const struct call_frame *frame)
 		call = call->next;
 	if (call == NULL)
 		return 0;
-	if (call->watch != NULL) {
+	if (call->watch != NULL) { /* the call follows a job, or awaits its acceptance */
 		if (frame->type == CALL_CREDIT)
 			return add_credit(call, frame->payload);
-		/* The response is on its way, or comes when the job ends. */
-		return frame->type == CALL_CANCEL || frame->type == CALL_INPUT_END ? 0 : -EBADMSG;
+		/* Ignore these: the response is on its way, or comes when the job ends. */
+		if (frame->type == CALL_CANCEL || frame->type == CALL_INPUT_END)
+			return 0;
+		return -EBADMSG;
 	}
+	/* Otherwise the call is a submission whose input is still arriving. */
 	if (frame->type == CALL_INPUT)
 		collect_input(call, frame->payload);
 	else if (frame->type == CALL_INPUT_END)
