@@ -86,11 +86,15 @@ static int on_commit(void *arg, sqlite3 *connection, const char *name, int pages
 	return SQLITE_OK;
 }
 
+/*
+ * Open or create the database with both connections, and open its write-ahead log for syncing.
+ * Return -EPROTO if a newer version has written the database.
+ */
 static int open_files(struct job_db *db)
 {
 	struct job_row format = { .number = 0 };
 	char path[PATH_MAX];
-	/* SQLite gives its other files the mode of this one. */
+	/* Create the file here to set its mode, which SQLite also gives to its other files. */
 	int r = fd_open(path_of(path, db->dir, ""), O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
 
 	if (r < 0)
@@ -102,9 +106,13 @@ static int open_files(struct job_db *db)
 	buf_release(&format.bytes);
 	if (format.number > 1)
 		return -EPROTO;
-	if (r < 0 || (r = execute(db->main, setup)) < 0 ||
-	    (r = open_connection(&db->checkpointer, db->dir)) < 0 ||
-	    (r = execute(db->checkpointer, "PRAGMA synchronous = NORMAL")) < 0)
+	if (r >= 0)
+		r = execute(db->main, setup);
+	if (r >= 0)
+		r = open_connection(&db->checkpointer, db->dir);
+	if (r >= 0)
+		r = execute(db->checkpointer, "PRAGMA synchronous = NORMAL");
+	if (r < 0)
 		return r;
 	/* Keeping the log and its index lets the next server start on a full disk. */
 	(void)sqlite->sqlite3_file_control(db->main, "main", SQLITE_FCNTL_PERSIST_WAL, &(int){ 1 });
@@ -160,26 +168,28 @@ static int bind_next(sqlite3_stmt *s, int at, char type, va_list *args)
 
 int job_db_run(struct job_db *db, struct job_row *row, const char *sql, const char *types, ...)
 {
-	int code = SQLITE_OK, i = 0;
+	int code = SQLITE_OK, slot = 0;
 	sqlite3_stmt *s;
 	va_list args;
 
 	if (db == NULL)
 		return -ENOENT;
-	while (db->texts[i] != NULL && db->texts[i] != sql)
-		i++;
-	assert(i + 1 < STATEMENTS_MAX);
-	db->texts[i] = sql;
-	if (db->statements[i] == NULL)
-		code = sqlite->sqlite3_prepare_v2(db->main, sql, -1, &db->statements[i], NULL);
-	s = db->statements[i];
+	/* Prepared statements are cached by the address of their text. */
+	while (db->texts[slot] != NULL && db->texts[slot] != sql)
+		slot++;
+	assert(slot + 1 < STATEMENTS_MAX);
+	db->texts[slot] = sql;
+	if (db->statements[slot] == NULL)
+		code = sqlite->sqlite3_prepare_v2(db->main, sql, -1, &db->statements[slot], NULL);
+	s = db->statements[slot];
 	va_start(args, types);
-	for (i = 0; code == SQLITE_OK && types[i] != '\0'; i++)
+	for (int i = 0; code == SQLITE_OK && types[i] != '\0'; i++)
 		code = bind_next(s, i + 1, types[i], &args);
 	va_end(args);
 	if (code == SQLITE_OK)
 		code = sqlite->sqlite3_step(s);
 	if (code == SQLITE_ROW && row != NULL) {
+		/* A row consists of a number in column 0 and bytes in column 1. */
 		const char *bytes = sqlite->sqlite3_column_blob(s, 1);
 		size_t size = (size_t)sqlite->sqlite3_column_bytes(s, 1);
 
@@ -190,8 +200,10 @@ int job_db_run(struct job_db *db, struct job_row *row, const char *sql, const ch
 	}
 	(void)sqlite->sqlite3_reset(s);
 	if (code == SQLITE_FULL)
-		db->log_pages = CHECKPOINT_PAGES;
-	return code == SQLITE_DONE && row != NULL ? -ENOENT : error_of(code);
+		db->log_pages = CHECKPOINT_PAGES; /* makes job_db_wants_checkpoint true */
+	if (code == SQLITE_DONE && row != NULL)
+		return -ENOENT;
+	return error_of(code);
 }
 
 bool job_db_is_deleted(const struct job_db *db)

@@ -14,27 +14,29 @@
 
 #include "base/banned.h"
 
-static void set_outcome(struct live_job *j, bool is_done)
+/* Replace the unknown outcome of a job with the operator's answer, and have it stored. */
+static void set_outcome(struct live_job *j, bool has_succeeded)
 {
 	struct job_info *info = &j->record.info;
 
 	info->state = CALL_JOB_EXITED;
-	info->end = (struct call_end){ .code = is_done ? EXIT_YES : EXIT_NO };
+	info->end = (struct call_end){ .code = has_succeeded ? EXIT_YES : EXIT_NO };
 	info->reason[0] = '\0';
 	info->ended_ms = clock_wall_ms();
 	if (info->started_ms == 0) /* otherwise the key would count as unused */
 		info->started_ms = info->submitted_ms;
-	if (is_done) { /* partial output must not be replayed as that of a success */
+	if (has_succeeded) { /* partial output must not be replayed as that of a success */
 		job_store_discard_files(j->table, info->id);
 		info->output_bytes = info->dropped_bytes = 0;
 	}
 	j->phase = JOB_PHASE_ENDING;
 	j->is_dirty = true;
-	job_table_wake(j->table, 0);
+	job_table_wake(j->table, JOB_WAKE_NOW);
 }
 
 /* Refuse a job that no longer determines what a call with its key does. */
-static bool check_latest(struct job_table *t, const struct job_info *job, struct call_refused *why)
+static bool check_is_latest_of_key(struct job_table *t, const struct job_info *job,
+				   struct call_refused *why)
 {
 	struct stored_job latest;
 	int r = job_find_key(t, job, &latest);
@@ -49,7 +51,7 @@ static bool check_latest(struct job_table *t, const struct job_info *job, struct
 }
 
 bool job_table_resolve(struct job_table *t, const struct caller *caller, const char *id,
-		       bool is_done, struct call_refused *why)
+		       bool has_succeeded, struct call_refused *why)
 {
 	struct live_job *j = job_find_live(t, id);
 	struct job_row row = { 0 };
@@ -61,17 +63,20 @@ bool job_table_resolve(struct job_table *t, const struct caller *caller, const c
 	if (j != NULL)
 		return refusal_set(why, CALL_DENIED, "the job has not ended");
 	r = job_store_read(t, id, &row, &record);
-	if (r == 0 && !check_latest(t, &record.info, why)) {
+	if (r == 0 && !check_is_latest_of_key(t, &record.info, why)) {
 		buf_release(&row.bytes);
 		return false;
 	}
+	/* A job whose outcome is known is left alone, which is no error. */
 	if (r == 0 && job_is_in_doubt(&record)) {
 		j = job_new(t, &record);
 		j->stored_bytes = row.bytes.size;
-		set_outcome(j, is_done);
+		set_outcome(j, has_succeeded);
 		DAEMON_LOG(t->config.log, INFO, "job", "resolved", "id", id, "caller", caller->name,
-			   "outcome", is_done ? "ok" : "failed");
+			   "outcome", has_succeeded ? "ok" : "failed");
 	}
 	buf_release(&row.bytes);
-	return r == 0 || refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
+	if (r != 0)
+		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
+	return true;
 }

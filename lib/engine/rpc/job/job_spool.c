@@ -146,6 +146,7 @@ uint64_t job_cursor_offset(const struct job_cursor *at)
 
 int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span piece)
 {
+	/* The stream, and the size minus 1 as a big-endian u16. */
 	uint8_t head[JOB_PIECE_HEAD_BYTES] = { (uint8_t)stream, (uint8_t)((piece.len - 1) >> 8),
 					       (uint8_t)(piece.len - 1) };
 	struct iovec parts[] = { { head, sizeof(head) },
@@ -158,6 +159,7 @@ int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span
 		return r;
 	at->pieces++;
 	at->bytes += piece.len;
+	/* Publish the new size of the output in the progress field, which follows the result. */
 	wire_put_u64(&w, at->bytes);
 	return fd_write_at(fd, span_of(progress, sizeof(progress)), JOB_RESULT_BYTES);
 }

@@ -52,11 +52,13 @@ struct live_job *job_new(struct job_table *t, const struct stored_job *record)
 				.record = *record,
 				.events_fd = -1 };
 	j->record.arguments = SPAN_LITERAL("");
+	/* Rebuild the caller from the record, for a job that has been loaded from the database. */
 	*c = (struct caller){ .kind = record->caller_kind,
 			      .uid = record->uid,
 			      .is_rerun = record->rerun_id != 0 };
 	memcpy(c->name, record->info.caller, sizeof(c->name));
 	memcpy(c->credential, record->credential, sizeof(c->credential));
+	/* A local user's privileges follow from the user that runs this server now. */
 	c->is_admin = c->kind == CALLER_USER && (c->uid == 0 || c->uid == geteuid());
 	c->is_trusted = c->kind == CALLER_USER ? c->is_admin : record->is_trusted;
 	*t->jobs_end = j;
@@ -91,7 +93,7 @@ struct live_job *job_find_live(const struct job_table *t, const char *id)
 void job_describe(const struct live_job *j, struct job_info *out)
 {
 	*out = j->record.info;
-	if (j->is_settled)
+	if (j->is_end_visible)
 		return;
 	if (job_state_is_final(out->state))
 		out->state = out->started_ms == 0 ? CALL_JOB_QUEUED : CALL_JOB_RUNNING;
@@ -111,14 +113,18 @@ static enum job_outcome outcome_of(const struct job_info *info)
 	return info->state == CALL_JOB_REFUSED ? JOB_OUTCOME_REFUSED : JOB_OUTCOME_UNKNOWN;
 }
 
+/*
+ * Log the end of a job: with the reason if it was refused or lost, and otherwise with its status.
+ */
 static void log_end(const struct job_table *t, const struct job_info *info)
 {
 	enum job_outcome outcome = outcome_of(info);
 	char status[NUM_TEXT_BYTES] = "", duration[NUM_TEXT_BYTES] = "";
 	char dropped[NUM_TEXT_BYTES] = "";
+	uint64_t duration_ms = 0;
 	struct err reason;
 
-	if (outcome >= JOB_OUTCOME_REFUSED) {
+	if (outcome >= JOB_OUTCOME_REFUSED) { /* refused or unknown */
 		if (outcome == JOB_OUTCOME_REFUSED)
 			call_explain_refusal(
 				&(struct call_refused){ .why = info->refusal,
@@ -130,43 +136,45 @@ static void log_end(const struct job_table *t, const struct job_info *info)
 		return;
 	}
 	(void)num_put(info->end.code, status);
-	(void)num_put(info->started_ms > 0 && info->started_ms < info->ended_ms
-			      ? info->ended_ms - info->started_ms
-			      : 0,
-		      duration);
+	if (info->started_ms > 0 && info->started_ms < info->ended_ms)
+		duration_ms = info->ended_ms - info->started_ms;
+	(void)num_put(duration_ms, duration);
 	(void)num_put(info->dropped_bytes, dropped);
+	/* A NULL key ends the fields, so dropped_bytes appears only if output was dropped. */
 	DAEMON_LOG(t->config.log, INFO, "job", "finished", "id", info->id, "caller", info->caller,
 		   "method", info->method, "outcome", outcome_names[outcome], "status", status,
 		   "duration_ms", duration, info->dropped_bytes > 0 ? "dropped_bytes" : NULL,
 		   dropped);
 }
 
-static void settle(struct live_job *j)
+static void publish_end(struct live_job *j)
 {
-	j->is_settled = true;
+	j->is_end_visible = true;
 	job_watch_settle_all(j);
 }
 
-void job_finish(struct live_job *j, bool is_settled)
+void job_finish(struct live_job *j, bool reports_at_once)
 {
 	struct job_table *t = j->table;
 	struct job_info *info = &j->record.info;
 
 	if (info->ended_ms == 0)
 		info->ended_ms = clock_wall_ms();
+	/* A lost runner has reported no sizes, so take them from its output file. */
 	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
-		job_spool_read_progress(t->spool_fd, info); /* a runner may have been lost */
-	t->outcomes[outcome_of(info)] += !j->is_attached;
-	if (j->command == NULL && !j->has_flush && !j->is_attached) /* or the executor logs it */
+		job_spool_read_progress(t->spool_fd, info);
+	t->outcomes[outcome_of(info)] += !j->is_executor_call;
+	/* The executor logs its own calls, and direct jobs whose command it has or has had. */
+	if (j->command == NULL && !j->has_flush && !j->is_executor_call)
 		log_end(t, info);
 	j->command = NULL;
 	turn_free(j->turn);
 	j->turn = NULL;
 	j->phase = JOB_PHASE_ENDING;
-	j->is_dirty = j->stored_bytes > 0;
-	if (is_settled)
-		settle(j);
-	job_table_wake(t, 0);
+	j->is_dirty = j->stored_bytes > 0; /* a job that was never stored needs no final record */
+	if (reports_at_once)
+		publish_end(j);
+	job_table_wake(t, JOB_WAKE_NOW);
 }
 
 void job_reject(struct live_job *j, int error)
@@ -176,7 +184,7 @@ void job_reject(struct live_job *j, int error)
 	job_store_warn(j->table, "cannot store a job", error);
 	(void)err_wrap(&err, err_set_errno(&err, error), "cannot store the job");
 	job_info_set_refusal(&j->record.info, CALL_BUSY, err.text);
-	job_finish(j, true);
+	job_finish(j, JOB_REPORT_AT_ONCE);
 }
 
 /* --- The pass. */
@@ -200,7 +208,7 @@ static void save(struct live_job *j)
 
 	if (r == 0 || r == -EAGAIN)
 		return; /* the end of the checkpoint starts another pass */
-	if (j->is_new && j->phase == JOB_PHASE_ACCEPTING) {
+	if (j->awaits_acceptance && j->phase == JOB_PHASE_ACCEPTING) {
 		job_reject(j, r);
 		return;
 	}
@@ -212,47 +220,63 @@ bool job_await_sync(struct live_job *j)
 {
 	struct job_table *t = j->table;
 
-	if (!j->is_dirty && j->mark > t->urgent)
-		t->urgent = j->mark;
-	return !j->is_dirty && j->mark <= t->synced;
+	if (!j->is_dirty && j->write_number > t->awaited_write)
+		t->awaited_write = j->write_number;
+	return !j->is_dirty && j->write_number <= t->durable_write;
 }
 
 static void accept_job(struct live_job *j)
 {
 	const struct job_info *info = &j->record.info;
 
-	if (j->is_new)
+	if (j->awaits_acceptance)
 		j->table->has_warned = false;
-	if (j->is_new && !j->record.is_direct && !j->is_attached) {
+	if (j->awaits_acceptance && !j->record.is_direct && !j->is_executor_call) {
 		DAEMON_LOG(j->table->config.log, INFO, "job", "accepted", "id", info->id, "caller",
 			   info->caller, "method", info->method);
 		buf_release(&j->arguments);
 		j->record.arguments = SPAN_LITERAL("");
 	}
-	j->is_new = false;
+	j->awaits_acceptance = false;
 	j->phase = JOB_PHASE_WAITING;
 }
 
+/*
+ * Return whether a job's final record must be durable before the job is freed. The reported result
+ * of an accepted direct job is not worth a sync of its own: losing it only makes it unknown.
+ */
+static bool needs_durable_end(const struct live_job *j)
+{
+	return !(j->record.is_direct && j->is_end_visible && !j->awaits_acceptance);
+}
+
+/*
+ * Take every step that has become possible for a job: write its record, accept it, run it, and free
+ * it once its end has been stored.
+ */
 static void advance_job(struct live_job *j)
 {
+	bool keeps_input;
+
 	if (j->phase == JOB_PHASE_INPUT)
-		return;
+		return; /* another thread is still writing its input */
 	save(j);
 	if (j->phase == JOB_PHASE_ACCEPTING && job_await_sync(j))
 		accept_job(j);
-	if (j->record.is_canceled)
-		(void)job_await_sync(j); /* no later server may run it again */
+	if (j->record.is_canceled) /* ask for a sync, so that no later server runs it again */
+		(void)job_await_sync(j);
 	job_run_advance(j);
 	save(j);
 	if (j->phase != JOB_PHASE_ENDING || j->is_dirty)
 		return;
-	/* The result of a direct job is not worth a sync of its own: losing it makes it unknown. */
-	if ((j->record.is_direct && j->is_settled && !j->is_new) || job_await_sync(j)) {
-		settle(j);
-		job_store_retire(j, j->record.input_bytes > 0 && !j->is_new &&
-					    outcome_of(&j->record.info) != JOB_OUTCOME_OK);
-		job_free(j);
-	}
+	if (needs_durable_end(j) && !job_await_sync(j))
+		return;
+	publish_end(j);
+	/* Keep the input of an accepted job that has not succeeded, for `rpc rerun`. */
+	keeps_input = j->record.input_bytes > 0 && !j->awaits_acceptance &&
+		      outcome_of(&j->record.info) != JOB_OUTCOME_OK;
+	job_store_retire(j, keeps_input);
+	job_free(j);
 }
 
 static bool has_direct_job(const struct job_table *t)
@@ -279,19 +303,20 @@ void job_table_advance(void *table)
 {
 	struct job_table *t = table;
 	loop_fn *on_idle = t->on_idle;
-	bool is_awaited;
+	bool has_unanswered_submitter;
 
 	t->due_ms = UINT64_MAX;
 	loop_timer_set(t->timer, UINT64_MAX);
-	if (t->is_locked_out && !t->is_draining)
+	if (t->is_locked_out && !t->is_draining) /* another server had the state directory */
 		retry_lock(t);
 	for (struct live_job *next, *j = t->jobs; j != NULL; j = next) {
 		next = j->next;
 		advance_job(j);
 	}
 	job_store_advance(t);
-	is_awaited = job_watch_advance_all(t);
-	if (on_idle != NULL && !is_awaited && !has_direct_job(t)) {
+	has_unanswered_submitter = job_watch_advance_all(t);
+	/* A drain is complete when every submitter has an answer and every direct job has ended. */
+	if (on_idle != NULL && !has_unanswered_submitter && !has_direct_job(t)) {
 		t->on_idle = NULL;
 		on_idle(t->idle_arg);
 	}
@@ -309,13 +334,15 @@ static bool copy_text(char *out, size_t size, struct span text)
 	return true;
 }
 
-/* Turn a record into what callers may know about its job. Its arguments become invalid. */
-static void update_record(struct job_table *t, struct stored_job *out)
+/*
+ * Bring a record from the database up to date, as callers may see it. Its arguments become invalid.
+ */
+static void refresh_record(struct job_table *t, struct stored_job *out)
 {
 	const struct live_job *j = job_find_live(t, out->info.id);
 	struct job_info *info = &out->info;
 
-	if (j != NULL) {
+	if (j != NULL) { /* the job in memory is more recent than its record */
 		*out = j->record;
 		job_describe(j, info);
 		if (!job_state_is_final(info->state) && !out->is_direct)
@@ -324,6 +351,7 @@ static void update_record(struct job_table *t, struct stored_job *out)
 			job_run_explain_wait(j, info);
 	} else if (info->output_bytes > 0 &&
 		   job_spool_size(t->spool_fd, info->id, JOB_FILE_OUTPUT) == 0) {
+		/* The output of the ended job has been deleted since. */
 		info->dropped_bytes += info->output_bytes;
 		info->output_bytes = 0;
 	}
@@ -350,7 +378,7 @@ static int64_t find_job(struct job_table *t, const struct caller *caller, struct
 	buf_release(&row.bytes);
 	if (r < 0 || !is_visible(t, &out->info, caller))
 		return 0;
-	update_record(t, out);
+	refresh_record(t, out);
 	return row.number;
 }
 
@@ -377,12 +405,15 @@ bool job_table_find(struct job_table *t, const struct caller *caller, struct spa
 int job_table_list(struct job_table *t, const struct caller *caller, struct span after,
 		   job_visit_fn *visit, void *arg)
 {
+	/* The query selects the jobs of all callers for an operator, and else only the caller's. */
 	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
 			   "ORDER BY seq DESC";
 	struct stored_job record;
+	/* row.number is the seq before which the listing continues; 0 if `after` is unknown. */
 	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
 						       : INT64_MAX };
-	bool is_operator = caller->is_admin, has_gap = false;
+	bool is_operator = caller->is_admin; /* of at least one method */
+	bool has_unreadable_record = false;
 	int r;
 
 	if (row.number == 0)
@@ -392,21 +423,21 @@ int job_table_list(struct job_table *t, const struct caller *caller, struct span
 	while ((r = job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
 			       caller->name)) == 0) {
 		if (job_store_decode(t, 0, &row, &record) < 0) {
-			has_gap = true;
+			has_unreadable_record = true;
 			continue;
 		}
 		if (!is_visible(t, &record.info, caller))
 			continue;
-		update_record(t, &record);
+		refresh_record(t, &record);
 		if (!visit(arg, &record.info))
 			break;
 	}
 	buf_release(&row.bytes);
-	if (r < 0 && r != -ENOENT) {
+	if (r < 0 && r != -ENOENT) { /* -ENOENT: there are no more rows */
 		job_store_warn(t, "cannot read the database", r);
 		return -EIO;
 	}
-	return has_gap ? -EIO : 0;
+	return has_unreadable_record ? -EIO : 0;
 }
 
 int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)
@@ -414,11 +445,11 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, const cha
 	struct live_job *j = job_find_live(t, id);
 	int r = 0;
 
-	if (j == NULL || j->is_settled)
-		return 0;
-	if (j->command != NULL)
+	if (j == NULL || j->is_end_visible)
+		return 0; /* it has ended */
+	if (j->command != NULL) /* a direct job, which the executor runs */
 		command_stop(j->command);
-	else if (j->events_fd >= 0)
+	else if (j->events_fd >= 0) /* it has a runner */
 		r = job_runner_ask(t->spool_fd, id, JOB_RUNNER_CANCEL);
 	if (r < 0)
 		return r;
@@ -426,7 +457,7 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, const cha
 	save(j);
 	DAEMON_LOG(t->config.log, INFO, "job", "cancel requested", "id", id, "caller",
 		   caller->name);
-	job_table_wake(t, 0);
+	job_table_wake(t, JOB_WAKE_NOW);
 	return 0;
 }
 
@@ -454,8 +485,8 @@ static bool build_record(const struct job_request *request, struct stored_job *s
 	*stored = (struct stored_job){ .info = { .state = CALL_JOB_QUEUED,
 						 .submitted_ms = clock_wall_ms() },
 				       .is_direct = request->is_direct,
-				       .is_call = request->is_call,
-				       .lacks_input = request->is_call || request->is_direct,
+				       .is_keyed_call = request->is_keyed_call,
+				       .lacks_input = request->is_keyed_call || request->is_direct,
 				       .caller_kind = request->caller->kind,
 				       .uid = request->caller->uid,
 				       .is_trusted = request->caller->is_trusted,
@@ -463,7 +494,7 @@ static bool build_record(const struct job_request *request, struct stored_job *s
 				       .input_hash = start->input_hash,
 				       .timeout_ms = start->timeout_ms,
 				       .count = start->count };
-	if (stored->is_direct) {
+	if (stored->is_direct) { /* it usually starts at once, and its input is not stored */
 		stored->info.state = CALL_JOB_RUNNING;
 		stored->info.started_ms = stored->info.submitted_ms;
 	} else {
@@ -471,6 +502,7 @@ static bool build_record(const struct job_request *request, struct stored_job *s
 	}
 	retain_arguments(&stored->info, start->arguments);
 	memcpy(stored->credential, request->caller->credential, sizeof(stored->credential));
+	/* The digest detects the reuse of a key with other arguments or input. */
 	sha256_add(&hash, start->arguments);
 	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
 	sha256_end(&hash, sum);
@@ -524,6 +556,13 @@ void job_refuse_key(struct job_table *t, const struct job_info *job, struct call
 	(void)refusal_set(why, is_definite ? CALL_KEY_FAILED : CALL_KEY_CRASHED, t->refusal.text);
 }
 
+/* Return whether two jobs have the same key, which is specific to a method and an owner. */
+static bool has_same_key(const struct job_info *a, const struct job_info *b)
+{
+	return strcmp(a->key, b->key) == 0 && strcmp(a->method, b->method) == 0 &&
+	       strcmp(a->owner, b->owner) == 0;
+}
+
 int job_find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out)
 {
 	const char *latest = "SELECT seq, record FROM jobs WHERE key = ? AND method = ? AND "
@@ -534,10 +573,9 @@ int job_find_key(struct job_table *t, const struct job_info *wanted, struct stor
 
 	if (wanted->key[0] == '\0')
 		return -ENOENT;
+	/* A job that has not been written yet is newer than any in the database. */
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
-		if (j->stored_bytes == 0 && strcmp(j->record.info.key, wanted->key) == 0 &&
-		    strcmp(j->record.info.method, wanted->method) == 0 &&
-		    strcmp(j->record.info.owner, wanted->owner) == 0)
+		if (j->stored_bytes == 0 && has_same_key(&j->record.info, wanted))
 			unstored = j;
 	if (unstored != NULL) {
 		*out = unstored->record;
@@ -547,9 +585,15 @@ int job_find_key(struct job_table *t, const struct job_info *wanted, struct stor
 		r = job_store_decode(t, r, &row, out);
 	}
 	if (r == 0)
-		update_record(t, out);
+		refresh_record(t, out);
 	buf_release(&row.bytes);
 	return r;
+}
+
+/* Return whether a job counts against queued_max. The executor limits its own calls. */
+static bool is_queued(const struct live_job *j)
+{
+	return j->phase <= JOB_PHASE_WAITING && !j->is_executor_call;
 }
 
 static uint64_t count_queued(const struct job_table *t)
@@ -557,36 +601,46 @@ static uint64_t count_queued(const struct job_table *t)
 	uint64_t count = 0;
 
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
-		count += j->phase <= JOB_PHASE_WAITING && !j->is_attached;
+		if (is_queued(j))
+			count++;
 	return count;
 }
 
 /*
- * When queued_max jobs are queued, each pair of a caller and a method still has a small share of an
- * overflow area of the same size. One caller may use half of that area, and half of total_max for
- * the input of one method.
+ * Return whether one more job may be queued, and set *why if not.
+ *
+ * Beyond queued_max there is an overflow area of the same size, so that one caller cannot shut out
+ * the others. A caller may use half of that area, but only for methods for which it has few jobs
+ * queued. A caller's queued input for one method may take up half of total_max.
  */
 static bool has_queue_room(const struct job_table *t, const struct stored_job *stored,
 			   struct call_refused *why)
 {
 	uint64_t max = t->config.limits.queued_max, all = count_queued(t);
-	uint64_t of_caller = 0, of_pair = 0, input_bytes = 0;
+	uint64_t caller_jobs = 0;
+	uint64_t method_jobs = 0, input_bytes = 0; /* of this caller for this method */
 
 	if (all < max && stored->input_bytes == 0)
 		return true;
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
-		if (j->phase > JOB_PHASE_WAITING || j->is_attached ||
-		    strcmp(j->record.info.caller, stored->info.caller) != 0)
+		if (!is_queued(j) || strcmp(j->record.info.caller, stored->info.caller) != 0)
 			continue;
-		of_caller++;
+		caller_jobs++;
 		if (strcmp(j->record.info.method, stored->info.method) != 0)
 			continue;
-		of_pair++;
+		method_jobs++;
 		input_bytes += j->record.input_bytes;
 	}
-	if (all >= max &&
-	    (all >= 2 * max || of_caller >= max + max / 2 || of_pair * QUEUE_SHARES >= max))
-		return refusal_set(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
+	if (all >= max) {
+		bool is_overflow_full = all >= 2 * max;
+		bool has_caller_used_half = caller_jobs >= max + max / 2;
+		bool has_method_used_share = method_jobs * QUEUE_SHARES >= max;
+
+		if (is_overflow_full || has_caller_used_half || has_method_used_share)
+			return refusal_set(why, CALL_BUSY,
+					   "too many jobs are queued (see job-queue)");
+	}
+	/* The first job with input is exempt, however large that is. */
 	if (input_bytes > 0 && stored->input_bytes > 0 &&
 	    input_bytes + stored->input_bytes > t->config.limits.total_max / 2)
 		return refusal_set(why, CALL_BUSY,
@@ -594,6 +648,10 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *s
 	return true;
 }
 
+/*
+ * Return whether a new job can be stored within the limits, and set *why if not. This may delete
+ * the output of old jobs.
+ */
 static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *stored, struct call_refused *why)
 {
@@ -602,7 +660,8 @@ static bool has_room(struct job_table *t, const struct job_request *request,
 				   "the state directory or its database has been deleted");
 	if (t->needs_repair)
 		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
-	if (!stored->is_call && !has_queue_room(t, stored, why))
+	/* A keyed call waits in the executor's queue, which has its own limit. */
+	if (!stored->is_keyed_call && !has_queue_room(t, stored, why))
 		return false;
 	if (t->record_count >= JOBS_MAX)
 		return refusal_set(why, CALL_BUSY, "too many jobs are retained (see keep-for)");
@@ -629,13 +688,14 @@ static void on_input_written(void *arg)
 	j->phase = JOB_PHASE_ACCEPTING;
 	if (j->input_error < 0)
 		job_reject(j, j->input_error);
-	job_table_wake(j->table, 0);
+	job_table_wake(j->table, JOB_WAKE_NOW);
 }
 
+/* Give a new job an unused ID, add it to the table, and begin to write its input, if it has any. */
 static struct live_job *add_job(struct job_table *t, const struct job_request *request,
 				struct stored_job *stored)
 {
-	const struct caller admin = { .is_admin = true };
+	const struct caller admin = { .is_admin = true }; /* sees the jobs of all callers */
 	uint8_t id[JOB_ID_BYTES / 2];
 	struct job_info other;
 	struct live_job *j;
@@ -647,8 +707,8 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 		 job_table_find(t, &admin, span_str(stored->info.id), &other));
 	j = job_new(t, stored);
 	j->caller = *request->caller;
-	j->is_new = j->is_dirty = true;
-	j->is_attached = stored->is_call;
+	j->awaits_acceptance = j->is_dirty = true;
+	j->is_executor_call = stored->is_keyed_call;
 	buf_init(&j->arguments, CALL_START_BYTES_MAX);
 	buf_add(&j->arguments, request->start->arguments);
 	j->record.arguments = buf_span(&j->arguments);
@@ -661,10 +721,16 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 	return j;
 }
 
+/*
+ * Authorize a request, fill in its record, and open the state directory, which is created if
+ * necessary. Return false and set *why if a step fails.
+ */
 static bool is_admitted(struct job_table *t, const struct job_request *request,
 			struct stored_job *record, struct call_refused *why)
 {
 	const struct call_start *start = request->start;
+	const bool may_create = true;
+	bool is_temporary;
 	int r;
 
 	if (t->is_draining)
@@ -676,16 +742,16 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 	if (!build_record(request, record))
 		return refusal_set(why, CALL_BAD,
 				   "the key, the arguments or the input is too long");
-	r = job_store_open(t, true, &t->refusal);
+	r = job_store_open(t, may_create, &t->refusal);
 	if (r == 0)
 		return true;
 	if (!t->has_warned)
 		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", t->refusal.text,
 			   "hint", t->refusal.hint);
 	t->has_warned = true;
-	job_table_wake(t, 0);
-	return refusal_set_error(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
-				 &t->refusal);
+	job_table_wake(t, JOB_WAKE_NOW); /* to retry a lock that another server holds */
+	is_temporary = r == -EBUSY || r == -ENOSPC;
+	return refusal_set_error(why, is_temporary ? CALL_BUSY : CALL_NO_STORE, &t->refusal);
 }
 
 static bool may_rerun(const struct job_info *info, struct call_refused *why)
@@ -711,34 +777,49 @@ static bool is_key_free(enum job_key_state state, const struct job_request *requ
 }
 
 /*
+ * Return whether a duplicate is answered with the earlier job even if its outcome is unknown. That
+ * holds for automatic retries of a submission, but not for a call, which needs a result.
+ */
+static bool accepts_job_in_doubt(const struct job_request *request, const struct call_start *start)
+{
+	if (request->is_keyed_call)
+		return false;
+	return request->is_webhook || start->is_repeated;
+}
+
+/*
  * Compare a request with the earlier job of its key. Return false and set *why to refuse it.
- * Otherwise set *is_taken to whether it gets that job instead of a new one.
+ * Otherwise set *is_duplicate to whether it gets that job, instead of running its command.
  */
 static bool check_key(struct job_table *t, const struct job_request *request,
 		      const struct stored_job *earlier, const struct stored_job *record,
-		      bool *is_taken, struct call_refused *why)
+		      bool *is_duplicate, struct call_refused *why)
 {
 	const struct call_start *start = request->start;
 	enum job_key_state state = job_key_state_of(&earlier->info);
 
+	/* A rerun that never started leaves the doubt about the job that it was to repeat. */
 	if (state == JOB_KEY_UNUSED && job_is_in_doubt(earlier))
 		state = JOB_KEY_IN_DOUBT;
-	*is_taken = !is_key_free(state, request);
+	*is_duplicate = !is_key_free(state, request);
 	if (state == JOB_KEY_UNUSED)
-		return true;
+		return true; /* the earlier job never started */
 	if (memcmp(earlier->digest, record->digest, sizeof(record->digest)) != 0)
-		return refusal_set(why, CALL_KEY_REUSED, "");
+		return refusal_set(why, CALL_KEY_REUSED, ""); /* other arguments or input */
 	if (request->rerun_id != 0) {
-		*is_taken = earlier->rerun_id == request->rerun_id; /* the reply was lost */
-		return *is_taken || may_rerun(&earlier->info, why);
+		/* The same request for a rerun arrives again if its reply was lost. */
+		*is_duplicate = earlier->rerun_id == request->rerun_id;
+		return *is_duplicate || may_rerun(&earlier->info, why);
 	}
 	if (strcmp(earlier->info.delivery, record->info.delivery) != 0)
 		return refusal_set(why, CALL_KEY_REUSED,
 				   "the body was already delivered under another ID");
-	if (!*is_taken)
-		return !start->is_lookup || refusal_set(why, CALL_KEY_FAILED, "");
-	if (state == JOB_KEY_IN_DOUBT &&
-	    (request->is_call || (!request->is_webhook && !start->is_repeated))) {
+	if (!*is_duplicate) { /* the earlier job did not succeed, and the command may run again */
+		if (start->is_lookup) /* but a lookup runs nothing */
+			return refusal_set(why, CALL_KEY_FAILED, "");
+		return true;
+	}
+	if (state == JOB_KEY_IN_DOUBT && !accepts_job_in_doubt(request, start)) {
 		job_refuse_key(t, &earlier->info, why);
 		return false;
 	}
@@ -749,8 +830,9 @@ bool job_submit(struct job_table *t, const struct job_request *request,
 		const struct job_callbacks *calls, struct job_watch **out, struct call_refused *why)
 {
 	struct stored_job record, earlier;
+	const bool as_duplicate = true, as_new_job = false;
 	struct live_job *j;
-	bool is_taken = false;
+	bool is_duplicate = false;
 	int r;
 
 	if (!is_admitted(t, request, &record, why))
@@ -758,20 +840,21 @@ bool job_submit(struct job_table *t, const struct job_request *request,
 	r = job_find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
-	if (r == 0 && !check_key(t, request, &earlier, &record, &is_taken, why))
+	if (r == 0 && !check_key(t, request, &earlier, &record, &is_duplicate, why))
 		return false;
-	if (!is_taken && request->start->is_lookup)
+	/* A lookup only asks for a stored result, and never creates a job. */
+	if (!is_duplicate && request->start->is_lookup)
 		return refusal_set(why, CALL_KEY_UNUSED, "");
-	if (is_taken) {
+	if (is_duplicate) { /* subscribe to the earlier job */
 		*out = job_watch_submission(t, job_find_live(t, earlier.info.id), &earlier.info,
-					    true, calls);
+					    as_duplicate, calls);
 		return true;
 	}
 	if (!has_room(t, request, &record, why))
 		return false;
 	j = add_job(t, request, &record);
-	*out = job_watch_submission(t, j, NULL, false, calls);
-	if (request->is_direct)
+	*out = job_watch_submission(t, j, NULL, as_new_job, calls);
+	if (request->is_direct) /* its output goes only to this subscription */
 		j->submitter = *out;
 	return true;
 }
@@ -798,6 +881,7 @@ static bool read_input(struct job_table *t, const struct stored_job *stored, str
 	const struct job_info *info = &stored->info;
 	int fd, error;
 
+	/* Truncated arguments lack their final NUL. */
 	if (info->arguments_bytes > 0 && info->arguments[info->arguments_bytes - 1] != '\0')
 		return refusal_set(why, CALL_DENIED,
 				   "the arguments of the job were too long to keep");
@@ -806,7 +890,7 @@ static bool read_input(struct job_table *t, const struct stored_job *stored, str
 	fd = job_spool_open(t->spool_fd, info->id, JOB_FILE_INPUT, O_RDONLY);
 	error = fd < 0 ? fd : file_read_fd(fd, input, NULL);
 	fd_release(fd);
-	if (error < 0 && error != -ENOENT)
+	if (error < 0 && error != -ENOENT) /* a job without input has no file */
 		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
 	if (stored->lacks_input || input->size != stored->input_bytes)
 		return refusal_set(why, CALL_DENIED,
@@ -821,30 +905,32 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
 	struct call_start start = { .count = 0 };
 	struct caller repeater = *caller;
-	struct job_request copy = { .start = &start,
-				    .caller = &repeater,
-				    .rerun_id = request->bytes | 1 };
+	/* request->bytes identifies the request. The lowest bit is set, since 0 means no rerun. */
+	struct job_request rerun = { .start = &start,
+				     .caller = &repeater,
+				     .rerun_id = request->bytes | 1 };
 	char key[CALL_KEY_BYTES_MAX + 1];
-	struct stored_job r;
+	struct stored_job original;
 	bool is_ok;
 
-	if (find_job(t, caller, request->id, &r) == 0)
+	if (find_job(t, caller, request->id, &original) == 0)
 		return refusal_set(why, CALL_NO_JOB, "");
-	(void)snprintf(key, sizeof(key), "rerun-%s", r.info.id);
-	start.key = span_str(r.info.key[0] != '\0' ? r.info.key : key);
-	start.input_hash = r.input_hash;
-	start.method = span_str(r.info.method);
-	start.arguments = span_of(r.info.arguments, r.info.arguments_bytes);
+	/* A job without a key gets one for its reruns, so that they recognize each other. */
+	(void)snprintf(key, sizeof(key), "rerun-%s", original.info.id);
+	start.key = span_str(original.info.key[0] != '\0' ? original.info.key : key);
+	start.input_hash = original.input_hash;
+	start.method = span_str(original.info.method);
+	start.arguments = span_of(original.info.arguments, original.info.arguments_bytes);
 	for (size_t i = 0; i < start.arguments.len; i++)
 		start.count += start.arguments.data[i] == '\0';
 	repeater.is_rerun = true;
-	copy.owner = r.info.owner;
-	is_ok = read_input(t, &r, &input, why);
-	copy.method = methods_find(t->config.methods, start.method);
-	copy.delivery = span_str(r.info.delivery);
-	copy.event = span_str(r.info.event);
-	copy.input = buf_span(&input);
-	is_ok = is_ok && job_table_submit(t, &copy, calls, out, why);
+	rerun.owner = original.info.owner;
+	is_ok = read_input(t, &original, &input, why);
+	rerun.method = methods_find(t->config.methods, start.method);
+	rerun.delivery = span_str(original.info.delivery);
+	rerun.event = span_str(original.info.event);
+	rerun.input = buf_span(&input);
+	is_ok = is_ok && job_table_submit(t, &rerun, calls, out, why);
 	buf_release(&input);
 	return is_ok;
 }
@@ -854,6 +940,7 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 int job_table_open(struct job_table **out, const struct job_table_config *config, struct err *err)
 {
 	struct job_table *t = mem_alloc(sizeof(*t));
+	bool is_created_later;
 	int r;
 
 	*t = (struct job_table){ .config = *config,
@@ -867,11 +954,12 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .spool_fd = -1,
 				 .sync_at_ms = UINT64_MAX };
 	r = job_store_open(t, config->is_required, &t->refusal);
-	if (r == -EBUSY && config->waits_for_lock) {
+	is_created_later = r == -ENOENT && !config->is_required; /* by the first job */
+	if (r == -EBUSY && config->waits_for_lock) { /* another server has the directory */
 		DAEMON_LOG(config->log, WARNING, "job", "waiting for the state directory",
 			   "directory", t->dir);
-		job_table_wake(t, 0);
-	} else if (r < 0 && (r != -ENOENT || config->is_required)) {
+		job_table_wake(t, JOB_WAKE_NOW);
+	} else if (r < 0 && !is_created_later) {
 		(void)err_copy(err, r, &t->refusal);
 		job_table_free(t);
 		return r;
@@ -899,10 +987,10 @@ void job_table_free(struct job_table *t)
 void job_table_reload(struct job_table *t, const struct job_limits *limits)
 {
 	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
-		j->is_checked = false;
+		j->is_credential_checked = false;
 	t->config.limits = *limits;
 	t->sweep_at_ms = 0;
-	job_table_wake(t, 0);
+	job_table_wake(t, JOB_WAKE_NOW);
 }
 
 void job_table_drain(struct job_table *t, loop_fn *on_idle, void *arg)
@@ -910,7 +998,7 @@ void job_table_drain(struct job_table *t, loop_fn *on_idle, void *arg)
 	t->is_draining = true;
 	t->on_idle = on_idle;
 	t->idle_arg = arg;
-	job_table_wake(t, 0);
+	job_table_wake(t, JOB_WAKE_NOW);
 }
 
 void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w)

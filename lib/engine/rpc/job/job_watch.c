@@ -29,11 +29,12 @@ struct job_watch {
 	struct job_callbacks calls;
 	int fd; /* the output file, or -1 */
 	struct job_cursor at;
-	uint64_t skipped; /* output before this offset is not delivered */
+	uint64_t start_offset; /* output before this offset is not delivered */
 	bool awaits_acceptance, is_duplicate, is_rejected, is_paused, is_released;
-	bool is_direct; /* it has received the output of a direct job */
+	bool was_direct_submitter; /* it has received the output of a direct job */
 };
 
+/* Subscribe to the job j, or to one that has left memory if j is NULL, and `ended` describes it. */
 static struct job_watch *new_watch(struct job_table *t, struct live_job *j,
 				   const struct job_info *ended, const struct job_callbacks *calls)
 {
@@ -44,10 +45,10 @@ static struct job_watch *new_watch(struct job_table *t, struct live_job *j,
 		job_describe(j, &w->info);
 	else
 		w->info = *ended;
-	if (j != NULL && !j->is_settled)
+	if (j != NULL && !j->is_end_visible) /* otherwise w->info is final already */
 		w->job = j;
 	LIST_PUSH(&t->watches, w);
-	job_table_wake(t, 0);
+	job_table_wake(t, JOB_WAKE_NOW);
 	return w;
 }
 
@@ -67,7 +68,7 @@ struct job_watch *job_table_follow(struct job_table *t, const struct job_info *j
 {
 	struct job_watch *w = new_watch(t, job_find_live(t, job->id), job, calls);
 
-	w->skipped = offset;
+	w->start_offset = offset;
 	return w;
 }
 
@@ -88,8 +89,8 @@ void job_watch_settle_all(struct live_job *j)
 		if (w->job != j)
 			continue;
 		job_describe(j, &w->info);
-		w->is_rejected = j->is_new && j->record.info.state == CALL_JOB_REFUSED;
-		w->is_direct = j->submitter == w;
+		w->is_rejected = j->awaits_acceptance && j->record.info.state == CALL_JOB_REFUSED;
+		w->was_direct_submitter = j->submitter == w;
 		w->job = NULL;
 	}
 	j->submitter = NULL;
@@ -102,7 +103,7 @@ void job_watch_resume(struct job_watch *w)
 		command_resume(w->job->command, STDERR_FILENO);
 	}
 	if (w->is_paused)
-		job_table_wake(w->table, 0);
+		job_table_wake(w->table, JOB_WAKE_NOW);
 	w->is_paused = false;
 }
 
@@ -115,15 +116,16 @@ void job_watch_release(struct job_watch *w)
 		w->job->submitter = NULL;
 	w->job = NULL;
 	w->is_released = true;
-	job_table_wake(w->table, 0);
+	job_table_wake(w->table, JOB_WAKE_NOW);
 }
 
 /* Answer the submitter, if the job has become durable or has been rejected. */
-static void answer(struct job_watch *w)
+static void answer_submitter(struct job_watch *w)
 {
 	if (w->job != NULL && w->job->phase <= JOB_PHASE_ACCEPTING)
-		return;
+		return; /* its first record is not durable yet */
 	w->awaits_acceptance = false;
+	/* This is the last callback, unless the submitter goes on to follow the job. */
 	w->is_released = w->is_rejected || w->calls.on_end == NULL;
 	if (w->is_rejected) {
 		w->calls.on_refused(w->calls.arg,
@@ -136,20 +138,25 @@ static void answer(struct job_watch *w)
 	w->calls.on_accepted(w->calls.arg, &w->info, w->is_duplicate);
 }
 
-/* Deliver spooled output. Return whether the end of the file has been reached. */
-static bool deliver(struct job_watch *w)
+/*
+ * Pass a subscriber the output that it has not seen yet, until it pauses or this pass has done
+ * enough work. Return whether all output so far has been delivered.
+ */
+static bool deliver_output(struct job_watch *w)
 {
 	const struct job_cursor from = w->at;
 	char *room;
-	size_t size = 1;
+	size_t size = 1; /* of the latest piece; 0 at the end of the file */
 	int stream;
 
-	if (w->job == NULL ? w->info.output_bytes == 0 : w->job->record.is_direct)
-		return true;
+	if (w->job == NULL && w->info.output_bytes == 0)
+		return true; /* the job has ended without saved output */
+	if (w->job != NULL && w->job->record.is_direct)
+		return true; /* a direct job has no output file */
 	if (w->fd < 0)
 		w->fd = job_spool_open(w->table->spool_fd, w->info.id, JOB_FILE_OUTPUT, O_RDONLY);
 	if (w->fd < 0)
-		return true;
+		return true; /* the file does not exist yet, has been deleted, or is unreadable */
 	room = mem_alloc(JOB_OUTPUT_PIECE_BYTES);
 	while (size > 0 && !w->is_paused && !w->is_released) {
 		uint64_t offset = w->at.bytes;
@@ -157,13 +164,14 @@ static bool deliver(struct job_watch *w)
 
 		if (w->at.pieces - from.pieces >= PASS_PIECES_MAX ||
 		    offset - from.bytes >= PASS_BYTES_MAX) {
-			job_table_wake(w->table, 0);
+			job_table_wake(w->table, JOB_WAKE_NOW); /* continue in the next pass */
 			break;
 		}
 		size = job_spool_read_piece(w->fd, &w->at, &stream, room);
-		if (size == 0 || w->at.bytes <= w->skipped)
+		/* The subscriber wants only the output from start_offset on. */
+		if (size == 0 || w->at.bytes <= w->start_offset)
 			continue;
-		skip = offset < w->skipped ? (size_t)(w->skipped - offset) : 0;
+		skip = offset < w->start_offset ? (size_t)(w->start_offset - offset) : 0;
 		w->is_paused = !w->calls.on_output(w->calls.arg, stream,
 						   span_of(room + skip, size - skip));
 	}
@@ -171,7 +179,8 @@ static bool deliver(struct job_watch *w)
 	return size == 0;
 }
 
-static void end(struct job_watch *w)
+/* Tell a subscriber that the job has ended, and how much of the output it has not received. */
+static void report_end(struct job_watch *w)
 {
 	struct job_info *info = &w->info;
 
@@ -179,10 +188,11 @@ static void end(struct job_watch *w)
 		info->dropped_bytes += info->output_bytes - w->at.bytes; /* deleted or unreadable */
 		info->output_bytes = w->at.bytes;
 	}
-	if (w->is_direct)
+	/* The output of a direct job is not saved, but its submitter has received all of it. */
+	if (w->was_direct_submitter)
 		info->dropped_bytes = 0;
 	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
-	if (w->is_direct)
+	if (w->was_direct_submitter)
 		info->end.is_cut = false;
 	w->is_released = true;
 	w->calls.on_end(w->calls.arg, info);
@@ -204,31 +214,41 @@ static bool is_stranded(const struct job_watch *w)
 		return false;
 	if (w->calls.on_refused == NULL)
 		return false; /* a follower does not delay the exit, and reconnects */
-	return !j->record.is_call && !j->record.is_direct;
+	return !j->record.is_keyed_call && !j->record.is_direct;
+}
+
+/* Deliver new output to a subscriber, and then the end of the job if that is known. */
+static void advance_follower(struct job_watch *w)
+{
+	bool has_all_output = w->calls.on_output == NULL || deliver_output(w);
+
+	/* on_output may have released the subscription. */
+	if (has_all_output && w->job == NULL && !w->is_released)
+		report_end(w);
 }
 
 bool job_watch_advance_all(struct job_table *t)
 {
-	bool is_awaited = false;
+	bool has_unanswered_submitter = false;
 
 	for (struct job_watch *next, *w = t->watches; w != NULL; w = next) {
 		if (!w->is_released && w->awaits_acceptance)
-			answer(w);
+			answer_submitter(w);
+		/* During a drain, a submitter cannot wait for a job that is still queued. */
 		if (!w->is_released && is_stranded(w)) {
 			w->is_released = true;
 			w->calls.on_refused(w->calls.arg,
 					    &(struct call_refused){ .why = CALL_LEAVING });
 		}
-		if (!w->is_released && !w->awaits_acceptance && !w->is_paused &&
-		    (w->calls.on_output == NULL || deliver(w)) && w->job == NULL && !w->is_released)
-			end(w);
+		if (!w->is_released && !w->awaits_acceptance && !w->is_paused)
+			advance_follower(w);
 		next = w->next;
 		if (w->is_released)
 			free_watch(w);
 		else
-			is_awaited = is_awaited || w->awaits_acceptance;
+			has_unanswered_submitter = has_unanswered_submitter || w->awaits_acceptance;
 	}
-	return is_awaited;
+	return has_unanswered_submitter;
 }
 
 void job_watch_free_all(struct job_table *t)

@@ -10,6 +10,7 @@
  * the earlier call, and then replays that job's output and result.
  */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -86,6 +87,10 @@ static void on_replay_end(void *arg, const struct job_info *job)
 	command_settle(k->command, &end, NULL);
 }
 
+/*
+ * Answer a duplicate call when the earlier job with its key has ended: replay that job's output and
+ * result, or refuse the call if the job has no result.
+ */
 static void on_earlier_end(void *arg, const struct job_info *job)
 {
 	struct keyed_call *k = arg;
@@ -101,7 +106,7 @@ static void on_earlier_end(void *arg, const struct job_info *job)
 	}
 	if (state == JOB_KEY_UNUSED)
 		(void)refusal_set(&why, CALL_BUSY, "the earlier call with this key did not start");
-	else
+	else /* it was canceled, or its outcome is unknown */
 		job_refuse_key(k->table, job, &why);
 	on_refused(k, &why);
 }
@@ -118,13 +123,17 @@ static void on_end(void *arg, const struct job_info *job)
 
 /* --- Requests from the executor. */
 
+/*
+ * Claim the key of a call, by creating a job or subscribing to the earlier one with that key.
+ * Return NULL and set *why if the call is refused.
+ */
 static struct keyed_call *open_call(void *table, struct key_claim *claim, struct call_refused *why)
 {
 	struct keyed_call *k = mem_alloc(sizeof(*k));
 	const struct job_request request = { .method = claim->method,
 					     .start = claim->start,
 					     .caller = claim->caller,
-					     .is_call = true };
+					     .is_keyed_call = true };
 	const struct job_callbacks calls = {
 		.on_accepted = on_accepted, .on_refused = on_refused, .on_end = on_end, .arg = k
 	};
@@ -136,6 +145,7 @@ static struct keyed_call *open_call(void *table, struct key_claim *claim, struct
 		mem_free(k);
 		return NULL;
 	}
+	/* The ID is empty if an earlier job has the key. */
 	(void)snprintf(k->own_id, sizeof(k->own_id), "%s", job_watch_new_id(k->watch));
 	claim->is_taken = k->own_id[0] == '\0';
 	return k;
@@ -148,6 +158,9 @@ static bool may_start(const struct keyed_call *k)
 	return j != NULL && j->phase == JOB_PHASE_WAITING && !j->record.is_canceled;
 }
 
+/*
+ * Change `child` so that it starts a runner, which runs the original command and stores its result.
+ */
 static int prepare(struct keyed_call *k, struct child_config *child, struct arena *a)
 {
 	const struct job_table *t = k->table;
@@ -163,7 +176,8 @@ static int prepare(struct keyed_call *k, struct child_config *child, struct aren
 	int r = job_runner_prepare(&config, &k->files, a);
 
 	assert(j != NULL);
-	j->record.lacks_input = child->streams[0] != CHILD_DEV_NULL;
+	/* A call's input is not stored, so the job cannot be rerun if it may have had any. */
+	j->record.lacks_input = child->streams[STDIN_FILENO] != CHILD_DEV_NULL;
 	child->argv = k->files.argv;
 	child->is_own_program = true;
 	child->timeout_ms = 0; /* the runner enforces it */

@@ -116,9 +116,10 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 	wire_put_bytes(&w, span_str(record->info.owner));
 	wire_put_u64(&w, record->input_hash);
 	wire_put_u64(&w, record->rerun_id);
-	wire_put_bool(&w, record->is_call);
+	wire_put_bool(&w, record->is_keyed_call);
 	wire_put_bool(&w, record->lacks_input);
 	wire_put_bool(&w, record->is_direct);
+	/* Only a job that a later server may have to start needs the remaining fields. */
 	if (!job_state_is_final(record->info.state) && !record->is_direct) {
 		wire_put_bool(&w, record->is_canceled);
 		wire_put_u8(&w, record->attempts);
@@ -129,6 +130,7 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 		wire_put_u64(&w, record->timeout_ms);
 		wire_put_bytes(&w, record->arguments);
 	}
+	/* The only possible failure is an overflow, which the caller sees in `out`. */
 	if (wire_end(&w) < 0)
 		assert(buf_error(out) < 0);
 }
@@ -169,9 +171,10 @@ int stored_job_decode(struct span bytes, struct stored_job *out)
 	get_text(&w, r.info.owner, sizeof(r.info.owner));
 	r.input_hash = wire_u64(&w);
 	r.rerun_id = wire_u64(&w);
-	r.is_call = wire_bool(&w);
+	r.is_keyed_call = wire_bool(&w);
 	r.lacks_input = wire_bool(&w);
 	r.is_direct = wire_bool(&w);
+	/* Only a job that may still have to be started has the fields of its command. */
 	if (!job_state_is_final(r.info.state) && !r.is_direct)
 		get_command(&w, &r);
 	if (wire_done(&w) < 0 || !job_id_is_valid(span_str(r.info.id)))
@@ -205,6 +208,7 @@ int job_result_decode(struct span bytes, struct job_info *info)
 		return -ENODATA;
 	if (bytes.len != JOB_RESULT_BYTES)
 		return -EBADMSG;
+	/* The last four bytes are the checksum of the others. */
 	w = wire_reader(span_of(bytes.data, CHECKED_BYTES));
 	sum = wire_reader(span_from(bytes, CHECKED_BYTES));
 	get_result(&w, &result);

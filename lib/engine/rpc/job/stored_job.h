@@ -21,7 +21,7 @@ struct stored_job {
 	uint8_t digest[JOB_DIGEST_BYTES]; /* of the arguments and input_hash */
 	uint64_t input_bytes;
 	uint64_t input_hash, rerun_id; /* see struct call_start and struct job_request */
-	bool is_direct, is_call; /* see struct job_request */
+	bool is_direct, is_keyed_call; /* see struct job_request */
 	bool lacks_input; /* it may have had input that was not stored */
 	bool is_canceled; /* a cancellation has been requested */
 	uint8_t attempts; /* runners that have ended without a result */
