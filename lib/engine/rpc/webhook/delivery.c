@@ -44,7 +44,10 @@ static int check_event(const struct method *m, const char *event, struct err *er
 	return err_set(err, -EACCES, "the method does not accept the event \"%s\"", event);
 }
 
-/* Return 0, -EBADMSG if a field is ambiguous, or another negative errno for a mismatch. */
+/*
+ * Check the body against the method's `match` conditions. Return 0, -EBADMSG if a field is
+ * ambiguous, or another negative errno for a mismatch.
+ */
 static int check_matches(struct conditions list, struct payload *payload, struct err *err)
 {
 	for (size_t i = 0; i < list.count; i++) {
@@ -62,7 +65,10 @@ static int check_matches(struct conditions list, struct payload *payload, struct
 	return 0;
 }
 
-/* Append the fields to `out` and count them in *start. The job table checks their values. */
+/*
+ * Take the method's arguments from the fields of the body: append them to `out`, and count them in
+ * *start. The job table checks their values.
+ */
 static int read_arguments(struct conditions list, struct payload *payload, struct buf *out,
 			  struct call_start *start, struct err *err)
 {
@@ -75,7 +81,8 @@ static int read_arguments(struct conditions list, struct payload *payload, struc
 			continue;
 		if (r < 0)
 			return r;
-		if (start->count < i) /* the field would take the position of the missing one */
+		/* An earlier optional field is missing, and this one would take its position. */
+		if (start->count < i)
 			return err_set(err, -EINVAL, "the field %s requires the field %s", c->name,
 				       list.items[start->count].name);
 		buf_add(out, value);
@@ -95,7 +102,9 @@ static uint64_t hash_body(const struct hook_delivery *d, enum signature_scheme s
 {
 	if (scheme == SIGNATURE_GITHUB) /* the key itself depends on the body */
 		return 0;
-	return d->id[0] == '\0' || scheme == SIGNATURE_GITLAB ? 0 : xxh3(body, 0) | 1;
+	if (d->id[0] == '\0' || scheme == SIGNATURE_GITLAB)
+		return 0;
+	return xxh3(body, 0) | 1; /* never 0 */
 }
 
 /*
@@ -118,6 +127,7 @@ static struct span choose_key(const struct hook_delivery *d, enum signature_sche
 	return span_of(text, 2 * sizeof(sum));
 }
 
+/* Submit the job if the body matches the method's conditions and supplies its arguments. */
 static void serve_payload(struct delivery_context *context, struct http_request *request,
 			  const struct hook_delivery *d, const struct method *m,
 			  struct payload *payload, enum signature_scheme scheme)
@@ -138,7 +148,7 @@ static void serve_payload(struct delivery_context *context, struct http_request 
 	struct err err;
 	int r = check_matches(m->matches, payload, &err);
 
-	if (r == -EBADMSG)
+	if (r == -EBADMSG) /* a field is ambiguous */
 		decline(context, request, d, 400, err.text);
 	else if (r < 0)
 		report_mismatch(context, request, d, m, &err);
@@ -156,9 +166,10 @@ void delivery_serve(struct delivery_context *context, struct http_request *reque
 	static const char pong[] = "not run: a ping only confirms that the secret is correct";
 	struct payload payload = { .json = request->body };
 	bool is_github = scheme == SIGNATURE_GITHUB;
-	/* The command gets JSON whichever content type has been chosen at GitHub. */
-	bool needs_json = m->matches.count > 0 || m->arguments.count > 0 ||
-			  (is_github && span_starts(request->body, SPAN_LITERAL("payload=")));
+	bool uses_fields = m->matches.count > 0 || m->arguments.count > 0;
+	/* The command gets JSON even if GitHub has been told to send a form, so decode that. */
+	bool needs_json =
+		uses_fields || (is_github && span_starts(request->body, SPAN_LITERAL("payload=")));
 	struct err err;
 
 	if (is_github && strcmp(d->event, "ping") == 0) {

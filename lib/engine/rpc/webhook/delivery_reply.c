@@ -36,8 +36,8 @@ struct reply {
 	struct buf held;
 	char job_id[JOB_ID_BYTES + 1]; /* empty until the job is durable */
 	char headers[HEADERS_BYTES];
-	bool waits, is_duplicate, is_streaming, is_truncated;
-	bool is_in_line; /* the output so far does not end with a newline */
+	bool awaits_result, is_duplicate, is_streaming, is_truncated;
+	bool lacks_final_newline; /* the output so far does not end with a newline */
 };
 
 static void free_reply(struct reply *r)
@@ -100,6 +100,7 @@ static unsigned describe_job(const struct job_info *job, struct err *text)
 			return 504;
 		}
 		(void)err_set(text, 0, "job %s exited with status %u", job->id, job->end.code);
+		/* is_flooded: the command was stopped because its input exceeded the limit. */
 		return job->end.code == 0 && !job->end.is_flooded ? 200 : 500;
 	case CALL_JOB_CANCELED:
 		(void)err_set(text, 0, "job %s was canceled", job->id);
@@ -173,7 +174,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 	(void)stream; /* both streams go to the response */
 	if (r->is_duplicate || piece.len == 0)
 		return true;
-	r->is_in_line = piece.data[piece.len - 1] != '\n';
+	r->lacks_final_newline = piece.data[piece.len - 1] != '\n';
 	if (r->is_streaming)
 		send_piece(r, piece);
 	else
@@ -200,8 +201,8 @@ static void send_state(struct reply *r, const struct job_info *job)
 	(void)err_set(&text, 0, "%s: %s", r->is_duplicate ? "duplicate" : "accepted", state.text);
 	if (has_failed)
 		(void)err_hint(&text, 0, "to run it again, use %s",
-			       r->waits ? "rpc call with the same arguments and input"
-					: "rpc rerun");
+			       r->awaits_result ? "rpc call with the same arguments and input"
+						: "rpc rerun");
 	set_headers(r, job);
 	delivery_reply_line(r->request, status, PRINTABLE_ERR(&text));
 }
@@ -214,7 +215,7 @@ static void send_result(struct reply *r, const struct job_info *job)
 
 	if (r->is_truncated)
 		buf_add_str(&r->held, "\nrpc: the output was truncated\n");
-	else if (status != 200 && r->is_in_line)
+	else if (status != 200 && r->lacks_final_newline)
 		buf_add_char(&r->held, '\n');
 	if (status != 200)
 		buf_addf(&r->held, "rpc: %s\n", state.text);
@@ -224,6 +225,7 @@ static void send_result(struct reply *r, const struct job_info *job)
 		return;
 	}
 	send_piece(r, buf_span(&r->held));
+	/* The stream has begun with status 200, so only an abort can still signal a failure. */
 	if (status == 200)
 		http_stream_end(r->request);
 	else
@@ -249,7 +251,7 @@ static void on_accepted(void *arg, const struct job_info *job, bool is_duplicate
 	(void)snprintf(r->job_id, sizeof(r->job_id), "%s", job->id);
 	delivery_log_record(&r->context->log, &r->delivery,
 			    is_duplicate ? DELIVERY_DUPLICATE : DELIVERY_ACCEPTED, job->id);
-	if (r->waits)
+	if (r->awaits_result)
 		return;
 	send_state(r, job);
 	free_reply(r);
@@ -294,9 +296,11 @@ void delivery_reply_submit(struct delivery_context *context, struct http_request
 					     .arg = r };
 	struct call_refused why;
 
-	*r = (struct reply){
-		.context = context, .request = request, .delivery = *d, .waits = job->is_direct
-	};
+	*r = (struct reply){ .context = context,
+			     .request = request,
+			     .delivery = *d,
+			     .awaits_result = job->is_direct };
+	/* This holds back output, and has room for two lines about a truncation and a failure. */
 	buf_init(&r->held, UNCHUNKED_BYTES_MAX + 2 * LINE_BYTES);
 	request->user = r;
 	request->on_gone = on_gone;

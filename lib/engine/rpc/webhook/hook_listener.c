@@ -45,6 +45,7 @@ struct hook_sender {
 
 /* --- Routing and authentication. Each step responds to a request that it refuses. */
 
+/* Return the route of a webhook request. For any other request, respond and return NULL. */
 static const struct hook_route *find_route(struct hook_listener *l, struct http_request *request)
 {
 	bool is_post = span_equal(request->method, SPAN_LITERAL("POST"));
@@ -77,7 +78,11 @@ static struct span find_header(const void *request, const char *name)
 	return http_header(request, name);
 }
 
-/* Try each secret of the route. If sender_out is NULL, judge only the headers. */
+/*
+ * Return whether a secret of the route authenticates the request, and respond if none does. If
+ * sender_out is NULL, judge only the headers, and let a request pass whose body could still be
+ * valid.
+ */
 static bool authenticate(struct hook_listener *l, struct http_request *request,
 			 const struct hook_route *route, struct hook_sender *sender_out)
 {
@@ -99,11 +104,13 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 			sender_out->secret_id = secret->id;
 			verdict = signature_verify(secret, &seen, &sender_out->delivery, &err);
 		}
-		if (verdict == SIGNATURE_VALID)
+		if (verdict == SIGNATURE_VALID) {
 			request->is_anonymous = false;
-		if (verdict == SIGNATURE_VALID ||
-		    (verdict == SIGNATURE_NEEDS_BODY && sender_out == NULL))
 			return true;
+		}
+		if (verdict == SIGNATURE_NEEDS_BODY && sender_out == NULL)
+			return true;
+		/* Remember the most informative refusal, which is the greatest verdict. */
 		if (i == 0 || verdict > best) {
 			best = verdict;
 			reason = err;
@@ -116,6 +123,7 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 	return false;
 }
 
+/* Fill in the caller, the ID and the event of an authenticated delivery. */
 static void describe_delivery(const struct http_request *request, const struct hook_sender *sender,
 			      struct hook_delivery *d)
 {
@@ -131,6 +139,7 @@ static void describe_delivery(const struct http_request *request, const struct h
 	(void)snprintf(d->caller.name, sizeof(d->caller.name), "webhook:%s",
 		       signature_scheme_name(sender->scheme));
 	(void)snprintf(d->caller.credential, sizeof(d->caller.credential), "%s", sender->secret_id);
+	/* If other deliveries may have the same ID, add a hash of the event and the body. */
 	if (sender->delivery.is_id_shared)
 		(void)snprintf(d->id, sizeof(d->id), "%016" PRIx64 "-%.*s",
 			       xxh3(request->body, xxh3(event, 0)), (int)id.len, id.data);
@@ -158,7 +167,7 @@ static void on_request(void *arg, struct http_request *request)
 	struct hook_sender sender;
 	struct hook_delivery d;
 
-	request->is_anonymous = true;
+	request->is_anonymous = true; /* until authenticate accepts it */
 	route = find_route(l, request);
 	if (route == NULL || !authenticate(l, request, route, &sender))
 		return;
@@ -192,13 +201,14 @@ static void on_accept_failure(void *arg, int error)
 
 static struct http_server *new_http_server(struct hook_listener *l)
 {
+	/* Webhooks get a quarter of the default limit, so at most an eighth of the descriptors. */
 	uint32_t share = http_default_connections_max() / 4 + 1;
 
 	return http_server_new(&(struct http_server_config){
 		.loop = l->config.loop,
 		.handler = on_request,
 		.on_too_large = on_too_large,
-		.screen = screen,
+		.screen = screen, /* checks the headers before the body is read */
 		.arg = l,
 		.on_warning = on_accept_failure,
 		.on_full = audit_connection_limit,
@@ -259,10 +269,12 @@ void hook_listener_free(struct hook_listener *l)
 void hook_listener_adopt(struct hook_listener *l, struct hook_routes *routes,
 			 struct tls_credentials **tls)
 {
+	const bool allows_plaintext = false;
+
 	hook_routes_release(&l->routes);
 	l->routes = *routes;
 	*routes = (struct hook_routes){ .first = NULL };
-	http_server_set_tls(l->http, *tls, false);
+	http_server_set_tls(l->http, *tls, allows_plaintext);
 	tls_credentials_free(l->tls);
 	l->tls = *tls;
 	*tls = NULL;

@@ -62,6 +62,7 @@ static int check_fields(struct conditions list, struct err *err)
 	return 0;
 }
 
+/* Add the route of a method, after checking that its conditions name fields of a JSON body. */
 static int add_route(struct hook_routes *all, const struct method *m,
 		     const struct config_section *section, struct err *err)
 {

@@ -73,7 +73,10 @@ int payload_open(struct payload *payload, struct span body, struct err *err)
 	return r;
 }
 
-/* Set *at to the value of the named member of the object that p has opened. See descend. */
+/*
+ * Set *at to the value of the named member of the object that p has opened. Return 0, -ENOENT, or
+ * -EBADMSG if the name occurs twice.
+ */
 static int find_member(struct json_pull *p, struct span wanted, struct span *at)
 {
 	struct arena names = ARENA_INIT;
@@ -107,7 +110,7 @@ static int descend(struct span *at, struct span component)
 	kind = json_pull_value(&p, &raw);
 	if (kind == JSON_PULL_ARRAY && num_parse(component, 0, UINT64_MAX, &index) == 0) {
 		for (; json_pull_item(&p); json_pull_skip(&p)) {
-			if (index-- == 0) {
+			if (index-- == 0) { /* all earlier items have been skipped */
 				*at = p.rest;
 				return 0;
 			}
@@ -116,7 +119,10 @@ static int descend(struct span *at, struct span component)
 	return kind == JSON_PULL_OBJECT ? find_member(&p, component, at) : -ENOENT;
 }
 
-/* Copy the scalar at the start of `at`. A message is the predicate of a sentence about it. */
+/*
+ * Copy the string, number or boolean at the start of `at`. An error message, such as "is null", is
+ * meant to follow the name of the field.
+ */
 static int read_scalar(struct payload *payload, struct span at, struct span *value_out,
 		       struct err *err)
 {
@@ -133,6 +139,7 @@ static int read_scalar(struct payload *payload, struct span at, struct span *val
 	if (kind == JSON_PULL_OBJECT || kind == JSON_PULL_ARRAY)
 		return err_set(err, -EINVAL, "is an %s, not a string, number or boolean",
 			       kind == JSON_PULL_OBJECT ? "object" : "array");
+	/* Decode the escapes, unless even the decoded text would certainly be too long. */
 	if (text.len / ESCAPE_BYTES_MAX <= PAYLOAD_FIELD_BYTES_MAX)
 		text = json_pull_text(text, &scratch);
 	if (text.len > PAYLOAD_FIELD_BYTES_MAX)

@@ -122,14 +122,17 @@ int signature_secret_init(struct signature_secret *secret, enum signature_scheme
 			       SIGNATURE_SECRET_BYTES_MAX);
 	*secret = (struct signature_secret){ .scheme = scheme };
 	hmac_prepare(text, &secret->key);
+	/* The ID is the MAC of a fixed label, so it does not reveal the secret. */
 	compute_sum(secret, &label, 1, sum);
 	hex_encode(span_of(sum, sizeof(secret->id) / 2), secret->id);
+	/* is_standard: requests are signed as in the Standard Webhooks specification. */
 	secret->is_standard = scheme == SIGNATURE_STANDARD ||
 			      (scheme == SIGNATURE_GITLAB && span_starts(text, prefix));
 	if (secret->is_standard && span_starts(text, prefix))
 		return prepare_base64_key(span_from(text, prefix.len), &secret->key, err);
 	if (secret->is_standard || scheme == SIGNATURE_GITHUB)
-		return 0;
+		return 0; /* the text itself is the signing key */
+	/* Any other secret is a token, which the sender puts into a header. */
 	if (!is_printable(text) || span_trim(text).len != text.len)
 		return err_set(
 			err, -EINVAL,
@@ -206,8 +209,9 @@ static bool read_sums(struct span list, struct claim *claim)
 		uint8_t sum[SUM_BASE64_BYTES];
 		size_t size;
 
-		if (!span_starts(word, prefix) || word.len != prefix.len + SUM_BASE64_BYTES ||
-		    base64_decode(span_from(word, prefix.len), sum, &size, NULL) < 0 ||
+		if (!span_starts(word, prefix) || word.len != prefix.len + SUM_BASE64_BYTES)
+			continue; /* another version, or the wrong length */
+		if (base64_decode(span_from(word, prefix.len), sum, &size, NULL) < 0 ||
 		    size != HMAC_BYTES)
 			continue;
 		if (claim->count == SUMS_MAX)
@@ -217,6 +221,10 @@ static bool read_sums(struct span list, struct claim *claim)
 	return true;
 }
 
+/*
+ * Read the Standard Webhooks headers into *claim, and check the timestamp. Return
+ * SIGNATURE_NEEDS_BODY if only the signatures remain to be verified, or else a refusal.
+ */
 static enum signature_verdict read_standard(const struct signature_request *request,
 					    struct claim *claim, struct err *err)
 {
@@ -274,6 +282,7 @@ static struct span idempotency_key(const struct signature_request *request)
 	return key;
 }
 
+/* Extract and validate the delivery ID and the event name from the headers of the scheme. */
 static enum signature_verdict read_delivery(enum signature_scheme scheme,
 					    const struct signature_request *request,
 					    struct signature_delivery *out, struct err *err)
@@ -291,6 +300,7 @@ static enum signature_verdict read_delivery(enum signature_scheme scheme,
 		if (id.len == 0)
 			id = idempotency_key(request);
 		if (id.len == 0) {
+			/* This is the last resort: related events have the same UUID. */
 			id = header(request, "X-Gitlab-Event-UUID");
 			is_id_shared = id.len > 0;
 		}
@@ -318,6 +328,7 @@ static enum signature_verdict read_delivery(enum signature_scheme scheme,
 	return SIGNATURE_VALID;
 }
 
+/* Check that one of the signatures in the headers matches the body. */
 static enum signature_verdict check_body(const struct signature_secret *secret,
 					 const struct claim *claim, struct span body,
 					 struct err *err)

@@ -11,7 +11,8 @@
  * If a gitlab secret starts with "whsec_", it is a signing token. GitLab then signs its requests as
  * in the Standard Webhooks specification, and X-Gitlab-Token is not accepted. GitLab's delivery ID
  * is the header webhook-id or, in older versions of GitLab, Idempotency-Key. X-Gitlab-Event-UUID is
- * not used, because an event that a webhook has triggered has the same UUID as the original event.
+ * only a last resort, because an event that a webhook has triggered has the same UUID as the
+ * original event.
  *
  * Verification has two steps, so that a server can refuse most requests before it reads the body:
  *
