@@ -24,14 +24,16 @@ enum exit_code call_binding_bind(struct call_binding *b, const struct call_clien
 	enum exit_code code;
 
 	if (span_equal(place.identity, span_of(b->scope, sizeof(b->scope))))
-		return EXIT_YES;
-	call_binding_cancel(b); /* a call that may have started never changes its scope */
+		return EXIT_YES; /* an earlier attempt has bound the key to this scope */
+	/* Drop a binding to another scope. A call that may have started never changes its scope. */
+	call_binding_cancel(b);
 	if (!key_binding_init(&b->by_server, b->key, "rpc %s on %.*s", b->method, (int)server.len,
 			      server.data))
-		return EXIT_YES;
+		return EXIT_YES; /* there is nothing to bind, as outside a step of `once` */
 	(void)snprintf(text, sizeof(text), "the caller %s at %s", call_client_hello(client)->caller,
 		       call_client_address(client));
 	code = key_binding_bind(&b->by_server, place);
+	/* Also bind it to the host names, which must lead to the same server every time. */
 	if (code == EXIT_YES && b->hosts != NULL &&
 	    key_binding_init(&b->by_hosts, b->key, "rpc %s via %s", b->method, b->hosts))
 		code = key_binding_bind(&b->by_hosts, place);

@@ -30,7 +30,7 @@
 
 enum {
 	CREDIT_BYTES = CALL_WINDOW_BYTES / 4, /* credit is granted in batches of this size */
-	LOOK_MS = 5000, /* interval between checks that the server's host responds */
+	PEER_CHECK_MS = 5000, /* between checks that the server's host responds */
 	BACKLOG_MS = 10 /* between attempts to connect to a Unix socket whose backlog is full */
 };
 
@@ -49,8 +49,8 @@ struct request {
 	struct call_events events;
 	uint32_t number; /* 0: not sent yet */
 	int64_t room; /* flow-control credit for input, in bytes */
-	uint32_t taken[3]; /* output bytes consumed but not yet credited, by stream */
-	bool is_whole; /* the end of input has been sent */
+	uint32_t uncredited[3]; /* output bytes consumed but not yet credited, by stream */
+	bool is_input_complete; /* the end of input has been sent */
 };
 
 struct call_client {
@@ -58,7 +58,7 @@ struct call_client {
 	char *address;
 	enum state state;
 	struct request request;
-	uint32_t last; /* the highest call number so far */
+	uint32_t last_call_number; /* the highest so far */
 	struct loop_timer *timer;
 	uint64_t connect_by_ms;
 	struct loop_poll *poll; /* for a socket that is connecting */
@@ -136,11 +136,11 @@ static void deliver_output(struct call_client *c, int stream, struct span piece)
 {
 	struct request *r = &c->request;
 
-	r->taken[stream] += (uint32_t)piece.len;
-	if (r->taken[stream] >= CREDIT_BYTES) {
+	r->uncredited[stream] += (uint32_t)piece.len;
+	if (r->uncredited[stream] >= CREDIT_BYTES) {
 		call_write_credit(call_link_out(c->link), r->number, (unsigned)stream,
-				  r->taken[stream]);
-		r->taken[stream] = 0;
+				  r->uncredited[stream]);
+		r->uncredited[stream] = 0;
 	}
 	r->events.on_output(r->events.arg, stream, piece);
 }
@@ -192,6 +192,7 @@ static int deliver_job(const struct call_client *c, struct span payload)
 	return 0;
 }
 
+/* Handle the first frame of a connection: HELLO, or REFUSED if the server rejects this client. */
 static int read_greeting(struct call_client *c, const struct call_frame *frame)
 {
 	struct call_result result = { .outcome = CALL_WAS_REFUSED };
@@ -203,22 +204,26 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 	}
 	if (frame->type != CALL_HELLO || call_read_hello(frame->payload, &c->hello) < 0)
 		return -EBADMSG;
-	enter_state(c, READY, time_after(c, LOOK_MS));
+	enter_state(c, READY, time_after(c, PEER_CHECK_MS));
 	if (call_client_has_request(c))
 		c->request.events.on_ready(c->request.events.arg);
 	return 0;
 }
 
+/* Dispatch a frame from the server. Return 0, or -EBADMSG if it violates the protocol. */
 static int on_frame(void *arg, const struct call_frame *frame)
 {
 	struct call_client *c = arg;
 
 	if (c->state == AWAITING_HELLO)
 		return read_greeting(c, frame);
-	if (c->state == PROBING)
-		enter_state(c, READY, time_after(c, LOOK_MS));
-	if (!call_client_is_sent(c) || frame->call != c->request.number)
-		return frame->call > c->last ? -EBADMSG : 0;
+	if (c->state == PROBING) /* any frame shows that the server is alive */
+		enter_state(c, READY, time_after(c, PEER_CHECK_MS));
+	if (!call_client_is_sent(c) || frame->call != c->request.number) {
+		if (frame->call > c->last_call_number)
+			return -EBADMSG; /* that call was never made */
+		return 0; /* the frame belongs to an abandoned request, or to a probe */
+	}
 	if (frame->type == CALL_OUTPUT || frame->type == CALL_ERRORS) {
 		deliver_output(c, frame->type == CALL_OUTPUT ? STDOUT_FILENO : STDERR_FILENO,
 			       frame->payload);
@@ -233,12 +238,13 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	return -EBADMSG;
 }
 
+/* Describe why the connection has ended, and fail the request, if there is one. */
 static void on_link_end(void *arg, int error)
 {
 	struct call_client *c = arg;
 	const char *tls_error = call_link_tls_error(c->link);
 
-	if (error == -EPROTONOSUPPORT)
+	if (error == -EPROTONOSUPPORT) /* the link has described the version mismatch in c->why */
 		(void)err_wrap(&c->why, error, "%s", c->address);
 	else if (tls_error[0] != '\0' && c->state == AWAITING_HELLO)
 		(void)err_set(&c->why, error, "cannot establish a secure connection to %s: %s",
@@ -250,6 +256,7 @@ static void on_link_end(void *arg, int error)
 			      c->address);
 	else
 		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
+	/* The request learns only whether a credential was rejected, as -EACCES. */
 	fail(c, error == -EKEYREJECTED ? -EACCES : 0);
 }
 
@@ -318,25 +325,27 @@ static void on_connected(void *arg, unsigned events)
 	use_socket(c);
 }
 
+/* Begin to connect to the next address of the server, or fail if none is left. */
 static void dial_next_address(struct call_client *c)
 {
 	while ((c->fd = dial_next(&c->dial)) >= 0) {
 		uint64_t until_ms = time_after(c, c->config.address_ms);
 
 		if (socket_is_connected(c->fd)) {
-			use_socket(c); /* the server is on this host */
+			use_socket(c); /* it has connected at once, as on this host */
 			return;
 		}
 		c->poll = loop_poll_new(c->config.loop, c->fd, on_connected, c);
 		if (c->poll != NULL) {
 			loop_poll_set(c->poll, LOOP_WRITABLE);
+			/* The last address gets all the time that remains. */
 			if (c->dial.left == 1 && until_ms < c->connect_by_ms)
 				until_ms = c->connect_by_ms;
 			enter_state(c, DIALING, until_ms);
 			return;
 		}
 		close_socket(c);
-		dial_failed(&c->dial, -ENOSPC);
+		dial_failed(&c->dial, -ENOSPC); /* the loop cannot watch the socket */
 	}
 	c->fd = -1;
 	c->why = c->dial.why;
@@ -361,7 +370,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 
 static void connect_unix(struct call_client *c)
 {
-	int fd = unix_socket_try_connect(c->address + 5, &c->why);
+	int fd = unix_socket_try_connect(c->address + strlen("unix:"), &c->why);
 
 	if (fd == -EAGAIN && loop_now_ms(c->config.loop) < c->connect_by_ms)
 		enter_state(c, BACKLOGGED, time_after(c, BACKLOG_MS));
@@ -379,17 +388,18 @@ static void connect_now(struct call_client *c)
 	c->connect_by_ms = time_after(c, c->config.connect_ms);
 	if (strncmp(c->address, "unix:", 5) == 0) {
 		connect_unix(c);
-	} else if (address_parse(span_str(c->address), &list.all[0])) {
+	} else if (address_parse(span_str(c->address), &list.all[0])) { /* it is numeric */
 		dial_begin(&c->dial, &list);
 		dial_next_address(c);
 	} else {
 		enter_state(c, RESOLVING, c->connect_by_ms);
-		if (!c->has_lookup)
+		if (!c->has_lookup) /* that of an earlier attempt may still be running */
 			lookup_begin(c->config.loop, span_str(c->address), 0, on_resolved, c);
 		c->has_lookup = true;
 	}
 }
 
+/* Act on the timer, whose meaning depends on the state: connect, check the peer, or time out. */
 static void on_time(void *arg)
 {
 	struct call_client *c = arg;
@@ -406,7 +416,7 @@ static void on_time(void *arg)
 		break;
 	case READY:
 		call_link_check_peer(c->link);
-		enter_state(c, READY, time_after(c, LOOK_MS));
+		enter_state(c, READY, time_after(c, PEER_CHECK_MS));
 		break;
 	case RESOLVING:
 	case AWAITING_HELLO:
@@ -462,7 +472,7 @@ static struct buf *begin_request(struct call_client *c)
 {
 	assert(call_client_is_ready(c));
 	assert(!call_client_is_sent(c));
-	c->request.number = ++c->last;
+	c->request.number = ++c->last_call_number;
 	c->request.room = CALL_WINDOW_BYTES;
 	return call_link_out(c->link);
 }
@@ -495,7 +505,7 @@ static void write_frame(const struct call_client *c, enum call_type type, struct
 
 size_t call_client_room(const struct call_client *c)
 {
-	if (c->request.is_whole || c->request.room <= 0 || call_link_is_full(c->link))
+	if (c->request.is_input_complete || c->request.room <= 0 || call_link_is_full(c->link))
 		return 0;
 	return c->request.room < CALL_DATA_BYTES_MAX ? (size_t)c->request.room
 						     : CALL_DATA_BYTES_MAX;
@@ -509,7 +519,7 @@ void call_client_write(struct call_client *c, struct span bytes)
 
 void call_client_end_input(struct call_client *c)
 {
-	c->request.is_whole = true;
+	c->request.is_input_complete = true;
 	write_frame(c, CALL_INPUT_END, SPAN_LITERAL(""));
 }
 
@@ -533,7 +543,7 @@ void call_client_probe(struct call_client *c, uint64_t timeout_ms)
 	assert(call_client_is_ready(c));
 	if (c->state == PROBING)
 		return;
-	call_write_start(call_link_out(c->link), ++c->last, &ping, NULL);
+	call_write_start(call_link_out(c->link), ++c->last_call_number, &ping, NULL);
 	enter_state(c, PROBING, time_after(c, timeout_ms));
 }
 

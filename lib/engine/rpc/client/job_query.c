@@ -31,10 +31,10 @@ struct job_query {
 	char id[CALL_JOB_ID_BYTES_MAX]; /* storage for request.id */
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
-	uint64_t described; /* JOB frames in the current response */
+	uint64_t described_count; /* JOB frames in the current response */
 	bool was_sent, was_lost;
-	bool is_persistent; /* it reconnects until the deadline */
-	bool has_gap; /* the server has left unreadable jobs out of a page of the list */
+	bool reconnects_until_deadline; /* a job has been described, or waits_for_server is set */
+	bool has_unreadable_jobs; /* the server has left some out of a page of the list */
 	struct err why; /* the last failure */
 };
 
@@ -72,12 +72,13 @@ static void set_id(struct job_query *q, struct span id)
 	q->request.id = span_of(q->id, id.len);
 }
 
+/* Pass on a job's description, and update the request so that it can be resumed from here. */
 static void on_job(void *arg, const struct call_job *job)
 {
 	struct job_query *q = arg;
 
-	q->is_persistent = true;
-	q->described++;
+	q->reconnects_until_deadline = true;
+	q->described_count++;
 	q->failures = 0;
 	if (q->request.action == CALL_JOB_LIST || q->request.action == CALL_JOB_RERUN)
 		set_id(q, job->id);
@@ -109,34 +110,37 @@ static struct refusal_meaning record_failure(struct job_query *q, const struct c
 	if (result->error == -EACCES)
 		return (struct refusal_meaning){ .code = EXIT_DENIED };
 	return (struct refusal_meaning){ .code = EXIT_UNAVAILABLE,
-					 .may_retry =
-						 q->is_persistent || result->error != -ETIMEDOUT };
+					 .may_retry = q->reconnects_until_deadline ||
+						      result->error != -ETIMEDOUT };
 }
 
+/* Handle the end of one attempt: finish the query, fetch the next page of a list, or retry. */
 static void on_end(void *arg, const struct call_result *result)
 {
 	struct job_query *q = arg;
 	uint64_t now_ms = loop_now_ms(q->config.loop);
 	struct refusal_meaning failure;
+	bool is_out_of_retries;
 
 	if (result->outcome == CALL_COMPLETED) {
 		q->failures = 0;
-		if (result->end.code != 0)
-			q->has_gap = true;
-		if (q->request.action == CALL_JOB_LIST && q->described >= CALL_JOBS_PER_PAGE)
-			loop_timer_set(q->retry_timer, now_ms);
-		else if (q->has_gap)
+		if (result->end.code != 0) /* the server could not read all records */
+			q->has_unreadable_jobs = true;
+		if (q->request.action == CALL_JOB_LIST && q->described_count >= CALL_JOBS_PER_PAGE)
+			loop_timer_set(q->retry_timer, now_ms); /* fetch the next page */
+		else if (q->has_unreadable_jobs)
 			finish_incomplete(q);
 		else
 			finish(q, EXIT_YES);
 		return;
 	}
 	failure = record_failure(q, result);
-	if (!failure.may_retry || (!q->is_persistent && q->failures > FIRST_RETRIES)) {
+	is_out_of_retries = !q->reconnects_until_deadline && q->failures > FIRST_RETRIES;
+	if (!failure.may_retry || is_out_of_retries) {
 		finish(q, failure.code);
 		return;
 	}
-	if (q->is_persistent && q->failures == 1)
+	if (q->reconnects_until_deadline && q->failures == 1) /* report each outage once */
 		q->events.on_lost(q->events.arg, q->why.text);
 	loop_timer_set(q->retry_timer,
 		       now_ms + backoff_ms(BACKOFF_MS, BACKOFF_MS_MAX, q->failures - 1));
@@ -147,7 +151,7 @@ static void send_request(void *arg)
 	struct job_query *q = arg;
 
 	q->was_sent = true;
-	q->described = 0;
+	q->described_count = 0;
 	call_client_send_job_request(q->config.client, &q->request);
 }
 
@@ -177,7 +181,7 @@ struct job_query *job_query_start(const struct job_query_config *config,
 
 	q->config = *config;
 	q->events = *events;
-	q->is_persistent = config->waits_for_server;
+	q->reconnects_until_deadline = config->waits_for_server;
 	q->request = config->request;
 	set_id(q, config->request.id);
 	q->retry_timer = loop_timer_new(config->loop, start_attempt, q);
