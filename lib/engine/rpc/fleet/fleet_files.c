@@ -25,10 +25,17 @@ enum {
 	DIGEST_BYTES = 16
 };
 
+/* Indexes of suffixes and old_suffixes. */
+enum {
+	OUT_FILE,
+	ERR_FILE,
+	STATUS_FILE
+};
+
 static const char *const suffixes[] = { ".out", ".err", ".status" };
 static const char *const old_suffixes[] = { ".out.old", ".err.old", ".status.old" };
 
-static bool is_kept(char c, bool is_first)
+static bool is_safe_in_name(char c, bool is_first)
 {
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
 	       (!is_first && strchr("._:-", c) != NULL);
@@ -40,8 +47,9 @@ const char *fleet_files_name(const char *host, const char *suffix,
 	const char *at = host;
 	size_t used = 0;
 
+	/* Escape unsafe characters as %XX. */
 	for (; *at != '\0' && used < STEM_BYTES_MAX; at++) {
-		if (is_kept(*at, at == host)) {
+		if (is_safe_in_name(*at, at == host)) {
 			name[used++] = *at;
 			continue;
 		}
@@ -49,6 +57,7 @@ const char *fleet_files_name(const char *host, const char *suffix,
 		hex_encode(span_of(at, 1), name + used);
 		used += 2;
 	}
+	/* The name was cut short, so append a digest of all of it to keep it unique. */
 	if (*at != '\0') {
 		struct sha256 hash = sha256_start(sha256_portable);
 		uint8_t sum[SHA256_BYTES];
@@ -90,7 +99,9 @@ int fleet_files_close(struct fleet_files *f, struct err *err)
 	int first = fd_close(f->fds[0]), second = fd_close(f->fds[1]);
 
 	f->fds[0] = f->fds[1] = -1;
-	return first < 0 || second < 0 ? err_set_errno(err, first < 0 ? first : second) : 0;
+	if (first < 0)
+		return err_set_errno(err, first);
+	return second < 0 ? err_set_errno(err, second) : 0;
 }
 
 static int remove_files(int dir_fd, const char *host, const char *const list[static 3],
@@ -116,21 +127,25 @@ static int has_file(int dir_fd, const char *host, const char *suffix, struct err
 }
 
 /*
- * Rename a host's files to their old names. If old files still exist, the run that left the others
- * got no complete result, so the old ones are kept instead. Standard output marks a set, and moves
+ * Rename the files that an earlier run has left for a host to their .old names.
+ *
+ * If .old files still exist, that run got no complete result, so its files are deleted and the .old
+ * ones kept. A set of files counts as present if it has standard output, which is therefore renamed
  * last.
  */
 static int set_aside(int dir_fd, const char *host, struct err *err)
 {
 	char from[FLEET_FILES_NAME_BYTES], to[FLEET_FILES_NAME_BYTES];
-	int current = has_file(dir_fd, host, suffixes[0], err);
-	int old = current > 0 ? has_file(dir_fd, host, old_suffixes[0], err) : current;
+	/* Each is 1, 0, or a negative errno. */
+	int has_current = has_file(dir_fd, host, suffixes[OUT_FILE], err);
+	int has_old =
+		has_current > 0 ? has_file(dir_fd, host, old_suffixes[OUT_FILE], err) : has_current;
 
-	if (old < 0)
-		return old;
-	if (current == 0 || old > 0)
+	if (has_old < 0)
+		return has_old;
+	if (has_current == 0 || has_old > 0) /* there is no set, or the old one is better */
 		return remove_files(dir_fd, host, suffixes, err);
-	for (int i = 2; i >= 0; i--)
+	for (int i = STATUS_FILE; i >= OUT_FILE; i--)
 		if (renameat(dir_fd, fleet_files_name(host, suffixes[i], from), dir_fd,
 			     fleet_files_name(host, old_suffixes[i], to)) < 0 &&
 		    errno != ENOENT)
@@ -191,8 +206,10 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 	bool is_partial_replay = h->is_replayed && is_truncated;
 	int fd, closed, r = fleet_files_close(f, err);
 
+	/* A host without output or an exit status keeps no empty files. */
 	if (r == 0 && f->sizes[0] + f->sizes[1] == 0 && !h->has_exited)
 		r = remove_files(dir_fd, h->name, suffixes, err);
+	/* A new result supersedes the files of the earlier run. */
 	if (r == 0 && h->has_exited && !is_partial_replay)
 		r = remove_files(dir_fd, h->name, old_suffixes, err);
 	if (r < 0)
@@ -202,10 +219,12 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 	(void)snprintf(line, sizeof(line), "%s\t%s\t%s%s%s\n", fleet_host_state_name(h->state),
 		       code, h->reason.text, is_truncated && h->reason.text[0] != '\0' ? "; " : "",
 		       is_truncated ? "output truncated" : "");
-	fd = create_file(dir_fd, h->name, suffixes[2], err);
+	fd = create_file(dir_fd, h->name, suffixes[STATUS_FILE], err);
 	if (fd < 0)
 		return fd;
 	r = fd_write(fd, span_str(line));
 	closed = fd_close(fd);
-	return r < 0 || closed < 0 ? err_set_errno(err, r < 0 ? r : closed) : 0;
+	if (r < 0)
+		return err_set_errno(err, r);
+	return closed < 0 ? err_set_errno(err, closed) : 0;
 }

@@ -38,6 +38,7 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 {
 	const struct call_end *end = &result->end;
 
+	/* A command that was stopped for its deadline or excess input has no status of its own. */
 	h->has_exited = result->is_completed && !end->is_late && !end->is_flooded;
 	h->is_replayed = end->is_replayed;
 	h->is_truncated = end->is_cut;

@@ -44,7 +44,7 @@ struct task {
 	bool keeps_binding; /* its command may have taken effect in this run */
 	bool has_server; /* the host has an entry in run->servers */
 	bool has_other_server; /* a retry has reached a different server than the first attempt */
-	bool has_sent_input;
+	bool has_ended_input;
 	bool is_withdrawn; /* cancelled before the command could start */
 	const char *duplicate_of; /* the name under which its server was called, or NULL */
 };
@@ -57,8 +57,8 @@ struct run {
 	struct loop_timer *advance_timer, *progress_timer;
 	uint64_t input_hash;
 	enum phase phase;
-	size_t next; /* index of the next host to consider in this phase */
-	size_t last; /* index of the host that was started last */
+	size_t next_host; /* index of the next host to consider in this phase */
+	size_t last_started; /* index of the host that was started last */
 	size_t done, running, failures;
 	struct fleet_run_result result;
 };
@@ -91,23 +91,30 @@ static bool bind_key(struct task *t, const struct call_client *client)
 	return !t->is_withdrawn;
 }
 
+/*
+ * Decide whether to send an attempt to the server that has just greeted the client. If not, record
+ * the reason in the task.
+ */
 static bool approve(void *arg, const struct call_client *client)
 {
 	struct span server_id = call_client_server_id(client);
 	struct task *t = arg;
 	struct run *r = t->run;
-	const uint64_t *first = map_find(&r->servers, server_id);
+	const uint64_t *first_host = map_find(&r->servers, server_id);
 
+	/* After a signal, only a command that may have started is followed up. */
 	if (r->result.signal_number != 0 && !retry_may_have_started(t->retry)) {
 		t->is_withdrawn = true;
 		return false;
 	}
-	if (t->has_server && (first == NULL || *first != t->index)) {
+	/* This is a retry, and the name no longer leads to the server of the first attempt. */
+	if (t->has_server && (first_host == NULL || *first_host != t->index)) {
 		t->has_other_server = true;
 		return false;
 	}
-	if (!t->has_server && first != NULL) {
-		t->duplicate_of = r->config->hosts[*first].name;
+	/* Another name in the list has already reached this server. */
+	if (!t->has_server && first_host != NULL) {
+		t->duplicate_of = r->config->hosts[*first_host].name;
 		return false;
 	}
 	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
@@ -115,6 +122,7 @@ static bool approve(void *arg, const struct call_client *client)
 	return bind_key(t, client);
 }
 
+/* Send as much of the input as the call accepts now, and then its end. A lookup has no input. */
 static void send_input(void *arg)
 {
 	struct task *t = arg;
@@ -131,9 +139,9 @@ static void send_input(void *arg)
 		t->input_sent += piece.len;
 		retry_write(t->retry, piece);
 	}
-	if (!t->has_sent_input)
+	if (!t->has_ended_input)
 		retry_end_input(t->retry);
-	t->has_sent_input = true;
+	t->has_ended_input = true;
 }
 
 static void on_output(void *arg, int stream, struct span piece)
@@ -168,7 +176,10 @@ static void end_host(struct task *t)
 	release_host(t, PHASE_DONE);
 }
 
-/* If a lookup has found that the command still has to run, schedule that and return true. */
+/*
+ * If a lookup has found that the command still has to run on a host, schedule that for a later
+ * phase and return true. That is so if the key is unused there, or if the earlier call has failed.
+ */
 static bool defer_host(struct task *t, const struct retry_result *result)
 {
 	const struct fleet_run_config *c = t->run->config;
@@ -177,15 +188,17 @@ static bool defer_host(struct task *t, const struct retry_result *result)
 
 	if (t->phase != PHASE_LOOKUP)
 		return false;
+	/* Record the result. An earlier failure stands if the run stops before the rerun. */
 	if (!is_unused)
 		fleet_host_set_result(h, result);
 	if (!is_unused && result->refusal != CALL_KEY_FAILED)
-		return false;
+		return false; /* the lookup's result is final */
 	fleet_output_pause(c->output, t->index);
 	release_host(t, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
 	return true;
 }
 
+/* Record the result of a lookup or a call to one host, and free the host's slot. */
 static void on_end(void *arg, const struct retry_result *result)
 {
 	struct task *t = arg;
@@ -197,6 +210,7 @@ static void on_end(void *arg, const struct retry_result *result)
 		end_host(t);
 		return;
 	}
+	/* Inside a step of `once`, the key stays bound if the command may have taken effect. */
 	t->keeps_binding = t->phase != PHASE_LOOKUP && !result->is_repeatable;
 	if (defer_host(t, result))
 		return;
@@ -215,6 +229,7 @@ static void on_end(void *arg, const struct retry_result *result)
 	end_host(t);
 }
 
+/* Start the lookup or the call, whichever the phase of the host requires. */
 static void start_call(struct task *t)
 {
 	const struct fleet_run_config *c = t->run->config;
@@ -237,7 +252,7 @@ static void start_call(struct task *t)
 
 	c->hosts[t->index].was_called = t->phase != PHASE_LOOKUP;
 	t->input_sent = 0;
-	t->has_sent_input = false;
+	t->has_ended_input = false;
 	t->retry = retry_start(&call, &events);
 	send_input(t);
 }
@@ -247,12 +262,12 @@ static void start_call(struct task *t)
 static void start_next_host(struct run *r)
 {
 	const struct fleet_run_config *c = r->config;
-	struct task *t = &r->tasks[r->next];
-	uint64_t timeout_ms = c->hosts[r->next].timeout_ms;
+	struct task *t = &r->tasks[r->next_host];
+	uint64_t timeout_ms = c->hosts[r->next_host].timeout_ms;
 
-	if (!fleet_output_begin(c->output, r->next))
+	if (!fleet_output_begin(c->output, r->next_host))
 		return;
-	r->last = r->next++;
+	r->last_started = r->next_host++;
 	t->due_ms = c->due_ms;
 	if (timeout_ms > 0 && (t->due_ms == 0 || loop_now_ms(c->loop) + timeout_ms < t->due_ms))
 		t->due_ms = loop_now_ms(c->loop) + timeout_ms;
@@ -260,21 +275,24 @@ static void start_next_host(struct run *r)
 	start_call(t);
 }
 
-/* Move r->next to the next host to call. Return false if there is none, or none yet. */
+/* Move r->next_host to the next host to call. Return false if there is none, or none yet. */
 static bool find_next_host(struct run *r)
 {
 	while (r->phase != PHASE_DONE) {
-		for (; r->next < r->config->count; r->next++)
-			if (r->tasks[r->next].phase == r->phase)
+		for (; r->next_host < r->config->count; r->next_host++)
+			if (r->tasks[r->next_host].phase == r->phase)
 				return true;
 		if (r->running > 0)
 			return false;
 		r->phase++;
-		r->next = 0;
+		r->next_host = 0;
 	}
 	return false;
 }
 
+/*
+ * Return whether to start another host now, and select it. Record the reason if the run must stop.
+ */
 static bool may_start_host(struct run *r)
 {
 	const struct fleet_run_config *c = r->config;
@@ -287,14 +305,18 @@ static bool may_start_host(struct run *r)
 		stop_starting(r, FLEET_STOP_OUTPUT);
 	if (is_late)
 		stop_starting(r, FLEET_STOP_DEADLINE);
-	if (has_lost_output || is_late || r->result.signal_number != 0 ||
-	    r->result.binding_code != EXIT_YES)
+	if (has_lost_output || is_late)
 		return false;
+	if (r->result.signal_number != 0)
+		return false;
+	if (r->result.binding_code != EXIT_YES)
+		return false; /* the enclosing step of `once` has refused the key */
 	if (r->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
 		return r->running < c->jobs;
 	if (c->failures_max > 0 && r->failures >= c->failures_max)
 		stop_starting(r, FLEET_STOP_FAILURES);
-	if (c->batch > 0 && r->next / c->batch != r->last / c->batch && r->running > 0)
+	/* A host of the next batch waits until the current batch has ended. */
+	if (c->batch > 0 && r->next_host / c->batch != r->last_started / c->batch && r->running > 0)
 		return false;
 	return r->result.stop == FLEET_STOP_NONE && r->running < c->jobs;
 }
@@ -332,8 +354,10 @@ static size_t withdraw_unsent(struct run *r, int signal_number)
 		r->result.signal_number = signal_number;
 	stop_starting(r, FLEET_STOP_SIGNAL);
 	for (struct task *t = r->tasks; t < r->tasks + r->config->count; t++) {
-		if (t->retry == NULL || t->duplicate_of != NULL)
-			continue;
+		if (t->retry == NULL)
+			continue; /* the host is not running */
+		if (t->duplicate_of != NULL)
+			continue; /* its call has been canceled already */
 		t->is_withdrawn = !retry_may_have_started(t->retry);
 		if (t->is_withdrawn)
 			retry_cancel(t->retry);
@@ -383,6 +407,7 @@ static void on_terminate(void *arg)
 	abandon_all(arg, SIGTERM);
 }
 
+/* Prepare the task of a host, and choose the phase in which the host is called first. */
 static void init_task(struct run *r, size_t index)
 {
 	struct fleet_host *h = &r->config->hosts[index];
@@ -391,7 +416,7 @@ static void init_task(struct run *r, size_t index)
 	*t = (struct task){ .run = r, .index = index, .phase = PHASE_DONE };
 	t->binding.method = r->config->method;
 	t->binding.key = r->config->is_resumable ? r->config->key : NULL;
-	if (h->is_held) {
+	if (h->is_held) { /* an earlier run left its outcome unknown, so it is not called */
 		r->done++;
 		fleet_output_end(r->config->output, index);
 		return;
@@ -419,8 +444,9 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	(void)loop_run(config->loop);
 	log_progress_end();
 	for (size_t i = 0; i < config->count; i++) {
-		if (r.tasks[i].phase != PHASE_DONE)
+		if (r.tasks[i].phase != PHASE_DONE) /* the run has stopped before this host */
 			fleet_output_end(config->output, i);
+		/* Tell an enclosing step of `once` that the key has had no effect on this host. */
 		if (!r.tasks[i].keeps_binding)
 			call_binding_cancel(&r.tasks[i].binding);
 	}

@@ -81,19 +81,23 @@ static void add_names(struct buf *text, const struct fleet_run_config *run, enum
 	buf_add_char(text, '\n');
 }
 
+/* Advise the user on the hosts that need attention, and warn if nothing ran at all. */
 static void print_hints(const struct fleet_run_config *run, const struct totals *t)
 {
 	bool has_key = run->key[0] != '\0';
+	bool has_other_unknown;
 
 	if (t->keys_reused > 0)
 		log_hint("repeat the original arguments and input, or choose a new --id");
-	if (t->held > 0)
+	if (t->held > 0) /* these were not called */
 		log_hint("check the hosts that the list marks as unknown; then delete their lines, "
 			 "or leave only their names to run the command there");
-	if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed && has_key)
+	/* The hosts that are held or have a crashed job get their own hints. */
+	has_other_unknown = t->hosts[FLEET_UNKNOWN] > t->held + t->crashed;
+	if (has_other_unknown && has_key)
 		log_hint("run again with --id %s to collect the unknown results",
 			 HINT_WORD(run->key));
-	else if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed)
+	else if (has_other_unknown)
 		log_hint("the command may have run on the unknown hosts; check them first");
 	if (t->crashed > 0)
 		log_hint("resolve each job below, and then repeat this run with the same key");
@@ -114,6 +118,7 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 
 	if (stop != FLEET_STOP_NONE)
 		log_error("stopped: %s", describe_stop(stop));
+	/* Name the hosts of each unsuccessful state, and then give the counts of all states. */
 	for (enum fleet_state s = FLEET_FAILED; s <= FLEET_NOT_STARTED; s++)
 		if (t.hosts[s] > 0)
 			add_names(&text, run, s, has_retry_file ? NAMED_MAX : SIZE_MAX);
@@ -146,6 +151,7 @@ enum exit_code fleet_summary_status(const struct fleet_run_config *run)
 	return t.hosts[FLEET_SUCCEEDED] > 0 ? EXIT_MIXED : EXIT_NO;
 }
 
+/* Append the text of the retry file: advice in comments, and a line for each unsuccessful host. */
 static void add_retry_list(struct buf *text, const struct fleet_run_config *run)
 {
 	const struct totals t = count_hosts(run);
@@ -163,6 +169,10 @@ static void add_retry_list(struct buf *text, const struct fleet_run_config *run)
 	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
 		if (h->state == FLEET_SUCCEEDED)
 			continue;
+		/*
+		 * Comment out a host on which the command may have run, unless the user's key makes
+		 * it safe to repeat. A held host was already marked as unknown in the list.
+		 */
 		if (h->is_held || (h->state == FLEET_UNKNOWN && !run->is_resumable))
 			buf_add_str(text, "# ");
 		buf_addf(text, "%s # %s%s%s\n", h->name, fleet_host_state_name(h->state),
