@@ -61,7 +61,7 @@ static void on_end(void *arg, const struct retry_result *result)
 static enum exit_code call_builtin(const struct admin_config *c, const char *address,
 				   const char *method, struct buf *answer, struct out *out)
 {
-	bool is_query = strcmp(method, "rpc.drain") != 0;
+	bool is_query = strcmp(method, "rpc.drain") != 0; /* a query changes nothing */
 	struct targets targets;
 	struct admin_context a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = targets_open(&targets, &c->target);
@@ -117,6 +117,7 @@ static void write_field(struct row *row, bool is_json, const char *name, struct 
 		row_number(row, name, number);
 }
 
+/* Call a built-in method, and print its lines of tab-separated fields, which have these names. */
 static enum exit_code print_records(const struct admin_config *c, const char *address,
 				    const char *method, const char *const *names, struct out *out)
 {

@@ -99,6 +99,13 @@ static bool asks_for_certificates(const struct serve_config *c, const struct tls
 	return files->cert != NULL && files->ca != NULL && c->client_auth != TLS_CLIENT_AUTH_NONE;
 }
 
+/* Return whether any TLS option other than --tls-cert is specified. */
+static bool has_other_tls_options(const struct serve_config *c)
+{
+	return c->tls.ca != NULL || c->tls.key != NULL || c->tls.crl != NULL ||
+	       c->client_auth != TLS_CLIENT_AUTH_AUTO;
+}
+
 /* Reject options that contradict each other or would have no effect. */
 static int check_combination(const struct serve_config *c, const struct tls_options *files,
 			     bool has_key, struct err *err)
@@ -110,8 +117,7 @@ static int check_combination(const struct serve_config *c, const struct tls_opti
 		return err_set(err, -EINVAL,
 			       "--key-file cannot be combined with --tls-cert, and neither "
 			       "can [key NAME]");
-	if (files->cert == NULL && (c->tls.ca != NULL || c->tls.key != NULL || c->tls.crl != NULL ||
-				    c->client_auth != TLS_CLIENT_AUTH_AUTO))
+	if (files->cert == NULL && has_other_tls_options(c))
 		return err_set(err, -EINVAL, "the other --tls options require --tls-cert");
 	if (!has_tcp(c) && (c->is_insecure || has_key || files->cert != NULL))
 		return err_set(err, -EINVAL,
@@ -120,21 +126,29 @@ static int check_combination(const struct serve_config *c, const struct tls_opti
 	return 0;
 }
 
-/* Without shared keys, require --insecure exactly if a TCP client needs no credential. */
+/*
+ * For a server without shared keys, check that --insecure is specified if, and only if, a TCP
+ * client can connect without a certificate.
+ */
 static int check_authentication(const struct serve_config *c, const struct tls_options *files,
 				struct err *err)
 {
-	bool is_required =
+	bool requires_certificate =
 		asks_for_certificates(c, files) && c->client_auth != TLS_CLIENT_AUTH_OPTIONAL;
 
-	if (!has_tcp(c) || is_required != (c->is_insecure != 0))
+	if (!has_tcp(c))
 		return 0;
-	if (is_required)
+	if (requires_certificate && !c->is_insecure)
+		return 0;
+	if (!requires_certificate && c->is_insecure)
+		return 0;
+	if (requires_certificate)
 		return err_set_hinted(
 			err, -EINVAL,
 			"--insecure cannot be combined with required client certificates",
 			"omit --insecure; only if clients without a certificate may call the "
 			"methods, use --tls-client-auth optional");
+	/* Clients need no certificate, but --insecure is missing. Name the cause. */
 	if (files->cert == NULL)
 		return err_set(err, -EINVAL,
 			       "a TCP listener requires --key-file, --tls-cert or --insecure");
@@ -159,6 +173,10 @@ static void warn_of_missing_keys(const struct method *m, const struct shared_key
 				    m->grants[i].name);
 }
 
+/*
+ * Check the authentication options and the methods' grants against each other, and load the shared
+ * keys or the certificate, if there are any.
+ */
 static int load_credentials(struct serve_resources *out, const struct serve_config *c,
 			    const struct shared_keys *keys, struct err *err)
 {
@@ -188,6 +206,7 @@ static int load_credentials(struct serve_resources *out, const struct serve_conf
 	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
 }
 
+/* Check the webhook options, and load the webhooks' secrets and the listener's certificate. */
 static int load_webhooks(struct serve_resources *out, const struct serve_config *c,
 			 const struct config_sections *sections, struct err *err)
 {
@@ -213,6 +232,9 @@ static int load_webhooks(struct serve_resources *out, const struct serve_config 
 	return c->hook_tls.cert == NULL ? 0 : tls_credentials_open(&out->hook_tls, &tls, err);
 }
 
+/*
+ * Load the methods, then the credentials, and then the webhooks. The caller frees *out on failure.
+ */
 static int load(struct serve_resources *out, const struct serve_config *c,
 		const struct config_sections *sections, struct err *err)
 {
