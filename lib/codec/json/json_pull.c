@@ -111,6 +111,7 @@ static void pull_escape(struct json_pull *p)
 		return;
 	}
 	advance(p, 1);
+	/* Only \u continues, with four hexadecimal digits. */
 	for (int i = 0; c == 'u' && i < 4; i++) {
 		if (p->rest.len == 0 || !isxdigit((unsigned char)p->rest.data[0])) {
 			fail_unexpected(p, "in \\u hexadecimal character escape");
@@ -128,13 +129,14 @@ static struct span pull_string(struct json_pull *p)
 
 	advance(p, 1);
 	while (p->error == 0) {
+		/* Go to the next quote, backslash or control character, or to the end. */
 		advance(p, plain_size(p->rest));
 		if (p->rest.len == 0 || (unsigned char)p->rest.data[0] < 0x20)
 			fail_unexpected(p, "in string literal");
 		else if (p->rest.data[0] == '\\')
 			pull_escape(p);
 		else
-			break;
+			break; /* the closing quote */
 	}
 	text = span_of(start, (size_t)(p->rest.data - start));
 	if (p->error == 0)
@@ -231,7 +233,7 @@ enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw)
 	} else {
 		fail_unexpected(p, "looking for beginning of value");
 	}
-	p->wants_comma = true;
+	p->wants_comma = true; /* before the next element of the enclosing container */
 	if (p->error == 0)
 		return kind;
 	*raw = SPAN_LITERAL(""); /* the text may end in a partial escape */
@@ -249,11 +251,11 @@ static bool pull_next(struct json_pull *p, char closing, const char *where)
 	if (c == closing) {
 		advance(p, 1);
 		p->depth--;
-		p->wants_comma = true;
+		p->wants_comma = true; /* the closed container was an element of its parent */
 		return false;
 	}
 	if (!p->wants_comma)
-		return true;
+		return true; /* the first element has no comma before it */
 	if (c != ',') {
 		fail_unexpected(p, where);
 		return false;
@@ -296,9 +298,15 @@ bool json_pull_member(struct json_pull *p, struct arena *arena, struct span *nam
 	return true;
 }
 
+/* Advance to the next value of the innermost container. At its end, close it and return false. */
+static bool pull_element(struct json_pull *p, bool is_object, struct span *name)
+{
+	return is_object ? pull_raw_member(p, name) : json_pull_item(p);
+}
+
 void json_pull_skip(struct json_pull *p)
 {
-	unsigned depth = p->depth;
+	unsigned start_depth = p->depth;
 	bool is_object[LIMIT_JSON_DEPTH + 1] = { false }; /* indexed by depth */
 	struct span ignored;
 
@@ -307,10 +315,11 @@ void json_pull_skip(struct json_pull *p)
 
 		if (kind == JSON_PULL_OBJECT || kind == JSON_PULL_ARRAY)
 			is_object[p->depth] = kind == JSON_PULL_OBJECT;
-		while (p->error == 0 && p->depth > depth &&
-		       !(is_object[p->depth] ? pull_raw_member(p, &ignored) : json_pull_item(p)))
-			;
-	} while (p->error == 0 && p->depth > depth);
+		/* Close the containers that end here, until one has another value to read. */
+		while (p->error == 0 && p->depth > start_depth)
+			if (pull_element(p, is_object[p->depth], &ignored))
+				break;
+	} while (p->error == 0 && p->depth > start_depth);
 }
 
 /* Decode four hexadecimal digits that have already been validated. */
@@ -332,7 +341,8 @@ static uint32_t decode_character(struct span text, size_t *i)
 
 	*i += 4;
 	if (code < 0xd800 || code > 0xdfff)
-		return code;
+		return code; /* not a surrogate */
+	/* A pair is a high surrogate (up to 0xdbff) and another \u escape with a low one. */
 	if (code > 0xdbff || text.len - *i < 6 || text.data[*i] != '\\' || text.data[*i + 1] != 'u')
 		return 0xfffd;
 	low = code_unit(text.data + *i + 2);
@@ -344,6 +354,7 @@ static uint32_t decode_character(struct span text, size_t *i)
 
 struct span json_pull_text(struct span raw, struct arena *arena)
 {
+	/* A backslash and letters[i] stand for meanings[i]. */
 	static const char letters[] = "bfnrt", meanings[] = "\b\f\n\r\t";
 	char *text, *to;
 
@@ -363,7 +374,7 @@ struct span json_pull_text(struct span raw, struct arena *arena)
 		letter = strchr(letters, c);
 		if (c == 'u')
 			to += utf8_put(decode_character(raw, &i), to);
-		else
+		else /* a quote, a slash or a backslash is not in letters, and stands for itself */
 			*to++ = letter == NULL ? c : meanings[letter - letters];
 	}
 	return span_of(text, (size_t)(to - text));

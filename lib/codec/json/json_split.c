@@ -19,7 +19,7 @@ static bool skip_tag(struct json_split *split, struct span *line)
 	size_t size = 1;
 
 	if (span_starts(*line, SPAN_LITERAL("#_"))) {
-		split->discards++;
+		split->pending_discards++;
 		*line = span_from(*line, 1);
 		return true;
 	}
@@ -31,7 +31,8 @@ static bool skip_tag(struct json_split *split, struct span *line)
 
 /*
  * Advance to the next '{', skipping whitespace, commas, array brackets, EDN comments and EDN tags
- * such as #jepsen.history.Op. Return false at the end of the line or at any other character.
+ * such as #jepsen.history.Op. EDN's mark "#_", which discards the next object, is counted in
+ * pending_discards. Return false at the end of the line or at any other character.
  */
 static bool find_start(struct json_split *split, struct span *line)
 {
@@ -41,20 +42,22 @@ static bool find_start(struct json_split *split, struct span *line)
 			return true;
 		case '[':
 		case '(':
-			if (split->discards > 0)
+			if (split->pending_discards > 0)
 				return false; /* only an object can be discarded */
-			split->lists++;
+			split->open_lists++;
 			break;
 		case ']':
 		case ')':
-			if (split->discards > 0 || split->lists-- == 0)
-				return false;
+			if (split->pending_discards > 0)
+				return false; /* a "#_" has no object */
+			if (split->open_lists-- == 0)
+				return false; /* no list was open */
 			break;
-		case '#':
+		case '#': /* a tag or "#_" */
 			if (!skip_tag(split, line))
 				return false;
 			break;
-		case ';':
+		case ';': /* a comment, up to the end of the line */
 			*line = span_from(*line, line->len);
 			return false;
 		case ' ':
@@ -69,7 +72,10 @@ static bool find_start(struct json_split *split, struct span *line)
 	return false;
 }
 
-/* Return the number of bytes of the line that belong to the current object. */
+/*
+ * Return the number of bytes of the line that belong to the current object, by counting the braces
+ * outside strings. The state in `split` carries over to the next line.
+ */
 static size_t object_length(struct json_split *split, struct span line)
 {
 	size_t at = 0;
@@ -78,13 +84,15 @@ static size_t object_length(struct json_split *split, struct span line)
 		char c = line.data[at];
 
 		if (split->is_escaped)
-			split->is_escaped = false;
+			split->is_escaped = false; /* c follows a backslash, so it means nothing */
 		else if (split->is_quoted && c == '\\')
 			split->is_escaped = true;
 		else if (c == '"')
 			split->is_quoted = !split->is_quoted;
-		else if (!split->is_quoted && (c == '{' || c == '}'))
-			split->depth = c == '{' ? split->depth + 1 : split->depth - 1;
+		else if (!split->is_quoted && c == '{')
+			split->depth += 1;
+		else if (!split->is_quoted && c == '}')
+			split->depth -= 1;
 		at++;
 	} while (at < line.len && split->depth > 0);
 	return at;
@@ -93,10 +101,10 @@ static size_t object_length(struct json_split *split, struct span line)
 enum json_split_result json_split_next(struct json_split *split, struct span *line,
 				       struct span *object)
 {
-	bool is_begun = split->depth > 0;
+	bool began_on_earlier_line = split->depth > 0; /* depth counts the open braces */
 	size_t size;
 
-	if (!is_begun) {
+	if (!began_on_earlier_line) {
 		buf_reset(&split->text);
 		if (!find_start(split, line))
 			return line->len == 0 ? JSON_SPLIT_NONE : JSON_SPLIT_MALFORMED;
@@ -104,25 +112,26 @@ enum json_split_result json_split_next(struct json_split *split, struct span *li
 	size = line->len == 0 ? 0 : object_length(split, *line);
 	*object = span_of(line->data, size);
 	*line = span_from(*line, size);
-	if (is_begun || split->depth > 0) {
+	/* Collect an object that spans several lines in split->text. */
+	if (began_on_earlier_line || split->depth > 0) {
 		buf_add(&split->text, *object);
 		if (split->depth > 0)
 			buf_add_char(&split->text, '\n');
 		*object = buf_span(&split->text);
 	}
 	if (buf_error(&split->text) < 0)
-		return JSON_SPLIT_MALFORMED;
+		return JSON_SPLIT_MALFORMED; /* too large */
 	if (split->depth > 0)
-		return JSON_SPLIT_NONE;
-	if (split->discards == 0)
+		return JSON_SPLIT_NONE; /* the object continues on the next line */
+	if (split->pending_discards == 0)
 		return JSON_SPLIT_OBJECT;
-	split->discards--;
+	split->pending_discards--; /* EDN's "#_" has commented this object out */
 	return JSON_SPLIT_DISCARDED;
 }
 
 bool json_split_is_complete(const struct json_split *split)
 {
-	return split->depth == 0 && split->lists == 0 && split->discards == 0;
+	return split->depth == 0 && split->open_lists == 0 && split->pending_discards == 0;
 }
 
 void json_split_release(struct json_split *split)

@@ -20,8 +20,8 @@
 struct json_split { /* all members are private */
 	struct buf text; /* accumulates an object that spans several lines */
 	unsigned depth; /* number of open braces */
-	unsigned lists; /* number of open arrays around the objects */
-	unsigned discards; /* number of EDN's "#_" marks whose objects have not ended yet */
+	unsigned open_lists; /* number of open arrays around the objects */
+	unsigned pending_discards; /* number of EDN's "#_" marks whose objects have not ended yet */
 	bool is_quoted, is_escaped;
 };
 

@@ -38,6 +38,10 @@ void json_string_write_bytes(struct buf *out, struct span text)
 	buf_add_char(out, '"');
 }
 
+/*
+ * Return the escape that Go's encoder writes for a byte, or NULL if it writes the byte itself. The
+ * result may be stored in scratch.
+ */
 static const char *go_escape(unsigned char c, char scratch[static JSON_ESCAPE_BYTES])
 {
 	switch (c) {
@@ -51,7 +55,7 @@ static const char *go_escape(unsigned char c, char scratch[static JSON_ESCAPE_BY
 	case '>':
 	case '&':
 		return unicode_escape(c, scratch);
-	case 0x7f:
+	case 0x7f: /* DEL, which the minimal style escapes */
 		return NULL;
 	default:
 		return json_string_escape(c, scratch);
@@ -60,21 +64,23 @@ static const char *go_escape(unsigned char c, char scratch[static JSON_ESCAPE_BY
 
 void json_string_write(struct buf *out, struct span text)
 {
+	const char *const replacement_character = "\xef\xbf\xbd"; /* U+FFFD in UTF-8 */
 	bool is_utf8 = utf8_is_valid(text);
-	size_t plain = 0;
+	size_t unwritten_from = 0;
 
 	buf_add_char(out, '"');
 	for (size_t i = 0; i < text.len; i++) {
 		unsigned char c = (unsigned char)text.data[i];
 		char scratch[JSON_ESCAPE_BYTES];
-		const char *escape = !is_utf8 && c >= 0x80 ? "\xef\xbf\xbd" : go_escape(c, scratch);
+		bool is_invalid = !is_utf8 && c >= 0x80;
+		const char *escape = is_invalid ? replacement_character : go_escape(c, scratch);
 
 		if (escape == NULL)
 			continue;
-		buf_add(out, span_of(text.data + plain, i - plain));
+		buf_add(out, span_of(text.data + unwritten_from, i - unwritten_from));
 		buf_add_str(out, escape);
-		plain = i + 1;
+		unwritten_from = i + 1;
 	}
-	buf_add(out, span_from(text, plain));
+	buf_add(out, span_from(text, unwritten_from));
 	buf_add_char(out, '"');
 }

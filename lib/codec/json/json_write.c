@@ -43,9 +43,10 @@ static void add_char(struct json_write *j, char c)
 	}
 }
 
+/* Write the contents of a JSON string, copying each run of bytes that need no escape at once. */
 static void add_escaped(struct out *out, struct span text)
 {
-	size_t plain = 0;
+	size_t unwritten_from = 0;
 
 	for (size_t i = 0; i < text.len; i++) {
 		char scratch[JSON_ESCAPE_BYTES];
@@ -53,11 +54,11 @@ static void add_escaped(struct out *out, struct span text)
 
 		if (escape == NULL)
 			continue;
-		out_add(out, span_of(text.data + plain, i - plain));
+		out_add(out, span_of(text.data + unwritten_from, i - unwritten_from));
 		out_add(out, span_str(escape));
-		plain = i + 1;
+		unwritten_from = i + 1;
 	}
-	out_add(out, span_from(text, plain));
+	out_add(out, span_from(text, unwritten_from));
 }
 
 static void add_comma(struct json_write *j)
@@ -78,10 +79,15 @@ static void add_output_key(struct json_write *j, const char *key, const char *su
 	out_add(j->out, SPAN_LITERAL("\":"));
 }
 
-/* This runs for every field of paxosd's responses, so it reserves space only once. */
+/*
+ * Append "KEY": to the buffer, after a comma if one is due. The key is not escaped. This runs for
+ * every field of paxosd's responses, so it reserves space only once.
+ */
 static void add_buffer_key(struct json_write *j, const char *key)
 {
-	size_t length = strlen(key), size = j->needs_comma + length + strlen("\"\":");
+	size_t length = strlen(key);
+	size_t comma_size = j->needs_comma ? 1 : 0;
+	size_t size = comma_size + length + strlen("\"\":");
 	char *to = buf_room(j->buf, size);
 
 	if (to == NULL)
@@ -147,6 +153,10 @@ void json_close(struct json_write *j)
 
 /* --- Other values. */
 
+/*
+ * Write a string member to the output stream. JSON cannot hold text that is not valid UTF-8, so
+ * such text is written in hexadecimal, and its key gets the suffix "_hex".
+ */
 static void add_output_text(struct json_write *j, const char *key, struct span text)
 {
 	bool is_utf8 = utf8_is_valid(text);
