@@ -16,18 +16,20 @@
 
 bool manifest_columns_parse(struct span line, struct manifest_columns *out)
 {
-	struct manifest_columns c = { .is_known = true, .best = -1 };
-	struct span rest = span_from(line, 5), name;
+	struct manifest_columns c = { .is_known = true, .best = -1 }; /* no column to verify yet */
+	struct span rest = span_from(line, strlen("%%%% ")), name;
 
 	if (!span_starts(line, SPAN_LITERAL("%%%% ")))
 		return false;
 	while (span_cut(&rest, ',', &name) && !span_equal(name, SPAN_LITERAL("filename"))) {
+		/* Of the columns with a supported algorithm, verify the one with the lowest ID. */
 		for (int id = 0; id < DIGEST_COUNT; id++)
 			if (span_equal(name, span_str(digest_names[id])) &&
 			    (c.best < 0 || id < c.id)) {
 				c.best = (int)c.count;
 				c.id = id;
 			}
+		/* The file size is recognized only in the first column. */
 		c.has_size |= c.count == 0 && span_equal(name, SPAN_LITERAL("size"));
 		c.count++;
 	}
@@ -38,8 +40,9 @@ bool manifest_columns_parse(struct span line, struct manifest_columns *out)
 const char *manifest_columns_read(const struct manifest_columns *c, struct span line,
 				  struct manifest_entry *e)
 {
-	struct span part;
+	struct span column;
 
+	/* c->best is the index of the column to verify, and c->id is its algorithm. */
 	if (!c->is_known || c->best < 0)
 		return "none of the digests in the header is supported";
 	e->algs = (uint32_t)1 << c->id;
@@ -47,15 +50,15 @@ const char *manifest_columns_read(const struct manifest_columns *c, struct span 
 	e->has_size = c->has_size;
 	e->digest_size = digest_alg((enum digest_id)c->id)->size;
 	for (unsigned i = 0; i < c->count; i++) {
-		if (!span_cut(&line, ',', &part))
+		if (!span_cut(&line, ',', &column))
 			return "fewer columns than the header has";
-		if (i == 0 && c->has_size && num_parse(part, 0, UINT64_MAX, &e->size) < 0)
+		if (i == 0 && c->has_size && num_parse(column, 0, UINT64_MAX, &e->size) < 0)
 			return "no size in the first column";
 		if ((int)i == c->best &&
-		    (part.len != 2 * e->digest_size || hex_decode(part, e->digest) < 0))
+		    (column.len != 2 * e->digest_size || hex_decode(column, e->digest) < 0))
 			return "not a digest of the algorithm in the header";
 	}
-	e->name = line;
+	e->name = line; /* all that follows the last column, including commas */
 	return NULL;
 }
 
@@ -65,15 +68,19 @@ bool manifest_columns_cksum(struct span line, struct manifest_entry *e)
 	uint64_t value;
 	const char *why;
 
-	if (!span_cut(&line, ' ', &crc) || !span_cut(&line, ' ', &size) || line.len == 0 ||
-	    num_parse(crc, 0, UINT32_MAX, &value) < 0 ||
-	    num_parse(size, 0, UINT64_MAX, &e->size) < 0 ||
-	    !checksum_parse(SPAN_LITERAL("cksum"), &e->checksum, &why))
+	if (!span_cut(&line, ' ', &crc) || !span_cut(&line, ' ', &size) || line.len == 0)
+		return false;
+	if (num_parse(crc, 0, UINT32_MAX, &value) < 0 ||
+	    num_parse(size, 0, UINT64_MAX, &e->size) < 0)
+		return false;
+	/* The CRC of cksum is not a digest algorithm, so e->checksum describes it instead. */
+	if (!checksum_parse(SPAN_LITERAL("cksum"), &e->checksum, &why))
 		return false;
 	e->algs = 0;
 	e->style = MANIFEST_CKSUM;
 	e->has_size = true;
 	e->digest_size = checksum_size(&e->checksum);
+	/* Store the CRC in big-endian order. */
 	for (size_t i = 0; i < e->digest_size; i++)
 		e->digest[i] = (uint8_t)(value >> (8 * (e->digest_size - 1 - i)));
 	e->name = line;

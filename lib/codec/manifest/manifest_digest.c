@@ -42,22 +42,27 @@ static bool resembles_other_text(struct span text)
 	return text.len != 64 || digits >= 56;
 }
 
-/* Accept only the canonical encoding, so that every character is significant. */
+/*
+ * Parse a digest in base64 into e. Accept only the canonical encoding, so that every character is
+ * significant: encoding the bytes again must yield the same text.
+ */
 static bool parse_base64(struct span text, struct manifest_entry *e)
 {
 	uint8_t bytes[BASE64_BYTES_MAX];
-	char again[BASE64_BYTES_MAX];
+	char reencoded[BASE64_BYTES_MAX];
 	size_t size = 0;
 
-	if (text.len == 0 || text.len > BASE64_BYTES_MAX ||
-	    base64_decode(text, bytes, &size, NULL) < 0 || size > LIMIT_DIGEST_BYTES ||
-	    base64_size(size) != text.len)
+	if (text.len == 0 || text.len > BASE64_BYTES_MAX)
 		return false;
-	base64_encode(span_of(bytes, size), again);
+	if (base64_decode(text, bytes, &size, NULL) < 0 || size > LIMIT_DIGEST_BYTES)
+		return false;
+	if (base64_size(size) != text.len)
+		return false; /* the decoder has skipped line breaks */
+	base64_encode(span_of(bytes, size), reencoded);
 	memcpy(e->digest, bytes, size);
 	e->digest_size = size;
 	e->encoding = MANIFEST_BASE64;
-	return memcmp(again, text.data, text.len) == 0;
+	return memcmp(reencoded, text.data, text.len) == 0;
 }
 
 static bool parse_integrity(struct span name, struct span text, struct manifest_entry *e)
@@ -77,21 +82,22 @@ static bool parse_integrity(struct span name, struct span text, struct manifest_
 
 bool manifest_digest_parse(struct span text, struct manifest_entry *e)
 {
-	struct span digits, suffix;
+	struct span before_dash, after_dash;
 
 	e->part_count = 0;
 	if (parse_hex(text, e))
-		return true;
+		return true; /* the common case: no quotes and no dash */
 	if (text.len > 2 && text.data[0] == '"' && text.data[text.len - 1] == '"')
 		text = span_of(text.data + 1, text.len - 2);
-	digits = span_of(text.data, span_find(text, '-'));
-	suffix = span_from(text, digits.len + 1);
-	if (digits.len < text.len && num_parse(suffix, 1, UINT64_MAX, &e->part_count) < 0)
-		return parse_integrity(digits, suffix, e);
+	before_dash = span_of(text.data, span_find(text, '-'));
+	after_dash = span_from(text, before_dash.len + 1);
+	/* A dash is followed either by a number of parts, or by the digest in "sha512-BASE64". */
+	if (before_dash.len < text.len && num_parse(after_dash, 1, UINT64_MAX, &e->part_count) < 0)
+		return parse_integrity(before_dash, after_dash, e);
 	/* A shorter "HEX-N" is more likely a file name, such as 20240101-1. */
-	if (parse_hex(digits, e))
+	if (parse_hex(before_dash, e))
 		return e->part_count == 0 || e->digest_size >= digest_alg(DIGEST_MD5)->size;
-	return !resembles_other_text(digits) && parse_base64(digits, e);
+	return !resembles_other_text(before_dash) && parse_base64(before_dash, e);
 }
 
 struct span manifest_digest_format(const struct manifest_line *l,
@@ -99,7 +105,7 @@ struct span manifest_digest_format(const struct manifest_line *l,
 {
 	size_t size = 0;
 
-	if (l->encoding == MANIFEST_INTEGRITY) {
+	if (l->encoding == MANIFEST_INTEGRITY) { /* the prefix of "sha512-BASE64" */
 		for (; l->tag[size] != '\0'; size++)
 			text[size] = (char)tolower((unsigned char)l->tag[size]);
 		text[size++] = '-';
@@ -111,7 +117,7 @@ struct span manifest_digest_format(const struct manifest_line *l,
 		base64_encode(l->digest, text + size);
 		size += base64_size(l->digest.len);
 	}
-	if (l->part_count > 0) {
+	if (l->part_count > 0) { /* the suffix "-N" of a multipart digest */
 		text[size++] = '-';
 		size += num_put(l->part_count, text + size);
 	}

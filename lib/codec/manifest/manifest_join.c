@@ -59,25 +59,35 @@ static void add_groups(struct manifest_join *j, struct span text)
 		buf_add(&j->digits, word);
 }
 
-/* Make a line, which is not empty, the pending entry if it starts one. Return whether it does. */
+/*
+ * If a line, which is not empty, starts a multi-line entry, make it the pending entry and return
+ * true. Such a line has a heading that ends with a colon, or groups of hexadecimal digits, or both.
+ */
 static bool start_entry(struct manifest_join *j, struct span line, uint64_t number)
 {
 	const char *colon = memrchr(line.data, ':', line.len);
-	const size_t end = colon == NULL ? 0 : (size_t)(colon - line.data) + 1;
-	const struct span groups = span_trim(span_from(line, end));
+	const size_t heading_end = colon == NULL ? 0 : (size_t)(colon - line.data) + 1;
+	const struct span groups = span_trim(span_from(line, heading_end));
 	struct span rest = line, first;
 	struct manifest_entry entry;
 
 	if (groups.len > 0 && count_groups(groups) < FIRST_GROUPS_MIN)
-		return false;
-	if (colon != NULL && groups.len > 0 && span_word(&rest, &first) && first.len >= 8 &&
-	    manifest_digest_parse(span_from(first, first.data[0] == '\\'), &entry))
-		return false; /* the groups are part of a file name */
+		return false; /* other text, or fewer groups than gpg puts on a first line */
+	/*
+	 * A line that starts with a digest, perhaps after the backslash that marks escapes, is an
+	 * ordinary entry. The colon and the groups are then part of its file name.
+	 */
+	if (colon != NULL && groups.len > 0 && span_word(&rest, &first) && first.len >= 8) {
+		size_t digest_at = first.data[0] == '\\' ? 1 : 0;
+
+		if (manifest_digest_parse(span_from(first, digest_at), &entry))
+			return false;
+	}
 	buf_reset(&j->heading);
 	buf_reset(&j->digits);
-	buf_add(&j->heading, groups.len == 0 ? line : span_of(line.data, end));
+	buf_add(&j->heading, groups.len == 0 ? line : span_of(line.data, heading_end));
 	j->group_count = 0;
-	j->number = number;
+	j->pending_line = number;
 	add_groups(j, groups);
 	return true;
 }
@@ -87,16 +97,18 @@ static void format_entry(const struct manifest_join *j, struct buf *record)
 {
 	struct span name = buf_span(&j->heading), tag;
 
+	/* Cut the heading off at its last colon. */
 	while (name.len > 0 && name.data[--name.len] != ':')
 		continue;
 	tag = span_of(name.data, span_find(name, ' '));
+	/* CertUtil's heading is "TAG hash of NAME". Any other is from gpg: write "HEX  NAME". */
 	if (!span_starts(span_from(name, tag.len), SPAN_LITERAL(CERTUTIL_INFIX))) {
 		buf_addf(record, "%s%s", j->digits.data, name.len > 0 ? "  " : "");
 		buf_add(record, name);
 		return;
 	}
 	name = span_from(name, tag.len + strlen(CERTUTIL_INFIX));
-	/* The versions that separate the bytes write "hash of file NAME". */
+	/* The versions of CertUtil that put spaces between the bytes write "of file NAME". */
 	if (j->group_count > 1 && span_starts(name, SPAN_LITERAL("file ")))
 		name = span_from(name, strlen("file "));
 	buf_add(record, tag);
@@ -108,18 +120,18 @@ static void format_entry(const struct manifest_join *j, struct buf *record)
 bool manifest_join_flush(struct manifest_join *j)
 {
 	struct buf record = BUF_INIT(SIZE_MAX);
-	const uint64_t number = j->number;
-	bool continues;
+	const uint64_t number = j->pending_line;
+	bool should_continue;
 
 	if (number == 0)
-		return true;
-	j->number = 0;
+		return true; /* no entry is pending */
+	j->pending_line = 0;
 	if (j->group_count == 0) /* the line only happens to end with a colon */
 		return j->fn(j->context, buf_span(&j->heading), number);
 	format_entry(j, &record);
-	continues = j->fn(j->context, buf_span(&record), number);
+	should_continue = j->fn(j->context, buf_span(&record), number);
 	buf_release(&record);
-	return continues;
+	return should_continue;
 }
 
 bool manifest_join_add(struct manifest_join *j, struct span record, uint64_t number)
@@ -130,14 +142,18 @@ bool manifest_join_add(struct manifest_join *j, struct span record, uint64_t num
 		return j->fn(j->context, record, number);
 	while (span_ends(line, SPAN_LITERAL("\r")))
 		line.len--;
-	if (j->number != 0 && j->digits.size < 2 * LIMIT_DIGEST_BYTES && count_groups(line) > 0) {
+	/* A line of hexadecimal groups continues the pending entry, up to the longest digest. */
+	if (j->pending_line != 0 && j->digits.size < 2 * LIMIT_DIGEST_BYTES &&
+	    count_groups(line) > 0) {
 		add_groups(j, line);
 		return true;
 	}
+	/* Any other line ends the pending entry. */
 	if (!manifest_join_flush(j))
 		return false;
 	if (span_equal(line, SPAN_LITERAL(CERTUTIL_END)))
-		return true;
+		return true; /* drop CertUtil's closing line */
+	/* Empty lines and comments say nothing about the format. */
 	if (line.len > 0 && line.data[0] != '#' && line.data[0] != ';') {
 		if (start_entry(j, line, number))
 			return true;

@@ -24,7 +24,7 @@ struct manifest_join {
 	manifest_join_fn *fn;
 	void *context;
 	bool is_other_format;
-	uint64_t number; /* of the first line of the pending entry; 0 if there is none */
+	uint64_t pending_line; /* where the pending entry starts; 0 if there is none */
 	struct buf heading; /* that line without its digits */
 	struct buf digits;
 	size_t group_count;
@@ -33,10 +33,10 @@ struct manifest_join {
 void manifest_join_init(struct manifest_join *j, manifest_join_fn *fn, void *context);
 void manifest_join_release(struct manifest_join *j);
 
-/* Add a line without its newline. Numbers start at 1. Return false if the callback has. */
+/* Add a line without its newline. Numbers start at 1. Return false if the callback stops. */
 bool manifest_join_add(struct manifest_join *j, struct span record, uint64_t number);
 
-/* Deliver the pending entry at the end of the input. Return false if the callback has. */
+/* Pass the pending entry, if any, to the callback. Return false if the callback stops. */
 bool manifest_join_flush(struct manifest_join *j);
 
 #endif

@@ -25,11 +25,15 @@ static const char *const first_fields[] = {
 /* Return the algorithm of a field that lists files, or DIGEST_COUNT for any other field. */
 static enum digest_id alg_of_field(struct span field)
 {
-	return span_case_equal(field, SPAN_LITERAL("MD5Sum"))   ? DIGEST_MD5
-	       : span_case_equal(field, SPAN_LITERAL("SHA1"))   ? DIGEST_SHA1
-	       : span_case_equal(field, SPAN_LITERAL("SHA256")) ? DIGEST_SHA256
-	       : span_case_equal(field, SPAN_LITERAL("SHA512")) ? DIGEST_SHA512
-								: DIGEST_COUNT;
+	if (span_case_equal(field, SPAN_LITERAL("MD5Sum")))
+		return DIGEST_MD5;
+	if (span_case_equal(field, SPAN_LITERAL("SHA1")))
+		return DIGEST_SHA1;
+	if (span_case_equal(field, SPAN_LITERAL("SHA256")))
+		return DIGEST_SHA256;
+	if (span_case_equal(field, SPAN_LITERAL("SHA512")))
+		return DIGEST_SHA512;
+	return DIGEST_COUNT;
 }
 
 /* Return the name of the field that starts on this line, or an empty span. */
@@ -77,29 +81,38 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 	struct span field;
 	enum digest_id id;
 
-	if (!r->has_fields &&
-	    (r->has_entry || r->is_hashdeep || r->is_sfv || !starts_release(line)))
-		return false;
+	if (!r->has_fields) { /* no field of a Release file has been seen yet */
+		if (r->has_entry || r->is_hashdeep || r->is_sfv)
+			return false; /* the manifest has another format */
+		if (!starts_release(line))
+			return false;
+	}
 	if (r->has_entry && !r->is_release)
 		return false; /* the fields were only a preamble of another format */
 	r->has_fields = true;
 	field = field_of(line);
-	if (field.len > 0) {
+	if (field.len > 0) { /* a new field starts; remember its name */
 		memset(r->field, 0, sizeof(r->field));
 		memcpy(r->field, field.data,
 		       field.len < sizeof(r->field) ? field.len : sizeof(r->field) - 1);
+		/* A field such as "SHA256:" with nothing after the colon starts a list of files. */
 		r->is_release |= alg_of_field(field) != DIGEST_COUNT &&
 				 span_trim(span_from(line, field.len + 1)).len == 0;
 		return true;
 	}
 	if (!is_continuation(line))
 		return false;
-	id = alg_of_field(span_str(r->field));
+	id = alg_of_field(span_str(r->field)); /* DIGEST_COUNT if it names no known algorithm */
 	/* "apt-ftparchive release . >Release" lists its own incomplete output. */
 	if (r->is_release && span_ends(line, SPAN_LITERAL(" Release")))
 		return true;
+	/* An entry of a known algorithm is skipped only if another one has been requested. */
 	if (id != DIGEST_COUNT)
 		return r->algs_only != 0 && (r->algs_only >> id & 1) == 0;
+	/*
+	 * In any other field, skip the line, unless it looks like an entry with a real digest and
+	 * the user has requested no particular algorithm.
+	 */
 	if (r->algs_only != 0 || !parse_entry(line, &entry) ||
 	    entry.digest_size < digest_alg(DIGEST_MD5)->size)
 		return true;
@@ -114,7 +127,7 @@ const char *manifest_release_read(const struct manifest_reader *r, struct span l
 
 	if (!parse_entry(line, e))
 		return "not a field or a checksum line of a Release file";
-	if (id == DIGEST_COUNT) {
+	if (id == DIGEST_COUNT) { /* the current field's name is not a known algorithm */
 		e->is_unsupported = true;
 		buf_reset(names);
 		buf_addf(names, "%s is not supported", r->field);

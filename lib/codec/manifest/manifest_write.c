@@ -29,21 +29,30 @@ static bool needs_escape(struct span name, enum manifest_style style)
 	return false;
 }
 
+/* Return the character that follows the backslash in the escape of a newline, CR or backslash. */
+static char escape_letter(char c)
+{
+	if (c == '\n')
+		return 'n';
+	return c == '\r' ? 'r' : '\\';
+}
+
+/* Write a file name. If is_escaped, write backslash, newline and CR as \\, \n and \r. */
 static void add_name(struct out *out, struct span name, bool is_escaped)
 {
-	size_t plain = 0;
+	size_t unwritten_from = 0;
 
 	for (size_t i = 0; is_escaped && i < name.len; i++) {
 		char c = name.data[i];
 
 		if (c != '\\' && c != '\n' && c != '\r')
 			continue;
-		out_add(out, span_of(name.data + plain, i - plain));
+		out_add(out, span_of(name.data + unwritten_from, i - unwritten_from));
 		out_char(out, '\\');
-		out_char(out, c == '\n' ? 'n' : c == '\r' ? 'r' : '\\');
-		plain = i + 1;
+		out_char(out, escape_letter(c));
+		unwritten_from = i + 1;
 	}
-	out_add(out, span_from(name, plain));
+	out_add(out, span_from(name, unwritten_from));
 }
 
 /* Write a percent-encoded BagIt path (RFC 8493, section 2.1.3). */
@@ -96,14 +105,16 @@ static void add_tagged(struct out *out, const struct manifest_line *l, bool is_e
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
 			 const struct manifest_line *l)
 {
-	bool is_escaped = !is_zero && style <= MANIFEST_NAME_FIRST && needs_escape(l->name, style);
+	const bool style_has_escapes = style <= MANIFEST_NAME_FIRST;
+	/* is_zero selects NUL-terminated records, whose names need no escapes. */
+	bool is_escaped = !is_zero && style_has_escapes && needs_escape(l->name, style);
 
-	assert(style != MANIFEST_RELEASE);
+	assert(style != MANIFEST_RELEASE); /* Release files are only read */
 	if (is_escaped)
 		out_char(out, '\\');
 	switch (style) {
-	case MANIFEST_UNTAGGED:
-	case MANIFEST_REVERSED:
+	case MANIFEST_UNTAGGED: /* "HEX  NAME" */
+	case MANIFEST_REVERSED: /* "HEX NAME" */
 		add_digits(out, l);
 		out_add(out, style == MANIFEST_REVERSED ? SPAN_LITERAL(" ") : SPAN_LITERAL("  "));
 		/* Without "./", the name " a" would be read back as "a". */
@@ -112,8 +123,8 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 			out_add(out, SPAN_LITERAL("./"));
 		add_name(out, l->name, is_escaped);
 		break;
-	case MANIFEST_TAGGED:
-	case MANIFEST_OPENSSL:
+	case MANIFEST_TAGGED: /* "TAG (NAME) = HEX" */
+	case MANIFEST_OPENSSL: /* "TAG(NAME)= HEX" */
 		add_tagged(out, l, is_escaped, style == MANIFEST_OPENSSL);
 		break;
 	case MANIFEST_NAME_FIRST:
@@ -157,18 +168,22 @@ bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name
 	struct manifest_entry entry;
 	const char *why;
 	struct out out;
-	struct span text;
+	struct span text, record;
 	bool is_same;
 
+	/* These styles have no escapes, so only a NUL-terminated record can hold a line end. */
 	if (style == MANIFEST_HASHDEEP || style == MANIFEST_CKSUM)
 		return is_zero || !has_line_end(name);
+	if (style == MANIFEST_ALONE)
+		return false; /* it has no name at all */
 	if (style != MANIFEST_NAME_FIRST)
-		return style != MANIFEST_ALONE;
-	out_open(&out, -1);
+		return true;
+	/* "NAME HEX" can be mistaken for other formats, so write a record and read it back. */
+	out_open(&out, -1); /* in memory */
 	manifest_write_line(&out, style, is_zero, &line);
 	text = out_drain(&out);
-	is_same = manifest_read(&reader, span_of(text.data, text.len - 1), &names, &entry, &why) ==
-			  MANIFEST_ENTRY &&
+	record = span_of(text.data, text.len - 1); /* without its terminator */
+	is_same = manifest_read(&reader, record, &names, &entry, &why) == MANIFEST_ENTRY &&
 		  span_equal(entry.name, name);
 	buf_release(&names);
 	out_release(&out);
@@ -215,10 +230,14 @@ void manifest_write(struct out *out, enum manifest_style style, enum manifest_en
 				      .encoding = encoding,
 				      .digest = span_of(digest, digest_alg(id)->size) };
 
-	if (encoding == MANIFEST_INTEGRITY &&
-	    (style == MANIFEST_TAGGED || style == MANIFEST_OPENSSL ||
-	     (MANIFEST_INTEGRITY_ALGS >> id & 1) == 0))
-		line.encoding = MANIFEST_BASE64;
+	/* "sha512-BASE64" is never used in a tagged line, and exists only for some algorithms. */
+	if (encoding == MANIFEST_INTEGRITY) {
+		bool is_tagged = style == MANIFEST_TAGGED || style == MANIFEST_OPENSSL;
+
+		if (is_tagged || (MANIFEST_INTEGRITY_ALGS >> id & 1) == 0)
+			line.encoding = MANIFEST_BASE64;
+	}
+	/* Add a tag if the digest would otherwise be mistaken for that of another algorithm. */
 	if (manifest_needs_tag(id, encoding) && style != MANIFEST_OPENSSL)
 		style = MANIFEST_TAGGED;
 	manifest_write_line(out, style, is_zero, &line);

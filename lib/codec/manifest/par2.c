@@ -135,13 +135,17 @@ static struct par2_file *file_of(struct par2_packets *p, struct span id)
 	return &p->files[index];
 }
 
+/*
+ * Store the main packet, whose body is the slice size (8 bytes), the number of files (4 bytes) and
+ * their IDs. Return 0 or -EBADMSG.
+ */
 static int add_main(struct par2_set *set, struct span body, struct err *err)
 {
 	struct par2_packets *p = set->packets;
 	uint64_t slice_size, count;
 
 	if (p->ids != NULL)
-		return 0;
+		return 0; /* a duplicate */
 	if (body.len < MAIN_HEAD_BYTES)
 		return err_set(err, -EBADMSG, "the main packet is truncated");
 	slice_size = little_endian_read(body.data, 8);
@@ -157,6 +161,10 @@ static int add_main(struct par2_set *set, struct span body, struct err *err)
 	return 0;
 }
 
+/*
+ * Store a file description packet. Its body is the file ID, the MD5 of the file, the MD5 of its
+ * first 16 KiB (16 bytes each), the size (8 bytes) and the name. Return 0 or -EBADMSG.
+ */
 static int add_description(struct par2_packets *p, struct span body, struct err *err)
 {
 	struct par2_file *file;
@@ -167,7 +175,7 @@ static int add_description(struct par2_packets *p, struct span body, struct err 
 	if (file == NULL)
 		return err_set(err, -EBADMSG, "more than %d files", LIMIT_PAR2_FILES);
 	if (file->name != NULL)
-		return 0;
+		return 0; /* a duplicate */
 	memcpy(&file->md5, body.data + 16, ID_BYTES);
 	memcpy(&file->md5_first, body.data + 32, ID_BYTES);
 	file->size = little_endian_read(body.data + 48, 8);
@@ -175,6 +183,10 @@ static int add_description(struct par2_packets *p, struct span body, struct err 
 	return 0;
 }
 
+/*
+ * Store a checksum packet, whose body is a file ID followed by an MD5 and a CRC-32 for each slice
+ * of that file. Return 0 or -EBADMSG.
+ */
 static int add_checksums(struct par2_packets *p, struct span body, struct err *err)
 {
 	size_t count = body.len < ID_BYTES ? 0 : (body.len - ID_BYTES) / CHECKSUM_BYTES;
@@ -244,10 +256,12 @@ int par2_finish(struct par2_set *set, struct err *err)
 	if (p->ids == NULL)
 		return err_set(err, -EBADMSG, "the main packet is missing");
 	set->files = mem_zalloc(p->id_count, sizeof(*set->files));
+	/* Move the files from the order of arrival into that of the main packet's list of IDs. */
 	for (size_t i = 0; i < p->id_count; i++) {
-		const uint64_t *index = map_find(&p->by_id, span_of(p->ids + i * ID_BYTES, 16));
+		const uint64_t *index =
+			map_find(&p->by_id, span_of(p->ids + i * ID_BYTES, ID_BYTES));
 		struct par2_file *file = index == NULL ? NULL : &p->files[*index];
-		int r = check_file(set, file, err);
+		int r = check_file(set, file, err); /* fails for NULL */
 
 		if (r < 0)
 			return r;
@@ -356,10 +370,12 @@ void par2_write_packet(const struct par2_set *set, enum par2_type type, struct b
 	buf_reset(body);
 	if (buf_error(to) < 0)
 		return;
+	/* The packet's hash covers everything after the hash field. Fill it in afterwards. */
 	hash = md5(span_from(buf_span(to), start + PAR2_HASHED_FROM));
 	par2_put_hash(to->data + start, &hash);
 }
 
+/* Append the two packets about a file: its description, and the checksums of its slices. */
 static void write_file(const struct par2_set *set, const struct par2_file *file, struct buf *to)
 {
 	struct buf body = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
@@ -369,7 +385,7 @@ static void write_file(const struct par2_set *set, const struct par2_file *file,
 	buf_add(&body, span_of(&file->md5_first, ID_BYTES));
 	add_number(&body, 8, file->size);
 	buf_add_str(&body, file->name);
-	par2_write_packet(set, PAR2_FILE, &body, to);
+	par2_write_packet(set, PAR2_FILE, &body, to); /* this empties body */
 	buf_add(&body, span_of(&file->id, ID_BYTES));
 	for (size_t i = 0; i < file->slice_count; i++) {
 		buf_add(&body, span_of(&file->slices[i].md5, ID_BYTES));

@@ -153,6 +153,7 @@ static bool read_file(struct parity_set *set, struct wire *w, bool is_parity)
 {
 	uint64_t size = wire_u64(w);
 	struct span name = wire_bytes(w, PATH_MAX);
+	/* SIZE_MAX makes the check below reject an impossible file size. */
 	size_t blocks = size > INT64_MAX ? SIZE_MAX : count_blocks(size, set->block_size);
 	struct parity_file *file;
 	struct wire crcs;
@@ -182,21 +183,27 @@ int parity_read(struct parity_set *set, struct span table, struct err *err)
 {
 	struct wire w = wire_reader(table);
 	size_t data_count, parity_count;
-	bool is_good;
+	bool is_valid;
 
 	set->block_size = wire_u64(&w);
 	data_count = wire_u8(&w);
 	parity_count = wire_u8(&w);
-	is_good = wire_error(&w) == 0 && set->block_size >= PARITY_BLOCK_BYTES &&
-		  set->block_size % 2 == 0 && data_count > 0 && parity_count > 0 &&
-		  parity_count <= PARITY_SUMS_MAX;
-	while (is_good && set->data_count < data_count)
-		is_good = read_file(set, &w, false);
-	while (is_good && set->parity_count < parity_count)
-		is_good = read_file(set, &w, true) &&
-			  set->files[set->data_count + set->parity_count - 1].size ==
-				  parity_length(set);
-	if (!is_good || wire_done(&w) < 0)
+	/* The Reed-Solomon code works on 16-bit words, so the block size must be even. */
+	is_valid = wire_error(&w) == 0 && set->block_size >= PARITY_BLOCK_BYTES &&
+		   set->block_size % 2 == 0 && data_count > 0 && parity_count > 0 &&
+		   parity_count <= PARITY_SUMS_MAX;
+	/*
+	 * read_file increments the set's counts. Its last argument says whether it is a parity
+	 * file.
+	 */
+	while (is_valid && set->data_count < data_count)
+		is_valid = read_file(set, &w, false);
+	/* Each parity file must have the length that the data files determine. */
+	while (is_valid && set->parity_count < parity_count)
+		is_valid = read_file(set, &w, true) &&
+			   set->files[set->data_count + set->parity_count - 1].size ==
+				   parity_length(set);
+	if (!is_valid || wire_done(&w) < 0)
 		return err_set(err, -EBADMSG, "the table of the set is damaged");
 	return 0;
 }
