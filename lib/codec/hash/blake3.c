@@ -24,7 +24,7 @@ enum {
 		BLAKE3_PART_BYTES_MIN / 1024, /* chunks per batch; a multiple of every lane count */
 	SUBTREE_MAX = BLAKE3_PART_BYTES_MAX / 1024, /* in chunks */
 	DEPTH_MAX = 54, /* 2^54 chunks are 2^64 bytes */
-	WORTH_A_KERNEL = 3
+	SIMD_INPUTS_MIN = 3 /* fewer inputs are hashed one at a time */
 };
 
 /* A stack of the chaining values of subtrees that have no right sibling yet. */
@@ -37,10 +37,14 @@ struct blake3_tree {
 struct blake3 {
 	const struct lanes_kernel *kernel;
 	struct blake3_tree tree;
-	size_t used; /* bytes buffered in rest */
-	char rest[BLAKE3_GROUP * BLAKE3_CHUNK_BYTES];
+	size_t used; /* bytes in the buffer */
+	char buffer[BLAKE3_GROUP * BLAKE3_CHUNK_BYTES];
 };
 
+/*
+ * BLAKE3's compression function: return the chaining value that results from adding one block of
+ * `size` bytes to `value`. v is the initial state of section 2.2 of the specification.
+ */
 static struct blake3_value mix(const uint32_t value[8], const uint32_t block[16], uint64_t counter,
 			       uint32_t size, uint32_t flags)
 {
@@ -70,8 +74,9 @@ static struct blake3_value hash_chunk(struct span chunk, uint64_t counter, uint3
 	for (; chunk.len > BLOCK_BYTES; chunk = span_from(chunk, BLOCK_BYTES)) {
 		memcpy(block, chunk.data, sizeof(block));
 		value = mix(value.words, block, counter, BLOCK_BYTES, flags);
-		flags = 0;
+		flags = 0; /* only the first block has BLAKE3_CHUNK_START */
 	}
+	/* The last block, which may be full or empty, is padded with zeros. */
 	memset(block, 0, sizeof(block));
 	if (chunk.len > 0)
 		memcpy(block, chunk.data, chunk.len);
@@ -123,12 +128,21 @@ static struct blake3_value hash_subtree(const struct lanes_kernel *kernel, const
 {
 	struct blake3_value values[SUBTREE_MAX];
 
-	hash_all(kernel, (struct blake3_texts){ chunks, BLAKE3_CHUNK_BYTES, true, counter }, count,
-		 values);
-	for (; count / 2 >= WORTH_A_KERNEL; count /= 2)
+	hash_all(kernel,
+		 (struct blake3_texts){ .texts = chunks,
+					.stride = BLAKE3_CHUNK_BYTES,
+					.are_chunks = true,
+					.counter = counter },
+		 count, values);
+	/* Each level hashes pairs of values into their parents, in place. Wide levels use SIMD. */
+	for (; count / 2 >= SIMD_INPUTS_MIN; count /= 2)
 		hash_all(kernel,
-			 (struct blake3_texts){ (const char *)values, BLOCK_BYTES, false, 0 },
+			 (struct blake3_texts){ .texts = (const char *)values,
+						.stride = BLOCK_BYTES,
+						.are_chunks = false,
+						.counter = 0 },
 			 count / 2, values);
+	/* The top levels are too narrow for SIMD. */
 	for (; count > 1; count /= 2)
 		for (size_t i = 0; i < count / 2; i++)
 			values[i] = join(&values[2 * i], &values[2 * i + 1], 0);
@@ -157,43 +171,55 @@ void blake3_add_part(struct blake3 *b, struct blake3_value part, size_t size)
 
 void blake3_add(struct blake3 *b, struct span bytes)
 {
+	/*
+	 * The buffer holds one group of chunks. A group is hashed only once more input follows,
+	 * because the last chunk of the message is left to blake3_end.
+	 */
 	while (bytes.len > 0) {
-		size_t part = sizeof(b->rest) - b->used;
+		size_t room = sizeof(b->buffer) - b->used;
 
-		if (b->used == 0 && bytes.len > sizeof(b->rest)) {
-			push_group(b, bytes.data);
-			bytes = span_from(bytes, sizeof(b->rest));
-		} else if (part == 0) {
-			push_group(b, b->rest);
+		if (b->used == 0 && bytes.len > sizeof(b->buffer)) {
+			push_group(b, bytes.data); /* a whole group, without copying */
+			bytes = span_from(bytes, sizeof(b->buffer));
+		} else if (room == 0) { /* the buffer is full */
+			push_group(b, b->buffer);
 			b->used = 0;
 		} else {
-			part = part < bytes.len ? part : bytes.len;
-			memcpy(b->rest + b->used, bytes.data, part);
-			b->used += part;
-			bytes = span_from(bytes, part);
+			room = room < bytes.len ? room : bytes.len;
+			memcpy(b->buffer + b->used, bytes.data, room);
+			b->used += room;
+			bytes = span_from(bytes, room);
 		}
 	}
 }
 
 void blake3_end(struct blake3 *b, uint8_t result[static BLAKE3_BYTES])
 {
-	size_t whole = b->used == 0 ? 0 : (b->used - 1) / BLAKE3_CHUNK_BYTES;
-	struct span last =
-		span_of(b->rest + whole * BLAKE3_CHUNK_BYTES, b->used - whole * BLAKE3_CHUNK_BYTES);
+	/* The buffered chunks before the last one, which may be full, partial or empty. */
+	size_t leading_chunks = b->used == 0 ? 0 : (b->used - 1) / BLAKE3_CHUNK_BYTES;
+	struct span last_chunk = span_of(b->buffer + leading_chunks * BLAKE3_CHUNK_BYTES,
+					 b->used - leading_chunks * BLAKE3_CHUNK_BYTES);
 	struct blake3_value values[BLAKE3_GROUP], value;
 
-	if (whole >= WORTH_A_KERNEL)
+	/* Add the leading chunks to the tree: hashed all at once with SIMD, or else one by one. */
+	if (leading_chunks >= SIMD_INPUTS_MIN)
 		hash_all(b->kernel,
-			 (struct blake3_texts){ b->rest, BLAKE3_CHUNK_BYTES, true, b->tree.chunks },
-			 whole, values);
-	for (size_t i = 0; i < whole; i++)
+			 (struct blake3_texts){ b->buffer, BLAKE3_CHUNK_BYTES,
+						/* are_chunks */ true, b->tree.chunks },
+			 leading_chunks, values);
+	for (size_t i = 0; i < leading_chunks; i++)
 		push(&b->tree,
-		     whole >= WORTH_A_KERNEL ? values[i]
-					     : hash_chunk(span_of(b->rest + i * BLAKE3_CHUNK_BYTES,
-								  BLAKE3_CHUNK_BYTES),
-							  b->tree.chunks, 0),
+		     leading_chunks >= SIMD_INPUTS_MIN
+			     ? values[i]
+			     : hash_chunk(span_of(b->buffer + i * BLAKE3_CHUNK_BYTES,
+						  BLAKE3_CHUNK_BYTES),
+					  b->tree.chunks, 0),
 		     1);
-	value = hash_chunk(last, b->tree.chunks, b->tree.depth == 0 ? BLAKE3_ROOT : 0u);
+	/*
+	 * Join the last chunk with the stacked subtrees, from right to left. The final step, which
+	 * leaves the stack empty, yields the root.
+	 */
+	value = hash_chunk(last_chunk, b->tree.chunks, b->tree.depth == 0 ? BLAKE3_ROOT : 0u);
 	while (b->tree.depth > 0) {
 		b->tree.depth--;
 		value = join(&b->tree.stack[b->tree.depth], &value,

@@ -33,5 +33,6 @@ void sha1(struct span text, uint32_t words[static 5])
 	memcpy(words, start, sizeof(start));
 	if (whole > 0)
 		sha1_add_blocks(words, (const uint8_t *)text.data, whole);
-	sha1_add_blocks(words, last, hash_block_last(rest, text.len, true, last));
+	sha1_add_blocks(words, last,
+			hash_block_last(rest, text.len, /* is_big_endian */ true, last));
 }

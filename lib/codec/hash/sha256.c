@@ -39,18 +39,21 @@ enum {
 };
 
 /*
- * Add blocks to n messages. The instructions take the state in the order ABEF and CDGH, and each
- * loop iteration does four rounds. Every round depends on the previous one, so interleaving two
- * messages hides the latency.
+ * Add `count` blocks to each of n messages, with the SHA extensions of x86.
+ *
+ * The instructions take the state in the order ABEF and CDGH, and each iteration over i does four
+ * rounds. Every round depends on the previous one, so interleaving two messages hides the latency.
  */
 __attribute__((target("sha,sse4.1"), always_inline)) static inline void add_blocks_x86(
 	uint32_t *const *states, const uint8_t *const *texts, size_t count, unsigned n)
 {
+	/* This shuffle converts four big-endian words to the byte order of the host. */
 	const __m128i swap = _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203);
 	__m128i abef[TEXTS_MAX], cdgh[TEXTS_MAX];
 
 #pragma GCC unroll 2
 	for (unsigned t = 0; t < n; t++) {
+		/* Rearrange the state words A to H. Each name lists them from the top down. */
 		__m128i dcba = _mm_loadu_si128((const __m128i *)(const void *)states[t]);
 		__m128i hgfe = _mm_loadu_si128((const __m128i *)(const void *)(states[t] + 4));
 		__m128i cdab = _mm_shuffle_epi32(dcba, 0xb1), efgh = _mm_shuffle_epi32(hgfe, 0x1b);
@@ -59,6 +62,7 @@ __attribute__((target("sha,sse4.1"), always_inline)) static inline void add_bloc
 		cdgh[t] = _mm_blend_epi16(efgh, cdab, 0xf0);
 	}
 	for (size_t at = 0; at < count * SHA256_BLOCK_BYTES; at += SHA256_BLOCK_BYTES) {
+		/* w holds the last 16 words of the message schedule, as a ring of four vectors. */
 		__m128i abef_before[TEXTS_MAX], cdgh_before[TEXTS_MAX], w[TEXTS_MAX][4];
 
 #pragma GCC unroll 2
@@ -72,17 +76,19 @@ __attribute__((target("sha,sse4.1"), always_inline)) static inline void add_bloc
 			for (unsigned t = 0; t < n; t++) {
 				__m128i *now = &w[t][i % 4], sum;
 
-				if (i < 4) {
+				if (i < 4) { /* the first 16 words are the block itself */
 					*now = _mm_loadu_si128(
 						(const __m128i *)(const void *)(texts[t] + at) + i);
 					*now = _mm_shuffle_epi8(*now, swap);
 				} else {
+					/* Derive four more words from the last 16. */
 					sum = _mm_sha256msg1_epu32(*now, w[t][(i + 1) % 4]);
 					sum = _mm_add_epi32(sum,
 							    _mm_alignr_epi8(w[t][(i + 3) % 4],
 									    w[t][(i + 2) % 4], 4));
 					*now = _mm_sha256msg2_epu32(sum, w[t][(i + 3) % 4]);
 				}
+				/* Add the constants, and do two rounds with each half. */
 				sum = _mm_add_epi32(*now,
 						    _mm_load_si128((const __m128i *)(const void *)
 									   sha256_constants +
@@ -94,12 +100,14 @@ __attribute__((target("sha,sse4.1"), always_inline)) static inline void add_bloc
 		}
 #pragma GCC unroll 2
 		for (unsigned t = 0; t < n; t++) {
+			/* Add the state from before the block. */
 			abef[t] = _mm_add_epi32(abef[t], abef_before[t]);
 			cdgh[t] = _mm_add_epi32(cdgh[t], cdgh_before[t]);
 		}
 	}
 #pragma GCC unroll 2
 	for (unsigned t = 0; t < n; t++) {
+		/* Restore the order A to H. */
 		__m128i feba = _mm_shuffle_epi32(abef[t], 0x1b);
 		__m128i dchg = _mm_shuffle_epi32(cdgh[t], 0xb1);
 
@@ -157,7 +165,7 @@ void sha256_add(struct sha256 *s, struct span bytes)
 	if (bytes.len == 0)
 		return; /* bytes.data may be NULL */
 	s->size += bytes.len;
-	if (used > 0) {
+	if (used > 0) { /* first complete the buffered partial block */
 		size_t part = SHA256_BLOCK_BYTES - used;
 
 		if (bytes.len < part) {
@@ -168,6 +176,7 @@ void sha256_add(struct sha256 *s, struct span bytes)
 		s->kernel(s->state, s->block, 1);
 		bytes = span_from(bytes, part);
 	}
+	/* Hash whole blocks in place, and buffer the rest. */
 	blocks = bytes.len / SHA256_BLOCK_BYTES;
 	if (blocks > 0)
 		s->kernel(s->state, (const uint8_t *)bytes.data, blocks);
