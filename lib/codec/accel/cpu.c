@@ -36,18 +36,18 @@ static const struct {
 /* Return the mask of extensions that the processor supports. */
 static unsigned detect_extensions(void)
 {
-	unsigned there = 0;
+	unsigned supported = 0;
 #ifdef __x86_64__
 	if (CPU_FEATURE_ACTIVE(SHA) && CPU_FEATURE_ACTIVE(SSE4_1)) /* the kernels use both */
-		there |= CPU_SHA;
+		supported |= CPU_SHA;
 	if (CPU_FEATURE_ACTIVE(AVX2))
-		there |= CPU_AVX2;
+		supported |= CPU_AVX2;
 	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512BW))
-		there |= CPU_AVX512;
-	if ((there & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
-		there |= CPU_GFNI;
+		supported |= CPU_AVX512;
+	if ((supported & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
+		supported |= CPU_GFNI;
 #endif
-	return there;
+	return supported;
 }
 
 bool cpu_has(enum cpu_extension extension)
@@ -63,7 +63,7 @@ bool cpu_has(enum cpu_extension extension)
 
 int cpu_restrict(struct span names, struct err *err)
 {
-	unsigned there = detect_extensions(), used = 0;
+	unsigned supported = detect_extensions(), allowed = 0;
 	struct span name;
 
 	while (span_cut(&names, ',', &name)) {
@@ -71,18 +71,19 @@ int cpu_restrict(struct span names, struct err *err)
 
 		while (i < count && !span_equal(name, span_str(names_known[i].name)))
 			i++;
-		if (i == count)
+		if (i == count) /* the name is not in the table */
 			return err_set(
 				err, -EINVAL,
 				"unknown extension %.*s: expected generic, or a list of sha, "
 				"avx2, avx512, gfni",
 				(int)(name.len > 40 ? 40 : name.len), name.data);
-		if ((names_known[i].extension & ~there) != 0)
+		if ((names_known[i].extension & ~supported) != 0)
 			return err_set(err, -ENOTSUP, "this processor has no %s",
 				       names_known[i].name);
-		used |= names_known[i].extension;
+		allowed |= names_known[i].extension;
 	}
-	atomic_store_explicit(&usable, used | IS_KNOWN, memory_order_relaxed);
+	/* IS_KNOWN keeps cpu_has from detecting the extensions again. */
+	atomic_store_explicit(&usable, allowed | IS_KNOWN, memory_order_relaxed);
 	return 0;
 }
 
