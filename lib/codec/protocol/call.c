@@ -20,6 +20,7 @@ enum {
 		CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES + CALL_CALLER_BYTES_MAX + 3 * 4 + 8
 };
 
+/* Return the largest payload, in bytes, that a frame of this type may have. */
 static size_t payload_max(enum call_type type)
 {
 	switch (type) {
@@ -33,7 +34,7 @@ static size_t payload_max(enum call_type type)
 	case CALL_OUTPUT:
 	case CALL_ERRORS:
 		return CALL_DATA_BYTES_MAX;
-	case CALL_REFUSED:
+	case CALL_REFUSED: /* two texts, a length, and room for the other small fields */
 		return 2 * CALL_REASON_BYTES_MAX + 4 + CALL_HEAD_BYTES;
 	case CALL_HELLO:
 		return HELLO_BYTES_MAX;
@@ -44,7 +45,12 @@ static size_t payload_max(enum call_type type)
 	case CALL_TYPES:
 		break;
 	}
-	return CALL_HEAD_BYTES;
+	return CALL_HEAD_BYTES; /* these payloads are no larger than a header */
+}
+
+static bool is_known_type(uint8_t type)
+{
+	return type != 0 && type < CALL_TYPES;
 }
 
 int64_t call_read(struct span bytes, struct call_frame *out)
@@ -53,11 +59,15 @@ int64_t call_read(struct span bytes, struct call_frame *out)
 	uint8_t type = wire_u8(&w);
 	uint32_t size;
 
-	if (bytes.len < CALL_HEAD_BYTES)
-		return bytes.len > 0 && (type == 0 || type >= CALL_TYPES) ? -EBADMSG : 0;
+	if (bytes.len < CALL_HEAD_BYTES) {
+		/* The header is incomplete, but its first byte can be rejected already. */
+		if (bytes.len > 0 && !is_known_type(type))
+			return -EBADMSG;
+		return 0;
+	}
 	*out = (struct call_frame){ .type = type, .call = wire_u32(&w) };
 	size = wire_u32(&w);
-	if (type == 0 || type >= CALL_TYPES || size > payload_max(out->type))
+	if (!is_known_type(type) || size > payload_max(out->type))
 		return -EBADMSG;
 	if (bytes.len - CALL_HEAD_BYTES < size)
 		return 0;
@@ -133,19 +143,20 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 		      const char *const *arguments)
 {
 	struct wire_writer w = wire_buf(out);
-	size_t size = 1 + 8 + 4 + start->method.len + 4 + start->key.len + 4 + 4;
-	size_t all = size_of(start, arguments);
+	/* Mode, timeout, method and key with their lengths, and count and size of the arguments. */
+	size_t fields_size = 1 + 8 + 4 + start->method.len + 4 + start->key.len + 4 + 4;
+	size_t arguments_size = size_of(start, arguments);
 
-	size += start->input_hash != 0 ? 8 : 0;
-	if (start->is_detached) {
-		put_head(&w, CALL_SUBMIT, call, 1 + size + all);
+	fields_size += start->input_hash != 0 ? 8 : 0; /* a hash of 0 is omitted */
+	if (start->is_detached) { /* a job: SUBMIT is one flag followed by the fields of START */
+		put_head(&w, CALL_SUBMIT, call, 1 + fields_size + arguments_size);
 		wire_put_bool(&w, start->is_key_generated);
 	} else {
-		put_head(&w, CALL_START, call, size + all);
+		put_head(&w, CALL_START, call, fields_size + arguments_size);
 	}
-	if (start->is_lookup)
+	if (start->is_lookup) /* only fetch the stored result */
 		wire_put_u8(&w, START_LOOKUP);
-	else if (start->is_repeated) /* a retry must not rerun the failure of its own attempt */
+	else if (start->is_repeated) /* a retry; an earlier attempt may have started the command */
 		wire_put_u8(&w, START_REPEATED);
 	else
 		wire_put_u8(&w, START_FIRST);
@@ -153,7 +164,7 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	wire_put_bytes(&w, start->method);
 	wire_put_bytes(&w, start->key);
 	wire_put_u32(&w, start->count);
-	wire_put_u32(&w, (uint32_t)all);
+	wire_put_u32(&w, (uint32_t)arguments_size);
 	for (uint32_t i = 0; i < start->count; i++)
 		wire_put_raw(&w, span_of(arguments[i], strlen(arguments[i]) + 1));
 	if (start->input_hash != 0)
@@ -169,31 +180,43 @@ struct span call_argument(struct span *rest)
 	return argument;
 }
 
+/* Return whether the last argument ends with a NUL. nul_count is the number of all NULs. */
+static bool is_terminated(const struct span *arguments, uint32_t nul_count)
+{
+	if (nul_count == 0)
+		return arguments->len == 0;
+	return arguments->len != 0 && arguments->data[arguments->len - 1] == '\0';
+}
+
 int call_read_start(struct span payload, struct call_start *out)
 {
 	struct wire w = wire_reader(payload);
 	uint8_t mode = wire_u8(&w);
-	uint32_t count = 0;
+	uint32_t nul_count = 0;
 
 	*out = (struct call_start){ .is_repeated = mode == START_REPEATED,
 				    .is_lookup = mode == START_LOOKUP };
 	out->timeout_ms = wire_u64(&w);
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
-	if (mode > START_LOOKUP || (mode == START_LOOKUP && out->key.len == 0))
-		wire_fail(&w);
+	if (mode > START_LOOKUP)
+		wire_fail(&w); /* an unknown mode */
+	else if (mode == START_LOOKUP && out->key.len == 0)
+		wire_fail(&w); /* a lookup needs a key */
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
+	/* If bytes remain, they are the optional input hash, which is never sent as 0. */
 	if (wire_error(&w) == 0 && wire_done(&w) < 0) {
 		out->input_hash = wire_u64(&w);
 		if (out->input_hash == 0)
 			wire_fail(&w);
 	}
+	/* Each argument ends with a NUL, so their number must be the declared count. */
 	for (size_t i = 0; wire_error(&w) == 0 && i < out->arguments.len; i++)
-		count += out->arguments.data[i] == '\0';
-	if (count != out->count || count > CALL_ARGUMENTS_MAX ||
-	    (count == 0) != (out->arguments.len == 0) ||
-	    (count > 0 && out->arguments.data[out->arguments.len - 1] != '\0'))
+		if (out->arguments.data[i] == '\0')
+			nul_count++;
+	if (nul_count != out->count || nul_count > CALL_ARGUMENTS_MAX ||
+	    !is_terminated(&out->arguments, nul_count))
 		wire_fail(&w);
 	return wire_done(&w);
 }
@@ -332,6 +355,7 @@ void call_write_refused(struct buf *out, uint32_t call, const struct call_refuse
 		text.len = CALL_REASON_BYTES_MAX;
 	if (hint.len > CALL_REASON_BYTES_MAX)
 		hint.len = CALL_REASON_BYTES_MAX;
+	/* The reason code, the retry time, and each text with its length. The hint is optional. */
 	put_head(&w, CALL_REFUSED, call, 1 + 4 + 4 + text.len + (hint.len > 0 ? 4 + hint.len : 0));
 	wire_put_u8(&w, (uint8_t)refused->why);
 	wire_put_u32(&w, refused->retry_ms);
@@ -348,6 +372,9 @@ int call_read_refused(struct span payload, struct call_refused *out)
 	out->why = wire_u8(&w);
 	out->retry_ms = wire_u32(&w);
 	out->text = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	/*
+	 * A hint follows only if bytes remain after the reason code, the retry time and the text.
+	 */
 	out->hint = payload.len > 1 + 4 + 4 + out->text.len ? wire_bytes(&w, CALL_REASON_BYTES_MAX)
 							    : SPAN_LITERAL("");
 	return wire_done(&w);
@@ -381,10 +408,14 @@ int call_read_job_request(struct span payload, struct call_job_request *out)
 void call_write_job(struct buf *out, uint32_t call, const struct call_job *job)
 {
 	struct wire_writer w = wire_buf(out);
-	size_t texts = job->id.len + job->method.len + job->caller.len + job->reason.len +
-		       job->delivery.len + job->event.len + job->arguments.len;
+	size_t texts_size = job->id.len + job->method.len + job->caller.len + job->reason.len +
+			    job->delivery.len + job->event.len + job->arguments.len;
 
-	put_head(&w, CALL_JOB, call, 7 * 4 + texts + 2 + 5 + 6 * 8);
+	/*
+	 * Seven texts with their lengths, state and refusal, the five bytes of put_end, and six
+	 * numbers.
+	 */
+	put_head(&w, CALL_JOB, call, 7 * 4 + texts_size + 2 + 5 + 6 * 8);
 	wire_put_bytes(&w, job->id);
 	wire_put_bytes(&w, job->method);
 	wire_put_bytes(&w, job->caller);

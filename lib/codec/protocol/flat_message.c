@@ -18,6 +18,7 @@ bool flat_message_cut_varint(struct span *rest, uint64_t *value_out)
 {
 	uint64_t value = 0;
 
+	/* Each byte holds seven bits, lowest first. Its top bit is set if another byte follows. */
 	for (size_t i = 0; i < rest->len && i < VARINT_BYTES_MAX; i++) {
 		uint8_t byte = (uint8_t)rest->data[i];
 
@@ -25,6 +26,7 @@ bool flat_message_cut_varint(struct span *rest, uint64_t *value_out)
 		if (byte < 128) {
 			*rest = span_from(*rest, i + 1);
 			*value_out = value;
+			/* Nine bytes hold 63 bits, so a tenth has room for only one more. */
 			return i < VARINT_BYTES_MAX - 1 || byte <= 1;
 		}
 	}
@@ -35,24 +37,27 @@ bool flat_message_next(struct span *message, struct flat_field *field_out)
 {
 	struct span rest = *message;
 	struct flat_field field = { 0 };
-	uint64_t tag, size = 0;
+	uint64_t tag, data_size = 0; /* data_size stays 0 for an integer */
 	bool is_valid = true;
 
-	if (!flat_message_cut_varint(&rest, &tag) || tag > UINT32_MAX || tag >> TYPE_BITS == 0)
+	/* The tag has the wire type in its low bits, and the field number above them. */
+	if (!flat_message_cut_varint(&rest, &tag) || tag > UINT32_MAX)
 		return false;
+	if (tag >> TYPE_BITS == 0)
+		return false; /* field numbers start at 1 */
 	field.number = (uint32_t)(tag >> TYPE_BITS);
 	field.wire_type = (enum flat_wire_type)(tag & ((1 << TYPE_BITS) - 1));
 	if (field.wire_type == FLAT_INTEGER)
 		is_valid = flat_message_cut_varint(&rest, &field.integer);
 	else if (field.wire_type == FLAT_BYTES)
-		is_valid = flat_message_cut_varint(&rest, &size);
+		is_valid = flat_message_cut_varint(&rest, &data_size);
 	else if (field.wire_type == FLAT_FIXED32 || field.wire_type == FLAT_FIXED64)
-		size = field.wire_type == FLAT_FIXED32 ? 4 : 8;
+		data_size = field.wire_type == FLAT_FIXED32 ? 4 : 8;
 	else
 		return false; /* a group, which proto3 does not have */
-	if (!is_valid || size > rest.len)
+	if (!is_valid || data_size > rest.len)
 		return false;
-	field.bytes = span_of(rest.data, (size_t)size);
+	field.bytes = span_of(rest.data, (size_t)data_size);
 	*message = span_from(rest, field.bytes.len);
 	*field_out = field;
 	return true;

@@ -118,18 +118,27 @@ static void put_token(struct wire_writer *w, uint64_t token)
 	wire_put_u64(w, token);
 }
 
+/* Return whether a message reports the exit status of a command. */
+static bool has_status(const struct heartbeat *h)
+{
+	if (h->type == HEARTBEAT_PONG)
+		return (h->flags & HEARTBEAT_START_FAILED) != 0;
+	return h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END;
+}
+
+/* Write the fields that follow the header: the sender's name, and those that the type calls for. */
 static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 {
 	bool is_job = h->type == HEARTBEAT_JOB_BEGIN || h->type == HEARTBEAT_JOB_END;
 
 	put_field(w, FIELD_NAME, h->name);
-	if (h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END ||
-	    (h->type == HEARTBEAT_PONG && (h->flags & HEARTBEAT_START_FAILED) != 0))
+	if (has_status(h))
 		put_field(w, FIELD_STATUS, span_of(&h->status, 1));
 	if (h->type == HEARTBEAT_PONG && h->token != 0)
-		put_token(w, h->token);
+		put_token(w, h->token); /* the fencing token of the sender's lock */
 	if (h->views.len > 0)
-		put_field(w, FIELD_VIEWS, h->views);
+		put_field(w, FIELD_VIEWS, h->views); /* between monitors: their views of senders */
+	/* This field carries the payload of a message between monitors, or a job's last output. */
 	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_SHARED ||
 	    (is_job && h->output.len > 0))
 		put_field(w, FIELD_OUTPUT, h->output);
@@ -140,7 +149,7 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 {
 	struct wire_writer w = wire_writer(frame, HEARTBEAT_BYTES_MAX);
 	uint8_t mac[HMAC_BYTES];
-	size_t fields;
+	size_t fields_size;
 
 	assert(heartbeat_name_is_valid(h->name));
 	assert(h->output.len <= HEARTBEAT_OUTPUT_BYTES);
@@ -158,9 +167,10 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 	wire_put_u32(&w, h->interval_us);
 	wire_put_u32(&w, 0); /* includes a placeholder for the size of the fields */
 	put_fields(&w, h);
-	fields = w.used - HEARTBEAT_HEAD_BYTES;
-	frame[SIZE_AT] = (uint8_t)(fields >> 8);
-	frame[SIZE_AT + 1] = (uint8_t)fields;
+	/* Fill in the placeholder, and then append the MAC of everything so far. */
+	fields_size = w.used - HEARTBEAT_HEAD_BYTES;
+	frame[SIZE_AT] = (uint8_t)(fields_size >> 8);
+	frame[SIZE_AT + 1] = (uint8_t)fields_size;
 	compute_mac(hmac, span_of(frame, w.used), mac);
 	wire_put_raw(&w, span_of(mac, HEARTBEAT_MAC_BYTES));
 	assert(wire_end(&w) == 0);
@@ -198,7 +208,7 @@ static int read_fields(struct heartbeat *h, struct span fields)
 {
 	struct wire w = wire_reader(fields);
 
-	while (wire_done(&w) < 0 && wire_error(&w) == 0) {
+	while (wire_done(&w) < 0 && wire_error(&w) == 0) { /* while valid bytes remain */
 		uint16_t type = wire_u16(&w);
 		struct span bytes = wire_raw(&w, wire_u16(&w));
 
@@ -221,27 +231,32 @@ int heartbeat_read(struct heartbeat *out, struct span frame)
 	struct heartbeat h = { .status = 0 };
 	struct wire w = wire_reader(frame);
 	struct span fields;
-	uint64_t hash;
+	uint64_t name_hash;
 	uint8_t type;
 
-	if (heartbeat_size(frame) != frame.len || frame.len == 0 ||
-	    frame.data[VERSION_AT] != VERSION)
+	if (heartbeat_size(frame) != frame.len || frame.len == 0)
+		return -EBADMSG; /* heartbeat_size returns 0 for an invalid header */
+	if (frame.data[VERSION_AT] != VERSION)
 		return -EBADMSG;
-	(void)wire_raw(&w, 3);
+	(void)wire_raw(&w, 3); /* "HB" and the version */
 	type = wire_u8(&w);
 	h.flags = wire_u16(&w);
 	h.key_number = wire_u16(&w);
-	hash = wire_u64(&w);
+	name_hash = wire_u64(&w);
 	h.type = (enum heartbeat_type)type;
 	h.incarnation = wire_u64(&w);
 	h.number = wire_u64(&w);
 	h.sent_us = wire_u64(&w);
 	h.interval_us = wire_u32(&w);
-	(void)wire_u16(&w);
+	(void)wire_u16(&w); /* zero */
 	fields = wire_raw(&w, wire_u16(&w));
-	if (wire_error(&w) < 0 || read_fields(&h, fields) < 0 || type < HEARTBEAT_BEAT ||
-	    (h.output.len > 0 && h.views.len > 0) || type > HEARTBEAT_SHARED ||
-	    !heartbeat_name_is_valid(h.name) || xxh3(h.name, 0) != hash)
+	if (wire_error(&w) < 0 || read_fields(&h, fields) < 0)
+		return -EBADMSG;
+	if (type < HEARTBEAT_BEAT || type > HEARTBEAT_SHARED)
+		return -EBADMSG; /* an unknown type */
+	if (h.output.len > 0 && h.views.len > 0)
+		return -EBADMSG; /* no message has both */
+	if (!heartbeat_name_is_valid(h.name) || xxh3(h.name, 0) != name_hash)
 		return -EBADMSG;
 	*out = h;
 	return 0;

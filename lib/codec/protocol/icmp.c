@@ -36,10 +36,10 @@ void icmp_echo_write(bool is_v6, uint64_t nonce, uint8_t out[static ICMP_ECHO_BY
 	uint16_t sum;
 
 	wire_put_u8(&w, is_v6 ? REQUEST_V6 : REQUEST);
-	wire_put_u8(&w, 0);
-	wire_put_u16(&w, 0);
-	wire_put_u16(&w, (uint16_t)nonce);
-	wire_put_u16(&w, 1);
+	wire_put_u8(&w, 0); /* code */
+	wire_put_u16(&w, 0); /* checksum, filled in below */
+	wire_put_u16(&w, (uint16_t)nonce); /* identifier */
+	wire_put_u16(&w, 1); /* sequence number */
 	wire_put_u64(&w, nonce);
 	sum = checksum(out, ICMP_ECHO_BYTES);
 	out[2] = (uint8_t)(sum >> 8);
@@ -51,6 +51,7 @@ bool icmp_echo_is_answer(struct span packet, bool is_v6, uint64_t nonce)
 	struct wire w;
 	uint8_t type;
 
+	/* Skip an IPv4 header. Its first byte has the version and the length in 32-bit words. */
 	if (!is_v6 && packet.len > 0 && (uint8_t)packet.data[0] >> 4 == 4)
 		packet = span_from(packet, (size_t)(packet.data[0] & 15) * 4);
 	w = wire_reader(packet);

@@ -61,8 +61,11 @@ static const char *enum_name(const ProtobufCEnumDescriptor *type, char name[stat
 	return name;
 }
 
-static const char *target_name(const ProtobufCFieldDescriptor *field,
-			       char name[static NAME_BYTES * 2])
+/*
+ * Return the Go type that the gateway's error messages name for a field. It may be stored in name.
+ */
+static const char *go_type_name(const ProtobufCFieldDescriptor *field,
+				char name[static NAME_BYTES * 2])
 {
 	switch ((int)field->type) { /* the schema has no other types */
 	case PROTOBUF_C_TYPE_INT64:
@@ -122,24 +125,26 @@ static bool parse_integer(struct span text, bool is_signed, uint64_t *out)
 	return true;
 }
 
+/* Decode an integer, which may be a JSON number or a string of digits. */
 static int read_integer(struct message_reader *r, const ProtobufCFieldDescriptor *field,
 			struct value value, uint64_t *out)
 {
 	char name[NAME_BYTES * 2];
 
 	if (value.kind != JSON_PULL_NUMBER && value.kind != JSON_PULL_STRING)
-		return wrong_type(r, value, target_name(field, name));
+		return wrong_type(r, value, go_type_name(field, name));
 	if (parse_integer(value.raw, field->type == PROTOBUF_C_TYPE_INT64, out))
 		return 0;
+	/* The value is invalid. Choose the message that Go's parser gives for the same text. */
 	if (value.raw.len == 0)
 		return err_set(r->err, -EBADMSG, "unexpected end of JSON input");
-	if (memchr("-0123456789", value.raw.data[0], 11) == NULL)
+	if (memchr("-0123456789", value.raw.data[0], 11) == NULL) /* cannot start a number */
 		return err_set(r->err, -EBADMSG,
 			       "invalid character '%c' looking for beginning of value",
 			       value.raw.data[0]);
 	return err_set(r->err, -EBADMSG,
 		       "json: cannot unmarshal number %.*s into Go value of type %s",
-		       display_length(value.raw), value.raw.data, target_name(field, name));
+		       display_length(value.raw), value.raw.data, go_type_name(field, name));
 }
 
 static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, struct span name)
@@ -150,31 +155,37 @@ static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, 
 	return NULL;
 }
 
+/* Decode an enum, which may be given by the name or by the number of its value. */
 static int read_enum(struct message_reader *r, const ProtobufCFieldDescriptor *field,
 		     struct value value, int *out)
 {
-	bool is_order = field->descriptor == &api__range_request__sort_order__descriptor;
+	bool is_sort_order = field->descriptor == &api__range_request__sort_order__descriptor;
 	const ProtobufCEnumValue *found;
 	char name[NAME_BYTES * 2];
+	const bool is_signed = true;
 	uint64_t number;
 
 	if (value.kind == JSON_PULL_STRING) {
 		found = find_enum(field->descriptor, value.raw);
 	} else if (value.kind != JSON_PULL_NUMBER) {
-		return wrong_type(r, value, target_name(field, name));
-	} else if (!parse_integer(value.raw, true, &number) || (int64_t)number != (int32_t)number) {
+		return wrong_type(r, value, go_type_name(field, name));
+	} else if (!parse_integer(value.raw, is_signed, &number) ||
+		   (int64_t)number != (int32_t)number) {
+		/* The number is not an integer that fits in 32 bits. */
 		return err_set(r->err, -EBADMSG,
 			       "json: cannot unmarshal number %.*s into Go value of type %s",
-			       display_length(value.raw), value.raw.data, target_name(field, name));
+			       display_length(value.raw), value.raw.data,
+			       go_type_name(field, name));
 	} else {
 		/* Unlike the gateway, reject unknown values, so that callers never see them. */
 		found = protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number);
-		if (found == NULL && is_order) /* clients send these to mean NONE */
+		if (found == NULL && is_sort_order) /* clients send unknown orders to mean NONE */
 			found = protobuf_c_enum_descriptor_get_value(field->descriptor, 0);
 	}
 	if (found == NULL)
 		return err_set(r->err, -EBADMSG, "unknown value \"%.*s\" for enum %s",
-			       display_length(value.raw), value.raw.data, target_name(field, name));
+			       display_length(value.raw), value.raw.data,
+			       go_type_name(field, name));
 	*out = found->value;
 	return 0;
 }
@@ -266,10 +277,13 @@ static size_t value_size(const ProtobufCFieldDescriptor *field)
 	}
 }
 
+/*
+ * Decode a JSON array into a repeated field of the message. The items are allocated in the arena.
+ */
 static int read_list(struct message_reader *r, const ProtobufCFieldDescriptor *field,
 		     struct value value, char *message)
 {
-	size_t count = 0, cap = 0, size = value_size(field);
+	size_t count = 0, cap = 0, item_size = value_size(field);
 	char *items = NULL;
 
 	if (value.kind != JSON_PULL_ARRAY)
@@ -280,18 +294,19 @@ static int read_list(struct message_reader *r, const ProtobufCFieldDescriptor *f
 		if (count == r->list_max)
 			return err_set(r->err, -EMSGSIZE, "more than %zu in %s", count,
 				       field->name);
-		if (count == cap) {
+		if (count == cap) { /* the arena cannot resize, so copy to a larger array */
 			char *old = items;
 
 			cap = cap == 0 ? 4 : cap * 2;
-			items = arena_zalloc(r->arena, cap, size);
+			items = arena_zalloc(r->arena, cap, item_size);
 			if (count > 0)
-				memcpy(items, old, count * size);
+				memcpy(items, old, count * item_size);
 		}
-		error = read_value(r, field, pull_value(r), items + count * size);
+		error = read_value(r, field, pull_value(r), items + count * item_size);
 		if (error < 0)
 			return error;
 	}
+	/* protobuf-c stores a list as a pointer and a count, which it calls the quantifier. */
 	memcpy(message + field->offset, &items, sizeof(items));
 	memcpy(message + field->quantifier_offset, &count, sizeof(count));
 	return 0;
@@ -315,9 +330,10 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
 						  struct span name)
 {
 	const ProtobufCFieldDescriptor *field = find_exact(type, name);
-	char plain[NAME_BYTES];
+	char snake_case[NAME_BYTES];
 	size_t size = 0;
 
+	/* The conversion can double the length, so a longer name might not fit. */
 	if (field != NULL || name.len > NAME_BYTES / 2)
 		return field;
 	for (size_t i = 0; i < name.len; i++) {
@@ -325,12 +341,13 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
 		bool is_capital = c >= 'A' && c <= 'Z';
 
 		if (is_capital)
-			plain[size++] = '_';
-		plain[size++] = (char)(is_capital ? c - 'A' + 'a' : c);
+			snake_case[size++] = '_';
+		snake_case[size++] = (char)(is_capital ? c - 'A' + 'a' : c);
 	}
-	return find_exact(type, span_of(plain, size));
+	return find_exact(type, span_of(snake_case, size));
 }
 
+/* Decode the next JSON value into a field of the message. null leaves the field unchanged. */
 static int read_field(struct message_reader *r, const ProtobufCFieldDescriptor *field,
 		      char *message)
 {
@@ -348,6 +365,10 @@ static int read_field(struct message_reader *r, const ProtobufCFieldDescriptor *
 	return error;
 }
 
+/*
+ * Decode a JSON object into a new message. null gives an empty message, and unknown members are
+ * skipped.
+ */
 static int read_message(struct message_reader *r, const ProtobufCMessageDescriptor *type,
 			struct value value, ProtobufCMessage **out)
 {
@@ -370,6 +391,7 @@ static int read_message(struct message_reader *r, const ProtobufCMessageDescript
 		if (error < 0)
 			return error;
 	}
+	/* The loop also ends at a syntax error, which wrong_type then reports instead of a type. */
 	return r->json.error == 0 ? 0 : wrong_type(r, value, "");
 }
 
@@ -420,12 +442,14 @@ const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *ty
 
 	reader_init(&r, arena, SIZE_MAX, err);
 	json_pull_init(&r.json, text);
+	/* The first member tells a message from {"result": MESSAGE} and from an error response. */
 	name = first_name(&r);
+	/* "error" is not a failure if the message type itself has a field of that name. */
 	if (span_equal(name, SPAN_LITERAL("error")) && find_exact(type, name) == NULL) {
 		err_set(err, 0, "a failure");
 		return NULL;
 	}
 	if (!span_equal(name, SPAN_LITERAL("result")))
-		json_pull_init(&r.json, text);
+		json_pull_init(&r.json, text); /* there is no wrapper, so start again */
 	return read_message(&r, type, pull_value(&r), &message) < 0 ? NULL : message;
 }

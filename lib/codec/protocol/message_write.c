@@ -87,11 +87,15 @@ static char *put_number(char *to, struct span name, int64_t number)
 	return to;
 }
 
+/*
+ * Encode a KeyValue message in place. The put_ functions omit a field that is empty or 0, and
+ * otherwise write the prefix, the value and the closing quote.
+ */
 static void write_key_value(struct buf *out, const Api__KeyValue *kv)
 {
 	struct span key = message_span(kv->key), value = message_span(kv->value);
-	char *room = buf_room(out, KEY_VALUE_BYTES + base64_size(key.len) + base64_size(value.len)),
-	     *to = room;
+	char *room = buf_room(out, KEY_VALUE_BYTES + base64_size(key.len) + base64_size(value.len));
+	char *to = room;
 
 	if (room == NULL)
 		return;
@@ -102,7 +106,7 @@ static void write_key_value(struct buf *out, const Api__KeyValue *kv)
 	to = put_bytes(to, SPAN_LITERAL(",\"value\":\""), value);
 	to = put_number(to, SPAN_LITERAL(",\"lease\":\""), kv->lease);
 	if (to == room)
-		to++;
+		to++; /* no field was written, so there is no comma to overwrite */
 	*room = '{'; /* overwrites the first comma */
 	*to++ = '}';
 	buf_commit(out, (size_t)(to - room));
@@ -110,18 +114,23 @@ static void write_key_value(struct buf *out, const Api__KeyValue *kv)
 
 /* --- All other messages. */
 
-/* Encode a singular field or a list item. */
+/*
+ * Encode a singular field or a list item, which is stored at `place`. As the JSON mapping of
+ * protobuf requires, 64-bit integers are quoted.
+ */
 static void write_value(struct buf *out, const ProtobufCFieldDescriptor *field, const void *place)
 {
+	const bool quoted = true, unquoted = false, never_negative = false;
+
 	switch ((int)field->type) { /* the schema has no other types */
 	case PROTOBUF_C_TYPE_INT64:
-		write_number(out, *(const uint64_t *)place, *(const int64_t *)place < 0, true);
+		write_number(out, *(const uint64_t *)place, *(const int64_t *)place < 0, quoted);
 		return;
 	case PROTOBUF_C_TYPE_UINT64:
-		write_number(out, *(const uint64_t *)place, false, true);
+		write_number(out, *(const uint64_t *)place, never_negative, quoted);
 		return;
 	case PROTOBUF_C_TYPE_UINT32:
-		write_number(out, *(const uint32_t *)place, false, false);
+		write_number(out, *(const uint32_t *)place, never_negative, unquoted);
 		return;
 	case PROTOBUF_C_TYPE_BOOL:
 		buf_add_str(out, *(const protobuf_c_boolean *)place ? "true" : "false");
@@ -181,6 +190,18 @@ static void write_list(struct buf *out, const ProtobufCFieldDescriptor *field, c
 	json_end_array(&j);
 }
 
+/*
+ * Return whether a singular field is left out: a member of a oneof that is not the chosen one, or
+ * any other field with its default value.
+ */
+static bool is_omitted(const ProtobufCFieldDescriptor *field, const void *place,
+		       const void *quantifier)
+{
+	if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)
+		return *(const uint32_t *)quantifier != field->id;
+	return is_default(field, place);
+}
+
 void message_write(struct buf *out, const ProtobufCMessage *message)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
@@ -195,18 +216,18 @@ void message_write(struct buf *out, const ProtobufCMessage *message)
 	for (unsigned i = 0; i < type->n_fields; i++) {
 		const ProtobufCFieldDescriptor *field = &type->fields[i];
 		const void *place = start + field->offset;
+		/* For a list, this is its length; for a oneof, the ID of the chosen member. */
 		const void *quantifier = start + field->quantifier_offset;
 
 		if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+			/* An empty list is left out. */
 			if (*(const size_t *)quantifier == 0)
 				continue;
 			json_key(&j, field->name);
 			write_list(out, field, *(char *const *)place, *(const size_t *)quantifier);
 			continue;
 		}
-		if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0
-			    ? *(const uint32_t *)quantifier != field->id
-			    : is_default(field, place))
+		if (is_omitted(field, place, quantifier))
 			continue;
 		json_key(&j, field->name);
 		write_value(out, field, place);

@@ -68,19 +68,20 @@ static int check_value(struct checker *c, const ProtobufCFieldDescriptor *field,
 
 	if (record->wire_type != expected)
 		return malformed(c, field->name);
-	if (++*count > LIMIT_API_LIST && is_list)
+	if (++*count > LIMIT_API_LIST && is_list) /* every field is counted, not only lists */
 		return err_set(c->err, -EMSGSIZE, "more than %d in %s", LIMIT_API_LIST,
 			       field->name);
 	if (field->type == PROTOBUF_C_TYPE_ENUM)
 		return check_enum(c, field, record->integer);
+	/* protobuf-c would truncate a string at a NUL. */
 	if (field->type == PROTOBUF_C_TYPE_STRING && record->bytes.len > 0 &&
 	    memchr(record->bytes.data, '\0', record->bytes.len) != NULL)
 		return err_set(c->err, -EBADMSG, "holdfast: a string contains a NUL character");
 	if (field->type != PROTOBUF_C_TYPE_MESSAGE)
 		return 0;
 	/*
-	 * The format merges repetitions, and no encoder produces them. Merging would join lists
-	 * beyond their limit, and take quadratic time and memory.
+	 * Protobuf would merge two occurrences of a singular message, but no encoder writes them.
+	 * Merging would join lists beyond their limit, and take quadratic time and memory.
 	 */
 	if (*count > 1 && !is_list)
 		return err_set(c->err, -EBADMSG, "holdfast: field %s occurs twice", field->name);
@@ -104,10 +105,11 @@ static int check_packed(struct checker *c, const ProtobufCFieldDescriptor *field
 	return r;
 }
 
+/* Check that bytes is a well-formed encoding of this message type, and stays within the limits. */
 static int check_message(struct checker *c, const ProtobufCMessageDescriptor *type,
 			 struct span bytes)
 {
-	uint32_t counts[TYPE_FIELDS_MAX] = { 0 };
+	uint32_t counts[TYPE_FIELDS_MAX] = { 0 }; /* occurrences of each field of the type */
 
 	assert(type->n_fields <= TYPE_FIELDS_MAX);
 	if (++c->depth > LIMIT_PROTOBUF_DEPTH)
@@ -124,7 +126,8 @@ static int check_message(struct checker *c, const ProtobufCMessageDescriptor *ty
 			return malformed(c, type->short_name);
 		field = protobuf_c_message_descriptor_get_field(type, record.number);
 		if (field == NULL)
-			continue;
+			continue; /* unknown fields are ignored */
+		/* A list of integers may be "packed" into one byte string. */
 		if (field->label == PROTOBUF_C_LABEL_REPEATED && is_varint(field) &&
 		    record.wire_type == FLAT_BYTES)
 			r = check_packed(c, field, record.bytes, &counts[field - type->fields]);
@@ -143,7 +146,7 @@ static void *allocate(void *arena, size_t size)
 }
 
 /* The arena frees everything at once. */
-static void keep(void *arena, void *pointer)
+static void free_nothing(void *arena, void *pointer)
 {
 	(void)arena;
 	(void)pointer;
@@ -152,7 +155,7 @@ static void keep(void *arena, void *pointer)
 int protobuf_read(const ProtobufCMessageDescriptor *type, struct span bytes, struct arena *arena,
 		  ProtobufCMessage **message_out, struct err *err)
 {
-	ProtobufCAllocator allocator = { allocate, keep, arena };
+	ProtobufCAllocator allocator = { allocate, free_nothing, arena };
 	struct checker c = { .err = err };
 	ProtobufCMessage *message;
 	int r = check_message(&c, type, bytes);

@@ -31,9 +31,9 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 	const struct span texts[] = { m->name,      m->program, m->text,  m->value,    m->log,
 				      m->directory, m->key,     m->group, m->variables };
 	size_t start = out->size;
-	struct wire_writer w = wire_buf(out), length;
+	struct wire_writer w = wire_buf(out), length_writer;
 
-	wire_put_u32(&w, 0);
+	wire_put_u32(&w, 0); /* the length, which is filled in at the end */
 	wire_put_u8(&w, STEP_VERSION);
 	wire_put_u8(&w, (uint8_t)m->type);
 	wire_put_u8(&w, m->code);
@@ -47,8 +47,8 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 		wire_put_bytes(&w, texts[i]);
 	if (wire_end(&w) < 0 || out->size - start > STEP_MESSAGE_BYTES)
 		return -EMSGSIZE;
-	length = wire_writer(out->data + start, LENGTH_BYTES);
-	wire_put_u32(&length, (uint32_t)(out->size - start - LENGTH_BYTES));
+	length_writer = wire_writer(out->data + start, LENGTH_BYTES);
+	wire_put_u32(&length_writer, (uint32_t)(out->size - start - LENGTH_BYTES));
 	return 0;
 }
 
@@ -64,7 +64,7 @@ int step_message_decode(struct span *input, struct step_message *m)
 	if (input->len < LENGTH_BYTES + size)
 		return -EAGAIN;
 	if (size == 0)
-		return -EBADMSG;
+		return -EBADMSG; /* not even a version */
 	w = wire_reader(wire_raw(&w, size));
 	m->version = wire_u8(&w);
 	if (m->version != STEP_VERSION)
@@ -79,7 +79,7 @@ int step_message_decode(struct span *input, struct step_message *m)
 	m->grace_ms = wire_u64(&w);
 	for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
 		*texts[i] = wire_bytes(&w, STEP_MESSAGE_BYTES);
-	if (wire_done(&w) < 0 || m->type > STEP_RESULT)
+	if (wire_done(&w) < 0 || m->type > STEP_RESULT) /* STEP_RESULT is the last type */
 		return -EBADMSG;
 	*input = span_from(*input, LENGTH_BYTES + size);
 	return 0;
