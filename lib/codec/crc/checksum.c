@@ -41,17 +41,18 @@ static bool find_named(struct span name, struct checksum *out)
 static bool parse_word(struct span text, crc_word *out)
 {
 	crc_word value = 0;
-	uint64_t small;
+	uint64_t decimal;
 
 	if (!span_starts(text, SPAN_LITERAL("0x"))) {
-		if (num_parse(text, 0, UINT64_MAX, &small) < 0)
+		if (num_parse(text, 0, UINT64_MAX, &decimal) < 0)
 			return false;
-		*out = small;
+		*out = decimal;
 		return true;
 	}
-	if (text.len < 3 || text.len > 2 + CRC_WORD_BITS / 4)
+	if (text.len < 3 || text.len > 2 + CRC_WORD_BITS / 4) /* "0x", and four bits per digit */
 		return false;
 	for (size_t i = 2; i < text.len; i++) {
+		/* Both cases are listed, so a digit's value is its index modulo 16. */
 		const char *digits = "0123456789abcdef0123456789ABCDEF";
 		const char *digit = memchr(digits, text.data[i], 32);
 
@@ -63,16 +64,21 @@ static bool parse_word(struct span text, crc_word *out)
 	return true;
 }
 
+/* Apply one CRC parameter, such as "refin" or "width=16". Return false if it is invalid. */
 static bool set_parameter(struct checksum *c, struct span text)
 {
 	size_t equals = span_find(text, '=');
 	struct span name = span_of(text.data, equals), value = span_from(text, equals + 1);
 	crc_word number;
 
-	if (span_equal(text, SPAN_LITERAL("refin")))
-		return c->is_input_reflected = true;
-	if (span_equal(text, SPAN_LITERAL("refout")))
-		return c->is_output_reflected = true;
+	if (span_equal(text, SPAN_LITERAL("refin"))) {
+		c->is_input_reflected = true;
+		return true;
+	}
+	if (span_equal(text, SPAN_LITERAL("refout"))) {
+		c->is_output_reflected = true;
+		return true;
+	}
 	if (!parse_word(value, &number))
 		return false;
 	if (span_equal(name, SPAN_LITERAL("width")) && number >= 1 && number <= CRC_WORD_BITS)
@@ -101,9 +107,10 @@ bool checksum_parse(struct span text, struct checksum *out, const char **why)
 
 	if (find_named(rest, out))
 		return true;
+	/* Each *why describes a failure of the checks that follow it. */
 	*why = "unknown algorithm";
 	if (!has_prefix || span_find(rest, '=') == rest.len)
-		return false;
+		return false; /* not a list of parameters */
 	*why = "parameters are width=BITS,poly=0xHEX and, if needed, init=0xHEX,refin,refout,"
 	       "xorout=0xHEX";
 	if (text.len >= sizeof(c.name))
@@ -113,7 +120,7 @@ bool checksum_parse(struct span text, struct checksum *out, const char **why)
 		if (!set_parameter(&c, part))
 			return false;
 	if (c.width == 0 || c.polynomial == 0)
-		return false;
+		return false; /* both are required */
 	*why = "a parameter does not fit in the specified width";
 	if (!fits(c.polynomial, c.width) || !fits(c.initial, c.width) ||
 	    !fits(c.final_xor, c.width))
@@ -173,12 +180,17 @@ static void add_to_word(struct checksum_run *run, uint64_t position, char byte, 
 		end_word(run);
 }
 
-/* Update both sums. This is inlined so that each word size gets a specialized loop. */
-INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned size)
+/*
+ * Add bytes to the two sums of a Fletcher or Adler checksum: low is the sum of the little-endian
+ * words of `size` bytes, and high is the sum of the successive values of low. This is inlined so
+ * that each word size gets a specialized loop.
+ */
+INLINE void add_to_both_sums(struct checksum_run *run, struct span bytes, unsigned size)
 {
 	uint64_t low, high;
 	size_t at = 0;
 
+	/* Complete a word that began in the previous piece of input. */
 	for (; at < bytes.len && (run->position + at) % size != 0; at++)
 		add_to_word(run, run->position + at, bytes.data[at], size);
 #pragma GCC unroll 4
@@ -191,6 +203,7 @@ INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned si
 	}
 	run->low = low % modulus(run->checksum);
 	run->high = high % modulus(run->checksum);
+	/* Begin a word that the next piece will complete. */
 	for (; at < bytes.len; at++)
 		add_to_word(run, run->position + at, bytes.data[at], size);
 }
@@ -228,6 +241,10 @@ static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
 	return position % 2 == 0 ? factor * first + second : first + factor * second;
 }
 
+/*
+ * Add up to STRETCH_BYTES of input to the running state: run->reg for a CRC, and run->low for a
+ * simple sum.
+ */
 static void add_stretch(struct checksum_run *run, struct span bytes)
 {
 	switch (run->checksum->kind) {
@@ -236,22 +253,23 @@ static void add_stretch(struct checksum_run *run, struct span bytes)
 	case CHECKSUM_XOR:
 		run->low ^= xor_all(bytes);
 		break;
-	case CHECKSUM_LRC:
+	case CHECKSUM_LRC: /* the plain sum of the bytes */
 		run->low += sum_all(bytes, run->position, 1);
 		break;
-	case CHECKSUM_INTERNET:
+	case CHECKSUM_INTERNET: /* the sum of big-endian 16-bit words, with carries added back */
 		run->low += sum_all(bytes, run->position, 256);
 		while (run->low > 0xffff)
 			run->low = (run->low & 0xffff) + (run->low >> 16);
 		break;
 	case CHECKSUM_FLETCHER:
 	case CHECKSUM_ADLER:
+		/* Pass the word size as a constant, so that each call gets a specialized loop. */
 		if (word_bytes(run->checksum) == 1)
-			add_to_both(run, bytes, 1);
+			add_to_both_sums(run, bytes, 1);
 		else if (word_bytes(run->checksum) == 2)
-			add_to_both(run, bytes, 2);
+			add_to_both_sums(run, bytes, 2);
 		else
-			add_to_both(run, bytes, 4);
+			add_to_both_sums(run, bytes, 4);
 		break;
 	case CHECKSUM_CRC:
 	case CHECKSUM_CKSUM:
@@ -310,7 +328,7 @@ static crc_word value_of_cksum(struct checksum_run *run)
 	return value_of_crc(run);
 }
 
-static crc_word value_of_both(struct checksum_run *run)
+static crc_word value_of_both_sums(struct checksum_run *run)
 {
 	const struct checksum *c = run->checksum;
 
@@ -319,6 +337,10 @@ static crc_word value_of_both(struct checksum_run *run)
 	return run->high % modulus(c) << c->width / 2 | run->low % modulus(c);
 }
 
+/*
+ * Compute the final checksum from the running state. For the parities, run->low is the XOR of all
+ * bytes; for LRC and the Internet checksum, it is their sum.
+ */
 static crc_word value_of(struct checksum_run *run)
 {
 	switch (run->checksum->kind) {
@@ -333,12 +355,12 @@ static crc_word value_of(struct checksum_run *run)
 	case CHECKSUM_XOR:
 		return run->low;
 	case CHECKSUM_LRC:
-		return (uint8_t)(0 - run->low);
+		return (uint8_t)(0 - run->low); /* two's complement */
 	case CHECKSUM_INTERNET:
-		return (uint16_t)~run->low;
+		return (uint16_t)~run->low; /* ones' complement */
 	case CHECKSUM_FLETCHER:
 	case CHECKSUM_ADLER:
-		return value_of_both(run);
+		return value_of_both_sums(run);
 	case CHECKSUM_NONE:
 		break;
 	}
