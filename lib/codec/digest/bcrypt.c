@@ -83,11 +83,15 @@ int bcrypt_check(struct span password, struct span hash)
 		memcpy(text, password.data,
 		       password.len < BCRYPT_PASSWORD_BYTES_MAX ? password.len
 								: BCRYPT_PASSWORD_BYTES_MAX);
-	/* Go treats all variants as $2b$. For $2a$, libcrypt alters some non-ASCII passwords. */
+	/*
+	 * The "setting" is the start of the hash: its variant, cost and salt. Use the variant $2b$,
+	 * as Go does for all of them. For $2a$, libcrypt alters some non-ASCII passwords.
+	 */
 	memcpy(setting, hash.data, SETTING_BYTES);
 	setting[2] = 'b';
 	if (compute(text, setting, result) < 0)
 		return -ELIBACC;
+	/* Compare the digests that follow the setting, in constant time. */
 	return hmac_equal(result + SETTING_BYTES, (const uint8_t *)hash.data + SETTING_BYTES,
 			  BCRYPT_HASH_BYTES - SETTING_BYTES);
 }

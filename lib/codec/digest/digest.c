@@ -34,11 +34,11 @@ struct digest {
 	struct crc64 *crc64;
 	struct xxh *xxh;
 	struct blake3 *blake3;
-	struct sha256 *blocks; /* also for MD5 and SHA-1, which have the same block structure */
+	struct sha256 *builtin; /* also for MD5 and SHA-1, which have the same block structure */
 	struct digest_crypto *crypto;
 };
 
-static struct sha256 start_blocks(enum digest_id id)
+static struct sha256 start_builtin(enum digest_id id)
 {
 	if (id == DIGEST_SHA256)
 		return sha256_start(sha256_kernel());
@@ -52,14 +52,14 @@ static struct sha256 start_blocks(enum digest_id id)
  * Prefer libcrypto, and fall back to the built-in code. With the SHA extensions of the processor,
  * the built-in SHA-256 is as fast.
  */
-static void open_blocks(struct digest *d)
+static void open_libcrypto_or_builtin(struct digest *d)
 {
 	bool is_fast = d->id == DIGEST_SHA256 && cpu_has(CPU_SHA);
 
 	if (!is_fast && digest_crypto_open(&d->crypto, d->id, NULL) == 0)
 		return;
-	d->blocks = mem_zalloc(1, sizeof(*d->blocks));
-	*d->blocks = start_blocks(d->id);
+	d->builtin = mem_zalloc(1, sizeof(*d->builtin));
+	*d->builtin = start_builtin(d->id);
 }
 
 static void open_crc64(struct digest *d)
@@ -87,10 +87,10 @@ int digest_open(struct digest **out, enum digest_id id, struct err *err)
 	else if (id == DIGEST_BLAKE3)
 		d->blake3 = blake3_new();
 	else if (id == DIGEST_SHA256 || id == DIGEST_SHA1 || id == DIGEST_MD5)
-		open_blocks(d);
+		open_libcrypto_or_builtin(d);
 	else if (id == DIGEST_CRC64NVME)
 		open_crc64(d);
-	else if (id != DIGEST_CRC32 && id != DIGEST_CRC32C)
+	else if (id != DIGEST_CRC32 && id != DIGEST_CRC32C) /* these two need only d->crc */
 		r = digest_crypto_open(&d->crypto, id, err);
 	if (r < 0) {
 		digest_free(d);
@@ -102,14 +102,15 @@ int digest_open(struct digest **out, enum digest_id id, struct err *err)
 
 void digest_add(struct digest *d, struct span bytes)
 {
+	/* digest_open has created the state of at most one implementation. */
 	if (d->crypto != NULL)
 		digest_crypto_add(d->crypto, bytes);
 	else if (d->xxh != NULL)
 		xxh_add(d->xxh, bytes);
 	else if (d->blake3 != NULL)
 		blake3_add(d->blake3, bytes);
-	else if (d->blocks != NULL)
-		sha256_add(d->blocks, bytes);
+	else if (d->builtin != NULL) /* SHA-256, SHA-1 or MD5, which share this buffering */
+		sha256_add(d->builtin, bytes);
 	else if (d->crc64 != NULL)
 		checksum_add(&d->crc64->run, bytes);
 	else if (d->id == DIGEST_CRC32)
@@ -183,13 +184,13 @@ int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 	else if (d->blake3 != NULL)
 		blake3_end(d->blake3, result);
 	else if (d->id == DIGEST_MD5)
-		end_md5(d->blocks, result);
-	else if (d->blocks != NULL)
-		sha256_end(d->blocks, result);
+		end_md5(d->builtin, result);
+	else if (d->builtin != NULL) /* SHA-256 or SHA-1, which end alike */
+		sha256_end(d->builtin, result);
 	else if (d->crc64 != NULL)
 		checksum_end(&d->crc64->run, result);
 	else
-		put_number(d, result);
+		put_number(d, result); /* xxHash, CRC-32 or CRC-32C */
 	digest_reset(d);
 	return r;
 }
@@ -203,8 +204,8 @@ void digest_reset(struct digest *d)
 		xxh_reset(d->xxh);
 	if (d->blake3 != NULL)
 		blake3_reset(d->blake3);
-	if (d->blocks != NULL)
-		*d->blocks = start_blocks(d->id);
+	if (d->builtin != NULL)
+		*d->builtin = start_builtin(d->id);
 	if (d->crypto != NULL)
 		digest_crypto_reset(d->crypto);
 }
@@ -215,7 +216,7 @@ void digest_free(struct digest *d)
 		return;
 	xxh_free(d->xxh);
 	blake3_free(d->blake3);
-	mem_free(d->blocks);
+	mem_free(d->builtin);
 	mem_free(d->crc64);
 	digest_crypto_free(d->crypto);
 	mem_free(d);

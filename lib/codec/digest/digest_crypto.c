@@ -45,6 +45,7 @@ int digest_crypto_open(struct digest_crypto **out, enum digest_id id, struct err
 	d = mem_zalloc(1, sizeof(*d));
 	d->lib = lib;
 	d->md = lib->EVP_MD_fetch(NULL, crypto_name(id), NULL);
+	/* `fresh` is initialized once, and copied to `current` for each message. */
 	d->fresh = lib->EVP_MD_CTX_new();
 	d->current = lib->EVP_MD_CTX_new();
 	if (d->md == NULL || d->fresh == NULL || d->current == NULL ||

@@ -37,14 +37,14 @@ void hmac_prepare(struct span key, struct hmac_key *out)
 	struct sha256 s = sha256_start(sha256_kernel()), inner = s, outer = s;
 	uint8_t block[SHA256_BLOCK_BYTES] = { 0 };
 
-	if (key.len > sizeof(block)) {
+	if (key.len > sizeof(block)) { /* a long key is replaced by its hash */
 		sha256_add(&s, key);
 		sha256_end(&s, block);
 	} else if (key.len > 0) {
 		memcpy(block, key.data, key.len);
 	}
-	add_padded(&inner, block, 0x36);
-	add_padded(&outer, block, 0x5c);
+	add_padded(&inner, block, 0x36); /* ipad of RFC 2104 */
+	add_padded(&outer, block, 0x5c); /* opad */
 	memcpy(out->inner, inner.state, sizeof(out->inner));
 	memcpy(out->outer, outer.state, sizeof(out->outer));
 }

@@ -95,7 +95,7 @@ struct guesses {
 };
 
 /* Append a part size if it gives the right number of parts, is new, and there is room. */
-static void consider(struct guesses *g, uint64_t part_size)
+static void add_if_plausible(struct guesses *g, uint64_t part_size)
 {
 	if (g->used == MULTIPART_GUESSES_MAX ||
 	    (g->size != MULTIPART_SIZE_UNKNOWN && multipart_count(g->size, part_size) != g->count))
@@ -117,13 +117,15 @@ size_t multipart_guess(uint64_t size, uint64_t count, uint64_t sizes[static MULT
 		return 1;
 	}
 	for (size_t i = 0; i < ARRAY_COUNT(common_sizes); i++)
-		consider(&g, common_sizes[i]);
+		add_if_plausible(&g, common_sizes[i]);
 	if (size > INT64_MAX)
-		return g.used;
+		return g.used; /* the size is unknown, or too large for a file */
+	/* multipart_count divides, rounding up. No smaller part size gives so few parts. */
 	smallest = multipart_count(size, count);
+	/* Try the next whole numbers of MiB from there. */
 	for (uint64_t i = 0; i < MULTIPART_GUESSES_MAX / 2; i++)
-		consider(&g, (multipart_count(smallest, MIB) + i) * MIB);
-	consider(&g, smallest);
-	consider(&g, size / S3_PARTS_MAX + 1); /* how SDKs stay within the limit on parts */
+		add_if_plausible(&g, (multipart_count(smallest, MIB) + i) * MIB);
+	add_if_plausible(&g, smallest);
+	add_if_plausible(&g, size / S3_PARTS_MAX + 1); /* how SDKs stay within the limit on parts */
 	return g.used;
 }
