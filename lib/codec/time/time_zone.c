@@ -118,6 +118,14 @@ static bool parse_offset(struct span *rest, int32_t *offset_s_out)
 	return true;
 }
 
+/*
+ * Parse ",DATE[/TIME]" of a TZ string, the local time at which daylight saving time starts or ends.
+ * DATE is one of:
+ *
+ *	Mm.w.d	weekday d (0 is Sunday) of week w (5 is the last) in month m
+ *	Jn	day n of the year, from 1, not counting February 29
+ *	n	day n of the year, from 0
+ */
 static bool parse_change(struct span *rest, struct change *c)
 {
 	bool is_valid;
@@ -131,10 +139,14 @@ static bool parse_change(struct span *rest, struct change *c)
 			   parse_number(rest, 0, 6, &c->day);
 	} else {
 		c->form = parse_char(rest, 'J') ? BY_DATE : BY_DAY_INDEX;
-		is_valid = parse_number(rest, c->form == BY_DATE, 365, &c->day);
+		is_valid = parse_number(rest, c->form == BY_DATE ? 1 : 0, 365, &c->day);
 	}
-	c->time_s = 2 * CALENDAR_HOUR_S;
-	return is_valid && (!parse_char(rest, '/') || parse_time(rest, 167, &c->time_s));
+	c->time_s = 2 * CALENDAR_HOUR_S; /* the default */
+	if (!is_valid)
+		return false;
+	if (!parse_char(rest, '/'))
+		return true;
+	return parse_time(rest, 167, &c->time_s); /* RFC 9636 allows up to 167 hours */
 }
 
 static bool parse_rule(struct span rest, struct rule *r)
@@ -158,32 +170,47 @@ static int64_t change_day(const struct change *c, int64_t year)
 
 	if (c->form == BY_DAY_INDEX)
 		return calendar_month_start(year, 1) + c->day;
+	/* February 29 is not counted, so day 60 is always March 1. */
 	if (c->form == BY_DATE)
 		return c->day < 60 ? calendar_month_start(year, 1) + c->day - 1
 				   : calendar_month_start(year, 3) + c->day - 60;
 	day = calendar_month_start(year, c->month);
+	/* Go to the first such weekday of the month, and then to the requested week. */
 	day += (c->day - calendar_weekday(day) + 7) % 7 + (c->week - 1) * 7;
 	/* Week 5 means the last week. */
 	return day < calendar_month_start(year, c->month + 1) ? day : day - 7;
 }
 
+/*
+ * Return the offset that a yearly daylight saving rule gives at time_s, and the time of the rule's
+ * next change.
+ */
 static struct time_zone_period rule_period(const struct rule *r, int64_t time_s)
 {
 	struct time_zone_period period = { .offset_s = r->standard_s, .end_s = INT64_MAX };
 	int64_t year = calendar_date_of(calendar_day_of(time_s)).year, latest_s = INT64_MIN;
 
 	if (r->daylight_s == r->standard_s)
-		return period;
-	/* A change can lie up to a week outside its year. */
+		return period; /* there is no daylight saving time */
+	/*
+	 * A change can lie up to a week outside its year, so visit the start and the end of
+	 * daylight saving time in each of the five years around time_s.
+	 */
 	for (int i = 0; i < 10; i++) {
 		bool is_start = i % 2 == 0;
 		const struct change *c = is_start ? &r->start : &r->end;
+		/*
+		 * The rule is in local time, so subtract the offset that applies before the change.
+		 */
 		int64_t change_s = change_day(c, year - 2 + i / 2) * CALENDAR_DAY_S + c->time_s -
 				   (is_start ? r->standard_s : r->daylight_s);
 
 		if (change_s > time_s && change_s < period.end_s)
-			period.end_s = change_s;
-		/* On a tie the later year wins, which is how permanent daylight time is written. */
+			period.end_s = change_s; /* the earliest change after time_s */
+		/*
+		 * The latest change up to time_s sets the offset. On a tie the later year wins,
+		 * because permanent daylight time is written as ending when it starts again.
+		 */
 		if (change_s <= time_s && change_s >= latest_s) {
 			latest_s = change_s;
 			period.offset_s = is_start ? r->daylight_s : r->standard_s;
@@ -227,7 +254,11 @@ static bool read_offset(struct span types, size_t index, int32_t *offset_s_out)
 	       *offset_s_out <= OFFSET_MAX_S;
 }
 
-/* Read the data block with 64-bit times, and the footer that follows it. */
+/*
+ * Read the TZif data block with 64-bit times, and the footer that follows it. The block has the
+ * transition times, an index into the local time types for each, and the types, which hold the UTC
+ * offsets. Return false if it is malformed.
+ */
 static bool read_data(struct wire *w, const struct header *h, struct span file, struct time_zone *z)
 {
 	struct wire times = wire_reader(wire_raw(w, h->transitions * 8));
@@ -235,7 +266,8 @@ static bool read_data(struct wire *w, const struct header *h, struct span file, 
 	struct span types = wire_raw(w, h->types * TYPE_BYTES), footer;
 	int32_t last_offset_s;
 
-	wire_raw(w, h->name_bytes + h->standard_flags + h->ut_flags);
+	wire_raw(w, h->name_bytes + h->standard_flags + h->ut_flags); /* not needed */
+	/* The footer starts with a newline. Type 0 applies before the first transition. */
 	footer = wire_raw(w, 1);
 	if (!span_equal(footer, SPAN_LITERAL("\n")) || !read_offset(types, 0, &z->first_offset_s))
 		return false;
@@ -245,11 +277,18 @@ static bool read_data(struct wire *w, const struct header *h, struct span file, 
 		struct transition *t = &z->transitions[z->count];
 
 		t->time_s = (int64_t)wire_u64(&times);
-		if (t->time_s > TRANSITION_MAX_S || (z->count > 0 && t->time_s <= t[-1].time_s) ||
-		    !read_offset(types, wire_u8(&indexes), &t->offset_s))
+		if (t->time_s > TRANSITION_MAX_S)
+			return false;
+		if (z->count > 0 && t->time_s <= t[-1].time_s)
+			return false; /* the times must ascend */
+		if (!read_offset(types, wire_u8(&indexes), &t->offset_s))
 			return false;
 		last_offset_s = t->offset_s;
 	}
+	/*
+	 * Up to its closing newline, the footer is a TZ string with the rule for later times. If it
+	 * is empty, the last offset holds forever.
+	 */
 	footer = span_from(file, (size_t)(footer.data - file.data) + 1);
 	if (span_find(footer, '\n') == footer.len)
 		return false;
@@ -264,7 +303,10 @@ int time_zone_parse_file(struct time_zone **out, struct span file, struct err *e
 	struct header h = read_header(&w);
 	struct time_zone *z;
 
-	/* Skip the data block with 32-bit times. */
+	/*
+	 * Skip the old data block with 32-bit times, in which a transition has 5 bytes and a leap
+	 * second 8. A second header follows it.
+	 */
 	wire_raw(&w, h.transitions * 5 + h.types * TYPE_BYTES + h.name_bytes + h.leap_seconds * 8 +
 			     h.standard_flags + h.ut_flags);
 	h = read_header(&w);
