@@ -131,60 +131,65 @@ static bool skip_string(struct byte_reader *r, uint32_t *crc)
 	}
 }
 
+/*
+ * Validate and skip the header of a gzip member: ten fixed bytes, and the optional fields that its
+ * flags announce (RFC 1952, section 2.3).
+ */
 static int skip_header(struct byte_reader *r, struct err *err)
 {
 	const char *why = "the header is damaged";
 	struct span head = byte_reader_peek(r, GZIP_HEAD_BYTES);
-	uint32_t crc = 0;
+	uint32_t crc = 0; /* of the header so far */
 	unsigned flags;
-	bool is_whole;
+	bool is_intact;
 
 	if (head.len < GZIP_HEAD_BYTES || !has_gzip_magic(head) || head.data[2] != GZIP_DEFLATE)
 		return byte_reader_fail(r, err, why);
 	flags = (uint8_t)head.data[3];
 	if ((flags & GZIP_RESERVED) != 0)
 		return byte_reader_fail(r, err, why);
-	is_whole = skip_bytes(r, GZIP_HEAD_BYTES, &crc);
-	if ((flags & GZIP_HAS_EXTRA) != 0) {
+	is_intact = skip_bytes(r, GZIP_HEAD_BYTES, &crc);
+	if ((flags & GZIP_HAS_EXTRA) != 0) { /* a 16-bit length, and that many bytes */
 		head = byte_reader_peek(r, 2);
-		is_whole = head.len >= 2 &&
-			   skip_bytes(r, 2 + (size_t)little_endian_read(head.data, 2), &crc);
+		is_intact = head.len >= 2 &&
+			    skip_bytes(r, 2 + (size_t)little_endian_read(head.data, 2), &crc);
 	}
 	if ((flags & GZIP_HAS_NAME) != 0)
-		is_whole = is_whole && skip_string(r, &crc);
+		is_intact = is_intact && skip_string(r, &crc);
 	if ((flags & GZIP_HAS_COMMENT) != 0)
-		is_whole = is_whole && skip_string(r, &crc);
-	if (is_whole && (flags & GZIP_HAS_CRC) != 0) {
+		is_intact = is_intact && skip_string(r, &crc);
+	if (is_intact && (flags & GZIP_HAS_CRC) != 0) { /* the low 16 bits of the header's CRC-32 */
 		head = byte_reader_peek(r, 2);
-		is_whole = head.len >= 2 && little_endian_read(head.data, 2) == (crc & UINT16_MAX);
-		byte_reader_skip(r, is_whole ? 2 : 0);
+		is_intact = head.len >= 2 && little_endian_read(head.data, 2) == (crc & UINT16_MAX);
+		byte_reader_skip(r, is_intact ? 2 : 0);
 	}
-	return is_whole ? 0 : byte_reader_fail(r, err, why);
+	return is_intact ? 0 : byte_reader_fail(r, err, why);
 }
 
 /* Verify gzip members until the input ends or continues with something else. */
-static int test_members(struct byte_reader *r, struct inflater *i, struct err *err)
+static int test_members(struct byte_reader *r, struct inflater *inflater, struct err *err)
 {
-	uint64_t size = r->source->size;
+	uint64_t file_size = r->source->size; /* UINT64_MAX if unknown */
 	int result;
 
 	do {
 		struct span tail;
+		uint64_t size_left;
 
 		result = skip_header(r, err);
 		if (result < 0)
 			return result;
-		result = inflater_read(i, INFLATE_BARE, r,
-				       size == UINT64_MAX ? size : size - byte_reader_offset(r),
-				       err);
+		size_left = file_size == UINT64_MAX ? file_size : file_size - byte_reader_offset(r);
+		result = inflater_read(inflater, INFLATE_BARE, r, size_left, err);
 		if (result < 0)
 			return result;
+		/* A member ends with the CRC-32 of its data, and the size modulo 2^32. */
 		tail = byte_reader_peek(r, GZIP_TAIL_BYTES);
 		if (tail.len < GZIP_TAIL_BYTES)
 			return byte_reader_fail(r, err, "the compressed data is truncated");
-		if (little_endian_read(tail.data, 4) != inflater_crc(i))
+		if (little_endian_read(tail.data, 4) != inflater_crc(inflater))
 			return byte_reader_fail(r, err, "the CRC-32 differs");
-		if (little_endian_read(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
+		if (little_endian_read(tail.data + 4, 4) != (inflater_size(inflater) & UINT32_MAX))
 			return byte_reader_fail(r, err, "the uncompressed size differs");
 		byte_reader_skip(r, GZIP_TAIL_BYTES);
 	} while (has_gzip_magic(byte_reader_peek(r, 2)));
@@ -198,13 +203,14 @@ int container_test(enum container_kind kind, struct byte_reader *reader, struct 
 	bool is_padding;
 	int r = -ENOTSUP;
 
+	/* An empty file counts as damaged only if its name promises a known format. */
 	if (byte_reader_peek(reader, 1).len == 0 && reader->error == 0)
-		return err_set(err, kind == CONTAINER_OTHER ? r : -EBADMSG, "is empty");
+		return err_set(err, kind == CONTAINER_OTHER ? -ENOTSUP : -EBADMSG, "is empty");
 	switch (kind) {
 	case CONTAINER_OTHER:
-		return err_set(err, r, "not a gzip, zlib, zip or PNG file");
+		return err_set(err, -ENOTSUP, "not a gzip, zlib, zip or PNG file");
 	case CONTAINER_UNTESTED:
-		return err_set(err, r, "not tested: xz, zstd and bzip2 are not supported");
+		return err_set(err, -ENOTSUP, "not tested: xz, zstd and bzip2 are not supported");
 	case CONTAINER_GZIP:
 		r = test_members(reader, inflater, err);
 		break;

@@ -16,13 +16,15 @@
 enum {
 	HEAD_BYTES = 8, /* length and type */
 	SUM_BYTES = 4,
-	LENGTH_MAX = INT32_MAX
+	LENGTH_MAX = INT32_MAX,
+	TYPE_IDAT = 0x49444154, /* chunk types: their four letters as a big-endian number */
+	TYPE_IEND = 0x49454e44
 };
 
 struct image {
 	struct byte_reader *reader;
 	struct inflater *inflater;
-	enum inflate_result data; /* state of the zlib stream; initially INFLATE_MORE */
+	enum inflate_result zlib_state; /* of the image data; initially INFLATE_MORE */
 };
 
 static const char signature[] = { (char)0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n' };
@@ -43,8 +45,8 @@ static bool consume_bytes(struct image *image, uint32_t size, bool is_data, uint
 		bytes.len = bytes.len < size ? bytes.len : size;
 		*crc = crc32_gzip(*crc, bytes);
 		rest = bytes;
-		if (is_data && image->data == INFLATE_MORE)
-			image->data = inflater_add(image->inflater, &rest);
+		if (is_data && image->zlib_state == INFLATE_MORE)
+			image->zlib_state = inflater_add(image->inflater, &rest);
 		byte_reader_skip(image->reader, bytes.len);
 		size -= (uint32_t)bytes.len;
 	}
@@ -62,9 +64,10 @@ static int test_chunk(struct image *image, uint32_t *type, struct err *err)
 		return byte_reader_fail(image->reader, err, "the image is truncated");
 	if (length > LENGTH_MAX)
 		return byte_reader_fail(image->reader, err, "the length of a chunk is damaged");
+	/* Skip only the length, because the CRC covers the type as well as the data. */
 	byte_reader_skip(image->reader, HEAD_BYTES - sizeof(*type));
-	if (!consume_bytes(image, sizeof(*type), false, &crc) ||
-	    !consume_bytes(image, length, *type == 0x49444154 /* IDAT */, &crc))
+	if (!consume_bytes(image, sizeof(*type), /* is_data */ false, &crc) ||
+	    !consume_bytes(image, length, *type == TYPE_IDAT, &crc))
 		return byte_reader_fail(image->reader, err, "the image is truncated");
 	w = wire_reader(byte_reader_peek(image->reader, SUM_BYTES));
 	if (crc != wire_u32(&w))
@@ -76,7 +79,7 @@ static int test_chunk(struct image *image, uint32_t *type, struct err *err)
 int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *err)
 {
 	const struct span head = span_of(signature, sizeof(signature));
-	struct image m = { .reader = reader, .inflater = inflater, .data = INFLATE_MORE };
+	struct image image = { .reader = reader, .inflater = inflater, .zlib_state = INFLATE_MORE };
 	uint32_t type = 0;
 	int r = 0;
 
@@ -84,11 +87,11 @@ int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *
 		return byte_reader_fail(reader, err, "the header is damaged");
 	byte_reader_skip(reader, head.len);
 	inflater_begin(inflater, INFLATE_ZLIB, reader->source->size);
-	while (r == 0 && type != 0x49454e44 /* IEND */)
-		r = test_chunk(&m, &type, err);
-	if (r == 0 && m.data == INFLATE_DAMAGED)
+	while (r == 0 && type != TYPE_IEND)
+		r = test_chunk(&image, &type, err);
+	if (r == 0 && image.zlib_state == INFLATE_DAMAGED)
 		return err_set(err, -EBADMSG, "image data: %s", inflater_error(inflater));
-	if (r == 0 && m.data == INFLATE_MORE)
+	if (r == 0 && image.zlib_state == INFLATE_MORE)
 		return err_set(err, -EBADMSG, "image data: truncated");
 	return r;
 }

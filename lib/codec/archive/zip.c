@@ -31,19 +31,41 @@ enum {
 	EXTRA_HEAD_BYTES = 4,
 	EXTRA_ZIP64 = 1,
 	IS_ENCRYPTED = 1, /* general-purpose flags */
-	HAS_SUMS_BEHIND = 8, /* the CRC and sizes are in a data descriptor after the data */
+	HAS_DATA_DESCRIPTOR = 8, /* the CRC and sizes are in a data descriptor after the data */
 	STORED = 0, /* compression methods */
 	DEFLATED = 8
 };
 
+/* The offsets of fields in each kind of record. */
+enum {
+	END_ENTRY_COUNT_AT = 10,
+	END_DIRECTORY_SIZE_AT = 12,
+	END_DIRECTORY_OFFSET_AT = 16,
+	END_COMMENT_SIZE_AT = 20,
+	LOCATOR_END64_OFFSET_AT = 8,
+	END64_ENTRY_COUNT_AT = 32,
+	END64_DIRECTORY_SIZE_AT = 40,
+	END64_DIRECTORY_OFFSET_AT = 48,
+	ENTRY_NAME_SIZE_AT = 28,
+	ENTRY_EXTRA_SIZE_AT = 30,
+	ENTRY_COMMENT_SIZE_AT = 32,
+	LOCAL_METHOD_AT = 8,
+	LOCAL_CRC_AT = 14,
+	LOCAL_NAME_SIZE_AT = 26,
+	LOCAL_EXTRA_SIZE_AT = 28
+};
+
+#define LOCATOR_MAGIC "PK\6\7"
+#define END64_MAGIC "PK\6\6"
+
 struct zip {
 	struct byte_reader *data;
 	struct inflater *inflater;
-	uint64_t start; /* offset of the central directory */
-	uint64_t shift; /* added to every offset recorded in the archive */
-	uint64_t count; /* number of entries according to the end record */
-	uint64_t compressed; /* total compressed size of the entries so far */
-	uint64_t damaged, opaque; /* numbers of damaged and of untestable entries */
+	uint64_t directory_at; /* offset of the central directory */
+	uint64_t prefix_size; /* of other data before the archive; added to recorded offsets */
+	uint64_t entry_count; /* number of entries according to the end record */
+	uint64_t compressed_total; /* total compressed size of the entries so far */
+	uint64_t damaged, untestable; /* numbers of entries */
 };
 
 struct entry {
@@ -71,84 +93,104 @@ static const char *find_end(struct span tail)
 {
 	for (size_t at = tail.len < END_BYTES ? 0 : tail.len - END_BYTES + 1; at-- > 0;)
 		if (memcmp(tail.data + at, "PK\5\6", 4) == 0 &&
-		    little_endian_read(tail.data + at + 20, 2) <= tail.len - at - END_BYTES)
+		    little_endian_read(tail.data + at + END_COMMENT_SIZE_AT, 2) <=
+			    tail.len - at - END_BYTES)
 			return tail.data + at;
 	return NULL;
 }
 
 /*
- * Read the zip64 end record, if there is one. *end is the offset of the ordinary end record on
- * entry, and is updated to that of the zip64 record.
+ * If the archive has a zip64 end record, take the place and size of the central directory from it.
+ * A locator, directly before the ordinary end record, points to it. *end is the offset of the
+ * ordinary end record on entry, and is updated to that of the zip64 record.
  */
-static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *err)
+static int read_end64(struct zip *z, uint64_t *end, uint64_t *directory_size, struct err *err)
 {
 	const char *why = "the zip64 directory is damaged";
 	struct span bytes;
-	uint64_t at;
+	uint64_t recorded_at;
 
 	if (*end < LOCATOR_BYTES + END64_BYTES)
-		return 0;
+		return 0; /* no room for the zip64 records */
 	byte_reader_seek(z->data, *end - LOCATOR_BYTES);
 	bytes = byte_reader_peek(z->data, LOCATOR_BYTES);
-	if (!span_starts(bytes, SPAN_LITERAL("PK\6\7")))
+	if (!span_starts(bytes, SPAN_LITERAL(LOCATOR_MAGIC))) /* not zip64, or a read error */
 		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
-	/* The record directly precedes its locator unless it is extended; then use the offset. */
-	at = little_endian_read(bytes.data + 8, 8);
+	/*
+	 * Look for the record directly before its locator. If it is not there, it is longer than
+	 * usual, so use the locator's offset.
+	 */
+	recorded_at = little_endian_read(bytes.data + LOCATOR_END64_OFFSET_AT, 8);
 	byte_reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
 	bytes = byte_reader_peek(z->data, END64_BYTES);
-	if (!span_starts(bytes, SPAN_LITERAL("PK\6\6"))) {
-		if (at > *end - LOCATOR_BYTES - END64_BYTES)
+	if (!span_starts(bytes, SPAN_LITERAL(END64_MAGIC))) {
+		if (recorded_at > *end - LOCATOR_BYTES - END64_BYTES)
 			return fail(z->data, err, why);
-		byte_reader_seek(z->data, at);
+		byte_reader_seek(z->data, recorded_at);
 		bytes = byte_reader_peek(z->data, END64_BYTES);
 	}
-	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL("PK\6\6")))
+	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL(END64_MAGIC)))
 		return fail(z->data, err, why);
 	*end = byte_reader_offset(z->data);
-	z->count = little_endian_read(bytes.data + 32, 8);
-	*size = little_endian_read(bytes.data + 40, 8);
-	z->start = little_endian_read(bytes.data + 48, 8);
+	z->entry_count = little_endian_read(bytes.data + END64_ENTRY_COUNT_AT, 8);
+	*directory_size = little_endian_read(bytes.data + END64_DIRECTORY_SIZE_AT, 8);
+	z->directory_at = little_endian_read(bytes.data + END64_DIRECTORY_OFFSET_AT, 8);
 	return 0;
 }
 
+/*
+ * Locate the central directory through the end record, and store its offset and number of entries
+ * in z. Set *trailing_out to the number of bytes after the archive.
+ */
 static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err)
 {
-	uint64_t file_size = z->data->source->size, end, size, trailing;
+	uint64_t file_size = z->data->source->size, end_at, directory_size, trailing;
 	uint64_t tail_size = END_BYTES + COMMENT_BYTES_MAX;
 	struct span tail;
-	const char *found;
+	const char *end_record;
 	int r;
 
+	/* The end record is followed by a comment of variable size, so search the whole tail. */
 	tail_size = tail_size < file_size ? tail_size : file_size;
 	byte_reader_seek(z->data, file_size - tail_size);
 	tail = byte_reader_peek(z->data, tail_size);
-	found = find_end(tail);
-	if (found == NULL)
+	end_record = find_end(tail);
+	if (end_record == NULL)
 		return fail(z->data, err,
 			    "the central directory is missing: the file is truncated");
-	end = file_size - tail_size + (uint64_t)(found - tail.data);
-	trailing = file_size - end - END_BYTES - little_endian_read(found + 20, 2);
-	z->count = little_endian_read(found + 10, 2);
-	size = little_endian_read(found + 12, 4);
-	z->start = little_endian_read(found + 16, 4);
-	r = read_end64(z, &end, &size, err);
+	end_at = file_size - tail_size + (uint64_t)(end_record - tail.data);
+	trailing = file_size - end_at - END_BYTES -
+		   little_endian_read(end_record + END_COMMENT_SIZE_AT, 2);
+	z->entry_count = little_endian_read(end_record + END_ENTRY_COUNT_AT, 2);
+	directory_size = little_endian_read(end_record + END_DIRECTORY_SIZE_AT, 4);
+	z->directory_at = little_endian_read(end_record + END_DIRECTORY_OFFSET_AT, 4);
+	r = read_end64(z, &end_at, &directory_size, err);
 	if (r < 0)
 		return r;
-	if (size > end || z->start > end - size)
+	if (directory_size > end_at || z->directory_at > end_at - directory_size)
 		return fail(z->data, err, "the central directory is damaged");
-	z->shift = end - size - z->start;
-	/* A zeroed end record, or that of a nested archive, can resemble a self-extracting one. */
+	/* If the directory lies later than recorded, other data precedes the archive. */
+	z->prefix_size = end_at - directory_size - z->directory_at;
+	/*
+	 * Such a prefix is not plausible if the directory is empty, as in a zeroed end record, or
+	 * if the file itself starts as a zip, so that the record belongs to a nested archive.
+	 */
 	byte_reader_seek(z->data, 0);
-	if (z->shift > 0 && (size == 0 || zip_has_magic(byte_reader_peek(z->data, 4))))
+	if (z->prefix_size > 0 &&
+	    (directory_size == 0 || zip_has_magic(byte_reader_peek(z->data, 4))))
 		return fail(z->data, err, "the central directory does not match the first entries");
-	z->start += z->shift;
+	z->directory_at += z->prefix_size;
 	*trailing_out = trailing;
 	return 0;
 }
 
 /* --- Verifying entries. */
 
-/* Read the values that exceed 32 bits from the zip64 extra field, which has them in this order. */
+/*
+ * Replace the entry's values that did not fit in 32 bits, and are therefore UINT32_MAX, from the
+ * zip64 extra field. That field has only those values, in the order of `numbers`. Each extra field
+ * consists of a 16-bit ID, a 16-bit size and data.
+ */
 static void read_extra(struct span extra, struct entry *e)
 {
 	uint64_t *const numbers[] = { &e->size, &e->compressed, &e->offset };
@@ -177,25 +219,26 @@ static bool has_entry_magic(struct span bytes)
 static int read_entry(struct byte_reader *directory, struct entry *e, struct err *err)
 {
 	struct span bytes = byte_reader_peek(directory, ENTRY_BYTES);
-	size_t name, extra, size;
+	size_t name_size, extra_size, entry_size;
 
 	if (bytes.len < ENTRY_BYTES || !has_entry_magic(bytes))
 		return fail(directory, err, "the central directory is damaged");
-	name = (size_t)little_endian_read(bytes.data + 28, 2);
-	extra = (size_t)little_endian_read(bytes.data + 30, 2);
-	size = ENTRY_BYTES + name + extra + (size_t)little_endian_read(bytes.data + 32, 2);
-	bytes = byte_reader_peek(directory, size);
-	if (bytes.len < size)
+	name_size = (size_t)little_endian_read(bytes.data + ENTRY_NAME_SIZE_AT, 2);
+	extra_size = (size_t)little_endian_read(bytes.data + ENTRY_EXTRA_SIZE_AT, 2);
+	entry_size = ENTRY_BYTES + name_size + extra_size +
+		     (size_t)little_endian_read(bytes.data + ENTRY_COMMENT_SIZE_AT, 2);
+	bytes = byte_reader_peek(directory, entry_size);
+	if (bytes.len < entry_size)
 		return fail(directory, err, "the central directory is truncated");
-	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name),
+	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name_size),
 			     .flags = (unsigned)little_endian_read(bytes.data + 8, 2),
 			     .method = (unsigned)little_endian_read(bytes.data + 10, 2),
 			     .crc = (uint32_t)little_endian_read(bytes.data + 16, 4),
 			     .compressed = little_endian_read(bytes.data + 20, 4),
 			     .size = little_endian_read(bytes.data + 24, 4),
 			     .offset = little_endian_read(bytes.data + 42, 4) };
-	read_extra(span_of(bytes.data + ENTRY_BYTES + name, extra), e);
-	byte_reader_skip(directory, size);
+	read_extra(span_of(bytes.data + ENTRY_BYTES + name_size, extra_size), e);
+	byte_reader_skip(directory, entry_size);
 	return 0;
 }
 
@@ -203,32 +246,36 @@ static int read_entry(struct byte_reader *directory, struct entry *e, struct err
 static int find_data(struct zip *z, const struct entry *e, struct err *err)
 {
 	struct span head;
-	uint64_t size, crc;
-	size_t name;
+	uint64_t header_size, crc;
+	size_t name_size;
 
-	if (e->offset > z->start - z->shift)
+	/* Every entry precedes the central directory. Recorded offsets do not count the prefix. */
+	if (e->offset > z->directory_at - z->prefix_size)
 		return fail(z->data, err, "invalid local header offset");
-	byte_reader_seek(z->data, e->offset + z->shift);
+	byte_reader_seek(z->data, e->offset + z->prefix_size);
 	head = byte_reader_peek(z->data, LOCAL_BYTES + e->name.len);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
 		return fail(z->data, err, "the local header is damaged");
-	if (little_endian_read(head.data + 8, 2) != e->method)
+	if (little_endian_read(head.data + LOCAL_METHOD_AT, 2) != e->method)
 		return fail(z->data, err,
 			    "the compression method differs between the local "
 			    "header and the central directory");
-	crc = little_endian_read(head.data + 14, 4);
-	if ((e->flags & HAS_SUMS_BEHIND) == 0 && crc != 0 && crc != e->crc)
+	crc = little_endian_read(head.data + LOCAL_CRC_AT, 4);
+	/* The header may lack the CRC: it is then 0, or follows the data in a descriptor. */
+	if ((e->flags & HAS_DATA_DESCRIPTOR) == 0 && crc != 0 && crc != e->crc)
 		return fail(z->data, err,
 			    "the CRC-32 differs between the local header and the "
 			    "central directory");
-	name = (size_t)little_endian_read(head.data + 26, 2);
-	if (name != e->name.len || !span_starts(span_from(head, LOCAL_BYTES), e->name))
+	name_size = (size_t)little_endian_read(head.data + LOCAL_NAME_SIZE_AT, 2);
+	if (name_size != e->name.len || !span_starts(span_from(head, LOCAL_BYTES), e->name))
 		return fail(z->data, err,
 			    "the name differs between the local header and the central directory");
-	size = LOCAL_BYTES + name + little_endian_read(head.data + 28, 2);
-	byte_reader_seek(z->data, byte_reader_offset(z->data) + size);
-	if (byte_reader_offset(z->data) > z->start ||
-	    e->compressed > z->start - byte_reader_offset(z->data))
+	header_size =
+		LOCAL_BYTES + name_size + little_endian_read(head.data + LOCAL_EXTRA_SIZE_AT, 2);
+	byte_reader_seek(z->data, byte_reader_offset(z->data) + header_size);
+	/* The data must end before the central directory. */
+	if (byte_reader_offset(z->data) > z->directory_at ||
+	    e->compressed > z->directory_at - byte_reader_offset(z->data))
 		return fail(z->data, err, "invalid compressed size");
 	return 0;
 }
@@ -248,6 +295,10 @@ static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *e
 	return 0;
 }
 
+/*
+ * Check an entry's data against its size and CRC-32 in the central directory. Return 0, -EBADMSG,
+ * -ENOTSUP if it cannot be tested, or a read error.
+ */
 static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 {
 	uint64_t size = e->compressed;
@@ -283,8 +334,9 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 	struct err why;
 	int r;
 
-	z->compressed += e->compressed;
-	if (e->compressed > z->data->source->size || z->compressed > z->data->source->size)
+	z->compressed_total += e->compressed;
+	/* The first test catches a size so large that the total has wrapped around. */
+	if (e->compressed > z->data->source->size || z->compressed_total > z->data->source->size)
 		return err_set(err, -EBADMSG,
 			       "entries overlap: this is a zip bomb, or the central directory "
 			       "is damaged");
@@ -292,14 +344,14 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 	if (r == 0)
 		return 0;
 	if (r != -EBADMSG && r != -ENOTSUP)
-		return err_copy(err, r, &why);
-	/* A damaged entry takes precedence over one that cannot be tested. */
-	if (z->damaged == 0 && (z->opaque == 0 || r == -EBADMSG))
+		return err_copy(err, r, &why); /* a read error */
+	/* Report the first damaged entry or, as long as there is none, the first untestable one. */
+	if (z->damaged == 0 && (z->untestable == 0 || r == -EBADMSG))
 		(void)err_wrap(err, err_copy(err, r, &why), "%.*s", (int)e->name.len, e->name.data);
 	if (r == -EBADMSG)
 		z->damaged++;
 	else
-		z->opaque++;
+		z->untestable++;
 	return 0;
 }
 
@@ -311,7 +363,7 @@ static int verify_entries(struct zip *z, struct byte_reader *directory, struct e
 {
 	uint64_t count = 0;
 
-	for (; count < z->count || has_entry_magic(byte_reader_peek(directory, ENTRY_BYTES));
+	for (; count < z->entry_count || has_entry_magic(byte_reader_peek(directory, ENTRY_BYTES));
 	     count++) {
 		struct entry entry = { .flags = 0 };
 		int r = read_entry(directory, &entry, err);
@@ -321,11 +373,10 @@ static int verify_entries(struct zip *z, struct byte_reader *directory, struct e
 		if (r < 0)
 			return r;
 	}
-	return count % (UINT16_MAX + 1) == z->count % (UINT16_MAX + 1)
-		       ? 0
-		       : fail(directory, err,
-			      "the central directory has more entries than its end record "
-			      "declares");
+	if (count % (UINT16_MAX + 1) == z->entry_count % (UINT16_MAX + 1))
+		return 0;
+	return fail(directory, err,
+		    "the central directory has more entries than its end record declares");
 }
 
 int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *trailing_out,
@@ -342,17 +393,19 @@ int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *tr
 	if (r < 0)
 		return r;
 	byte_reader_open(&directory, reader->source, CONTAINER_ROOM_BYTES);
-	byte_reader_seek(&directory, z.start);
+	byte_reader_seek(&directory, z.directory_at);
 	r = verify_entries(&z, &directory, err);
 	byte_reader_release(&directory);
 	if (r < 0)
 		return r;
-	if (z.damaged + z.opaque > 0) {
+	if (z.damaged + z.untestable > 0) {
 		r = z.damaged > 0 ? -EBADMSG : -ENOTSUP;
-		others = (z.damaged > 0 ? z.damaged : z.opaque) - 1;
-		return others == 0 ? r
-				   : err_wrap(err, r, "%llu entries, the first is",
-					      (unsigned long long)others + 1);
+		/* err describes the first failed entry. If more have failed, add their number. */
+		others = (z.damaged > 0 ? z.damaged : z.untestable) - 1;
+		if (others == 0)
+			return r;
+		return err_wrap(err, r, "%llu entries, the first is",
+				(unsigned long long)others + 1);
 	}
 	*trailing_out = trailing;
 	return 0;
