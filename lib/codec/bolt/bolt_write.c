@@ -91,18 +91,22 @@ static size_t element_bytes(const struct element *e)
 	return BOLT_ELEMENT_BYTES + e->key_size + e->value_size;
 }
 
-/* Write a level's node as a page, and return its number. */
+/*
+ * Write a level's node as a page, and return its number. Level 0 is a leaf, and the others are
+ * branches. The page has an array of fixed-size elements, followed by their keys and values.
+ */
 static uint64_t write_node(struct bolt_writer *w, size_t level, struct buf *out)
 {
 	const struct node *node = &w->levels[level];
 	size_t pages = (BOLT_HEADER_BYTES + node->bytes + PAGE_BYTES - 1) / PAGE_BYTES;
+	/* The distance from the current element to its key. The first key follows the array. */
 	size_t position = node->count * BOLT_ELEMENT_BYTES;
 	uint64_t id = w->next_page;
 	char *at;
 
 	w->next_page += pages;
 	if (out == NULL)
-		return id;
+		return id; /* the first pass only counts pages */
 	at = add_pages(out, id, level == 0 ? BOLT_PAGE_LEAF : BOLT_PAGE_BRANCH, node->count, pages);
 	if (node->count > 0)
 		memcpy(at + position, node->data.data, node->bytes - position);
@@ -113,7 +117,13 @@ static uint64_t write_node(struct bolt_writer *w, size_t level, struct buf *out)
 			at = put(at, e->flags, 4);
 		at = put(at, position, 4);
 		at = put(at, e->key_size, 4);
-		at = level == 0 ? put(at, e->value_size, 4) : put(at, e->child, 8);
+		if (level == 0)
+			at = put(at, e->value_size, 4);
+		else
+			at = put(at, e->child, 8);
+		/*
+		 * The next key follows this item, and the next element is one element closer to it.
+		 */
 		position = position + e->key_size + e->value_size - BOLT_ELEMENT_BYTES;
 	}
 	return id;
@@ -153,17 +163,18 @@ static void split_branches(struct bolt_writer *w, size_t level, struct buf *out)
 {
 	for (; BOLT_HEADER_BYTES + w->levels[level].bytes > PAGE_BYTES; level++) {
 		struct node *node = &w->levels[level];
-		const struct element a = node->elements[node->count - 2];
-		const struct element b = node->elements[node->count - 1];
-		size_t size = a.key_size + b.key_size;
+		const struct element next_to_last = node->elements[node->count - 2];
+		const struct element last = node->elements[node->count - 1];
+		size_t keys_size = next_to_last.key_size + last.key_size;
 		char keys[2 * LIMIT_BOLT_KEY_BYTES];
 
-		memcpy(keys, node->data.data + node->data.size - size, size);
+		/* Take the two elements out, write the rest as a page, and put them back. */
+		memcpy(keys, node->data.data + node->data.size - keys_size, keys_size);
 		node->count -= 2;
-		node->bytes -= element_bytes(&a) + element_bytes(&b);
-		move_up(w, level, out);
-		append(node, &a, keys);
-		append(node, &b, keys + a.key_size);
+		node->bytes -= element_bytes(&next_to_last) + element_bytes(&last);
+		move_up(w, level, out); /* this empties the node, and may overfill its parent */
+		append(node, &next_to_last, keys);
+		append(node, &last, keys + next_to_last.key_size);
 	}
 }
 
@@ -219,6 +230,9 @@ uint64_t bolt_end(struct bolt_writer *w, struct buf *out)
 {
 	uint64_t root;
 
+	/*
+	 * Build the top-level tree, which maps each bucket's name to a header with its root page.
+	 */
 	for (struct tree_node *n = tree_first(&w->buckets); n != NULL; n = tree_next(n)) {
 		const struct element e = { .key_size = tree_key(n).len,
 					   .value_size = BOLT_BUCKET_BYTES,
@@ -231,7 +245,7 @@ uint64_t bolt_end(struct bolt_writer *w, struct buf *out)
 	}
 	tree_release(&w->buckets);
 	root = end_tree(w, out);
-	if (out != NULL) {
+	if (out != NULL) { /* the second pass must repeat the layout of the first */
 		assert(root == w->root);
 		assert(w->next_page == w->page_count);
 	}
