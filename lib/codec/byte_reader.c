@@ -42,13 +42,20 @@ void byte_reader_release(struct byte_reader *r)
 	r->room = NULL;
 }
 
+/*
+ * Move the unconsumed bytes to the front of the buffer, and load more after them, so that at least
+ * `wanted` are available unless the input ends or fails.
+ */
 static void fill(struct byte_reader *r, size_t wanted)
 {
 	size_t kept = r->end - r->start, size = r->ahead;
 	int64_t n;
 
-	size = size < wanted - kept ? wanted - kept : size;
+	/* Load the read-ahead size, but at least what is missing and at most what fits. */
+	if (size < wanted - kept)
+		size = wanted - kept;
 	size = size < r->room_size - kept ? size : r->room_size - kept;
+	/* Double the read-ahead for the next time, up to the size of the buffer. */
 	r->ahead = r->ahead < r->room_size / 2 ? 2 * r->ahead : r->room_size;
 	memmove(r->room, r->room + r->start, kept);
 	r->start = 0;
@@ -57,7 +64,7 @@ static void fill(struct byte_reader *r, size_t wanted)
 	if (n < 0)
 		r->error = (int)n;
 	if (n < (int64_t)size)
-		r->is_at_end = true;
+		r->is_at_end = true; /* after a short read or an error */
 	if (n > 0) {
 		r->end += (size_t)n;
 		r->offset += (uint64_t)n;
@@ -80,15 +87,17 @@ void byte_reader_skip(struct byte_reader *r, size_t size)
 
 void byte_reader_seek(struct byte_reader *r, uint64_t offset)
 {
-	uint64_t back = r->offset - offset;
+	/* The buffer holds the r->end bytes that precede r->offset, where the next load starts. */
+	uint64_t distance_back = r->offset - offset;
 
 	if (r->error < 0)
 		return;
-	if (offset <= r->offset && back <= r->end) {
-		r->start = r->end - (size_t)back;
+	if (offset <= r->offset && distance_back <= r->end) {
+		/* The target is in the buffer, so nothing needs to be loaded. */
+		r->start = r->end - (size_t)distance_back;
 		return;
 	}
-	assert(r->source->size != UINT64_MAX);
+	assert(r->source->size != UINT64_MAX); /* UINT64_MAX: unknown, as for a pipe */
 	r->start = r->end = 0;
 	r->offset = offset;
 	r->ahead = AHEAD_BYTES;

@@ -47,19 +47,21 @@ void line_release(struct line *l)
 
 char *line_room(struct line *l, size_t *size_out)
 {
-	size_t left = l->end - l->start;
-	bool is_long = l->end == l->cap && l->cap < LONG_CAP;
+	size_t partial_size = l->end - l->start; /* of the incomplete record */
+	/* The last read has filled the buffer, so the input is probably long. */
+	bool wants_larger_reads = l->end == l->cap && l->cap < LONG_CAP;
 
 	assert(!l->is_ended);
-	if (left > l->record_max)
+	if (partial_size > l->record_max)
 		return NULL;
+	/* Drop the records that have been returned. */
 	if (l->start > 0) {
-		memmove(l->data, l->data + l->start, left);
+		memmove(l->data, l->data + l->start, partial_size);
 		l->scanned -= l->start;
 		l->start = 0;
-		l->end = left;
+		l->end = partial_size;
 	}
-	if (left > l->cap / 2 || is_long) {
+	if (partial_size > l->cap / 2 || wants_larger_reads) {
 		l->cap *= 2;
 		l->data = mem_resize(l->data, l->cap + LINE_SLACK, 1);
 		memset(l->data + l->cap, 0, LINE_SLACK);
@@ -69,8 +71,8 @@ char *line_room(struct line *l, size_t *size_out)
 	 * on the sizes of reads.
 	 */
 	*size_out = l->cap - l->end;
-	if (*size_out > l->record_max - left)
-		*size_out = l->record_max - left + 1;
+	if (*size_out > l->record_max - partial_size)
+		*size_out = l->record_max - partial_size + 1;
 	assert(*size_out > 0);
 	return l->data + l->end;
 }
@@ -106,17 +108,18 @@ size_t line_batch(struct line *l, struct span *records, size_t max)
 {
 	size_t start = l->start, at = l->scanned, count = 0;
 
-	l->number += l->batch_count;
+	l->number += l->batch_count; /* the record number of records[0] */
 	for (; at < l->end && count < max; at += STEP) {
-		uint64_t mask = match(l->data + at, l->separator);
+		uint64_t mask = match(l->data + at, l->separator); /* one bit per separator */
 
-		if (l->end - at < STEP)
+		if (l->end - at < STEP) /* ignore matches beyond the end of the data */
 			mask &= ((uint64_t)1 << (l->end - at)) - 1;
+		/* Visit the set bits, lowest first. Each one ends a record. */
 		for (; mask != 0 && count < max; mask &= mask - 1) {
-			size_t stop = at + (size_t)__builtin_ctzll(mask);
+			size_t separator_at = at + (size_t)__builtin_ctzll(mask);
 
-			records[count++] = span_of(l->data + start, stop - start);
-			start = stop + 1;
+			records[count++] = span_of(l->data + start, separator_at - start);
+			start = separator_at + 1;
 		}
 	}
 	l->start = start;
@@ -124,6 +127,7 @@ size_t line_batch(struct line *l, struct span *records, size_t max)
 	 * A full batch may have left separators in the last step, so rescan from the next record.
 	 */
 	l->scanned = count == max ? start : l->end;
+	/* The input has ended in a record without a separator. */
 	if (l->is_ended && count < max && l->start < l->end) {
 		records[count++] = span_of(l->data + l->start, l->end - l->start);
 		l->start = l->scanned = l->end;

@@ -31,12 +31,15 @@ int mountinfo_parse(struct span line, struct mountinfo *out)
 	(void)next_field(&line, ' '); /* the root */
 	m.point = next_field(&line, ' ');
 	while (span_cut(&line, ' ', &field) && !span_equal(field, SPAN_LITERAL("-")))
-		;
+		continue; /* skip the mount options and the tags */
 	field = next_field(&line, ' ');
-	m.type = next_field(&field, '.');
+	m.type = next_field(&field, '.'); /* drop a subtype, as in "fuse.sshfs" */
 	(void)next_field(&line, ' '); /* the source */
+	/* The first option of the superblock is "ro" or "rw". */
 	m.is_read_only = span_equal(next_field(&line, ','), SPAN_LITERAL("ro"));
-	if (m.point.len == 0 || m.type.len == 0 || num_parse(id, 0, UINT64_MAX, &m.id) < 0 ||
+	if (m.point.len == 0 || m.type.len == 0)
+		return -EINVAL; /* the line is incomplete */
+	if (num_parse(id, 0, UINT64_MAX, &m.id) < 0 ||
 	    num_parse(next_field(&device, ':'), 0, UINT32_MAX, &m.major) < 0 ||
 	    num_parse(device, 0, UINT32_MAX, &m.minor) < 0)
 		return -EINVAL;
@@ -49,6 +52,9 @@ void mountinfo_add_path(const struct mountinfo *m, struct buf *path)
 	for (size_t i = 0; i < m->point.len; i++) {
 		const char *at = m->point.data + i;
 
+		/*
+		 * A backslash is followed by three octal digits, whose low bits are their values.
+		 */
 		if (at[0] == '\\' && m->point.len - i > 3) {
 			buf_add_char(path,
 				     (char)((at[1] & 3) << 6 | (at[2] & 7) << 3 | (at[3] & 7)));

@@ -82,7 +82,7 @@ static bool is_first_on_line(struct span work, size_t at)
 	return at == 0 || work.data[at - 1] == '\n';
 }
 
-/* Parse N, N.. or N..M. */
+/* Parse N, N.. or N..M into the statement's bounds on the number of rows. */
 static bool parse_range(struct span text, struct sql_statement *statement)
 {
 	size_t dot = span_find(text, '.');
@@ -96,11 +96,16 @@ static bool parse_range(struct span text, struct sql_statement *statement)
 	}
 	if (!span_starts(rest, SPAN_LITERAL("..")))
 		return false;
-	return rest.len == 2 || num_parse(span_from(rest, 2), statement->rows_min, UINT64_MAX,
-					  &statement->rows_max) == 0;
+	if (rest.len == 2)
+		return true; /* "N..": rows_max stays unbounded */
+	return num_parse(span_from(rest, 2), statement->rows_min, UINT64_MAX,
+			 &statement->rows_max) == 0;
 }
 
-/* Apply the directive at scan->end to the statement, which is NULL if the section has none. */
+/*
+ * Apply the directive at offset scan->end to the statement, which is NULL if the section has none,
+ * and advance past it. Return 1 or -EBADMSG.
+ */
 static int read_directive(struct sql_scan *scan, struct sql_statement *statement, struct err *err)
 {
 	struct span line = span_from(scan->work, scan->end), rest, name = { 0 };
@@ -113,6 +118,7 @@ static int read_directive(struct sql_scan *scan, struct sql_statement *statement
 			       err);
 	if (!is_first_on_line(scan->work, scan->end))
 		return fail_at(scan, line.data, "\\expect must be alone on its line", err);
+	/* The directive is at the start of the script, or directly follows another one. */
 	if (statement == NULL)
 		return fail_at(scan, line.data,
 			       scan->at == 0 ? "\\expect must follow the statement that it checks"
@@ -136,12 +142,15 @@ static bool has_statement(struct span text, enum sql_text_kind kind)
 	return false;
 }
 
-/* Fill in the text and the lines of a statement, and advance past it. */
+/*
+ * Fill in *statement from its text, without leading whitespace and trailing comments, and advance
+ * past it. Return 1, or -EBADMSG if it ends in a comment that is not closed.
+ */
 static int read_statement(struct sql_scan *scan, struct span text, struct sql_statement *statement,
 			  struct err *err)
 {
 	struct sql_token first, last;
-	struct span rest;
+	struct span rest, trimmed;
 
 	while (isspace((unsigned char)text.data[0]))
 		text = span_from(text, 1);
@@ -149,13 +158,13 @@ static int read_statement(struct sql_scan *scan, struct span text, struct sql_st
 	(void)sql_text_next_token(&rest, scan->kind, &first); /* a statement is not empty */
 	last = first;
 	while (sql_text_next_token(&rest, scan->kind, &last))
-		continue;
-	/* SQLite would silently ignore the rest of the work. */
+		continue; /* find the last token */
+	/* Only an unclosed comment is a token. SQLite would silently ignore all that follows. */
 	if (last.type == SQL_TOKEN_COMMENT)
 		return fail_at(scan, last.text.data, "the comment is not closed", err);
-	advance(scan, text.data);
-	*statement = (struct sql_statement){ .text = span_of(text.data, (size_t)(end_of(last.text) -
-										 text.data)),
+	advance(scan, text.data); /* this updates scan->newline_count */
+	trimmed = span_of(text.data, (size_t)(end_of(last.text) - text.data));
+	*statement = (struct sql_statement){ .text = trimmed,
 					     .text_line = scan->newline_count + 1,
 					     .is_verbatim = is_in_file(scan),
 					     .rows_max = UINT64_MAX };
@@ -174,6 +183,7 @@ static bool skip_restrict(struct sql_scan *scan)
 	if (!sql_text_accept(&rest, scan->kind, "\\") ||
 	    !sql_text_accept(&rest, scan->kind, "restrict unrestrict"))
 		return false;
+	/* The rest of the line must be exactly one word, the key. */
 	rest.len = span_find(rest, '\n');
 	if (!sql_text_next_token(&rest, scan->kind, &key) || key.type != SQL_TOKEN_WORD ||
 	    span_trim(rest).len > 0)
@@ -182,6 +192,10 @@ static bool skip_restrict(struct sql_scan *scan)
 	return true;
 }
 
+/*
+ * Read the next statement of the current part of the script (its inline text or its file), together
+ * with the directive that follows it, if any. Return 1, 0 at the end of the part, or -EBADMSG.
+ */
 static int next_statement(struct sql_scan *scan, struct sql_statement *statement_out,
 			  struct err *err)
 {
@@ -193,19 +207,27 @@ static int next_statement(struct sql_scan *scan, struct sql_statement *statement
 		continue;
 	if (scan->at == scan->work.len)
 		return 0;
+	/* scan->end is the end of the current section: the next directive, or else the limit. */
 	if (scan->end <= scan->at)
 		scan->end = find_directive(scan);
 	section = span_of(scan->work.data + scan->at, scan->end - scan->at);
-	if (!sql_text_next_statement(&section, scan->kind, &text))
-		return scan->end == limit ? 0 : read_directive(scan, NULL, err);
+	if (!sql_text_next_statement(&section, scan->kind, &text)) {
+		if (scan->end == limit)
+			return 0;
+		return read_directive(scan, NULL, err); /* fails, since it has no statement */
+	}
 	r = read_statement(scan, text, statement_out, err);
-	if (r < 0 || scan->end == limit || has_statement(section, scan->kind))
+	if (r < 0)
 		return r;
+	if (scan->end == limit)
+		return r; /* no directive follows */
+	if (has_statement(section, scan->kind))
+		return r; /* the directive belongs to a later statement */
 	return read_directive(scan, statement_out, err);
 }
 
 /* Return whether a statement has one of these verbs, and no option that would be lost with it. */
-static bool is_plain(struct span text, enum sql_text_kind kind, const char *verbs)
+static bool is_plain_command(struct span text, enum sql_text_kind kind, const char *verbs)
 {
 	if (!sql_text_accept(&text, kind, verbs))
 		return false;
@@ -215,7 +237,10 @@ static bool is_plain(struct span text, enum sql_text_kind kind, const char *verb
 	return !has_statement(text, kind);
 }
 
-/* Set scan->begin and scan->commit if they enclose all statements other than pragmas. */
+/*
+ * Look ahead for a BEGIN and a COMMIT without options that enclose all statements other than SQLite
+ * pragmas. If there are such, point scan->begin and scan->commit at them, so that they are skipped.
+ */
 static void find_wrapper(struct sql_scan *scan)
 {
 	struct sql_scan ahead = *scan;
@@ -225,12 +250,12 @@ static void find_wrapper(struct sql_scan *scan)
 	while (next_statement(&ahead, &s, NULL) > 0) {
 		if (scan->kind == SQL_TEXT_SQLITE && sql_text_accept(&s.text, scan->kind, "pragma"))
 			continue;
-		if (first.len == 0 && !is_plain(s.text, scan->kind, "begin start"))
-			return;
+		if (first.len == 0 && !is_plain_command(s.text, scan->kind, "begin start"))
+			return; /* the first statement is not BEGIN or START */
 		first = first.len == 0 ? s.text : first;
 		last = s.text;
 	}
-	if (is_plain(last, scan->kind, "commit end")) {
+	if (is_plain_command(last, scan->kind, "commit end")) {
 		scan->begin = first.data;
 		scan->commit = last.data;
 	}
@@ -240,17 +265,20 @@ int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, st
 {
 	int r;
 
+	/* The first inline_size bytes, if any, are inline SQL that precedes the text of a file. */
 	if (scan->at < scan->inline_size) {
 		r = next_statement(scan, statement_out, err);
 		if (r != 0)
 			return r;
 		advance(scan, scan->work.data + scan->inline_size);
 	}
+	/* At the start of the main text, skip a byte order mark. is_verbatim means a file. */
 	if (scan->at == scan->inline_size) {
 		scan->at = scan->work.len - utf8_skip_bom(span_from(scan->work, scan->at)).len;
 		if (scan->is_verbatim)
 			find_wrapper(scan);
 	}
+	/* Skip the BEGIN and COMMIT that enclose a file's statements. */
 	do
 		r = next_statement(scan, statement_out, err);
 	while (r > 0 && (statement_out->text.data == scan->begin ||
@@ -259,7 +287,7 @@ int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, st
 }
 
 /* Return whether a colon directly after this token is SQL syntax, and not part of a reference. */
-static bool claims_colon(const struct sql_token *token)
+static bool makes_colon_sql(const struct sql_token *token)
 {
 	return token->type != SQL_TOKEN_SYMBOL || is_symbol(token, ':') || is_symbol(token, ')') ||
 	       is_symbol(token, ']');
@@ -269,23 +297,28 @@ bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_state
 			     struct sql_reference *reference)
 {
 	struct span rest = span_from(statement->text, reference->end);
-	const char *claimed = reference->end > 0 ? rest.data : NULL;
+	/* Where a colon would be SQL syntax, because of the token directly before it; or NULL. */
+	const char *sql_colon_at = reference->end > 0 ? rest.data : NULL;
 	const char *colon = NULL; /* the previous token, if it can start a reference */
 	struct sql_token token;
 
-	if (statement->is_verbatim || scan->is_parameter == NULL)
-		return false;
+	if (statement->is_verbatim)
+		return false; /* statements from a file have no references */
+	if (scan->is_parameter == NULL)
+		return false; /* there are no parameters */
 	while (sql_text_next_token(&rest, scan->kind, &token)) {
-		if (colon != NULL && token.text.data == colon + 1 && token.type == SQL_TOKEN_WORD &&
+		bool follows_colon = colon != NULL && token.text.data == colon + 1;
+
+		if (follows_colon && token.type == SQL_TOKEN_WORD &&
 		    scan->is_parameter(scan->arg, token.text)) {
 			reference->start = (size_t)(colon - statement->text.data);
 			reference->end = reference->start + 1 + token.text.len;
 			reference->name = token.text;
 			return true;
 		}
-		colon = is_symbol(&token, ':') && token.text.data != claimed ? token.text.data
-									     : NULL;
-		claimed = claims_colon(&token) ? end_of(token.text) : NULL;
+		colon = is_symbol(&token, ':') && token.text.data != sql_colon_at ? token.text.data
+										  : NULL;
+		sql_colon_at = makes_colon_sql(&token) ? end_of(token.text) : NULL;
 	}
 	return false;
 }
@@ -321,8 +354,9 @@ bool sql_scan_next_long_quote(struct span work, enum sql_text_kind kind,
 
 	while (sql_text_next_token(&rest, kind, &token)) {
 		if (token.is_closed && span_find(token.text, '\n') == token.text.len)
-			continue;
+			continue; /* a complete token on one line */
 		quote->token = token;
+		/* Count the lines from the end of the previous result, or from the start. */
 		quote->line =
 			(is_first ? 1 : quote->last_line) + count_newlines(from, token.text.data);
 		quote->last_line =

@@ -88,7 +88,10 @@ uint64_t sql_statement_line_at(const struct sql_statement *statement, size_t off
 int sql_statement_check_rows(const struct sql_statement *statement, uint64_t count, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Advance *quote, which is zeroed at first, to the next one in the work, or return false. */
+/*
+ * Advance *quote, which is zeroed at first, to the next quoted token that contains a newline, or to
+ * a quoted token or comment that is not closed. Return false if there is none.
+ */
 bool sql_scan_next_long_quote(struct span work, enum sql_text_kind kind,
 			      struct sql_long_quote *quote);
 

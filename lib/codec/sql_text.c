@@ -53,6 +53,7 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 {
 	size_t depth = 1;
 
+	/* Both delimiters have two characters, so a match advances by one more. */
 	for (at += 2; at < s.len; at++) {
 		if (has_prefix_at(s, at, "*/")) {
 			at++;
@@ -64,7 +65,7 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 		if (depth == 0)
 			return at + 1;
 	}
-	return s.len + 1;
+	return s.len + 1; /* the comment is not closed */
 }
 
 /* Skip to the end of the line. In PostgreSQL, a carriage return also ends a line. */
@@ -123,20 +124,27 @@ static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
 			end = skip_line(s, at, kind);
 		else if (is_block_comment(s, at, kind))
 			end = skip_comment(s, at, is_postgres(kind));
-		if (end == at || end > s.len)
-			break;
+		if (end == at)
+			break; /* a token starts here */
+		if (end > s.len)
+			break; /* the comment is not closed */
 		at = end;
 	}
 	return at;
 }
 
-/* Skip a PostgreSQL escape string, including any continuation that starts on a later line. */
+/*
+ * Skip a PostgreSQL escape string, starting after its opening E'. Another quoted string continues
+ * it if only whitespace and comments with at least one newline lie between the two.
+ */
 static size_t skip_escaped(struct span s, size_t at)
 {
 	for (;;) {
-		size_t end = skip_quoted(s, at, '\'', true);
+		const bool has_escapes = true;
+		size_t end = skip_quoted(s, at, '\'', has_escapes);
 		bool has_newline = false;
 
+		/* Look past whitespace and "--" comments for a continuation. */
 		at = end;
 		while (at < s.len &&
 		       (isspace((unsigned char)s.data[at]) || has_prefix_at(s, at, "--"))) {
@@ -145,28 +153,34 @@ static size_t skip_escaped(struct span s, size_t at)
 		}
 		if (!has_newline || !has_prefix_at(s, at, "'"))
 			return end;
-		at++;
+		at++; /* past the continuation's opening quote */
 	}
 }
 
+/*
+ * Skip the token at `at`: a quoted string or identifier, a word, or any other single character.
+ * Whitespace and closed comments must have been skipped already.
+ */
 static size_t skip_raw_token(struct span s, size_t at, enum sql_text_kind kind)
 {
+	const size_t unterminated = s.len + 1;
 	size_t start = at;
 
 	switch (s.data[at]) {
+	/* The last argument of skip_quoted tells whether a backslash escapes a character. */
 	case '\'':
 		return skip_quoted(s, at + 1, '\'',
 				   kind == SQL_TEXT_POSTGRES_ESCAPES || kind == SQL_TEXT_MARIADB);
 	case '"':
 		return skip_quoted(s, at + 1, '"', kind == SQL_TEXT_MARIADB);
-	case '`':
+	case '`': /* quotes an identifier, except in PostgreSQL */
 		return is_postgres(kind) ? at + 1 : skip_quoted(s, at + 1, '`', false);
-	case '[':
+	case '[': /* quotes an identifier only in SQLite */
 		return at + 1 + (kind == SQL_TEXT_SQLITE ? span_find(span_from(s, at), ']') : 0);
-	case '$':
+	case '$': /* may start a dollar-quoted string in PostgreSQL */
 		return is_postgres(kind) ? skip_dollars(s, at) : at + 1;
-	case '/':
-		return is_block_comment(s, at, kind) ? s.len + 1 : at + 1;
+	case '/': /* a comment that reaches this function is not closed */
+		return is_block_comment(s, at, kind) ? unterminated : at + 1;
 	default:
 		break;
 	}
@@ -174,7 +188,7 @@ static size_t skip_raw_token(struct span s, size_t at, enum sql_text_kind kind)
 		return at + 1;
 	while (at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
 		at++;
-	/* In PostgreSQL, E'...' is an escape string. */
+	/* In PostgreSQL, E'...' is an escape string. Setting 0x20 converts to lower case. */
 	if (is_postgres(kind) && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
 	    has_prefix_at(s, at, "'"))
 		return skip_escaped(s, at + 1);
@@ -197,6 +211,7 @@ static enum sql_token_type type_of(struct span token, bool is_closed)
 		return SQL_TOKEN_COMMENT;
 	if (token.data[0] == '$')
 		return SQL_TOKEN_DOLLAR_QUOTED;
+	/* E'...' starts like a word, but is a string. */
 	return is_word(token.data[0]) && token.data[1] != '\'' ? SQL_TOKEN_WORD : SQL_TOKEN_QUOTED;
 }
 
@@ -286,18 +301,21 @@ static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
  */
 static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
 {
-	size_t opened = 0, closed = 0;
+	size_t opening_parens = 0, closing_parens = 0;
 	bool follows_begin = false;
 
 	while (at < s.len && s.data[at] != ';') {
 		size_t end = skip_token(s, at, kind);
-		struct span piece = span_of(s.data + at, end - at);
+		struct span token = span_of(s.data + at, end - at);
 
-		if (follows_begin && sql_text_is_keyword(piece, "atomic"))
+		if (follows_begin && sql_text_is_keyword(token, "atomic"))
 			return skip_spaces(s, skip_body(s, end, kind), kind);
-		opened += sql_text_is_keyword(piece, "(");
-		closed += sql_text_is_keyword(piece, ")");
-		follows_begin = opened == closed && sql_text_is_keyword(piece, "begin");
+		if (sql_text_is_keyword(token, "("))
+			opening_parens++;
+		if (sql_text_is_keyword(token, ")"))
+			closing_parens++;
+		follows_begin =
+			opening_parens == closing_parens && sql_text_is_keyword(token, "begin");
 		at = skip_spaces(s, end, kind);
 	}
 	return at;
@@ -334,34 +352,43 @@ static bool precedes_statement(struct span token)
 }
 
 /*
- * Skip a MariaDB control statement, such as IF ... END IF. Skip nothing of any other statement. No
- * statement starts inside a CASE expression or a DO statement, so IF is a function there.
+ * Skip a MariaDB control statement, such as IF ... END IF. Skip nothing of any other statement.
+ *
+ * Statements of the same kind nest, so their keyword is counted, but only at the start of a
+ * statement. Elsewhere IF is a function, and CASE starts an expression that has its own END.
  */
 static size_t skip_control_statement(struct span s, size_t start)
 {
 	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
-	size_t at = start, depth = 1, case_depth = 0;
-	const char *word = accept_control_word(s, &at);
-	bool is_first = word != NULL && precedes_statement(span_str(word));
+	size_t at = start;
+	size_t depth = 1; /* open statements that begin with the keyword */
+	size_t case_expressions = 0; /* open CASE ... END expressions */
+	const char *keyword = accept_control_word(s, &at);
+	/* Whether the next token starts a statement, as it does after LOOP or REPEAT. */
+	bool starts_statement = keyword != NULL && precedes_statement(span_str(keyword));
 
-	if (word == NULL)
+	if (keyword == NULL)
 		return start;
 	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
 		struct span token = span_of(s.data + at, skip_token(s, at, kind) - at);
 
 		at += token.len;
 		if (sql_text_is_keyword(token, ";"))
-			case_depth = 0;
-		else if (sql_text_is_keyword(token, "case") && !is_first)
-			case_depth++;
-		else if (sql_text_is_keyword(token, "end") && case_depth > 0)
-			case_depth--;
-		else if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, word))
-			depth--;
-		else if (sql_text_is_keyword(token, word) && is_first)
-			depth++;
-		is_first = case_depth == 0 && precedes_statement(token) &&
-			   !(is_first && sql_text_is_keyword(token, "do"));
+			case_expressions = 0; /* no expression continues past a semicolon */
+		else if (sql_text_is_keyword(token, "case") && !starts_statement)
+			case_expressions++;
+		else if (sql_text_is_keyword(token, "end") && case_expressions > 0)
+			case_expressions--;
+		else if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, keyword))
+			depth--; /* such as END IF */
+		else if (sql_text_is_keyword(token, keyword) && starts_statement)
+			depth++; /* a nested statement of the same kind */
+		/*
+		 * No statement starts inside a CASE expression. The DO of a loop precedes a
+		 * statement, but a DO that itself starts a statement precedes an expression.
+		 */
+		starts_statement = case_expressions == 0 && precedes_statement(token) &&
+				   !(starts_statement && sql_text_is_keyword(token, "do"));
 	}
 	return at;
 }
@@ -371,7 +398,7 @@ static size_t skip_block(struct span s, size_t start)
 {
 	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
 	size_t at = start, depth = 1;
-	bool is_first = true; /* a statement starts here, so END does not belong to a CASE */
+	bool starts_statement = true; /* an END anywhere else belongs to a CASE expression */
 
 	if (!accept_keyword(s, &at, kind, "begin") || !accept_keyword(s, &at, kind, "not") ||
 	    !accept_keyword(s, &at, kind, "atomic"))
@@ -379,12 +406,14 @@ static size_t skip_block(struct span s, size_t start)
 	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
 		if (accept_keyword(s, &at, kind, "begin")) {
 			depth++;
-			is_first = true;
-		} else if (is_first && accept_keyword(s, &at, kind, "end")) {
-			depth -= accept_control_word(s, &at) == NULL;
-			is_first = false;
+			starts_statement = true;
+		} else if (starts_statement && accept_keyword(s, &at, kind, "end")) {
+			/* END IF, END LOOP and the like close a control statement, not a block. */
+			if (accept_control_word(s, &at) == NULL)
+				depth -= 1;
+			starts_statement = false;
 		} else {
-			is_first = s.data[at] == ';';
+			starts_statement = s.data[at] == ';';
 			at = skip_token(s, at, kind);
 		}
 	}
@@ -395,10 +424,15 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct 
 {
 	size_t start = 0, at = 0;
 
+	/* Skip empty statements. */
 	while ((at = skip_spaces(*rest, at, kind)) < rest->len && rest->data[at] == ';')
 		start = ++at;
 	if (at == rest->len)
 		return false;
+	/*
+	 * If the statement has a body that contains semicolons, skip that first. For an ordinary
+	 * statement, `at` does not move.
+	 */
 	if (kind == SQL_TEXT_SQLITE)
 		at = skip_trigger(*rest, at);
 	else if (kind == SQL_TEXT_MARIADB)
@@ -430,6 +464,7 @@ bool sql_text_has_ambiguous_string(struct span text)
 
 	if (span_find(text, '\\') == text.len)
 		return false;
+	/* Tokenize the text under both settings in step, until the two disagree about a token. */
 	while (sql_text_next_token(&text, SQL_TEXT_POSTGRES, &token)) {
 		bool is_closed = token.is_closed;
 
@@ -447,6 +482,7 @@ bool sql_text_has_word(struct span text, const char *word)
 	for (size_t at = 0; at + size <= text.len; at++) {
 		const char *p = text.data + at;
 
+		/* Comparing the first letters, in lower case, avoids most calls of strncasecmp. */
 		if ((p[0] | 0x20) == (word[0] | 0x20) && strncasecmp(p, word, size) == 0 &&
 		    (at == 0 || !is_word(p[-1])) && (at + size == text.len || !is_word(p[size])))
 			return true;

@@ -29,31 +29,33 @@ static char escape_for(char c)
 
 void tsv_field(struct out *out, struct span field)
 {
-	size_t plain = 0;
+	size_t unwritten_from = 0;
 
 	for (size_t i = 0; i < field.len; i++) {
 		char letter = escape_for(field.data[i]);
 
 		if (letter == '\0')
-			continue;
-		out_add(out, span_of(field.data + plain, i - plain));
+			continue; /* needs no escape */
+		out_add(out, span_of(field.data + unwritten_from, i - unwritten_from));
 		out_char(out, '\\');
 		out_char(out, letter);
-		plain = i + 1;
+		unwritten_from = i + 1;
 	}
-	out_add(out, span_from(field, plain));
+	out_add(out, span_from(field, unwritten_from));
 }
 
 int tsv_parse(struct buf *b, struct span field)
 {
+	/* A backslash and letters[i] stand for bytes[i]. */
 	static const char letters[] = "tnr\\", bytes[] = "\t\n\r\\";
 	size_t at;
 
 	while ((at = span_find(field, '\\')) < field.len) {
-		const char *letter = at + 1 == field.len ? NULL
-							 : memchr(letters, field.data[at + 1],
-								  sizeof(letters) - 1);
+		const bool is_incomplete = at + 1 == field.len;
+		const char *letter = NULL;
 
+		if (!is_incomplete)
+			letter = memchr(letters, field.data[at + 1], sizeof(letters) - 1);
 		buf_add(b, span_of(field.data, at));
 		if (letter == NULL)
 			return -EBADMSG;

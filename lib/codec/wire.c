@@ -120,9 +120,10 @@ static uint8_t *reserve(struct wire_writer *w, size_t size)
 	if (size == 0)
 		return NULL;
 	if (size > w->room_size - w->room_used) {
+		/* Get a new output area. A writer of fixed size has no grow callback. */
 		if (w->error < 0 || w->grow == NULL || !w->grow(w, size)) {
 			w->error = -EMSGSIZE;
-			w->room_used = w->room_size;
+			w->room_used = w->room_size; /* so that all later fields fail too */
 			return NULL;
 		}
 		assert(size <= w->room_size - w->room_used);

@@ -23,6 +23,10 @@ static bool grow(struct wire_writer *w, size_t size)
 	w->room_used = w->room_size = 0;
 	if (buf_error(b) < 0)
 		return false;
+	/*
+	 * Let consecutive small fields share one reservation, if the buffer's limit allows it. A
+	 * size of 0 comes from wire_end, which only commits.
+	 */
 	if (size > 0 && size < ROOM_BYTES && buf_left(b) >= ROOM_BYTES)
 		wanted = ROOM_BYTES;
 	w->room = (uint8_t *)buf_room(b, wanted);

@@ -15,6 +15,8 @@ void xml_add_text(struct buf *b, struct span text)
 
 	for (size_t i = 0; i < text.len; i++) {
 		unsigned char c = (unsigned char)text.data[i];
+		bool is_control = c < 0x20 || c == 0x7f;
+		bool is_invalid = c > 0x7f && !is_utf8;
 
 		switch (c) {
 		case '&':
@@ -33,8 +35,7 @@ void xml_add_text(struct buf *b, struct span text)
 			buf_add_str(b, "&#39;");
 			break;
 		default:
-			buf_add_char(b, c < 0x20 || c == 0x7f || (c > 0x7f && !is_utf8) ? '?'
-											: (char)c);
+			buf_add_char(b, is_control || is_invalid ? '?' : (char)c);
 		}
 	}
 }
