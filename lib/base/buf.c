@@ -57,11 +57,11 @@ char *buf_room(struct buf *b, size_t size)
 		return NULL;
 	}
 	if (size < cap - b->size && cap > 0)
-		return b->data + b->size;
+		return b->data + b->size; /* the bytes and the NUL already fit */
 	while (cap <= b->size + size)
 		cap = cap == 0 ? FIRST_CAP : cap * 2;
 	if (cap > b->max)
-		cap = b->max + 1;
+		cap = b->max + 1; /* the limit does not count the NUL */
 	b->data = mem_resize(b->data, cap, 1);
 	b->cap = cap;
 	b->data[b->size] = '\0';
@@ -103,6 +103,7 @@ void buf_addf(struct buf *b, const char *format, ...)
 	int length;
 	char *room;
 
+	/* Format twice: first to measure the text, and then into the reserved space. */
 	va_start(args, format);
 	va_copy(again, args);
 	length = vsnprintf(NULL, 0, format, args);

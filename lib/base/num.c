@@ -138,20 +138,21 @@ int num_parse_decimal(struct span text, uint64_t min, uint64_t max, uint64_t *th
 {
 	struct span whole = span_of(text.data, span_find(text, '.')), decimals = { 0 };
 	uint64_t number = 0, thousandths = 0;
+	/* The whole part may be missing, as in ".5". */
 	int r = span_starts(text, SPAN_LITERAL(".")) ? 0 : num_parse(whole, 0, UINT64_MAX, &number);
 
 	if (r == -EINVAL)
-		return r;
+		return r; /* -ERANGE waits until the syntax of the decimals has been checked */
 	if (whole.len < text.len) {
 		decimals = span_from(text, whole.len + 1);
 		if (decimals.len > 3 || num_parse(decimals, 0, 999, &thousandths) < 0)
 			return -EINVAL;
 	}
 	for (size_t i = decimals.len; i < 3; i++)
-		thousandths *= 10;
+		thousandths *= 10; /* ".35" is 350 thousandths */
 	if (r < 0 || !num_mul(number, 1000, &number) || !num_add(number, thousandths, &number))
 		return -ERANGE;
-	return scale(number, 1, min, max, thousandths_out);
+	return scale(number, 1, min, max, thousandths_out); /* only checks the range */
 }
 
 int num_parse_seconds(struct span text, uint64_t min_ms, uint64_t max_ms, uint64_t *ms_out)
@@ -193,8 +194,12 @@ size_t num_put(uint64_t value, char *digits)
 	char text[20];
 	size_t at = sizeof(text);
 
-	for (; value >= 10; value /= 100)
-		memcpy(text + (at -= 2), pairs + value % 100 * 2, 2);
+	/* Fill text from its end, two digits at a time. */
+	for (; value >= 10; value /= 100) {
+		at -= 2;
+		memcpy(text + at, pairs + value % 100 * 2, 2);
+	}
+	/* Add an odd leading digit, or the only digit of 0. */
 	if (value > 0 || at == sizeof(text))
 		text[--at] = (char)('0' + value);
 	memcpy(digits, text + at, sizeof(text) - at);

@@ -155,8 +155,9 @@ bool redact_is_ambiguous(struct span text)
 
 	if (!url_scheme_is_http(url.scheme) && url.scheme != URL_REDIS && url.scheme != URL_REDISS)
 		return false;
-	if (url_parse_host(url.authority, &host) == NULL)
+	if (url_parse_host(url.authority, &host) == NULL) /* the host is valid */
 		return span_find(url.path, '@') < url.path.len && !is_evident_host(host);
+	/* An invalid host is suspect if an '@' occurs anywhere from it on. */
 	text = span_from(text, (size_t)(url.authority.data - text.data));
 	return span_find(text, '@') < text.len;
 }
@@ -231,27 +232,35 @@ bool redact_has_password(const char *text)
 	return strncmp(copy, text, sizeof(copy) - 1) != 0;
 }
 
+/*
+ * Copy an address, with the secret before its last '@' replaced by asterisks. The secret is usually
+ * the password after the colon, but is the whole login if that may be a token.
+ */
 static struct redacted hide_before_at(struct span address)
 {
 	const char *at = address.len == 0 ? NULL : memrchr(address.data, '@', address.len);
-	struct span head = span_of(address.data, at == NULL ? 0 : (size_t)(at - address.data));
+	struct span before_at = span_of(address.data, at == NULL ? 0 : (size_t)(at - address.data));
 	const struct url url = url_split(address);
-	size_t colon = span_find(head, ':');
+	size_t colon = span_find(before_at, ':');
 	struct redacted r;
 
-	if (span_starts(span_from(head, colon), SPAN_LITERAL("://")))
-		colon += 3 + span_find(span_from(head, colon + 3), ':');
-	/* A long token must be hidden before the truncation removes its '@'. */
+	/* Skip the colon of a scheme, to find the one between user and password. */
+	if (span_starts(span_from(before_at, colon), SPAN_LITERAL("://")))
+		colon += 3 + span_find(span_from(before_at, colon + 3), ':');
+	/*
+	 * The user of an HTTP URL is often a token, and so may be the apparent host of an ambiguous
+	 * URL. Hide it here, because truncation to r.text could remove the '@' of a long one.
+	 */
 	if (at != NULL &&
 	    ((url_scheme_is_http(url.scheme) && url.user.len > 0) || redact_is_ambiguous(address)))
 		(void)snprintf(r.text, sizeof(r.text), "%s***%.*s", url_scheme_prefix(url.scheme),
-			       (int)(address.len - head.len), at);
-	else if (colon + 1 >= head.len)
+			       (int)(address.len - before_at.len), at);
+	else if (colon + 1 >= before_at.len) /* there is no password */
 		(void)snprintf(r.text, sizeof(r.text), "%.*s", (int)address.len,
 			       address.len == 0 ? "" : address.data);
 	else
 		(void)snprintf(r.text, sizeof(r.text), "%.*s:***%.*s", (int)colon, address.data,
-			       (int)(address.len - head.len), at);
+			       (int)(address.len - before_at.len), at);
 	return r;
 }
 
@@ -291,6 +300,7 @@ static size_t value_size(struct span value)
 	size_t i = 0;
 	bool is_quoted = value.len > 0 && value.data[0] == '\'';
 
+	/* Start after the opening quote, and count the closing one. */
 	for (i = is_quoted; i < value.len; i++) {
 		if (value.data[i] == '\\')
 			i++;
@@ -319,21 +329,26 @@ static size_t stray_size(struct span text)
 
 void redact_keywords(struct span address, struct buf *out)
 {
-	static const char word[] = "password";
+	static const char keyword[] = "password";
 	size_t i = 0;
 
 	while (i < address.len) {
 		struct span rest = span_from(address, i);
-		size_t size = sizeof(word) - 1;
+		size_t skipped = sizeof(keyword) - 1;
 
-		if (!span_starts(rest, span_str(word))) {
+		if (!span_starts(rest, span_str(keyword))) {
 			buf_add_char(out, address.data[i++]);
 			continue;
 		}
-		while (size < rest.len && (rest.data[size] == ' ' || rest.data[size] == '='))
-			size++;
+		while (skipped < rest.len &&
+		       (rest.data[skipped] == ' ' || rest.data[skipped] == '='))
+			skipped++;
 		buf_add_str(out, "password=***");
-		size += value_size(span_from(rest, size));
-		i += size + stray_size(span_from(rest, size));
+		/*
+		 * Drop the value, and any words before the next KEYWORD=, which may be the rest of
+		 * an unquoted password.
+		 */
+		skipped += value_size(span_from(rest, skipped));
+		i += skipped + stray_size(span_from(rest, skipped));
 	}
 }

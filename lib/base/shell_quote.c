@@ -27,14 +27,15 @@ static bool is_plain(char c)
 
 void shell_quote(struct buf *out, struct span word)
 {
-	size_t plain = 0;
+	size_t plain_size = 0;
 
-	while (plain < word.len && is_plain(word.data[plain]))
-		plain++;
-	if (plain == word.len && plain > 0) {
+	while (plain_size < word.len && is_plain(word.data[plain_size]))
+		plain_size++;
+	if (plain_size == word.len && plain_size > 0) {
 		buf_add(out, word);
 		return;
 	}
+	/* A quote cannot occur inside single quotes: close them, write \', and open them again. */
 	buf_add_char(out, '\'');
 	for (size_t i = 0; i < word.len; i++)
 		buf_add(out,
@@ -50,6 +51,7 @@ void shell_quote_all(struct buf *out, char *const *words)
 	}
 }
 
+/* Quote a word, and write each byte that is not printable as $'\ooo'. */
 static void add_word(struct buf *out, struct span rest)
 {
 	do {
@@ -92,15 +94,17 @@ void shell_quote_format_hint(char *line, size_t size, const char *format, va_lis
 {
 	char text[LIMIT_LOG_LINE_BYTES] = "";
 	bool fits = (size_t)vsnprintf(text, sizeof(text), format, args) < sizeof(text);
-	size_t quotes = count_quotes(text), kept;
+	size_t quotes = count_quotes(text), prefix_size;
 	struct span rest;
 
 	redact_urls(text);
 	rest = span_str(text);
 	line[printable_copy(line, size - 1, &rest, false)] = '\0';
+	/* The hint is intact unless it was truncated, or hiding a password has removed a quote. */
 	if (fits && rest.len == 0 && count_quotes(text) == quotes)
 		return;
+	/* Otherwise keep only the format's literal text before its first conversion. */
 	rest = span_of(format, strcspn(format, "%"));
-	kept = printable_copy(line, size - sizeof(HINT_OMITTED), &rest, false);
-	memcpy(line + kept, HINT_OMITTED, sizeof(HINT_OMITTED));
+	prefix_size = printable_copy(line, size - sizeof(HINT_OMITTED), &rest, false);
+	memcpy(line + prefix_size, HINT_OMITTED, sizeof(HINT_OMITTED));
 }

@@ -157,13 +157,14 @@ struct url url_split(struct span text)
 {
 	struct url url = { .scheme = scheme_of(text) };
 	struct span rest = url_after_scheme(text);
-	size_t login = login_size(rest, url.scheme);
+	size_t login_bytes = login_size(rest, url.scheme); /* including the '@' */
 
-	if (login > 0) {
-		url.user = span_of(rest.data, login - 1);
+	if (login_bytes > 0) {
+		url.user = span_of(rest.data, login_bytes - 1);
 		url.password = cut_after(&url.user, ':');
-		rest = span_from(rest, login);
+		rest = span_from(rest, login_bytes);
 	}
+	/* cut_after shortens rest to what precedes the character, and returns what follows it. */
 	url.fragment = cut_after(&rest, '#');
 	url.query = cut_after(&rest, '?');
 	url.authority = span_of(rest.data, span_find(rest, '/'));
@@ -183,25 +184,33 @@ static bool is_host_name(struct span name, const char *punctuation)
 
 const char *url_parse_host(struct span text, struct url_host *out)
 {
-	struct span name = text, digits;
+	struct span name = text, port_text;
 	uint64_t port = 0;
 	bool is_valid;
 
+	/*
+	 * cut_after shortens its argument to what precedes the character, and returns what follows
+	 * it. The result has a NULL pointer if the character is absent.
+	 */
 	if (span_starts(text, SPAN_LITERAL("["))) {
-		struct span after;
+		struct span after_bracket;
 
 		name = span_from(text, 1);
-		after = cut_after(&name, ']');
-		digits = cut_after(&after, ':');
-		is_valid = after.data != NULL && after.len == 0 &&
+		after_bracket = cut_after(&name, ']');
+		port_text = cut_after(&after_bracket, ':');
+		/*
+		 * The ']' must be there, with nothing between it and the port's colon. An IPv6
+		 * address contains a colon, and may have a zone after '%'.
+		 */
+		is_valid = after_bracket.data != NULL && after_bracket.len == 0 &&
 			   span_find(name, ':') < name.len && is_host_name(name, "-._:%");
 	} else {
-		digits = cut_after(&name, ':');
+		port_text = cut_after(&name, ':');
 		is_valid = is_host_name(name, "-._");
 	}
 	if (!is_valid)
 		return "the host is not a name, an IPv4 address or an IPv6 address in brackets";
-	if (digits.data != NULL && num_parse(digits, 1, UINT16_MAX, &port) < 0)
+	if (port_text.data != NULL && num_parse(port_text, 1, UINT16_MAX, &port) < 0)
 		return "the port is not a number from 1 to 65535";
 	*out = (struct url_host){ .name = name, .port = (uint16_t)port };
 	return NULL;
@@ -257,6 +266,7 @@ void url_encode(struct span text, const char *keep, struct buf *out)
 	for (size_t i = 0; i < text.len; i++) {
 		char c = text.data[i], lower = span_lower(c);
 
+		/* Copy letters, digits and the characters in keep, except for a final dot. */
 		if ((lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
 		    (c != '\0' && strchr(keep, c) != NULL && (c != '.' || i + 1 < text.len)))
 			buf_add_char(out, c);
@@ -270,7 +280,7 @@ bool url_decode(struct span text, struct buf *out)
 	bool is_valid = true;
 
 	for (size_t i = 0; i < text.len; i++) {
-		int byte = escaped_byte(span_from(text, i));
+		int byte = escaped_byte(span_from(text, i)); /* -1 unless %XX starts here */
 
 		if (byte >= 0) {
 			buf_add_char(out, (char)byte);

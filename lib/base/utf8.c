@@ -28,6 +28,7 @@ size_t utf8_length(struct span text)
 
 	if (text.len == 0)
 		return 0;
+	/* Find the row of the RFC's table for the first byte. */
 	for (size_t i = 0; i < ARRAY_COUNT(leads); i++) {
 		const struct lead *l = &leads[i];
 
@@ -37,6 +38,7 @@ size_t utf8_length(struct span text)
 			return 0;
 		if (l->length > 1 && (at[1] < l->second_min || at[1] > l->second_max))
 			return 0;
+		/* Any further bytes are ordinary continuation bytes. */
 		for (size_t j = 2; j < l->length; j++)
 			if (at[j] < 0x80 || at[j] > 0xbf)
 				return 0;
@@ -66,10 +68,19 @@ bool utf8_is_utf16(struct span text)
 	       (text.len > 1 && (text.data[0] == '\0') != (text.data[1] == '\0'));
 }
 
+static size_t encoded_length(uint32_t code)
+{
+	if (code < 0x80)
+		return 1;
+	if (code < 0x800)
+		return 2;
+	return code < 0x10000 ? 3 : 4;
+}
+
 size_t utf8_put(uint32_t code, char *bytes)
 {
 	static const uint8_t marks[] = { 0, 0, 0xc0, 0xe0, 0xf0 }; /* indexed by length */
-	size_t length = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+	size_t length = encoded_length(code);
 
 	for (size_t i = length - 1; i > 0; i--, code >>= 6)
 		bytes[i] = (char)(0x80 | (code & 0x3f));
@@ -89,14 +100,16 @@ void utf8_add_utf16(struct buf *b, struct span text)
 	const uint8_t *at = (const uint8_t *)text.data;
 	bool has_mark = text.len > 1 &&
 			((at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff));
-	/* Without a BOM, the zero byte of the first (ASCII) character reveals the byte order. */
-	unsigned high = has_mark ? at[0] == 0xff : text.len > 1 && at[1] == 0;
-	uint32_t lead = 0;
+	/* Without a mark, the zero byte of the first (ASCII) character reveals the byte order. */
+	bool is_little_endian = has_mark ? at[0] == 0xff : text.len > 1 && at[1] == 0;
+	unsigned high_byte_at = is_little_endian ? 1 : 0;
+	uint32_t lead = 0; /* the previous unit if it is a lead (high) surrogate, or else 0 */
 
 	for (size_t i = has_mark ? 2 : 0; i + 1 < text.len; i += 2) {
-		uint32_t unit = (uint32_t)at[i + high] << 8 | at[i + 1 - high];
+		uint32_t unit = (uint32_t)at[i + high_byte_at] << 8 | at[i + 1 - high_byte_at];
 		bool is_lead = (unit & 0xfc00) == 0xd800, is_trail = (unit & 0xfc00) == 0xdc00;
 
+		/* A lead and a trail surrogate form one character. Either one alone is invalid. */
 		if (lead != 0 && is_trail)
 			add_character(b, 0x10000 + ((lead & 0x3ff) << 10 | (unit & 0x3ff)));
 		else if (lead != 0 || is_trail)
@@ -106,5 +119,5 @@ void utf8_add_utf16(struct buf *b, struct span text)
 		lead = is_lead ? unit : 0;
 	}
 	if (lead != 0)
-		add_character(b, 0xfffd);
+		add_character(b, 0xfffd); /* the text ends in a lead surrogate */
 }
