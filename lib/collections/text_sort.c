@@ -66,17 +66,24 @@ static void add_range(struct sorter *s, struct range r)
 	s->waiting[s->waiting_count++] = r;
 }
 
+/*
+ * Order the strings of a range by the first byte in which they differ, with a counting sort, and
+ * schedule each resulting bucket for sorting. r.places holds the strings' offsets into r.texts.
+ */
 static void distribute(struct sorter *s, struct range r)
 {
 	const char *texts = r.texts + count_common_bytes(r);
 	uint32_t ends[UINT8_MAX + 1] = { 0 }, sum = 0;
 
+	/* Count the strings in each bucket. */
 	for (uint32_t i = 0; i < r.count; i++)
 		ends[(uint8_t)texts[r.places[i]]]++;
+	/* Turn the counts into the index at which each bucket starts. */
 	for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
 		sum += ends[byte];
 		ends[byte] = sum - ends[byte];
 	}
+	/* Fill the buckets. This advances each index to the bucket's end. */
 	for (uint32_t i = 0; i < r.count; i++)
 		s->spare[ends[(uint8_t)texts[r.places[i]]]++] = r.places[i];
 	memcpy(r.places, s->spare, r.count * sizeof(r.places[0]));

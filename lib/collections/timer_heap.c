@@ -57,6 +57,7 @@ static void remove_from(struct timer_heap *all, struct deadline *d)
 
 void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at)
 {
+	/* Positions in the heap start at 1, and 0 means that d is not armed. */
 	if (at == UINT64_MAX) {
 		if (d->position != 0)
 			remove_from(all, d);
@@ -68,6 +69,7 @@ void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at)
 		all->heap = mem_room(all->heap, all->count, &all->cap, sizeof(all->heap[0]));
 		put(all, ++all->count, d);
 	}
+	/* At most one of these moves d, depending on whether it is now earlier or later. */
 	move_up(all, d);
 	move_down(all, d);
 }

@@ -43,6 +43,12 @@ static struct tree_node *outermost(struct tree_node *node, int side)
 	return node;
 }
 
+/* Return the side of `up` on which node hangs. */
+static int side_of(const struct tree_node *up, const struct tree_node *node)
+{
+	return up->child[LARGER] == node;
+}
+
 /* Free the nodes in post-order, without recursion. */
 void tree_release(struct tree *t)
 {
@@ -57,7 +63,7 @@ void tree_release(struct tree *t)
 			node = node->child[LARGER];
 		} else {
 			if (up != NULL)
-				up->child[up->child[LARGER] == node] = NULL;
+				up->child[side_of(up, node)] = NULL;
 			mem_free(node);
 			node = up;
 		}
@@ -138,7 +144,7 @@ static void replace(struct tree *t, const struct tree_node *old, struct tree_nod
 	if (up == NULL)
 		t->root = new;
 	else
-		up->child[up->child[LARGER] == old] = new;
+		up->child[side_of(up, old)] = new;
 	if (new != NULL)
 		new->up = up;
 }
@@ -149,20 +155,27 @@ static void replace(struct tree *t, const struct tree_node *old, struct tree_nod
  */
 static void rotate(struct tree *t, struct tree_node *node, int side)
 {
-	struct tree_node *riser = node->child[!side];
+	struct tree_node *riser = node->child[!side]; /* !side is the opposite side */
+	/* Mirror the balance factors if necessary, so that positive means toward the riser. */
 	int sign = side == SMALLER ? 1 : -1;
-	int low = sign * node->balance, high = sign * riser->balance;
+	int node_balance = sign * node->balance, riser_balance = sign * riser->balance;
 
 	replace(t, node, riser);
+	/* The riser's inner subtree passes to node. */
 	node->child[!side] = riser->child[side];
 	if (node->child[!side] != NULL)
 		node->child[!side]->up = node;
 	riser->child[side] = node;
 	node->up = riser;
-	low = low - 1 - (high > 0 ? high : 0);
-	high = high - 1 + (low < 0 ? low : 0);
-	node->balance = (int8_t)(sign * low);
-	riser->balance = (int8_t)(sign * high);
+	/*
+	 * Both factors fall by one for the level that has changed sides. That of node falls further
+	 * if the riser's outer subtree, which node loses, was taller than the inner one. That of
+	 * the riser falls further if node now leans the other way.
+	 */
+	node_balance = node_balance - 1 - (riser_balance > 0 ? riser_balance : 0);
+	riser_balance = riser_balance - 1 + (node_balance < 0 ? node_balance : 0);
+	node->balance = (int8_t)(sign * node_balance);
+	riser->balance = (int8_t)(sign * riser_balance);
 	inherit_summary(riser, node);
 	(void)recompute(t, node); /* the ancestors keep their summaries in any case */
 }
@@ -174,12 +187,14 @@ static struct tree_node *straighten(struct tree *t, struct tree_node *node)
 	struct tree_node *heavy = node->child[side];
 
 	assert(node->balance == 2 || node->balance == -2);
+	/* If the taller child leans inward, a double rotation is needed. */
 	if ((heavy->balance > 0) != (side == LARGER) && heavy->balance != 0)
 		rotate(t, heavy, side);
 	rotate(t, node, !side);
 	return node->up;
 }
 
+/* Rebalance upward from a new leaf, until a subtree has not grown taller. */
 static void repair_added(struct tree *t, struct tree_node *node)
 {
 	for (struct tree_node *up; (up = node->up) != NULL; node = up) {
@@ -204,9 +219,10 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 		if (order == 0)
 			return node;
 		up = node;
-		node = node->child[order > 0];
+		node = node->child[order > 0]; /* child[1] has the larger keys */
 	}
 	assert(t->summarize == NULL || t->count < UINT32_MAX);
+	/* The key starts in the struct's final padding, but allocate at least the struct. */
 	node = mem_alloc(offsetof(struct tree_node, key) + key.len < sizeof(*node)
 				 ? sizeof(*node)
 				 : offsetof(struct tree_node, key) + key.len);
@@ -218,7 +234,7 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 	else
 		up->child[order > 0] = node;
 	t->count++;
-	repair_added(t, node);
+	repair_added(t, node); /* rebalance */
 	return node;
 }
 
@@ -231,9 +247,9 @@ static void repair_removed(struct tree *t, struct tree_node *node, int side)
 
 		node->balance = (int8_t)(node->balance - (side == LARGER ? 1 : -1));
 		if (node->balance == 1 || node->balance == -1)
-			return;
+			return; /* the subtree has kept its height */
 		if (node->balance != 0 && straighten(t, node)->balance != 0)
-			return;
+			return; /* likewise, after the rotation */
 		node = up;
 		side = up_side;
 	}
@@ -242,24 +258,26 @@ static void repair_removed(struct tree *t, struct tree_node *node, int side)
 /* Unlink a node with two children by replacing it with its in-order successor. */
 static void replace_by_next(struct tree *t, struct tree_node *node)
 {
-	struct tree_node *next = outermost(node->child[LARGER], SMALLER), *repaired = next;
+	struct tree_node *successor = outermost(node->child[LARGER], SMALLER);
+	struct tree_node *shortened = successor; /* its subtree on `side` loses a level */
 	int side = LARGER;
 
-	if (next->up != node) {
-		repaired = next->up;
+	/* Unless it is node's own child, detach the successor and give it node's larger subtree. */
+	if (successor->up != node) {
+		shortened = successor->up;
 		side = SMALLER;
-		replace(t, next, next->child[LARGER]);
-		next->child[LARGER] = node->child[LARGER];
-		next->child[LARGER]->up = next;
+		replace(t, successor, successor->child[LARGER]);
+		successor->child[LARGER] = node->child[LARGER];
+		successor->child[LARGER]->up = successor;
 	}
-	next->child[SMALLER] = node->child[SMALLER];
-	next->child[SMALLER]->up = next;
-	next->balance = node->balance;
-	replace(t, node, next);
-	inherit_summary(next, node);
-	recompute_path(t, repaired); /* its subtree has lost next */
-	recompute_path(t, next); /* its subtree has lost node */
-	repair_removed(t, repaired, side);
+	successor->child[SMALLER] = node->child[SMALLER];
+	successor->child[SMALLER]->up = successor;
+	successor->balance = node->balance;
+	replace(t, node, successor);
+	inherit_summary(successor, node);
+	recompute_path(t, shortened); /* its subtree has lost the successor */
+	recompute_path(t, successor); /* its subtree has lost node */
+	repair_removed(t, shortened, side);
 }
 
 void tree_remove(struct tree *t, struct tree_node *node)
@@ -269,11 +287,12 @@ void tree_remove(struct tree *t, struct tree_node *node)
 		replace_by_next(t, node);
 	} else {
 		struct tree_node *up = node->up;
-		int side = up != NULL && up->child[LARGER] == node;
+		int side = up != NULL && up->child[LARGER] == node; /* on which node hangs */
 
+		/* The node's only child, or NULL, takes its place. */
 		replace(t, node, node->child[node->child[SMALLER] == NULL]);
-		recompute_path(t, up);
-		repair_removed(t, up, side);
+		recompute_path(t, up); /* update the summaries */
+		repair_removed(t, up, side); /* rebalance */
 	}
 	t->count--;
 	mem_free(node);
