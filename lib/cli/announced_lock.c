@@ -48,9 +48,12 @@ int announced_lock_path(const char *path, int flags, unsigned mode)
 	pthread_t thread;
 	bool has_thread;
 
-	/* Opening gives -EAGAIN if a file server holds a lease on the file. */
-	if ((fd != -EBUSY && fd != -EAGAIN) || (flags & O_NONBLOCK) != 0)
+	/* -EBUSY: another process has the lock. -EAGAIN: a file server has a lease on the file. */
+	if (fd != -EBUSY && fd != -EAGAIN)
 		return fd;
+	if ((flags & O_NONBLOCK) != 0)
+		return fd; /* the caller does not want to wait */
+	/* Try again and block. The thread prints the message, unless end_fd stops it first. */
 	a.end_fd = eventfd(0, EFD_CLOEXEC);
 	has_thread = a.end_fd >= 0 && pthread_create(&thread, NULL, announce, &a) == 0;
 	fd = file_lock_path(path, flags, mode);

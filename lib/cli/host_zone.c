@@ -62,6 +62,7 @@ int host_zone_load(struct time_zone **out, const char *name, struct err *err)
 	if (directory == NULL || directory[0] == '\0')
 		directory = "/usr/share/zoneinfo";
 	buf_addf(&path, "%s/%s", directory, name);
+	/* A name that is too long, or could leave the directory, counts as unknown. */
 	if (buf_error(&path) == 0 && strstr(name, "..") == NULL)
 		r = load_file(out, path.data, err);
 	buf_release(&path);
@@ -99,10 +100,11 @@ int host_zone_load_local(struct time_zone **out, struct err *err)
 	if (name == NULL)
 		return load_path(out, default_path, err);
 	if (name[0] == ':')
-		name++;
+		name++; /* POSIX allows a colon before the name */
 	if (name[0] == '\0')
 		return load_utc(out);
 	r = name[0] == '/' ? load_path(out, name, err) : host_zone_load(out, name, err);
+	/* If no such zone can be loaded, TZ may still be a POSIX rule, such as "EST5". */
 	if (r < 0 && time_zone_parse_rule(out, span_str(name)) < 0)
 		return err_wrap(err, r, "invalid TZ variable");
 	return 0;

@@ -111,13 +111,15 @@ int init_process_split(void)
 
 	if (getpid() != 1)
 		return 0;
+	/* The child sends its notifications through this pair, and process 1 relays them. */
 	if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0, pair) < 0)
 		return -errno;
+	/* Process 1 keeps all signals blocked, and waits for them. The child restores the mask. */
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before); /* cannot fail with a valid set */
 	tool = fork();
 	if (tool > 0)
-		run_init(tool, pair[0], &all);
+		run_init(tool, pair[0], &all); /* does not return */
 	r = tool < 0 ? -errno : 0;
 	fd_release(pair[0]);
 	relay.tool = getpid();

@@ -32,7 +32,7 @@ enum exit_code opt_parse_line(const struct opt_verb *verb, int argc, char **argv
 			      struct opt_operands *operands_out, struct opt_refusal *refusal);
 
 struct opt_outline {
-	const char *first; /* the first operand before "--", or NULL */
+	const char *first_operand; /* before "--"; NULL if there is none */
 	bool has_command; /* there is "--", or an option such as -c */
 	bool has_unknown_option;
 };

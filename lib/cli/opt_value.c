@@ -19,16 +19,17 @@
 
 #include "base/banned.h"
 
+/* Parse a single character, or one of the escapes \t, \n, \0 and \\. */
 static int parse_char(const char *text, char *out)
 {
 	static const struct {
 		const char *text;
 		char c;
-	} spelt[] = { { "\\t", '\t' }, { "\\n", '\n' }, { "\\0", '\0' }, { "\\\\", '\\' } };
+	} escapes[] = { { "\\t", '\t' }, { "\\n", '\n' }, { "\\0", '\0' }, { "\\\\", '\\' } };
 
-	for (size_t i = 0; i < ARRAY_COUNT(spelt); i++)
-		if (strcmp(text, spelt[i].text) == 0) {
-			*out = spelt[i].c;
+	for (size_t i = 0; i < ARRAY_COUNT(escapes); i++)
+		if (strcmp(text, escapes[i].text) == 0) {
+			*out = escapes[i].c;
 			return 0;
 		}
 	if (strlen(text) != 1)
@@ -88,6 +89,7 @@ static struct span number_of(const struct opt *o, const char *text)
 	return number;
 }
 
+/* Parse text according to the option's kind, and store the value in its member of config. */
 static int store(const struct opt *o, void *config, const char *text)
 {
 	void *target = (char *)config + o->offset;
@@ -123,7 +125,8 @@ static int store(const struct opt *o, void *config, const char *text)
 }
 
 /* Format a bound in the syntax of the option's argument. */
-static const char *bound(const struct opt *o, uint64_t value, char text[static NUM_TEXT_BYTES])
+static const char *format_bound(const struct opt *o, uint64_t value,
+				char text[static NUM_TEXT_BYTES])
 {
 	if (o->kind == OPT_KIND_DURATION || o->kind == OPT_KIND_SECONDS)
 		return num_duration_text(value, text);
@@ -136,6 +139,10 @@ static const char *bound(const struct opt *o, uint64_t value, char text[static N
 	return text;
 }
 
+/*
+ * Explain why store has refused a value. `error` is -ERANGE for a value out of bounds, -ENOSPC if a
+ * repeatable option has too many values, and otherwise -EINVAL. Return -EINVAL.
+ */
 static int refuse_value(const struct opt *o, int error, struct err *err)
 {
 	static const char *const wanted[] = {
@@ -155,8 +162,8 @@ static int refuse_value(const struct opt *o, int error, struct err *err)
 	size_t used = 0;
 
 	if (error == -ERANGE)
-		return err_set(err, -EINVAL, "must be %s to %s", bound(o, o->min, min),
-			       bound(o, o->max, max));
+		return err_set(err, -EINVAL, "must be %s to %s", format_bound(o, o->min, min),
+			       format_bound(o, o->max, max));
 	if (error == -ENOSPC)
 		return err_set(err, -EINVAL, "the option is repeated too often (at most %zu times)",
 			       texts_max(o));

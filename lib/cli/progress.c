@@ -49,7 +49,7 @@ enum name_state {
 
 struct progress_drawer {
 	pthread_t thread, counter;
-	int ending; /* eventfd: readable when the work is done */
+	int end_fd; /* eventfd: readable when the work is done */
 	int directory_fd;
 	atomic_bool is_ending;
 	bool has_counter;
@@ -61,6 +61,7 @@ struct progress_drawer {
 	char name[PROGRESS_NAME_BYTES];
 };
 
+/* Add the rate since the last redraw to the moving average, and return that in bytes per second. */
 static uint64_t find_rate(struct progress_drawer *d, uint64_t bytes, uint64_t now_ms)
 {
 	uint64_t since_ms = d->drawn_ms == 0 ? d->start_ms : d->drawn_ms;
@@ -74,6 +75,7 @@ static uint64_t find_rate(struct progress_drawer *d, uint64_t bytes, uint64_t no
 	return d->rate;
 }
 
+/* Draw the line, such as "1.0 GiB of 4.0 GiB, 2 of 3 files, 50.0 MiB/s, 1:01 left: NAME". */
 static void draw(struct progress *p, uint64_t now_ms)
 {
 	uint64_t bytes = p->bytes, total = p->bytes_total, files = p->files;
@@ -82,8 +84,13 @@ static void draw(struct progress *p, uint64_t now_ms)
 	bool has_total = total > bytes && total <= INT64_MAX; /* progress_skip may wrap it */
 	char text[NUM_TEXT_BYTES];
 
+	/*
+	 * If files_total is set, the total covers only the files that have begun. It is therefore
+	 * complete only during the last file.
+	 */
 	if (files + 1 < p->files_total)
 		has_total = false;
+	/* If a worker has supplied the name of its file, copy it and ask for the next. */
 	if (atomic_load(&p->name_state) == NAME_READY) {
 		memcpy(p->drawer->name, p->name, sizeof(p->name));
 		atomic_store(&p->name_state, NAME_WANTED);
@@ -119,7 +126,7 @@ static void *run_drawer(void *arg)
 {
 	struct progress *p = arg;
 	struct progress_drawer *d = p->drawer;
-	struct pollfd ending = { .fd = d->ending, .events = POLLIN };
+	struct pollfd ending = { .fd = d->end_fd, .events = POLLIN };
 
 	if (poll(&ending, 1, d->pause_ms) > 0)
 		return NULL;
@@ -134,7 +141,7 @@ static void free_drawer(struct progress *p)
 {
 	struct progress_drawer *d = p->drawer;
 
-	fd_release(d->ending);
+	fd_release(d->end_fd);
 	fd_release(d->directory_fd);
 	mem_free(d);
 	p->drawer = NULL;
@@ -147,13 +154,14 @@ void progress_start(struct progress *p, enum progress_mode mode)
 	if (mode == PROGRESS_OFF || (mode == PROGRESS_AUTO && !isatty(STDERR_FILENO)))
 		return;
 	d = p->drawer = mem_zalloc(1, sizeof(*d));
-	d->ending = eventfd(0, EFD_CLOEXEC);
-	d->directory_fd = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	d->end_fd = eventfd(0, EFD_CLOEXEC); /* lets progress_end wake the thread */
+	d->directory_fd = fd_open(".", O_PATH | O_DIRECTORY, 0); /* for p->count */
 	d->start_ms = clock_now_ms();
+	/* The first redraw comes one interval after this pause. */
 	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
 	atomic_store(&p->name_state, NAME_WANTED);
 	/* Without a descriptor or a thread, the work continues without a display. */
-	if (d->ending < 0 || pthread_create(&d->thread, NULL, run_drawer, p) != 0)
+	if (d->end_fd < 0 || pthread_create(&d->thread, NULL, run_drawer, p) != 0)
 		free_drawer(p);
 }
 
@@ -224,7 +232,7 @@ void progress_end(struct progress *p)
 	if (d == NULL)
 		return;
 	atomic_store(&d->is_ending, true);
-	(void)eventfd_write(d->ending, 1); /* fails only when the counter is full */
+	(void)eventfd_write(d->end_fd, 1); /* fails only when the counter is full */
 	pthread_join(d->thread, NULL);
 	if (d->has_counter)
 		pthread_join(d->counter, NULL);

@@ -22,7 +22,7 @@ int stdin_wait_read(struct buf *b, struct err *err)
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	const bool is_terminal = isatty(input.fd);
 
-	log_if_stdin_is_terminal();
+	log_if_stdin_is_terminal(); /* a terminal gets its notice at once */
 	while (!is_terminal && b->max - b->size >= LIMIT_BLOCK_BYTES) {
 		int64_t n;
 

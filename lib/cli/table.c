@@ -32,13 +32,14 @@ void table_add_cell(struct table *t, const char *name, struct span text)
 {
 	char chunk[ESCAPE_CHUNK_BYTES];
 
+	/* The headings, in upper case, and the cells are collected as two tab-separated lines. */
 	for (; *name != '\0'; name++)
 		buf_add_char(&t->names, (char)toupper((unsigned char)*name));
 	buf_add_char(&t->names, '\t');
 	if (text.len == 0)
 		buf_add_char(&t->cells, '-');
 	while (text.len > 0) {
-		size_t size = printable_copy(chunk, sizeof(chunk), &text, false);
+		size_t size = printable_copy(chunk, sizeof(chunk), &text, /* keeps_lines */ false);
 
 		buf_add(&t->cells, span_of(chunk, size));
 	}
