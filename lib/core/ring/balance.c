@@ -42,9 +42,10 @@ bool balance_parse(struct span text, struct balance *out)
 			b.is_path_only = true;
 		else if (span_equal(word, SPAN_LITERAL("len")))
 			is_valid = parse_limit(&text, &b.len);
+		else if (span_equal(word, SPAN_LITERAL("depth")))
+			is_valid = parse_limit(&text, &b.depth);
 		else
-			is_valid = span_equal(word, SPAN_LITERAL("depth")) &&
-				   parse_limit(&text, &b.depth);
+			is_valid = false;
 	}
 	if (is_valid)
 		*out = b;

@@ -63,49 +63,62 @@ static uint16_t end_bits(const struct circle *c, uint64_t hash)
 	return (uint16_t)(hash >> (c->shift - END_BITS));
 }
 
+/*
+ * Build the index of buckets from the sorted arcs. Each bucket lists the arcs that end within its
+ * range of hashes, as far as they fit.
+ */
 static void fill_buckets(struct circle *c)
 {
-	size_t last = (size_t)(UINT64_MAX >> c->shift), arc = 0;
+	size_t last_bucket = (size_t)(UINT64_MAX >> c->shift), arc = 0;
 
-	for (size_t b = 0; b <= last; b++) {
+	for (size_t b = 0; b <= last_bucket; b++) {
 		struct circle_bucket *bucket = &c->buckets[b];
 
 		bucket->first = (uint32_t)arc;
 		for (unsigned i = 0; i < CIRCLE_BUCKET_ARCS; i++) {
-			bool is_inside = arc < c->count && c->ends[arc] >> c->shift == b;
+			/* Unused entries name the next arc, which covers the rest of the range. */
+			bool ends_in_bucket = arc < c->count && c->ends[arc] >> c->shift == b;
 
-			bucket->ends[i] = is_inside ? end_bits(c, c->ends[arc]) : UINT16_MAX;
+			bucket->ends[i] = ends_in_bucket ? end_bits(c, c->ends[arc]) : UINT16_MAX;
 			bucket->owners[i] = (uint16_t)c->owners[arc * c->width];
-			arc += is_inside;
+			if (ends_in_bucket)
+				arc++;
 		}
+		/* Skip the arcs that did not fit. A lookup finds them by binary search. */
 		while (arc < c->count && c->ends[arc] >> c->shift == b)
 			arc++;
 	}
-	c->buckets[last + 1].first = (uint32_t)c->count;
+	/* This sentinel bounds the binary search in the last bucket. */
+	c->buckets[last_bucket + 1].first = (uint32_t)c->count;
 }
 
 void circle_init(struct circle *c, const struct point *points, size_t count, const bool *takes_keys,
 		 uint32_t width)
 {
-	unsigned bits = BUCKET_BITS_MIN;
+	unsigned bucket_bits = BUCKET_BITS_MIN;
 
-	while (((size_t)BUCKET_MEAN << bits) < count)
-		bits++;
+	/* Use enough buckets that each has at most BUCKET_MEAN arcs on average. */
+	while (((size_t)BUCKET_MEAN << bucket_bits) < count)
+		bucket_bits++;
 	*c = (struct circle){
 		.count = count,
 		.ends = mem_alloc_table(count + 1, sizeof(c->ends[0])),
 		.owners = mem_alloc_table((count + 1) * width, sizeof(c->owners[0])),
 		.width = width,
-		.buckets = mem_alloc_table(((size_t)1 << bits) + 1, sizeof(c->buckets[0])),
-		.shift = 64 - bits,
+		.buckets = mem_alloc_table(((size_t)1 << bucket_bits) + 1, sizeof(c->buckets[0])),
+		.shift = 64 - bucket_bits,
 	};
+	/* One extra arc covers the hashes above the last point, and wraps around to the first. */
 	c->ends[count] = UINT64_MAX;
 	find_first_owners(c, points, takes_keys, &c->owners[count * width]);
+	/* Go backwards, because the nodes of an arc are derived from those of the next arc. */
 	for (size_t p = count; p-- > 0;) {
-		uint32_t *owners = &c->owners[p * width], node = points[p].node;
+		uint32_t *owners = &c->owners[p * width];
+		const uint32_t *next_owners = owners + width;
+		uint32_t node = points[p].node;
 
 		c->ends[p] = points[p].at;
-		find_owners(c, node, takes_keys[node], owners + width, owners);
+		find_owners(c, node, takes_keys[node], next_owners, owners);
 	}
 	fill_buckets(c);
 }
@@ -118,13 +131,15 @@ static unsigned find_end(const struct circle_bucket *bucket, uint16_t end)
 #ifdef __SSE2__
 	__m128i wanted = _mm_set1_epi16((short)end), zero = _mm_setzero_si128();
 	/*
-	 * The 16th lane holds an owner rather than an end. That is harmless, because its bit is
-	 * always set below.
+	 * Load the 15 ends. The 16th lane holds an owner rather than an end, which is harmless
+	 * because its bit is always set below.
 	 */
 	__m128i low = _mm_load_si128((const void *)bucket->ends);
 	__m128i high = _mm_load_si128((const void *)(bucket->ends + 8));
+	/* A saturating subtraction yields 0 exactly where the entry is at least end. */
 	__m128i in_low = _mm_cmpeq_epi16(_mm_subs_epu16(wanted, low), zero);
 	__m128i in_high = _mm_cmpeq_epi16(_mm_subs_epu16(wanted, high), zero);
+	/* Bit i is set if entry i matches, so the lowest set bit is the result. */
 	unsigned found = (unsigned)_mm_movemask_epi8(_mm_packs_epi16(in_low, in_high));
 
 	return (unsigned)__builtin_ctz(found | 1 << CIRCLE_BUCKET_ARCS);
@@ -147,7 +162,9 @@ static unsigned find_in_bucket(const struct circle *c, const struct circle_bucke
 	uint16_t end = end_bits(c, hash);
 	unsigned i = find_end(bucket, end);
 
-	return i < CIRCLE_BUCKET_ARCS && bucket->ends[i] == end ? CIRCLE_BUCKET_ARCS : i;
+	if (i < CIRCLE_BUCKET_ARCS && bucket->ends[i] == end)
+		return CIRCLE_BUCKET_ARCS; /* only the lower bits can break this tie */
+	return i;
 }
 
 /* Find the hash's arc by comparing all 64 bits with the arcs of its bucket. */
@@ -192,22 +209,23 @@ void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count,
 
 uint32_t circle_probe(const struct circle *c, uint64_t hash, const uint32_t *nodes, uint32_t found)
 {
-	uint64_t least = UINT64_MAX;
-	uint32_t nearest = 0;
+	uint64_t least_distance = UINT64_MAX;
+	uint32_t nearest_owner = 0;
 
 	for (unsigned i = 0; i < PROBES; i++) {
 		uint64_t probe = splitmix_next(&hash), distance;
 		size_t arc = circle_find(c, probe);
 
+		/* Skip excluded owners. Arc c->count has no point, and wraps around to arc 0. */
 		while (arc == c->count || ring_is_among(nodes, found, c->owners[arc]))
 			arc = arc == c->count ? 0 : arc + 1;
 		distance = c->ends[arc] - probe;
-		if (distance <= least) {
-			least = distance;
-			nearest = c->owners[arc];
+		if (distance <= least_distance) {
+			least_distance = distance;
+			nearest_owner = c->owners[arc];
 		}
 	}
-	return nearest;
+	return nearest_owner;
 }
 
 void circle_init_equal(struct circle *c, unsigned bits, uint32_t *owners, uint32_t width)

@@ -24,6 +24,10 @@ static bool is_node_line(struct span line, struct span node)
 	       span_word(&line, &address) && span_equal(address, node);
 }
 
+/*
+ * Find the first line of text that defines node, and divide text into the part before that line,
+ * the line itself and the rest. Return false if there is no such line.
+ */
 static bool find_node(struct span text, struct span node, struct cut *cut_out)
 {
 	struct span rest = text, line;
@@ -33,6 +37,7 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 
 		/* Like the parser, ignore the comment and trailing whitespace, including CR. */
 		line = ring_spec_without_comment(line);
+		/* Drop the last byte for as long as span_trim takes that byte for whitespace. */
 		while (line.len > 0 && span_trim(line).len < line.len &&
 		       span_trim(span_from(line, line.len - 1)).len == 0)
 			line.len--;
@@ -46,29 +51,34 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 	return false;
 }
 
-/* Copy a line, preserving its spacing, and replace, remove or append the attribute key. */
+/*
+ * Append a node's line to `to`, preserving its spacing, with the attribute key set to value. The
+ * attribute is appended if the line lacks it, and removed if value is empty.
+ */
 static void add_line(struct buf *to, struct span line, struct span key, struct span value)
 {
 	struct span rest = line, word, name;
-	const char *done = line.data;
-	bool is_set = value.len == 0;
+	const char *previous_end = line.data;
+	bool is_value_written = value.len == 0; /* an empty value is never written */
 
 	while (span_word(&rest, &word)) {
-		struct span other = word;
-		size_t spaces = (size_t)(word.data - done);
-		bool is_key =
-			span_cut(&other, '=', &name) && other.data != NULL && span_equal(name, key);
+		struct span old_value = word;
+		size_t spaces = (size_t)(word.data - previous_end);
+		/* After the cut, old_value.data is NULL if the word has no "=". */
+		bool is_key = span_cut(&old_value, '=', &name) && old_value.data != NULL &&
+			      span_equal(name, key);
 
+		/* Copy other words. Write key= once with its new value, and otherwise omit it. */
 		if (!is_key) {
-			buf_add(to, span_of(done, spaces + word.len));
-		} else if (!is_set) {
-			buf_add(to, span_of(done, spaces + key.len + 1));
+			buf_add(to, span_of(previous_end, spaces + word.len));
+		} else if (!is_value_written) {
+			buf_add(to, span_of(previous_end, spaces + key.len + 1));
 			buf_add(to, value);
-			is_set = true;
+			is_value_written = true;
 		}
-		done = word.data + word.len;
+		previous_end = word.data + word.len;
 	}
-	if (is_set)
+	if (is_value_written)
 		return;
 	buf_add_char(to, ' ');
 	buf_add(to, key);
@@ -131,6 +141,7 @@ void ring_edit_write_shares(struct span text, const struct ring_spec *spec, stru
 {
 	struct cut cut;
 
+	/* The nodes are in file order, so each search continues after the previous node's line. */
 	for (uint32_t i = 0;
 	     i < spec->node_count && find_node(text, span_str(spec->nodes[i].address), &cut); i++) {
 		buf_add(to, cut.before);
@@ -139,6 +150,7 @@ void ring_edit_write_shares(struct span text, const struct ring_spec *spec, stru
 			buf_add_str(to, " slots=");
 			ring_slots_put(spec, i, ',', to);
 		} else {
+			/* The implicit assignment gives node i exactly one token, tokens[i]. */
 			buf_addf(to, " tokens=%lld", (long long)ring_token_at(spec->tokens[i].at));
 		}
 		text = cut.after;

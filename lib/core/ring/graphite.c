@@ -26,6 +26,7 @@ struct graphite_server {
 	const char *instance; /* NULL: none */
 };
 
+/* Split a node's address, HOST[:PORT] or [IPV6][:PORT]. Its name= is the instance. */
 static struct graphite_server server_of(const struct ring_node *n)
 {
 	struct graphite_server s = { .port = DEFAULT_PORT,
@@ -41,21 +42,28 @@ static struct graphite_server server_of(const struct ring_node *n)
 	return s;
 }
 
-/* Format the text that is hashed for a point. With MD5, it is a tuple as Python prints it. */
+/*
+ * Format the text that is hashed for a server's point with the given number, and return its length.
+ * A server may have an instance name; Python prints a missing one as "None".
+ */
 static int point_text(const struct ring_spec *spec, const struct graphite_server *s,
 		      uint32_t number, char text[static TEXT_BYTES])
 {
-	int host = (int)s->host.len;
+	int host_len = (int)s->host.len;
 
+	/* With MD5, both relays hash the tuple (host, instance) as Python prints it. */
 	if (spec->hash == RING_HASH_MD5_16 && s->instance != NULL)
-		return snprintf(text, TEXT_BYTES, "('%.*s', '%s'):%u", host, s->host.data,
+		return snprintf(text, TEXT_BYTES, "('%.*s', '%s'):%u", host_len, s->host.data,
 				s->instance, number);
 	if (spec->hash == RING_HASH_MD5_16)
-		return snprintf(text, TEXT_BYTES, "('%.*s', None):%u", host, s->host.data, number);
+		return snprintf(text, TEXT_BYTES, "('%.*s', None):%u", host_len, s->host.data,
+				number);
+	/* With FNV-1a, they hash the instance name. carbon-relay does so even if there is none. */
 	if (s->instance != NULL || graphite_is_carbon_relay(spec->layout))
 		return snprintf(text, TEXT_BYTES, "%u-%s", number,
 				s->instance != NULL ? s->instance : "None");
-	return snprintf(text, TEXT_BYTES, "%u-%.*s:%u", number, host, s->host.data,
+	/* carbon-c-relay uses the host and port in place of a missing instance name. */
+	return snprintf(text, TEXT_BYTES, "%u-%.*s:%u", number, host_len, s->host.data,
 			(unsigned)s->port);
 }
 
@@ -82,10 +90,18 @@ void graphite_displace_points(struct point *points, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		uint32_t position = (uint32_t)(points[i].at >> POSITION_SHIFT);
 
-		for (; skips[position] > 0; position += skips[position])
-			skips[position] += skips[position + skips[position]]; /* path halving */
-		skips[position] = 1;
-		/* A point may move past the last hash. It then serves only as a replica. */
+		/* Advance to the first free position, as in a union-find structure. */
+		while (skips[position] > 0) {
+			uint32_t next = position + skips[position];
+
+			skips[position] += skips[next]; /* shorten the path for later searches */
+			position += skips[position];
+		}
+		skips[position] = 1; /* now occupied */
+		/*
+		 * A point may move past the last 16-bit hash. It then serves only as a replica, and
+		 * the otherwise unused low bits keep it in order.
+		 */
 		points[i].at = position <= POSITION_MAX
 				       ? (uint64_t)position << POSITION_SHIFT
 				       : ((uint64_t)POSITION_MAX << POSITION_SHIFT) + position;

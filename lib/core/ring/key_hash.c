@@ -20,7 +20,19 @@ enum {
 	IP_HASH_START = 89,
 	IP_HASH_MULTIPLIER = 113,
 	IP_HASH_MODULUS = 6271,
-	IPV4_HASHED_BYTES = 3
+	IPV4_HASHED_BYTES = 3,
+	JENKINS_SEED = 13
+};
+
+#define FNV_32_BASIS 2166136261
+#define FNV_32_PRIME 16777619
+#define FNV_64_BASIS_LOW 0x84222325 /* the low halves of the 64-bit constants */
+#define FNV_64_PRIME_LOW 0x1b3
+#define KAFKA_SEED 0x9747b28c
+
+enum fnv_variant {
+	FNV_1,
+	FNV_1A
 };
 
 static uint32_t rotate(uint32_t x, unsigned by)
@@ -78,12 +90,12 @@ static uint32_t one_at_a_time(struct span key)
  * Compute FNV-1, which multiplies before the XOR, or FNV-1a. The low half of a 64-bit FNV hash
  * needs only the low halves of its constants.
  */
-static uint32_t fnv(struct span key, uint32_t hash, uint32_t prime, bool is_a)
+static uint32_t fnv(struct span key, uint32_t hash, uint32_t prime, enum fnv_variant variant)
 {
 	for (size_t i = 0; i < key.len; i++) {
 		uint32_t byte = signed_byte(key.data[i]);
 
-		hash = is_a ? (hash ^ byte) * prime : hash * prime ^ byte;
+		hash = variant == FNV_1A ? (hash ^ byte) * prime : hash * prime ^ byte;
 	}
 	return hash;
 }
@@ -96,23 +108,27 @@ static uint64_t fnv1a(struct span key, uint64_t hash, uint64_t prime)
 	return hash;
 }
 
+/* Compute Austin Appleby's 32-bit MurmurHash2, with its standard constants. */
 static uint32_t murmur2(struct span key, uint32_t seed)
 {
 	const unsigned char *at = (const unsigned char *)key.data;
-	const uint32_t m = 0x5bd1e995;
+	const uint32_t multiplier = 0x5bd1e995;
 	uint32_t hash = seed ^ (uint32_t)key.len;
 	size_t left = key.len;
 
+	/* Mix in each whole 4-byte word. */
 	for (; left >= 4; left -= 4, at += 4) {
-		uint32_t k = load32(at) * m;
+		uint32_t k = load32(at) * multiplier;
 
-		hash = hash * m ^ (k ^ k >> 24) * m;
+		hash = hash * multiplier ^ (k ^ k >> 24) * multiplier;
 	}
+	/* Mix in the last one to three bytes, if there are any. */
 	for (size_t i = 0; i < left; i++)
 		hash ^= (uint32_t)at[i] << 8 * i;
 	if (left > 0)
-		hash *= m;
-	hash = (hash ^ hash >> 13) * m;
+		hash *= multiplier;
+	/* Apply the final avalanche. */
+	hash = (hash ^ hash >> 13) * multiplier;
 	return hash ^ hash >> 15;
 }
 
@@ -129,44 +145,57 @@ static void jenkins_mix(uint32_t w[3])
 	}
 }
 
+/*
+ * Compute hashlittle() of Bob Jenkins's lookup3. w[0], w[1] and w[2] are its state words a, b and
+ * c, and the constants are those of the original.
+ */
 static uint32_t jenkins(struct span key)
 {
-	static const uint8_t turns[] = { 14, 11, 25, 16, 4, 14, 24 };
+	static const uint8_t rotations[] = { 14, 11, 25, 16, 4, 14, 24 };
 	const unsigned char *at = (const unsigned char *)key.data;
-	uint32_t start = 0xdeadbeef + (uint32_t)key.len + 13;
+	uint32_t start = 0xdeadbeef + (uint32_t)key.len + JENKINS_SEED;
 	uint32_t w[3] = { start, start, start };
 	size_t left = key.len;
 
+	/* Mix in each 12-byte block except the last. */
 	for (; left > 12; left -= 12, at += 12) {
 		for (unsigned i = 0; i < 3; i++)
 			w[i] += load32(at + 4 * i);
 		jenkins_mix(w);
 	}
 	if (left == 0)
-		return w[2];
+		return w[2]; /* the key is empty, and lookup3 skips the final mix */
+	/* Add the last block, of 1 to 12 bytes, as little-endian words. */
 	for (size_t i = 0; i < left; i++)
 		w[i / 4] += (uint32_t)at[i] << 8 * (i % 4);
+	/* Apply the seven steps of lookup3's final(), which update c, a, b, c and so on. */
 	for (unsigned i = 0; i < 7; i++) {
 		uint32_t *to = &w[(i + 2) % 3], from = w[(i + 1) % 3];
 
-		*to = (*to ^ from) - rotate(from, turns[i]);
+		*to = (*to ^ from) - rotate(from, rotations[i]);
 	}
 	return w[2];
 }
 
+/*
+ * Compute Paul Hsieh's SuperFastHash with the initial value 0. The shift counts are those of the
+ * original.
+ */
 static uint32_t hsieh(struct span key)
 {
 	const unsigned char *at = (const unsigned char *)key.data;
 	uint32_t hash = 0;
 	size_t left = key.len;
 
+	/* Mix in each whole 4-byte word, as two 16-bit halves. */
 	for (; left >= 4; left -= 4, at += 4) {
 		uint32_t word = load32(at);
 
 		hash += word & 0xffff;
-		hash ^= hash << 16 ^ word >> 16 << 11;
+		hash ^= hash << 16 ^ (word >> 16) << 11;
 		hash += hash >> 11;
 	}
+	/* Mix in the last one to three bytes. The algorithm has a case for each length. */
 	if (left >= 2)
 		hash += at[0] | (uint32_t)at[1] << 8;
 	if (left == 3) {
@@ -181,11 +210,12 @@ static uint32_t hsieh(struct span key)
 		hash ^= hash << 10;
 		hash += hash >> 1;
 	}
+	/* Apply the final avalanche. */
 	for (unsigned i = 0; i < 3; i++) {
-		static const uint8_t turns[][2] = { { 3, 5 }, { 4, 17 }, { 25, 6 } };
+		static const uint8_t shifts[][2] = { { 3, 5 }, { 4, 17 }, { 25, 6 } };
 
-		hash ^= hash << turns[i][0];
-		hash += hash >> turns[i][1];
+		hash ^= hash << shifts[i][0];
+		hash += hash >> shifts[i][1];
 	}
 	return hash;
 }
@@ -218,25 +248,30 @@ static uint64_t load_tail(const char *bytes, size_t size, bool is_signed)
 	return word;
 }
 
-/* Return the first half of the 128-bit x64 variant of MurmurHash3. */
+/*
+ * Return the first half of the 128-bit x64 variant of MurmurHash3. If has_signed_tail, the bytes
+ * after the last whole block are sign-extended, as in Cassandra.
+ */
 static uint64_t murmur3(struct span key, uint64_t seed, bool has_signed_tail)
 {
-	const uint64_t a = 0x87c37b91114253d5, b = 0x4cf5ad432745937f;
+	const uint64_t c1 = 0x87c37b91114253d5, c2 = 0x4cf5ad432745937f;
 	uint64_t h1 = seed, h2 = seed, k1, k2;
 	size_t size = key.len;
 
+	/* Mix in each whole 16-byte block, with the constants of the reference implementation. */
 	for (; key.len >= 16; key = span_from(key, 16)) {
 		k1 = load64(key.data);
 		k2 = load64(key.data + 8);
-		h1 = rotate64(h1 ^ rotate64(k1 * a, 31) * b, 27) + h2;
+		h1 = rotate64(h1 ^ rotate64(k1 * c1, 31) * c2, 27) + h2;
 		h1 = h1 * 5 + 0x52dce729;
-		h2 = rotate64(h2 ^ rotate64(k2 * b, 33) * a, 31) + h1;
+		h2 = rotate64(h2 ^ rotate64(k2 * c2, 33) * c1, 31) + h1;
 		h2 = h2 * 5 + 0x38495ab5;
 	}
+	/* Mix in the remaining 0 to 15 bytes and the key's length, and finalize. */
 	k1 = load_tail(key.data, key.len < 8 ? key.len : 8, has_signed_tail);
 	k2 = key.len > 8 ? load_tail(key.data + 8, key.len - 8, has_signed_tail) : 0;
-	h1 ^= rotate64(k1 * a, 31) * b ^ size;
-	h2 ^= rotate64(k2 * b, 33) * a ^ size;
+	h1 ^= rotate64(k1 * c1, 31) * c2 ^ size;
+	h2 ^= rotate64(k2 * c2, 33) * c1 ^ size;
 	h1 += h2;
 	return murmur3_mix(h1) + murmur3_mix(h2 + h1);
 }
@@ -276,17 +311,19 @@ static uint32_t djb2(struct span key)
 static uint32_t wt6(struct span key)
 {
 	uint32_t left = 0xa53c965a, right = 0x5ca6953a;
-	unsigned left_turn = 6, right_turn = 18;
+	unsigned left_rotation = 6, right_rotation = 18;
 
 	for (size_t i = 0; i < key.len; i++) {
-		uint32_t byte = (unsigned char)key.data[i], turns;
-		uint32_t was_left = ~(left ^ byte);
+		uint32_t byte = (unsigned char)key.data[i], mixed;
+		uint32_t old_left = ~(left ^ byte);
 
-		left = rotate(~(right + byte), left_turn);
-		right = rotate(was_left, right_turn);
-		turns = (left >> 16 ^ right) & 0xffff;
-		left_turn = turns & 31;
-		right_turn = turns >> 11;
+		/* Each word absorbs the byte, and the two words change places. */
+		left = rotate(~(right + byte), left_rotation);
+		right = rotate(old_left, right_rotation);
+		/* The low and high five of these 16 bits are the next rotation counts. */
+		mixed = (left >> 16 ^ right) & 0xffff;
+		left_rotation = mixed & 31;
+		right_rotation = mixed >> 11;
 	}
 	return left ^ right;
 }
@@ -375,37 +412,37 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	case RING_HASH_FNV1A:
 	case RING_HASH_TOKEN:
 	case RING_HASH_SCORE:
-		break;
+		break; /* these are 64 bits wide, or depend on more than the key */
 	case RING_HASH_MD5:
 		return md5(key).words[0];
 	case RING_HASH_MD5_16:
 		word = md5(key).words[0];
-		return (word & 0xff) << 8 | (word >> 8 & 0xff);
+		return (word & 0xff) << 8 | (word >> 8 & 0xff); /* two bytes, big-endian */
 	case RING_HASH_FNV1A_16:
-		word = (uint32_t)fnv1a(key, 2166136261, 16777619);
-		return word >> 16 ^ (word & 0xffff);
+		word = (uint32_t)fnv1a(key, FNV_32_BASIS, FNV_32_PRIME);
+		return word >> 16 ^ (word & 0xffff); /* fold to 16 bits */
 	case RING_HASH_SLOT:
-		return crc16(key) & 0x3fff;
+		return crc16(key) & 0x3fff; /* modulo the 16384 slots of Redis Cluster */
 	case RING_HASH_CRC32:
 		return crc32_gzip(0, key);
 	case RING_HASH_CRC32_MIDDLE:
-		return crc32_gzip(0, key) >> 16 & 0x7fff;
+		return crc32_gzip(0, key) >> 16 & 0x7fff; /* bits 16 to 30 */
 	case RING_HASH_CRC16:
 		return crc16(key);
 	case RING_HASH_ONE_AT_A_TIME:
 		return one_at_a_time(key);
 	case RING_HASH_FNV1_32:
-		return fnv(key, 2166136261, 16777619, false);
+		return fnv(key, FNV_32_BASIS, FNV_32_PRIME, FNV_1);
 	case RING_HASH_FNV1A_32:
-		return fnv(key, 2166136261, 16777619, true);
+		return fnv(key, FNV_32_BASIS, FNV_32_PRIME, FNV_1A);
 	case RING_HASH_FNV1_64:
-		return fnv(key, 0x84222325, 0x1b3, false);
+		return fnv(key, FNV_64_BASIS_LOW, FNV_64_PRIME_LOW, FNV_1);
 	case RING_HASH_FNV1A_64:
-		return fnv(key, 0x84222325, 0x1b3, true);
+		return fnv(key, FNV_64_BASIS_LOW, FNV_64_PRIME_LOW, FNV_1A);
 	case RING_HASH_MURMUR:
-		return murmur2(key, 0xdeadbeef * (uint32_t)key.len);
+		return murmur2(key, 0xdeadbeef * (uint32_t)key.len); /* twemproxy's seed */
 	case RING_HASH_KAFKA:
-		return murmur2(key, 0x9747b28c) & 0x7fffffff;
+		return murmur2(key, KAFKA_SEED) & 0x7fffffff; /* Kafka clears the sign bit */
 	case RING_HASH_JENKINS:
 		return jenkins(key);
 	case RING_HASH_SDBM:
@@ -417,6 +454,7 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	case RING_HASH_WT6:
 		return wt6(key);
 	case RING_HASH_ADDRESS:
+		/* A key that is not an IP address falls back to SDBM. */
 		return balance_source_hash(key, &word) ? word : sdbm(key);
 	case RING_HASH_IP_HASH:
 		return first_ip_hash(key);
@@ -490,7 +528,9 @@ void key_hash_batch(enum ring_hash hash, uint64_t seed, const struct span *keys,
 		    uint64_t *hashes)
 {
 	unsigned shift = 64 - key_hash_bits(hash);
+	bool is_64_bits = shift == 0;
 
+	/* The first four cases have a batch implementation. The others hash one key at a time. */
 	if (hash == RING_HASH_XXH3)
 		xxh3_batch(keys, count, seed, hashes);
 	else if (hash == RING_HASH_XXH64)
@@ -499,7 +539,7 @@ void key_hash_batch(enum ring_hash hash, uint64_t seed, const struct span *keys,
 		md5_hashes(keys, count, hash == RING_HASH_MD5_64, hashes);
 	else if (hash == RING_HASH_CRC32)
 		crc32_hashes(keys, count, hashes);
-	else if (shift == 0)
+	else if (is_64_bits)
 		for (size_t i = 0; i < count; i++)
 			hashes[i] = hash64(hash, seed, keys[i]);
 	else

@@ -229,6 +229,7 @@ static int check_partition(const struct ring_spec *spec, const struct ring_node 
 	return 0;
 }
 
+/* Reject the attributes of a node that the ring's layout does not support. */
 static int check_node(const struct ring_spec *spec, const struct ring_node *n, struct err *err)
 {
 	unsigned traits = layouts[spec->layout].traits;
@@ -278,30 +279,36 @@ static struct span id_bytes(const uint32_t *id)
  */
 static int number_servers(struct ring_spec *spec, struct err *err)
 {
-	struct map ids;
-	uint32_t next = 0;
+	struct map explicit_ids;
+	uint32_t next_id = 0;
 	int r = 0;
 
-	map_init(&ids, 0);
-	for (uint32_t i = 0; r == 0 && i < spec->node_count; i++)
-		if (spec->nodes[i].id != 0 && !map_add(&ids, id_bytes(&spec->nodes[i].id), i))
+	map_init(&explicit_ids, 0);
+	for (uint32_t i = 0; r == 0 && i < spec->node_count; i++) {
+		if (spec->nodes[i].id == 0)
+			continue; /* no id= was specified */
+		if (!map_add(&explicit_ids, id_bytes(&spec->nodes[i].id), i))
 			r = in_line(
 				spec->nodes[i].line, err,
 				err_set(err, -EBADMSG, "duplicate node id=%u", spec->nodes[i].id));
+	}
 	for (uint32_t i = 0; r == 0 && i < spec->node_count; i++) {
-		next++;
+		next_id++;
 		spec->nodes[i].has_own_id = spec->nodes[i].id != 0;
 		if (spec->nodes[i].has_own_id)
 			continue;
-		while (map_find(&ids, id_bytes(&next)) != NULL)
-			next++;
-		spec->nodes[i].id = next;
+		while (map_find(&explicit_ids, id_bytes(&next_id)) != NULL)
+			next_id++;
+		spec->nodes[i].id = next_id;
 	}
-	map_release(&ids);
+	map_release(&explicit_ids);
 	return r;
 }
 
-/* Reject settings that the layout does not support. */
+/*
+ * Reject settings that the layout does not support. given has the line number of each setting in
+ * the ring file, or 0 if the setting is absent.
+ */
 static int check_given(const struct ring_spec *spec, const struct layout_given *given,
 		       struct err *err)
 {
@@ -339,8 +346,8 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 
 int layout_settle(struct ring_spec *spec, const struct layout_given *given, struct err *err)
 {
-	const struct hash_name *hash = layouts[spec->layout].hashes;
-	bool takes_keys = false;
+	const struct hash_name *hash = layouts[spec->layout].hashes; /* the default is first */
+	bool has_active_node = false;
 
 	if (given->hash.len > 0)
 		hash = find_hash(layouts[spec->layout].hashes, given->hash);
@@ -356,13 +363,14 @@ int layout_settle(struct ring_spec *spec, const struct layout_given *given, stru
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		struct ring_node *n = &spec->nodes[i];
 
+		/* libmemcached treats weight 0 as 1. */
 		n->has_raised_weight = spec->layout == RING_LAYOUT_LIBMEMCACHED && n->weight == 0;
-		n->weight += n->has_raised_weight;
+		n->weight += n->has_raised_weight ? 1 : 0;
 		if (in_line(n->line, err, check_node(spec, n, err)) < 0)
 			return -EBADMSG;
-		takes_keys = takes_keys || (n->weight > 0 && n->state == RING_STATE_UP);
+		has_active_node = has_active_node || (n->weight > 0 && n->state == RING_STATE_UP);
 	}
-	if (!takes_keys)
+	if (!has_active_node)
 		return err_set(err, -EBADMSG, "no node can receive keys");
 	if (spec->layout == RING_LAYOUT_HAPROXY)
 		return number_servers(spec, err);
@@ -370,6 +378,7 @@ int layout_settle(struct ring_spec *spec, const struct layout_given *given, stru
 		return ring_tokens_settle(spec, err);
 	if (spec->layout != RING_LAYOUT_REDIS)
 		return 0;
+	/* Redis Cluster always uses hash tags in braces. */
 	spec->tag_open = '{';
 	spec->tag_close = '}';
 	return ring_slots_settle(spec, err);

@@ -24,7 +24,7 @@
 enum {
 	NODE_BITS = 16,
 	HALF_BITS = PARTITION_BITS / 2,
-	ASKED_MAX = 4 * PARTITIONS /* below this much remaining work, use ask_all */
+	DIRECT_CLAIMS_MAX = 4 * PARTITIONS /* below this much remaining work, use ask_all */
 };
 
 static_assert(LIMIT_RING_NODES <= 1 << NODE_BITS, "a claim has its node in the lower bits");
@@ -36,6 +36,11 @@ struct order {
 	uint32_t masks[2], factors[2], inverses[2];
 };
 
+/*
+ * Derive a node's pseudorandom permutation of the partitions from seed. The permutation consists of
+ * two XOR masks and two multiplications modulo PARTITIONS, a power of two. Each factor is odd, so
+ * it has a multiplicative inverse, with which rank_of reverses the permutation.
+ */
 static struct order draw_order(uint64_t seed)
 {
 	struct order o;
@@ -43,7 +48,10 @@ static struct order draw_order(uint64_t seed)
 	for (unsigned i = 0; i < 2; i++) {
 		uint32_t factor = (uint32_t)splitmix_next(&seed) | 1, inverse = factor;
 
-		/* Newton's iteration: each step doubles the number of correct bits, initially 3. */
+		/*
+		 * Find the inverse by Newton's iteration. An odd number is its own inverse in the
+		 * low 3 bits, and each step doubles the number of correct bits.
+		 */
 		for (unsigned bits = 3; bits < PARTITION_BITS; bits *= 2)
 			inverse *= 2 - factor * inverse;
 		o.factors[i] = factor;
@@ -77,7 +85,7 @@ static uint32_t rank_of(const struct order *o, uint32_t partition)
 
 struct claimant {
 	struct order order;
-	double pace; /* reciprocal of the weight */
+	double inverse_weight;
 	uint32_t made; /* number of claims made so far */
 	uint32_t node;
 };
@@ -86,16 +94,16 @@ struct claimant {
 struct allocation {
 	struct claimant *claimants; /* sorted by label, which breaks ties */
 	uint32_t count, replicas;
-	double *moments; /* claim time of each rank, for weight 1 */
+	double *claim_times; /* claim time of each rank, for weight 1 */
 	uint64_t *claims; /* rows of `replicas` claims, earliest first; usually one per partition */
 };
 
 /* Encode a claim, with its time in the high bits and the claimant in the low bits. */
 static uint64_t claim_of(const struct allocation *a, uint32_t claimant, uint32_t rank)
 {
-	double moment = a->moments[rank] * a->claimants[claimant].pace;
+	double time = a->claim_times[rank] * a->claimants[claimant].inverse_weight;
 
-	return (uint64_t)(moment * 0x1p44) << NODE_BITS | claimant;
+	return (uint64_t)(time * 0x1p44) << NODE_BITS | claimant;
 }
 
 /*
@@ -124,7 +132,8 @@ static size_t claim_until(const struct allocation *a, double end)
 	for (uint32_t i = 0; i < a->count; i++) {
 		struct claimant *c = &a->claimants[i];
 
-		for (; c->made < PARTITIONS && a->moments[c->made] * c->pace < end; c->made++)
+		for (; c->made < PARTITIONS && a->claim_times[c->made] * c->inverse_weight < end;
+		     c->made++)
 			added += add_claim(a, partition_of(&c->order, c->made),
 					   claim_of(a, i, c->made));
 	}
@@ -139,7 +148,7 @@ static void ask_all(const struct allocation *a, size_t row, uint32_t partition)
 }
 
 /* Recompute the rows that are not full yet. */
-static void fill(const struct allocation *a)
+static void complete_rows(const struct allocation *a)
 {
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		uint64_t *claims = &a->claims[(size_t)p * a->replicas];
@@ -152,12 +161,16 @@ static void fill(const struct allocation *a)
 	}
 }
 
+/*
+ * Prepare the race among the nodes that take keys. The result has a table of `rows` empty rows,
+ * each of which will hold the earliest `replicas` claims on one partition.
+ */
 static struct allocation allocation_start(const struct ring_spec *spec, const bool *takes_keys,
 					  size_t rows, uint32_t replicas)
 {
 	struct allocation a = { .replicas = replicas };
 	uint32_t *by_label = points_node_order(spec);
-	double sum = 0;
+	double time = 0;
 
 	a.claimants = mem_zalloc(spec->node_count, sizeof(a.claimants[0]));
 	for (uint32_t i = 0; i < spec->node_count; i++) {
@@ -166,14 +179,17 @@ static struct allocation allocation_start(const struct ring_spec *spec, const bo
 		if (takes_keys[by_label[i]])
 			a.claimants[a.count++] = (struct claimant){
 				.order = draw_order(xxh64(span_str(n->label), spec->seed)),
-				.pace = 1.0 / n->weight,
+				.inverse_weight = 1.0 / n->weight,
 				.node = by_label[i],
 			};
 	}
 	mem_free(by_label);
-	a.moments = mem_alloc_table(PARTITIONS, sizeof(a.moments[0]));
-	for (size_t i = 0; i < PARTITIONS; i++)
-		a.moments[i] = sum += 1.0 / (double)(PARTITIONS - i);
+	a.claim_times = mem_alloc_table(PARTITIONS, sizeof(a.claim_times[0]));
+	/* The mean gap between successive exponential draws is 1 / (the number that remain). */
+	for (size_t i = 0; i < PARTITIONS; i++) {
+		time += 1.0 / (double)(PARTITIONS - i);
+		a.claim_times[i] = time;
+	}
 	a.claims = mem_alloc_table(rows * replicas, sizeof(a.claims[0]));
 	for (size_t i = 0; i < rows * replicas; i++)
 		a.claims[i] = UNCLAIMED;
@@ -183,23 +199,29 @@ static struct allocation allocation_start(const struct ring_spec *spec, const bo
 static void allocation_release(struct allocation *a)
 {
 	mem_free(a->claimants);
-	mem_free(a->moments);
+	mem_free(a->claim_times);
 	mem_free(a->claims);
 }
 
 uint32_t *partitions_new(const struct ring_spec *spec, const bool *takes_keys, uint32_t replicas)
 {
 	struct allocation a = allocation_start(spec, takes_keys, PARTITIONS, replicas);
-	size_t size = (size_t)PARTITIONS * replicas, missing = size;
+	size_t size = (size_t)PARTITIONS * replicas, unclaimed = size;
 	uint32_t *owners = mem_alloc_table(size, sizeof(*owners));
-	double weights = 0;
+	double total_weight = 0;
 
 	for (uint32_t i = 0; i < a.count; i++)
-		weights += 1 / a.claimants[i].pace;
-	/* A row is final once it is full and all claims up to some time have been made. */
-	for (double end = 1 / weights; missing * a.count > (size_t)ASKED_MAX; end *= 1.2)
-		missing -= claim_until(&a, end);
-	fill(&a);
+		total_weight += 1 / a.claimants[i].inverse_weight;
+	/*
+	 * Run the race up to ever later times. A partition's row of claims is final once it is
+	 * full. Stop when so few places are unclaimed that it is cheap to compute every node's
+	 * claim on them directly, which complete_rows then does.
+	 */
+	for (double end_time = 1 / total_weight; unclaimed * a.count > (size_t)DIRECT_CLAIMS_MAX;
+	     end_time *= 1.2)
+		unclaimed -= claim_until(&a, end_time);
+	complete_rows(&a);
+	/* The low NODE_BITS bits of a claim are the index of its claimant. */
 	for (size_t i = 0; i < size; i++)
 		owners[i] = a.claimants[a.claims[i] % (1 << NODE_BITS)].node;
 	allocation_release(&a);
@@ -218,53 +240,61 @@ void partitions_search(const struct ring_spec *spec, const bool *takes_keys, uin
 }
 
 /*
- * Select the claimant with the earliest claim among those in the least used zones, and consume its
- * claim. uses counts the replicas per zone.
+ * Return the claimant with the earliest claim on a partition, among those whose zones have the
+ * fewest replicas so far. Consume its claim, and count the new replica in zone_uses. claims and
+ * zones are indexed by claimant.
  */
-static uint32_t find_beside(const struct allocation *a, uint64_t *claims, const uint32_t *zones,
-			    uint32_t *uses)
+static uint32_t select_replica(const struct allocation *a, uint64_t *claims, const uint32_t *zones,
+			       uint32_t *zone_uses)
 {
 	uint32_t fewest = UINT32_MAX, best = 0;
 
 	for (uint32_t i = 0; i < a->count; i++) {
-		uint32_t used = uses[zones[i]];
+		uint32_t used = zone_uses[zones[i]];
 
-		if (claims[i] == UNCLAIMED || used > fewest ||
-		    (used == fewest && claims[i] > claims[best]))
+		if (claims[i] == UNCLAIMED)
+			continue; /* already selected */
+		if (used > fewest)
 			continue;
+		if (used == fewest && claims[i] > claims[best])
+			continue; /* the best so far claimed earlier */
 		fewest = used;
 		best = i;
 	}
 	claims[best] = UNCLAIMED;
-	uses[zones[best]]++;
+	zone_uses[zones[best]]++;
 	return best;
 }
 
 uint32_t *partitions_spread(const struct ring_spec *spec, const bool *takes_keys, uint32_t replicas,
 			    const uint32_t *zones)
 {
+	/* Request no table of claims (0 rows), because the partitions are decided one by one. */
 	struct allocation a = allocation_start(spec, takes_keys, 0, 1);
 	uint32_t *owners = mem_resize(NULL, (size_t)PARTITIONS * replicas, sizeof(*owners));
 	uint64_t *claims = mem_resize(NULL, a.count, sizeof(*claims));
 	uint32_t *own_zones = mem_resize(NULL, a.count, sizeof(*own_zones)); /* per claimant */
-	/* Per zone; zones never outnumber nodes. */
-	uint32_t *uses = mem_zalloc(spec->node_count, sizeof(*uses));
+	/* The current partition's replicas in each zone. Zones never outnumber nodes. */
+	uint32_t *zone_uses = mem_zalloc(spec->node_count, sizeof(*zone_uses));
 
 	for (uint32_t i = 0; i < a.count; i++)
 		own_zones[i] = zones[a.claimants[i].node];
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		uint32_t *nodes = &owners[(size_t)p * replicas];
 
+		/* Compute when each node claims this partition. */
 		for (uint32_t i = 0; i < a.count; i++)
 			claims[i] = claim_of(&a, i, rank_of(&a.claimants[i].order, p));
 		for (uint32_t found = 0; found < replicas; found++)
-			nodes[found] = a.claimants[find_beside(&a, claims, own_zones, uses)].node;
+			nodes[found] =
+				a.claimants[select_replica(&a, claims, own_zones, zone_uses)].node;
+		/* Reset the counts for the next partition. */
 		for (uint32_t found = 0; found < replicas; found++)
-			uses[zones[nodes[found]]] = 0;
+			zone_uses[zones[nodes[found]]] = 0;
 	}
 	mem_free(claims);
 	mem_free(own_zones);
-	mem_free(uses);
+	mem_free(zone_uses);
 	allocation_release(&a);
 	return owners;
 }

@@ -22,11 +22,11 @@
 #include "base/banned.h"
 
 enum {
-	POINTS_A_HASH = 4,
+	POINTS_PER_MD5 = 4,
 	KETAMA_POINTS = 160,
-	EQUAL_POINTS = 100,
-	HAPROXY_POINTS = 16,
-	HASH_RING_POINTS = 3, /* points per hash */
+	UNWEIGHTED_POINTS = 100,
+	HAPROXY_POINTS_PER_WEIGHT = 16,
+	HASH_RING_POINTS_PER_MD5 = 3,
 	HAPROXY_ID_STEP = 4096,
 	ENVOY_RING_MIN = 1024,
 	ENVOY_RING_MAX = 8 << 20,
@@ -34,16 +34,18 @@ enum {
 };
 
 /* Return false for a node that the peer leaves out when it builds its ring. */
-static bool is_counted(const struct ring_spec *spec, uint32_t node)
+static bool is_on_peer_ring(const struct ring_spec *spec, uint32_t node)
 {
 	enum ring_layout layout = spec->layout;
+	bool omits_nodes_not_up =
+		layout == RING_LAYOUT_TWEMPROXY || layout == RING_LAYOUT_LIBMEMCACHED ||
+		layout == RING_LAYOUT_LIBMEMCACHED_SPY || layout == RING_LAYOUT_HAPROXY ||
+		layout == RING_LAYOUT_ENVOY || graphite_is_c_relay(layout);
 
-	return spec->nodes[node].state == RING_STATE_UP ||
-	       !(layout == RING_LAYOUT_TWEMPROXY || layout == RING_LAYOUT_LIBMEMCACHED ||
-		 layout == RING_LAYOUT_LIBMEMCACHED_SPY || layout == RING_LAYOUT_HAPROXY ||
-		 layout == RING_LAYOUT_ENVOY || graphite_is_c_relay(layout));
+	return spec->nodes[node].state == RING_STATE_UP || !omits_nodes_not_up;
 }
 
+/* Total the nodes and weights of the peer's ring, and find its smallest nonzero weight. */
 struct peer_sums peer_sums(const struct ring_spec *spec)
 {
 	struct peer_sums sums = { .weight_min = UINT64_MAX };
@@ -51,8 +53,8 @@ struct peer_sums peer_sums(const struct ring_spec *spec)
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		uint32_t weight = spec->nodes[i].weight;
 
-		if (!is_counted(spec, i))
-			continue;
+		if (!is_on_peer_ring(spec, i))
+			continue; /* the node is not up, and this peer omits such nodes */
 		sums.nodes++;
 		sums.weights += weight;
 		if (weight > 0 && weight < sums.weight_min)
@@ -70,7 +72,7 @@ static uint64_t ketama_count(uint32_t weight, const struct peer_sums *sums)
 	float share = (float)weight / (float)sums->weights;
 	float hashes = floorf((float)((double)share * 40.0 * (double)(float)sums->nodes));
 
-	return (uint64_t)hashes * POINTS_A_HASH;
+	return (uint64_t)hashes * POINTS_PER_MD5;
 }
 
 /*
@@ -82,7 +84,7 @@ static uint64_t memcached_count(uint32_t weight, const struct peer_sums *sums)
 	float share = (float)weight / (float)sums->weights;
 	float hashes = share * (float)KETAMA_POINTS / 4 * (float)sums->nodes;
 
-	return (uint64_t)floorf((float)((double)hashes + 0.0000000001)) * POINTS_A_HASH;
+	return (uint64_t)floorf((float)((double)hashes + 0.0000000001)) * POINTS_PER_MD5;
 }
 
 /*
@@ -122,7 +124,7 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	uint32_t weight = spec->nodes[node].weight;
 	enum ring_layout layout = spec->layout;
 
-	if (weight == 0 || !is_counted(spec, node))
+	if (weight == 0 || !is_on_peer_ring(spec, node))
 		return 0;
 	if (layout == RING_LAYOUT_KETAMA)
 		return ketama_count(weight, sums);
@@ -132,83 +134,108 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
 		return (uint64_t)weight * KETAMA_POINTS;
 	if (layout == RING_LAYOUT_HAPROXY)
-		return (uint64_t)weight * HAPROXY_POINTS;
+		return (uint64_t)weight * HAPROXY_POINTS_PER_WEIGHT;
 	if (layout == RING_LAYOUT_ENVOY)
 		return envoy_count(weight, sums);
 	if (layout == RING_LAYOUT_REDIS)
 		return slot_count(spec, node);
+	/* hash_ring shares out 40 digests per node, and derives three points from each. */
 	if (layout == RING_LAYOUT_HASH_RING)
-		return share_of(weight, sums, KETAMA_POINTS / POINTS_A_HASH) * HASH_RING_POINTS;
+		return share_of(weight, sums, KETAMA_POINTS / POINTS_PER_MD5) *
+		       HASH_RING_POINTS_PER_MD5;
 	if (layout == RING_LAYOUT_DALLI)
 		return share_of(weight, sums, KETAMA_POINTS);
 	assert(layout == RING_LAYOUT_LIBMEMCACHED_EQUAL || graphite_is_carbon_relay(layout) ||
 	       graphite_is_c_relay(layout));
-	return EQUAL_POINTS;
+	return UNWEIGHTED_POINTS;
 }
 
 size_t peer_memcached_name(char *text, const struct ring_spec *spec, uint32_t node)
 {
 	const struct ring_node *n = &spec->nodes[node];
-	struct span name = span_str(n->label), port = SPAN_LITERAL(":11211");
+	struct span name = span_str(n->label), default_port = SPAN_LITERAL(":11211");
 	bool has_port = span_find(name, ':') < name.len;
 	size_t size = 0;
 
-	if (spec->layout == RING_LAYOUT_LIBMEMCACHED_SPY)
+	if (spec->layout == RING_LAYOUT_LIBMEMCACHED_SPY) {
+		/* This layout uses the form "/HOST:PORT", even for the default port. */
 		text[size++] = '/';
-	else if (spec->layout != RING_LAYOUT_KETAMA && span_ends(name, port) && !n->has_name)
-		name.len -= port.len;
+	} else if (spec->layout != RING_LAYOUT_KETAMA) {
+		/* All but libketama omit the default port. An explicit name= is used as it is. */
+		if (span_ends(name, default_port) && !n->has_name)
+			name.len -= default_port.len;
+	}
 	memcpy(text + size, name.data, name.len);
 	size += name.len;
 	if (spec->layout == RING_LAYOUT_LIBMEMCACHED_SPY && !has_port) {
-		memcpy(text + size, port.data, port.len);
-		size += port.len;
+		memcpy(text + size, default_port.data, default_port.len);
+		size += default_port.len;
 	}
 	if (ring_is_twemproxy(spec->layout) && !n->has_name && name.data[0] == '/')
 		text[size++] = ':'; /* a Unix socket has an empty port */
 	return size;
 }
 
-/* Store the points that the hash of one text yields, and return their number. */
+/*
+ * Store the points that the hash of one text yields, and return their number. A 32-bit point
+ * occupies the high half of its 64 bits.
+ */
 static unsigned hash_text(const struct ring_spec *spec, struct span text,
-			  uint64_t points[static POINTS_A_HASH])
+			  uint64_t points[static POINTS_PER_MD5])
 {
-	uint32_t words[5];
+	uint32_t sha1_words[5];
 	struct md5 hash;
 
+	/* These peers hash the text with the same function as a key, without a seed. */
 	if (spec->layout == RING_LAYOUT_ENVOY || spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL) {
 		key_hash_batch(spec->hash, 0, &text, 1, points);
 		return 1;
 	}
 	if (spec->layout == RING_LAYOUT_DALLI) {
-		sha1(text, words);
-		points[0] = (uint64_t)words[0] << 32;
+		sha1(text, sha1_words);
+		points[0] = (uint64_t)sha1_words[0] << 32;
 		return 1;
 	}
+	/* As in ketama, each 32-bit word of the MD5 is a point. hash_ring ignores the last. */
 	hash = md5(text);
-	for (unsigned i = 0; i < POINTS_A_HASH; i++)
+	for (unsigned i = 0; i < POINTS_PER_MD5; i++)
 		points[i] = (uint64_t)hash.words[i] << 32;
-	return spec->layout == RING_LAYOUT_HASH_RING ? HASH_RING_POINTS : POINTS_A_HASH;
+	return spec->layout == RING_LAYOUT_HASH_RING ? HASH_RING_POINTS_PER_MD5 : POINTS_PER_MD5;
 }
 
-/* Generate points from the texts "NAME-0", "NAME-1" and so on. The separator varies. */
+/* Return the character that the peer puts between a server's name and a point's number. */
+static char number_separator(enum ring_layout layout)
+{
+	if (layout == RING_LAYOUT_ENVOY)
+		return '_';
+	if (layout == RING_LAYOUT_DALLI)
+		return ':';
+	return '-';
+}
+
+/*
+ * Write count points for a node to p, by hashing the texts "NAME-0", "NAME-1" and so on, and return
+ * a pointer past the last point. NAME is the address, or for a memcached client its name for the
+ * server. The separator depends on the peer.
+ */
 static struct point *add_numbered(struct point *p, const struct ring_spec *spec, uint32_t node,
 				  uint32_t count)
 {
 	enum ring_layout layout = spec->layout;
 	const struct point *end = p + count;
-	size_t stem = strlen(spec->nodes[node].address);
+	size_t prefix_len = strlen(spec->nodes[node].address);
 	char text[TEXT_ROOM];
 
 	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_HASH_RING ||
 	    layout == RING_LAYOUT_DALLI)
-		memcpy(text, spec->nodes[node].address, stem);
+		memcpy(text, spec->nodes[node].address, prefix_len);
 	else
-		stem = peer_memcached_name(text, spec, node);
-	text[stem++] = layout == RING_LAYOUT_ENVOY ? '_' : layout == RING_LAYOUT_DALLI ? ':' : '-';
-	for (uint32_t k = 0; p < end; k++) {
-		uint64_t points[POINTS_A_HASH];
-		unsigned made =
-			hash_text(spec, span_of(text, stem + num_put(k, text + stem)), points);
+		prefix_len = peer_memcached_name(text, spec, node);
+	text[prefix_len++] = number_separator(layout);
+	for (uint32_t number = 0; p < end; number++) {
+		uint64_t points[POINTS_PER_MD5];
+		size_t digits = num_put(number, text + prefix_len);
+		unsigned made = hash_text(spec, span_of(text, prefix_len + digits), points);
 
 		for (unsigned i = 0; i < made; i++)
 			*p++ = (struct point){ .at = points[i], .node = node };
@@ -224,25 +251,27 @@ static struct point *add_nginx(struct point *p, const struct ring_spec *spec, ui
 			       uint32_t count)
 {
 	struct span host = span_str(spec->nodes[node].address), port = span_of("", 0);
-	size_t digits = host.len;
-	uint32_t base, last = 0;
+	size_t port_start = host.len;
+	uint32_t address_crc, previous = 0;
 
-	while (digits > 0 && host.data[digits - 1] >= '0' && host.data[digits - 1] <= '9')
-		digits--;
+	/* Split the address. Trailing digits after a colon are the port; a socket has none. */
+	while (port_start > 0 && host.data[port_start - 1] >= '0' &&
+	       host.data[port_start - 1] <= '9')
+		port_start--;
 	if (span_starts(host, SPAN_LITERAL("unix:"))) {
-		host = span_from(host, 5);
-	} else if (digits > 0 && host.data[digits - 1] == ':') {
-		port = span_from(host, digits);
-		host.len = digits - 1;
+		host = span_from(host, sizeof("unix:") - 1);
+	} else if (port_start > 0 && host.data[port_start - 1] == ':') {
+		port = span_from(host, port_start);
+		host.len = port_start - 1;
 	}
-	base = crc32_gzip(crc32_gzip(crc32_gzip(0, host), SPAN_LITERAL("\0")), port);
+	address_crc = crc32_gzip(crc32_gzip(crc32_gzip(0, host), SPAN_LITERAL("\0")), port);
 	for (uint32_t i = 0; i < count; i++) {
-		unsigned char bytes[4] = { (unsigned char)last, (unsigned char)(last >> 8),
-					   (unsigned char)(last >> 16),
-					   (unsigned char)(last >> 24) };
+		unsigned char bytes[4] = { (unsigned char)previous, (unsigned char)(previous >> 8),
+					   (unsigned char)(previous >> 16),
+					   (unsigned char)(previous >> 24) };
 
-		last = crc32_gzip(base, span_of(bytes, sizeof(bytes)));
-		*p++ = (struct point){ .at = (uint64_t)last << 32, .node = node };
+		previous = crc32_gzip(address_crc, span_of(bytes, sizeof(bytes)));
+		*p++ = (struct point){ .at = (uint64_t)previous << 32, .node = node };
 	}
 	return p;
 }
@@ -296,6 +325,7 @@ static void move_half_way(struct point *points, size_t count)
 
 		points[i].at = (uint64_t)(at + (next - at) / 2) << 32;
 	}
+	/* If the last point has wrapped around past 0, move it to the front to keep the order. */
 	last = points[count - 1];
 	if (count > 1 && last.at < points[count - 2].at) {
 		memmove(points + 1, points, (count - 1) * sizeof(*points));
@@ -345,6 +375,7 @@ size_t peer_points_finish(const struct ring_spec *spec, struct point *points, si
 		move_down(points, count);
 	if (spec->layout != RING_LAYOUT_NGINX_CONSISTENT && !graphite_is_c_relay(spec->layout))
 		return count;
+	/* For nginx and carbon-c-relay, drop each point that equals the one before it. */
 	for (size_t i = 1; i < count; i++)
 		if (points[i].at != points[kept - 1].at)
 			points[kept++] = points[i];

@@ -33,7 +33,7 @@ static_assert(LABEL_ROOM >= LIMIT_NAME_BYTES + 1 + sizeof(uint64_t), "a name, NU
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first digit is the lowest byte");
 
 /* Return true for the general-purpose layouts that have points. */
-static bool has_own_points(const struct ring_spec *spec)
+static bool has_general_purpose_points(const struct ring_spec *spec)
 {
 	return spec->layout == RING_LAYOUT_RING || spec->layout == RING_LAYOUT_MULTI_PROBE;
 }
@@ -50,19 +50,24 @@ static int refuse_count(const struct ring_spec *spec, struct err *err)
 	return n->line > 0 ? err_wrap(err, -EBADMSG, "line %u", n->line) : -EBADMSG;
 }
 
+/*
+ * Store each node's number of points in counts, and the sum in *total_out. Return 0, or -EBADMSG if
+ * there are no points or too many.
+ */
 static int count_points(const struct ring_spec *spec, uint32_t *counts, size_t *total_out,
 			struct err *err)
 {
 	struct peer_sums sums = peer_sums(spec);
 	uint64_t total = spec->token_count;
 
+	/* In layout cassandra, the tokens are the points. Other layouts have no tokens. */
 	for (size_t i = 0; i < spec->token_count; i++)
 		counts[spec->tokens[i].node]++;
 	for (uint32_t i = 0; i < spec->node_count && spec->tokens == NULL; i++) {
-		uint64_t count = spec->nodes[i].weight;
+		uint64_t count = spec->nodes[i].weight; /* as in layout multi-probe */
 
-		if (!has_own_points(spec))
-			count = peer_points_count(spec, i, &sums);
+		if (!has_general_purpose_points(spec))
+			count = peer_points_count(spec, i, &sums); /* as another program does */
 		else if (spec->layout == RING_LAYOUT_RING)
 			count *= spec->vnodes;
 		total += count;
@@ -93,6 +98,10 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 
 	if (!has_entry_points(spec))
 		return count_points(spec, counts, total_out, err);
+	/*
+	 * An address occurs on several lines of the ring file. Count the points of each line as if
+	 * it were a separate server, and add them to the node that has its address.
+	 */
 	lines = repeats_expand(spec);
 	line_counts = mem_zalloc(lines.node_count, sizeof(*line_counts));
 	r = count_points(&lines, line_counts, total_out, err);
@@ -106,7 +115,7 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 /* The hash inputs for a batch of a node's points: label, NUL and the point number in decimal. */
 struct point_texts {
 	const struct ring_spec *spec;
-	size_t stem; /* length of the label including the NUL */
+	size_t prefix_len; /* length of the label including the NUL */
 	char texts[POINTS_BATCH][LABEL_ROOM];
 };
 
@@ -115,9 +124,9 @@ static void texts_begin(struct point_texts *t, const struct ring_spec *spec, uin
 	const char *label = spec->nodes[node].label;
 
 	t->spec = spec;
-	t->stem = strlen(label) + 1;
+	t->prefix_len = strlen(label) + 1;
 	for (uint32_t i = 0; i < POINTS_BATCH; i++)
-		memcpy(t->texts[i], label, t->stem);
+		memcpy(t->texts[i], label, t->prefix_len);
 }
 
 /*
@@ -131,15 +140,18 @@ static uint32_t hash_points(struct point_texts *t, uint32_t first, uint32_t coun
 {
 	uint32_t size = count - first < POINTS_BATCH ? count - first : POINTS_BATCH;
 	struct span keys[POINTS_BATCH];
-	uint64_t number = '0';
+	uint64_t text = '0'; /* POINTS_BATCH is 10, so `first` ends in 0 */
 	size_t digits = 1;
 
-	for (uint32_t tens = first / POINTS_BATCH; tens > 0; tens /= 10, digits++)
-		number = number << 8 | ('0' + tens % 10);
-	for (uint32_t i = 0; i < POINTS_BATCH; i++, number += (uint64_t)1 << 8 * (digits - 1))
-		memcpy(t->texts[i] + t->stem, &number, sizeof(number));
+	/* Build the decimal text of `first`, with its leading digit in the lowest byte. */
+	for (uint32_t leading = first / POINTS_BATCH; leading > 0; leading /= 10, digits++)
+		text = text << 8 | ('0' + leading % 10);
+	for (uint32_t i = 0; i < POINTS_BATCH; i++) {
+		memcpy(t->texts[i] + t->prefix_len, &text, sizeof(text)); /* after the label */
+		text += (uint64_t)1 << 8 * (digits - 1); /* increment the last digit */
+	}
 	for (uint32_t i = 0; i < size; i++)
-		keys[i] = span_of(t->texts[i], t->stem + digits);
+		keys[i] = span_of(t->texts[i], t->prefix_len + digits);
 	key_hash_batch(t->spec->hash, t->spec->seed, keys, size, points);
 	return size;
 }
@@ -169,10 +181,12 @@ static struct point *sort_by_digit(struct point *from, struct point *to, size_t 
 	const uint64_t mask = (1 << DIGIT_BITS) - 1;
 	size_t starts[(1 << DIGIT_BITS) + 1] = { 0 };
 
+	/* Count the points with digit d in starts[d + 1]. */
 	for (size_t i = 0; i < count; i++)
 		starts[(from[i].at >> shift & mask) + 1]++;
 	if (starts[(from[0].at >> shift & mask) + 1] == count)
-		return from;
+		return from; /* all points have the same digit */
+	/* Sum the counts, so that starts[d] is the index for the first point with digit d. */
 	for (uint64_t d = 0; d < mask; d++)
 		starts[d + 1] += starts[d];
 	for (size_t i = 0; i < count; i++)
@@ -225,7 +239,9 @@ static int compare_server_names(const struct ring_spec *spec, uint32_t a, uint32
 	size_t size_a = peer_memcached_name(name_a, spec, a);
 	size_t size_b = peer_memcached_name(name_b, spec, b);
 
-	return size_a == size_b ? memcmp(name_a, name_b, size_a) : size_a < size_b ? -1 : 1;
+	if (size_a != size_b)
+		return size_a < size_b ? -1 : 1;
+	return memcmp(name_a, name_b, size_a);
 }
 
 static int compare_nodes(const void *left, const void *right, void *arg)
@@ -234,7 +250,7 @@ static int compare_nodes(const void *left, const void *right, void *arg)
 	uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
 	int order = 0;
 
-	if (has_own_points(spec) || spec->layout == RING_LAYOUT_BALANCED)
+	if (has_general_purpose_points(spec) || spec->layout == RING_LAYOUT_BALANCED)
 		order = strcmp(spec->nodes[a].label, spec->nodes[b].label);
 	else if (graphite_is_c_relay(spec->layout) || spec->layout == RING_LAYOUT_CARBON_JUMP)
 		order = graphite_compare_nodes(spec, a, b);
@@ -261,8 +277,8 @@ static struct point *add_points(struct point *p, const struct ring_spec *spec,
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		uint32_t node = order[i];
 
-		p = has_own_points(spec) ? add_ring_points(p, spec, node, counts[node])
-					 : peer_points_add(p, spec, node, counts[node]);
+		p = has_general_purpose_points(spec) ? add_ring_points(p, spec, node, counts[node])
+						     : peer_points_add(p, spec, node, counts[node]);
 	}
 	mem_free(order);
 	return p;
@@ -289,14 +305,17 @@ struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts
 	struct point *points = mem_alloc_table(total, sizeof(*points)), *end;
 
 	if (spec->tokens != NULL) {
+		/* In layout cassandra, the tokens are the points. */
 		memcpy(points, spec->tokens, total * sizeof(*points));
 		end = points + total;
 	} else if (has_entry_points(spec)) {
+		/* An address occurs on several lines, each of which has its own points. */
 		end = add_entry_points(points, spec);
 	} else {
 		end = add_points(points, spec, counts);
 	}
 	assert(end == points + total);
+	/* carbon-relay resolves collisions in creation order, so do that before sorting. */
 	if (graphite_is_carbon_relay(spec->layout))
 		graphite_displace_points(points, total);
 	return sort_points(points, total);
@@ -329,31 +348,33 @@ static uint64_t distance_to(const struct ring_spec *spec, uint32_t node, uint32_
 void points_search(const struct ring_spec *spec, const uint32_t *counts, const bool *takes_keys,
 		   uint64_t hash, uint32_t replicas, uint32_t *nodes)
 {
-	uint64_t distances[LIMIT_RING_REPLICAS];
+	uint64_t distances[LIMIT_RING_REPLICAS]; /* of nodes[0..found), nearest first */
 	uint32_t found = 0;
 
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		uint64_t distance;
-		uint32_t at = found;
+		uint32_t rank = found;
 
 		if (!takes_keys[i])
 			continue;
 		distance = distance_to(spec, i, counts[i], hash);
-		/* Break ties by label. */
-		while (at > 0 &&
-		       (distances[at - 1] > distance ||
-			(distances[at - 1] == distance &&
-			 strcmp(spec->nodes[nodes[at - 1]].label, spec->nodes[i].label) > 0)))
-			at--;
-		if (at == replicas)
-			continue;
-		found += found < replicas;
-		for (uint32_t last = found - 1; last > at; last--) {
+		/* Find the node's rank among the nearest so far. The lower label wins a tie. */
+		while (rank > 0 &&
+		       (distances[rank - 1] > distance ||
+			(distances[rank - 1] == distance &&
+			 strcmp(spec->nodes[nodes[rank - 1]].label, spec->nodes[i].label) > 0)))
+			rank--;
+		if (rank == replicas)
+			continue; /* enough other nodes are nearer */
+		/* Insert the node. If the list is full, its last node drops out. */
+		if (found < replicas)
+			found++;
+		for (uint32_t last = found - 1; last > rank; last--) {
 			distances[last] = distances[last - 1];
 			nodes[last] = nodes[last - 1];
 		}
-		distances[at] = distance;
-		nodes[at] = i;
+		distances[rank] = distance;
+		nodes[rank] = i;
 	}
 	assert(found == replicas);
 }

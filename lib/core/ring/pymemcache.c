@@ -80,15 +80,17 @@ static uint32_t murmur_finish(struct murmur m)
 static char *server_name(struct span address)
 {
 	struct buf text = BUF_INIT(2 * LIMIT_NAME_BYTES);
+	const size_t scheme_len = sizeof("unix:") - 1;
 	char *name;
 
 	if (span_starts(address, SPAN_LITERAL("unix:")))
-		return mem_copy(address.data + 5, address.len - 5);
+		return mem_copy(address.data + scheme_len, address.len - scheme_len);
 	if (span_starts(address, SPAN_LITERAL("/")))
 		return mem_copy(address.data, address.len);
 	for (size_t i = 0; i < address.len; i++)
 		if (address.data[i] != '[' && address.data[i] != ']')
 			buf_add_char(&text, address.data[i]);
+	/* Add the default port if there is none, as in "host" or "[::1]". */
 	if (span_find(address, ':') == address.len || span_ends(address, SPAN_LITERAL("]")))
 		buf_add_str(&text, ":11211");
 	name = mem_copy(buf_span(&text).data, text.size);
@@ -140,17 +142,20 @@ uint32_t pymemcache_nodes(const struct pymemcache *p, struct span key, uint32_t 
 
 	assert(count <= p->count);
 	for (uint32_t i = 0; i < p->count; i++) {
-		uint32_t score = murmur_finish(murmur_add(p->servers[i].prefix, key)), at;
+		uint32_t score = murmur_finish(murmur_add(p->servers[i].prefix, key));
+		uint32_t rank;
 
 		if (found == count && score <= scores[count - 1])
-			continue;
-		found += found < count;
-		for (at = found - 1; at > 0 && scores[at - 1] < score; at--) {
-			scores[at] = scores[at - 1];
-			nodes[at] = nodes[at - 1];
+			continue; /* enough other servers score at least as high */
+		/* Insert the server by its score. If the list is full, the last one drops out. */
+		if (found < count)
+			found++;
+		for (rank = found - 1; rank > 0 && scores[rank - 1] < score; rank--) {
+			scores[rank] = scores[rank - 1];
+			nodes[rank] = nodes[rank - 1];
 		}
-		scores[at] = score;
-		nodes[at] = p->servers[i].node;
+		scores[rank] = score;
+		nodes[rank] = p->servers[i].node;
 	}
 	return scores[0];
 }

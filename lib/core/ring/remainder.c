@@ -77,7 +77,8 @@ static void add_range(struct remainder *r, const struct ring_spec *spec, uint32_
 /*
  * Interleave the nodes as haproxy does, by a weighted round robin. In each turn every node earns
  * its weight in credit, and the winner pays the total weight. Credits are compared only in whole
- * multiples of the total, and the earliest node wins a tie.
+ * multiples of the total, and the earliest node wins a tie. Each turn gives the next remainder to
+ * its winner.
  */
 static void interleave(struct remainder *r, const struct ring_spec *spec)
 {
@@ -98,6 +99,7 @@ static void interleave(struct remainder *r, const struct ring_spec *spec)
 			credits[i] += weight;
 			if (weight > 0 && credits[i] >= needed) {
 				winner = i;
+				/* A later node must reach the next multiple of the total. */
 				needed = (credits[i] / total + 1) * total;
 			}
 		}
@@ -120,6 +122,7 @@ static void concatenate(struct remainder *r, const struct ring_spec *spec)
 
 void remainder_init(struct remainder *r, const struct ring_spec *spec)
 {
+	/* If an address occurs on several lines (entries), treat each line as a server. */
 	struct ring_spec lines = spec->entries != NULL ? repeats_expand(spec) : *spec;
 
 	*r = (struct remainder){ .count = 0 };
@@ -130,6 +133,7 @@ void remainder_init(struct remainder *r, const struct ring_spec *spec)
 	assert(r->count > 0);
 	if (spec->entries == NULL)
 		return;
+	/* The ranges refer to lines so far. Translate each line to the node of its address. */
 	for (uint32_t i = 0; i < r->count; i++)
 		r->ranges[i].node = lines.nodes[r->ranges[i].node].node;
 	mem_free(lines.nodes);
@@ -192,10 +196,11 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 
 	for (uint32_t attempt = 0; attempt <= NGINX_ATTEMPTS && found < count; attempt++) {
 		char digits[NUM_TEXT_BYTES];
-		uint32_t start =
+		uint32_t prefix_crc =
 			attempt == 0 ? 0 : crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 
-		sum += crc32_gzip(start, key) >> 16 & 0x7fff;
+		/* nginx adds bits 16 to 30 of each CRC-32 to the hash of the earlier attempts. */
+		sum += crc32_gzip(prefix_crc, key) >> 16 & 0x7fff;
 		range = range_of(r, sum);
 		found = add_node(&r->ranges[range], nodes, found);
 	}

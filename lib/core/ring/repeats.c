@@ -54,12 +54,16 @@ static uint32_t merged_weight(enum ring_layout layout, const struct ring_node *n
 	return entry->weight > UINT32_MAX - n->weight ? UINT32_MAX : n->weight + entry->weight;
 }
 
+/*
+ * Merge one line of the ring file into the node that has its address. The node is up if any of its
+ * lines is up. Return 0, or -EBADMSG if the lines name different zones.
+ */
 static int add_entry(struct ring_spec *spec, const struct ring_node *entry, struct err *err)
 {
 	struct ring_node *n = &spec->nodes[entry->node];
 
 	if (n->address == NULL) {
-		*n = *entry;
+		*n = *entry; /* the first line with this address */
 		return 0;
 	}
 	if (n->zone != NULL && entry->zone != NULL && strcmp(n->zone, entry->zone) != 0)

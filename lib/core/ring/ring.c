@@ -49,7 +49,7 @@ struct ring {
 	uint32_t *point_counts; /* per node */
 	size_t points; /* total; 0 if the layout has no points */
 	size_t searched; /* keys looked up before the tables were built */
-	bool is_finished, is_spread;
+	bool has_tables, is_spread;
 	struct circle circle; /* empty if the layout does not use it */
 	struct remainder remainder; /* see remainder_has_layout */
 	struct pymemcache *pymemcache;
@@ -95,23 +95,27 @@ static void find_by_jump(const struct ring *ring, uint64_t hash, uint32_t *nodes
 static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *nodes)
 {
 	const struct circle *c = &ring->circle;
-	uint32_t found = 0, prefix = 0;
+	uint32_t found = 0, prefix_crc = 0; /* the first attempt has no prefix */
 
 	for (uint32_t attempt = 0; found < ring->replicas; attempt++) {
 		char digits[NUM_TEXT_BYTES];
-		uint32_t node = attempt >= DALLI_ATTEMPTS
-					? attempt - DALLI_ATTEMPTS
-					: c->owners[circle_find(c, (uint64_t)crc32_gzip(prefix, key)
-									   << 32)];
+		uint32_t node;
+
+		if (attempt >= DALLI_ATTEMPTS) {
+			node = attempt - DALLI_ATTEMPTS; /* 0, 1, 2 and so on */
+		} else {
+			node = c->owners[circle_find(c, (uint64_t)crc32_gzip(prefix_crc, key)
+								<< 32)];
+		}
 
 		if (ring->takes_keys[node] && !ring_is_among(nodes, found, node))
 			nodes[found++] = node;
-		prefix = crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
+		prefix_crc = crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 	}
 }
 
 /* Return true if the layout may hash a key more than once. */
-static bool needs_key(const struct ring *ring)
+static bool needs_key_text(const struct ring *ring)
 {
 	return ring->layout == RING_LAYOUT_NGINX || ring->layout == RING_LAYOUT_NGINX_IP_HASH ||
 	       ring->layout == RING_LAYOUT_PYMEMCACHE || ring->is_rehashing;
@@ -173,7 +177,8 @@ static uint32_t count_point_owners(const struct ring *ring, const struct ring_sp
 	for (size_t i = 0; i < count; i++) {
 		uint32_t node = points[i].node;
 
-		owners += ring->takes_keys[node] && !is_counted[node];
+		if (ring->takes_keys[node] && !is_counted[node])
+			owners++;
 		is_counted[node] = true;
 	}
 	mem_free(is_counted);
@@ -181,26 +186,35 @@ static uint32_t count_point_owners(const struct ring *ring, const struct ring_sp
 	return owners;
 }
 
+/*
+ * Check that the ring can give each key the requested number of distinct nodes. Return 0, or
+ * -EBADMSG if too few nodes are active, or the layout or the size of the table does not allow it.
+ */
 static int check_replicas(const struct ring *ring, const struct ring_spec *spec, struct err *err)
 {
-	uint32_t replicas = ring->replicas, takers = 0;
+	uint32_t replicas = ring->replicas, active = 0;
 	bool may_lack_owners;
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
-		takers += ring->takes_keys[i];
-	/* If all nodes take keys, one of them keeps a point, which suffices for one replica. */
-	may_lack_owners = replicas > 1 || takers < ring->node_count;
-	if (may_lack_owners && takers >= replicas && can_lose_all_points(ring->layout))
-		takers = count_point_owners(ring, spec);
+		active += ring->takes_keys[i] ? 1 : 0;
+	/*
+	 * In some layouts, an active node can lose all its points in collisions, and must then not
+	 * be counted. That requires building the points, so skip it if there are too few nodes
+	 * anyway, or if all nodes are active and one replica suffices, since some node keeps a
+	 * point.
+	 */
+	may_lack_owners = replicas > 1 || active < ring->node_count;
+	if (may_lack_owners && active >= replicas && can_lose_all_points(ring->layout))
+		active = count_point_owners(ring, spec);
 	if (ring_is_kafka(ring->layout) && replicas > 1)
 		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",
 			       ring_layout_names[ring->layout], replicas);
-	if (takers == 0)
+	if (active == 0)
 		return err_set(err, -EBADMSG, "no node that is up has a point");
-	if (takers < replicas)
+	if (active < replicas)
 		return err_set(err, -EBADMSG,
 			       "%u replicas requested, but only %u node%s receive%s keys", replicas,
-			       takers, num_plural(takers), takers == 1 ? "s" : "");
+			       active, num_plural(active), active == 1 ? "s" : "");
 	if (ring->points > LIMIT_RING_TABLE / replicas)
 		return err_set(err, -EBADMSG, "%zu points with %u replicas are too many",
 			       ring->points, replicas);
@@ -239,9 +253,10 @@ static void build_circle(struct ring *ring, const struct ring_spec *spec)
 }
 
 /* Build the layout's lookup tables. */
-static void finish(struct ring *ring, const struct ring_spec *spec)
+static void build_tables(struct ring *ring, const struct ring_spec *spec)
 {
-	ring->is_finished = true;
+	ring->has_tables = true;
+	/* Layout jump needs no table, and has no branch here. */
 	if (ring->points > 0)
 		build_circle(ring, spec);
 	else if (ring->layout == RING_LAYOUT_BALANCED)
@@ -257,7 +272,7 @@ static void finish(struct ring *ring, const struct ring_spec *spec)
 	else if (ring->layout == RING_LAYOUT_MAGLEV || ring->layout == RING_LAYOUT_ENVOY_MAGLEV)
 		ring->places = maglev_new(spec, ring->takes_keys);
 	else if (ring->layout == RING_LAYOUT_CARBON_JUMP)
-		ring->places = points_node_order(spec);
+		ring->places = points_node_order(spec); /* the node of each jump bucket */
 }
 
 int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
@@ -268,6 +283,7 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	assert(replicas >= 1);
 	assert(replicas <= LIMIT_RING_REPLICAS);
 	ring->layout = spec->layout;
+	/* haproxy's "balance source" has a hash function of its own. */
 	ring->hash = spec->balance.method == BALANCE_SOURCE ? RING_HASH_ADDRESS : spec->hash;
 	ring->hash_shift = 64 - key_hash_bits(ring->hash);
 	ring->balance = spec->balance;
@@ -279,14 +295,20 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	ring->replicas = replicas;
 	ring->takes_keys = mem_zalloc(spec->node_count, sizeof(ring->takes_keys[0]));
 	ring->point_counts = mem_zalloc(spec->node_count, sizeof(ring->point_counts[0]));
-	if (layout_has_points(spec->layout))
+	if (layout_has_points(spec->layout)) {
 		r = points_count(spec, ring->point_counts, &ring->points, err);
-	else
+	} else {
+		/* Count one nominal point for a nonzero weight, which an active node needs. */
 		for (uint32_t i = 0; i < spec->node_count; i++)
-			ring->point_counts[i] = spec->nodes[i].weight > 0;
+			ring->point_counts[i] = spec->nodes[i].weight > 0 ? 1 : 0;
+	}
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		ring->takes_keys[i] =
 			spec->nodes[i].state == RING_STATE_UP && ring->point_counts[i] > 0;
+	/*
+	 * Dalli finds a key's next server by rehashing the key, not by following the circle. That
+	 * is needed for replicas, and whenever a server is down.
+	 */
 	for (uint32_t i = 0; i < spec->node_count && spec->layout == RING_LAYOUT_DALLI; i++)
 		ring->is_rehashing = ring->is_rehashing || replicas > 1 ||
 				     spec->nodes[i].state == RING_STATE_DOWN;
@@ -307,7 +329,7 @@ int ring_new(struct ring **out, const struct ring_spec *spec, uint32_t replicas,
 	int r = ring_begin(out, spec, replicas, err);
 
 	if (r == 0)
-		finish(*out, spec);
+		build_tables(*out, spec);
 	return r;
 }
 
@@ -389,16 +411,16 @@ uint32_t ring_point_count(const struct ring *ring, uint32_t node)
 struct span ring_hashed_part(const struct ring *ring, struct span key)
 {
 	struct span inside;
-	size_t left, right;
+	size_t open_index, inside_len;
 
 	if (ring->balance.method == BALANCE_URI)
 		key = balance_uri_part(&ring->balance, key);
-	left = span_find(key, ring->tag_open);
-	inside = span_from(key, left + 1);
-	right = span_find(inside, ring->tag_close);
-	return ring->tag_open != '\0' && left < key.len && right > 0 && right < inside.len
-		       ? span_of(inside.data, right)
-		       : key;
+	open_index = span_find(key, ring->tag_open);
+	inside = span_from(key, open_index + 1);
+	inside_len = span_find(inside, ring->tag_close);
+	if (ring->tag_open == '\0' || open_index >= key.len)
+		return key; /* no tag is configured, or none starts in the key */
+	return inside_len > 0 && inside_len < inside.len ? span_of(inside.data, inside_len) : key;
 }
 
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count)
@@ -463,6 +485,7 @@ uint64_t ring_point_at(const struct ring *ring, uint64_t hash)
 
 	assert(ring_has_points(ring));
 	arc = circle_find(c, hash << shift);
+	/* The hashes above the last point belong to the first, unless all arcs are equal. */
 	return circle_end(c, arc == c->count && c->ends != NULL ? 0 : arc) >> shift;
 }
 
@@ -482,6 +505,7 @@ size_t ring_arc_count(const struct ring *ring)
 {
 	if (!ring_has_points(ring))
 		return 0;
+	/* count excludes the last arc, which is an arc of its own only if all arcs are equal. */
 	return ring->circle.count + (ring->circle.ends == NULL);
 }
 
@@ -553,66 +577,79 @@ static int compare_partitions(uint64_t count_a, uint64_t count_b, ring_arc_fn *f
  */
 int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, void *arg)
 {
-	const struct circle *in_a = &a->circle, *in_b = &b->circle;
+	const struct circle *circle_a = &a->circle, *circle_b = &b->circle;
 	unsigned shift = 64 - key_hash_bits(a->hash);
-	double size = (double)(UINT64_MAX >> shift) + 1;
-	uint64_t done = 0; /* all lower hashes have been compared */
-	size_t i = 0, j = 0;
+	double circle_size = (double)(UINT64_MAX >> shift) + 1;
+	uint64_t start = 0; /* all lower hashes have been compared */
+	size_t arc_a = 0, arc_b = 0;
 
 	if (ring_is_kafka(a->layout) && a->layout == b->layout && ring_hash_alike(a, b))
 		return compare_partitions(a->node_count, b->node_count, fn, arg);
-	if (!ring_has_points(a) || !ring_has_points(b) || !ring_hash_alike(a, b) ||
-	    a->hash == RING_HASH_CRC32_MIDDLE)
+	if (!ring_has_points(a) || !ring_has_points(b) || !ring_hash_alike(a, b))
 		return -ENOTSUP;
-	while (i <= in_a->count && j <= in_b->count) {
-		uint64_t end_a = circle_end(in_a, i) >> shift, end_b = circle_end(in_b, j) >> shift;
+	if (a->hash == RING_HASH_CRC32_MIDDLE)
+		return -ENOTSUP; /* twemproxy's crc32 covers only part of the circle */
+	while (arc_a <= circle_a->count && arc_b <= circle_b->count) {
+		uint64_t end_a = circle_end(circle_a, arc_a) >> shift;
+		uint64_t end_b = circle_end(circle_b, arc_b) >> shift;
 		uint64_t end = end_a < end_b ? end_a : end_b;
 
-		if (end >= done)
-			fn(arg, &in_a->owners[i * in_a->width], &in_b->owners[j * in_b->width],
-			   ((double)(end - done) + 1) / size);
+		/* Report the hashes from start to end. Equal points leave an empty arc. */
+		if (end >= start)
+			fn(arg, &circle_a->owners[arc_a * circle_a->width],
+			   &circle_b->owners[arc_b * circle_b->width],
+			   ((double)(end - start) + 1) / circle_size);
 		if (end == UINT64_MAX >> shift)
-			break;
-		done = end >= done ? end + 1 : done;
-		i += end_a == end;
-		j += end_b == end;
+			break; /* the end of the circle */
+		if (end >= start)
+			start = end + 1;
+		if (end_a == end)
+			arc_a++;
+		if (end_b == end)
+			arc_b++;
 	}
 	return 0;
 }
 
+/* Look up at most BATCH keys as ring_map does, by the fastest method that the layout allows. */
 static void map_batch(const struct ring *ring, const struct span *keys, size_t count,
 		      uint32_t *nodes)
 {
-	struct span room[BATCH];
-	const struct span *parts = hashed_parts(ring, keys, count, room);
+	struct span part_storage[BATCH];
+	const struct span *parts = hashed_parts(ring, keys, count, part_storage);
 	const struct circle *c = &ring->circle;
 	uint32_t replicas = ring->replicas;
 	uint64_t hashes[BATCH];
 
-	if (needs_key(ring)) {
+	/* Some layouts may hash a key several times, so one hash per key is not enough. */
+	if (needs_key_text(ring)) {
 		for (size_t i = 0; i < count; i++)
 			find_by_key(ring, parts[i], &nodes[i * replicas]);
 		return;
 	}
 	hash_parts(ring, parts, count, hashes);
-	if (!ring_has_points(ring))
+	if (!ring_has_points(ring)) {
+		/* The layout has no table of arcs, and computes the nodes from the hash. */
 		for (size_t i = 0; i < count; i++)
 			find_by_hash(ring, hashes[i], &nodes[i * replicas]);
-	else if (replicas == 1 && c->ends != NULL)
+	} else if (replicas == 1 && c->ends != NULL) {
+		/* Only owners are needed, and unequal arcs have a batch lookup for them. */
 		circle_owners(c, hashes, count, nodes);
-	else if (replicas == 1)
+	} else if (replicas == 1) {
+		/* All arcs are equally long, as in layout balanced. */
 		for (size_t i = 0; i < count; i++)
 			nodes[i] = c->owners[circle_find(c, hashes[i])];
-	else
+	} else {
 		for (size_t i = 0; i < count; i++)
 			memcpy(&nodes[i * replicas],
 			       &c->owners[circle_find(c, hashes[i]) * replicas],
 			       replicas * sizeof(*nodes));
+	}
 }
 
 void ring_map(const struct ring *ring, const struct span *keys, size_t count, uint32_t *nodes)
 {
-	assert(ring->is_finished);
+	assert(ring->has_tables);
 	while (count > 0) {
 		size_t part = count < BATCH ? count : BATCH;
 
@@ -642,9 +679,9 @@ void ring_map_some(struct ring *ring, const struct ring_spec *spec, const struct
 {
 	bool can_search = ring->layout == RING_LAYOUT_RING || ring->layout == RING_LAYOUT_BALANCED;
 
-	if (ring->is_finished || !can_search || count > SEARCHED_MAX - ring->searched) {
-		if (!ring->is_finished)
-			finish(ring, spec);
+	if (ring->has_tables || !can_search || count > SEARCHED_MAX - ring->searched) {
+		if (!ring->has_tables)
+			build_tables(ring, spec);
 		ring_map(ring, keys, count, nodes);
 		return;
 	}

@@ -11,6 +11,10 @@
 
 #include "base/banned.h"
 
+enum {
+	SHOWN_BYTES_MAX = 40 /* of invalid text in an error message */
+};
+
 static void make_slots(struct ring_spec *spec)
 {
 	spec->slots = mem_resize(NULL, RING_SLOTS, sizeof(spec->slots[0]));
@@ -28,14 +32,17 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 		struct span last_text = range;
 		uint64_t first, last;
 
+		/* Text without a dash is a single slot, which is both the first and the last. */
 		if (!span_cut(&last_text, '-', &first_text) || last_text.data == NULL)
 			last_text = first_text = range;
 		if (num_parse(first_text, 0, RING_SLOTS - 1, &first) < 0 ||
 		    num_parse(last_text, first, RING_SLOTS - 1, &last) < 0)
-			return err_set(err, -EBADMSG,
-				       "slots must be numbers and ranges from 0 to %d, not %.*s",
-				       RING_SLOTS - 1, (int)(range.len > 40 ? 40 : range.len),
-				       range.data);
+			return err_set(
+				err, -EBADMSG,
+				"slots must be numbers and ranges from 0 to %d, not %.*s",
+				RING_SLOTS - 1,
+				(int)(range.len > SHOWN_BYTES_MAX ? SHOWN_BYTES_MAX : range.len),
+				range.data);
 		for (uint64_t i = first; i <= last; i++) {
 			if (spec->slots[i] != RING_SLOT_FREE)
 				return err_set(err, -EBADMSG, "slot %u already has an owner",
@@ -49,7 +56,7 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 /* Divide the slots as redis-cli --cluster create does, by rounding a running float sum. */
 static int distribute_slots(struct ring_spec *spec, struct err *err)
 {
-	float size = (float)RING_SLOTS / (float)spec->node_count, end = 0;
+	float slots_per_node = (float)RING_SLOTS / (float)spec->node_count, exact_start = 0;
 	uint32_t slot = 0;
 
 	if (spec->node_count > RING_SLOTS)
@@ -57,17 +64,21 @@ static int distribute_slots(struct ring_spec *spec, struct err *err)
 	spec->is_shared_out = true;
 	make_slots(spec);
 	for (uint32_t node = 0; node < spec->node_count; node++) {
-		/* This equals lroundf, but does not need libm. */
-		long last = (long)((double)(end + size - 1) + 0.5);
+		/*
+		 * Round the node's last slot to the nearest integer, as lroundf would, without
+		 * libm.
+		 */
+		long last = (long)((double)(exact_start + slots_per_node - 1) + 0.5);
 		/* The rounding errors add up, so reserve a slot for each remaining node. */
 		long last_max = (long)(RING_SLOTS - (spec->node_count - node));
 
 		if (node == spec->node_count - 1 || last > last_max)
 			last = last_max;
+		/* Every node gets at least one slot. */
 		do
 			spec->slots[slot++] = (int32_t)node;
 		while ((long)slot <= last);
-		end += size;
+		exact_start += slots_per_node;
 	}
 	return 0;
 }

@@ -26,9 +26,9 @@ struct spread_link {
 
 struct lists {
 	const struct spread_zones *zones;
-	struct spread_link *nodes; /* the nodes, followed by the head of each zone's list */
-	struct spread_link *order; /* the zones, followed by the head of their list */
-	uint32_t *at; /* the node last selected from each zone */
+	struct spread_link *node_links; /* the nodes, followed by the head of each zone's list */
+	struct spread_link *zone_links; /* the zones, followed by the head of their list */
+	uint32_t *last_chosen; /* the node last selected from each zone */
 };
 
 static struct spread_link *make_links(uint32_t count)
@@ -49,31 +49,34 @@ static void move_to_front(struct spread_link *links, uint32_t head, uint32_t ite
 	links[head].after = item;
 }
 
-static void pass_node(struct lists *l, uint32_t node)
+static void move_node_to_front(struct lists *l, uint32_t node)
 {
 	uint32_t zone = l->zones->of[node];
 
-	move_to_front(l->nodes, l->zones->node_count + zone, node);
-	move_to_front(l->order, l->zones->zone_count, zone);
+	move_to_front(l->node_links, l->zones->node_count + zone, node);
+	move_to_front(l->zone_links, l->zones->zone_count, zone);
 }
 
 /*
- * Select the next node from each zone, or its first node if is_first. Return true once there are
+ * Run one round over the zones, in their order on the circle, and append each zone's next node to
+ * chosen[0..*found). The first round takes the first node of each zone. Return true once there are
  * enough replicas.
  */
-static bool choose_round(struct lists *l, bool is_first, uint32_t replicas, uint32_t *chosen,
+static bool choose_round(struct lists *l, bool is_first_round, uint32_t replicas, uint32_t *chosen,
 			 uint32_t *found)
 {
-	uint32_t end = l->zones->zone_count;
+	/* The lists are circular. Their heads are stored after the real zones and nodes. */
+	uint32_t zone_list_head = l->zones->zone_count;
 
-	for (uint32_t zone = l->order[end].after; zone != end && *found < replicas;
-	     zone = l->order[zone].after) {
-		uint32_t last = is_first ? l->zones->node_count + zone : l->at[zone];
-		uint32_t next = l->nodes[last].after;
+	for (uint32_t zone = l->zone_links[zone_list_head].after;
+	     zone != zone_list_head && *found < replicas; zone = l->zone_links[zone].after) {
+		uint32_t node_list_head = l->zones->node_count + zone;
+		uint32_t previous = is_first_round ? node_list_head : l->last_chosen[zone];
+		uint32_t next = l->node_links[previous].after;
 
 		if (next >= l->zones->node_count)
-			continue; /* this zone is exhausted */
-		l->at[zone] = next;
+			continue; /* back at the head: this zone has no more nodes */
+		l->last_chosen[zone] = next;
 		chosen[(*found)++] = next;
 	}
 	return *found == replicas;
@@ -92,18 +95,20 @@ static void choose(struct lists *l, uint32_t replicas, uint32_t *chosen)
 void spread_replicas(uint32_t *owners, size_t count, uint32_t replicas,
 		     const struct spread_zones *zones)
 {
+	/* Each zone's list of nodes, and the list of zones, needs one more link as its head. */
 	struct lists l = { .zones = zones,
-			   .nodes = make_links(zones->node_count + zones->zone_count),
-			   .order = make_links(zones->zone_count + 1),
-			   .at = mem_zalloc(zones->zone_count, sizeof(l.at[0])) };
+			   .node_links = make_links(zones->node_count + zones->zone_count),
+			   .zone_links = make_links(zones->zone_count + 1),
+			   .last_chosen = mem_zalloc(zones->zone_count, sizeof(l.last_chosen[0])) };
 
+	/* The first pass leaves the lists in the order that follows the last point. */
 	for (size_t i = count; i-- > 0;)
-		pass_node(&l, owners[i * replicas]);
+		move_node_to_front(&l, owners[i * replicas]);
 	for (size_t i = count; i-- > 0;) {
-		pass_node(&l, owners[i * replicas]);
+		move_node_to_front(&l, owners[i * replicas]);
 		choose(&l, replicas, &owners[i * replicas]);
 	}
-	mem_free(l.nodes);
-	mem_free(l.order);
-	mem_free(l.at);
+	mem_free(l.node_links);
+	mem_free(l.zone_links);
+	mem_free(l.last_chosen);
 }

@@ -29,8 +29,8 @@ enum {
 struct item {
 	uint64_t seed; /* seed for the item's draws */
 	double weight; /* total weight of the nodes in the item */
-	uint32_t takers; /* active nodes in the item */
-	uint32_t own_takers; /* active nodes that are direct children */
+	uint32_t active_count; /* active nodes in the item */
+	uint32_t active_children; /* active nodes that are direct children */
 	uint32_t node; /* node index, for a leaf */
 	/* Item indexes of the parent, first child and next sibling. */
 	uint32_t parent, child, sibling;
@@ -39,7 +39,7 @@ struct item {
 struct straws {
 	struct item *items;
 	size_t count, cap;
-	uint32_t *places; /* item index of each node */
+	uint32_t *node_items; /* item index of each node */
 	uint32_t *zones; /* each node's zone after straws_spread; otherwise NULL */
 };
 
@@ -61,6 +61,7 @@ static uint32_t find_zone(struct straws *s, struct map *zones, struct span zone,
 {
 	uint32_t item = ROOT;
 
+	/* Visit each prefix of the path that ends a component, as in eu-1 and then eu-1/r1. */
 	for (size_t end = 1; end <= zone.len; end++) {
 		struct span path = span_of(zone.data, end);
 		const uint64_t *known;
@@ -84,21 +85,23 @@ struct straws *straws_new(const struct ring_spec *spec, const bool *takes_keys)
 	struct map zones;
 
 	map_init(&zones, 0);
-	s->places = mem_resize(NULL, spec->node_count, sizeof(s->places[0]));
-	(void)add_item(s, ROOT, 0);
+	s->node_items = mem_resize(NULL, spec->node_count, sizeof(s->node_items[0]));
+	(void)add_item(s, ROOT, 0); /* the root of the hierarchy */
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		const struct ring_node *n = &spec->nodes[i];
+		/* In layout rendezvous, all nodes are children of the root. */
 		bool has_zone = spec->layout == RING_LAYOUT_TREE && n->zone != NULL;
 		uint32_t zone =
 			has_zone ? find_zone(s, &zones, span_str(n->zone), spec->seed) : ROOT;
 		uint32_t item = add_item(s, zone, xxh64(span_str(n->label), spec->seed));
 
-		s->places[i] = item;
+		s->node_items[i] = item;
 		s->items[item].node = i;
-		s->items[zone].own_takers += takes_keys[i];
+		s->items[zone].active_children += takes_keys[i];
+		/* Add the node to the totals of its own item and of each ancestor. */
 		for (;; item = s->items[item].parent) {
 			s->items[item].weight += n->weight;
-			s->items[item].takers += takes_keys[i];
+			s->items[item].active_count += takes_keys[i];
 			if (item == ROOT)
 				break;
 		}
@@ -118,7 +121,7 @@ void straws_free(struct straws *s)
 	if (s == NULL)
 		return;
 	mem_free(s->items);
-	mem_free(s->places);
+	mem_free(s->node_items);
 	mem_free(s->zones);
 	mem_free(s);
 }
@@ -129,19 +132,22 @@ void straws_free(struct straws *s)
  */
 static double minus_ln(uint64_t draw)
 {
-	const double half_root = 0.70710678118654752, ln2 = 0.69314718055994531;
-	int zeros = __builtin_clzll(draw | 1);
-	double x = (double)((draw | 1) << zeros) * 0x1p-64, y, square, sum = 0;
+	const double sqrt_half = 0.70710678118654752, ln2 = 0.69314718055994531;
+	/* Write the argument as x / 2^doublings, with x near 1. Setting bit 0 avoids ln(0). */
+	int doublings = __builtin_clzll(draw | 1);
+	double x = (double)((draw | 1) << doublings) * 0x1p-64;
+	double y, square, sum = 0;
 
-	if (x < half_root) {
+	if (x < sqrt_half) {
 		x *= 2;
-		zeros++;
+		doublings++;
 	}
+	/* -ln(x) = 2 * atanh(y) = 2 * y * (1 + y^2/3 + y^4/5 + ... + y^14/15), by Horner's rule. */
 	y = (1 - x) / (1 + x);
 	square = y * y;
 	for (int i = 15; i > 0; i -= 2)
 		sum = sum * square + 1.0 / i;
-	return zeros * ln2 + 2 * y * sum;
+	return doublings * ln2 + 2 * y * sum;
 }
 
 struct straw {
@@ -157,6 +163,9 @@ static double length_of(struct straw *s)
 	return s->length;
 }
 
+/*
+ * Compare two straws. With equal weights, the higher draw is shorter, and no logarithm is needed.
+ */
 static bool is_shorter(struct straw *a, struct straw *b)
 {
 	return a->weight == b->weight ? a->draw > b->draw : length_of(a) < length_of(b);
@@ -169,9 +178,9 @@ struct drawn {
 	uint32_t round, round_start; /* 0-based round number, and the index of its first node */
 };
 
-static bool is_in(const struct straws *s, uint32_t item, uint32_t node)
+static bool contains_node(const struct straws *s, uint32_t item, uint32_t node)
 {
-	uint32_t at = s->places[node];
+	uint32_t at = s->node_items[node];
 
 	while (at != ROOT && at != item)
 		at = s->items[at].parent;
@@ -184,29 +193,40 @@ static uint32_t count_in(const struct straws *s, uint32_t item, const struct dra
 	uint32_t found = 0;
 
 	for (uint32_t i = 0; i < d->count; i++)
-		found += is_in(s, item, d->nodes[i]);
+		found += contains_node(s, item, d->nodes[i]);
 	return found;
 }
 
 /*
- * Return true if the item contains an unselected active node whose zone has not supplied a node in
- * this round.
+ * Return true if the item, a node or a zone, can supply a key's next node. That requires an active
+ * node that has not been selected, and whose zone has not supplied a node in this round. d lists
+ * the nodes selected so far.
  */
-static bool can_give(const struct straws *s, uint32_t item, const struct drawn *d)
+static bool can_supply(const struct straws *s, uint32_t item, const struct drawn *d)
 {
 	const struct item *it = &s->items[item];
-	uint32_t barred = 0;
+	uint32_t unavailable = 0; /* active nodes in the item that cannot be selected now */
 
 	for (uint32_t i = 0; i < d->count; i++) {
-		uint32_t zone = s->items[s->places[d->nodes[i]]].parent;
-		bool has_given = i >= d->round_start && zone != ROOT;
+		uint32_t zone = s->items[s->node_items[d->nodes[i]]].parent;
+		/* Nodes directly under the root have no zone, and do not exclude each other. */
+		bool zone_has_supplied = i >= d->round_start && zone != ROOT;
 
-		if (has_given && it->child == ROOT && it->parent == zone)
+		/* The item is a node, since it has no child, and that zone contains it. */
+		if (zone_has_supplied && it->child == ROOT && it->parent == zone)
 			return false;
-		if (is_in(s, item, d->nodes[i]))
-			barred += has_given ? s->items[zone].own_takers - d->round : 1;
+		if (!contains_node(s, item, d->nodes[i]))
+			continue;
+		/*
+		 * A selection in this round excludes all nodes of its zone. The zone supplied one
+		 * node in each earlier round, and those d->round nodes are counted already.
+		 */
+		if (zone_has_supplied)
+			unavailable += s->items[zone].active_children - d->round;
+		else
+			unavailable++;
 	}
-	return barred < it->takers;
+	return unavailable < it->active_count;
 }
 
 /* Count the entries of nodes that are in the same zone as node. */
@@ -227,15 +247,19 @@ static uint32_t count_used(const struct straws *s, uint32_t item, const struct d
 {
 	const struct item *it = &s->items[item];
 
+	/* The item is a zone, or a node within a zone. */
 	if (it->child != ROOT || it->parent != ROOT)
-		return can_give(s, item, d) ? count_in(s, item, d) : UINT32_MAX;
+		return can_supply(s, item, d) ? count_in(s, item, d) : UINT32_MAX;
 	/* The item is a node directly under the root, as all nodes are in layout rendezvous. */
-	if (it->takers == 0 || ring_is_among(d->nodes, d->count, it->node))
+	if (it->active_count == 0 || ring_is_among(d->nodes, d->count, it->node))
 		return UINT32_MAX;
 	return s->zones != NULL ? count_beside(s, it->node, d->nodes, d->count) : 0;
 }
 
-/* Return the child of zone with the shortest straw, among those with the fewest selected nodes. */
+/*
+ * Return the child of zone with the shortest straw, among the children that have supplied the
+ * fewest of the key's nodes so far. d lists those nodes. As a link between items, ROOT means none.
+ */
 static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
 			  const struct drawn *d)
 {
@@ -244,15 +268,16 @@ static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
 
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
 		const struct item *item = &s->items[i];
-		uint32_t used = d->count == 0 && item->takers > 0 ? 0 : count_used(s, i, d);
+		bool is_trivially_unused = d->count == 0 && item->active_count > 0;
+		uint32_t used = is_trivially_unused ? 0 : count_used(s, i, d);
 		struct straw straw;
 
 		if (used > fewest)
-			continue;
+			continue; /* includes UINT32_MAX, for a child that cannot supply a node */
 		straw = (struct straw){ .item = i,
 					.draw = splitmix_of(hash ^ item->seed),
 					.weight = item->weight,
-					.length = -1 };
+					.length = -1 }; /* computed only if is_shorter needs it */
 		if (used < fewest || is_shorter(&straw, &best))
 			best = straw;
 		fewest = used;
@@ -266,7 +291,7 @@ void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_
 	for (struct drawn d = { .nodes = nodes }; d.count < count; d.count++) {
 		uint32_t item = ROOT;
 
-		if (!can_give(s, ROOT, &d)) {
+		if (!can_supply(s, ROOT, &d)) {
 			d.round++;
 			d.round_start = d.count;
 		}

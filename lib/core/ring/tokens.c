@@ -13,6 +13,10 @@
 
 #include "base/banned.h"
 
+enum {
+	SHOWN_BYTES_MAX = 40 /* of invalid text in an error message */
+};
+
 static const uint64_t middle = (uint64_t)1 << 63; /* position of token 0 */
 
 bool ring_token_parse(struct span text, uint64_t *at)
@@ -40,7 +44,7 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
 	uint64_t at;
 
 	while (span_cut(&text, ',', &word)) {
-		int shown = (int)(word.len > 40 ? 40 : word.len);
+		int shown = (int)(word.len > SHOWN_BYTES_MAX ? SHOWN_BYTES_MAX : word.len);
 
 		if (!ring_token_parse(word, &at))
 			return err_set(err, -EBADMSG,
@@ -59,12 +63,14 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
 int ring_tokens_settle(struct ring_spec *spec, struct err *err)
 {
 	uint64_t count = spec->node_count;
-	uint64_t step = UINT64_MAX / count + (UINT64_MAX % count == count - 1); /* 2^64 / count */
+	/* Compute 2^64 / count. That exceeds UINT64_MAX / count only if count divides 2^64. */
+	bool divides_circle = UINT64_MAX % count == count - 1;
+	uint64_t step = UINT64_MAX / count + (divides_circle ? 1 : 0);
 	bool *has_token;
 	int r = 0;
 
 	if (spec->tokens == NULL) {
-		spec->is_shared_out = true;
+		spec->is_shared_out = true; /* records that the tokens were not specified */
 		for (uint32_t i = 0; i < spec->node_count; i++)
 			add_token(spec, step * i, i);
 		return 0;
