@@ -19,7 +19,7 @@
 
 #include "base/banned.h"
 
-#define PLACING_KEYWORDS \
+#define PLACEMENT_KEYWORDS \
 	"backend balance default-server defaults frontend hash-balance-factor hash-type listen " \
 	"mode server server-template use-server"
 #define HASHING_METHODS "hash hdr rdp-cookie source uri url_param"
@@ -39,14 +39,14 @@ struct haproxy_server {
 struct haproxy_settings {
 	bool is_hashing, is_consistent, is_avalanched, is_http, uses_all_backups;
 	struct span balance; /* arguments of "balance", without any comment */
-	struct span function; /* hash function; empty for the default */
-	struct span factor; /* the keyword hash-balance-factor, if its value is nonzero */
+	struct span hash_function; /* empty for the default */
+	struct span balance_factor; /* the keyword hash-balance-factor, if its value is nonzero */
 	struct span use_server; /* the keyword use-server, if the section has such a rule */
-	struct span unread; /* keyword of the first unsupported line that may define nodes */
+	struct span unsupported; /* keyword of the first unsupported line that may define nodes */
 	struct span state_file; /* the keyword load-server-state-from-file, unless it is none */
 	struct span persistence; /* keyword of a line that enables persistence */
 	struct span unknown; /* first unknown keyword in a defaults section */
-	struct haproxy_server server;
+	struct haproxy_server default_server;
 };
 
 /* The servers of all backends. */
@@ -59,14 +59,14 @@ struct server_index {
 struct haproxy_parser {
 	struct sections *sections;
 	struct server_index *index;
-	struct haproxy_settings now; /* settings of the current section */
+	struct haproxy_settings settings; /* of the current section */
 	struct haproxy_server *servers; /* of the current section */
 	size_t server_count, server_cap;
 	bool is_in_defaults, is_in_proxy; /* a proxy is a frontend, backend, listen or defaults */
 	struct span dual_stack, source_rewrite, uri_rewrite; /* such a line in any section */
 	struct haproxy_settings *defaults; /* all completed defaults sections */
-	size_t count, cap;
-	struct map places; /* maps a name to its index in defaults */
+	size_t defaults_count, defaults_cap;
+	struct map defaults_by_name; /* maps a name to its index in defaults */
 };
 
 /*
@@ -76,16 +76,16 @@ struct haproxy_parser {
 static bool cut_word(struct span *rest, struct span *word)
 {
 	struct span text = span_trim(*rest);
-	char quote = '\0';
+	char quote = '\0'; /* the quote that is open, if any */
 	size_t i;
 
 	for (i = 0; i < text.len; i++) {
 		char c = text.data[i];
 
 		if (c == '\\' && quote != '\'' && i + 1 < text.len)
-			i++;
+			i++; /* outside single quotes, a backslash escapes the next character */
 		else if (quote != '\0')
-			quote = c == quote ? '\0' : quote;
+			quote = c == quote ? '\0' : quote; /* only the same quote closes it */
 		else if (c == '"' || c == '\'')
 			quote = c;
 		else if (c == ' ' || c == '\t' || c == '#')
@@ -95,6 +95,7 @@ static bool cut_word(struct span *rest, struct span *word)
 		return false;
 	*word = span_of(text.data, i);
 	*rest = span_from(text, i);
+	/* Strip the quotes if they enclose the whole word. */
 	if (i >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
 	    text.data[i - 1] == text.data[0])
 		*word = span_of(text.data + 1, i - 2);
@@ -102,22 +103,27 @@ static bool cut_word(struct span *rest, struct span *word)
 }
 
 /* Report an unknown word. For a defaults section, the backends that inherit it get the warning. */
-static void add_unknown(struct haproxy_parser *p, struct span word, const char *placing)
+static void report_unknown(struct haproxy_parser *p, struct span word, const char *placing)
 {
 	sections_add_unknown(p->sections, word, placing);
-	if (p->is_in_defaults && p->now.unknown.data == NULL)
-		p->now.unknown = word;
+	if (p->is_in_defaults && p->settings.unknown.data == NULL)
+		p->settings.unknown = word;
 }
 
 /* Return the field of s that holds the argument of keyword, or NULL if there is none. */
 static struct span *server_field(struct haproxy_server *s, struct span keyword)
 {
-	return keywords_have("weight", keyword)      ? &s->weight
-	       : keywords_have("id", keyword)        ? &s->id
-	       : keywords_have("hash-key", keyword)  ? &s->hash_key
-	       : keywords_have("track", keyword)     ? &s->track
-	       : keywords_have("init-addr", keyword) ? &s->init_addr
-						     : NULL;
+	if (keywords_have("weight", keyword))
+		return &s->weight;
+	if (keywords_have("id", keyword))
+		return &s->id;
+	if (keywords_have("hash-key", keyword))
+		return &s->hash_key;
+	if (keywords_have("track", keyword))
+		return &s->track;
+	if (keywords_have("init-addr", keyword))
+		return &s->init_addr;
+	return NULL;
 }
 
 /* Apply the keywords of a server line. Later keywords override earlier ones. */
@@ -126,19 +132,24 @@ static void read_server_words(struct haproxy_parser *p, struct haproxy_server *s
 	struct span word, ignored;
 
 	while (cut_word(&rest, &word)) {
-		struct span *value = server_field(s, word);
+		struct span *field = server_field(s, word);
+		bool takes_argument = field != NULL ||
+				      keywords_have(haproxy_server_options, word) ||
+				      span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"));
 
-		if (value != NULL || keywords_have(haproxy_server_options, word) ||
-		    span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"))) {
-			if (!cut_word(&rest, value != NULL ? value : &ignored))
-				sections_reject(p->sections, word, "missing value");
+		if (takes_argument) {
+			/* Keep the argument if s has a field for it, and otherwise skip it. */
+			if (!cut_word(&rest, field != NULL ? field : &ignored))
+				sections_report_invalid(p->sections, word, "missing value");
 		} else if (keywords_have("disabled enabled", word)) {
 			s->is_disabled = keywords_have("disabled", word);
 		} else if (keywords_have("backup no-backup", word)) {
 			s->is_backup = keywords_have("backup", word);
 		} else if (!keywords_have(haproxy_server_flags, word)) {
-			add_unknown(p, span_of(word.data, span_find(word, '=')),
-				    "backup disabled enabled hash-key id no-backup track weight");
+			/* An unknown word is an error if it resembles one of these keywords. */
+			report_unknown(
+				p, span_of(word.data, span_find(word, '=')),
+				"backup disabled enabled hash-key id no-backup track weight");
 		}
 	}
 }
@@ -212,18 +223,19 @@ static bool is_duplicate(const struct haproxy_server *s, const struct haproxy_se
 static void add_server(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	struct sections *sections = p->sections;
-	struct haproxy_server s = p->now.server;
-	const struct haproxy_server *first;
+	struct haproxy_server s = p->settings.default_server;
+	const struct haproxy_server *first_with_name;
 
 	if (!cut_word(&rest, &s.name) || !cut_word(&rest, &s.address)) {
-		sections_add_unread(sections, keyword);
+		sections_refuse_unsupported(sections, keyword);
 		return;
 	}
 	s.backend = sections->section;
 	read_server_words(p, &s, rest);
-	first = index_server(p->index, &s);
-	if (is_duplicate(&s, first) && p->now.unread.data == NULL) /* .if may exclude either */
-		sections_reject(sections, s.name, "duplicate server name");
+	first_with_name = index_server(p->index, &s);
+	/* After an unsupported line such as .if, haproxy may use only one of the two servers. */
+	if (is_duplicate(&s, first_with_name) && p->settings.unsupported.data == NULL)
+		sections_report_invalid(sections, s.name, "duplicate server name");
 	s.is_disabled = starts_disabled(p, &s);
 	if (!s.is_disabled && keywords_have_any("none", s.init_addr) &&
 	    ring_is_host_name(s.address))
@@ -256,7 +268,7 @@ static void activate_backups(struct haproxy_parser *p)
 		p->servers[i].is_backup = false;
 		sections_warn(p->sections, p->servers[i].address,
 			      "only backup servers remain, so the ring has this server as up");
-		if (!p->now.uses_all_backups)
+		if (!p->settings.uses_all_backups)
 			return;
 	}
 }
@@ -272,11 +284,12 @@ static void write_server(struct sections *sections, const struct haproxy_server 
 		sections_refuse(sections, s->hash_key, "only hash-key id is supported");
 	sections_begin_node(sections, s->address);
 	if (s->weight.len > 0)
-		sections_add_fact(sections, "weight", s->weight);
+		sections_add_attribute(sections, "weight", s->weight);
 	if (is_consistent && s->id.len > 0)
-		sections_add_fact(sections, "id", s->id);
+		sections_add_attribute(sections, "id", s->id);
 	if (s->is_disabled || s->is_backup)
-		sections_add_fact(sections, "state", span_str(s->is_disabled ? "down" : "backup"));
+		sections_add_attribute(sections, "state",
+				       span_str(s->is_disabled ? "down" : "backup"));
 	buf_add_char(&sections->nodes, '\n');
 }
 
@@ -296,23 +309,24 @@ bool haproxy_is_hashing(struct span balance)
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
 static void read_hash_type(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
-	struct haproxy_settings *s = &p->now;
+	struct haproxy_settings *s = &p->settings;
 	struct span method = SPAN_LITERAL(""), modifier;
 
 	(void)cut_word(&rest, &method); /* a missing method is rejected below */
 	s->is_consistent = keywords_have("consistent", method);
-	if (!cut_word(&rest, &s->function))
-		s->function = span_of(NULL, 0);
+	if (!cut_word(&rest, &s->hash_function))
+		s->hash_function = span_of(NULL, 0);
 	s->is_avalanched = cut_word(&rest, &modifier);
 	if (!keywords_have("consistent map-based", method) ||
 	    (s->is_avalanched && !keywords_have("avalanche", modifier)))
-		sections_reject(p->sections, keyword,
-				"expected hash-type map-based|consistent [FUNCTION [avalanche]]");
+		sections_report_invalid(
+			p->sections, keyword,
+			"expected hash-type map-based|consistent [FUNCTION [avalanche]]");
 }
 
 static void read_balance(struct haproxy_parser *p, struct span rest)
 {
-	struct haproxy_settings *s = &p->now;
+	struct haproxy_settings *s = &p->settings;
 	struct span word;
 
 	s->is_hashing = haproxy_is_hashing(rest);
@@ -329,14 +343,20 @@ static bool needs_http(struct span balance)
 	return cut_word(&balance, &word) && keywords_have("hdr uri url_param", method_name(word));
 }
 
-/* Record what haproxy hashes, and refuse a method that transforms the key. */
+/*
+ * Record what haproxy hashes, given the arguments of a hashing "balance" line. Refuse the variants
+ * that transform the key in a way that a ring file cannot express.
+ */
 static void set_key(struct sections *sections, struct span balance)
 {
 	struct span rest = balance, method, word;
 
-	if (balance_parse(balance, &sections->balance) || !cut_word(&rest, &method))
+	if (balance_parse(balance, &sections->balance))
+		return; /* "source" or "uri", which a ring file expresses directly */
+	if (!cut_word(&rest, &method))
 		return;
 	sections->key = balance;
+	/* balance_parse would have accepted these methods with valid options. */
 	if (keywords_have("source uri", method))
 		sections_refuse(sections, balance, "unknown balance option");
 	while (cut_word(&rest, &word))
@@ -349,7 +369,7 @@ static void set_key(struct sections *sections, struct span balance)
 }
 
 /* Return true if rest starts with a word in the list. */
-static bool starts_with(struct span rest, const char *list)
+static bool has_first_word(struct span rest, const char *list)
 {
 	struct span word;
 
@@ -357,43 +377,47 @@ static bool starts_with(struct span rest, const char *list)
 }
 
 /* Return true if the second word of rest is in the list. */
-static bool continues_with(struct span rest, const char *list)
+static bool has_second_word(struct span rest, const char *list)
 {
 	struct span word;
 
-	return cut_word(&rest, &word) && starts_with(rest, list);
+	return cut_word(&rest, &word) && has_first_word(rest, list);
 }
 
+/*
+ * Apply a line other than "server" to the settings of the current section. For a feature that a
+ * ring cannot express, store the keyword itself, so that check_settings can cite its line.
+ */
 static void read_setting(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	const struct span none = span_of(NULL, 0);
-	struct haproxy_settings *s = &p->now;
+	struct haproxy_settings *s = &p->settings;
 
 	if (keywords_have("default-server", keyword))
-		read_server_words(p, &s->server, rest);
+		read_server_words(p, &s->default_server, rest);
 	else if (keywords_have("balance", keyword))
 		read_balance(p, rest);
 	else if (keywords_have("hash-type", keyword))
 		read_hash_type(p, keyword, rest);
 	else if (keywords_have("hash-balance-factor", keyword))
-		s->factor = starts_with(rest, "0") ? none : keyword;
+		s->balance_factor = has_first_word(rest, "0") ? none : keyword;
 	else if (keywords_have("mode", keyword))
-		s->is_http = starts_with(rest, "http");
-	else if (keywords_have("option", keyword) && starts_with(rest, "allbackups"))
+		s->is_http = has_first_word(rest, "http");
+	else if (keywords_have("option", keyword) && has_first_word(rest, "allbackups"))
 		s->uses_all_backups = true;
-	else if (keywords_have("no default", keyword) && continues_with(rest, "allbackups"))
-		s->uses_all_backups = false;
+	else if (keywords_have("no default", keyword) && has_second_word(rest, "allbackups"))
+		s->uses_all_backups = false; /* "no option allbackups" or "default option ..." */
 	else if (keywords_have("load-server-state-from-file", keyword))
-		s->state_file = starts_with(rest, "none") ? none : keyword;
+		s->state_file = has_first_word(rest, "none") ? none : keyword;
 	else if (keywords_have("cookie persist", keyword) ||
-		 (keywords_have("stick", keyword) && starts_with(rest, "match on")))
-		s->persistence = keyword;
+		 (keywords_have("stick", keyword) && has_first_word(rest, "match on")))
+		s->persistence = keyword; /* some requests bypass the hash */
 	else if (keywords_have("use-server", keyword))
 		s->use_server = keyword;
 	else if (keywords_have("server-template .if .elif .else", keyword))
-		s->unread = s->unread.data == NULL ? keyword : s->unread;
+		s->unsupported = s->unsupported.data == NULL ? keyword : s->unsupported;
 	else if (!keywords_have(haproxy_proxy_keywords, keyword))
-		add_unknown(p, keyword, PLACING_KEYWORDS);
+		report_unknown(p, keyword, PLACEMENT_KEYWORDS);
 }
 
 /* Return true if the arguments of "bind" describe an IPv6 socket that also accepts IPv4 clients. */
@@ -406,6 +430,7 @@ static bool is_dual_stack(struct span rest)
 	while (cut_word(&rest, &word))
 		if (keywords_have("v6only", word))
 			return false;
+	/* Look for the IPv6 wildcard address, as in :::80 or [::]:80, or the prefix ipv6@. */
 	while (span_cut(&addresses, ',', &word))
 		if (span_starts(word, SPAN_LITERAL(":::")) ||
 		    span_starts(word, SPAN_LITERAL("[::]")) ||
@@ -421,12 +446,12 @@ static void read_key_change(struct haproxy_parser *p, struct span keyword, struc
 
 	if (keywords_have("bind", keyword) && is_dual_stack(rest))
 		p->dual_stack = keyword;
-	else if ((is_http && starts_with(rest, "set-src")) ||
-		 (keywords_have("tcp-request", keyword) && continues_with(rest, "set-src")))
+	else if ((is_http && has_first_word(rest, "set-src")) ||
+		 (keywords_have("tcp-request", keyword) && has_second_word(rest, "set-src")))
 		p->source_rewrite = keyword;
 	else if (is_http &&
-		 starts_with(rest, "normalize-uri replace-path replace-pathq replace-uri "
-				   "set-path set-pathq set-query set-uri"))
+		 has_first_word(rest, "normalize-uri replace-path replace-pathq replace-uri "
+				      "set-path set-pathq set-query set-uri"))
 		p->uri_rewrite = keyword;
 }
 
@@ -435,29 +460,32 @@ static void warn_key_changes(const struct haproxy_parser *p)
 {
 	struct sections *sections = p->sections;
 
-	if (sections->taken_balance.method == BALANCE_SOURCE && p->dual_stack.data != NULL)
+	if (sections->selected_balance.method == BALANCE_SOURCE && p->dual_stack.data != NULL)
 		sections_warn_hint(sections, p->dual_stack,
 				   "haproxy hashes an IPv4 client of a dual-stack bind line as "
 				   "::ffff:A.B.C.D",
 				   "give hashring such addresses in that form");
-	if (sections->taken_balance.method == BALANCE_SOURCE && p->source_rewrite.data != NULL)
+	if (sections->selected_balance.method == BALANCE_SOURCE && p->source_rewrite.data != NULL)
 		sections_warn_hint(
 			sections, p->source_rewrite,
 			"haproxy hashes a client address after this rule has replaced it",
 			"give hashring the new address");
-	if (sections->taken_balance.method == BALANCE_URI && p->uri_rewrite.data != NULL)
+	if (sections->selected_balance.method == BALANCE_URI && p->uri_rewrite.data != NULL)
 		sections_warn_hint(sections, p->uri_rewrite,
 				   "haproxy hashes a URI after this rule has rewritten it",
 				   "give hashring the rewritten URI");
 }
 
-/* Report the settings of a backend that a ring cannot express. */
+/*
+ * Report the settings of a backend that a ring cannot express. Each span is the keyword of a line
+ * that enables such a feature; its data is NULL if there is no such line.
+ */
 static void check_settings(struct sections *sections, const struct haproxy_settings *s)
 {
-	if (s->unread.data != NULL)
-		sections_add_unread(sections, s->unread);
-	if (s->is_consistent && s->factor.data != NULL)
-		sections_refuse(sections, s->factor,
+	if (s->unsupported.data != NULL)
+		sections_refuse_unsupported(sections, s->unsupported);
+	if (s->is_consistent && s->balance_factor.data != NULL)
+		sections_refuse(sections, s->balance_factor,
 				"placement depends on load, as with map --cap; import a copy "
 				"without this line");
 	if (s->use_server.data != NULL)
@@ -477,27 +505,35 @@ static void check_settings(struct sections *sections, const struct haproxy_setti
 		sections_warn_unknown(sections, s->unknown);
 }
 
+/*
+ * Finish the current section. Save a defaults section, so that later sections can inherit from it.
+ * Pass the servers and hash settings of a backend to p->sections.
+ */
 static void end_section(struct haproxy_parser *p)
 {
 	struct sections *sections = p->sections;
-	const struct haproxy_settings *s = &p->now;
+	const struct haproxy_settings *s = &p->settings;
 
 	if (p->is_in_defaults) {
-		p->defaults = mem_room(p->defaults, p->count, &p->cap, sizeof(p->defaults[0]));
-		p->defaults[p->count++] = *s;
+		p->defaults = mem_room(p->defaults, p->defaults_count, &p->defaults_cap,
+				       sizeof(p->defaults[0]));
+		p->defaults[p->defaults_count++] = *s;
 	}
 	if (sections->section.data == NULL)
-		return;
+		return; /* not a backend or listen section */
 	activate_backups(p);
-	/* An unsupported line may hide the balance method, so treat the section as a candidate. */
-	if (s->is_hashing || (s->is_consistent && s->unread.data != NULL))
+	/*
+	 * Setting a layout makes the backend a candidate for import. With consistent hashing, that
+	 * includes a backend in which an unsupported line may hide the balance method.
+	 */
+	if (s->is_hashing || (s->is_consistent && s->unsupported.data != NULL))
 		sections->layout = span_str(s->is_consistent ? "haproxy" : "haproxy-map-based");
 	for (size_t i = 0; i < p->server_count; i++)
 		write_server(sections, &p->servers[i], s->is_consistent);
 	p->server_count = 0;
 	if (s->is_hashing)
 		set_key(sections, s->balance);
-	sections->hash = s->function;
+	sections->hash = s->hash_function;
 	sections->is_avalanched = s->is_avalanched;
 	check_settings(sections, s);
 	sections_end(sections);
@@ -517,21 +553,29 @@ static void begin_section(struct haproxy_parser *p, struct span kind, struct spa
 		count++;
 	p->is_in_defaults = keywords_have("defaults", kind);
 	p->is_in_proxy = is_backend || keywords_have("defaults frontend", kind);
-	p->now = is_backend && p->count > 0 ? p->defaults[p->count - 1]
-					    : (struct haproxy_settings){ .is_hashing = false };
+	/* Without "from", a backend inherits from the most recent defaults section. */
+	p->settings = is_backend && p->defaults_count > 0
+			      ? p->defaults[p->defaults_count - 1]
+			      : (struct haproxy_settings){ .is_hashing = false };
 	if (count >= 2 && keywords_have("from", words[count - 2])) {
-		const uint64_t *place = map_find(&p->places, words[count - 1]);
+		const uint64_t *index = map_find(&p->defaults_by_name, words[count - 1]);
 
-		p->now = place != NULL ? p->defaults[*place]
-				       : (struct haproxy_settings){ .unread = kind };
-		count -= 2;
+		/* If the named defaults are unknown, mark this header as an unsupported line. */
+		p->settings = index != NULL ? p->defaults[*index]
+					    : (struct haproxy_settings){ .unsupported = kind };
+		count -= 2; /* what remains is the section's own name, if it has one */
 	}
 	if (is_backend && count > 0)
 		sections_begin(p->sections, words[0]);
+	/* Record the index that end_section will give these defaults, for a later "from". */
 	if (p->is_in_defaults && count > 0)
-		(void)map_add(&p->places, words[0], p->count); /* "from" needs a unique name */
+		(void)map_add(&p->defaults_by_name, words[0], p->defaults_count);
 }
 
+/*
+ * Parse one line, which either starts a section or belongs to the current section. A "proxy" is
+ * haproxy's term for a defaults, frontend, backend or listen section.
+ */
 static void read_line(struct haproxy_parser *p, struct span keyword, struct span rest)
 {
 	if (keywords_have("global defaults frontend backend listen userlist peers resolvers "
@@ -541,29 +585,30 @@ static void read_line(struct haproxy_parser *p, struct span keyword, struct span
 		end_section(p);
 		begin_section(p, keyword, rest);
 	} else if (!p->is_in_proxy) {
+		/* Ignore other sections, unless the line is a misspelled header of a proxy. */
 		(void)sections_reject_misspelling(p->sections, keyword, "backend defaults listen");
 	} else if (!keywords_have("server", keyword)) {
 		read_setting(p, keyword, rest);
 		read_key_change(p, keyword, rest);
 	} else if (p->sections->section.data != NULL) {
-		add_server(p, keyword, rest);
+		add_server(p, keyword, rest); /* only a backend or listen section has servers */
 	}
 }
 
 static void read_text(struct sections *sections, struct server_index *index, struct span text)
 {
-	struct haproxy_parser r = { .sections = sections, .index = index };
+	struct haproxy_parser p = { .sections = sections, .index = index };
 	struct span line, keyword;
 
-	map_init(&r.places, 0);
+	map_init(&p.defaults_by_name, 0);
 	while (span_cut(&text, '\n', &line))
 		if (cut_word(&line, &keyword))
-			read_line(&r, keyword, line);
-	end_section(&r);
-	warn_key_changes(&r);
-	map_release(&r.places);
-	mem_free(r.defaults);
-	mem_free(r.servers);
+			read_line(&p, keyword, line);
+	end_section(&p);
+	warn_key_changes(&p);
+	map_release(&p.defaults_by_name);
+	mem_free(p.defaults);
+	mem_free(p.servers);
 }
 
 void haproxy_read(struct sections *sections, struct span text)

@@ -27,6 +27,13 @@
 const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
 					  "cassandra", "ketama",  NULL };
 
+/* The fields that precede the slots in a line of CLUSTER NODES. */
+enum {
+	REDIS_ADDRESS = 1,
+	REDIS_FLAGS = 2,
+	REDIS_FIELDS = 8
+};
+
 /*
  * Parse lines of the form ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
  *
@@ -36,7 +43,7 @@ const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "
  */
 static void read_redis(struct sections *sections, struct span text)
 {
-	struct span line, words[8], slots;
+	struct span line, words[REDIS_FIELDS], slots;
 
 	sections_begin(sections, SPAN_LITERAL("cluster"));
 	while (span_cut(&text, '\n', &line)) {
@@ -44,16 +51,19 @@ static void read_redis(struct sections *sections, struct span text)
 		bool is_first = true;
 
 		line = span_trim(line);
-		while (count < 8 && span_word(&line, &words[count]))
+		while (count < REDIS_FIELDS && span_word(&line, &words[count]))
 			count++;
-		if (count < 8 || !keywords_have_any("master", words[2]) ||
-		    (span_trim(line).len == 0 && keywords_have_any("fail noaddr", words[2])))
+		if (count < REDIS_FIELDS || !keywords_have_any("master", words[REDIS_FLAGS]))
 			continue;
+		if (span_trim(line).len == 0 &&
+		    keywords_have_any("fail noaddr", words[REDIS_FLAGS]))
+			continue; /* a failed or replaced master that has no slots */
 		sections->layout = SPAN_LITERAL("redis");
-		sections_begin_node(sections, span_of(words[1].data, span_find(words[1], '@')));
+		sections_begin_node(sections, span_of(words[REDIS_ADDRESS].data,
+						      span_find(words[REDIS_ADDRESS], '@')));
 		for (; span_word(&line, &slots); is_first = false) {
 			if (slots.data[0] == '[')
-				continue;
+				continue; /* a migrating slot */
 			buf_add_str(&sections->nodes, is_first ? " slots=" : ",");
 			buf_add(&sections->nodes, slots);
 		}
@@ -69,31 +79,35 @@ struct owner {
 };
 
 struct owners {
-	struct map places; /* maps an address to its index in items */
+	struct map by_address; /* maps an address to its index in items */
 	struct map tokens; /* the tokens seen so far, as text */
 	struct owner *items;
 	size_t count, cap;
 };
 
-/* Tokens are checked here, because the ring file has all tokens of a node on one line. */
+/*
+ * Append the token in a line of nodetool's output to the list of its owner, and add that node to o
+ * if it is new. The token is validated here, so that an error can cite its own input line; the ring
+ * file has all tokens of a node on one line.
+ */
 static void add_token(struct sections *sections, struct owners *o, const struct nodetool_line *line)
 {
-	uint64_t *place = map_find(&o->places, line->address);
+	uint64_t *known_index = map_find(&o->by_address, line->address);
 	struct owner *owner;
-	uint64_t at;
+	uint64_t position;
 
-	if (!ring_token_parse(line->token, &at))
+	if (!ring_token_parse(line->token, &position))
 		sections_refuse(sections, line->token, "not a token of Murmur3Partitioner");
 	else if (!map_add(&o->tokens, line->token, 0))
 		sections_refuse(sections, line->token, "this token already has an owner");
-	if (place == NULL) {
-		(void)map_add(&o->places, line->address, o->count);
+	if (known_index == NULL) {
+		(void)map_add(&o->by_address, line->address, o->count);
 		o->items = mem_room(o->items, o->count, &o->cap, sizeof(o->items[0]));
 		o->items[o->count++] = (struct owner){ .address = line->address,
 						       .rack = line->rack,
 						       .tokens = BUF_INIT(LIMIT_CONFIG_BYTES) };
 	}
-	owner = &o->items[place == NULL ? o->count - 1 : *place];
+	owner = &o->items[known_index == NULL ? o->count - 1 : *known_index];
 	if (owner->tokens.size > 0)
 		buf_add_char(&owner->tokens, ',');
 	buf_add(&owner->tokens, line->token);
@@ -102,23 +116,28 @@ static void add_token(struct sections *sections, struct owners *o, const struct 
 /* End the current datacenter, and write its nodes. */
 static void end_datacenter(struct sections *sections, struct owners *o)
 {
-	if (o->count > 0 || sections->fault.at != NULL)
+	/*
+	 * Setting a layout makes the datacenter a candidate for import. A datacenter whose lines
+	 * were all malformed is a candidate too, so that its error is reported.
+	 */
+	if (o->count > 0 || sections->current_error.at != NULL)
 		sections->layout = SPAN_LITERAL("cassandra");
 	for (size_t i = 0; i < o->count; i++) {
 		struct owner *owner = &o->items[i];
 
 		sections_begin_node(sections, owner->address);
+		/* The rack becomes the zone, whose name cannot contain spaces. */
 		buf_add_str(&sections->nodes, " zone=");
 		for (size_t k = 0; k < owner->rack.len; k++)
 			buf_add_char(&sections->nodes,
 				     owner->rack.data[k] == ' ' ? '_' : owner->rack.data[k]);
-		sections_add_fact(sections, "tokens", buf_span(&owner->tokens));
+		sections_add_attribute(sections, "tokens", buf_span(&owner->tokens));
 		buf_add_char(&sections->nodes, '\n');
 		buf_release(&owner->tokens);
 	}
 	o->count = 0;
-	map_release(&o->places);
-	map_init(&o->places, 0);
+	map_release(&o->by_address);
+	map_init(&o->by_address, 0);
 	map_release(&o->tokens);
 	map_init(&o->tokens, 0);
 	sections_end(sections);
@@ -131,26 +150,27 @@ static void end_datacenter(struct sections *sections, struct owners *o)
 static void read_cassandra(struct sections *sections, struct span text)
 {
 	struct owners owners = { .count = 0 };
-	struct nodetool_line owner;
+	struct nodetool_line parsed;
 	struct span line, word;
 
-	map_init(&owners.places, 0);
+	map_init(&owners.by_address, 0);
 	map_init(&owners.tokens, 0);
 	while (span_cut(&text, '\n', &line)) {
-		int r = nodetool_read_line(line, &owner);
+		int r = nodetool_read_line(line, &parsed);
 
 		if (r < 0)
-			sections_add_unread(sections, owner.address);
-		else if (r > 0 && !span_equal(owner.state, SPAN_LITERAL("Joining")))
-			add_token(sections, &owners, &owner);
-		if (r != 0 || !span_word(&line, &word) ||
-		    !span_equal(word, SPAN_LITERAL("Datacenter:")))
+			sections_refuse_unsupported(sections, parsed.address);
+		else if (r > 0 && !span_equal(parsed.state, SPAN_LITERAL("Joining")))
+			add_token(sections, &owners, &parsed);
+		if (r != 0)
+			continue; /* a token line, valid (1) or malformed (negative) */
+		if (!span_word(&line, &word) || !span_equal(word, SPAN_LITERAL("Datacenter:")))
 			continue;
 		end_datacenter(sections, &owners);
 		sections_begin(sections, span_trim(line));
 	}
 	end_datacenter(sections, &owners);
-	map_release(&owners.places);
+	map_release(&owners.by_address);
 	map_release(&owners.tokens);
 	mem_free(owners.items);
 }
@@ -178,6 +198,7 @@ static int read_ketama(struct sections *sections, struct span text, struct err *
 static int refuse_sections(const struct sections *sections, enum ring_import_format format,
 			   struct err *err)
 {
+	/* For each format, its word for a section, and what makes a section a candidate. */
 	static const char *const kinds[][2] = {
 		{ "upstream", " with hash or ip_hash" },
 		{ "backend", " with a hashing balance method" },
@@ -186,12 +207,14 @@ static int refuse_sections(const struct sections *sections, enum ring_import_for
 		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
 		{ "section", " in a list of servers" }
 	};
-	int len = (int)(sections->wanted.len > 200 ? 200 : sections->wanted.len);
+	/* The name from --section, shortened for the message; empty if there is none. */
+	int name_len = (int)(sections->wanted.len > 200 ? 200 : sections->wanted.len);
 
-	err_set(err, 0, "%s %s%s%.*s%s", sections->found == 0 ? "no" : "more than one",
-		kinds[format][0], len > 0 ? " " : "", len, len > 0 ? sections->wanted.data : "",
-		kinds[format][1]);
-	if (sections->found > 0 && len == 0)
+	/* For example: "no upstream NAME with hash or ip_hash". */
+	err_set(err, 0, "%s %s%s%.*s%s", sections->match_count == 0 ? "no" : "more than one",
+		kinds[format][0], name_len > 0 ? " " : "", name_len,
+		name_len > 0 ? sections->wanted.data : "", kinds[format][1]);
+	if (sections->match_count > 0 && name_len == 0)
 		err_hint(err, 0, "select one with --section");
 	return -EBADMSG;
 }
@@ -217,20 +240,23 @@ static int refuse_line(struct sections *sections, struct sections_error fault, s
 		       fault.why, (int)line.len, line.data);
 }
 
-/* Format a warning as "line N: WHY: TEXT (also line N, N)". */
+/*
+ * Format a warning as "line N: WHY: TEXT (also line N, N)". w->at lists the positions in the input
+ * to which the warning applies, and the line of the first is quoted.
+ */
 static void format_warning(struct sections *sections, const struct sections_warning *w,
 			   struct err *to)
 {
 	struct span line = quote_line(sections->text, w->at[0]);
 	struct buf others = BUF_INIT(LIMIT_ERR_BYTES);
-	uint32_t first = sections_line_of(sections, w->at[0]), last = first;
+	uint32_t first = sections_line_of(sections, w->at[0]), previous = first;
 
 	for (size_t i = 1; i < w->count; i++) {
 		uint32_t number = sections_line_of(sections, w->at[i]);
 
-		if (number != last)
+		if (number != previous)
 			buf_addf(&others, "%s%u", others.size == 0 ? " (also line " : ", ", number);
-		last = number;
+		previous = number;
 	}
 	if (others.size > 0)
 		buf_add_str(&others, w->has_more ? ", ...)" : ")");
@@ -248,12 +274,13 @@ static int check_result(struct sections *sections, enum ring_import_format forma
 	struct ring_spec spec;
 	int r;
 
-	if (sections->mistake.at != NULL)
-		return refuse_line(sections, sections->mistake, err);
-	if (sections->found != 1)
+	/* An error for which the peer rejects its configuration may be why no section matches. */
+	if (sections->peer_error.at != NULL)
+		return refuse_line(sections, sections->peer_error, err);
+	if (sections->match_count != 1)
 		return refuse_sections(sections, format, err);
-	if (sections->refused.at != NULL)
-		return refuse_line(sections, sections->refused, err);
+	if (sections->selected_error.at != NULL)
+		return refuse_line(sections, sections->selected_error, err);
 	if (sections->error < 0 || buf_error(sections->to) < 0)
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse_generated(&spec, buf_span(sections->to), sections->ring_lines.numbers,
@@ -268,44 +295,45 @@ static int check_result(struct sections *sections, enum ring_import_format forma
 int ring_import(enum ring_import_format format, struct span text,
 		struct ring_import_section *section, struct buf *to, struct err *err)
 {
-	struct sections m = { .text = text,
-			      .wanted = section->name,
-			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
-			      .to = to };
+	struct sections sections = { .text = text,
+				     .wanted = section->name,
+				     .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
+				     .to = to };
 	enum ring_layout layout = RING_LAYOUT_RING;
 	int r = 0;
 
 	switch (format) {
 	case RING_IMPORT_NGINX:
-		nginx_read(&m, text);
+		nginx_read(&sections, text);
 		break;
 	case RING_IMPORT_HAPROXY:
-		haproxy_read(&m, text);
+		haproxy_read(&sections, text);
 		break;
 	case RING_IMPORT_TWEMPROXY:
-		twemproxy_read(&m, text);
+		twemproxy_read(&sections, text);
 		break;
 	case RING_IMPORT_REDIS:
-		read_redis(&m, text);
+		read_redis(&sections, text);
 		break;
 	case RING_IMPORT_CASSANDRA:
-		read_cassandra(&m, text);
+		read_cassandra(&sections, text);
 		break;
 	case RING_IMPORT_KETAMA:
-		r = read_ketama(&m, text, err);
+		r = read_ketama(&sections, text, err);
 		break;
 	}
 	if (r == 0)
-		r = check_result(&m, format, &layout, err);
-	sections_release(&m);
+		r = check_result(&sections, format, &layout, err);
+	sections_release(&sections);
 	if (r < 0)
 		return r;
-	*section = (struct ring_import_section){ .name = m.taken,
-						 .key = m.taken_key,
-						 .warning_count = m.taken_warnings.count,
+	*section = (struct ring_import_section){ .name = sections.selected_name,
+						 .key = sections.selected_key,
+						 .warning_count = sections.selected_warnings.count,
 						 .layout = layout,
-						 .skipped = m.count - 1 };
+						 .skipped = sections.count - 1 };
 	for (size_t i = 0; i < section->warning_count; i++)
-		format_warning(&m, &m.taken_warnings.items[i], &section->warnings[i]);
+		format_warning(&sections, &sections.selected_warnings.items[i],
+			       &section->warnings[i]);
 	return 0;
 }

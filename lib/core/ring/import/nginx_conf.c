@@ -33,6 +33,7 @@ static bool ends_word(struct span text, size_t i)
 static struct span cut_word(struct span *rest)
 {
 	struct span text = *rest;
+	/* The number of quote characters on each side of the word, 0 or 1. */
 	size_t quotes = text.data[0] == '"' || text.data[0] == '\'', i = quotes;
 
 	while (i < text.len && (quotes > 0 ? text.data[i] != text.data[0] : !ends_word(text, i)))

@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-#define PLACING_DIRECTIVES "server hash ip_hash least_conn least_time random include"
+#define PLACEMENT_DIRECTIVES "server hash ip_hash least_conn least_time random include"
 #define OTHER_DIRECTIVES \
 	"keepalive keepalive_requests keepalive_time keepalive_timeout ntlm queue " \
 	"resolver resolver_timeout zone"
@@ -38,12 +38,15 @@ static void add_server(struct upstream *u, const struct nginx_directive *d)
 	struct nginx_server s = { .address = d->words[1] };
 	bool is_backup = false;
 
+	/* A quoted word can contain a newline, which a line of a ring file cannot. */
 	for (size_t i = 1; i < d->count; i++)
 		if (span_find(d->words[i], '\n') < d->words[i].len)
-			sections_add_unread(sections, d->words[0]);
+			sections_refuse_unsupported(sections, d->words[0]);
 	for (size_t i = 2; i < d->count; i++) {
-		struct span word = d->words[i], name = span_of(word.data, span_find(word, '='));
+		struct span word = d->words[i];
+		struct span name = span_of(word.data, span_find(word, '='));
 
+		/* Parameters that are known not to affect placement are ignored. */
 		if (span_starts(word, SPAN_LITERAL("weight=")))
 			s.weight = span_from(word, name.len + 1);
 		else if (keywords_have("down", word))
@@ -52,10 +55,11 @@ static void add_server(struct upstream *u, const struct nginx_directive *d)
 			is_backup = true;
 		else if (!keywords_have("fail_timeout max_conns max_fails resolve route slow_start",
 					name))
+			/* This is an error if name resembles one of these, and else a warning. */
 			sections_add_unknown(sections, name, "weight down backup");
 	}
 	if (sections_is_zero(s.weight))
-		sections_reject(sections, s.weight, "the weight must be at least 1");
+		sections_report_invalid(sections, s.weight, "the weight must be at least 1");
 	if (is_backup)
 		return;
 	u->servers = mem_room(u->servers, u->count, &u->cap, sizeof(u->servers[0]));
@@ -63,10 +67,12 @@ static void add_server(struct upstream *u, const struct nginx_directive *d)
 }
 
 /*
- * Write a server's node line. has_twin is true if the server has no port, and the upstream also
- * lists it with the default port. Consistent hashing places the two spellings differently.
+ * Write a server's node line. is_also_listed_with_port is true if the server has no port, and the
+ * upstream also lists it with the default port. Consistent hashing places the two spellings
+ * differently.
  */
-static void write_server(struct sections *sections, const struct nginx_server *s, bool has_twin)
+static void write_server(struct sections *sections, const struct nginx_server *s,
+			 bool is_also_listed_with_port)
 {
 	bool is_consistent = keywords_have("nginx-consistent", sections->layout);
 
@@ -76,45 +82,53 @@ static void write_server(struct sections *sections, const struct nginx_server *s
 			"if this name has several addresses, nginx places keys differently "
 			"from this ring",
 			"list the addresses instead");
-	if (has_twin && is_consistent)
+	if (is_also_listed_with_port && is_consistent)
 		sections_warn(sections, s->address,
 			      "this server is also listed with :80, and is two nodes in the ring "
 			      "because nginx hashes each spelling");
 	sections_begin_node(sections, s->address);
-	if (has_twin && !is_consistent)
-		buf_add_str(&sections->nodes, ":80");
+	if (is_also_listed_with_port && !is_consistent)
+		buf_add_str(&sections->nodes, ":80"); /* so that both lines become one node */
 	if (s->weight.data != NULL)
-		sections_add_fact(sections, "weight", s->weight);
+		sections_add_attribute(sections, "weight", s->weight);
 	if (s->is_down)
-		sections_add_fact(sections, "state", SPAN_LITERAL("down"));
+		sections_add_attribute(sections, "state", SPAN_LITERAL("down"));
 	buf_add_char(&sections->nodes, '\n');
 }
 
+/*
+ * Write the node line of each server. nginx treats HOST and HOST:80 as the same address, so first
+ * find the hosts that are listed with that port, and tell write_server about their other spelling.
+ */
 static void write_servers(const struct upstream *u)
 {
-	const struct span port = SPAN_LITERAL(":80");
-	struct map hosts; /* those that are listed with the default port */
+	const struct span default_port = SPAN_LITERAL(":80");
+	struct map hosts_with_port;
 
-	map_init(&hosts, 0);
+	map_init(&hosts_with_port, 0);
 	for (size_t i = 0; i < u->count; i++) {
 		struct span address = u->servers[i].address;
 
-		if (span_ends(address, port) && !span_starts(address, SPAN_LITERAL("unix:")))
-			(void)map_add(&hosts, span_of(address.data, address.len - port.len), 0);
+		if (span_ends(address, default_port) &&
+		    !span_starts(address, SPAN_LITERAL("unix:")))
+			(void)map_add(&hosts_with_port,
+				      span_of(address.data, address.len - default_port.len), 0);
 	}
 	for (size_t i = 0; i < u->count; i++)
 		write_server(u->sections, &u->servers[i],
-			     map_find(&hosts, u->servers[i].address) != NULL);
-	map_release(&hosts);
+			     map_find(&hosts_with_port, u->servers[i].address) != NULL);
+	map_release(&hosts_with_port);
 }
 
 /* Parse "hash KEY [consistent];". */
 static void set_hash(struct sections *sections, const struct nginx_directive *d)
 {
 	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+	bool is_valid =
+		d->count == 2 || (d->count == 3 && keywords_have("consistent", d->words[2]));
 
-	if (d->count != 2 && (d->count != 3 || !keywords_have("consistent", d->words[2]))) {
-		sections_reject(sections, d->words[0], "expected hash KEY [consistent]");
+	if (!is_valid) {
+		sections_report_invalid(sections, d->words[0], "expected hash KEY [consistent]");
 		return;
 	}
 	sections->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
@@ -131,7 +145,7 @@ static bool is_unterminated(const struct nginx_directive *d)
 	size_t first = keywords_have("ip_hash least_conn ntlm random", d->words[0]) ? 1 : 2;
 
 	for (size_t i = first; i < d->count; i++)
-		if (keywords_have(PLACING_DIRECTIVES " " OTHER_DIRECTIVES, d->words[i]))
+		if (keywords_have(PLACEMENT_DIRECTIVES " " OTHER_DIRECTIVES, d->words[i]))
 			return true;
 	return d->end != ';';
 }
@@ -143,11 +157,12 @@ static void read_directive(struct upstream *u, const struct nginx_directive *d)
 	struct span name = d->words[0];
 
 	if (is_unterminated(d)) {
-		sections_reject(sections, name, "missing ; after this directive");
+		sections_report_invalid(sections, name, "missing ; after this directive");
 	} else if (d->has_more_words || keywords_have("include state", name)) {
-		sections_add_unread(sections, name);
+		/* Servers may be in another file, or the directive was too long to keep. */
+		sections_refuse_unsupported(sections, name);
 	} else if (keywords_have("server", name) && d->count == 1) {
-		sections_reject(sections, name, "expected server ADDRESS");
+		sections_report_invalid(sections, name, "expected server ADDRESS");
 	} else if (keywords_have("server", name)) {
 		add_server(u, d);
 	} else if (keywords_have("hash", name)) {
@@ -156,11 +171,11 @@ static void read_directive(struct upstream *u, const struct nginx_directive *d)
 		sections->layout = SPAN_LITERAL("nginx-ip-hash");
 		sections->key = span_of(NULL, 0);
 	} else if (keywords_have("least_conn least_time random", name)) {
-		sections->layout = span_of(NULL, 0);
+		sections->layout = span_of(NULL, 0); /* these methods do not hash */
 	} else if (keywords_have("sticky", name)) {
 		sections_warn_persistence(sections, name);
 	} else if (!keywords_have(OTHER_DIRECTIVES, name)) {
-		sections_add_unknown(sections, name, PLACING_DIRECTIVES);
+		sections_add_unknown(sections, name, PLACEMENT_DIRECTIVES);
 	}
 }
 
@@ -175,8 +190,9 @@ static void skip_block(struct sections *sections, const struct nginx_directive *
 	size_t depth = 1;
 
 	if (d->count > 0 && keywords_have("server upstream", d->words[0]))
-		sections_reject(sections, sections->section, "missing } after this upstream");
-	sections_add_unread(sections, d->count > 0 ? d->words[0] : sections->section);
+		sections_report_invalid(sections, sections->section,
+					"missing } after this upstream");
+	sections_refuse_unsupported(sections, d->count > 0 ? d->words[0] : sections->section);
 	while (depth > 0 && nginx_cut_directive(text, &inner))
 		if (inner.end != ';')
 			depth = inner.end == '{' ? depth + 1 : depth - 1;
@@ -198,7 +214,7 @@ static void read_upstream(struct sections *sections, struct span name, struct sp
 			read_directive(&u, &d);
 	} while (is_complete && d.end != '}');
 	if (!is_complete)
-		sections_reject(sections, name, "missing } after this upstream");
+		sections_report_invalid(sections, name, "missing } after this upstream");
 	write_servers(&u);
 	sections_end(sections);
 	mem_free(u.servers);

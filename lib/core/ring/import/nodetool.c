@@ -42,15 +42,17 @@ int nodetool_read_line(struct span line, struct nodetool_line *out)
 	if (!span_word(&line, &out->address))
 		return 0;
 	rest = line;
+	/* Find the state: a word of this list that directly follows a status (Up, Down or ?). */
 	while (span_word(&rest, &out->state)) {
-		size_t before = (size_t)(out->state.data - line.data);
+		size_t state_offset = (size_t)(out->state.data - line.data);
 
 		if (!keywords_have("Normal Joining Leaving Moving", out->state) ||
-		    !cut_status(span_of(line.data, before), &out->rack))
+		    !cut_status(span_of(line.data, state_offset), &out->rack))
 			continue;
+		/* The token is the last word of the line. */
 		out->token = out->state;
 		while (span_word(&rest, &out->token))
-			;
+			continue;
 		return 1;
 	}
 	return is_address(out->address) ? -EBADMSG : 0;

@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-static void add_source(struct sections_lines *lines, uint32_t number)
+static void add_source_line(struct sections_lines *lines, uint32_t number)
 {
 	lines->numbers =
 		mem_room(lines->numbers, lines->count, &lines->cap, sizeof(lines->numbers[0]));
@@ -50,7 +50,7 @@ void sections_begin(struct sections *sections, struct span name)
 	sections->layout = sections->hash = sections->tag = sections->key = span_of(NULL, 0);
 	sections->balance = (struct balance){ .method = BALANCE_KEY };
 	sections->is_avalanched = false;
-	sections->fault.at = NULL;
+	sections->current_error.at = NULL;
 	sections->warnings.count = 0;
 	buf_reset(&sections->nodes);
 	sections->node_lines.count = 0;
@@ -58,22 +58,22 @@ void sections_begin(struct sections *sections, struct span name)
 
 void sections_refuse(struct sections *sections, struct span from, const char *why)
 {
-	if (sections->fault.at == NULL)
-		sections->fault = (struct sections_error){ .at = from.data, .why = why };
+	if (sections->current_error.at == NULL)
+		sections->current_error = (struct sections_error){ .at = from.data, .why = why };
 }
 
-void sections_add_unread(struct sections *sections, struct span from)
+void sections_refuse_unsupported(struct sections *sections, struct span from)
 {
 	sections_refuse(sections, from, "unsupported line that may define nodes");
 }
 
-void sections_reject(struct sections *sections, struct span from, const char *why)
+void sections_report_invalid(struct sections *sections, struct span from, const char *why)
 {
 	bool is_other = sections->section.data != NULL && sections->wanted.len > 0 &&
 			!span_equal(sections->wanted, sections->section);
 
-	if (sections->mistake.at == NULL && !is_other)
-		sections->mistake = (struct sections_error){ .at = from.data, .why = why };
+	if (sections->peer_error.at == NULL && !is_other)
+		sections->peer_error = (struct sections_error){ .at = from.data, .why = why };
 }
 
 void sections_warn(struct sections *sections, struct span from, const char *why)
@@ -85,10 +85,11 @@ void sections_warn_hint(struct sections *sections, struct span from, const char 
 			const char *hint)
 {
 	struct sections_warnings *all =
-		sections->section.data != NULL ? &sections->warnings : &sections->taken_warnings;
+		sections->section.data != NULL ? &sections->warnings : &sections->selected_warnings;
 	struct sections_warning *w;
 	size_t i = 0;
 
+	/* Find the warning with this text, or append a new one. */
 	while (i < all->count && strcmp(all->items[i].why, why) != 0)
 		i++;
 	assert(i < LIMIT_IMPORT_WARNINGS); /* no format has that many kinds */
@@ -97,6 +98,7 @@ void sections_warn_hint(struct sections *sections, struct span from, const char 
 		*w = (struct sections_warning){ .why = why, .hint = hint };
 		all->count++;
 	}
+	/* Add the position in the input to the warning, unless it is listed already. */
 	for (size_t k = 0; k < w->count; k++)
 		if (w->at[k] == from.data)
 			return;
@@ -116,7 +118,7 @@ bool sections_reject_misspelling(struct sections *sections, struct span word, co
 {
 	if (!keywords_resemble(placing, word))
 		return false;
-	sections_reject(sections, word, "misspelled keyword");
+	sections_report_invalid(sections, word, "misspelled keyword");
 	return true;
 }
 
@@ -141,14 +143,18 @@ bool sections_is_zero(struct span weight)
 /* Start a line of the ring file with name and value. value may be a view of the input. */
 static void begin_setting(struct sections *sections, const char *name, struct span value)
 {
-	add_source(&sections->ring_lines, sections_line_of(sections, value.data));
+	add_source_line(&sections->ring_lines, sections_line_of(sections, value.data));
 	buf_addf(sections->to, "\n%s ", name);
 	buf_add(sections->to, value);
 }
 
+/*
+ * Write the current section to sections->to as a ring file. For each line written, record in
+ * ring_lines the input line that it comes from, so that errors in the ring can cite the input.
+ */
 static void write_ring(struct sections *sections)
 {
-	add_source(&sections->ring_lines, 0);
+	add_source_line(&sections->ring_lines, 0); /* the header has no input line */
 	buf_add_str(sections->to, "hashring 1");
 	begin_setting(sections, "layout", sections->layout);
 	if (sections->hash.len > 0) {
@@ -160,6 +166,7 @@ static void write_ring(struct sections *sections)
 		balance_format(&sections->balance, sections->to);
 	}
 	if (sections->tag.len == 2 && sections->tag.data[0] == '#') {
+		/* Quote the tag, because a leading # would start a comment. */
 		begin_setting(sections, "tag", span_of(sections->tag.data, 0));
 		buf_addf(sections->to, "\"#%c\"", sections->tag.data[1]);
 	} else if (sections->tag.len > 0) {
@@ -168,30 +175,34 @@ static void write_ring(struct sections *sections)
 	buf_add_char(sections->to, '\n');
 	buf_add(sections->to, buf_span(&sections->nodes));
 	for (size_t i = 0; i < sections->node_lines.count; i++)
-		add_source(&sections->ring_lines, sections->node_lines.numbers[i]);
+		add_source_line(&sections->ring_lines, sections->node_lines.numbers[i]);
 	sections->error = buf_error(&sections->nodes);
 }
 
 void sections_end(struct sections *sections)
 {
-	bool is_wanted =
-		sections->section.data != NULL && sections->layout.len > 0 &&
-		(sections->wanted.len == 0 || span_equal(sections->wanted, sections->section));
+	bool is_open = sections->section.data != NULL;
+	bool is_hashing = sections->layout.len > 0;
+	bool accepts_any_name = sections->wanted.len == 0;
+	bool is_match = is_open && is_hashing &&
+			(accepts_any_name || span_equal(sections->wanted, sections->section));
 	struct span name = sections->section;
 
-	sections->count += name.data != NULL;
+	sections->count += name.data != NULL ? 1 : 0;
 	sections->section = span_of(NULL, 0);
-	if (!is_wanted || sections->found++ > 0)
+	if (!is_match)
 		return;
-	sections->taken = name;
-	sections->taken_key = sections->key;
-	sections->taken_balance = sections->balance;
-	sections->refused = sections->fault;
-	sections->taken_warnings = sections->warnings;
+	if (sections->match_count++ > 0)
+		return; /* only the first match is selected; the others are just counted */
+	sections->selected_name = name;
+	sections->selected_key = sections->key;
+	sections->selected_balance = sections->balance;
+	sections->selected_error = sections->current_error;
+	sections->selected_warnings = sections->warnings;
 	write_ring(sections);
 }
 
-void sections_add_fact(struct sections *sections, const char *key, struct span value)
+void sections_add_attribute(struct sections *sections, const char *key, struct span value)
 {
 	buf_add_char(&sections->nodes, ' ');
 	buf_add_str(&sections->nodes, key);
@@ -201,7 +212,7 @@ void sections_add_fact(struct sections *sections, const char *key, struct span v
 
 void sections_begin_node(struct sections *sections, struct span address)
 {
-	add_source(&sections->node_lines, sections_line_of(sections, address.data));
+	add_source_line(&sections->node_lines, sections_line_of(sections, address.data));
 	buf_add_str(&sections->nodes, "node ");
 	buf_add(&sections->nodes, address);
 }

@@ -54,16 +54,18 @@ struct sections {
 	bool is_avalanched; /* write the hash as HASH+avalanche */
 	struct balance balance;
 	struct span key; /* the expression whose value the peer hashes; empty: none */
-	struct sections_error fault; /* first error in the current section */
+	struct sections_error current_error; /* first error in the current section */
 	struct buf nodes; /* node lines of the current section */
 	struct buf *to; /* receives the ring file */
 	struct sections_lines node_lines, ring_lines; /* the sources of nodes and of to */
-	struct sections_error refused; /* first error in the selected section */
-	struct span taken, taken_key; /* name and key expression of the selected section */
-	struct balance taken_balance; /* balance method of the selected section */
-	struct sections_error mistake; /* first error that the peer would report too */
-	struct sections_warnings warnings, taken_warnings; /* of the current and selected section */
-	unsigned found, count; /* numbers of matching sections and of all sections */
+	struct sections_error selected_error; /* first error in the selected section */
+	struct span selected_name; /* name of the selected section */
+	struct span selected_key; /* its key expression */
+	struct balance selected_balance; /* balance method of the selected section */
+	struct sections_error peer_error; /* first error that the peer would report too */
+	struct sections_warnings warnings; /* of the current section */
+	struct sections_warnings selected_warnings;
+	unsigned match_count, count; /* numbers of matching sections and of all sections */
 	int error; /* -EMSGSIZE if the selected section's nodes overflowed, else 0 */
 };
 
@@ -86,14 +88,14 @@ void sections_refuse(struct sections *sections, struct span from, const char *wh
  * Record an error for an unsupported line at `from` that may define nodes, so that no node is
  * silently omitted.
  */
-void sections_add_unread(struct sections *sections, struct span from);
+void sections_refuse_unsupported(struct sections *sections, struct span from);
 
 /*
  * Record a mistake for which the peer rejects its configuration. The first mistake is reported even
  * if its section does not place keys by hash, because the mistake may be the reason. It is ignored
  * only in a section other than the one requested by name.
  */
-void sections_reject(struct sections *sections, struct span from, const char *why);
+void sections_report_invalid(struct sections *sections, struct span from, const char *why);
 
 /*
  * Record a warning for the current section, or for the selected section once that has ended and no
@@ -128,7 +130,7 @@ bool sections_is_zero(struct span weight);
 void sections_end(struct sections *sections);
 
 /* Append the attribute key=value to the current node line. */
-void sections_add_fact(struct sections *sections, const char *key, struct span value);
+void sections_add_attribute(struct sections *sections, const char *key, struct span value);
 
 /*
  * Start a node line in sections->nodes. The caller appends the newline. Errors in this node will

@@ -13,7 +13,7 @@
 
 #include "base/banned.h"
 
-#define PLACING_KEYS "distribution hash hash_tag servers"
+#define PLACEMENT_KEYS "distribution hash hash_tag servers"
 #define OTHER_KEYS \
 	"auto_eject_hosts backlog client_connections listen preconnect redis redis_auth " \
 	"redis_db server_connections server_failure_limit server_retry_timeout tcpkeepalive " \
@@ -77,19 +77,21 @@ static void add_server(struct sections *sections, struct span line)
 {
 	struct span rest = unquote(span_from(line, 1)), address, weight, name;
 
+	/* Cut the weight off the address. What remains must be a socket's path, or have a port. */
 	if (!span_word(&rest, &address) || !cut_last_number(&address, &weight) ||
 	    (address.data[0] != '/' && !has_port(address))) {
-		sections_reject(sections, line, "expected HOST:PORT:WEIGHT");
+		sections_report_invalid(sections, line, "expected HOST:PORT:WEIGHT");
 		return;
 	}
 	if (sections_is_zero(weight))
-		sections_reject(sections, line, "the weight must be at least 1");
+		sections_report_invalid(sections, line, "the weight must be at least 1");
 	sections_begin_node(sections, address);
-	sections_add_fact(sections, "weight", weight);
+	sections_add_attribute(sections, "weight", weight);
 	if (span_word(&rest, &name))
-		sections_add_fact(sections, "name", name);
+		sections_add_attribute(sections, "name", name);
 	if (span_word(&rest, &name))
-		sections_reject(sections, line, "expected at most one name after HOST:PORT:WEIGHT");
+		sections_report_invalid(sections, line,
+					"expected at most one name after HOST:PORT:WEIGHT");
 	buf_add_char(&sections->nodes, '\n');
 }
 
@@ -100,18 +102,22 @@ static void set_distribution(struct sections *sections, struct span value)
 	else if (keywords_have("modula", value))
 		sections->layout = SPAN_LITERAL("twemproxy-modula");
 	else if (keywords_resemble("ketama modula", value))
-		sections_reject(sections, value, "expected distribution ketama, modula or random");
+		sections_report_invalid(sections, value,
+					"expected distribution ketama, modula or random");
 	else
 		sections->layout = span_of(NULL, 0);
 }
 
+/* Apply one KEY: VALUE setting of a pool, if it affects the placement of keys. */
 static void apply_setting(struct sections *sections, struct span key, struct span value)
 {
 	if (keywords_have("servers", key)) {
+		/* The servers must follow on separate lines. Only a YAML anchor may be here. */
 		if (value.len > 0 && value.data[0] != '&')
-			sections_add_unread(sections, key); /* a list in brackets, or an alias */
-	} else if (keywords_have(PLACING_KEYS, key) && value.len == 0) {
-		sections_reject(sections, key, "missing value");
+			sections_refuse_unsupported(sections,
+						    key); /* a list in brackets, or an alias */
+	} else if (keywords_have(PLACEMENT_KEYS, key) && value.len == 0) {
+		sections_report_invalid(sections, key, "missing value");
 	} else if (keywords_have("hash", key)) {
 		sections->hash = value;
 	} else if (keywords_have("hash_tag", key)) {
@@ -119,7 +125,7 @@ static void apply_setting(struct sections *sections, struct span key, struct spa
 	} else if (keywords_have("distribution", key)) {
 		set_distribution(sections, value);
 	} else if (!keywords_have(OTHER_KEYS, key)) {
-		sections_add_unknown(sections, key, PLACING_KEYS);
+		sections_add_unknown(sections, key, PLACEMENT_KEYS);
 	}
 }
 
@@ -135,10 +141,12 @@ static struct span read_setting(struct sections *sections, struct yaml_line line
 	struct span value = span_from(line.text, colon + 1), rest = *text;
 	struct yaml_line next;
 
+	/* YAML requires a colon, followed by whitespace or the end of the line. */
 	if (colon == line.text.len || (value.len > 0 && (unsigned char)value.data[0] > ' '))
-		sections_reject(sections, line.text, "expected KEY: VALUE or - SERVER");
+		sections_report_invalid(sections, line.text, "expected KEY: VALUE or - SERVER");
 	if (!map_add(keys, key, 0))
-		sections_reject(sections, line.text, "duplicate key");
+		sections_report_invalid(sections, line.text, "duplicate key");
+	/* A value may be on the next line, indented further. A list of servers is left unread. */
 	if (value.len == 0 && !keywords_have("servers", key) && cut_line(&rest, &next) &&
 	    next.indent > line.indent) {
 		value = next.text;
@@ -150,27 +158,29 @@ static struct span read_setting(struct sections *sections, struct yaml_line line
 
 void twemproxy_read(struct sections *sections, struct span text)
 {
-	struct span key = SPAN_LITERAL(""); /* of the latest setting */
+	struct span key = SPAN_LITERAL(""); /* of the pool's latest setting; empty if none */
 	struct yaml_line line;
 	struct map keys;
 
 	map_init(&keys, 0);
 	while (cut_line(&text, &line)) {
 		if (line.text.data[0] == '-') {
+			/* A list item. Under an unknown key it is ignored, like that key. */
 			if (keywords_have("servers", key))
 				add_server(sections, line.text);
-			else if (key.len == 0 || keywords_have(PLACING_KEYS " " OTHER_KEYS, key))
-				sections_reject(sections, line.text,
-						"expected servers: before this line");
+			else if (key.len == 0 || keywords_have(PLACEMENT_KEYS " " OTHER_KEYS, key))
+				sections_report_invalid(sections, line.text,
+							"expected servers: before this line");
 		} else if (line.indent > 0) {
 			key = read_setting(sections, line, &text, &keys);
 		} else {
+			/* A line that is not indented starts a pool. */
 			sections_end(sections);
 			sections_begin(sections,
 				       span_of(line.text.data, span_find(line.text, ':')));
 			sections->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
 			key.len = 0;
-			map_release(&keys);
+			map_release(&keys); /* this leaves the map empty and usable */
 		}
 	}
 	sections_end(sections);
