@@ -190,7 +190,7 @@ static void side_release(struct flow_side *s)
 static const char *change_of(const struct flow_side *s, uint32_t node)
 {
 	const struct ring_spec *here = &s->ring->loaded->spec, *there = &s->other->loaded->spec;
-	uint32_t other = s->ring->others[node];
+	uint32_t other = s->ring->index_in_other[node];
 
 	if (s->ring->is_unchanged[node])
 		return NULL;

@@ -65,7 +65,10 @@ static double find_level(const struct zone_group *groups, uint32_t count, amount
 	return high;
 }
 
-/* Replicas are placed in rounds of one per group. Only the last round may skip a group. */
+/*
+ * Set the least and the most replicas of one key that each group holds. Replicas are placed in
+ * rounds of one per group that has a node left. Only the last round may skip such a group.
+ */
 static void set_limits(struct zone_group *groups, uint32_t count, uint32_t replicas)
 {
 	for (uint32_t round = 0, placed = 0; round < replicas && placed < replicas; round++) {
@@ -73,6 +76,7 @@ static void set_limits(struct zone_group *groups, uint32_t count, uint32_t repli
 			placed += groups[i].count > round;
 			groups[i].most += groups[i].count > round;
 		}
+		/* If the round fits completely, every key has these replicas. */
 		for (uint32_t i = 0; i < count && placed <= replicas; i++)
 			groups[i].least = groups[i].most;
 	}
@@ -95,17 +99,20 @@ static uint32_t assign_groups(const struct loaded_ring *loaded, uint32_t *group_
 
 double *attainable_shares(const struct loaded_ring *loaded)
 {
-	uint32_t nodes = loaded->spec.node_count, replicas = ring_replicas(loaded->ring);
-	double *shares = shares_wanted(&loaded->spec), high = 0, level;
+	uint32_t node_count = loaded->spec.node_count, replicas = ring_replicas(loaded->ring);
+	double *shares = shares_wanted(&loaded->spec); /* initially the fair shares */
+	double level_max = 0; /* at this level, every node holds a replica of every key */
+	double group_level;
 	struct zone_group *groups;
-	uint32_t *group_of, count;
+	uint32_t *group_of, group_count;
 
 	if (replicas == 1)
 		return shares;
-	group_of = mem_zalloc(nodes, sizeof(*group_of));
-	count = assign_groups(loaded, group_of);
-	groups = mem_zalloc(count, sizeof(*groups));
-	for (uint32_t i = 0; i < nodes; i++) {
+	/* A group is a zone if replicas are spread across zones, and otherwise a single node. */
+	group_of = mem_zalloc(node_count, sizeof(*group_of));
+	group_count = assign_groups(loaded, group_of);
+	groups = mem_zalloc(group_count, sizeof(*groups));
+	for (uint32_t i = 0; i < node_count; i++) {
 		struct zone_group *g = &groups[group_of[i]];
 
 		if (shares[i] <= 0 || !loaded_ring_is_active(loaded, i)) {
@@ -115,15 +122,19 @@ double *attainable_shares(const struct loaded_ring *loaded)
 		g->weights = mem_resize(g->weights, (size_t)g->count + 1, sizeof(g->weights[0]));
 		g->weights[g->count++] = shares[i];
 		g->weight += shares[i];
-		high = fmax(high, 1 / shares[i]);
+		level_max = fmax(level_max, 1 / shares[i]);
 	}
-	set_limits(groups, count, replicas);
-	level = find_level(groups, count, group_amount, replicas, high);
-	for (struct zone_group *g = groups; g < groups + count; g++) {
-		g->level = find_level(g, 1, nodes_amount, group_amount(g, level), high);
+	/* Divide the replicas among the groups, and then each group's amount among its nodes. */
+	set_limits(groups, group_count, replicas);
+	group_level = find_level(groups, group_count, group_amount, replicas, level_max);
+	for (struct zone_group *g = groups; g < groups + group_count; g++) {
+		g->level = find_level(g, 1, nodes_amount, group_amount(g, group_level), level_max);
 		mem_free(g->weights);
 	}
-	for (uint32_t i = 0; i < nodes; i++)
+	/*
+	 * A node holds at most one replica per key. Convert that amount to a share of all replicas.
+	 */
+	for (uint32_t i = 0; i < node_count; i++)
 		shares[i] = fmin(1, groups[group_of[i]].level * shares[i]) / replicas;
 	mem_free(groups);
 	mem_free(group_of);

@@ -18,18 +18,18 @@
 #include "base/banned.h"
 
 enum {
-	MORE_ASKED = 7 /* fallback nodes tried after a key's own nodes */
+	FALLBACK_NODES = 7 /* fallback nodes tried after a key's own nodes */
 };
 
 struct bounded {
 	const struct ring *ring;
-	uint32_t node_count, replicas, next_count;
+	uint32_t node_count, replicas, candidate_count;
 	double cap, weight_sum;
 	double *weights; /* per node; 0 if it receives no keys */
 	uint64_t *loads; /* number of keys per node */
 	/* Replicas placed, redirected, and sent to the least loaded. */
 	uint64_t total, moved, spilled;
-	uint32_t next[INPUT_BATCH * LIMIT_RING_REPLICAS];
+	uint32_t candidates[INPUT_BATCH * LIMIT_RING_REPLICAS];
 };
 
 enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uint32_t replicas,
@@ -37,8 +37,8 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 {
 	const struct ring_spec *spec = &loaded->spec;
 	struct bounded *b;
-	struct ring *ring = NULL;
-	uint32_t takers = 0;
+	struct ring *wider_ring = NULL;
+	uint32_t active_count = 0;
 
 	*out = NULL;
 	if (ring_has_fixed_owners(spec->layout)) {
@@ -56,16 +56,22 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 		if (ring_point_count(loaded->ring, i) > 0)
 			b->weights[i] = (double)shares_weight(spec, i);
 		b->weight_sum += b->weights[i];
-		takers += b->weights[i] > 0;
+		if (b->weights[i] > 0)
+			active_count++;
 	}
-	b->next_count =
-		(uint32_t)num_min(takers, num_min(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
-	/* Some layouts yield fewer nodes per key. The loaded ring is the last resort. */
-	while (b->next_count > replicas && ring_new(&ring, spec, b->next_count, NULL) < 0)
-		b->next_count--;
-	if (ring != NULL) {
+	/* A lookup considers the key's own nodes, followed by a few fallback nodes. */
+	b->candidate_count = (uint32_t)num_min(
+		active_count, num_min(replicas + FALLBACK_NODES, LIMIT_RING_REPLICAS));
+	/*
+	 * Build a ring that returns that many nodes per key. Some layouts cannot, so retry with
+	 * fewer. If none with more than `replicas` nodes can be built, keep the loaded ring.
+	 */
+	while (b->candidate_count > replicas &&
+	       ring_new(&wider_ring, spec, b->candidate_count, NULL) < 0)
+		b->candidate_count--;
+	if (wider_ring != NULL) {
 		ring_free(loaded->ring);
-		loaded->ring = ring;
+		loaded->ring = wider_ring;
 	}
 	b->ring = loaded->ring;
 	*out = b;
@@ -88,7 +94,10 @@ static bool has_room(const struct bounded *b, uint32_t node)
 	       b->cap * (double)b->total * b->weights[node];
 }
 
-/* Return the least loaded node that is not among nodes[0..found). */
+/*
+ * Return the least loaded node that is not among nodes[0..found). Loads are relative to the
+ * weights, and are compared by cross-multiplication.
+ */
 static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uint32_t found)
 {
 	uint32_t best = UINT32_MAX;
@@ -102,31 +111,34 @@ static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uin
 }
 
 /*
- * Select the node for a key's next replica from the candidates in next. The earlier replicas are on
- * nodes[0..found).
+ * Select the node for a key's next replica: the first of the candidates that has room, or else the
+ * least loaded node. The earlier replicas are on nodes[0..found).
  */
-static uint32_t choose(struct bounded *b, const uint32_t *next, const uint32_t *nodes,
+static uint32_t choose(struct bounded *b, const uint32_t *candidates, const uint32_t *nodes,
 		       uint32_t found)
 {
 	uint32_t i = 0, node;
 
-	while (i < b->next_count && (!has_room(b, next[i]) || ring_is_among(nodes, found, next[i])))
+	while (i < b->candidate_count &&
+	       (!has_room(b, candidates[i]) || ring_is_among(nodes, found, candidates[i])))
 		i++;
-	node = i < b->next_count ? next[i] : least_loaded(b, nodes, found);
-	if (!ring_is_among(next, b->replicas, node)) {
+	node = i < b->candidate_count ? candidates[i] : least_loaded(b, nodes, found);
+	/* Count the replica as redirected if its node is not one of the key's own. */
+	if (!ring_is_among(candidates, b->replicas, node)) {
 		b->moved++;
-		b->spilled += i == b->next_count;
+		b->spilled += i == b->candidate_count;
 	}
 	return node;
 }
 
 void bounded_map(struct bounded *b, const struct span *keys, size_t count, uint32_t *nodes)
 {
-	ring_map(b->ring, keys, count, b->next);
+	ring_map(b->ring, keys, count, b->candidates);
 	for (size_t i = 0; i < count; i++, nodes += b->replicas) {
 		b->total += b->replicas;
 		for (uint32_t found = 0; found < b->replicas; found++) {
-			nodes[found] = choose(b, &b->next[i * b->next_count], nodes, found);
+			nodes[found] =
+				choose(b, &b->candidates[i * b->candidate_count], nodes, found);
 			b->loads[nodes[found]]++;
 		}
 	}

@@ -44,7 +44,7 @@ static bool is_same_zone(const struct ring_node *a, const struct ring_node *b)
 static void side_init(struct diff_side *s, const struct loaded_ring *loaded)
 {
 	s->loaded = loaded;
-	s->others = mem_resize(NULL, loaded->spec.node_count, sizeof(s->others[0]));
+	s->index_in_other = mem_resize(NULL, loaded->spec.node_count, sizeof(s->index_in_other[0]));
 	s->is_unchanged = mem_zalloc(loaded->spec.node_count, sizeof(s->is_unchanged[0]));
 	s->nodes = mem_resize(NULL, (size_t)INPUT_BATCH * ring_replicas(loaded->ring),
 			      sizeof(s->nodes[0]));
@@ -52,36 +52,47 @@ static void side_init(struct diff_side *s, const struct loaded_ring *loaded)
 
 static void side_release(struct diff_side *s)
 {
-	mem_free(s->others);
+	mem_free(s->index_in_other);
 	mem_free(s->is_unchanged);
 	mem_free(s->nodes);
 }
 
+/*
+ * Match the nodes of the two rings by address. Record each node's index in the other ring, and
+ * whether it is unchanged, which means that nothing about the node itself makes keys move.
+ */
 static void match_nodes(struct ring_diff *d)
 {
 	const struct ring_spec *old = &d->old.loaded->spec, *new = &d->new.loaded->spec;
-	uint64_t *old_places = pairs_placement_sums(old), *new_places = pairs_placement_sums(new);
+	/* Per node, a checksum of the other attributes that affect placement, such as its name. */
+	uint64_t *old_sums = pairs_placement_sums(old), *new_sums = pairs_placement_sums(new);
 	bool zones_matter = ring_is_spread(d->new.loaded->ring);
 	uint32_t count;
 	struct node_pair *pairs = pairs_of(old, new, &count);
 
 	for (uint32_t i = 0; i < count; i++) {
-		uint32_t a = pairs[i].old, b = pairs[i].new;
+		uint32_t old_index = pairs[i].old, new_index = pairs[i].new;
 
-		if (a != PAIRS_NONE)
-			d->old.others[a] = b;
-		if (b != PAIRS_NONE)
-			d->new.others[b] = a;
-		if (a == PAIRS_NONE || b == PAIRS_NONE)
-			continue;
-		d->old.is_unchanged[a] = d->new.is_unchanged[b] =
-			shares_weight(old, a) == shares_weight(new, b) &&
-			(old->layout != new->layout || old_places[a] == new_places[b]) &&
-			(!zones_matter || is_same_zone(&old->nodes[a], &new->nodes[b]));
+		if (old_index != PAIRS_NONE)
+			d->old.index_in_other[old_index] = new_index;
+		if (new_index != PAIRS_NONE)
+			d->new.index_in_other[new_index] = old_index;
+		if (old_index == PAIRS_NONE || new_index == PAIRS_NONE)
+			continue; /* the node was added or removed */
+		/*
+		 * The weight must be the same. So must the checksum, unless the layouts differ, and
+		 * the zone, if replicas are spread across zones.
+		 */
+		d->old.is_unchanged[old_index] = d->new.is_unchanged[new_index] =
+			shares_weight(old, old_index) == shares_weight(new, new_index) &&
+			(old->layout != new->layout ||
+			 old_sums[old_index] == new_sums[new_index]) &&
+			(!zones_matter ||
+			 is_same_zone(&old->nodes[old_index], &new->nodes[new_index]));
 	}
 	mem_free(pairs);
-	mem_free(old_places);
-	mem_free(new_places);
+	mem_free(old_sums);
+	mem_free(new_sums);
 }
 
 void diff_init(struct ring_diff *d, const struct loaded_ring *old, const struct loaded_ring *new)
@@ -107,19 +118,25 @@ void diff_listen(struct ring_diff *d, diff_copy_fn *fn, void *arg)
 	d->listener_arg = arg;
 }
 
-/* Store in only those of a key's nodes that are not among its nodes in the other ring. */
-static uint32_t subtract(const struct diff_side *s, const uint32_t *nodes, const uint32_t *others,
-			 uint32_t replicas, uint32_t *only)
+/*
+ * Store in `only` those of a key's nodes that are not among other_nodes, its nodes in the other
+ * ring. Return their number.
+ */
+static uint32_t find_exclusive_nodes(const struct diff_side *s, const uint32_t *nodes,
+				     const uint32_t *other_nodes, uint32_t replicas, uint32_t *only)
 {
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < replicas; i++)
-		if (!ring_is_among(others, replicas, s->others[nodes[i]]))
+		if (!ring_is_among(other_nodes, replicas, s->index_in_other[nodes[i]]))
 			only[count++] = nodes[i];
 	return count;
 }
 
-/* Reorder dropped so that as many of its nodes as possible are in the zone of the added node. */
+/*
+ * Reorder dropped so that, for as many i as possible, dropped[i] is in the same zone as added[i].
+ * These are the nodes that lose and gain a replica of one key.
+ */
 static void pair_by_zone(const struct ring_diff *d, const uint32_t *added, uint32_t *dropped,
 			 uint32_t count)
 {
@@ -129,8 +146,9 @@ static void pair_by_zone(const struct ring_diff *d, const uint32_t *added, uint3
 		for (uint32_t k = 0; k < count && !is_paired[i]; k++) {
 			uint32_t node = dropped[k];
 
-			if (is_paired[k] ||
-			    !is_same_zone(node_of(&d->old, node), node_of(&d->new, added[i])))
+			if (is_paired[k])
+				continue; /* dropped[k] already matches added[k] */
+			if (!is_same_zone(node_of(&d->old, node), node_of(&d->new, added[i])))
 				continue;
 			dropped[k] = dropped[i];
 			dropped[i] = node;
@@ -141,7 +159,7 @@ static void pair_by_zone(const struct ring_diff *d, const uint32_t *added, uint3
 /* Return true if a node of the old ring is down in the new ring. */
 static bool has_failed(const struct ring_diff *d, uint32_t old)
 {
-	uint32_t new = d->old.others[old];
+	uint32_t new = d->old.index_in_other[old];
 
 	return new != PAIRS_NONE &&node_of(&d->new, new)->state == RING_STATE_DOWN;
 }
@@ -167,28 +185,37 @@ static void add_copy(struct ring_diff *d, const struct placement *p, const struc
 		d->listener(d->listener_arg, p->key, route);
 }
 
+/*
+ * Add one key or arc to the totals, and record a copy for each node that gains a replica of it.
+ * p->old and p->new list its nodes in each ring, owner first.
+ */
 static void add_placement(struct ring_diff *d, const struct placement *p)
 {
 	uint32_t added[LIMIT_RING_REPLICAS], dropped[LIMIT_RING_REPLICAS], survivor;
-	uint32_t count = subtract(&d->new, p->new, p->old, d->replicas, added), dropped_count;
+	uint32_t added_count = find_exclusive_nodes(&d->new, p->new, p->old, d->replicas, added);
+	uint32_t dropped_count;
 
-	if (d->new.others[p->new[0]] != p->old[0])
-		d->totals.reowned += p->weight;
-	if (count == 0)
-		return;
-	dropped_count = subtract(&d->old, p->old, p->new, d->replicas, dropped);
-	assert(dropped_count == count);
-	if (count > 1)
-		pair_by_zone(d, added, dropped, count);
+	if (d->new.index_in_other[p->new[0]] != p->old[0])
+		d->totals.reowned += p->weight; /* the owner has changed */
+	if (added_count == 0)
+		return; /* the same nodes keep the replicas */
+	dropped_count = find_exclusive_nodes(&d->old, p->old, p->new, d->replicas, dropped);
+	assert(dropped_count == added_count);
+	if (added_count > 1)
+		pair_by_zone(d, added, dropped, added_count);
+	/*
+	 * A survivor is an old node that is not down in the new ring, and so can supply the data.
+	 */
 	survivor = find_survivor(d, p->old);
 	d->totals.copied += p->weight;
 	if (survivor == PAIRS_NONE)
 		d->totals.stranded += p->weight;
-	for (uint32_t i = 0; i < count; i++) {
+	for (uint32_t i = 0; i < added_count; i++) {
 		struct ring_route route = { .from = dropped[i],
 					    .to = added[i],
 					    .drop = dropped[i] };
 
+		/* Copy from the node that drops its replica, unless that node is down. */
 		if (has_failed(d, route.drop) && survivor != PAIRS_NONE)
 			route.from = survivor;
 		add_copy(d, p, &route);
@@ -205,8 +232,8 @@ void diff_add_keys(struct ring_diff *d, const struct span *keys, const uint64_t 
 	for (size_t i = 0; i < count; i++) {
 		struct placement p;
 
-		if (d->replicas == 1 && d->new.others[d->new.nodes[i]] == d->old.nodes[i])
-			continue; /* a shortcut for the most common case */
+		if (d->replicas == 1 && d->new.index_in_other[d->new.nodes[i]] == d->old.nodes[i])
+			continue; /* the key stays on its node, which is the most common case */
 		p = (struct placement){ .old = &d->old.nodes[i * d->replicas],
 					.new = &d->new.nodes[i * d->replicas],
 					.weight = 1,
@@ -247,7 +274,7 @@ static double ideal_share(const struct ring_diff *d)
 	double sum = 0;
 
 	for (uint32_t i = 0; i < d->new.loaded->spec.node_count; i++) {
-		uint32_t before = d->new.others[i];
+		uint32_t before = d->new.index_in_other[i];
 		double gain = new[i] - (before == PAIRS_NONE ? 0 : old[before]);
 
 		sum += gain > 0 ? gain : 0;
@@ -259,24 +286,25 @@ static double ideal_share(const struct ring_diff *d)
 
 void diff_finish(struct ring_diff *d)
 {
-	struct diff_totals *t = &d->totals;
-	double all = t->keys > 0 ? (double)t->keys : 1;
+	struct diff_totals *totals = &d->totals;
+	/* If no keys were counted, arcs were, and their fractions of the circle add up to 1. */
+	double total_weight = totals->keys > 0 ? (double)totals->keys : 1;
 
 	moves_sort(&d->moves);
 	for (size_t i = 0; i < d->moves.count; i++) {
-		struct ring_move *m = &d->moves.items[i];
+		struct ring_move *move = &d->moves.items[i];
 
-		m->share /= all * d->replicas;
-		t->moved += m->share;
-		if (diff_is_needless(d, &m->route))
-			t->needless += m->share;
-		if (!num_add(t->bytes, m->bytes, &t->bytes))
-			t->bytes = UINT64_MAX;
+		move->share /= total_weight * d->replicas;
+		totals->moved += move->share;
+		if (diff_is_needless(d, &move->route))
+			totals->needless += move->share; /* between two unchanged nodes */
+		if (!num_add(totals->bytes, move->bytes, &totals->bytes))
+			totals->bytes = UINT64_MAX; /* saturate on overflow */
 	}
-	t->copied /= all;
-	t->reowned /= all;
-	t->stranded /= all;
-	t->ideal = ideal_share(d);
+	totals->copied /= total_weight;
+	totals->reowned /= total_weight;
+	totals->stranded /= total_weight;
+	totals->ideal = ideal_share(d);
 }
 
 void diff_warn_if_unreliable(const struct diff_totals *totals)

@@ -44,7 +44,7 @@ typedef void diff_copy_fn(void *arg, size_t key, const struct ring_route *route)
 
 struct diff_side {
 	const struct loaded_ring *loaded;
-	uint32_t *others; /* each node's index in the other ring, or PAIRS_NONE */
+	uint32_t *index_in_other; /* each node's index in the other ring, or PAIRS_NONE */
 	bool *is_unchanged; /* per node: it has the same weight and placement in both rings */
 	uint32_t *nodes; /* private: lookup results for one batch */
 };

@@ -57,26 +57,29 @@ static bool cut_field(const struct key_choice *choice, struct span record, struc
 	return true;
 }
 
-/* Store the key field of each record. Return the number of records before the first invalid one. */
+/*
+ * Store the key field of each record. Return the number of records before the first invalid one.
+ * first_line is the input line of records[0].
+ */
 static size_t extract_fields(struct key_reader *reader, const struct span *records, size_t count,
-			     uint64_t number)
+			     uint64_t first_line)
 {
 	const struct key_choice *choice = reader->choice;
 
 	for (size_t i = 0; i < count; i++) {
 		const char *problem = NULL, *hint = "";
 
-		/* Adjacent spaces are padding; taking them for a key would select a single node. */
 		if (!cut_field(choice, records[i], &reader->keys[i])) {
 			problem = "missing";
 		} else if (reader->keys[i].len == 0 && choice->separator == ' ') {
+			/* This is probably padding, and all such records would go to one node. */
 			problem = "empty, because every space ends a field";
 			hint = "use --manifest for a checksum manifest, or tr -s ' ' for aligned "
 			       "columns";
 		}
 		if (problem != NULL) {
 			log_error_hint(LOG_TEXT("input line %llu: field %llu is %s",
-						(unsigned long long)(number + i),
+						(unsigned long long)(first_line + i),
 						(unsigned long long)choice->field, problem),
 				       "%s", hint);
 			return i;
@@ -104,14 +107,19 @@ static enum manifest_kind read_entry(struct key_reader *reader, struct span reco
 	return kind;
 }
 
+/*
+ * Use the path in each line of a checksum manifest as its key. Lines without an entry, such as
+ * comments, are removed from records. At the first invalid line, log an error and return the keys
+ * so far with EXIT_MALFORMED. first_line is the input line of records[0].
+ */
 static struct key_batch extract_paths(struct key_reader *reader, struct span *records, size_t count,
-				      uint64_t number)
+				      uint64_t first_line)
 {
 	struct key_batch batch = { .keys = reader->keys, .code = EXIT_MALFORMED };
 
 	for (size_t i = 0; i < count; i++) {
 		struct manifest_entry entry;
-		enum manifest_kind kind = read_entry(reader, records[i], number + i, &entry);
+		enum manifest_kind kind = read_entry(reader, records[i], first_line + i, &entry);
 		char **path = &reader->paths[batch.count];
 
 		if (kind == MANIFEST_NOTHING)
@@ -121,8 +129,8 @@ static struct key_batch extract_paths(struct key_reader *reader, struct span *re
 		mem_free(*path);
 		*path = mem_copy(entry.name.data, entry.name.len);
 		reader->keys[batch.count] = path_strip_dot(*path);
-		if (keys_check(reader->ring, &reader->keys[batch.count], 1, number + i) == 0)
-			return batch;
+		if (keys_check(reader->ring, &reader->keys[batch.count], 1, first_line + i) == 0)
+			return batch; /* the key is not valid for this ring */
 		records[batch.count++] = records[i];
 	}
 	batch.code = EXIT_YES;

@@ -30,39 +30,51 @@ static uint64_t *starts_of(const struct ring_spec *spec)
 	return starts;
 }
 
-/* Count the pairs from [a[0], a[1]) and [b[0], b[1]) that are congruent modulo divisor. */
+/*
+ * Count the pairs of one number from the range [a[0], a[1]) and one from [b[0], b[1]) that are
+ * congruent modulo divisor. Each range consists of full cycles, which contain every remainder once,
+ * and a partial cycle.
+ */
 static uint64_t count_pairs(const uint64_t *a, const uint64_t *b, uint64_t divisor)
 {
 	uint64_t size_a = a[1] - a[0], size_b = b[1] - b[0];
-	uint64_t rest_a = size_a % divisor, rest_b = size_b % divisor;
-	uint64_t first = (b[0] % divisor + divisor - a[0] % divisor) % divisor,
-		 end = first + rest_b;
-	uint64_t count = size_a / divisor * size_b + size_b / divisor * rest_a;
+	uint64_t partial_a = size_a % divisor, partial_b = size_b % divisor;
+	/* Shift the remainders so that the partial cycles are [0, partial_a) and [first, end). */
+	uint64_t first = (b[0] % divisor + divisor - a[0] % divisor) % divisor;
+	uint64_t end = first + partial_b;
+	/* A full cycle has exactly one partner for each number of the other range. */
+	uint64_t count = size_a / divisor * size_b + size_b / divisor * partial_a;
 
-	/*
-	 * Full cycles have been counted. Add the overlap of the partial cycles, where a's starts at
-	 * 0 and b's may wrap around.
-	 */
-	if (first < rest_a)
-		count += (end < rest_a ? end : rest_a) - first;
+	/* Add the overlap of the two partial cycles. */
+	if (first < partial_a)
+		count += (end < partial_a ? end : partial_a) - first;
+	/* b's partial cycle may wrap around, and then also covers [0, end - divisor). */
 	if (end > divisor)
-		count += end - divisor < rest_a ? end - divisor : rest_a;
+		count += end - divisor < partial_a ? end - divisor : partial_a;
 	return count;
 }
 
 double modulo_moved(const struct ring_spec *old, const struct ring_spec *new)
 {
-	uint64_t *before = starts_of(old), *after = starts_of(new), kept = 0;
-	uint64_t old_sum = before[old->node_count], new_sum = after[new->node_count];
-	uint64_t divisor = shares_common_divisor(old_sum, new_sum), turns = old_sum / divisor;
+	/* Node i owns the remainders from starts[i] up to starts[i + 1]. */
+	uint64_t *old_starts = starts_of(old), *new_starts = starts_of(new);
+	uint64_t old_weight = old_starts[old->node_count], new_weight = new_starts[new->node_count];
+	uint64_t divisor = shares_common_divisor(old_weight, new_weight);
+	uint64_t old_cycles = old_weight / divisor;
+	uint64_t kept = 0; /* pairs of remainders that select the same node in both rings */
 	uint32_t count;
 	struct node_pair *pairs = pairs_of(old, new, &count);
 
 	for (uint32_t i = 0; i < count; i++)
 		if (pairs[i].old != PAIRS_NONE && pairs[i].new != PAIRS_NONE)
-			kept += count_pairs(&before[pairs[i].old], &after[pairs[i].new], divisor);
+			kept += count_pairs(&old_starts[pairs[i].old], &new_starts[pairs[i].new],
+					    divisor);
 	mem_free(pairs);
-	mem_free(before);
-	mem_free(after);
-	return 1 - (double)kept / ((double)turns * (double)new_sum);
+	mem_free(old_starts);
+	mem_free(new_starts);
+	/*
+	 * The denominator is the number of possible pairs, the least common multiple of the
+	 * weights.
+	 */
+	return 1 - (double)kept / ((double)old_cycles * (double)new_weight);
 }

@@ -47,7 +47,9 @@ static int compare_moves(const void *left, const void *right)
 		return a->from < b->from ? -1 : 1;
 	if (a->to != b->to)
 		return a->to < b->to ? -1 : 1;
-	return a->drop < b->drop ? -1 : a->drop > b->drop;
+	if (a->drop < b->drop)
+		return -1;
+	return a->drop > b->drop ? 1 : 0;
 }
 
 void moves_sort(struct moves *m)

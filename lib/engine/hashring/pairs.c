@@ -47,17 +47,23 @@ uint64_t *pairs_placement_sums(const struct ring_spec *spec)
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		const struct ring_node *n = &spec->nodes[i];
 
+		/* An explicit haproxy ID is included as the seed. An automatic ID is not. */
 		sums[i] = xxh64(span_str(n->label), n->has_own_id ? n->id : 0);
 		if (spec->layout == RING_LAYOUT_TREE && n->zone != NULL)
 			sums[i] = xxh64(span_str(n->zone), sums[i]);
 	}
+	/*
+	 * If an address is on several lines (entries), add those after the first. The first line
+	 * shares its address pointer with the node, and is included above.
+	 */
 	for (uint32_t i = 0; i < spec->entry_count; i++) {
-		const struct ring_node *node = &spec->entries[i];
+		const struct ring_node *entry = &spec->entries[i];
 
-		if (node->address != spec->nodes[node->node].address) /* not the first line */
-			sums[node->node] +=
-				xxh64(span_str(node->label), node->has_own_id ? node->id : 0);
+		if (entry->address != spec->nodes[entry->node].address)
+			sums[entry->node] +=
+				xxh64(span_str(entry->label), entry->has_own_id ? entry->id : 0);
 	}
+	/* Tokens and slots are summed, so that their order does not matter. */
 	for (size_t i = 0; i < spec->token_count; i++)
 		sums[spec->tokens[i].node] += splitmix_of(spec->tokens[i].at + 1);
 	for (uint32_t i = 0; spec->slots != NULL && i < RING_SLOTS; i++)

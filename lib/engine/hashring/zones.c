@@ -68,7 +68,7 @@ double *zones_sum(const struct zones *z, const double *values)
 static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, struct err *err)
 {
 	struct map zones;
-	int r = 0;
+	int r = 0; /* the number of zones so far, or an error that ends the loop */
 
 	map_init(&zones, 0);
 	for (uint32_t i = 0; i < l->spec.node_count && r >= 0; i++) {
@@ -82,7 +82,8 @@ static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, s
 					   "add zone=NAME to its line in the ring file");
 			continue;
 		}
-		(void)map_add(&zones, span_str(n->zone), zones.count); /* may be known */
+		/* A new zone gets the next number, and a known zone keeps its own. */
+		(void)map_add(&zones, span_str(n->zone), zones.count);
 		numbers[i] = (uint32_t)*map_find(&zones, span_str(n->zone));
 		r = (int)zones.count;
 	}
@@ -92,23 +93,23 @@ static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, s
 
 int zones_try_spread(const struct loaded_ring *loaded, enum zones_rule rule, struct err *err)
 {
-	uint32_t replicas = ring_replicas(loaded->ring), *numbers;
+	uint32_t replicas = ring_replicas(loaded->ring), *node_zones;
 	int r;
 
 	if (replicas < 2)
 		return err_set(err, -EINVAL, "needs --replicas 2 or more");
-	numbers = mem_zalloc(loaded->spec.node_count, sizeof(*numbers));
-	r = number_active_zones(loaded, numbers, err);
+	node_zones = mem_zalloc(loaded->spec.node_count, sizeof(*node_zones));
+	r = number_active_zones(loaded, node_zones, err); /* the number of zones, or an error */
 	if (r >= 0 && (uint32_t)r < replicas && rule == ZONES_STRICT)
 		r = err_set(err, -EINVAL,
 			    "%u replicas need as many zones, but only %d receive%s keys", replicas,
 			    r, r == 1 ? "s" : "");
-	if (r >= 0 && ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)r) < 0)
+	if (r >= 0 && ring_spread(loaded->ring, &loaded->spec, node_zones, (uint32_t)r) < 0)
 		r = err_set_hinted(err, -EINVAL,
 				   ERR_TEXT("not supported by layout %s",
 					    ring_layout_names[loaded->spec.layout]),
 				   "use layout ring or balanced");
-	mem_free(numbers);
+	mem_free(node_zones);
 	return r;
 }
 
@@ -118,14 +119,14 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, const char *name,
 	const char *prefix = name != NULL ? name : "", *colon = name != NULL ? ": " : "";
 	uint32_t replicas = ring_replicas(loaded->ring);
 	struct err err;
-	int r = zones_try_spread(loaded, rule, &err);
+	int zone_count = zones_try_spread(loaded, rule, &err);
 
-	if (r < 0) {
+	if (zone_count < 0) {
 		log_error_cause(&err, "%s%s--spread", prefix, colon);
 		return EXIT_USAGE;
 	}
-	if ((uint32_t)r < replicas)
+	if ((uint32_t)zone_count < replicas)
 		log_warning("%s%sonly %d zone%s for %u replicas: some replicas share a zone",
-			    prefix, colon, r, num_plural((uint64_t)r), replicas);
+			    prefix, colon, zone_count, num_plural((uint64_t)zone_count), replicas);
 	return EXIT_YES;
 }
