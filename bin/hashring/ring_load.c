@@ -51,22 +51,24 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 {
 	const char *given = path != NULL ? path : nodes;
 	struct err err;
+	bool has_path = path != NULL, has_nodes = nodes != NULL;
 
-	if ((path == NULL) == (nodes == NULL)) {
+	if (has_path == has_nodes) {
 		log_error("%s (see hashring map --help)",
-			  path == NULL ? "no ring specified: use --ring RING or -N NODES"
-				       : "two rings specified: use --ring RING or -N NODES, "
-					 "not both");
+			  !has_path ? "no ring specified: use --ring RING or -N NODES"
+				    : "two rings specified: use --ring RING or -N NODES, "
+				      "not both");
 		return EXIT_USAGE;
 	}
 	if (is_partition_count(given, layout)) {
-		if (ring_spec_partitions(spec, span_str(given), (enum ring_layout)layout, &err) ==
-		    0)
+		int r = ring_spec_partitions(spec, span_str(given), (enum ring_layout)layout, &err);
+
+		if (r == 0)
 			return EXIT_YES;
 		log_error_cause(&err, "%s", given);
 		return EXIT_USAGE;
 	}
-	if (path != NULL)
+	if (has_path)
 		return load_file(path, layout, spec);
 	if (is_number(nodes)) {
 		log_error_hint(LOG_TEXT("-N %s: expected a list of nodes, not a count", nodes),
@@ -90,17 +92,20 @@ typedef int ring_maker(struct ring **out, const struct ring_spec *spec, uint32_t
 
 /*
  * Build a ring that yields `replicas` nodes per key, and warn about nodes whose weight is too small
- * to get a point. name identifies the ring in messages. The caller frees *out with ring_free.
+ * to get a point. name identifies the ring in messages. The caller frees *out with ring_free. make
+ * is ring_new or ring_begin.
  */
-static enum exit_code build(const struct ring_spec *spec, const char *name, uint32_t replicas,
-			    ring_maker *make, struct ring **out)
+static enum exit_code build_ring(const struct ring_spec *spec, const char *name, uint32_t replicas,
+				 ring_maker *make, struct ring **out)
 {
 	struct err err;
 
 	if (make(out, spec, replicas, &err) < 0) {
 		log_error_cause(&err, "%s", name);
+		/* An invalid list on the command line is a usage error; an invalid file is not. */
 		return strcmp(name, "-N") == 0 ? EXIT_USAGE : EXIT_MALFORMED;
 	}
+	/* In layout redis, a node's points are its slots, which do not depend on its weight. */
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		if (spec->nodes[i].weight > 0 && spec->nodes[i].state == RING_STATE_UP &&
 		    spec->layout != RING_LAYOUT_REDIS && ring_point_count(*out, i) == 0)
@@ -115,6 +120,10 @@ static enum exit_code build(const struct ring_spec *spec, const char *name, uint
 	return EXIT_YES;
 }
 
+/*
+ * Load the ring that choice selects, apply --vnodes, and build the ring with make. reads_keys is
+ * true if the verb reads its keys from standard input.
+ */
 static enum exit_code open_ring(struct loaded_ring *l, const struct ring_choice *choice,
 				bool reads_keys, uint32_t replicas, ring_maker *make)
 {
@@ -136,7 +145,7 @@ static enum exit_code open_ring(struct loaded_ring *l, const struct ring_choice 
 	}
 	if (choice->vnodes > 0)
 		l->spec.vnodes = (uint32_t)choice->vnodes;
-	code = build(&l->spec, name, replicas, make, &l->ring);
+	code = build_ring(&l->spec, name, replicas, make, &l->ring);
 	if (code != EXIT_YES)
 		ring_spec_release(&l->spec);
 	return code;
@@ -164,7 +173,8 @@ enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct r
 enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
 				 const struct replica_choice *replicas)
 {
-	enum exit_code code = build(&l->spec, name, (uint32_t)replicas->count, ring_new, &l->ring);
+	enum exit_code code =
+		build_ring(&l->spec, name, (uint32_t)replicas->count, ring_new, &l->ring);
 
 	if (code != EXIT_YES || replicas->spread < 0)
 		return code;

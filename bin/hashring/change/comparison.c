@@ -62,6 +62,10 @@ static void add_route(const struct comparison_context *comparison, struct row *r
 		row_text(row, "drop", address_of(comparison->old, r->drop));
 }
 
+/*
+ * Print one key that moves, with its nodes and size, as JSON or as fields separated by tabs. name
+ * has the k->len bytes of the key. With replicas, "drop" is the node that gives up its replica.
+ */
 static void list_key(struct comparison_context *comparison, const struct moved_key *k,
 		     const char *name)
 {
@@ -138,22 +142,29 @@ static bool is_checksum_line(struct span record)
 		entry.style == MANIFEST_OPENSSL);
 }
 
-static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
+/*
+ * Add a batch of input lines, each KEY or KEY TAB BYTES, to the comparison. first_line is the input
+ * line of records[0].
+ */
+static enum exit_code count_records(void *arg, struct span *records, size_t count,
+				    uint64_t first_line)
 {
 	struct comparison_context *comparison = arg;
 
-	if (number == 1 && count > 0 && is_checksum_line(records[0]))
+	if (first_line == 1 && count > 0 && is_checksum_line(records[0]))
 		log_warning_hint("the first key is a checksum line, and is hashed as a whole",
 				 "to place files as --manifest does, pass only their paths, "
 				 "without a leading ./");
 	for (size_t i = 0; i < count; i++)
-		if (!keys_cut_bytes(records[i], number + i, &comparison->names[i],
+		if (!keys_cut_bytes(records[i], first_line + i, &comparison->names[i],
 				    &comparison->bytes[i], &comparison->has_bytes))
 			return EXIT_MALFORMED;
-	if (keys_check(comparison->old->ring, comparison->names, count, number) < count ||
-	    keys_check(comparison->new->ring, comparison->names, count, number) < count)
+	/* keys_check logs the first key that a ring does not accept, and returns its index. */
+	if (keys_check(comparison->old->ring, comparison->names, count, first_line) < count ||
+	    keys_check(comparison->new->ring, comparison->names, count, first_line) < count)
 		return EXIT_MALFORMED;
 	diff_add_keys(&comparison->diff, comparison->names, comparison->bytes, count);
+	/* With --max-move, the listed moves are held back until the limit has been checked. */
 	if (buf_error(&comparison->held) == 0)
 		return EXIT_YES;
 	log_error_hint("--max-move: cannot buffer more than 1 GiB of moves",
@@ -194,6 +205,7 @@ static void print_affected_keys(const struct comparison_context *comparison)
 			  t->copied * 100, t->reowned * 100);
 }
 
+/* Print the summary of the comparison to standard error: how much data moves, and its size. */
 static void print_sums(const struct comparison_context *comparison)
 {
 	const struct diff_totals *t = &comparison->diff.totals;
@@ -204,12 +216,14 @@ static void print_sums(const struct comparison_context *comparison)
 		  t->moved * 100, comparison->diff.replicas > 1 ? "replicas" : "keys",
 		  t->is_estimate ? " (estimated from random keys)" : "", t->ideal * 100,
 		  t->needless * 100);
+	/* With one replica, compare with plain modulo hashing, unless the new ring uses that. */
 	if (comparison->diff.replicas > 1)
 		print_affected_keys(comparison);
 	else if (comparison->new->spec.layout != RING_LAYOUT_MODULO &&
 		 !ring_is_kafka(comparison->new->spec.layout))
 		log_error("modulo would move %.2f %%",
 			  modulo_moved(&comparison->old->spec, &comparison->new->spec) * 100);
+	/* rate is the --bandwidth in bytes per second, and the time is in milliseconds. */
 	if (comparison->has_bytes && comparison->config->rate > 0)
 		log_error("%s move, which takes %s", num_format_size(t->bytes, size),
 			  num_format_time((uint64_t)((double)t->bytes * 1000 /
@@ -228,6 +242,10 @@ static bool is_allowed(const struct comparison *config, double moved)
 	       moved * 100 <= (double)config->max_move / 1000 + ROUNDING;
 }
 
+/*
+ * Measure the moves, for the keys on standard input or for all possible keys. Then print them with
+ * a summary, and check the result against --max-move and for data that cannot be copied.
+ */
 static enum exit_code compare(struct comparison_context *comparison)
 {
 	const struct comparison *c = comparison->config;
@@ -247,12 +265,13 @@ static enum exit_code compare(struct comparison_context *comparison)
 	code = comparison_check_estimate(c, &comparison->diff.totals);
 	if (code != EXIT_YES)
 		return code;
+	/* Print a row per route or, with --moves, the keys that were held back for --max-move. */
 	if (!c->lists_keys)
 		print_moves(comparison);
 	else if (is_allowed(c, comparison->diff.totals.moved))
 		list_held(comparison);
-	(void)row_flush(
-		comparison->out); /* rows precede the summary; write errors are reported at exit */
+	/* The rows must precede the summary. Write errors are reported at exit. */
+	(void)row_flush(comparison->out);
 	print_sums(comparison);
 	code = comparison_check_loss(&comparison->diff.totals, comparison->diff.replicas);
 	return exit_worse(code, comparison_check_limit(c, comparison->diff.totals.moved));

@@ -90,6 +90,7 @@ static void add_all(struct out *out, const char *const *texts)
 /* Append any number of strings to out. */
 #define ADD(out, ...) add_all((out), (const char *const[]){ __VA_ARGS__, NULL })
 
+/* Write an nginx upstream block. Its key is quoted if it contains nginx syntax. */
 static void write_nginx(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
 	const char *key = c->key != NULL ? c->key : "$request_uri";
@@ -132,18 +133,19 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 {
 	bool is_consistent = s->layout == RING_LAYOUT_HAPROXY;
 	const char *hash = layout_hash_name(s);
-	struct span function = span_of(hash, span_find(span_str(hash), '+'));
-	struct buf own = BUF_INIT(LIMIT_NAME_BYTES);
+	struct span function = span_of(hash, span_find(span_str(hash), '+')); /* no "+avalanche" */
+	struct buf ring_balance = BUF_INIT(LIMIT_NAME_BYTES);
 	const char *balance = c->key != NULL ? c->key : "uri whole";
 
 	if (is_consistent)
 		warn_about_automatic_ids(s);
+	/* A balance line in the ring file takes the place of --hash-key (c->key). */
 	if (s->balance.method != BALANCE_KEY) {
-		balance_format(&s->balance, &own);
-		balance = own.data;
+		balance_format(&s->balance, &ring_balance);
+		balance = ring_balance.data;
 	}
 	ADD(out, "backend ", c->name, "\n");
-	/* These methods need mode http; in mode tcp, haproxy falls back to round robin. */
+	/* uri, url_param and hdr need mode http; in mode tcp, haproxy falls back to round robin. */
 	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
 	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
 		ADD(out, "\tmode http\n");
@@ -164,9 +166,10 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 			ADD(out, n->state == RING_STATE_BACKUP ? " backup" : " disabled");
 		ADD(out, "\n");
 	}
-	buf_release(&own);
+	buf_release(&ring_balance);
 }
 
+/* Write a pool for twemproxy's configuration, which is in YAML. */
 static void write_twemproxy(const struct export_config *c, const struct ring_spec *s,
 			    struct out *out)
 {
@@ -179,6 +182,7 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 	ADD(out, "  servers:\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
+		/* These first characters, and a final colon, have a special meaning in YAML. */
 		bool needs_quotes = strchr("[*&!|>%`", n->address[0]) != NULL ||
 				    span_ends(span_str(n->label), SPAN_LITERAL(":"));
 		const char *quote = needs_quotes ? "\"" : "";
@@ -235,11 +239,12 @@ static void write_redis(const struct export_config *c, const struct ring_spec *s
 	(void)c; /* the format has no section name */
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const char *address = s->nodes[i].address;
-		uint64_t bus = port_of(address) + REDIS_BUS_OFFSET;
+		uint64_t bus_port = port_of(address) + REDIS_BUS_OFFSET;
 
 		buf_reset(&line);
+		/* ID ADDRESS@BUS_PORT FLAGS MASTER PING PONG EPOCH LINK, followed by the slots. */
 		buf_addf(&line, "%040x %s@%u master - 0 0 %u connected ", i + 1, address,
-			 bus <= UINT16_MAX ? (unsigned)bus : 0, i + 1);
+			 bus_port <= UINT16_MAX ? (unsigned)bus_port : 0, i + 1);
 		ring_slots_put(s, i, ' ', &line);
 		out_add(out, span_trim(buf_span(&line)));
 		ADD(out, "\n");
@@ -256,6 +261,7 @@ static void write_cassandra(const struct export_config *c, const struct ring_spe
 
 	ADD(out, "Datacenter: ", c->name, "\n==========\n",
 	    "Address          Rack         Status State   Load  Owns  Token\n");
+	/* The highest token stands alone in the column Token, which starts at offset 57. */
 	buf_addf(&line, "%57s%lld\n", "", (long long)ring_token_at(tokens[s->token_count - 1].at));
 	out_add(out, buf_span(&line));
 	for (size_t i = 0; i < s->token_count; i++) {
@@ -291,12 +297,16 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 	[RING_LAYOUT_CASSANDRA] = write_cassandra,
 };
 
-/* Return the reason why the target format cannot express the node, or NULL if it can. */
+/*
+ * Check that the target format can express the node. Return 0, or -EINVAL with the reason in err.
+ * The layout's writer function identifies the format.
+ */
 static int check_node(enum ring_layout layout, const struct ring_node *n, struct err *err)
 {
 	write_fn *writer = writers[layout];
 	bool has_states =
 		writer == write_nginx || writer == write_haproxy || writer == write_twemproxy;
+	/* For twemproxy, an address that starts with / is a Unix socket. */
 	bool needs_port = writer == write_redis || writer == write_dalli ||
 			  (writer == write_twemproxy && n->address[0] != '/');
 
@@ -317,10 +327,12 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 {
 	struct balance given = { .method = BALANCE_KEY };
 
-	if (c->key == NULL || s->layout == RING_LAYOUT_NGINX ||
-	    s->layout == RING_LAYOUT_NGINX_CONSISTENT)
-		return true;
-	(void)balance_parse(span_str(c->key), &given); /* other methods hash the whole key */
+	if (c->key == NULL)
+		return true; /* the option was not specified */
+	if (s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT)
+		return true; /* nginx can hash any expression */
+	/* For haproxy it is a balance method. All but source and uri leave BALANCE_KEY in given. */
+	(void)balance_parse(span_str(c->key), &given);
 	if (!ring_is_haproxy(s->layout))
 		log_error("--hash-key: not supported by layout %s", ring_layout_names[s->layout]);
 	else if (!haproxy_is_hashing(span_str(c->key)))
@@ -342,16 +354,18 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 {
 	const char *layout = ring_layout_names[s->layout];
 	const char tag[] = { s->tag_open, s->tag_close, '\0' };
-	bool has_tags = ring_is_twemproxy(s->layout) || s->layout == RING_LAYOUT_REDIS;
+	bool format_has_tags = ring_is_twemproxy(s->layout) || s->layout == RING_LAYOUT_REDIS;
 
 	if (writers[s->layout] == NULL) {
+		/* A server list (is_bare) has no layout of its own, so -l may be missing. */
 		log_error_hint(
 			LOG_TEXT("cannot export %s: layout %s has no export format", path, layout),
 			"%s",
 			s->is_bare && c->layout < 0 ? "select the target's layout with -l" : "");
 		return false;
 	}
-	if (tag[0] != '\0' && (!has_tags || !is_plain(tag, ""))) {
+	/* A tag needs a format that has tags, and must not need escaping. */
+	if (tag[0] != '\0' && (!format_has_tags || !is_plain(tag, ""))) {
 		log_error("cannot export %s: the format for layout %s does not support the tag "
 			  "%s",
 			  path, layout, tag);
@@ -377,6 +391,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (code != EXIT_YES)
 		return code;
+	/* An address that is on several lines is exported once for each line. */
 	lines = ring_spec_lines(&spec);
 	if (can_export(c, &lines, operands.items[0]))
 		writers[spec.layout](c, &lines, out);

@@ -49,6 +49,7 @@ static enum exit_code compare(const struct plan_config *c, const struct comparis
 			    : comparison_print(comparison, old, new, out);
 }
 
+/* Run `hashring plan OLD NEW`. */
 static enum exit_code plan_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct plan_config *c = config;
@@ -63,7 +64,7 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 		return EXIT_USAGE;
 	}
 	comparison.records = c->records;
-	comparison.reads_keys |= comparison.lists_keys;
+	comparison.reads_keys |= comparison.lists_keys; /* --moves implies --keys */
 	choice.path = operands.items[0];
 	code = loaded_ring_open_replicated(&old, &choice, comparison.reads_keys, &c->replicas);
 	if (code != EXIT_YES)

@@ -30,48 +30,58 @@
 #include "base/banned.h"
 
 /*
- * How a layout's weights can be scaled: not at all (WHOLE), by any common factor (PARTS), or by
- * trading them against vnodes (POINTS).
+ * How a layout's weights can be scaled without moving keys: not at all (FIXED), by any common
+ * factor (ANY_FACTOR), or by trading them against vnodes (VNODES).
  */
-enum staging {
-	STAGING_NONE, /* the layout has no weights */
-	STAGING_WHOLE,
-	STAGING_PARTS,
-	STAGING_POINTS
+enum scaling {
+	SCALING_NO_WEIGHTS,
+	SCALING_FIXED,
+	SCALING_ANY_FACTOR,
+	SCALING_VNODES
 };
 
-static const enum staging stagings[] = {
-	[RING_LAYOUT_RING] = STAGING_POINTS,        [RING_LAYOUT_KETAMA] = STAGING_PARTS,
-	[RING_LAYOUT_LIBMEMCACHED] = STAGING_PARTS, [RING_LAYOUT_TWEMPROXY] = STAGING_PARTS,
-	[RING_LAYOUT_ENVOY] = STAGING_PARTS,        [RING_LAYOUT_ENVOY_MAGLEV] = STAGING_PARTS,
-	[RING_LAYOUT_HASH_RING] = STAGING_PARTS,    [RING_LAYOUT_DALLI] = STAGING_PARTS,
-	[RING_LAYOUT_BALANCED] = STAGING_PARTS,     [RING_LAYOUT_RENDEZVOUS] = STAGING_PARTS,
-	[RING_LAYOUT_TREE] = STAGING_PARTS,         [RING_LAYOUT_MULTI_PROBE] = STAGING_WHOLE,
-	[RING_LAYOUT_NGINX] = STAGING_WHOLE,        [RING_LAYOUT_NGINX_CONSISTENT] = STAGING_WHOLE,
-	[RING_LAYOUT_HAPROXY] = STAGING_WHOLE,      [RING_LAYOUT_MODULO] = STAGING_WHOLE,
-	[RING_LAYOUT_MAGLEV] = STAGING_PARTS,       [RING_LAYOUT_NGINX_IP_HASH] = STAGING_WHOLE,
-	[RING_LAYOUT_HAPROXY_MAP] = STAGING_WHOLE,  [RING_LAYOUT_TWEMPROXY_MODULA] = STAGING_WHOLE,
+static const enum scaling scalings[] = {
+	[RING_LAYOUT_RING] = SCALING_VNODES,
+	[RING_LAYOUT_KETAMA] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_LIBMEMCACHED] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_TWEMPROXY] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_ENVOY] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_ENVOY_MAGLEV] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_HASH_RING] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_DALLI] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_BALANCED] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_RENDEZVOUS] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_TREE] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_MULTI_PROBE] = SCALING_FIXED,
+	[RING_LAYOUT_NGINX] = SCALING_FIXED,
+	[RING_LAYOUT_NGINX_CONSISTENT] = SCALING_FIXED,
+	[RING_LAYOUT_HAPROXY] = SCALING_FIXED,
+	[RING_LAYOUT_MODULO] = SCALING_FIXED,
+	[RING_LAYOUT_MAGLEV] = SCALING_ANY_FACTOR,
+	[RING_LAYOUT_NGINX_IP_HASH] = SCALING_FIXED,
+	[RING_LAYOUT_HAPROXY_MAP] = SCALING_FIXED,
+	[RING_LAYOUT_TWEMPROXY_MODULA] = SCALING_FIXED,
 };
 
-static enum staging staging_of(enum ring_layout layout)
+static enum scaling scaling_of(enum ring_layout layout)
 {
-	return layout < ARRAY_COUNT(stagings) ? stagings[layout] : STAGING_NONE;
+	return layout < ARRAY_COUNT(scalings) ? scalings[layout] : SCALING_NO_WEIGHTS;
 }
 
 /* A node that is in either ring or in both. */
 struct step_node {
 	const struct ring_node *old, *new; /* at most one is NULL */
 	uint64_t weight; /* scaled weight in the current step */
-	uint32_t place; /* index in the current step's ring, or PAIRS_NONE */
+	uint32_t step_index; /* index in the current step's ring, or PAIRS_NONE */
 };
 
 struct steps {
 	const struct steps_config *config;
 	const struct loaded_ring *old, *new;
-	enum staging staging;
+	enum scaling scaling;
 	struct step_node *members; /* the new ring's nodes in order, then the removed nodes */
 	uint32_t member_count;
-	double unit; /* scale factor of the weights in the current step */
+	double weight_scale; /* scale factor of the weights in the current step */
 	struct out *out;
 	struct diff_totals totals[LIMIT_RING_STEPS]; /* of the steps reported so far */
 	uint32_t reported;
@@ -94,7 +104,7 @@ static bool has_failed(const struct step_node *node)
  * Return true if the node is in both rings but receives no keys in any step, because it has failed
  * or is up in neither ring. Such a node keeps its points, and has its new state from step 1 on.
  */
-static bool stays_out(const struct step_node *node)
+static bool is_never_up(const struct step_node *node)
 {
 	return has_failed(node) ||
 	       (node->old != NULL && node->new != NULL && !is_up(node->old) && !is_up(node->new));
@@ -106,43 +116,67 @@ static bool stays_out(const struct step_node *node)
  */
 static uint64_t weight_at(const struct steps *s, const struct step_node *node, uint64_t step)
 {
-	bool is_ring = s->staging == STAGING_POINTS;
-	uint64_t from = is_up(node->old) || stays_out(node) ? node->old->weight : 0;
-	uint64_t to = is_up(node->new) || stays_out(node) ? node->new->weight : 0;
+	bool is_ring = s->scaling == SCALING_VNODES;
+	uint64_t from = is_up(node->old) || is_never_up(node) ? node->old->weight : 0;
+	uint64_t to = is_up(node->new) || is_never_up(node) ? node->new->weight : 0;
 
 	return from * (is_ring ? s->old->spec.vnodes : 1) * (s->config->count - step) +
 	       to * (is_ring ? s->new->spec.vnodes : 1) * step;
 }
 
-/* Set each member's weight for the step, and return the matching vnodes value. */
+/* Return the factor by which a step's weights, once divided by divisor, exceed the real ones. */
+static double weight_scale_of(const struct steps *s, uint64_t step_count, uint64_t divisor)
+{
+	if (s->scaling == SCALING_VNODES)
+		return (double)s->new->spec.vnodes / (double)divisor;
+	if (s->scaling == SCALING_ANY_FACTOR)
+		return (double)step_count / (double)divisor;
+	return 1;
+}
+
+/*
+ * Set each member's integer weight for the step, and return the matching vnodes value. The members
+ * are the nodes of both rings. s->weight_scale is set to the factor by which these weights exceed
+ * those of a ring file.
+ */
 static uint32_t choose_weights(struct steps *s, uint64_t step)
 {
-	uint64_t count = s->config->count, divisor = 0;
+	uint64_t step_count = s->config->count, divisor = 0;
 
-	if (s->staging == STAGING_POINTS)
+	/* In layout ring, use a divisor of the new ring's vnodes as the step's vnodes. */
+	if (s->scaling == SCALING_VNODES)
 		divisor = s->new->spec.vnodes;
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		struct step_node *node = &s->members[i];
 
+		/*
+		 * weight_at includes the factor step_count. If the layout does not allow such a
+		 * factor, divide by it and round.
+		 */
 		node->weight = weight_at(s, node, step);
-		if (s->staging != STAGING_PARTS)
-			node->weight = (node->weight + count / 2) / count;
+		if (s->scaling != SCALING_ANY_FACTOR)
+			node->weight = (node->weight + step_count / 2) / step_count;
 		divisor = shares_common_divisor(divisor, node->weight);
 	}
-	if (s->staging == STAGING_WHOLE || divisor == 0)
+	/* Reduce the weights by their greatest common divisor, if that moves no keys. */
+	if (s->scaling == SCALING_FIXED || divisor == 0)
 		divisor = 1;
 	for (uint32_t i = 0; i < s->member_count; i++)
 		s->members[i].weight /= divisor;
-	s->unit = s->staging == STAGING_POINTS  ? (double)s->new->spec.vnodes / (double)divisor
-		  : s->staging == STAGING_PARTS ? (double)count / (double)divisor
-						: 1;
-	return s->staging == STAGING_POINTS ? (uint32_t)divisor : s->new->spec.vnodes;
+	s->weight_scale = weight_scale_of(s, step_count, divisor);
+	return s->scaling == SCALING_VNODES ? (uint32_t)divisor : s->new->spec.vnodes;
 }
 
 static void release_step(struct loaded_ring *l)
 {
 	ring_free(l->ring);
 	mem_free(l->spec.nodes);
+}
+
+/* Return the node as the new ring defines it or, if it is removed, as the old ring does. */
+static const struct ring_node *definition_of(const struct step_node *node)
+{
+	return node->new != NULL ? node->new : node->old;
 }
 
 /*
@@ -152,9 +186,10 @@ static void release_step(struct loaded_ring *l)
 static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *l)
 {
 	char name[NUM_TEXT_BYTES + 8] = "step ";
+	const size_t prefix_len = sizeof("step ") - 1;
 	enum exit_code code;
 
-	name[5 + num_put(step, name + 5)] = '\0';
+	name[prefix_len + num_put(step, name + prefix_len)] = '\0';
 	l->spec = s->new->spec;
 	l->spec.vnodes = choose_weights(s, step);
 	l->spec.nodes = mem_zalloc(s->member_count, sizeof(l->spec.nodes[0]));
@@ -163,23 +198,24 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		struct step_node *node = &s->members[i];
 		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
 
-		node->place = PAIRS_NONE;
+		node->step_index = PAIRS_NONE;
 		if (node->weight == 0 && (node->old == NULL || node->new == NULL))
 			continue; /* not added yet, or already removed */
 		if (node->weight > LIMIT_RING_WEIGHT) {
 			log_error_hint(
 				LOG_TEXT(
 					"%s: node %s would need weight %llu, but the maximum is %d",
-					name, (node->new != NULL ? node->new : node->old)->address,
+					name, definition_of(node)->address,
 					(unsigned long long)node->weight, LIMIT_RING_WEIGHT),
 				"use fewer steps");
 			mem_free(l->spec.nodes);
 			return EXIT_USAGE;
 		}
-		*n = *(node->new != NULL ? node->new : node->old);
+		*n = *definition_of(node);
 		n->weight = (uint32_t)node->weight;
-		n->state = stays_out(node) ? n->state : RING_STATE_UP;
-		node->place = l->spec.node_count++;
+		/* A node that is up in either ring is up in every step, unless it has failed. */
+		n->state = is_never_up(node) ? n->state : RING_STATE_UP;
+		node->step_index = l->spec.node_count++;
 	}
 	code = loaded_ring_build(l, name, &s->config->replicas);
 	if (code != EXIT_YES)
@@ -190,62 +226,64 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 /* Set the weights for the last step, which is the new ring itself. */
 static void set_last_weights(struct steps *s)
 {
-	s->unit = 1;
+	s->weight_scale = 1;
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		struct step_node *node = &s->members[i];
 
 		node->weight = is_up(node->new) ? node->new->weight : 0;
-		node->place =
+		node->step_index =
 			node->new != NULL ? (uint32_t)(node->new - s->new->spec.nodes) : PAIRS_NONE;
 	}
 }
 
 /* --- Reporting a step */
 
-static void add_fact(struct buf *b, const char *key, const char *value)
+static void add_attribute(struct buf *b, const char *key, const char *value)
 {
 	buf_addf(b, " %s=%s", key, value);
 }
 
+/* Write a step's ring as a ring file, whose name is the -o pattern with step for %n. */
 static enum exit_code write_ring(const struct steps *s, const struct ring_spec *spec,
 				 const char *step)
 {
-	struct buf b = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	char *path = output_path(s->config->output, step);
 	enum exit_code code;
 
-	buf_addf(&b, "hashring 1\nlayout %s\nhash %s\n", ring_layout_names[spec->layout],
+	buf_addf(&text, "hashring 1\nlayout %s\nhash %s\n", ring_layout_names[spec->layout],
 		 layout_hash_name(spec));
 	if (spec->layout == RING_LAYOUT_RING)
-		buf_addf(&b, "vnodes %u\n", spec->vnodes);
+		buf_addf(&text, "vnodes %u\n", spec->vnodes);
 	if (spec->seed != 0)
-		buf_addf(&b, "seed %llu\n", (unsigned long long)spec->seed);
+		buf_addf(&text, "seed %llu\n", (unsigned long long)spec->seed);
 	if (spec->is_haproxy_3)
-		buf_add_str(&b, "version 3\n");
+		buf_add_str(&text, "version 3\n");
 	if (spec->balance.method != BALANCE_KEY) {
-		buf_add_str(&b, "balance ");
-		balance_format(&spec->balance, &b);
-		buf_add_char(&b, '\n');
+		buf_add_str(&text, "balance ");
+		balance_format(&spec->balance, &text);
+		buf_add_char(&text, '\n');
 	}
+	/* A tag that starts with # is quoted, because it would start a comment. */
 	if (spec->tag_open != '\0')
-		buf_addf(&b, spec->tag_open == '#' ? "tag \"%c%c\"\n" : "tag %c%c\n",
+		buf_addf(&text, spec->tag_open == '#' ? "tag \"%c%c\"\n" : "tag %c%c\n",
 			 spec->tag_open, spec->tag_close);
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		const struct ring_node *n = &spec->nodes[i];
 
-		buf_addf(&b, "node %s weight=%u", n->address, n->weight);
+		buf_addf(&text, "node %s weight=%u", n->address, n->weight);
 		if (n->has_name)
-			add_fact(&b, "name", n->label);
+			add_attribute(&text, "name", n->label);
 		if (n->zone != NULL)
-			add_fact(&b, "zone", n->zone);
+			add_attribute(&text, "zone", n->zone);
 		if (n->has_own_id)
-			buf_addf(&b, " id=%u", n->id);
+			buf_addf(&text, " id=%u", n->id);
 		if (n->state != RING_STATE_UP)
-			add_fact(&b, "state", ring_state_names[n->state]);
-		buf_add_char(&b, '\n');
+			add_attribute(&text, "state", ring_state_names[n->state]);
+		buf_add_char(&text, '\n');
 	}
-	code = output_replace(path, buf_span(&b));
-	buf_release(&b);
+	code = output_replace(path, buf_span(&text));
+	buf_release(&text);
 	mem_free(path);
 	return code;
 }
@@ -258,18 +296,20 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 	(void)shares_measure(l->ring, l->spec.node_count, shares);
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		const struct step_node *node = &s->members[i];
-		const struct ring_node *n = node->new != NULL ? node->new : node->old;
-		uint64_t whole = s->config->count;
+		const struct ring_node *n = definition_of(node);
+		uint64_t last_step = s->config->count;
 		struct row row;
 
-		if (weight_at(s, node, 0) == weight_at(s, node, whole) && !has_failed(node))
+		if (weight_at(s, node, 0) == weight_at(s, node, last_step) && !has_failed(node))
 			continue;
 		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TABLE);
 		row_number(&row, "step", step);
 		row_text(&row, "node", span_str(n->address));
-		row_decimal(&row, "weight", stays_out(node) ? 0 : (double)node->weight / s->unit);
+		/* Undo the step's scaling. A node that receives no keys is shown with weight 0. */
+		row_decimal(&row, "weight",
+			    is_never_up(node) ? 0 : (double)node->weight / s->weight_scale);
 		row_decimal(&row, "percent",
-			    node->place == PAIRS_NONE ? 0 : shares[node->place] * 100);
+			    node->step_index == PAIRS_NONE ? 0 : shares[node->step_index] * 100);
 		row_close(&row);
 	}
 	mem_free(shares);
@@ -316,6 +356,10 @@ static enum exit_code print_summaries(const struct steps *s)
 
 /* --- Running all steps */
 
+/*
+ * Build, report and write each step in turn, and then print the summaries. Each step is compared
+ * with the one before it. The first starts from the old ring, and the last is the new ring itself.
+ */
 static enum exit_code print_all(struct steps *s)
 {
 	struct loaded_ring before = *s->old, after = { .ring = NULL };
@@ -327,7 +371,7 @@ static enum exit_code print_all(struct steps *s)
 			break;
 		code = report_step(s, step, &before, &after);
 		if (step > 1)
-			release_step(&before);
+			release_step(&before); /* in step 1, it is the caller's old ring */
 		before = after;
 	}
 	if (code == EXIT_YES) {
@@ -363,8 +407,7 @@ static bool has_successor(const struct steps *s)
 	for (uint32_t i = 0; i < s->member_count && !is_found; i++) {
 		const struct step_node *node = &s->members[i];
 
-		is_found = !map_add(
-			&labels, span_str((node->new != NULL ? node->new : node->old)->label), i);
+		is_found = !map_add(&labels, span_str(definition_of(node)->label), i);
 	}
 	map_release(&labels);
 	return is_found;
@@ -377,7 +420,7 @@ static const char *steps_validate(const struct steps *s)
 
 	if (old->layout != new->layout || !ring_hash_alike(s->old->ring, s->new->ring))
 		return "the rings differ in more than their nodes and weights";
-	if (s->staging == STAGING_NONE)
+	if (s->scaling == SCALING_NO_WEIGHTS)
 		return "the layout has no weights";
 	if (old->entries != NULL || new->entries != NULL)
 		return "not supported for a ring with a repeated address";
@@ -386,8 +429,7 @@ static const char *steps_validate(const struct steps *s)
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		const struct step_node *node = &s->members[i];
 
-		if (old->layout == RING_LAYOUT_HAPROXY &&
-		    !(node->new != NULL ? node->new : node->old)->has_own_id)
+		if (old->layout == RING_LAYOUT_HAPROXY && !definition_of(node)->has_own_id)
 			return "each haproxy server needs an id=, or a change renumbers it";
 		if (node->old != NULL &&
 		    node->new != NULL &&strcmp(node->old->label, node->new->label) != 0)
@@ -405,7 +447,8 @@ static bool counts_idle_weight(enum ring_layout layout)
 }
 
 /*
- * The steps take a node that is not up for one of weight 0. If the layout counts its real weight,
+ * Check the nodes that are up in only one of the two rings. The steps treat such a node as having
+ * weight 0 in the ring where it is not up (idle). If the layout counts an idle node's real weight,
  * the first or last step would jump to that weight. Log an error and return false in that case.
  */
 static bool check_idle_weights(const struct steps *s)
@@ -416,10 +459,14 @@ static bool check_idle_weights(const struct steps *s)
 		const struct step_node *node = &s->members[i];
 		const struct ring_node *idle = is_up(node->old) ? node->new : node->old;
 
-		if (node->old == NULL || node->new == NULL || stays_out(node))
-			continue;
-		if (is_up(idle) || idle->weight == 0)
-			continue;
+		if (node->old == NULL || node->new == NULL)
+			continue; /* added or removed */
+		if (is_never_up(node))
+			continue; /* it keeps its weight in every step */
+		if (is_up(idle))
+			continue; /* up in both rings */
+		if (idle->weight == 0)
+			continue; /* as the steps assume */
 		log_error_hint(
 			LOG_TEXT("--steps: in layout %s, node %s keeps its weight in state %s, so "
 				 "steps would move the keys of other nodes back and forth",
@@ -437,7 +484,7 @@ enum exit_code steps_print(const struct steps_config *config, const struct loade
 	struct steps s = { .config = config,
 			   .old = old,
 			   .new = new,
-			   .staging = staging_of(new->spec.layout),
+			   .scaling = scaling_of(new->spec.layout),
 			   .out = out };
 	enum exit_code code = EXIT_USAGE;
 	const char *problem;

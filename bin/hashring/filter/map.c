@@ -62,15 +62,21 @@ struct map_context {
 	uint32_t *nodes; /* lookup results, config->replicas per record */
 };
 
+/*
+ * Precompute, for each node, the text that follows a record in the output: a tab (except with
+ * --node-only), the node's address and, if there is only one replica, the record terminator. All
+ * texts are stored in the one block m->texts.
+ */
 static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
 {
-	bool is_single = m->config->replicas == 1;
-	size_t size = STRIDE;
+	bool has_one_replica = m->config->replicas == 1;
+	size_t size = STRIDE; /* padding, because copy_padded reads past the end of a text */
 	char *at;
 
 	for (uint32_t i = 0; i < spec->node_count; i++)
-		size += strlen(spec->nodes[i].address) + 2;
-	m->texts = at = mem_zalloc(size, 1);
+		size += strlen(spec->nodes[i].address) + 2; /* for the tab and the terminator */
+	at = mem_zalloc(size, 1);
+	m->texts = at;
 	m->suffixes = mem_resize(NULL, spec->node_count, sizeof(m->suffixes[0]));
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		struct span address = span_str(spec->nodes[i].address);
@@ -81,7 +87,7 @@ static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
 			*at++ = '\t';
 		memcpy(at, address.data, address.len);
 		at += address.len;
-		if (is_single)
+		if (has_one_replica)
 			*at++ = m->separator;
 		len = (size_t)(at - text);
 		m->suffixes[i] = (struct suffix){ .text = text, .len = len };
@@ -102,32 +108,39 @@ static char *copy_padded(char *to, const char *from, size_t len)
 	return to + len;
 }
 
-/* Write records that have one node each. This is the common case and the tool's hot loop. */
+/*
+ * Write count records that have one node each, each followed by its node's precomputed suffix. This
+ * is the common case and the tool's hot loop.
+ */
 static void write_singles(struct map_context *m, size_t count)
 {
 	/* Use local variables, or the compiler must reload these from m after every copy. */
 	const struct span *records = m->records, *last = &records[count - 1];
 	const struct suffix *suffixes = m->suffixes;
-	size_t is_whole = !m->config->is_node_only;
+	/* A record's length is multiplied by this, so that --node-only omits the record. */
+	size_t len_factor = m->config->is_node_only ? 0 : 1;
 	/* The records of a batch are consecutive in one buffer, so this bounds their total size. */
-	size_t input = (size_t)(last->data + last->len - records[0].data);
-	size_t size = input + count * m->suffix_max + 2 * STRIDE;
+	size_t record_bytes = (size_t)(last->data + last->len - records[0].data);
+	/* Add padding, because copy_padded may write up to STRIDE bytes more than it copies. */
+	size_t size = record_bytes + count * m->suffix_max + 2 * STRIDE;
 	char *start, *at;
 
-	if (size > LIMIT_BLOCK_BYTES) { /* too large to reserve at once */
+	/* If the batch is too large to reserve at once, append it piece by piece. */
+	if (size > LIMIT_BLOCK_BYTES) {
 		for (size_t i = 0; i < count; i++) {
 			const struct suffix *s = &suffixes[m->nodes[i]];
 
-			out_add(m->out, span_of(records[i].data, records[i].len * is_whole));
+			out_add(m->out, span_of(records[i].data, records[i].len * len_factor));
 			out_add(m->out, span_of(s->text, s->len));
 		}
 		return;
 	}
-	start = at = out_room(m->out, size);
+	start = out_room(m->out, size);
+	at = start;
 	for (size_t i = 0; i < count; i++) {
 		const struct suffix *s = &suffixes[m->nodes[i]];
 
-		at = copy_padded(at, records[i].data, records[i].len * is_whole);
+		at = copy_padded(at, records[i].data, records[i].len * len_factor);
 		at = copy_padded(at, s->text, s->len);
 	}
 	out_commit(m->out, (size_t)(at - start));
@@ -149,12 +162,18 @@ static void write_replicas(struct map_context *m, struct span record, const uint
 	out_char(m->out, m->separator);
 }
 
-static enum exit_code map_records(void *arg, struct span *records, size_t count, uint64_t number)
+/*
+ * Look up the keys of a batch of records, and print each record with its nodes. first_line is the
+ * input line of records[0].
+ */
+static enum exit_code map_records(void *arg, struct span *records, size_t count,
+				  uint64_t first_line)
 {
 	struct map_context *m = arg;
-	struct key_batch batch = key_reader_extract(m->reader, records, count, number);
+	struct key_batch batch = key_reader_extract(m->reader, records, count, first_line);
 
 	m->records = records;
+	/* m->bounded is set with --cap. */
 	if (m->bounded != NULL)
 		bounded_map(m->bounded, batch.keys, batch.count, m->nodes);
 	else
@@ -167,7 +186,7 @@ static enum exit_code map_records(void *arg, struct span *records, size_t count,
 }
 
 /* Apply --cap or --spread to the ring. */
-static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
+static enum exit_code apply_cap_or_spread(struct map_context *m, struct loaded_ring *loaded)
 {
 	const struct map_config *c = m->config;
 
@@ -186,12 +205,13 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	const struct map_config *c = config;
 	const char *path = operands.items[0];
 	struct loaded_ring loaded;
-	bool is_changed = c->cap > 0 || c->spread >= 0;
+	/* --cap and --spread need the ring's tables. Otherwise they are built only on demand. */
+	bool needs_built_ring = c->cap > 0 || c->spread >= 0;
 	enum exit_code code =
-		is_changed ? loaded_ring_open(&loaded, &c->ring, input_is_standard(path),
-					      (uint32_t)c->replicas)
-			   : loaded_ring_begin(&loaded, &c->ring, input_is_standard(path),
-					       (uint32_t)c->replicas);
+		needs_built_ring ? loaded_ring_open(&loaded, &c->ring, input_is_standard(path),
+						    (uint32_t)c->replicas)
+				 : loaded_ring_begin(&loaded, &c->ring, input_is_standard(path),
+						     (uint32_t)c->replicas);
 	struct map_context *m;
 
 	if (code != EXIT_YES)
@@ -202,7 +222,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	m->separator = c->records.is_zero ? '\0' : '\n';
 	m->nodes = mem_resize(NULL, INPUT_BATCH * c->replicas, sizeof(m->nodes[0]));
 	build_suffixes(m, &loaded.spec);
-	code = prepare(m, &loaded);
+	code = apply_cap_or_spread(m, &loaded);
 	m->ring = &loaded;
 	m->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	if (code == EXIT_YES) {

@@ -55,10 +55,15 @@ static const char *address_validate(const char *address)
 	return NULL;
 }
 
+/*
+ * Open a temporary output file for each node, which will replace the file that -o names. The caller
+ * calls release_parts, even after a failure.
+ */
 static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 {
 	s->parts = mem_zalloc(spec->node_count, sizeof(s->parts[0]));
 	s->node_count = spec->node_count;
+	/* Initialize all parts first, so that they can be released if one cannot be opened. */
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		s->parts[i].file = (struct file_replace)FILE_REPLACE_INIT;
 	for (uint32_t i = 0; i < spec->node_count; i++) {

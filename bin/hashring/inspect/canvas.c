@@ -37,6 +37,10 @@ struct name_survey {
 	size_t shortest, longest;
 };
 
+/*
+ * Add the addresses of spec to the survey: shrink the prefix and suffix that all names share with
+ * s->first, and update the shortest and the longest length.
+ */
 static void survey_names(struct name_survey *s, const struct ring_spec *spec)
 {
 	for (uint32_t i = 0; i < spec->node_count; i++) {
@@ -59,24 +63,33 @@ static void survey_names(struct name_survey *s, const struct ring_spec *spec)
 void canvas_init(struct canvas *c, const struct ring_spec *old, const struct ring_spec *new)
 {
 	struct span first = span_str(new->nodes[0].address);
-	struct name_survey s = {
+	struct name_survey names = {
 		.first = first, .prefix = first.len, .suffix = first.len, .shortest = first.len
 	};
-	size_t rest;
+	size_t longest_rest;
 
 	*c = (struct canvas){ .svg = BUF_INIT(LIMIT_CONFIG_BYTES), .specs = { old, new } };
-	survey_names(&s, old);
-	survey_names(&s, new);
-	/* Omit only whole components, and keep part of every name. */
-	for (size_t n = 1; s.longest > SHORT_NAME_BYTES && n <= s.suffix && n < s.shortest; n++)
+	survey_names(&names, old);
+	survey_names(&names, new);
+	/*
+	 * If the names are long, omit the longest shared suffix that starts with a separator. Part
+	 * of every name must remain.
+	 */
+	for (size_t n = 1;
+	     names.longest > SHORT_NAME_BYTES && n <= names.suffix && n < names.shortest; n++)
 		if (is_separator(first.data[first.len - n]))
 			c->suffix = n;
-	rest = s.longest - c->suffix;
-	for (size_t n = 1; rest > CANVAS_NAME_BYTES && n <= s.prefix && n + c->suffix < s.shortest;
+	longest_rest = names.longest - c->suffix;
+	/*
+	 * If they are still too long, omit a shared prefix that ends with a separator, but only as
+	 * many components as it takes to make them short.
+	 */
+	for (size_t n = 1; longest_rest > CANVAS_NAME_BYTES && n <= names.prefix &&
+			   n + c->suffix < names.shortest;
 	     n++)
-		if (is_separator(first.data[n - 1]) && rest - c->prefix > SHORT_NAME_BYTES)
+		if (is_separator(first.data[n - 1]) && longest_rest - c->prefix > SHORT_NAME_BYTES)
 			c->prefix = n;
-	c->name_bytes = rest - c->prefix;
+	c->name_bytes = longest_rest - c->prefix;
 	c->name_bytes = c->name_bytes < CANVAS_NAME_BYTES ? c->name_bytes : CANVAS_NAME_BYTES;
 }
 
@@ -123,18 +136,23 @@ static void add_range(struct canvas *c, struct span text, size_t start, size_t e
 	xml_add_text(&c->svg, span_of(text.data + start, character_start(text, end) - start));
 }
 
-/* Append about bytes_max characters of text, including those just before the offset `needed`. */
-static void add_shortened(struct canvas *c, struct span text, size_t bytes_max, size_t needed)
+/*
+ * Append text, shortened to about bytes_max characters with ellipses. The bytes just before the
+ * offset needed_end, which distinguish the text from others, stay visible.
+ */
+static void add_shortened(struct canvas *c, struct span text, size_t bytes_max, size_t needed_end)
 {
-	size_t end = needed < text.len ? needed : text.len;
+	size_t end = needed_end < text.len ? needed_end : text.len;
 
 	if (text.len <= bytes_max) {
 		end = text.len;
 		xml_add_text(&c->svg, text);
 	} else if (end < bytes_max) {
+		/* The needed part is near the start, so cut only the end. */
 		end = bytes_max - 1;
 		add_range(c, text, 0, end);
 	} else {
+		/* Keep the start and the needed part, with room for two ellipses. */
 		add_range(c, text, 0, HEAD_BYTES);
 		buf_add_str(&c->svg, ELLIPSIS);
 		add_range(c, text, end - (bytes_max - HEAD_BYTES - 2), end);
@@ -143,7 +161,10 @@ static void add_shortened(struct canvas *c, struct span text, size_t bytes_max, 
 		buf_add_str(&c->svg, ELLIPSIS);
 }
 
-/* Return the length of the longest prefix that address shares with another node's address. */
+/*
+ * Return the length of the longest prefix that address shares with another node's address. The
+ * result is at least c->prefix, which all nodes of both rings share.
+ */
 static size_t count_shared_bytes(const struct canvas *c, const char *address)
 {
 	size_t most = c->prefix;
@@ -155,6 +176,9 @@ static size_t count_shared_bytes(const struct canvas *c, const char *address)
 
 			while (address[n] != '\0' && address[n] == other[n])
 				n++;
+			/*
+			 * If the two are equal here, both have ended, and other is the same node.
+			 */
 			if (address[n] != other[n] && n > most)
 				most = n;
 		}

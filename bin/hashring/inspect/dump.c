@@ -23,14 +23,19 @@ struct dump_config {
 static enum exit_code dump_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct dump_config *c = config;
+	const bool reads_keys = false;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, reads_keys, 1);
 	struct point *shifted;
 	size_t count;
 
 	(void)operands;
 	if (code != EXIT_YES)
 		return code;
+	/*
+	 * Usually each arc ends at a point. A few layouts shift their points for lookups;
+	 * shifted_points then returns the original ones, and otherwise NULL.
+	 */
 	count = ring_arc_count(loaded.ring);
 	shifted = shifted_points(&loaded.spec, &count);
 	if (count == 0) {

@@ -48,8 +48,8 @@ static bool find_next(struct ring_spec *spec, struct span key, uint32_t node, ui
 }
 
 /* Write a name and value, either as a line or as a member of the open JSON object. */
-static void write_fact(struct row *row, struct out *out, bool is_json, const char *name,
-		       struct span text)
+static void write_field(struct row *row, struct out *out, bool is_json, const char *name,
+			struct span text)
 {
 	if (is_json) {
 		row_text(row, name, text);
@@ -66,7 +66,7 @@ static void write_hash(struct row *row, struct out *out, bool is_json, const cha
 {
 	char digits[NUM_TEXT_BYTES];
 
-	write_fact(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
+	write_field(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
 }
 
 /* Return the point for a hash, at the position where the original program has it. */
@@ -99,30 +99,37 @@ static uint32_t find_order(const struct ring_spec *spec, struct span key, uint32
 }
 
 /*
- * Append the candidates that were skipped before the last replica, each with the replica that its
- * zone already has.
+ * Describe the nodes that --spread skipped when it chose nodes[0..replicas) for key. Walk the key's
+ * candidates in the order that ignores zones, up to the last replica. For each that is not a
+ * replica, append its zone and the replica that this zone already has.
  */
 static void add_skipped(struct buf *to, const struct ring_spec *spec, struct span key,
 			const uint32_t *nodes, uint32_t replicas)
 {
-	uint32_t order[LIMIT_RING_REPLICAS], count = find_order(spec, key, order), met = 0;
+	uint32_t order[LIMIT_RING_REPLICAS];
+	uint32_t count = find_order(spec, key, order), replicas_seen = 0;
 
-	for (uint32_t i = 0; i < count && met < replicas; i++) {
+	for (uint32_t i = 0; i < count && replicas_seen < replicas; i++) {
 		const struct ring_node *n = &spec->nodes[order[i]];
-		uint32_t k = 0;
+		uint32_t same_zone = 0;
 
 		if (ring_is_among(nodes, replicas, order[i])) {
-			met++;
+			replicas_seen++;
 			continue;
 		}
-		while (k < replicas && strcmp(spec->nodes[nodes[k]].zone, n->zone) != 0)
-			k++;
-		if (k < replicas)
+		while (same_zone < replicas &&
+		       strcmp(spec->nodes[nodes[same_zone]].zone, n->zone) != 0)
+			same_zone++;
+		if (same_zone < replicas)
 			buf_addf(to, "%s%s (zone %s has %s)", to->size > 0 ? ", " : "", n->address,
-				 n->zone, spec->nodes[nodes[k]].address);
+				 n->zone, spec->nodes[nodes[same_zone]].address);
 	}
 }
 
+/*
+ * Print how the ring places one key: its hash, point, node, failover node ("next") and replicas.
+ * With --json, these form one object; otherwise each is a line.
+ */
 static void explain_key(const struct explain_config *c, struct loaded_ring *l, struct span key,
 			struct out *out)
 {
@@ -135,24 +142,24 @@ static void explain_key(const struct explain_config *c, struct loaded_ring *l, s
 	ring_map(l->ring, &key, 1, nodes);
 	if (is_json)
 		row_open(&row, out, ROW_JSON);
-	write_fact(&row, out, is_json, "key", key);
-	write_fact(&row, out, is_json, "hashed", ring_hashed_part(l->ring, key));
-	write_fact(&row, out, is_json, "layout", span_str(ring_layout_names[l->spec.layout]));
+	write_field(&row, out, is_json, "key", key);
+	write_field(&row, out, is_json, "hashed", ring_hashed_part(l->ring, key));
+	write_field(&row, out, is_json, "layout", span_str(ring_layout_names[l->spec.layout]));
 	write_hash(&row, out, is_json, "hash", l->ring, hash);
 	if (ring_has_points(l->ring))
 		write_hash(&row, out, is_json, "point", l->ring, point_of(l, hash));
-	write_fact(&row, out, is_json, "node", span_str(l->spec.nodes[nodes[0]].address));
+	write_field(&row, out, is_json, "node", span_str(l->spec.nodes[nodes[0]].address));
 	if (find_next(&l->spec, key, nodes[0], &next))
-		write_fact(&row, out, is_json, "next", span_str(l->spec.nodes[next].address));
+		write_field(&row, out, is_json, "next", span_str(l->spec.nodes[next].address));
 	for (uint32_t i = 0; i < c->replicas; i++)
 		buf_addf(&text, "%s%s", i > 0 ? " " : "", l->spec.nodes[nodes[i]].address);
 	if (c->replicas > 1)
-		write_fact(&row, out, is_json, "replicas", buf_span(&text));
+		write_field(&row, out, is_json, "replicas", buf_span(&text));
 	buf_reset(&text);
 	if (c->spread >= 0)
 		add_skipped(&text, &l->spec, key, nodes, (uint32_t)c->replicas);
 	if (text.size > 0)
-		write_fact(&row, out, is_json, "skipped", buf_span(&text));
+		write_field(&row, out, is_json, "skipped", buf_span(&text));
 	if (is_json)
 		row_close(&row);
 	buf_release(&text);
@@ -161,8 +168,10 @@ static void explain_key(const struct explain_config *c, struct loaded_ring *l, s
 static enum exit_code explain_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct explain_config *c = config;
+	const bool reads_keys = false; /* the keys are operands */
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, (uint32_t)c->replicas);
+	enum exit_code code =
+		loaded_ring_open(&loaded, &c->ring, reads_keys, (uint32_t)c->replicas);
 
 	if (code != EXIT_YES)
 		return code;
@@ -172,8 +181,9 @@ static enum exit_code explain_run(const void *config, struct opt_operands operan
 		loaded_ring_check_order(&loaded);
 	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++) {
 		struct span key = span_str(operands.items[i]);
+		size_t valid_count = keys_check(loaded.ring, &key, 1, 0); /* 0: no input line */
 
-		if (keys_check(loaded.ring, &key, 1, 0) == 0)
+		if (valid_count == 0)
 			code = EXIT_MALFORMED;
 		else
 			explain_key(c, &loaded, key, out);

@@ -77,7 +77,9 @@ static int compare_ends(const void *left, const void *right)
 		return a->is_changed ? -1 : 1;
 	if (a->share != b->share)
 		return a->share > b->share ? -1 : 1;
-	return a->node < b->node ? -1 : a->node > b->node;
+	if (a->node < b->node)
+		return -1;
+	return a->node > b->node ? 1 : 0;
 }
 
 static int compare_sections(const void *left, const void *right)
@@ -90,16 +92,20 @@ static int compare_sections(const void *left, const void *right)
 	return order != 0 ? order : compare_ends(a, b);
 }
 
-/* Return an end for each node that takes part, in order. The caller frees the array. */
+/*
+ * Return an end (a place where bands attach) for each node that sends or receives data on this
+ * side, in the order of compare_ends. The caller frees the array.
+ */
 static struct flow_end *list_nodes(const struct flow_side *s, const struct moves *moves,
 				   uint32_t *count_out)
 {
-	uint32_t all = s->zones.node_count, count = 0;
-	struct flow_end *nodes = mem_zalloc(all, sizeof(*nodes));
+	uint32_t node_count = s->zones.node_count, count = 0;
+	struct flow_end *nodes = mem_zalloc(node_count, sizeof(*nodes));
 
+	/* Sum the data of each node, and then compact the array to the nodes that have any. */
 	for (const struct ring_move *m = moves->items; m < moves->items + moves->count; m++)
 		nodes[s->is_sender ? m->route.from : m->route.to].share += m->share;
-	for (uint32_t i = 0; i < all; i++)
+	for (uint32_t i = 0; i < node_count; i++)
 		if (nodes[i].share > 0)
 			nodes[count++] = (struct flow_end){ .node = i,
 							    .node_count = 1,
@@ -116,6 +122,10 @@ static uint32_t count_named(const struct flow_side *s, const struct flow_end *no
 {
 	uint32_t changed = 0;
 
+	/*
+	 * If there are too many, show the changed nodes, which come first. Without any, show none
+	 * if the groups are a few zones, and otherwise the largest nodes.
+	 */
 	if (count <= ENDS_MAX)
 		return count;
 	while (changed < NAMED_MAX && nodes[changed].is_changed)
@@ -156,10 +166,14 @@ static void sort_ends(struct flow_side *s, const struct flow_end *nodes, uint32_
 		s->end_of[nodes[i].node] = places[s->end_of[nodes[i].node]];
 }
 
+/*
+ * Choose and order the ends of the sending or the receiving side of the chart. An end is where
+ * bands attach, and stands for one node or a group. s->end_of maps each node to its end.
+ */
 static void side_init(struct flow_side *s, const struct ring_diff *d, bool is_sender)
 {
 	struct flow_end *nodes;
-	uint32_t count, named;
+	uint32_t count, individual_count;
 
 	s->is_sender = is_sender;
 	s->ring = is_sender ? &d->old : &d->new;
@@ -167,12 +181,13 @@ static void side_init(struct flow_side *s, const struct ring_diff *d, bool is_se
 	zones_init(&s->zones, &s->ring->loaded->spec);
 	s->end_of = mem_zalloc(s->zones.node_count, sizeof(s->end_of[0]));
 	nodes = list_nodes(s, &d->moves, &count);
-	named = count_named(s, nodes, count);
-	for (uint32_t i = 0; i < named; i++) {
+	individual_count = count_named(s, nodes, count);
+	/* The first nodes get an end of their own, and the others are combined into groups. */
+	for (uint32_t i = 0; i < individual_count; i++) {
 		s->end_of[nodes[i].node] = s->count;
 		s->ends[s->count++] = nodes[i];
 	}
-	for (uint32_t i = named; i < count; i++)
+	for (uint32_t i = individual_count; i < count; i++)
 		add_to_group(s, &nodes[i]);
 	sort_ends(s, nodes, count);
 	mem_free(nodes);
@@ -231,50 +246,61 @@ static double side_height(const struct flow_chart *f, const struct flow_side *s)
 	return height;
 }
 
-/* Draw the ends of one side, centered within height, and record where their bands start. */
+/*
+ * Draw the ends of one side, vertically centered within height, and record where their bands start.
+ * Each end, a node or group, has a short bar (its cap), a percentage and a label. These extend
+ * outwards from s->x: to the left for the senders, and to the right for the receivers.
+ */
 static void draw_side(struct flow_chart *f, struct flow_side *s, double height)
 {
 	struct canvas *c = f->canvas;
 	double y = c->y + (height - side_height(f, s)) / 2;
-	double cap = s->is_sender ? s->x - CAP_WIDTH : s->x;
-	double percent = s->is_sender ? cap - GAP : cap + CAP_WIDTH + PERCENT_WIDTH - GAP;
-	double label = s->is_sender ? percent - PERCENT_WIDTH : percent + 2 * GAP;
+	double cap_x = s->is_sender ? s->x - CAP_WIDTH : s->x;
+	double percent_x = s->is_sender ? cap_x - GAP : cap_x + CAP_WIDTH + PERCENT_WIDTH - GAP;
+	double label_x = s->is_sender ? percent_x - PERCENT_WIDTH : percent_x + 2 * GAP;
 
 	for (struct flow_end *e = s->ends; e < s->ends + s->count; e++) {
-		double middle = y + row_height(f, e) / 2, size = e->share * f->scale;
+		double middle_y = y + row_height(f, e) / 2, band_height = e->share * f->scale;
+		double baseline = middle_y + 4; /* centers the text vertically */
 
-		e->y = middle - size / 2;
-		canvas_rect(c, &(struct canvas_box){ cap, e->y, CAP_WIDTH, fmax(size, 1) },
+		e->y = middle_y - band_height / 2;
+		canvas_rect(c, &(struct canvas_box){ cap_x, e->y, CAP_WIDTH, fmax(band_height, 1) },
 			    COLOR_DARK);
-		canvas_text_begin(c, label, middle + 4, s->is_sender ? TEXT_END : "");
+		canvas_text_begin(c, label_x, baseline, s->is_sender ? TEXT_END : "");
 		add_label(c, s, e);
 		canvas_text_end(c);
-		canvas_text_begin(c, percent, middle + 4, TEXT_END TEXT_MUTED);
+		canvas_text_begin(c, percent_x, baseline, TEXT_END TEXT_MUTED);
 		canvas_add_percent(c, e->share);
 		canvas_text_end(c);
 		y += row_height(f, e);
 	}
 }
 
+/*
+ * Draw a band whose thickness shows a share of the data, from a sender's end to a receiver's. Then
+ * advance both ends, so that their next bands attach below this one.
+ */
 static void draw_band(struct flow_chart *f, struct flow_end *from, struct flow_end *to,
 		      double share, const char *color)
 {
 	struct canvas *c = f->canvas;
 	double left = f->from.x, right = f->to.x, middle = (left + right) / 2;
-	double size = share * f->scale, drawn = fmax(size, 0.5);
+	double thickness = share * f->scale, visible_thickness = fmax(thickness, 0.5);
 
 	if (share <= 0)
 		return;
+	/* The outline is a Bezier curve to the right, a line down, and a curve back. */
 	buf_addf(&c->svg,
 		 "<path fill=\"%s\" fill-opacity=\"0.5\" "
 		 "d=\"M%.1f %.1fC%.1f %.1f %.1f %.1f %.1f %.1f"
 		 "v%.1fC%.1f %.1f %.1f %.1f %.1f %.1fz\"><title>",
-		 color, left, from->y, middle, from->y, middle, to->y, right, to->y, drawn, middle,
-		 to->y + drawn, middle, from->y + drawn, left, from->y + drawn);
+		 color, left, from->y, middle, from->y, middle, to->y, right, to->y,
+		 visible_thickness, middle, to->y + visible_thickness, middle,
+		 from->y + visible_thickness, left, from->y + visible_thickness);
 	canvas_add_percent(c, share);
 	buf_add_str(&c->svg, "</title></path>\n");
-	from->y += size;
-	to->y += size;
+	from->y += thickness;
+	to->y += thickness;
 }
 
 static void draw_bands(struct flow_chart *f)
@@ -329,8 +355,9 @@ void flow_chart_draw(struct canvas *c, const struct ring_diff *diff)
 	struct flow_chart f = { .canvas = c, .diff = diff };
 	double height;
 
-	side_init(&f.from, diff, true);
-	side_init(&f.to, diff, false);
+	side_init(&f.from, diff, true); /* the senders */
+	side_init(&f.to, diff, false); /* the receivers */
+	/* Pixels per share: all bands together fill BANDS_HEIGHT, or less if there are few ends. */
 	f.scale = fmin(BANDS_HEIGHT, END_HEIGHT * fmax(f.from.count, f.to.count)) /
 		  diff->totals.moved;
 	f.from.x = CANVAS_LEFT + margin_of(c, &f.from);

@@ -28,7 +28,7 @@ struct lint {
 	const struct loaded_ring *loaded;
 	struct out *out;
 	unsigned count;
-	bool is_skewed; /* replicas are placed among nodes or zones of unequal weight */
+	bool has_skewed_replicas; /* replicas are placed among nodes or zones of unequal weight */
 };
 
 enum {
@@ -40,7 +40,8 @@ enum {
 #define FORCED_LOAD_MAX 1.05 /* a higher load is reported if no placement can avoid it */
 #define ROUNDING 1e-9 /* tolerance for sums of shares */
 
-static void find(struct lint *l, const char *name, const char *node, const char *text)
+/* Print a finding. name is its keyword, and node is NULL if it concerns the whole ring. */
+static void warn(struct lint *l, const char *name, const char *node, const char *text)
 {
 	struct row row;
 
@@ -114,38 +115,41 @@ static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
 }
 
 /*
- * Check the layouts that divide a total number of points by weight, and so recompute every node's
- * count after each change.
+ * Check the layouts that divide a total number of points among the nodes by weight. They recompute
+ * every node's number after each change, which can move keys between unchanged nodes.
  */
 static void check_counts(struct lint *l)
 {
 	const struct ring_spec lines = ring_spec_lines(&l->loaded->spec), *s = &lines;
-	bool has_floats = s->layout == RING_LAYOUT_KETAMA ||
-			  s->layout == RING_LAYOUT_LIBMEMCACHED ||
-			  s->layout == RING_LAYOUT_TWEMPROXY;
-	uint64_t weights;
-	uint32_t count = count_nodes(s, &weights), points;
+	bool uses_floats = s->layout == RING_LAYOUT_KETAMA ||
+			   s->layout == RING_LAYOUT_LIBMEMCACHED ||
+			   s->layout == RING_LAYOUT_TWEMPROXY;
+	uint64_t weight_sum;
+	uint32_t count = count_nodes(s, &weight_sum), points;
+	bool divides_points = uses_floats || s->layout == RING_LAYOUT_ENVOY ||
+			      s->layout == RING_LAYOUT_HASH_RING || s->layout == RING_LAYOUT_DALLI;
 
-	if (!has_floats && s->layout != RING_LAYOUT_ENVOY && s->layout != RING_LAYOUT_HASH_RING &&
-	    s->layout != RING_LAYOUT_DALLI)
+	if (!divides_points)
 		return;
+	/* Even with equal weights, the points per node may depend on the number of nodes. */
 	points = points_of_equals(s, count);
 	if (!has_equal_weights(s))
-		find(l, "weights", NULL,
+		warn(l, "weights", NULL,
 		     "with unequal weights, any change in this layout also moves keys between "
 		     "unchanged nodes; see hashring plan");
 	else if ((count > 1 && points_of_equals(s, count + 1) != points) ||
 		 (count > 2 && points_of_equals(s, count - 1) != points))
-		find(l, "rounding", NULL,
+		warn(l, "rounding", NULL,
 		     "adding or removing one node changes every node's number of points, which "
 		     "moves keys between unchanged nodes; see hashring plan");
 	if (l->loaded->spec.entries != NULL)
 		return; /* the ring counts points per address, not per line */
-	for (uint32_t i = 0; has_floats && i < s->node_count; i++)
+	/* Compare each node's points with the exact result, at four points per hash. */
+	for (uint32_t i = 0; uses_floats && i < s->node_count; i++)
 		if (s->nodes[i].state == RING_STATE_UP &&
 		    ring_point_count(l->loaded->ring, i) !=
-			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weights * 4) {
-			find(l, "float", s->nodes[i].address,
+			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weight_sum * 4) {
+			warn(l, "float", s->nodes[i].address,
 			     "floating-point rounding changes its number of points, so clients "
 			     "that compute exactly place some keys differently; use one kind "
 			     "of client");
@@ -183,46 +187,50 @@ static const char *remainder_finding(enum ring_layout layout)
 	return NULL;
 }
 
+/* Report the pitfalls of the ring's layout and hash function. */
 static void check_layout(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
 	const char *remainder = remainder_finding(s->layout);
 
 	if (remainder != NULL)
-		find(l, "remainder", NULL, remainder);
+		warn(l, "remainder", NULL, remainder);
+	/* The input is a server list rather than a ring file, and -l was not specified. */
 	if (s->is_bare && l->config->ring.layout < 0 && has_memcached_servers(s))
-		find(l, "ketama", NULL,
+		warn(l, "ketama", NULL,
 		     "this looks like a memcached server list, but memcached clients do not "
 		     "use layout ring; select their layout, such as -l ketama");
 	if (s->layout == RING_LAYOUT_JUMP)
-		find(l, "order", NULL,
+		warn(l, "order", NULL,
 		     "nodes can be added and removed only at the end of the list; use "
 		     "state=down for any other node");
 	if (s->layout == RING_LAYOUT_CARBON_JUMP)
-		find(l, "order", NULL,
+		warn(l, "order", NULL,
 		     "nodes with name= come first, sorted by it, then the others in the order of "
 		     "the file; only the last node can be added or removed without moving other "
 		     "keys");
 	if (ring_is_nginx(s->layout) && is_mostly_down(s))
-		find(l, "tries", NULL,
+		warn(l, "tries", NULL,
 		     "most of the weight is down, and after 20 tries nginx falls back to round "
 		     "robin; remove the servers that are down");
 	if (s->layout == RING_LAYOUT_DALLI && is_mostly_down(s))
-		find(l, "tries", NULL,
+		warn(l, "tries", NULL,
 		     "most of the weight is down, and dalli fails a request after 20 tries; remove "
 		     "the servers that are down");
+	/* haproxy's hash "none" uses the number at the start of the key. */
 	if (s->hash == RING_HASH_NUMBER)
-		find(l, "none", NULL,
+		warn(l, "none", NULL,
 		     s->is_avalanched || s->layout == RING_LAYOUT_HAPROXY_MAP
 			     ? "keys that do not begin with a number all share a node; use sdbm"
 			     : "small numbers, and keys that do not begin with a number, all "
 			       "share a node; use sdbm with avalanche");
 	if (s->layout == RING_LAYOUT_TWEMPROXY && s->hash == RING_HASH_CRC32_MIDDLE)
-		find(l, "crc32", NULL,
+		warn(l, "crc32", NULL,
 		     "this hash uses only 15 of 32 bits, so one node gets nearly all keys; use "
 		     "crc32a");
+	/* On a circle, hashes that differ only in their low bits fall on the same arc. */
 	if (remainder == NULL && !s->is_avalanched && leaves_suffixes_together(s->hash))
-		find(l, "suffixes", NULL,
+		warn(l, "suffixes", NULL,
 		     s->layout == RING_LAYOUT_HAPROXY
 			     ? "keys that differ only in their last character mostly share a node; "
 			       "add avalanche to hash-type"
@@ -234,25 +242,26 @@ static void check_layout(struct lint *l)
 static void check_clients(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
-	bool is_signed = s->hash == RING_HASH_FNV1_32 || s->hash == RING_HASH_FNV1_64 ||
-			 s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64 ||
-			 s->hash == RING_HASH_ONE_AT_A_TIME || s->hash == RING_HASH_HSIEH;
+	bool depends_on_signed_char =
+		s->hash == RING_HASH_FNV1_32 || s->hash == RING_HASH_FNV1_64 ||
+		s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64 ||
+		s->hash == RING_HASH_ONE_AT_A_TIME || s->hash == RING_HASH_HSIEH;
 
-	if (ring_is_twemproxy(s->layout) && is_signed)
-		find(l, "signed", NULL,
+	if (ring_is_twemproxy(s->layout) && depends_on_signed_char)
+		warn(l, "signed", NULL,
 		     "twemproxy on ARM places keys with non-ASCII bytes differently; md5 and "
 		     "murmur are portable");
 	if (s->layout == RING_LAYOUT_ENVOY && ring_arc_count(l->loaded->ring) > GRPC_POINTS_MAX)
-		find(l, "grpc", NULL,
+		warn(l, "grpc", NULL,
 		     "the ring exceeds the 4096 points that gRPC clients create, so they place "
 		     "keys differently");
 	if (s->layout == RING_LAYOUT_LIBMEMCACHED_SPY)
-		find(l, "slash", NULL,
+		warn(l, "slash", NULL,
 		     "libmemcached prefixes each address with /, but spymemcached does not: "
 		     "Java clients use layout ketama, and hash a name as name/10.0.0.1:11211");
 	for (uint32_t i = 0; s->layout == RING_LAYOUT_TWEMPROXY && i < s->node_count; i++)
 		if (s->nodes[i].weight != 1 && s->nodes[i].has_name) {
-			find(l, "named", s->nodes[i].address,
+			warn(l, "named", s->nodes[i].address,
 			     "twemproxy applies the weight of a named server too, contrary to "
 			     "its documentation");
 			break;
@@ -285,32 +294,38 @@ static bool repeats_instance(const struct ring_spec *spec, uint32_t node)
 static void check_points(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
-	uint64_t last = 0, made = 0;
-	uint32_t last_node = 0, node;
+	uint64_t previous_end = 0, point_total = 0;
+	uint32_t previous_node = 0, node;
 
 	if (s->layout == RING_LAYOUT_RING || s->layout == RING_LAYOUT_HAPROXY)
 		return; /* these layouts do not depend on line order */
 	for (size_t i = 0; i < ring_arc_count(l->loaded->ring); i++) {
 		uint64_t end = ring_arc_end(l->loaded->ring, i, &node);
 
-		if (i > 0 && end == last && node != last_node &&
-		    !is_same_instance(s, node, last_node)) {
-			find(l, "collision", s->nodes[node].address,
+		/*
+		 * Arcs with equal ends mean a shared point. check_node reports a repeated instance.
+		 */
+		if (i > 0 && end == previous_end && node != previous_node &&
+		    !is_same_instance(s, node, previous_node)) {
+			warn(l, "collision", s->nodes[node].address,
 			     "it shares a point with another node, and line order decides "
 			     "which gets the keys; use the same order everywhere");
 			return;
 		}
-		last = end;
-		last_node = node;
+		previous_end = end;
+		previous_node = node;
 	}
+	/* nginx keeps only one of equal points, so there a collision shows as a missing arc. */
 	for (uint32_t i = 0; i < s->node_count; i++)
-		made += ring_point_count(l->loaded->ring, i);
-	if (s->layout == RING_LAYOUT_NGINX_CONSISTENT && made > ring_arc_count(l->loaded->ring))
-		find(l, "collision", NULL,
+		point_total += ring_point_count(l->loaded->ring, i);
+	if (s->layout == RING_LAYOUT_NGINX_CONSISTENT &&
+	    point_total > ring_arc_count(l->loaded->ring))
+		warn(l, "collision", NULL,
 		     "two nodes share a point, and line order decides which gets the keys; use "
 		     "the same order everywhere");
 }
 
+/* Report a node whose address is a host name, in the layouts where resolving it matters. */
 static void check_name(struct lint *l, const struct ring_node *n)
 {
 	enum ring_layout layout = l->loaded->spec.layout;
@@ -318,19 +333,20 @@ static void check_name(struct lint *l, const struct ring_node *n)
 	if (!ring_is_host_name(span_str(n->address)))
 		return;
 	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
-		find(l, "name", n->address,
+		warn(l, "name", n->address,
 		     "if this name has several addresses, nginx distributes its keys among "
 		     "them by round robin; list the addresses instead");
 	if (layout == RING_LAYOUT_NGINX || layout == RING_LAYOUT_NGINX_IP_HASH)
-		find(l, "name", n->address,
+		warn(l, "name", n->address,
 		     "if this name has several addresses, nginx makes a server of each, and "
 		     "places keys differently from this ring; list the addresses instead");
 	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_ENVOY_MAGLEV)
-		find(l, "name", n->address,
+		warn(l, "name", n->address,
 		     "envoy hashes the resolved address of this name, unless "
 		     "use_hostname_for_hashing is set");
 }
 
+/* Report the pitfalls of one node. load is its actual share divided by its fair share. */
 static void check_node(struct lint *l, uint32_t node, double load)
 {
 	const struct ring_spec *s = &l->loaded->spec;
@@ -338,36 +354,36 @@ static void check_node(struct lint *l, uint32_t node, double load)
 
 	check_name(l, n);
 	if (n->has_raised_weight && n->state == RING_STATE_UP)
-		find(l, "zero", n->address,
+		warn(l, "zero", n->address,
 		     "libmemcached treats weight 0 as 1, so it receives keys; remove it instead");
 	if (s->layout == RING_LAYOUT_HAPROXY && !n->has_own_id)
-		find(l, "id", n->address,
+		warn(l, "id", n->address,
 		     "haproxy numbers this server by its position, so removing an earlier "
 		     "server moves its keys; give it an id");
 	if (s->layout == RING_LAYOUT_KETAMA &&
 	    span_ends(span_str(n->address), SPAN_LITERAL(":11211")))
-		find(l, "port", n->address,
+		warn(l, "port", n->address,
 		     "libmemcached leaves this port out of the hash; its clients need the layout "
 		     "libmemcached");
 	if (s->layout == RING_LAYOUT_DALLI &&
 	    span_find(span_str(n->address), ':') == strlen(n->address))
-		find(l, "port", n->address,
+		warn(l, "port", n->address,
 		     "dalli hashes each server with its port, also the default one: add :11211");
 	if (s->layout == RING_LAYOUT_REDIS && ring_point_count(l->loaded->ring, node) == 0)
-		find(l, "slots", n->address, "this master has no slots and so no keys");
+		warn(l, "slots", n->address, "this master has no slots and so no keys");
 	else if (repeats_instance(s, node))
-		find(l, "instance", n->address,
+		warn(l, "instance", n->address,
 		     "carbon_ch does not hash the port, so an earlier node of this host takes its "
 		     "keys; give each its instance as name=");
 	else if (n->weight > 0 && n->state == RING_STATE_UP && load <= 0)
-		find(l, "light", n->address,
+		warn(l, "light", n->address,
 		     "its weight is too small relative to the others, so it gets no keys");
-	if (load > SHARES_BUSY_LOAD && l->is_skewed)
-		find(l, "busy", n->address,
+	if (load > SHARES_BUSY_LOAD && l->has_skewed_replicas)
+		warn(l, "busy", n->address,
 		     "it has over 1.25 times its fair share of replicas, which favor light nodes "
 		     "and zones; make the weights more equal");
 	else if (load > SHARES_BUSY_LOAD)
-		find(l, "busy", n->address,
+		warn(l, "busy", n->address,
 		     shares_can_have_more_points(s->layout)
 			     ? "it has over 1.25 times its fair share of keys; run hashring "
 			       "tune"
@@ -387,7 +403,7 @@ static void check_zones(struct lint *l)
 		with += s->nodes[i].zone != NULL;
 	for (uint32_t i = 0; with > 0 && i < s->node_count; i++)
 		if (s->nodes[i].zone == NULL)
-			find(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
+			warn(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
 }
 
 /* Report if fewer zones receive keys than there are replicas to spread. */
@@ -399,7 +415,7 @@ static void check_zone_count(struct lint *l, const struct zones *zones)
 
 	for (uint32_t i = 0; i < zones->node_count; i++)
 		if (zones->of[i] != ZONES_NONE && loaded_ring_is_active(l->loaded, i)) {
-			count += !is_counted[zones->of[i]];
+			count += is_counted[zones->of[i]] ? 0 : 1;
 			is_counted[zones->of[i]] = true;
 		}
 	if (count > 0 && count < replicas) {
@@ -407,18 +423,21 @@ static void check_zone_count(struct lint *l, const struct zones *zones)
 			 "only %u zone%s keys, so the %u replicas of a key cannot all be in "
 			 "different zones; restore or add a zone",
 			 count, count == 1 ? " receives" : "s receive", replicas);
-		find(l, "shared", NULL, buf_span(&text).data);
+		warn(l, "shared", NULL, buf_span(&text).data);
 	}
 	buf_release(&text);
 	mem_free(is_counted);
 }
 
-/* Report the zones that must hold more than their weight, and return true if there are any. */
+/*
+ * Report the zones that hold more than their fair share even in the best placement, and return true
+ * if there are any. wanted and attainable are each node's fair and best attainable share.
+ */
 static bool check_forced_zones(struct lint *l, const struct zones *zones, const double *wanted,
 			       const double *attainable)
 {
 	double *fair = zones_sum(zones, wanted), *forced = zones_sum(zones, attainable);
-	unsigned before = l->count;
+	unsigned findings_before = l->count;
 
 	for (uint32_t i = 0; i < zones->count; i++) {
 		struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -430,12 +449,12 @@ static bool check_forced_zones(struct lint *l, const struct zones *zones, const 
 			 "%.1f %% of the replicas, %.2f times its fair share; give the zones equal "
 			 "weights",
 			 zones_name(zones, i), fair[i] * 100, forced[i] * 100, forced[i] / fair[i]);
-		find(l, "forced", NULL, buf_span(&text).data);
+		warn(l, "forced", NULL, buf_span(&text).data);
 		buf_release(&text);
 	}
 	mem_free(fair);
 	mem_free(forced);
-	return l->count > before;
+	return l->count > findings_before;
 }
 
 /* Report the nodes whose weight is worth more than every key, and return true if there are any. */
@@ -446,7 +465,7 @@ static bool check_heavy_nodes(struct lint *l, const double *wanted)
 
 	for (uint32_t i = 0; i < s->node_count; i++)
 		if (wanted[i] * ring_replicas(l->loaded->ring) > FORCED_LOAD_MAX)
-			find(l, "heavy", s->nodes[i].address,
+			warn(l, "heavy", s->nodes[i].address,
 			     "its weight calls for more than one replica of every key, so other "
 			     "nodes must hold the excess; split it or add nodes");
 	return l->count > before;
@@ -465,8 +484,9 @@ static bool has_unequal_shares(const double *shares, uint32_t count)
 }
 
 /*
- * Check whether the weights can be honored with replicas. If not, replace the fair shares in wanted
- * by the attainable ones, so that the same cause is not reported again for every node.
+ * Check whether replicas are spread across zones, and whether the weights can be honored with
+ * replicas. wanted has each node's fair share. If some nodes must hold more than that, raise their
+ * shares to the attainable ones, so that the same cause is not reported again for every node.
  */
 static void check_replicas(struct lint *l, double *wanted)
 {
@@ -474,42 +494,50 @@ static void check_replicas(struct lint *l, double *wanted)
 	bool is_spread = ring_is_spread(l->loaded->ring);
 	bool can_spread = ring_has_points(l->loaded->ring) ||
 			  l->loaded->spec.layout == RING_LAYOUT_RENDEZVOUS;
-	double *attainable = attainable_shares(l->loaded), *by_zone;
+	double *attainable = attainable_shares(l->loaded), *zone_shares;
 	struct zones zones;
+	bool is_unattainable;
 
 	zones_init(&zones, &l->loaded->spec);
-	by_zone = zones_sum(&zones, wanted);
-	l->is_skewed = has_unequal_shares(wanted, count) ||
-		       (is_spread && has_unequal_shares(by_zone, zones.count));
+	zone_shares = zones_sum(&zones, wanted);
+	/* Replicas favor light nodes and zones. check_node uses this to explain a busy node. */
+	l->has_skewed_replicas = has_unequal_shares(wanted, count) ||
+				 (is_spread && has_unequal_shares(zone_shares, zones.count));
 	if (!is_spread && zones.count > 1)
-		find(l, "spread", NULL,
+		warn(l, "spread", NULL,
 		     can_spread ? "the nodes have zones, but the replicas of a key may share one; "
 				  "use --spread zone"
 				: "the nodes have zones, but the replicas of a key may share one; "
 				  "use a layout that supports --spread, such as balanced");
 	if (is_spread)
 		check_zone_count(l, &zones);
-	if ((is_spread && check_forced_zones(l, &zones, wanted, attainable)) ||
-	    check_heavy_nodes(l, wanted))
+	/* Look for heavy nodes only if no zone explains the excess. */
+	is_unattainable = is_spread && check_forced_zones(l, &zones, wanted, attainable);
+	if (!is_unattainable)
+		is_unattainable = check_heavy_nodes(l, wanted);
+	if (is_unattainable)
 		for (uint32_t i = 0; i < count; i++)
 			wanted[i] = attainable[i] > wanted[i] ? attainable[i] : wanted[i];
 	zones_release(&zones);
-	mem_free(by_zone);
+	mem_free(zone_shares);
 	mem_free(attainable);
 }
 
+/* Run `hashring lint`. Return EXIT_NO if there are any findings. */
 static enum exit_code lint_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct lint_config *c = config;
+	const bool reads_keys = false;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open_replicated(&loaded, &c->ring, false, &c->replicas);
+	enum exit_code code =
+		loaded_ring_open_replicated(&loaded, &c->ring, reads_keys, &c->replicas);
 	struct lint l = { .config = c, .loaded = &loaded, .out = out };
-	double *wanted, *shares;
+	double *fair_shares, *shares;
 
 	(void)operands;
 	if (code != EXIT_YES)
 		return code;
-	wanted = shares_wanted(&loaded.spec);
+	fair_shares = shares_wanted(&loaded.spec);
 	shares = mem_zalloc(loaded.spec.node_count, sizeof(*shares));
 	(void)shares_measure(loaded.ring, loaded.spec.node_count, shares);
 	check_counts(&l);
@@ -517,11 +545,11 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	check_clients(&l);
 	check_points(&l);
 	if (c->replicas.count > 1)
-		check_replicas(&l, wanted);
+		check_replicas(&l, fair_shares);
 	for (uint32_t i = 0; i < loaded.spec.node_count; i++)
-		check_node(&l, i, shares_load(shares[i], wanted[i]));
+		check_node(&l, i, shares_load(shares[i], fair_shares[i]));
 	check_zones(&l);
-	mem_free(wanted);
+	mem_free(fair_shares);
 	mem_free(shares);
 	loaded_ring_release(&loaded);
 	return l.count > 0 ? EXIT_NO : EXIT_YES;

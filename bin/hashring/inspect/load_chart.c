@@ -38,7 +38,7 @@ enum {
 struct bar {
 	const char *name; /* NULL for a node that stands for omitted ones, or the zone of no name */
 	const char *note; /* why the node has no load, or that it is new; or NULL */
-	double load, before; /* before is 0 if there is nothing to mark */
+	double load, old_load; /* old_load is 0 if there is nothing to mark */
 	uint32_t zone; /* the zone's number; the nodes without a zone have the highest */
 	uint32_t order; /* breaks ties */
 	uint32_t omitted; /* number of nodes that this row stands for */
@@ -84,10 +84,12 @@ void ring_loads_init(struct ring_loads *l, const struct loaded_ring *loaded)
 
 	l->loaded = loaded;
 	zones_init(&l->zones, &loaded->spec);
+	/* of_node and of_zone first receive the actual shares of the data. */
 	l->of_node = mem_zalloc(count, sizeof(l->of_node[0]));
 	l->is_estimate = !shares_measure(loaded->ring, count, l->of_node);
 	l->of_zone = zones_sum(&l->zones, l->of_node);
 	zones_wanted = zones_sum(&l->zones, wanted);
+	/* Convert them to loads, by dividing each by its fair share. */
 	for (uint32_t i = 0; i < count; i++)
 		l->of_node[i] = load_of(l->of_node[i], wanted[i]);
 	for (uint32_t i = 0; i < l->zones.count; i++)
@@ -112,14 +114,18 @@ static int compare_loads(const struct bar *a, const struct bar *b)
 {
 	if (a->load != b->load)
 		return a->load > b->load ? -1 : 1;
-	return a->order < b->order ? -1 : a->order > b->order;
+	if (a->order < b->order)
+		return -1;
+	return a->order > b->order ? 1 : 0;
 }
 
 static int compare_bars(const void *left, const void *right)
 {
 	const struct bar *a = left, *b = right;
 
-	return a->zone != b->zone ? (a->zone < b->zone ? -1 : 1) : compare_loads(a, b);
+	if (a->zone != b->zone)
+		return a->zone < b->zone ? -1 : 1;
+	return compare_loads(a, b);
 }
 
 static int compare_panels(const void *left, const void *right)
@@ -139,6 +145,10 @@ static uint32_t number_zone(const struct load_chart *l, const char *name)
 	return l->new->zones.count + zones_find(&l->old->zones, name);
 }
 
+/*
+ * Make the bar for a node that is in the old ring, the new ring or both; PAIRS_NONE marks a ring
+ * that lacks it. In the chart of a single ring, l->old equals l->new, and no old load is marked.
+ */
 static struct bar bar_of_node(const struct load_chart *l, const struct node_pair *pair)
 {
 	const struct ring_node *n = pair->new != PAIRS_NONE
@@ -149,7 +159,7 @@ static struct bar bar_of_node(const struct load_chart *l, const struct node_pair
 	if (pair->new != PAIRS_NONE)
 		bar.load = l->new->of_node[pair->new];
 	if (pair->old != PAIRS_NONE && l->old != l->new)
-		bar.before = l->old->of_node[pair->old];
+		bar.old_load = l->old->of_node[pair->old];
 	if (pair->new == PAIRS_NONE)
 		bar.note = "leaves";
 	else if (n->state != RING_STATE_UP)
@@ -159,37 +169,48 @@ static struct bar bar_of_node(const struct load_chart *l, const struct node_pair
 	return bar;
 }
 
+/*
+ * Make the bar that heads a zone's panel. Zones are numbered as in the new ring, and a zone that
+ * only the old ring has is numbered new->count plus its old number. In the chart of a single ring,
+ * l->old equals l->new, and no old load is marked.
+ */
 static struct bar bar_of_zone(const struct load_chart *l, uint32_t zone)
 {
 	const struct zones *old = &l->old->zones, *new = &l->new->zones;
 	struct bar bar = { .order = zone };
-	uint32_t before;
+	uint32_t old_zone;
 
 	if (!l->has_zones || zone == ZONES_NONE)
 		return bar;
 	bar.name = zone < new->count ? zones_name(new, zone) : zones_name(old, zone - new->count);
-	before = zones_find(old, bar.name);
+	old_zone = zones_find(old, bar.name);
 	if (zone < new->count)
 		bar.load = l->new->of_zone[zone];
 	else
 		bar.note = "leaves";
-	if (before != ZONES_NONE && l->old != l->new)
-		bar.before = l->old->of_zone[before];
+	if (old_zone != ZONES_NONE && l->old != l->new)
+		bar.old_load = l->old->of_zone[old_zone];
 	return bar;
 }
 
+/*
+ * Make a bar for each node of either ring, and group the bars into one panel per zone. Both the
+ * bars in a panel and the panels are sorted by descending load.
+ */
 static void make_panels(struct load_chart *l)
 {
 	struct node_pair *pairs =
 		pairs_of(&l->old->loaded->spec, &l->new->loaded->spec, &l->bar_count);
 
 	l->bars = mem_zalloc(l->bar_count, sizeof(l->bars[0]));
+	/* Leave room for split_panel, which makes a panel for each column. */
 	l->panels = mem_zalloc((size_t)l->bar_count + COLUMNS_MAX, sizeof(l->panels[0]));
 	for (uint32_t i = 0; i < l->bar_count; i++) {
 		l->bars[i] = bar_of_node(l, &pairs[i]);
 		l->bars[i].order = i;
 	}
 	qsort(l->bars, l->bar_count, sizeof(l->bars[0]), compare_bars);
+	/* The bars are now sorted by zone, so start a panel wherever the zone changes. */
 	for (uint32_t i = 0; i < l->bar_count; i++) {
 		if (i == 0 || l->bars[i].zone != l->bars[i - 1].zone)
 			l->panels[l->panel_count++] =
@@ -227,34 +248,46 @@ static void split_panel(struct load_chart *l)
 					.count = all.count - at < rows ? all.count - at : rows };
 }
 
+/*
+ * Choose the width of the labels, the number of columns and the scale of the bars, so that the
+ * longest label and the highest load fit into a column.
+ */
 static void choose_sizes(struct load_chart *l)
 {
-	size_t bytes = l->canvas->name_bytes;
-	double fixed, most = SHARES_BUSY_LOAD, width = CANVAS_RIGHT - CANVAS_LEFT + COLUMN_GAP;
+	size_t label_bytes = l->canvas->name_bytes;
+	double fixed_width, highest_load = SHARES_BUSY_LOAD;
+	double width = CANVAS_RIGHT - CANVAS_LEFT + COLUMN_GAP;
 	uint32_t rows = l->bar_count + (l->has_zones ? l->panel_count : 0);
 	bool has_notes = false;
 
 	for (const struct panel *p = l->panels; p < l->panels + l->panel_count; p++) {
-		size_t zone = p->zone.name == NULL ? 0 : span_str(p->zone.name).len;
+		size_t zone_bytes = p->zone.name == NULL ? 0 : span_str(p->zone.name).len;
 
-		zone = (zone < ZONE_BYTES ? zone : ZONE_BYTES) * 9 / 8; /* bold text is wider */
-		bytes = zone > bytes ? zone : bytes;
-		most = fmax(most, fmax(p->zone.load, p->zone.before));
+		/* A zone's name is bold, which is an eighth wider. */
+		zone_bytes = (zone_bytes < ZONE_BYTES ? zone_bytes : ZONE_BYTES) * 9 / 8;
+		label_bytes = zone_bytes > label_bytes ? zone_bytes : label_bytes;
+		highest_load = fmax(highest_load, fmax(p->zone.load, p->zone.old_load));
 		for (const struct bar *b = p->bars; b < p->bars + p->count; b++) {
-			most = fmax(most, fmax(b->load, b->before));
+			highest_load = fmax(highest_load, fmax(b->load, b->old_load));
 			has_notes = has_notes || b->note != NULL;
 		}
 	}
-	l->label_width = fmax((double)bytes, LABEL_BYTES_MIN) * CANVAS_CHAR_WIDTH + VALUE_WIDTH;
-	fixed = l->label_width + (has_notes ? NOTE_WIDTH : 4) + COLUMN_GAP;
+	l->label_width =
+		fmax((double)label_bytes, LABEL_BYTES_MIN) * CANVAS_CHAR_WIDTH + VALUE_WIDTH;
+	/* A column needs this much besides its bars. */
+	fixed_width = l->label_width + (has_notes ? NOTE_WIDTH : 4) + COLUMN_GAP;
+	/*
+	 * Use several columns for a long chart, but only as many as leave room for the bars and,
+	 * with zones, as there are panels.
+	 */
 	l->columns = rows > ONE_COLUMN_ROWS ? COLUMNS_MAX : 1;
-	while (l->columns > 1 && (width / l->columns < fixed + BAR_WIDTH_MIN ||
+	while (l->columns > 1 && (width / l->columns < fixed_width + BAR_WIDTH_MIN ||
 				  (l->has_zones && l->columns > l->panel_count)))
 		l->columns--;
 	if (l->has_zones && l->columns == 3 && l->panel_count == 4)
-		l->columns = 2; /* two full rows */
+		l->columns = 2; /* two full rows of panels instead of 3 + 1 */
 	l->column_width = width / l->columns;
-	l->scale = (l->column_width - fixed) / most;
+	l->scale = (l->column_width - fixed_width) / highest_load;
 }
 
 /* --- Drawing */
@@ -268,23 +301,28 @@ static void draw_before(struct canvas *c, double bar_end, double x, double y)
 		 fmin(bar_end, x), y, x, x, y);
 }
 
-/* Draw everything in a row but the name. x and y are the row's corner. */
+/*
+ * Draw everything in a row but the name: the load as a number and as a bar, a mark at the old load,
+ * and a note such as "joins" or "down". x and y are the row's top left corner.
+ */
 static void draw_bar(struct load_chart *l, const struct bar *bar, double x, double y,
 		     const char *color)
 {
 	struct canvas *c = l->canvas;
 	struct canvas_box box = { x + l->label_width, y + 3, bar->load * l->scale, BAR_HEIGHT };
-	double farthest = fmax(1, fmax(bar->load, bar->before));
+	/* The note goes to the right of the bar, the old load's mark and the line at load 1. */
+	double farthest = fmax(1, fmax(bar->load, bar->old_load));
 
 	canvas_text_begin(c, box.x - 6, y + 13,
 			  bar->load > SHARES_BUSY_LOAD ? TEXT_END TEXT_PROBLEM TEXT_BOLD
 						       : TEXT_END);
+	/* Omit a load of 0 if the note explains it. */
 	if (bar->load > 0 || bar->note == NULL)
 		buf_addf(&c->svg, "%.*f", bar->load < 10 ? 2 : 0, bar->load);
 	canvas_text_end(c);
 	canvas_rect(c, &box, color);
-	if (bar->before > 0)
-		draw_before(c, box.x + box.width, box.x + bar->before * l->scale,
+	if (bar->old_load > 0)
+		draw_before(c, box.x + box.width, box.x + bar->old_load * l->scale,
 			    box.y + box.height / 2);
 	if (bar->note != NULL)
 		canvas_text(c, box.x + farthest * l->scale + 7, y + 13, TEXT_BOLD, bar->note);
@@ -331,6 +369,7 @@ static double draw_panel(struct load_chart *l, const struct panel *p, double x)
 	}
 	for (uint32_t i = 0; i < p->count; i++, y += ROW_HEIGHT)
 		draw_node(l, &p->bars[i], x, y);
+	/* Draw a dashed vertical line at load 1. */
 	buf_addf(&c->svg,
 		 "<path d=\"M%.1f %.1fV%.1f\" stroke=\"" COLOR_DARK
 		 "\" stroke-dasharray=\"3 2\"/>\n",
@@ -375,12 +414,13 @@ void load_chart_draw(struct canvas *c, const struct ring_loads *old, const struc
 
 	make_panels(&l);
 	all_zones = l.panel_count;
+	/* For a very large ring, keep only the busiest zones, and shorten each zone's panel. */
 	l.panel_count = all_zones < LIMIT_DRAWN_ZONES ? all_zones : LIMIT_DRAWN_ZONES;
 	for (uint32_t i = 0; i < l.panel_count && l.bar_count > LIMIT_DRAWN_NODES; i++)
 		shorten_panel(&l.panels[i], LIMIT_DRAWN_NODES / l.panel_count);
 	choose_sizes(&l);
 	if (!l.has_zones)
-		split_panel(&l);
+		split_panel(&l); /* into one panel for each column */
 	if (old != NULL)
 		canvas_heading(c,
 			       l.has_zones ? "Load of each zone and node afterwards"

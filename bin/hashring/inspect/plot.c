@@ -57,7 +57,10 @@ static uint32_t count_active(const struct loaded_ring *l)
 	return count;
 }
 
-/* Draw the line below the headline, which states what the figures are based on. */
+/*
+ * Draw the line below the headline, which states what the figures are based on. It shows a changed
+ * value as "OLD -> NEW", where &#8594; is the arrow.
+ */
 static void draw_settings(struct canvas *c, const struct loaded_ring *old,
 			  const struct loaded_ring *new, bool is_estimate)
 {
@@ -115,24 +118,27 @@ static void draw_busiest(struct canvas *c, const struct ring_loads *old,
 static void draw_gauge(struct canvas *c, const struct diff_totals *t)
 {
 	struct canvas_box box = { CANVAS_LEFT, c->y + 8, CANVAS_RIGHT - CANVAS_LEFT, GAUGE_HEIGHT };
-	double width = box.width, ideal = CANVAS_LEFT + t->ideal * width;
+	double width = box.width, ideal_x = CANVAS_LEFT + t->ideal * width;
 
 	canvas_rect(c, &box, COLOR_TRACK);
 	box.width = t->moved * width;
 	canvas_rect(c, &box, COLOR_DATA);
+	/* Color the end of the moving part, for the data that moves between unchanged nodes. */
 	box.x += (t->moved - t->needless) * width;
 	box.width = t->needless * width;
 	canvas_rect(c, &box, COLOR_PROBLEM);
-	canvas_rect(c, &(struct canvas_box){ ideal - 0.5, box.y - 3, 1.5, GAUGE_HEIGHT + 18 },
+	canvas_rect(c, &(struct canvas_box){ ideal_x - 0.5, box.y - 3, 1.5, GAUGE_HEIGHT + 18 },
 		    COLOR_DARK);
 	c->y = box.y + GAUGE_HEIGHT + 15;
+	/* Put the mark's label on the side that has more room. */
 	if (t->ideal < 0.5)
-		canvas_text_begin(c, ideal + 6, c->y, "");
+		canvas_text_begin(c, ideal_x + 6, c->y, "");
 	else
-		canvas_text_begin(c, ideal - 6, c->y, TEXT_END);
+		canvas_text_begin(c, ideal_x - 6, c->y, TEXT_END);
 	buf_add_str(&c->svg, "ideal for this change: ");
 	canvas_add_percent(c, t->ideal);
 	canvas_text_end(c);
+	/* Label the bar's right end only if the mark is far from it. */
 	if (t->ideal < 0.5)
 		canvas_text(c, CANVAS_RIGHT, c->y, TEXT_END TEXT_MUTED, "all data");
 	c->y += 6;
@@ -149,6 +155,10 @@ static void draw_share(struct canvas *c, double share, const char *attributes, c
 	canvas_text_end(c);
 }
 
+/*
+ * Draw the picture of a ring change: the headline, the summary, the flows between nodes, and the
+ * resulting loads.
+ */
 static void draw_change(struct canvas *c, const struct ring_loads *old,
 			const struct ring_loads *new)
 {
@@ -220,12 +230,17 @@ static void plot(const struct loaded_ring *old, const struct loaded_ring *new, s
 	canvas_release(&c);
 }
 
+/*
+ * Run `hashring plot` for one ring, or for the change between two. The first ring comes from
+ * --ring, -N or the first operand, and the second from the last operand.
+ */
 static enum exit_code plot_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct plot_config *c = config;
 	struct ring_choice choice = c->ring;
 	bool has_ring_option = choice.path != NULL || choice.nodes != NULL;
-	size_t ring_count = operands.count + has_ring_option;
+	size_t ring_count = operands.count + (has_ring_option ? 1 : 0);
+	const bool reads_keys = false;
 	struct loaded_ring old, new;
 	enum exit_code code;
 
@@ -235,7 +250,7 @@ static enum exit_code plot_run(const void *config, struct opt_operands operands,
 	}
 	if (!has_ring_option && operands.count > 0)
 		choice.path = operands.items[0];
-	code = loaded_ring_open_replicated(&old, &choice, false, &c->replicas);
+	code = loaded_ring_open_replicated(&old, &choice, reads_keys, &c->replicas);
 	if (code != EXIT_YES)
 		return code;
 	if (ring_count < 2) {
@@ -243,7 +258,7 @@ static enum exit_code plot_run(const void *config, struct opt_operands operands,
 	} else {
 		choice = (struct ring_choice){ .path = operands.items[operands.count - 1],
 					       .layout = c->ring.layout };
-		code = loaded_ring_open_replicated(&new, &choice, false, &c->replicas);
+		code = loaded_ring_open_replicated(&new, &choice, reads_keys, &c->replicas);
 		if (code == EXIT_YES) {
 			plot(&old, &new, out);
 			loaded_ring_release(&new);

@@ -60,16 +60,22 @@ static void add_bytes(struct holding *h, uint64_t bytes)
 		h->bytes = UINT64_MAX;
 }
 
-static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
+/*
+ * Add a batch of input lines, each KEY or KEY TAB BYTES, to the counts of the nodes that store
+ * them. first_line is the input line of records[0].
+ */
+static enum exit_code count_records(void *arg, struct span *records, size_t count,
+				    uint64_t first_line)
 {
 	struct stats *s = arg;
 	size_t replicas = s->config->replicas.count;
 
 	for (size_t i = 0; i < count; i++)
-		if (!keys_cut_bytes(records[i], number + i, &s->names[i], &s->sizes[i],
+		if (!keys_cut_bytes(records[i], first_line + i, &s->names[i], &s->sizes[i],
 				    &s->has_bytes))
 			return EXIT_MALFORMED;
-	if (keys_check(s->loaded->ring, s->names, count, number) < count)
+	/* keys_check logs the first key that the ring does not accept, and returns its index. */
+	if (keys_check(s->loaded->ring, s->names, count, first_line) < count)
 		return EXIT_MALFORMED;
 	ring_map(s->loaded->ring, s->names, count, s->nodes);
 	s->total += count * replicas;
@@ -91,26 +97,27 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 static double load_without(const struct stats *s, uint32_t node, uint32_t zone)
 {
 	const struct replica_choice *replicas = &s->config->replicas;
-	struct loaded_ring rest = { .spec = s->loaded->spec };
-	uint32_t count = rest.spec.node_count;
-	double *shares = mem_zalloc(count, sizeof(*shares)), most = 0;
+	struct loaded_ring survivors = { .spec = s->loaded->spec };
+	uint32_t count = survivors.spec.node_count;
+	double *shares = mem_zalloc(count, sizeof(*shares)), highest_load = 0;
 
-	rest.spec.nodes = mem_resize(NULL, count, sizeof(rest.spec.nodes[0]));
+	survivors.spec.nodes = mem_resize(NULL, count, sizeof(survivors.spec.nodes[0]));
 	for (uint32_t i = 0; i < count; i++) {
-		rest.spec.nodes[i] = s->loaded->spec.nodes[i];
+		survivors.spec.nodes[i] = s->loaded->spec.nodes[i];
 		if (i == node || (zone != ZONES_NONE && s->zones.of[i] == zone))
-			rest.spec.nodes[i].state = RING_STATE_DOWN;
+			survivors.spec.nodes[i].state = RING_STATE_DOWN;
 	}
-	if (ring_new(&rest.ring, &rest.spec, (uint32_t)replicas->count, NULL) == 0 &&
+	/* If the ring cannot be built, or spread as --spread requires, all shares remain 0. */
+	if (ring_new(&survivors.ring, &survivors.spec, (uint32_t)replicas->count, NULL) == 0 &&
 	    (replicas->spread < 0 ||
-	     zones_try_spread(&rest, (enum zones_rule)replicas->spread, NULL) >= 0))
-		(void)shares_measure(rest.ring, count, shares);
+	     zones_try_spread(&survivors, (enum zones_rule)replicas->spread, NULL) >= 0))
+		(void)shares_measure(survivors.ring, count, shares);
 	for (uint32_t i = 0; i < count; i++)
-		most = fmax(most, shares_load(shares[i], s->of_node[i].wanted));
-	ring_free(rest.ring);
-	mem_free(rest.spec.nodes);
+		highest_load = fmax(highest_load, shares_load(shares[i], s->of_node[i].wanted));
+	ring_free(survivors.ring);
+	mem_free(survivors.spec.nodes);
 	mem_free(shares);
-	return most;
+	return highest_load;
 }
 
 static void print_bar(struct row *row, double load)
@@ -181,30 +188,35 @@ static uint32_t find_busiest(const struct holding *items, uint32_t count)
 	return busiest;
 }
 
+/*
+ * Print the summary to standard error: the busiest node, the standard deviation of the loads, the
+ * busiest zone and, with --loss, the effect of losing each zone.
+ */
 static void print_sums(const struct stats *s)
 {
 	const struct stats_config *c = s->config;
 	const struct ring_spec *spec = &s->loaded->spec;
-	uint32_t node = find_busiest(s->of_node, spec->node_count), takers = 0;
-	uint32_t zone = find_busiest(s->of_zone, s->zones.count);
-	double squares = 0;
+	uint32_t busiest_node = find_busiest(s->of_node, spec->node_count), active_count = 0;
+	uint32_t busiest_zone = find_busiest(s->of_zone, s->zones.count);
+	double sum_of_squares = 0;
 
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		double excess = load_of(&s->of_node[i]) - 1;
 
 		if (s->of_node[i].wanted <= 0)
-			continue;
-		takers++;
-		squares += excess * excess;
+			continue; /* the node has no fair share, because it receives no keys */
+		active_count++;
+		sum_of_squares += excess * excess;
 	}
 	log_error("the busiest node, %s, has %.2f times its fair share%s; standard deviation "
 		  "%.1f %%",
-		  spec->nodes[node].address, load_of(&s->of_node[node]),
+		  spec->nodes[busiest_node].address, load_of(&s->of_node[busiest_node]),
 		  s->is_exact || c->reads_keys ? "" : " (estimated from random keys)",
-		  100 * sqrt(squares / takers));
+		  100 * sqrt(sum_of_squares / active_count));
 	if (s->zones.count > 1 && c->replicas.count > 1)
 		log_error("the busiest zone, %s, has %.2f times its fair share",
-			  zones_name(&s->zones, zone), load_of(&s->of_zone[zone]));
+			  zones_name(&s->zones, busiest_zone), load_of(&s->of_zone[busiest_zone]));
+	/* With --zones, the rows already show the loss of each zone. */
 	for (uint32_t i = 0; c->has_losses && !c->is_by_zone && i < s->zones.count; i++)
 		print_zone_loss(s, i);
 }
@@ -225,6 +237,10 @@ static void sum_zones(struct stats *s)
 	}
 }
 
+/*
+ * Compute the fair and the actual share of each node and zone. The actual shares come from the keys
+ * on standard input with --keys, and otherwise from the ring itself.
+ */
 static enum exit_code measure(struct stats *s, struct out *out)
 {
 	uint32_t count = s->loaded->spec.node_count;
@@ -244,6 +260,9 @@ static enum exit_code measure(struct stats *s, struct out *out)
 		struct holding *h = &s->of_node[i];
 
 		h->wanted = wanted[i];
+		/*
+		 * s->total counts the replicas of the keys that were read, and is 0 without --keys.
+		 */
 		h->share = s->total > 0 ? (double)h->keys / (double)s->total : shares[i];
 	}
 	sum_zones(s);
@@ -270,6 +289,7 @@ static bool check_options(const struct stats_config *c, const struct loaded_ring
 	return true;
 }
 
+/* Measure the ring, and print a row for each node or zone, followed by the summary. */
 static enum exit_code report(const struct stats_config *c, const struct loaded_ring *loaded,
 			     struct out *out)
 {

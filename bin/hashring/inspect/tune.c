@@ -76,6 +76,10 @@ static bool add_points(struct ring_spec *spec)
 		spec->vnodes *= 2;
 		return spec->vnodes <= LIMIT_RING_VNODES;
 	}
+	/*
+	 * If an address is on several lines (entries), the limit applies to each line. Both the
+	 * entries and the merged nodes are then doubled.
+	 */
 	for (uint32_t i = 0; i < lines.node_count; i++)
 		if (lines.nodes[i].weight > weight_max / 2)
 			return false;
@@ -86,27 +90,31 @@ static bool add_points(struct ring_spec *spec)
 	return true;
 }
 
+/*
+ * Double the number of points until the busiest node exceeds its fair share by at most --above
+ * percent, and print a row for each attempt. Return EXIT_NO if the ring reaches its limits first.
+ */
 static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, struct out *out)
 {
-	bool is_ring = spec->layout == RING_LAYOUT_RING, is_enough = false;
+	bool has_vnodes = spec->layout == RING_LAYOUT_RING, is_even_enough = false;
 	double *wanted = shares_wanted(spec);
-	uint64_t factor = 1;
+	uint64_t factor = 1; /* by which the weights have been multiplied */
 
-	if (is_ring)
+	if (has_vnodes)
 		spec->vnodes = VNODES_MIN;
 	do {
 		uint64_t points;
 		double load = busiest_load(spec, wanted, &points);
 
 		if (points == 0)
-			break;
-		write_row(c, is_ring ? "vnodes" : "factor", is_ring ? spec->vnodes : factor, load,
-			  points, out);
-		is_enough = load * 100 <= (double)(100 + c->percent);
+			break; /* the ring would have too many points */
+		write_row(c, has_vnodes ? "vnodes" : "factor", has_vnodes ? spec->vnodes : factor,
+			  load, points, out);
+		is_even_enough = load * 100 <= (double)(100 + c->percent);
 		factor *= 2;
-	} while (!is_enough && add_points(spec));
+	} while (!is_even_enough && add_points(spec));
 	mem_free(wanted);
-	if (is_enough)
+	if (is_even_enough)
 		return EXIT_YES;
 	log_error_hint("cannot reach the target with any number of points",
 		       "raise --above, or use layout balanced");
@@ -116,8 +124,9 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct tune_config *c = given;
+	const bool reads_keys = false;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, reads_keys, 1);
 
 	(void)operands;
 	if (code != EXIT_YES)
