@@ -105,7 +105,7 @@ static void write_verdict(const struct report *r, struct history_part part,
 	open_row(r, &row, "not linearizable");
 	write_word(&row, "key", &part.key);
 	row_number(&row, "operations", within);
-	row_text(&row, "state", span_str(window->is_free ? "any" : "initial"));
+	row_text(&row, "state", span_str(window->fails_from_any_state ? "any" : "initial"));
 	row_number(&row, "earlier_unknown", earlier);
 	row_close(&row);
 }

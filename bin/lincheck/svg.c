@@ -308,10 +308,11 @@ void svg_draw_window(struct svg *svg, const struct history *h, struct history_pa
 	}
 	lay_out(&d);
 	draw_head(&d, part.key, "not linearizable",
-		  window->is_free ? "The marked operations cannot be ordered, whatever the state "
-				    "before them. ? : unknown outcome."
-				  : "The marked operations cannot be ordered from the initial "
-				    "state. ? : unknown outcome.");
+		  window->fails_from_any_state
+			  ? "The marked operations cannot be ordered, whatever the state "
+			    "before them. ? : unknown outcome."
+			  : "The marked operations cannot be ordered from the initial "
+			    "state. ? : unknown outcome.");
 	for (size_t i = 0; i < d.count; i++)
 		draw_op(&d, d.ops[i]);
 	draw_line(&d, x_of(&d, window->start) - STEP / 2, "from here");

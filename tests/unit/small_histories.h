@@ -171,7 +171,7 @@ static inline bool small_is_ordered(enum history_model model, const struct histo
 	struct small_judge j = { .slice = slice };
 	bool is_ordered = false;
 
-	if (!slice->initial.is_free)
+	if (!slice->initial.is_unknown)
 		return small_orders(&j, &slice->initial);
 	for (uint64_t value = 0; value < SMALL_STATES_MAX && !is_ordered; value++) {
 		struct history_state state = { .value = value };

@@ -55,13 +55,19 @@ static bool fits(const struct history_cache *c, size_t slots, size_t nodes)
 	return nodes <= left / node_size(c) && nodes < UINT32_MAX;
 }
 
+static bool is_zero_key(const struct history_key *key)
+{
+	return key->low == 0 && key->high == 0;
+}
+
+/* Return the slot that holds key, or else the free slot where it belongs (linear probing). */
 static struct slot *find_slot(const struct history_cache *c, struct history_key key)
 {
 	size_t mask = c->slot_count - 1;
 	size_t at = (size_t)key.low & mask;
 
 	while ((c->slots[at].key.low != key.low || c->slots[at].key.high != key.high) &&
-	       (c->slots[at].key.low != 0 || c->slots[at].key.high != 0))
+	       !is_zero_key(&c->slots[at].key))
 		at = (at + 1) & mask;
 	return &c->slots[at];
 }
@@ -72,6 +78,7 @@ static bool grow_slots(struct history_cache *c)
 	size_t old_count = c->slot_count;
 	struct slot *old = c->slots;
 
+	/* Keep the table less than two thirds full. */
 	if (c->slots_used + c->slots_used / 2 < old_count)
 		return true;
 	c->slot_count = old_count == 0 ? FIRST_SLOTS : 2 * old_count;
@@ -82,24 +89,29 @@ static bool grow_slots(struct history_cache *c)
 	}
 	c->slots = mem_zalloc(c->slot_count, sizeof(c->slots[0]));
 	for (size_t i = 0; i < old_count; i++)
-		if (old[i].key.low != 0 || old[i].key.high != 0)
+		if (!is_zero_key(&old[i].key)) /* the slot is in use */
 			*find_slot(c, old[i].key) = old[i];
 	mem_free(old);
 	return true;
 }
 
-/* Allocate a node and return its index plus 1, or 0 if the memory limit is reached. */
+/*
+ * Allocate a list node, which holds one bit set. Return its index plus 1, or 0 if the memory limit
+ * is reached.
+ */
 static uint32_t new_node(struct history_cache *c)
 {
-	uint32_t node = c->unused;
+	uint32_t node = c->free_list;
 
+	/* Reuse a node from the free list if there is one. */
 	if (node != 0) {
-		c->unused = c->nexts[node - 1];
+		c->free_list = c->nexts[node - 1];
 		return node;
 	}
 	if (c->node_count == c->node_cap) {
 		size_t cap = c->node_cap == 0 ? FIRST_NODES : 2 * c->node_cap;
 
+		/* The old and the new arrays may both exist while they are resized. */
 		if (!fits(c, c->slot_count, cap + c->node_cap))
 			return 0;
 		c->sets = mem_resize(c->sets, cap, c->set_words * sizeof(c->sets[0]));
@@ -126,9 +138,11 @@ enum history_visit history_cache_visit(struct history_cache *c, struct history_k
 
 	if (!grow_slots(c))
 		return HISTORY_VISIT_FULL;
-	key.low += key.low == 0 && key.high == 0;
+	/* A zero key marks a free slot, so replace it by another. */
+	key.low += is_zero_key(&key) ? 1 : 0;
 	slot = find_slot(c, key);
-	if (slot->key.low == 0 && slot->key.high == 0) {
+	/* Without pending operations (no set words), the key alone is the configuration. */
+	if (is_zero_key(&slot->key)) {
 		slot->key = key;
 		c->slots_used++;
 		if (c->set_words == 0)
@@ -136,6 +150,10 @@ enum history_visit history_cache_visit(struct history_cache *c, struct history_k
 	} else if (c->set_words == 0) {
 		return HISTORY_VISIT_KNOWN;
 	}
+	/*
+	 * Compare set with each set in the key's list. A link is a node's index plus 1, or 0 at the
+	 * end.
+	 */
 	for (link = &slot->first; *link != 0;) {
 		const uint64_t *known = &c->sets[(*link - 1) * c->set_words];
 
@@ -145,11 +163,13 @@ enum history_visit history_cache_visit(struct history_cache *c, struct history_k
 			link = &c->nexts[*link - 1];
 			continue;
 		}
-		node = *link; /* the new set makes this superset redundant */
+		/* The new set makes this superset redundant, so move it to the free list. */
+		node = *link;
 		*link = c->nexts[node - 1];
-		c->nexts[node - 1] = c->unused;
-		c->unused = node;
+		c->nexts[node - 1] = c->free_list;
+		c->free_list = node;
 	}
+	/* Put the new set at the front of the list. */
 	node = new_node(c);
 	if (node == 0)
 		return HISTORY_VISIT_FULL;

@@ -34,7 +34,7 @@ struct history_cache {
 	uint64_t *sets; /* node i's bit set starts at word i * set_words */
 	uint32_t *nexts; /* per node: 1 + the next node with the same key, or 0 */
 	size_t node_count, node_cap;
-	uint32_t unused; /* 1 + the first node of the free list, or 0 */
+	uint32_t free_list; /* 1 + the first node of the free list, or 0 */
 	size_t set_words;
 	size_t memory_max;
 };

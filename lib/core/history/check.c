@@ -55,25 +55,29 @@ struct check {
 	const struct history_limits *limits;
 	uint64_t visited;
 	uint32_t reached; /* furthest position that the first remaining return has reached */
-	uint64_t *useful; /* per value: the last value of `marking` at which it was useful */
-	uint64_t marking;
-	bool is_marked; /* `useful` is up to date for the current configuration */
+	uint64_t *useful_in; /* per value: the last value of `generation` at which it was useful */
+	uint64_t generation;
+	bool is_marked; /* `useful_in` is up to date for the current configuration */
 };
 
 /* Return true if linearizing op would prevent an available pending operation from taking effect. */
 static bool expires_pending(const struct search_state *s, const struct history_op *op)
 {
-	for (uint32_t i = 0; s->expires_any && i < s->class_count; i++) {
+	for (uint32_t i = 0; s->has_expiring && i < s->class_count; i++) {
 		const struct search_class *class = &s->classes[i];
 		uint32_t expires = s->pending[class->first].expires;
 
-		if (class->taken < class->count && s->latest < expires && op->invoked > expires)
+		if (class->taken < class->count && s->latest_call < expires &&
+		    op->invoked > expires)
 			return true;
 	}
 	return false;
 }
 
-/* Linearize all eligible read-only operations that match the current state. */
+/*
+ * Linearize all read-only operations that match the current state and are eligible, which means
+ * that their calls precede the first remaining return.
+ */
 static void apply_observers(struct search_state *s)
 {
 	uint32_t at = s->entries[SEARCH_HEAD].next;
@@ -81,76 +85,90 @@ static void apply_observers(struct search_state *s)
 	while (at != SEARCH_HEAD && !s->entries[at].is_return) {
 		const struct search_entry *e = &s->entries[at];
 		const struct history_op *op = s->completed[e->completed].op;
-		struct search_step step = { .kind = SEARCH_AT_ONCE, .index = e->completed };
+		struct search_step step = { .kind = SEARCH_FORCED, .index = e->completed };
 
 		at = e->next;
-		if (history_observes(op) && history_step(op, &s->state, &step.after) &&
-		    history_state_equal(&step.after, &s->state) && !expires_pending(s, op)) {
-			search_push(s, &step);
-			at = s->entries[SEARCH_HEAD].next; /* the first return may have changed */
-		}
+		if (!history_observes(op) || !history_step(op, &s->state, &step.after))
+			continue;
+		if (!history_state_equal(&step.after, &s->state))
+			continue; /* it would determine an unknown state, which is a choice */
+		if (expires_pending(s, op))
+			continue; /* a pending operation may have to come first */
+		search_push(s, &step);
+		at = s->entries[SEARCH_HEAD].next; /* the first return may have changed */
 	}
 }
 
 /*
- * Store the next candidate step, or return false if all have been tried. gate is the entry of the
- * first remaining return. s->cursor encodes the progress:
+ * Store the next candidate step, or return false if all have been tried. first_return is the entry
+ * of the first remaining return. The candidates come in three groups, and s->cursor records the
+ * progress:
  *
- * - 0: try the gate's operation;
- * - 1 + e: try the calls after entry e;
- * - 2 * completed_count + 2 + c: try the pending classes from c on.
+ * - 0: try the operation of first_return;
+ * - 1 + e: try the other completed operations, from the call after entry e;
+ * - classes_start + c: try the classes of pending operations, from class c.
  */
-static bool next_choice(struct search_state *s, uint32_t gate, struct search_step *step)
+static bool next_choice(struct search_state *s, uint32_t first_return, struct search_step *step)
 {
-	uint32_t classes_at = 2 * s->completed_count + 2, at;
+	uint32_t classes_start = 2 * s->completed_count + 2; /* above 1 + any entry */
+	uint32_t at;
 
-	step->kind = SEARCH_FIRM;
-	step->index = s->entries[gate].completed;
+	step->kind = SEARCH_COMPLETED;
+	step->index = s->entries[first_return].completed;
 	if (s->cursor == 0) {
 		s->cursor = 1 + SEARCH_HEAD;
 		return true;
 	}
-	while (s->cursor < classes_at) {
+	while (s->cursor < classes_start) {
 		at = s->entries[s->cursor - 1].next;
-		s->cursor = s->entries[at].is_return ? classes_at : 1 + at;
-		if (s->entries[at].is_return ||
-		    s->entries[at].completed == s->entries[gate].completed)
-			continue;
+		s->cursor = s->entries[at].is_return ? classes_start : 1 + at;
+		if (s->entries[at].is_return)
+			continue; /* no later call is eligible */
+		if (s->entries[at].completed == s->entries[first_return].completed)
+			continue; /* this operation was tried first */
 		step->index = s->entries[at].completed;
 		return true;
 	}
 	step->kind = SEARCH_PENDING;
-	while (s->cursor - classes_at < s->class_count) {
-		const struct search_class *class = &s->classes[s->cursor - classes_at];
+	while (s->cursor - classes_start < s->class_count) {
+		const struct search_class *class = &s->classes[s->cursor - classes_start];
 		const struct search_op *next = &s->pending[class->first + class->taken];
 
-		step->index = s->cursor++ - classes_at;
-		if (class->taken < class->count && next->op->invoked < s->entries[gate].position &&
-		    s->latest < next->expires)
-			return true;
+		step->index = s->cursor++ - classes_start;
+		if (class->taken >= class->count)
+			continue; /* all its operations are in use */
+		if (next->op->invoked >= s->entries[first_return].position)
+			continue; /* it is called too late to come next */
+		if (s->latest_call < next->expires)
+			return true; /* no linearized operation was called after its return */
 	}
 	return false;
 }
 
 /*
- * Return true if the previous step was a pending operation, and this step reaches the same state
- * without it or when swapped with it.
+ * Return true if the previous step was a pending operation, and this step does not depend on it.
+ * That is so if this step reaches the same state without the pending operation, or with the two
+ * swapped. The search covers those orders anyway.
  */
-static bool is_needless(const struct search_state *s, const struct search_step *step)
+static bool makes_pending_needless(const struct search_state *s, const struct search_step *step)
 {
-	const struct search_frame *f = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
+	const struct search_frame *previous = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
 	const struct history_op *op = search_op_of(s, step->kind, step->index)->op;
-	const struct search_op *before;
+	const struct search_op *pending;
 	struct history_state state;
 
-	if (f == NULL || f->step.kind != SEARCH_PENDING || !history_step(op, &f->before, &state))
+	if (previous == NULL || previous->step.kind != SEARCH_PENDING)
 		return false;
+	/* Apply op to the state before the pending operation. */
+	if (!history_step(op, &previous->before, &state))
+		return false; /* op is valid only after the pending operation */
 	if (history_state_equal(&state, &step->after))
-		return true;
-	if (step->kind == SEARCH_PENDING && step->index >= f->step.index)
-		return false; /* try only one order of two commuting pending operations */
-	before = search_op_before(s, f);
-	return op->invoked < before->expires && history_step(before->op, &state, &state) &&
+		return true; /* the pending operation can be omitted */
+	if (step->kind == SEARCH_PENDING && step->index >= previous->step.index)
+		return false; /* of two pending operations that commute, keep this order */
+	/* Check that the pending operation could follow op instead, with the same result. */
+	pending = search_op_before(s, previous);
+	return op->invoked < pending->expires && history_step(pending->op, &state, &state) &&
 	       history_state_equal(&state, &step->after);
 }
 
@@ -160,15 +178,19 @@ static bool is_needless(const struct search_state *s, const struct search_step *
  */
 static bool loses_needed_value(const struct search_state *s, const struct search_step *step)
 {
-	const struct search_op *o = search_op_of(s, step->kind, step->index), *needer, *maker;
+	const struct search_op *o = search_op_of(s, step->kind, step->index), *reader, *writer;
 
-	if (s->here == SEARCH_NO_VALUE || o->makes == SEARCH_NO_VALUE || o->makes == s->here)
+	if (s->current_value == SEARCH_NO_VALUE || o->written_value == SEARCH_NO_VALUE ||
+	    o->written_value == s->current_value)
 		return false;
-	needer = search_op_at(s, s->needers[s->here].next);
-	if (needer == o)
-		needer = search_op_at(s, s->needers[s->needers[s->here].next].next);
-	maker = search_op_at(s, s->makers[s->here].next);
-	return needer != NULL && (maker == NULL || maker->op->invoked > needer->op->returned);
+	/*
+	 * Compare the value's first reader to return, other than this step, with its first writer.
+	 */
+	reader = search_op_at(s, s->readers[s->current_value].next);
+	if (reader == o)
+		reader = search_op_at(s, s->readers[s->readers[s->current_value].next].next);
+	writer = search_op_at(s, s->writers[s->current_value].next);
+	return reader != NULL && (writer == NULL || writer->op->invoked > reader->op->returned);
 }
 
 /*
@@ -180,10 +202,15 @@ static bool has_earlier_equivalent(const struct search_state *s, const struct se
 	const struct search_op *o = search_op_of(s, step->kind, step->index), *other;
 	uint32_t at = s->entries[SEARCH_HEAD].next;
 
-	for (; step->kind == SEARCH_FIRM && !s->entries[at].is_return; at = s->entries[at].next) {
+	for (; step->kind == SEARCH_COMPLETED && !s->entries[at].is_return;
+	     at = s->entries[at].next) {
 		other = &s->completed[s->entries[at].completed];
+		/*
+		 * If pending operations can expire, other must also have been called earlier.
+		 * Otherwise, linearizing it first could make one of them expire sooner.
+		 */
 		if (other->effect == o->effect && other->op->returned < o->op->returned &&
-		    (other->op->invoked < o->op->invoked || !s->expires_any))
+		    (other->op->invoked < o->op->invoked || !s->has_expiring))
 			return true;
 	}
 	return false;
@@ -191,33 +218,42 @@ static bool has_earlier_equivalent(const struct search_state *s, const struct se
 
 static bool is_useful(const struct check *c, uint32_t value)
 {
-	return c->useful[value] == c->marking;
+	return c->useful_in[value] == c->generation;
 }
 
 /*
- * Mark the values that an eligible completed operation needs, either directly or through a chain of
- * pending operations.
+ * Mark the values that are useful now: those that an eligible completed operation requires, either
+ * directly or through a chain of pending operations. Eligible operations are those called before
+ * first_return. A value is marked by storing the current generation in useful_in.
  */
-static void mark_useful(struct check *c, uint32_t gate)
+static void mark_useful(struct check *c, uint32_t first_return)
 {
 	const struct search_state *s = &c->search;
 	bool has_grown = true;
 
-	c->marking++;
+	c->generation++; /* this clears all earlier marks */
 	c->is_marked = true;
-	for (uint32_t at = s->entries[SEARCH_HEAD].next; at != gate; at = s->entries[at].next)
-		if (s->completed[s->entries[at].completed].needs != SEARCH_NO_VALUE)
-			c->useful[s->completed[s->entries[at].completed].needs] = c->marking;
+	for (uint32_t at = s->entries[SEARCH_HEAD].next; at != first_return;
+	     at = s->entries[at].next)
+		if (s->completed[s->entries[at].completed].required_value != SEARCH_NO_VALUE)
+			c->useful_in[s->completed[s->entries[at].completed].required_value] =
+				c->generation;
+	/*
+	 * If an unused pending swap writes a useful value, the value that it expects is useful too.
+	 */
 	while (has_grown) {
 		has_grown = false;
 		for (uint32_t i = 0; i < s->class_count; i++) {
 			const struct search_class *class = &s->classes[i];
 			const struct search_op *o = &s->pending[class->first];
 
-			if (class->taken == class->count || o->needs == SEARCH_NO_VALUE ||
-			    is_useful(c, o->needs) || !is_useful(c, o->makes))
+			if (class->taken == class->count)
+				continue; /* all its operations are in use */
+			if (o->required_value == SEARCH_NO_VALUE)
+				continue; /* not a swap */
+			if (is_useful(c, o->required_value) || !is_useful(c, o->written_value))
 				continue;
-			c->useful[o->needs] = c->marking;
+			c->useful_in[o->required_value] = c->generation;
 			has_grown = true;
 		}
 	}
@@ -227,29 +263,33 @@ static void mark_useful(struct check *c, uint32_t gate)
  * Return true if a pending step writes a value that no eligible operation needs. Every continuation
  * would also work without such a step.
  */
-static bool is_idle(struct check *c, const struct search_step *step, uint32_t gate)
+static bool writes_useless_value(struct check *c, const struct search_step *step,
+				 uint32_t first_return)
 {
-	uint32_t makes = search_op_of(&c->search, step->kind, step->index)->makes;
+	uint32_t written_value = search_op_of(&c->search, step->kind, step->index)->written_value;
 
-	if (step->kind != SEARCH_PENDING || makes == SEARCH_NO_VALUE)
+	if (step->kind != SEARCH_PENDING || written_value == SEARCH_NO_VALUE)
 		return false;
 	if (!c->is_marked)
-		mark_useful(c, gate);
-	return !is_useful(c, makes);
+		mark_useful(c, first_return);
+	return !is_useful(c, written_value);
 }
 
-/* Process a newly reached configuration, and backtrack if it was already visited. */
-static enum search_status arrive(struct check *c)
+/*
+ * Process a newly reached configuration: linearize the reads that need no choice, check whether the
+ * order is complete, and backtrack if the configuration was already visited.
+ */
+static enum search_status visit_configuration(struct check *c)
 {
 	struct search_state *s = &c->search;
-	uint32_t gate;
+	uint32_t first_return;
 
 	apply_observers(s);
-	gate = search_first_return(s);
-	if (gate == SEARCH_HEAD)
-		return FOUND;
-	if (s->entries[gate].position > c->reached)
-		c->reached = s->entries[gate].position;
+	first_return = search_first_return(s);
+	if (first_return == SEARCH_HEAD)
+		return FOUND; /* no completed operation remains */
+	if (s->entries[first_return].position > c->reached)
+		c->reached = s->entries[first_return].position; /* where to look for a violation */
 	c->visited++;
 	switch (history_cache_visit(&c->cache, search_key(s), s->used)) {
 	case HISTORY_VISIT_FULL:
@@ -271,29 +311,32 @@ static enum search_status arrive(struct check *c)
 static enum search_status run(struct check *c)
 {
 	struct search_state *s = &c->search;
-	enum search_status progress = arrive(c);
+	enum search_status status = visit_configuration(c);
 
-	while (progress == SEARCHING) {
-		uint32_t gate = search_first_return(s);
+	while (status == SEARCHING) {
+		uint32_t first_return = search_first_return(s);
 		struct search_step step;
-		bool is_taken = false;
+		bool has_step = false;
 
-		c->is_marked = false;
-		while (!is_taken && next_choice(s, gate, &step)) {
+		c->is_marked = false; /* the useful values must be recomputed */
+		while (!has_step && next_choice(s, first_return, &step)) {
 			const struct search_op *o = search_op_of(s, step.kind, step.index);
 
-			is_taken = history_step(o->op, &s->state, &step.after) &&
-				   !loses_needed_value(s, &step) && !is_idle(c, &step, gate) &&
-				   !is_needless(s, &step) && !has_earlier_equivalent(s, &step);
+			/* The model must allow the step, and no pruning rule may exclude it. */
+			has_step = history_step(o->op, &s->state, &step.after) &&
+				   !loses_needed_value(s, &step) &&
+				   !writes_useless_value(c, &step, first_return) &&
+				   !makes_pending_needless(s, &step) &&
+				   !has_earlier_equivalent(s, &step);
 		}
-		if (is_taken) {
+		if (has_step) {
 			search_push(s, &step);
-			progress = arrive(c);
+			status = visit_configuration(c);
 		} else if (!search_pop(s)) {
-			progress = EXHAUSTED;
+			status = EXHAUSTED;
 		}
 	}
-	return progress;
+	return status;
 }
 
 /*
@@ -301,17 +344,18 @@ static enum search_status run(struct check *c)
  * by another operation called before it returns. This test does not apply if the initial state is
  * unknown.
  */
-static bool is_hopeless(const struct search_state *s)
+static bool reads_unwritten_value(const struct search_state *s)
 {
-	for (uint32_t value = 0; !s->state.is_free && value < s->value_count; value++) {
-		const struct search_op *needer = search_op_at(s, s->needers[value].next), *maker;
+	for (uint32_t value = 0; !s->state.is_unknown && value < s->value_count; value++) {
+		const struct search_op *reader = search_op_at(s, s->readers[value].next), *writer;
 
-		if (needer == NULL || value == s->here)
+		if (reader == NULL || value == s->current_value)
 			continue;
-		maker = search_op_at(s, s->makers[value].next);
-		if (maker == needer)
-			maker = search_op_at(s, s->makers[s->makers[value].next].next);
-		if (maker == NULL || maker->op->invoked > needer->op->returned)
+		writer = search_op_at(s, s->writers[value].next);
+		/* A swap cannot supply the value that it expects itself. */
+		if (writer == reader)
+			writer = search_op_at(s, s->writers[s->writers[value].next].next);
+		if (writer == NULL || writer->op->invoked > reader->op->returned)
 			return true;
 	}
 	return false;
@@ -345,21 +389,22 @@ struct history_answer history_check(const struct history_slice *slice,
 	};
 	struct check c = { .limits = limits };
 	struct history_answer answer = { .order = NULL };
-	enum search_status end = EXHAUSTED;
+	enum search_status status = EXHAUSTED;
 
 	search_init(&c.search, slice);
 	history_cache_init(&c.cache, c.search.used_words, limits->memory_max);
-	c.useful = mem_zalloc(c.search.value_count, sizeof(c.useful[0]));
-	if (!is_hopeless(&c.search))
-		end = run(&c);
-	answer.verdict = verdicts[end];
+	/* For each value, the last generation in which mark_useful marked it. */
+	c.useful_in = mem_zalloc(c.search.value_count, sizeof(c.useful_in[0]));
+	if (!reads_unwritten_value(&c.search))
+		status = run(&c);
+	answer.verdict = verdicts[status];
 	answer.visited = c.visited;
 	answer.reached = c.reached;
-	if (end == FOUND)
+	if (status == FOUND)
 		set_order(&c.search, &answer);
 	history_cache_release(&c.cache);
 	search_release(&c.search);
-	mem_free(c.useful);
+	mem_free(c.useful_in);
 	return answer;
 }
 

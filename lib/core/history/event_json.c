@@ -98,21 +98,25 @@ static bool read_word(struct history_event_reader *r, struct span whole,
 	enum json_pull_kind kind = read_value(r, whole, &out->text);
 
 	out->is_nil = kind == JSON_PULL_NULL;
-	return kind == JSON_PULL_NUMBER ? is_integer(out->text)
-					: kind == JSON_PULL_NULL || kind == JSON_PULL_BOOL ||
-						  kind == JSON_PULL_STRING;
+	if (kind == JSON_PULL_NUMBER)
+		return is_integer(out->text);
+	return kind == JSON_PULL_NULL || kind == JSON_PULL_BOOL || kind == JSON_PULL_STRING;
 }
 
-/* Parse a scalar, or an array of two scalars. */
-static bool read_words(struct history_event_reader *r, struct span whole, struct history_event *out)
+/*
+ * Parse the raw text of the member "value": a scalar, or the array [old, new] of a
+ * compare-and-swap. Return false for anything else.
+ */
+static bool read_event_value(struct history_event_reader *r, struct span raw,
+			     struct history_event *out)
 {
 	struct span items[2] = { { .data = "" }, { .data = "" } }, item;
 	struct json_pull json;
 	size_t count = 0;
 
-	if (!span_starts(whole, SPAN_LITERAL("[")))
-		return read_word(r, whole, &out->value);
-	json_pull_init(&json, whole);
+	if (!span_starts(raw, SPAN_LITERAL("[")))
+		return read_word(r, raw, &out->value);
+	json_pull_init(&json, raw);
 	(void)json_pull_value(&json, &item); /* the array has already been validated */
 	while (json_pull_item(&json)) {
 		item = pull_whole(&json);
@@ -144,6 +148,10 @@ static bool read_time(struct history_event_reader *r, struct span whole, struct 
 	return out->has_time;
 }
 
+/*
+ * Parse an event that is a JSON object. Events of the nemesis, Jepsen's fault injector, are
+ * skipped. An invalid "value" is tolerated in a fail or info event, whose value is not used.
+ */
 enum history_event_outcome history_event_read_json(struct history_event_reader *r, struct span line,
 						   struct history_event *out, struct err *why)
 {
@@ -153,6 +161,7 @@ enum history_event_outcome history_event_read_json(struct history_event_reader *
 	arena_reset(&r->arena);
 	if (read_members(r, line, members, why) < 0)
 		return HISTORY_EVENT_MALFORMED;
+	/* Jepsen calls the member "f" instead of "op". */
 	out->op = read_string(r, members[members[OP].len > 0 ? OP : F]);
 	if (!read_word(r, members[PROCESS], &process) || process.is_nil)
 		(void)err_set(why, -EBADMSG, "\"process\" is missing or not a number or string");
@@ -166,12 +175,12 @@ enum history_event_outcome history_event_read_json(struct history_event_reader *
 		(void)err_set(why, -EBADMSG, "\"key\" is not a number or string");
 	else if (!read_time(r, members[TIME], out))
 		(void)err_set(why, -EBADMSG, "\"time\" is not a whole number");
-	else if (!read_words(r, members[VALUE], out) &&
+	else if (!read_event_value(r, members[VALUE], out) &&
 		 (out->type == HISTORY_EVENT_INVOKE || out->type == HISTORY_EVENT_OK))
 		(void)err_set(why, -EBADMSG,
 			      "\"value\" is not a number, string, null or [old, new] pair");
 	else {
-		/* optional; defaults to 0. */
+		/* These members are optional, and remain 0 if they are absent or not numbers. */
 		(void)read_number(r, members[REVISION], &out->revision);
 		(void)read_number(r, members[CHANGED], &out->changed);
 		out->process = process.text;

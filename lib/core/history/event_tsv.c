@@ -27,7 +27,7 @@ enum {
 	VALUE,
 	TIME,
 	FIELDS,
-	COLUMN = 8
+	TAB_WIDTH = 8
 };
 
 /* Split a line at tabs. Return the number of fields, or FIELDS + 1 if there are too many. */
@@ -45,15 +45,17 @@ static int cut_at_tabs(struct span line, struct span fields[static FIELDS])
 }
 
 /*
- * Split a line at spaces outside brackets, with the same result as cut_at_tabs. If is_run,
- * consecutive spaces are one separator, and an ambiguous run returns -EINVAL.
+ * Split a line at spaces outside brackets. Return the number of fields, or FIELDS + 1 if there are
+ * too many. If merges_spaces, consecutive spaces are one separator, as from an expanded tab. A run
+ * longer than a tab may then hide an empty field, and yields -EINVAL.
  */
-static int cut_at_spaces(struct span line, bool is_run, struct span fields[static FIELDS])
+static int cut_at_spaces(struct span line, bool merges_spaces, struct span fields[static FIELDS])
 {
 	int count = 0;
 
 	line = span_trim(line);
 	while (count < FIELDS) {
+		/* A field ends at the next space, but not before the bracket that closes a pair. */
 		size_t end = span_starts(line, SPAN_LITERAL("[")) ? span_find(line, ']') : 0;
 		size_t next;
 
@@ -61,14 +63,16 @@ static int cut_at_spaces(struct span line, bool is_run, struct span fields[stati
 		fields[count++] = span_of(line.data, end);
 		if (end == line.len)
 			return count;
-		for (next = end + 1; is_run && line.data[next] == ' '; next++)
-			if (next - end >= COLUMN)
+		/* Skip the separator. */
+		for (next = end + 1; merges_spaces && line.data[next] == ' '; next++)
+			if (next - end >= TAB_WIDTH)
 				return -EINVAL;
 		line = span_from(line, next);
 	}
 	return FIELDS + 1;
 }
 
+/* Split a line at tabs or, if it has none, at spaces. Return like cut_at_spaces. */
 static int cut_fields(struct span line, struct span fields[static FIELDS])
 {
 	enum history_event_type type;
@@ -76,6 +80,7 @@ static int cut_fields(struct span line, struct span fields[static FIELDS])
 
 	if (span_find(line, '\t') < line.len)
 		return cut_at_tabs(line, fields);
+	/* First take each space for a tab. If that yields no event, merge runs of spaces. */
 	count = cut_at_spaces(line, false, fields);
 	if (count <= FIELDS && count > OPERATION && history_event_type_of(fields[TYPE], &type) &&
 	    fields[OPERATION].len > 0)
@@ -102,7 +107,7 @@ static int unescape(struct buf *text, size_t size, struct span fields[static FIE
 	return 0;
 }
 
-static struct history_event_word word(struct span text)
+static struct history_event_word word_of(struct span text)
 {
 	return (struct history_event_word){
 		.is_nil = text.len == 0 || span_equal(text, SPAN_LITERAL("nil")),
@@ -131,13 +136,17 @@ static bool read_pair(struct span inside, struct history_event *out)
 		return false;
 	second = trim_spaces(span_from(text, at + 1));
 	if (span_find(second, separator) < second.len)
-		return false;
-	out->value = word(trim_spaces(span_of(text.data, at)));
-	out->second = word(second);
+		return false; /* more than two values */
+	out->value = word_of(trim_spaces(span_of(text.data, at)));
+	out->second = word_of(second);
 	out->is_pair = true;
 	return true;
 }
 
+/*
+ * Parse an event that is a line of fields. KEY and the fields after it may be omitted. Events of
+ * the nemesis, Jepsen's fault injector, are skipped.
+ */
 enum history_event_outcome history_event_read_tsv(struct history_event_reader *r, struct span line,
 						  struct history_event *out, struct err *why)
 {
@@ -169,9 +178,10 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		out->has_time = fields[TIME].len > 0;
 		out->process = fields[PROCESS];
 		out->op = fields[OPERATION];
-		out->key = word(fields[KEY]);
+		out->key = word_of(fields[KEY]);
+		/* A value in brackets is the pair of a compare-and-swap. */
 		if (value.len < 2 || value.data[0] != '[' || value.data[value.len - 1] != ']') {
-			out->value = word(value);
+			out->value = word_of(value);
 			return HISTORY_EVENT_READ;
 		}
 		if (read_pair(span_of(value.data + 1, value.len - 2), out))

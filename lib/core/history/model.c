@@ -32,6 +32,7 @@ const struct history_verb *history_verb_find(enum history_model model, struct sp
 		struct history_verb verb;
 		unsigned models;
 	} table[] = {
+		/* { name, kind, is_negated }, and the models that have the operation */
 		{ { "read", HISTORY_READ, false }, OF_REGISTER | OF_CAS | OF_KV },
 		{ { "get", HISTORY_READ, false }, OF_KV },
 		{ { "write", HISTORY_WRITE, false }, OF_REGISTER | OF_CAS | OF_KV },
@@ -62,7 +63,7 @@ const struct history_verb *history_verb_find(enum history_model model, struct sp
 
 static bool step_acquire(const struct history_op *op, struct history_state *state)
 {
-	if (!state->is_free && state->value != 0)
+	if (!state->is_unknown && state->value != 0)
 		return false;
 	if (op->has_token) {
 		if (op->out < state->token) /* state->token is the last token plus 1 */
@@ -70,7 +71,7 @@ static bool step_acquire(const struct history_op *op, struct history_state *stat
 		state->token = op->out + 1;
 	}
 	state->value = (uint64_t)op->process + 1;
-	state->is_free = false;
+	state->is_unknown = false;
 	return true;
 }
 
@@ -83,30 +84,31 @@ bool history_step(const struct history_op *op, const struct history_state *from,
 	switch (op->verb->kind) {
 	case HISTORY_READ:
 	case HISTORY_COUNT:
-		is_legal = state.is_free || state.value == op->out;
+		is_legal = state.is_unknown || state.value == op->out;
 		state.value = op->out;
-		state.is_free = false;
+		state.is_unknown = false;
 		break;
 	case HISTORY_WRITE:
 		state.value = op->in;
-		state.is_free = false;
+		state.is_unknown = false;
 		break;
 	case HISTORY_SWAP:
-		is_legal = state.is_free || state.value == op->in;
+		is_legal = state.is_unknown || state.value == op->in;
 		state.value = op->second;
-		state.is_free = false;
+		state.is_unknown = false;
 		break;
 	case HISTORY_ADD:
-		if (!state.is_free) /* an unknown value stays unknown */
+		if (!state.is_unknown) /* an unknown value stays unknown */
 			state.value += op->in;
 		break;
 	case HISTORY_ACQUIRE:
 		is_legal = step_acquire(op, &state);
 		break;
 	case HISTORY_RELEASE:
-		is_legal = state.is_free || state.value == (uint64_t)op->process + 1;
+		/* A lock's value is its holder's process number plus 1, or 0 if it is unlocked. */
+		is_legal = state.is_unknown || state.value == (uint64_t)op->process + 1;
 		state.value = 0;
-		state.is_free = false;
+		state.is_unknown = false;
 		break;
 	}
 	if (is_legal)
@@ -121,9 +123,9 @@ bool history_observes(const struct history_op *op)
 	case HISTORY_COUNT:
 		return true;
 	case HISTORY_SWAP:
-		return op->in == op->second;
+		return op->in == op->second; /* the new value equals the expected one */
 	case HISTORY_ADD:
-		return op->in == 0;
+		return op->in == 0; /* adds nothing */
 	case HISTORY_WRITE:
 	case HISTORY_ACQUIRE:
 	case HISTORY_RELEASE:
@@ -134,5 +136,5 @@ bool history_observes(const struct history_op *op)
 
 bool history_state_equal(const struct history_state *a, const struct history_state *b)
 {
-	return a->value == b->value && a->token == b->token && a->is_free == b->is_free;
+	return a->value == b->value && a->token == b->token && a->is_unknown == b->is_unknown;
 }

@@ -12,8 +12,8 @@
  * history_verb_find also accepts synonyms, such as inc and unlock. Values are interned, so the
  * models see only numbers that stand for them. Counter values and fencing tokens are the exception.
  *
- * When a check starts in the middle of a history, the object's state is unknown, which the code
- * calls "free". The state becomes known when an operation observes or overwrites it.
+ * When a check starts in the middle of a history, the object's state is unknown. The state becomes
+ * known when an operation observes or overwrites it.
  */
 #ifndef CORE_HISTORY_MODEL_H
 #define CORE_HISTORY_MODEL_H
@@ -68,7 +68,7 @@ struct history_op {
 struct history_state {
 	uint64_t value; /* interned value, counter value, or 1 + the lock holder (0 if unlocked) */
 	uint64_t token; /* 1 + the last fencing token, or 0 if there has been none */
-	bool is_free;
+	bool is_unknown;
 };
 
 /*

@@ -69,7 +69,7 @@ static int by_value(const void *a, const void *b)
 	return one->value < two->value ? -1 : one->value > two->value;
 }
 
-static void collect(struct revision_check *c)
+static void collect_changes(struct revision_check *c)
 {
 	c->change_count = c->unknown_count = 0;
 	for (size_t i = 0; i < c->count; i++) {
@@ -101,14 +101,15 @@ static size_t changes_until(const struct revision_check *c, uint64_t revision)
 }
 
 /*
- * Find a change with an unknown outcome that wrote value and was called before reader returned. It
- * must be unplaced, or placed at revision. Return NULL if there is none.
+ * Find a change with an unknown outcome that wrote value and was called before reader returned. Its
+ * revision must be either undetermined (0) or the given one. Return NULL if there is none.
  */
-static struct mark *unknown_of(const struct revision_check *c, uint64_t value, uint64_t revision,
-			       const struct history_op *reader)
+static struct mark *find_unknown_change(const struct revision_check *c, uint64_t value,
+					uint64_t revision, const struct history_op *reader)
 {
 	size_t low = 0, high = c->unknown_count;
 
+	/* c->unknown is sorted by value. Find the first change that wrote this one. */
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
@@ -124,23 +125,28 @@ static struct mark *unknown_of(const struct revision_check *c, uint64_t value, u
 	return NULL;
 }
 
-/* Assign revisions to the changes with unknown outcomes that reads observed. */
-static bool resolve(struct revision_check *c)
+/*
+ * Assign revisions to the changes with unknown outcomes that reads observed. A read reports the
+ * revision of the key's last change in op->changed. Return false if a read observed a value that no
+ * change explains.
+ */
+static bool place_observed_changes(struct revision_check *c)
 {
 	for (size_t i = 0; i < c->count; i++) {
 		const struct history_op *op = c->marks[i].op;
-		size_t until = changes_until(c, op->changed);
-		struct mark *seen;
+		size_t change_count = changes_until(c, op->changed);
+		struct mark *observed;
 
-		if (op->verb->kind != HISTORY_READ || op->changed == 0 ||
-		    (until > 0 && c->changes[until - 1]->revision == op->changed))
-			continue;
-		seen = unknown_of(c, op->out, op->changed, op);
-		if (seen == NULL)
+		if (op->verb->kind != HISTORY_READ || op->changed == 0)
+			continue; /* it reports no observed change */
+		if (change_count > 0 && c->changes[change_count - 1]->revision == op->changed)
+			continue; /* the change at that revision is known already */
+		observed = find_unknown_change(c, op->out, op->changed, op);
+		if (observed == NULL)
 			return fail(c->fault, "reads a value that was never written", op, NULL);
-		seen->revision = op->changed;
+		observed->revision = op->changed;
 	}
-	collect(c);
+	collect_changes(c); /* sort the newly placed changes among the others */
 	return true;
 }
 
@@ -170,15 +176,19 @@ static bool check_swap(const struct revision_check *c, const struct mark *m)
 
 	if ((last == NULL ? NIL : last->value) == m->op->in)
 		return true;
-	return unknown_of(c, m->op->in, 0, m->op) != NULL ||
+	return find_unknown_change(c, m->op->in, 0, m->op) != NULL ||
 	       fail(c->fault, "swaps a value other than the current one", m->op,
 		    last == NULL ? NULL : last->op);
 }
 
+/*
+ * Check the operations on one key: each change has its own revision, and each read and swap agrees
+ * with the changes before it. On a violation, fill in c->fault and return false.
+ */
 static bool check_key(struct revision_check *c)
 {
-	collect(c);
-	if (!resolve(c))
+	collect_changes(c);
+	if (!place_observed_changes(c))
 		return false;
 	for (size_t i = 1; i < c->change_count; i++)
 		if (c->changes[i]->revision == c->changes[i - 1]->revision)
@@ -188,7 +198,7 @@ static bool check_key(struct revision_check *c)
 		const struct mark *m = &c->marks[i];
 
 		if (m->op->returned == HISTORY_NEVER)
-			continue;
+			continue; /* its outcome is unknown, so there is no response to check */
 		if (!m->is_change && !check_read(c, m))
 			return false;
 		if (m->op->verb->kind == HISTORY_SWAP && !check_swap(c, m))
@@ -212,15 +222,15 @@ static int by_return(const void *a, const void *b)
 }
 
 /*
- * Check that no response is older than one that preceded its call. This sorts marks by call
- * position.
+ * Check that the revisions agree with real time: no response is older than one that preceded its
+ * call, and a change is strictly newer. This sorts marks by call position.
  */
-static bool check_time(struct mark *marks, size_t count, struct history_violation *fault)
+static bool check_real_time_order(struct mark *marks, size_t count, struct history_violation *fault)
 {
 	struct mark **returns = mem_zalloc(count, sizeof(returns[0]));
 	const struct mark *newest = NULL;
 	bool holds = true;
-	size_t next = 0;
+	size_t next_return = 0;
 
 	qsort(marks, count, sizeof(marks[0]), by_call);
 	for (size_t i = 0; i < count; i++)
@@ -229,11 +239,14 @@ static bool check_time(struct mark *marks, size_t count, struct history_violatio
 	for (size_t i = 0; i < count && holds; i++) {
 		const struct mark *m = &marks[i];
 
-		for (; returns[next]->op->returned < m->op->invoked; next++)
-			if (newest == NULL || returns[next]->revision > newest->revision)
-				newest = returns[next];
-		if (newest == NULL || m->revision == 0)
+		/* Find the highest revision among the responses that preceded this call. */
+		for (; returns[next_return]->op->returned < m->op->invoked; next_return++)
+			if (newest == NULL || returns[next_return]->revision > newest->revision)
+				newest = returns[next_return];
+		if (newest == NULL)
 			continue;
+		if (m->revision == 0)
+			continue; /* its outcome is unknown, and no read observed it */
 		if (m->revision < newest->revision ||
 		    (m->is_change && m->revision == newest->revision))
 			holds = fail(fault, "is older than a response that preceded its call",
@@ -256,6 +269,9 @@ enum history_revisions_result history_check_revisions(const struct history *h,
 	marks = mem_zalloc(count, sizeof(marks[0]));
 	c.changes = mem_zalloc(count, sizeof(struct mark *));
 	c.unknown = mem_zalloc(count, sizeof(struct mark *));
+	/*
+	 * Check each key by itself. A mark records the revision at which an operation took effect.
+	 */
 	for (size_t i = 0; i < part_count && result == HISTORY_HOLDS; i++) {
 		struct history_part part = history_part(h, i);
 
@@ -263,7 +279,9 @@ enum history_revisions_result history_check_revisions(const struct history *h,
 		c.count = part.count;
 		for (size_t k = 0; k < part.count && result == HISTORY_HOLDS; k++) {
 			marks[at++] = mark_of(&part.ops[k]);
-			if (part.ops[k].revision != 0 || part.ops[k].returned == HISTORY_NEVER)
+			if (part.ops[k].returned == HISTORY_NEVER)
+				continue; /* it has no response */
+			if (part.ops[k].revision != 0)
 				continue;
 			(void)fail(out, "has no revision", &part.ops[k], NULL);
 			result = HISTORY_NO_REVISIONS;
@@ -271,7 +289,8 @@ enum history_revisions_result history_check_revisions(const struct history *h,
 		if (result == HISTORY_HOLDS && !check_key(&c))
 			result = HISTORY_FAILS;
 	}
-	if (result == HISTORY_HOLDS && !check_time(marks, count, out))
+	/* Revisions are shared by all keys, so their order in time is checked across keys. */
+	if (result == HISTORY_HOLDS && !check_real_time_order(marks, count, out))
 		result = HISTORY_FAILS;
 	mem_free(c.changes);
 	mem_free(c.unknown);

@@ -55,31 +55,34 @@ static void number_values(const uint64_t *sorted, size_t count, struct search_op
 {
 	enum history_kind kind = o->op->verb->kind;
 
-	o->needs = o->makes = SEARCH_NO_VALUE;
+	o->required_value = o->written_value = SEARCH_NO_VALUE;
 	if (kind == HISTORY_READ)
-		o->needs = number_of(sorted, count, o->op->out);
+		o->required_value = number_of(sorted, count, o->op->out);
 	if (kind == HISTORY_SWAP || kind == HISTORY_WRITE)
-		o->makes =
+		o->written_value =
 			number_of(sorted, count, kind == HISTORY_SWAP ? o->op->second : o->op->in);
 	if (kind == HISTORY_SWAP)
-		o->needs = number_of(sorted, count, o->op->in);
+		o->required_value = number_of(sorted, count, o->op->in);
 }
 
 /* An item for a per-value list, with the position by which that list is sorted. */
-struct ring_item {
+struct list_item {
 	uint32_t link_index, value, position;
 };
 
-static int compare_ring_items(const void *a, const void *b)
+static int compare_list_items(const void *a, const void *b)
 {
-	const struct ring_item *one = a, *two = b;
+	const struct list_item *one = a, *two = b;
 
 	return compare_numbers(one->position, two->position);
 }
 
-/* Build one circular list per value from the items, sorted by position. */
-static struct search_link *link_rings(const struct search_state *s, struct ring_item *ring_item,
-				      size_t count)
+/*
+ * Build one circular list per value from the items, sorted by position. In the returned array, link
+ * v is the head of value v's list, and the links of the operations follow the heads.
+ */
+static struct search_link *link_value_lists(const struct search_state *s, struct list_item *items,
+					    size_t count)
 {
 	size_t total = (size_t)s->value_count + s->completed_count + s->pending_count;
 	struct search_link *links = mem_zalloc(total, sizeof(links[0]));
@@ -87,49 +90,67 @@ static struct search_link *link_rings(const struct search_state *s, struct ring_
 	for (uint32_t i = 0; i < s->value_count; i++)
 		links[i] = (struct search_link){ .previous = i, .next = i };
 	if (count > 0)
-		qsort(ring_item, count, sizeof(ring_item[0]), compare_ring_items);
+		qsort(items, count, sizeof(items[0]), compare_list_items);
 	for (size_t i = 0; i < count; i++) {
-		uint32_t last = links[ring_item[i].value].previous;
+		uint32_t last = links[items[i].value].previous;
 
-		links[ring_item[i].link_index] = (struct search_link){ last, ring_item[i].value };
-		links[last].next = links[ring_item[i].value].previous = ring_item[i].link_index;
+		/* Append the item, between the list's last link and its head. */
+		links[items[i].link_index] =
+			(struct search_link){ .previous = last, .next = items[i].value };
+		links[last].next = links[items[i].value].previous = items[i].link_index;
 	}
 	return links;
 }
 
-/* Build needers, makers and pending_needs. */
-static void init_rings(struct search_state *s)
+/*
+ * Index the operations by register value. For each value, build:
+ *
+ * - readers: the completed operations that require it, sorted by return;
+ * - writers: all operations that write it, sorted by call;
+ * - pending_readers: the number of pending operations that require it.
+ */
+static void init_value_lists(struct search_state *s)
 {
 	uint32_t count = s->completed_count + s->pending_count;
-	struct ring_item *needers = mem_zalloc(count, sizeof(needers[0]));
-	struct ring_item *makers = mem_zalloc(count, sizeof(makers[0]));
-	size_t needer_count = 0, maker_count = 0;
+	struct list_item *readers = mem_zalloc(count, sizeof(readers[0]));
+	struct list_item *writers = mem_zalloc(count, sizeof(writers[0]));
+	size_t reader_count = 0, writer_count = 0;
 
-	s->pending_needs = mem_zalloc(s->value_count, sizeof(s->pending_needs[0]));
+	s->pending_readers = mem_zalloc(s->value_count, sizeof(s->pending_readers[0]));
+	/*
+	 * i numbers the completed operations and then the pending ones. Operation i has the link
+	 * value_count + i, after the list heads.
+	 */
 	for (uint32_t i = 0; i < count; i++) {
 		const struct search_op *o = i < s->completed_count
 						    ? &s->completed[i]
 						    : &s->pending[i - s->completed_count];
 
-		if (o->needs != SEARCH_NO_VALUE && i >= s->completed_count)
-			s->pending_needs[o->needs]++;
-		if (o->needs != SEARCH_NO_VALUE && i < s->completed_count)
-			needers[needer_count++] =
-				(struct ring_item){ s->value_count + i, o->needs, o->op->returned };
-		if (o->makes != SEARCH_NO_VALUE)
-			makers[maker_count++] =
-				(struct ring_item){ s->value_count + i, o->makes, o->op->invoked };
+		if (o->required_value != SEARCH_NO_VALUE && i >= s->completed_count)
+			s->pending_readers[o->required_value]++;
+		if (o->required_value != SEARCH_NO_VALUE && i < s->completed_count)
+			readers[reader_count++] =
+				(struct list_item){ s->value_count + i, o->required_value,
+						    o->op->returned };
+		if (o->written_value != SEARCH_NO_VALUE)
+			writers[writer_count++] =
+				(struct list_item){ s->value_count + i, o->written_value,
+						    o->op->invoked };
 	}
-	s->needers = link_rings(s, needers, needer_count);
-	s->makers = link_rings(s, makers, maker_count);
-	mem_free(needers);
-	mem_free(makers);
+	s->readers = link_value_lists(s, readers, reader_count);
+	s->writers = link_value_lists(s, writers, writer_count);
+	mem_free(readers);
+	mem_free(writers);
 }
 
-/* Number the initial value and all values that register operations use. */
+/*
+ * Give the initial value and all values of register operations small numbers, namely their indexes
+ * in a sorted array. Then set the current value, and index the operations by value.
+ */
 static void init_values(struct search_state *s)
 {
 	const struct history_part *part = &s->slice->part;
+	/* Each operation has up to three values. */
 	uint64_t *sorted = mem_zalloc(3 * part->count + 1, sizeof(sorted[0]));
 	size_t count = 1;
 
@@ -149,16 +170,20 @@ static void init_values(struct search_state *s)
 		number_values(sorted, count, &s->completed[i]);
 	for (uint32_t i = 0; i < s->pending_count; i++)
 		number_values(sorted, count, &s->pending[i]);
-	s->here = SEARCH_NO_VALUE;
-	if (!s->state.is_free && part->count > 0 && is_register(part->ops[0].verb->kind))
-		s->here = number_of(sorted, count, s->state.value);
+	/* Only a register in a known state has a current value. All operations have one model. */
+	s->current_value = SEARCH_NO_VALUE;
+	if (!s->state.is_unknown && part->count > 0 && is_register(part->ops[0].verb->kind))
+		s->current_value = number_of(sorted, count, s->state.value);
 	mem_free(sorted);
-	init_rings(s);
+	init_value_lists(s);
 }
 
 /* --- Operations */
 
-/* Split the slice's operations into completed and pending ones. */
+/*
+ * Split the slice's operations into completed ones, which were called and returned within the
+ * slice, and pending ones, which may or may not take effect in it.
+ */
 static void partition_ops(struct search_state *s)
 {
 	const struct history_slice *slice = s->slice;
@@ -167,13 +192,16 @@ static void partition_ops(struct search_state *s)
 	s->pending = mem_zalloc(slice->part.count, sizeof(s->pending[0]));
 	for (size_t i = 0; i < slice->part.count; i++) {
 		const struct history_op *op = &slice->part.ops[i];
-		bool is_known = op->returned < slice->end;
+		bool has_returned = op->returned < slice->end;
+		/* A pending operation cannot take effect after its return, if it has one. */
 		struct search_op o = { .op = op,
-				       .expires = is_known ? op->returned : HISTORY_NEVER };
+				       .expires = has_returned ? op->returned : HISTORY_NEVER };
 
-		if (op->invoked >= slice->end || (is_known && op->returned < slice->start))
-			continue;
-		if (is_known && op->invoked >= slice->start)
+		if (op->invoked >= slice->end)
+			continue; /* it is called after the slice */
+		if (has_returned && op->returned < slice->start)
+			continue; /* it has returned before the slice */
+		if (has_returned && op->invoked >= slice->start)
 			s->completed[s->completed_count++] = o;
 		else if (!history_observes(op)) /* an optional read constrains nothing */
 			s->pending[s->pending_count++] = o;
@@ -221,7 +249,7 @@ static void classify(struct search_state *s)
 		if (i == 0 || compare_classes(&s->pending[i - 1], &s->pending[i]) != 0)
 			s->classes[s->class_count++] = (struct search_class){ .first = i };
 		s->classes[s->class_count - 1].count++;
-		s->expires_any = s->expires_any || s->pending[i].expires != HISTORY_NEVER;
+		s->has_expiring = s->has_expiring || s->pending[i].expires != HISTORY_NEVER;
 	}
 }
 
@@ -241,6 +269,7 @@ static void number_effects(struct search_state *s)
 		sorted[i] = &s->completed[i];
 	if (s->completed_count > 0)
 		qsort(sorted, s->completed_count, sizeof(sorted[0]), compare_completed);
+	/* In sorted order, the number increases wherever the effect changes. */
 	for (uint32_t i = 1; i < s->completed_count; i++)
 		sorted[i]->effect = sorted[i - 1]->effect +
 				    (compare_effects(sorted[i - 1]->op, sorted[i]->op) != 0);
@@ -254,6 +283,10 @@ static int compare_entries(const void *a, const void *b)
 	return compare_numbers((*one)->position, (*two)->position);
 }
 
+/*
+ * Make an entry for the call and for the return of each completed operation, and link the entries
+ * into a circular list in the order of their positions. Entry 0 is the list's head.
+ */
 static void link_entries(struct search_state *s)
 {
 	size_t count = 2 * (size_t)s->completed_count;
@@ -261,6 +294,7 @@ static void link_entries(struct search_state *s)
 	uint32_t last = SEARCH_HEAD;
 
 	s->entries = mem_zalloc(count + 1, sizeof(s->entries[0]));
+	/* The array has all calls, followed by all returns. */
 	for (uint32_t i = 0; i < count; i++) {
 		uint32_t completed = i % s->completed_count;
 		const struct history_op *op = s->completed[completed].op;
@@ -302,9 +336,9 @@ void search_init(struct search_state *s, const struct history_slice *slice)
 void search_release(struct search_state *s)
 {
 	mem_free(s->frames);
-	mem_free(s->pending_needs);
-	mem_free(s->makers);
-	mem_free(s->needers);
+	mem_free(s->pending_readers);
+	mem_free(s->writers);
+	mem_free(s->readers);
 	mem_free(s->used);
 	mem_free(s->classes);
 	mem_free(s->pending);
@@ -333,60 +367,65 @@ const struct search_op *search_op_before(const struct search_state *s,
 }
 
 /* Derive a pseudorandom 128-bit key from seed. */
-static struct history_key scatter(uint64_t seed)
+static struct history_key random_key(uint64_t seed)
 {
 	return (struct history_key){ .low = splitmix_of(2 * seed + 1),
 				     .high = splitmix_of(2 * seed + 2) };
 }
 
-static void unlink_from_ring(struct search_link *links, uint32_t at, bool is_out)
+/* Unlink an item from its list if is_out, and otherwise put it back in its former place. */
+static void set_unlinked(struct search_link *links, uint32_t at, bool is_out)
 {
 	links[links[at].previous].next = is_out ? links[at].next : at;
 	links[links[at].next].previous = is_out ? links[at].previous : at;
 }
 
 /*
- * Add a completed operation to the order or remove it, updating the lists and the hash. The hash is
- * a Zobrist hash (1970) that uses addition instead of XOR.
+ * Add a completed operation to the order if is_taken, and otherwise remove it again. This unlinks
+ * or relinks it in the lists of remaining operations, and updates the hash of the linearized
+ * operations. That is a Zobrist hash (1970) that uses addition instead of XOR.
  */
-static void update_settled_hash(struct search_state *s, uint32_t completed, bool is_taken)
+static void set_linearized(struct search_state *s, uint32_t completed, bool is_taken)
 {
 	struct search_entry *entries = s->entries;
-	const uint32_t both[] = { 1 + completed, 1 + s->completed_count + completed };
+	const uint32_t call_and_return[] = { 1 + completed, 1 + s->completed_count + completed };
 	const struct search_op *o = &s->completed[completed];
-	struct history_key key = scatter((uint64_t)completed << 32 | 1);
+	struct history_key key = random_key((uint64_t)completed << 32 | 1);
 
-	s->settled.low += is_taken ? key.low : 0 - key.low;
-	s->settled.high += is_taken ? key.high : 0 - key.high;
-	if (o->needs != SEARCH_NO_VALUE)
-		unlink_from_ring(s->needers, s->value_count + completed, is_taken);
-	if (o->makes != SEARCH_NO_VALUE)
-		unlink_from_ring(s->makers, s->value_count + completed, is_taken);
+	s->linearized_hash.low += is_taken ? key.low : 0 - key.low;
+	s->linearized_hash.high += is_taken ? key.high : 0 - key.high;
+	if (o->required_value != SEARCH_NO_VALUE)
+		set_unlinked(s->readers, s->value_count + completed, is_taken);
+	if (o->written_value != SEARCH_NO_VALUE)
+		set_unlinked(s->writers, s->value_count + completed, is_taken);
 	for (size_t i = 0; i < 2; i++) {
 		/* Relink in the reverse order of unlinking. */
-		uint32_t at = both[is_taken ? i : 1 - i];
+		uint32_t at = call_and_return[is_taken ? i : 1 - i];
 
 		entries[entries[at].previous].next = is_taken ? entries[at].next : at;
 		entries[entries[at].next].previous = is_taken ? entries[at].previous : at;
 	}
 }
 
-/* Use the next pending operation of a class, or undo the last use. */
-static void use(struct search_state *s, uint32_t index, bool is_taken)
+/*
+ * Put the next pending operation of a class to use if is_taken, and otherwise undo the last use. A
+ * class's operations are used in order, and class->taken counts those in use.
+ */
+static void set_pending_used(struct search_state *s, uint32_t class_index, bool is_taken)
 {
-	struct search_class *class = &s->classes[index];
+	struct search_class *class = &s->classes[class_index];
 	const struct search_op *o;
-	uint32_t bit;
+	uint32_t pending;
 
-	class->taken -= !is_taken;
-	bit = class->first + class->taken;
-	o = &s->pending[bit];
-	s->used[bit / WORD_BITS] ^= (uint64_t)1 << bit % WORD_BITS;
-	if (o->needs != SEARCH_NO_VALUE)
-		s->pending_needs[o->needs] += is_taken ? UINT32_MAX : 1;
-	if (o->makes != SEARCH_NO_VALUE)
-		unlink_from_ring(s->makers, s->value_count + s->completed_count + bit, is_taken);
-	class->taken += is_taken;
+	class->taken -= is_taken ? 0 : 1;
+	pending = class->first + class->taken;
+	o = &s->pending[pending];
+	s->used[pending / WORD_BITS] ^= (uint64_t)1 << pending % WORD_BITS; /* toggle its bit */
+	if (o->required_value != SEARCH_NO_VALUE)
+		s->pending_readers[o->required_value] += is_taken ? (uint32_t)-1 : 1;
+	if (o->written_value != SEARCH_NO_VALUE)
+		set_unlinked(s->writers, s->value_count + s->completed_count + pending, is_taken);
+	class->taken += is_taken ? 1 : 0;
 }
 
 void search_push(struct search_state *s, const struct search_step *step)
@@ -394,23 +433,25 @@ void search_push(struct search_state *s, const struct search_step *step)
 	const struct search_op *o = search_op_of(s, step->kind, step->index);
 
 	assert(s->depth < (size_t)s->completed_count + s->pending_count);
+	/* Save what search_pop needs to undo the step. */
 	s->frames[s->depth++] = (struct search_frame){
 		.step = *step,
 		.before = s->state,
-		.here_before = s->here,
-		.latest_before = s->latest,
+		.value_before = s->current_value,
+		.latest_call_before = s->latest_call,
 		.cursor = s->cursor,
 	};
 	if (step->kind == SEARCH_PENDING)
-		use(s, step->index, true);
+		set_pending_used(s, step->index, true);
 	else
-		update_settled_hash(s, step->index, true);
+		set_linearized(s, step->index, true);
 	s->state = step->after;
-	if (o->makes != SEARCH_NO_VALUE)
-		s->here = o->makes;
-	else if (o->needs != SEARCH_NO_VALUE)
-		s->here = o->needs;
-	s->latest = o->op->invoked > s->latest ? o->op->invoked : s->latest;
+	/* The register now holds what the operation wrote or, for a read, what it returned. */
+	if (o->written_value != SEARCH_NO_VALUE)
+		s->current_value = o->written_value;
+	else if (o->required_value != SEARCH_NO_VALUE)
+		s->current_value = o->required_value;
+	s->latest_call = o->op->invoked > s->latest_call ? o->op->invoked : s->latest_call;
 	s->cursor = 0;
 }
 
@@ -420,14 +461,15 @@ bool search_pop(struct search_state *s)
 		const struct search_frame *f = &s->frames[--s->depth];
 
 		if (f->step.kind == SEARCH_PENDING)
-			use(s, f->step.index, false);
+			set_pending_used(s, f->step.index, false);
 		else
-			update_settled_hash(s, f->step.index, false);
+			set_linearized(s, f->step.index, false);
 		s->state = f->before;
-		s->here = f->here_before;
-		s->latest = f->latest_before;
+		s->current_value = f->value_before;
+		s->latest_call = f->latest_call_before;
 		s->cursor = f->cursor;
-		if (f->step.kind != SEARCH_AT_ONCE)
+		/* A forced step had no alternatives, so keep backtracking past it. */
+		if (f->step.kind != SEARCH_FORCED)
 			return true;
 	}
 	return false;
@@ -435,15 +477,19 @@ bool search_pop(struct search_state *s)
 
 struct history_key search_key(const struct search_state *s)
 {
-	bool is_unseen = s->here != SEARCH_NO_VALUE && s->needers[s->here].next == s->here &&
-			 s->pending_needs[s->here] == 0;
-	uint64_t kind = s->state.is_free ? 0x66726565 : is_unseen ? 0x756e7365656e : 0;
-	struct history_key value = scatter((is_unseen ? 0 : s->state.value) ^ kind << 16);
-	struct history_key token = scatter(s->state.token ^ 0x746f6b656e);
+	/* The current value is unneeded if no remaining operation requires it. */
+	bool is_unneeded = s->current_value != SEARCH_NO_VALUE &&
+			   s->readers[s->current_value].next == s->current_value &&
+			   s->pending_readers[s->current_value] == 0;
+	/* Arbitrary constants keep these cases, and the token, apart from ordinary values. */
+	uint64_t known_kind = is_unneeded ? 0x756e7365656e : 0;
+	uint64_t kind = s->state.is_unknown ? 0x66726565 : known_kind;
+	struct history_key value = random_key((is_unneeded ? 0 : s->state.value) ^ kind << 16);
+	struct history_key token = random_key(s->state.token ^ 0x746f6b656e);
 
 	return (struct history_key){
-		.low = s->settled.low + (value.low ^ token.high),
-		.high = s->settled.high + (value.high ^ token.low),
+		.low = s->linearized_hash.low + (value.low ^ token.high),
+		.high = s->linearized_hash.high + (value.high ^ token.low),
 	};
 }
 

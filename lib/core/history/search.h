@@ -35,8 +35,7 @@ struct search_entry {
  */
 struct search_op {
 	const struct history_op *op;
-	/* The value that the operation requires, and the value that it writes. */
-	uint32_t needs, makes;
+	uint32_t required_value, written_value;
 	uint32_t expires; /* if pending: the position from which it can no longer take effect */
 	uint32_t effect; /* equal for completed operations with the same effect */
 };
@@ -55,8 +54,8 @@ struct search_class {
 };
 
 enum search_kind {
-	SEARCH_FIRM, /* a completed operation; the step's index is into `completed` */
-	SEARCH_AT_ONCE, /* a completed operation with no alternatives to try */
+	SEARCH_COMPLETED, /* a completed operation; the step's index is into `completed` */
+	SEARCH_FORCED, /* a completed operation with no alternatives to try */
 	SEARCH_PENDING /* the step's index is a class */
 };
 
@@ -71,7 +70,7 @@ struct search_step {
 struct search_frame {
 	struct search_step step;
 	struct history_state before;
-	uint32_t here_before, latest_before, cursor;
+	uint32_t value_before, latest_call_before, cursor;
 };
 
 struct search_state {
@@ -84,24 +83,24 @@ struct search_state {
 	uint32_t pending_count;
 	struct search_class *classes;
 	uint32_t class_count;
-	bool expires_any; /* some pending operation can expire */
+	bool has_expiring; /* some pending operation can expire */
 	uint64_t *used; /* bit set of the pending operations in use */
 	size_t used_words;
 	/*
-	 * Each value has two lists of operations that are not yet linearized. needers holds the
-	 * completed operations that require it, sorted by return. makers holds all operations that
+	 * Each value has two lists of operations that are not yet linearized. readers holds the
+	 * completed operations that require it, sorted by return. writers holds all operations that
 	 * write it, sorted by call. completed[i] has link value_count + i, and the pending
 	 * operations follow.
 	 */
 	uint32_t value_count;
-	struct search_link *needers, *makers;
-	uint32_t *pending_needs; /* per value: unused pending operations that require it */
+	struct search_link *readers, *writers;
+	uint32_t *pending_readers; /* per value: unused pending operations that require it */
 	struct search_frame *frames; /* the order so far */
 	size_t depth;
 	struct history_state state;
-	uint32_t here; /* number of the current value */
-	struct history_key settled; /* sum of the hashes of the linearized completed operations */
-	uint32_t latest; /* latest call position among the linearized operations, or 0 */
+	uint32_t current_value; /* number of the current value */
+	struct history_key linearized_hash; /* sum over the linearized completed operations */
+	uint32_t latest_call; /* latest call position among the linearized operations, or 0 */
 	uint32_t cursor; /* next choice to try; see next_choice in check.c */
 };
 
@@ -135,7 +134,7 @@ bool search_pop(struct search_state *s);
  */
 struct history_key search_key(const struct search_state *s);
 
-/* Return the operation for a link in needers or makers, or NULL for a list head. */
+/* Return the operation for a link in readers or writers, or NULL for a list head. */
 const struct search_op *search_op_at(const struct search_state *s, uint32_t link_index);
 
 /*

@@ -46,8 +46,8 @@ static bool is_broken(struct window_search *s, const struct history_slice *slice
 }
 
 /*
- * Find the earliest end, among the positions just after a return. The history is known to be
- * linearizable up to reached.
+ * Set the end of the window to the earliest position, among those just after a return, up to which
+ * the history is not linearizable. The history is known to be linearizable up to reached.
  */
 static void find_end(struct window_search *s, uint32_t reached)
 {
@@ -61,15 +61,18 @@ static void find_end(struct window_search *s, uint32_t reached)
 			ends[count++] = part->ops[i].returned + 1;
 	assert(count > 0); /* a history without returns is always linearizable */
 	qsort(ends, count, sizeof(ends[0]), compare_u32);
+	/* Skip the ends that are known to be linearizable. */
 	while (low + 1 < count && ends[low] <= reached)
 		low++;
-	for (high = low; high < count - 1; step *= 2) { /* the last end is known to fail */
+	/* Advance in doubling steps until an end fails. The last end is known to fail. */
+	for (high = low; high < count - 1; step *= 2) {
 		slice.end = ends[high];
 		if (is_broken(s, &slice))
 			break;
 		low = high + 1;
 		high = step < count - 1 - high ? high + step : count - 1;
 	}
+	/* Bisect: the ends before low are not known to fail, and ends[high] fails. */
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
@@ -84,15 +87,17 @@ static void find_end(struct window_search *s, uint32_t reached)
 }
 
 /*
- * Find the latest start, among the positions just after an event, from which the slice fails in
- * every state.
+ * Set the start of the window to the latest position, among those just after an event, from which
+ * the slice is not linearizable whatever its initial state. If there is none, the window starts at
+ * 0, and fails only from the history's own initial state.
  */
 static void find_start(struct window_search *s)
 {
 	const struct history_part *part = &s->slice.part;
 	uint32_t *starts = mem_zalloc(2 * part->count + 1, sizeof(starts[0]));
 	struct history_slice slice = s->slice;
-	size_t count = 1, low = 0, high, step = 1;
+	size_t count = 1; /* starts[0] is position 0 */
+	size_t low = 0, high, step = 1;
 
 	for (size_t i = 0; i < part->count; i++) {
 		if (part->ops[i].invoked < slice.end)
@@ -101,17 +106,21 @@ static void find_start(struct window_search *s)
 			starts[count++] = part->ops[i].returned + 1;
 	}
 	qsort(starts, count, sizeof(starts[0]), compare_u32);
-	slice.initial = (struct history_state){ .is_free = true };
-	/* The slice from starts[high] is always linearizable. Initially it is empty. */
+	slice.initial = (struct history_state){ .is_unknown = true };
+	/*
+	 * Go back in doubling steps until the slice fails. The slice from starts[high] is always
+	 * linearizable, and is initially empty.
+	 */
 	for (high = count - 1;; step *= 2) {
 		low = high > step ? high - step : 0;
 		slice.start = starts[low];
-		s->window.is_free = is_broken(s, &slice);
-		if (s->window.is_free || low == 0)
+		s->window.fails_from_any_state = is_broken(s, &slice);
+		if (s->window.fails_from_any_state || low == 0)
 			break;
 		high = low;
 	}
-	while (s->window.is_free && high - low > 1) {
+	/* Bisect between starts[low], which fails, and starts[high]. */
+	while (s->window.fails_from_any_state && high - low > 1) {
 		size_t middle = low + (high - low) / 2;
 
 		slice.start = starts[middle];
@@ -120,7 +129,7 @@ static void find_start(struct window_search *s)
 		else
 			high = middle;
 	}
-	s->window.start = s->window.is_free ? starts[low] : 0;
+	s->window.start = s->window.fails_from_any_state ? starts[low] : 0;
 	mem_free(starts);
 }
 
@@ -145,13 +154,14 @@ struct history_window history_window_find(const struct history_slice *slice,
 enum history_relation history_window_relation(const struct history_window *w,
 					      const struct history_op *op)
 {
-	bool is_known = op->returned < w->end;
+	bool has_returned = op->returned < w->end;
 
-	if (op->invoked >= w->end || (is_known && op->returned < w->start))
+	if (op->invoked >= w->end || (has_returned && op->returned < w->start))
 		return HISTORY_OUTSIDE;
-	if (is_known && op->invoked >= w->start)
+	if (has_returned && op->invoked >= w->start)
 		return HISTORY_WITHIN;
+	/* The operation need not take effect in the window, so a read constrains nothing. */
 	if (history_observes(op))
 		return HISTORY_OUTSIDE;
-	return is_known || op->invoked >= w->start ? HISTORY_WITHIN : HISTORY_EARLIER;
+	return has_returned || op->invoked >= w->start ? HISTORY_WITHIN : HISTORY_EARLIER;
 }

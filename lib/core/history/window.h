@@ -20,7 +20,7 @@ struct history_window {
 	 * If true, the window is invalid from any starting state. If false, start is 0, and the
 	 * window is known to be invalid only from the history's initial state.
 	 */
-	bool is_free;
+	bool fails_from_any_state;
 	bool is_smallest; /* false if a time or memory limit cut the minimization short */
 };
 

@@ -330,7 +330,7 @@ static void test_check__agrees_on_slices_from_any_state(void **state)
 	for (size_t i = 0; i < cases; i++) {
 		enum history_model model = (enum history_model)(i % 5);
 		struct small_history h;
-		struct history_slice slice = { .initial = { .is_free = true } };
+		struct history_slice slice = { .initial = { .is_unknown = true } };
 		struct history_answer answer;
 
 		small_make(&h, model, &random);

@@ -28,7 +28,7 @@ static void refuse(struct history_op op, struct history_state from)
 	assert_int_equal(to.value, 77); /* written on success only */
 }
 
-static const struct history_state any = { .is_free = true };
+static const struct history_state any = { .is_unknown = true };
 
 static void test_model__each_model_accepts_only_its_own_operations(void **state)
 {
@@ -138,7 +138,7 @@ static void test_model__an_observation_fixes_an_unconstrained_state(void **state
 	read.out = 5;
 	s = step(read, any);
 	assert_int_equal(s.value, 5);
-	assert_false(s.is_free);
+	assert_false(s.is_unknown);
 	swap.in = 1;
 	swap.second = 2;
 	assert_int_equal(step(swap, any).value, 2);
@@ -146,7 +146,7 @@ static void test_model__an_observation_fixes_an_unconstrained_state(void **state
 	s = step(add, any);
 	assert_true(history_state_equal(&s, &any));
 	s = step(give, any);
-	assert_false(s.is_free);
+	assert_false(s.is_unknown);
 	assert_int_equal(s.value, 0);
 }
 

@@ -40,7 +40,7 @@ static struct history_window find_window(struct history_part part, struct histor
  * calls that the window must contain.
  */
 static void expect_window(enum history_model model, const char *text, const char *lines,
-			  bool is_free)
+			  bool fails_from_any_state)
 {
 	struct history *h = text_history(model, text);
 	struct history_part part = history_part(h, 0);
@@ -53,7 +53,7 @@ static void expect_window(enum history_model model, const char *text, const char
 			size += (size_t)snprintf(found + size, sizeof(found) - size, "%llu ",
 						 (unsigned long long)part.ops[i].invoke_line);
 	assert_string_equal(found, lines);
-	assert_int_equal(w.is_free, is_free);
+	assert_int_equal(w.fails_from_any_state, fails_from_any_state);
 	assert_true(w.is_smallest);
 	history_free(h);
 }
@@ -122,9 +122,9 @@ static void check_window(struct history_part part)
 	slice.end = w.end - 1;
 	assert_false(is_broken(&slice));
 	slice.end = w.end;
-	slice.initial.is_free = true;
+	slice.initial.is_unknown = true;
 	slice.start = w.start;
-	assert_int_equal(is_broken(&slice), w.is_free);
+	assert_int_equal(is_broken(&slice), w.fails_from_any_state);
 	/* Try starting after each event. The events of dropped operations make no difference. */
 	for (size_t i = 0; i < part.count; i++) {
 		slice.start = part.ops[i].invoked + 1;
@@ -205,7 +205,7 @@ static void test_window__after_a_timeout_the_window_is_larger_but_valid(void **s
 			      .values = 0,
 			      .info_percent = 2 };
 	struct made m = made_history(&how);
-	struct history_slice slice = { .initial = { .is_free = true } };
+	struct history_slice slice = { .initial = { .is_unknown = true } };
 	struct history_window w;
 	struct history *h;
 
@@ -217,7 +217,7 @@ static void test_window__after_a_timeout_the_window_is_larger_but_valid(void **s
 	assert_false(w.is_smallest);
 	slice.start = w.start;
 	slice.end = w.end;
-	if (w.is_free)
+	if (w.fails_from_any_state)
 		assert_true(is_broken(&slice));
 	else
 		assert_int_equal(w.start, 0);
