@@ -52,7 +52,8 @@ static bool should_stop(void *context)
 	return c->deadline_ms != 0 && clock_now_ms() >= c->deadline_ms;
 }
 
-static void work(void *context, void *item, unsigned thread)
+/* Check one key in a worker thread, and find the window of any violation. */
+static void check_key(void *context, void *item, unsigned thread)
 {
 	struct check_context *c = context;
 	struct check_job *job = item;
@@ -63,6 +64,7 @@ static void work(void *context, void *item, unsigned thread)
 	};
 
 	(void)thread; /* there is no per-thread state */
+	/* If the deadline has passed already, the key stays undecided. */
 	job->answer = (struct history_answer){ .verdict = HISTORY_NO_TIME };
 	if (should_stop(c))
 		return;
@@ -99,12 +101,15 @@ static void on_broken(struct check_context *c, const struct check_job *job)
 	c->has_broken = true;
 }
 
-static void on_job_done(void *context, void *item)
+/* Report the result for one key. The thread pool calls this in key order. */
+static void report_key(void *context, void *item)
 {
 	struct check_context *c = context;
 	struct check_job *job = item;
+
 	switch (job->answer.verdict) {
 	case HISTORY_ORDERED:
+		/* Draw the first key. A later key that is not linearizable replaces it. */
 		if (job->index == 0 && c->svg != NULL)
 			svg_draw_order(c->svg, c->history, job->part, &job->answer);
 		break;
@@ -121,6 +126,7 @@ static void on_job_done(void *context, void *item)
 	history_answer_release(&job->answer);
 }
 
+/* Check all keys in parallel, and return the verdict for the whole history. */
 static enum exit_code check_keys(struct check_context *c)
 {
 	size_t count = history_part_count(c->history);
@@ -128,8 +134,8 @@ static enum exit_code check_keys(struct check_context *c)
 	struct thread_pool_config config = {
 		.window = WINDOW,
 		.job_size = sizeof(struct check_job),
-		.work = work,
-		.done = on_job_done,
+		.work = check_key,
+		.done = report_key,
 		.context = c,
 	};
 	struct thread_pool *pool;
@@ -141,6 +147,7 @@ static enum exit_code check_keys(struct check_context *c)
 		.memory_max = c->config->memory_max / config.threads,
 	};
 	pool = thread_pool_open(&config);
+	/* Stop early if the results cannot be written. */
 	for (size_t i = 0; i < count && c->report.out->error == 0; i++) {
 		struct check_job *job = thread_pool_job(pool);
 
@@ -161,12 +168,12 @@ static enum exit_code check_keys(struct check_context *c)
 static enum exit_code check_file(struct check_context *c, const char *path)
 {
 	const char *initial = c->config->initial;
-	struct history_event_word word = { .text = span_str(initial == NULL ? "" : initial) };
+	struct history_event_word value = { .text = span_str(initial == NULL ? "" : initial) };
 	enum exit_code code;
 	struct err err;
 
-	word.is_nil = span_equal(word.text, SPAN_LITERAL("nil"));
-	if (initial != NULL && history_set_initial(c->history, word, &err) < 0) {
+	value.is_nil = span_equal(value.text, SPAN_LITERAL("nil"));
+	if (initial != NULL && history_set_initial(c->history, value, &err) < 0) {
 		log_error_cause(&err, "--init %s", initial);
 		return EXIT_USAGE;
 	}
@@ -191,24 +198,24 @@ static bool is_history(const char *drawing, const char *path)
 
 enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	const struct lincheck_config *cc = config;
-	struct check_context c = { .config = cc };
+	const struct lincheck_config *options = config;
+	struct check_context c = { .config = options };
 	const char *path = operands.count == 0 ? "-" : operands.items[0];
 	enum exit_code code = EXIT_YES;
 
-	if (cc->svg != NULL && is_history(cc->svg, path)) {
-		log_error("--svg: %s is the history itself", cc->svg);
+	if (options->svg != NULL && is_history(options->svg, path)) {
+		log_error("--svg: %s is the history itself", options->svg);
 		return EXIT_USAGE;
 	}
-	if (cc->timeout_ms != 0)
-		c.deadline_ms = clock_now_ms() + cc->timeout_ms;
-	if (cc->svg != NULL)
-		code = svg_open(&c.svg, cc->svg);
+	if (options->timeout_ms != 0)
+		c.deadline_ms = clock_now_ms() + options->timeout_ms;
+	if (options->svg != NULL)
+		code = svg_open(&c.svg, options->svg);
 	if (code == EXIT_YES) {
-		c.history = history_new((enum history_model)cc->model, LIMIT_HISTORY_EVENTS);
+		c.history = history_new((enum history_model)options->model, LIMIT_HISTORY_EVENTS);
 		c.report = (struct report){ .out = out,
 					    .history = c.history,
-					    .is_json = cc->is_json != 0 };
+					    .is_json = options->is_json != 0 };
 		code = check_file(&c, path);
 		history_free(c.history);
 	}

@@ -41,34 +41,38 @@ static int load_lines(struct load_context *l, const struct span *lines, size_t c
 	return r;
 }
 
+/*
+ * Read fd to its end, and add the events in each line to the history. Return 0, or a negative errno
+ * with the reason in l->err and the line number, or 0, in l->line.
+ */
 static int load_input(struct load_context *l, int fd)
 {
 	struct span lines[BATCH];
-	struct line line;
-	int64_t n = 1;
+	struct line splitter;
+	int64_t bytes_read = 1; /* 0 at the end of the input */
 	int r = 0;
 
-	line_open(&line, '\n', LIMIT_RECORD_BYTES);
-	while (n > 0 && r == 0) {
+	line_open(&splitter, '\n', LIMIT_RECORD_BYTES);
+	while (bytes_read > 0 && r == 0) {
 		size_t size, count;
-		char *room = line_room(&line, &size);
+		char *room = line_room(&splitter, &size);
 
 		if (room == NULL) {
-			l->line = line.number;
+			l->line = splitter.number;
 			r = err_set(&l->err, -EMSGSIZE, "longer than %d bytes", LIMIT_RECORD_BYTES);
 			break;
 		}
-		n = fd_read(fd, room, size);
-		if (n < 0) {
+		bytes_read = fd_read(fd, room, size);
+		if (bytes_read < 0) {
 			l->line = 0;
-			r = err_set_errno(&l->err, (int)n);
+			r = err_set_errno(&l->err, (int)bytes_read);
 			break;
 		}
-		line_fed(&line, (size_t)n);
-		while (r == 0 && (count = line_batch(&line, lines, BATCH)) > 0)
-			r = load_lines(l, lines, count, line.number);
+		line_fed(&splitter, (size_t)bytes_read);
+		while (r == 0 && (count = line_batch(&splitter, lines, BATCH)) > 0)
+			r = load_lines(l, lines, count, splitter.number);
 	}
-	line_release(&line);
+	line_release(&splitter);
 	return r;
 }
 
@@ -91,7 +95,7 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	if (r == 0)
 		r = history_end(h, &l.line, &l.err);
 	if (r == 0)
-		l.line = 0;
+		l.line = 0; /* the remaining errors concern no particular line */
 	if (r == 0 && history_called(h) == 0)
 		r = err_set(&l.err, -EBADMSG, "no operation found (read as %s)",
 			    history_event_format_names[l.reader.format]);

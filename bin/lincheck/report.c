@@ -144,11 +144,15 @@ static void write_values(const struct report *r, struct row *row, const struct h
 	buf_release(&text);
 }
 
+/*
+ * Write one operation of a window, with the input lines of its call and return. The key comes first
+ * in JSON, and after the operation in TSV, as in the input format.
+ */
 static void write_op(const struct report *r, struct history_part part, const struct history_op *op)
 {
 	struct row row;
 
-	open_row(r, &row, NULL);
+	open_row(r, &row, NULL); /* without a verdict */
 	if (r->is_json)
 		write_word(&row, "key", &part.key);
 	row_text(&row, "process", history_process(r->history, op->process));

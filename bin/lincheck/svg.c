@@ -26,12 +26,12 @@
 enum {
 	LIMIT_DRAWN_OPERATIONS = 200,
 	LIMIT_DRAWN_LABEL_BYTES = 24, /* per value on a bar */
-	STEP = 56, /* pixels between two events */
-	ROW = 44,
-	BAR = 24,
+	EVENT_SPACING = 56, /* pixels between two events */
+	ROW_HEIGHT = 44,
+	BAR_HEIGHT = 24,
 	LEFT = 90,
 	TOP = 64,
-	CONTEXT = 12 /* operations drawn before a window */
+	CONTEXT_OPERATIONS = 12 /* operations drawn before a window */
 };
 
 struct svg {
@@ -100,6 +100,10 @@ static void add_text(struct buf *b, struct span text)
 	xml_add_label(b, text, LIMIT_DRAWN_LABEL_BYTES);
 }
 
+/*
+ * Append the label of an operation's bar: "NAME ARGUMENT = RESULT", with "?" if the outcome is
+ * unknown. report_add_in and report_add_out yield "-" for a missing value, which is omitted.
+ */
 static void add_label(struct buf *b, const struct history *h, const struct history_op *op)
 {
 	struct buf text = BUF_INIT(2 * (size_t)LIMIT_RECORD_BYTES + LIMIT_LOG_LINE_BYTES);
@@ -124,7 +128,7 @@ static void add_label(struct buf *b, const struct history *h, const struct histo
 /* --- Layout */
 
 /* Return the number of drawn events before a position. */
-static size_t rank(const struct drawing *d, uint32_t position)
+static size_t count_events_before(const struct drawing *d, uint32_t position)
 {
 	size_t count = 0;
 
@@ -135,12 +139,12 @@ static size_t rank(const struct drawing *d, uint32_t position)
 
 static unsigned x_of(const struct drawing *d, uint32_t position)
 {
-	return LEFT + STEP * (unsigned)rank(d, position);
+	return LEFT + EVENT_SPACING * (unsigned)count_events_before(d, position);
 }
 
 static unsigned right_edge(const struct drawing *d)
 {
-	return LEFT + STEP * (unsigned)(d->position_count + 1);
+	return LEFT + EVENT_SPACING * (unsigned)(d->position_count + 1);
 }
 
 static unsigned y_of(const struct drawing *d, uint32_t process)
@@ -149,10 +153,10 @@ static unsigned y_of(const struct drawing *d, uint32_t process)
 
 	while (d->rows[row] != process)
 		row++;
-	return TOP + ROW * row + (ROW - BAR) / 2;
+	return TOP + ROW_HEIGHT * row + (ROW_HEIGHT - BAR_HEIGHT) / 2;
 }
 
-/* Collect the event positions and the rows of the selected operations. */
+/* Collect the positions of the calls and returns in d->ops, and give each process a row. */
 static void lay_out(struct drawing *d)
 {
 	d->positions = mem_zalloc(2 * d->count, sizeof(d->positions[0]));
@@ -173,11 +177,16 @@ static void lay_out(struct drawing *d)
 
 /* --- Drawing */
 
+/*
+ * Begin the document, and draw the title, the explanation, and each process's name and horizontal
+ * line.
+ */
 static void draw_head(const struct drawing *d, struct history_event_word key, const char *verdict,
 		      const char *explanation)
 {
 	struct buf *b = &d->svg->text;
-	unsigned width = right_edge(d) + 20, height = TOP + ROW * (unsigned)d->row_count + 20;
+	unsigned width = right_edge(d) + 20;
+	unsigned height = TOP + ROW_HEIGHT * (unsigned)d->row_count + 20;
 
 	svg_document_begin(b, (int)width, (int)height, "monospace", 11);
 	buf_add_str(b, "<text x=\"10\" y=\"20\" font-size=\"14\">");
@@ -189,7 +198,7 @@ static void draw_head(const struct drawing *d, struct history_event_word key, co
 	buf_addf(b, "%s</text>\n", verdict);
 	svg_text(b, 10, 38, "fill=\"#444444\"", explanation);
 	for (size_t i = 0; i < d->row_count; i++) {
-		unsigned y = TOP + ROW * (unsigned)i + ROW / 2;
+		unsigned y = TOP + ROW_HEIGHT * (unsigned)i + ROW_HEIGHT / 2;
 
 		buf_addf(b, "<text x=\"10\" y=\"%u\">", y + 4);
 		add_text(b, history_process(d->history, d->rows[i]));
@@ -200,23 +209,28 @@ static void draw_head(const struct drawing *d, struct history_event_word key, co
 	}
 }
 
+/*
+ * Draw an operation as a labeled bar from its call to its return. A bar within the window is red
+ * and has a thick border. If the outcome is unknown, the bar is dashed and extends to the right
+ * edge.
+ */
 static void draw_op(const struct drawing *d, const struct history_op *op)
 {
 	struct buf *b = &d->svg->text;
-	bool is_marked =
+	bool is_in_window =
 		d->window != NULL && history_window_relation(d->window, op) == HISTORY_WITHIN;
-	bool is_known = op->returned != HISTORY_NEVER;
+	bool has_returned = op->returned != HISTORY_NEVER;
 	unsigned x = x_of(d, op->invoked), y = y_of(d, op->process);
-	unsigned end = is_known ? x_of(d, op->returned) : right_edge(d);
+	unsigned end = has_returned ? x_of(d, op->returned) : right_edge(d);
 
-	/* Omit the right edge if the outcome is unknown. */
+	/* The path draws the top, left and bottom edges, and Z closes it on the right. */
 	buf_addf(
 		b,
 		"<path d=\"M%u %uH%uV%uH%u%s\" fill=\"%s\" stroke=\"%s\" stroke-width=\"%d\"%s/>\n",
-		end, y, x, y + BAR, end, is_known ? "Z" : "", is_marked ? "#f9d5d0" : "#e3eaf3",
-		is_marked ? "#b3261e" : "#5b7291", is_marked ? 2 : 1,
-		is_known ? "" : " stroke-dasharray=\"5 3\"");
-	buf_addf(b, "<text x=\"%u\" y=\"%u\">", x + 4, y + BAR - 8);
+		end, y, x, y + BAR_HEIGHT, end, has_returned ? "Z" : "",
+		is_in_window ? "#f9d5d0" : "#e3eaf3", is_in_window ? "#b3261e" : "#5b7291",
+		is_in_window ? 2 : 1, has_returned ? "" : " stroke-dasharray=\"5 3\"");
+	buf_addf(b, "<text x=\"%u\" y=\"%u\">", x + 4, y + BAR_HEIGHT - 8);
 	add_label(b, d->history, op);
 	buf_add_str(b, "</text>\n");
 }
@@ -226,7 +240,7 @@ static void draw_line(const struct drawing *d, unsigned x, const char *label)
 	buf_addf(&d->svg->text,
 		 "<line x1=\"%u\" y1=\"%d\" x2=\"%u\" y2=\"%u\" stroke=\"#b3261e\" "
 		 "stroke-dasharray=\"2 3\"/>\n<text x=\"%u\" y=\"%d\" fill=\"#b3261e\">%s</text>\n",
-		 x, TOP - 6, x, TOP + ROW * (unsigned)d->row_count, x + 3, TOP - 6, label);
+		 x, TOP - 6, x, TOP + ROW_HEIGHT * (unsigned)d->row_count, x + 3, TOP - 6, label);
 }
 
 static void draw_point(const struct drawing *d, unsigned x, uint32_t process, size_t number)
@@ -240,24 +254,27 @@ static void draw_point(const struct drawing *d, unsigned x, uint32_t process, si
 }
 
 /*
- * Draw the linearization points. Each goes in the first gap between events that is after its call
- * and not before the preceding point. Points in the same gap are spaced evenly.
+ * Draw and number the linearization points of the operations in order. Each goes in the first gap
+ * between events that is after its call and not before the preceding point. Gap n follows the n-th
+ * drawn event, counting from 0. Points in the same gap are spaced evenly.
  */
 static void draw_points(const struct drawing *d, const struct history_op *const *order,
 			size_t count)
 {
-	size_t gap = 0, last;
+	size_t gap = 0, end;
 
-	for (size_t first = 0; first < count; first = last) {
-		size_t own = rank(d, order[first]->invoked);
+	for (size_t first = 0; first < count; first = end) {
+		size_t call_gap = count_events_before(d, order[first]->invoked);
 
-		gap = own > gap ? own : gap;
-		for (last = first + 1; last < count && rank(d, order[last]->invoked) <= gap;)
-			last++;
-		for (size_t i = first; i < last; i++) {
-			size_t part = STEP * (i - first + 1) / (last - first + 1);
+		gap = call_gap > gap ? call_gap : gap;
+		/* order[first..end) share this gap, because all were called before it. */
+		end = first + 1;
+		while (end < count && count_events_before(d, order[end]->invoked) <= gap)
+			end++;
+		for (size_t i = first; i < end; i++) {
+			size_t offset = EVENT_SPACING * (i - first + 1) / (end - first + 1);
 
-			draw_point(d, LEFT + STEP * (unsigned)gap + (unsigned)part,
+			draw_point(d, LEFT + EVENT_SPACING * (unsigned)gap + (unsigned)offset,
 				   order[i]->process, i + 1);
 		}
 	}
@@ -281,26 +298,31 @@ static void finish(struct drawing *d)
 void svg_draw_window(struct svg *svg, const struct history *h, struct history_part part,
 		     const struct history_window *window)
 {
-	size_t before = 0, within = 0, skipped_before, skipped_within;
+	size_t before_count = 0, within_count = 0, skipped_before, skipped_within;
 	struct drawing d;
 
 	start(&d, svg, h, part.count);
 	d.window = window;
+	/* Count the operations in the window, and the earlier ones, which serve as context. */
 	for (size_t i = 0; i < part.count; i++) {
 		bool is_within = history_window_relation(window, &part.ops[i]) == HISTORY_WITHIN;
 
-		within += is_within;
-		before += !is_within && part.ops[i].invoked < window->start;
+		if (is_within)
+			within_count++;
+		else if (part.ops[i].invoked < window->start)
+			before_count++;
 	}
-	skipped_before = before > CONTEXT ? before - CONTEXT : 0;
-	skipped_within = within > LIMIT_DRAWN_OPERATIONS ? within - LIMIT_DRAWN_OPERATIONS : 0;
+	/* Select the last operations of each kind, by skipping the excess at the beginning. */
+	skipped_before = before_count > CONTEXT_OPERATIONS ? before_count - CONTEXT_OPERATIONS : 0;
+	skipped_within =
+		within_count > LIMIT_DRAWN_OPERATIONS ? within_count - LIMIT_DRAWN_OPERATIONS : 0;
 	for (size_t i = 0; i < part.count; i++) {
 		const struct history_op *op = &part.ops[i];
 		bool is_within = history_window_relation(window, op) == HISTORY_WITHIN;
 		size_t *skipped = is_within ? &skipped_within : &skipped_before;
 
 		if (!is_within && op->invoked >= window->start)
-			continue;
+			continue; /* neither in the window nor before it */
 		if (*skipped > 0)
 			--*skipped;
 		else
@@ -315,8 +337,8 @@ void svg_draw_window(struct svg *svg, const struct history *h, struct history_pa
 			    "state. ? : unknown outcome.");
 	for (size_t i = 0; i < d.count; i++)
 		draw_op(&d, d.ops[i]);
-	draw_line(&d, x_of(&d, window->start) - STEP / 2, "from here");
-	draw_line(&d, x_of(&d, window->end) - STEP / 2, "to here");
+	draw_line(&d, x_of(&d, window->start) - EVENT_SPACING / 2, "from here");
+	draw_line(&d, x_of(&d, window->end) - EVENT_SPACING / 2, "to here");
 	finish(&d);
 }
 
@@ -331,6 +353,7 @@ void svg_draw_order(struct svg *svg, const struct history *h, struct history_par
 	d.count = part.count < LIMIT_DRAWN_OPERATIONS ? part.count : LIMIT_DRAWN_OPERATIONS;
 	for (size_t i = 0; i < d.count; i++)
 		d.ops[i] = &part.ops[i];
+	/* Keep only the drawn operations in the order. answer->order has indexes into the part. */
 	for (size_t i = 0; i < answer->order_count; i++)
 		if (answer->order[i] < d.count)
 			order[count++] = &part.ops[answer->order[i]];
