@@ -119,6 +119,9 @@ enum core_role {
 	CORE_LEARNER = 2
 };
 
+/* The role of an ID that is not in the configuration. */
+#define CORE_NOT_A_MEMBER ((enum core_role)0)
+
 struct core_member {
 	uint64_t id; /* nonzero */
 	enum core_role role;
@@ -341,7 +344,7 @@ bool core_members_decode(const uint8_t *bytes, size_t size, struct core_members 
 /* Encode a configuration into bytes, which must hold CORE_HEAD_BYTES_MAX. Return the length. */
 size_t core_members_encode(const struct core_members *members, uint8_t *bytes);
 
-/* Return the role of member id, or 0 if it is not a member. */
+/* Return the role of member id, or CORE_NOT_A_MEMBER. */
 enum core_role core_role_of(const struct core_members *members, uint64_t id);
 
 /* Return the number of voters. */

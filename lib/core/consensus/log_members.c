@@ -26,6 +26,7 @@ void log_members_append(struct log_members *m, const struct core_entry *entry)
 		}
 		return;
 	}
+	/* Unless this entry is already the one in effect, it supersedes that one. */
 	if (entry->index != m->index) {
 		m->before = m->now;
 		m->before_index = m->index;
@@ -75,12 +76,14 @@ static bool may_follow(const struct core_members *now, const struct core_members
 
 	assert(now->count > 0);
 	assert(next->count > 0);
+	/* Count the members of next that become voters or stop being voters. */
 	for (uint32_t i = 0; i < next->count; i++)
 		changed += (next->all[i].role == CORE_VOTER) !=
 			   (core_role_of(now, next->all[i].id) == CORE_VOTER);
+	/* Count the voters that are removed altogether. */
 	for (uint32_t i = 0; i < now->count; i++)
 		changed += now->all[i].role == CORE_VOTER &&
-			   core_role_of(next, now->all[i].id) == (enum core_role)0;
+			   core_role_of(next, now->all[i].id) == CORE_NOT_A_MEMBER;
 	return changed <= 1 && core_voters(next) > 0;
 }
 

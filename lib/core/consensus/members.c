@@ -26,10 +26,11 @@ bool core_members_decode(const uint8_t *bytes, size_t size, struct core_members 
 		m.all[i].id = wire_u64(&w);
 		m.all[i].role = (enum core_role)wire_u8(&w);
 		if (m.all[i].id <= (i == 0 ? 0 : m.all[i - 1].id))
-			return false;
+			return false; /* the IDs must be nonzero and ascending */
 		if (m.all[i].role != CORE_VOTER && m.all[i].role != CORE_LEARNER)
 			return false;
-		voters += m.all[i].role == CORE_VOTER;
+		if (m.all[i].role == CORE_VOTER)
+			voters++;
 	}
 	if (wire_error(&w) < 0 || voters == 0)
 		return false;
@@ -60,7 +61,7 @@ enum core_role core_role_of(const struct core_members *members, uint64_t id)
 	for (uint32_t i = 0; i < members->count; i++)
 		if (members->all[i].id == id)
 			return members->all[i].role;
-	return (enum core_role)0;
+	return CORE_NOT_A_MEMBER;
 }
 
 uint32_t core_voters(const struct core_members *members)
@@ -89,6 +90,7 @@ uint64_t core_majority_index(const struct core_members *members, const uint64_t 
 	uint32_t count = 0, at;
 
 	assert(members->count <= CORE_MEMBERS_MAX);
+	/* Sort the voters' indexes in descending order, by insertion. */
 	for (uint32_t i = 0; i < members->count; i++) {
 		if (members->all[i].role != CORE_VOTER)
 			continue;
@@ -97,6 +99,7 @@ uint64_t core_majority_index(const struct core_members *members, const uint64_t 
 		sorted[at] = indexes[i];
 	}
 	assert(count > 0);
+	/* The first count / 2 + 1 voters, a majority, have all reached this index. */
 	return sorted[count / 2];
 }
 

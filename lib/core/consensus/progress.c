@@ -61,9 +61,16 @@ void core_progress_sent(struct core_progress *p, uint64_t last, uint32_t slots)
 		return;
 	}
 	assert(last >= p->next);
-	for (; slots > 0; slots--)
-		p->inflight[(p->inflight_head + p->inflight_count++) % CORE_PROGRESS_INFLIGHT_MAX] =
-			last;
+	/*
+	 * Fill one slot of the ring per unit of the message's cost. The slots are freed when the
+	 * follower acknowledges `last`.
+	 */
+	for (; slots > 0; slots--) {
+		uint32_t tail = p->inflight_head + p->inflight_count;
+
+		p->inflight_count++;
+		p->inflight[tail % CORE_PROGRESS_INFLIGHT_MAX] = last;
+	}
 	p->next = last + 1;
 }
 
@@ -88,7 +95,10 @@ bool core_progress_matched(struct core_progress *p, uint64_t index)
 	if (p->next <= index)
 		p->next = index + 1;
 	if (p->state != CORE_PROGRESS_REPLICATE) {
-		/* The match point is now known, so replicate from the entry after it. */
+		/*
+		 * The match point is now known, so replicate from the entry after it. In the
+		 * snapshot state, an outdated response (below the known match) does not count.
+		 */
 		if (p->state == CORE_PROGRESS_PROBE || index >= p->match) {
 			p->state = CORE_PROGRESS_REPLICATE;
 			p->next = index + 1;

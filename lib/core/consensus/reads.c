@@ -60,18 +60,19 @@ void reads_emit(struct reads *r, struct core_out *out, uint64_t leader,
 	assert(r->count <= r->room);
 	assert(r->head < r->room);
 	while (r->count > 0) {
-		const struct reads_item *next = &r->all[r->head];
-		bool is_ok = !next->is_refused && next->round <= r->sent &&
-			     is_confirmed(core, next->round);
+		const struct reads_item *oldest = &r->all[r->head];
+		bool is_ok = !oldest->is_refused && oldest->round <= r->sent &&
+			     is_confirmed(core, oldest->round);
 		struct core_effect *effect;
 
-		if (!is_ok && !next->is_refused)
-			return;
+		if (!is_ok && !oldest->is_refused)
+			return; /* it still waits for the confirmation of its round */
 		effect = effects_add(out, is_ok ? CORE_READ_OK : CORE_OUTCOME);
 		if (effect == NULL)
 			return;
-		effect->cookie = next->cookie;
-		effect->index = next->index;
+		effect->cookie = oldest->cookie;
+		effect->index = oldest->index; /* used only by CORE_READ_OK */
+		/* These two are used only by CORE_OUTCOME. */
 		effect->outcome = CORE_NOT_LEADER;
 		effect->peer = leader;
 		r->head = (r->head + 1) % r->room;

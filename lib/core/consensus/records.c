@@ -15,6 +15,7 @@ void records_add(struct records *r, uint64_t seq, uint64_t last)
 	assert(seq > 0);
 	assert(r->count <= RECORDS_MAX);
 	assert(r->count == 0 || r->all[(r->head + r->count - 1) % RECORDS_MAX].seq < seq);
+	/* If the queue is full, merge this record into the last element. */
 	if (r->count < RECORDS_MAX)
 		r->all[(r->head + r->count++) % RECORDS_MAX].last = 0;
 	at = (r->head + r->count - 1) % RECORDS_MAX;

@@ -40,6 +40,12 @@ static void accept_entry(struct paxos *paxos, const struct core_entry *entry)
 		paxos_put(paxos, entry);
 }
 
+/* Return true if this member is installing a snapshot, or needs one to replace a lost value. */
+static bool awaits_snapshot(const struct paxos *paxos)
+{
+	return paxos->snapshots.install_index != 0 || paxos->is_stuck;
+}
+
 void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct paxos_message *m,
 		     const struct core_entry *entries)
 {
@@ -48,25 +54,32 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 	assert(from->is_up);
 	assert(m->ballot == paxos->promised);
 	assert(paxos->role == PAXOS_FOLLOWER);
+	/* Responses echo the leader's flow control number and its round for confirming reads. */
 	from->number = m->number;
+	/* In an ACCEPT, is_last demands a heartbeat response. So does a new round. */
 	if (m->is_last || m->round != from->round)
 		from->owes_answer = true;
 	from->round = m->round;
-	if (paxos->snapshots.install_index == 0 && !paxos->is_stuck)
+	if (!awaits_snapshot(paxos))
 		learn(paxos, m->chosen);
-	if (paxos->snapshots.install_index != 0 || paxos->is_stuck ||
-	    last > paxos->chosen + paxos->reach) {
-		/* Report this in the response. The leader resends everything afterward. */
+	if (awaits_snapshot(paxos) || last > paxos->chosen + paxos->reach) {
+		/*
+		 * Ignore the proposals, and report that in the response. The leader resends
+		 * everything afterward.
+		 */
 		from->has_ignored = true;
 		from->owes_answer = from->owes_answer || m->count > 0;
 		return;
 	}
 	if (m->count == 0)
-		return;
+		return; /* a heartbeat */
 	for (uint32_t i = 0; i < m->count; i++)
 		accept_entry(paxos, &entries[i]);
 	learn(paxos, m->chosen);
-	/* Only the latest run above a gap is reported. The rest follow once the gap is filled. */
+	/*
+	 * Extend the run of slots that the pending response reports, or start a new run after a
+	 * gap. Only the latest run is reported. The rest follow once the gap is filled.
+	 */
 	if (!from->owes_accepted || from->last + 1 != m->first)
 		from->first = m->first;
 	from->last = last;

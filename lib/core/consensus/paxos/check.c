@@ -12,7 +12,7 @@ static void check_slots(const struct paxos *paxos)
 {
 	assert(paxos->applied <= paxos->chosen);
 	assert(paxos->commit_emitted <= paxos->chosen);
-	assert(paxos->saved <= paxos->chosen);
+	assert(paxos->saved_chosen <= paxos->chosen);
 	assert(paxos->snapshot_index <= paxos->chosen);
 	assert(paxos->floor <= paxos->chosen);
 	assert(paxos->disk_floor <= paxos->floor);

@@ -51,7 +51,7 @@ size_t paxos_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 	if (m.type == PAXOS_ACCEPT && m.count == 0)
 		text_word(&t, "heartbeat");
 	else if (m.type == PAXOS_ACCEPTED && !m.is_last)
-		text_word(&t, "heard");
+		text_word(&t, "heard"); /* the response to a heartbeat */
 	else
 		text_word(&t, names[m.type]);
 	field(&t, "ballot", m.ballot);
@@ -59,6 +59,7 @@ size_t paxos_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 		describe_accepted(&t, &m);
 	else if (m.type != PAXOS_AGREE && m.type != PAXOS_REFUSE)
 		field(&t, "chosen", m.chosen);
+	/* Only phase 2 uses this field for the round that confirms reads. */
 	if (m.round > 0 && (m.type == PAXOS_ACCEPT || m.type == PAXOS_ACCEPTED))
 		field(&t, "round", m.round);
 	if (m.type == PAXOS_PROMISE && !m.is_last)

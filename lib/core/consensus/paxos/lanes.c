@@ -35,28 +35,36 @@ static uint32_t send_accept(struct paxos *paxos, struct core_out *out, struct pa
 	m.first = entries[0].index;
 	m.count = effects_batch(&paxos->config, entries, count, &bytes);
 	assert(m.count > 0);
+	/* Advance the flow control counter by the cost of this message. The peer echoes it. */
 	m.number += core_progress_slots(&paxos->config, bytes);
 	if (!paxos_send(paxos, out, p, paxos->state_seq, m, entries))
 		return 0;
 	p->sent = m.number;
+	/* The message also serves as a heartbeat, and announces the chosen prefix. */
 	p->owes_beat = p->owes_chosen = false;
 	assert(p->answered < p->sent);
 	return m.count;
 }
 
-void paxos_emit_far(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
+void paxos_emit_load_or_snapshot(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
+	/* p->old.next is the first slot that the peer has missed. */
 	bool is_on_disk = p->old.next > paxos->disk_floor && !p->needs_snapshot;
+	bool is_requested;
 
 	assert(!p->is_snapshot_out);
 	assert(p->is_up);
 	if (!is_on_disk && paxos->snapshot_index < p->old.next) {
+		/* The latest snapshot does not reach that slot, so ask the host for a new one. */
 		out->wants_snapshot = true;
 		return;
 	}
-	if (!(is_on_disk ? effects_load(out, p->id, p->old.next)
-			 : effects_send_snapshot(out, p->id, p->session)))
-		return;
+	if (is_on_disk)
+		is_requested = effects_load(out, p->id, p->old.next);
+	else
+		is_requested = effects_send_snapshot(out, p->id, p->session);
+	if (!is_requested)
+		return; /* out is full */
 	p->is_load_out = is_on_disk;
 	p->is_snapshot_out = !is_on_disk;
 	p->needs_snapshot = false;
@@ -72,13 +80,17 @@ void paxos_emit_loaded(struct paxos *paxos, struct core_out *out)
 	assert(paxos->loaded_count <= CORE_BATCH_ENTRIES_MAX);
 	paxos->loaded_for = 0;
 	if (p == NULL || paxos->role != PAXOS_LEADER || !p->is_load_out)
-		return;
+		return; /* the peer, the leadership or the session has gone since the request */
 	p->is_load_out = false;
+	/* Use the entries up to the first one whose value is lost. */
 	while (count < paxos->loaded_count && entries[count].blob != NULL)
 		count++;
-	if (count == 0)
-		p->needs_snapshot = true;
-	else if (p->is_up && p->is_match_known && entries[0].index == p->old.next)
+	if (count == 0) {
+		p->needs_snapshot = true; /* the log on disk cannot supply the next slot */
+		return;
+	}
+	/* Send them only if they are still the next slots that the peer lacks. */
+	if (p->is_up && p->is_match_known && entries[0].index == p->old.next)
 		p->old.next += send_accept(paxos, out, p, entries, count);
 }
 
@@ -100,9 +112,22 @@ static bool send_slots(struct paxos *paxos, struct core_out *out, struct paxos_p
 	if (entries == NULL)
 		return false;
 	sent = send_accept(paxos, out, p, entries, count);
+	/* Give back the space of the copied entries that did not fit into the message. */
 	out->entries_used -= count - sent;
 	*next += sent;
 	return sent > 0;
+}
+
+/* Return true if the next slot that p has missed may be sent now. p accepts slots up to last. */
+static bool may_send_missed(const struct paxos *paxos, const struct paxos_peer *p, uint64_t last)
+{
+	if (p->sent - p->answered > paxos->config.inflight_max / 2)
+		return false; /* the other half of the in-flight limit is for new proposals */
+	if (!p->is_match_known)
+		return false; /* the peer has not reported what it lacks */
+	if (p->old.next >= p->old.end || p->old.next > last)
+		return false; /* it lacks nothing that it could accept now */
+	return !p->is_load_out && !p->is_snapshot_out;
 }
 
 /*
@@ -118,23 +143,23 @@ static void emit_lanes(struct paxos *paxos, struct core_out *out, struct paxos_p
 	if (last > paxos->last)
 		last = paxos->last;
 	while (p->sent - p->answered < paxos->config.inflight_max) {
+		/* p->fresh is the next new proposal to send, or 0. p->old is the missed range. */
 		bool is_fresh = p->fresh != 0 && p->fresh <= last;
 		uint64_t *next = is_fresh ? &p->fresh : &p->old.next;
 
-		if (!is_fresh && (p->sent - p->answered > paxos->config.inflight_max / 2 ||
-				  !p->is_match_known || p->old.next >= p->old.end ||
-				  p->old.next > last || p->is_load_out || p->is_snapshot_out))
+		if (!is_fresh && !may_send_missed(paxos, p, last))
 			return;
 		if (paxos_slot(paxos, *next) != NULL) {
 			if (!send_slots(paxos, out, p, next, is_fresh ? last : p->old.end - 1))
-				return;
+				return; /* out is full */
 		} else if (is_fresh) {
 			/* The next slot has left the ring. Move everything to the old lane. */
 			if (p->old.next >= p->old.end)
 				p->old.next = p->fresh;
 			p->old.end = p->fresh = paxos->last + 1;
 		} else {
-			paxos_emit_far(paxos, out, p);
+			/* The next missed slot has left the ring. */
+			paxos_emit_load_or_snapshot(paxos, out, p);
 			return;
 		}
 	}

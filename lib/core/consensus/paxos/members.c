@@ -58,18 +58,19 @@ bool paxos_quorums_are_valid(const struct core_config *config, const struct core
 
 bool paxos_may_follow(const struct paxos *paxos, const struct core_members *next)
 {
-	struct quorums old = quorums_of(&paxos->config, &paxos->members);
-	struct quorums new = quorums_of(&paxos->config, next);
-	uint32_t both = new.voters;
+	struct quorums before = quorums_of(&paxos->config, &paxos->members);
+	struct quorums after = quorums_of(&paxos->config, next);
+	uint32_t all_voters = after.voters;
 
 	assert(next->count > 0);
 	assert(paxos->role == PAXOS_LEADER);
+	/* Count the members that vote in either configuration. */
 	for (uint32_t i = 0; i < paxos->members.count; i++)
-		both += paxos->members.all[i].role == CORE_VOTER &&
-			core_role_of(next, paxos->members.all[i].id) != CORE_VOTER;
+		all_voters += paxos->members.all[i].role == CORE_VOTER &&
+			      core_role_of(next, paxos->members.all[i].id) != CORE_VOTER;
 	return paxos_quorums_are_valid(&paxos->config, next) &&
-	       has_unique_tags(&paxos->members, next) &&
-	       old.elect + new.commit > both &&new.elect + old.commit > both;
+	       has_unique_tags(&paxos->members, next) && before.elect + after.commit > all_voters &&
+	       after.elect + before.commit > all_voters;
 }
 
 struct paxos_peer *paxos_peer(struct paxos *paxos, uint64_t id)
@@ -93,7 +94,7 @@ static void forget(struct paxos *paxos, struct paxos_peer *peer)
 {
 	uint32_t bit = paxos_bit(paxos, peer);
 
-	assert(peer->role == (enum core_role)0);
+	assert(peer->role == CORE_NOT_A_MEMBER);
 	assert(!peer->is_up);
 	for (uint32_t i = 0; i < paxos->config.window; i++)
 		paxos->ring[i].acks &= ~bit;
@@ -110,8 +111,8 @@ struct paxos_peer *paxos_peer_make(struct paxos *paxos, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < PAXOS_PEERS_MAX; i++) {
 		struct paxos_peer *p = &paxos->peers[i];
 
-		/* Reuse the entry of a disconnected non-member. */
-		if (p->id == 0 || (!p->is_up && p->role == (enum core_role)0)) {
+		/* Take an unused entry, or reuse the entry of a disconnected non-member. */
+		if (p->id == 0 || (!p->is_up && p->role == CORE_NOT_A_MEMBER)) {
 			if (p->id != 0)
 				forget(paxos, p);
 			p->id = id;
@@ -131,11 +132,13 @@ void paxos_set_members(struct paxos *paxos, const struct core_members *members)
 	paxos->members = *members;
 	paxos->quorum_elect = q.elect;
 	paxos->quorum_commit = q.commit;
+	/* Rebuild the bit set of the voters, starting with this member. */
 	paxos->voters =
 		core_role_of(members, paxos->config.self) == CORE_VOTER ? PAXOS_SELF_BIT : 0;
+	/* A removed member keeps its entry in the table of peers, but loses its role. */
 	for (uint32_t i = 0; i < paxos->peer_count; i++)
-		if (core_role_of(members, paxos->peers[i].id) == (enum core_role)0)
-			paxos->peers[i].role = (enum core_role)0;
+		if (core_role_of(members, paxos->peers[i].id) == CORE_NOT_A_MEMBER)
+			paxos->peers[i].role = CORE_NOT_A_MEMBER;
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct core_member *member = &members->all[i];
 		struct paxos_peer *peer;

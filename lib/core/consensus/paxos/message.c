@@ -17,7 +17,7 @@ enum {
 	FLAG_LAST = 1,
 	FLAG_FORCED = 2,
 	FLAG_STUCK = 4,
-	FLAGS = 7
+	FLAGS_KNOWN = 7
 };
 
 size_t paxos_encode(const struct paxos_message *m, const struct core_entry *entries, uint8_t *head,
@@ -52,9 +52,10 @@ size_t paxos_encode(const struct paxos_message *m, const struct core_entry *entr
 	return w.used;
 }
 
+/* Decode the kinds and ballots of the entries of m. Return false if one is invalid. */
 static bool read_entries(struct wire *w, const struct paxos_message *m, struct core_entry *entries)
 {
-	bool is_report = m->type == PAXOS_PROMISE;
+	bool is_promise = m->type == PAXOS_PROMISE;
 
 	assert(m->count == 0 || m->first > 0);
 	assert(m->count <= CORE_BATCH_ENTRIES_MAX);
@@ -63,11 +64,13 @@ static bool read_entries(struct wire *w, const struct paxos_message *m, struct c
 
 		*e = (struct core_entry){ .index = m->first + i, .epoch = m->ballot };
 		e->kind = (enum core_kind)wire_u8(w);
-		if (is_report)
+		if (is_promise)
 			e->epoch = wire_u64(w);
-		if (e->kind < (is_report ? PAXOS_LOST : CORE_DATA) || e->kind > CORE_CONFIG ||
-		    e->epoch > m->ballot || e->epoch == 0)
+		/* Only a PROMISE may report an entry as lost, the kind below CORE_DATA. */
+		if (e->kind < (is_promise ? PAXOS_LOST : CORE_DATA) || e->kind > CORE_CONFIG)
 			return false;
+		if (e->epoch > m->ballot || e->epoch == 0)
+			return false; /* the sender cannot have accepted it under that ballot */
 	}
 	return true;
 }
@@ -94,13 +97,17 @@ bool paxos_decode(const uint8_t *head, size_t size, struct paxos_message *out,
 	m->round = wire_u64(&w);
 	m->number = wire_u64(&w);
 	m->count = wire_u16(&w);
-	if (wire_error(&w) < 0 || m->type < PAXOS_ASK || m->type > PAXOS_TAKE_OVER ||
-	    (flags & ~FLAGS) != 0 || m->count > CORE_BATCH_ENTRIES_MAX ||
-	    (m->count > 0 && m->type != PAXOS_PROMISE && m->type != PAXOS_ACCEPT))
+	if (wire_error(&w) < 0 || m->type < PAXOS_ASK || m->type > PAXOS_TAKE_OVER)
 		return false;
+	if ((flags & ~FLAGS_KNOWN) != 0 || m->count > CORE_BATCH_ENTRIES_MAX)
+		return false;
+	if (m->count > 0 && m->type != PAXOS_PROMISE && m->type != PAXOS_ACCEPT)
+		return false; /* no other type carries entries */
 	/* Reject very large values, so that adding two of them cannot overflow. */
 	if (m->ballot > UINT64_MAX / 2 || m->chosen > UINT64_MAX / 2 || m->first > UINT64_MAX / 2 ||
-	    m->last > UINT64_MAX / 2 || (m->count > 0 && m->first == 0))
+	    m->last > UINT64_MAX / 2)
 		return false;
+	if (m->count > 0 && m->first == 0)
+		return false; /* slots are numbered from 1 */
 	return read_entries(&w, m, entries) && wire_done(&w) == 0;
 }

@@ -26,6 +26,7 @@ static void describe_vote_reply(struct text *t, const struct raft_message *m)
 	text_number(t, m->term);
 }
 
+/* Describe an acknowledgement or a rejection of an append. */
 static void describe_append_reply(struct text *t, const struct raft_message *m)
 {
 	assert(m->type == RAFT_APPEND_REPLY);
@@ -36,6 +37,10 @@ static void describe_append_reply(struct text *t, const struct raft_message *m)
 		text_number(t, m->index);
 		return;
 	}
+	/*
+	 * In a rejection, m->commit is the index that preceded the rejected entries, and m->index
+	 * is the hint at which the leader should try again.
+	 */
 	text_word(t, "after");
 	text_number(t, m->commit);
 	text_word(t, m->needs_snapshot ? "needs a snapshot" : "try");

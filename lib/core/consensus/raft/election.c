@@ -17,7 +17,7 @@ void raft_reset_election(struct raft *r)
 {
 	assert(r->config.election_ms > 0);
 	r->election_deadline_ms = r->now_ms + r->config.election_ms +
-				  splitmix_below(&r->draws, r->config.election_ms);
+				  splitmix_below(&r->random_state, r->config.election_ms);
 }
 
 /*
@@ -27,17 +27,17 @@ void raft_reset_election(struct raft *r)
  */
 void raft_miss_leader(struct raft *r)
 {
-	uint64_t step_ms = r->config.heartbeat_ms / 2, before = 0;
+	uint64_t step_ms = r->config.heartbeat_ms / 2, earlier_voters = 0;
 
 	assert(r->leader != 0);
 	assert(r->role == RAFT_FOLLOWER);
 	for (uint32_t i = 0; i < r->members.now.count; i++)
-		before += r->members.now.all[i].id < r->config.self &&
-			  r->members.now.all[i].id != r->leader &&
-			  raft_is_voter(r, r->members.now.all[i].id);
+		earlier_voters += r->members.now.all[i].id < r->config.self &&
+				  r->members.now.all[i].id != r->leader &&
+				  raft_is_voter(r, r->members.now.all[i].id);
 	r->misses_leader = true;
-	r->election_deadline_ms =
-		r->now_ms + before * step_ms + splitmix_below(&r->draws, step_ms / 2 + 1);
+	r->election_deadline_ms = r->now_ms + earlier_voters * step_ms +
+				  splitmix_below(&r->random_state, step_ms / 2 + 1);
 }
 
 static void clear_ballots(struct raft *r)
@@ -53,13 +53,14 @@ void raft_follow(struct raft *r, uint64_t term, uint64_t leader)
 	assert(leader != r->config.self);
 	assert(term >= r->term);
 	if (r->role == RAFT_LEADER)
-		reads_refuse(&r->reads);
+		reads_refuse(&r->reads); /* they can no longer be confirmed */
+	/* Tell the host if the leader or the term changes. */
 	if (r->role == RAFT_LEADER || r->leader != leader || term != r->term)
 		r->owes_role = true;
 	if (term > r->term) {
 		r->term = term;
 		r->vote = 0;
-		r->owes_state = true;
+		r->owes_state = true; /* persist the new term */
 	}
 	r->role = RAFT_FOLLOWER;
 	r->leader = leader;
@@ -115,8 +116,8 @@ void raft_campaign(struct raft *r, bool is_transfer)
 	 * must fetch that body before it campaigns.
 	 */
 	if (r->log.damaged != UINT64_MAX) {
-		if (r->leader != 0)
-			raft_follow(r, r->term, 0);
+		if (r->leader != 0) /* forget the leader, which is gone or is handing over */
+			raft_follow(r, r->term, RAFT_NO_LEADER);
 		raft_want_bodies(r);
 		return;
 	}
@@ -125,11 +126,13 @@ void raft_campaign(struct raft *r, bool is_transfer)
 		become_candidate(r);
 		return;
 	}
+	/* Start the pre-vote, and tell the host if this member has thus lost its leader. */
 	if (r->leader != 0)
 		r->owes_role = true;
 	r->role = RAFT_PRECANDIDATE;
 	r->leader = 0;
 	ask_for_votes(r);
+	/* A sole voter wins without any reply. */
 	if (raft_has_quorum(r, has_ballot, BALLOT_YES))
 		become_candidate(r);
 }
@@ -179,44 +182,50 @@ void raft_on_prevote(struct raft *r, struct raft_peer *from, const struct raft_m
 
 void raft_on_vote(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
-	bool is_ok;
+	bool is_granted;
 
 	assert(m->type == RAFT_VOTE);
 	assert(from->is_up);
 	if (m->term > r->term) {
+		/* Only a leadership transfer may depose a live leader (thesis 4.2.3). */
 		if (has_live_leader(r) && !m->is_transfer)
 			return;
-		raft_follow(r, m->term, 0);
+		raft_follow(r, m->term, RAFT_NO_LEADER);
 	}
-	is_ok = m->term == r->term && (r->vote == 0 || r->vote == from->id) && r->leader == 0 &&
-		is_up_to_date(r, m);
-	if (is_ok && r->vote == 0) {
+	/*
+	 * Grant the vote only in the current term, if this member has voted for no other candidate,
+	 * knows of no leader, and does not have a more recent log.
+	 */
+	is_granted = m->term == r->term && (r->vote == 0 || r->vote == from->id) &&
+		     r->leader == 0 && is_up_to_date(r, m);
+	if (is_granted && r->vote == 0) {
 		r->vote = from->id;
 		r->owes_state = true;
 	}
-	if (is_ok)
+	if (is_granted)
 		raft_reset_election(r);
-	owe_vote_reply(r, from, RAFT_VOTE_REPLY, r->term, is_ok);
-	assert(!is_ok || r->vote == from->id);
+	owe_vote_reply(r, from, RAFT_VOTE_REPLY, r->term, is_granted);
+	assert(!is_granted || r->vote == from->id);
 }
 
 void raft_on_vote_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
-	bool is_pre = m->type == RAFT_PREVOTE_REPLY;
+	bool is_prevote = m->type == RAFT_PREVOTE_REPLY;
 
 	assert(from->is_up);
-	if (r->role != (is_pre ? RAFT_PRECANDIDATE : RAFT_CANDIDATE))
-		return;
-	if (m->is_ok && m->term != r->term + is_pre)
+	if (r->role != (is_prevote ? RAFT_PRECANDIDATE : RAFT_CANDIDATE))
+		return; /* this member is no longer in that stage of the election */
+	/* A pre-vote is granted for the next term, which this member has not yet started. */
+	if (m->is_ok && m->term != r->term + (is_prevote ? 1 : 0))
 		return; /* a reply from an earlier election */
 	from->ballot = m->is_ok ? BALLOT_YES : BALLOT_NO;
 	if (raft_has_quorum(r, has_ballot, BALLOT_YES)) {
-		if (is_pre)
+		if (is_prevote)
 			become_candidate(r);
 		else
 			raft_lead(r);
 	} else if (raft_has_quorum(r, has_ballot, BALLOT_NO)) {
-		raft_follow(r, r->term, 0);
+		raft_follow(r, r->term, RAFT_NO_LEADER); /* the election is lost */
 	}
 }
 

@@ -57,7 +57,7 @@ void raft_lead(struct raft *r)
 	assert(r->term_start <= r->log.last);
 }
 
-static void beat(struct raft *r)
+static void schedule_heartbeats(struct raft *r)
 {
 	assert(r->role == RAFT_LEADER);
 	assert(r->now_ms + r->config.heartbeat_ms > r->now_ms);
@@ -80,8 +80,9 @@ void raft_tick_leader(struct raft *r)
 	if (r->now_ms >= r->quorum_deadline_ms) {
 		uint64_t since_ms = r->quorum_deadline_ms - r->config.election_ms;
 
+		/* Step down unless a quorum has responded within the last period. */
 		if (!raft_has_quorum(r, was_heard, since_ms)) {
-			raft_follow(r, r->term, 0);
+			raft_follow(r, r->term, RAFT_NO_LEADER);
 			return;
 		}
 		r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
@@ -89,7 +90,7 @@ void raft_tick_leader(struct raft *r)
 	if (r->transfer_to != 0 && r->now_ms >= r->transfer_deadline_ms)
 		r->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (r->now_ms >= r->heartbeat_deadline_ms)
-		beat(r);
+		schedule_heartbeats(r);
 }
 
 static void emit_outcome(const struct raft *r, const struct core_event *event, struct core_out *out,
@@ -100,16 +101,21 @@ static void emit_outcome(const struct raft *r, const struct core_event *event, s
 	effects_outcome(out, event, outcome, r->leader, r->term, r->log.last);
 }
 
+/* Return whether a proposal is accepted, or the reason why it is not. */
 static enum core_outcome check_proposal(const struct raft *r, const struct core_event *event)
 {
 	assert(event->type == CORE_PROPOSE);
 	assert(r->applied <= r->commit);
 	if (r->role != RAFT_LEADER)
 		return CORE_NOT_LEADER;
-	if (r->transfer_to != 0 || r->log.last - r->commit >= r->config.pending_max ||
-	    r->commit - r->applied >= r->config.pending_max ||
-	    r->log.last + 1 - r->log.unsaved >= r->config.pending_max)
-		return CORE_FULL;
+	if (r->transfer_to != 0)
+		return CORE_FULL; /* the target of a leadership transfer must catch up */
+	if (r->log.last - r->commit >= r->config.pending_max)
+		return CORE_FULL; /* too many entries are not yet committed */
+	if (r->commit - r->applied >= r->config.pending_max)
+		return CORE_FULL; /* too many are not yet applied */
+	if (r->log.last + 1 - r->log.unsaved >= r->config.pending_max)
+		return CORE_FULL; /* too many are not yet passed to the host for writing */
 	/*
 	 * The membership must not change until the leader has committed an entry of its own term
 	 * (erratum to thesis 4.1).
@@ -161,12 +167,16 @@ void raft_advance_commit(struct raft *r)
 	assert(index <= r->log.last);
 	r->commit = index;
 	assert(r->commit > r->commit_emitted);
+	/*
+	 * Announce the commit by a heartbeat to the members that have been sent all entries. The
+	 * others learn it from their next append.
+	 */
 	for (uint32_t i = 0; i < RAFT_PEERS_MAX; i++)
 		if (r->peers[i].progress.next > r->log.last && raft_is_member(r, r->peers[i].id))
 			r->peers[i].owes_heartbeat = true;
 	/* A removed leader steps down once the new configuration is committed (thesis 4.2.2). */
 	if (r->members.index <= r->commit && !raft_is_voter(r, r->config.self))
-		raft_follow(r, r->term, 0);
+		raft_follow(r, r->term, RAFT_NO_LEADER);
 }
 
 uint64_t raft_find_epoch(const struct log *log, uint64_t index, uint64_t epoch)
@@ -197,6 +207,7 @@ static uint64_t next_after_refusal(const struct log *log, const struct raft_mess
 		 epoch;
 
 	assert(!m->is_ok);
+	/* Follow the hint if it makes progress, or if the rejected position has the hinted term. */
 	if (next < refused || (log_epoch(log, m->commit, &epoch) && epoch == m->epoch))
 		return next > log->last + 1 ? log->last + 1 : next;
 	if (refused <= log->base_index + 1)
@@ -206,23 +217,34 @@ static uint64_t next_after_refusal(const struct log *log, const struct raft_mess
 	return refused - CORE_BATCH_ENTRIES_MAX;
 }
 
-static void heard(struct raft *r, struct raft_peer *from)
+static void record_response(struct raft *r, struct raft_peer *from)
 {
 	assert(r->role == RAFT_LEADER);
 	assert(from->progress.heard_ms <= r->now_ms);
 	from->progress.heard_ms = r->now_ms;
 }
 
+/* Return true if the rejection m refers to an append that is still outstanding. */
+static bool is_rejection_current(const struct core_progress *p, const struct raft_message *m)
+{
+	/* In a rejection, m->commit is the `index` of the rejected append. */
+	if (p->state == CORE_PROGRESS_SNAPSHOT)
+		return false;
+	if (p->state == CORE_PROGRESS_PROBE && m->commit != p->next - 1)
+		return false;
+	return p->state != CORE_PROGRESS_REPLICATE || m->commit < p->next;
+}
+
 void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
 	struct core_progress *p = &from->progress;
-	uint64_t before = p->match;
+	uint64_t old_match = p->match;
 
 	assert(m->type == RAFT_APPEND_REPLY);
 	assert(from->is_up);
 	if (r->role != RAFT_LEADER || m->term != r->term)
-		return;
-	heard(r, from);
+		return; /* a reply to an earlier leadership */
+	record_response(r, from);
 	if (m->is_ok) {
 		if (m->index > r->log.last)
 			return; /* the reply acknowledges entries that were never sent */
@@ -231,28 +253,28 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 			 * This follower lagged behind the commit index and has now been sent all
 			 * entries, so tell it the commit index.
 			 */
-			if (before < r->commit && p->next > r->log.last)
+			if (old_match < r->commit && p->next > r->log.last)
 				from->owes_heartbeat = true;
 			raft_advance_commit(r);
 		}
+		/* Hand over the leadership once the target of a transfer has caught up. */
 		if (r->role == RAFT_LEADER && r->transfer_to == from->id && p->match == r->log.last)
 			from->owes_timeout_now = true;
 		return;
 	}
-	/*
-	 * In a rejection, m->commit is the `index` of the rejected append. Ignore the rejection if
-	 * it does not refer to an append that is still outstanding.
-	 */
-	if (p->state == CORE_PROGRESS_SNAPSHOT ||
-	    (p->state == CORE_PROGRESS_PROBE && m->commit != p->next - 1) ||
-	    (p->state == CORE_PROGRESS_REPLICATE && m->commit >= p->next))
+	if (!is_rejection_current(p, m))
 		return;
 	if (m->needs_snapshot && m->index > r->snapshot_index) {
+		/*
+		 * The latest snapshot does not cover the follower's lost entries. Ask the host for
+		 * a newer one, and pause until it exists.
+		 */
 		from->needs_newer_snapshot = true;
 		core_progress_wait(p);
 		return;
 	}
 	if (m->needs_snapshot) {
+		/* Stop the appends in flight, and send the latest snapshot instead. */
 		core_progress_rejected(p, 1);
 		p->wants_snapshot = true;
 		return;
@@ -275,7 +297,7 @@ static void confirm_reads(struct raft *r)
 {
 	assert(r->role == RAFT_LEADER);
 	if (reads_next_round(&r->reads, raft_has_confirmed(r, r->reads.sent)))
-		beat(r);
+		schedule_heartbeats(r);
 }
 
 void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m)
@@ -284,7 +306,7 @@ void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *from, const struc
 	assert(from->is_up);
 	if (r->role != RAFT_LEADER || m->term != r->term)
 		return;
-	heard(r, from);
+	record_response(r, from);
 	if (m->round > from->round_acked && m->round <= r->reads.sent)
 		from->round_acked = m->round;
 	confirm_reads(r);

@@ -24,7 +24,7 @@ bool raft_may_lead(const struct raft *r)
 bool raft_is_member(const struct raft *r, uint64_t id)
 {
 	assert(r->members.now.count > 0);
-	return core_role_of(&r->members.now, id) != (enum core_role)0;
+	return core_role_of(&r->members.now, id) != CORE_NOT_A_MEMBER;
 }
 
 struct raft_peer *raft_peer(struct raft *r, uint64_t id)
@@ -44,7 +44,7 @@ struct raft_peer *raft_peer_make(struct raft *r, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < RAFT_PEERS_MAX; i++) {
 		struct raft_peer *p = &r->peers[i];
 
-		/* Reuse the entry of a disconnected non-member. */
+		/* Take an unused entry, or reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && !raft_is_member(r, p->id))) {
 			memset(p, 0, sizeof(*p));
 			p->id = id;
@@ -93,7 +93,7 @@ void raft_members_restored(struct raft *r, uint64_t index, const struct core_mem
 
 bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t arg)
 {
-	uint32_t yes = 0;
+	uint32_t count = 0;
 
 	assert(predicate != NULL);
 	assert(r->members.now.count > 0);
@@ -102,14 +102,15 @@ bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t a
 
 		if (r->members.now.all[i].role != CORE_VOTER)
 			continue;
-		if (id == r->config.self)
-			yes += predicate(r, NULL, arg);
-		else
-			for (uint32_t p = 0; p < RAFT_PEERS_MAX; p++)
-				if (r->peers[p].id == id)
-					yes += predicate(r, &r->peers[p], arg);
+		if (id == r->config.self) {
+			count += predicate(r, NULL, arg) ? 1 : 0;
+			continue;
+		}
+		for (uint32_t p = 0; p < RAFT_PEERS_MAX; p++)
+			if (r->peers[p].id == id)
+				count += predicate(r, &r->peers[p], arg) ? 1 : 0;
 	}
-	return yes >= core_majority(&r->members.now);
+	return count >= core_majority(&r->members.now);
 }
 
 static bool has_confirmed(const struct raft *r, const struct raft_peer *peer, uint64_t round)

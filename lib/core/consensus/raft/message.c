@@ -15,7 +15,7 @@ enum {
 	FLAG_OK = 1,
 	FLAG_TRANSFER = 2,
 	FLAG_SNAPSHOT = 4,
-	FLAGS = 7
+	FLAGS_KNOWN = 7
 };
 
 size_t raft_encode(const struct raft_message *m, uint8_t *head, size_t cap)
@@ -47,9 +47,10 @@ size_t raft_encode(const struct raft_message *m, uint8_t *head, size_t cap)
 	return w.used;
 }
 
+/* Decode the terms, kinds and sizes of the entries of m. Return false if one is invalid. */
 static bool read_entries(struct wire *w, struct raft_message *m)
 {
-	uint64_t epoch = m->epoch;
+	uint64_t previous_term = m->epoch;
 
 	assert(m->count <= CORE_BATCH_ENTRIES_MAX);
 	for (uint32_t i = 0; i < m->count; i++) {
@@ -58,10 +59,12 @@ static bool read_entries(struct wire *w, struct raft_message *m)
 		*e = (struct core_entry){ .index = m->index + 1 + i, .epoch = wire_u64(w) };
 		e->kind = (enum core_kind)wire_u8(w);
 		m->sizes[i] = wire_u32(w);
-		if (e->kind < CORE_DATA || e->kind > CORE_CONFIG || e->epoch < epoch ||
-		    e->epoch > m->term)
+		if (e->kind < CORE_DATA || e->kind > CORE_CONFIG)
 			return false;
-		epoch = e->epoch;
+		/* Terms never decrease along a log, and never exceed the sender's term. */
+		if (e->epoch < previous_term || e->epoch > m->term)
+			return false;
+		previous_term = e->epoch;
 	}
 	return true;
 }
@@ -87,10 +90,13 @@ bool raft_decode(const uint8_t *head, size_t size, struct raft_message *out)
 	m->commit = wire_u64(&w);
 	m->round = wire_u64(&w);
 	m->count = wire_u16(&w);
-	if (wire_error(&w) < 0 || m->type < RAFT_PREVOTE || m->type > RAFT_BODIES ||
-	    (flags & ~FLAGS) != 0 || m->count > CORE_BATCH_ENTRIES_MAX ||
-	    m->index > UINT64_MAX / 2 ||
-	    (m->count > 0 && m->type != RAFT_APPEND && m->type != RAFT_BODIES))
+	if (wire_error(&w) < 0 || m->type < RAFT_PREVOTE || m->type > RAFT_BODIES)
 		return false;
+	if ((flags & ~FLAGS_KNOWN) != 0 || m->count > CORE_BATCH_ENTRIES_MAX)
+		return false;
+	if (m->index > UINT64_MAX / 2)
+		return false; /* adding to the index could overflow */
+	if (m->count > 0 && m->type != RAFT_APPEND && m->type != RAFT_BODIES)
+		return false; /* no other type carries entries */
 	return read_entries(&w, m) && wire_done(&w) == 0;
 }

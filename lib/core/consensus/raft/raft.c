@@ -28,6 +28,7 @@ static size_t raft_size(const struct core_config *config)
 static void raft_init(void *self, const struct core_config *config)
 {
 	struct raft *r = self;
+	/* The same allocation holds the struct, the ring of entries, and the queue of reads. */
 	struct core_entry *ring = (struct core_entry *)(void *)(r + 1);
 
 	assert(config->members.count > 0);
@@ -40,8 +41,8 @@ static void raft_init(void *self, const struct core_config *config)
 	assert(config->election_ms > config->heartbeat_ms);
 	memset(r, 0, raft_size(config));
 	r->config = *config;
-	r->draws = config->seed;
-	r->cut = UINT64_MAX;
+	r->random_state = config->seed;
+	r->cut = UINT64_MAX; /* no truncation waits to be persisted */
 	log_init(&r->log, ring, config->window);
 	reads_init(&r->reads, (struct reads_item *)(void *)(ring + config->window),
 		   config->pending_max);
@@ -65,13 +66,18 @@ static void answer_stale(struct raft *r, struct raft_peer *from, const struct ra
 	}
 }
 
+/* Apply Raft's rules about terms to a message, and then pass it to the handler for its type. */
 static void receive(struct raft *r, struct raft_peer *from, const struct raft_message *m,
 		    const struct core_event *event)
 {
-	bool leads =
+	bool is_from_leader =
 		m->type == RAFT_APPEND || m->type == RAFT_HEARTBEAT || m->type == RAFT_TIMEOUT_NOW;
-	bool asks = m->type == RAFT_VOTE || m->type == RAFT_PREVOTE ||
-		    (m->type == RAFT_PREVOTE_REPLY && m->is_ok);
+	/*
+	 * A higher term in these messages is not adopted here. A pre-vote and its approval name a
+	 * term that has not begun, and raft_on_vote ignores a candidate while the leader is alive.
+	 */
+	bool is_term_tentative = m->type == RAFT_VOTE || m->type == RAFT_PREVOTE ||
+				 (m->type == RAFT_PREVOTE_REPLY && m->is_ok);
 
 	assert(from->is_up);
 	assert(from->id == m->from);
@@ -82,13 +88,14 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 			raft_on_bodies(r, m, event);
 		return; /* the repair of lost bodies does not depend on terms */
 	}
-	if (m->term > r->term && !asks)
-		raft_follow(r, m->term, leads ? from->id : 0);
+	if (m->term > r->term && !is_term_tentative)
+		raft_follow(r, m->term, is_from_leader ? from->id : RAFT_NO_LEADER);
+	/* A pre-vote from an old term is denied by its own handler. */
 	if (m->term < r->term && m->type != RAFT_PREVOTE) {
 		answer_stale(r, from, m);
 		return;
 	}
-	if (leads) {
+	if (is_from_leader) {
 		if (r->role == RAFT_LEADER || m->term == 0)
 			return; /* forged: each term has at most one leader, and term 0 has none */
 		if (r->role != RAFT_FOLLOWER || r->leader != from->id)
@@ -121,14 +128,15 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 		raft_on_heartbeat_reply(r, from, m);
 		break;
 	case RAFT_TIMEOUT_NOW:
-		raft_campaign(r, true);
+		raft_campaign(r, true); /* the leader transfers its leadership to this member */
 		break;
 	case RAFT_WANT:
 	case RAFT_BODIES:
-		break;
+		break; /* handled above */
 	}
 }
 
+/* Decode and validate a received message, and pass it to its handler. */
 static void on_message(struct raft *r, const struct core_event *event)
 {
 	struct raft_peer *from = raft_peer(r, event->peer);
@@ -136,30 +144,41 @@ static void on_message(struct raft *r, const struct core_event *event)
 
 	assert(event->type == CORE_RECV);
 	if (from == NULL || !from->is_up || from->session != event->session)
+		return; /* it belongs to a session that has ended */
+	if (!raft_decode(event->head, event->head_size, &m))
 		return;
-	if (!raft_decode(event->head, event->head_size, &m) || m.cluster != r->config.cluster ||
-	    m.from != event->peer || m.count != event->blob_count ||
+	if (m.cluster != r->config.cluster || m.from != event->peer)
+		return; /* it is from another cluster, or names the wrong sender */
+	if (m.count != event->blob_count ||
 	    core_is_implausible_jump(r->term, m.term, CORE_JUMP_MAX))
-		return;
+		return; /* it is corrupt or forged */
 	for (uint32_t i = 0; i < m.count; i++)
 		if (event->blobs[i]->size != m.sizes[i])
 			return;
 	receive(r, from, &m, event);
 }
 
+/* Reset the state of a peer whose session (connection) was opened or closed. */
 static void on_link(struct raft *r, const struct core_event *event)
 {
 	struct raft_peer *p = raft_peer_make(r, event->peer);
 
 	assert(event->type == CORE_LINK);
 	assert(event->session != 0);
-	if (p == NULL || (!event->is_up && p->session != event->session))
-		return;
+	if (p == NULL)
+		return; /* the table of peers is full */
+	if (!event->is_up && p->session != event->session)
+		return; /* a newer session has already replaced the one that closed */
 	p->session = event->session;
 	p->is_up = event->is_up;
+	/* Drop the messages that were pending for the previous session. */
 	p->owes_vote_reply = p->owes_append_reply = p->owes_heartbeat_reply = false;
 	p->owes_timeout_now = p->owes_want = p->owes_snapshot = p->is_snapshot_out = false;
 	p->bodies_from = 0;
+	/*
+	 * In a new session, a leader sends a heartbeat at once, and a candidate repeats its request
+	 * to a voter that has not yet answered.
+	 */
 	p->owes_heartbeat = event->is_up && r->role == RAFT_LEADER;
 	p->owes_vote_request = event->is_up && raft_is_voter(r, p->id) &&
 			       p->ballot == BALLOT_NONE &&
@@ -220,7 +239,7 @@ static void handle(struct raft *r, const struct core_event *event, struct core_o
 		on_message(r, event);
 		break;
 	case CORE_TIMEOUT:
-		break;
+		break; /* the timers run after every event */
 	case CORE_LINK:
 		on_link(r, event);
 		break;
@@ -237,6 +256,7 @@ static void handle(struct raft *r, const struct core_event *event, struct core_o
 		on_persisted(r, event->seq);
 		break;
 	case CORE_LOADED:
+		/* raft_emit forwards these entries to the peer, later in this step. */
 		r->loaded_for = event->peer;
 		r->loaded = event->entries;
 		r->loaded_count = event->entry_count;

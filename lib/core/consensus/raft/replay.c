@@ -8,6 +8,7 @@
 
 #include "base/banned.h"
 
+/* Restore the term and the vote from a state record, and repeat the truncation that it records. */
 static void replay_state(struct raft *r, const struct core_record *record)
 {
 	struct wire w = wire_reader(span_of(record->state, record->state_size));
@@ -19,6 +20,10 @@ static void replay_state(struct raft *r, const struct core_record *record)
 		return; /* the host verifies checksums, so this record has a foreign format */
 	r->term = term;
 	r->vote = vote;
+	/*
+	 * cut is the last index to keep, or UINT64_MAX. Apply it if it removes entries, and all of
+	 * them are in the ring.
+	 */
 	if (cut < r->log.last && cut + 1 >= r->log.first && cut >= r->log.base_index) {
 		log_truncate(&r->log, cut + 1);
 		raft_members_truncated(r, cut + 1);
@@ -26,8 +31,8 @@ static void replay_state(struct raft *r, const struct core_record *record)
 }
 
 /*
- * Records are replayed in write order. A later record with a different term replaces the entry at
- * its index and removes all following entries.
+ * Restore one entry of the log. Records are replayed in write order. A later record with a
+ * different term replaces the entry at its index and removes all following entries.
  */
 static void replay_entry(struct raft *r, const struct core_entry *entry)
 {
@@ -36,8 +41,9 @@ static void replay_entry(struct raft *r, const struct core_entry *entry)
 	assert(!r->is_started);
 	assert(r->role == RAFT_FOLLOWER);
 	if (entry->index <= r->log.base_index || entry->index > r->log.last + 1)
-		return;
+		return; /* the snapshot covers it, or it would leave a gap */
 	if (held != NULL && held->epoch == entry->epoch) {
+		/* A second record of the same entry matters only if it restores a lost body. */
 		if (held->blob == NULL && entry->blob != NULL) {
 			log_repair(&r->log, entry->index, entry->blob);
 			if (entry->kind == CORE_CONFIG)
@@ -50,7 +56,7 @@ static void replay_entry(struct raft *r, const struct core_entry *entry)
 		raft_members_truncated(r, entry->index);
 	}
 	if (entry->index != r->log.last + 1 || entry->epoch < log_last_epoch(&r->log))
-		return;
+		return; /* it does not continue the log */
 	log_append(&r->log, entry);
 	if (entry->kind == CORE_CONFIG)
 		raft_members_appended(r, entry);
@@ -67,13 +73,13 @@ void raft_replay(struct raft *r, const struct core_record *record)
 	case CORE_RECORD_ENTRY:
 		replay_entry(r, &record->entry);
 		break;
-	case CORE_RECORD_BASE:
+	case CORE_RECORD_BASE: /* a snapshot, which is committed and applied */
 		log_rebase(&r->log, record->index, record->epoch);
 		r->commit = r->commit_emitted = r->applied = r->snapshot_index = record->index;
 		raft_members_restored(r, record->index, &record->membership.now);
 		break;
 	}
-	log_replayed(&r->log);
+	log_replayed(&r->log); /* replayed entries are already on disk */
 }
 
 /*

@@ -16,7 +16,10 @@ enum {
 	HEAD_ROOM = 1024
 };
 
-/* Emit one message. Return false if out is full. entries may be NULL if m->count is 0. */
+/*
+ * Emit one message, which the host sends once the record seq is durable. Return false if out is
+ * full. entries may be NULL if m->count is 0.
+ */
 static bool send(struct raft *r, struct core_out *out, const struct raft_peer *to, uint64_t seq,
 		 struct raft_message *m, const struct core_entry *entries)
 {
@@ -37,17 +40,24 @@ static bool send(struct raft *r, struct core_out *out, const struct raft_peer *t
 	return true;
 }
 
+/* Send the replies that this member owes to peer p. Each stays pending if out is full. */
 static void emit_answers(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	assert(!r->owes_state);
 	assert(p->is_up);
 	if (p->owes_vote_reply && send(r, out, p, r->state_seq, &p->vote_reply, NULL))
 		p->owes_vote_reply = false;
-	/* Hold an acknowledgement until the acknowledged entries have been assigned a seq. */
-	if (p->owes_append_reply &&
-	    (!p->append_reply.is_ok || p->append_reply.index < r->log.unsaved) &&
-	    send(r, out, p, p->append_reply_waits ? r->seq : r->state_seq, &p->append_reply, NULL))
-		p->owes_append_reply = false;
+	if (p->owes_append_reply) {
+		/*
+		 * Hold an acknowledgement until its entries have been passed to the host for
+		 * writing. It is then sent once all records so far (r->seq) are durable.
+		 */
+		bool is_ready = !p->append_reply.is_ok || p->append_reply.index < r->log.unsaved;
+		uint64_t seq = p->append_reply_waits ? r->seq : r->state_seq;
+
+		if (is_ready && send(r, out, p, seq, &p->append_reply, NULL))
+			p->owes_append_reply = false;
+	}
 	if (p->owes_heartbeat_reply) {
 		struct raft_message m = { .type = RAFT_HEARTBEAT_REPLY,
 					  .term = r->term,
@@ -58,18 +68,19 @@ static void emit_answers(struct raft *r, struct core_out *out, struct raft_peer 
 	}
 }
 
+/* Send a pending request for a vote, or for a pre-vote, which asks about the next term. */
 static void emit_vote_request(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
-	bool is_pre = r->role == RAFT_PRECANDIDATE;
-	struct raft_message m = { .type = is_pre ? RAFT_PREVOTE : RAFT_VOTE,
-				  .term = r->term + is_pre,
+	bool is_prevote = r->role == RAFT_PRECANDIDATE;
+	struct raft_message m = { .type = is_prevote ? RAFT_PREVOTE : RAFT_VOTE,
+				  .term = r->term + (is_prevote ? 1 : 0),
 				  .index = r->log.last,
 				  .epoch = log_last_epoch(&r->log),
 				  .is_transfer = r->is_transfer_election };
 
 	if (!p->owes_vote_request)
 		return;
-	assert(is_pre || r->role == RAFT_CANDIDATE);
+	assert(is_prevote || r->role == RAFT_CANDIDATE);
 	if (send(r, out, p, r->state_seq, &m, NULL))
 		p->owes_vote_request = false;
 }
@@ -132,17 +143,22 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 	assert(r->loaded_for != 0);
 	r->loaded_for = 0;
 	if (p == NULL || !p->is_up || r->role != RAFT_LEADER || !raft_is_member(r, p->id))
-		return;
+		return; /* the peer or the leadership has gone since the request */
 	p->progress.is_load_out = false;
 	if (!core_progress_may_send(&p->progress))
 		return;
+	/*
+	 * An append names the term of the entry before it. Take that term from the first loaded
+	 * entry, if the load included that predecessor, and otherwise from memory.
+	 */
 	if (count > 0 && entries[0].index == p->progress.next - 1) {
 		before_epoch = entries[0].epoch;
 		entries++;
 		count--;
 	} else if (!log_epoch(&r->log, p->progress.next - 1, &before_epoch)) {
-		count = 0;
+		count = 0; /* the predecessor is neither on disk nor in memory */
 	}
+	/* Use only the entries before the first lost body. */
 	for (uint32_t i = 0; i < count; i++)
 		if (entries[i].blob == NULL)
 			count = i;
@@ -152,27 +168,40 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 		(void)send_append(r, out, p, entries, count, before_epoch);
 }
 
+/*
+ * Send a follower appends for as long as flow control allows. If it needs entries that are not in
+ * memory, request a disk read or a snapshot transfer instead.
+ */
 static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	struct core_progress *progress = &p->progress;
 
 	assert(r->role == RAFT_LEADER);
 	assert(raft_is_member(r, p->id));
+	/* A probe is sent even without entries, to find out where the logs match. */
 	while (core_progress_may_send(progress) &&
 	       (progress->next <= r->log.last || progress->state == CORE_PROGRESS_PROBE)) {
 		uint64_t before_epoch;
 		uint32_t count;
 
 		if (progress->wants_snapshot && progress->next > r->snapshot_index) {
+			/*
+			 * The follower needs a snapshot, but the latest is too old. Wait for a new
+			 * one.
+			 */
 			out->wants_snapshot = true;
 			core_progress_wait(progress);
 			return;
 		}
+		/* Send the snapshot if it is needed, or if the next entry was trimmed. */
 		if (progress->wants_snapshot || progress->next <= r->log.base_index) {
 			if (effects_send_snapshot(out, p->id, p->session))
 				core_progress_snapshot(progress);
 			return;
 		}
+		/*
+		 * Read from disk if the previous entry's term or the next entry has left the ring.
+		 */
 		if (!log_epoch(&r->log, progress->next - 1, &before_epoch) ||
 		    (progress->next < r->log.first && progress->next <= r->log.last)) {
 			emit_load(r, out, p);
@@ -180,13 +209,14 @@ static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer 
 		}
 		count = log_batch(&r->log, progress->next);
 		if (!effects_fit(out, count))
-			return;
+			return; /* out is full */
 		if (!send_append(r, out, p, effects_copy(out, &r->log, progress->next, count),
 				 count, before_epoch))
 			return;
 	}
 }
 
+/* Send a follower what the leader owes it: the order to take over, entries, and a heartbeat. */
 static void emit_leading(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	struct raft_message m = { .term = r->term };
@@ -203,6 +233,7 @@ static void emit_leading(struct raft *r, struct core_out *out, struct raft_peer 
 		uint64_t match = p->progress.match;
 
 		m.type = RAFT_HEARTBEAT;
+		/* The follower may commit only the part of its log that is known to match. */
 		m.commit = r->commit < match ? r->commit : match;
 		m.round = r->reads.sent;
 		if (send(r, out, p, r->state_seq, &m, NULL))
@@ -226,14 +257,19 @@ static void emit_bodies(struct raft *r, struct core_out *out, struct raft_peer *
 		return;
 	}
 	if (!effects_fit(out, CORE_BATCH_ENTRIES_MAX))
-		return;
+		return; /* out is full; try again in the next step */
 	count = log_batch(&r->log, p->bodies_from);
 	entries = effects_copy(out, &r->log, p->bodies_from, count);
 	put_entries(r, &m, entries, count, &bytes);
+	/* The request is finished once answered, or if this member has lost that body too. */
 	if (m.count == 0 || send(r, out, p, r->state_seq, &m, entries))
 		p->bodies_from = 0;
 }
 
+/*
+ * Emit the pending work for the repair of lost bodies: first the answers to peer p's requests
+ * (bodies or a snapshot), and then this member's own request for its first damaged entry.
+ */
 static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	assert(p->is_up);
@@ -252,9 +288,14 @@ static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *
 					  .index = r->log.damaged };
 
 		if (!log_epoch(&r->log, m.index, &m.epoch)) {
+			/*
+			 * The entry has left the ring. Ask for a snapshot that covers all such
+			 * losses.
+			 */
 			m.needs_snapshot = true;
 			m.index = r->log.lost;
 		}
+		/* Drop the request if all damage has been repaired meanwhile. */
 		if (r->log.damaged == UINT64_MAX || send(r, out, p, 0, &m, NULL))
 			p->owes_want = false;
 	}

@@ -47,7 +47,7 @@ static void check_leader(const struct zab *z)
 	assert(z->transfer_to != z->config.self);
 	assert(z->reads.sent <= z->reads.wanted);
 	assert(z->reads.count <= z->config.pending_max);
-	if (z->role < ZAB_SYNC)
+	if (!zab_is_replicating(z))
 		return;
 	assert(z->start <= z->log.last);
 	assert(log_last_epoch(&z->log) == z->promised);
@@ -60,7 +60,7 @@ void zab_check(const struct zab *z)
 	check_history(z);
 	check_disk(z);
 	check_members(z);
-	if (z->role >= ZAB_DISCOVERY) {
+	if (zab_is_leading(z)) {
 		assert(!z->is_uptodate);
 		check_leader(z);
 		return;
@@ -78,7 +78,7 @@ const char *zab_check_invariants(const void *self)
 
 	if (log_last_epoch(&z->log) > z->promised)
 		return "zab: an entry's epoch exceeds the promised epoch";
-	for (uint32_t i = 0; why == NULL && z->role >= ZAB_SYNC && i < ZAB_PEERS_MAX; i++)
+	for (uint32_t i = 0; why == NULL && zab_is_replicating(z) && i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase == ZAB_STREAMING)
 			why = core_progress_check_invariants(&z->peers[i].progress, z->log.last);
 	return why;

@@ -10,31 +10,31 @@
 #include "base/banned.h"
 
 enum {
-	EPOCH = 1,
-	PLACE = 2,
-	ID = 4,
-	ROUND = 8,
-	COMMIT = 16
+	FIELD_EPOCH = 1,
+	FIELD_POSITION = 2,
+	FIELD_ID = 4,
+	FIELD_ROUND = 8,
+	FIELD_COMMIT = 16
 };
 
 static const struct {
 	const char *name;
 	unsigned fields;
 } types[ZAB_TYPES] = {
-	[ZAB_VOTE] = { "vote", ID | PLACE | ROUND },
-	[ZAB_FOLLOWERINFO] = { "followerinfo", EPOCH }, /* the last epoch promised */
-	[ZAB_LEADERINFO] = { "leaderinfo", EPOCH | PLACE },
-	[ZAB_ACKEPOCH] = { "ackepoch", EPOCH | PLACE },
-	[ZAB_TRUNC] = { "trunc", EPOCH | PLACE },
-	[ZAB_DIFF] = { "diff", EPOCH | COMMIT },
-	[ZAB_NEWLEADER] = { "newleader", EPOCH | COMMIT },
-	[ZAB_UPTODATE] = { "uptodate", EPOCH | COMMIT },
-	[ZAB_PROPOSE] = { "propose", EPOCH | COMMIT },
-	[ZAB_ACK] = { "ack", EPOCH },
-	[ZAB_COMMIT] = { "commit", EPOCH | COMMIT },
-	[ZAB_PING] = { "ping", EPOCH | ROUND },
-	[ZAB_PONG] = { "pong", EPOCH | ROUND },
-	[ZAB_LEAVE] = { "leave", EPOCH | ID },
+	[ZAB_VOTE] = { "vote", FIELD_ID | FIELD_POSITION | FIELD_ROUND },
+	[ZAB_FOLLOWERINFO] = { "followerinfo", FIELD_EPOCH }, /* the last epoch promised */
+	[ZAB_LEADERINFO] = { "leaderinfo", FIELD_EPOCH | FIELD_POSITION },
+	[ZAB_ACKEPOCH] = { "ackepoch", FIELD_EPOCH | FIELD_POSITION },
+	[ZAB_TRUNC] = { "trunc", FIELD_EPOCH | FIELD_POSITION },
+	[ZAB_DIFF] = { "diff", FIELD_EPOCH | FIELD_COMMIT },
+	[ZAB_NEWLEADER] = { "newleader", FIELD_EPOCH | FIELD_COMMIT },
+	[ZAB_UPTODATE] = { "uptodate", FIELD_EPOCH | FIELD_COMMIT },
+	[ZAB_PROPOSE] = { "propose", FIELD_EPOCH | FIELD_COMMIT },
+	[ZAB_ACK] = { "ack", FIELD_EPOCH },
+	[ZAB_COMMIT] = { "commit", FIELD_EPOCH | FIELD_COMMIT },
+	[ZAB_PING] = { "ping", FIELD_EPOCH | FIELD_ROUND },
+	[ZAB_PONG] = { "pong", FIELD_EPOCH | FIELD_ROUND },
+	[ZAB_LEAVE] = { "leave", FIELD_EPOCH | FIELD_ID },
 };
 
 static void describe_flags(struct text *t, const struct zab_head *h)
@@ -59,18 +59,19 @@ size_t zab_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 		text_word(&t, "no message of zab");
 		return t.used;
 	}
+	/* The table gives the name of each type, and the set of fields that the type uses. */
 	fields = types[h->type].fields;
 	assert(types[h->type].name != NULL);
 	text_word(&t, types[h->type].name);
-	if ((fields & EPOCH) != 0) {
+	if ((fields & FIELD_EPOCH) != 0) {
 		text_word(&t, "epoch");
 		text_number(&t, h->promised);
 	}
-	if ((fields & ID) != 0) {
+	if ((fields & FIELD_ID) != 0) {
 		text_word(&t, h->type == ZAB_VOTE ? "for" : "to");
 		text_number(&t, h->id);
 	}
-	if ((fields & PLACE) != 0) {
+	if ((fields & FIELD_POSITION) != 0) {
 		text_word(&t, "at");
 		text_position(&t, h->index, h->epoch);
 	}
@@ -78,11 +79,11 @@ size_t zab_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 		text_word(&t, "up to");
 		text_number(&t, h->index);
 	}
-	if ((fields & ROUND) != 0) {
+	if ((fields & FIELD_ROUND) != 0) {
 		text_word(&t, "round");
 		text_number(&t, h->round);
 	}
-	if ((fields & COMMIT) != 0) {
+	if ((fields & FIELD_COMMIT) != 0) {
 		text_word(&t, h->type == ZAB_COMMIT ? "up to" : "commit");
 		text_number(&t, h->commit);
 	}

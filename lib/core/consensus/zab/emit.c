@@ -19,7 +19,7 @@ enum {
 	HEAD_ROOM = 1024
 };
 
-void zab_owe(struct zab *z, struct zab_peer *to, struct zab_head head)
+void zab_queue_message(struct zab *z, struct zab_peer *to, struct zab_head head)
 {
 	uint32_t kept = 0;
 
@@ -29,15 +29,24 @@ void zab_owe(struct zab *z, struct zab_peer *to, struct zab_head head)
 	for (uint32_t i = 0; i < to->owed_count; i++) {
 		const struct zab_head *older = &to->owed[i];
 
+		/*
+		 * Keep messages of other types. If the replaced message is an ACKEPOCH with a first
+		 * promise (is_new) for the same attempt and epoch, the new one inherits that
+		 * promise.
+		 */
 		if (older->type != head.type)
 			to->owed[kept++] = *older;
 		else if (older->sync == head.sync && older->promised == head.promised)
-			head.is_new = head.is_new || older->is_new; /* keep the unsent promise */
+			head.is_new = head.is_new || older->is_new;
 	}
 	to->owed[kept] = head;
 	to->owed_count = kept + 1;
 }
 
+/*
+ * Emit a state record if one is due. It holds the promised epoch, and the index after which the log
+ * was truncated, if any. Return false if out is full.
+ */
 static bool emit_state(struct zab *z, struct core_out *out)
 {
 	const uint64_t state[] = { z->promised, z->cut };
@@ -50,7 +59,7 @@ static bool emit_state(struct zab *z, struct core_out *out)
 	if (effect == NULL)
 		return false;
 	z->state_seq = effect->seq = ++z->seq;
-	z->cut = UINT64_MAX;
+	z->cut = UINT64_MAX; /* a truncation is recorded only once */
 	z->owes_state = false;
 	return true;
 }
@@ -60,7 +69,8 @@ uint64_t zab_known_leader(const struct zab *z)
 	return z->role == ZAB_BROADCAST || z->is_uptodate ? z->leader : 0;
 }
 
-static void emit_own(struct zab *z, struct core_out *out)
+/* Tell the host about a new leader or epoch, pending snapshot work, and newly committed entries. */
+static void emit_host_effects(struct zab *z, struct core_out *out)
 {
 	uint64_t leader = zab_known_leader(z);
 	struct core_effect *effect;
@@ -73,20 +83,23 @@ static void emit_own(struct zab *z, struct core_out *out)
 		z->emitted_epoch = z->promised;
 	}
 	snapshots_emit(&z->snapshots, out, z->seq, z->seq);
-	/* The state machine must not advance while a snapshot is being installed. */
-	if (z->commit > z->commit_emitted && z->snapshots.install_index == 0 &&
-	    (effect = effects_add(out, CORE_COMMIT)) != NULL) {
-		assert(z->commit < z->log.unsaved);
-		effect->index = z->commit;
-		z->commit_emitted = z->commit;
-	}
+	if (z->commit <= z->commit_emitted)
+		return;
+	if (z->snapshots.install_index != 0)
+		return; /* the state machine must not advance during the install of a snapshot */
+	effect = effects_add(out, CORE_COMMIT);
+	if (effect == NULL)
+		return;
+	assert(z->commit < z->log.unsaved);
+	effect->index = z->commit;
+	z->commit_emitted = z->commit;
 }
 
 /* Emit one message. Return false if out is full. */
 static bool send(struct zab *z, struct core_out *out, const struct zab_peer *to,
 		 struct zab_head *head, const struct core_entry *entries, uint32_t count)
 {
-	bool is_kept = head->type == ZAB_ACK || head->type == ZAB_ACKEPOCH;
+	bool acknowledges_entries = head->type == ZAB_ACK || head->type == ZAB_ACKEPOCH;
 	struct core_effect *effect = effects_add_head(out, CORE_SEND, HEAD_ROOM);
 
 	if (effect == NULL)
@@ -95,7 +108,8 @@ static bool send(struct zab *z, struct core_out *out, const struct zab_peer *to,
 	assert(head->promised <= z->promised);
 	head->cluster = z->config.cluster;
 	head->from = z->config.self;
-	effect->seq = is_kept ? z->seq : z->state_seq;
+	/* An acknowledgement waits for all records, and any other message for the state record. */
+	effect->seq = acknowledges_entries ? z->seq : z->state_seq;
 	effect->peer = to->id;
 	effect->session = to->session;
 	effect->entries = entries;
@@ -132,6 +146,7 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 
 	assert(p->phase == ZAB_STREAMING);
 	assert(core_progress_may_send(&p->progress));
+	/* z->start is the index of NEWLEADER. A DIFF must end before that entry. */
 	if (p->progress.next <= z->start) {
 		head.type = p->progress.next < z->start ? ZAB_DIFF : ZAB_NEWLEADER;
 		if (count > z->start - p->progress.next)
@@ -140,7 +155,7 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 	assert(entries[0].index == p->progress.next);
 	n = effects_batch(&z->config, entries, count, &bytes);
 	if (n == 0 || !send(z, out, p, &head, entries, n))
-		return false;
+		return false; /* the first entry's body is lost, or out is full */
 	core_progress_sent(&p->progress, p->progress.next + n - 1,
 			   core_progress_slots(&z->config, bytes));
 	return true;
@@ -159,7 +174,10 @@ static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 		out->effects[out->count - 1].count = 1;
 }
 
-/* Use the entries from CORE_LOADED now, because their blobs expire with this step. */
+/*
+ * Use the entries that the host has read from disk for a follower (CORE_LOADED). This cannot wait,
+ * because their payloads expire with this step.
+ */
 static void use_loaded(struct zab *z, struct core_out *out)
 {
 	struct zab_peer *p = zab_peer(z, z->loaded_for);
@@ -168,21 +186,28 @@ static void use_loaded(struct zab *z, struct core_out *out)
 	assert(z->loaded_count <= CORE_BATCH_ENTRIES_MAX);
 	if (p != NULL) {
 		p->progress.is_load_out = false;
-		if (p->phase == ZAB_MATCHING && p->load != 0) {
-			zab_match_from(z, p, p->load);
-			if (p->load != 0 && z->loaded_count == 0)
-				zab_mark_behind(p, p->load); /* not on disk either */
+		if (p->phase == ZAB_MATCHING && p->load_index != 0) {
+			/* Resume the search for the point where the histories match. */
+			zab_match_from(z, p, p->load_index);
+			if (p->load_index != 0 && z->loaded_count == 0)
+				zab_mark_behind(p, p->load_index); /* not on disk either */
 		} else if (p->phase == ZAB_STREAMING && z->loaded_count == 0) {
-			if (p->progress.next < z->log.first) /* otherwise the load is stale */
+			/*
+			 * The entries are gone from disk, so the follower needs a snapshot, unless
+			 * it has meanwhile advanced to entries that are in memory.
+			 */
+			if (p->progress.next < z->log.first)
 				zab_mark_behind(p, p->progress.next - 1);
 		} else if (p->phase == ZAB_STREAMING && z->loaded[0].index == p->progress.next &&
 			   core_progress_may_send(&p->progress)) {
+			/* These are still the next entries that the follower lacks. */
 			(void)send_entries(z, out, p, z->loaded, z->loaded_count);
 		}
 	}
 	z->loaded_for = 0;
 }
 
+/* Send a follower the entries that it lacks, for as long as flow control allows. */
 static void emit_stream(struct zab *z, struct core_out *out, struct zab_peer *p)
 {
 	struct core_progress *progress = &p->progress;
@@ -194,34 +219,42 @@ static void emit_stream(struct zab *z, struct core_out *out, struct zab_peer *p)
 		uint32_t count = log_batch(&z->log, progress->next);
 
 		if (progress->next <= z->log.base_index) {
+			/* The entry was trimmed, so the follower needs a snapshot. */
 			zab_mark_behind(p, progress->next - 1);
 			return;
 		}
 		if (progress->next < z->log.first) {
-			emit_load(out, p, progress->next);
+			emit_load(out, p, progress->next); /* the entry is only on disk */
 			return;
 		}
 		entries = effects_copy(out, &z->log, progress->next, count);
 		if (entries == NULL || !send_entries(z, out, p, entries, count))
-			return;
+			return; /* out is full */
 	}
 }
 
+/*
+ * Emit what a follower needs in its current phase: a disk read to find where the histories match,
+ * entries, or a snapshot.
+ */
 static void emit_follower(struct zab *z, struct core_out *out, struct zab_peer *p)
 {
-	assert(z->role >= ZAB_SYNC);
+	assert(zab_is_replicating(z));
 	assert(p->owed_count == 0);
-	if (p->phase == ZAB_MATCHING && p->load != 0)
-		emit_load(out, p, p->load);
+	if (p->phase == ZAB_MATCHING && p->load_index != 0)
+		emit_load(out, p, p->load_index);
 	if (p->phase == ZAB_STREAMING)
 		emit_stream(z, out, p);
 	if (p->phase != ZAB_BEHIND)
 		return;
-	/* Send a snapshot only if it advances the follower, which would otherwise ask again. */
+	/*
+	 * A snapshot must end after the point at which the follower is stuck, or the follower would
+	 * ask again. If the latest does not, ask the host for a newer one.
+	 */
 	if (z->snapshot_index <= p->stuck_at)
 		out->wants_snapshot = true;
 	else if (effects_send_snapshot(out, p->id, p->session))
-		p->phase = ZAB_ASKED;
+		p->phase = ZAB_ASKED; /* wait for the follower's new position */
 }
 
 void zab_emit(struct zab *z, struct core_out *out, bool is_more)
@@ -229,19 +262,20 @@ void zab_emit(struct zab *z, struct core_out *out, bool is_more)
 	assert(z->is_started);
 	assert(out->count <= 1); /* at most a CORE_OUTCOME */
 	if (!emit_state(z, out) || !effects_records(out, &z->log, &z->seq))
-		return;
-	emit_own(z, out);
+		return; /* out is full, and the records must precede all other effects */
+	emit_host_effects(z, out);
 	if (z->loaded_for != 0)
-		use_loaded(z, out);
+		use_loaded(z, out); /* entries that the host has just read from disk */
 	if (is_more)
-		return; /* the next step sends the messages for both */
+		return; /* another event follows, and its step sends the messages for both */
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
 		struct zab_peer *p = &z->peers[i];
 
 		if (p->id == 0 || !p->is_up)
 			continue;
 		emit_owed(z, out, p);
-		if (p->owed_count == 0 && z->role >= ZAB_SYNC && zab_is_member(z, p->id))
+		/* Entries must not overtake queued messages that did not fit into out. */
+		if (p->owed_count == 0 && zab_is_replicating(z) && zab_is_member(z, p->id))
 			emit_follower(z, out, p);
 	}
 	reads_emit(&z->reads, out, zab_known_leader(z), zab_has_confirmed, z);

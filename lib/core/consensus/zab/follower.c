@@ -24,7 +24,7 @@ void zab_suspect(struct zab *z)
 	assert(z->now_ms >= z->deadline_ms);
 	assert(z->role == ZAB_FOLLOWING);
 	zab_peer(z, z->leader)->is_silent = true;
-	zab_look(z);
+	zab_start_election(z);
 }
 
 void zab_follow(struct zab *z, uint64_t leader)
@@ -33,10 +33,11 @@ void zab_follow(struct zab *z, uint64_t leader)
 
 	assert(leader != z->config.self);
 	if (to == NULL || !to->is_up) {
-		zab_look(z);
+		zab_start_election(z);
 		return;
 	}
 	reads_refuse(&z->reads);
+	/* Forget the progress of any followers of this member, except for requests to join. */
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase > ZAB_JOINED)
 			z->peers[i].phase = ZAB_ABSENT;
@@ -44,8 +45,8 @@ void zab_follow(struct zab *z, uint64_t leader)
 	z->leader = leader;
 	z->is_uptodate = false;
 	z->transfer_to = 0;
-	z->sync++;
-	zab_owe(z, to, (struct zab_head){ .type = ZAB_FOLLOWERINFO, .sync = z->sync });
+	z->sync++; /* a new attempt to synchronize */
+	zab_queue_message(z, to, (struct zab_head){ .type = ZAB_FOLLOWERINFO, .sync = z->sync });
 	await_leader(z);
 }
 
@@ -61,8 +62,11 @@ uint64_t zab_find(const struct log *log, uint64_t index, uint64_t epoch)
 	return index;
 }
 
-/* Send ACKEPOCH with the promise and a position in this history for the leader to compare. */
-static void report(struct zab *z, uint64_t index, bool is_new)
+/*
+ * Send ACKEPOCH with the position `index` of this history, for the leader to compare. is_new says
+ * that the promise counts toward the leader's quorum.
+ */
+static void report_position(struct zab *z, uint64_t index, bool is_new)
 {
 	struct zab_peer *to = zab_peer(z, z->leader);
 	uint64_t epoch;
@@ -70,29 +74,32 @@ static void report(struct zab *z, uint64_t index, bool is_new)
 	assert(z->role == ZAB_FOLLOWING);
 	assert(index <= z->log.last);
 	if (!log_epoch(&z->log, index, &epoch)) {
-		zab_look(z);
+		/* The epoch of that entry is not in memory, so abandon the attempt. */
+		zab_start_election(z);
 		return;
 	}
-	zab_owe(z, to,
-		(struct zab_head){ .type = ZAB_ACKEPOCH,
-				   .sync = z->sync,
-				   .index = index,
-				   .epoch = epoch,
-				   .is_new = is_new,
-				   .is_end = index == z->log.last });
+	zab_queue_message(z, to,
+			  (struct zab_head){ .type = ZAB_ACKEPOCH,
+					     .sync = z->sync,
+					     .index = index,
+					     .epoch = epoch,
+					     .is_new = is_new,
+					     .is_end = index == z->log.last });
 }
 
 /*
- * Promise each epoch only once, to one leader (paper, step f.1.1). The promise counts toward the
- * leader's quorum only if its history is at least as recent as anything this member has ever held.
+ * Handle the leader's proposal of an epoch. Promise each epoch only once, to one leader (paper,
+ * step f.1.1). The promise counts toward the leader's quorum (is_new) only if the leader's history
+ * is at least as recent as anything that this member has ever held.
  */
 static void on_leaderinfo(struct zab *z, const struct zab_head *head)
 {
-	struct zab_vote ours = zab_end(z), its = { .epoch = head->epoch, .index = head->index };
-	bool is_new = head->promised > z->promised && !zab_is_newer(&ours, &its);
+	struct zab_vote own_end = zab_end(z),
+			leader_end = { .epoch = head->epoch, .index = head->index };
+	bool is_new = head->promised > z->promised && !zab_is_newer(&own_end, &leader_end);
 
 	if (head->promised < z->promised) {
-		zab_look(z);
+		zab_start_election(z); /* this member has already promised a later epoch */
 		return;
 	}
 	if (head->promised > z->promised) {
@@ -101,7 +108,7 @@ static void on_leaderinfo(struct zab *z, const struct zab_head *head)
 	}
 	assert(z->promised == head->promised);
 	assert(z->promised <= z->seen);
-	report(z, z->log.last, is_new);
+	report_position(z, z->log.last, is_new);
 }
 
 /*
@@ -118,7 +125,7 @@ static void on_trunc(struct zab *z, const struct zab_head *head)
 		zab_truncate(z, position + 1);
 	assert(position >= z->commit);
 	assert(position <= z->log.last);
-	report(z, position, false);
+	report_position(z, position, false);
 }
 
 void zab_truncate(struct zab *z, uint64_t index)
@@ -151,6 +158,10 @@ static bool accept_entry(struct zab *z, const struct core_entry *entry)
 	return true;
 }
 
+/*
+ * Append the entries of a DIFF, NEWLEADER or PROPOSE, and acknowledge them. If one cannot be
+ * appended, start a new election.
+ */
 static void on_entries(struct zab *z, const struct zab_message *m, const struct core_event *event)
 {
 	assert(m->count > 0);
@@ -161,13 +172,14 @@ static void on_entries(struct zab *z, const struct zab_message *m, const struct 
 		entry.blob = event->blobs[i];
 		/* Do not extend a history that a delayed snapshot is about to replace. */
 		if (z->snapshots.install_index != 0 || !accept_entry(z, &entry)) {
-			zab_look(z);
+			zab_start_election(z);
 			return;
 		}
 	}
-	zab_owe(z, zab_peer(z, z->leader),
-		(struct zab_head){
-			.type = ZAB_ACK, .sync = z->sync, .index = m->head.index + m->count });
+	zab_queue_message(z, zab_peer(z, z->leader),
+			  (struct zab_head){ .type = ZAB_ACK,
+					     .sync = z->sync,
+					     .index = m->head.index + m->count });
 }
 
 /*
@@ -190,19 +202,20 @@ void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core
 	assert(event->peer == h->from);
 	assert(h->promised <= z->seen);
 	if (z->role != ZAB_FOLLOWING || event->peer != z->leader || h->sync != z->sync)
-		return;
-	await_leader(z);
+		return; /* it is not part of the current attempt to synchronize */
+	await_leader(z); /* restart the timeout */
 	if (h->type == ZAB_LEADERINFO) {
 		on_leaderinfo(z, h);
 		return;
 	}
 	if (h->type == ZAB_LEAVE) {
+		/* The leader ends its epoch, and names h->id as its successor. */
 		if (h->id != z->config.self)
 			zab_follow(z, h->id);
 		else if (zab_may_lead(z))
 			zab_lead(z);
 		else
-			zab_look(z);
+			zab_start_election(z);
 		return;
 	}
 	if (h->promised != z->promised)
@@ -217,6 +230,7 @@ void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core
 	case ZAB_NEWLEADER:
 	case ZAB_PROPOSE:
 		on_entries(z, m, event);
+		/* on_entries has started an election if the entries did not fit this history. */
 		if (z->role == ZAB_FOLLOWING)
 			on_commit(z, h->commit);
 		break;
@@ -228,7 +242,8 @@ void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core
 		on_commit(z, h->commit);
 		break;
 	default: /* ZAB_PING */
-		zab_owe(z, zab_peer(z, z->leader),
+		zab_queue_message(
+			z, zab_peer(z, z->leader),
 			(struct zab_head){ .type = ZAB_PONG, .sync = z->sync, .round = h->round });
 		break;
 	}

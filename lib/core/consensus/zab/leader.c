@@ -12,12 +12,12 @@ static const struct core_blob empty_blob = { .data = (const uint8_t *)"", .size 
 
 static void owe_all(struct zab *z, enum zab_phase least, struct zab_head head)
 {
-	assert(z->role >= ZAB_DISCOVERY);
+	assert(zab_is_leading(z));
 	assert(least > ZAB_ABSENT);
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase >= least && z->peers[i].is_up) {
 			head.sync = z->peers[i].sync;
-			zab_owe(z, &z->peers[i], head);
+			zab_queue_message(z, &z->peers[i], head);
 		}
 }
 
@@ -64,11 +64,11 @@ static void send_epoch(struct zab *z, struct zab_peer *p)
 	assert(p->is_up);
 	p->phase = ZAB_ASKED;
 	p->end = (struct zab_vote){ .id = 0 };
-	zab_owe(z, p,
-		(struct zab_head){ .type = ZAB_LEADERINFO,
-				   .sync = p->sync,
-				   .index = end.index,
-				   .epoch = end.epoch });
+	zab_queue_message(z, p,
+			  (struct zab_head){ .type = ZAB_LEADERINFO,
+					     .sync = p->sync,
+					     .index = end.index,
+					     .epoch = end.epoch });
 }
 
 /* Once a quorum has joined, choose an epoch above any that it has promised (paper, step l.1.1). */
@@ -95,14 +95,16 @@ void zab_lead(struct zab *z)
 	z->role = ZAB_DISCOVERY;
 	z->is_uptodate = false;
 	z->leader = z->config.self;
+	/* Vote for this member. The vote is sent below, and announces that it leads. */
 	z->vote = zab_end(z);
 	z->vote.id = z->leader;
-	z->is_uptodate = false; /* applies only to followers */
+	z->is_uptodate = false;
 	z->transfer_to = 0;
 	reads_lead(&z->reads);
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
 		struct zab_peer *p = &z->peers[i];
 
+		/* Forget any progress under an earlier epoch, but keep a request to join. */
 		if (p->phase > ZAB_JOINED)
 			p->phase = ZAB_ABSENT;
 		p->has_promised = p->is_uptodate = false;
@@ -111,15 +113,16 @@ void zab_lead(struct zab *z)
 		if (p->is_up)
 			zab_send_vote(z, p);
 	}
-	z->heartbeat_ms = z->now_ms + z->config.heartbeat_ms;
-	z->quorum_ms = z->now_ms + z->config.election_ms;
+	/* Set the deadlines for the next heartbeat, for the quorum check, and for discovery. */
+	z->heartbeat_deadline_ms = z->now_ms + z->config.heartbeat_ms;
+	z->quorum_deadline_ms = z->now_ms + z->config.election_ms;
 	z->deadline_ms = z->now_ms + 2 * z->config.election_ms;
-	choose_epoch(z);
+	choose_epoch(z); /* a quorum may have joined already */
 }
 
 void zab_leave(struct zab *z, uint64_t successor)
 {
-	assert(z->role >= ZAB_DISCOVERY);
+	assert(zab_is_leading(z));
 	assert(successor != 0);
 	owe_all(z, ZAB_ASKED, (struct zab_head){ .type = ZAB_LEAVE, .id = successor });
 	if (successor != z->config.self)
@@ -127,9 +130,13 @@ void zab_leave(struct zab *z, uint64_t successor)
 	else if (zab_may_lead(z))
 		zab_lead(z);
 	else
-		zab_look(z);
+		zab_start_election(z);
 }
 
+/*
+ * Record that a peer wants to follow this member. During discovery it counts toward the quorum.
+ * After that, it is sent the epoch that was already chosen.
+ */
 static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(from->is_up);
@@ -138,13 +145,13 @@ static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct z
 	from->phase = ZAB_JOINED;
 	from->sync = head->sync;
 	from->is_uptodate = false;
-	from->load = 0;
+	from->load_index = 0;
 	if (z->role == ZAB_DISCOVERY)
 		choose_epoch(z);
 	else if (z->role > ZAB_DISCOVERY && zab_is_member(z, from->id)) {
 		/*
-		 * The follower promised a later epoch to a failed leader. Restart with a higher
-		 * one.
+		 * If the follower has promised a later epoch to a failed leader, start over with a
+		 * higher epoch, as this member's own successor.
 		 */
 		if (head->promised > z->promised)
 			zab_leave(z, z->config.self);
@@ -177,39 +184,42 @@ static void send_commit(struct zab *z, struct zab_peer *p)
 		return;
 	assert(z->commit >= z->start);
 	assert(p->progress.match <= z->log.last);
-	zab_owe(z, p,
-		(struct zab_head){ .type = p->is_uptodate ? ZAB_COMMIT : ZAB_UPTODATE,
-				   .sync = p->sync,
-				   .commit = z->commit });
+	zab_queue_message(z, p,
+			  (struct zab_head){ .type = p->is_uptodate ? ZAB_COMMIT : ZAB_UPTODATE,
+					     .sync = p->sync,
+					     .commit = z->commit });
 	p->is_uptodate = true;
 }
 
 /*
- * The match point is either the position that the follower reported or the last earlier position
- * that both may share, which TRUNC asks it to verify. Two histories with the same epoch at the same
- * index are identical up to that index.
+ * p->end is the position that the follower has reported. Two histories with the same epoch at the
+ * same index are identical up to that index.
  */
 void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position)
 {
 	uint64_t epoch;
 
-	assert(z->role >= ZAB_SYNC);
+	assert(zab_is_replicating(z));
 	assert(p->end.id == p->id);
 	p->phase = ZAB_MATCHING;
-	p->load = 0;
+	p->load_index = 0;
+	/* Search backward for the last entry whose epoch is not above the reported one. */
 	for (;; position--) {
 		if (position < z->log.base_index) {
-			zab_mark_behind(p, position);
+			zab_mark_behind(p, position); /* trimmed: the follower needs a snapshot */
 			return;
 		}
 		if (!epoch_at(z, position, &epoch)) {
-			p->load = position;
+			p->load_index = position; /* continue once it is read from disk */
 			return;
 		}
 		if (epoch <= p->end.epoch)
 			break;
 	}
 	if (p->is_end && position == p->end.index && epoch == p->end.epoch) {
+		/*
+		 * The follower's history ends here, and so is a prefix of this one. Send the rest.
+		 */
 		p->phase = ZAB_STREAMING;
 		core_progress_reset(&p->progress, position + 1, 0, z->config.inflight_max);
 		(void)core_progress_matched(&p->progress, position);
@@ -218,8 +228,10 @@ void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position)
 			send_commit(z, p);
 		return;
 	}
+	/* Ask the follower to truncate after this position, or to report an earlier one. */
 	p->phase = ZAB_ASKED;
-	zab_owe(z, p,
+	zab_queue_message(
+		z, p,
 		(struct zab_head){
 			.type = ZAB_TRUNC, .sync = p->sync, .index = position, .epoch = epoch });
 }
@@ -260,6 +272,9 @@ static uint64_t quorum_match(struct zab *z)
 		const struct zab_peer *peer = zab_peer(z, z->members.now.all[i].id);
 
 		assert(peer != NULL || z->members.now.all[i].id == z->config.self);
+		/*
+		 * This member has no peer entry. A follower counts only once its history matches.
+		 */
 		if (peer == NULL)
 			matches[i] = z->log.durable;
 		else if (peer->phase == ZAB_STREAMING)
@@ -273,23 +288,28 @@ void zab_advance_commit(struct zab *z)
 	uint64_t index = quorum_match(z);
 
 	/*
-	 * The initial history is committed together with NEWLEADER, never earlier (paper, l.2.2).
+	 * z->start is the index of NEWLEADER. The initial history is committed together with that
+	 * entry, never earlier (paper, l.2.2).
 	 */
-	if (z->role < ZAB_SYNC || index < z->start || index <= z->commit)
+	if (!zab_is_replicating(z) || index < z->start || index <= z->commit)
 		return;
 	assert(index <= z->log.last);
 	assert(z->start > 0);
 	z->commit = index;
 	z->role = ZAB_BROADCAST;
+	/*
+	 * Tell the followers that have been sent all entries, or that still wait for UPTODATE. The
+	 * others learn the commit index from their next entries.
+	 */
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
-		/* Entries that remain to be sent will carry the commit index. */
 		if (z->peers[i].progress.next > z->log.last || !z->peers[i].is_uptodate)
 			send_commit(z, &z->peers[i]);
 	/* A removed leader steps down once the new configuration is committed. */
 	if (z->members.index <= z->commit && !zab_is_voter(z, z->config.self))
-		zab_look(z);
+		zab_start_election(z);
 }
 
+/* Record how far a follower has stored the history, and commit or hand over if that allows it. */
 static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(z->role >= ZAB_PROMISE);
@@ -312,15 +332,17 @@ void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head
 		on_followerinfo(z, from, head);
 		return;
 	}
-	if (z->role < ZAB_PROMISE || head->promised != z->promised || head->sync != from->sync ||
-	    from->phase < ZAB_ASKED)
-		return;
+	if (z->role < ZAB_PROMISE || head->promised != z->promised)
+		return; /* this member does not lead that epoch */
+	if (head->sync != from->sync || from->phase < ZAB_ASKED)
+		return; /* it is not part of the follower's current attempt to synchronize */
 	from->progress.heard_ms = z->now_ms;
 	if (head->type == ZAB_ACKEPOCH) {
 		on_ackepoch(z, from, head);
 	} else if (head->type == ZAB_ACK) {
 		on_ack(z, from, head);
 	} else if (head->round > from->round_acked && head->round <= z->reads.sent) {
+		/* A PONG that confirms a newer round of reads. */
 		from->round_acked = head->round;
 		zab_confirm_reads(z);
 	}
@@ -335,24 +357,29 @@ static bool was_heard(const struct zab *z, const struct zab_peer *peer, uint64_t
 
 void zab_tick_leader(struct zab *z)
 {
-	assert(z->role >= ZAB_DISCOVERY);
+	assert(zab_is_leading(z));
 	assert(z->leader == z->config.self);
-	if (z->now_ms >= z->quorum_ms && z->role >= ZAB_SYNC) {
-		if (!zab_has_quorum(z, was_heard, z->quorum_ms - z->config.election_ms)) {
-			zab_look(z);
+	if (z->now_ms >= z->quorum_deadline_ms && zab_is_replicating(z)) {
+		/* Step down unless a quorum has responded within the last period. */
+		if (!zab_has_quorum(z, was_heard, z->quorum_deadline_ms - z->config.election_ms)) {
+			zab_start_election(z);
 			return;
 		}
-		z->quorum_ms = z->now_ms + z->config.election_ms;
+		z->quorum_deadline_ms = z->now_ms + z->config.election_ms;
 	}
-	if (z->role < ZAB_SYNC && z->now_ms >= z->deadline_ms) {
-		zab_look(z);
+	if (!zab_is_replicating(z) && z->now_ms >= z->deadline_ms) {
+		zab_start_election(z); /* discovery has timed out */
 		return;
 	}
-	if (z->transfer_to != 0 && z->now_ms >= z->transfer_ms)
+	if (z->transfer_to != 0 && z->now_ms >= z->transfer_deadline_ms)
 		z->transfer_to = 0; /* the transfer timed out; accept proposals again */
-	if (z->now_ms >= z->heartbeat_ms) {
+	if (z->now_ms >= z->heartbeat_deadline_ms) {
+		/*
+		 * Ping the followers that have been sent the epoch, or during discovery, all that
+		 * have joined.
+		 */
 		owe_all(z, z->role == ZAB_DISCOVERY ? ZAB_JOINED : ZAB_ASKED,
 			(struct zab_head){ .type = ZAB_PING, .round = z->reads.sent });
-		z->heartbeat_ms = z->now_ms + z->config.heartbeat_ms;
+		z->heartbeat_deadline_ms = z->now_ms + z->config.heartbeat_ms;
 	}
 }

@@ -20,7 +20,7 @@ bool zab_is_voter(const struct zab *z, uint64_t id)
 bool zab_is_member(const struct zab *z, uint64_t id)
 {
 	assert(id != 0);
-	return core_role_of(&z->members.now, id) != (enum core_role)0;
+	return core_role_of(&z->members.now, id) != CORE_NOT_A_MEMBER;
 }
 
 /* A member that has lost entries must not lead, because it could not replicate them. */
@@ -64,7 +64,7 @@ struct zab_peer *zab_peer_make(struct zab *z, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < ZAB_PEERS_MAX; i++) {
 		struct zab_peer *p = &z->peers[i];
 
-		/* Reuse the entry of a disconnected non-member. */
+		/* Take an unused entry, or reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && !zab_is_member(z, p->id))) {
 			memset(p, 0, sizeof(*p));
 			p->id = id;

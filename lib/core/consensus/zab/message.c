@@ -15,7 +15,7 @@ enum {
 	FLAG_LEADING = 1,
 	FLAG_NEW = 2,
 	FLAG_END = 4,
-	FLAGS = 7
+	FLAGS_KNOWN = 7
 };
 
 static bool has_entries(enum zab_type type)
@@ -58,9 +58,10 @@ size_t zab_encode(const struct zab_head *h, const struct core_entry *entries, ui
 	return w.used;
 }
 
+/* Decode the epochs, kinds and sizes of the entries of m. Return false if one is invalid. */
 static bool read_entries(struct wire *w, struct zab_message *m)
 {
-	uint64_t epoch = 1;
+	uint64_t lowest_epoch = 1;
 
 	assert(m->count <= CORE_BATCH_ENTRIES_MAX);
 	assert(m->head.index <= UINT64_MAX / 2);
@@ -70,10 +71,12 @@ static bool read_entries(struct wire *w, struct zab_message *m)
 		*e = (struct core_entry){ .index = m->head.index + 1 + i, .epoch = wire_u32(w) };
 		e->kind = (enum core_kind)wire_u8(w);
 		m->sizes[i] = wire_u32(w);
-		if (e->kind < CORE_DATA || e->kind > CORE_CONFIG || e->epoch < epoch ||
-		    e->epoch > m->head.promised)
+		if (e->kind < CORE_DATA || e->kind > CORE_CONFIG)
 			return false;
-		epoch = e->epoch;
+		/* Epochs start at 1, never decrease, and never exceed the sender's epoch. */
+		if (e->epoch < lowest_epoch || e->epoch > m->head.promised)
+			return false;
+		lowest_epoch = e->epoch;
 	}
 	return true;
 }
@@ -100,10 +103,13 @@ bool zab_decode(const uint8_t *head, size_t size, struct zab_message *out)
 	h->round = wire_u64(&w);
 	h->commit = wire_u64(&w);
 	out->count = wire_u16(&w);
-	if (wire_error(&w) < 0 || h->type < ZAB_VOTE || h->type >= ZAB_TYPES ||
-	    (flags & ~FLAGS) != 0 || out->count > CORE_BATCH_ENTRIES_MAX ||
-	    (out->count > 0) != has_entries(h->type) || h->index > UINT64_MAX / 2 ||
-	    h->round > UINT64_MAX / 2)
+	if (wire_error(&w) < 0 || h->type < ZAB_VOTE || h->type >= ZAB_TYPES)
 		return false;
+	if ((flags & ~FLAGS_KNOWN) != 0 || out->count > CORE_BATCH_ENTRIES_MAX)
+		return false;
+	if ((out->count > 0) != has_entries(h->type))
+		return false; /* it lacks entries, or its type cannot have any */
+	if (h->index > UINT64_MAX / 2 || h->round > UINT64_MAX / 2)
+		return false; /* adding to these numbers could overflow */
 	return read_entries(&w, out) && wire_done(&w) == 0;
 }

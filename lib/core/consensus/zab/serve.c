@@ -18,7 +18,7 @@ void zab_append_own(struct zab *z, enum core_kind kind, const struct core_blob *
 		.index = z->log.last + 1, .epoch = z->promised, .kind = kind, .blob = blob
 	};
 
-	assert(z->role >= ZAB_SYNC);
+	assert(zab_is_replicating(z));
 	assert(entry.index - z->start <= UINT32_MAX); /* the zxid counter has 32 bits */
 	log_append(&z->log, &entry);
 	if (kind == CORE_CONFIG)
@@ -39,9 +39,11 @@ static enum core_outcome check_proposal(const struct zab *z, const struct core_e
 	assert(z->applied <= z->commit);
 	if (z->role != ZAB_BROADCAST)
 		return CORE_NOT_LEADER;
-	if (z->transfer_to != 0 || z->log.last - z->commit >= z->config.pending_max ||
+	if (z->transfer_to != 0)
+		return CORE_FULL; /* the target of a leadership transfer must catch up */
+	if (z->log.last - z->commit >= z->config.pending_max ||
 	    z->commit - z->applied >= z->config.pending_max)
-		return CORE_FULL;
+		return CORE_FULL; /* too many entries are not yet committed, or not yet applied */
 	return log_members_check(&z->members, event, z->commit);
 }
 
@@ -69,7 +71,7 @@ bool zab_has_confirmed(const void *core, uint64_t round)
 {
 	const struct zab *z = core;
 
-	assert(z->role >= ZAB_DISCOVERY);
+	assert(zab_is_leading(z));
 	return zab_has_quorum(z, has_round, round);
 }
 
@@ -78,7 +80,7 @@ void zab_confirm_reads(struct zab *z)
 	/* Expire the heartbeat timer, so that this step sends the PING. */
 	if (z->role == ZAB_BROADCAST &&
 	    reads_next_round(&z->reads, zab_has_confirmed(z, z->reads.sent)))
-		z->heartbeat_ms = z->now_ms;
+		z->heartbeat_deadline_ms = z->now_ms;
 }
 
 void zab_read(struct zab *z, const struct core_event *event, struct core_out *out)
@@ -103,7 +105,7 @@ void zab_transfer(struct zab *z, uint64_t target)
 	assert(target != z->config.self);
 	assert(z->commit >= z->start);
 	z->transfer_to = target;
-	z->transfer_ms = z->now_ms + z->config.election_ms;
+	z->transfer_deadline_ms = z->now_ms + z->config.election_ms;
 	if (peer->phase == ZAB_STREAMING && peer->progress.match == z->log.last)
 		zab_leave(z, target);
 }

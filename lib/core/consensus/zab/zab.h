@@ -127,7 +127,7 @@ struct zab_peer {
 	bool has_promised, is_uptodate, is_end;
 	/* The position that the peer last reported. end.id is the peer's ID, or 0 if unknown. */
 	struct zab_vote end;
-	uint64_t load; /* index whose epoch must be loaded from disk; 0: none */
+	uint64_t load_index; /* index whose epoch must be loaded from disk; 0: none */
 	uint64_t stuck_at; /* ZAB_BEHIND: the histories match at most up to this index */
 	uint64_t round_acked;
 	struct core_progress progress;
@@ -143,7 +143,7 @@ enum {
 
 struct zab {
 	struct core_config config;
-	uint64_t now_ms, draws; /* draws: PRNG state for base/splitmix */
+	uint64_t now_ms, random_state; /* the latter for base/splitmix */
 	bool is_started;
 	/*
 	 * Persistent state. promised is f.p in the paper. cut is the last index kept by a
@@ -159,7 +159,7 @@ struct zab {
 	uint64_t sync; /* sequence number of this follower's latest synchronization */
 	uint64_t seen; /* highest epoch known to have been promised by any member */
 	uint64_t commit, commit_emitted, applied;
-	uint64_t deadline_ms, settle_ms; /* UINT64_MAX: none */
+	uint64_t deadline_ms, settle_deadline_ms; /* UINT64_MAX: none */
 	/* Election. */
 	uint64_t round;
 	struct zab_vote vote, claim;
@@ -171,8 +171,8 @@ struct zab {
 	uint64_t snapshot_index; /* of the latest snapshot */
 	/* Leader state. */
 	uint64_t start; /* index of NEWLEADER, the first entry of this epoch */
-	uint64_t heartbeat_ms, quorum_ms; /* deadlines */
-	uint64_t transfer_to, transfer_ms;
+	uint64_t heartbeat_deadline_ms, quorum_deadline_ms;
+	uint64_t transfer_to, transfer_deadline_ms;
 	struct zab_peer peers[ZAB_PEERS_MAX];
 	struct reads reads;
 	/* The result of CORE_LOADED, valid only during that step. */
@@ -182,6 +182,18 @@ struct zab {
 };
 
 extern const struct core_ops zab_ops;
+
+/* Return true if this member is the leader, or the prospective leader. */
+static inline bool zab_is_leading(const struct zab *z)
+{
+	return z->role >= ZAB_DISCOVERY;
+}
+
+/* Return true if this member leads and has completed discovery, so that it sends entries. */
+static inline bool zab_is_replicating(const struct zab *z)
+{
+	return z->role >= ZAB_SYNC;
+}
 
 /* message.c */
 
@@ -208,7 +220,7 @@ size_t zab_describe(const uint8_t *head, size_t size, char *text, size_t cap);
 /* election.c */
 
 /* Stop leading or following, and start the next election round. */
-void zab_look(struct zab *z);
+void zab_start_election(struct zab *z);
 
 /* Recompute this member's vote, broadcast it if it changed, and check for a winner. */
 void zab_revote(struct zab *z);
@@ -335,6 +347,6 @@ void zab_emit(struct zab *z, struct core_out *out, bool is_more);
 uint64_t zab_known_leader(const struct zab *z);
 
 /* Append a message to a peer's queue, and remove any queued message of the same type. */
-void zab_owe(struct zab *z, struct zab_peer *to, struct zab_head head);
+void zab_queue_message(struct zab *z, struct zab_peer *to, struct zab_head head);
 
 #endif

@@ -201,9 +201,9 @@ static void test_paxos__the_chosen_index_is_stored_after_a_few_large_values(void
 		tell(r, accept, i <= 10 ? 4000 : 1, out);
 		assert_int_equal(r->chosen, i - 1);
 		if (i <= 10)
-			assert_true(r->chosen - r->saved <= 1);
+			assert_true(r->chosen - r->saved_chosen <= 1);
 	}
-	assert_int_equal(r->saved, 10); /* small values cause no further records */
+	assert_int_equal(r->saved_chosen, 10); /* small values cause no further records */
 	mem_free(out);
 	mem_free(r);
 }
