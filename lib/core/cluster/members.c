@@ -113,12 +113,13 @@ static bool has_port(struct span address)
 	       address.data[address.len - 1 - digits] == ':';
 }
 
+/* Parse NAME=PEER_ADDRESS or NAME=PEER_ADDRESS/CLIENT_ADDRESS, and add that voter to out. */
 static int parse_member(struct cluster_members *out, struct span item, struct err *err)
 {
 	struct cluster_member m = { .role = CORE_VOTER };
 	struct span name, address = item;
 	bool is_named = span_cut(&address, '=', &name) && name.len > 0 && name.len < item.len;
-	size_t slash = span_find(address, '/');
+	size_t slash = span_find(address, '/'); /* address.len if there is no client address */
 
 	if (!is_named || !has_port(span_of(address.data, slash)) ||
 	    (slash < address.len && !has_port(span_from(address, slash + 1))))
@@ -164,6 +165,7 @@ bool cluster_members_have(const struct cluster_members *members,
 	case CLUSTER_MOVE:
 		return m != NULL && strcmp(m->peer_urls, change->member.peer_urls) == 0;
 	case CLUSTER_INTRODUCE:
+		/* An introduction publishes the name and client URLs, and promotes to voter. */
 		return m != NULL && m->role == CORE_VOTER &&
 		       strcmp(m->name, change->member.name) == 0 &&
 		       strcmp(m->client_urls, change->member.client_urls) == 0;
@@ -181,7 +183,8 @@ bool cluster_member_has_url(const struct cluster_member *member, struct span wan
 	return false;
 }
 
-static bool is_taken(const struct cluster_members *members, const struct cluster_member *by)
+/* Return true if another member already has one of the peer URLs of `by`. */
+static bool is_url_taken(const struct cluster_members *members, const struct cluster_member *by)
 {
 	struct span rest = span_str(by->peer_urls), url;
 
@@ -195,7 +198,7 @@ static bool is_taken(const struct cluster_members *members, const struct cluster
 
 static enum cluster_refusal add(struct cluster_members *members, struct cluster_member member)
 {
-	if (is_taken(members, &member))
+	if (is_url_taken(members, &member))
 		return CLUSTER_URL_TAKEN;
 	/* Allow only one learner at a time, because each must receive the whole store. */
 	if (cluster_members_count(members, CORE_LEARNER) > 0)
@@ -222,10 +225,11 @@ enum cluster_refusal cluster_members_change(struct cluster_members *members,
 		return CLUSTER_OK;
 	}
 	if (change->type == CLUSTER_MOVE) {
-		if (is_taken(members, &change->member))
+		if (is_url_taken(members, &change->member))
 			return CLUSTER_URL_TAKEN;
 		memcpy(next.peer_urls, change->member.peer_urls, sizeof(next.peer_urls));
 	} else {
+		/* CLUSTER_INTRODUCE: publish the name and client URLs, and promote to voter. */
 		next.role = CORE_VOTER;
 		memcpy(next.name, change->member.name, sizeof(next.name));
 		memcpy(next.client_urls, change->member.client_urls, sizeof(next.client_urls));
@@ -274,6 +278,7 @@ int cluster_members_decode(struct cluster_members *out, struct span bytes)
 
 	if (!core_members_decode((const uint8_t *)bytes.data, bytes.len, &core))
 		return -EBADMSG;
+	/* Skip the part that was just decoded. Encoding it again yields its length. */
 	(void)wire_raw(&w, core_members_encode(&core, head));
 	if (wire_u8(&w) != FORMAT)
 		wire_fail(&w);

@@ -8,14 +8,15 @@
 
 #include "base/banned.h"
 
-static struct cluster_origin *find(struct cluster_origins *o, uint64_t id)
+/* Return the origin with this ID, adding it if necessary in place of the least recently used. */
+static struct cluster_origin *find_or_add(struct cluster_origins *o, uint64_t id)
 {
 	struct cluster_origin *oldest = &o->all[0];
 
 	for (uint32_t i = 0; i < o->count; i++) {
 		if (o->all[i].id == id)
 			return &o->all[i];
-		if (o->all[i].used < oldest->used)
+		if (o->all[i].last_used_index < oldest->last_used_index)
 			oldest = &o->all[i];
 	}
 	if (o->count < CLUSTER_ORIGINS_MAX)
@@ -40,19 +41,22 @@ static bool has_bit(const struct cluster_origin *origin, uint64_t number)
 bool cluster_origins_add(struct cluster_origins *o, uint64_t origin, uint64_t number,
 			 uint64_t index)
 {
-	struct cluster_origin *known = find(o, origin);
+	struct cluster_origin *known = find_or_add(o, origin);
 
-	assert(index >= known->used);
-	known->used = index;
-	if (number + CLUSTER_ORIGIN_WINDOW <= known->top)
+	assert(index >= known->last_used_index);
+	known->last_used_index = index;
+	if (number + CLUSTER_ORIGIN_WINDOW <= known->highest)
+		return false; /* it is older than the window, and so counts as applied */
+	if (number <= known->highest && has_bit(known, number))
 		return false;
-	if (number <= known->top && has_bit(known, number))
-		return false;
-	/* Slide the window, clearing the bits left over from older numbers. */
-	if (number > known->top + CLUSTER_ORIGIN_WINDOW)
-		known->top = number - CLUSTER_ORIGIN_WINDOW;
-	while (known->top < number)
-		set_bit(known, ++known->top, false);
+	/*
+	 * Slide the window up to number, clearing the bits left over from older numbers. After a
+	 * long jump, clearing one whole window is enough.
+	 */
+	if (number > known->highest + CLUSTER_ORIGIN_WINDOW)
+		known->highest = number - CLUSTER_ORIGIN_WINDOW;
+	while (known->highest < number)
+		set_bit(known, ++known->highest, false);
 	set_bit(known, number, true);
 	return true;
 }
@@ -61,8 +65,8 @@ bool cluster_origins_have(const struct cluster_origins *o, uint64_t origin, uint
 {
 	for (uint32_t i = 0; i < o->count; i++)
 		if (o->all[i].id == origin)
-			return number <= o->all[i].top &&
-			       (number + CLUSTER_ORIGIN_WINDOW <= o->all[i].top ||
+			return number <= o->all[i].highest &&
+			       (number + CLUSTER_ORIGIN_WINDOW <= o->all[i].highest ||
 				has_bit(&o->all[i], number));
 	return false;
 }
@@ -72,8 +76,8 @@ void cluster_origins_encode(const struct cluster_origins *o, struct wire_writer 
 	wire_put_u32(w, o->count);
 	for (uint32_t i = 0; i < o->count; i++) {
 		wire_put_u64(w, o->all[i].id);
-		wire_put_u64(w, o->all[i].used);
-		wire_put_u64(w, o->all[i].top);
+		wire_put_u64(w, o->all[i].last_used_index);
+		wire_put_u64(w, o->all[i].highest);
 		for (uint32_t n = 0; n < CLUSTER_ORIGIN_WINDOW / 64; n++)
 			wire_put_u64(w, o->all[i].seen[n]);
 	}
@@ -88,8 +92,8 @@ int cluster_origins_decode(struct cluster_origins *o, struct wire *w)
 	}
 	for (uint32_t i = 0; i < o->count; i++) {
 		o->all[i].id = wire_u64(w);
-		o->all[i].used = wire_u64(w);
-		o->all[i].top = wire_u64(w);
+		o->all[i].last_used_index = wire_u64(w);
+		o->all[i].highest = wire_u64(w);
 		for (uint32_t n = 0; n < CLUSTER_ORIGIN_WINDOW / 64; n++)
 			o->all[i].seen[n] = wire_u64(w);
 	}

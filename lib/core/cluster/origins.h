@@ -26,8 +26,8 @@ enum {
 
 struct cluster_origin {
 	uint64_t id;
-	uint64_t used; /* log index of its last batch */
-	uint64_t top; /* highest batch number seen */
+	uint64_t last_used_index; /* log index of its last batch */
+	uint64_t highest; /* highest batch number seen */
 	uint64_t seen[CLUSTER_ORIGIN_WINDOW / 64]; /* bit n % window: batch n was applied */
 };
 

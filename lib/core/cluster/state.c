@@ -46,6 +46,10 @@ static void drop_alarms(uint64_t list[static CORE_MEMBERS_MAX], const struct cor
 		list[kept++] = 0;
 }
 
+/*
+ * Apply an item that raises or clears one type of alarm for one member. Each type has a list of
+ * member IDs, padded with zeros.
+ */
 static void set_alarm(struct cluster_state *s, struct span item)
 {
 	struct wire w = wire_reader(item);
@@ -56,8 +60,9 @@ static void set_alarm(struct cluster_state *s, struct span item)
 	uint64_t *list;
 
 	if (wire_done(&w) < 0 || alarm < 1 || alarm > CLUSTER_ALARMS || member == 0)
-		return;
+		return; /* ignore a malformed item */
 	list = s->alarms[alarm - 1];
+	/* Remove the member from the list, and then add it again if the alarm is raised. */
 	for (uint32_t i = 0; i < CORE_MEMBERS_MAX; i++)
 		if (list[i] != 0 && list[i] != member)
 			list[kept++] = list[i];
@@ -89,13 +94,17 @@ bool cluster_state_begin(struct cluster_state *s, const struct core_entry *entry
 	s->epoch = entry->epoch;
 	if (entry->kind == CORE_CONFIG)
 		set_config(s, entry);
+	/*
+	 * Only a data entry that is well-formed and not a duplicate has items to apply.
+	 * cluster_origins_add also records the batch as applied.
+	 */
 	s->is_in_batch = entry->kind == CORE_DATA &&
 			 cluster_batch_decode(span_of(entry->blob->data, entry->blob->size),
 					      batch_out, &s->rest) &&
 			 cluster_origins_add(&s->origins, batch_out->origin, batch_out->number,
 					     entry->index);
 	if (!s->is_in_batch)
-		s->applied++;
+		s->applied++; /* nothing more to do for this entry */
 	return s->is_in_batch;
 }
 
