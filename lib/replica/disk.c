@@ -20,24 +20,30 @@ enum {
 	FREE_BYTES_MIN = 64 << 20 /* room for several more segments of the log */
 };
 
+/*
+ * Update the state of the disk from the duration of the running or the last sync. disk->is_syncing
+ * and disk->sync_count are copies of the log's fields from the previous turn, and disk->since_ms is
+ * when a sync last started or ended.
+ */
 static void time_syncs(struct replica_disk *disk, uint64_t now_ms)
 {
 	struct replica_node *node = disk->node;
 	uint64_t elapsed_ms = now_ms - disk->since_ms;
-	bool has_ended = disk->sync_count != disk->log->sync_count;
+	bool has_sync_ended = disk->sync_count != disk->log->sync_count;
 
 	/* A stall lasts until a sync ends in time, so that a very slow disk does not flap. */
 	if (disk->is_syncing && elapsed_ms >= STALL_MS)
 		node->disk = REPLICA_DISK_STALLED;
-	else if (has_ended)
+	else if (has_sync_ended)
 		node->disk = REPLICA_DISK_OK;
 	else if (disk->is_syncing && elapsed_ms >= node->config.election_ms &&
 		 node->disk == REPLICA_DISK_OK)
 		node->disk = REPLICA_DISK_LATE;
+	/* Start an extra sync, to see whether a stalled disk has recovered or an idle one works. */
 	if (node->disk == REPLICA_DISK_STALLED || (!disk->is_syncing && elapsed_ms >= IDLE_MS))
 		replica_log_probe(disk->log);
-	if (has_ended || disk->is_syncing != disk->log->is_syncing)
-		disk->since_ms = now_ms;
+	if (has_sync_ended || disk->is_syncing != disk->log->is_syncing)
+		disk->since_ms = now_ms; /* a sync has started or ended */
 	disk->sync_count = disk->log->sync_count;
 	disk->is_syncing = disk->log->is_syncing;
 }
@@ -55,6 +61,7 @@ static void check_space(struct replica_disk *disk, uint64_t now_ms)
 			       (uint64_t)fs.f_bavail * fs.f_frsize < FREE_BYTES_MIN;
 }
 
+/* Hand over if the test entry was committed although no sync of the stalled disk has ended. */
 static void on_trial_written(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct replica_disk *disk = arg;

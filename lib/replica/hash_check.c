@@ -83,16 +83,18 @@ static bool find_majority_hash(const struct replica_hash_check *check, uint64_t 
 	const struct replica_hash_vote *vote = &check->vote;
 
 	for (uint32_t i = 0; i < vote->count; i++) {
-		uint32_t alike = 0;
+		uint32_t matching_voters = 0;
 
 		for (uint32_t j = 0; j < vote->count; j++) {
 			const struct cluster_member *m =
 				cluster_members_find(&check->node->members, vote->votes[j].member);
 
-			alike += m != NULL && m->role == CORE_VOTER &&
-				 vote->votes[j].hash == vote->votes[i].hash;
+			if (m != NULL && m->role == CORE_VOTER &&
+			    vote->votes[j].hash == vote->votes[i].hash)
+				matching_voters++;
 		}
-		if (alike > cluster_members_count(&check->node->members, CORE_VOTER) / 2) {
+		if (matching_voters >
+		    cluster_members_count(&check->node->members, CORE_VOTER) / 2) {
 			*hash_out = vote->votes[i].hash;
 			return true;
 		}
@@ -104,18 +106,20 @@ static bool find_majority_hash(const struct replica_hash_check *check, uint64_t 
 static void count_votes(struct replica_hash_check *check)
 {
 	const struct replica_hash_vote *vote = &check->vote;
-	uint64_t right;
+	uint64_t majority_hash;
 
-	if (!find_majority_hash(check, &right))
+	if (!find_majority_hash(check, &majority_hash))
 		return;
-	if (vote->votes[0].hash != right) {
+	/* The first vote is this member's own. If it is outvoted, it must stop. */
+	if (vote->votes[0].hash != majority_hash) {
 		check->node->has_failed = true;
 		check->node->config.on_differs(check->node->config.failure_arg);
 		return;
 	}
+	/* Clear any alarm for this member, and raise one for each member that differs. */
 	set_corrupt_alarm(check, check->node->config.self, false);
 	for (uint32_t i = 1; i < vote->count; i++)
-		if (vote->votes[i].hash != right)
+		if (vote->votes[i].hash != majority_hash)
 			set_corrupt_alarm(check, vote->votes[i].member, true);
 }
 
@@ -147,13 +151,14 @@ void replica_hash_check_on_hash(struct replica_hash_check *check, uint64_t peer,
 	bool is_request = wire_bool(&w);
 
 	if (wire_done(&w) < 0 || !replica_hash_history_find(check->hashes, index, &own))
-		return;
+		return; /* malformed, or this member has no hash for that index */
 	if (is_request)
 		send_hash(check, peer, session, index, own, false);
+	/* A difference starts a vote, unless one is in progress (vote.index is nonzero). */
 	if (own != hash && check->vote.index == 0)
 		start_vote(check, index, own);
 	if (check->vote.index != index)
-		return;
+		return; /* no vote on this index is in progress */
 	add_vote(&check->vote, peer, hash);
 	count_votes(check);
 }
@@ -170,17 +175,22 @@ static bool is_awaited(const struct replica_hash_check *check, const struct clus
 void replica_hash_check_expire(struct replica_hash_check *check)
 {
 	struct replica_hash_vote *vote = &check->vote;
-	bool is_complete = true;
-	uint64_t right;
+	bool have_all_answered = true;
+	uint64_t majority_hash;
 
 	if (vote->index == 0 || loop_now_ms(check->node->config.loop) < vote->end_ms)
 		return;
 	for (uint32_t i = 0; i < check->node->members.count; i++)
-		is_complete = is_complete && !is_awaited(check, &check->node->members.all[i]);
-	/* If a missing response could still decide the vote, the next batch starts a new one. */
-	if (is_complete &&
+		have_all_answered =
+			have_all_answered && !is_awaited(check, &check->node->members.all[i]);
+	/*
+	 * Raise the alarm for this member if all connected voters have answered, the answers are
+	 * enough for a majority, and yet no hash has one. If a missing response could still decide
+	 * the vote, the next batch starts a new one.
+	 */
+	if (have_all_answered &&
 	    vote->count > cluster_members_count(&check->node->members, CORE_VOTER) / 2 &&
-	    !find_majority_hash(check, &right))
+	    !find_majority_hash(check, &majority_hash))
 		set_corrupt_alarm(check, check->node->config.self, true);
-	vote->index = 0;
+	vote->index = 0; /* end the vote */
 }

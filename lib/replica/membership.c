@@ -73,8 +73,9 @@ void replica_membership_set_client_urls(struct replica_membership *membership, c
 	self = *found;
 	if (urls != NULL)
 		(void)snprintf(self.client_urls, sizeof(self.client_urls), "%s", urls);
-	/* Replaces its entry. */
+	/* This replaces the member's existing entry, and so cannot fail. */
 	(void)cluster_members_put(&membership->node->config.members, &self);
+	/* The cluster must be told if its record of this member now differs. */
 	membership->must_announce = must_announce_self(membership, &change);
 }
 
@@ -106,7 +107,7 @@ void replica_membership_reload(struct replica_membership *membership)
 	struct cluster_change change;
 
 	if (cluster_members_decode(&members, buf_span(&membership->node->state.config)) < 0)
-		return;
+		return; /* no configuration has been applied yet */
 	if (find_self(membership, &members) != NULL)
 		membership->has_joined = true;
 	else if (membership->has_joined)
@@ -116,6 +117,7 @@ void replica_membership_reload(struct replica_membership *membership)
 	membership->node->members = members;
 	membership->must_announce = must_announce_self(membership, &change);
 	membership->node->next_check_ms = 0; /* a pending change may be complete */
+	/* Notify any connected peer that is no longer a member. */
 	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
 		if (membership->node->links[i].peer != 0)
 			replica_membership_notify_removed(membership,
@@ -167,15 +169,21 @@ static void append_noop(struct replica_membership *membership)
 void replica_membership_on_proposal(struct replica_membership *membership, struct span payload)
 {
 	struct wire w = wire_reader(payload);
-	uint64_t made_from = wire_u64(&w);
+	uint64_t base_index = wire_u64(&w);
 	struct span bytes = wire_raw(&w, w.left);
 	const struct core_blob *blob;
 	struct cluster_members members;
 
-	if (!membership->node->is_leader || wire_done(&w) < 0 ||
-	    made_from != applied_config_index(membership) ||
-	    cluster_members_decode(&members, bytes) < 0)
+	if (!membership->node->is_leader || wire_done(&w) < 0)
 		return;
+	if (base_index != applied_config_index(membership))
+		return; /* the sender's base is not the latest configuration */
+	if (cluster_members_decode(&members, bytes) < 0)
+		return;
+	/*
+	 * Wait while the log may hold another configuration that is not yet applied. If that one
+	 * was lost in a leader change, the no-op advances an idle log past its index.
+	 */
 	if (membership->log->config_index > membership->node->state.applied) {
 		append_noop(membership);
 		return;
@@ -190,7 +198,12 @@ void replica_membership_on_proposal(struct replica_membership *membership, struc
 	blob_unref(blob);
 }
 
-static void forward(struct replica_membership *membership, const struct cluster_members *members)
+/*
+ * Submit a new configuration to the leader, which may be this member. Without a link to the leader,
+ * do nothing; the change is retried later.
+ */
+static void send_to_leader(struct replica_membership *membership,
+			   const struct cluster_members *members)
 {
 	struct buf bytes = BUF_INIT(CONFIG_BYTES);
 	struct wire_writer w = wire_buf(&bytes);
@@ -259,14 +272,25 @@ static void complete_change(struct replica_pending_change *c, enum replica_resul
 	done(c->arg, result, NULL);
 }
 
+/* Return true if change removes this member, and the member has learned that it is removed. */
+static bool is_own_completed_removal(const struct replica_membership *membership,
+				     const struct cluster_change *change)
+{
+	return membership->is_removed && change->type == CLUSTER_REMOVE &&
+	       change->member.id == membership->node->config.self;
+}
+
+/*
+ * Complete a pending change if it has taken effect, timed out or become invalid. Otherwise, submit
+ * it again.
+ */
 static void retry_change(struct replica_membership *membership, struct replica_pending_change *c)
 {
 	struct cluster_members next;
 	enum cluster_refusal refusal;
 
 	if (cluster_members_have(&membership->node->members, &c->what) ||
-	    (membership->is_removed && c->what.type == CLUSTER_REMOVE &&
-	     c->what.member.id == membership->node->config.self)) {
+	    is_own_completed_removal(membership, &c->what)) {
 		complete_change(c, REPLICA_DONE);
 		return;
 	}
@@ -282,7 +306,7 @@ static void retry_change(struct replica_membership *membership, struct replica_p
 		return;
 	}
 	c->was_forwarded = true;
-	forward(membership, &next);
+	send_to_leader(membership, &next);
 }
 
 static void start_change(struct replica_membership *membership, struct replica_pending_change *c,
@@ -326,6 +350,7 @@ void replica_membership_release(struct replica_membership *membership)
 
 /* --- Announcing this member. */
 
+/* Announce this member, now that a read has shown whether it has caught up with the log. */
 static void caught_up(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct replica_membership *membership = arg;

@@ -49,17 +49,21 @@ uint64_t replica_node_session(const struct replica_node *node, uint64_t peer)
 bool replica_node_set_link(struct replica_node *node, uint64_t peer, uint64_t session, bool is_up,
 			   uint64_t *old_out)
 {
-	size_t count = REPLICA_LINKS_MAX, at = 0, room = count;
+	const size_t none = REPLICA_LINKS_MAX;
+	size_t at, first_free = none;
 	uint64_t old = 0;
 
 	assert(peer != 0);
-	for (at = 0; at < count && node->links[at].peer != peer; at++)
-		if (node->links[at].peer == 0 && room == count)
-			room = at;
-	if (at == count)
-		at = room;
-	if (at == count || (!is_up && node->links[at].session != session))
-		return false;
+	/* Find the peer's slot, or else the first free one. */
+	for (at = 0; at < REPLICA_LINKS_MAX && node->links[at].peer != peer; at++)
+		if (node->links[at].peer == 0 && first_free == none)
+			first_free = at;
+	if (at == none)
+		at = first_free;
+	if (at == none)
+		return false; /* the table is full */
+	if (!is_up && node->links[at].session != session)
+		return false; /* the session that closed is not the current one */
 	if (node->links[at].peer == peer && node->links[at].session != 0)
 		old = node->links[at].session;
 	node->links[at].peer = is_up ? peer : 0;

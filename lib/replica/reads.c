@@ -76,6 +76,10 @@ void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64
 		replica_reads_add(reads, timeout_ms, done, arg);
 }
 
+/*
+ * Ask for a round's read index: the core if this member leads, and otherwise the leader. Return
+ * false if there is no link to the leader, or if the core refuses.
+ */
 static bool request_index(struct replica_reads *reads, struct replica_round *round)
 {
 	uint64_t session =
@@ -86,26 +90,27 @@ static bool request_index(struct replica_reads *reads, struct replica_round *rou
 	round->is_submitted = true;
 	round->submitted_ms = loop_now_ms(reads->node->config.loop);
 	if (reads->node->is_leader)
-		replica_driver_step(
-			reads->driver,
-			(struct core_event){ .type = CORE_READ,
-					     .cookie = round->id << 2 | REPLICA_COOKIE_READ });
+		replica_driver_step(reads->driver,
+				    (struct core_event){ .type = CORE_READ,
+							 .cookie = replica_cookie_make(
+								 REPLICA_COOKIE_READ, round->id) });
 	else
 		replica_node_request_read_index(reads->node, round->id, round->leases);
-	return round->is_submitted;
+	return round->is_submitted; /* a refusal by the core has cleared it again */
 }
 
 void replica_reads_submit(struct replica_reads *reads)
 {
 	uint64_t now_ms = loop_now_ms(reads->node->config.loop);
 	struct replica_round **end = &reads->rounds;
-	uint32_t out = 0;
+	uint32_t in_flight = 0;
 
 	if (!reads->has_caught_up && reads->node->leader != 0 && !replica_reads_are_pending(reads))
 		replica_reads_add(reads, FIRST_READ_MS, replica_ignore_result, NULL);
+	/* Find the end of the list, and count the rounds that still wait for their index. */
 	for (; *end != NULL; end = &(*end)->next)
-		out += !(*end)->has_index;
-	if (reads->queued.count > 0 && out < ROUNDS_IN_FLIGHT) {
+		in_flight += (*end)->has_index ? 0 : 1;
+	if (reads->queued.count > 0 && in_flight < ROUNDS_IN_FLIGHT) {
 		struct replica_round *round = mem_zalloc(1, sizeof(*round));
 
 		round->id = replica_driver_new_read_id(reads->driver);
@@ -116,9 +121,10 @@ void replica_reads_submit(struct replica_reads *reads)
 		*end = round;
 	}
 	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next) {
-		if (round->has_index ||
-		    (round->is_submitted && now_ms - round->submitted_ms < REPLICA_RESEND_MS))
+		if (round->has_index)
 			continue;
+		if (round->is_submitted && now_ms - round->submitted_ms < REPLICA_RESEND_MS)
+			continue; /* the response may still arrive */
 		if (!request_index(reads, round))
 			break;
 	}
@@ -130,36 +136,46 @@ void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64
 			      struct span payload)
 {
 	struct wire w = wire_reader(payload);
-	struct replica_remote_read q = { .peer = peer, .session = session, .id = wire_u64(&w) };
+	struct replica_remote_read request = { .peer = peer,
+					       .session = session,
+					       .id = wire_u64(&w) };
 
 	if (wire_error(&w) < 0 || !reads->node->is_leader ||
 	    reads->remote_count >= KNOB(REMOTE_READS_MAX))
-		return;
-	q.timers = replica_housekeeping_encode_timers(reads->housekeeping,
-						      wire_raw(&w, payload.len - sizeof(q.id)));
+		return; /* the sender retries */
+	/* The rest of the payload lists the leases whose timers the response must carry. */
+	request.timers = replica_housekeeping_encode_timers(
+		reads->housekeeping, wire_raw(&w, payload.len - sizeof(request.id)));
 	reads->remote = mem_room(reads->remote, reads->remote_count, &reads->remote_cap,
 				 sizeof(*reads->remote));
-	q.cookie = replica_driver_new_read_id(reads->driver) << 2 | REPLICA_COOKIE_REMOTE_READ;
-	reads->remote[reads->remote_count++] = q;
+	request.cookie = replica_cookie_make(REPLICA_COOKIE_REMOTE_READ,
+					     replica_driver_new_read_id(reads->driver));
+	reads->remote[reads->remote_count++] = request;
+	/* The response is sent when the core has confirmed the read with this cookie. */
 	replica_driver_step(reads->driver,
-			    (struct core_event){ .type = CORE_READ, .cookie = q.cookie });
+			    (struct core_event){ .type = CORE_READ, .cookie = request.cookie });
 }
 
-/* Remove the request with this cookie, if any. Respond to it if index is not NULL. */
+/*
+ * Remove another member's read index request, found by its cookie. Send it *index, unless index is
+ * NULL or the session has closed.
+ */
 static void end_remote_read(struct replica_reads *reads, uint64_t cookie, const uint64_t *index)
 {
 	for (size_t i = 0; i < reads->remote_count; i++) {
-		struct replica_remote_read q = reads->remote[i];
+		struct replica_remote_read request = reads->remote[i];
 
-		if (q.cookie != cookie)
+		if (request.cookie != cookie)
 			continue;
 		reads->remote_count--;
 		memmove(&reads->remote[i], &reads->remote[i + 1],
 			(reads->remote_count - i) * sizeof(*reads->remote));
-		if (index != NULL && replica_node_session(reads->node, q.peer) == q.session)
-			replica_node_send(reads->node, q.peer, q.session, REPLICA_FRAME_READ_OK,
-					  (uint64_t[]){ q.id, *index }, 2, q.timers);
-		free_span(q.timers);
+		if (index != NULL &&
+		    replica_node_session(reads->node, request.peer) == request.session)
+			replica_node_send(reads->node, request.peer, request.session,
+					  REPLICA_FRAME_READ_OK, (uint64_t[]){ request.id, *index },
+					  2, request.timers);
+		free_span(request.timers);
 		return;
 	}
 }
@@ -179,8 +195,8 @@ static void set_index(struct replica_reads *reads, uint64_t id, uint64_t index, 
 
 void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index)
 {
-	if ((cookie & 3) == REPLICA_COOKIE_READ)
-		set_index(reads, cookie >> 2, index, span_of(NULL, 0));
+	if (replica_cookie_kind(cookie) == REPLICA_COOKIE_READ)
+		set_index(reads, replica_cookie_id(cookie), index, span_of(NULL, 0));
 	else
 		end_remote_read(reads, cookie, &index);
 }
@@ -196,14 +212,14 @@ void replica_reads_on_response(struct replica_reads *reads, struct span payload)
 
 void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie)
 {
-	if ((cookie & 3) == REPLICA_COOKIE_REMOTE_READ) {
+	if (replica_cookie_kind(cookie) == REPLICA_COOKIE_REMOTE_READ) {
 		end_remote_read(reads, cookie, NULL); /* the sender retries */
 		return;
 	}
-	if ((cookie & 3) != REPLICA_COOKIE_READ)
+	if (replica_cookie_kind(cookie) != REPLICA_COOKIE_READ)
 		return;
 	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
-		if (round->id == cookie >> 2)
+		if (round->id == replica_cookie_id(cookie))
 			round->is_submitted = false;
 }
 
@@ -266,6 +282,7 @@ void replica_reads_expire(struct replica_reads *reads)
 	while (*at != NULL) {
 		struct replica_round *round = *at;
 
+		/* If the round may be waiting for a hung disk, expire all of its reads at once. */
 		replica_waiters_expire(&round->waiters,
 				       is_held_up(reads, round) ? UINT64_MAX : now_ms,
 				       REPLICA_NO_LEADER);

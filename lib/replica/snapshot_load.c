@@ -37,6 +37,7 @@ static int load_cluster_state(struct snapshot_reader *s, struct buf *piece,
 	return 0;
 }
 
+/* Build the store from the remaining pieces of the file. */
 static int load_store(struct snapshot_reader *s, struct buf *piece, struct kv **out,
 		      struct err *err)
 {

@@ -77,6 +77,7 @@ void replica_waiters_cancel(struct replica_waiters *w, const void *arg)
 	uintptr_t address = (uintptr_t)arg;
 	struct span prefix = span_of((const char *)&address, sizeof(address));
 
+	/* The keys of by_arg are (arg, position), so all calls with this arg share a prefix. */
 	update_index(w);
 	while (w->pending > 0) {
 		struct tree_node *node = tree_first_from(&w->by_arg, prefix);
