@@ -57,13 +57,17 @@ int commit_mark_read(int fd, struct commit_mark *out, struct err *err)
 {
 	static const char zeros[COPIES * COPY_BYTES];
 
+	/* Retry, because a read that overlaps a write may see parts of two marks. */
 	for (int i = 0; i < READS_MAX; i++) {
 		char bytes[COPIES * COPY_BYTES] = { 0 };
 		int64_t size = fd < 0 ? 0 : fd_read_some_at(fd, bytes, sizeof(bytes), 0);
 
 		if (size < 0)
 			return err_set_errno(err, (int)size);
-		/* After a power failure, a new file may have its size but not its contents. */
+		/*
+		 * There is no mark if the file is missing, empty or zeroed. After a power failure,
+		 * a new file may have its size but not its contents.
+		 */
 		if (memcmp(bytes, zeros, sizeof(bytes)) == 0) {
 			*out = (struct commit_mark){ .is_set = false };
 			return 0;
@@ -111,6 +115,7 @@ int commit_mark_check(const struct commit_mark *mark, uint32_t commit, struct er
 
 	if (!mark->is_set || !is_before(commit, mark->last))
 		return 0;
+	/* A power failure may have undone unsynced commits, unless the host has not rebooted. */
 	if (!is_before(commit, mark->synced) &&
 	    (mark->boot == 0 || mark->boot != commit_mark_boot()))
 		return 0;

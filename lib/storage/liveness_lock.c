@@ -136,7 +136,10 @@ static void end_thread(pthread_t thread, struct pollfd *done)
 	(void)pthread_join(thread, NULL);
 }
 
-/* Wait for the lock; w->is_taken has the result. Return true if wake_fd is readable. */
+/*
+ * Wait on a helper thread for the lock, until the timeout, or until wake_fd is readable.
+ * w->is_taken then has the result. Return true if wake_fd is readable.
+ */
 static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 {
 	struct pollfd fds[] = { { .events = POLLIN }, { .fd = wake_fd, .events = POLLIN } };
@@ -145,6 +148,7 @@ static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 
 	w->done = fds[0].fd = eventfd(0, EFD_CLOEXEC);
 	has_thread = w->done >= 0 && start_thread(&thread, w);
+	/* Without a thread, nothing reports that the lock is free, so sleep only briefly. */
 	if (!has_thread && timeout_ms > POLL_MS)
 		timeout_ms = POLL_MS;
 	(void)poll(fds, 2, timeout_ms < INT32_MAX ? (int)timeout_ms : INT32_MAX);

@@ -52,13 +52,14 @@ int mirrored_file_load(const char *dir, const char *name, struct buf *out, struc
 	struct span first, second = span_of(NULL, 0);
 	int r = file_read(path, &b, err);
 
+	/* Even if the file is too long (-EMSGSIZE), its first copy may be intact. */
 	if (r == 0 || r == -EMSGSIZE) {
 		bool has_first = read_copy(buf_span(&b), &first);
 		bool has_second = read_copy(span_from(buf_span(&b), b.size / COPIES), &second);
 
 		if (has_first || has_second)
 			buf_add(out, has_first ? first : second);
-		r = has_first && has_second ? 0 : 1;
+		r = has_first && has_second ? 0 : 1; /* 1: one copy is corrupt */
 		if (!has_first && !has_second)
 			r = err_set(err, -EBADMSG, "the file is corrupt");
 	}
@@ -78,6 +79,7 @@ int mirrored_file_save(const char *dir, const char *name, struct span bytes, str
 	struct wire_writer w = wire_writer(copy + SUM_BYTES, size - SUM_BYTES);
 	int r;
 
+	/* Build one copy: first the size and the contents, then the checksum in front of them. */
 	wire_put_u32(&w, (uint32_t)bytes.len);
 	wire_put_raw(&w, bytes);
 	w = wire_writer(copy, SUM_BYTES);

@@ -71,8 +71,9 @@ static int save_mark(const struct replacement *replacement, struct commit_mark m
 }
 
 /*
- * Create a marker file that is locked and pending from the start. An empty one would make a file
- * that was copied without its WAL look complete. Return -EEXIST if another process was first.
+ * Create a marker file that is locked and says BUILDING from the start, by preparing it under a
+ * temporary name. An empty marker would make a database that was copied without its WAL look
+ * complete. Return -EEXIST if another process created the marker first.
  */
 static int create_pending_marker(struct replacement *replacement)
 {
@@ -108,19 +109,22 @@ int replacement_lock(struct replacement *replacement, const char *path, uint64_t
 
 	*replacement = (struct replacement){ .path = path };
 	liveness_lock_init(&replacement->marker, shared_file_open_marker(path));
+	/* Create a missing marker file. If another process creates it first, open that one. */
 	r = replacement->marker.fd == -ENOENT ? create_pending_marker(replacement) : 0;
 	if (r == -EEXIST)
 		liveness_lock_init(&replacement->marker, shared_file_open_marker(path));
 	else if (r < 0)
 		return err_set_errno(err, r);
-	r = replacement->marker.fd < 0
-		    ? replacement->marker.fd
-		    : liveness_lock_hold_within(&replacement->marker, LOCK_BYTE, timeout_ms);
+	if (replacement->marker.fd < 0)
+		r = replacement->marker.fd;
+	else
+		r = liveness_lock_hold_within(&replacement->marker, LOCK_BYTE, timeout_ms);
 	if (r == -EBUSY)
 		return err_set_hinted(err, r, "another process is repairing or changing the store",
 				      "try again later");
 	if (r < 0)
 		return err_set_errno(err, r);
+	/* The mark shows how far an interrupted replacement got, if there was one. */
 	r = commit_mark_read_or_unset(replacement->marker.fd, &mark, NULL);
 	if (r < 0)
 		return err_set_errno(err, r);
@@ -222,21 +226,27 @@ static int rename_files(const struct replacement *replacement)
 
 int replacement_finish(struct replacement *replacement, struct err *err)
 {
-	int fd = shared_file_open_marker(replacement->new_path),
+	int new_marker_fd = shared_file_open_marker(replacement->new_path),
 	    r = file_sync_parent(replacement->new_path);
-	struct commit_mark mark = { .is_set = false };
+	struct commit_mark new_mark = { .is_set = false };
 
-	if (r == 0 && !file_is_absent(fd))
-		r = fd < 0 ? fd : commit_mark_read_or_unset(fd, &mark, NULL);
-	fd_release(fd);
+	/* The new file's mark will become the store's mark. */
+	if (r == 0 && !file_is_absent(new_marker_fd))
+		r = new_marker_fd < 0 ? new_marker_fd
+				      : commit_mark_read_or_unset(new_marker_fd, &new_mark, NULL);
+	fd_release(new_marker_fd);
+	/*
+	 * From here on, keep the new files even after a failure, so that another attempt can
+	 * finish. Record RENAMING, rename the files, and then store the new file's mark.
+	 */
 	replacement->is_built = true;
 	if (r == 0)
-		r = save_mark(replacement,
-			      (struct commit_mark){ .identity = RENAMING, .floor = mark.floor });
+		r = save_mark(replacement, (struct commit_mark){ .identity = RENAMING,
+								 .floor = new_mark.floor });
 	if (r == 0)
 		r = rename_files(replacement);
 	if (r == 0)
-		r = save_mark(replacement, mark);
+		r = save_mark(replacement, new_mark);
 	if (r < 0)
 		return err_set_errno(err, r);
 	remove_new_files(replacement);

@@ -69,6 +69,7 @@ int snapshot_write_open(struct snapshot_writer *w, const char *dir, uint64_t ind
 	return w->fd < 0 ? w->fd : 0;
 }
 
+/* Compress a piece, put its header in front of it, and append it to the file. */
 static int write_piece(struct snapshot_writer *w, struct span piece)
 {
 	struct wire_writer head;
@@ -80,6 +81,7 @@ static int write_piece(struct snapshot_writer *w, struct span piece)
 	r = gz_compress(piece, &w->packed);
 	if (r < 0)
 		return r;
+	/* Fill in the header's fields, and then the checksum that precedes them. */
 	head = wire_writer(w->packed.data + SUM_BYTES, HEAD_BYTES - SUM_BYTES);
 	wire_put_u32(&head, (uint32_t)piece.len);
 	wire_put_u32(&head, (uint32_t)(w->packed.size - HEAD_BYTES));
@@ -168,33 +170,36 @@ int snapshot_read(struct snapshot_reader *s, struct buf *out)
 {
 	char head[HEAD_BYTES], *room;
 	struct wire w = wire_reader(span_of(head, sizeof(head)));
-	uint32_t sum, size, packed, number;
+	uint32_t sum, size, packed_size, number;
 	uint64_t index;
 
 	if (fd_read_at(s->fd, head, sizeof(head), s->offset) != sizeof(head))
 		return -EBADMSG;
 	sum = wire_u32(&w);
 	size = wire_u32(&w);
-	packed = wire_u32(&w);
+	packed_size = wire_u32(&w);
 	number = wire_u32(&w);
 	index = wire_u64(&w);
-	if (packed > PACKED_BYTES || size > SNAPSHOT_PIECE_BYTES || number != s->number ||
-	    (number > 0 && index != s->index))
+	if (packed_size > PACKED_BYTES || size > SNAPSHOT_PIECE_BYTES)
+		return -EBADMSG;
+	/* The pieces must be consecutive, and belong to the same snapshot as the first. */
+	if (number != s->number || (number > 0 && index != s->index))
 		return -EBADMSG;
 	buf_reset(&s->packed);
 	buf_reset(out);
-	room = buf_room(&s->packed, packed);
-	if (room == NULL || fd_read_at(s->fd, room, packed, s->offset + HEAD_BYTES) != packed)
+	room = buf_room(&s->packed, packed_size);
+	if (room == NULL ||
+	    fd_read_at(s->fd, room, packed_size, s->offset + HEAD_BYTES) != packed_size)
 		return -EBADMSG;
-	buf_commit(&s->packed, packed);
+	buf_commit(&s->packed, packed_size);
 	if (sum != crc32c(crc32c(0, span_of(head + SUM_BYTES, HEAD_BYTES - SUM_BYTES)),
 			  buf_span(&s->packed)) ||
 	    gz_decompress(buf_span(&s->packed), size, out) < 0)
 		return -EBADMSG;
 	s->index = index;
 	s->number++;
-	s->offset += HEAD_BYTES + packed;
-	return size > 0;
+	s->offset += HEAD_BYTES + packed_size;
+	return size > 0; /* an empty piece ends the file */
 }
 
 void snapshot_read_release(struct snapshot_reader *s)

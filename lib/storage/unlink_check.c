@@ -107,9 +107,11 @@ const char *unlink_check_temporary_dir(const char *path)
 	for (size_t i = 0; i < ARRAY_COUNT(cleaned) && found == NULL; i++) {
 		size_t size = strlen(cleaned[i]);
 
-		if (strcmp(real, cleaned[i]) == 0 || (strncmp(real, cleaned[i], size) == 0 &&
-						      real[size] == '/' && !is_private(real, size)))
-			found = cleaned[i];
+		if (strcmp(real, cleaned[i]) == 0)
+			found = cleaned[i]; /* directly in that directory */
+		else if (strncmp(real, cleaned[i], size) == 0 && real[size] == '/' &&
+			 !is_private(real, size))
+			found = cleaned[i]; /* in a subdirectory that is not private */
 	}
 	mem_free(dir);
 	return found;

@@ -179,7 +179,7 @@ struct wal_maintenance {
 	const char *path; /* path of the next segment; NULL if no zeroing is due */
 	uint32_t from, to, size; /* range to zero, and size of the file */
 	int fd; /* or a negative errno */
-	uint64_t gone_from, gone_to; /* segments to delete, excluding gone_to */
+	uint64_t trimmed_from, trimmed_to; /* segments to delete, excluding trimmed_to */
 };
 
 /*

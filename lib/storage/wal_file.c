@@ -26,6 +26,8 @@
 enum {
 	NAME_DIGITS = 16,
 	ZEROS_BYTES = 1 << 18,
+	/* The head and its copy, one record header and its copy, and the mark. */
+	SEGMENT_OVERHEAD_BYTES = 5 * WAL_HEADER_BYTES,
 };
 
 char *wal_segment_path(const struct wal *w, uint64_t number)
@@ -100,6 +102,7 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 
 	if (stream == NULL)
 		return -errno;
+	/* readdir reports an error only through errno, so clear it before each call. */
 	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
 		uint64_t number = name_number(entry->d_name);
 
@@ -122,6 +125,7 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 	return 0;
 }
 
+/* Fill a range of the file with zeros, and write each step out to the disk before the next. */
 static int write_zeros(int fd, uint32_t from, uint32_t to)
 {
 	const uint32_t step = KNOB(ZEROS_BYTES);
@@ -177,9 +181,8 @@ static uint32_t next_size(const struct wal *w, uint64_t wanted)
 		size = (uint64_t)w->segments[w->segment_count - 1].size * 2;
 	if (size > w->segment_bytes)
 		size = w->segment_bytes;
-	/* Allow for the head and its copy, the record header and its copy, and the mark. */
-	if (size < wanted + 5 * WAL_HEADER_BYTES)
-		size = wanted + 5 * WAL_HEADER_BYTES;
+	if (size < wanted + SEGMENT_OVERHEAD_BYTES)
+		size = wanted + SEGMENT_OVERHEAD_BYTES;
 	return (uint32_t)size;
 }
 
@@ -212,7 +215,7 @@ void wal_sweep(const struct wal *w)
 static uint32_t zeros_due(const struct wal *w)
 {
 	const struct wal_segment *last = &w->segments[w->segment_count - 1];
-	uint64_t used = w->end + (uint64_t)w->copies * WAL_HEADER_BYTES, due;
+	uint64_t used = w->end_offset + (uint64_t)w->copy_count * WAL_HEADER_BYTES, due;
 
 	if (w->spare == SPARE_READY || w->spare == SPARE_FAILED || used < last->size / 8)
 		return 0;
@@ -223,29 +226,33 @@ static uint32_t zeros_due(const struct wal *w)
 
 bool wal_maintenance_start(struct wal *w, struct wal_maintenance *m)
 {
-	uint32_t due;
+	uint32_t zeroed_target;
 
-	if (w->is_maintained)
+	if (w->is_maintenance_running)
 		return false;
+	/* Plan the spare file, which is zeroed in advance to become the next segment. */
 	if (w->spare == SPARE_NONE) {
 		w->spare_size = next_size(w, 0);
-		w->spare_zeros = 0;
+		w->spare_zeroed_bytes = 0;
 	}
-	due = zeros_due(w);
-	if (due <= w->spare_zeros && !w->has_trimmed)
-		return false;
-	*m = (struct wal_maintenance){ .wal = w, .gone_from = w->gone_from, .gone_to = w->gone_to };
-	if (due > w->spare_zeros) {
+	zeroed_target = zeros_due(w);
+	if (zeroed_target <= w->spare_zeroed_bytes && !w->has_trimmed)
+		return false; /* nothing to zero, and nothing to delete */
+	*m = (struct wal_maintenance){ .wal = w,
+				       .trimmed_from = w->trimmed_from,
+				       .trimmed_to = w->trimmed_to };
+	if (zeroed_target > w->spare_zeroed_bytes) {
+		/* Zero the next part of the spare file, which gets a name on the first occasion. */
 		if (w->spare == SPARE_NONE)
 			w->spare_path = new_path(w);
 		w->spare = SPARE_MAKING;
 		m->path = w->spare_path;
 		m->fd = w->spare_fd;
-		m->from = w->spare_zeros;
-		m->to = due;
+		m->from = w->spare_zeroed_bytes;
+		m->to = zeroed_target;
 		m->size = w->spare_size;
 	}
-	w->is_maintained = true;
+	w->is_maintenance_running = true;
 	w->has_trimmed = false;
 	return true;
 }
@@ -255,7 +262,7 @@ void wal_maintenance_run(struct wal_maintenance *m)
 	int r;
 
 	/* Delete first, because the next segment may need the space. */
-	m->gone_from = wal_segments_remove(m->wal, m->gone_from, m->gone_to);
+	m->trimmed_from = wal_segments_remove(m->wal, m->trimmed_from, m->trimmed_to);
 	if (m->path == NULL)
 		return;
 	if (m->from == 0)
@@ -268,20 +275,21 @@ void wal_maintenance_run(struct wal_maintenance *m)
 
 void wal_maintenance_end(struct wal *w, const struct wal_maintenance *m)
 {
-	assert(w->is_maintained);
-	w->is_maintained = false;
-	if (m->gone_to != 0)
-		w->gone_from = m->gone_from;
+	assert(w->is_maintenance_running);
+	w->is_maintenance_running = false;
+	if (m->trimmed_to != 0)
+		w->trimmed_from = m->trimmed_from;
 	if (m->path == NULL)
 		return;
 	w->spare_fd = m->fd;
-	w->spare_zeros = m->to;
+	w->spare_zeroed_bytes = m->to;
 	if (m->fd < 0)
 		w->spare = SPARE_FAILED;
 	else if (m->to == m->size)
 		w->spare = SPARE_READY;
 }
 
+/* Write the head of a new segment at the start of its file, and a copy at the end. */
 static int write_heads(const struct wal *w, const struct wal_segment *s)
 {
 	struct wal_head head = { .segment = s->number,
@@ -302,16 +310,16 @@ static int write_heads(const struct wal *w, const struct wal_segment *s)
 }
 
 /*
- * Give a new segment the spare file if that is ready and large enough. Otherwise create a sparse
- * file, which makes later syncs slower but avoids a delay now. Only the first segment is zeroed
- * here.
+ * Give the new segment s a file with room for a body of `wanted` bytes. Use the spare file, which
+ * was zeroed in advance, if it is ready and large enough. Otherwise create a sparse file, which
+ * makes later syncs slower but avoids a delay now. Only the log's first segment is zeroed here.
  */
 static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 {
-	if (w->spare == SPARE_READY && w->spare_size >= wanted + 5 * WAL_HEADER_BYTES) {
+	if (w->spare == SPARE_READY && w->spare_size >= wanted + SEGMENT_OVERHEAD_BYTES) {
 		s->fd = w->spare_fd;
 		s->size = w->spare_size;
-		s->unnamed = w->spare_path;
+		s->temporary_path = w->spare_path;
 		w->spare = SPARE_NONE;
 		w->spare_path = NULL;
 		return 0;
@@ -322,17 +330,17 @@ static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 		w->spare_path = NULL;
 	}
 	s->size = next_size(w, wanted);
-	s->unnamed = new_path(w);
-	s->fd = make_file(s->unnamed, s->size, w->segment_count == 0);
+	s->temporary_path = new_path(w);
+	s->fd = make_file(s->temporary_path, s->size, w->segment_count == 0);
 	if (s->fd >= 0)
 		return 0;
-	mem_free(s->unnamed);
+	mem_free(s->temporary_path);
 	return s->fd;
 }
 
 int wal_roll(struct wal *w, uint64_t wanted)
 {
-	struct wal_segment s = { .first = w->next, .needs_sync = true };
+	struct wal_segment s = { .first = w->next_number, .needs_sync = true };
 	int r;
 
 	s.number = w->segment_count == 0 ? 1 : wal_segment_last(w)->number + 1;
@@ -341,8 +349,9 @@ int wal_roll(struct wal *w, uint64_t wanted)
 		return r;
 	r = write_heads(w, &s);
 	(void)wal_segment_add(w, &s);
-	w->is_followed = false;
-	w->end = WAL_HEADER_BYTES;
-	w->copies = 0;
+	/* The previous segment's mark does not yet show that this segment exists. */
+	w->is_previous_mark_updated = false;
+	w->end_offset = WAL_HEADER_BYTES; /* the records start after the head */
+	w->copy_count = 0;
 	return r;
 }

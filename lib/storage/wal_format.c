@@ -41,14 +41,14 @@ void wal_header_encode(const struct wal_header *h, uint64_t seed, uint8_t *out)
 	struct wire_writer w = wire_writer(out, WAL_HEADER_BYTES);
 	int r;
 
-	wire_put_u32(&w, 0);
+	wire_put_u32(&w, 0); /* the checksum, filled in below */
 	wire_put_u32(&w, h->body_sum);
 	wire_put_u32(&w, h->size);
 	wire_put_u32(&w, h->offset);
 	wire_put_u8(&w, h->type);
-	wire_put_u8(&w, (uint8_t)h->kind);
+	wire_put_u8(&w, (uint8_t)h->kind); /* low byte first */
 	wire_put_u8(&w, (uint8_t)(h->kind >> 8));
-	wire_put_u8(&w, 0);
+	wire_put_u8(&w, 0); /* five reserved bytes */
 	wire_put_u32(&w, 0);
 	wire_put_u64(&w, h->number);
 	wire_put_u64(&w, h->index);
@@ -72,9 +72,9 @@ bool wal_header_decode(const uint8_t *bytes, uint64_t seed, struct wal_header *o
 	out->size = wire_u32(&w);
 	out->offset = wire_u32(&w);
 	out->type = wire_u8(&w);
-	out->kind = wire_u8(&w);
+	out->kind = wire_u8(&w); /* low byte first */
 	out->kind = (uint16_t)(out->kind | wire_u8(&w) << 8);
-	(void)wire_u8(&w); /* reserved */
+	(void)wire_u8(&w); /* five reserved bytes */
 	(void)wire_u32(&w);
 	out->number = wire_u64(&w);
 	out->index = wire_u64(&w);
@@ -94,7 +94,7 @@ void wal_head_encode(const struct wal_head *h, uint64_t seed, uint8_t *out)
 	struct wire_writer w = wire_writer(out, WAL_HEADER_BYTES);
 	int r;
 
-	wire_put_u32(&w, 0);
+	wire_put_u32(&w, 0); /* the checksum, filled in below */
 	wire_put_u32(&w, HEAD_FORMAT);
 	wire_put_u64(&w, h->segment);
 	wire_put_u64(&w, h->first);

@@ -19,10 +19,12 @@ void wal_repair_copy(struct wal_replay *replay, uint32_t from, uint32_t to, uint
 {
 	if (memcmp(replay->bytes + from, replay->bytes + to, size) == 0)
 		return;
+	/* Count the damage only in a durable record. In a later one, it is an unfinished write. */
 	replay->report->repaired_copies += replay->number <= replay->w->durable;
 	memcpy(replay->bytes + to, replay->bytes + from, size);
 	if (replay->config->is_read_only)
 		return;
+	/* Queue the repair of the file, for wal_write_repairs. */
 	replay->repairs = mem_room(replay->repairs, replay->repair_count, &replay->repair_cap,
 				   sizeof(replay->repairs[0]));
 	replay->repairs[replay->repair_count++] =
@@ -61,7 +63,7 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 {
 	char *path = wal_segment_path(replay->w, number);
 	int fd = fd_open(path, replay->config->is_read_only ? O_RDONLY : O_RDWR, 0);
-	uint32_t back;
+	uint32_t copy_offset;
 	struct stat st;
 	int64_t n;
 
@@ -72,6 +74,7 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 	*is_valid = false;
 	if (fstat(fd, &st) < 0)
 		return -errno;
+	/* A file of an impossible size is not a valid segment. */
 	if (st.st_size < 4 * WAL_HEADER_BYTES || st.st_size > LIMIT_WAL_SEGMENT_BYTES)
 		return 0;
 	replay->segment.size = (uint32_t)st.st_size;
@@ -82,17 +85,20 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 	n = fd_read_at(fd, replay->bytes, replay->segment.size, 0);
 	if (n < 0)
 		return (int)n;
-	back = replay->segment.size - WAL_HEADER_BYTES;
+	/* Use the head at the start or else its copy at the end, and repair the other from it. */
+	copy_offset = replay->segment.size - WAL_HEADER_BYTES;
 	*is_valid = wal_head_decode(replay->bytes, replay->w->seed, &replay->head);
 	replay->number = replay->head.first;
 	if (*is_valid) {
-		wal_repair_copy(replay, 0, back, WAL_HEADER_BYTES);
+		wal_repair_copy(replay, 0, copy_offset, WAL_HEADER_BYTES);
 	} else {
-		*is_valid = wal_head_decode(replay->bytes + back, replay->w->seed, &replay->head);
+		*is_valid = wal_head_decode(replay->bytes + copy_offset, replay->w->seed,
+					    &replay->head);
 		replay->number = replay->head.first;
 		if (*is_valid)
-			wal_repair_copy(replay, back, 0, WAL_HEADER_BYTES);
+			wal_repair_copy(replay, copy_offset, 0, WAL_HEADER_BYTES);
 	}
+	/* The head must also agree with the file's name and size. */
 	*is_valid = *is_valid && replay->head.segment == number &&
 		    replay->head.size == replay->segment.size;
 	replay->segment.first = replay->head.first;
@@ -102,15 +108,20 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 uint64_t wal_find_durable(const struct wal_replay *replay)
 {
 	uint64_t durable = replay->head.durable;
-	uint32_t size = replay->segment.size, at = WAL_HEADER_BYTES, silence = 0;
+	uint32_t size = replay->segment.size, at = WAL_HEADER_BYTES, invalid_run = 0;
 	struct wal_header h;
 
-	for (uint32_t n = 0; silence < WAL_SILENCE_MAX && (n + 3) * WAL_HEADER_BYTES <= size; n++) {
+	/*
+	 * Scan the header copies and the mark from the back, until many in a row are invalid or the
+	 * next would overlap the head. Each end of the segment has a head, hence n + 3.
+	 */
+	for (uint32_t n = 0;
+	     invalid_run < WAL_INVALID_COPIES_MAX && (n + 3) * WAL_HEADER_BYTES <= size; n++) {
 		if (!wal_header_decode(replay->bytes + wal_copy_at(size, n), replay->w->seed, &h)) {
-			silence++;
+			invalid_run++;
 			continue;
 		}
-		silence = 0;
+		invalid_run = 0;
 		if (h.durable > durable)
 			durable = h.durable;
 	}

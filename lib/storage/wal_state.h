@@ -16,7 +16,7 @@ enum {
 	WAL_SEGMENT_FIRST_BYTES = 1 << 20, /* size of the first segment */
 	WAL_SEGMENT_BYTES = 8 << 20, /* default size at which segments stop doubling */
 	WAL_RUN_MAX = 256, /* maximum number of records per write */
-	WAL_SILENCE_MAX = 128, /* stop scanning after this many consecutive invalid header copies */
+	WAL_INVALID_COPIES_MAX = 128, /* consecutive invalid header copies that end a scan */
 };
 
 struct wal_segment {
@@ -26,7 +26,7 @@ struct wal_segment {
 	uint32_t size;
 	int fd;
 	bool needs_sync;
-	char *unnamed; /* temporary path until its first sync; then NULL */
+	char *temporary_path; /* its path until its first sync; then NULL */
 };
 
 /* The position of the latest record for an index. Offset 0 means that the entry is missing. */
@@ -41,8 +41,9 @@ struct wal {
 	uint32_t segment_bytes;
 	struct wal_segment *segments; /* oldest first; appends go to the last */
 	size_t segment_count, segment_cap;
-	uint32_t end, copies; /* in the last segment: next record offset, and number of records */
-	uint64_t next, chain; /* number and chain value of the next record */
+	/* In the last segment: the offset of the next record, and the number of records. */
+	uint32_t end_offset, copy_count;
+	uint64_t next_number, chain; /* number and chain value of the next record */
 	/* The records up to this number are durable. */
 	uint64_t durable;
 	uint64_t state_segment; /* number of the segment with the latest state */
@@ -55,7 +56,7 @@ struct wal {
 	 * The mark (wal_format.h) in the second-to-last segment has been updated to cover a record
 	 * in the last segment, so that a replay can detect the loss of the last segment.
 	 */
-	bool is_followed;
+	bool is_previous_mark_updated;
 	enum {
 		SPARE_NONE,
 		SPARE_MAKING,
@@ -63,11 +64,11 @@ struct wal {
 		SPARE_FAILED
 	} spare;
 	int spare_fd; /* valid once zeroing has started */
-	uint32_t spare_size, spare_zeros;
+	uint32_t spare_size, spare_zeroed_bytes;
 	char *spare_path; /* path of the spare file, or NULL */
-	bool is_maintained; /* maintenance is in progress */
+	bool is_maintenance_running;
 	bool has_trimmed; /* a trim has happened since the last maintenance */
-	uint64_t gone_from, gone_to; /* trimmed segments that still have to be removed */
+	uint64_t trimmed_from, trimmed_to; /* trimmed segments that still have to be removed */
 	uint64_t new_files; /* counter for unique temporary names */
 	struct wal_location *locations; /* ring by index; location_cap is a power of two */
 	size_t location_cap;
@@ -103,8 +104,8 @@ static inline struct wal_segment *wal_segment_last(struct wal *w)
 struct wal_segment *wal_segment_add(struct wal *w, const struct wal_segment *segment);
 
 /*
- * Start a new segment at record w->next, with room for a body of at least `wanted` bytes. Return 0
- * or a negative errno. The segment is added to the list even if writing its heads fails.
+ * Start a new segment at record w->next_number, with room for a body of at least `wanted` bytes.
+ * Return 0 or a negative errno. The segment is added to the list even if writing its heads fails.
  */
 int wal_roll(struct wal *w, uint64_t wanted);
 
