@@ -19,19 +19,22 @@ static uint64_t counted_ms(const struct availability *a, uint64_t now_ms)
 
 void availability_set(struct availability *a, enum availability_state state, uint64_t now_ms)
 {
-	uint64_t ms = counted_ms(a, now_ms);
+	uint64_t elapsed_ms = counted_ms(a, now_ms);
 
 	if (state == a->state)
 		return;
+	/* Add the time since the last change to the state that now ends. */
 	if (a->state == AVAILABILITY_UP)
-		a->up_ms += ms;
+		a->up_ms += elapsed_ms;
 	if (a->state == AVAILABILITY_DOWN) {
-		a->down_ms += ms;
-		a->failure_ms += ms;
+		a->down_ms += elapsed_ms;
+		a->failure_ms += elapsed_ms;
 		a->longest_ms = a->failure_ms > a->longest_ms ? a->failure_ms : a->longest_ms;
 	}
-	if (state == AVAILABILITY_DOWN && !a->has_failed) {
-		a->failures += now_ms >= a->from_ms && now_ms < a->to_ms;
+	if (state == AVAILABILITY_DOWN && !a->has_failed) { /* a new failure begins */
+		bool is_within_period = now_ms >= a->from_ms && now_ms < a->to_ms;
+
+		a->failures += is_within_period ? 1 : 0;
 		a->failure_ms = 0;
 	}
 	if (state != AVAILABILITY_NONE)
@@ -49,7 +52,11 @@ void availability_correct(uint64_t *up_ms, uint64_t *down_ms, int64_t lost_ms)
 {
 	int64_t all_ms = (int64_t)(*up_ms + *down_ms), ms = (int64_t)*down_ms + lost_ms;
 
-	*down_ms = (uint64_t)(ms < 0 ? 0 : ms > all_ms ? all_ms : ms);
+	if (ms < 0)
+		ms = 0;
+	else if (ms > all_ms)
+		ms = all_ms;
+	*down_ms = (uint64_t)ms;
 	*up_ms = (uint64_t)all_ms - *down_ms;
 }
 

@@ -12,13 +12,14 @@
 
 #include "base/banned.h"
 
-/* The run with the highest key among those offered to choose(). */
+/* The run with the highest key among those offered to keep_latest(). */
 struct choice {
 	const struct job_run *run; /* NULL if none was offered */
 	uint64_t key;
 };
 
-static void choose(struct choice *c, const struct job_run *run, uint64_t key)
+/* Make run the choice if its key, a time, is later than that of the current choice. */
+static void keep_latest(struct choice *c, const struct job_run *run, uint64_t key)
 {
 	bool is_better = c->run == NULL || key > c->key;
 
@@ -27,6 +28,12 @@ static void choose(struct choice *c, const struct job_run *run, uint64_t key)
 							      : run->id > c->run->id;
 	if (is_better)
 		*c = (struct choice){ .run = run, .key = key };
+}
+
+/* Like keep_latest, but prefer the earliest time. */
+static void keep_earliest(struct choice *c, const struct job_run *run, uint64_t time_ms)
+{
+	keep_latest(c, run, UINT64_MAX - time_ms);
 }
 
 static bool is_finished(const struct job_run *run)
@@ -67,20 +74,24 @@ void job_history_observe(struct job_history *h, const struct job_run *run)
 	job_history_merge(h, run);
 }
 
-/* A delay can only make a start or an end appear later, so the earliest time is the best. */
 void job_history_merge(struct job_history *h, const struct job_run *run)
 {
 	struct job_run *known = entry_of(h, run);
 
+	/*
+	 * A delay can only make a start or an end appear later, so the earliest time is the best.
+	 */
 	known->start_ms = num_min(known->start_ms, run->start_ms);
 	known->is_anonymous = known->is_anonymous || run->is_anonymous;
 	known->is_pinned = known->is_pinned || run->is_pinned;
 	if (run->status > known->status)
 		known->status = run->status;
+	/* The phases are ordered by precedence. */
 	if (run->phase > known->phase) {
 		known->phase = run->phase;
 		known->phase_ms = run->phase_ms;
 	} else if (run->phase == known->phase) {
+		/* For a run that has not ended, this is the last time at which it was seen. */
 		known->phase_ms = run->phase == JOB_ENDED ? num_min(known->phase_ms, run->phase_ms)
 							  : num_max(known->phase_ms, run->phase_ms);
 	}
@@ -107,7 +118,7 @@ const struct job_run *job_history_last_ended(const struct job_history *h)
 
 	for (size_t i = 0; i < h->count; i++)
 		if (h->runs[i].phase == JOB_ENDED)
-			choose(&last, &h->runs[i], h->runs[i].phase_ms);
+			keep_latest(&last, &h->runs[i], h->runs[i].phase_ms);
 	return last.run;
 }
 
@@ -118,7 +129,7 @@ static const struct job_run *last_success(const struct job_history *h)
 
 	for (size_t i = 0; i < h->count; i++)
 		if (h->runs[i].phase == JOB_ENDED && h->runs[i].status == 0)
-			choose(&last, &h->runs[i], h->runs[i].start_ms);
+			keep_latest(&last, &h->runs[i], h->runs[i].start_ms);
 	return last.run;
 }
 
@@ -138,37 +149,41 @@ const struct job_run *job_history_open_anonymous(const struct job_history *h)
 
 	for (size_t i = 0; i < h->count; i++)
 		if (h->runs[i].is_anonymous && is_open(h, &h->runs[i]))
-			choose(&last, &h->runs[i], h->runs[i].start_ms);
+			keep_latest(&last, &h->runs[i], h->runs[i].start_ms);
 	return last.run;
 }
 
 /*
- * Return the run that matters least: the one that has been inactive longest, or else the connected
- * or pinned run that started last. Later runs thus cannot displace the one that will hang first.
+ * Return the run to drop from a full history: the one that has been inactive longest, or else the
+ * connected or pinned run that started last. Later runs thus cannot displace the one that will hang
+ * first.
  */
 static const struct job_run *least_important(const struct job_history *h)
 {
-	struct choice finished = { .run = NULL }, started = finished, first_open = finished;
-	struct choice inactive = finished, attached = finished;
+	struct choice last_finished = { .run = NULL }, last_started = last_finished;
+	struct choice first_open = last_finished; /* all choices start empty */
+	struct choice oldest_inactive = last_finished, newest_active = last_finished;
 	const struct job_run *end = h->runs + h->count, *success = last_success(h);
 
 	for (const struct job_run *r = h->runs; r < end; r++) {
-		choose(&started, r, r->start_ms);
+		keep_latest(&last_started, r, r->start_ms);
 		if (is_finished(r))
-			choose(&finished, r, r->phase_ms);
+			keep_latest(&last_finished, r, r->phase_ms);
 	}
+	/* Find the first run that has started since the last one finished. */
 	for (const struct job_run *r = h->runs; r < end; r++)
-		if (!is_finished(r) && r->start_ms > finished.key)
-			choose(&first_open, r, UINT64_MAX - r->start_ms);
+		if (!is_finished(r) && r->start_ms > last_finished.key)
+			keep_earliest(&first_open, r, r->start_ms);
 	for (const struct job_run *r = h->runs; r < end; r++) {
-		if (r == finished.run || r == started.run || r == first_open.run || r == success)
-			continue;
+		if (r == last_finished.run || r == last_started.run || r == first_open.run ||
+		    r == success)
+			continue; /* these runs determine the job's state, so they always stay */
 		if (r->phase == JOB_ATTACHED || r->is_pinned)
-			choose(&attached, r, r->start_ms);
+			keep_latest(&newest_active, r, r->start_ms);
 		else
-			choose(&inactive, r, UINT64_MAX - r->phase_ms);
+			keep_earliest(&oldest_inactive, r, r->phase_ms);
 	}
-	return inactive.run != NULL ? inactive.run : attached.run;
+	return oldest_inactive.run != NULL ? oldest_inactive.run : newest_active.run;
 }
 
 void job_history_trim(struct job_history *h)
@@ -195,37 +210,52 @@ static uint64_t last_start_until(const struct job_history *h, uint64_t limit_ms)
 	return start_ms;
 }
 
+/*
+ * Return the first due time of a cron schedule that no run has met, and whose grace period ends
+ * after after_ms. Return 0 if there is none. A run meets a due time if it starts at most
+ * JOB_EARLY_MS before that time, and no later than the end of the grace period.
+ */
 static uint64_t unmet_by_schedule(const struct job_history *h, const struct job_rule *rule,
 				  uint64_t after_ms)
 {
+	/* The due times up to this time are met, or do not count. */
 	uint64_t met_ms = num_max(rule->since_ms, after_ms - num_min(after_ms, rule->grace_ms));
 
-	if (h->dropped_ms != 0)
+	if (h->dropped_ms != 0) /* the latest start among the runs that were trimmed */
 		met_ms = num_max(met_ms, h->dropped_ms + JOB_EARLY_MS);
 	for (;;) {
-		uint64_t due_ms = schedule_next(rule->schedule, met_ms);
+		uint64_t due_ms = schedule_next(rule->schedule, met_ms), start_ms;
 
 		if (due_ms == UINT64_MAX)
 			return 0;
-		met_ms = last_start_until(h, due_ms + rule->grace_ms);
-		if (met_ms == 0 || met_ms + JOB_EARLY_MS < due_ms)
-			return due_ms;
-		met_ms += JOB_EARLY_MS;
+		start_ms = last_start_until(h, due_ms + rule->grace_ms);
+		if (start_ms == 0 || start_ms + JOB_EARLY_MS < due_ms)
+			return due_ms; /* no run has started, or the last one started too early */
+		met_ms = start_ms + JOB_EARLY_MS;
 	}
 }
 
+/*
+ * Return the first due time that no run has met, and whose grace period ends after after_ms, for a
+ * job that is due every_ms after its last start. Return 0 if there is no time to count from.
+ */
 static uint64_t unmet_by_interval(const struct job_history *h, const struct job_rule *rule,
 				  uint64_t after_ms)
 {
+	/* Count from the last start, which may have been trimmed, or from the declaration. */
 	uint64_t base_ms =
 		num_max(num_max(rule->since_ms, h->dropped_ms), last_start_until(h, after_ms));
 	uint64_t due_ms = base_ms + rule->every_ms;
 
 	if (base_ms == 0)
 		return 0;
-	if (due_ms + rule->grace_ms <= after_ms) /* the due times continue while nothing runs */
-		due_ms += ((after_ms - rule->grace_ms - due_ms) / rule->every_ms + 1) *
-			  rule->every_ms;
+	/* The due times recur while nothing runs. Skip those whose grace is over by after_ms. */
+	if (due_ms + rule->grace_ms <= after_ms) {
+		uint64_t skipped = (after_ms - rule->grace_ms - due_ms) / rule->every_ms + 1;
+
+		due_ms += skipped * rule->every_ms;
+	}
+	/* Each run that starts in time meets the due time, and begins a new interval. */
 	while (last_start_until(h, due_ms + rule->grace_ms) > base_ms) {
 		base_ms = last_start_until(h, due_ms + rule->grace_ms);
 		due_ms = base_ms + rule->every_ms;
@@ -292,6 +322,10 @@ static uint64_t outcome_ms(const struct job_history *h, const struct job_rule *r
 	return limit_ms == 0 || !is_open(h, run) ? UINT64_MAX : run->start_ms + limit_ms;
 }
 
+/*
+ * Return the result of a run that has reached its outcome, so an unfinished run counts as hung. If
+ * run is NULL, return the result of a job that has no outcome yet.
+ */
 static struct job_result result_of(const struct job_run *run)
 {
 	struct job_result result = { .state = PEER_UP, .cause = PEER_NO_CAUSE };
@@ -309,7 +343,20 @@ static struct job_result result_of(const struct job_run *run)
 	return result;
 }
 
-/* Fill in all that does not concern due times. Return the time of the latest outcome, or 0. */
+/* Return whether a run is in progress. hang_ms is when it exceeds its maximum run time. */
+static bool is_running(const struct job_history *h, const struct job_run *run, uint64_t hang_ms,
+		       uint64_t now_ms)
+{
+	if (run->phase == JOB_ATTACHED)
+		return true;
+	return run->phase == JOB_STARTED && hang_ms > now_ms && is_open(h, run);
+}
+
+/*
+ * Derive the job's result from the outcomes of its runs, regardless of due times, and count the
+ * runs in progress. Lower s->change_ms to the next time at which that result may change by itself.
+ * Return the time of the latest outcome, or 0.
+ */
 static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms, struct job_state *s)
 {
@@ -317,29 +364,31 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 
 	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
 		uint64_t time_ms = outcome_ms(h, rule, r);
+		bool has_outcome = is_finished(r) || time_ms <= now_ms;
 
-		if (is_finished(r) || time_ms <= now_ms) {
-			uint64_t until_ms = hangs_until_ms(rule, r, time_ms);
+		if (has_outcome) {
+			uint64_t hang_end_ms = hangs_until_ms(rule, r, time_ms);
 
-			choose(&last, r, time_ms);
-			if (until_ms > now_ms) {
-				choose(&hung, r, time_ms);
-				s->change_ms = num_min(s->change_ms, until_ms);
+			keep_latest(&last, r, time_ms);
+			if (hang_end_ms > now_ms) {
+				keep_latest(&hung, r, time_ms);
+				s->change_ms = num_min(s->change_ms, hang_end_ms);
 			}
 		} else {
-			s->change_ms = num_min(s->change_ms, time_ms);
+			s->change_ms = num_min(s->change_ms, time_ms); /* when it would be hung */
 		}
 		if (r->phase == JOB_DETACHED)
-			choose(&detached, r, r->phase_ms);
-		s->running += r->phase == JOB_ATTACHED ||
-			      (r->phase == JOB_STARTED && time_ms > now_ms && is_open(h, r));
+			keep_latest(&detached, r, r->phase_ms);
+		s->running += is_running(h, r, time_ms, now_ms) ? 1 : 0;
 	}
 	s->result = result_of(last.run);
 	s->outcome_ms = last.key;
+	/* A run that still hangs overrides a later success. */
 	if (s->result.state == PEER_UP && hung.run != NULL) {
 		s->result = result_of(hung.run);
 		s->outcome_ms = hung.key;
 	}
+	/* The job is suspect if a run's connection has broken since the latest outcome. */
 	if (s->result.state == PEER_UP && detached.run != NULL && detached.key >= last.key)
 		s->result = (struct job_result){ .state = PEER_SUSPECT,
 						 .cause = PEER_UNREACHABLE,
@@ -378,58 +427,71 @@ static void evaluate_deadline(const struct job_history *h, const struct job_rule
 		s->result.state = PEER_UP;
 }
 
-/* Count a hung run and the due times since it hung at time_ms, whether or not runs met them. */
+/*
+ * Return how many failures a run counts for that has been hung since time_ms: one, plus one for
+ * each due time since then, whether or not other runs met it. Stop counting at rule->fall.
+ */
 static uint32_t count_hang(const struct job_rule *rule, const struct job_run *run, uint64_t time_ms,
 			   uint64_t now_ms, struct job_state *s)
 {
 	uint32_t count = 1;
 
 	for (; count < rule->fall; count++) {
+		/* Advance to the next due time. Intervals count from the start of the run. */
 		if (rule->schedule != NULL)
 			time_ms = schedule_next(rule->schedule, time_ms);
 		else
 			time_ms += rule->every_ms - (time_ms - run->start_ms) % rule->every_ms;
 		if (time_ms > now_ms) {
-			s->change_ms = num_min(s->change_ms, time_ms);
+			s->change_ms = num_min(s->change_ms, time_ms); /* the count grows then */
 			break;
 		}
 	}
 	return count;
 }
 
-/* Count the failures since the last success, and the hung runs that outweigh it. */
+/*
+ * Count the job's consecutive failures in s->failures: the failed runs and missed due times since
+ * the last success, and the runs that still hang. Count the runs that have exited in s->exits too.
+ */
 static void count_failures(const struct job_history *h, const struct job_rule *rule,
 			   uint64_t now_ms, struct job_state *s)
 {
-	uint64_t after_ms = 0, hung = 0;
+	uint64_t success_ms = 0, hang_failures = 0, counted_until_ms;
 
 	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++)
 		if (r->phase == JOB_ENDED && r->status == 0)
-			after_ms = num_max(after_ms, r->phase_ms);
+			success_ms = num_max(success_ms, r->phase_ms);
 	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
 		uint64_t time_ms = outcome_ms(h, rule, r);
 
-		if (result_of(r).state == PEER_DOWN && (is_finished(r) || time_ms <= now_ms) &&
-		    (time_ms >= after_ms || hangs_until_ms(rule, r, time_ms) > now_ms)) {
-			s->failures++;
-			s->exits += r->phase == JOB_ENDED;
-			if (hangs_until_ms(rule, r, time_ms) > now_ms)
-				hung = num_max(hung, count_hang(rule, r, time_ms, now_ms, s));
-		}
+		if (result_of(r).state != PEER_DOWN)
+			continue;
+		if (!is_finished(r) && time_ms > now_ms)
+			continue; /* it has not exceeded its maximum run time yet */
+		if (time_ms < success_ms && hangs_until_ms(rule, r, time_ms) <= now_ms)
+			continue; /* a later success has cleared this failure */
+		s->failures++;
+		s->exits += r->phase == JOB_ENDED ? 1 : 0;
+		if (hangs_until_ms(rule, r, time_ms) > now_ms)
+			hang_failures =
+				num_max(hang_failures, count_hang(rule, r, time_ms, now_ms, s));
 	}
 	/* So many runs have started without a success that some failures may have been trimmed. */
-	if (h->dropped_ms > after_ms)
+	if (h->dropped_ms > success_ms)
 		s->failures += JOB_FALL_MAX;
-	for (; s->failures < rule->fall; s->failures++) {
-		uint64_t due_ms = first_unmet(h, rule, after_ms);
+	/* Add one failure for each missed due time, until the count makes the job down. */
+	for (counted_until_ms = success_ms; s->failures < rule->fall; s->failures++) {
+		uint64_t due_ms = first_unmet(h, rule, counted_until_ms);
 
-		after_ms = due_ms == 0 ? UINT64_MAX : due_ms + rule->grace_ms;
-		if (after_ms > now_ms) {
-			s->change_ms = num_min(s->change_ms, after_ms);
+		counted_until_ms = due_ms == 0 ? UINT64_MAX : due_ms + rule->grace_ms;
+		if (counted_until_ms > now_ms) { /* its grace period has not ended yet */
+			s->change_ms = num_min(s->change_ms, counted_until_ms);
 			break;
 		}
 	}
-	s->failures = (uint32_t)num_max(s->failures, hung); /* no due time counts twice */
+	/* Both counts may include the same due times, so they are not added. */
+	s->failures = (uint32_t)num_max(s->failures, hang_failures);
 }
 
 struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
@@ -438,6 +500,7 @@ struct job_state job_evaluate(const struct job_history *h, const struct job_rule
 	struct job_state s = { .change_ms = UINT64_MAX,
 			       .last_start_ms = last_start_until(h, UINT64_MAX) };
 	uint64_t latest_ms = evaluate_runs(h, rule, now_ms, &s);
+	uint32_t min_exits;
 
 	assert(rule->schedule != NULL || rule->every_ms > 0);
 	if (rule->needs_success)
@@ -445,10 +508,12 @@ struct job_state job_evaluate(const struct job_history *h, const struct job_rule
 	else
 		evaluate_due_times(h, rule, latest_ms, now_ms, &s);
 	if (s.missed_ms == 0 && s.result.state != PEER_DOWN)
-		return s;
+		return s; /* no failure to count */
 	if (rule->fall > 1)
 		count_failures(h, rule, now_ms, &s);
+	/* The present failure always counts, even if no exact count was needed. */
 	s.failures = s.failures == 0 ? 1 : s.failures;
-	s.exits = s.exits == 0 ? s.result.cause == PEER_EXIT : s.exits;
+	min_exits = s.result.cause == PEER_EXIT ? 1 : 0;
+	s.exits = s.exits == 0 ? min_exits : s.exits;
 	return s;
 }

@@ -51,6 +51,9 @@ static uint64_t read_time(struct wire *w)
 	return time_ms;
 }
 
+/*
+ * Decode a run and append it to h. An unknown phase, too many runs or a repeated ID makes w fail.
+ */
 static void read_run(struct wire *w, struct job_history *h)
 {
 	struct job_run run = { .id = wire_u64(w) };

@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-static uint32_t count(const struct locate_facts *f, enum locate_view view)
+static uint32_t count_views(const struct locate_facts *f, enum locate_view view)
 {
 	uint32_t found = 0;
 
@@ -37,14 +37,14 @@ static struct locate_verdict suspect(enum peer_cause cause, enum locate_blame bl
 /* Decide when no observer reaches the sender or its host. The monitor itself may be isolated. */
 static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint32_t missing)
 {
-	bool is_alone =
-		count(f, LOCATE_NO_ANSWER) == f->other_count && f->canary != LOCATE_CANARY_ANSWERS;
+	bool is_alone = count_views(f, LOCATE_NO_ANSWER) == f->other_count &&
+			f->canary != LOCATE_CANARY_ANSWERS;
 
 	if (f->is_cut_off || (f->are_most_silent && is_alone && !f->has_waited))
 		return suspect(PEER_ISOLATED, LOCATE_OBSERVER);
 	if (missing < f->quorum)
 		return suspect(PEER_SILENT, LOCATE_UNKNOWN);
-	if (missing < 2)
+	if (missing < 2) /* one monitor alone cannot tell a dead host from a broken link */
 		return down(PEER_SILENT, LOCATE_UNKNOWN);
 	return down(PEER_SILENT, f->are_most_silent ? LOCATE_UNKNOWN : LOCATE_HOST);
 }
@@ -56,31 +56,41 @@ static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint
  */
 static struct locate_verdict diagnose_closed(const struct locate_facts *f)
 {
-	uint32_t answered = 1 + f->other_count - count(f, LOCATE_NO_ANSWER);
+	uint32_t answered = 1 + f->other_count - count_views(f, LOCATE_NO_ANSWER);
 
-	if (count(f, LOCATE_HEARS) > 0 || (answered < f->quorum && !f->is_overdue))
+	if (count_views(f, LOCATE_HEARS) > 0 || (answered < f->quorum && !f->is_overdue))
 		return suspect(PEER_GONE, LOCATE_NOBODY);
 	return down(PEER_GONE, LOCATE_PROCESS);
 }
 
 struct locate_verdict locate(const struct locate_facts *f)
 {
-	uint32_t hung = count(f, LOCATE_HUNG) + (f->own == LOCATE_HUNG);
-	/* LOCATE_CLOSED does not count: that observer is about to reach a more precise verdict. */
-	uint32_t missing = 1 + count(f, LOCATE_SILENT) + count(f, LOCATE_HUNG);
+	/* The monitors that reach the sender's host, but not its process. */
+	uint32_t hung = count_views(f, LOCATE_HUNG) + (f->own == LOCATE_HUNG ? 1 : 0);
+	/*
+	 * The monitors that miss the sender, including this one. LOCATE_CLOSED does not count: that
+	 * observer is about to reach a more precise verdict.
+	 */
+	uint32_t missing = 1 + count_views(f, LOCATE_SILENT) + count_views(f, LOCATE_HUNG);
 
 	assert(f->own == LOCATE_SILENT || f->own == LOCATE_HUNG || f->own == LOCATE_CLOSED);
 	assert(f->other_count <= LOCATE_OBSERVERS_MAX);
-	if (count(f, LOCATE_GONE) > 0)
+	if (count_views(f, LOCATE_GONE) > 0)
 		return down(PEER_GONE, LOCATE_PROCESS);
-	if (count(f, LOCATE_LEFT) > 0)
+	if (count_views(f, LOCATE_LEFT) > 0)
 		return down(PEER_LEAVE, LOCATE_NOBODY);
-	/* The first answers may predate the death, so they do not yet blame the link. */
-	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count(f, LOCATE_HEARS) > 0))
+	/*
+	 * This monitor has seen the connection close. The first answers may predate the death, so
+	 * an observer that hears the sender blames the link only after the whole detection time.
+	 */
+	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count_views(f, LOCATE_HEARS) > 0))
 		return diagnose_closed(f);
-	if (f->is_cut_off && count(f, LOCATE_HEARS) > 0)
+	/*
+	 * If another monitor hears the sender, the fault is in this monitor's network or the link.
+	 */
+	if (f->is_cut_off && count_views(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_ISOLATED, LOCATE_OBSERVER);
-	if (count(f, LOCATE_HEARS) > 0)
+	if (count_views(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_UNREACHABLE,
 			       f->is_outbound_path_open ? LOCATE_LINK_FROM : LOCATE_LINK);
 	if (hung == 0)
