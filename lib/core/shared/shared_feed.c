@@ -27,8 +27,8 @@ void shared_feed_restart(struct shared_feed *f, uint64_t session)
 }
 
 /*
- * Encode the changes after b->after that fit a batch, up to number `limit`, and set b->last. The
- * receiver does not get back the versions that it has sent itself.
+ * Encode as many of the changes after number b->after as fit a batch, up to number `limit`. Set
+ * b->last to the last number that the batch covers, and return the encoded records.
  */
 static struct span encode_batch(const struct shared_feed *f, const struct shared_table *t,
 				struct shared_batch *b, uint64_t limit,
@@ -41,7 +41,8 @@ static struct span encode_batch(const struct shared_feed *f, const struct shared
 	for (const struct shared_item *i = shared_table_after(t, b->after);
 	     i != NULL && i->number <= limit; i = shared_table_after(t, i->number)) {
 		if (i->source == f->session)
-			continue;
+			continue; /* the receiver has sent this version itself */
+		/* Stop when a datagram is full. A first record may be larger, and is fragmented. */
 		if (w.used > 0 && w.used + shared_record_size(&i->record) > SHARED_BODY_BYTES) {
 			b->last = i->number - 1;
 			break;
@@ -51,10 +52,11 @@ static struct span encode_batch(const struct shared_feed *f, const struct shared
 	}
 	assert(wire_end(&w) == 0);
 	b->datagram_count = (uint32_t)((w.used + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES);
-	b->is_received = w.used == 0;
+	b->is_received = w.used == 0; /* an empty batch is not sent, and needs no receipt */
 	return span_of(room, w.used);
 }
 
+/* Send an encoded batch as one message, or as several fragments if it is too large. */
 static void send_batch(const struct shared_batch *b, struct span bytes, shared_feed_send_fn *send,
 		       void *arg)
 {
@@ -75,7 +77,7 @@ static void send_batch(const struct shared_batch *b, struct span bytes, shared_f
 }
 
 /* Remove the received batches from the start of the window. */
-static void advance(struct shared_feed *f)
+static void drop_received(struct shared_feed *f)
 {
 	size_t done = 0;
 
@@ -98,15 +100,20 @@ static size_t resend(struct shared_feed *f, const struct shared_table *t, uint64
 
 	for (size_t i = 0; i < f->count; i++) {
 		struct shared_batch *b = &f->batches[i];
-		uint32_t record_count = b->record_count;
+		uint32_t old_record_count = b->record_count;
 
 		if (b->is_lost && !b->is_received) {
 			send_batch(b, encode_batch(f, t, b, b->last, room), send, arg);
 			b->is_lost = false;
 			b->sent_ms = now_ms;
-			has_shrunk = has_shrunk || b->record_count < record_count;
+			has_shrunk = has_shrunk || b->record_count < old_record_count;
 		}
-		if (has_shrunk) /* the receiver lacks an entry until its new version arrives */
+		/*
+		 * An entry that has changed has moved to a later batch. Until that arrives, a
+		 * receipt for this or a following batch does not prove that the receiver is up to
+		 * date.
+		 */
+		if (has_shrunk)
 			b->complete_ms = 0;
 		in_flight += b->is_received ? 0 : b->datagram_count;
 	}
@@ -119,7 +126,7 @@ void shared_feed_send(struct shared_feed *f, const struct shared_table *t, uint6
 	size_t in_flight = resend(f, t, now_ms, send, arg);
 	uint8_t room[SHARED_RECORD_BYTES];
 
-	advance(f);
+	drop_received(f);
 	while (f->sent < t->last_number && f->count < SHARED_FEED_WINDOW &&
 	       in_flight < SHARED_FEED_WINDOW) {
 		struct shared_batch *b = &f->batches[f->count++];
@@ -128,12 +135,13 @@ void shared_feed_send(struct shared_feed *f, const struct shared_table *t, uint6
 					    .after = f->sent,
 					    .sent_ms = now_ms };
 		send_batch(b, encode_batch(f, t, b, t->last_number, room), send, arg);
+		/* Its receipt will prove that the receiver has the whole table as of now. */
 		if (b->last == t->last_number)
 			b->complete_ms = now_ms;
 		f->sent = b->last;
 		in_flight += b->datagram_count;
 	}
-	advance(f);
+	drop_received(f); /* an empty batch counts as received at once */
 }
 
 void shared_feed_answer(struct shared_feed *f, const struct shared_message *m)
@@ -146,7 +154,7 @@ void shared_feed_answer(struct shared_feed *f, const struct shared_message *m)
 		else if (b->sent_ms + REORDER_MS <= m->sent_ms)
 			b->is_lost = true;
 	}
-	advance(f);
+	drop_received(f);
 }
 
 void shared_feed_touch(struct shared_feed *f, const struct shared_table *t, uint64_t now_ms)
@@ -157,9 +165,10 @@ void shared_feed_touch(struct shared_feed *f, const struct shared_table *t, uint
 
 struct span shared_assembler_add(struct shared_assembler *a, const struct shared_message *m)
 {
-	unsigned count = ((unsigned)m->total + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES;
+	unsigned fragment_count = ((unsigned)m->total + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES;
 	struct shared_assembly *s = NULL;
 
+	/* Find the record that the fragment belongs to, or else a free slot, or else evict one. */
 	for (size_t i = 0; i < SHARED_ASSEMBLIES && s == NULL; i++)
 		if (a->all[i].session == m->session && a->all[i].batch == m->batch &&
 		    a->all[i].link == m->link && a->all[i].total == m->total)
@@ -175,10 +184,10 @@ struct span shared_assembler_add(struct shared_assembler *a, const struct shared
 	s->batch = m->batch;
 	s->link = m->link;
 	s->total = m->total;
-	s->present |= (uint8_t)(1U << m->index);
+	s->present |= (uint8_t)(1U << m->index); /* a bit for each fragment that has arrived */
 	memcpy(s->bytes + (size_t)m->index * SHARED_BODY_BYTES, m->body.data, m->body.len);
-	if (s->present != (1U << count) - 1)
+	if (s->present != (1U << fragment_count) - 1)
 		return span_of(NULL, 0);
-	s->present = 0;
+	s->present = 0; /* the record is complete, so the slot is free again */
 	return span_of(s->bytes, s->total);
 }

@@ -15,6 +15,10 @@
 #include "base/banned.h"
 
 enum {
+	HEAD_BYTES = 26, /* the fields that all messages have */
+	RESPONDER_BYTES = 8,
+	STATUS_BYTES = 14, /* lag_ms and the roster */
+	FRAGMENT_BYTES = 3, /* total and index */
 	MEMBER_HEAD_BYTES = 9
 };
 
@@ -59,6 +63,7 @@ static bool is_valid_fragment(const struct shared_message *m)
 	       (m->total - offset < SHARED_BODY_BYTES ? m->total - offset : SHARED_BODY_BYTES);
 }
 
+/* Return whether the body, and the other fields that depend on it, suit the type of the message. */
 static bool is_valid_body(const struct shared_message *m, size_t message_size)
 {
 	struct wire w = wire_reader(m->body);
@@ -67,9 +72,9 @@ static bool is_valid_body(const struct shared_message *m, size_t message_size)
 
 	switch (m->type) {
 	case SHARED_MESSAGE_PROBE:
-		return message_size == SHARED_MESSAGE_BYTES;
+		return message_size == SHARED_MESSAGE_BYTES; /* it must be padded */
 	case SHARED_MESSAGE_STATUS:
-		while (wire_done(&w) < 0)
+		while (wire_done(&w) < 0) /* while bytes remain */
 			if (!shared_member_read(&w, &member))
 				return false;
 		return m->responder != 0;
@@ -92,7 +97,7 @@ bool shared_message_read(struct span bytes, struct shared_message *out)
 {
 	struct wire w = wire_reader(bytes);
 	struct shared_message m = { .type = (enum shared_message_type)wire_u8(&w) };
-	size_t used = 26;
+	size_t body_offset = HEAD_BYTES;
 
 	m.link = wire_u8(&w);
 	m.session = wire_u64(&w);
@@ -100,21 +105,21 @@ bool shared_message_read(struct span bytes, struct shared_message *out)
 	m.batch = wire_u64(&w);
 	if (m.type == SHARED_MESSAGE_STATUS || m.type == SHARED_MESSAGE_RECEIPT) {
 		m.responder = wire_u64(&w);
-		used += 8;
+		body_offset += RESPONDER_BYTES;
 	}
 	if (m.type == SHARED_MESSAGE_STATUS) {
 		m.lag_ms = wire_u32(&w);
 		m.roster.count = wire_u8(&w);
 		m.roster.quorum = wire_u8(&w);
 		m.roster.digest = wire_u64(&w);
-		used += 14;
+		body_offset += STATUS_BYTES;
 	}
 	if (m.type == SHARED_MESSAGE_FRAGMENT) {
 		m.total = wire_u16(&w);
 		m.index = wire_u8(&w);
-		used += 3;
+		body_offset += FRAGMENT_BYTES;
 	}
-	m.body = span_from(bytes, used);
+	m.body = span_from(bytes, body_offset);
 	if (wire_error(&w) < 0 || bytes.len > SHARED_MESSAGE_BYTES || m.session == 0 ||
 	    !is_valid_body(&m, bytes.len))
 		return false;

@@ -120,6 +120,7 @@ static void remove_item(struct shared_table *t, struct shared_item *item)
 	mem_free(item);
 }
 
+/* Insert an item into the list of its key, which is ordered by the name of the writer. */
 static void link_item(struct tree_node *node, struct shared_item *item)
 {
 	struct shared_item *before = NULL;
@@ -138,10 +139,17 @@ static void link_item(struct tree_node *node, struct shared_item *item)
 		before->next = item;
 }
 
+/* Return the stamp that follows this one. Stamps end at INT64_MAX. */
+static uint64_t next_stamp(uint64_t stamp)
+{
+	return stamp + (stamp < INT64_MAX ? 1 : 0);
+}
+
 /* Store a copy of r as the next change. It replaces old, into which r may point. */
 static struct shared_item *store(struct shared_table *t, const struct shared_record *r,
 				 struct shared_item *old)
 {
+	/* The writer and the value follow the struct, each with a NUL. */
 	struct shared_item *item = mem_zalloc(1, sizeof(*item) + r->writer.len + r->value.len + 2);
 	char *value = item->bytes + r->writer.len + 1;
 	char room[1 + SHARED_KEY_BYTES];
@@ -204,29 +212,35 @@ const struct shared_item *shared_table_put(struct shared_table *t, const struct 
 					   uint64_t wall_ms)
 {
 	struct shared_record fresh = *r;
-	size_t others;
-	struct shared_item *item = find_version(t, r, &others);
+	size_t other_writers;
+	struct shared_item *item = find_version(t, r, &other_writers);
 
 	assert(r->topic < SHARED_TOPICS_MAX);
 	assert(r->value.len <= SHARED_VALUE_BYTES);
 	assert(heartbeat_name_is_valid(r->writer));
 	fresh.stamp = wall_ms;
-	/* The writer may have lost an earlier version, which the new one must still replace. */
+	/* Keep it for at least KEEP_MS, to replace an earlier version that the writer has lost. */
 	fresh.keep_ms = r->expires_ms > wall_ms + KEEP_MS ? r->expires_ms : wall_ms + KEEP_MS;
+	/* It must win over the current version, whatever the clock says, and must outlive it. */
 	if (item != NULL && item->record.stamp >= fresh.stamp)
-		fresh.stamp = item->record.stamp + (item->record.stamp < INT64_MAX);
+		fresh.stamp = next_stamp(item->record.stamp);
 	if (item != NULL && item->record.keep_ms > fresh.keep_ms)
 		fresh.keep_ms = item->record.keep_ms;
 	item = store(t, &fresh, item);
 	/*
-	 * Each other monitor can hold one forgotten version. The limit ends the contest between
-	 * two monitors that have the same name.
+	 * Each other monitor may hold a version with a higher stamp that this writer has lost. When
+	 * one arrives, this version gets a still higher stamp. The limit on that ends the contest
+	 * between two monitors that have the same name.
 	 */
 	item->restamps_left = SHARED_MONITORS_MAX;
 	return item;
 }
 
-/* Keep the current value against r, which has a lower stamp or predates this process. */
+/*
+ * Keep the value of item although another version, r, has arrived. r is either older, or has a
+ * higher stamp but predates the value that this process has put. Amend item as necessary, so that
+ * it wins over r on all monitors and outlives it.
+ */
 static enum shared_merge defend(struct shared_table *t, struct shared_item *item,
 				const struct shared_record *r)
 {
@@ -234,10 +248,10 @@ static enum shared_merge defend(struct shared_table *t, struct shared_item *item
 	uint8_t restamps_left = item->restamps_left;
 
 	if (compare_versions(r, &amended) > 0) {
-		amended.stamp = r->stamp + (r->stamp < INT64_MAX);
-		restamps_left--;
+		amended.stamp = next_stamp(r->stamp);
+		restamps_left--; /* limits the contest between monitors with the same name */
 	} else if (r->keep_ms <= amended.keep_ms) {
-		return SHARED_MERGE_KNOWN;
+		return SHARED_MERGE_KNOWN; /* item already wins over r and outlives it */
 	}
 	if (r->keep_ms > amended.keep_ms)
 		amended.keep_ms = r->keep_ms;
@@ -245,29 +259,38 @@ static enum shared_merge defend(struct shared_table *t, struct shared_item *item
 	return SHARED_MERGE_AMENDED;
 }
 
+/* Return whether adding and freeing these numbers of bytes would grow a topic beyond its limit. */
+static bool would_exceed(const struct shared_quota *quota, size_t added, size_t freed)
+{
+	return added > freed && quota->bytes - freed + added > quota->bytes_max;
+}
+
 enum shared_merge shared_table_merge(struct shared_table *t, const struct shared_record *r,
 				     uint64_t source, uint64_t wall_ms)
 {
 	struct shared_record adopted = *r;
 	struct shared_quota *quota = &t->topics[r->topic];
-	size_t others;
-	struct shared_item *item = find_version(t, r, &others);
+	size_t other_writers;
+	struct shared_item *item = find_version(t, r, &other_writers);
 	size_t freed = item == NULL ? 0 : cost_of(&item->record);
+	bool has_too_many_writers = item == NULL && other_writers >= SHARED_MONITORS_MAX;
 
 	if (item == NULL && r->keep_ms <= wall_ms) {
+		/* It is too old to store. Note its time, in case this clock is ahead. */
 		t->dropped_ms = r->keep_ms > t->dropped_ms ? r->keep_ms : t->dropped_ms;
 		return SHARED_MERGE_KNOWN;
 	}
+	/* The current value stays if this process has put it (restamps_left), or r is not newer. */
 	if (item != NULL && (item->restamps_left > 0 || compare_versions(r, &item->record) <= 0))
 		return defend(t, item, r);
-	if ((item == NULL && others >= SHARED_MONITORS_MAX) ||
-	    (cost_of(r) > freed && quota->bytes - freed + cost_of(r) > quota->bytes_max)) {
+	if (has_too_many_writers || would_exceed(quota, cost_of(r), freed)) {
 		quota->refused_count++;
 		return SHARED_MERGE_REFUSED;
 	}
+	/* The new version must outlive the one that it replaces. */
 	if (item != NULL && item->record.keep_ms > r->keep_ms) {
 		adopted.keep_ms = item->record.keep_ms;
-		source = 0;
+		source = 0; /* it now differs from what was sent, so its source needs it too */
 	}
 	store(t, &adopted, item)->source = source;
 	return SHARED_MERGE_ADOPTED;
