@@ -61,13 +61,17 @@ static int parse_value(const struct field *f, struct span text, uint64_t *out, s
 	return 0;
 }
 
-/* Add the values of one list item to *set. An item is a value, or a range with an optional step. */
+/*
+ * Add the values of one list item to the bit set *set. An item is a single value, or a range ("*"
+ * or FIRST-LAST) with an optional "/STEP".
+ */
 static int parse_item(const struct field *f, struct span item, uint64_t *set, struct err *err)
 {
 	struct span range = span_of(item.data, span_find(item, '/'));
 	struct span low = span_of(range.data, span_find(range, '-'));
 	uint64_t first = f->min, last = f->max, step = 1;
 	bool has_step = range.len < item.len;
+	bool is_single_value = low.len == range.len, has_last = low.len < range.len;
 
 	if (has_step && num_parse(span_from(item, range.len + 1), 1, INT32_MAX, &step) < 0)
 		return err_set(err, -EINVAL, "the step in '%.*s' is not a positive number",
@@ -76,11 +80,10 @@ static int parse_item(const struct field *f, struct span item, uint64_t *set, st
 		if (parse_value(f, low, &first, err) < 0)
 			return -EINVAL;
 		last = first;
-		if (low.len == range.len && has_step)
+		if (is_single_value && has_step)
 			return err_set(err, -EINVAL, "a step needs a range (write %u-%u/%u)",
 				       (unsigned)first, f->max, (unsigned)step);
-		if (low.len < range.len &&
-		    parse_value(f, span_from(range, low.len + 1), &last, err) < 0)
+		if (has_last && parse_value(f, span_from(range, low.len + 1), &last, err) < 0)
 			return -EINVAL;
 	}
 	if (first > last)
@@ -94,6 +97,7 @@ static int parse_item(const struct field *f, struct span item, uint64_t *set, st
 	return 0;
 }
 
+/* Parse the five time fields, each a comma-separated list, into *out. Return 0 or -EINVAL. */
 static int parse_fields(struct span rest, struct cron *out, struct err *err)
 {
 	struct span words[FIELDS + 1], item;
@@ -116,7 +120,9 @@ static int parse_fields(struct span rest, struct cron *out, struct err *err)
 		.hours = sets[HOUR],
 		.days = sets[DAY],
 		.months = sets[MONTH],
+		/* Both 0 and 7 mean Sunday, so fold bit 7 into bit 0. */
 		.weekdays = (sets[WEEKDAY] | sets[WEEKDAY] >> 7) & 0x7f,
+		/* If both day fields are restricted, cron runs on days that match either. */
 		.is_either_day = words[DAY].data[0] != '*' && words[WEEKDAY].data[0] != '*',
 		.is_fixed_time = words[MINUTE].data[0] != '*' && words[HOUR].data[0] != '*',
 	};
@@ -164,12 +170,18 @@ int64_t cron_find(const struct cron *c, int64_t from_s, int64_t until_s)
 		struct calendar_date date = calendar_date_of(day);
 		bool is_day = has(c->days, date.day);
 		bool is_weekday = has(c->weekdays, calendar_weekday(day));
+		bool does_day_match;
 
 		if (!has(c->months, date.month)) {
 			day = calendar_month_start(date.year, date.month + 1);
 			continue;
 		}
-		if (c->is_either_day ? is_day || is_weekday : is_day && is_weekday)
+		/* If both day fields are restricted, a day needs to match only one of them. */
+		if (c->is_either_day)
+			does_day_match = is_day || is_weekday;
+		else
+			does_day_match = is_day && is_weekday;
+		if (does_day_match)
 			found_s = find_in_day(c, day, from_s);
 		day++;
 	}

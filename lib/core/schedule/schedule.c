@@ -54,16 +54,21 @@ static int64_t find(const struct schedule *s, int64_t from_s)
 		int64_t end_s = earlier(period.end_s, limit_s);
 		int64_t local_start_s = start_s + period.offset_s;
 		int64_t local_end_s = end_s + period.offset_s;
-		int64_t shift_s = local_start_s - reached_s, found_s;
+		/* Positive if the period begins by skipping local times, negative if it repeats. */
+		int64_t shift_s = local_start_s - reached_s;
+		bool is_correction = shift_s >= SHIFT_MAX_S || shift_s < -SHIFT_MAX_S;
+		int64_t local_from_s, found_s;
 
-		if (!s->cron.is_fixed_time || shift_s >= SHIFT_MAX_S || shift_s < -SHIFT_MAX_S)
+		/* A job that follows the clock ignores that times were skipped or are repeated. */
+		if (!s->cron.is_fixed_time || is_correction)
 			reached_s = local_start_s;
+		/* A job whose time was skipped runs at the end of the gap. */
 		if (start_s >= from_s &&
 		    cron_find(&s->cron, reached_s, local_start_s) < local_start_s)
 			return start_s;
-		found_s = cron_find(&s->cron,
-				    later(reached_s, later(start_s, from_s) + period.offset_s),
-				    local_end_s);
+		/* Search the period itself, except for local times that were reached before. */
+		local_from_s = later(reached_s, later(start_s, from_s) + period.offset_s);
+		found_s = cron_find(&s->cron, local_from_s, local_end_s);
 		if (found_s < local_end_s)
 			return found_s - period.offset_s;
 		reached_s = later(reached_s, local_end_s);
@@ -79,6 +84,7 @@ int schedule_new(struct schedule **out, struct span expression, struct time_zone
 	int r = cron_parse(expression, &s->cron, err);
 
 	s->zone = zone;
+	/* Search from when the zone's final rule applies, so that a match recurs forever. */
 	if (r == 0 && find(s, time_zone_regular_from(zone) + CALENDAR_DAY_S) < 0)
 		r = err_set(err, -EINVAL,
 			    "the schedule never matches (check that the day exists in the month, "
