@@ -29,7 +29,7 @@ struct shared_name {
 	struct duplicate *all;
 	size_t count;
 	uint64_t keep_until_us; /* after a restart, the condition stays until then */
-	bool has_degraded; /* this module has set the condition, and not an operator */
+	bool owns_condition; /* this module has set the condition, and not an operator */
 };
 
 struct duplicates {
@@ -96,6 +96,7 @@ static const char *address_or_dash(const struct address *a, char text[static ADD
 	return a->size == 0 ? "-" : address_text(a, text);
 }
 
+/* Mark the sender as degraded, with a text that lists the addresses of its processes. */
 static void degrade(struct shared_name *n, struct subject *subject)
 {
 	struct buf text = BUF_INIT(HEARTBEAT_OUTPUT_BYTES);
@@ -107,7 +108,7 @@ static void degrade(struct shared_name *n, struct subject *subject)
 		if (is_duplicate(&n->all[i]))
 			buf_addf(&text, ", %s", address_or_dash(&n->all[i].address, address));
 	if (!subject->suppression.is_degraded) {
-		n->has_degraded = true;
+		n->owns_condition = true; /* so report() clears it again */
 		log_warning("%s: %s", n->sender->name, text.data);
 	}
 	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE }, 0,
@@ -115,6 +116,10 @@ static void degrade(struct shared_name *n, struct subject *subject)
 	buf_release(&text);
 }
 
+/*
+ * Set the sender's degraded condition while it has a duplicate, and clear it afterwards. A
+ * condition that an operator has set is not cleared.
+ */
 static void report(struct shared_name *n)
 {
 	struct subject *subject = subject_table_find(n->owner->config.subjects,
@@ -122,12 +127,14 @@ static void report(struct shared_name *n)
 
 	if (subject == NULL)
 		return;
-	n->has_degraded = n->has_degraded && subject->suppression.is_degraded;
+	/* The condition may have been cleared elsewhere, for example because the sender failed. */
+	n->owns_condition = n->owns_condition && subject->suppression.is_degraded;
 	if (has_duplicate(n)) {
 		if (n->sender->peer.state == PEER_UP)
 			degrade(n, subject);
-	} else if (n->has_degraded && clock_now_us() >= n->keep_until_us) {
-		n->has_degraded = false;
+	} else if (n->owns_condition && clock_now_us() >= n->keep_until_us) {
+		/* No duplicate is left, or none has reappeared in time after a restart. */
+		n->owns_condition = false;
 		(void)subject_set_degraded(subject, false); /* a degraded subject is up */
 	}
 }
@@ -163,8 +170,9 @@ static bool is_obsolete(const struct shared_name *n, const struct duplicate *dup
 }
 
 /*
- * The tracked process must have been heard since duplicate became overdue. Otherwise two dead
- * processes would change places forever.
+ * Return whether a duplicate is overdue, and should swap roles with the tracked process. A tracked
+ * process that is up must have been heard since then, or two dead processes would change places
+ * forever.
  */
 static bool needs_examination(const struct shared_name *n, const struct duplicate *duplicate,
 			      uint64_t now_us)
@@ -173,24 +181,32 @@ static bool needs_examination(const struct shared_name *n, const struct duplicat
 	uint64_t due_us = duplicate->heard_us + peer_suspect_us(&peer, n->owner->config.rules);
 	const struct sender *s = n->sender;
 
-	return is_duplicate(duplicate) && ((s->peer.state == PEER_UP && s->heard_us > due_us) ||
-					   (s->peer.state == PEER_LEFT && now_us > due_us));
+	if (!is_duplicate(duplicate))
+		return false;
+	if (s->peer.state == PEER_UP)
+		return s->heard_us > due_us;
+	return s->peer.state == PEER_LEFT && now_us > due_us;
 }
 
+/*
+ * Review the untracked processes of one name periodically: examine a duplicate that has fallen
+ * silent, and drop obsolete records. Free the name's entry once nothing is left to do.
+ */
 static void check(void *arg)
 {
 	struct shared_name *n = arg;
-	const struct duplicates_config *c = &n->owner->config;
+	const struct duplicates_config *config = &n->owner->config;
 	uint64_t now_us = clock_now_us();
 
 	for (size_t i = n->count; i > 0; i--) {
-		const struct duplicate p = n->all[i - 1];
+		const struct duplicate process = n->all[i - 1];
 
-		if (needs_examination(n, &p, now_us)) {
-			c->examine(n->sender, &p);
+		if (needs_examination(n, &process, now_us)) {
+			/* It swaps roles with the tracked process, which changes the records. */
+			config->examine(n->sender, &process);
 			break;
 		}
-		if (is_obsolete(n, &p, now_us)) {
+		if (is_obsolete(n, &process, now_us)) {
 			remove_process(n, &n->all[i - 1]);
 			n->sender->peer.changes++; /* its pongs must not be replayed */
 		}
@@ -198,8 +214,8 @@ static void check(void *arg)
 	if (!has_duplicate(n))
 		report(n);
 	else if (n->sender->peer.state == PEER_UP)
-		c->notify(n->sender);
-	if (n->count > 0 || n->has_degraded) {
+		config->notify(n->sender); /* tell the tracked process about its duplicates */
+	if (n->count > 0 || n->owns_condition) {
 		schedule(n);
 		return;
 	}
@@ -252,20 +268,24 @@ void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct 
 		before = *duplicate;
 	else
 		duplicate = add_process(n);
-	if (duplicate == NULL || process->last_sent_us < before.last_sent_us ||
-	    (process->last_sent_us == before.last_sent_us && before.incarnation != 0))
-		return;
+	if (duplicate == NULL)
+		return; /* all records are in use */
+	if (process->last_sent_us < before.last_sent_us)
+		return; /* a later answer has overtaken this one, or the process has ended */
+	if (before.incarnation != 0 && process->last_sent_us == before.last_sent_us)
+		return; /* a known process, whose last answer has arrived again */
 	*duplicate = *process;
 	duplicate->first_sent_us = before.first_sent_us;
 	if (duplicate->address.size == 0)
 		duplicate->address = before.address;
 	duplicate->view = LOCATE_SILENT;
 	duplicate->has_ended = false;
+	/* A process that overlaps for longer than a handover is a duplicate. */
 	duplicate->is_confirmed = before.is_confirmed ||
 				  duplicate->last_sent_us - duplicate->first_sent_us >=
 					  DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us;
 	if (is_duplicate(duplicate) && !is_duplicate(&before)) {
-		n->keep_until_us = 0;
+		n->keep_until_us = 0; /* stop waiting for a duplicate from before a restart */
 		report(n);
 	}
 }
@@ -291,10 +311,15 @@ void duplicates_exchange(struct duplicates *d, struct sender *s, uint64_t incarn
 
 	if (duplicate == NULL)
 		return;
+	/* A short overlap is a handover, so the previous process needs no record. */
 	if (!duplicate->is_confirmed) {
 		remove_process(n, duplicate);
 		return;
 	}
+	/*
+	 * Swap roles: the record now describes the process that was tracked. If that process has
+	 * exited, the maximum send time keeps a delayed pong from reviving it.
+	 */
 	*duplicate = (struct duplicate){ .incarnation = s->incarnation,
 					 .token = s->token,
 					 .heard_us = s->heard_us,
@@ -320,7 +345,7 @@ void duplicates_restore(struct duplicates *d, struct sender *s)
 {
 	struct shared_name *n = find_or_add_name(d, s);
 
-	n->has_degraded = true;
+	n->owns_condition = true;
 	n->keep_until_us = clock_now_us() +
 			   DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us +
 			   2 * peer_detect_us(&s->peer, d->config.rules);

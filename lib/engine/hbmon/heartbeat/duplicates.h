@@ -51,7 +51,10 @@ struct duplicates *duplicates_new(const struct duplicates_config *config);
 /* Free the table, which may be NULL. */
 void duplicates_free(struct duplicates *d);
 
-/* Record that an untracked process has answered a ping. The last three members are ignored. */
+/*
+ * Record that an untracked process has answered a ping. The members first_sent_us, view,
+ * is_confirmed and has_ended of process are ignored.
+ */
 void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct duplicate *process);
 
 /* Record that an untracked process has left. */
