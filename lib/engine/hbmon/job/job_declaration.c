@@ -33,6 +33,7 @@ static char *schedule_text(const struct job_settings *s)
 	return buf_detach(&text, NULL);
 }
 
+/* Validate one [job] section, and fill in its declaration. Return 0 or -EINVAL. */
 static int read_section(struct job_declaration *out, const struct config_section *section,
 			struct err *err)
 {
@@ -51,9 +52,10 @@ static int read_section(struct job_declaration *out, const struct config_section
 					    "time-zone requires schedule");
 	if (s->schedule != NULL)
 		r = schedule_open(&schedule, s->schedule, s->time_zone, err);
-	if (r < 0)
+	if (r < 0) /* -ENOENT means that the time zone cannot be loaded */
 		return config_section_wrap(section, r == -ENOENT ? "time-zone" : "schedule", NULL,
 					   err);
+	/* A deadline is a grace period within which a run must succeed, and not merely start. */
 	*out = (struct job_declaration){ .name = mem_copy(section->name, strlen(section->name)),
 					 .rule = { .schedule = schedule,
 						   .every_ms = s->every_ms,
@@ -64,7 +66,7 @@ static int read_section(struct job_declaration *out, const struct config_section
 						   .max_run_ms = s->max_run_ms },
 					 .text = schedule_text(s),
 					 .schedule = schedule };
-	out->id = xxh3(span_str(out->text), 0) | 1;
+	out->id = xxh3(span_str(out->text), 0) | 1; /* never 0, which means undeclared */
 	return 0;
 }
 
@@ -76,7 +78,7 @@ int job_declarations_read(struct job_declarations *list, const struct config_sec
 		int r;
 
 		if (s->is_pattern)
-			continue;
+			continue; /* a pattern only supplies settings, and declares no job */
 		list->all = mem_room(list->all, list->count, &list->cap, sizeof(list->all[0]));
 		r = read_section(&list->all[list->count], s, err);
 		if (r < 0)
