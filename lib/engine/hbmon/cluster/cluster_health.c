@@ -32,18 +32,21 @@ enum {
 
 static const uint64_t name_lifetime_ms = (uint64_t)365 * 24 * 3600000;
 
+/* What has been reported about a monitor that has missed its deadline. */
+enum verdict {
+	NO_VERDICT, /* it has missed none */
+	VERDICT_SUSPECT, /* this monitor may be the one that is cut off */
+	VERDICT_DOWN
+};
+
 struct watched {
 	const struct shared_link *link;
 	struct span key; /* the address, as a key of SHARED_MONITOR */
 	char address[SHARED_NAME_BYTES + 1]; /* truncated to the length of a subject's name */
 	char name[SHARED_NAME_BYTES + 1]; /* the last name seen there; empty if none */
-	char reported[SHARED_NAME_BYTES + 1]; /* its subject; empty if it has none */
+	char event_name[SHARED_NAME_BYTES + 1]; /* the name in its events; empty if none yet */
 	bool is_name_stored;
-	enum {
-		NO_VERDICT,
-		VERDICT_UNKNOWN,
-		VERDICT_DOWN
-	} verdict; /* on its missed deadline */
+	enum verdict verdict;
 	enum event_cause_kind cause; /* of the verdict */
 	uint64_t due_ms; /* 0 while it is live */
 	uint64_t mismatch_due_ms; /* 0 while the configurations agree */
@@ -64,7 +67,7 @@ struct cluster_health {
 	uint64_t isolated_ms; /* when a check last found no quorum */
 	enum event_cause_kind fault_cause;
 	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
-	bool is_fault_reported;
+	bool is_report_current; /* the faults have not changed since check_self last ran */
 	bool is_cut_off, is_canary_unproven;
 	struct withheld withheld;
 	uint64_t withheld_due_ms; /* when to list them again */
@@ -107,16 +110,21 @@ const char *cluster_health_name(const struct cluster_health *h, uint32_t link)
 {
 	const struct watched *watched = &h->all[link];
 
-	if (watched->name[0] == '\0' || watched->link->role != SHARED_LINK_OTHER ||
-	    strcmp(watched->name, shared_state_name(h->config.shared)) == 0)
+	if (watched->name[0] == '\0' || watched->link->role != SHARED_LINK_OTHER)
 		return watched->address;
+	if (strcmp(watched->name, shared_state_name(h->config.shared)) == 0)
+		return watched->address; /* the name belongs to this monitor */
 	for (uint32_t i = 0; i < h->sync->link_count; i++) {
 		const struct watched *other = &h->all[i];
-		bool is_remembered = watched->link->name[0] == '\0';
+		/* The name comes from earlier records, and the link has not confirmed it. */
+		bool is_only_remembered = watched->link->name[0] == '\0';
 
-		if (i != link && (strcmp(other->reported, watched->name) == 0 ||
-				  (is_remembered && strcmp(other->name, watched->name) == 0)))
-			return watched->address;
+		if (i == link)
+			continue;
+		if (strcmp(other->event_name, watched->name) == 0)
+			return watched->address; /* another link's events already use the name */
+		if (is_only_remembered && strcmp(other->name, watched->name) == 0)
+			return watched->address; /* the name was also seen at another address */
 	}
 	return watched->name;
 }
@@ -128,8 +136,8 @@ void cluster_health_each(const struct cluster_health *h, cluster_health_monitor_
 
 		if (watched->link->role != SHARED_LINK_SELF)
 			each(arg,
-			     watched->reported[0] != '\0' ? watched->reported
-							  : cluster_health_name(h, i),
+			     watched->event_name[0] != '\0' ? watched->event_name
+							    : cluster_health_name(h, i),
 			     shared_sync_is_live(h->sync, watched->link, clock_now_ms()));
 	}
 }
@@ -149,31 +157,36 @@ static void post(const struct cluster_health *h, struct event *e)
 /* Return the monitor's subject, or NULL if it has none or has been forgotten. */
 static struct subject *subject_of(const struct cluster_health *h, const struct watched *watched)
 {
-	struct subject *s = subject_table_find(h->config.subjects, span_str(watched->reported),
+	struct subject *s = subject_table_find(h->config.subjects, span_str(watched->event_name),
 					       SUBJECT_MONITOR);
 
 	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
 }
 
+/* Post a state change of another monitor. Its first event fixes the name of its subject. */
 static void post_monitor(const struct cluster_health *h, struct watched *watched,
 			 enum peer_state state, const char *output)
 {
-	struct event e = { .name = watched->reported,
+	struct event e = { .name = watched->event_name,
 			   .type = SUBJECT_MONITOR,
 			   .state = state,
 			   .cause = { .kind = state == PEER_UP ? CAUSE_HEARD : watched->cause },
 			   .address = watched->address,
 			   .output = span_str(output) };
 
-	if (watched->reported[0] == '\0')
-		copy_name(watched->reported,
+	if (watched->event_name[0] == '\0')
+		copy_name(watched->event_name,
 			  span_str(cluster_health_name(h, (uint32_t)(watched - h->all))));
+	/* Its silence counts from the last time at which this monitor had all of its state. */
 	if (state == PEER_DOWN && watched->link->current_ms != 0)
 		e.silent_ms = clock_now_ms() - watched->link->current_ms;
 	post(h, &e);
 }
 
-/* Report a missed deadline. Silence counts only while this monitor has had a quorum. */
+/*
+ * Report a monitor that has missed its deadline, with the most specific explanation. It is down,
+ * unless this monitor has recently lacked a quorum and so may itself be cut off.
+ */
 static void report_overdue(const struct cluster_health *h, struct watched *watched, uint64_t now_ms)
 {
 	bool was_isolated = now_ms < h->isolated_ms + CONFIRM_DETECTS * h->sync->detect_ms;
@@ -190,8 +203,7 @@ static void report_overdue(const struct cluster_health *h, struct watched *watch
 	} else if (shared_sync_is_heard(h->sync, watched->link, now_ms)) {
 		watched->cause = CAUSE_MISCONFIGURED;
 		(void)err_set_hinted(&why, 0, "it responds, but does not send its state",
-				     "check that its "
-				     "--observers list all monitors");
+				     "check that its --observers list all monitors");
 	} else if (watched->link->left_ms != 0) {
 		watched->cause = CAUSE_LEAVE;
 		(void)err_set(&why, 0, "it was stopped and has not returned");
@@ -205,10 +217,11 @@ static void report_overdue(const struct cluster_health *h, struct watched *watch
 		post_monitor(h, watched, PEER_DOWN, PRINTABLE_ERR(&why));
 		return;
 	}
+	/* Its silence proves nothing, so it is only suspect. Post that once. */
 	watched->cause = CAUSE_ISOLATED;
 	if (watched->verdict == NO_VERDICT)
 		post_monitor(h, watched, PEER_SUSPECT, PRINTABLE_ERR(&why));
-	watched->verdict = VERDICT_UNKNOWN;
+	watched->verdict = VERDICT_SUSPECT;
 }
 
 /* End the monitor's failure. A subject under its address or a former name is then removed. */
@@ -219,12 +232,12 @@ static void report_up(const struct cluster_health *h, struct watched *watched)
 	if (watched->verdict != NO_VERDICT)
 		post_monitor(h, watched, PEER_UP, "");
 	watched->verdict = NO_VERDICT;
-	if (watched->reported[0] == '\0' || strcmp(watched->reported, watched->link->name) == 0)
+	if (watched->event_name[0] == '\0' || strcmp(watched->event_name, watched->link->name) == 0)
 		return;
 	s = subject_of(h, watched);
 	if (s != NULL)
 		subject_retire(s);
-	watched->reported[0] = '\0';
+	watched->event_name[0] = '\0';
 }
 
 /* Give a live monitor its subject, so that requests can select it and its uptime is counted. */
@@ -235,6 +248,10 @@ static void introduce(const struct cluster_health *h, struct watched *watched)
 		post_monitor(h, watched, PEER_UP, "");
 }
 
+/*
+ * Mark a live monitor as degraded while its roster (its --observers and --quorum) differs from this
+ * monitor's. A difference must last for CONFIRM_DETECTS detection times.
+ */
 static void check_roster(const struct cluster_health *h, struct watched *watched,
 			 struct shared_view v, uint64_t now_ms)
 {
@@ -243,7 +260,7 @@ static void check_roster(const struct cluster_health *h, struct watched *watched
 	struct err why;
 
 	if (!v.is_settled || watched->link->roster.count == 0)
-		return;
+		return; /* one of the rosters is not known yet */
 	if (!shared_sync_is_mismatched(h->sync, watched->link, now_ms)) {
 		watched->mismatch_due_ms = 0;
 		if (is_degraded)
@@ -261,42 +278,56 @@ static void check_roster(const struct cluster_health *h, struct watched *watched
 			 shared_state_name(h->config.shared), watched->link->roster.count,
 			 watched->link->roster.quorum, v.count, v.quorum),
 		"use the same --observers and --quorum everywhere");
-	if (s == NULL)
+	if (s == NULL) /* create its subject, so that it can be degraded */
 		post_monitor(h, watched, PEER_UP, "");
 	(void)subject_degrade(subject_of(h, watched),
 			      (struct event_cause){ .kind = CAUSE_MISCONFIGURED }, 0,
 			      span_str(PRINTABLE_ERR(&why)));
 }
 
+/*
+ * Update the state of one other monitor. If it is out of contact, maintain its deadline (due_ms),
+ * and report the monitor once that has passed.
+ */
 static void check_monitor(const struct cluster_health *h, struct watched *watched,
-			  struct shared_view v, uint64_t now_ms)
+			  struct shared_view view, uint64_t now_ms)
 {
-	const struct shared_link *l = watched->link;
-	uint64_t detect_ms = h->sync->detect_ms;
-	bool is_duplicate = l->role == SHARED_LINK_DUPLICATE;
+	const struct shared_link *link = watched->link;
+	uint64_t detect_ms = h->sync->detect_ms, confirm_ms = CONFIRM_DETECTS * detect_ms;
+	bool has_duplicate_name = link->role == SHARED_LINK_DUPLICATE;
+	bool has_new_cause;
 
-	if (l->role == SHARED_LINK_SELF || shared_sync_is_live(h->sync, l, now_ms)) {
+	if (link->role == SHARED_LINK_SELF || shared_sync_is_live(h->sync, link, now_ms)) {
 		watched->due_ms = 0;
 		report_up(h, watched);
 		introduce(h, watched);
-		check_roster(h, watched, v, now_ms);
+		check_roster(h, watched, view, now_ms);
 		return;
 	}
 	watched->mismatch_due_ms = 0;
-	if (watched->due_ms == 0 ||
-	    (is_duplicate && watched->due_ms > now_ms + CONFIRM_DETECTS * detect_ms))
-		watched->due_ms = now_ms + (is_duplicate ? CONFIRM_DETECTS : 1) * detect_ms;
-	if (l->left_ms != 0)
-		watched->due_ms = num_max(watched->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
-	watched->due_ms =
-		num_max(watched->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
-	/* When the network returns, a monitor responds some time before its state has arrived. */
-	if (watched->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
-	    v.is_isolated && !is_duplicate)
-		watched->due_ms = num_max(watched->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
-	if (v.is_settled && now_ms >= watched->due_ms &&
-	    (watched->verdict != VERDICT_DOWN ||
-	     (is_duplicate && watched->cause != CAUSE_MISCONFIGURED)))
+
+	/* Set the deadline if it has just lost contact. A duplicate name gets no longer grace. */
+	if (watched->due_ms == 0 || (has_duplicate_name && watched->due_ms > now_ms + confirm_ms))
+		watched->due_ms = now_ms + (has_duplicate_name ? CONFIRM_DETECTS : 1) * detect_ms;
+	/* Extend it if that monitor has stopped in an orderly way, and may be restarting. */
+	if (link->left_ms != 0)
+		watched->due_ms =
+			num_max(watched->due_ms, link->left_ms + GRACE_DETECTS * detect_ms);
+	/* Extend it after a start or a stall of this monitor. */
+	watched->due_ms = num_max(watched->due_ms, h->sync->unsettled_ms + confirm_ms);
+	/*
+	 * Keep extending it while this monitor is cut off. When the network returns, a monitor
+	 * responds some time before its state has arrived.
+	 */
+	if (watched->verdict == VERDICT_SUSPECT && !shared_sync_is_heard(h->sync, link, now_ms) &&
+	    view.is_isolated && !has_duplicate_name)
+		watched->due_ms = num_max(watched->due_ms, now_ms + confirm_ms);
+
+	if (!view.is_settled || now_ms < watched->due_ms)
+		return;
+	/* A monitor that is down already is reported again only if its name is the new problem. */
+	has_new_cause = has_duplicate_name && watched->cause != CAUSE_MISCONFIGURED;
+	if (watched->verdict != VERDICT_DOWN || has_new_cause)
 		report_overdue(h, watched, now_ms);
 }
 
@@ -311,18 +342,31 @@ static const char *describe_disk(struct cluster_health_faults faults)
 	return "";
 }
 
+/* Return the cause for the event about this monitor's faults. disk is from describe_disk. */
+static enum event_cause_kind main_cause(const char *disk, bool is_cut_off, bool has_reload_failed)
+{
+	if (disk[0] != '\0')
+		return CAUSE_START_FAILED;
+	if (is_cut_off)
+		return CAUSE_NO_RESPONSE;
+	return has_reload_failed ? CAUSE_MISCONFIGURED : CAUSE_START_FAILED;
+}
+
 void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults)
 {
 	const char *disk = describe_disk(faults);
-	bool has_error = faults.reload_error != NULL;
+	bool has_reload_failed = faults.reload_error != NULL;
 	bool is_cut_off = faults.canary_error != NULL && faults.canary_error[0] != '\0';
+	const char *reload_prefix =
+		has_reload_failed
+			? "it still uses its previous configuration, because the reload failed: "
+			: "";
 	char text[FAULT_BYTES], cause[EVENT_CAUSE_TEXT_BYTES];
 
-	(void)snprintf(
-		text, sizeof(text), "%s%s%s%s", disk, disk[0] != '\0' && has_error ? "; " : "",
-		has_error ? "it still uses its previous configuration, because the reload failed: "
-			  : "",
-		has_error ? faults.reload_error : "");
+	/* Describe the faults of the disk, reload, canary and hook, separated by semicolons. */
+	(void)snprintf(text, sizeof(text), "%s%s%s%s", disk,
+		       disk[0] != '\0' && has_reload_failed ? "; " : "", reload_prefix,
+		       has_reload_failed ? faults.reload_error : "");
 	if (is_cut_off)
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
 			       "%sit may be cut off from the network, because its canary fails: %s",
@@ -331,18 +375,19 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
 			       "%sits hook for %s failed (%s)", text[0] != '\0' ? "; " : "",
 			       faults.hook_subject, event_cause_text(faults.hook_cause, cause));
+	/*
+	 * Stop if nothing has changed. Without a fault, the canary's first response is a change
+	 * too, because it may end a degraded condition from before a restart.
+	 */
 	if (strcmp(text, h->fault) == 0 &&
 	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
 		return;
 	h->is_cut_off = is_cut_off;
 	h->is_canary_unproven = faults.is_canary_unproven;
-	h->withheld_due_ms = 0;
+	h->withheld_due_ms = 0; /* list the subjects whose alerts are withheld at once */
 	memcpy(h->fault, text, strlen(text) + 1);
-	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED
-			 : is_cut_off    ? CAUSE_NO_RESPONSE
-			 : has_error     ? CAUSE_MISCONFIGURED
-					 : CAUSE_START_FAILED;
-	h->is_fault_reported = false;
+	h->fault_cause = main_cause(disk, is_cut_off, has_reload_failed);
+	h->is_report_current = false;
 	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
 }
 
@@ -372,11 +417,15 @@ static void update_withheld(struct cluster_health *h, uint64_t now_ms)
 	if (h->is_cut_off)
 		subject_table_each(h->config.subjects, add_withheld, &w);
 	if (strcmp(w.names, h->withheld.names) != 0 || w.unnamed_count != h->withheld.unnamed_count)
-		h->is_fault_reported = false;
+		h->is_report_current = false;
 	h->withheld = w;
 }
 
-/* Withheld subjects have a cause of their own, so that an open alert is sent again to name them. */
+/*
+ * Mark this monitor as degraded, with the text of its faults. If it withholds alerts because it may
+ * be cut off, also name those subjects. That has a cause of its own, so that an open alert is sent
+ * again with the names.
+ */
 static void report_fault(const struct cluster_health *h, struct subject *self)
 {
 	struct event_cause cause = { .kind = h->fault_cause };
@@ -396,6 +445,16 @@ static void report_fault(const struct cluster_health *h, struct subject *self)
 	buf_release(&text);
 }
 
+/*
+ * Return whether the last fault has just ended, given that none is known. A fault from before a
+ * restart lasts until the canary has responded.
+ */
+static bool has_fault_ended(const struct cluster_health *h)
+{
+	return !h->is_report_current && !h->is_canary_unproven;
+}
+
+/* Report this monitor as up once, and as degraded while it has a fault. */
 static void check_self(struct cluster_health *h, struct shared_view v)
 {
 	const char *name = shared_state_name(h->config.shared);
@@ -403,8 +462,10 @@ static void check_self(struct cluster_health *h, struct shared_view v)
 	bool has_fault = h->fault[0] != '\0';
 
 	if (s == NULL || s->state != PEER_UP) {
-		if (!has_fault && (v.count == 1 || (v.live == 1 && !v.is_settled)))
-			return;
+		if (!has_fault && v.count == 1)
+			return; /* a healthy monitor that runs alone reports nothing */
+		if (!has_fault && v.live == 1 && !v.is_settled)
+			return; /* it still waits for its first contact with another monitor */
 		post(h, &(struct event){ .name = name,
 					 .type = SUBJECT_MONITOR,
 					 .state = PEER_UP,
@@ -412,35 +473,43 @@ static void check_self(struct cluster_health *h, struct shared_view v)
 					 .address = "-" });
 		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
 	}
-	if (has_fault && !(h->is_fault_reported && s->suppression.is_degraded))
+	/* Report a fault that is new, or whose degraded condition has been cleared. */
+	if (has_fault && !(h->is_report_current && s->suppression.is_degraded))
 		report_fault(h, s);
-	else if (!has_fault && s->suppression.is_degraded && !h->is_fault_reported &&
-		 !h->is_canary_unproven)
+	else if (!has_fault && s->suppression.is_degraded && has_fault_ended(h))
 		(void)subject_set_degraded(s, false);
-	h->is_fault_reported = true;
+	h->is_report_current = true;
 }
 
 /* --- The quorum. */
 
+/* Post an event if this monitor has lost or regained its quorum. */
 static void check_quorum(struct cluster_health *h, struct shared_view v)
 {
 	struct event e = { .name = shared_state_name(h->config.shared), .type = SUBJECT_QUORUM };
-	uint32_t remaining = v.count;
+	uint32_t not_overdue = v.count;
 	const char *separator = "; no contact with";
 	char output[OUTPUT_BYTES];
+	bool has_changed;
 
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
-		remaining -= h->all[i].verdict != NO_VERDICT;
-	if (h->is_quorum_down ? v.live < v.quorum : !v.is_settled || remaining >= v.quorum)
+		not_overdue -= h->all[i].verdict != NO_VERDICT ? 1 : 0;
+	/* The quorum returns with enough live monitors, but is lost only with missed deadlines. */
+	if (h->is_quorum_down)
+		has_changed = v.live >= v.quorum;
+	else
+		has_changed = v.is_settled && not_overdue < v.quorum;
+	if (!has_changed)
 		return;
 	h->is_quorum_down = !h->is_quorum_down;
 	(void)snprintf(output, sizeof(output), "%u of %u monitors are live, and the quorum is %u",
 		       v.live, v.count, v.quorum);
+	/* If the quorum is lost, list the monitors that have missed their deadlines. */
 	for (uint32_t i = 0; h->is_quorum_down && i < h->sync->link_count; i++) {
 		if (h->all[i].verdict == NO_VERDICT)
 			continue;
 		(void)snprintf(output + strlen(output), sizeof(output) - strlen(output), "%s %s",
-			       separator, h->all[i].reported);
+			       separator, h->all[i].event_name);
 		separator = ",";
 	}
 	e.state = h->is_quorum_down ? PEER_DOWN : PEER_UP;
@@ -449,6 +518,7 @@ static void check_quorum(struct cluster_health *h, struct shared_view v)
 	post(h, &e);
 }
 
+/* Update the states of all monitors and of the quorum. This runs periodically, and on changes. */
 static void check(void *arg)
 {
 	struct cluster_health *h = arg;
@@ -464,12 +534,24 @@ static void check(void *arg)
 	update_withheld(h, now_ms);
 	check_self(h, v);
 	check_quorum(h, v);
+	/* A monitor that runs alone needs periodic checks only while its canary fails. */
 	if (h->sync->link_count > 0 || h->is_cut_off)
 		loop_timer_set(h->timer, now_ms + h->sync->detect_ms / CHECKS_PER_DETECT);
 }
 
 /* --- Lifecycle. */
 
+static enum verdict verdict_of(enum peer_state state)
+{
+	if (state == PEER_DOWN)
+		return VERDICT_DOWN;
+	return state == PEER_SUSPECT ? VERDICT_SUSPECT : NO_VERDICT;
+}
+
+/*
+ * Resume a monitor's or quorum's subject that was read from the journal. Forget it if it no longer
+ * matches this monitor's name or an address in --observers.
+ */
 static void restore_subject(void *arg, struct subject *s)
 {
 	struct cluster_health *h = arg;
@@ -486,15 +568,13 @@ static void restore_subject(void *arg, struct subject *s)
 	address = subject_last_event(s).address;
 	if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0 &&
 	    (address == NULL || strcmp(address, "-") == 0))
-		return;
+		return; /* this monitor's own subject, which has no address */
 	for (uint32_t i = 0; address != NULL && i < h->sync->link_count; i++) {
 		struct watched *watched = &h->all[i];
 
-		if (watched->reported[0] == '\0' && strcmp(watched->address, address) == 0) {
-			copy_name(watched->reported, span_str(subject_name(s)));
-			watched->verdict = s->state == PEER_DOWN      ? VERDICT_DOWN
-					   : s->state == PEER_SUSPECT ? VERDICT_UNKNOWN
-								      : NO_VERDICT;
+		if (watched->event_name[0] == '\0' && strcmp(watched->address, address) == 0) {
+			copy_name(watched->event_name, span_str(subject_name(s)));
+			watched->verdict = verdict_of(s->state);
 			watched->cause = subject_last_event(s).reason.kind;
 			return;
 		}
@@ -512,6 +592,7 @@ struct cluster_health *cluster_health_new(const struct cluster_health_config *co
 	for (uint32_t i = 0; i < h->sync->link_count; i++) {
 		struct watched *watched = &h->all[i];
 
+		/* The links are in the order of --observers. The address is the key of its name. */
 		(void)span_cut(&rest, ',', &watched->key);
 		watched->key.len =
 			watched->key.len < SHARED_KEY_BYTES ? watched->key.len : SHARED_KEY_BYTES;

@@ -47,7 +47,7 @@ struct failure_marks {
 	struct map waiting; /* marks without a failure here, and until when (loop time) they wait */
 	struct map recoveries; /* the Unix time of each subject's last recovery */
 	struct loop_timer *forget_timer, *review_timer;
-	uint64_t review_ms; /* the Unix time of the next review, while one is running */
+	uint64_t next_review_ms; /* Unix time; valid only while review() runs */
 };
 
 /* --- Times by key. */
@@ -99,6 +99,7 @@ static uint64_t lapses_ms(struct span key, const struct mark_record *r)
 		       : UINT64_MAX;
 }
 
+/* Return the latest of all monitors' records for a key. If that has lapsed, its mark is NONE. */
 static struct mark_record latest_record(const struct failure_marks *f, struct span key)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
@@ -111,10 +112,11 @@ static struct mark_record latest_record(const struct failure_marks *f, struct sp
 		struct mark_record r = { .mark = (enum failure_mark)mark, .time_ms = wire_u64(&w) };
 
 		r.incarnation = wire_u64(&w);
-		if (wire_done(&w) == 0 && mark <= FAILURE_MARK_FORGOTTEN &&
-		    r.time_ms <= INT64_MAX &&
-		    (r.time_ms > latest.time_ms ||
-		     (r.time_ms == latest.time_ms && r.mark < latest.mark)))
+		if (wire_done(&w) != 0 || mark > FAILURE_MARK_FORGOTTEN || r.time_ms > INT64_MAX)
+			continue; /* malformed */
+		/* In a tie, the weaker mark wins. */
+		if (r.time_ms > latest.time_ms ||
+		    (r.time_ms == latest.time_ms && r.mark < latest.mark))
 			latest = r;
 	}
 	if (lapses_ms(key, &latest) <= clock_wall_ms())
@@ -122,6 +124,10 @@ static struct mark_record latest_record(const struct failure_marks *f, struct sp
 	return latest;
 }
 
+/*
+ * Store a mark that overrules all known records for the key, even those from a clock that is ahead.
+ * Return its position in the shared state.
+ */
 static uint64_t write_record(struct failure_marks *f, struct span key, enum failure_mark mark,
 			     uint64_t incarnation)
 {
@@ -179,7 +185,10 @@ static bool is_outdated(const struct failure_marks *f, struct span key, const st
 	       (r->incarnation != 0 && incarnation_of(e) > r->incarnation);
 }
 
-/* Bring a subject in line with its latest mark. */
+/*
+ * Bring a subject in line with its latest mark. If the mark cannot be applied yet, because this
+ * monitor has not seen the failure, make it wait.
+ */
 static void follow(struct failure_marks *f, struct span key)
 {
 	uint64_t now_ms = loop_now_ms(f->loop), detect_ms = shared_state_sync(f->shared)->detect_ms;
@@ -191,14 +200,18 @@ static void follow(struct failure_marks *f, struct span key)
 	if (s != NULL)
 		last = subject_last_event(s);
 	if (r.mark == FAILURE_MARK_NONE) {
-		/* Usually this monitor is about to see the same recovery. */
+		/*
+		 * The mark was withdrawn. End an acknowledgment only after a delay, because usually
+		 * this monitor is about to see the same recovery.
+		 */
 		if (last.is_acknowledged)
 			loop_timer_set(f->review_timer, now_ms + detect_ms);
 	} else if (r.mark == FAILURE_MARK_ACKNOWLEDGED && last.is_acknowledged) {
-		return;
+		return; /* already applied */
 	} else if (is_outdated(f, key, &r, &last)) {
-		withdraw(f, key);
+		withdraw(f, key); /* the failure that it was meant for is over */
 	} else if (s == NULL || !apply(s, r.mark)) {
+		/* The mark waits for as long as the subject is suspect, and otherwise briefly. */
 		set_time(&f->waiting, key,
 			 last.state == PEER_SUSPECT ? UINT64_MAX
 						    : now_ms + WAIT_MS + WAIT_DETECTS * detect_ms);
@@ -231,18 +244,24 @@ static void forget_failed(void *arg)
 	}
 }
 
+/*
+ * Decide what becomes of a mark that waits for its subject to fail, now that the subject changes to
+ * the state in e. was_suspect says that the subject was suspect before this change.
+ */
 static void resolve_waiting(struct failure_marks *f, struct span key, struct event *e,
 			    bool was_suspect)
 {
 	struct mark_record r = latest_record(f, key);
 
 	if (e->state == PEER_SUSPECT) {
-		set_time(&f->waiting, key, UINT64_MAX);
+		set_time(&f->waiting, key, UINT64_MAX); /* wait until the suspicion is resolved */
 	} else if (is_outdated(f, key, &r, e)) {
-		withdraw(f, key);
+		withdraw(f, key); /* the failure that it was meant for is over */
 	} else if (e->state != PEER_UP && r.mark == FAILURE_MARK_FORGOTTEN) {
+		/* It has failed or left. Forget it once this event has been posted. */
 		loop_timer_set(f->forget_timer, loop_now_ms(f->loop));
 	} else if (e->state != PEER_UP || was_suspect) {
+		/* It has failed or left, or the suspicion was false. Either ends the wait. */
 		e->is_acknowledged = e->state == PEER_DOWN && r.mark == FAILURE_MARK_ACKNOWLEDGED;
 		map_remove(&f->waiting, key);
 	}
@@ -252,20 +271,30 @@ void failure_marks_prepare(struct failure_marks *f, struct subject *s, struct ev
 {
 	enum peer_state before = s->suppression.state;
 	bool is_up = e->state == PEER_UP;
-	bool has_recovered = (before == PEER_DOWN && (is_up || e->state == PEER_LEFT)) ||
-			     (is_up && (before == PEER_LEFT || e->cause.kind == CAUSE_RESTARTED));
-	bool has_appeared = is_new && (s->last != NULL || (is_up && e->type == SUBJECT_SENDER));
+	bool has_failure_ended = before == PEER_DOWN && (is_up || e->state == PEER_LEFT);
+	bool has_returned = is_up && (before == PEER_LEFT || e->cause.kind == CAUSE_RESTARTED);
+	bool has_recovered = has_failure_ended || has_returned;
+	/* An existing mark must be about an earlier failure in these two cases as well. */
+	bool was_forgotten = is_new && s->last != NULL;
+	bool is_new_live_sender = is_new && is_up && e->type == SUBJECT_SENDER;
 	char room[KEY_BYTES];
 	struct span key = key_of(s, room);
 
+	/*
+	 * Remember the recovery, because another monitor's mark for that failure may still arrive.
+	 */
 	if (has_recovered && shared_state_view(f->shared).count > 1)
 		set_time(&f->recoveries, key, clock_wall_ms());
-	if (has_recovered || has_appeared)
+	if (has_recovered || was_forgotten || is_new_live_sender)
 		withdraw(f, key);
-	else if (time_of(&f->waiting, key) > loop_now_ms(f->loop))
+	else if (time_of(&f->waiting, key) > loop_now_ms(f->loop)) /* a mark is waiting */
 		resolve_waiting(f, key, e, s->suppression.is_suspect);
 }
 
+/*
+ * End the acknowledgment of a failed subject if its mark is gone. Otherwise make sure that the next
+ * review is no later than the time at which the mark lapses.
+ */
 static void review_subject(void *arg, struct subject *s)
 {
 	struct failure_marks *f = arg;
@@ -279,8 +308,8 @@ static void review_subject(void *arg, struct subject *s)
 	r = latest_record(f, key);
 	if (r.mark != FAILURE_MARK_ACKNOWLEDGED)
 		(void)subject_unacknowledge(s);
-	else if (lapses_ms(key, &r) < f->review_ms)
-		f->review_ms = lapses_ms(key, &r);
+	else if (lapses_ms(key, &r) < f->next_review_ms)
+		f->next_review_ms = lapses_ms(key, &r);
 }
 
 /* End the acknowledgments that have been withdrawn or have lapsed, and free old bookkeeping. */
@@ -289,13 +318,13 @@ static void review(void *arg)
 	struct failure_marks *f = arg;
 	uint64_t wall_ms = clock_wall_ms();
 
-	f->review_ms = wall_ms + REVIEW_MS;
+	f->next_review_ms = wall_ms + REVIEW_MS;
 	subject_table_each(f->subjects, review_subject, f);
 	remove_up_to(&f->waiting, loop_now_ms(f->loop));
 	remove_up_to(&f->recoveries, wall_ms > lifetime_ms ? wall_ms - lifetime_ms : 0);
 	loop_timer_set(f->review_timer,
 		       loop_now_ms(f->loop) +
-			       (f->review_ms > wall_ms ? f->review_ms - wall_ms : 0));
+			       (f->next_review_ms > wall_ms ? f->next_review_ms - wall_ms : 0));
 }
 
 /* --- Lifecycle. */
@@ -311,6 +340,7 @@ struct failure_marks *failure_marks_new(struct loop *loop, struct shared_state *
 	f->forget_timer = loop_timer_new(loop, forget_failed, f);
 	f->review_timer = loop_timer_new(loop, review, f);
 	review(f);
+	/* The keys of marks start with 's'. The topic also holds maintenance rules. */
 	shared_state_each_prefix(shared, SHARED_OPERATOR, SPAN_LITERAL("s"), on_entry, f);
 	shared_state_subscribe(shared, SHARED_OPERATOR,
 			       &(struct shared_subscriber){

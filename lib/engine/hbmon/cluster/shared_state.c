@@ -276,19 +276,24 @@ void shared_state_subscribe(struct shared_state *s, enum shared_topic topic,
 		(struct subscription){ .topic = topic, .subscriber = *subscriber };
 }
 
+/*
+ * Save a change of the table that a message has caused. If it is a new version of an entry, and not
+ * just a new stamp for the current one, also pass the entry to the subscribers of its topic.
+ */
 static void on_merge(void *arg, const struct shared_record *r, enum shared_merge result)
 {
 	struct shared_state *s = arg;
 	char writer[SHARED_NAME_BYTES + 1] = "";
 	struct shared_entry e;
 
+	/* The change is the latest one in the table. */
 	(void)save(s, shared_table_after(&s->sync.table, s->sync.table.last_number - 1));
 	if (result != SHARED_MERGE_ADOPTED)
 		return;
 	memcpy(writer, r->writer.data, r->writer.len);
 	e = entry_of(s, r, writer);
 	if (r->expires_ms <= clock_wall_ms())
-		e.value.len = 0;
+		e.value.len = 0; /* an expired entry is a deletion */
 	for (size_t i = 0; i < s->subscription_count; i++) {
 		const struct shared_subscriber *to = &s->subscriptions[i].subscriber;
 
@@ -314,17 +319,21 @@ const struct shared_sync *shared_state_sync(const struct shared_state *s)
 	return &s->sync;
 }
 
+/* Call the subscribers if the view of the monitors has changed since they were last called. */
 static void announce_view(struct shared_state *s, uint64_t now_ms)
 {
 	struct shared_view v = shared_sync_view(&s->sync, now_ms), old = s->announced_view;
-	uint32_t live = 0;
+	uint32_t live = 0; /* a bit for each link */
+	bool is_view_unchanged, has_stalled;
 
 	for (uint32_t i = 0; i < s->sync.link_count; i++)
 		live |= (uint32_t)shared_sync_is_live(&s->sync, &s->sync.links[i], now_ms) << i;
+	is_view_unchanged = live == s->announced_live && v.count == old.count &&
+			    v.quorum == old.quorum && v.rank == old.rank &&
+			    v.is_settled == old.is_settled;
 	/* A stall is announced even if the view has settled again within the same iteration. */
-	if (live == s->announced_live && v.count == old.count && v.quorum == old.quorum &&
-	    v.rank == old.rank && v.is_settled == old.is_settled &&
-	    (v.count == 1 || s->sync.unsettled_ms == s->announced_stall_ms))
+	has_stalled = v.count != 1 && s->sync.unsettled_ms != s->announced_stall_ms;
+	if (is_view_unchanged && !has_stalled)
 		return;
 	s->announced_view = v;
 	s->announced_live = live;
@@ -437,13 +446,18 @@ int shared_state_open(struct shared_state **out, const struct shared_state_confi
 	s->timer = loop_timer_new(s->loop, tick, s);
 	random_fill(&sync.seed, sizeof(sync.seed));
 	shared_sync_init(&s->sync, &sync);
-	/* The transport rejects a list that is too long. */
+	/*
+	 * Add a link for each observer. If there are too many, observers_check_list reports that.
+	 */
 	while (s->sync.link_count < SHARED_LINKS_MAX && span_cut(&rest, ',', &address))
 		shared_sync_add_link(&s->sync, address);
 	shared_state_configure(s, config->detect_ms, config->quorum);
 	s->announced_view = shared_state_view(s);
 	r = config->directory == NULL ? 0 : open_log(s, config->directory, err);
-	/* The log also holds forgotten entries, which must not keep newer ones from loading. */
+	/*
+	 * Set the size limits only after loading. The log also holds forgotten entries, which must
+	 * not keep newer ones from loading.
+	 */
 	for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
 		s->sync.table.topics[i].bytes_max = topic_bytes_max[i];
 	if (r < 0)
