@@ -151,7 +151,7 @@ static struct span field_bytes(const struct event *e, const struct event_field *
 	return span_str(text == NULL ? "-" : text);
 }
 
-static bool is_bytes(const struct event_field *f)
+static bool is_string(const struct event_field *f)
 {
 	return f->type == EVENT_FIELD_TEXT || f->type == EVENT_FIELD_BYTES;
 }
@@ -190,16 +190,17 @@ struct event *event_copy(const struct event *e)
 	char *end;
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		size += is_bytes(f) ? field_bytes(e, f).len + 1 : 0;
+		size += is_string(f) ? field_bytes(e, f).len + 1 : 0;
 	copy = mem_alloc(size);
 	*copy = *e;
 	copy->references = 1;
+	/* Copy each string behind the struct, with a NUL, and point its member at the copy. */
 	end = (char *)(copy + 1);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
-		struct span bytes = is_bytes(f) ? field_bytes(e, f) : span_of(NULL, 0);
+		struct span bytes = is_string(f) ? field_bytes(e, f) : span_of(NULL, 0);
 		char *member = (char *)copy + f->offset;
 
-		if (!is_bytes(f))
+		if (!is_string(f))
 			continue;
 		if (bytes.len > 0)
 			memcpy(end, bytes.data, bytes.len);
@@ -277,30 +278,39 @@ static void pack_text(struct pack_buffer *p, struct span text)
 	pack_bytes(p, span_of("", 1));
 }
 
-static bool is_packed(const struct event_field *f)
+/* Return whether a field has its own packed value. Flags share one, and the name is omitted. */
+static bool is_packed_separately(const struct event_field *f)
 {
 	return f->type != EVENT_FIELD_FLAG && f->offset != offsetof(struct event, name);
 }
 
+/* Append the compact encoding of e to p: all flags as one number, and then the other fields. */
 static void pack(struct pack_buffer *p, const struct event *e)
 {
-	uint64_t flags = 0, first_ms = 0;
+	uint64_t flags = 0, base_ms = 0;
 	unsigned bit = 0;
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
 		if (f->type == EVENT_FIELD_FLAG)
 			flags |= event_field_number(e, f) << bit++;
 	pack_number(p, flags);
-	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		if (!is_packed(f)) {
+	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
+		if (!is_packed_separately(f))
 			continue;
-		} else if (is_bytes(f)) {
+		if (is_string(f)) {
 			pack_text(p, field_bytes(e, f));
 		} else {
-			pack_number(p, event_field_number(e, f) ^
-					       (f->type == EVENT_FIELD_TIME ? first_ms : 0));
-			first_ms = e->time_ms; /* time is the first field */
+			uint64_t number = event_field_number(e, f);
+			/*
+			 * The first field, the event's time, is stored in full. Other times are
+			 * XORed with it, which clears their high bits and makes them shorter.
+			 */
+			uint64_t mask = f->type == EVENT_FIELD_TIME ? base_ms : 0;
+
+			pack_number(p, number ^ mask);
+			base_ms = e->time_ms;
 		}
+	}
 }
 
 char *event_pack(const struct event *e)
@@ -341,7 +351,7 @@ static struct span unpack_text(const char **at)
 struct event event_unpack(const char *packed, const char *name)
 {
 	struct event e = { .name = name };
-	uint64_t flags = unpack_number(&packed);
+	uint64_t flags = unpack_number(&packed); /* a bit for each flag, lowest first */
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
 		void *member = (char *)&e + f->offset;
@@ -349,16 +359,18 @@ struct event event_unpack(const char *packed, const char *name)
 		if (f->type == EVENT_FIELD_FLAG) {
 			*(bool *)member = flags % 2 == 1;
 			flags /= 2;
-		} else if (!is_packed(f)) {
-			continue;
+		} else if (!is_packed_separately(f)) {
+			continue; /* the name */
 		} else if (f->type == EVENT_FIELD_BYTES) {
 			*(struct span *)member = unpack_text(&packed);
-		} else if (is_bytes(f)) {
+		} else if (is_string(f)) {
 			*(const char **)member = unpack_text(&packed).data;
 		} else {
-			set_number(&e, f,
-				   unpack_number(&packed) ^
-					   (f->type == EVENT_FIELD_TIME ? e.time_ms : 0));
+			uint64_t number = unpack_number(&packed);
+			/* Times are XORed with the first field, e.time_ms, which starts as 0. */
+			uint64_t mask = f->type == EVENT_FIELD_TIME ? e.time_ms : 0;
+
+			set_number(&e, f, number ^ mask);
 		}
 	}
 	return e;
@@ -465,7 +477,7 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 	char *member = (char *)e + f->offset;
 	size_t from = texts->size;
 
-	if (!is_bytes(f))
+	if (!is_string(f))
 		return parse_scalar(e, f, field);
 	if (tsv_parse(texts, field) < 0)
 		return false;
@@ -482,7 +494,7 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 
 struct event *event_load(struct span line)
 {
-	/* Unescaping never lengthens a field, so this buffer is never reallocated. */
+	/* e points into this buffer, which must not move. Unescaping never lengthens a field. */
 	struct buf texts = BUF_INIT(line.len + EVENT_FIELDS_MAX);
 	struct event e = { .name = NULL }, *copy = NULL;
 	struct span field;
@@ -491,7 +503,7 @@ struct event *event_load(struct span line)
 	(void)buf_room(&texts, line.len + EVENT_FIELDS_MAX);
 	while (f->name != NULL && span_cut(&line, '\t', &field) && load_field(&e, f, field, &texts))
 		f++;
-	if (f->name == NULL && line.data == NULL)
+	if (f->name == NULL && line.data == NULL) /* every field was read, and nothing is left */
 		copy = event_copy(&e);
 	buf_release(&texts);
 	return copy;

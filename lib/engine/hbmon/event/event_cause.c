@@ -78,6 +78,7 @@ struct event_cause event_cause_parse(struct span text)
 	for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
 		enum event_cause_kind kind = (enum event_cause_kind)i;
 
+		/* A cause with a status must have one, as in "exit:3", and any other must not. */
 		if (has_status(kind) == has_colon &&
 		    span_equal(span_of(text.data, colon), span_str(kind_name(kind))))
 			return (struct event_cause){ .kind = kind, .status = (uint16_t)status };

@@ -47,12 +47,14 @@ enum health health_observed(const struct event *e, bool is_degraded)
 	case PEER_UP:
 		if (is_degraded)
 			return HEALTH_DEGRADED;
+		/* A pending subject has had no result yet. */
 		return e->reason.kind == CAUSE_PENDING ? HEALTH_UNKNOWN : HEALTH_UP;
 	case PEER_SUSPECT:
 		return event_lacks_evidence(e) ? HEALTH_UNKNOWN : HEALTH_SUSPECT;
 	case PEER_DOWN:
 		return e->is_acknowledged ? HEALTH_ACKNOWLEDGED : HEALTH_DOWN;
 	case PEER_LEFT:
+		/* is_declared means that the sender is expected to return. */
 		return e->is_declared ? HEALTH_UNKNOWN : HEALTH_LEFT;
 	case PEER_UNKNOWN:
 		break;

@@ -45,6 +45,7 @@ struct subject_labels subject_labels(const struct subject *s)
 struct subject_labels subject_labels_find(const struct config_sections *sections,
 					  enum subject_type type, struct span name)
 {
+	/* A quorum has the labels of the monitor after which it is named. */
 	const struct config_section_type *section_type = config_sections_type(
 		sections, subject_type_names[type == SUBJECT_QUORUM ? SUBJECT_MONITOR : type]);
 	const struct config_section *declared = config_sections_find(sections, section_type, name);
@@ -53,8 +54,10 @@ struct subject_labels subject_labels_find(const struct config_sections *sections
 
 	if (section_type == NULL || type == SUBJECT_RECEIVER) /* a [receiver] has no labels */
 		return labels;
+	/* The settings of each type of section start with the labels. */
 	if (declared != NULL)
 		return *(const struct subject_labels *)declared->values;
+	/* The name has no section of its own, so combine the patterns that match it. */
 	values = mem_alloc(section_type->size);
 	config_sections_resolve(sections, section_type, name, values);
 	memcpy(&labels, values, sizeof(labels));

@@ -141,13 +141,18 @@ static void schedule_timer(struct subject *s)
 
 /* --- Events. */
 
-static void post_event(struct subject *s, const struct event *change, enum suppression_result news)
+/*
+ * Complete an event with the subject's condition and incident, post it, and store it as the
+ * subject's last event. It triggers hooks and alerts unless announcement is SUPPRESSION_QUIET.
+ */
+static void post_event(struct subject *s, const struct event *change,
+		       enum suppression_result announcement)
 {
 	const struct suppression *suppression = &s->suppression;
 	struct event e = *change, *added;
 
 	e.condition = suppression_condition(suppression, loop_now_ms(s->owner->config.loop));
-	e.is_announced = news != SUPPRESSION_QUIET;
+	e.is_announced = announcement != SUPPRESSION_QUIET;
 	e.announced = suppression->announced_state;
 	e.announced_degraded = suppression->announced_degraded;
 	e.has_hidden_failure = suppression->has_hidden_failure;
@@ -155,6 +160,7 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 	if (!suppression->is_degraded)
 		e.warnings = 0;
 	added = event_queue_post(s->owner->config.events, &e);
+	/* An incident is identified by the number of the event with which the subject went down. */
 	if (s->state != PEER_DOWN)
 		added->incident = 0;
 	else if (added->incident == 0)
@@ -165,20 +171,20 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 
 /* Post an event that leaves the state unchanged, such as a reminder or a change of condition. */
 static void post_same_state(struct subject *s, enum peer_state previous, struct event_cause cause,
-			    enum suppression_result news)
+			    enum suppression_result announcement)
 {
 	struct event e = subject_last_event(s);
 	uint64_t now_ms = clock_wall_ms();
 
 	if (s->state != PEER_UP && now_ms > e.time_ms)
-		e.silent_ms += now_ms - e.time_ms;
+		e.silent_ms += now_ms - e.time_ms; /* the silence has continued since that event */
 	e.previous = previous;
 	e.cause = cause;
-	e.number = 0;
-	if (e.is_announced ||
-	    news == SUPPRESSION_QUIET) /* a delayed alert keeps the job's output */
+	e.number = 0; /* the queue assigns a new one */
+	/* Keep the output only if this is the delayed announcement of the last event. */
+	if (e.is_announced || announcement == SUPPRESSION_QUIET)
 		e.output = span_of(NULL, 0);
-	post_event(s, &e, news);
+	post_event(s, &e, announcement);
 }
 
 /* Fill in the fields of e that depend on the previous event, and update s->state. */
@@ -192,13 +198,15 @@ static void carry_over(struct subject *s, struct event *e)
 		last = subject_last_event(s);
 	e->reason = e->cause;
 	e->since_ms = clock_wall_ms();
+	/* If the state continues, so do its start time and its incident. */
 	if (s->last != NULL && s->state == state && !has_restarted) {
 		e->since_ms = last.since_ms;
 		e->incident = last.incident;
 	}
+	/* A suspicion remembers when the uptime began, so that a false one does not reset it. */
 	if (state == PEER_SUSPECT)
 		e->up_since_ms = s->state == PEER_UP ? last.since_ms : last.up_since_ms;
-	/* A false suspicion does not reset the uptime. */
+
 	if (state == PEER_UP && last.up_since_ms != 0 && !has_restarted)
 		e->since_ms = last.up_since_ms;
 	/* An acknowledgment lasts until the failure is over. */
@@ -212,49 +220,60 @@ void subject_table_update(struct subject_table *s, const struct event *change)
 	struct subject *subject = subject_table_find(s, span_str(change->name), change->type);
 	struct event e = *change;
 	bool is_new = subject == NULL || subject->state == PEER_UNKNOWN;
-	enum suppression_result news;
+	enum suppression_result announcement;
 	uint64_t maintenance_ms;
 
 	if (subject == NULL)
 		subject = add_subject(s, change);
 	carry_over(subject, &e);
+	/*
+	 * The callback applies operators' requests, and returns a new subject's maintenance time.
+	 */
 	maintenance_ms = s->prepare == NULL ? 0 : s->prepare(s->prepare_arg, subject, &e, is_new);
 	if (is_new && maintenance_ms > 0)
 		suppression_maintain(&subject->suppression,
 				     loop_now_ms(s->config.loop) + maintenance_ms);
-	/* A probe that was suspect only while its quorum was missing has not failed again. */
+	/*
+	 * A probe that was down, and then suspect only while its quorum was missing, has not failed
+	 * again, so nothing is announced.
+	 */
 	if (e.type == SUBJECT_PROBE && e.state == PEER_DOWN &&
 	    subject->suppression.state == PEER_DOWN) {
 		subject->suppression.is_suspect = false;
 		post_event(subject, &e, SUPPRESSION_QUIET);
 		return;
 	}
-	news = suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
-				  loop_now_ms(s->config.loop));
+	announcement =
+		suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
+				   loop_now_ms(s->config.loop));
 	/* The first contact with a monitor runs no hooks. */
 	if (is_new && e.type == SUBJECT_MONITOR && e.state == PEER_UP)
-		news = SUPPRESSION_QUIET;
-	post_event(subject, &e, news);
+		announcement = SUPPRESSION_QUIET;
+	post_event(subject, &e, announcement);
 }
 
+/* Post the event that is due when flapping, the delay of a change, or maintenance has ended. */
 static void on_due(void *arg)
 {
 	struct subject *s = arg;
 	enum peer_state before = s->suppression.announced_state;
 	bool was_maintained = s->suppression.maintenance_until_ms != 0;
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	enum suppression_result news = suppression_tick(&s->suppression, now_ms);
+	enum suppression_result announcement = suppression_tick(&s->suppression, now_ms);
 	struct event last = subject_last_event(s);
 
-	if (news == SUPPRESSION_STABLE)
-		post_same_state(s, before, (struct event_cause){ .kind = CAUSE_STABLE }, news);
-	else if (news != SUPPRESSION_QUIET)
-		post_same_state(s, before, last.cause, news);
-	else if (was_maintained && s->suppression.maintenance_until_ms == 0)
+	if (announcement == SUPPRESSION_STABLE) { /* flapping has ended */
+		post_same_state(s, before, (struct event_cause){ .kind = CAUSE_STABLE },
+				announcement);
+	} else if (announcement != SUPPRESSION_QUIET) { /* a withheld change is announced now */
+		post_same_state(s, before, last.cause, announcement);
+	} else if (was_maintained && s->suppression.maintenance_until_ms == 0) {
+		/* Maintenance has ended, and there is no change to announce. */
 		post_same_state(s, last.state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
-				news);
-	else
+				announcement);
+	} else {
 		schedule_timer(s);
+	}
 }
 
 void subject_set_maintenance(struct subject *s, uint64_t for_ms)
@@ -304,16 +323,21 @@ bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warni
 		return false;
 	e.previous = s->state;
 	e.cause = cause;
-	e.number = 0;
+	e.number = 0; /* the queue assigns a new one */
 	e.output = output;
 	e.warnings = warnings;
-	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded)
+	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded) {
 		post_event(s, &e, SUPPRESSION_QUIET);
-	/* One duplicate's death must not start flapping, which would hold back the other's. */
-	else if (cause.kind == CAUSE_DUPLICATE || s->suppression.is_degraded)
+	} else if (cause.kind == CAUSE_DUPLICATE || s->suppression.is_degraded) {
+		/*
+		 * A further warning incurs no flap penalty. Nor does a duplicate sender, or the
+		 * death of one process could start flapping, which would delay the alert for the
+		 * other.
+		 */
 		post_event(s, &e, suppression_warn(&s->suppression, now_ms));
-	else
+	} else {
 		post_event(s, &e, suppression_degrade(&s->suppression, true, now_ms));
+	}
 	return true;
 }
 
@@ -379,10 +403,14 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 		subject = add_subject(s, e);
 	subject->state = state;
 	suppression = &subject->suppression;
+	/*
+	 * suppression->state is the last state other than suspect. If the events before a suspicion
+	 * have been compacted away, use the state that was last announced.
+	 */
 	if (state != PEER_SUSPECT)
 		suppression->state = state;
 	else if (suppression->state == PEER_UNKNOWN)
-		suppression->state = e->announced; /* the earlier events have been compacted away */
+		suppression->state = e->announced;
 	suppression->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
 	/* The penalty is not stored, so the timer announces the end of flapping at once. */
 	suppression->is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
