@@ -36,6 +36,7 @@ void ping_ids_derive(struct hmac *monitor_key, struct span name,
 	/* Some clients accept only UUIDs of version 4 (RFC 9562), which leaves 122 secret bits. */
 	sum[6] = (uint8_t)((sum[6] & 0x0f) | 0x40);
 	sum[8] = (uint8_t)((sum[8] & 0x3f) | 0x80);
+	/* Format 16 bytes as hexadecimal digits, in groups of 8, 4, 4, 4 and 12. */
 	for (size_t i = 0; i < 16; i++) {
 		if (i == 4 || i == 6 || i == 8 || i == 10)
 			*out++ = '-';
@@ -51,6 +52,7 @@ static struct span hash_id(struct ping_ids *ids, struct span id, uint8_t sum[sta
 	return span_of(sum, HMAC_BYTES);
 }
 
+/* Make a ping ID refer to a job. Return 0, or -EINVAL if another job has the same ID. */
 static int add_id(struct ping_ids *ids, const struct config_section *job, struct span id,
 		  struct err *err)
 {
@@ -64,11 +66,16 @@ static int add_id(struct ping_ids *ids, const struct config_section *job, struct
 				config_section_error(job, "ping-id", err,
 						     "job %s has the same ping ID", owner),
 				"give each job its own ping-id");
+	/* A job's IDs are added together, so its name is the last entry even if it existed. */
 	map_add(&ids->names, span_str(job->name), settings->ping_needs_post != 0);
 	map_add(&ids->jobs, hash_id(ids, id, sum), ids->names.count - 1);
 	return 0;
 }
 
+/*
+ * Add a job's ping IDs: its configured ping-id, or else one that is derived from each monitor key.
+ * keys has the current and the previous key, either of which may be NULL.
+ */
 static int add_job(struct ping_ids *ids, const struct config_section *job,
 		   struct hmac *const keys[static 2], struct err *err)
 {

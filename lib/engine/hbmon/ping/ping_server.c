@@ -102,6 +102,7 @@ static void on_durable(void *arg)
 			loop_timer_set(w->timer, loop_now_ms(s->config.loop));
 }
 
+/* Answer the request once the report at this position is durable, or fail it after DISK_WAIT_MS. */
 static void reply_when_durable(struct ping_server *s, struct http_request *request,
 			       uint64_t position)
 {
@@ -150,6 +151,7 @@ static struct span client_host(const struct http_request *request,
 	return span_of(text, colon == NULL ? 0 : (size_t)(colon - text));
 }
 
+/* Find the job that the URL's secret ID belongs to, record its report, and answer the request. */
 static void record(struct ping_server *s, struct http_request *request, const struct ping_url *url)
 {
 	bool needs_post = false;
@@ -163,12 +165,12 @@ static void record(struct ping_server *s, struct http_request *request, const st
 	uint64_t position = 0;
 
 	if (!admit_method(request, needs_post))
-		return;
+		return; /* admit_method has answered */
 	if (name == NULL) {
 		refuse_unknown(s, request);
 		return;
 	}
-	request->is_anonymous = false;
+	request->is_anonymous = false; /* the secret ID has authenticated the client */
 	ping.name = span_str(name);
 	if (!job_tracker_admit_ping(s->config.jobs, ping.name)) {
 		reply(request, 429, "too many reports for this job\n");
@@ -178,7 +180,7 @@ static void record(struct ping_server *s, struct http_request *request, const st
 	} else if (job_tracker_add_ping(s->config.jobs, &ping, &position)) {
 		reply_when_durable(s, request, position);
 	} else {
-		refuse_unknown(s, request);
+		refuse_unknown(s, request); /* the job is not declared */
 	}
 }
 
@@ -188,7 +190,7 @@ static void on_request(void *arg, struct http_request *request)
 	struct ping_url url;
 	int r = ping_url_parse(request->path, request->query, &url);
 
-	request->is_anonymous = true;
+	request->is_anonymous = true; /* until its ID has been recognized */
 	if (s->is_stopped)
 		reply(request, 503, "the monitor is shutting down\n");
 	else if (r == -EINVAL)
@@ -197,7 +199,7 @@ static void on_request(void *arg, struct http_request *request)
 		reply(request, 400,
 		      "unknown query parameter; report a success with /ping/ID, "
 		      "and a failure with /ping/ID/fail\n");
-	else if (r < 0)
+	else if (r < 0) /* the path is not that of a ping */
 		refuse_unknown(s, request);
 	else
 		record(s, request, &url);
@@ -210,7 +212,10 @@ static void release_access(struct ping_access *a)
 	*a = (struct ping_access){ .ids = NULL };
 }
 
-/* Refuse the keys that a job sets itself and that have no effect without a listener. */
+/*
+ * Return an error if a job's own section has a ping setting, which has no effect without
+ * --ping-listen. Settings that are inherited from a pattern are accepted.
+ */
 static int refuse_ping_keys(const struct config_sections *sections, struct err *err)
 {
 	const struct config_section *s = NULL;
@@ -229,7 +234,10 @@ static int refuse_ping_keys(const struct config_sections *sections, struct err *
 	return 0;
 }
 
-/* The caller releases *a, also after a failure. */
+/*
+ * Validate the settings, and load the ping IDs and TLS credentials into *a. The caller releases *a,
+ * also after a failure.
+ */
 static int open_access(struct ping_access *a, const struct ping_server_settings *settings,
 		       struct err *err)
 {
@@ -238,7 +246,7 @@ static int open_access(struct ping_access *a, const struct ping_server_settings 
 						    .is_server = true,
 						    .client_auth = TLS_CLIENT_AUTH_NONE,
 						    .protocols = "http/1.1" };
-	/* Without a listener, only the ping-id keys are validated. */
+	/* Without a listener, derive no IDs, and only validate the configured ones. */
 	int r = ping_ids_open(&a->ids, settings->sections,
 			      settings->listen == NULL ? no_keys : settings->key_files, err);
 

@@ -35,6 +35,7 @@ static int parse_status(struct span text, uint8_t *status)
 	return 0;
 }
 
+/* Parse the part of the path after the ID. Return 0, or -ENOENT if it is not a known action. */
 static int parse_action(struct span text, struct ping_url *url)
 {
 	while (span_starts(text, SPAN_LITERAL("/")))
@@ -70,11 +71,13 @@ int ping_url_parse(struct span path, struct span query, struct ping_url *out)
 		    span_equal(parameter, SPAN_LITERAL("create=1")))
 			continue;
 		if (!span_starts(parameter, rid)) {
-			if (url.action == PING_END && url.status == 0)
+			bool is_success = url.action == PING_END && url.status == 0;
+
+			if (is_success)
 				return -ENOTSUP;
 		} else if (ping_url_is_token(span_from(parameter, rid.len))) {
 			url.run_id = span_from(parameter, rid.len);
-		} else if (url.status == 0) {
+		} else if (url.status == 0) { /* only a failure may have an invalid rid */
 			return -EINVAL;
 		}
 	}
