@@ -23,13 +23,14 @@ void heartbeat_stream_release(struct heartbeat_stream *s)
 int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out)
 {
 	for (;;) {
+		/* Read the header first, and then the rest of the frame whose size it gives. */
 		size_t wanted = s->size < HEARTBEAT_HEAD_BYTES
 					? HEARTBEAT_HEAD_BYTES
 					: heartbeat_size(span_of(s->bytes, s->size));
 		int64_t n;
 
 		if (wanted == 0)
-			return -EBADMSG;
+			return -EBADMSG; /* heartbeat_size has rejected the header */
 		if (s->size == wanted) {
 			s->size = 0;
 			*frame_out = span_of(s->bytes, wanted);
@@ -39,7 +40,7 @@ int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out)
 		s->bytes = mem_resize(s->bytes, wanted, 1);
 		n = socket_read(s->fd, s->bytes + s->size, wanted - s->size);
 		if (n <= 0 && s->size == 0)
-			heartbeat_stream_release(s);
+			heartbeat_stream_release(s); /* an idle connection needs no buffer */
 		if (n <= 0)
 			return (int)n;
 		s->size += (uint32_t)n;

@@ -30,19 +30,30 @@ bool status_line_read(struct span *text, struct status_line *out)
 
 uint64_t status_time_ms(struct span text)
 {
-	static const uint8_t from[] = { 0, 5, 8, 11, 14, 17, 20 }, size[] = { 4, 2, 2, 2, 2, 2, 3 };
-	uint64_t part[7];
+	enum {
+		YEAR,
+		MONTH,
+		DAY,
+		HOUR,
+		MINUTE,
+		SECOND,
+		MILLISECOND,
+		PARTS
+	};
+	static const uint8_t from[PARTS] = { 0, 5, 8, 11, 14, 17, 20 }; /* offsets in the text */
+	static const uint8_t size[PARTS] = { 4, 2, 2, 2, 2, 2, 3 };
+	uint64_t part[PARTS];
 	struct tm time;
 
-	for (size_t i = 0; i < 7; i++)
-		if (text.len < 24 ||
+	for (size_t i = 0; i < PARTS; i++)
+		if (text.len < sizeof("2026-12-24T03:12:45.678Z") - 1 ||
 		    num_parse(span_of(text.data + from[i], size[i]), 0, 9999, &part[i]) < 0)
 			return 0;
-	time = (struct tm){ .tm_year = (int)part[0] - 1900,
-			    .tm_mon = (int)part[1] - 1,
-			    .tm_mday = (int)part[2],
-			    .tm_hour = (int)part[3],
-			    .tm_min = (int)part[4],
-			    .tm_sec = (int)part[5] };
-	return (uint64_t)timegm(&time) * 1000 + part[6];
+	time = (struct tm){ .tm_year = (int)part[YEAR] - 1900,
+			    .tm_mon = (int)part[MONTH] - 1,
+			    .tm_mday = (int)part[DAY],
+			    .tm_hour = (int)part[HOUR],
+			    .tm_min = (int)part[MINUTE],
+			    .tm_sec = (int)part[SECOND] };
+	return (uint64_t)timegm(&time) * 1000 + part[MILLISECOND];
 }
