@@ -96,7 +96,7 @@ keeps_aliases_apart()
 	if repair_with "$1" "$good" 2>"$good/errors"; then exit 1; fi
 	cat "$good/errors"
 	cmp "$good/p/$2" "p/$2" || cmp "$good/p/$3" "p/$3"
-	[ -z "$(find . -path '*damaged*' -type f -o -path '*replaced*' -type f)" ]
+	! find . -path '*damaged*' -type f -o -path '*replaced*' -type f | grep .
 )
 
 # repairs_a_respelled_name LISTED SPELLING GOOD DISK: the disk has the file LISTED as SPELLING.

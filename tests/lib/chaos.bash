@@ -113,7 +113,7 @@ guest_votes()
 		be_member n4 --cluster "$(list_of_store)" >>log 2>&1 &
 		guest=$!
 	fi
-	[ "$(guest_row "$1" | cut -f 3)" = voter ]
+	assert_equal "$(guest_row "$1" | cut -f 3)" voter
 }
 
 guest_is_removed()

@@ -17,7 +17,7 @@ write_database_plan()
 
 has_rows()
 {
-	[ "$(postgres_sql 'SELECT count(*) FROM entry')" = "$1" ]
+	assert_equal "$(postgres_sql 'SELECT count(*) FROM entry')" "$1"
 }
 
 die_before()

@@ -46,7 +46,7 @@ is_back()
 
 has_lines()
 {
-	[ "$(wc -l <"$2")" = "$1" ]
+	assert_equal "$(wc -l <"$2")" "$1"
 }
 
 # pass SECONDS: wait, for tests that check that nothing happens.

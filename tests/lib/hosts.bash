@@ -73,7 +73,8 @@ set_up()
 # Succeed if the process of this host has entered its own network namespace.
 are_apart()
 {
-	[ "$(readlink "/proc/${host_pid[$1]}/ns/net")" != "$(readlink /proc/self/ns/net)" ]
+	assert_compare "$(readlink "/proc/${host_pid[$1]}/ns/net")" != \
+		"$(readlink /proc/self/ns/net)"
 }
 
 block()

@@ -45,7 +45,7 @@ kubernetes_state()
 
 kubernetes_state_differs()
 {
-	[ "$(kubernetes_state)" != "$1" ]
+	assert_compare "$(kubernetes_state)" != "$1"
 }
 
 # kubernetes_revoke ID: end a lease of the current store.

@@ -22,7 +22,7 @@ places()
 
 places_are()
 {
-	[ "$(places)" = "$1" ]
+	assert_equal "$(places)" "$1"
 }
 
 # Hold the lock in another process until let_go is called.
@@ -74,7 +74,7 @@ contend_for_random_sets()
 	for worker in "${workers[@]}"; do
 		wait "$worker"
 	done
-	[ "$(wc -l <record)" = $((12 * ${ROUNDS:-6})) ]
+	assert_equal "$(wc -l <record)" $((12 * ${ROUNDS:-6}))
 	awk '{
 		delete seen
 		for (i = 4; i <= NF; i++) {

@@ -134,7 +134,7 @@ find_leader()
 # reads URL KEY VALUE
 reads()
 {
-	[ "$(paxosctl get -t 1m -s "$1" "$2")" = "$3" ]
+	assert_equal "$(paxosctl get -t 1m -s "$1" "$2")" "$3"
 }
 
 has_saved_again()

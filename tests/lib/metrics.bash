@@ -16,13 +16,13 @@ metric()
 # metric_is URL PATTERN VALUE
 metric_is()
 {
-	[ "$(metric "$1" "$2")" = "$3" ]
+	assert_equal "$(metric "$1" "$2")" "$3"
 }
 
 # metric_exceeds URL PATTERN INTEGER
 metric_exceeds()
 {
-	[ "$(metric "$1" "$2")" -gt "$3" ]
+	assert_compare "$(metric "$1" "$2")" -gt "$3"
 }
 
 # documented_metrics PAGE PREFIX: print the names that head the list items in the METRICS sections

@@ -43,7 +43,7 @@ start_network()
 
 members_are_ready()
 {
-	[ "$(grep -c ' ready ' log)" -ge 3 ]
+	assert_compare "$(grep -c ' ready ' log)" -ge 3
 }
 
 # Run the members as child processes and restart any that dies. Run this in the background; it exits

@@ -257,7 +257,7 @@ postgres_catch_up()
 # postgres_is_true EXPRESSION [NAME]
 postgres_is_true()
 {
-	[ "$(postgres_sql "SELECT $1" "${2:-primary}")" = t ]
+	assert_equal "$(postgres_sql "SELECT $1" "${2:-primary}")" t
 }
 
 postgres_promote()

@@ -35,5 +35,5 @@ make_overdue()
 	for lease; do
 		pairs+=($((++deadline)) "$lease")
 	done
-	[ "$(redis_cli primary zadd '{holdfast}:deadlines' xx ch "${pairs[@]}")" = $# ]
+	assert_equal "$(redis_cli primary zadd '{holdfast}:deadlines' xx ch "${pairs[@]}")" $#
 }

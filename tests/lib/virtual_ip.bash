@@ -69,7 +69,7 @@ start_recipe()
 
 is_served_by()
 {
-	[ "$(on client curl -fsS --max-time 1 "http://$VIP/")" = "$1" ]
+	assert_equal "$(on client curl -fsS --max-time 1 "http://$VIP/")" "$1"
 }
 
 has_address()
@@ -85,7 +85,7 @@ lacks_address()
 # has_queue COUNT: succeed if the holder and the waiters are COUNT processes.
 has_queue()
 {
-	[ "$(on client dlock list | wc -l)" = "$1" ]
+	assert_equal "$(on client dlock list | wc -l)" "$1"
 }
 
 # vanish HOST: disconnect HOST without its noticing, as if a switch further away had failed.

@@ -133,7 +133,9 @@ stop_monitor()
 # has_event HOST NAME STATE: succeed if this is the monitor's latest event for the name.
 has_event()
 {
-	[ "$(awk -F '\t' -v name="$2" '$2 == name { s = $3 } END { print s }' "$1/events")" = "$3" ]
+	assert_equal \
+		"$(awk -F '\t' -v name="$2" '$2 == name { s = $3 } END { print s }' "$1/events")" \
+		"$3"
 }
 
 # await_run HOST STATUS [NAME...]
@@ -146,7 +148,7 @@ await_run()
 # answers CLIENT SERVER: succeed if a real request gets the server's name.
 answers()
 {
-	[ "$(on "$1" curl -fsS -m 30 "http://${host_address[$2]}/")" = "$2" ]
+	assert_equal "$(on "$1" curl -fsS -m 30 "http://${host_address[$2]}/")" "$2"
 }
 
 # lose_every N HOST: drop every Nth packet in each direction. Unlike `lose`, this is repeatable.

@@ -146,7 +146,7 @@ create_tablespace()
 	wait_until 120 postgres_is_true 'failed_count > 0 FROM pg_stat_archiver'
 	[ ! -e "$archive" ]
 	touch -c -d '-6 minutes' "$marker.ready"
-	[ "$(sed -n '/pg_ls_archive_statusdir/s/^\$ //p' archive-wal.md | sh)" = t ]
+	assert_equal "$(sed -n '/pg_ls_archive_statusdir/s/^\$ //p' archive-wal.md | sh)" t
 
 	(postgres_exec mkdir "$archive")
 	postgres_sql 'SELECT pg_reload_conf()'
@@ -207,7 +207,7 @@ create_tablespace()
 	done
 	(postgres_exec mkdir -p "$POSTGRES_DIR/drill/kept")
 	run ! drill
-	[ "$(ls "$POSTGRES_DIR/drill")" = kept ]
+	assert_equal "$(ls "$POSTGRES_DIR/drill")" kept
 }
 
 @test "WAL guide: the drill fails if a file of the backup is damaged" {

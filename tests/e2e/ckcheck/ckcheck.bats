@@ -83,23 +83,23 @@ odd_names_for_coreutils() {
 	mkdir none
 	: >none/libisal.so.2
 	for alg in crc32 crc32c; do
-		[ "$(ckcheck sum -a "$alg" long)" = \
-			"$(LD_LIBRARY_PATH=$PWD/none ckcheck sum -a "$alg" long)" ]
+		assert_equal "$(ckcheck sum -a "$alg" long)" \
+			"$(LD_LIBRARY_PATH=$PWD/none ckcheck sum -a "$alg" long)"
 	done
 }
 
 @test "ckcheck: checksums match known test vectors" {
 	printf '123456789' >nine
-	[ "$(ckcheck sum -a crc32 nine)" = "cbf43926  nine" ]
-	[ "$(ckcheck sum -a crc32c nine)" = "e3069283  nine" ]
+	assert_equal "$(ckcheck sum -a crc32 nine)" "cbf43926  nine"
+	assert_equal "$(ckcheck sum -a crc32c nine)" "e3069283  nine"
 	# Long inputs use ISA-L if it is installed.
 	seq 50000 >long
-	[ "$(ckcheck sum -a crc32 long)" = "fb23b145  long" ]
-	[ "$(ckcheck sum -a crc32c long)" = "d9c875ef  long" ]
+	assert_equal "$(ckcheck sum -a crc32 long)" "fb23b145  long"
+	assert_equal "$(ckcheck sum -a crc32c long)" "d9c875ef  long"
 	: >empty
-	[ "$(ckcheck sum -a xxh3 empty)" = "XXH3 (empty) = 2d06800538d394c2" ]
-	[ "$(ckcheck sum empty)" = \
-		"e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  empty" ]
+	assert_equal "$(ckcheck sum -a xxh3 empty)" "XXH3 (empty) = 2d06800538d394c2"
+	assert_equal "$(ckcheck sum empty)" \
+		"e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  empty"
 }
 
 @test "ckcheck: check reports only the file that has a corrupt byte" {
@@ -126,7 +126,7 @@ odd_names_for_coreutils() {
 	ckcheck sum odd/* >SUMS
 	rm 'odd/two words'
 	run -1 --separate-stderr ckcheck check SUMS
-	[ "$(wc -l <<<"$output")" = "$(wc -l <SUMS)" ]
+	assert_equal "$(wc -l <<<"$output")" "$(wc -l <SUMS)"
 	grep -qx $'MISSING\todd/two words' <<<"$output"
 	grep -qx 'OK	odd/new\\nline' <<<"$output"
 	grep -qx 'OK	odd/tab\\tbed' <<<"$output"
@@ -170,7 +170,7 @@ odd_names_for_coreutils() {
 	run -65 ckcheck check --lenient SUMS
 	yes rubbish | head -n 1000 >SUMS
 	run -65 --separate-stderr ckcheck check SUMS
-	[ "$(wc -l <<<"$stderr")" -lt 30 ]
+	assert_compare "$(wc -l <<<"$stderr")" -lt 30
 }
 
 @test "ckcheck: an empty manifest exits 65, even with --quiet or --status" {
@@ -242,12 +242,12 @@ odd_names_for_coreutils() {
 	chmod 640 real
 	ln -s real SUMS
 	run -66 ckcheck sum -o SUMS a gone
-	[ "$(cat real)" = old ]
+	assert_equal "$(cat real)" old
 	ckcheck sum -o SUMS a
-	[ "$(cat real)" = "$(sha256sum a)" ]
+	assert_equal "$(cat real)" "$(sha256sum a)"
 	[ -L SUMS ]
-	[ "$(stat -c %a real)" = 640 ]
-	[ "$(find . -name '.holdfast*')" = "" ]
+	assert_equal "$(stat -c %a real)" 640
+	assert_no_output find . -name '.holdfast*'
 }
 
 @test "ckcheck: -o works without /proc and leaves no temporary file" {
@@ -272,7 +272,7 @@ odd_names_for_coreutils() {
 	code=0
 	wait "$pid" || code=$?
 	[ "$code" = 130 ]
-	[ "$(find . -name '.holdfast*')" = "" ]
+	assert_no_output find . -name '.holdfast*'
 }
 
 @test "ckcheck: -o clears the set-user-ID bit and keeps the owner if permitted" {
@@ -280,11 +280,11 @@ odd_names_for_coreutils() {
 	echo x >SUMS
 	chmod 4757 SUMS
 	ckcheck sum -o SUMS a
-	[ "$(stat -c %a SUMS)" = 757 ]
+	assert_equal "$(stat -c %a SUMS)" 757
 	needs_root
 	chown 12345:12345 SUMS
 	ckcheck sum -o SUMS a
-	[ "$(stat -c %u:%g SUMS)" = 12345:12345 ]
+	assert_equal "$(stat -c %u:%g SUMS)" 12345:12345
 }
 
 @test "ckcheck: -o excludes the output file and never replaces it with an empty manifest" {
@@ -318,7 +318,7 @@ odd_names_for_coreutils() {
 		wait "$pid" || code=$?
 		exec 9>&-
 		[ "$code" = 143 ]
-		[ "$(find . -name 'SUMS' -o -name '.holdfast*')" = "" ]
+		assert_no_output find . -name 'SUMS' -o -name '.holdfast*'
 	done
 }
 
@@ -361,7 +361,7 @@ odd_names_for_coreutils() {
 	mkdir many
 	for i in $(seq 1 100); do echo "$i" >"many/$i"; done
 	run -0 bash -c 'ulimit -n 12; ckcheck sum -j 256 -r many'
-	[ "$(wc -l <<<"$output")" = 100 ]
+	assert_equal "$(wc -l <<<"$output")" 100
 }
 
 @test "ckcheck: SIGINT and SIGTERM during sum -r leave the old manifest and no temporary file" {
@@ -379,8 +379,8 @@ odd_names_for_coreutils() {
 		code=0
 		wait "$pid" || code=$?
 		[ "$code" = $((128 + $(kill -l "$signal"))) ]
-		[ "$(cat SUMS)" = old ]
-		[ "$(find . -name '.holdfast*')" = "" ]
+		assert_equal "$(cat SUMS)" old
+		assert_no_output find . -name '.holdfast*'
 	done
 }
 
@@ -392,8 +392,8 @@ odd_names_for_coreutils() {
 	wait_until 20 grep -q MiB progress
 	kill -9 $!
 	wait $! || :
-	[ "$(cat SUMS)" = old ]
-	[ "$(find . -name '.holdfast*')" = "" ]
+	assert_equal "$(cat SUMS)" old
+	assert_no_output find . -name '.holdfast*'
 }
 
 # bats test_tags=slow
@@ -415,8 +415,8 @@ odd_names_for_coreutils() {
 }
 
 @test "ckcheck: standard input is read by default and for the operand -" {
-	[ "$(printf x | ckcheck sum)" = "$(printf x | sha256sum)" ]
-	[ "$(printf x | ckcheck sum -)" = "$(printf x | sha256sum -)" ]
+	assert_equal "$(printf x | ckcheck sum)" "$(printf x | sha256sum)"
+	assert_equal "$(printf x | ckcheck sum -)" "$(printf x | sha256sum -)"
 	printf x | ckcheck sum >SUMS
 	run -0 ckcheck check SUMS < <(printf x)
 	[ "$output" = $'OK\t-' ]
@@ -443,17 +443,19 @@ odd_names_for_coreutils() {
 @test "ckcheck: --json prints one object per line, with non-UTF-8 names in hexadecimal" {
 	odd_names
 	ckcheck sum --json odd/* | jq -e . >objects
-	[ "$(ckcheck sum --json odd/plain | jq -r '.digest, .size, .alg, .path' | tr '\n' ' ')" = \
-		"$(sha256sum odd/plain | cut -d ' ' -f 1) 16 sha256 odd/plain " ]
-	[ "$(ckcheck sum --json $'odd/\xff\xfe' | jq -r .path_hex)" = "6f64642ffffe" ]
+	assert_equal \
+		"$(ckcheck sum --json odd/plain | jq -r '.digest, .size, .alg, .path' |
+			tr '\n' ' ')" \
+		"$(sha256sum odd/plain | cut -d ' ' -f 1) 16 sha256 odd/plain "
+	assert_equal "$(ckcheck sum --json $'odd/\xff\xfe' | jq -r .path_hex)" "6f64642ffffe"
 	ckcheck sum odd/* >SUMS
 	echo damage >odd/plain
 	rm odd/empty
 	run -1 --separate-stderr ckcheck check --json SUMS
 	jq -r .verdict <<<"$output" | sort | uniq -c | awk '{ print $2, $1 }' >counts
 	assert_file_is counts "FAILED 1"$'\n'"MISSING 1"$'\n'"OK $(($(wc -l <SUMS) - 2))"
-	[ "$(jq -r 'select(.verdict == "MISSING") | .error' <<<"$output")" = \
-		"no such file or directory" ]
+	assert_equal "$(jq -r 'select(.verdict == "MISSING") | .error' <<<"$output")" \
+		"no such file or directory"
 }
 
 @test "ckcheck: a write error exits 74, on standard output and with -o" {
@@ -469,14 +471,14 @@ odd_names_for_coreutils() {
 	for i in $(seq 1 200); do echo "$i" >"many/$i"; done
 	# shellcheck disable=SC2046
 	ckcheck sum -r $(yes many | head -n 40) 2>err | head -n 1 >out
-	[ "$(wc -l <out)" = 1 ]
+	assert_equal "$(wc -l <out)" 1
 	[ ! -s err ]
 }
 
 @test "ckcheck: a closed standard output is an error, not a corrupted file" {
 	echo a >a
 	run -74 bash -c 'ckcheck sum a >&-'
-	[ "$(cat a)" = a ]
+	assert_equal "$(cat a)" a
 }
 
 @test "ckcheck: a usage error exits 64 and prints one line, besides any hint" {
@@ -485,7 +487,7 @@ odd_names_for_coreutils() {
 		# shellcheck disable=SC2086
 		run -64 --separate-stderr ckcheck $args </dev/null
 		[ "$output" = "" ]
-		[ "$(grep -vc '^hint: ' <<<"$stderr")" = 1 ]
+		assert_equal "$(grep -vc '^hint: ' <<<"$stderr")" 1
 		[[ "$stderr" == ckcheck:* ]]
 	done
 }
@@ -493,7 +495,7 @@ odd_names_for_coreutils() {
 @test "ckcheck: a name in a manifest cannot inject lines or terminal escape sequences" {
 	printf '%064d  gone\\r\\ngone\033[2J\n' 0 | sed 's/^/\\/' >SUMS
 	run -1 --separate-stderr ckcheck check SUMS
-	[ "$(wc -l <<<"$output")" = 1 ]
+	assert_equal "$(wc -l <<<"$output")" 1
 	printf '%064d  \033[2J\n' 0 >SUMS
 	mkdir $'\033[2J'
 	run -74 --separate-stderr ckcheck check SUMS
@@ -516,10 +518,10 @@ odd_names_for_coreutils() {
 		ckcheck sum -a "$name" digits
 	done >SUMS
 	run -0 ckcheck check SUMS
-	[ "$(grep -c OK <<<"$output")" = 5 ]
+	assert_equal "$(grep -c OK <<<"$output")" 5
 	printf 341256789 >digits
 	run -1 --separate-stderr ckcheck check SUMS
-	[ "$(grep -c FAILED <<<"$output")" = 3 ] # inet and parity ignore word order
+	assert_equal "$(grep -c FAILED <<<"$output")" 3 # inet and parity ignore word order
 	run -64 --separate-stderr ckcheck sum -a crc:width=16 digits
 	assert_stderr_has 'width=BITS,poly=0xHEX'
 }

@@ -161,7 +161,7 @@ attack()
 		# shellcheck disable=SC2086 # several words
 		run ! --separate-stderr ckcheck $command
 		assert_stderr_has 'meta is a symbolic link of another user'
-		[ -z "$(ls -A etc)" ]
+		assert_no_output ls -A etc
 	done
 
 	# The link may lead to a directory of the same user.
@@ -181,7 +181,7 @@ attack()
 		for set in home/u/photos.par2 home/u/parity; do
 			cp $forged $set
 			run ckcheck repair $set
-			[ "$(echo *)" = 'forge home' ]
+			assert_equal "$(echo *)" 'forge home'
 		done
 	done
 	cmp forge/key home/u/key

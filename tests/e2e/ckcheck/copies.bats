@@ -52,7 +52,7 @@ scrub_backup()
 	assert_output_has $'UNREADABLE\tp/1'
 	for command in 'update -q --protect 100% S p' 'scrub -q --repair S'; do
 		run -1 --separate-stderr eval "ckcheck $command"
-		[ "$(sort <<<"$output")" = $'FAILED\tp/1\nFAILED\tp/2' ]
+		assert_equal "$(sort <<<"$output")" $'FAILED\tp/1\nFAILED\tp/2'
 		assert_stderr_has '--accept PATH'
 		assert_stderr_has '--restore PATH'
 		diff -r ../edited p
@@ -146,7 +146,7 @@ scrub_backup()
 	run -1 --separate-stderr ckcheck scrub -q --repair --from ../b S
 	assert_output_is $'REPAIRED\tp/1\nFAILED\tp/3'
 	assert_stderr_has 'cannot repair p/3 from ../b/p/3: that file does not match'
-	[ "$(find ../b -printf '%p %C@\n')" = "$before" ]
+	assert_equal "$(find ../b -printf '%p %C@\n')" "$before"
 	[ ! -e p/4 ]
 	[ -s S.damaged/p/1 ]
 	run -1 --separate-stderr scrub_backup --repair --from .
@@ -198,7 +198,7 @@ scrub_backup()
 	tamper ../b/p/2
 	run -0 --separate-stderr ckcheck scrub -q --restore . --from ../b S
 	diff -r ../good p
-	[ "$(stat -c '%a %y' p/1)" = "$(stat -c '%a %y' ../good/1)" ]
+	assert_equal "$(stat -c '%a %y' p/1)" "$(stat -c '%a %y' ../good/1)"
 	run -0 ckcheck update --protect 30% S p
 	assert_output_is ''
 }
@@ -208,7 +208,7 @@ scrub_backup()
 	cp -a . ../b
 	rm -r p S.state
 	run -0 --separate-stderr ckcheck scrub -q --restore . --from ../b S
-	[ "$(stat -c %y p/1)" = "$(stat -c %y ../b/p/1)" ]
+	assert_equal "$(stat -c %y p/1)" "$(stat -c %y ../b/p/1)"
 }
 
 @test "ckcheck scrub: --from follows no link, opens no FIFO, and resolves absolute names inside" {
@@ -221,7 +221,7 @@ scrub_backup()
 	ln -s "$PWD/../good/1" "../b$PWD/p/1"
 	mkfifo "../b$PWD/p/2"
 	run -1 --separate-stderr ckcheck scrub -q --restore "$PWD/p" --from ../b T
-	[ "$(ls p)" = $'3\n4\nd' ]
+	assert_equal "$(ls p)" $'3\n4\nd'
 }
 
 @test "ckcheck scrub: --restore keeps the hard links that it covers, and leaves the others" {
@@ -308,7 +308,7 @@ scrub_backup()
 		for action in --repair --restore=p; do
 			run -1 --separate-stderr ckcheck scrub -q $action --from copy S-$alg
 			assert_stderr_has 'no cryptographic hash'
-			[ "$(cat p/f)" = cuckeroo ]
+			assert_equal "$(cat p/f)" cuckeroo
 		done
 	done
 }
@@ -323,7 +323,7 @@ scrub_backup()
 	tamper ../b/p/2
 	chown 12345 ../b/p/2
 	run -0 --separate-stderr scrub_backup --restore p --from .
-	[ "$(stat -c '%u:%g %a' ../b/p/[12])" = $'12345:12346 640\n0:0 600' ]
+	assert_equal "$(stat -c '%u:%g %a' ../b/p/[12])" $'12345:12346 640\n0:0 600'
 }
 
 @test "ckcheck update: no recovery data is written that a forged checksum could claim" {
@@ -353,7 +353,7 @@ scrub_backup()
 	cd 'the copy'
 	rm p/4
 	ckcheck scrub -q --restore p/4 --from ../a S
-	[ "$(stat -c '%u %a %y' p/4)" = "$(stat -c '%u %a %y' ../a/p/4)" ]
+	assert_equal "$(stat -c '%u %a %y' p/4)" "$(stat -c '%u %a %y' ../a/p/4)"
 	ckcheck scrub -q -b 5% S
 	cp -p ../a/S.state .
 	run -64 ckcheck scrub -q -b 5% S

@@ -105,7 +105,7 @@ make_copies()
 	mails 05:00 photos/1.jpg
 	unmount backup
 	mails 05:00 archive.sha256
-	[ -z "$(ls -A host/backup)" ]
+	assert_no_output ls -A host/backup
 }
 
 @test "ckcheck cron: heal-copies reports a backup whose manifest is out of date" {

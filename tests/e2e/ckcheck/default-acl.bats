@@ -24,7 +24,7 @@ set_default()
 			: >dst/model
 			fetch 0 S "$source"
 			for name in a large sub/b; do
-				[ "$(getfacl -c "dst/$name")" = "$(getfacl -c dst/model)" ]
+				assert_equal "$(getfacl -c "dst/$name")" "$(getfacl -c dst/model)"
 			done
 		done
 	done
@@ -40,15 +40,15 @@ set_default()
 	ckcheck parity -o P a b
 	ckcheck update M .
 	ckcheck status -o status M || [ -s status ]
-	[ "$(find . -type f -perm /007 | sort | xargs)" = './a ./b' ]
+	assert_equal "$(find . -type f -perm /007 | sort | xargs)" './a ./b'
 	chmod 644 P ./*.par2
 	rm a
 	ckcheck repair P
-	[ "$(stat -c %a a)" = 640 ]
+	assert_equal "$(stat -c %a a)" 640
 }
 
 @test "ckcheck: a default ACL does not open a manifest that the umask keeps private" {
 	set_default u::rwx,g::rwx,o::rx
 	(umask 077 && ckcheck sum -o dst/SUMS src/a)
-	[ "$(stat -c %a dst/SUMS)" = 600 ]
+	assert_equal "$(stat -c %a dst/SUMS)" 600
 }

@@ -213,5 +213,6 @@ make_tree()
 	printf x | tee -a large/a/changed >/dev/null
 	printf y >>large/b/changed
 	run -1 --separate-stderr ckcheck diff large/a large/b
-	[ "$(cut -f 1,2 <<<"$output" | sort)" = $'CHANGED\tchanged\nCHANGED\tgrown\nMOVED\tnew' ]
+	assert_equal "$(cut -f 1,2 <<<"$output" | sort)" \
+		$'CHANGED\tchanged\nCHANGED\tgrown\nMOVED\tnew'
 }

@@ -158,7 +158,7 @@ copy()
 # unverified COUNT: check how many files of the copy have no verification that counts.
 unverified()
 {
-	[ "$(copy status | sed -n 's/^never_verified_files\t//p')" = "$1" ]
+	copy status | sed -n 's/^never_verified_files\t//p' | grep -x "$1"
 }
 
 # covers NIGHTS COMMAND...: check that scrubs of one file a night, each after COMMAND, read all four

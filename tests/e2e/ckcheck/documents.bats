@@ -63,7 +63,7 @@ teardown()
 	tamper photos/2023/status.png
 	sed -n '/^touch started/,/^ckcheck/p' "$HOLDFAST_SOURCE/man/ckcheck-maintain.1" >lines
 	run -1 sh lines
-	[ "$(exiftool -s3 -artist photos/2024/status.png)" = Ann ]
+	assert_equal "$(exiftool -s3 -artist photos/2024/status.png)" Ann
 	run -1 --separate-stderr ckcheck check -q SUMS
 	assert_output_is $'FAILED\tphotos/2023/status.png'
 }

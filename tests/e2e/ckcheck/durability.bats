@@ -76,7 +76,7 @@ check_order()
 	needs_syncfs
 	make_source 100
 	restore -e trace=fsync,fdatasync,syncfs
-	[ "$(grep -c sync trace)" -lt 20 ]
+	assert_compare "$(grep -c sync trace)" -lt 20
 }
 
 @test "ckcheck scrub: a failed sync of a batch reports no copy, and names no unsynced data" {
@@ -85,7 +85,7 @@ check_order()
 	for fault in syncfs:error=EIO:when=1 sync_file_range:error=EIO syncfs:signal=KILL; do
 		run ! restore -e inject=$fault
 		[[ $output != *REPAIRED* ]]
-		[ -z "$(find b -type f)" ]
+		assert_no_output find b -type f
 	done
 	run -1 restore -e inject=syncfs:error=EIO:when=2
 	[[ $output != *REPAIRED* ]]
@@ -95,7 +95,7 @@ check_order()
 	make_source 40
 	run -1 --separate-stderr restore -e inject=linkat:error=EEXIST:when=5
 	assert_stderr_has 'it changed during the repair'
-	[ "$(grep -c REPAIRED <<<"$output")" = 39 ]
+	assert_equal "$(grep -c REPAIRED <<<"$output")" 39
 }
 
 # A journal commits a new directory with any later sync, so a power cut would not show this fault.
@@ -117,8 +117,8 @@ check_order()
 	for copy in restore fetch; do
 		make_directories 60
 		$copy -e trace=fsync,read,pread64
-		[ "$(grep -c 'fsync(.*/b/p>' trace)" -lt 40 ]
-		[ "$(grep -c '"contents 17' trace)" = 1 ]
+		assert_compare "$(grep -c 'fsync(.*/b/p>' trace)" -lt 40
+		assert_equal "$(grep -c '"contents 17' trace)" 1
 		diff -r a b
 	done
 }
@@ -129,7 +129,7 @@ check_order()
 	for copy in restore fetch; do
 		make_directories 40
 		run -1 --separate-stderr $copy -e trace=syncfs -e inject=syncfs:error=EIO
-		[ "$(grep -c ^MISSING <<<"$output")" = 40 ]
+		assert_equal "$(grep -c ^MISSING <<<"$output")" 40
 	done
 }
 

@@ -27,7 +27,7 @@ expect_failed()
 		assert_output_is $'FAILED\t'"$1"
 		assert_stderr_has '--accept PATH'
 	done
-	[ "$(cut -c -64 S | sort)" = "$(cut -c -64 old | sort)" ]
+	assert_equal "$(cut -c -64 S | sort)" "$(cut -c -64 old | sort)"
 	run -1 --separate-stderr ckcheck check -q S
 	assert_output_is $'FAILED\t'"$1"
 }
@@ -45,7 +45,7 @@ expect_failed()
 	printf '%-100s' d/a >p/x/z
 	run -0 ckcheck update S p
 	run -0 ckcheck check TWO
-	[ "$(grep -c p/x/z TWO)" = 2 ]
+	assert_equal "$(grep -c p/x/z TWO)" 2
 }
 
 @test "ckcheck update: a file that differs is repaired after a rename only of its directory" {

@@ -28,10 +28,12 @@ load ../../lib/common
 	cat data >pipe &
 	ckcheck sum -a sha256,xxh128,crc:16/modbus,md5 pipe data >SUMS
 	grep -q "^SHA256 (pipe) = $(sha256sum <data | cut -c1-64)$" SUMS
-	[ "$(cut -d ' ' -f 1 SUMS | head -n 4 | tr '\n' ' ')" = "SHA256 XXH128 CRC-16/MODBUS MD5 " ]
-	[ "$(grep -c . SUMS)" = 8 ]
+	assert_equal "$(cut -d ' ' -f 1 SUMS | head -n 4 | tr '\n' ' ')" \
+		"SHA256 XXH128 CRC-16/MODBUS MD5 "
+	assert_equal "$(grep -c . SUMS)" 8
 	grep data SUMS | ckcheck check -s
-	[ "$(ckcheck sum -a crc:width=16,poly=0x8005,refin,refout,md5 data | grep -c .)" = 2 ]
+	assert_equal \
+		"$(ckcheck sum -a crc:width=16,poly=0x8005,refin,refout,md5 data | grep -c .)" 2
 	run -64 --separate-stderr ckcheck sum -a md5,sha1,md5 data
 	assert_stderr_has "an algorithm is specified twice"
 	run -64 ckcheck sum -a md5,crc:16/modbus,lrc data
@@ -43,7 +45,8 @@ load ../../lib/common
 	seq 100000 >data
 	ckcheck sum -a xxh32,xxh64,xxh128,xxh3 data | xxhsum -c --quiet
 	for kind in 0:xxh32 1:xxh64; do
-		[ "$(ckcheck sum -a "${kind#*:}" data)" = "$(xxhsum -q "-H${kind%:*}" data)" ]
+		assert_equal "$(ckcheck sum -a "${kind#*:}" data)" \
+			"$(xxhsum -q "-H${kind%:*}" data)"
 		xxhsum -q "-H${kind%:*}" data | ckcheck check -s
 	done
 	xxhsum -q -H2 data >sums.xxh
@@ -63,7 +66,7 @@ load ../../lib/common
 			ckcheck sum -a "$list" - <part | sed 's/(-)/(part)/' | cmp - got
 		done
 	done
-	[ "$(ckcheck sum -j 4 part)" = "$(sha256sum part)" ]
+	assert_equal "$(ckcheck sum -j 4 part)" "$(sha256sum part)"
 	truncate -s 20M part
 	ckcheck sum -j 4 -a sha256,crc32 part >got
 	ckcheck check -s got
@@ -86,13 +89,13 @@ cached() {
 		[ "$(cached large)" = 0 ] || skip 'needs a disk whose cache can be emptied'
 		ckcheck sum "$option" large small | cmp - SUMS
 		ckcheck check -s "$option" SUMS
-		[ "$(cached large) $(cached small)" = "0 0" ]
+		assert_equal "$(cached large) $(cached small)" "0 0"
 	done
 	ckcheck check -s SUMS
-	[ "$(cached large)" != 0 ]
+	assert_compare "$(cached large)" != 0
 	before=$(cached large)
 	ckcheck check -s --nocache SUMS # pages that were already cached stay cached
-	[ "$(cached large)" = "$before" ]
+	assert_equal "$(cached large)" "$before"
 }
 
 @test "ckcheck: files that are not cached are prefetched" {
@@ -190,7 +193,7 @@ long_files()
 	run -0 during_read "$PWD/tree/" 'echo "$1" >>order' \
 		unshare -m sh -c 'mount --bind block /sys/dev/block && ckcheck sum -r tree'
 	assert_output_is "$(sha256sum tree/*)"
-	[ "$(uniq order | wc -l)" -eq 6 ]
+	assert_compare "$(uniq order | wc -l)" -eq 6
 }
 
 @test "ckcheck: every BLAKE3 kernel matches b3sum for short inputs and at chunk boundaries" {

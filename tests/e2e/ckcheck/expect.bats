@@ -16,7 +16,7 @@ digest()
 	for text in {,sha256:}"$(digest a)" "$(digest --base64 a)" "$(digest -a blake3 a)" \
 		"$(digest -a sha3-256 a)" "md5-$(digest -a md5 --base64 a)" \
 		"sha256-$(digest --base64 /dev/null) sha256-$(digest --base64 a)"; do
-		[ "$(ckcheck check --expect "$text" a)" = $'OK\ta' ]
+		assert_equal "$(ckcheck check --expect "$text" a)" $'OK\ta'
 		ckcheck check --expect "$text" /dev/stdin < <(cat a)
 		run -1 ckcheck check -s --expect "$text" b
 		assert_output_is ''
@@ -56,7 +56,7 @@ digest()
 		run -64 ckcheck check a "$other"
 		run -64 ckcheck check "$other" a
 		[ "${#lines[@]}" = 2 ]
-		[ "$(sh -c "${lines[1]#hint: }")" = $'OK\ta' ]
+		assert_equal "$(sh -c "${lines[1]#hint: }")" $'OK\ta'
 	done
 }
 

@@ -50,11 +50,11 @@ load fetch
 		chmod 775 dst/a
 		ln dst/a "link$version"
 		fetch 0 --repair S src
-		[ "$(stat -c %a dst/a "link$version" | xargs)" = '775 775' ]
+		assert_equal "$(stat -c %a dst/a "link$version" | xargs)" '775 775'
 	done
 	assert_intact
-	[ "$(grep -rl edit dst | xargs stat -c %a | xargs)" = '600 600 600' ]
-	[ "$(ckcheck sum -r dst | wc -l)" = 2 ]
+	assert_equal "$(grep -rl edit dst | xargs stat -c %a | xargs)" '600 600 600'
+	assert_equal "$(ckcheck sum -r dst | wc -l)" 2
 	ckcheck audit --exclude .holdfast-replaced -C dst S .
 }
 
@@ -120,7 +120,7 @@ load fetch
 	publish large sub/b
 	umask 007
 	fetch 0 S "$url/good"
-	[ "$(stat -c %a dst/{large,sub,sub/b} | xargs)" = '660 770 660' ]
+	assert_equal "$(stat -c %a dst/{large,sub,sub/b} | xargs)" '660 770 660'
 }
 
 @test "ckcheck fetch: a copy gets the source's mode less the umask and the set-ID bits" {
@@ -128,7 +128,7 @@ load fetch
 	chmod 2710 src/sub
 	chmod 400 src/sub/b
 	fetch 0 S src
-	[ "$(stat -c %a dst/{a,sub,sub/b} | xargs)" = '755 710 400' ]
+	assert_equal "$(stat -c %a dst/{a,sub,sub/b} | xargs)" '755 710 400'
 }
 
 @test "ckcheck fetch: the mask of an ACL does not become the group's rights" {
@@ -136,7 +136,7 @@ load fetch
 	chmod go= src/a src/sub
 	setfacl -m u:65534:rwx src/a src/sub || skip 'needs ACLs'
 	fetch 0 S src
-	[ "$(stat -c %a dst/{a,sub} | xargs)" = '600 700' ]
+	assert_equal "$(stat -c %a dst/{a,sub} | xargs)" '600 700'
 }
 
 @test "ckcheck fetch: a killed download resumes from a private partial file" {
@@ -144,11 +144,11 @@ load fetch
 	publish_large
 	kill_download
 	assert_files "${partial#dst/}"
-	[ "$(stat -c %a "$partial")" = 600 ]
+	assert_equal "$(stat -c %a "$partial")" 600
 	size=$(stat -c %s "$partial")
 	fetch 1 S "$url/404"
 	fetch 0 S "$url"/{503,good}
-	[ "$(grep ^/good requests | cut -f 2)" = "bytes=$size-" ]
+	assert_equal "$(grep ^/good requests | cut -f 2)" "bytes=$size-"
 	assert_intact
 	assert_files large
 }
@@ -268,7 +268,7 @@ load fetch
 	touch go
 	for pid in "$held" "$second" $!; do assert_job_status "$pid" 0; done
 	assert_intact
-	[ "$(find dst -type f | wc -l)" = 101 ]
+	assert_equal "$(find dst -type f | wc -l)" 101
 }
 
 # bats test_tags=slow,ci

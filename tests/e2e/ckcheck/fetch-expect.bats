@@ -14,7 +14,8 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	assert_output_is $'FETCHED\tmy name'
 	assert_stderr_has 'does not have the expected digest'
 	cmp src/a 'dst/my name'
-	[ "$(cut -f 1 requests | xargs)" = '/404/my%20name?x=/y /corrupt/a /away/a?k=1 /good/a' ]
+	assert_equal "$(cut -f 1 requests | xargs)" \
+		'/404/my%20name?x=/y /corrupt/a /away/a?k=1 /good/a'
 }
 
 @test "ckcheck fetch --expect: a matching file needs no request, and an upgrade needs --repair" {
@@ -82,7 +83,7 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 		for prefix in '' "$alg:"; do
 			fetch 1 --expect "$prefix$digest" "$url/good/sub/b"
 			assert_stderr_has "received 4 bytes with $alg:$received"
-			[ "$(grep -c 'expected digest' <<<"$stderr")" = 1 ]
+			assert_equal "$(grep -c 'expected digest' <<<"$stderr")" 1
 		done
 	done
 }
@@ -92,11 +93,11 @@ sum=2c8b08da5ce60398e1f19af0e5dccc744df274b826abe585eaba68c525434806 # of src/a
 	file=$(mktemp -p dst)
 	run -1 ckcheck fetch --expect "$sum" -o "$file" "$url/corrupt/a"
 	assert_output_has MISSING
-	[ "$(stat -c %s "$file")" = 0 ]
+	assert_equal "$(stat -c %s "$file")" 0
 	run -0 ckcheck fetch --expect "$sum" -o "$file" "$url/good/a"
 	assert_output_is $'FETCHED\t'"${file#dst/}"
 	cmp src/a "$file"
-	[ "$(stat -c %a "$file")" = 600 ]
+	assert_equal "$(stat -c %a "$file")" 600
 	assert_files "${file#dst/}"
 	# A manifest still replaces nothing without --repair.
 	touch dst/a

@@ -21,7 +21,7 @@ teardown()
 	echo edit >dst/a
 	run -1 strace -f -o trace -e inject=/rename:error=EIO ckcheck fetch --repair -C dst S src
 	assert_file_is dst/a edit
-	[ "$(stat -c %h dst/a)" = 1 ]
+	assert_equal "$(stat -c %h dst/a)" 1
 }
 
 @test "ckcheck fetch: a full disk is not blamed on the sources" {

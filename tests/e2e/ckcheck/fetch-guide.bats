@@ -31,7 +31,7 @@ start_site()
 # has_logged COUNT STATUS
 has_logged()
 {
-	[ "$(grep -c " $2 " requests)" -ge "$1" ]
+	assert_compare "$(grep -c " $2 " requests)" -ge "$1"
 }
 
 @test "download guide: the single URL survives an outage, and then needs no server" {

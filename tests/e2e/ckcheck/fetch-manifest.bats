@@ -19,7 +19,7 @@ load fetch
 	sum=$(head -c 64 S)
 	for line in garbage "${sum:0:21}" "$sum  "{../out,sub/../../out,"$PWD/out"}; do
 		fetch 65 - src < <(cat S && echo "$line")
-		[ -z "$(ls -A dst)" ]
+		assert_no_output ls -A dst
 		[ ! -e out ]
 	done
 }
@@ -110,7 +110,7 @@ load fetch
 	ln -s /etc src/sub/second
 	(cd src && ckcheck update -q links sub)
 	fetch 0 src/links src
-	[ "$(grep -c warning <<<"$stderr")" = 1 ]
+	assert_equal "$(grep -c warning <<<"$stderr")" 1
 	assert_files sub/b
 }
 

@@ -20,7 +20,7 @@ assert_no_wait()
 @test "ckcheck fetch: the only source may have an outage, also for a repair or the manifest" {
 	serve
 	fetch_at_once 0 -j 1 S "$url/outage"
-	[ "$(grep -c 'waiting to retry' <<<"$stderr")" = 1 ]
+	assert_equal "$(grep -c 'waiting to retry' <<<"$stderr")" 1
 	serve
 	echo edit >dst/a
 	fetch_at_once 0 --repair S "$url/outage"
@@ -34,8 +34,8 @@ assert_no_wait()
 	serve
 	publish_many 40
 	fetch_at_once 1 -j 1 S "$url/picky"
-	[ "$(grep -c ^FETCHED <<<"$output")" = 14 ]
-	[ "$(grep -c ^MISSING <<<"$output")" = 26 ]
+	assert_equal "$(grep -c ^FETCHED <<<"$output")" 14
+	assert_equal "$(grep -c ^MISSING <<<"$output")" 26
 }
 
 @test "ckcheck fetch: a run without progress stops, and never repeats a definite answer" {
@@ -43,9 +43,9 @@ assert_no_wait()
 	publish_many 100
 	fetch_at_once 1 S "$url"/{404,403,corrupt,503} "http://127.0.0.1:$(free_port)"
 	assert_stderr_has 'giving up'
-	[ "$(grep -c ^MISSING <<<"$output")" = 100 ]
-	[ "$(grep -c ^/503 requests)" -lt 100 ]
-	[ -z "$(grep -v ^/503 requests | cut -f 1 | sort | uniq -d)" ]
+	assert_equal "$(grep -c ^MISSING <<<"$output")" 100
+	assert_compare "$(grep -c ^/503 requests)" -lt 100
+	assert_equal "$(grep -v ^/503 requests | cut -f 1 | sort | uniq -d)" ''
 	fetch_at_once 1 S "$url"/{401,403,404}
 	assert_no_wait
 }
@@ -82,7 +82,7 @@ assert_no_wait()
 			fetch_at_once 1 -j 1 S https://a.test:1/
 		assert_no_wait
 	done
-	[ "$(grep -c ': Request ' proxy.log)" -lt 40 ]
+	assert_compare "$(grep -c ': Request ' proxy.log)" -lt 40
 }
 
 @test "ckcheck fetch: a broken TLS handshake is retried, but not a rejected certificate" {
@@ -171,7 +171,7 @@ assert_no_wait()
 	INSTANT_SLEEP_FILE=$PWD/clock with_clock instant_sleep \
 		ckcheck fetch -C dst S "$url"/{404,late35,late290} 2>shown
 	assert_intact
-	[ "$(cut -f 1 requests | xargs)" = '/404/a /late35/a /late290/a' ]
+	assert_equal "$(cut -f 1 requests | xargs)" '/404/a /late35/a /late290/a'
 }
 
 # bats test_tags=slow

@@ -123,15 +123,15 @@ assert_confined()
 	serve
 	fetch 0 --header-file headers S "$url/good/"
 	run -0 hbmon probe --once --header-file headers "$url/good/a"
-	[ "$(cut -f 3 requests | grep -cxF "$token")" = 3 ]
+	assert_equal "$(cut -f 3 requests | grep -cxF "$token")" 3
 }
 
 @test "ckcheck fetch: status 401 ends a source with one message" {
 	publish_many 20
 	serve
 	fetch 1 S "$url/401/"
-	[ "$(grep -c 'status 401' <<<"$stderr")" = 1 ]
-	[ "$(wc -l <requests)" -le 4 ]
+	assert_equal "$(grep -c 'status 401' <<<"$stderr")" 1
+	assert_compare "$(wc -l <requests)" -le 4
 	fetch 0 S "$url/401/" "$url/good/"
 	assert_intact
 }
@@ -143,9 +143,9 @@ assert_confined()
 	assert_stderr_has 'hint: send valid credentials with --header-file'
 	fetch 77 "$url/403/S" src
 	fetch 1 S "$url/401/"
-	[ "$(grep hint: <<<"$stderr")" = 'hint: send valid credentials with --header-file' ]
+	assert_equal "$(grep hint: <<<"$stderr")" 'hint: send valid credentials with --header-file'
 	fetch 1 --header-file headers S "$url/401/"
-	[ "$(grep hint: <<<"$stderr")" = 'hint: check the credentials in the header file' ]
+	assert_equal "$(grep hint: <<<"$stderr")" 'hint: check the credentials in the header file'
 }
 
 @test "ckcheck fetch: a denial after a redirect names the other origin, and not the credentials" {

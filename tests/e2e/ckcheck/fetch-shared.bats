@@ -25,7 +25,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	exec {held}<"$partial"
 	run -0 ckcheck fetch -C to SUMS from
 	cmp from/key to/key
-	[ "$(cat <&"$held")" = public ]
+	assert_equal "$(cat <&"$held")" public
 	# A private file of that name is used.
 	rm to/key
 	chmod 600 "$partial"
@@ -44,10 +44,10 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	cp -a to/.holdfast-replaced{,-0}
 	run -1 ckcheck fetch --repair -C to SUMS from
 	[[ $output == *'.holdfast-replaced-0 belongs to another user'* ]]
-	[ "$(cat to/key)" = edit ]
+	assert_equal "$(cat to/key)" edit
 	rmdir to/.holdfast-replaced-0
 	run -0 ckcheck fetch --repair -C to SUMS from
-	[ "$(cat to/.holdfast-replaced-0/*/key)" = edit ]
+	assert_equal "$(cat to/.holdfast-replaced-0/*/key)" edit
 	run -0 ckcheck sum -r to
 	assert_output_has '.holdfast-replaced-0: skipped'
 	sed 's|key|.holdfast-replaced-0/key|' SUMS >RESERVED
@@ -83,7 +83,7 @@ print(hashlib.sha256(struct.pack("I", os.geteuid()) + b"key").hexdigest()[:32])'
 	run -1 ckcheck fetch -C to DEEP from
 	run -77 ckcheck fetch -C to/theirs SUMS from
 	run -77 env -C to/theirs/sub ckcheck fetch "$PWD/SUMS" "$PWD/from"
-	[ -z "$(find to -type f)" ]
+	assert_no_output find to -type f
 	cp from/key to/theirs/sub
 	run -1 ckcheck fetch -C to DEEP from
 	# Neither a similar name that has passed nor an earlier refusal lets a file through.

@@ -10,7 +10,7 @@ load fetch
 	publish a
 	fetch 0 S "$url"/{404,403,corrupt,good,whole}
 	assert_intact
-	[ "$(cut -f 1 requests | xargs)" = '/404/a /403/a /corrupt/a /good/a' ]
+	assert_equal "$(cut -f 1 requests | xargs)" '/404/a /403/a /corrupt/a /good/a'
 	: >requests
 	fetch 0 S "$url/good"
 	[ ! -s requests ]
@@ -23,7 +23,7 @@ load fetch
 	for file in src/xa[k-s]; do echo wrong >"$file"; done
 	for source in src "$url/good"; do
 		fetch 1 S "$source"
-		[ "$(grep -c 'xa[a-s]$' <<<"$output")" = 19 ]
+		assert_equal "$(grep -c 'xa[a-s]$' <<<"$output")" 19
 		assert_files xat
 		rm dst/xat
 	done
@@ -54,7 +54,7 @@ load fetch
 	for source in "$dead" "$url/503" "$url/cut"; do
 		[ "$(grep -c "$source" <<<"$stderr")" = 1 ] || fail "$stderr"
 	done
-	[ "$(grep -c ^/503 requests)" -lt 30 ]
+	assert_compare "$(grep -c ^/503 requests)" -lt 30
 }
 
 # bats test_tags=slow,ci
@@ -62,7 +62,7 @@ load fetch
 	serve
 	publish_many 100
 	run ! ckcheck check --base "$url/504" S
-	[ "$(grep -c ^/504 requests)" -lt 50 ]
+	assert_compare "$(grep -c ^/504 requests)" -lt 50
 }
 
 # bats test_tags=slow,ci
@@ -113,7 +113,7 @@ load fetch
 		ckcheck check --max-size 1M --base "$url/$mirror?key=a/SECRET" S || :
 	done >printed 2>&1
 	assert_intact
-	[ "$(grep -cF '/good/sub/b?key=a/SECRET' requests)" = 2 ]
+	assert_equal "$(grep -cF '/good/sub/b?key=a/SECRET' requests)" 2
 	rm dst/a
 	{
 		ckcheck fetch -C dst S {"$url/503","http://127.0.0.1:$(free_port)"}'?SECRET' src
@@ -130,7 +130,7 @@ load fetch
 	private=http://user:SECRET@${url#*//}
 	fetch 0 "$private/whole/SUMS" "$url/404" "$private/corrupt" "$url/403" "$private/away"
 	[[ $output$stderr != *SECRET* ]]
-	[ "$(grep Basic requests | cut -d / -f 2 | sort -u | xargs)" = 'away corrupt whole' ]
+	assert_equal "$(grep Basic requests | cut -d / -f 2 | sort -u | xargs)" 'away corrupt whole'
 }
 
 @test "ckcheck fetch: a redirect cannot lead to a local file" {
@@ -153,7 +153,7 @@ load fetch
 	publish_many 200
 	(ulimit -n 100 && fetch 0 S "$url/good")
 	assert_intact
-	[ "$(cut -f 4 requests | sort -u | wc -l)" -le 16 ]
+	assert_compare "$(cut -f 4 requests | sort -u | wc -l)" -le 16
 }
 
 @test "ckcheck fetch: a source that lacks the files keeps its connections" {
@@ -161,7 +161,7 @@ load fetch
 	publish_many 100
 	fetch 0 S "$url"/{404,403,good}
 	assert_intact
-	[ "$(cut -f 4 requests | sort -u | wc -l)" -le 48 ]
+	assert_compare "$(cut -f 4 requests | sort -u | wc -l)" -le 48
 }
 
 @test "ckcheck fetch: an error page is not the file, and may be endless" {

@@ -42,7 +42,7 @@ corrupt()
 	done
 	run -0 ckcheck -a sha256 -c SUMS
 	run -65 ckcheck -a md5 --check SUMS
-	[ "$(ckcheck help verify)" = "$(ckcheck check --help)" ]
+	assert_equal "$(ckcheck help verify)" "$(ckcheck check --help)"
 }
 
 # bats test_tags=slow
@@ -51,17 +51,17 @@ corrupt()
 	echo b >b
 	for alg in md5 sha1 sha224 sha256 sha384 sha512; do
 		digest=$(b64 $alg a)
-		[ "$(ckcheck sum -a $alg --base64 a)" = "$digest  a" ]
-		[ "$(ckcheck sum -a $alg --base64 --tag a)" = "${alg^^} (a) = $digest" ]
+		assert_equal "$(ckcheck sum -a $alg --base64 a)" "$digest  a"
+		assert_equal "$(ckcheck sum -a $alg --base64 --tag a)" "${alg^^} (a) = $digest"
 		for line in "$digest  a" "${alg^^} (a) = $digest" "$digest"$'\ta' \
 			$'a\t'"$digest"; do
-			[ "$(ckcheck check <<<"$line")" = $'OK\ta' ]
+			assert_equal "$(ckcheck check <<<"$line")" $'OK\ta'
 		done
 		run -1 ckcheck check <<<"$digest  b"
-		[ "$(ckcheck pipe "$digest" <a)" = a ]
+		assert_equal "$(ckcheck pipe "$digest" <a)" a
 		run -1 ckcheck pipe "$digest" <b
 	done
-	[ "$(ckcheck sum --base64 --json a | jq -r .digest)" = "$(b64 sha256 a)" ]
+	assert_equal "$(ckcheck sum --base64 --json a | jq -r .digest)" "$(b64 sha256 a)"
 	run -64 ckcheck sum --base64 --format hashdeep a
 }
 
@@ -73,12 +73,12 @@ corrupt()
 @test "ckcheck: the CRCs of S3 have the check values of the CRC catalogue" {
 	printf 123456789 >a
 	for pair in crc32:y/Q5Jg== crc32c:4waSgw== crc64nvme:rosUhgp5mIg=; do
-		[ "$(ckcheck sum -a "${pair%:*}" --base64 a)" = "${pair#*:}  a" ]
+		assert_equal "$(ckcheck sum -a "${pair%:*}" --base64 a)" "${pair#*:}  a"
 		run -0 ckcheck check --json <<<"${pair#*:}  a"
-		[ "$(jq -r .alg <<<"$output")" = "${pair%:*}" ]
+		assert_equal "$(jq -r .alg <<<"$output")" "${pair%:*}"
 		run -0 ckcheck pipe "${pair#*:}" <a
 	done
-	[ "$(ckcheck sum -a crc64nvme a)" = 'CRC64NVME (a) = ae8b14860a799888' ]
+	assert_equal "$(ckcheck sum -a crc64nvme a)" 'CRC64NVME (a) = ae8b14860a799888'
 	run -0 ckcheck check <<<"$((0xcbf43926)) 9 a" # cksum -a crc32b
 	run -1 ckcheck check <<<"$((0xcbf43926)) 8 a"
 }
@@ -87,13 +87,13 @@ corrupt()
 	echo a >a
 	echo b >b
 	good=sha512-$(b64 sha512 a) bad=sha512-$(b64 sha512 b) weak=sha1-$(b64 sha1 a)
-	[ "$(ckcheck sum --format integrity a)" = "$good  a" ]
-	[ "$(ckcheck sum --format integrity -a sha384 a)" = "sha384-$(b64 sha384 a)  a" ]
+	assert_equal "$(ckcheck sum --format integrity a)" "$good  a"
+	assert_equal "$(ckcheck sum --format integrity -a sha384 a)" "sha384-$(b64 sha384 a)  a"
 	run -64 ckcheck sum --format integrity -a md5 a
 	run -1 --separate-stderr ckcheck check <<<"$good  a"$'\n'"$weak  b"
 	assert_output_is $'OK\ta\nFAILED\tb'
 	for value in "$good" "$weak" "$bad $good?option" "sha1-$(b64 sha1 b) new-AAAA $good"; do
-		[ "$(ckcheck pipe "$value" <a)" = a ]
+		assert_equal "$(ckcheck pipe "$value" <a)" a
 	done
 	run -1 ckcheck pipe "$weak $bad" <a
 	run -1 ckcheck pipe "$bad $weak" <a
@@ -123,12 +123,13 @@ corrupt()
 @test "ckcheck sum --part-size: writes ETags and composite checksums" {
 	seq 100000 >a
 	for alg in md5 sha256 sha1 crc32; do
-		[ "$(ckcheck sum -a $alg --part-size 100000 a)" = "$(multipart $alg 100000 a)  a" ]
+		assert_equal "$(ckcheck sum -a $alg --part-size 100000 a)" \
+			"$(multipart $alg 100000 a)  a"
 	done
-	[ "$(seq 100000 | ckcheck sum --part-size 64K)" = "$(multipart md5 65536 a)  -" ]
+	assert_equal "$(seq 100000 | ckcheck sum --part-size 64K)" "$(multipart md5 65536 a)  -"
 	size=$(stat -c %s a)
-	[ "$(ckcheck sum --part-size "$size" a)" = "$(multipart md5 "$size" a)  a" ]
-	[ "$(ckcheck sum --part-size $((size + 1)) a)" = "$(md5sum a)" ]
+	assert_equal "$(ckcheck sum --part-size "$size" a)" "$(multipart md5 "$size" a)  a"
+	assert_equal "$(ckcheck sum --part-size $((size + 1)) a)" "$(md5sum a)"
 	run -64 ckcheck sum --part-size 8M -a crc64nvme a
 	run -64 ckcheck sum --part-size 8M -a blake3 a
 }
@@ -183,7 +184,7 @@ corrupt()
 	seq 100000 >b
 	for bits in 224 256 384 512; do
 		digest=$(openssl dgst -sha3-$bits -r a | cut -d' ' -f1)
-		[ "$(ckcheck sum -a sha3-$bits a)" = "SHA3-$bits (a) = $digest" ]
+		assert_equal "$(ckcheck sum -a sha3-$bits a)" "SHA3-$bits (a) = $digest"
 		openssl dgst -sha3-$bits a b >TAGGED
 		openssl dgst -sha3-$bits -r a b | tee SUMS >SHA3SUMS
 		run -0 ckcheck check TAGGED SHA3SUMS SUMS
@@ -295,9 +296,9 @@ corrupt()
 	md5sum a | tee MD5SUMS >SHA256SUMS
 	for options in MD5SUMS 'SHA256SUMS -a md5'; do
 		# shellcheck disable=SC2086 # several words
-		[ "$(ckcheck check $options 2>&1)" = $'OK\ta' ]
+		assert_equal "$(ckcheck check $options 2>&1)" $'OK\ta'
 		# shellcheck disable=SC2086 # several words
-		[ "$(ckcheck pipe --manifest $options a <a 2>&1)" = a ]
+		assert_equal "$(ckcheck pipe --manifest $options a <a 2>&1)" a
 	done
 }
 
@@ -317,7 +318,7 @@ corrupt()
 	echo b >b
 	good=sha512-$(b64 sha512 a) bad=sha512-$(b64 sha512 b) weak=sha1-$(b64 sha1 a)
 	for value in "$weak $good" "$good sha1-$(b64 sha1 b)" "$good $good"; do
-		[ "$(ckcheck check <<<"$value  a")" = $'OK\ta' ]
+		assert_equal "$(ckcheck check <<<"$value  a")" $'OK\ta'
 	done
 	run -1 --separate-stderr ckcheck check <<<"$weak $bad  a"
 	assert_output_is $'FAILED\ta'
@@ -356,7 +357,7 @@ corrupt()
 	printf '%s\r\n' 'SHA256 hash of file a b:' "$(fold -w 2 <<<"$digest" | xargs)" "$end" >old
 	cat new old | iconv -t UTF-16 >both
 	run -0 ckcheck check new old both
-	[ "$(grep -c $'^OK\ta b$' <<<"$output")" = 4 ]
+	assert_equal "$(grep -c $'^OK\ta b$' <<<"$output")" 4
 	run -65 ckcheck check < <(cat new; head -n 1 new)
 	echo b >'a b'
 	run -1 ckcheck check new

@@ -243,7 +243,7 @@ expect_stop()
 	fill p/new 3
 	run -77 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update --delete -j 1 S p
 	grep -v p/new/ S | cmp - old
-	[ "$(grep -c p/new/ S)" = 3 ]
+	assert_equal "$(grep -c p/new/ S)" 3
 	cmp S.previous old
 	cp S old
 	expect_stop '8 of 15 files'
@@ -261,7 +261,7 @@ expect_stop()
 		run "-$1" env LD_PRELOAD="$PWD/fast_clock.so" \
 			ckcheck update --dry-run "${@:2}" home/S p
 		predicted=$output
-		[ "$(find home -printf '%p %i %C@\n')" = "$before" ]
+		assert_equal "$(find home -printf '%p %i %C@\n')" "$before"
 		run "-$1" ckcheck update "${@:2}" home/S p
 		assert_output_is "$predicted"
 	}
@@ -289,8 +289,8 @@ expect_stop()
 		ckcheck update -q p/S p
 		cmp p/S.previous old
 	done
-	[ "$(stat -c '%a %y' p/S.previous)" = "$(stat -c '%a %y' old)" ]
-	[ "$(wc -l <p/S)" = 3 ]
+	assert_equal "$(stat -c '%a %y' p/S.previous)" "$(stat -c '%a %y' old)"
+	assert_equal "$(wc -l <p/S)" 3
 	ckcheck audit -q p/S p
 }
 
@@ -308,7 +308,7 @@ expect_stop()
 		run -1 grep '"p/[123]"' trace
 	fi
 	expect_silence
-	[ "$(stat -c '%i %z' S && stat -c %i S.state)" = "$before" ]
+	assert_equal "$(stat -c '%i %z' S && stat -c %i S.state)" "$before"
 }
 
 @test "ckcheck update: skips the damaged originals that repair leaves" {

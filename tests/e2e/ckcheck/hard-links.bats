@@ -53,13 +53,13 @@ count_reads()
 @test "ckcheck: update and scrub read each inode once" {
 	compile_preload during_read
 	make_snapshots
-	[ "$(count_reads update -q S p)" = 20 ]
-	[ "$(wc -l <S)" = 200 ]
+	assert_equal "$(count_reads update -q S p)" 20
+	assert_equal "$(wc -l <S)" 200
 	cp -al p/9 p/new # changes every ctime
-	[ "$(count_reads update -q S p)" = 20 ]
+	assert_equal "$(count_reads update -q S p)" 20
 	sha256sum -c --quiet S
-	[ "$(count_reads scrub -q S)" = 20 ]
-	[ "$(count_reads scrub -q -j 1 S)" = 20 ]
+	assert_equal "$(count_reads scrub -q S)" 20
+	assert_equal "$(count_reads scrub -q -j 1 S)" 20
 }
 
 @test "ckcheck scrub: the budget counts an inode once, and every name gets its verdict" {
@@ -67,11 +67,11 @@ count_reads()
 	ckcheck update -q S p
 	ckcheck scrub -b 50% S >first
 	ckcheck scrub -b 480K S >second
-	[ "$(wc -l <first)" = 100 ]
-	[ "$(sort -u first second | grep -c ^OK)" = 200 ]
+	assert_equal "$(wc -l <first)" 100
+	assert_equal "$(sort -u first second | grep -c ^OK)" 200
 	rot p/3/f07
 	run -1 --separate-stderr ckcheck scrub -q S
-	[ "$(sort <<<"$output")" = "$(printf 'FAILED\tp/%s/f07\n' {0..9})" ]
+	assert_equal "$(sort <<<"$output")" "$(printf 'FAILED\tp/%s/f07\n' {0..9})"
 }
 
 @test "ckcheck update: equal inode numbers on two devices are different files" {
@@ -92,13 +92,13 @@ count_reads()
 	make_snapshots
 	ckcheck update -q --protect 20% ONE p/0
 	protect
-	[ "$(recovery_bytes)" = "$(recovery_bytes ONE)" ]
+	assert_equal "$(recovery_bytes)" "$(recovery_bytes ONE)"
 	before=$(ls S.recovery/*.par2)
 	cp -al p/9 p/new
 	protect
 	rm -r p/0
 	protect
-	[ "$(ls S.recovery/*.par2)" = "$before" ]
+	assert_equal "$(ls S.recovery/*.par2)" "$before"
 }
 
 @test "ckcheck scrub: hard links are repaired after the protected name was deleted" {

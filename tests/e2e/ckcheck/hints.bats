@@ -41,10 +41,10 @@ follow_hint()
 	run -1 --separate-stderr ckcheck update -q --delete S p
 	assert_stderr_has 'it lists 1 symbolic link'
 	follow_hint
-	[ "$(grep -c '  p/1..$' S)" = 100 ]
+	assert_equal "$(grep -c '  p/1..$' S)" 100
 	run -77 --separate-stderr ckcheck update -q --delete S p
 	assert_stderr_has 'stopped updating S'
-	[ "$(grep -c '  p/1..$' S)" = 100 ]
+	assert_equal "$(grep -c '  p/1..$' S)" 100
 }
 
 @test "ckcheck update: the hint for a listed link lets an intact tree be updated" {
@@ -66,7 +66,7 @@ follow_hint()
 	run -1 --separate-stderr ckcheck update -q --delete --hmac key S p
 	assert_stderr_has 'it lists 1 symbolic link'
 	run -1 follow_hint --hmac key
-	[ "$(grep -c '  p/1..$' S)" = 100 ]
+	assert_equal "$(grep -c '  p/1..$' S)" 100
 
 	mv lost/* p
 	run -1 --separate-stderr ckcheck update -q --delete --hmac key S p
@@ -85,7 +85,7 @@ follow_hint()
 	assert_stderr_has 'it is the state of another tree'
 	run follow_hint -C new
 	cmp before S
-	[ "$(grep -c ^FAILED <<<"$output")" = 100 ]
+	assert_equal "$(grep -c ^FAILED <<<"$output")" 100
 
 	cp -p old/p/1?? new/p
 	run -64 --separate-stderr ckcheck update -q -C new S p

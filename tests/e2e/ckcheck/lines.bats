@@ -26,7 +26,7 @@ make_collision()
 		make_collision "$algs"
 		run -1 --separate-stderr ckcheck pipe --manifest SUMS x < <(cat x)
 		assert_output_is ''
-		[ "$(printf plumless | ckcheck pipe --manifest SUMS x)" = plumless ]
+		assert_equal "$(printf plumless | ckcheck pipe --manifest SUMS x)" plumless
 	done
 	for i in $(seq 40); do printf '%064d  x\n' "$i"; done >SUMS
 	run -65 ckcheck pipe --manifest SUMS x </dev/null
@@ -63,9 +63,9 @@ make_collision()
 	ckcheck sum -r -o SUMS d
 	cp SUMS old
 	put bad d/a
-	[ "$(ckcheck update -z SUMS d | tr '\0' /)" = $'FAILED\td/a/' ]
+	assert_equal "$(ckcheck update -z SUMS d | tr '\0' /)" $'FAILED\td/a/'
 	cmp SUMS old
-	[ "$(ckcheck check -z -q <SUMS | tr '\0' /)" = $'FAILED\td/a/' ]
+	assert_equal "$(ckcheck check -z -q <SUMS | tr '\0' /)" $'FAILED\td/a/'
 }
 
 @test "ckcheck update: corruption is detected in a copy, even with coarser timestamps" {
@@ -106,7 +106,8 @@ make_collision()
 	echo 'BagIt-Version: 1.0' >bagit.txt
 	ckcheck sum -r -o manifest-sha256.txt data
 	ckcheck update -q -a md5 manifest-md5.txt data
-	[ "$(cut -d ' ' -f 3 manifest-{sha256,md5}.txt | sort -u)" = $'data/x%25\ndata/x%2525' ]
+	assert_equal "$(cut -d ' ' -f 3 manifest-{sha256,md5}.txt | sort -u)" \
+		$'data/x%25\ndata/x%2525'
 	ckcheck sum --format bagit -r -o manifest-sha512.txt data
 	run -0 ckcheck pipe --manifest manifest-sha512.txt 'data/x%' < <(printf same)
 	put sane 'data/x%'
@@ -173,7 +174,7 @@ make_collision()
 				run -0 --separate-stderr ckcheck "$verb" -q "$manifest" "$dir"
 			done
 		done
-		[ "$(wc -l <"$manifest")" = 1 ]
+		assert_equal "$(wc -l <"$manifest")" 1
 	done
 }
 

@@ -68,7 +68,7 @@ T REMOVED p/c'
 	run -1 ckcheck scrub -q S
 	run -1 ckcheck scrub -q S
 	run -1 ckcheck update -q S p
-	[ "$(cut -f 2- S.state.log)" = $'FAILED\tp/a\t2023-11-14T22:13:20Z' ]
+	assert_equal "$(cut -f 2- S.state.log)" $'FAILED\tp/a\t2023-11-14T22:13:20Z'
 	ckcheck scrub --restore p/a S
 	rot p/a
 	run -1 ckcheck scrub -q S
@@ -83,7 +83,7 @@ T FAILED p/a T'
 	ckcheck scrub -q --repair S
 	rm S.recovery/*vol*.par2
 	ckcheck update -q --protect 5% S p
-	[ "$(cut -f 2 S.state.log | xargs)" = 'REPAIRED REPAIRED' ]
+	assert_equal "$(cut -f 2 S.state.log | xargs)" 'REPAIRED REPAIRED'
 }
 
 @test "ckcheck update: a large import is cut short, and the oldest lines are dropped" {
@@ -97,9 +97,9 @@ T FAILED p/a T'
 	echo edit >>p/a
 	ckcheck update -q S p
 	(($(stat -c %s S.state.log) <= 18 * 1024 * 1024 + 1000))
-	[ "$(head -n 1 S.state.log)" = "$(printf %0127d 8930)" ]
+	assert_equal "$(head -n 1 S.state.log)" "$(printf %0127d 8930)"
 	awk '$2 == "NEW" { n++ } $2 == "OMITTED" { n += $4 } END { exit n != 1000 }' S.state.log
-	[ "$(tail -n 2 S.state.log | cut -f 2,3 | xargs)" = 'OMITTED NEW CHANGED p/a' ]
+	assert_equal "$(tail -n 2 S.state.log | cut -f 2,3 | xargs)" 'OMITTED NEW CHANGED p/a'
 }
 
 @test "ckcheck: walks skip the log" {
@@ -123,16 +123,16 @@ T FAILED p/a T'
 	chmod 640 S
 	echo 1 >p/1
 	ckcheck update -q S p
-	[ "$(stat -c %a S.state.log)" = 640 ]
+	assert_equal "$(stat -c %a S.state.log)" 640
 	chmod 600 S
 	echo 2 >p/2
 	ckcheck update -q S p
-	[ "$(stat -c %a S.state.log)" = 600 ]
+	assert_equal "$(stat -c %a S.state.log)" 600
 	chmod 644 S
 	mkdir elsewhere
 	echo 3 >p/3
 	ckcheck update -q --state elsewhere/state S p
-	[ "$(stat -c %a elsewhere/state.log)" = 600 ]
+	assert_equal "$(stat -c %a elsewhere/state.log)" 600
 }
 
 @test "ckcheck update: a log that is no regular file fails the run, but not the recording" {
@@ -149,7 +149,7 @@ T FAILED p/a T'
 	ln target S.state.log
 	echo new >p/new
 	ckcheck update -q S p
-	[ "$(cat target)" = secret ]
+	assert_equal "$(cat target)" secret
 }
 
 @test "ckcheck update: root gives the log to the manifest's owner, and refuses a planted one" {
@@ -159,7 +159,7 @@ T FAILED p/a T'
 	chmod 600 S
 	echo 1 >p/1
 	ckcheck update -q S p
-	[ "$(stat -c '%u %g %a' S.state.log)" = '12345 12346 600' ]
+	assert_equal "$(stat -c '%u %g %a' S.state.log)" '12345 12346 600'
 	chown 0 S
 	echo 2 >p/2
 	run -77 --separate-stderr ckcheck update -q S p

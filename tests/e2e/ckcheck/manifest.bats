@@ -200,7 +200,7 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	for format in hashdeep:2 cksum:2 sfv:1 tag:0; do
 		run_tool ckcheck sum --format "${format%:*}" d/*
 		assert_status $((${format#*:} > 0 ? 74 : 0))
-		[ "$(grep -c 'format cannot represent' <<<"$stderr")" = "${format#*:}" ]
+		assert_equal "$(grep -c 'format cannot represent' <<<"$stderr")" "${format#*:}"
 		run -0 ckcheck check <<<"$output"
 		[ "${#lines[@]}" = $((4 - ${format#*:})) ]
 	done
@@ -250,8 +250,8 @@ ckcheck: SM3SUMS: 1 file: 1 UNKNOWN"
 	echo a >a
 	echo b >b
 	run -0 ckcheck sum --hmac key -o SUMS a b
-	[ "$(tail -n 1 SUMS)" = "# HMAC-SHA256 $(head -n -1 SUMS |
-		openssl dgst -sha256 -hmac "$(cat key)" | sed 's/.* //')" ]
+	assert_equal "$(tail -n 1 SUMS)" "# HMAC-SHA256 $(head -n -1 SUMS |
+		openssl dgst -sha256 -hmac "$(cat key)" | sed 's/.* //')"
 	sha256sum -c --strict --status SUMS
 	run -0 --separate-stderr ckcheck check --hmac key SUMS
 	run -0 --separate-stderr ckcheck check SUMS

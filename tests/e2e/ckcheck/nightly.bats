@@ -60,8 +60,8 @@ bad_night()
 	snapshots >before
 	run ! job back-up-with-restic 2
 	[ -n "$output" ]
-	[ -z "$(snapshots | comm -23 before -)" ]
-	[ "$(snapshots | comm -13 before - | wc -l)" -eq "$1" ]
+	assert_equal "$(snapshots | comm -23 before -)" ''
+	assert_compare "$(snapshots | comm -13 before - | wc -l)" -eq "$1"
 }
 
 # The job succeeds silently, and expires a snapshot.
@@ -81,7 +81,7 @@ good_night()
 	run -66 job protect-archive 2
 	run -66 job protect-archive 4
 	run ! job back-up-with-restic 2
-	[ "$(ls srv)" = photos ]
+	assert_equal "$(ls srv)" photos
 }
 
 @test "ckcheck nightly: a lost manifest comes back from the recovery directory" {
@@ -103,7 +103,7 @@ good_night()
 	rm -r srv/photos backup/restic
 	mv away srv/photos
 	run ! job back-up-with-restic 2
-	[ -z "$(ls backup)" ]
+	assert_no_output ls backup
 }
 
 @test "ckcheck nightly: the job fails if restic has saved only a symbolic link" {
@@ -161,7 +161,7 @@ good_night()
 	env -C srv ckcheck scrub --restore photos/b/1 --from ../old checksums/SUMS
 	good_night
 	cmp good srv/photos/b/1
-	[ "$(restic dump latest /photos/a/1)" = edit ]
+	assert_equal "$(restic dump latest /photos/a/1)" edit
 }
 
 @test "ckcheck nightly: a lost manifest and ransomware expire no snapshot, and a rebuild works" {
@@ -196,6 +196,6 @@ good_night()
 	touch srv/photos/b/1 # so the rot counts as an edit
 	good_night
 	restic snapshots --json >list
-	[ "$(jq 'map(select(.hostname == "other")) | length' list)" -eq 4 ]
+	assert_compare "$(jq 'map(select(.hostname == "other")) | length' list)" -eq 4
 	restic dump "$(jq -r 'map(select(.hostname != "other"))[0].id' list)" /photos/b/1 | cmp good
 }

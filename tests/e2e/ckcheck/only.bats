@@ -18,7 +18,7 @@ make_archive()
 	rot p/ab/1
 	for verb in check scrub; do
 		run -0 ckcheck $verb --only ./p/a/ --only p/ab/2 --only p/a/1 S
-		[ "$(sort <<<"$output")" = "$(printf 'OK\t%s\n' p/a/1 p/a/2 p/ab/2)" ]
+		assert_equal "$(sort <<<"$output")" "$(printf 'OK\t%s\n' p/a/1 p/a/2 p/ab/2)"
 		run_tool ckcheck $verb -q --only p/ab S
 		assert_status 1
 		assert_output_is $'FAILED\tp/ab/1'

@@ -49,7 +49,7 @@ substitute()
 	cmp -n 20000 /dev/zero p/s
 	ckcheck scrub -q --restore p/s meta/S
 	cmp good/s p/s
-	[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+	assert_equal "$(stat -c '%u %a' p/s)" '0 600'
 }
 
 @test "ckcheck update: an entry does not move to a similar file of another owner" {
@@ -73,7 +73,7 @@ substitute()
 		run -0 --separate-stderr ckcheck scrub -q --restore p/private/b meta/S
 		assert_stderr_has 'restored for uid 0 alone'
 		cmp good/private/b p/private/b
-		[ "$(stat -c '%u %a' p/private/b)" = '0 600' ]
+		assert_equal "$(stat -c '%u %a' p/private/b)" '0 600'
 	done
 }
 
@@ -84,7 +84,7 @@ substitute()
 	smash p/a
 	run -0 --separate-stderr ckcheck scrub -q --restore p meta/S
 	assert_stderr_has 'p/s: the repaired file gets uid 0, gid 0 and mode 600'
-	[ "$(stat -c '%u %a' p/s p/a)" = $'0 600\n12345 600' ]
+	assert_equal "$(stat -c '%u %a' p/s p/a)" $'0 600\n12345 600'
 
 	# Changes to an intact file are recorded by scrub too.
 	chown 12345 p/s
@@ -93,7 +93,7 @@ substitute()
 	ckcheck scrub -q meta/S
 	rm p/s
 	ckcheck scrub -q --restore p/s meta/S
-	[ "$(stat -c '%u %a' p/s)" = '12345 644' ]
+	assert_equal "$(stat -c '%u %a' p/s)" '12345 644'
 }
 
 @test "ckcheck scrub: extended attributes survive a narrowed mode, but not a substitution" {
@@ -103,8 +103,8 @@ substitute()
 	substitute p/s 12345
 	setfattr -n user.origin -v camera p/a p/s || skip 'needs extended attributes'
 	ckcheck scrub -q --restore p/a --restore p/s meta/S
-	[ "$(stat -c %a p/a)" = 640 ]
-	[ "$(getfattr --only-values -n user.origin p/a)" = camera ]
+	assert_equal "$(stat -c %a p/a)" 640
+	assert_equal "$(getfattr --only-values -n user.origin p/a)" camera
 	run -0 getfattr -d p/s
 	assert_output_is ''
 }
@@ -115,8 +115,9 @@ substitute()
 	setfacl -d -m u:12347:r p || true # not every system has ACLs
 	run -0 --separate-stderr ckcheck scrub -q --restore p meta/S
 	assert_stderr_has 'p/private: created with mode 700'
-	[ "$(stat -c '%u %g %a' p/a p/private/b)" = "$(stat -c '%u %g %a' good/a good/private/b)" ]
-	[ "$(stat -c '%u %a' p/private)" = '0 700' ]
+	assert_equal "$(stat -c '%u %g %a' p/a p/private/b)" \
+		"$(stat -c '%u %g %a' good/a good/private/b)"
+	assert_equal "$(stat -c '%u %a' p/private)" '0 700'
 	[[ $(ls -l p/a) != ??????????+* ]]
 
 	rm meta/S.state meta/S.recovery/state
@@ -124,7 +125,7 @@ substitute()
 	run -1 ckcheck scrub -q --repair meta/S
 	run -0 --separate-stderr ckcheck scrub -q --restore p/s meta/S
 	assert_stderr_has 'its owner and mode are not recorded'
-	[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+	assert_equal "$(stat -c '%u %a' p/s)" '0 600'
 }
 
 @test "ckcheck scrub: root repairs nothing from files that another user can change" {
@@ -161,7 +162,7 @@ substitute()
 		run -77 --separate-stderr ckcheck update -q --protect 100% "$manifest" p
 		assert_stderr_has 'meta belongs to another user'
 	done
-	[ "$(ls -lR --full-time meta)" = "$before" ]
+	assert_equal "$(ls -lR --full-time meta)" "$before"
 }
 
 @test "ckcheck update, scrub: another user's manifest cannot make root read outside the tree" {
@@ -217,7 +218,7 @@ substitute()
 		run -0 --separate-stderr ckcheck repair --purge "$set"
 		assert_stderr_has 'p/s: its owner cannot read the set'
 		cmp p/s good/s
-		[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+		assert_equal "$(stat -c '%u %a' p/s)" '0 600'
 	done
 }
 
@@ -270,8 +271,9 @@ suggested()
 	ckcheck update -q --protect 100% meta/T p/private
 	smash p/private/b
 	ckcheck scrub -q --repair meta/T
-	[ "$(find meta/T.recovery -type f ! -name owner ! -name index.tsv -printf '%m\n' |
-		uniq -c | xargs)" = '5 600' ]
+	assert_equal \
+		"$(find meta/T.recovery -type f ! -name owner ! -name index.tsv -printf '%m\n' |
+		uniq -c | xargs)" '5 600'
 
 	chown -R 12345 meta p
 	run -0 "${plain[@]}" ckcheck status --exit-code meta/T
@@ -298,7 +300,7 @@ suggested()
 	run -0 --separate-stderr as_user 12348 scrub -q --repair meta/T
 	assert_stderr_has 'belongs to uid 12348 instead of uid 12345'
 	eval "$(suggested)"
-	[ "$(stat -c %u:%g "$file")" = 12345:12346 ]
+	assert_equal "$(stat -c %u:%g "$file")" 12345:12346
 }
 
 @test "ckcheck scrub: after chown -R, the hint leads to a repaired file with the new owner" {
@@ -309,7 +311,7 @@ suggested()
 	run -0 --separate-stderr ckcheck scrub -q --restore p/a meta/S
 	assert_stderr_has 'given back to uid 12345'
 	eval "$(suggested)"
-	[ "$(stat -c %u:%g p/a)" = 12348:12349 ]
+	assert_equal "$(stat -c %u:%g p/a)" 12348:12349
 }
 
 @test "ckcheck update: if root refuses an archive, the suggested command helps" {
@@ -323,13 +325,14 @@ suggested()
 	command=$(suggested)
 	smash p/a
 	run -1 --separate-stderr ckcheck scrub -q --repair meta/S
-	[ "$(suggested)" = "$command" ]
+	assert_equal "$(suggested)" "$command"
 
 	eval "${command//\/var\/lib\/ckcheck/safe}"
 	rm -r meta
 	ckcheck scrub -q --repair safe/S
 	cmp good/a p/a
-	[ -z "$(ckcheck update -q --protect 100% safe/S p 2>&1)" ]
+	run -0 ckcheck update -q --protect 100% safe/S p
+	assert_output_is ''
 	ckcheck status --exit-code safe/S
 }
 
@@ -347,7 +350,7 @@ suggested()
 	mv p/link p/taken
 	kill -CONT "$(pgrep -P "$tracer")"
 	wait "$tracer" || :
-	[ "$(stat -c %u:%g p/taken)" = 12345:12346 ]
+	assert_equal "$(stat -c %u:%g p/taken)" 12345:12346
 }
 
 @test "ckcheck scrub --restore: a link that cannot have its owner is not restored" {
@@ -359,5 +362,5 @@ suggested()
 	run -1 --separate-stderr setpriv --bounding-set -setuid,-chown \
 		ckcheck scrub -q --restore p/link meta/S
 	assert_stderr_has 'cannot create a link as uid 12345'
-	[ "$(readlink p/link)" = a ]
+	assert_equal "$(readlink p/link)" a
 }

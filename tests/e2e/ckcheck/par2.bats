@@ -59,7 +59,7 @@ sub/large.damaged; remove it when you no longer need it"
 	assert_output_has $'REPAIRED\tsub/large'
 	assert_output_has $'REPAIRED\tf1'
 	all_are_good
-	[ "$(stat -c '%a %Y' sub/large)" = "640 $(date -d 2020-01-01 +%s)" ]
+	assert_equal "$(stat -c '%a %Y' sub/large)" "640 $(date -d 2020-01-01 +%s)"
 	[ -f sub/large.damaged ]
 	run -0 ckcheck check -q set.par2
 }
@@ -125,7 +125,7 @@ sub/large.damaged; remove it when you no longer need it"
 	[ "$output$stderr" = $'REPAIRED\tsub/large' ]
 	all_are_good
 	[ sub/large -ef link ]
-	[ "$(stat -c '%a %Y' sub/large)" = "640 $(date -d 2020-01-01 +%s)" ]
+	assert_equal "$(stat -c '%a %Y' sub/large)" "640 $(date -d 2020-01-01 +%s)"
 	keep_mtime sub/large truncate -s -5000 sub/large
 	run -0 ckcheck repair -q --purge set.par2
 	echo more >>sub/large
@@ -286,7 +286,7 @@ sub/large.damaged; remove it when you no longer need it"
 	rm in/a
 	run -1 ckcheck check -s -C in out/set.par2
 	run -0 ckcheck repair -C in out/set.par2
-	[ "$(cat in/a)" = a ]
+	assert_equal "$(cat in/a)" a
 	run -64 ckcheck protect --block-size 6 -o b.par2 in/a
 	run -65 --separate-stderr ckcheck repair in/a
 	assert_stderr_is 'ckcheck: in/a: no valid PAR2 packets found'
@@ -314,7 +314,7 @@ packets()
 	ckcheck protect -o ours.par2 --block-size 4096 --redundancy 7 $files
 	packets ours >ours.txt
 	packets theirs >theirs.txt
-	[ "$(wc -l <ours.txt)" -gt 15 ]
+	assert_compare "$(wc -l <ours.txt)" -gt 15
 	cmp ours.txt theirs.txt
 	head -c 5000000 /dev/urandom >big # its blocks take several reads each
 	par2 create -q -s1500000 -r50 their-big.par2 big
@@ -330,7 +330,7 @@ packets()
 	ckcheck protect a
 	overwrite a 0 3
 	run -0 par2 repair -q a.par2
-	[ "$(cat a)" = one ]
+	assert_equal "$(cat a)" one
 }
 
 # harm KIND: damage the files or the set in the current directory. The set can restore 8 of its 98
@@ -466,20 +466,20 @@ harm()
 	chmod 600 secret
 	ckcheck protect --redundancy 100 -o set secret public
 	ckcheck parity -o P secret public
-	[ "$(stat -c %a set* P | sort -u)" = 600 ]
+	assert_equal "$(stat -c %a set* P | sort -u)" 600
 	for set in set.par2 P; do
 		rm secret
 		ckcheck repair $set
-		[ "$(stat -c %a secret)" = 600 ]
+		assert_equal "$(stat -c %a secret)" 600
 	done
 	chmod 751 public
 	mv public renamed
 	ckcheck repair set.par2
-	[ "$(stat -c %a public)" = 751 ]
+	assert_equal "$(stat -c %a public)" 751
 	setfattr -n user.colour -v red public || skip 'needs extended attributes'
 	overwrite public 0 1
 	ckcheck repair set.par2
-	[ "$(getfattr --only-values -n user.colour public)" = red ]
+	assert_equal "$(getfattr --only-values -n user.colour public)" red
 }
 
 @test "ckcheck: a restored file does not inherit the mode of a merely similar file" {
@@ -490,7 +490,7 @@ harm()
 	chmod 666 similar
 	rm secret
 	ckcheck repair set.par2
-	[ "$(stat -c %a secret)" = 600 ]
+	assert_equal "$(stat -c %a secret)" 600
 }
 
 @test "ckcheck: protect refuses files that need larger blocks than check can read" {
@@ -512,7 +512,7 @@ harm()
 	run -1 ckcheck repair b.par2 a.par2 p old/unrelated
 	[ ! -e b ]
 	run -0 --separate-stderr ckcheck repair b.par2 a.par2 p old/a
-	[ "$(grep -c ^REPAIRED <<<"$output")" = 3 ]
+	assert_equal "$(grep -c ^REPAIRED <<<"$output")" 3
 	for file in a b c; do
 		cmp "$file" "old/$file"
 	done

@@ -70,7 +70,7 @@ damage()
 	assert_status 0
 	assert_output_has $'REPAIRED\td5/p'
 	all_are_good
-	[ "$(stat -c %Y d4/d)" = "$(date -d 2020-01-01 +%s)" ]
+	assert_equal "$(stat -c %Y d4/d)" "$(date -d 2020-01-01 +%s)"
 	[ ! -e d4/d.damaged ]
 
 	damage d1/a 0
@@ -152,7 +152,7 @@ damage()
 	cmp a good
 	rm b
 	run -0 ckcheck repair --purge parity
-	[ "$(tail -n 1 b)" = 8000 ]
+	assert_equal "$(tail -n 1 b)" 8000
 }
 
 @test "ckcheck: repair from parity never destroys the target of a symbolic link" {
@@ -202,7 +202,7 @@ damage()
 		assert_stderr_has 'Q and P were written by different runs'
 		rm Q
 		ckcheck repair P
-		[ "$(tail -n 1 a)" = new ]
+		assert_equal "$(tail -n 1 a)" new
 	done
 	((code == 0 && mixed > 0))
 }

@@ -119,7 +119,7 @@ uploading()
 	run -0 update --exclude '*-wal' --exclude p --exclude 1/
 	assert_output_has 'drop 1 listed file: p/cat.db-wal'
 	silently update --exclude '*-wal'
-	[ "$(wc -l <S)" = 60 ]
+	assert_equal "$(wc -l <S)" 60
 	ckcheck status S
 	run -77 --separate-stderr update --exclude b/
 	assert_stderr_has '48 of 60 files changed or vanished'
@@ -128,7 +128,7 @@ uploading()
 	silently ckcheck update --delete --exclude a S p p/a
 	run -0 update --exclude p/a
 	assert_output_has 'drop 12 listed files'
-	[ "$(wc -l <S)" = 48 ]
+	assert_equal "$(wc -l <S)" 48
 }
 
 @test "ckcheck update: an excluded file that has failed keeps its entry, unless --force is given" {
@@ -137,9 +137,9 @@ uploading()
 	run -1 ckcheck scrub -q S
 	run ckcheck update -q --delete --exclude p/a S p
 	assert_output_has $'FAILED\tp/a/1'
-	[ "$(wc -l <S)" = 49 ]
+	assert_equal "$(wc -l <S)" 49
 	run -0 update --exclude p/a --force
-	[ "$(wc -l <S)" = 48 ]
+	assert_equal "$(wc -l <S)" 48
 }
 
 @test "ckcheck update: an edit after a lack of permission is an edit" {
@@ -213,7 +213,7 @@ uploading()
 	run -0 --separate-stderr update
 	assert_output_is $'REPAIRED\tp/c/1'
 	cmp p/c/1 good
-	[ "$(wc -l <S) $(grep -c p/c/ S)" = '62 12' ] # with the lines of p/hard and the link
+	assert_equal "$(wc -l <S) $(grep -c p/c/ S)" '62 12' # with the lines of p/hard and the link
 	# Files behind a link that leaves the tree stay listed, until the user names that link.
 	mv p/c outside
 	ln -s ../outside p/c
@@ -221,5 +221,5 @@ uploading()
 	run -77 --separate-stderr update
 	assert_stderr_has 'name the link as a DIRECTORY, or use -L'
 	silently ckcheck update -q --delete --protect 5% S p p/c
-	[ "$(grep -c p/c/ S)" = 12 ]
+	assert_equal "$(grep -c p/c/ S)" 12
 }

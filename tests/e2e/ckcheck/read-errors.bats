@@ -21,7 +21,7 @@ rotten()
 
 assert_replaced()
 {
-	[ "$(stat -c %i dst/a)" != "$inode" ]
+	assert_compare "$(stat -c %i dst/a)" != "$inode"
 	cmp src/a dst/a
 }
 
@@ -32,7 +32,7 @@ assert_replaced()
 	[[ $output == *$'UNREADABLE\ta'* ]]
 	run -0 rotten ckcheck fetch --repair -C dst S src
 	assert_replaced
-	[ "$(stat -c %i dst/.holdfast-replaced/*/a)" = "$inode" ]
+	assert_equal "$(stat -c %i dst/.holdfast-replaced/*/a)" "$inode"
 }
 
 @test "ckcheck fetch: --repair saves the readable sectors of a file with another link" {
@@ -45,7 +45,7 @@ assert_replaced()
 @test "ckcheck fetch: --repair does not take a file that keeps changing for a corrupt one" {
 	run -1 during_read /dst/a "[ \$2 != 0 ] || echo more >>\"\$1\"" \
 		ckcheck fetch --repair -C dst S src
-	[ "$(stat -c %i dst/a)" = "$inode" ]
+	assert_equal "$(stat -c %i dst/a)" "$inode"
 }
 
 @test "ckcheck scrub: --repair replaces a file that gives EIO from another copy" {

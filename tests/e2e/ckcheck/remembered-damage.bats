@@ -198,7 +198,7 @@ assert_remembered()
 	overwrite p/{2..8}
 	run -77 update
 	run -77 update
-	[ "$(grep -cw "FAILED.p/1" S.state.log)" = 1 ]
+	assert_equal "$(grep -cw "FAILED.p/1" S.state.log)" 1
 	cp -a backup/{2..8} p
 	rm p/1 p/renamed
 	run -1 update --force
@@ -213,7 +213,7 @@ assert_remembered()
 	rm p/1 p/2
 	run -1 update --accept p/1
 	update --exclude 2
-	[ "$(wc -l <S)" = 10 ]
+	assert_equal "$(wc -l <S)" 10
 	ckcheck status S
 }
 
@@ -243,7 +243,7 @@ on_full_disk()
 	on_full_disk scrub -q S
 	rm p/1 p/12
 	run -1 update
-	[ "$(wc -l <S)" = 11 ]
+	assert_equal "$(wc -l <S)" 11
 	update --accept p/1
 }
 
@@ -316,7 +316,7 @@ is_after()
 		on_full_disk scrub -q S
 		rm -f p/1 p/12
 		run -1 ckcheck update -q --delete S p # --protect would refresh the backup
-		[ "$(wc -l <S)" = 11 ]
+		assert_equal "$(wc -l <S)" 11
 		wait_until 60 is_after "$(date +%s)"
 		cp -a backup/1 p
 		ckcheck update -q S p
@@ -393,7 +393,7 @@ is_after()
 	run -1 update
 	ckcheck scrub -q --restore p/1 S
 	cmp p/1 backup/1
-	[ "$(stat -c %y p/1)" = "$(stat -c %y backup/1)" ]
+	assert_equal "$(stat -c %y p/1)" "$(stat -c %y backup/1)"
 }
 
 @test "ckcheck scrub --restore: a request counts even if the other copy is absent" {
@@ -401,7 +401,7 @@ is_after()
 	rm p/2
 	run -66 ckcheck scrub --restore p --from absent S
 	run -1 --separate-stderr update
-	[ "$(sort <<<"$output")" = $'FAILED\tp/1\nMISSING\tp/2' ]
+	assert_equal "$(sort <<<"$output")" $'FAILED\tp/1\nMISSING\tp/2'
 	ckcheck scrub -q --restore p S
 	diff -r p backup
 	update
@@ -494,7 +494,7 @@ is_after()
 		killed=$status
 		ckcheck scrub -q --restore p/1 S
 		ckcheck scrub -q --restore p/1 S
-		[ "$(stat -c %y p/1)" = "$(stat -c %y good)" ]
+		assert_equal "$(stat -c %y p/1)" "$(stat -c %y good)"
 	done
 }
 

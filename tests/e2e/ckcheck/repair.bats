@@ -27,13 +27,13 @@ make_sets()
 		run -1 --separate-stderr ckcheck check $set
 		assert_stderr_has '1 file is newer than the set'
 		run -1 --separate-stderr ckcheck repair -q --purge $set
-		[ "$(sort <<<"$output")" = $'NEWER\tp/c\nREPAIRED\tp/d/a' ]
+		assert_equal "$(sort <<<"$output")" $'NEWER\tp/c\nREPAIRED\tp/d/a'
 		assert_stderr_has "--overwrite-newer $set"
 		rm p/d/a.damaged
 		diff -r good/d p/d
 		run -1 --separate-stderr ckcheck repair --purge $set p/c
 		assert_output_is $'NEWER\tp/c'
-		[ "$(tail -n 1 p/c)" = caption ]
+		assert_equal "$(tail -n 1 p/c)" caption
 		run -0 ckcheck repair --purge --overwrite-newer $set
 		diff -r good p
 	done
@@ -50,7 +50,7 @@ make_sets()
 		echo caption >>p/c
 		touch -d 2022-01-01 p/c
 		run -1 --separate-stderr ckcheck repair --purge $set p/d/a p/c
-		[ "$(sort <<<"$output")" = $'NEWER\tp/c\nREPAIRED\tp/d/a' ]
+		assert_equal "$(sort <<<"$output")" $'NEWER\tp/c\nREPAIRED\tp/d/a'
 	done
 }
 
@@ -61,7 +61,7 @@ make_sets()
 		rot p/d/a
 		run -0 --separate-stderr ckcheck repair --purge $set p/d/a
 		assert_output_is $'REPAIRED\tp/d/a'
-		[ "$(tail -n 1 p/c)" = caption ]
+		assert_equal "$(tail -n 1 p/c)" caption
 		cp -p good/c p/c
 		rm -r p/d
 		run -66 --separate-stderr ckcheck repair $set p/d/a p/typo
@@ -91,8 +91,8 @@ make_sets()
 		rm -r p/d
 		before=$(list)
 		run -0 --separate-stderr ckcheck repair -q --dry-run --purge $set
-		[ "$(sort <<<"$output")" = $'REPAIRABLE\tp/d/a\nREPAIRABLE\tp/d/b' ]
-		[ "$(list)" = "$before" ]
+		assert_equal "$(sort <<<"$output")" $'REPAIRABLE\tp/d/a\nREPAIRABLE\tp/d/b'
+		assert_equal "$(list)" "$before"
 		rm p.vol* Q
 		run -1 --separate-stderr ckcheck repair --dry-run $set p/d/a
 		assert_output_is $'LOST\tp/d/a'

@@ -112,8 +112,8 @@ while_repairing()
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set -dac_override)
 	run -0 "${plain[@]}" ckcheck repair data.par2
 	[[ $output != *'extended attribute'* ]]
-	[ "$(getfattr --only-values -n user.origin data)" = camera ]
-	[ "$(stat -c %a data)" = 444 ]
+	assert_equal "$(getfattr --only-values -n user.origin data)" camera
+	assert_equal "$(stat -c %a data)" 444
 }
 
 @test "ckcheck protect and parity: --json names the files that were written" {
@@ -122,11 +122,11 @@ while_repairing()
 	run -0 ckcheck protect --json data
 	jq -r '"\(.size) \(.path)"' <<<"$output" >printed
 	stat -c '%s %n' data.vol* data.par2 | cmp - printed
-	[ "$(jq -s -c 'map(.blocks)' <<<"$output")" = '[1,2,1,0]' ]
+	assert_equal "$(jq -s -c 'map(.blocks)' <<<"$output")" '[1,2,1,0]'
 	run -1 --separate-stderr ckcheck protect --json data
 	assert_output_is ''
 	run -0 ckcheck parity --json -o p -o q data other
-	[ "$(jq -r '"\(.size) \(.path)"' <<<"$output")" = "$(stat -c '%s %n' p q)" ]
+	assert_equal "$(jq -r '"\(.size) \(.path)"' <<<"$output")" "$(stat -c '%s %n' p q)"
 }
 
 @test "ckcheck repair: volumes named .vol-01 by other programs are found" {
@@ -147,7 +147,7 @@ while_repairing()
 	run -0 ckcheck repair set.par2
 	seq 9000 | cmp - "$name"
 	printf '%s\n' ./*.damaged | iconv -f UTF-8 -t UTF-16 >/dev/null
-	[ "$(head -n 1 ./*.damaged)" = inserted ]
+	assert_equal "$(head -n 1 ./*.damaged)" inserted
 }
 
 @test "ckcheck repair: an unwritable file in a parity set does not block other repairs" {

@@ -40,9 +40,9 @@ smash()
 	cmp damaged S.recovery/damaged/p/a
 	cmp good/a p/a
 	cmp good/sub/d p/sub/d
-	[ "$(stat -c '%a %y' p/a)" = "640 $(stat -c %y good/a)" ]
-	[ "$(tail -c 8 p/b)" = caption ]
-	[ "$(ls -A p)" = $'a\nb\nsub' ]
+	assert_equal "$(stat -c '%a %y' p/a)" "640 $(stat -c %y good/a)"
+	assert_equal "$(tail -c 8 p/b)" caption
+	assert_equal "$(ls -A p)" $'a\nb\nsub'
 	run -0 ckcheck scrub -q --repair S
 	assert_output_is ''
 
@@ -101,7 +101,7 @@ smash()
 	cp -a p before
 	for _ in 1 2; do
 		run -1 --separate-stderr ckcheck scrub -q --repair S
-		[ "$(sort <<<"$output")" = $'FAILED\tp/a\nFAILED\tp/b\nFAILED\tp/c' ]
+		assert_equal "$(sort <<<"$output")" $'FAILED\tp/a\nFAILED\tp/b\nFAILED\tp/c'
 		assert_stderr_has '--accept PATH'
 		assert_stderr_has '--restore PATH'
 		diff -r before p
@@ -120,7 +120,7 @@ smash()
 	run -0 --separate-stderr ckcheck scrub -q --restore p S
 	assert_output_is $'REPAIRED\tp/a\nREPAIRED\tp/sub/d'
 	diff -r good p
-	[ "$(stat -c %y p/a p/sub/d)" = "$(stat -c %y good/a good/sub/d)" ]
+	assert_equal "$(stat -c %y p/a p/sub/d)" "$(stat -c %y good/a good/sub/d)"
 	assert_file_is S.recovery/damaged/p/a edit
 }
 
@@ -140,7 +140,7 @@ smash()
 		eval "$harm"
 		run -0 --separate-stderr ckcheck scrub -q --repair S
 		[[ ${lines[-1]} = $'REPAIRED\t'*S.recovery* ]]
-		[ "$(find S.recovery -name '*.par2' -size +0 | wc -l)" = 2 ]
+		assert_equal "$(find S.recovery -name '*.par2' -size +0 | wc -l)" 2
 		run -0 ckcheck scrub -q S
 		assert_output_is ''
 	done
@@ -154,7 +154,7 @@ smash()
 	run -74 during_read /p/a false ckcheck scrub -q S
 	run -0 --separate-stderr during_read /p/a '[ "$2" != 0 ]' ckcheck scrub -q --repair S
 	assert_output_is $'REPAIRED\tp/a'
-	[ "$(stat -c %i p/a)" != "$inode" ]
+	assert_compare "$(stat -c %i p/a)" != "$inode"
 	diff -r good p
 	[ -s S.recovery/damaged/p/a ]
 	assert_stderr_has 'is saved as'
@@ -179,7 +179,7 @@ smash()
 	ckcheck update -q --protect 10% S p
 	smash p/a
 	run -0 --separate-stderr ckcheck scrub -q --repair S
-	[ "$(sort <<<"$output")" = $'REPAIRED\tp/a\nREPAIRED\tp/sub/link' ]
+	assert_equal "$(sort <<<"$output")" $'REPAIRED\tp/a\nREPAIRED\tp/sub/link'
 	assert_stderr_has '1 other hard link still has the replaced contents'
 	cmp good/a p/a
 	[ p/a -ef p/sub/link ]
@@ -271,8 +271,8 @@ smash()
 	run -1 --separate-stderr ckcheck scrub -q --restore p/sub/d S
 	assert_stderr_has 'its path has a symbolic link'
 	cmp before victim/d
-	[ "$(ls -A trap)" = '' ]
-	[ "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" = '0 600' ]
+	assert_no_output ls -A trap
+	assert_equal "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" '0 600'
 }
 
 @test "ckcheck scrub: what root writes in a user's archive belongs to that user" {
@@ -282,7 +282,7 @@ smash()
 	rm S.recovery/????????????????.par2
 	chown -R 12345:12345 p S*
 	run -0 ckcheck scrub -q --repair S
-	[ "$(find p S* ! -uid 12345)" = '' ]
+	assert_no_output find p S* ! -uid 12345
 }
 
 @test "ckcheck update: --protect repairs the corrupt files that it comes across" {

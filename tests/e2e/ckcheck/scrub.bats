@@ -146,7 +146,8 @@ in_days()
 	rot p/sub/c
 	run -1 ckcheck scrub -q S
 	run -1 --separate-stderr ckcheck scrub -b 1% S
-	[ "$(sort <<<"$output")" = $'FAILED\tp/a\nFAILED\tp/b\nFAILED\tp/sub/c\nOK\tp/sub/d' ]
+	assert_equal "$(sort <<<"$output")" \
+		$'FAILED\tp/a\nFAILED\tp/b\nFAILED\tp/sub/c\nOK\tp/sub/d'
 	assert_stderr_has '3 FAILED (corrupt)'
 }
 
@@ -160,7 +161,7 @@ in_days()
 	mv copy p/b
 	for verb in update scrub update; do
 		run -1 --separate-stderr ckcheck $verb -q S
-		[ "$(sort <<<"$output")" = $'FAILED\tp/a\nFAILED\tp/b' ]
+		assert_equal "$(sort <<<"$output")" $'FAILED\tp/a\nFAILED\tp/b'
 	done
 }
 
@@ -193,7 +194,7 @@ in_days()
 	rm tree/deleted tree/lost
 	echo data >tree/filled
 	run -1 ckcheck scrub -q --restore tree S
-	[ "$(stat -c '%n %s %a %y' tree/*)" = "$before" ]
+	assert_equal "$(stat -c '%n %s %a %y' tree/*)" "$before"
 }
 
 @test "ckcheck scrub: a run that a full log cuts short is not recorded as a success" {

@@ -72,15 +72,15 @@ repair_with_par2()
 
 @test "ckcheck update --protect: renews only the sets whose files changed" {
 	make_archive
-	[ "$(stat -c %a SUMS.recovery)" = 700 ]
+	assert_equal "$(stat -c %a SUMS.recovery)" 700
 	a=$(set_of tree/a/) b=$(set_of tree/b/)
 	for change in 'echo edit >>tree/a/f0001' 'rm tree/a/f0002; echo 1 >tree/a/1' \
 		'echo 2 >tree/a/2' 'mv tree/a/2 tree/a/3'; do
 		eval "$change"
 		protect tree
 		assert_sets 2
-		[ "$(set_of tree/a/)" != "$a" ]
-		[ "$(set_of tree/b/)" = "$b" ]
+		assert_compare "$(set_of tree/a/)" != "$a"
+		assert_equal "$(set_of tree/b/)" "$b"
 		a=$(set_of tree/a/)
 	done
 	cmp SUMS SUMS.recovery/manifest
@@ -98,7 +98,8 @@ repair_with_par2()
 	run_tool ckcheck update --dry-run --protect 5 SUMS tree
 	assert_status 0
 	assert_stderr_has 'would be written for 100005 bytes in 100 files'
-	[ "$(find SUMS.recovery -type f ! -name state -printf '%p %i %C@\n' | sort)" = "$before" ]
+	assert_equal "$(find SUMS.recovery -type f ! -name state -printf '%p %i %C@\n' | sort)" \
+		"$before"
 	run_tool ckcheck update -q SUMS tree
 	assert_status 0
 	assert_stderr_has 'out of date (stale sets: 1, unprotected files: 1)'
@@ -113,12 +114,12 @@ repair_with_par2()
 	mv tree other
 	mv other/b other/z
 	protect other
-	[ "$(cut -f 2 SUMS.recovery/index.tsv | xargs)" = 'other/a/ other/c/ other/z/' ]
+	assert_equal "$(cut -f 2 SUMS.recovery/index.tsv | xargs)" 'other/a/ other/c/ other/z/'
 	echo junk >SUMS.recovery/index.tsv
 	rm SUMS.state SUMS.recovery/state
 	protect other
 	assert_sets 3
-	[ "$(list_sets)" = "$before" ]
+	assert_equal "$(list_sets)" "$before"
 }
 
 @test "ckcheck update --protect: par2 repairs a file as ckcheck-archive(7) describes" {
@@ -158,8 +159,8 @@ repair_with_par2()
 	protect $'t\tr\\ee'
 	before=$(list_sets)
 	protect $'t\tr\\ee'
-	[ "$(list_sets)" = "$before" ]
-	[ "$(cut -f 2 SUMS.recovery/index.tsv)" = 't\tr\\ee/' ]
+	assert_equal "$(list_sets)" "$before"
+	assert_equal "$(cut -f 2 SUMS.recovery/index.tsv)" 't\tr\\ee/'
 	rot t*/new*
 	mv $'t\tr\\ee' tree
 	mkdir tree/back
@@ -182,7 +183,8 @@ repair_with_par2()
 		run -77 ckcheck update SUMS
 		ckcheck update -q SUMS inside ../outside "$top/absolute"
 		protect
-		[ "$(cut -f 2 SUMS.recovery/index.tsv | xargs)" = "./ ../outside/ $top/absolute/" ]
+		assert_equal "$(cut -f 2 SUMS.recovery/index.tsv | xargs)" \
+			"./ ../outside/ $top/absolute/"
 		assert_sets 3
 	done
 	ckcheck sum -o SUMS x inside/* ../outside/* "$top"/absolute/*
@@ -200,9 +202,9 @@ repair_with_par2()
 	make_archive
 	ckcheck update -q --protect 20 SUMS tree
 	assert_sets 2
-	[ "$(list_sets | grep -c '+20\.par2')" -eq 2 ]
+	assert_compare "$(list_sets | grep -c '+20\.par2')" -eq 2
 	protect tree
-	[ "$(list_sets | grep -c '+5\.par2')" -eq 2 ]
+	assert_compare "$(list_sets | grep -c '+5\.par2')" -eq 2
 	echo mine >SUMS.recovery/notes
 	for damage in 'rm "$a.par2"' 'rm "$a".vol*' 'truncate -s -1 "$a".vol*' 'rot "$a.par2" 99' \
 		'for f in "$a"*; do : >"$f"; done' 'echo left >SUMS.recovery/.holdfast-1-0.tmp'; do
@@ -226,7 +228,7 @@ repair_with_par2()
 	echo edit >>tree/a/f0001
 	run_tool ckcheck update -q --protect 5 SUMS tree
 	assert_status 0
-	[ "$(sort <<<"$output")" = $'REPAIRED\ttree/a/f0007\nREPAIRED\ttree/b/f0001' ]
+	assert_equal "$(sort <<<"$output")" $'REPAIRED\ttree/a/f0007\nREPAIRED\ttree/b/f0001'
 	cmp tree/a/f0007 good/a/f0007
 	cmp tree/b/f0001 good/b/f0001
 	protect tree
@@ -246,10 +248,10 @@ repair_with_par2()
 		assert_status 1
 		assert_output_is $'MISSING\ttree/b/f0001\nFAILED\ttree/a/large0000'
 		ls "SUMS.recovery/$a" "SUMS.recovery/$b"
-		[ "$(list_sets)" = "${before:=$(list_sets)}" ]
+		assert_equal "$(list_sets)" "${before:=$(list_sets)}"
 	done
 	new=$(set_of tree/a/ | grep -v "$a")
-	[ "$(ckcheck check "SUMS.recovery/$new" | wc -l)" -eq 100 ]
+	assert_compare "$(ckcheck check "SUMS.recovery/$new" | wc -l)" -eq 100
 	cp -p good/a/large0000 tree/a
 	cp -p good/b/f0001 tree/b
 	protect tree
@@ -304,7 +306,7 @@ repair_with_par2()
 		list_sets | cut -c 1-16 | uniq -d | grep -q . || fail "no complete set at $n"
 		protect tree
 		assert_sets 1
-		[ -z "$(find SUMS.recovery -name '*.tmp')" ]
+		assert_no_output find SUMS.recovery -name '*.tmp'
 	done
 	[ "$n" -gt 10 ]
 }
@@ -316,11 +318,11 @@ repair_with_par2()
 	ckcheck update -q SUMS tree
 	run -137 during_read tree/b/f0050 'kill -9 $PPID' ckcheck update -q --protect 5 SUMS tree
 	first=$(list_sets)
-	[ "$(wc -l <<<"$first")" -eq 2 ]
+	assert_compare "$(wc -l <<<"$first")" -eq 2
 	run_tool during_read tree/a/ false ckcheck update -q --protect 5 SUMS tree
 	assert_status 0
 	assert_sets 2
-	[ "$(list_sets | grep -c -F "$first")" -eq 2 ]
+	assert_compare "$(list_sets | grep -c -F "$first")" -eq 2
 }
 
 @test "ckcheck update --protect: a recovery disk that is not mounted is an error" {
@@ -375,7 +377,7 @@ repair_with_par2()
 	done
 	cmp moved/SUMS shared/manifest
 	(cd moved && protect --recovery-dir ../shared tree)
-	[ "$(list_sets shared)" = "$before" ]
+	assert_equal "$(list_sets shared)" "$before"
 }
 
 @test "ckcheck update --protect: 5% takes at most 7% of the data and 1 KB per file" {
@@ -400,5 +402,5 @@ repair_with_par2()
 	# A process inherits the counts of the children that it has waited for.
 	run -0 sh -c 'ckcheck update -q --protect 1 SUMS tree && grep rchar /proc/$$/io'
 	[ "${output#rchar: }" -le $(((2000 * 4096 + 2 * 67108864) / 50)) ] || fail "$output"
-	[ "$(wc -l <SUMS.recovery/index.tsv)" -eq 22 ]
+	assert_compare "$(wc -l <SUMS.recovery/index.tsv)" -eq 22
 }

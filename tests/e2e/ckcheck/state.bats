@@ -149,7 +149,7 @@ has_open()
 		echo again >p/a
 		touch -d 2022-01-01 p/a
 		run -0 --separate-stderr ckcheck update -q S p
-		[ "$(echo S*)" = 'S S.previous S.state S.state.log' ]
+		assert_equal "$(echo S*)" 'S S.previous S.state S.state.log'
 	done
 	((code == 0 && step > 5))
 }
@@ -172,7 +172,7 @@ has_open()
 	sed -i /c$/d S
 	exec {lock}>&-
 	wait $!
-	[ "$(cat out)" = $'NEW\tp/c' ]
+	assert_equal "$(cat out)" $'NEW\tp/c'
 }
 
 @test "ckcheck: walks skip the sidecars and the recovery directory" {
@@ -194,11 +194,11 @@ has_open()
 	run -1 --separate-stderr ckcheck audit -q S
 	assert_output_is $'NEW\t./d/.holdfast-1-0.tmp'
 	ckcheck sum -r -o S .
-	[ "$(cut -c 67- S | xargs)" = './0 ./a ./d/S.state' ]
+	assert_equal "$(cut -c 67- S | xargs)" './0 ./a ./d/S.state'
 	rm S.recovery
 	mv sets S.recovery
 	ckcheck sum -r . >S
-	[ "$(cut -c 67- S | xargs)" = './0 ./a ./d/S.state' ]
+	assert_equal "$(cut -c 67- S | xargs)" './0 ./a ./d/S.state'
 }
 
 # shellcheck disable=SC2016 # the inner shell expands $@

@@ -61,7 +61,7 @@ in_days()
 	grep -xF "ckcheck_recently_verified_ratio{$labels} 1" ck.prom
 	# A collector drops a series that another copy of the archive has exported.
 	ckcheck status --prometheus --state copy.state -o copy.prom S
-	[ "$(grep -ho '^ckcheck_health{.*}' ck.prom copy.prom | uniq | wc -l)" = 2 ]
+	assert_equal "$(grep -ho '^ckcheck_health{.*}' ck.prom copy.prom | uniq | wc -l)" 2
 	cmp S.state before
 	run -64 ckcheck status -o ./S S
 	run -64 ckcheck status --json --prometheus S
@@ -75,14 +75,15 @@ in_days()
 	run -1 --separate-stderr ckcheck status S
 	[[ $output == *$'\ncorrupt\tp/b\t'*$'Z\ndoubtful\tp/c\t'*Z ]]
 	assert_stderr_has $'S: 1 corrupt file\nhint: run the usual scrub command with --repair'
-	[ "$(field 'failures[0] | del(.last_verified)')" = '{"condition":"corrupt","path":"p/b"}' ]
+	assert_equal "$(field 'failures[0] | del(.last_verified)')" \
+		'{"condition":"corrupt","path":"p/b"}'
 	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 doubtful file'
 	run -0 ckcheck status --prometheus S
 	assert_output_has $'/S.state"} 2\n# HELP ckcheck_files'
 	keep_mtime p/c truncate -s -1 p/c
 	ckcheck scrub -q --repair S
 	expect_nagios 0 OK
-	[ "$(field repaired_files)" = 1 ]
+	assert_equal "$(field repaired_files)" 1
 }
 
 @test "ckcheck status: shows what update has found" {
@@ -105,7 +106,7 @@ in_days()
 	ckcheck update -q --protect 5% S p
 	echo edited >p/new
 	ckcheck scrub -q S
-	[ "$(field edited_files)" = 1 ]
+	assert_equal "$(field edited_files)" 1
 	expect_nagios 0 OK
 	rm p/a p/b
 	ckcheck scrub -q S
@@ -199,7 +200,7 @@ in_days()
 		try() { ckcheck scrub -q S; echo "scrub $?"; ckcheck status --exit-code S; }
 		mount -o remount,ro "$PWD"; try
 		mount -o remount,rw "$PWD"; cat /dev/zero >fill; try; true'
-	[ "$(grep -c $'^FAILED\tp/b' <<<"$output")" = 2 ]
+	assert_equal "$(grep -c $'^FAILED\tp/b' <<<"$output")" 2
 	assert_output_has $'scrub 77\nCKCHECK WARNING - the state file is on a read-only'
 	assert_output_has $'scrub 74\nCKCHECK CRITICAL - 1 doubtful file'
 	assert_output_has 'the last scrub found damaged files'
@@ -217,14 +218,20 @@ in_days()
 			run -0 ckcheck $job
 			[[ $output == REPAIRED$'\t'*/S.recovery* && ${#lines[@]} == 1 ]]
 			expect_nagios 0 OK
-			[ -z "$(ckcheck update -q --protect 5% S p 2>&1; ckcheck scrub -q S 2>&1)" ]
+			run -0 ckcheck update -q --protect 5% S p
+			assert_output_is ''
+			run -0 ckcheck scrub -q S
+			assert_output_is ''
 		done
 	done
 	rm -r S.recovery
 	run -1 ckcheck scrub -q S
 	run -0 ckcheck update -q S p
 	assert_output_has 'no longer protected'
-	[ -z "$(ckcheck update -q S p 2>&1; ckcheck scrub -q --repair S 2>&1)" ]
+	run -0 ckcheck update -q S p
+	assert_output_is ''
+	run -0 ckcheck scrub -q --repair S
+	assert_output_is ''
 	expect_nagios 0 OK
 }
 
@@ -269,7 +276,7 @@ in_days()
 		assert_stderr_has "'ckcheck status' shows when each FAILED file was last intact"
 		run -1 --separate-stderr ckcheck status S
 		assert_output_has $'\tp/a\t2023-11-14T22:13:20Z'
-		[ "$(field 'failures[0].last_verified')" = '"2023-11-14T22:13:20Z"' ]
+		assert_equal "$(field 'failures[0].last_verified')" '"2023-11-14T22:13:20Z"'
 	done
 }
 

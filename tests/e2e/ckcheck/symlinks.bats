@@ -20,7 +20,7 @@ make_tree()
 	run -0 --separate-stderr ckcheck update -q S p
 	assert_stderr_is ''
 	ckcheck sum -r p | cmp - S
-	[ "$(grep -c '^# symlink' S)" = 4 ]
+	assert_equal "$(grep -c '^# symlink' S)" 4
 	grep -qx $'# symlink\tp/file\ta' S
 	run -0 sha256sum --strict --quiet -c S
 	assert_output_is ''
@@ -47,7 +47,7 @@ make_tree()
 	mkdir p
 	ln -s -t p $(seq -f "/$(printf '%0200d' 0)/%g" 3000)
 	ckcheck sum -r -o S p
-	[ "$(ckcheck check S | grep -c ^OK)" = 3000 ]
+	assert_equal "$(ckcheck check S | grep -c ^OK)" 3000
 }
 
 @test "ckcheck check, audit: a missing, redirected or dereferenced link fails" {
@@ -185,7 +185,7 @@ make_tree()
 	rm p/directory
 	run -0 ckcheck scrub --repair S
 	[[ $output == *$'MISSING\tp/directory\nEDITED\tp/file'* ]]
-	[ "$(readlink p/file)" = d/b ]
+	assert_equal "$(readlink p/file)" d/b
 	mkdir copy
 	cp -a p S* copy
 	cd copy
@@ -238,7 +238,7 @@ make_tree()
 	run -1 --separate-stderr ckcheck scrub -q --restore p S
 	assert_output_is $'MISSING\tp/directory\nMISSING\tp/file\nMISSING\tp/only/dangling'
 	assert_stderr_has 'p/file: it is not a symbolic link'
-	[ "$(cat p/file)" = mine ]
+	assert_equal "$(cat p/file)" mine
 	rmdir p/directory outside
 }
 
@@ -249,7 +249,7 @@ make_tree()
 	ckcheck update -q S p
 	rm p/file
 	ckcheck scrub -q --restore p/file S
-	[ "$(stat -c %u:%g p/file)" = 1234:2345 ]
+	assert_equal "$(stat -c %u:%g p/file)" 1234:2345
 	rm p/file
 	chown 1234 S
 	run -1 --separate-stderr ckcheck scrub -q --restore p/file S

@@ -48,7 +48,7 @@ change()
 	wait_until 30 sh -c "ls -l /proc/$!/fd | grep -q large.gz || ! kill -0 $!"
 	touch large.gz
 	wait $!
-	[ "$(cat out)" = $'OK\tlarge.gz' ]
+	assert_equal "$(cat out)" $'OK\tlarge.gz'
 	ckcheck test large.gz >out &
 	while kill -0 $! 2>/dev/null; do touch large.gz; done
 	code=0

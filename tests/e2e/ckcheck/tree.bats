@@ -14,13 +14,13 @@ load ../../lib/rot
 	ln -s .. tree/b/loop
 	mkfifo tree/pipe
 	run -0 --separate-stderr timeout 20 ckcheck sum -r tree/
-	[ "$(cut -c 67- <<<"$output")" = $'tree/Z\ntree/a/y\ntree/b/x' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'tree/Z\ntree/a/y\ntree/b/x'
 	[[ $output == *$'\n# symlink\ttree/a/link\t../Z\n# symlink\ttree/b/loop\t..' ]]
 	[ "$stderr" = "ckcheck: warning: tree/pipe: skipped: not a regular file" ]
 	cd tree
 	rm pipe
 	run -0 --separate-stderr ckcheck sum -r
-	[ "$(cut -c 67- <<<"$output")" = $'./Z\n./a/y\n./b/x' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'./Z\n./a/y\n./b/x'
 }
 
 @test "ckcheck: a manifest written into the tree does not list itself" {
@@ -29,13 +29,13 @@ load ../../lib/rot
 	cd tree
 	ckcheck sum -r -o SUMS .
 	ckcheck sum -r -o SUMS .
-	[ "$(cut -c 67- SUMS)" = "./x" ]
+	assert_equal "$(cut -c 67- SUMS)" "./x"
 	ckcheck sum -r . >SUMS 2>../note
-	[ "$(cut -c 67- SUMS)" = "./x" ]
-	[ "$(cat ../note)" = "ckcheck: warning: ./SUMS: skipped: it is the output file" ]
+	assert_equal "$(cut -c 67- SUMS)" "./x"
+	assert_equal "$(cat ../note)" "ckcheck: warning: ./SUMS: skipped: it is the output file"
 	ckcheck scrub -q SUMS
 	ckcheck sum -r . >SUMS
-	[ "$(cut -c 67- SUMS)" = "./x" ] # the scrub state file is excluded too
+	assert_equal "$(cut -c 67- SUMS)" "./x" # the scrub state file is excluded too
 }
 
 @test "ckcheck: an error while reading a directory exits 74" {
@@ -55,7 +55,7 @@ load ../../lib/rot
 	ln -s ../a tree/sub/same
 	ln -s .. tree/sub/up
 	run -0 --separate-stderr ckcheck sum -r -L tree
-	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/link/deep/x\ntree/sub/same' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'tree/a\ntree/link/deep/x\ntree/sub/same'
 	assert_stderr_is \
 		"ckcheck: warning: tree/sub/up: skipped: symbolic link to an ancestor directory"
 	echo "$output" >SUMS
@@ -76,7 +76,7 @@ load ../../lib/rot
 	ln -s ../outside tree/c
 	ln -s ../outside tree/d
 	run -0 --separate-stderr ckcheck sum -r -L tree
-	[ "$(cut -c 67- <<<"$output")" = $'tree/b/y\ntree/real/x' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'tree/b/y\ntree/real/x'
 	assert_stderr_is "\
 ckcheck: warning: tree/alias: skipped: symbolic link to a directory that is read under its own name
 ckcheck: warning: tree/c/deep: skipped: directory already read under another name
@@ -113,7 +113,7 @@ ckcheck: warning: tree/d: skipped: directory already read under another name"
 ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	rm tree/a tree/c
 	run -74 ckcheck sum -r -L -o SUMS tree
-	[ "$(wc -l <SUMS)" = 2 ]
+	assert_equal "$(wc -l <SUMS)" 2
 }
 
 # bats test_tags=slow
@@ -163,7 +163,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	wait_until 30 grep -q '0 B/s' screen
 	exec 9>&-
 	wait $!
-	[ "$(wc -l <SUMS)" = 1 ]
+	assert_equal "$(wc -l <SUMS)" 1
 }
 
 @test "ckcheck: names are relative to the current directory, or to the one given with -C" {
@@ -200,12 +200,12 @@ NEW\ttree/sub/newer'
 	mkdir elsewhere
 	mv tree elsewhere/tree
 	run -1 --separate-stderr ckcheck audit -q -C elsewhere SUMS
-	[ "$(grep -c MOVED <<<"$output")" = 1 ]
+	assert_equal "$(grep -c MOVED <<<"$output")" 1
 	sha256sum --tag elsewhere/tree/fresh elsewhere/tree/same >TWO
 	md5sum --tag elsewhere/tree/fresh elsewhere/tree/same >>TWO
 	rm elsewhere/tree/same
 	run -1 --separate-stderr ckcheck audit -q TWO elsewhere/tree/sub
-	[ "$(grep -c MISSING <<<"$output")" = 1 ]
+	assert_equal "$(grep -c MISSING <<<"$output")" 1
 	run -66 ckcheck audit nothing
 	echo malformed >>SUMS
 	run -65 ckcheck audit -q SUMS
@@ -236,16 +236,17 @@ NEW\ttree/sub/newer'
 	mkdir -p tree/cache tree/sub/cache
 	touch tree/{a,b.log,cache/x,sub/c.log,sub/cache/y,sub/d}
 	run -0 ckcheck sum -r --exclude '*.log' --exclude cache/ tree
-	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/sub/d' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'tree/a\ntree/sub/d'
 	run -0 ckcheck sum -r --exclude 'tree/*.log' --exclude ./tree/sub/cache --exclude a/ tree
-	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/cache/x\ntree/sub/c.log\ntree/sub/d' ]
+	assert_equal "$(cut -c 67- <<<"$output")" \
+		$'tree/a\ntree/cache/x\ntree/sub/c.log\ntree/sub/d'
 	ckcheck sum tree/a >SUMS
 	run -0 ckcheck audit -q --exclude sub --exclude cache --exclude '*.log' SUMS tree
 	run -0 ckcheck update --exclude sub --exclude cache SUMS tree
 	assert_output_is $'NEW\ttree/b.log'
 	echo 1 >tree/sub/d
 	run -0 ckcheck protect -r --exclude x -o set.par2 tree
-	[ "$(ckcheck check set.par2 | cut -f 2)" = tree/sub/d ]
+	assert_equal "$(ckcheck check set.par2 | cut -f 2)" tree/sub/d
 	gzip -k tree/a tree/sub/d
 	run -0 ckcheck test -r --exclude sub tree
 	[ "${lines[0]}" = $'OK\ttree/a.gz' ]
@@ -257,7 +258,7 @@ NEW\ttree/sub/newer'
 	unshare -m mount -t tmpfs none tree/proc 2>/dev/null || skip_denied mounts
 	run -0 unshare -m sh -c 'mount -t tmpfs none tree/proc && touch tree/proc/b &&
 		ckcheck sum -r -x tree && echo && ckcheck sum -r tree'
-	[ "$(cut -c 67- <<<"$output")" = $'tree/a\n\ntree/a\ntree/proc/b' ]
+	assert_equal "$(cut -c 67- <<<"$output")" $'tree/a\n\ntree/a\ntree/proc/b'
 }
 
 @test "ckcheck: repair supports --json for PAR2 sets" {

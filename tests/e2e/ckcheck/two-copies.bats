@@ -151,7 +151,7 @@ stall_publisher()
 	mv node1/disk/node unplugged
 	wait_until 90 have_two_copies node{2..4}
 	wait_until 60 has_event monitor copies-node1 down
-	[ -z "$(ls -A node1/disk)" ]
+	assert_no_output ls -A node1/disk
 	mkdir node1/disk/node
 	run ! ./at node1 ./heal-now
 	touch node1/disk/node/alive
@@ -213,7 +213,7 @@ stall_publisher()
 	./at node1 ./publish a
 	echo rot >node1/disk/node/data/a/1
 	for host in node{1..4}; do ./at "$host" ./heal-now || echo "$host" >>failed; done
-	[ "$(wc -l <failed)" = 2 ]
+	assert_equal "$(wc -l <failed)" 2
 	sed -i '/a\/1$/d' truth
 	have_two_copies node{1..4}
 }
@@ -269,7 +269,7 @@ stall_publisher()
 	before=$(paxosctl get manifest)
 	echo edit >node1/disk/node/data/a/1
 	for path in a ./a a//1 .. ../SUMS typo ''; do run ! ./at node1 ./publish "$path"; done
-	[ "$(paxosctl get manifest)" = "$before" ]
+	assert_equal "$(paxosctl get manifest)" "$before"
 }
 
 @test "two copies: the time limit ends a run on a hung disk, and the monitor is told" {

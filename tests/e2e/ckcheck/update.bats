@@ -52,8 +52,8 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 0
 	assert_output_is $'REMOVED\ttree/c'
-	[ "$(head -n 1 SUMS)" = '# of the archive' ]
-	[ "$(tail -n +2 SUMS | sort)" = "$(find tree -type f -exec sha256sum {} + | sort)" ]
+	assert_equal "$(head -n 1 SUMS)" '# of the archive'
+	assert_equal "$(tail -n +2 SUMS | sort)" "$(find tree -type f -exec sha256sum {} + | sort)"
 	run_tool ckcheck audit -q SUMS tree
 	assert_status 0
 }
@@ -64,7 +64,7 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	ckcheck update SUMS tree
 	touch tree/b
 	strace -f -y -e trace=read,pread64 -o trace ckcheck update SUMS tree
-	[ "$(grep -o '/[a-d]>' trace | uniq)" = '/b>' ]
+	assert_equal "$(grep -o '/[a-d]>' trace | uniq)" '/b>'
 }
 
 @test "ckcheck update: a file that differs without a new mtime is FAILED and keeps its entry" {
@@ -132,13 +132,13 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	assert_status 77
 	cmp SUMS old
 	run_tool ckcheck update SUMS tree # without --delete, no entry is lost
-	[ "$(head -n 4 SUMS)" = "$(cat old)" ]
+	assert_equal "$(head -n 4 SUMS)" "$(cat old)"
 	cp old SUMS
 	# A renamed directory is not mistaken for an unmounted disk.
 	rm -r tree
 	run_tool ckcheck update SUMS mounted
 	assert_status 0
-	[ "$(grep -c MOVED <<<"$output")" = 4 ]
+	assert_equal "$(grep -c MOVED <<<"$output")" 4
 }
 
 @test "ckcheck update: entries keep their format and algorithm" {
@@ -165,8 +165,8 @@ hint: their entries are kept; only if the files were deleted deliberately, use -
 	rm tree/c tree/sub/d
 	run_tool ckcheck update SUMS tree
 	assert_output_is $'MOVED\ttree/x\ttree/a\nNEW\ttree/y'
-	[ "$(grep -c 'tree/[bxy]' SUMS)" = 6 ]
-	[ "$(grep -c . SUMS)" = 6 ]
+	assert_equal "$(grep -c 'tree/[bxy]' SUMS)" 6
+	assert_equal "$(grep -c . SUMS)" 6
 }
 
 @test "ckcheck update: a file that was replaced by a directory is MISSING" {
@@ -323,8 +323,8 @@ hint: choose another location with --state FILE"
 	for _ in 1 2 3 4 5 6; do
 		ckcheck scrub -b 1% SUMS
 	done >rows
-	[ "$(head -n 4 rows | sort)" = "$(printf 'OK\ttree/%s\n' a b c sub/d)" ]
-	[ "$(tail -n +5 rows)" = "$(head -n 2 rows)" ]
+	assert_equal "$(head -n 4 rows | sort)" "$(printf 'OK\ttree/%s\n' a b c sub/d)"
+	assert_equal "$(tail -n +5 rows)" "$(head -n 2 rows)"
 }
 
 @test "ckcheck update: a different size or an odd mtime does not turn corruption into an edit" {
@@ -394,7 +394,7 @@ hint: choose another location with --state FILE"
 	echo a >tree/a
 	echo memory >vm.state
 	run -64 ckcheck update vm tree
-	[ "$(cat vm.state)" = memory ]
+	assert_equal "$(cat vm.state)" memory
 	ckcheck update --state other vm tree
 }
 

@@ -90,7 +90,7 @@ hint: use --base $url/ to download the files"
 	run_tool ckcheck sum "$url/to/cut/large"
 	assert_status 0
 	assert_output_is "${sum% -} $url/to/cut/large"
-	[ "$(grep -c 'GET /cut/large' ../requests)" = 4 ]
+	assert_equal "$(grep -c 'GET /cut/large' ../requests)" 4
 	for way in old new; do
 		run_tool ckcheck sum "$url/$way/large"
 		assert_status 74

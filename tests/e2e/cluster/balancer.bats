@@ -176,5 +176,5 @@ has_renewed_or_exited()
 	start_balancer http
 	network cut n1 '*'
 	wait_until 120 has_no_leader
-	[ "$(paxosctl get -t 1m --stale ready)" = yes ]
+	assert_equal "$(paxosctl get -t 1m --stale ready)" yes
 }

@@ -472,7 +472,7 @@ stop_in_step()
 		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
 		echo "$!" >>pids
 		wait_until 60 reads "http://$net.4:2379" first first
-		[ "$(paxosctl get -t 1m -s "http://$net.4:2379" last)" = last ]
+		assert_equal "$(paxosctl get -t 1m -s "http://$net.4:2379" last)" last
 		run_tool paxosctl get -t 1m -s "http://$net.4:2379" gone
 		assert_status 1
 		stop_members

@@ -164,7 +164,7 @@ agree()
 		# The last change is a deletion, so the compaction leaves no trace of it.
 		paxosctl compact -t 1m "$before"
 		again
-		[ "$(revision)" = "$before" ]
+		assert_equal "$(revision)" "$before"
 	done
 }
 
@@ -183,7 +183,7 @@ agree()
 	grep -q canceled events || [ "$(cut -f 1 seen | paste -s -d ,)" = DELETE,PUT ]
 	open_watch $((at + 1))
 	close_watch 1
-	[ "$(cat seen)" = "PUT	$((at + 1))	Yg==" ]
+	assert_equal "$(cat seen)" "PUT	$((at + 1))	Yg=="
 }
 
 @test "known bugs: 18667 a transaction that reads a compacted revision is partly applied" {
@@ -197,7 +197,7 @@ agree()
 	post /v3/kv/txn '{"success":[{"request_put":{"key":"Yg==","value":"MQ=="}},
 		{"request_range":{"key":"YQ==","revision":'"$old"'}}]}' >printed
 	grep -q 'has been compacted' printed
-	[ "$(paxosctl get -t 1m a)" = 2 ]
+	assert_equal "$(paxosctl get -t 1m a)" 2
 	run_tool paxosctl get -t 1m b
 	assert_status 1
 	again
@@ -216,7 +216,7 @@ agree()
 	paxosctl put -t 1m c 1
 	open_watch $((at + 1))
 	close_watch 3
-	[ "$(cut -f 3 seen | paste -s -d ,)" = YQ==,Yg==,Yw== ]
+	assert_equal "$(cut -f 3 seen | paste -s -d ,)" YQ==,Yg==,Yw==
 }
 
 @test "known bugs: 15220 a progress notification overtakes the events of a watch" {
@@ -249,7 +249,7 @@ agree()
 	# The server may disconnect the client, but the delivered events must have no gap.
 	wait_until 120 has_caught_up "$watcher"
 	jq -r '.result.events[]?.kv.mod_revision' events >seen 2>errors || true
-	[ "$(head -n 1 seen)" = $((at + 1)) ]
+	assert_equal "$(head -n 1 seen)" $((at + 1))
 	awk -v at="$at" '$1 != ++at { exit 1 }' seen
 }
 
@@ -268,7 +268,7 @@ has_caught_up()
 		paxosctl put -t 1m a "$number"
 	done
 	close_watch 2
-	[ "$(cut -f 2 seen | paste -s -d ,)" = "$((at + 4)),$((at + 5))" ]
+	assert_equal "$(cut -f 2 seen | paste -s -d ,)" "$((at + 4)),$((at + 5))"
 }
 
 @test "known bugs: 20418 a paused leader serves a stale read" {

@@ -43,7 +43,7 @@ endure()
 	paxosctl bench put -t 1m --clients 4 --count 200 --rate 200 --no-progress >/dev/null
 	for name in n1 n2 n3; do
 		paxosctl put -t 1m -s "$(url_of "$name")" served "$1 $name"
-		[ "$(paxosctl get -t 1m -s "$(url_of "$name")" served)" = "$1 $name" ]
+		assert_equal "$(paxosctl get -t 1m -s "$(url_of "$name")" served)" "$1 $name"
 	done
 	end_attack
 }

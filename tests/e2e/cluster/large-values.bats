@@ -69,7 +69,7 @@ epoch()
 		wait_until 120 reads "http://$net.3:2379" last yes
 		all_were_put
 		reads "http://$net.3:2379" first yes
-		[ "$(epoch)" = "$before" ]
+		assert_equal "$(epoch)" "$before"
 		stop_members
 	done
 }
@@ -93,12 +93,12 @@ open_watchers()
 
 watches()
 {
-	[ "$(curl -sS "$HOLDFAST_STORE/metrics" | sed -n 's/^paxosd_watches //p')" = "$1" ]
+	assert_equal "$(curl -sS "$HOLDFAST_STORE/metrics" | sed -n 's/^paxosd_watches //p')" "$1"
 }
 
 all_are_seen()
 {
-	[ "$(wc -l <all)" = 24 ]
+	assert_equal "$(wc -l <all)" 24
 }
 
 @test "large: watchers that stop reading are disconnected and can resume by revision" {

@@ -58,7 +58,7 @@ takes()
 # has URL VALUE: succeed if a linearizable read returns VALUE.
 has()
 {
-	[ "$(paxosctl get -t 2s -s "$1" key)" = "$2" ]
+	assert_equal "$(paxosctl get -t 2s -s "$1" key)" "$2"
 }
 
 leads()
@@ -88,13 +88,13 @@ leader_cut_off()
 	# The isolated member returns the old value only with --stale, and accepts no writes.
 	run_tool paxosctl get -t 500ms -s "$url" key
 	assert_status 69
-	[ "$(paxosctl get --stale -s "$url" key)" = before ]
+	assert_equal "$(paxosctl get --stale -s "$url" key)" before
 	wait_until 60 says_no_leader "$url"
 	# The status is 120 if the timeout expired in the middle of a response.
 	run_tool paxosctl put -t 500ms -s "$url" key never
 	[ "$status" = 120 ] || assert_status 69
 	# Clients fail over to the other members.
-	[ "$(paxosctl get -t 1m -s "$url,$others" key)" = after ]
+	assert_equal "$(paxosctl get -t 1m -s "$url,$others" key)" after
 
 	network heal '*' '*'
 	wait_until 60 has "$url" after
@@ -170,7 +170,7 @@ newcomer_is_known()
 	wait_until 60 lists "$alone,$(urls_without n1)" "$new"
 	run_tool paxosctl member -t 5s -s "$alone"
 	assert_status 69
-	[ "$(wc -l <<<"$output")" = 3 ]
+	assert_equal "$(wc -l <<<"$output")" 3
 	assert_stderr_has 'may be stale'
 	network heal '*' '*'
 	wait_until 60 lists "$alone" "$new"

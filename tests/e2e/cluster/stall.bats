@@ -17,7 +17,7 @@ teardown()
 
 have_announced_urls()
 {
-	[ "$(paxosctl member -t 5s | grep -c ":2379")" = 3 ]
+	assert_equal "$(paxosctl member -t 5s | grep -c ":2379")" 3
 }
 
 # launch_stallable OPTION...: start a, b and c, and set $leading. While the file NAME.hung exists,
@@ -47,8 +47,8 @@ url_of()
 
 is_stalled()
 {
-	[ "$(curl -sS -w '%{http_code}' "$(url_of "$1")/readyz" | tr '\n' ' ')" = \
-		'not ready: the disk is stalled 503' ]
+	assert_equal "$(curl -sS -w '%{http_code}' "$(url_of "$1")/readyz" | tr '\n' ' ')" \
+		'not ready: the disk is stalled 503'
 }
 
 has_other_leader()

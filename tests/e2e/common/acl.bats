@@ -40,7 +40,7 @@ damage_all()
 	for _ in 1 2; do
 		damage_all
 		ckcheck scrub -q --restore p S
-		[ "$(getfacl p/*)" = "$before" ]
+		assert_equal "$(getfacl p/*)" "$before"
 	done
 	rm p/*
 	run -0 ckcheck scrub -q --restore p S
@@ -57,7 +57,7 @@ damage_all()
 	setfacl -m u:1234:r p/group
 	ckcheck scrub -q --restore p S
 	assert_modes '600 640 600' p/*
-	[ -z "$(getfacl -s p/*)" ]
+	assert_no_output getfacl -s p/*
 }
 
 @test "ckcheck: a set stays within the ACLs of its files, and ignores a default ACL" {
@@ -104,7 +104,7 @@ damage_all()
 	once -s "local:$PWD/store" k -- true
 	rm store
 	dcount list --new-store -s "local:$PWD/store"
-	[ "$(getfacl store)" = "$before" ]
+	assert_equal "$(getfacl store)" "$before"
 }
 
 @test "the auxiliary files of a local store get its ACL" {

@@ -581,7 +581,7 @@ check_endings()
 		grep -F "repeating the call ${policy#*:}" stdout
 		[ "${policy%:*}" = rerun ] || grep -Fe '--on-crash rerun' stdout
 		once --on-crash rerun key -c "$program"
-		[ "$(wc -l <effects)" = 2 ]
+		assert_equal "$(wc -l <effects)" 2
 	done
 }
 

@@ -105,7 +105,7 @@ teardown()
 		--to "127.0.0.1:$(free_port)" --retry-for 0s -- touch ran
 	assert_status 0
 	assert_stderr_has 'using the default directory'
-	[ "$(ls -A work)" = ran ]
+	assert_equal "$(ls -A work)" ran
 	hbmon run --name "empty-$$" --spool --insecure --to "127.0.0.1:$(free_port)" \
 		--retry-for 0s -- touch ran
 	[ -e ran ]

@@ -25,7 +25,7 @@ load ../../lib/common
 # Succeed if no process has its working directory below ./tmp.
 tmp_is_unused()
 {
-	[ -z "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$PWD/tmp/*" 2>/dev/null)" ]
+	assert_equal "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$PWD/tmp/*" 2>/dev/null)" ''
 }
 
 @test "examples: quickstart.sh keeps two copies through three failures, and resumes a script" {
@@ -49,7 +49,7 @@ tmp_is_unused()
 	assert_output_has 'REPAIRED'
 	assert_output_has '40 copies of 20 files are OK'
 	assert_output_has 'migrate build build deploy'
-	[ "$(ls tmp)" = "" ]
+	assert_no_output ls tmp
 	wait_until 60 tmp_is_unused
 }
 
@@ -70,7 +70,7 @@ tmp_is_unused()
 	wait_until 300 grep -q 'kill -KILL' out
 	kill -INT -- "-$!" || true # a delayed test may find that the script has finished
 	wait "$!" || [ $? = 130 ]
-	[ "$(ls tmp)" = "" ]
+	assert_no_output ls tmp
 	wait_until 60 tmp_is_unused
 }
 
@@ -80,7 +80,7 @@ tmp_is_unused()
 	wait "$!"
 	TMPDIR=$PWD/tmp "$HOLDFAST_SOURCE/examples/quickstart.sh" >&5 || true
 	exec 5>&-
-	[ "$(ls tmp)" = "" ]
+	assert_no_output ls tmp
 }
 
 @test "examples: quickstart.sh refuses a missing or empty directory" {

@@ -53,7 +53,7 @@ plan_two_files()
 	plan_two_files
 	chmod 755 site/second
 	run_failing /fstatat:when=1 second tpc-coord run --log log plan
-	[ "$(stat -c %a site/second)" = 755 ]
+	assert_equal "$(stat -c %a site/second)" 755
 	assert_status 1
 	assert_stderr_has 'second: input/output error'
 }

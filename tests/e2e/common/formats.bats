@@ -31,12 +31,12 @@ soon_after()
 # Check the records that fill_store has written to $HOLDFAST_STORE.
 check_store()
 {
-	[ "$(paxosctl get -t 60s color)" = blue ]
-	[ "$(paxosctl get -t 60s -j color | jq .version)" = 2 ]
-	[ "$(paxosctl decide --store-timeout 60s winner)" = alice ]
-	[ "$(dcount get -t 60s visits)" = "${1:-41}" ]
-	[ "$(dcount next -t 60s --id order-1 invoice)" = 1 ]
-	[ "$(dcount next -t 60s invoice)" = 3 ]
+	assert_equal "$(paxosctl get -t 60s color)" blue
+	assert_equal "$(paxosctl get -t 60s -j color | jq .version)" 2
+	assert_equal "$(paxosctl decide --store-timeout 60s winner)" alice
+	assert_equal "$(dcount get -t 60s visits)" "${1:-41}"
+	assert_equal "$(dcount next -t 60s --id order-1 invoice)" 1
+	assert_equal "$(dcount next -t 60s invoice)" 3
 
 	once status -t 60s -j greet | jq -e '[.state, .code, .time, .host, .until, .attempts] ==
 		["done", 0, "2026-01-01T00:00:00Z", "fixture", null, 1] and .pid > 0'
@@ -46,10 +46,11 @@ check_store()
 	assert_output_is hello
 	assert_stderr_is warning
 	jq -e '.result == "replayed"' result
-	[ "$(once steps -t 60s release | cut -f 1-3 | xargs)" = 'build done 0 ship failed 1' ]
-	[ "$(once show -t 60s release build)" = built ]
+	assert_equal "$(once steps -t 60s release | cut -f 1-3 | xargs)" \
+		'build done 0 ship failed 1'
+	assert_equal "$(once show -t 60s release build)" built
 
-	[ "$(dlock list -t 60s restart | cut -f 2,4,7 | xargs)" = 'failed fixture false' ]
+	assert_equal "$(dlock list -t 60s restart | cut -f 2,4,7 | xargs)" 'failed fixture false'
 	(($(dlock --store-timeout 60s other -- printenv DLOCK_TOKEN) > $(cat token)))
 }
 
@@ -58,7 +59,7 @@ check_store()
 	HOLDFAST_STORE=local:store.db soon_after check_store
 	run ! dlock guard guard 16 -- true
 	dlock guard guard 17 -- true
-	[ "$(soon_after dcount next -s local:store.db --file block ticket)" = 2 ]
+	assert_equal "$(soon_after dcount next -s local:store.db --file block ticket)" 2
 	run -1 soon_after dcount limit -s local:store.db --per 1h requests 1
 }
 
@@ -69,7 +70,7 @@ check_store()
 	run_tool once --diverge PWD= release -- bash -e release
 	assert_status 0
 	assert_output_is $'probe 1\nreleased 17'
-	[ "$(wc -l <ids) $(uniq ids | wc -l)" = '2 1' ]
+	assert_equal "$(wc -l <ids) $(uniq ids | wc -l)" '2 1'
 
 	run -99 once order -- bash -e order
 	assert_output_has 'nothing ran'
@@ -86,7 +87,7 @@ check_store()
 
 	unpack variables
 	export HOLDFAST_STORE=local:store.db
-	[ "$(DB=shop once -q backup -c "$backup")" = shop ]
+	assert_equal "$(DB=shop once -q backup -c "$backup")" shop
 	DB=blog run -122 once backup -c "$backup"
 	DB=shop UNSET_SUFFIX='' run -122 once backup -c "$backup"
 	touch online
@@ -99,8 +100,8 @@ check_member()
 {
 	start_joined --data "$1" -l 127.0.0.1:0
 	check_store "$2"
-	[ "$(paxosctl user list -t 60s) $(paxosctl role list -t 60s)" = 'alice reader' ]
-	[ "$(paxosctl get -t 60s protocol)" = "$3" ]
+	assert_equal "$(paxosctl user list -t 60s) $(paxosctl role list -t 60s)" 'alice reader'
+	assert_equal "$(paxosctl get -t 60s protocol)" "$3"
 	finish
 }
 
@@ -120,7 +121,7 @@ check_member()
 	soon_after start_joined --data data -l 127.0.0.1:0 --listen-peer 127.0.0.1:0 -k key
 	grep 'ready name=a ' log
 	paxosctl member list -t 60s | grep -F 192.0.2.1:2380
-	[ "$(soon_after dcount get -t 60s sharded)" = 12 ]
+	assert_equal "$(soon_after dcount get -t 60s sharded)" 12
 }
 
 @test "formats: a PostgreSQL store, with the decision of a transaction" {
@@ -151,7 +152,8 @@ check_member()
 @test "formats: the log of tpc-coord, with an archive, a transaction in doubt and staged files" {
 	unpack tpc-coord
 	soon_after tpc-coord check --log log
-	[ "$(soon_after tpc-coord list --log log -t 0 | cut -f 1,2)" = $'papers\tcommitting' ]
+	assert_equal "$(soon_after tpc-coord list --log log -t 0 | cut -f 1,2)" \
+		$'papers\tcommitting'
 	assert_file_is papers/invoice old
 	soon_after tpc-coord recover --log log
 	assert_file_is papers/invoice new
@@ -170,15 +172,15 @@ check_member()
 	# Without its record, a repeated commit would fail.
 	soon_after tpc-coord file-hook app commit "${record%+*}"
 	soon_after tpc-coord run --log log --id second plan
-	[ "$(sqlite3 lite.db 'SELECT sum(is_committed) FROM holdfast_tpc')" = 2 ]
+	assert_equal "$(sqlite3 lite.db 'SELECT sum(is_committed) FROM holdfast_tpc')" 2
 }
 
 check_jobs()
 {
 	rpc serve --config rpc.conf --state-dir state -l unix:socket 3>&- &
 	wait_until 60 rpc ping unix:socket
-	[ "$(rpc attach unix:socket "$(cat finished)")" = $'hello\nfirst' ]
-	[ "$(rpc attach unix:socket "$(cat queued)")" = $'hello\nsecond' ]
+	assert_equal "$(rpc attach unix:socket "$(cat finished)")" $'hello\nfirst'
+	assert_equal "$(rpc attach unix:socket "$(cat queued)")" $'hello\nsecond'
 	run -120 rpc attach unix:socket "$(cat interrupted)"
 }
 
@@ -194,7 +196,7 @@ check_keys()
 	server=127.0.0.1:$(free_port)
 	rpc serve -l "$server" -k key --state-dir state -m 'pay=tee paid' 3>&- &
 	wait_until 60 rpc ping -k key "$server"
-	[ "$(echo first | rpc call -k key --id order-1 "$server" pay)" = first ]
+	assert_equal "$(echo first | rpc call -k key --id order-1 "$server" pay)" first
 	[ ! -e paid ]
 }
 
@@ -394,7 +396,7 @@ set_format()
 		assert_status 69
 		assert_stderr_has 'another version'
 	done
-	[ "$(wc -l <ids)" = 1 ]
+	assert_equal "$(wc -l <ids)" 1
 }
 
 @test "formats: the hint for an unreadable step does not repeat a run unannounced" {
@@ -419,7 +421,7 @@ set_format()
 	run -69 dcount incr -s "$STORE" -t 60s visits
 	[[ $output == *'not a store of this version'* ]]
 	postgres_sql 'ALTER FUNCTION holdfast.request_v2 RENAME TO request_v1'
-	[ "$(dcount get -s "$STORE" -t 60s visits)" = 1 ]
+	assert_equal "$(dcount get -s "$STORE" -t 60s visits)" 1
 }
 
 @test "formats: a newer Redis store is refused" {
@@ -482,7 +484,7 @@ set_format()
 	cp damaged SHA256SUMS.state
 	run_tool ckcheck scrub SHA256SUMS
 	assert_stderr_has 'damaged; replacing it'
-	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 4' ]
+	assert_equal "$(head -n 1 SHA256SUMS.state)" 'ckcheck state 4'
 }
 
 @test "formats: a newer parity file is refused, but one with a wrong checksum is damaged" {

@@ -55,7 +55,7 @@ fill_store()
 	rm small/rest
 	paxosctl put color green
 	paxosctl watch --from-rev 2 --count 2 color >seen
-	[ "$(cut -f 4 seen | paste -s)" = $'red\tgreen' ]
+	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tgreen'
 }
 
 # fails_as_full FILE ERROR: inject ERROR into writes to this file of the store, and assert that it
@@ -72,7 +72,7 @@ fails_as_full()
 
 @test "full: an exceeded quota is reported as a full disk" {
 	fails_as_full store.db-wal EDQUOT
-	[ "$(paxosctl get color)" = red ]
+	assert_equal "$(paxosctl get color)" red
 }
 
 # Another process can fill the disk before SQLite has recreated its WAL index.
@@ -110,12 +110,12 @@ fails_as_full()
 	token=$(dlock acquire --ttl 1h lock)
 	fill_store
 	for key in $(seq 40); do
-		[ "$(paxosctl del "k$key")" = 1 ]
+		assert_equal "$(paxosctl del "k$key")" 1
 	done
 	dlock release lock "$token"
 	once gc --older 0s
-	[ -z "$(once list)" ]
-	[ -z "$(paxosctl get --prefix k)" ]
+	assert_no_output once list
+	assert_no_output -1 paxosctl get --prefix k
 }
 
 # bats test_tags=slow
@@ -131,9 +131,9 @@ fails_as_full()
 	[ "$status" = 74 ]
 	grep -q 'no space left on device' printed
 	((count > 60)) || fail "the reserved space lasted for only $count deletions"
-	[ "$(paxosctl get "k$((999 + count))")" = red ]
+	assert_equal "$(paxosctl get "k$((999 + count))")" red
 	rm small/rest
-	[ "$(paxosctl del "k$((999 + count))")" = 1 ]
+	assert_equal "$(paxosctl del "k$((999 + count))")" 1
 }
 
 @test "full: a small write succeeds after a large one has failed" {
@@ -155,5 +155,5 @@ fails_as_full()
 	for key in $(seq 40); do
 		paxosctl put small "$key"
 	done
-	[ "$(paxosctl get small)" = 40 ]
+	assert_equal "$(paxosctl get small)" 40
 }

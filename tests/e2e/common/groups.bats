@@ -66,7 +66,7 @@ replace_with()
 	for tool in once tpc-coord; do
 		old_page 640
 		run -0 replace_with "$tool"
-		[ "$(stat -c %g:%a site/page)" = 65500:640 ]
+		assert_equal "$(stat -c %g:%a site/page)" 65500:640
 	done
 }
 
@@ -143,7 +143,7 @@ choose_owner()
 	for tool in once tpc-coord; do
 		old_page 660 "$owner:$group"
 		run -0 replace_with "$tool"
-		[ "$(stat -c %u:%g:%a site/page)" = "65534:$group:660" ]
+		assert_equal "$(stat -c %u:%g:%a site/page)" "65534:$group:660"
 		old_page 604 "$owner:$group"
 		run ! replace_with "$tool"
 		assert_output_has "cannot keep owner $owner"
@@ -176,7 +176,7 @@ choose_owner()
 		# shellcheck disable=SC2086 # split into words
 		run as_user $command
 		assert_output_has "warning: site/page: the new file cannot keep owner $owner"
-		[ "$(stat -c %u site/page)" = 65534 ]
+		assert_equal "$(stat -c %u site/page)" 65534
 	done
 	old_page 660 "$owner:65534"
 	run -0 as_user ckcheck scrub --restore page -C site --from good SUMS

@@ -57,7 +57,7 @@ paste_from()
 		chmod 644 "./$path"
 		run_tool hbmon key -k "$path" web
 		paste_from chmod
-		[ "$(stat -c %a "./$path")" = 640 ]
+		assert_equal "$(stat -c %a "./$path")" 640
 	done
 }
 

@@ -71,7 +71,7 @@ VERBS=(
 	printf '%s\n' '# all hosts' a b >hosts
 	printf 'host@/dev/stdin file:{}\n put new new\n' >plan
 	hbmon live --probe 'exec:test -e {}/up' - <hosts | tpc-coord run --log log plan
-	[ "$(echo ?/new)" = a/new ]
+	assert_equal "$(echo ?/new)" a/new
 	rm a/up
 	run -65 tpc-coord run --log log plan < <(hbmon live --probe 'exec:test -e {}/up' - <hosts)
 }

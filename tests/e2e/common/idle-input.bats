@@ -14,9 +14,9 @@ assert_notice()
 
 	# shellcheck disable=SC2094 # the producer waits for the consumer's message
 	{ echo first && wait_until 30 grep -q "$notice" errors && echo last; } | "$@" 2>errors
-	[ "$(grep -c "$notice" errors)" = 1 ]
+	assert_equal "$(grep -c "$notice" errors)" 1
 	wait_until 30 grep -q last received
-	[ "$(cat received)" = $'first\nlast' ]
+	assert_equal "$(cat received)" $'first\nlast'
 }
 
 @test "rpc call: --id reports that it waits for input" {

@@ -47,9 +47,9 @@ run_attacked()
 	sed -i 's|pg_dump app|cat www/file|' lines
 	read -r sum _ < <(sha256sum www/file)
 	for _ in 1 2 3 4; do SHA256=$sum URL=http://127.0.0.1:$port/file bash -e lines; done
-	[ "$(sort ran | uniq -c | xargs)" = '3 alert 4 report 1 send-invoice 4 test' ]
+	assert_equal "$(sort ran | uniq -c | xargs)" '3 alert 4 report 1 send-invoice 4 test'
 	assert_file_is file intact
-	[ "$(gzip -dc app.gz)" = intact ]
+	assert_equal "$(gzip -dc app.gz)" intact
 	SHA256=$sum URL=http://127.0.0.1:$port/other run -1 bash -e lines
 	[ ! -e other ]
 }
@@ -57,7 +57,7 @@ run_attacked()
 @test "examples: heal.sh is the tutorial's script, and has at most ten lines of code" {
 	tutorial_commands | sed '1,/^cat >heal/d; /^END/,$d' >shown
 	grep -v '^#' "$heal" | diff -b - shown
-	[ "$(wc -l <shown)" -le 10 ]
+	assert_compare "$(wc -l <shown)" -le 10
 }
 
 @test "heal.sh: accepts an empty share, and fails unless it can make two copies" {
@@ -66,7 +66,7 @@ run_attacked()
 	ckcheck sum -C node1 -o SUMS file
 	printf '%s\n' node{1..3} >all
 	"$heal" <all
-	[ "$(cat node?/file | wc -l)" -ge 2 ]
+	assert_compare "$(cat node?/file | wc -l)" -ge 2
 	rm -f node2/file
 	printf 'node1\nnode2' | "$heal" # without a final newline
 	cmp node{1,2}/file

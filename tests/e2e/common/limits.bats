@@ -32,7 +32,7 @@ says_under()
 	says_under -n 5 'ulimit -n' dcount incr x
 	says_under -n 5 'ulimit -n' once x -- true
 	says_under -n 5 'ulimit -n' paxosctl get x
-	[ "$(dcount incr x)" = 2 ]
+	assert_equal "$(dcount incr x)" 2
 }
 
 @test "limits: a call that exceeds ulimit -f fails and has no effect" {
@@ -43,7 +43,7 @@ says_under()
 	seq 10000 >many
 	says_under -f 8 'ulimit -f' sh -c 'hashring map -N a,b <many >out'
 	says_under -f 8 'ulimit -f' sh -c "ckcheck sum -r '$HOLDFAST_SOURCE/lib' >out"
-	[ "$(dcount incr x)" = 2 ]
+	assert_equal "$(dcount incr x)" 2
 	# A command under a lock keeps the default action for SIGXFSZ.
 	run sh -c 'ulimit -f 100 && exec dlock x -- sh -c "cat /dev/zero >large"'
 	[ "$status" = $((128 + $(kill -l XFSZ))) ]

@@ -107,18 +107,18 @@ add_node()
 @test "locks: another user cannot block hashring node" {
 	printf '%s\n' 'hashring 1' 'node a' >ring
 	is_not_blocked add_node
-	[ "$(stat -c %a ring)" = 644 ]
-	[ "$(echo ring*)" = ring ]
+	assert_equal "$(stat -c %a ring)" 644
+	assert_equal "$(echo ring*)" ring
 }
 
 @test "locks: a group that can write a lock file can also read it" {
 	umask 002
 	dlock guard token 1 -- true
-	[ "$(stat -c %a token)" = 660 ]
+	assert_equal "$(stat -c %a token)" 660
 }
 
 @test "locks: a file that was named by mistake keeps its mode" {
 	echo data >other
 	run -65 dlock guard other 1 -- true
-	[ "$(stat -c %a other)" = 644 ]
+	assert_equal "$(stat -c %a other)" 644
 }

@@ -156,7 +156,7 @@ hides_descriptors()
 	install -m 660 /dev/null source
 	printf '%s\n' "files file:$PWD/site" '	put copy source' >plan
 	run -0 without fgetxattr:error=EPERM tpc-coord run --log log plan
-	[ "$(stat -c %a site/copy)" = 600 ]
+	assert_equal "$(stat -c %a site/copy)" 600
 }
 
 @test "with statx forbidden, tpc-coord says so and changes no file" {

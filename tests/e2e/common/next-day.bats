@@ -57,7 +57,7 @@ holds_back_in_every_run()
 	for expected in 0 0 1; do
 		run "-$expected" sh -c "$(man_block dcount.1 mail-day)"
 	done
-	[ "$(dcount get mail-hour) $(dcount get mail-day)" = '2 2' ]
+	assert_equal "$(dcount get mail-hour) $(dcount get mail-day)" '2 2'
 }
 
 # The two zones are 24 hours apart.
@@ -69,5 +69,5 @@ holds_back_in_every_run()
 	TZ=UTC+12 sh -c "$line"
 	TZ=UTC-12 run -137 sh -c "${line/once /once --crash-at claimed }"
 	TZ=UTC-12 run -0 sh -c "${line/once /once --wait 1m }"
-	[ "$(cat nightly.* | xargs)" = 'data data' ]
+	assert_equal "$(cat nightly.* | xargs)" 'data data'
 }

@@ -82,7 +82,7 @@ secrets()
 		launch --config conf 7< <(cat "$file")
 		reload reloaded
 		reload reloaded
-		[ "$(grep -c 'warning.*piped secrets kept files=/dev/fd/7 ' "$log")" = 2 ]
+		assert_equal "$(grep -c 'warning.*piped secrets kept files=/dev/fd/7 ' "$log")" 2
 		end_jobs
 	done < <(secrets)
 }
@@ -109,7 +109,7 @@ secrets()
 	echo key-file=other >conf
 	reload reloaded
 	run -77 rpc call --no-input -k key "$address" echo
-	[ "$(grep -c 'piped secrets kept' "$log")" = 1 ]
+	assert_equal "$(grep -c 'piped secrets kept' "$log")" 1
 }
 
 @test "piped secrets: a CA, revocation list or configuration is never kept" {
@@ -139,7 +139,7 @@ secrets()
 			: >requests
 			eval "hbmon $verb --tls-ca ca.pem $options" \
 				"https://127.0.0.1:$port/"{a,b}
-			[ "$(grep -c secret requests)" = 2 ]
+			assert_equal "$(grep -c secret requests)" 2
 		done <<-END
 			--header-file <(cat header)
 			--header-file - <header

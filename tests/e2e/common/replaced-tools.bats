@@ -52,7 +52,7 @@ is_locked()
 	echo >gate
 	wait "$holder"
 	wait "$started"
-	[ "$(xargs <order)" = 'holder waiter' ]
+	assert_equal "$(xargs <order)" 'holder waiter'
 }
 
 runs_step()
@@ -76,7 +76,7 @@ runs_step()
 	after_each_change once runs_step
 	wait "$started"
 	once upgrade -- sh -c 'installed/once step outer -- sh -e inner'
-	[ "$(xargs <steps)" = 'replaced emptied deleted' ]
+	assert_equal "$(xargs <steps)" 'replaced emptied deleted'
 }
 
 runs_calls()
@@ -84,9 +84,9 @@ runs_calls()
 	local id
 
 	id=$(rpc call --detach --no-input "$server" greet)
-	[ "$(rpc attach "$server" "$id")" = hello ]
-	[ "$(rpc call --no-input --id "$1" "$server" greet)" = hello ]
-	[ "$(rpc call --no-input "$server" where)" = / ]
+	assert_equal "$(rpc attach "$server" "$id")" hello
+	assert_equal "$(rpc call --no-input --id "$1" "$server" greet)" hello
+	assert_equal "$(rpc call --no-input "$server" where)" /
 }
 
 @test "replaced tools: a job finishes, and its server runs new jobs and calls" {
@@ -100,11 +100,11 @@ runs_calls()
 	id=$(rpc call --detach --no-input "$server" work)
 	wait_until 60 test -s runner
 	pids+=("$(<runner)")
-	[ "$(cat "/proc/$(<runner)/comm")" = holdfast-job ]
+	assert_equal "$(cat "/proc/$(<runner)/comm")" holdfast-job
 	grep -qzxF "$(pwd -P)/installed/rpc" "/proc/$(<runner)/cmdline"
 	after_each_change rpc runs_calls
 	echo >gate
-	[ "$(rpc attach "$server" "$id")" = finished ]
+	assert_equal "$(rpc attach "$server" "$id")" finished
 }
 
 runs_hook()
@@ -132,7 +132,7 @@ runs_hook()
 		--config offered.conf --ready-fd 9 9>ready 2>log 3>&- 4>&- &
 	wait_until 60 test -s ready
 	id=$(rpc call --detach --no-input "$server" greet)
-	[ "$(rpc attach "$server" "$id")" = hello ]
+	assert_equal "$(rpc attach "$server" "$id")" hello
 	rm -r installed
 	id=$(rpc call --detach --no-input "$server" greet)
 	run -126 timeout 120 rpc attach "$server" "$id"

@@ -75,7 +75,7 @@ assert_private_is_unchanged()
 	plant_file shared/existing 6755
 	change 'put new upload' 'put existing source'
 	assert_status 0
-	[ "$(stat -c '%u %a' shared/new shared/existing | xargs)" = '0 755 65534 755' ]
+	assert_equal "$(stat -c '%u %a' shared/new shared/existing | xargs)" '0 755 65534 755'
 }
 
 @test "a link planted in a sticky directory does not give its owner the output" {
@@ -99,7 +99,7 @@ assert_private_is_unchanged()
 	change 'put key secret'
 	assert_status 0
 	assert_file_is loot planted
-	[ "$(stat -c '%u %a' shared/key)" = '0 600' ]
+	assert_equal "$(stat -c '%u %a' shared/key)" '0 600'
 }
 
 @test "tpc-coord: a planted target does not gain access to a private source" {
@@ -210,7 +210,7 @@ assert_private_is_unchanged()
 	setfacl -m u:1234:r with-acl
 	change 'put a other-group' 'put b with-acl'
 	assert_status 0
-	[ "$(stat -c %a shared/a shared/b | xargs)" = '600 600' ]
+	assert_equal "$(stat -c %a shared/a shared/b | xargs)" '600 600'
 }
 
 @test "output files are not redirected by another user's link" {
@@ -250,7 +250,7 @@ assert_private_is_unchanged()
 	ckcheck parity -o shared/parity secret source
 	chown 65534 shared/parity
 	ckcheck parity --replace -o shared/parity secret source
-	[ "$(stat -c '%u %a' shared/parity)" = '0 600' ]
+	assert_equal "$(stat -c '%u %a' shared/parity)" '0 600'
 }
 
 @test "paxosctl: a snapshot does not inherit the permissions of a planted file" {
@@ -258,7 +258,7 @@ assert_private_is_unchanged()
 	start --data data
 	paxosctl snapshot shared/backup
 	finish
-	[ "$(stat -c '%u %a' shared/backup)" = '0 600' ]
+	assert_equal "$(stat -c '%u %a' shared/backup)" '0 600'
 }
 
 @test "root's link in another user's directory counts as that user's link" {
@@ -347,7 +347,7 @@ plant_journal()
 	assert_private_is_unchanged
 	assert_status 1
 	tpc-coord run --log log plan
-	[ "$(sqlite3 shared/db 'select count(*) from t')" = 1 ]
+	assert_equal "$(sqlite3 shared/db 'select count(*) from t')" 1
 }
 
 @test "tpc-coord: another user's link does not redirect an SQLite participant" {
@@ -361,7 +361,7 @@ plant_journal()
 		assert_status 1
 		assert_stderr_has 'symbolic link of another user'
 	done
-	[ "$(sqlite3 hidden/db 'select count(*) from t')" = 0 ]
+	assert_equal "$(sqlite3 hidden/db 'select count(*) from t')" 0
 	# The same link may lead to the user's own database.
 	chown 65534 hidden
 	tpc-coord run --log log plan

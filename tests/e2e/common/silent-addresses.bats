@@ -138,7 +138,7 @@ alert()
 	END
 	wait "${clients[@]}"
 	[ ! -e failures ] || fail "$(cat failures)"
-	[ "$(pg 'select count(*) from pg_prepared_xacts')" = 0 ]
+	assert_equal "$(pg 'select count(*) from pg_prepared_xacts')" 0
 }
 
 @test "silent addresses: every failure is reported, and the last one decides about a retry" {

@@ -92,7 +92,7 @@ for_verbs()
 
 assert_no_leftover()
 {
-	[ -z "$(find . -name '.holdfast-*.tmp')" ]
+	assert_no_output find . -name '.holdfast-*.tmp'
 }
 
 names_smb()
@@ -154,7 +154,7 @@ keeps_saved_version()
 		on_smb SMB_FUSE=1 ckcheck update S d
 		assert_status 0
 	done
-	[ "$(grep -c d/b S.state.log)" -ge 2 ]
+	assert_compare "$(grep -c d/b S.state.log)" -ge 2
 }
 
 @test "smb: a rename is retried after EIO, or if another writer takes the name" {

@@ -74,7 +74,7 @@ serve()
 	run_tool rpc call --detach unix:socket hello
 	assert_status 69
 	assert_stderr_has "$MISSING"
-	[ "$(rpc call unix:socket hello)" = hello ]
+	assert_equal "$(rpc call unix:socket hello)" hello
 }
 
 @test "SQLite before 3.34 is refused" {
@@ -87,7 +87,7 @@ serve()
 @test "SQLite works without the functions of version 3.38" {
 	# The library refers to the symbol itself, so the new name must be one that exists.
 	edit_library 's/sqlite3_error_offset/sqlite3_errcode\x00..../g'
-	[ "$(LD_LIBRARY_PATH=$PWD/lib dcount incr x)" = 1 ]
+	assert_equal "$(LD_LIBRARY_PATH=$PWD/lib dcount incr x)" 1
 	printf '%s\n' 'bank sqlite:bank.db' '  UPDATE cash SET n = 0;' '  \expect 2' \
 		'  SELECT 1' '  FROM FROM cash;' >plan
 	run_tool env LD_LIBRARY_PATH="$PWD/lib" tpc-coord run --log log plan

@@ -65,12 +65,13 @@ answers_all()
 	cd "$BATS_FILE_TMPDIR" || return 1
 	wait_until 240 test -s "$1.status"
 	grep -v '^ok' "$1.tap" || [ $? = 1 ]
-	[ "$(cat "$1.status")" = 0 ]
-	[ "$(grep -c '^ok' "$1.tap")" = "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" ]
+	assert_equal "$(cat "$1.status")" 0
+	assert_equal "$(grep -c '^ok' "$1.tap")" \
+		"$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")"
 }
 
 @test "stores: there are at least 120 cases" {
-	[ "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" -ge 120 ]
+	assert_compare "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" -ge 120
 }
 
 @test "stores: a local store passes all cases" {

@@ -68,7 +68,7 @@ is_renewed()
 	dlock --shared --ttl 60 L -c 'touch second; exec tail -f /dev/null' 3>&- &
 	wait_until 60 test -e second
 	run -77 dlock break L
-	[ "$(dlock who L | wc -l)" = 1 ]
+	assert_equal "$(dlock who L | wc -l)" 1
 }
 
 @test "dlock: a process that outlives a killed dlock is named" {

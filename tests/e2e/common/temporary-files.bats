@@ -61,7 +61,7 @@ holds_data()
 	sqlite3 db 'create table t as select randomblob(1000) as v from generate_series(1, 5000)'
 	printf 'lite sqlite:%s\n\tcreate index i on t (v)\n' "$PWD/db" >plan
 	read_only tpc-coord run --log "$PWD/log" "$PWD/plan"
-	[ "$(sqlite3 db '.indexes t')" = i ]
+	assert_equal "$(sqlite3 db '.indexes t')" i
 }
 
 @test "the error for a full temporary directory names TMPDIR" {

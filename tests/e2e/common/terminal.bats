@@ -19,27 +19,27 @@ on_terminal()
 	shown='bad\x1b[2Jname'
 	echo 1 >"$name"
 	sha256sum "$name" >SUMS
-	[ "$(on_terminal ckcheck check SUMS)" = "OK	$shown" ]
-	[ "$(ckcheck check SUMS)" = "OK	$name" ]
+	assert_equal "$(on_terminal ckcheck check SUMS)" "OK	$shown"
+	assert_equal "$(ckcheck check SUMS)" "OK	$name"
 	[[ "$(on_terminal ckcheck sum "$name" "$name.gone")" == *"ckcheck: $shown.gone: no such"* ]]
 	paxosctl put "$name" $'v\033c\n'
-	[ "$(on_terminal paxosctl get "$name")" = 'v\x1bc' ]
-	[ "$(on_terminal paxosctl get -p bad)" = "$shown	v\\x1bc\\n" ]
-	[ "$(paxosctl get "$name")" = $'v\033c' ]
+	assert_equal "$(on_terminal paxosctl get "$name")" 'v\x1bc'
+	assert_equal "$(on_terminal paxosctl get -p bad)" "$shown	v\\x1bc\\n"
+	assert_equal "$(paxosctl get "$name")" $'v\033c'
 	once "$name" -- true
 	[[ "$(on_terminal once list | tail -n 1)" == "$shown  done "* ]]
 	echo "$name" >keys
-	[ "$(on_terminal sh -c 'hashring map -N a <keys')" = "$shown	a" ]
+	assert_equal "$(on_terminal sh -c 'hashring map -N a <keys')" "$shown	a"
 }
 
 @test "terminal: tables have a header and aligned columns, but not in pipes or as JSON" {
 	export HOLDFAST_STORE="local:$PWD/store"
 	dcount set a 1000000
 	dcount set longer 2
-	[ "$(on_terminal dcount list)" = $'NAME    VALUE\na       1000000\nlonger  2' ]
-	[ "$(dcount list)" = $'a\t1000000\nlonger\t2' ]
-	[ "$(on_terminal dcount list --json)" = "$(dcount list --json)" ]
-	[ "$(on_terminal dcount get a)" = 1000000 ]
+	assert_equal "$(on_terminal dcount list)" $'NAME    VALUE\na       1000000\nlonger  2'
+	assert_equal "$(dcount list)" $'a\t1000000\nlonger\t2'
+	assert_equal "$(on_terminal dcount list --json)" "$(dcount list --json)"
+	assert_equal "$(on_terminal dcount get a)" 1000000
 	# A summary on standard error follows the table.
 	[[ "$(on_terminal hashring stats -N a,b)" == 'NODE  PERCENT  LOAD'*'the busiest node'* ]]
 }
@@ -82,12 +82,12 @@ teardown()
 	start_daemon hbmon watch -l "$monitor" --config conf --hook 'echo "$HBMON_OUTPUT" >>hook'
 	run -1 hbmon run -n job --to "$monitor" --spool . -- false # a recovery runs the hook
 	set -- hbmon run -n job --to "$monitor" --spool . -- printf 'a\033[2Jb'
-	[ "$("$@")" = $'a\033[2Jb' ]
+	assert_equal "$("$@")" $'a\033[2Jb'
 	wait_until 60 grep -q 2Jb hook
 	wait_until 60 grep -q 2Jb daemon
 	run -1 grep $'\033' daemon hook
 	grep -qF 'a\x1b[2Jb' hook
-	[ "$(on_terminal "$@")" = 'a\x1b[2Jb' ]
+	assert_equal "$(on_terminal "$@")" 'a\x1b[2Jb'
 }
 
 @test "terminal: remote and stored output is escaped, and so is the command of a lock's holder" {
@@ -95,8 +95,8 @@ teardown()
 	printf '#!/bin/sh\nprintf "a\\033[2Jb" >&2\n' >noisy
 	chmod +x noisy
 	start_daemon rpc serve --listen unix:socket -m noisy=./noisy
-	[ "$(rpc call unix:socket noisy 2>&1 </dev/null)" = $'a\033[2Jb' ]
-	[ "$(on_terminal rpc call unix:socket noisy)" = 'a\x1b[2Jb' ]
+	assert_equal "$(rpc call unix:socket noisy 2>&1 </dev/null)" $'a\033[2Jb'
+	assert_equal "$(on_terminal rpc call unix:socket noisy)" 'a\x1b[2Jb'
 	once key -- ./noisy 2>/dev/null
 	[[ "$(on_terminal once -q key -- ./noisy)" == 'a\x1b[2Jb'* ]]
 	for verb in who list; do

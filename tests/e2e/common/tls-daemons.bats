@@ -232,8 +232,8 @@ short_lived()
 	launch
 	use server
 	reload reloaded
-	[ "$(grep -c "$warning" "$log")" = 1 ]
+	assert_equal "$(grep -c "$warning" "$log")" 1
 	use db2
 	reload reloaded
-	[ "$(grep -c "$warning" "$log")" = 2 ]
+	assert_equal "$(grep -c "$warning" "$log")" 2
 }

@@ -104,7 +104,7 @@ with_stderr()
 	for name in file hard link dangling; do
 		HOLDFAST_TRACE=$PWD/shared/$name.late dlock name -- mv "shared/$name"{,.late}
 	done
-	[ -z "$(cat shared/file.late victim linked)" ]
+	assert_no_output cat shared/file.late victim linked
 	[ ! -e created ]
 }
 
@@ -178,7 +178,7 @@ with_stderr()
 	HOLDFAST_TRACE=$PWD/trace rpc call --no-input "$server" show >variables
 	grep RPC_METHOD variables
 	run -1 grep HOLDFAST_TRACE variables
-	[ "$(grep -c 'trace: start' trace)" = 1 ]
+	assert_equal "$(grep -c 'trace: start' trace)" 1
 }
 
 @test "trace: the children of a traced server write no trace to a caller" {

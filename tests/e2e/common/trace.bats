@@ -28,7 +28,7 @@ setup()
 	grep 'supervise program=echo' trace
 	grep 'exit status=0' trace
 	run -1 grep PLANTED trace
-	[ "$(stat -c %a trace)" = 600 ]
+	assert_equal "$(stat -c %a trace)" 600
 }
 
 @test "trace: an unusable file is ignored with a warning" {

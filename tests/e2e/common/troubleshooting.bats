@@ -67,10 +67,10 @@ advised()
 		once job -c 'echo >>runs'
 	done
 	once job -c 'echo >>runs'
-	[ "$(wc -l <runs)" -eq 2 ]
+	assert_compare "$(wc -l <runs)" -eq 2
 	run -3 once --keep 3 failing -c 'echo >>failures; exit 3'
 	run -3 once --keep 3 failing -c 'echo >>failures; exit 3'
-	[ "$(wc -l <failures)" -eq 1 ]
+	assert_compare "$(wc -l <failures)" -eq 1
 }
 
 # bats test_tags=slow

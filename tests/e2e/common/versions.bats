@@ -89,7 +89,7 @@ launch_pair()
 	logs log heartbeat
 	run_tool hbmon run -n backup --to "$other" --insecure --spool . --retry-for 0 -- true
 	[[ $stderr =~ $(mismatch heartbeat) ]] || fail "$stderr"
-	[ "$(wc -l <sender.log)" = 1 ]
+	assert_equal "$(wc -l <sender.log)" 1
 	run ! grep -e web -e backup events
 }
 

@@ -34,7 +34,7 @@ teardown()
 	wait_until 60 grep -q 'waiting for the store' lock-store
 	wait_until 60 grep -q 'waiting for the store' key-store
 	[ ! -s quiet ]
-	[ "$(cat lock claim lock-store key-store | grep -c waiting)" -eq 4 ]
+	assert_compare "$(cat lock claim lock-store key-store | grep -c waiting)" -eq 4
 	kill "${pids[@]}" "$holder"
 	wait "${pids[@]}" "$holder" || true
 }
@@ -100,5 +100,5 @@ teardown()
 	for pid in "${pids[@]}"; do
 		wait "$pid"
 	done
-	[ "$(cat ./*.err | grep -c waiting)" -eq 3 ]
+	assert_compare "$(cat ./*.err | grep -c waiting)" -eq 3
 }

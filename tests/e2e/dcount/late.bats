@@ -24,9 +24,9 @@ teardown()
 	dcount next invoice
 	late_rule hold /txn
 	dcount del -s "$late_url" -t 1m invoice
-	[ "$(dcount next invoice)" = 1 ]
+	assert_equal "$(dcount next invoice)" 1
 	late_deliver
-	[ "$(dcount next invoice)" = 2 ]
+	assert_equal "$(dcount next invoice)" 2
 }
 
 @test "dcount del: a late request does not delete the IDs of a new counter that has expired" {
@@ -37,7 +37,7 @@ teardown()
 	paxosctl lease revoke "$(paxosctl get --json --prefix holdfast/count/mail | jq -r .lease)"
 	late_deliver
 	dcount limit --per 1h --id first mail 5
-	[ "$(dcount get mail)" = 0 ]
+	assert_equal "$(dcount get mail)" 0
 }
 
 @test "dcount del: after a lost response, it succeeds for every kind of counter" {
@@ -56,7 +56,7 @@ teardown()
 	touch_when refused grep -q '^refuse ' "$late_log"
 	run -120 --separate-stderr hold_clock_until refused dcount incr -s "$late_url" -t 1s visits
 	assert_stderr_has 'the change was applied'
-	[ "$(dcount get visits)" = 1 ]
+	assert_equal "$(dcount get visits)" 1
 }
 
 @test "dcount incr: if the result of an applied change has been compacted, the status is 120" {
@@ -69,7 +69,7 @@ teardown()
 	late_reset
 	assert_job_status $! 120
 	grep 'the change was applied' err
-	[ "$(dcount get visits)" = 1 ]
+	assert_equal "$(dcount get visits)" 1
 }
 
 @test "dcount watch: a previous value that was compacted does not count as 0" {
@@ -99,5 +99,5 @@ teardown()
 	late_rule lose /txn
 	run -120 timeout 40 dcount incr -s "$late_url" -t 1m visits
 	[ -e watches ]
-	[ "$(dcount get visits)" = 1 ]
+	assert_equal "$(dcount get visits)" 1
 }

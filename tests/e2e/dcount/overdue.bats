@@ -28,22 +28,22 @@ limit_at()
 # opens_despite COMMAND...
 opens_despite()
 {
-	[ "$(limit_at 0)" = 1 ]
-	[ "$(limit_at 1000)" = 2 ]
+	assert_equal "$(limit_at 0)" 1
+	assert_equal "$(limit_at 1000)" 2
 	"$@"
 	run -1 limit_at 3660 # the clocks of the clients may differ by a minute
-	[ "$(dcount_at 3660 get alerts)" = 2 ]
-	[ "$(dcount_at 3662 get alerts)" = 1 ]
-	[ "$(dcount_at 3662 list)" = $'alerts\t1' ]
+	assert_equal "$(dcount_at 3660 get alerts)" 2
+	assert_equal "$(dcount_at 3662 get alerts)" 1
+	assert_equal "$(dcount_at 3662 list)" $'alerts\t1'
 	dcount_at 3662 watch --until 'eq 2' alerts >watched 3>&- &
 	watcher=$!
 	wait_until 60 test -s watched
 	assert_file_is watched 1
-	[ "$(limit_at 3662)" = 2 ]
+	assert_equal "$(limit_at 3662)" 2
 	wait "$watcher"
 	[ "$(uniq watched | xargs)" = '1 2' ] || fail "$(cat watched)"
 	run -1 limit_at 3662
-	[ "$(limit_at 90000)" = 1 ]
+	assert_equal "$(limit_at 90000)" 1
 }
 
 restart_member()

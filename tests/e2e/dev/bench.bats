@@ -93,7 +93,7 @@ dcount_method()
 
 @test "bench: a row that misses its target is not measured again" {
 	measure dcount "row wall 1000000 race 'echo >>$PWD/runs' rival true"
-	[ "$(wc -l <runs)" = 6 ] # a warm-up and five rounds
+	assert_equal "$(wc -l <runs)" 6 # a warm-up and five rounds
 }
 
 @test "bench: only the results may be uncommitted" {

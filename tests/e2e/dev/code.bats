@@ -421,6 +421,21 @@ lines()
 	done
 }
 
+@test "tidy: a statement may not test the output of a command silently" {
+	local statement
+
+	tidy_tree
+	# shellcheck disable=SC2016 # the text of a test
+	for statement in '[ "$(a)" = b ]' '[ -z "$(a)" ] # b' $'[ "$(a "b")" -gt \\\n1 ]'; do
+		printf '%s\n' '# x' '@test "a" {' "	$statement" '}' >tests/e2e/a.bats
+		refuses 'tests/e2e/a.bats:3: a failure would show no value' \
+			dev/check/tidy tests/e2e/a.bats
+	done
+	# shellcheck disable=SC2016
+	printf '%s\n' '# x' '[ "$(id -u)" = 0 ] || [ b ]' >tests/e2e/a.bats
+	accepts dev/check/tidy tests/e2e/a.bats
+}
+
 @test "tidy: an AND list of tests may be a condition, or the result of a function" {
 	tidy_tree
 	printf '%s\n' '# x' 'f()' '{' '[ a ] && [ b ]' '}' '@test "a" {' \

@@ -19,7 +19,7 @@ setup()
 	run_tool "$confine" 60 sh -c 'rm -f kept; touch new; touch /tmp/own; ls kept new /tmp'
 	assert_output_is $'kept\n\n/tmp:\nown\ntree'
 	run_tool "$confine" 60 findmnt -nr -O rw -o TARGET
-	[ "$(sort <<<"$output" | xargs)" = '/dev/pts /dev/shm /run /tmp /var/tmp' ]
+	assert_equal "$(sort <<<"$output" | xargs)" '/dev/pts /dev/shm /run /tmp /var/tmp'
 }
 
 @test "confine: the command has no privileges, and its own namespaces and session" {

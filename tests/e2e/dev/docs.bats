@@ -323,19 +323,19 @@ complete_bash()
 @test "completions: bash offers verbs, options of the verb, choices and files" {
 	completion=completions/bash/demo
 	touch 'file one' file2
-	[ "$(complete_bash demo '')" = $'go\nstay\n--help\n--version' ]
-	[ "$(complete_bash demo go --la)" = --layout ]
-	[ "$(complete_bash demo stay --la)" = '' ]
-	[ "$(complete_bash demo stay -)" = $'-g\n--tag' ]
-	[ "$(complete_bash demo go --layout '')" = $'ring\njump' ]
-	[ "$(complete_bash demo go -l j)" = jump ]
-	[ "$(complete_bash demo go --layout = j)" = jump ]
-	[ "$(complete_bash demo go --layout =)" = $'ring\njump' ]
-	[ "$(complete_bash demo go --key f)" = '' ]
-	[ "$(complete_bash demo go --output file | sort)" = $'file one\nfile2' ]
-	[ "$(complete_bash demo go fil | sort)" = $'file one\nfile2' ]
-	[ "$(complete_bash demo go -- --la)" = '' ]
-	[ "$(complete_bash demo stay fil)" = '' ]
+	assert_equal "$(complete_bash demo '')" $'go\nstay\n--help\n--version'
+	assert_equal "$(complete_bash demo go --la)" --layout
+	assert_no_output complete_bash demo stay --la
+	assert_equal "$(complete_bash demo stay -)" $'-g\n--tag'
+	assert_equal "$(complete_bash demo go --layout '')" $'ring\njump'
+	assert_equal "$(complete_bash demo go -l j)" jump
+	assert_equal "$(complete_bash demo go --layout = j)" jump
+	assert_equal "$(complete_bash demo go --layout =)" $'ring\njump'
+	assert_no_output complete_bash demo go --key f
+	assert_equal "$(complete_bash demo go --output file | sort)" $'file one\nfile2'
+	assert_equal "$(complete_bash demo go fil | sort)" $'file one\nfile2'
+	assert_no_output complete_bash demo go -- --la
+	assert_no_output complete_bash demo stay fil
 }
 
 @test "completions: fish offers verbs, options of the verb, choices and files" {
@@ -345,13 +345,13 @@ complete_bash()
 			paste -sd ' '
 	}
 	export HOME=$PWD
-	[ "$(offers 'demo ')" = 'go stay' ]
-	[ "$(offers 'demo go --la')" = --layout ]
-	[ "$(offers 'demo stay --la')" = '' ]
-	[ "$(offers 'demo go --layout ')" = 'jump ring' ]
-	[ "$(offers 'demo go -l j')" = jump ]
-	[ "$(offers 'demo go fil')" = file2 ]
-	[ "$(offers 'demo stay fil')" = '' ]
+	assert_equal "$(offers 'demo ')" 'go stay'
+	assert_equal "$(offers 'demo go --la')" --layout
+	assert_no_output offers 'demo stay --la'
+	assert_equal "$(offers 'demo go --layout ')" 'jump ring'
+	assert_equal "$(offers 'demo go -l j')" jump
+	assert_equal "$(offers 'demo go fil')" file2
+	assert_no_output offers 'demo stay fil'
 }
 
 @test "completions: zsh completes an option and its choice at the prompt" {
@@ -394,21 +394,22 @@ complete_bash()
 	PATH=$PWD:$PATH
 	completion=completions/bash/demo
 	touch file2
-	[ "$(complete_bash demo '' | paste -sd ' ')" = \
-		'deploy \$\(touch\ ran\) go stay --help --version' ]
-	[ "$(complete_bash demo stay de)" = deploy ]
-	[ "$(complete_bash demo stay -g deploy -- ./dem)" = ./demo ]
-	[ "$(complete_bash demo a : b ./dem)" = ./demo ] # bash splits the name a:b into three words
-	[ "$(complete_bash demo stay deploy cat fil)" = file2 ]
-	[ "$(complete_bash demo stay deploy cat -)" = '' ]
+	assert_equal "$(complete_bash demo '' | paste -sd ' ')" \
+		'deploy \$\(touch\ ran\) go stay --help --version'
+	assert_equal "$(complete_bash demo stay de)" deploy
+	assert_equal "$(complete_bash demo stay -g deploy -- ./dem)" ./demo
+	# bash splits the name a:b into three words
+	assert_equal "$(complete_bash demo a : b ./dem)" ./demo
+	assert_equal "$(complete_bash demo stay deploy cat fil)" file2
+	assert_no_output complete_bash demo stay deploy cat -
 	offers() {
 		HOME=$PWD fish -N -c "source completions/fish/demo.fish; complete -C '$1'" |
 			cut -f 1 | paste -sd ' '
 	}
-	[ "$(offers 'demo ')" = '$(touch ran) deploy go stay' ]
-	[ "$(offers 'demo stay de')" = deploy ]
-	[ "$(offers 'demo -g deploy -- ./dem')" = ./demo ]
-	[ "$(offers 'demo deploy cat fil')" = file2 ]
+	assert_equal "$(offers 'demo ')" '$(touch ran) deploy go stay'
+	assert_equal "$(offers 'demo stay de')" deploy
+	assert_equal "$(offers 'demo -g deploy -- ./dem')" ./demo
+	assert_equal "$(offers 'demo deploy cat fil')" file2
 	[ ! -e ran ]
 }
 
@@ -418,22 +419,22 @@ complete_bash()
 	accepts dev/check/check-docs
 	completion=completions/bash/demo
 	touch file2
-	[ "$(complete_bash demo --la)" = --layout ]
-	[ "$(complete_bash demo --layout j)" = jump ]
-	[ "$(complete_bash demo fil)" = file2 ]
-	[ "$(complete_bash demo go --la)" = --layout ]
-	[ "$(complete_bash demo stay -)" = $'-g\n--tag' ]
-	[ "$(complete_bash demo -- --la)" = '' ]
+	assert_equal "$(complete_bash demo --la)" --layout
+	assert_equal "$(complete_bash demo --layout j)" jump
+	assert_equal "$(complete_bash demo fil)" file2
+	assert_equal "$(complete_bash demo go --la)" --layout
+	assert_equal "$(complete_bash demo stay -)" $'-g\n--tag'
+	assert_no_output complete_bash demo -- --la
 	shellcheck "$completion"
 	zsh -n completions/zsh/_demo
 	offers() {
 		HOME=$PWD fish -N -c "source completions/fish/demo.fish; complete -C '$1'" |
 			cut -f 1 | paste -sd ' '
 	}
-	[ "$(offers 'demo --la')" = --layout ]
-	[ "$(offers 'demo --layout ')" = 'jump ring' ]
-	[ "$(offers 'demo go --la')" = --layout ]
-	[ "$(offers 'demo stay --la')" = '' ]
+	assert_equal "$(offers 'demo --la')" --layout
+	assert_equal "$(offers 'demo --layout ')" 'jump ring'
+	assert_equal "$(offers 'demo go --la')" --layout
+	assert_no_output offers 'demo stay --la'
 }
 
 @test "completions: zsh completes an option of a default verb" {
@@ -461,7 +462,7 @@ complete_bash()
 
 @test "examples: the output of each command is compared with the man page" {
 	accepts dev/test/man-examples man/demo.1
-	[ "$(grep -c '^ok' <<<"$output")" = 3 ]
+	assert_equal "$(grep -c '^ok' <<<"$output")" 3
 }
 
 @test "examples: different output fails with a diff" {

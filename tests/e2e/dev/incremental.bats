@@ -47,12 +47,12 @@ visits()
 	run ! dev/check/cached false <<<a
 	run ! dev/check/cached sh -c 'kill -KILL $$' <<<a
 	run ! dev/check/cached ./missing <<<a
-	[ -z "$(ls build/checked)" ]
+	assert_no_output ls build/checked
 }
 
 @test "a file that changes during its check leaves no record" {
 	dev/check/cached sed -i s/good/better/ <<<a
-	[ -z "$(ls build/checked)" ]
+	assert_no_output ls build/checked
 }
 
 @test "a header is compiled again after a change to a system header that it includes indirectly" {
@@ -76,12 +76,12 @@ visits()
 	append cc '[ "$1" != --version ] || cat a' 'echo "$*" >>calls' 'exec gcc "$@"'
 	accepts "${check[@]}"
 	accepts "${check[@]}"
-	[ "$(grep -c lib/a.h calls)" -eq 1 ]
+	assert_compare "$(grep -c lib/a.h calls)" -eq 1
 	append a 2
 	accepts "${check[@]}"
 	append dev/check/check-headers '# changed'
 	accepts "${check[@]}"
-	[ "$(grep -c lib/a.h calls)" -eq 3 ]
+	assert_compare "$(grep -c lib/a.h calls)" -eq 3
 }
 
 @test "a script is checked again after a change to a file that it sources" {

@@ -172,7 +172,7 @@ with_manuals()
 	with_manuals uninstall TOOLS=rpc
 	find "$root/usr" -type f ! -path '*/doc/holdfast/man/*' | sort | diff before -
 	with_manuals uninstall TOOLS=hbmon
-	[ -z "$(find "$root/usr" -type f)" ]
+	assert_no_output find "$root/usr" -type f
 }
 
 @test "uninstall: keeps the files of another project that have the same names" {
@@ -192,7 +192,7 @@ with_manuals()
 
 @test "install: writes nothing outside a private prefix" {
 	into_root install PREFIX=/opt/holdfast
-	[ "$(ls "$root")" = opt ]
+	assert_equal "$(ls "$root")" opt
 }
 
 @test "install: refuses a relative prefix and an unknown mode" {
@@ -252,7 +252,7 @@ accepts_nghttp2()
 	tar -tvf "first/$archive" |
 		grep -- '-rw-r--r-- root/root .* 2020-01-01 00:00 holdfast-1.0/file'
 	# The gzip header has no timestamp.
-	[ "$(od -An -j4 -N4 -tu4 "first/$archive")" -eq 0 ]
+	assert_compare "$(od -An -j4 -N4 -tu4 "first/$archive")" -eq 0
 
 	mkdir first/unpacked
 	HOLDFAST_ROOT=first/unpacked run "$HOLDFAST_SOURCE/dev/release/make-dist" 1.0
@@ -266,12 +266,13 @@ accepts_nghttp2()
 	touch Makefile 'docs/a guide.md' docs/private.md config.mk
 	git add Makefile 'docs/a guide.md'
 	"$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
-	[ "$(find build -type f | sort)" = $'build/copy/Makefile\nbuild/copy/docs/a guide.md' ]
+	assert_equal "$(find build -type f | sort)" \
+		$'build/copy/Makefile\nbuild/copy/docs/a guide.md'
 
 	rm Makefile
 	run ! "$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
 
 	rm -rf .git docs/private.md
 	"$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
-	[ "$(find build -type f)" = 'build/copy/docs/a guide.md' ]
+	assert_equal "$(find build -type f)" 'build/copy/docs/a guide.md'
 }

@@ -22,7 +22,7 @@ keeps_old_tool()
 {
 	run ! prlimit --core=0 --fsize=100000 "$@"
 	cmp prefix/bin/dlock <(echo old)
-	[ "$(find prefix -type f)" = prefix/bin/dlock ]
+	assert_equal "$(find prefix -type f)" prefix/bin/dlock
 }
 
 @test "reinstall: an archive that does not fit leaves the old version" {
@@ -51,7 +51,7 @@ keeps_old_tool()
 	umask 077
 	chmod -R go= archive
 	"${archive[@]}"
-	[ "$(stat -c %a prefix/bin/dlock elsewhere/man{,/dlock.1})" = $'755\n755\n644' ]
+	assert_equal "$(stat -c %a prefix/bin/dlock elsewhere/man{,/dlock.1})" $'755\n755\n644'
 	prefix/bin/dlock --version
 }
 

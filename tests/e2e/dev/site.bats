@@ -50,10 +50,10 @@ search()
 	needs_program chromium
 	small_site '## Policy' 'Use `--on-crash` or `<img>`.' \
 		'## Leases' 'On a crash, it has expired.' '## Renewal' 'A CA expires.'
-	[ "$(search --on-crash)" = docs/guide/howto/new.html#policy ]
+	assert_equal "$(search --on-crash)" docs/guide/howto/new.html#policy
 	grep -qF '<mark>--on-crash</mark> or &lt;img&gt;' dom
-	[ "$(search the+expired+CA)" = docs/guide/howto/new.html#renewal ]
-	[ -z "$(search 'absent:%3Cimg%3E')" ]
+	assert_equal "$(search the+expired+CA)" docs/guide/howto/new.html#renewal
+	assert_no_output search 'absent:%3Cimg%3E'
 	grep -q 'absent:&lt;img&gt;.*: 0\.' dom
 }
 

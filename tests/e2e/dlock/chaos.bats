@@ -41,7 +41,7 @@ client()
 
 held_more_than()
 {
-	[ "$(grep -c ok history)" -gt "$1" ]
+	assert_compare "$(grep -c ok history)" -gt "$1"
 }
 
 @test "dlock: locks stay exclusive and tokens increase while leaders crash or pause" {

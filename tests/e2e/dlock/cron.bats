@@ -56,7 +56,7 @@ survives_a_tunnel()
 	wait_until 60 has_ended "$(<host/root/failed)"
 	run -0 run_cron 12:05
 	assert_output_is ''
-	[ "$(wc -l <host/root/failed)" = 1 ]
+	assert_equal "$(wc -l <host/root/failed)" 1
 	expire_timeouts
 	wait_until 60 has_ended "$first"
 	grep 'cannot copy the files' mail

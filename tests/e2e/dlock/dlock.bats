@@ -56,7 +56,7 @@ statuses()
 	run -0 dlock "$k" -- printf '%s|' 'two words' '$HOME' -n --help --version -- x
 	assert_output_is 'two words|$HOME|-n|--help|--version|--|x|'
 	echo text | dlock "$k" -- sh -c 'exec >&-; read -r x; cat >&2' 2>seen | cat >out
-	[ "$(wc -c <out)$(wc -c <seen)" = 00 ]
+	assert_equal "$(wc -c <out)$(wc -c <seen)" 00
 }
 
 @test "dlock: a reader sees end of file as soon as the command closes its output" {
@@ -179,7 +179,7 @@ busy()
 	run -75 dlock -w 0.1 "$k" -- touch ran # as in flock(1)
 	run -9 dlock -E 9 -n "$k" -- touch ran
 	run -75 --separate-stderr dlock -w 0 --status-fd 3 "$k" -- touch ran 3>status
-	[ "$(jq -r '.result, .token' status | paste -s -d ' ')" = 'busy null' ]
+	assert_equal "$(jq -r '.result, .token' status | paste -s -d ' ')" 'busy null'
 	places_are 1
 	[ ! -e ran ]
 	dlock -w 60s "$k" -- cp held before &
@@ -196,7 +196,7 @@ busy()
 
 @test "dlock: -c runs a shell command, and a lock without a command is refused" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	[ "$(dlock "$k" -n -c 'echo a; echo b')" = $'a\nb' ]
+	assert_equal "$(dlock "$k" -n -c 'echo a; echo b')" $'a\nb'
 	run -64 dlock -c 'touch ran' "$k" touch ran
 	run -64 dlock run "$k"
 	[[ $output == *"dlock acquire"* ]]
@@ -235,8 +235,8 @@ busy()
 	printf '%s\n' '#!/bin/sh -u' "${output##*with: }" 'echo "$0"' >backup
 	chmod +x backup
 	ln -s backup restore
-	[ "$(./restore)" = ./restore ]
-	[ "$(PATH=$PWD:$PATH restore)" = "$PWD/restore" ]
+	assert_equal "$(./restore)" ./restore
+	assert_equal "$(PATH=$PWD:$PATH restore)" "$PWD/restore"
 }
 
 @test "dlock: -s selects the store, unlike in flock" {
@@ -252,10 +252,10 @@ busy()
 	export HOLDFAST_STORE=local:$PWD/store.db
 	for tool in dlock once; do
 		$tool --status-fd 1 "$k-1" -- echo ours >out
-		[ "$(head -n 1 out)" = ours ]
-		[ "$(tail -n 1 out | jq -r .result)" = ran ]
+		assert_equal "$(head -n 1 out)" ours
+		assert_equal "$(tail -n 1 out | jq -r .result)" ran
 		$tool --status-fd 5 "$k-2" -- sh -c '! { true >&5; } 2>/dev/null' 5>status
-		[ "$(jq -r .result status)" = ran ]
+		assert_equal "$(jq -r .result status)" ran
 		run -64 $tool --status-fd 5 "$k-3" -- touch ran 5>&-
 		[[ $output == *"--status-fd 5: not an open file descriptor"* ]]
 	done
@@ -276,7 +276,7 @@ queue()
 	for i in $pids; do
 		wait "$i"
 	done
-	[ "$(cut -d ' ' -f 1 order | paste -s -d '')" = 12345 ]
+	assert_equal "$(cut -d ' ' -f 1 order | paste -s -d '')" 12345
 	cut -d ' ' -f 2 order | cat held - | sort -n -c -u
 }
 
@@ -313,7 +313,7 @@ dead_waiter()
 	[ ! -e ran ]
 	let_go
 	wait "$waiter"
-	[ "$(cat ran)" -gt "$(cat held)" ]
+	assert_compare "$(cat ran)" -gt "$(cat held)"
 }
 
 # bats test_tags=slow

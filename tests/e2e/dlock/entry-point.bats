@@ -45,7 +45,7 @@ stop()
 	./entrypoint
 	echo 'exit 3' >>migrate
 	run -3 ./entrypoint
-	[ "$(xargs <events)" = 'migrate app migrate' ]
+	assert_equal "$(xargs <events)" 'migrate app migrate'
 }
 
 @test "application-image: a replica that is stopped while it waits never migrates" {
@@ -66,6 +66,6 @@ stop()
 	./entrypoint 3>&- &
 	wait_until 60 test -e ready
 	stop $!
-	[ "$(xargs <events)" = 'migrate stopped' ]
+	assert_equal "$(xargs <events)" 'migrate stopped'
 	dlock --no-wait migrate -- true
 }

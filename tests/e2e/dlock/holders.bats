@@ -20,9 +20,10 @@ looks()
 	dlock "$k" -- true &
 	wait_until 60 places_are 2
 	read -r token <held
-	[ "$(dlock who "$k" | cut -f 1-5 | tr '\t' ' ')" = "$k holds $token $(uname -n) $holder" ]
-	[ "$(dlock list "$k" | cut -f 2 | paste -s -d ' ')" = 'holds waits' ]
-	[ "$(dlock list -j "$k" | jq -r 'select(.state == "waits").command')" = true ]
+	assert_equal "$(dlock who "$k" | cut -f 1-5 | tr '\t' ' ')" \
+		"$k holds $token $(uname -n) $holder"
+	assert_equal "$(dlock list "$k" | cut -f 2 | paste -s -d ' ')" 'holds waits'
+	assert_equal "$(dlock list -j "$k" | jq -r 'select(.state == "waits").command')" true
 	dlock check "$k" "$token"
 	run -1 dlock check "$k" $((token + 1))
 	let_go
@@ -56,7 +57,7 @@ broken()
 	assert_status 121
 	wait "$waiter" # break does not affect the next holder
 	sort -n -c log
-	[ "$(sort -u log | wc -l)" = 2 ]
+	assert_equal "$(sort -u log | wc -l)" 2
 }
 
 # bats test_tags=slow
@@ -122,9 +123,9 @@ broken_by_token()
 	done
 	dlock break --if-token "$(cat second)" "$k"
 	run -1 dlock break --if-token "$(cat second)" "$k"
-	[ "$(dlock who "$k" | cut -f 3)" = "$(cat first third)" ]
+	assert_equal "$(dlock who "$k" | cut -f 3)" "$(cat first third)"
 	dlock break --if-token "$(cat first)" "$k"
-	[ "$(dlock who "$k" | cut -f 3)" = "$(cat third)" ]
+	assert_equal "$(dlock who "$k" | cut -f 3)" "$(cat third)"
 	dlock break "$k"
 	wait "${holders[@]}" || :
 	rm first second third
@@ -144,7 +145,7 @@ version()
 # is_told [VERSION]: succeed if a break has raised the version above VERSION.
 is_told()
 {
-	[ "$(version)" -gt "${1:-1}" ]
+	assert_compare "$(version)" -gt "${1:-1}"
 }
 
 # bats test_tags=slow
@@ -258,7 +259,7 @@ broken_before()
 	kill -KILL "$waiter" "$holder"
 	timeout 60 dlock --leftovers wait "$k" -- stubborn log 10
 	sort -n -c log
-	[ "$(sort -u log | wc -l)" = 2 ]
+	assert_equal "$(sort -u log | wc -l)" 2
 	[ ! -e ran ]
 }
 
@@ -275,7 +276,7 @@ broken_before()
 		wait "$pid"
 	done
 	sort -n -c log
-	[ "$(uniq -c log | awk '$1 == 2' | wc -l)" = 100 ]
+	assert_equal "$(uniq -c log | awk '$1 == 2' | wc -l)" 100
 }
 
 # here NAME: print the processes with this name that run in the current directory.
@@ -369,7 +370,7 @@ clock_goes_back()
 	kill -KILL "$!"
 	timeout 60 dlock --leftovers wait "$k" -- stubborn log 10
 	sort -n -c log
-	[ "$(sort -u log | wc -l)" = 2 ]
+	assert_equal "$(sort -u log | wc -l)" 2
 }
 
 @test "dlock: setting the clock back neither releases a lock nor extends it" {
@@ -425,7 +426,7 @@ fleeing()
 	wait "$owner" || true
 	"$@" dlock --leftovers wait "$k" -- stubborn log 100
 	sort -n -c log
-	[ "$(sort -u log | wc -l)" = 2 ]
+	assert_equal "$(sort -u log | wc -l)" 2
 }
 
 # bats test_tags=slow
@@ -493,11 +494,11 @@ slots()
 	done
 	for i in 1 2 3 4 5; do
 		wait_until 60 test -s "in$i"
-		[ "$(dlock who "$k" | wc -l)" -le 2 ]
+		assert_compare "$(dlock who "$k" | wc -l)" -le 2
 		echo >"go$i"
 	done
 	wait_for_jobs
-	[ "$(sort -u in? | paste -s -d '')" = 01 ]
+	assert_equal "$(sort -u in? | paste -s -d '')" 01
 }
 
 @test "dlock: --slots admits that many holders, each with its own slot number" {
@@ -520,7 +521,7 @@ holds_on()
 	status=0
 	wait "$!" || status=$?
 	assert_status 121
-	[ "$(cat lost)" = "$(head -n 1 log)" ]
+	assert_equal "$(cat lost)" "$(head -n 1 log)"
 	grep -q -- '--on-lost: the command exited with status 3' printed
 	run -75 dlock -w 1s "$k" -- touch ran
 	[ ! -e ran ]
@@ -537,7 +538,7 @@ holds_on()
 	run -75 dlock "$k" -- dlock -n "$k" -- true
 	run -75 dlock "$k" -- dlock --reentrant -n "$k-other" -- dlock -n "$k" -- true
 	dlock "$k" -- dlock --reentrant --status-fd 5 "$k" -- true 5>status
-	[ "$(jq -r .result status)" = held ]
+	assert_equal "$(jq -r .result status)" held
 	# Refuse the variables of a former holder, and of a lock with the same name and token in
 	# another store.
 	dlock "$k" -- sh -c 'set | grep ^DLOCK_' >stale
@@ -595,7 +596,7 @@ by_hand()
 	# shellcheck disable=SC2016 # for the inner shell
 	dlock -T 1h job -- sh -c 'dlock release job "$DLOCK_TOKEN"; echo "$?" >status
 		dlock check job "$DLOCK_TOKEN"'
-	[ "$(<status)" = 64 ]
+	assert_equal "$(<status)" 64
 }
 
 @test "dlock: acquire releases the lock if its token has no reader" {

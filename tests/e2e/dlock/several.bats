@@ -12,7 +12,7 @@ load ../../lib/lock
 # states_are LOCK STATES: the queue of LOCK consists of entries in these states.
 states_are()
 {
-	[ "$(dlock list "$1" | cut -f 2 | paste -s -d ' ')" = "$2" ]
+	assert_equal "$(dlock list "$1" | cut -f 2 | paste -s -d ' ')" "$2"
 }
 
 ends_with()
@@ -36,7 +36,7 @@ waits_for_all()
 	both=$!
 	wait_until 60 states_are "$k" 'holds waits'
 	token=$(dlock who "$k-b" | cut -f 3)
-	[ "$(dlock list "$k" | tail -n 1 | cut -f 3)" = "$token" ]
+	assert_equal "$(dlock list "$k" | tail -n 1 | cut -f 3)" "$token"
 	dlock -T 60s "$k-b" -- sh -c 'echo later >>order' &
 	later=$!
 	wait_until 60 states_are "$k-b" 'holds waits'
@@ -44,7 +44,7 @@ waits_for_all()
 	let_go
 	wait "$both"
 	wait "$later"
-	[ "$(cat order)" = "first"$'\n'"$k-b $token"$'\n'later ]
+	assert_equal "$(cat order)" "first"$'\n'"$k-b $token"$'\n'later
 }
 
 @test "several: a call waits for all its locks with one token, and is not overtaken" {

@@ -28,7 +28,7 @@ hold_slot()
 
 states_are()
 {
-	[ "$(dlock list "$k" | cut -f 2 | paste -s -d ' ')" = "$1" ]
+	assert_equal "$(dlock list "$k" | cut -f 2 | paste -s -d ' ')" "$1"
 }
 
 # halts STATUS COMMAND...: after COMMAND, the holder exits with STATUS, and no waiter runs.
@@ -50,7 +50,7 @@ halts()
 	[ ! -e ran ]
 	grep -q "failure of process $holder on $(uname -n)" 1.err
 	[ "$1" = 137 ] || grep -q "dlock break --if-token $(cat held) $k" holder.err
-	[ "$(dlock who "$k" | cut -f 2,3,5)" = "failed"$'\t'"$(cat held)"$'\t'"$holder" ]
+	assert_equal "$(dlock who "$k" | cut -f 2,3,5)" "failed"$'\t'"$(cat held)"$'\t'"$holder"
 	eval "$(grep -o 'dlock break .*' 1.err)"
 	states_are ''
 }
@@ -119,7 +119,7 @@ halted()
 	run -1 dlock check "$k" "$token"
 
 	run -123 dlock --slots 2 -E 0 --status-fd 5 "$k" -- touch ran 5>status
-	[ "$(jq -r .result status)" = halted ]
+	assert_equal "$(jq -r .result status)" halted
 	run -123 dlock --slots 1 -n -E 0 "$k" -- touch ran # no slot is free either
 	[ ! -e ran ]
 	dlock --slots 2 "$k-other" -- true
@@ -144,7 +144,7 @@ stays_halted()
 	run -1 dlock --slots 2 --stop-on-failure "$k" -- false
 	dlock break "$k"
 	assert_job_status "$holder" 121
-	[ "$(dlock who "$k" | cut -f 2,3)" = "failed"$'\t'"$(cat held)" ]
+	assert_equal "$(dlock who "$k" | cut -f 2,3)" "failed"$'\t'"$(cat held)"
 }
 
 # bats test_tags=slow
@@ -173,7 +173,7 @@ no_failure()
 	export HOLDFAST_STORE=local:$PWD/a.db
 	run -75 dlock --slots 1 --stop-on-failure "$k" -- paxosctl copy "$HOLDFAST_STORE" local:b.db
 	paxosctl copy "$HOLDFAST_STORE" local:b.db
-	[ "$(dlock who -s local:b.db "$k")" = "$(dlock who "$k")" ]
+	assert_equal "$(dlock who -s local:b.db "$k")" "$(dlock who "$k")"
 	run -123 dlock -s local:b.db --slots 1 "$k" -- true
 }
 

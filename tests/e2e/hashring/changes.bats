@@ -39,7 +39,8 @@ setup() {
 	printf 'hashring 1\nlayout redis\nnode a # first\nnode b\n' >ring
 	run -65 hashring node --ring ring rm b
 	hashring node --ring ring add c --max-move 0
-	[ "$(tail -n 3 ring)" = $'node a slots=0-8191 # first\nnode b slots=8192-16383\nnode c' ]
+	assert_equal "$(tail -n 3 ring)" \
+		$'node a slots=0-8191 # first\nnode b slots=8192-16383\nnode c'
 	printf 'hashring 1\nlayout cassandra\nnode a\nnode b\n' >ring
 	run -65 hashring node --ring ring add c
 	run_tool hashring node --ring ring add c tokens=4611686018427387904

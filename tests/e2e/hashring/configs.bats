@@ -34,7 +34,7 @@ ring_of() {
 	echo 'server b b:1 backup' >>conf
 	hashring import --from haproxy conf >ring
 	hashring export ring | grep -qx '	server s2 b:1 id 2 backup'
-	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = a:1 ]
+	assert_equal "$(seq 99 | hashring map -n --ring ring | sort -u)" a:1
 	ring_of nginx a 'b state=backup'
 	run -65 hashring export ring
 }
@@ -98,10 +98,10 @@ ring_of() {
 @test "hashring export: each memcached client gets its own list format" {
 	printf '%s\n' a:1 b:2 >list
 	for layout in libmemcached-unweighted libmemcached-spy hash_ring; do
-		[ "$(hashring export -l "$layout" list)" = $'a:1\t1\nb:2\t1' ]
+		assert_equal "$(hashring export -l "$layout" list)" $'a:1\t1\nb:2\t1'
 	done
 	ring_of dalli 'a:1 weight=3' b:2
-	[ "$(hashring export ring)" = a:1:3,b:2:1 ]
+	assert_equal "$(hashring export ring)" a:1:3,b:2:1
 }
 
 @test "hashring import: the peer's choice of hash key is applied, reported or refused" {
@@ -158,7 +158,7 @@ ring_of() {
 	hashring import --from twemproxy <<<$'p:\n hash_tag: "#:"\n servers:\n - a:1:1' >old
 	hashring export old | hashring import --from twemproxy | grep -qx 'tag "#:"'
 	cat old - <<<'node b:1 weight=2' >new
-	[ "$(seq -f '#user:%g' 99 | hashring map -n --ring new | sort -u | wc -l)" = 1 ]
+	assert_equal "$(seq -f '#user:%g' 99 | hashring map -n --ring new | sort -u | wc -l)" 1
 	hashring plan --steps 2 -o 'step%n' old new
 	grep -qx 'tag "#:"' step1
 }
@@ -169,8 +169,8 @@ ring_of() {
 		printf 'node %s\n' a 'b weight=2' 'c id=7' >>ring
 		seq 16 | hashring map --ring ring | cut -f 2 | paste -s -d ''
 	}
-	[ "$(placement haproxy 3)" = bbbbbaabcbaabbca ]
-	[ "$(placement haproxy 2)" != bbbbbaabcbaabbca ]
+	assert_equal "$(placement haproxy 3)" bbbbbaabcbaabbca
+	assert_compare "$(placement haproxy 2)" != bbbbbaabcbaabbca
 	placement haproxy 4 2>&1 | grep 'version must be 2 or 3'
 	printf 'hashring 1\nlayout ring\nversion 3\nnode a\n' >ring
 	run -65 hashring map --ring ring </dev/null
@@ -199,6 +199,6 @@ ring_of() {
 	filter=$(grep -A1 "awk 'NR == FNR { up" "$BATS_TEST_DIRNAME/../../../man/hashring-change.1")
 	run -0 --separate-stderr sh -c "$filter" <<<b:1
 	[ -z "$stderr" ]
-	[ "$(grep server <<<"$output")" = $'\tserver s2 b:1 id 2' ]
+	assert_equal "$(grep server <<<"$output")" $'\tserver s2 b:1 id 2'
 	run -65 sh -c "$filter" </dev/null
 }

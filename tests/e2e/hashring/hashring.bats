@@ -19,16 +19,16 @@ golden_ring() {
 @test "hashring: ketama gives the golden digest, from a ring file and a bare list" {
 	golden_ring >ring
 	sed -n 's/^node //p' ring | sed 's/weight=//' >bare
-	[ "$(seq 0 99999 | hashring map --ring ring | md5sum)" = \
-		"177553e8f93af2da32e64cc2803d04ed  -" ]
-	[ "$(seq 0 99999 | hashring map -l ketama --ring bare | md5sum)" = \
-		"177553e8f93af2da32e64cc2803d04ed  -" ]
+	assert_equal "$(seq 0 99999 | hashring map --ring ring | md5sum)" \
+		"177553e8f93af2da32e64cc2803d04ed  -"
+	assert_equal "$(seq 0 99999 | hashring map -l ketama --ring bare | md5sum)" \
+		"177553e8f93af2da32e64cc2803d04ed  -"
 }
 
 @test "hashring: layouts nginx-consistent and redis give known results" {
 	golden_ring | sed 's/ketama/nginx-consistent/' >ring
-	[ "$(seq 0 99999 | hashring map --ring ring | md5sum)" = \
-		"b9ae0acd1798c9649017280b2e8416f5  -" ]
+	assert_equal "$(seq 0 99999 | hashring map --ring ring | md5sum)" \
+		"b9ae0acd1798c9649017280b2e8416f5  -"
 	run -0 hashring map -n -l redis -N a,b,c <<<"foo{bar}"
 	[ "$output" = a ]
 	run -64 hashring map -l redis -N a,b,c -R 2 </dev/null
@@ -39,13 +39,14 @@ golden_ring() {
 @test "hashring: layout redis gives each of many thousand nodes a slot" {
 	for count in 7542 12000 16383; do
 		{ printf 'hashring 1\nlayout redis\n'; seq -f 'node n%g' "$count"; } >ring
-		[ "$(seq 400000 | hashring map -n --ring ring | sort -u | wc -l)" = "$count" ]
+		assert_equal "$(seq 400000 | hashring map -n --ring ring | sort -u | wc -l)" \
+			"$count"
 	done
 }
 
 @test "hashring: jump over xxh64 gives the golden digest" {
-	[ "$(seq 0 99999 | hashring map -l jump -N "$(seq -s, 0 99)" | md5sum)" = \
-		"6ff722e6006b93a31bf7137f40d0e341  -" ]
+	assert_equal "$(seq 0 99999 | hashring map -l jump -N "$(seq -s, 0 99)" | md5sum)" \
+		"6ff722e6006b93a31bf7137f40d0e341  -"
 }
 
 @test "hashring: removing a node moves only its keys" {
@@ -58,8 +59,8 @@ golden_ring() {
 }
 
 @test "hashring: the order of the nodes does not matter to layout ring" {
-	[ "$(seq 1 5000 | hashring map -N a,b:3,c,d | md5sum)" = \
-		"$(seq 1 5000 | hashring map -N d,c,b:3,a | md5sum)" ]
+	assert_equal "$(seq 1 5000 | hashring map -N a,b:3,c,d | md5sum)" \
+		"$(seq 1 5000 | hashring map -N d,c,b:3,a | md5sum)"
 }
 
 @test "hashring: shares follow weights" {
@@ -69,7 +70,8 @@ golden_ring() {
 
 @test "hashring: replicas are distinct nodes, and the first is the owner" {
 	seq 1 1000 | hashring map -N a,b,c,d -R 3 >three
-	[ "$(cut -f 1,2 three | md5sum)" = "$(seq 1 1000 | hashring map -N a,b,c,d | md5sum)" ]
+	assert_equal "$(cut -f 1,2 three | md5sum)" \
+		"$(seq 1 1000 | hashring map -N a,b,c,d | md5sum)"
 	awk -F '\t' 'NF != 4 || $2 == $3 || $2 == $4 || $3 == $4 { exit 1 }' three
 }
 
@@ -84,21 +86,23 @@ golden_ring() {
 @test "hashring: name= keeps the keys when the address changes" {
 	printf 'hashring 1\nnode 10.0.0.1 name=one\nnode 10.0.0.2 name=two\n' >old
 	printf 'hashring 1\nnode 10.9.9.9 name=one\nnode 10.0.0.2 name=two\n' >new
-	[ "$(seq 1 999 | hashring map --ring old | sed 's/10.0.0.1$/10.9.9.9/' | md5sum)" = \
-		"$(seq 1 999 | hashring map --ring new | md5sum)" ]
+	assert_equal \
+		"$(seq 1 999 | hashring map --ring old | sed 's/10.0.0.1$/10.9.9.9/' | md5sum)" \
+		"$(seq 1 999 | hashring map --ring new | md5sum)"
 }
 
 @test "hashring: tag keeps keys with the same tag together" {
 	printf 'hashring 1\ntag {}\nnode a\nnode b\nnode c\n' >ring
-	[ "$(seq -f '{user7}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" = 1 ]
-	[ "$(seq -f '{}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" = 3 ]
+	assert_equal \
+		"$(seq -f '{user7}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" 1
+	assert_equal "$(seq -f '{}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" 3
 }
 
 @test "hashring: -k selects the key field and prints the whole record" {
 	run -0 hashring map -k 2 -t : -N a,b,c <<<"x:k1:y"
 	[ "$output" = "x:k1:y"$'\t'"$(echo k1 | hashring map -n -N a,b,c)" ]
 	printf '1\tk1\n' | hashring map -k 2 -N a,b,c >tab
-	[ "$(cut -f 3 tab)" = "$(echo k1 | hashring map -n -N a,b,c)" ]
+	assert_equal "$(cut -f 3 tab)" "$(echo k1 | hashring map -n -N a,b,c)"
 }
 
 @test "hashring: a record without the key field exits 65, after earlier records are printed" {
@@ -138,7 +142,7 @@ golden_ring() {
 
 @test "hashring: a broken pipe produces no error message" {
 	yes key | hashring map -N a,b 2>err | head -n 1 >out
-	[ "$(wc -l <out)" = 1 ]
+	assert_equal "$(wc -l <out)" 1
 	[ ! -s err ]
 }
 
@@ -163,7 +167,7 @@ golden_ring() {
 		# shellcheck disable=SC2086
 		run -64 --separate-stderr hashring map $args </dev/null
 		[ "$output" = "" ]
-		[ "$(grep -vc '^hint: ' <<<"$stderr")" = 1 ]
+		assert_equal "$(grep -vc '^hint: ' <<<"$stderr")" 1
 		[[ "$stderr" == hashring:* ]]
 	done
 	run -64 hashring
@@ -246,7 +250,7 @@ hashring: modulo would move 75.00 %" ]
 	seq 1 5000 | hashring plan --moves old new 2>/dev/null | cmp - wanted
 	[ -s wanted ]
 	printf '7\t30\n' | hashring plan --moves --json old new 2>/dev/null >json
-	[ "$(cat json)" = '{"key":"7","from":"c","to":"d","bytes":30}' ]
+	assert_equal "$(cat json)" '{"key":"7","from":"c","to":"d","bytes":30}'
 }
 
 @test "hashring plan: totals bytes and transfer time; exceeding --max-move exits 1" {
@@ -295,7 +299,7 @@ hashring: modulo would move 75.00 %" ]
 	hashring grep -k 2 -t , b -N a,b,c <keys >mine
 	hashring grep -v -k 2 -t , b -N a,b,c <keys >others
 	sort -t , -k 2n mine others | cmp - keys
-	[ "$(hashring map -n -k 2 -t , -N a,b,c <mine | sort -u)" = b ]
+	assert_equal "$(hashring map -n -k 2 -t , -N a,b,c <mine | sort -u)" b
 	run -1 hashring grep b -N a,b,c </dev/null
 	run -64 hashring grep d -N a,b,c </dev/null
 	[ "$output" = "hashring: d: no such node in the ring" ]
@@ -340,7 +344,8 @@ hashring: modulo would move 75.00 %" ]
 	[ "${stderr_lines[1]}" = \
 		"hashring: without zone x the busiest node has 3.00 times its fair share" ]
 	seq 1 1000 | sed 's/$/\t10/' | hashring stats --keys --ring ring 2>err >counted
-	[ "$(awk '{ keys += $4; bytes += $5 } END { print keys, bytes }' counted)" = "1000 10000" ]
+	assert_equal "$(awk '{ keys += $4; bytes += $5 } END { print keys, bytes }' counted)" \
+		"1000 10000"
 	run -65 hashring stats --keys --ring ring </dev/null
 	run -64 hashring stats --loss -l redis -N a,b
 	every_option_works hashring stats -N a
@@ -351,13 +356,13 @@ hashring: modulo would move 75.00 %" ]
 	cp ring before
 	run -0 --separate-stderr hashring node add c weight=2 zone=x --ring ring
 	[ "$output" = "$(hashring plan before ring 2>/dev/null)" ]
-	[ "$(tail -n 1 ring)" = "node c weight=2 zone=x" ]
+	assert_equal "$(tail -n 1 ring)" "node c weight=2 zone=x"
 	hashring node weight a 3 --ring ring
 	hashring node drain b --ring ring
-	[ "$(sed -n 3,4p ring)" = $'node a weight=3 # first\nnode b state=drain' ]
+	assert_equal "$(sed -n 3,4p ring)" $'node a weight=3 # first\nnode b state=drain'
 	hashring node up b --ring ring
 	hashring node rm c --ring ring
-	[ "$(cat ring)" = $'hashring 1\n# ours\nnode a weight=3 # first\nnode b' ]
+	assert_equal "$(cat ring)" $'hashring 1\n# ours\nnode a weight=3 # first\nnode b'
 }
 
 @test "hashring node: a refused change or a dry run modifies nothing" {
@@ -387,7 +392,7 @@ hashring: modulo would move 75.00 %" ]
 		hashring node add "n$i" --ring ring >/dev/null 2>&1 &
 	done
 	wait_for_jobs
-	[ "$(grep -c '^node n' ring)" = 8 ]
+	assert_equal "$(grep -c '^node n' ring)" 8
 }
 
 @test "hashring lint: prints one line per finding, and nothing for a good ring" {
@@ -395,7 +400,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$output" = "" ]
 	printf '10.0.0.1:11211 2\n10.0.0.2:11212\n' >servers
 	run -1 hashring lint -l ketama --ring servers
-	[ "$(cut -f 1,2 <<<"$output")" = $'weights\t-\nport\t10.0.0.1:11211' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" $'weights\t-\nport\t10.0.0.1:11211'
 	printf 'hashring 1\nlayout twemproxy\nhash crc32\nnode a\nnode b\n' >ring
 	run -1 hashring lint --ring ring
 	[[ "$output" == $'crc32\t'*$'busy\t'* ]]
@@ -411,14 +416,15 @@ hashring: modulo would move 75.00 %" ]
 	# shellcheck disable=SC2016 # an nginx variable
 	printf 'upstream u { hash $uri consistent; server a:80 weight=2; server b:80; }\n' >conf
 	hashring import --from nginx conf >ring
-	[ "$(seq 99 | hashring map --ring ring | md5sum)" = \
-		"$(seq 99 | hashring map -l nginx-consistent -N a:80:2,b:80:1 | md5sum)" ]
+	assert_equal "$(seq 99 | hashring map --ring ring | md5sum)" \
+		"$(seq 99 | hashring map -l nginx-consistent -N a:80:2,b:80:1 | md5sum)"
 	hashring import --from nginx <conf | cmp - ring
 	printf 'Datacenter: a\n%s r1 Up Normal 1 KiB ? -1\n%s r1 Up Normal ? ? 9\n' \
 		10.0.0.1 10.0.0.2 >conf
 	hashring import --from cassandra conf >ring
-	[ "$(hashring explain --ring ring 123 | cut -f 2 | tail -n 4 | paste -s -d ' ')" = \
-		"-7468325962851647638 -1 10.0.0.1 10.0.0.2" ]
+	assert_equal \
+		"$(hashring explain --ring ring 123 | cut -f 2 | tail -n 4 | paste -s -d ' ')" \
+		"-7468325962851647638 -1 10.0.0.1 10.0.0.2"
 	run -65 hashring import --from haproxy conf
 	assert_output_has 'conf: no backend with a hashing balance method'
 	run -64 hashring import conf
@@ -442,7 +448,7 @@ hashring: modulo would move 75.00 %" ]
 	hashring export ring | grep -qx '  hash_tag: "{}"'
 	hashring export ring | grep -qx '   - a:1:2 x'
 	printf 'a:1 2\nb:1\n' >list
-	[ "$(hashring export -l ketama list)" = $'a:1\t2\nb:1\t1' ]
+	assert_equal "$(hashring export -l ketama list)" $'a:1\t2\nb:1\t1'
 	# twemproxy builds its ring from live servers only, so a server that is down is omitted.
 	printf 'hashring 1\nlayout twemproxy\n%s' "$nodes" >ring
 	hashring export ring | hashring import --from twemproxy >again
@@ -466,24 +472,24 @@ hashring: modulo would move 75.00 %" ]
 	hashring tune -N "$nodes" --above 20 >rows
 	vnodes=$(tail -n 1 rows | cut -f 1)
 	run_tool hashring stats -N "$nodes" --vnodes "$vnodes"
-	[ "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" = "$(tail -n 1 rows | cut -f 2)" ]
-	[ "$(awk '$2 <= 1.2' rows)" = "$(tail -n 1 rows)" ]
+	assert_equal "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" "$(tail -n 1 rows | cut -f 2)"
+	assert_equal "$(awk '$2 <= 1.2' rows)" "$(tail -n 1 rows)"
 	run_tool hashring tune -l ketama -N a,b
 	assert_status 64
 	# haproxy gives a server 16 points for each unit of its weight.
 	hashring tune -l haproxy -N "$nodes" --above 25 >rows
-	[ "$(head -n 1 rows | cut -f 1,3)" = $'1\t1600' ]
+	assert_equal "$(head -n 1 rows | cut -f 1,3)" $'1\t1600'
 	factor=$(tail -n 1 rows | cut -f 1)
 	run_tool hashring stats -l haproxy -N "${nodes//,/:$factor,}:$factor"
-	[ "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" = "$(tail -n 1 rows | cut -f 2)" ]
+	assert_equal "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" "$(tail -n 1 rows | cut -f 2)"
 	run_tool hashring tune -l haproxy -N "$nodes" --above 1
 	assert_status 1
 }
 
 @test "hashring: --vnodes is equivalent to vnodes in the ring file" {
 	printf 'hashring 1\nvnodes 1000\nnode a\nnode b\n' >ring
-	[ "$(seq 999 | hashring map --ring ring | md5sum)" = \
-		"$(seq 999 | hashring map --vnodes 1000 -N a,b | md5sum)" ]
+	assert_equal "$(seq 999 | hashring map --ring ring | md5sum)" \
+		"$(seq 999 | hashring map --vnodes 1000 -N a,b | md5sum)"
 	run -64 hashring map --vnodes 10 -l ketama -N a </dev/null
 	[ "$output" = "hashring: --vnodes: not supported by layout ketama" ]
 }

@@ -15,8 +15,8 @@ ring_of() {
 	seq 0 11 >list
 	seq 0 2 >./12
 	hashring map -l kafka -N 12 <keys | cmp - <(hashring map -l kafka --ring list <keys)
-	[ "$(hashring map -n -l kafka --ring 12 <keys | sort -u | wc -l)" = 12 ]
-	[ "$(hashring map -n -l kafka --ring ./12 <keys | sort -u | wc -l)" = 3 ]
+	assert_equal "$(hashring map -n -l kafka --ring 12 <keys | sort -u | wc -l)" 12
+	assert_equal "$(hashring map -n -l kafka --ring ./12 <keys | sort -u | wc -l)" 3
 	for count in 0 65537; do
 		run -64 hashring map -l librdkafka -N "$count" <keys
 		assert_output_has 'the partition count must be a number from 1 to 65536'
@@ -30,8 +30,8 @@ ring_of() {
 	assert_output_has 'seq -s, 4'
 	run -64 hashring map -l jump -N 4 <<<key
 	run -64 hashring stats -N 12
-	[ "$(seq 100 | hashring map -n -N "$(seq -s, 4)" | sort -u | wc -l)" = 4 ]
-	[ "$(hashring map -n -N 4:1 <<<key)" = 4 ]
+	assert_equal "$(seq 100 | hashring map -n -N "$(seq -s, 4)" | sort -u | wc -l)" 4
+	assert_equal "$(hashring map -n -N 4:1 <<<key)" 4
 }
 
 @test "hashring plan: Kafka partition counts are compared exactly" {
@@ -63,7 +63,7 @@ ring_of() {
 
 @test "hashring: nginx-ip-hash takes only addresses, and keeps an IPv4 /24 network together" {
 	seq -f '192.0.2.%g' 0 255 >keys
-	[ "$(hashring map -n -l nginx-ip-hash -N a,b,c <keys | uniq | wc -l)" = 1 ]
+	assert_equal "$(hashring map -n -l nginx-ip-hash -N a,b,c <keys | uniq | wc -l)" 1
 	run -65 hashring map -l nginx-ip-hash -N a,b,c <<<$'::1\nweb1'
 	assert_output_has 'input line 2: the key is not an IP address'
 }
@@ -80,9 +80,9 @@ ring_of() {
 		cmp part-1 <(sed -n 's/\t1$//p' placed)
 		hashring explain --ring old 10.1.0.1 |
 			grep -qx "node	$(sed -n '1s/.*\t//p' placed)"
-		[ "$(hashring stats --keys --ring old <keys | wc -l)" = 3 ]
-		[ "$(hashring plan --moves old new <keys | wc -l)" = \
-			"$(hashring map --ring new <keys | grep -cvxFf placed)" ]
+		assert_equal "$(hashring stats --keys --ring old <keys | wc -l)" 3
+		assert_equal "$(hashring plan --moves old new <keys | wc -l)" \
+			"$(hashring map --ring new <keys | grep -cvxFf placed)"
 		hashring plot old new | grep -c '</svg>'
 		run -64 hashring dump --ring old
 		run -64 hashring tune --ring old
@@ -112,13 +112,13 @@ ring_of() {
 	seq -f /%g 2000 >keys
 	hashring map --ring ring <keys |
 		cmp - <(hashring map --ring distinct <keys | sed 's/c:1$/a:1/')
-	[ "$(hashring map -n -R 2 --ring ring <keys | sort -u)" = $'a:1\tb:1\nb:1\ta:1' ]
-	[ "$(hashring stats --ring ring | cut -f 1)" = $'a:1\nb:1' ]
+	assert_equal "$(hashring map -n -R 2 --ring ring <keys | sort -u)" $'a:1\tb:1\nb:1\ta:1'
+	assert_equal "$(hashring stats --ring ring | cut -f 1)" $'a:1\nb:1'
 	hashring stats --json --ring ring | jq -se '.[0].load > 0.9 and .[0].load < 1.1'
 	hashring explain --ring ring /1 | grep -E '^(node|next)' | cut -f 2 | sort |
 		cmp - <(printf '%s\n' a:1 b:1)
-	[ "$(hashring dump --ring ring | grep -c a:1)" = 48 ]
-	[ "$(hashring tune -l haproxy -N a,b,a,c --above 1 | sed -n 2p | cut -f 3)" = 128 ]
+	assert_equal "$(hashring dump --ring ring | grep -c a:1)" 48
+	assert_equal "$(hashring tune -l haproxy -N a,b,a,c --above 1 | sed -n 2p | cut -f 3)" 128
 	run -64 hashring plan --steps 2 ring distinct
 	assert_output_has 'repeated address'
 	hashring import --from ketama <<<$'a 1\nb 1\na 2' |
@@ -147,7 +147,7 @@ ring_of() {
 @test "hashring lint: names the consistent alternative to a remainder, and nothing irrelevant" {
 	while read -r layout traps advice; do
 		run -1 hashring lint -l "$layout" -N 10.0.0.1,10.0.0.2
-		[ "$(cut -f 1 <<<"$output" | paste -s -d ,)" = "$traps" ]
+		assert_equal "$(cut -f 1 <<<"$output" | paste -s -d ,)" "$traps"
 		assert_output_has "$advice"
 	done <<-END
 		nginx-ip-hash remainder remote_addr consistent
@@ -166,7 +166,7 @@ ring_of() {
 
 @test "hashring: an empty key causes one warning if the original program does not hash it" {
 	run -0 --separate-stderr hashring map -l librdkafka -N 12 < <(echo && seq 5000 && echo)
-	[ "$(grep -c 'empty key is unpredictable' <<<"$stderr")" = 1 ]
+	assert_equal "$(grep -c 'empty key is unpredictable' <<<"$stderr")" 1
 	run -0 hashring explain -l nginx-consistent -N a,b ''
 	assert_output_has 'empty key is unpredictable'
 	run -0 --separate-stderr hashring map -l librdkafka -N 12 <<<key

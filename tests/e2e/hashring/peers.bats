@@ -85,7 +85,7 @@ memcached_keys() {
 	done
 	start "$net.9:22121" nutcracker -o log -c conf -a "$net.9" -s 22222
 	sed 's/.*/set & 1/' keys | redis-cli -h "$net.9" -p 22121 >answers
-	[ "$(sort -u answers)" = OK ]
+	assert_equal "$(sort -u answers)" OK
 	hashring import --from twemproxy conf >ring
 	for server in 1:11211 2:11211 3:6379; do
 		redis-cli --raw -h "$net.${server%:*}" -p "${server#*:}" keys '*' |

@@ -19,7 +19,8 @@ zoned_ring() {
 	assert_status 0
 	assert_stderr_is \
 		"hashring: warning: only 3 zones for 4 replicas: some replicas share a zone"
-	[ "$(cut -f 1-3 <<<"$output" | tr '\t' '\n' | sed 's/[abc]/x/' | sort -u | wc -l)" = 3 ]
+	assert_equal \
+		"$(cut -f 1-3 <<<"$output" | tr '\t' '\n' | sed 's/[abc]/x/' | sort -u | wc -l)" 3
 }
 
 @test "hashring map --spread: an impossible constraint is refused" {
@@ -45,7 +46,7 @@ hint: use layout ring or balanced" ]
 	run_tool hashring map --cap 1.05 -N a:2,b,c,d,e <keys
 	assert_status 0
 	[[ $stderr == "hashring: "*" of 20000 keys were redirected"* ]]
-	[ "$(cut -f 1 <<<"$output" | cmp - keys)" = "" ]
+	cut -f 1 <<<"$output" | cmp - keys
 	cut -f 2 <<<"$output" | sort | uniq -c |
 		awk '$1 > 20000 / 6 * 1.05 * ($2 == "a" ? 2 : 1) + 1 { exit 1 }'
 	moved=$(paste free - <<<"$output" | awk '$2 != $4' | wc -l)
@@ -81,8 +82,8 @@ hint: use layout ring or balanced" ]
 	# All keys are equal, so they overflow the same first eight candidate nodes.
 	run_tool hashring map -n --cap 1.1 -N "$(seq -s, -f n%g 40)" < <(yes key | head -n 4000)
 	assert_status 0
-	[ "$(wc -l <<<"$output")" = 4000 ]
-	[ "$(sort <<<"$output" | uniq -c | awk '{ print ($1 <= 111) }' | sort -u)" = 1 ]
+	assert_equal "$(wc -l <<<"$output")" 4000
+	assert_equal "$(sort <<<"$output" | uniq -c | awk '{ print ($1 <= 111) }' | sort -u)" 1
 	[[ $stderr =~ :\ ([0-9]+)\ of\ them\ went\ to\ the\ least\ loaded ]]
 	[ "${BASH_REMATCH[1]}" -gt 0 ]
 	run -64 hashring map --cap 1 -N a,b </dev/null
@@ -96,11 +97,11 @@ hint: use layout ring or balanced" ]
 	printf 'hashring 1\nnode b\nnode c weight=3\nnode d\n' >new
 	run_tool hashring plan --steps 4 -o 'step-%n' old new
 	assert_status 0
-	[ "$(awk '$2 == "d" { print $3 }' <<<"$output")" = $'0.250\n0.500\n0.750\n1.000' ]
-	[ "$(awk '$2 == "a" { print $3 }' <<<"$output")" = $'0.750\n0.500\n0.250\n0.000' ]
-	[ "$(awk '$2 == "c" { print $3 }' <<<"$output")" = $'1.500\n2.000\n2.500\n3.000' ]
-	[ "$(grep -c 'b' <<<"$output")" = 0 ]
-	[ "$(grep -c '^hashring: step [1-4]: .* % of the keys move, ' <<<"$stderr")" = 4 ]
+	assert_equal "$(awk '$2 == "d" { print $3 }' <<<"$output")" $'0.250\n0.500\n0.750\n1.000'
+	assert_equal "$(awk '$2 == "a" { print $3 }' <<<"$output")" $'0.750\n0.500\n0.250\n0.000'
+	assert_equal "$(awk '$2 == "c" { print $3 }' <<<"$output")" $'1.500\n2.000\n2.500\n3.000'
+	assert_equal "$(grep -c 'b' <<<"$output")" 0
+	assert_equal "$(grep -c '^hashring: step [1-4]: .* % of the keys move, ' <<<"$stderr")" 4
 	seq 1 5000 >keys
 	hashring map --ring new <keys >wanted
 	hashring map --ring step-4 <keys | cmp - wanted
@@ -116,7 +117,7 @@ hint: use layout ring or balanced" ]
 		wrong += moves > ($NF == "d")
 		all += moves
 	} END { print wrong + 0, (all > 1000) }' >moves
-	[ "$(cat moves)" = "0 1" ]
+	assert_equal "$(cat moves)" "0 1"
 }
 
 # bats test_tags=slow
@@ -126,7 +127,7 @@ hint: use layout ring or balanced" ]
 	for layout in ketama libmemcached twemproxy envoy balanced; do
 		run_tool hashring plan -l "$layout" --steps 2 -o 'step-%n' old new
 		assert_status 0
-		[ "$(cut -f 1-3 <<<"$output")" = $'1\td:1\t0.500\n2\td:1\t1.000' ]
+		assert_equal "$(cut -f 1-3 <<<"$output")" $'1\td:1\t0.500\n2\td:1\t1.000'
 		seq 999 | hashring map -l "$layout" --ring new >wanted
 		seq 999 | hashring map --ring step-2 | cmp - wanted
 	done
@@ -146,7 +147,7 @@ hint: use layout ring or balanced" ]
 @test "hashring dump: prints the peer's points in order" {
 	run_tool hashring dump -l ketama -N 127.0.0.1:11211:600,127.0.0.1:11212:400
 	assert_status 0
-	[ "$(wc -l <<<"$output")" = 320 ]
+	assert_equal "$(wc -l <<<"$output")" 320
 	grep -qx $'3454255383\t127.0.0.1:1121[12]' <<<"$output"
 	sort -n <<<"$output" | cmp - <(printf '%s\n' "$output")
 	hashring dump -l ketama --json -N a | head -n 1 | grep -qx '{"point":"[0-9]*","node":"a"}'
@@ -158,18 +159,18 @@ hint: use layout ring or balanced" ]
 	run -1 hashring lint -l ketama -N 172.31.1.125,172.31.1.202
 	[[ $output == $'collision\t172.31.1.'* ]]
 	run -1 hashring lint -l nginx-consistent -N a.example:80:1
-	[ "$(cut -f 1,2 <<<"$output")" = $'name\ta.example:80' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" $'name\ta.example:80'
 	run -1 hashring lint -l twemproxy -N 10.0.0.1:80:1
-	[ "$(cut -f 1 <<<"$output")" = $'suffixes\nsigned' ]
+	assert_equal "$(cut -f 1 <<<"$output")" $'suffixes\nsigned'
 	run -1 hashring lint -l envoy -N a:1000,b:1000,c:1000,d:1000,e:1000,f:1
 	[[ $output == *$'grpc\t'* ]]
 	[[ $output == *$'name\ta\t'* ]]
 	run -1 hashring lint -l dalli -N a:1:2,b:1:1
 	[[ $output == $'weights\t'* ]]
 	run -1 hashring lint -l dalli -N a
-	[ "$(cut -f 1,2 <<<"$output")" = $'port\ta' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" $'port\ta'
 	run -1 hashring lint -l libmemcached-spy -N 10.0.0.1:11211:1
-	[ "$(cut -f 1,2 <<<"$output")" = $'slash\t-' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" $'slash\t-'
 }
 
 @test "hashring plan --keys: empty input exits 65 regardless of --max-move" {
@@ -200,7 +201,7 @@ hint: use layout ring or balanced" ]
 	printf '\nnode b\n' >>ring
 	run -65 hashring node --ring ring weight a 1000
 	[ "${lines[0]}" = "hashring: cannot edit ring: the result would exceed 67108864 bytes" ]
-	[ "$(tail -n 1 ring)" = 'node b' ]
+	assert_equal "$(tail -n 1 ring)" 'node b'
 }
 
 @test "hashring lint: its advice applies to the layout in use" {
@@ -227,8 +228,8 @@ hint: use layout ring or balanced" ]
 			tr '\t' '\n' <<<"$line" | sort | paste -s -d ''
 		done | sort -u
 	}
-	[ "$(zones -R 5 --spread zone=strict)" = abcdg ]
-	[ "$(zones -R 7)" = abcddgg ]
+	assert_equal "$(zones -R 5 --spread zone=strict)" abcdg
+	assert_equal "$(zones -R 7)" abcddgg
 	seq 500 | hashring map -n -R 8 --ring ring | cut -f 1 >owners
 	seq 500 | hashring map -n --ring ring | cmp - owners
 }
@@ -296,9 +297,9 @@ hint: use layout ring or balanced" ]
 
 @test "hashring explain: shows the same replicas as map, and why a node is skipped" {
 	printf 'hashring 1\nnode a zone=x\nnode b zone=y\nnode c zone=y\n' >ring
-	[ "$(hashring explain --ring ring -R 3 alice | tail -n 1)" = $'replicas\tb c a' ]
-	[ "$(hashring explain --ring ring -R 2 --spread zone alice | tail -n 2)" = \
-		$'replicas\tb a\nskipped\tc (zone y has b)' ]
+	assert_equal "$(hashring explain --ring ring -R 3 alice | tail -n 1)" $'replicas\tb c a'
+	assert_equal "$(hashring explain --ring ring -R 2 --spread zone alice | tail -n 2)" \
+		$'replicas\tb a\nskipped\tc (zone y has b)'
 	run -64 hashring explain --ring ring --spread zone alice
 	zoned_ring >ring
 	hashring explain --ring ring -R 4 --spread zone {1..50} | sed -n 's/^replicas\t//p' >printed
@@ -310,7 +311,7 @@ hint: use layout ring or balanced" ]
 	for layout in ring ketama nginx haproxy redis cassandra; do
 		hashring map -l "$layout" -N a,b,c <keys >placed
 		cut -f 1 placed | cmp - keys
-		[ "$(cut -f 2 placed | sort -u | wc -l)" = 3 ]
+		assert_equal "$(cut -f 2 placed | sort -u | wc -l)" 3
 	done
 	hashring plan --moves <(echo a) <(echo b) <keys | cut -f 1 >moved
 	cmp moved keys
@@ -320,7 +321,7 @@ hint: use layout ring or balanced" ]
 
 @test "hashring: carbon_ch allows the same instance name on different hosts" {
 	printf 'hashring 1\nlayout carbon_ch\nnode a:1 name=x\nnode b:1 name=x\n' >ring
-	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = $'a:1\nb:1' ]
+	assert_equal "$(seq 99 | hashring map -n --ring ring | sort -u)" $'a:1\nb:1'
 	sed -i s/carbon_ch/fnv1a_ch/ ring
 	run -65 hashring map --ring ring <<<key
 }
@@ -331,11 +332,11 @@ traps() {
 }
 
 @test "hashring lint: reports that rounding moves keys even with equal weights" {
-	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 10)")" = '' ]
-	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 24)")" = rounding ]
-	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 25)")" = 'rounding float' ]
-	[ "$(traps -l envoy -N "$(seq -s, -f 10.0.0.%g 10)")" = rounding ]
-	[ "$(traps -l libmemcached -N a,b,c:58)" = 'weights float' ]
+	assert_no_output traps -l libmemcached -N "$(seq -s, -f n%g 10)"
+	assert_equal "$(traps -l libmemcached -N "$(seq -s, -f n%g 24)")" rounding
+	assert_equal "$(traps -l libmemcached -N "$(seq -s, -f n%g 25)")" 'rounding float'
+	assert_equal "$(traps -l envoy -N "$(seq -s, -f 10.0.0.%g 10)")" rounding
+	assert_equal "$(traps -l libmemcached -N a,b,c:58)" 'weights float'
 }
 
 @test "hashring lint: reports weak hashes, Graphite quirks and servers that are down" {

@@ -29,13 +29,13 @@ height() {
 	printf '%s\n' a b c d >old
 	printf '%s\n' a b c d e >new
 	texts -R 3 old new
-	[ "$(head -n 1 texts)" = '20.0 % of the data moves' ]
+	assert_equal "$(head -n 1 texts)" '20.0 % of the data moves'
 	hashring plan -R 3 old new | sort -k 4nr | awk '{ printf "%s\n%.1f %%\n", $1, $4 }' >wanted
 	printf 'e (joins)\n20.0 %%\n' >>wanted
 	sed '1,/^to$/d; /^Load of/,$d' texts | diff wanted -
-	[ "$(grep -c fill-opacity plot.svg)" = 4 ]
+	assert_equal "$(grep -c fill-opacity plot.svg)" 4
 	texts old old
-	[ "$(head -n 1 texts)" = 'No data moves' ]
+	assert_equal "$(head -n 1 texts)" 'No data moves'
 }
 
 @test "hashring plot: points out moves between unchanged nodes" {
@@ -56,7 +56,7 @@ height() {
 			grep -Fx "$(awk -v zone="zone=$zone" '$3 == zone { print $2 }' ring)"
 	done >wanted
 	grep -x '[nz][0-9]' texts | diff wanted -
-	[ "$(grep -x -A 1 z0 texts)" = $'z0\n1.33' ]
+	assert_equal "$(grep -x -A 1 z0 texts)" $'z0\n1.33'
 }
 
 @test "hashring plot: large rings are summarized" {
@@ -65,13 +65,13 @@ height() {
 	texts old new
 	grep -qx 'n3 (leaves)' texts
 	grep -qx '[0-9]* nodes in z1' texts
-	[ "$(grep -cx 'n[0-9]*' texts)" = 61 ]
-	[ "$(height)" -lt 1200 ]
+	assert_equal "$(grep -cx 'n[0-9]*' texts)" 61
+	assert_compare "$(height)" -lt 1200
 	for zones in 0 3 200; do
 		print_ring 500 n%d "$zones" >old
 		print_ring 550 n%d "$zones" | sed 2,30d >new
 		texts old new
-		[ "$(height)" -lt 1600 ]
+		assert_compare "$(height)" -lt 1600
 	done
 }
 
@@ -83,7 +83,7 @@ height() {
 	print_ring 3 'größe-größe-größe-größe-größe-größe-%d-größe-größe-größe' >ring
 	echo 'node b<&> zone=<z>' >>ring
 	texts ring
-	[ "$(grep '^größe.*…' texts | sort -u | wc -l)" = 3 ]
+	assert_equal "$(grep '^größe.*…' texts | sort -u | wc -l)" 3
 	grep -qx 'b<&>' texts
 }
 

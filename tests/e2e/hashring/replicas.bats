@@ -45,9 +45,9 @@ model() {
 
 @test "hashring plan: with three replicas, a fifth node needs copies of three fifths of the keys" {
 	seq 20000 >keys
-	[ "$(hashring plan --moves four five <keys | wc -l)" = 4627 ]
+	assert_equal "$(hashring plan --moves four five <keys | wc -l)" 4627
 	hashring plan -R 3 --moves four five <keys >copies 2>summary
-	[ "$(cut -f 1 copies | sort -u | wc -l)" = 12012 ]
+	assert_equal "$(cut -f 1 copies | sort -u | wc -l)" 12012
 	grep -q ' 20.02 % of the replicas move, 20.00 % would be ideal; 0.00 % move between' summary
 	grep -q ' 12012 of 20000 keys (60.06 %) need a copy, and 4627 change their owner' summary
 }
@@ -108,10 +108,10 @@ model() {
 	zones 2 2 2 >ring
 	# The other node of the zone then holds every key.
 	run -0 --separate-stderr hashring stats --ring ring -R 3 --spread zone=strict --loss
-	[ "$(cut -f 4 <<<"$output" | uniq)" = 2.000 ]
+	assert_equal "$(cut -f 4 <<<"$output" | uniq)" 2.000
 	[[ $stderr == *'without zone z1 the other nodes cannot hold 3 replicas'* ]]
 	run -0 --separate-stderr hashring stats --ring ring -R 2 --spread zone --loss --zones
-	[ "$(cut -f 4 <<<"$output" | cut -c 1-2 | uniq)" = 1. ]
+	assert_equal "$(cut -f 4 <<<"$output" | cut -c 1-2 | uniq)" 1.
 }
 
 @test "hashring lint: reports a zone that must exceed its weight, but not each of its nodes" {
@@ -138,12 +138,12 @@ model() {
 	run -1 hashring lint --ring ring -R 2
 	assert_output_has $'spread\t'
 	run -1 hashring lint -N a:10,b,c,d -R 2
-	[ "$(cut -f 1,2 <<<"$output")" = $'heavy\ta' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" $'heavy\ta'
 }
 
 @test "hashring plan --steps: prints one table on a terminal" {
 	run -0 script -qec 'hashring plan --steps 3 four five' /dev/null </dev/null
-	[ "$(cut -c 1-4 <<<"$output" | xargs)" = 'STEP 1 2 3 hash hash hash' ]
+	assert_equal "$(cut -c 1-4 <<<"$output" | xargs)" 'STEP 1 2 3 hash hash hash'
 }
 
 @test "hashring plan --steps: a node that is down stays down, and lost keys are reported" {
@@ -152,10 +152,10 @@ model() {
 	run -1 hashring plan -R 3 --spread zone old new
 	loss=$(grep 'that are down' <<<"$output")
 	run -1 hashring plan -R 3 --spread zone --steps 3 -o st%n old new
-	[ "$(grep 'that are down' <<<"$output")" = "$loss" ]
+	assert_equal "$(grep 'that are down' <<<"$output")" "$loss"
 	assert_output_has $'1\tn1a\t0.000\t0.000'
 	assert_output_has $'1\textra\t0.331'
-	[ "$(cat st1 st2 st3 | grep -c '^node n.a .*state=down')" = 9 ]
+	assert_equal "$(cat st1 st2 st3 | grep -c '^node n.a .*state=down')" 9
 }
 
 # bats test_tags=slow
@@ -165,7 +165,8 @@ model() {
 		sed -e '/n1a/s/$/ state=down/' -e '/n2a/s/$/ state=drain/' old >new
 		run -0 hashring plan --steps 2 -o st%n old new
 		assert_output_has $'1\tn2a\t2.000'
-		[ "$(seq 200 | hashring map -n --ring st1 | sort -u | xargs)" = 'n1b n2a n2b' ]
+		assert_equal "$(seq 200 | hashring map -n --ring st1 | sort -u | xargs)" \
+			'n1b n2a n2b'
 	done
 }
 

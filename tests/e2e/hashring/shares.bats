@@ -37,7 +37,7 @@ nodes() {
 	hashring map --manifest -N a <SUMS | sed 's/\ta$//' | cmp - entries
 	hashring split --manifest -N a -o share-%n <SUMS
 	cmp share-a entries
-	[ "$(tail -n 1 SUMS | nodes --manifest)" = "$(nodes <<<link)" ]
+	assert_equal "$(tail -n 1 SUMS | nodes --manifest)" "$(nodes <<<link)"
 	run -65 hashring grep --manifest -N a a <<<'# comment'
 }
 
@@ -132,7 +132,7 @@ nodes() {
 	for option in --moves --keys; do
 		for key in "$digest  f" "$digest *f" "SHA256 (f) = $digest"; do
 			yes "$key" | head -n 2000 | hashring plan $option ring ring 2>errors
-			[ "$(grep -c 'is a checksum line' errors)" = 1 ]
+			assert_equal "$(grep -c 'is a checksum line' errors)" 1
 		done
 	done
 	for key in f "$digest" "$digest"$'\t5' 'report 20260101' '20260101 report' '1 2 f'; do
@@ -145,7 +145,7 @@ nodes() {
 	echo kept >share-a
 	run -65 hashring split --manifest -N a,b -o share-%n </dev/null
 	run -65 hashring split --manifest -N a,b -o share-%n <<<'# comment'
-	[ "$(cat share-a)" = kept ]
+	assert_equal "$(cat share-a)" kept
 	[ ! -e share-b ]
 }
 
@@ -155,7 +155,7 @@ nodes() {
 	for node in a b; do
 		ckcheck check - <"share-$node"
 	done
-	[ "$(cat share-a share-b | grep -cx '# empty share')" = 1 ]
+	assert_equal "$(cat share-a share-b | grep -cx '# empty share')" 1
 }
 
 @test "hashring split: a node's name cannot lead out of the output directory" {

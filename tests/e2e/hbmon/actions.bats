@@ -14,7 +14,7 @@ has_no_zombie()
 
 has_no_condition()
 {
-	[ "$(hbmon status --listen "$monitor" "$1" | cut -f 8)" = - ]
+	assert_equal "$(hbmon status --listen "$monitor" "$1" | cut -f 8)" -
 }
 
 @test "hbmon: the hooks of a sender run in order" {
@@ -44,9 +44,9 @@ has_no_condition()
 	watch --config hbmon.conf \
 		--hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
 	wait_until 60 has_lines 3 events
-	[ "$(cut -f 13 events | sort -u)" = 0 ]
-	[ "$(grep -w hook events | cut -f 2,4,5,9 | paste -s -d ' ')" = \
-		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
+	assert_equal "$(cut -f 13 events | sort -u)" 0
+	assert_equal "$(grep -w hook events | cut -f 2,4,5,9 | paste -s -d ' ')" \
+		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n'
 }
 
 @test "hbmon: the last 8192 bytes of a hook's output are reported" {
@@ -63,14 +63,14 @@ has_no_condition()
 	watch "$@"
 	send a
 	wait_until 60 has_lines 1 hooks
-	[ "$(hbmon set --listen "$monitor" 'a*' maintenance=on until=+1h)" = a ]
+	assert_equal "$(hbmon set --listen "$monitor" 'a*' maintenance=on until=+1h)" a
 	kill -KILL "$sender"
 	wait_until 60 has a down gone
 	kill "$watcher"
 	wait "$watcher"
 	rm ready
 	watch "$@"
-	[ "$(hbmon status --listen "$monitor" | cut -f 2,8)" = $'down\tmaintenance' ]
+	assert_equal "$(hbmon status --listen "$monitor" | cut -f 2,8)" $'down\tmaintenance'
 	has_lines 1 hooks
 	hbmon set --listen "$monitor" a maintenance=off
 	wait_until 60 has_lines 2 hooks
@@ -122,7 +122,7 @@ has_no_condition()
 		hbmon set --listen "$monitor" '*' maintenance=on until=+7d
 		hbmon set --listen "$monitor" "$selector" maintenance=off
 		hbmon set --listen "$monitor" "$selector" maintenance=on until=+1h
-		[ "$(hbmon status --listen "$monitor" a | cut -f 8)" = maintenance ]
+		assert_equal "$(hbmon status --listen "$monitor" a | cut -f 8)" maintenance
 		hbmon set --listen "$monitor" "$selector" maintenance=on until=+1ms
 		wait_until 20 has_no_condition a
 	done
@@ -140,7 +140,7 @@ has_no_condition()
 	rm ready
 	watch --state state --detect 500ms
 	wait_until 60 has b down silent
-	[ "$(cut -f 2,3,7 events | paste -s -d ' ')" = $'b\tsuspect\t1001 b\tdown\t1002' ]
+	assert_equal "$(cut -f 2,3,7 events | paste -s -d ' ')" $'b\tsuspect\t1001 b\tdown\t1002'
 	[[ $(hbmon status --listen "$monitor" a | cut -f 2,6) = up$'\t'[12] ]]
 }
 
@@ -176,7 +176,7 @@ transitions()
 	grep -hao 'E.*' state/events | awk -F '\t' '$3 != "hook" && $3 != "suspect" { print $7 }' |
 		sort -u >expected
 	cut -d ' ' -f 2 hooks | sort -u | diff expected -
-	[ "$(wc -l <expected)" -gt "$((2 * count))" ]
+	assert_compare "$(wc -l <expected)" -gt "$((2 * count))"
 	awk '$2 <= last[$1] && $3 == 1 { bad++ } { last[$1] = $2 } END { exit bad > 0 }' hooks
 }
 
@@ -191,7 +191,7 @@ transitions()
 	read -r _ <ready
 	hbmon send -n job "$monitor" -- true
 	wait_until 20 has_lines 2 hooks
-	[ "$(hbmon status --listen "$monitor" | cut -f 2)" = left ]
+	assert_equal "$(hbmon status --listen "$monitor" | cut -f 2)" left
 	kill "$watcher"
 	wait "$watcher" || result=$?
 	[ "$result" = 74 ]
@@ -212,8 +212,10 @@ transitions()
 	wait_until 60 grep -q 'web2.up.down' events
 	run_tool hbmon report --state state --aggregate 'web*' 'web*'
 	assert_status 0
-	[ "$(cut -f 1,3 <<<"$output" | sort | paste -s -d ' ')" = $'web*\t0 web1\t0 web2\t1' ]
-	[ "$(hbmon report --state state --json web2 | jq '.available_percent < 100')" = true ]
+	assert_equal "$(cut -f 1,3 <<<"$output" | sort | paste -s -d ' ')" \
+		$'web*\t0 web1\t0 web2\t1'
+	assert_equal "$(hbmon report --state state --json web2 | jq '.available_percent < 100')" \
+		true
 	run_tool hbmon report --state state none
 	assert_status 66
 	run_tool hbmon report --state none
@@ -237,9 +239,9 @@ transitions()
 	add_job b
 	watch --config hbmon.conf
 	echo given >file
-	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
-	[ "$(hbmon run -n b --to "$monitor" --spool . --retry-for 0 -- \
-		sh -c 'cat <&7' 7<file)" = given ]
+	assert_equal "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" given
+	assert_equal "$(hbmon run -n b --to "$monitor" --spool . --retry-for 0 -- \
+		sh -c 'cat <&7' 7<file)" given
 }
 
 @test "hbmon: a hook's status finds its own monitor, from any directory" {

@@ -23,7 +23,7 @@ load ../../lib/hbmon
 	rm ready
 	watch "$@"
 	wait_until 60 grep -q 'down 9' hooks
-	[ "$(head -n 5 hooks | paste -s -d ,)" = 'up 7,down 7,up 0,left 0,up 9' ]
+	assert_equal "$(head -n 5 hooks | paste -s -d ,)" 'up 7,down 7,up 0,left 0,up 9'
 }
 
 @test "hbmon: orderly restarts do not suppress the alert for a crash" {
@@ -35,7 +35,7 @@ load ../../lib/hbmon
 		wait "$sender" || :
 		wait_until 20 has_lines "$((lines + 1))" hooks
 	done
-	[ "$(paste -s -d , hooks)" = 'up -,left -,up -,left -,up -,down -' ]
+	assert_equal "$(paste -s -d , hooks)" 'up -,left -,up -,left -,up -,down -'
 }
 
 @test "hbmon: a failure that lasts is announced while the job is flapping" {
@@ -63,7 +63,7 @@ load ../../lib/hbmon
 	rm ready
 	watch "$@"
 	wait_until 10 has job up stable
-	[ "$(hbmon status --listen "$monitor" job | cut -f 8,14)" = $'-\tup' ]
+	assert_equal "$(hbmon status --listen "$monitor" job | cut -f 8,14)" $'-\tup'
 }
 
 @test "hbmon: stopping send with a command is not a failure, but killing the command is" {
@@ -168,8 +168,8 @@ start_probe()
 	run -127 hbmon send -n db "$monitor" -- ./missing
 	kill "$watcher"
 	wait "$watcher"
-	[ "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" = \
-		'web up,web left,web down,typo down,db up' ]
+	assert_equal "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" \
+		'web up,web left,web down,typo down,db up'
 }
 
 @test "hbmon: a monitor that starts after a service has hung announces the hang" {
@@ -186,7 +186,7 @@ start_probe()
 	rm ready
 	watch --hook 'echo "$HBMON_STATE $HBMON_CAUSE $HBMON_TOKEN" >>hooks'
 	wait_until 60 test -s hooks
-	[ "$(cat hooks)" = 'down hung 7' ]
+	assert_equal "$(cat hooks)" 'down hung 7'
 	touch alive
 	wait_until 60 is_back web
 }

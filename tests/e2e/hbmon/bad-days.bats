@@ -38,7 +38,7 @@ install_line()
 
 shows()
 {
-	[ "$(hbmon status -l "$monitor" backup | cut -f 2,3)" = "$1	$2" ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 2,3)" "$1	$2"
 }
 
 # Start another run that never ends, and succeed if the job has been reported as hung.

@@ -95,12 +95,12 @@ workers()
 
 has_one_worker()
 {
-	[ "$(workers "$1" | wc -l)" = 1 ]
+	assert_equal "$(workers "$1" | wc -l)" 1
 }
 
 last_run_was()
 {
-	[ "$(tail -n 1 admin/runs)" = "$*" ]
+	assert_equal "$(tail -n 1 admin/runs)" "$*"
 }
 
 # assert_routes BALANCER...: once a run succeeds, these balancers must use exactly the live
@@ -199,7 +199,7 @@ step()
 	before=$(workers lb1 && workers lb2)
 	: >admin/runs
 	assert_routes lb1 lb2
-	[ "$(workers lb1 && workers lb2)" = "$before" ]
+	assert_equal "$(workers lb1 && workers lb2)" "$before"
 	touch web{1,2,3}/broken
 	await_run admin 65 lb1 lb2
 	grep -F 'server 10.' lb1/upstream.conf

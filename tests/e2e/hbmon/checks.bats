@@ -86,7 +86,7 @@ last_request()
 	check 2 '000...: status 500' "$url/redirect/301?$other/status/$(printf %01000d 500)"
 	run -1 grep -i ': secret\|=secret\|authorization' others
 	check 2 'status 302: too many redirects' --redirects 3 "$url/redirect/302"
-	[ "$(grep -c '^GET /redirect/302 ' requests)" = 4 ]
+	assert_equal "$(grep -c '^GET /redirect/302 ' requests)" 4
 	check 2 'redirects are turned off' --redirects 0 "$url/redirect/302?/"
 	check 0 'status 301' --http-status 301 "$url/redirect/301?/status/500"
 	check 2 'not a valid http or https URL' "$url/redirect/302?tcp://127.0.0.1:$port"
@@ -104,7 +104,7 @@ last_request()
 	check 0 'status 200' --header 'X-Token: secret' \
 		"http://me:secret@127.0.0.1:$port/$via$other/$via$url/$via/chosen"
 	last_request requests 'GET /chosen *'
-	[ "$(grep -ci 'authorization\|: secret' requests)" = 1 ]
+	assert_equal "$(grep -ci 'authorization\|: secret' requests)" 1
 }
 
 @test "hbmon probe: any certificate of the chain that expires soon is a warning" {

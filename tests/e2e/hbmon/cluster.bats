@@ -189,7 +189,7 @@ stores()
 	for name in mon1 mon2 mon3; do
 		wait_until 60 all has "$name" up heard
 	done
-	[ "$(cat mon1 mon2 mon3 | wc -l)" = 9 ]
+	assert_equal "$(cat mon1 mon2 mon3 | wc -l)" 9
 }
 
 @test "hbmon: dead monitors and a lost quorum are reported, and so is their recovery" {
@@ -375,7 +375,7 @@ stores()
 	done
 	run -66 hbmon forget -l "${address[mon1]}" web1
 	assert_output_has 'remove its section'
-	[ "$(hbmon forget -l "${address[mon1]}" '*1' 2>/dev/null)" = db1 ]
+	assert_equal "$(hbmon forget -l "${address[mon1]}" '*1' 2>/dev/null)" db1
 	shows mon1 web1 left
 }
 

@@ -20,7 +20,7 @@ start()
 
 has_reloads()
 {
-	[ "$(grep -cE 'config"?[:,].*(reloaded|reload failed)' log)" -ge "$1" ]
+	assert_compare "$(grep -cE 'config"?[:,].*(reloaded|reload failed)' log)" -ge "$1"
 }
 
 # reload LINE...: replace the configuration file, and wait until the monitor has tried to load it.
@@ -132,8 +132,8 @@ start_tls_receiver()
 	hbmon status -l "$monitor" web | grep -q maintenance
 	hbmon set -l "$monitor" web maintenance=off
 	wait_until 60 exports 'actions_left 0'
-	[ "$(sort -s -k 1,1 hooks | paste -s -d ,)" = 'db up,db down,web up' ]
-	[ "$(grep -c $'web\tup\tunknown' events)" = 1 ]
+	assert_equal "$(sort -s -k 1,1 hooks | paste -s -d ,)" 'db up,db down,web up'
+	assert_equal "$(grep -c $'web\tup\tunknown' events)" 1
 	grep -q '^{.*restart required.*"name"' log
 	run -1 grep -q '^{' events
 }
@@ -146,7 +146,7 @@ start_tls_receiver()
 	reload '# no hook'
 	wait_until 60 exports 'actions_left 0'
 	wait_until 60 grep -q $'db\thook\tdown' events
-	[ "$(grep -c $'db\thook\tdown' events)" = 1 ]
+	assert_equal "$(grep -c $'db\thook\tdown' events)" 1
 }
 
 # pad_journal ROOM: append a corrupt line that leaves about ROOM bytes until the next rotation.
@@ -230,7 +230,7 @@ pad_journal()
 	exports 'config_last_reload_successful 0'
 	send web
 	wait_until 60 has web hook exit:0
-	[ "$(sort -u hooks)" = old ] # the hook also runs for the degraded monitor
+	assert_equal "$(sort -u hooks)" old # the hook also runs for the degraded monitor
 }
 
 @test "hbmon: a reload cannot remove the key of a monitor that faces the network" {
@@ -282,7 +282,7 @@ pad_journal()
 	kill "$watcher"
 	wait "$watcher"
 	grep -q 'audit: malformed heartbeat address=127.0.0.1:' log
-	[ "$(grep -c 'malformed heartbeat' log)" -lt 25 ]
+	assert_compare "$(grep -c 'malformed heartbeat' log)" -lt 25
 }
 
 @test "hbmon: the page requires a valid client certificate, and a reload replaces the TLS files" {
@@ -303,7 +303,7 @@ pad_journal()
 	run ! curl -sf --cacert ca.pem "https://$page/"
 	[[ $("${client[@]}" "https://$page/") == *'<h1'* ]]
 	[[ $("${client[@]}" "https://$page/metrics") == *'timestamp_seconds{file="cert"}'* ]]
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$metrics/")" = 404 ]
+	assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "http://$metrics/")" 404
 	make_crl ca anna
 	reload "$@" 'tls-crl = ca.crl'
 	run ! "${client[@]}" "https://$page/"
@@ -358,7 +358,7 @@ pad_journal()
 	curl -sf "http://$metrics/readyz"
 	kill "$watcher"
 	wait_until 60 grep -q 'waiting for hooks' log
-	[ "$(curl -s "http://$metrics/readyz")" = 'not ready: shutting down' ]
+	assert_equal "$(curl -s "http://$metrics/readyz")" 'not ready: shutting down'
 	exports 'actions_left 1'
 	: >release
 	wait "$watcher"
@@ -370,7 +370,7 @@ pad_journal()
 	common=("http = 127.0.0.1:$(free_port)" 'tls-ca = ca.pem')
 	certificate=('tls-cert = server.pem' 'tls-key = server.key')
 	start "${common[@]}"
-	[ "$(grep -c 'warning.*any client in plain text' log)" = 1 ]
+	assert_equal "$(grep -c 'warning.*any client in plain text' log)" 1
 	run_tool hbmon watch --config conf --check-config
 	assert_status 0
 	assert_stderr_has 'any client in plain text'
@@ -382,9 +382,9 @@ pad_journal()
 		assert_status 64
 	done
 	reload "${common[@]}" "${certificate[@]}"
-	[ "$(grep -c 'warning.*any client in plain text' log)" = 1 ]
+	assert_equal "$(grep -c 'warning.*any client in plain text' log)" 1
 	reload "${common[@]}"
-	[ "$(grep -c 'warning.*any client in plain text' log)" = 2 ]
+	assert_equal "$(grep -c 'warning.*any client in plain text' log)" 2
 	reload "${common[@]}" "${certificate[@]}"
 	reload "${common[0]}"
 	grep -q 'warning.*--tls-cert was removed' log

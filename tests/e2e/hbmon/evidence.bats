@@ -24,7 +24,7 @@ is_health()
 
 is_forwarding()
 {
-	[ "$(on switch bridge link | grep -c 'state forwarding')" = 3 ]
+	assert_equal "$(on switch bridge link | grep -c 'state forwarding')" 3
 }
 
 # lose_uplink COMMAND...: break the network of a monitor with the command, and then repair it.
@@ -144,7 +144,7 @@ is_third()
 	curl -s "$http/status.json" | is_third
 	kill "$watcher"
 	wait "$watcher"
-	[ "$(cut -f 3,5 events | xargs)" = 'up heard up intermittent' ]
+	assert_equal "$(cut -f 3,5 events | xargs)" 'up heard up intermittent'
 	hbmon report --state state --json | is_third
 	(($(wc -l <state/events) < 20 + 3 * elapsed_ms / 1000)) # not one record per check
 

@@ -83,8 +83,9 @@ assert_failover()
 {
 	wait_until 60 all_saw $'b\tup'
 	wait_until 60 all_saw $'a\thook\t'"$1"$'\texit:0'
-	[ "$(awk -F '\t' -v s="$1" '$2 == "a" && $3 == s { print $13 }' events.? | sort -u)" = \
-		"$(cat a/token)" ]
+	assert_equal \
+		"$(awk -F '\t' -v s="$1" '$2 == "a" && $3 == s { print $13 }' events.? | sort -u)" \
+		"$(cat a/token)"
 	dlock check service "$(cat b/token)"
 	run -121 dlock guard highest "$(cat a/token)" -- sh -c 'echo a >>data'
 	assert_file_is data $'a\nb'

@@ -78,7 +78,7 @@ ends_with_up()
 # has_ups COUNT FILE
 has_ups()
 {
-	[ "$(grep -cw up "$2")" -ge "$1" ]
+	assert_compare "$(grep -cw up "$2")" -ge "$1"
 }
 
 is_later()
@@ -192,7 +192,7 @@ all_see()
 	wait_until 30 ends_with_up mon1 paused again
 	wait_until 30 ends_with_up mon2 paused again
 	wait_until 30 ends_with_up mon3 paused again
-	[ "$(cut -f 2,3 mon1 mon2 | grep -cx $'paused\tdown')" = 2 ]
+	assert_equal "$(cut -f 2,3 mon1 mon2 | grep -cx $'paused\tdown')" 2
 	run -1 grep -hE $'\t(lossy|far)\tdown\t' mon1 mon2 mon3
 	run -1 grep -E $'\tpaused\tdown\t' mon3
 }
@@ -215,8 +215,8 @@ all_see()
 	kill -CONT "$watcher"
 	kill -USR1 "${pids[1]}"
 	wait_until 30 grep -q $'\ts1\tdown\t' events
-	[ "$(cut -f 3 events | grep -c down)" = 1 ]
-	[ "$(grep -c down hooks)" -le 1 ]
+	assert_equal "$(cut -f 3 events | grep -c down)" 1
+	assert_compare "$(grep -c down hooks)" -le 1
 }
 
 @test "hbmon: a quorum that cannot be reached is reported" {

@@ -18,7 +18,7 @@ load ../../lib/hbmon
 	wait_until 60 is_back web1
 	kill "$sender"
 	wait_until 60 has web1 left leave
-	[ "$(cut -f 7 events | paste -s -d ' ')" = '1 2 3 4 5' ]
+	assert_equal "$(cut -f 7 events | paste -s -d ' ')" '1 2 3 4 5'
 }
 
 @test "hbmon: a sender exits with its command and reports the exit status" {
@@ -60,7 +60,7 @@ load ../../lib/hbmon
 	pass 0.2
 	kill -KILL "${pids[1]}" # unshare ignores SIGTERM
 	run -0 curl -sf "http://$http/metrics"
-	[ "$(awk '$1 == "hbmon_heartbeats_total" { print $2 }' <<<"$output")" -lt 5 ]
+	assert_compare "$(awk '$1 == "hbmon_heartbeats_total" { print $2 }' <<<"$output")" -lt 5
 }
 
 @test "hbmon: a sender with --pid is down when that process exits" {
@@ -162,7 +162,7 @@ load ../../lib/hbmon
 	assert_stderr_has 'address already in use'
 	send web1
 	wait_until 60 test -s events
-	[ "$(jq -r '[.name, .state, .cause] | join(" ")' events)" = 'web1 up heard' ]
+	assert_equal "$(jq -r '[.name, .state, .cause] | join(" ")' events)" 'web1 up heard'
 	jq -e 'has("token") and .token == null and .incarnation > 0' events
 	jq -e '[.output, .blame, .condition] == [null, null, null]' events
 }
@@ -186,9 +186,10 @@ load ../../lib/hbmon
 	assert_output_has '1 down, 0 left: b |'
 	run_tool hbmon status --listen "$monitor" b c
 	assert_status 66
-	[ "$(cut -f 1-3 <<<"$output")" = $'b\tdown\tgone' ]
-	[ "$(hbmon status --listen "$monitor" -j 'lan\a' | jq -r '.name + .state')" = 'lan\aup' ]
-	[ "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" = 'lan\a' ]
+	assert_equal "$(cut -f 1-3 <<<"$output")" $'b\tdown\tgone'
+	assert_equal "$(hbmon status --listen "$monitor" -j 'lan\a' | jq -r '.name + .state')" \
+		'lan\aup'
+	assert_equal "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" 'lan\a'
 	run -66 hbmon set --listen "$monitor" b degraded=on
 	assert_output_has 'b: no sender or job of that name is up'
 	run -64 hbmon set --listen "$monitor" 'lan\a' maintenance=on degraded=on
@@ -241,8 +242,8 @@ load ../../lib/hbmon
 	run_tool "${job[@]}" true
 	assert_status 0
 	assert_stderr_is ''
-	[ "$(cut -f 2,3,5 events | grep -vw pending | paste -s -d ' ')" = \
-		$'backup\tdown\texit:4 backup\tup\theard' ]
+	assert_equal "$(cut -f 2,3,5 events | grep -vw pending | paste -s -d ' ')" \
+		$'backup\tdown\texit:4 backup\tup\theard'
 	[ ! -s backup ]
 	kill "$watcher"
 	wait "$watcher"
@@ -250,7 +251,7 @@ load ../../lib/hbmon
 	add_job backup 1s
 	watch --config hbmon.conf --state state
 	wait_until 60 has backup down missed
-	[ "$(hbmon status --listen "$monitor" backup | cut -f 3)" = missed ]
+	assert_equal "$(hbmon status --listen "$monitor" backup | cut -f 3)" missed
 }
 
 @test "hbmon: probe runs once as a Nagios check, or repeatedly to report changes" {
@@ -292,7 +293,7 @@ load ../../lib/hbmon
 	wait_until 60 has_lines 2 looks
 	rm broken
 	wait_until 60 has_lines 3 looks
-	[ "$(cut -f 3,4 looks | paste -s -d ' ')" = $'up\tunknown down\tup up\tdown' ]
+	assert_equal "$(cut -f 3,4 looks | paste -s -d ' ')" $'up\tunknown down\tup up\tdown'
 	wait_until 60 grep -q $'down\tunknown' unknown
 }
 
@@ -316,7 +317,7 @@ load ../../lib/hbmon
 @test "hbmon: --sd-notify does not pass its own WATCHDOG_PID to the command" {
 	watch
 	WATCHDOG_USEC=60000000 WATCHDOG_PID=1 hbmon send -n web --sd-notify "$monitor" -- env >seen
-	[ "$(grep ^WATCHDOG_ seen)" = WATCHDOG_USEC=60000000 ]
+	assert_equal "$(grep ^WATCHDOG_ seen)" WATCHDOG_USEC=60000000
 }
 
 @test "hbmon: --sd-notify forwards only the lines that describe the command's state" {
@@ -367,7 +368,7 @@ load ../../lib/hbmon
 	NOTIFY_SOCKET=$(<name) perl say STATUS=forged forged 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s forwarded
-	[ "$(<forwarded)" = STATUS=own ]
+	assert_equal "$(<forwarded)" STATUS=own
 }
 
 @test "hbmon: --sd-notify hears a sender that has exited" {

@@ -104,7 +104,7 @@ has_metric()
 # got RECEIVER TEXT [COUNT]: succeed if at least COUNT messages start with TEXT.
 got()
 {
-	[ "$(grep -c "^$2 " "$1")" -ge "${3:-1}" ]
+	assert_compare "$(grep -c "^$2 " "$1")" -ge "${3:-1}"
 }
 
 # assert_messages RECEIVER NAME MESSAGE...: compare the messages about NAME, without their IDs.
@@ -139,7 +139,7 @@ count_ids()
 	wait_until 60 got ops 'resolved web1'
 	wait_until 60 got spare 'resolved ops'
 	assert_messages ops web1 'firing down' 'resolved down'
-	[ "$(cat ops spare | count_ids - web1)" = 1 ]
+	assert_equal "$(cat ops spare | count_ids - web1)" 1
 	run -1 grep ' ops ' ops
 	[ ! -s admin ]
 }
@@ -224,7 +224,7 @@ count_ids()
 	wait_until 60 got ops 'firing router'
 	touch link
 	wait_until 60 got ops 'firing shop'
-	[ "$(cut -d ' ' -f 1,2 ops | xargs)" = 'firing router resolved router firing shop' ]
+	assert_equal "$(cut -d ' ' -f 1,2 ops | xargs)" 'firing router resolved router firing shop'
 }
 
 @test "hbmon: depends-on refuses unknown names and cycles" {
@@ -276,7 +276,7 @@ count_ids()
 	stop mon2 TERM
 	stop mon1 TERM
 	assert_messages ops web1 'firing down' 'resolved down' 'firing down' 'resolved down'
-	[ "$(count_ids ops web1)" = 2 ]
+	assert_equal "$(count_ids ops web1)" 2
 }
 
 @test "hbmon: a monitor without a quorum alerts on a suspicion that persists" {

@@ -47,7 +47,7 @@ finish_backup()
 # shows STATE CAUSE [MONITOR]
 shows()
 {
-	[ "$(hbmon status -l "${3:-$monitor}" backup | cut -f 2,3)" = "$1	$2" ]
+	assert_equal "$(hbmon status -l "${3:-$monitor}" backup | cut -f 2,3)" "$1	$2"
 }
 
 # is_attached MONITOR [PREFIX...]: whether the run has read the challenge and the first receipt.
@@ -153,7 +153,7 @@ failure_id()
 	watch --config hbmon.conf
 	run -1 backup bash -c 'exec > >(tee job.log) 2>&1; echo FATAL; exit 1'
 	[ "$output" = FATAL ]
-	[ "$(<job.log)" = FATAL ]
+	assert_equal "$(<job.log)" FATAL
 	# The writer waits until the command has been reaped. A pause can exceed the time allowed.
 	late() {
 		backup sh -c '(while kill -0 $$; do :; done 2>/dev/null; echo late) & exit 2' || :
@@ -231,7 +231,8 @@ failure_id()
 	add_job later 1s
 	watch --config hbmon.conf --state state
 	wait_until 60 has later down missed
-	[ "$(hbmon status -l "$monitor" | cut -f 2,3 | grep -c '^down	exit:[34]')" = 2 ]
+	assert_equal \
+		"$(hbmon status -l "$monitor" | cut -f 2,3 | grep -c '^down	exit:[34]')" 2
 	backup true
 	wait_until 60 shows up heard
 }
@@ -371,7 +372,8 @@ pass_deadline()
 	wait_until 60 shows down exit:5
 	backup true
 	wait_until 60 grep -q '^RESOLVED' alerts
-	[ "$(grep ^CRITICAL alerts)" = 'CRITICAL: job backup has failed: it exited with status 4' ]
+	assert_equal "$(grep ^CRITICAL alerts)" \
+		'CRITICAL: job backup has failed: it exited with status 4'
 }
 
 # start_monitors: start three monitors, with the arrays "address" and "process", and files events.N.
@@ -396,7 +398,7 @@ start_monitors()
 	to=${address[1]} run -3 backup sh -c 'echo disk full; exit 3'
 	for i in 0 1 2; do
 		wait_until 60 failure_id "events.$i" exit:3
-		[ "$(failure_id "events.$i" exit:3)" = "$(failure_id events.0 exit:3)" ]
+		assert_equal "$(failure_id "events.$i" exit:3)" "$(failure_id events.0 exit:3)"
 		grep -q 'disk full' "events.$i"
 	done
 	kill -STOP "${process[0]}"
@@ -513,7 +515,7 @@ all_show()
 	done
 	pids+=("${runs[@]}")
 	wait_until 60 eval '(($(count_running) >= 16))'
-	[ "$(count_running)" = 16 ]
+	assert_equal "$(count_running)" 16
 	wait_until 60 grep -q 'too many runs at once' log
 	run -7 hbmon run -n backup --to "$monitor" --spool spool -- sh -c 'exit 7'
 	wait_until 60 has backup down exit:7

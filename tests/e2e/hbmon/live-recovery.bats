@@ -133,7 +133,7 @@ assert_failed_over()
 	answers store standby
 	run ! answers primary primary
 	await_run mon1 0
-	[ "$(grep -v restart actions | xargs)" = 'fence primary start standby' ]
+	assert_equal "$(grep -v restart actions | xargs)" 'fence primary start standby'
 }
 
 # assert_hands_over STATUS: mon1 must give up without acting, and mon2 must repair a later crash.
@@ -184,7 +184,7 @@ assert_hands_over()
 	wait_until 90 grep -q primary mon1/runs
 	answers store primary
 	answers store standby
-	[ "$(tail -n 1 mon1/runs)" = '1 primary' ]
+	assert_equal "$(tail -n 1 mon1/runs)" '1 primary'
 }
 
 # bats test_tags=ci
@@ -206,7 +206,7 @@ assert_hands_over()
 	on mon1 env -C mon1 ./recover </dev/null
 	on mon1 env -C mon1 ./recover </dev/null
 	assert_file_is actions 'fence primary'
-	[ "$(on mon1 dcount get failovers)" = 1 ]
+	assert_equal "$(on mon1 dcount get failovers)" 1
 }
 
 # bats test_tags=ci
@@ -222,10 +222,10 @@ assert_hands_over()
 		: >mon1/runs
 		start_controller mon1
 		wait_until 90 test -s mon1/runs
-		[ "$(cat mon1/runs)" = 124 ]
+		assert_equal "$(cat mon1/runs)" 124
 		assert_job_status "$!" 124
 	done
-	[ "$(xargs <actions)" = 'fence primary start standby' ]
+	assert_equal "$(xargs <actions)" 'fence primary start standby'
 }
 
 @test "recovery: 5% packet loss causes no action, and a crash then causes one" {
@@ -270,7 +270,7 @@ assert_hands_over()
 	./nginx-on primary KILL
 	assert_job_status "$first" 1
 	wait_until 90 test -s mon2/runs
-	[ "$(cat actions)" = 'restart primary' ]
+	assert_equal "$(cat actions)" 'restart primary'
 	assert_restarted mon2 1
 }
 
@@ -321,7 +321,7 @@ assert_hands_over()
 	./nginx-on primary KILL
 	wait_until 60 has_event mon1 primary down
 	on mon1 env -C mon1 timeout 30s ./recover </dev/null
-	[ "$(xargs <actions)" = 'fence primary start standby' ]
+	assert_equal "$(xargs <actions)" 'fence primary start standby'
 }
 
 @test "recovery: a restarted monitor does not list a primary that died in its absence" {

@@ -88,7 +88,7 @@ workers()
 
 has_one_worker()
 {
-	[ "$(workers | wc -l)" = 1 ]
+	assert_equal "$(workers | wc -l)" 1
 }
 
 # assert_requests_reach HOST...: 60 requests must all succeed, and reach exactly these backends.

@@ -45,7 +45,7 @@ start_controller()
 
 uses()
 {
-	[ "$(on router curl -fsS -m 30 http://192.0.2.1/)" = "$1" ]
+	assert_equal "$(on router curl -fsS -m 30 http://192.0.2.1/)" "$1"
 }
 
 follow()
@@ -64,7 +64,7 @@ follow()
 	start_controller
 	on isp1 nft add rule inet t in iif line numgen inc mod 5 0 drop
 	wait_until 90 awk 'END { exit NR < 5 }' router/runs
-	[ "$(uniq router/runs)" = '0 wan1 wan2' ]
+	assert_equal "$(uniq router/runs)" '0 wan1 wan2'
 	uses isp1
 	cut_off isp1
 	wait_until 90 grep -qx '0 wan2' router/runs

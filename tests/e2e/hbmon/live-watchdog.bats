@@ -50,7 +50,7 @@ monitor_configuration()
 
 has_restarts()
 {
-	[ "$(wc -l <web/restarts)" = "$1" ]
+	assert_equal "$(wc -l <web/restarts)" "$1"
 }
 
 # assert_serves_after N: nginx must answer after exactly N restarts.
@@ -97,7 +97,7 @@ assert_serves_after()
 	touch web/{broken,incurable}
 	start_controller
 	wait_until 90 grep -qx 1 web/runs
-	[ "$(uniq web/runs | xargs)" = '124 1' ]
+	assert_equal "$(uniq web/runs | xargs)" '124 1'
 	run ! answers client web
 }
 

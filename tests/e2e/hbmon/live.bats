@@ -80,7 +80,7 @@ has_exited()
 	touch ./-rf 1 1:80
 	for name in '[::1]' '[::1]:80' '[fe80::1%br-lan.7]:80'; do
 		hbmon live "${FAST[@]}" --probe "exec:echo {} '{}' \"{}\" >seen" "$name"
-		[ "$(<seen)" = "$name $name $name" ]
+		assert_equal "$(<seen)" "$name $name $name"
 	done
 	for name in '[::1%-]rf' '[::1%-]' '[::1%+-.]' '[::1%ab-c-d]' '[::1]rf'; do
 		run -64 hbmon live "${FAST[@]}" --probe 'exec:: {}' "$name"
@@ -249,7 +249,7 @@ has_exited()
 	kill "$job"
 	assert_job_status "$job" 0
 	assert_file_is out $'list: a b\nlist: b\nlist:\nlist: a'
-	[ "$(cut -d : -f 2 err)" = $' a is not live\n b is not live\n a is live' ]
+	assert_equal "$(cut -d : -f 2 err)" $' a is not live\n b is not live\n a is live'
 }
 
 @test "hbmon live: a controller repeats a success, and gives up after --retries" {

@@ -24,7 +24,7 @@ run_job()
 	wait "$slow" || [ $? = 3 ]
 	wait_until 30 has backup down exit:3
 	grep -q 'disk full' events
-	[ "$(hbmon status -l "$monitor" backup | cut -f 2)" = down ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 2)" down
 }
 
 # Start a mount namespace with an empty /run and /var/tmp, in which other users can run hbmon.
@@ -74,8 +74,8 @@ watch_as()
 	watch_as 1001 -l "$monitor"
 	send web
 	wait_until 60 has web up heard
-	[ "$(as 0 /run/hbmon.bin set -l "$monitor" web degraded=on)" = web ]
-	[ "$(as 1001 /run/hbmon.bin status -l "$monitor" | cut -f 1)" = web ]
+	assert_equal "$(as 0 /run/hbmon.bin set -l "$monitor" web degraded=on)" web
+	assert_equal "$(as 1001 /run/hbmon.bin status -l "$monitor" | cut -f 1)" web
 	run -77 as 1002 /run/hbmon.bin status -l "$monitor"
 	kill -KILL "${pids[1]}"
 	wait "${pids[1]}" || :
@@ -91,7 +91,7 @@ watch_as()
 	watch_as 1001 -l "$monitor"
 	send web
 	wait_until 60 has web up heard
-	[ "$(as 1001 /run/hbmon.bin status -l "$monitor" | cut -f 1)" = web ]
+	assert_equal "$(as 1001 /run/hbmon.bin status -l "$monitor" | cut -f 1)" web
 	run -69 as 0 /run/hbmon.bin status -l "$monitor"
 
 	as 1002 mkdir /var/tmp/hbmon-1001

@@ -109,7 +109,8 @@ stop_monitor()
 	wait_until 60 has w-left unknown forgotten
 	stop_monitor
 	watch --config conf --state state --detect 1h
-	[ "$(hbmon status -l "$monitor" | cut -f 1 | sort | paste -s -d ' ')" = 'other w-declared' ]
+	assert_equal "$(hbmon status -l "$monitor" | cut -f 1 | sort | paste -s -d ' ')" \
+		'other w-declared'
 	send w-left
 	wait_until 60 has w-left up heard
 	printf '%s\n' '[sender o*]' 'expire = 0s' >conf
@@ -168,5 +169,5 @@ stop_monitor()
 		'[sender c-*]' 'group = c' >conf
 	run -0 hbmon watch --config conf --check-config
 	assert_output_has 'conf:5: [job b-*]: has no effect'
-	[ "$(grep -c 'has no effect' <<<"$output")" = 1 ]
+	assert_equal "$(grep -c 'has no effect' <<<"$output")" 1
 }

@@ -75,7 +75,7 @@ has_reset()
 # has_events COUNT MONITOR STATE
 has_events()
 {
-	[ "$(cut -f 3 "$2" | grep -cx "$3")" -ge "$1" ]
+	assert_compare "$(cut -f 3 "$2" | grep -cx "$3")" -ge "$1"
 }
 
 # set_nat_ports FIRST-LAST: masquerade with these source ports, in a new, empty connection table.

@@ -45,7 +45,7 @@ has_running()
 	curl -fsS "$url/start?rid=slow" "$url/start?rid=hung" "$url?rid=a[1-40]" "$url?rid=slow"
 	wait_until 20 has backup down hung
 	curl -fsS "$url?rid=b[1-40]"
-	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = hung ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" hung
 	curl -fsS "$url?rid=hung"
 	wait_until 60 is_back backup
 }

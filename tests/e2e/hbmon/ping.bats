@@ -28,7 +28,7 @@ start()
 # responds STATUS CURL-ARGUMENT...
 responds()
 {
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "${@:2}")" = "$1" ]
+	assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "${@:2}")" "$1"
 }
 
 # has_running COUNT
@@ -41,7 +41,7 @@ has_running()
 @test "hbmon: ping URLs report success, failure and exit statuses with GET or POST" {
 	start
 	[[ $id =~ ^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$ ]]
-	[ "$(curl -fsS "$url")" = OK ]
+	assert_equal "$(curl -fsS "$url")" OK
 	wait_until 60 grep -q $'\tbackup\tup\t' events
 	responds 200 --data 'disk full' "$url/fail"
 	wait_until 60 has backup down exit:1
@@ -65,7 +65,7 @@ has_running()
 	wait_until 60 has backup down exit:1
 	responds 200 "$url/3?rid=&msg=disk+full"
 	responds 400 "$url/0?msg=disk+full"
-	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:3 ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" exit:3
 }
 
 @test "hbmon: a failure is recorded despite extra slashes or a status outside 0 to 255" {
@@ -75,7 +75,7 @@ has_running()
 	for action in fail/ /fail //1// 256 3221225477 99999999999999999999 -1 -1073741819/; do
 		responds 200 "$url/3"
 		responds 200 "$url/$action"
-		[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:1 ]
+		assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" exit:1
 	done
 }
 
@@ -87,7 +87,7 @@ has_running()
 	for query in status=down success=false 'rid=a&state=fail' fail create=1/fail; do
 		responds 400 "$url?$query"
 	done
-	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:3 ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" exit:3
 	curl -s "$url?status=down" | grep -F /fail
 }
 
@@ -102,7 +102,7 @@ has_running()
 	responds 405 --head "$strict"
 	responds 405 -D headers "$strict"
 	grep -qx $'Allow: POST\r' headers
-	[ "$(hbmon status -l "$monitor" | cut -f 3 | sort | xargs)" = 'exit:3 exit:4' ]
+	assert_equal "$(hbmon status -l "$monitor" | cut -f 3 | sort | xargs)" 'exit:3 exit:4'
 }
 
 @test "hbmon: rid keeps overlapping runs apart" {
@@ -124,7 +124,7 @@ has_running()
 	# Neither a retry nor a start that was overtaken by its end is a new run.
 	curl -fsS "$url/0?rid=b" "$url/start?rid=b"
 	has_running 0
-	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:1 ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" exit:1
 	for status in 0 2 0 3; do
 		curl -fsS "$url/start?rid=c" "$url/start?rid=c"
 		has_running 1
@@ -163,7 +163,7 @@ has_running()
 	responds 200 "$url/start?rid=a"
 	wait_until 20 grep -E 'hung.*limit: 100ms; host: 127.0.0.1\s' events
 	responds 200 "$url/0?rid=b"
-	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = hung ]
+	assert_equal "$(hbmon status -l "$monitor" backup | cut -f 3)" hung
 	responds 200 "$url/0?rid=a"
 	wait_until 60 is_back backup
 }
@@ -260,13 +260,13 @@ has_running()
 	exec {disk}<>disk
 	printf '%1000s' '' >&"$disk"
 	wait "$client"
-	[ "$(<answer)" = OK ]
+	assert_equal "$(<answer)" OK
 }
 
 @test "hbmon: a monitor with a state file survives 10 MB of pings on one connection" {
 	mkdir state
 	start 'state = state'
 	printf 'GET /ping/%s HTTP/1.1\r\n\r\n' "$id" | send_pipelined "$url" 170000 200 >responses
-	[ "$(grep -c '^200 OK$' responses)" = 200 ]
+	assert_equal "$(grep -c '^200 OK$' responses)" 200
 	responds 200 "$url"
 }

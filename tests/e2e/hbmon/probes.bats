@@ -45,7 +45,7 @@ states_of()
 # are_hooks FILE LINE...: succeed if the hook has run for exactly these events.
 are_hooks()
 {
-	[ "$(cat "$1")" = "$(printf '%s\n' "${@:2}")" ]
+	assert_equal "$(cat "$1")" "$(printf '%s\n' "${@:2}")"
 }
 
 # has_grown FILE COUNT: succeed if the file has more than COUNT lines.
@@ -124,10 +124,10 @@ await_checks()
 	reports web up certificate degraded 'a certificate expires at'
 	wait_until 60 has_lines 3 hooks
 	await_checks requests
-	[ "$(states_of web events)" = 'up up up' ]
+	assert_equal "$(states_of web events)" 'up up up'
 	restart --state state
 	await_checks requests
-	[ -z "$(states_of web events)" ]
+	assert_no_output states_of web events
 }
 
 @test "hbmon: a probe's output cannot forge a warning" {
@@ -205,8 +205,8 @@ await_checks()
 	wait_until 60 test -s changed
 	await_checks changed
 	has_lines 1 held
-	[ "$(states_of same events)" = up ]
-	[ "$(states_of changed events)" = 'suspect down' ]
+	assert_equal "$(states_of same events)" up
+	assert_equal "$(states_of changed events)" 'suspect down'
 }
 
 @test "hbmon: after a restart, probes are neither announced again nor falsely recovered" {
@@ -221,7 +221,7 @@ await_checks()
 	restart --state state
 	wait_until 60 has removed unknown forgotten
 	await_checks checks
-	[ -z "$(states_of good events)$(states_of bad events)" ]
+	assert_equal "$(states_of good events)$(states_of bad events)" ''
 	touch mended
 	wait_until 60 is_back bad
 	wait_until 60 grep -q 'bad up' hooks
@@ -344,9 +344,10 @@ is_in()
 	wait_until 60 has_lines 3 hooks
 	for verb in "status --listen $monitor" 'report --state state --config conf'; do
 		read -ra verb <<<"$verb"
-		[ "$(hbmon "${verb[@]}" group=shop | cut -f 1 | sort | xargs)" = 'web1 web2' ]
-		[ "$(hbmon "${verb[@]}" zone=east | cut -f 1 | sort | xargs)" = 'db web1' ]
-		[ "$(hbmon "${verb[@]}" 'w*2' 'd?' | cut -f 1 | sort | xargs)" = 'db web2' ]
+		assert_equal "$(hbmon "${verb[@]}" group=shop | cut -f 1 | sort | xargs)" \
+			'web1 web2'
+		assert_equal "$(hbmon "${verb[@]}" zone=east | cut -f 1 | sort | xargs)" 'db web1'
+		assert_equal "$(hbmon "${verb[@]}" 'w*2' 'd?' | cut -f 1 | sort | xargs)" 'db web2'
 		run -66 hbmon "${verb[@]}" db group=none
 	done
 	run -0 hbmon status --listen "$monitor" --exit-code group=shop

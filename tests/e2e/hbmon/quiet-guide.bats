@@ -46,10 +46,10 @@ in_maintenance()
 			: >steps
 			# shellcheck disable=SC2086 # a list of words
 			run "-$code" $shell script
-			[ "$(xargs <steps)" = '900 deploy 60' ]
+			assert_equal "$(xargs <steps)" '900 deploy 60'
 		done
 	done
-	[ "$(in_maintenance -l "$monitor")" = 'web1 web2' ]
+	assert_equal "$(in_maintenance -l "$monitor")" 'web1 web2'
 }
 
 @test "quiet guide: cron opens the Sunday window, also if the tools are in /usr/bin" {
@@ -61,8 +61,8 @@ in_maintenance()
 	} >host/etc/cron.d/quiet
 	rm host/local/bin/hbmon
 	run -0 run_cron 'Sat 02:00'
-	[ -z "$(in_maintenance --control "$PWD/control")" ]
+	assert_no_output in_maintenance --control "$PWD/control"
 	run -0 run_cron 'Sun 02:00'
 	assert_output_is ''
-	[ "$(in_maintenance --control "$PWD/control")" = web1 ]
+	assert_equal "$(in_maintenance --control "$PWD/control")" web1
 }

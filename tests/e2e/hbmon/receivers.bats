@@ -41,7 +41,8 @@ has_request()
 # has_delivered ADDRESS COUNT: succeed if the metrics show at least COUNT deliveries.
 has_delivered()
 {
-	[ "$(curl -sf "http://$1/metrics" | sed -n 's/.*result="delivered"} //p')" -ge "$2" ]
+	assert_compare \
+		"$(curl -sf "http://$1/metrics" | sed -n 's/.*result="delivered"} //p')" -ge "$2"
 }
 
 # backup SCRIPT: run a job that is not due again during the test.
@@ -169,10 +170,10 @@ backup()
 	backup true
 	wait_until 60 has_request '.body | contains("RESOLVED: job backup")'
 	jq -c 'select(.body | fromjson | .incidents[0].name == "backup")' requests >job
-	[ "$(jq -r '.headers["webhook-id"]' job | sort -u | wc -l)" = 2 ]
+	assert_equal "$(jq -r '.headers["webhook-id"]' job | sort -u | wc -l)" 2
 	tail -n 1 job | jq -j '.headers as $h | $h["webhook-id"], ".", $h["webhook-timestamp"], ".",
 		.body' | openssl dgst -sha256 -hmac "$secret" -binary | base64 >expected
-	[ "$(tail -n 1 job | jq -r '.headers["webhook-signature"]')" = "v1,$(cat expected)" ]
+	assert_equal "$(tail -n 1 job | jq -r '.headers["webhook-signature"]')" "v1,$(cat expected)"
 }
 
 # bats test_tags=ci
@@ -218,7 +219,7 @@ backup()
 	send web
 	wait_until 60 hbmon set --control ctl web degraded=on
 	wait_until 60 has_request '.body | contains("degraded")'
-	[ "$(hbmon ack --control ctl web)" = web ]
+	assert_equal "$(hbmon ack --control ctl web)" web
 	kill -KILL "$sender"
 	wait_until 60 has_request '.body | contains("STILL CRITICAL")'
 }
@@ -235,7 +236,7 @@ backup()
 	touch back
 	wait_until 60 has_request '.path == "/second"'
 	wait_until 60 has_request '.path == "/first" and (.body | contains("STILL CRITICAL"))'
-	[ "$(jq -r '.headers["webhook-id"]' requests | sort -u | wc -l)" -ge 3 ]
+	assert_compare "$(jq -r '.headers["webhook-id"]' requests | sort -u | wc -l)" -ge 3
 }
 
 @test "hbmon: the output of a job cannot break a template, add a header, or mention a channel" {
@@ -281,8 +282,8 @@ backup()
 		'[receiver wrong]' 'tls-ca = ca.pem'
 	SSL_CERT_FILE=public.pem watch --config conf
 	run_tool hbmon test-alert --config conf
-	[ "$(cut -f 1,4 <<<"$output" | paste -s -d ,)" = \
-		$'system\tok,own\tok,wrong\tfailed,system\tok,own\tok' ]
+	assert_equal "$(cut -f 1,4 <<<"$output" | paste -s -d ,)" \
+		$'system\tok,own\tok,wrong\tfailed,system\tok,own\tok'
 	assert_file_is received $'ready\nPOST -\nPOST client\nPOST -\nPOST client'
 }
 
@@ -333,7 +334,8 @@ backup()
 		severity: "critical"} and .annotations.cause == "exit:1"'
 	send web
 	wait_until 60 has_request '.body | fromjson | .status == "resolved"'
-	[ "$(jq -r '.body | fromjson | .alerts[].fingerprint' requests | sort -u | wc -l)" = 1 ]
+	assert_equal \
+		"$(jq -r '.body | fromjson | .alerts[].fingerprint' requests | sort -u | wc -l)" 1
 	grep -q '1 of 2 URLs failed: 127.0.0.1:1' log
 	run_tool hbmon test-alert --config conf
 	assert_status 1
@@ -369,7 +371,7 @@ backup()
 	echo 500 >"$port.response"
 	run_tool hbmon test-alert --config conf
 	assert_status 1
-	[ "$(grep -c 'HTTP status 500: x\{200\}$' <<<"$output")" = 2 ]
+	assert_equal "$(grep -c 'HTTP status 500: x\{200\}$' <<<"$output")" 2
 }
 
 @test "hbmon: an error hides a password that the server repeats in another encoding" {

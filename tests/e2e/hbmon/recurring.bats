@@ -221,12 +221,12 @@ let_pass()
 
 is_isolated()
 {
-	[ "$(on mon hbmon status -l 10.0.0.1:7781 | grep -cw isolated)" -ge "${1:-19}" ]
+	assert_compare "$(on mon hbmon status -l 10.0.0.1:7781 | grep -cw isolated)" -ge "${1:-19}"
 }
 
 assert_only_down()
 {
-	[ "$(awk -F '\t' '$3 == "down" { print $2 }' mon1 | sort -u)" = "$1" ]
+	assert_equal "$(awk -F '\t' '$3 == "down" { print $2 }' mon1 | sort -u)" "$1"
 }
 
 # The senders s2 to s6 return a little after the others.

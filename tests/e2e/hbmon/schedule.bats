@@ -34,10 +34,10 @@ first_noon()
 }
 
 @test "hbmon: a schedule without a zone follows TZ" {
-	[ "$(TZ=Asia/Tokyo first_noon -)" = 10800 ]
-	[ "$(TZ=:/usr/share/zoneinfo/Asia/Tokyo first_noon -)" = 10800 ]
-	[ "$(TZ=JST-9 first_noon -)" = 10800 ]
-	[ "$(TZ='' first_noon -)" = 43200 ]
+	assert_equal "$(TZ=Asia/Tokyo first_noon -)" 10800
+	assert_equal "$(TZ=:/usr/share/zoneinfo/Asia/Tokyo first_noon -)" 10800
+	assert_equal "$(TZ=JST-9 first_noon -)" 10800
+	assert_equal "$(TZ='' first_noon -)" 43200
 	[[ $(TZ=Asia/Tokio first_noon -) = *'invalid TZ variable'* ]]
 }
 
@@ -48,5 +48,5 @@ first_noon()
 		[[ $(first_noon "$zone") = *"unknown time zone '$zone'"* ]]
 	done
 	[[ $(first_noon tzdata.zi) = *'cannot load time zone'* ]]
-	[ "$(TZDIR=$PWD first_noon UTC)" = 43200 ]
+	assert_equal "$(TZDIR=$PWD first_noon UTC)" 43200
 }

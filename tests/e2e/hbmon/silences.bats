@@ -54,8 +54,8 @@ report()
 # has_alerts 'NAME:STATE...'
 has_alerts()
 {
-	[ "$(curl -sf "http://$address/api/v2/alerts" |
-		jq -r 'map(.labels.name + ":" + .status.state) | sort | join(" ")')" = "$1" ]
+	assert_equal "$(curl -sf "http://$address/api/v2/alerts" |
+		jq -r 'map(.labels.name + ":" + .status.state) | sort | join(" ")')" "$1"
 }
 
 # silences FILTER: apply a jq filter to the active silences, and fail if it yields false.
@@ -87,7 +87,7 @@ has_notices()
 	before=$(notices a firing)
 	wait_until 60 has_notices b firing $(($(notices b firing) + 10))
 	(($(notices a firing) <= before + 1)) # one may have been on its way
-	[ "$(notices a resolved)" = 0 ]
+	assert_equal "$(notices a resolved)" 0
 	hbmon ack -l "$monitor" b
 	wait_until 60 has_alerts 'a:suppressed b:suppressed'
 	report a true
@@ -95,7 +95,7 @@ has_notices()
 	report a false
 	wait_until 60 has_alerts 'a:active b:suppressed'
 	silences 'length == 1'
-	[ "$(grep -c 'cannot silence alerts: 127.0.0.1:1:' log)" = 1 ]
+	assert_equal "$(grep -c 'cannot silence alerts: 127.0.0.1:1:' log)" 1
 }
 
 @test "silences: reminders resume after maintenance, without a recovery in between" {
@@ -105,7 +105,7 @@ has_notices()
 	hbmon set -l "$monitor" a maintenance=off
 	wait_until 60 silences 'length == 0'
 	wait_until 60 has_notices a firing $(($(notices a firing) + 2))
-	[ "$(notices a resolved)" = 0 ]
+	assert_equal "$(notices a resolved)" 0
 }
 
 @test "silences: a silence is short, and is renewed even if Alertmanager has lost it" {

@@ -26,12 +26,12 @@ view()
 
 view_has()
 {
-	[ "$(view "$@")" = true ]
+	assert_equal "$(view "$@")" true
 }
 
 has_health()
 {
-	[ "$(hbmon status -l "$monitor" -j "$1" | jq -r .health)" = "$2" ]
+	assert_equal "$(hbmon status -l "$monitor" -j "$1" | jq -r .health)" "$2"
 }
 
 # agree HEALTH EXIT-STATUS LEVEL UP: check what every output says about the only subject, web.
@@ -40,14 +40,14 @@ agree()
 	wait_until 60 has_health web "$1"
 	run_tool hbmon status -l "$monitor" --exit-code
 	assert_status "$2"
-	[ "$(view '.level + " " + .subjects[0].health')" = "$3 $1" ]
+	assert_equal "$(view '.level + " " + .subjects[0].health')" "$3 $1"
 	curl -sf -o page.html "http://$page/"
 	grep -q "id=verdict class='card ${3^^}'" page.html
 	grep -q "<li class='row $1'>.*class=bar" page.html
 	curl -sf -o metrics "http://$page/metrics"
 	grep '^hbmon_health{type="sender",name="web",group="shop",zone="east",' metrics |
 		grep -q "health=\"$1\""
-	[ "$(sed -n 's/^hbmon_up{.*} //p' metrics)" = "$4" ]
+	assert_equal "$(sed -n 's/^hbmon_up{.*} //p' metrics)" "$4"
 }
 
 report_has()
@@ -115,8 +115,8 @@ store()
 	agree down 2 critical 0
 	hbmon ack -l "$monitor" web
 	agree acknowledged 1 warning 0
-	[ "$(hbmon status -l "$monitor" | cut -f 10-)" = \
-		$'sender\tshop\teast\ttrue\tacknowledged\tcritical' ]
+	assert_equal "$(hbmon status -l "$monitor" | cut -f 10-)" \
+		$'sender\tshop\teast\ttrue\tacknowledged\tcritical'
 	script -qec "hbmon status -l $monitor" /dev/null </dev/null >screen
 	grep -qE '^NAME +TYPE +GROUP +ZONE +STATE +HEALTH' screen
 	wait_until 60 report_has '.[0] | .acknowledged_ms > 0 and .down_ms >= .acknowledged_ms'
@@ -139,20 +139,23 @@ store()
 		"$(event $((now - 10 * hour)) up 6)" \
 		"U$((now - 8 * hour))|$((now - 8 * hour))"
 	run_tool hbmon report --state state --aggregate 'd*'
-	[ "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" = "$(printf '%s,' \
+	assert_equal "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" "$(printf '%s,' \
 		'db 80.000 1 7200000 3600000 sender' 'db 100.000 0 0 0 probe' \
-		'd* 80.000 1 7200000 3600000 sender' 'd* 100.000 0 0 0 probe')" ]
-	[ "$(head -n 2 <<<"$output" | cut -f 4,5 | xargs)" = '28800000 7200000 0 0' ]
+		'd* 80.000 1 7200000 3600000 sender' 'd* 100.000 0 0 0 probe')"
+	assert_equal "$(head -n 2 <<<"$output" | cut -f 4,5 | xargs)" '28800000 7200000 0 0'
 	report_has 'map([.mtbf_ms, .mttr_ms]) == [[28800000, 7200000], [null, null]]'
 	run -66 hbmon report --state state --aggregate 'web*'
-	[ "$(hbmon report --state state --since 1h -j | jq -s '.[0].available_percent')" = null ]
+	assert_equal \
+		"$(hbmon report --state state --since 1h -j | jq -s '.[0].available_percent')" null
 
 	for _ in first second; do
 		serve
-		[ "$(view "${ranges}[:7] | join(\" \")")" = \
-			'unknown up down acknowledged maintenance up unknown' ]
-		[ "$(view '.subjects[] | select(.type == "sender") | .available_percent | round' \
-			range=30d)" = 80 ]
+		assert_equal "$(view "${ranges}[:7] | join(\" \")")" \
+			'unknown up down acknowledged maintenance up unknown'
+		assert_equal \
+			"$(view '.subjects[] | select(.type == "sender") |
+				.available_percent | round' range=30d)" \
+			80
 		kill "$watcher"
 		wait "$watcher"
 	done
@@ -174,8 +177,8 @@ store()
 	kill "$watcher"
 	wait "$watcher"
 	serve --config hbmon.conf
-	[ "$(view '[.subjects[0].history[].health][:3] | join(" ")')" = 'unknown down left' ]
-	[ "$(view '.subjects[0].history[2].duration_ms')" -le 4320000 ]
+	assert_equal "$(view '[.subjects[0].history[].health][:3] | join(" ")')" 'unknown down left'
+	assert_compare "$(view '.subjects[0].history[2].duration_ms')" -le 4320000
 }
 
 @test "hbmon: the page lists incidents, monitors and receivers, and jobs without a result" {
@@ -240,14 +243,14 @@ store()
 	run -3 hbmon run -n backup --to "$monitor" --spool . -- \
 		sh -c 'echo "$1"; exit 3' - "$text"
 	wait_until 60 has backup down exit:3
-	[ "$(view '.subjects[] | select(.type == "sender") | .name')" = "$name" ]
+	assert_equal "$(view '.subjects[] | select(.type == "sender") | .name')" "$name"
 	curl -sf -o metrics "http://$page/metrics"
 	grep -qF "hbmon_up{type=\"sender\",name=\"$name\",group=\"'\\\"><h1>\"} 1" metrics
 	grep -qE '^hbmon_job_last_success_timestamp_seconds\{.*"backup"\} 0(\.0*)?$' metrics
 	grep -qE '^hbmon_job_next_due_timestamp_seconds\{.*"backup"\} [0-9]{10}' metrics
 	wait_until 60 view_has '.incidents[0].name == "backup"'
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/?range=1y")" = 400 ]
+	assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" 404
+	assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/?range=1y")" 400
 	curl -sf -o /dev/null -D headers "http://$page/"
 	grep -q "^Content-Security-Policy: default-src 'none'; style-src 'sha256-[^ ]*';" headers
 	grep -q "; script-src 'sha256-[^ ]*';" headers
@@ -260,14 +263,14 @@ store()
 		false
 	}
 	run -1 grep -i 'Content.Security.Policy' browser.log
-	[ "$(grep -o '<h1>[^<]*' dom)" = '<h1>Job backup has failed' ]
+	assert_equal "$(grep -o '<h1>[^<]*' dom)" '<h1>Job backup has failed'
 	grep -qF "\"name\">&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</a>" dom
 	grep -qF "group=%27%22%3E%3Ch1%3E\">'\"&gt;&lt;h1&gt;</a>" dom
 	grep -qF '<pre>&lt;/pre&gt;&lt;img src=x onerror=alert(1)&gt;' dom
 	grep -q 'last run .*exit status 3.*next due' dom
 	grep -q 'class="row down".*backup.*with status 3 .* at fault: the process' dom
 	grep -q 'id="incidents".*backup.*open for' dom
-	[ "$(grep -oi '<script' dom | wc -l)" = 1 ] # the page's own
+	assert_equal "$(grep -oi '<script' dom | wc -l)" 1 # the page's own
 	run -1 grep -iE '<img|url\(|@import|href="(https?:)?//' dom
 }
 
@@ -285,5 +288,5 @@ store()
 		hbmon report --state state
 	assert_status 0
 	[ -e state/events.2 ]
-	[ "$(cut -f 1,3 <<<"$output")" = $'db\t1' ]
+	assert_equal "$(cut -f 1,3 <<<"$output")" $'db\t1'
 }

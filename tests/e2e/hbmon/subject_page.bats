@@ -40,10 +40,10 @@ shows()
 	done
 	wait_until 60 shows job=backup 'id=incidents.*Job backup was failing.*<pre>disk &lt;full'
 	grep -q '<h1>Job backup is up</h1>' page.html
-	[ "$(grep -o '<pre>run [0-9]*' page.html)" = "$(printf '<pre>run %s\n' {17..2})" ]
+	assert_equal "$(grep -o '<pre>run [0-9]*' page.html)" "$(printf '<pre>run %s\n' {17..2})"
 	run -1 grep -E 'unrelated|job=other' page.html
 	shows '' "href='?range=24h&amp;job=backup' class=name>backup<"
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "$page/?sender=backup")" = 404 ]
+	assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "$page/?sender=backup")" 404
 }
 
 @test "hbmon: the page of a probe has a graph of its latency and failures" {
@@ -181,8 +181,8 @@ shows()
 		"command = cat >$PWD/alert.json && printenv HBMON_TITLE >$PWD/title" >hbmon.conf
 	serve
 	wait_until 60 test -s title
-	[ "$(cat title)" = "$title" ]
-	[ "$(jq -r '.incidents[0].title' alert.json)" = "$title" ]
+	assert_equal "$(cat title)" "$title"
+	assert_equal "$(jq -r '.incidents[0].title' alert.json)" "$title"
 	[[ $(jq -r .summary alert.json) = "CRITICAL: probe $title (p) is down: "* ]]
 	for query in '' probe=p; do
 		shows "$query" "Page $html</title>"
@@ -223,6 +223,6 @@ shows()
 	serve
 	wait_until 60 shows '' 'class=name>Probe a is down'
 	wait_until 60 shows '' 'class=name>Probe c is down'
-	[ "$(grep -o 'class=name>[abc]<' page.html)" = "$(printf 'class=name>%s<\n' a c b)" ]
-	[ "$(grep -o 'exit status 1[12]' page.html)" = "$(printf 'exit status %s\n' 11 12)" ]
+	assert_equal "$(grep -o 'class=name>[abc]<' page.html)" "$(printf 'class=name>%s<\n' a c b)"
+	assert_equal "$(grep -o 'exit status 1[12]' page.html)" "$(printf 'exit status %s\n' 11 12)"
 }

@@ -27,7 +27,7 @@ is_gone()
 		cat >rest
 	}
 	assert_file_is out out3
-	[ "$(grep -v ^hbmon: err)" = err3 ]
+	assert_equal "$(grep -v ^hbmon: err)" err3
 	assert_file_is rest item
 	run -0 "${UNTIL[@]}" -c 'echo 1; echo 2 >&2; echo 3'
 	assert_output_has $'1\n2\n3'
@@ -80,7 +80,7 @@ is_gone()
 @test "hbmon until: opening /dev/stdout or /dev/stderr keeps the earlier output" {
 	"${UNTIL[@]}" -c 'echo 1; echo 2 >/dev/stdout; echo 3 >&2; echo 4 >/dev/stderr' >out 2>err
 	assert_file_is out $'1\n2'
-	[ "$(grep -v ^hbmon: err)" = $'3\n4' ]
+	assert_equal "$(grep -v ^hbmon: err)" $'3\n4'
 	run -0 "${UNTIL[@]}" -c 'echo 1; echo 2 >/dev/stderr'
 	assert_output_has $'1\n2'
 }
@@ -94,7 +94,7 @@ is_gone()
 	assert_output_has 'cannot buffer the output'
 	"$@" 0 "${UNTIL[@]}" -c 'seq 100000 >&2' 2>err
 	grep -q 'warning: cannot buffer' err
-	[ "$("$@" 65536 "${UNTIL[@]}" -- echo a)" = a ]
+	assert_equal "$("$@" 65536 "${UNTIL[@]}" -- echo a)" a
 }
 
 @test "hbmon until: output after the check's exit is discarded with a warning, without SIGPIPE" {
@@ -161,7 +161,7 @@ is_gone()
 	[ -z "$output" ]
 	# shellcheck disable=SC2154 # set by run
 	echo "$stderr" >err
-	[ "$(grep -c 'waiting up to 15s for sh' err)" = 1 ]
+	assert_equal "$(grep -c 'waiting up to 15s for sh' err)" 1
 	assert_stderr_has 'sh did not succeed within 15s'
 	assert_stderr_has $'exit status 3\nhbmon: > 2\n'
 	run -1 grep secret err
@@ -231,9 +231,9 @@ is_gone()
 	set -- grep -hE '^Sig(Blk|Ign)|open files' /proc/self/status /proc/self/limits
 	ulimit -Sn 500
 	for option in --default-signal=PIPE --ignore-signal=PIPE,HUP --block-signal=TERM; do
-		[ "$(env "$option" "${WAIT[@]}" . -- "$@")" = "$(env "$option" "$@")" ]
+		assert_equal "$(env "$option" "${WAIT[@]}" . -- "$@")" "$(env "$option" "$@")"
 	done
-	[ "$("${WAIT[@]}" . -- ls /proc/self/fd)" = "$(ls /proc/self/fd)" ]
+	assert_equal "$("${WAIT[@]}" . -- ls /proc/self/fd)" "$(ls /proc/self/fd)"
 }
 
 @test "hbmon wait: the command does not adopt orphans" {

@@ -64,7 +64,7 @@ follow()
 	wait_until 60 test -s log
 	(postgres_exec pg_ctl promote -D "$POSTGRES_DIR/primary")
 	wait "$waiter"
-	[ "$(tail -n 1 result)" = 42 ]
+	assert_equal "$(tail -n 1 result)" 42
 	sh -c "$(doc_block README pg_isready | sed -n 's/-h db/-h 127.0.0.1/p')" | grep "$PGPORT"
 }
 
@@ -102,7 +102,7 @@ follow()
 	wait_until 60 test -s client/log
 	echo "${host_address[app]} app" >>client/hosts
 	wait "$waiter"
-	[ "$(cat client/events)" = ready ]
+	assert_equal "$(cat client/events)" ready
 }
 
 @test "wait guide: waits for a self-signed server, a file, and a port that closes" {

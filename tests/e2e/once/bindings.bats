@@ -112,7 +112,7 @@ is_refused()
 	paxosctl put -s "$merged" holdfast/tpc/identity other
 	paxosctl copy local:copy "$merged"
 	WHERE="--log c --store $merged" call 0
-	[ "$(postgres_psql "$STORE" -c 'select count(*) from t')" = 1 ]
+	assert_equal "$(postgres_psql "$STORE" -c 'select count(*) from t')" 1
 }
 
 @test "bindings: remote participants bind nothing of their own" {
@@ -198,7 +198,7 @@ is_refused()
 		once forget r --unfinished
 	done
 	effects_are a b
-	[ "$(dcount get n)" = 1 ]
+	assert_equal "$(dcount get n)" 1
 }
 
 @test "bindings: each key of a step has its own place" {
@@ -207,8 +207,8 @@ is_refused()
 	A=a B=c call 122
 	A=c B=b call 122
 	A=a B=$PWD/b call 0
-	[ "$(dcount get -s local:a n) $(dcount get -s local:b n)" = '1 1' ]
-	[ -z "$(dcount list -s local:c)" ]
+	assert_equal "$(dcount get -s local:a n) $(dcount get -s local:b n)" '1 1'
+	assert_no_output dcount list -s local:c
 }
 
 # bats test_tags=slow
@@ -255,10 +255,10 @@ is_refused()
 	paxosctl copy local:a local:b
 	paxosctl copy local:a local:new
 	paxosctl copy --overwrite local:a local:b >rows
-	[ "$(grep -c '^kept.*identity$' rows)" = 2 ]
+	assert_equal "$(grep -c '^kept.*identity$' rows)" 2
 	AT=b fail_after
 	effects_are job
-	[ "$(dcount get -s local:b n)" = 1 ]
+	assert_equal "$(dcount get -s local:b n)" 1
 	for copy in b new; do
 		dcount del -s "local:$copy" n # so that the identity is read again
 	done

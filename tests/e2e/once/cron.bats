@@ -58,7 +58,7 @@ fails_and_recovers()
 # has_succeeded [JOB]
 has_succeeded()
 {
-	[ "$(hbmon status -l "$monitor" "${1:-backup}" | cut -f 2,3)" = $'up\theard' ]
+	assert_equal "$(hbmon status -l "$monitor" "${1:-backup}" | cut -f 2,3)" $'up\theard'
 }
 
 # is_not_repeated TIME

@@ -28,7 +28,7 @@ on_terminal()
 # shows STEP TEXT: succeed if the stored log of a step ends with this line.
 shows()
 {
-	[ "$(once show r "$1" | tail -n 1)" = "$2" ]
+	assert_equal "$(once show r "$1" | tail -n 1)" "$2"
 }
 
 @test "display: a failed, a resumed and a finished run" {
@@ -86,7 +86,7 @@ shows()
 	runbook <<<'for n in {1..11}; do once step "$n" -- true; done; once step last -- false'
 	call 1
 	call 1
-	[ "$(grep -c '^---' <<<"$stderr")" = 1 ]
+	assert_equal "$(grep -c '^---' <<<"$stderr")" 1
 }
 
 @test "display: a terminal gets color, unless NO_COLOR is set" {
@@ -143,7 +143,7 @@ shows()
 @test "steps: names the programs, and has a timeline only on a terminal" {
 	release
 	call 0
-	[ "$(once steps -j r | jq -r .program | xargs)" = 'bash act' ]
+	assert_equal "$(once steps -j r | jq -r .program | xargs)" 'bash act'
 	once steps r | grep -E $'\t[-0-9]+T[:0-9]+Z\t'
 	run -0 on_terminal 'once steps r'
 	assert_output_has TIMELINE
@@ -205,8 +205,8 @@ shows()
 	run -0 --separate-stderr once gc --older 0
 	assert_output_is ''
 	assert_stderr_has nightly
-	[ "$(once gc --older 0 --crashed)" = nightly ]
-	[ -z "$(paxosctl get --prefix holdfast/once)" ]
+	assert_equal "$(once gc --older 0 --crashed)" nightly
+	assert_no_output -1 paxosctl get --prefix holdfast/once
 }
 
 @test "once gc: a prefix that is longer than any key matches no record" {

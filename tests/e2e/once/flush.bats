@@ -57,7 +57,7 @@ start_call()
 	kill -TERM "$(<step.pid)"
 	rm hung
 	wait "$pid" || true
-	[ "$(once steps k | cut -f 2)" = failed ]
+	assert_equal "$(once steps k | cut -f 2)" failed
 }
 
 @test "a flush that is killed leaves the outcome unknown, and is not retried" {
@@ -73,7 +73,7 @@ start_call()
 	start_call mark k a --note checked
 	kill -KILL "$(<hung)"
 	assert_job_status "$pid" 74
-	[ "$(once steps k | cut -f 2)" = failed ]
+	assert_equal "$(once steps k | cut -f 2)" failed
 }
 
 @test "steps inherit --no-sync, and a later call may omit it" {
@@ -93,7 +93,7 @@ start_call()
 	hold_clock_until flushing run -120 once --lost-after 3s k -- \
 		sh -c 'once step a --time-limit 100ms -- true'
 	assert_output_has 'not been flushed'
-	[ "$(once steps k | cut -f 2)" = crashed ]
+	assert_equal "$(once steps k | cut -f 2)" crashed
 }
 
 # bats test_tags=slow

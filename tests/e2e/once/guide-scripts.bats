@@ -30,7 +30,7 @@ prepare_upgrade()
 	echo v1 >running
 	touch v2/healthy
 	run -1 ./upgrade v2
-	[ "$(readlink current good | xargs)" = 'v1 v1' ]
+	assert_equal "$(readlink current good | xargs)" 'v1 v1'
 }
 
 @test "once: an upgrade returns to an earlier version, and repeats no migration" {
@@ -42,7 +42,7 @@ prepare_upgrade()
 		./upgrade "$version"
 		assert_file_is running "$version"
 	done
-	[ "$(xargs <migrations)" = 'v2 v3' ]
+	assert_equal "$(xargs <migrations)" 'v2 v3'
 }
 
 @test "once: an upgrade migrates once, however its directory is spelled" {

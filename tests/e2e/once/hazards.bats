@@ -59,5 +59,5 @@ load ../../lib/runbook
 	follow 120 ./runbook
 	follow 0 'once mark'
 	call 0
-	[ "$(wc -l <requests)" = 1 ]
+	assert_equal "$(wc -l <requests)" 1
 }

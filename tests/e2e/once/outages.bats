@@ -80,7 +80,7 @@ load ../../lib/runbook
 	rm first.hold
 	kill -CONT "$run_pid"
 	wait "$run_pid" || :
-	[ "$(wc -l <b.ids)" = 1 ]
+	assert_equal "$(wc -l <b.ids)" 1
 	steps_are a:done b:done
 	run_is 'done'
 }

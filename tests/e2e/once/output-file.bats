@@ -25,28 +25,28 @@ keeps()
 {
 	run "-$1" once try -o out/file "${@:2}"
 	assert_output_has 'not replaced'
-	[ "$(ls -A out)/$(<out/file)" = file/old ]
+	assert_equal "$(ls -A out)/$(<out/file)" file/old
 }
 
 @test "once try -o: a success replaces the file, which keeps its mode" {
 	chmod 640 out/file
 	run -0 once try -o out/file -c 'echo new | cat' </dev/null
 	assert_output_is ''
-	[ "$(<out/file)/$(stat -c %a out/file)" = new/640 ]
+	assert_equal "$(<out/file)/$(stat -c %a out/file)" new/640
 	once try --output out/sorted -- sort <out/file
 	once try -o out/file --stdin -- tac <<<$'a\nb'
-	[ "$(cat out/sorted out/file)" = $'new\nb\na' ]
+	assert_equal "$(cat out/sorted out/file)" $'new\nb\na'
 }
 
 @test "once try -o: only the output of the last attempt is kept" {
 	once try -o out/file --retries 1 --retry-delay 0 -c 'echo >>runs; cat runs | wc -l
 		test "$(wc -l <runs)" = 2' </dev/null
-	[ "$(<out/file)" = 2 ]
+	assert_equal "$(<out/file)" 2
 }
 
 @test "once try -o: a failure, a signal or a time limit keeps the file" {
 	keeps 3 -c 'echo >>runs; echo new; exit 3' </dev/null
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 	keeps 1 -c '{ echo new; false; } | cat' </dev/null
 	keeps 137 -c 'echo new; kill -9 $$' </dev/null
 	keeps 124 --time-limit 0.1 -c 'echo new; tail -f /dev/null' </dev/null
@@ -58,9 +58,9 @@ keeps()
 	assert_output_has "-c 'PRODUCER | COMMAND'"
 	keeps 64 -- cat < <(echo new)
 	keeps 75 --retries 2 -c 'echo >>runs; touch -d 2020-01-01 out/file; echo new' </dev/null
-	[ "$(wc -l <runs)" = 3 ]
+	assert_equal "$(wc -l <runs)" 3
 	run -75 once try -o out/other -c 'echo archive >out/other; echo listing' </dev/null
-	[ "$(<out/other)" = archive ]
+	assert_equal "$(<out/other)" archive
 }
 
 @test "once try -o: a failed write keeps the file, although the command ignores it" {
@@ -120,7 +120,7 @@ keeps()
 
 @test "once try -o: a lock that another program holds on the directory does not stop the call" {
 	flock out once try -o out/file -- echo new
-	[ "$(ls -A out)/$(<out/file)" = file/new ]
+	assert_equal "$(ls -A out)/$(<out/file)" file/new
 }
 
 @test "once -o: a key or a step is told to nest once try" {
@@ -131,7 +131,7 @@ keeps()
 	run -64 once other -c 'once step dump -- date >dump'
 	assert_output_has 'once try -o FILE'
 	once third -c 'once step dump -- once try -o out/file -- echo new' </dev/null
-	[ "$(<out/file)" = new ]
+	assert_equal "$(<out/file)" new
 }
 
 # bats test_tags=slow,ci
@@ -168,7 +168,7 @@ keeps()
 	run -64 once try -o out/file -- cat <(echo part)
 	ln -s out/file link
 	run -75 once try -o link -c 'echo other >other; ln -sf other link; echo new' </dev/null
-	[ "$(<out/file)" = old ]
+	assert_equal "$(<out/file)" old
 }
 
 @test "once try -o: a signal that ends a writer after the command keeps the file" {
@@ -184,14 +184,14 @@ keeps()
 	measuring=$(awk '/^ioctl/ { n++ } /FIONREAD/ { print n; exit }' trace)
 	run -143 strace -o trace -e trace=ioctl -e "inject=ioctl:signal=TERM:when=$measuring" \
 		once try -o out/file -- echo part </dev/null
-	[ "$(<out/file)" = old ]
+	assert_equal "$(<out/file)" old
 }
 
 @test "once try -o: a socket of messages on standard input keeps the file" {
 	run -64 perl -MSocket -e 'socketpair(A, B, AF_UNIX, SOCK_SEQPACKET, 0) or die;
 		syswrite A, "part"; close A; open STDIN, "<&B"; exec @ARGV' \
 		once try -o out/file -- cat
-	[ "$(<out/file)" = old ]
+	assert_equal "$(<out/file)" old
 }
 
 @test "once try -o: a command that cannot start keeps the file" {

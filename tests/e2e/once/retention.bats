@@ -11,8 +11,8 @@ load ../../lib/runbook
 	once --keep-for 1h limited -- true
 	once --slot day nightly -- true
 	expire_leases
-	[ "$(once list | cut -f 1)" = invoice ]
-	[ "$(once invoice -- sh -c 'echo sent | tee -a log')" = sent ]
+	assert_equal "$(once list | cut -f 1)" invoice
+	assert_equal "$(once invoice -- sh -c 'echo sent | tee -a log')" sent
 	assert_file_is log sent
 }
 
@@ -48,11 +48,11 @@ age()
 	age 2
 	run -1 once status k
 	run -1 once show r a
-	[ -z "$(once list)" ]
+	assert_no_output once list
 	once k -- "${job[@]}" changed
 	once r -- once step a -- "${job[@]}"
 	assert_file_is log $'1\n1\n1\n1'
-	[ -z "$(leases)" ]
+	assert_no_output leases
 }
 
 @test "once: crashed runs and unfinished runbooks never expire" {
@@ -60,7 +60,7 @@ age()
 	run -1 once --keep-for 1d r -- once step a -- false
 	age 400
 	once gc
-	[ "$(once list | cut -f 2 | xargs)" = 'crashed failed' ]
+	assert_equal "$(once list | cut -f 2 | xargs)" 'crashed failed'
 }
 
 @test "once: gc shortens a chosen lifetime only with --older" {
@@ -69,15 +69,15 @@ age()
 	once --keep-for 90d limited -- once step a -- true
 	once --slot month billing -- true
 	age 29
-	[ -z "$(once gc)" ]
+	assert_no_output once gc
 	age 2
-	[ "$(once gc)" = plain ]
+	assert_equal "$(once gc)" plain
 	[[ $(once gc --older 30d billing) = billing.* ]]
 	age 60
-	[ "$(once gc)" = limited ]
-	[ "$(once status -j forever | jq .until)" = null ]
-	[ "$(once gc --older 30d)" = forever ]
-	[ -z "$(paxosctl get --prefix holdfast/once)" ]
+	assert_equal "$(once gc)" limited
+	assert_equal "$(once status -j forever | jq .until)" null
+	assert_equal "$(once gc --older 30d)" forever
+	assert_no_output -1 paxosctl get --prefix holdfast/once
 }
 
 @test "once: the hint that resumes a slot keeps the lifetime of its result" {
@@ -101,7 +101,7 @@ age()
 	run -1 once c -- once step last -- false
 	paxosctl put holdfast/once/b "$(paxosctl get holdfast/once/a | sed s/^done/undone/)"
 	run -65 --separate-stderr once list
-	[ "$(cut -f 1,7 <<<"$output")" = $'a\t-\nc\tlast' ]
+	assert_equal "$(cut -f 1,7 <<<"$output")" $'a\t-\nc\tlast'
 	assert_stderr_has 'once: b: '
 	run -65 --separate-stderr once gc --older 0 --crashed
 	assert_output_is $'a\nc'

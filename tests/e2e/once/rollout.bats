@@ -73,7 +73,7 @@ RECORD='echo $HOST >>../ran'
 		run_tool rollout.sh 1 2 hosts "$RECORD; [ \$HOST != web1 ]"
 		assert_status 1
 	done
-	[ "$(grep -c web1 ran)" -eq 2 ]
+	assert_compare "$(grep -c web1 ran)" -eq 2
 	run ! grep web3 ran
 }
 

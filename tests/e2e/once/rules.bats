@@ -132,7 +132,7 @@ load ../../lib/runbook
 	kill "$run_pid"
 	assert_job_status "$run_pid" 143
 	call 120
-	[ "$(wc -l <a.ids)" = 3 ]
+	assert_equal "$(wc -l <a.ids)" 3
 	ids_count 1 a.ids
 }
 
@@ -142,7 +142,7 @@ load ../../lib/runbook
 			-- tail -f /dev/null
 	END
 	call 124
-	[ "$(once steps -j r | jq .attempts)" = 2 ]
+	assert_equal "$(once steps -j r | jq .attempts)" 2
 }
 
 @test "unknown outcomes: timeout inside a step is a failure, and a manual step stays waiting" {
@@ -252,7 +252,7 @@ load ../../lib/runbook
 		stderr=$second
 		follow 1 'once forget'
 		call 0
-		[ "$(cat ledger)" = paid ]
+		assert_equal "$(cat ledger)" paid
 		rm up ledger
 		start_over
 	done
@@ -310,6 +310,6 @@ load ../../lib/runbook
 @test "states: status and list do not show a kept failure as done" {
 	run -99 once --keep 99 r -- sh -ec 'once step a -- true; exit 99'
 	run -3 once --keep always s -- sh -c 'exit 3'
-	[ "$(once status r | cut -f 2,3)" = $'answered\t99' ]
-	[ "$(once list | cut -f 2,3)" = $'answered\t99\nanswered\t3' ]
+	assert_equal "$(once status r | cut -f 2,3)" $'answered\t99'
+	assert_equal "$(once list | cut -f 2,3)" $'answered\t99\nanswered\t3'
 }

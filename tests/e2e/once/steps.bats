@@ -13,7 +13,7 @@ load ../../lib/runbook
 
 no_keys_are_left()
 {
-	[ -z "$(paxosctl get --prefix holdfast/once)" ]
+	assert_no_output -1 paxosctl get --prefix holdfast/once
 }
 
 life_of_a_runbook()
@@ -29,27 +29,27 @@ life_of_a_runbook()
 	END
 	run -1 once --keep-for 1d r -- ./runbook
 	steps_are migrate:done build:done deploy:failed deploy/web:done deploy/db:failed
-	[ "$(once show r deploy/db)" = missing ]
-	[ "$(once status -j r | jq .until)" = null ]
+	assert_equal "$(once show r deploy/db)" missing
+	assert_equal "$(once status -j r | jq .until)" null
 	run -122 once r -- ./runbook other
 	touch ready
 	run -0 --separate-stderr once r -- ./runbook
 	assert_output_is 'image r/build'
 	assert_file_is log $'migrate\nbuild\nweb\ndb'
-	[ "$(once steps -j r | jq -sc 'map(.attempts)')" = '[1,1,2,1,2]' ]
-	[ "$(paxosctl get -j --prefix holdfast/once | jq .lease | sort -u | wc -l)" = 1 ]
+	assert_equal "$(once steps -j r | jq -sc 'map(.attempts)')" '[1,1,2,1,2]'
+	assert_equal "$(paxosctl get -j --prefix holdfast/once | jq .lease | sort -u | wc -l)" 1
 
 	once forget r deploy/web
 	steps_are migrate:done build:done deploy:pending deploy/web:pending deploy/db:done
-	[ "$(paxosctl get -j --prefix holdfast/once | jq -s 'map(.lease | values) |
-		length')" = 0 ]
+	assert_equal "$(paxosctl get -j --prefix holdfast/once | jq -s 'map(.lease | values) |
+		length')" 0
 	run -0 --separate-stderr once --keep-for 1s r -- ./runbook
 	assert_output_is 'image r/build'
 	assert_file_is log $'migrate\nbuild\nweb\ndb\nweb'
 	wait_until 60 no_keys_are_left
 
 	run -1 once r -- sh -c 'seq 130 | xargs -P 2 -I {} once step {} --parallel p -- true; false'
-	[ "$(once steps r | grep -c 'done')" = 130 ]
+	assert_equal "$(once steps r | grep -c 'done')" 130
 	once forget r --unfinished
 	no_keys_are_left
 }
@@ -118,7 +118,7 @@ life_of_a_runbook()
 	once --keep-for 0 r -- ./runbook
 	paxosctl del holdfast/once/r
 	once r -- ./runbook
-	[ "$(wc -l <log)" = 2 ]
+	assert_equal "$(wc -l <log)" 2
 }
 
 @test "once: the first word after -- is not taken for a name" {
@@ -130,7 +130,7 @@ life_of_a_runbook()
 @test "once: a probe does not consume the input of the command" {
 	echo '[ $ONCE_ATTEMPT != 1 ] || kill -9 $$; wc -l' >count
 	run -120 once r -- sh count
-	[ "$(seq 3 | once --on-crash 'ask:cat; exit 1' r -- sh count)" = 3 ]
+	assert_equal "$(seq 3 | once --on-crash 'ask:cat; exit 1' r -- sh count)" 3
 }
 
 @test "once: a command that crashes inside a wrapper has an unknown outcome" {

@@ -18,7 +18,7 @@ deploy()
 
 has_no_hashes()
 {
-	[ -z "$(paxosctl get --prefix --keys-only holdfast/once-var/)" ]
+	assert_no_output -1 paxosctl get --prefix --keys-only holdfast/once-var/
 }
 
 @test "variables: a runbook is neither resumed nor skipped for another value" {

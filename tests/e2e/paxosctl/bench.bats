@@ -13,12 +13,13 @@ benchmarks()
 	for kind in put range txn lease watch mix; do
 		ctl bench "$kind" --clients 4 --count 40 --key-count 3 --histogram
 		assert_status 0
-		[ "$(awk '$1 == "refused" || $1 == "unknown" { n += $2 } END { print n }' \
-			<<<"$output")" = 0 ]
+		assert_equal \
+			"$(awk '$1 == "refused" || $1 == "unknown" { n += $2 } END { print n }' \
+			<<<"$output")" 0
 		answered=$(awk '$1 == "answered" { print $2 }' <<<"$output")
 		[ "$kind" = watch ] || [ "$answered" = 40 ]
-		[ "$(awk '$1 == "histogram" { n += $3 } END { print n }' <<<"$output")" = \
-			"$answered" ]
+		assert_equal "$(awk '$1 == "histogram" { n += $3 } END { print n }' <<<"$output")" \
+			"$answered"
 	done
 	ctl bench put --clients 4 --duration 300ms -F --p99 1h --json
 	# A busy host may sustain none of the rates that the search tries.
@@ -57,7 +58,7 @@ histories()
 {
 	ctl bench mix --clients 10 --count 1000 --history history
 	assert_status 0
-	[ "$(grep -c '"invoke"' history)" = 1000 ]
+	assert_equal "$(grep -c '"invoke"' history)" 1000
 	ctl check-history history
 	assert_output_is $'linearizable\t5\t1000'
 	run -0 lincheck -m kv history

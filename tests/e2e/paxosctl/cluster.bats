@@ -27,7 +27,7 @@ has_leader()
 
 leads()
 {
-	[ "$(leaders)" = "$1" ]
+	assert_equal "$(leaders)" "$1"
 }
 
 @test "paxosctl: move-leader transfers leadership to the named member, or to any other" {
@@ -39,7 +39,7 @@ leads()
 		for member in n1 n2 n3 n3; do
 			run_tool paxosctl move-leader -t 1m "$member"
 			assert_status 0
-			[ "$(cut -f 2 <<<"$output")" = "$member" ]
+			assert_equal "$(cut -f 2 <<<"$output")" "$member"
 			wait_until 60 leads "$member"
 		done
 		# One URL is enough to discover the other members.
@@ -164,7 +164,7 @@ post()
 	wait_until 60 test -s answers
 	curl -sS -H "Authorization: $token" "$store_url/v3/kv/put" -d '{"key":"YQ=="}' |
 		grep -q header
-	[ "$(wc -l <answers)" -lt 150 ]
+	assert_compare "$(wc -l <answers)" -lt 150
 	# shellcheck disable=SC2086 # a list of words
 	kill $pids 2>/dev/null || true
 	stop_store "$store_pid"

@@ -16,7 +16,7 @@ teardown()
 
 candidates_are()
 {
-	[ "$(paxosctl get --count-only --prefix "$k/")" = "$1" ]
+	assert_equal "$(paxosctl get --count-only --prefix "$k/")" "$1"
 }
 
 # lead VALUE [OPTION...]: become the leader, with a command that runs until let_go is called.
@@ -41,8 +41,8 @@ in_turn()
 	wait_until 60 candidates_are 2
 	run -0 paxosctl elect "$k"
 	assert_output_is $'one\ta'
-	[ "$(paxosctl elect --json "$k" | jq -r '.name, .value, .token')" = \
-		"$k"$'\none\ta\n'"$(cat held)" ]
+	assert_equal "$(paxosctl elect --json "$k" | jq -r '.name, .value, .token')" \
+		"$k"$'\none\ta\n'"$(cat held)"
 	run -75 paxosctl elect -w 0 "$k" three -- touch ran
 	run -75 paxosctl elect -w 100ms "$k" three -- touch ran
 	[ ! -e ran ]
@@ -52,7 +52,7 @@ in_turn()
 	read -r name token <second
 	[ "$name" = "$k" ]
 	[ "$token" -gt "$(cat held)" ]
-	[ "$(sed -n 2p second)" = two ]
+	assert_equal "$(sed -n 2p second)" two
 	run -1 paxosctl elect "$k"
 }
 
@@ -96,7 +96,7 @@ endings()
 	kill -KILL "$holder"
 	wait "$waiter"
 	sort -n -c log
-	[ "$(sort -u log | wc -l)" = 2 ]
+	assert_equal "$(sort -u log | wc -l)" 2
 }
 
 deposed()
@@ -122,7 +122,7 @@ post()
 	export HOLDFAST_STORE=$STORE
 	name=$(printf %s "$k" | base64)
 	lead one
-	[ "$(post leader "{\"name\":\"$name\"}" | jq -r .kv.value | base64 -d)" = one ]
+	assert_equal "$(post leader "{\"name\":\"$name\"}" | jq -r .kv.value | base64 -d)" one
 	post campaign "{\"name\":\"$name\",\"value\":\"dHdv\"}" >answer &
 	waiter=$!
 	wait_until 60 candidates_are 2

@@ -37,13 +37,13 @@ save()
 	run -0 --separate-stderr paxosctl restore saved new/
 	IFS=$'\t' read -r name dir start_revision time <<<"$output"
 	[ "$name $dir" = 'default new' ]
-	[ "$((EPOCHSECONDS - $(date -d "$time" +%s)))" -lt 600 ]
+	assert_compare "$((EPOCHSECONDS - $(date -d "$time" +%s)))" -lt 600
 	assert_stderr_has "restored the store as of ${time%Z}"
 	[ "$start_revision" -gt $((revision + 1000000000)) ]
 	start --data new
-	[ "$(paxosctl get --prefix '')" = $'a\t2\nleased\t1' ]
+	assert_equal "$(paxosctl get --prefix '')" $'a\t2\nleased\t1'
 	run -1 paxosctl get --revision "$revision" a
-	[ "$(paxosctl put a 3)" -gt "$start_revision" ]
+	assert_compare "$(paxosctl put a 3)" -gt "$start_revision"
 	# A restored store can be saved and restored again. Each restore starts at a higher
 	# revision.
 	paxosctl snapshot again
@@ -55,7 +55,7 @@ save()
 	second=$(LD_LIBRARY_PATH=$PWD/none paxosctl restore again y | cut -f 3)
 	[ "$second" -gt "$first" ]
 	start --data y
-	[ "$(paxosctl get a)" = 3 ]
+	assert_equal "$(paxosctl get a)" 3
 }
 
 # post PATH BODY [OPTION OF CURL...]
@@ -94,8 +94,8 @@ start_with_users()
 		start --data "$dir"
 		paxosctl alarm
 		paxosctl put b 1
-		[ "$(paxosctl get leased)" = 1 ]
-		[ "$(once nightly -- mktemp -u)" = "$kept" ]
+		assert_equal "$(paxosctl get leased)" 1
+		assert_equal "$(once nightly -- mktemp -u)" "$kept"
 		HOLDFAST_USER='' run -77 paxosctl get leased
 		finish
 	done
@@ -119,10 +119,10 @@ start_with_users()
 	run -74 --separate-stderr paxosctl restore --raise 9223372036854775807 saved far
 	assert_stderr_has 'would overflow if raised'
 	start --data new
-	[ "$(dcount next invoice)" = 1002 ]
-	[ "$(dcount next orders)" = 1002 ]
-	[ "$(dcount get visits)" = 1 ]
-	[ "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" = 1002 ]
+	assert_equal "$(dcount next invoice)" 1002
+	assert_equal "$(dcount next orders)" 1002
+	assert_equal "$(dcount get visits)" 1
+	assert_equal "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" 1002
 }
 
 @test "paxosctl restore: --raise continues after a key of the maximum size" {
@@ -135,18 +135,18 @@ start_with_users()
 	finish
 	paxosctl restore --raise 100 saved new
 	start --data new
-	[ "$(dcount next invoice)" = 102 ]
+	assert_equal "$(dcount next invoice)" 102
 }
 
 @test "paxosctl restore: --raise advances a negative sequence" {
 	start --data old
 	dcount set -- invoice -500
-	[ "$(dcount next invoice)" = -499 ]
+	assert_equal "$(dcount next invoice)" -499
 	paxosctl snapshot saved
 	finish
 	paxosctl restore --raise 100 saved new
 	start --data new
-	[ "$(dcount next invoice)" = -398 ]
+	assert_equal "$(dcount next invoice)" -398
 }
 
 @test "paxosctl verify and restore: report a quarantine mark with its reason" {
@@ -199,7 +199,7 @@ restore_at()
 	finish
 	paxosctl restore saved new
 	start --data new
-	[ "$(dlock "$@")" -gt "$before" ]
+	assert_compare "$(dlock "$@")" -gt "$before"
 }
 
 @test "paxosctl restore: three members start from their restored directories" {
@@ -208,7 +208,7 @@ restore_at()
 	host=127.$((RANDOM % 250 + 2)).$((RANDOM % 250 + 2))
 	list=a=$host.1:2380,b=$host.2:2380,c=$host.3:2380
 	paxosctl restore --protocol raft --cluster "$list" saved new >made
-	[ "$(cut -f 1,2 made | sort)" = $'a\tnew/a\nb\tnew/b\nc\tnew/c' ]
+	assert_equal "$(cut -f 1,2 made | sort)" $'a\tnew/a\nb\tnew/b\nc\tnew/c'
 	all=
 	# A member accepts the --cluster list of the restore, but refuses a different one.
 	for name in a b c; do
@@ -217,9 +217,9 @@ restore_at()
 	done
 	wait_until 60 paxosctl put -s "${all#,}" b 1
 	for HOLDFAST_STORE in ${all//,/ }; do
-		[ "$(paxosctl get -t 60s --prefix '')" = $'a\t2\nb\t1\nleased\t1' ]
+		assert_equal "$(paxosctl get -t 60s --prefix '')" $'a\t2\nb\t1\nleased\t1'
 	done
-	[ "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" = 'a b c' ]
+	assert_equal "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" 'a b c'
 	finish
 	run -64 --separate-stderr paxosd --new -n c --data new/c --cluster "$list,d=$host.4:2380"
 	assert_stderr_has 'created with a different member list'
@@ -238,7 +238,7 @@ restore_at()
 	run -64 paxosctl restore --cluster a file new
 	run -64 paxosctl restore --cluster ../a=127.0.0.1:1 file new
 	run -64 paxosctl restore --cluster '' file new
-	[ "$(compgen -G 'new*')" = "" ]
+	assert_no_output -1 compgen -G 'new*'
 }
 
 @test "paxosctl restore: a full disk leaves no partial cluster" {

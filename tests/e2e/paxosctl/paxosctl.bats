@@ -26,7 +26,8 @@ put_get_del()
 	ctl get -p "$k/"
 	[ "${lines[0]}" = "$k/a"$'\tone\\ttwo' ]
 	ctl get --json "$k/a"
-	[ "$(jq -r '.value + (.mod_revision | tostring)' <<<"$output")" = "one	two$revision" ]
+	assert_equal "$(jq -r '.value + (.mod_revision | tostring)' <<<"$output")" \
+		"one	two$revision"
 	ctl get -R "$((revision - 1))" "$k/a"
 	assert_status 1
 	ctl get --count-only -p "$k/"
@@ -94,7 +95,7 @@ decisions()
 	ctl decide "$k" first
 	assert_status 0
 	assert_output_is first
-	[ "$(printf 6869 | paxosctl decide -x 6b -)" = 6869 ]
+	assert_equal "$(printf 6869 | paxosctl decide -x 6b -)" 6869
 	ctl decide "$k" second
 	assert_status 0
 	assert_output_is first
@@ -109,11 +110,11 @@ decisions()
 	assert_output_is first
 	printf 'a\tb\n\n' | paxosctl decide --input "$k"$'\n' | cmp - <(printf 'a\tb\n\n')
 	paxosctl decide --raw "$k"$'\n' | cmp - <(printf 'a\tb\n')
-	[ "$(paxosctl decide -j "$k"$'\n' | jq -r .name)" = "$k" ]
+	assert_equal "$(paxosctl decide -j "$k"$'\n' | jq -r .name)" "$k"
 	paxosctl del -p holdfast/decide/
 	echo ab | paxosctl decide -x --input "${k}ff"
 	ctl decide -j -x "${k}ff" 00
-	[ "$(jq -r .value_hex <<<"$output")" = ab ]
+	assert_equal "$(jq -r .value_hex <<<"$output")" ab
 	paxosctl del -p holdfast/decide/
 }
 
@@ -130,7 +131,7 @@ hex_values()
 	ctl get -x -p "$k"
 	assert_output_is "${k}ff"$'\t00ff'
 	ctl get --json -p ''
-	[ "$(jq -r 'select(.value_hex == "00ff").key_hex' <<<"$output")" = "${k}ff" ]
+	assert_equal "$(jq -r 'select(.value_hex == "00ff").key_hex' <<<"$output")" "${k}ff"
 	ctl del -x "${k}ff"
 	assert_output_is 1
 	ctl get -x abc
@@ -167,7 +168,7 @@ transactions()
 	ctl txn <<<"if exists $k b"$'\n'"get $k b"$'\n'"del $k b"
 	assert_status 0
 	[ "${lines[1]}" = $'get\t'"$k b"$'\t2' ]
-	[ "$(paxosctl del "$k")" = 1 ]
+	assert_equal "$(paxosctl del "$k")" 1
 }
 
 # bats test_tags=slow
@@ -181,8 +182,8 @@ transactions()
 	paxosctl put -s "$store" owner first
 	printf '\tif absent owner\nput owner second\nelse\n\tput\tloser\tsecond\n' >claim
 	run -1 paxosctl txn -s "$store" claim
-	[ "$(paxosctl get -s "$store" owner)" = first ]
-	[ "$(paxosctl get -s "$store" loser)" = second ]
+	assert_equal "$(paxosctl get -s "$store" owner)" first
+	assert_equal "$(paxosctl get -s "$store" loser)" second
 }
 
 @test "paxosctl: a malformed transaction is refused locally, with its line number" {
@@ -232,7 +233,7 @@ watches_for_head()
 {
 	timeout 60 bash -c "set -o pipefail; paxosctl watch --from-rev $(paxosctl put "$k" 1) $k |
 		head -n 1" >lines || [ $? = 141 ]
-	[ "$(cut -f 3 lines)" = "$k" ]
+	assert_equal "$(cut -f 3 lines)" "$k"
 }
 
 @test "paxosctl: a watch exits when its reader does" {
@@ -274,9 +275,9 @@ configured()
 	status=0
 	wait "$watcher" || status=$?
 	assert_status 3
-	[ "$(paste -s types)" = $'put\tput\tdel' ]
+	assert_equal "$(paste -s types)" $'put\tput\tdel'
 	[ ! -s got ]
-	[ "$(grep -c "of $k: the command exited with status 3" printed)" = 1 ]
+	assert_equal "$(grep -c "of $k: the command exited with status 3" printed)" 1
 	rm types got
 }
 
@@ -304,7 +305,7 @@ retried()
 	wait_until 20 grep -q gone: applied
 	paxosctl put "$k/c" last
 	wait "$watcher"
-	[ "$(sort applied | paste -s -d ' ')" = 'a:put:new b:put:good c:put:last gone:del:' ]
+	assert_equal "$(sort applied | paste -s -d ' ')" 'a:put:new b:put:good c:put:last gone:del:'
 	rm repaired
 }
 
@@ -326,7 +327,7 @@ retried()
 	export HOLDFAST_STORE=local:$PWD/store.db
 	paxosctl put a 1
 	run -124 paxosctl watch --now --count 2 --idle 2s --exec 'echo >>runs; false' a
-	[ "$(wc -l <runs)" -ge 2 ]
+	assert_compare "$(wc -l <runs)" -ge 2
 }
 
 compacted()
@@ -357,12 +358,12 @@ leases()
 {
 	paxosctl put "$k" 1
 	paxosctl get --json "$k" | jq -e 'has("lease") and .lease == null'
-	[ "$(paxosctl get --long "$k" | cut -f 6)" = 0 ]
+	assert_equal "$(paxosctl get --long "$k" | cut -f 6)" 0
 	lease=$(paxosctl lease grant --json 10m | jq -r .lease)
 	paxosctl put --lease "$lease" "$k" 1
 	ctl lease renew "$lease"
 	assert_output_is "$lease"$'\t600'
-	[ "$(paxosctl get --json "$k" | jq -r .lease)" = "$lease" ]
+	assert_equal "$(paxosctl get --json "$k" | jq -r .lease)" "$lease"
 	paxosctl lease keep "$lease" 2>lost &
 	keeper=$!
 	ctl lease revoke "$lease"
@@ -395,9 +396,9 @@ upkeep()
 {
 	ctl status
 	assert_status 0
-	[ "$(cut -f 1,2 <<<"$output")" = "$HOLDFAST_STORE"$'\tleader' ]
+	assert_equal "$(cut -f 1,2 <<<"$output")" "$HOLDFAST_STORE"$'\tleader'
 	ctl health --json
-	[ "$(jq -r '.url + .health' <<<"$output")" = "${HOLDFAST_STORE}ok" ]
+	assert_equal "$(jq -r '.url + .health' <<<"$output")" "${HOLDFAST_STORE}ok"
 	ctl member
 	assert_status 0
 	assert_output_has "$HOLDFAST_STORE"
@@ -417,7 +418,7 @@ upkeep()
 	assert_status 0
 	assert_output_is $'copy\t'"$(stat -c %s copy)"
 	[ -s copy ]
-	[ "$(stat -c %a copy)" = 600 ]
+	assert_equal "$(stat -c %a copy)" 600
 	run -74 paxosctl snapshot - # a script would mean standard output, not a file named -
 	[ ! -e ./- ]
 }
@@ -430,7 +431,7 @@ one_is_down()
 {
 	ctl health -s "http://127.0.0.1:1,$HOLDFAST_STORE"
 	assert_status 1
-	[ "$(cut -f 2 <<<"$output" | paste -sd ' ')" = 'down ok' ]
+	assert_equal "$(cut -f 2 <<<"$output" | paste -sd ' ')" 'down ok'
 	ctl put -s "127.0.0.1:1,$HOLDFAST_STORE" "$k" 1
 	assert_status 64
 	ctl put -s "http://127.0.0.1:1,$HOLDFAST_STORE" "$k" 1
@@ -461,7 +462,7 @@ one_is_down()
 		"watch ''" "decide '' a"; do
 		eval "ctl $words"
 		assert_status 64
-		[ "$(wc -l <<<"$stderr")" = 1 ]
+		assert_equal "$(wc -l <<<"$stderr")" 1
 	done
 }
 
@@ -479,7 +480,7 @@ one_is_down()
 	run -64 paxosctl decide -e name - <<<''
 	run -64 paxosctl decide -e --input name <<<''
 	run -64 paxosctl decide -e -x 6e616d65 - <<<''
-	[ "$(paxosctl decide -e name - <<<good)" = good ]
+	assert_equal "$(paxosctl decide -e name - <<<good)" good
 	paxosctl decide other - <<<''
 }
 
@@ -503,10 +504,10 @@ one_is_down()
 	run -64 paxosctl put key </dev/null
 	run -64 paxosctl put --raw key - </dev/null
 	run -64 paxosctl put --hex 6b6579 </dev/null
-	[ "$(paxosctl get key)" = good ]
+	assert_equal "$(paxosctl get key)" good
 	run -64 paxosctl decide --input name </dev/null
 	run -64 paxosctl decide --exit-code name ""
-	[ "$(paxosctl decide name good)" = good ]
+	assert_equal "$(paxosctl decide name good)" good
 	paxosctl put empty ''
 	paxosctl get empty | paxosctl put key
 	paxosctl get key | cmp - <(echo)

@@ -37,7 +37,7 @@ after_boot()
 
 @test "reboot lock: one host reboots, and only that host releases the lock, once it is healthy" {
 	run xargs -P 4 -I {} env HOST={} sh before-boot < <(printf 'host%s\n' 1 2 3 4)
-	[ "$(wc -l <rebooted)" = 1 ]
+	assert_equal "$(wc -l <rebooted)" 1
 	holder=$(cat rebooted)
 	run -1 after_boot other "$HOLDFAST_STORE/health" 60s
 	run -124 after_boot "$holder" "http://127.0.0.1:$(free_port)/health" 200ms
@@ -56,7 +56,7 @@ after_boot()
 	HOST=host2 run ! sh -c "$(sed 's/--exit-code/& --store-timeout 200ms/' before-boot)"
 	start_joined --data data -l 127.0.0.1:0
 	HOST=host2 run -1 sh before-boot
-	[ "$(paxosctl decide reboot)" = host1 ]
+	assert_equal "$(paxosctl decide reboot)" host1
 	assert_file_is rebooted host1
 }
 

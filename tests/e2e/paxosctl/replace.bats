@@ -24,7 +24,7 @@ lose_c()
 
 have_client_urls()
 {
-	[ "$(paxosctl member | cut -f 4 | grep -c .)" = 3 ]
+	assert_equal "$(paxosctl member | cut -f 4 | grep -c .)" 3
 }
 
 # refuses MESSAGE ARG...: assert that `paxosctl member ARG...` fails and changes nothing.
@@ -36,7 +36,7 @@ refuses()
 	run_tool paxosctl member -t 1m "${@:2}"
 	assert_status 1
 	assert_stderr_has "$1"
-	[ "$(paxosctl member -t 1m)" = "$before" ]
+	assert_equal "$(paxosctl member -t 1m)" "$before"
 }
 
 @test "member: another member's address is refused in any spelling" {
@@ -115,7 +115,7 @@ refuses()
 	paxosctl member replace -t 2m c >second 2>second.log 3>&- 4>&- &
 	second=$!
 	wait_until 120 test -s second
-	[ "$(cut -f 1 first)" != "$(cut -f 1 second)" ]
+	assert_compare "$(cut -f 1 first)" != "$(cut -f 1 second)"
 	grep 'empty its data directory' second.log
 	wait_until 120 is_gone "$first"
 	wait "$first" || status=$?

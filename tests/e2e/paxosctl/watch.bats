@@ -50,7 +50,7 @@ watches()
 	launch one 1
 	paxosctl put -t 1m color blue
 	wait "$watcher"
-	[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ]
+	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
 }
 
 # shellcheck disable=SC2016
@@ -118,7 +118,7 @@ has_compacted()
 	wait_until 60 has_compacted "http://$net.3:2379" "$last"
 	kill -CONT "$watcher"
 	wait "$watcher"
-	[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ]
+	assert_equal "$(cut -f 4 seen | paste -s)" $'red\tblue'
 }
 
 # A member that has just started has not applied its log yet, so it knows no users and old changes
@@ -137,7 +137,7 @@ has_compacted()
 	wait_until 60 watches "$store_url" 1
 	paxosctl put -t 1m color blue
 	wait "$!"
-	[ "$(cut -f 4 seen)" = blue ]
+	assert_equal "$(cut -f 4 seen)" blue
 }
 
 # post PATH BODY

@@ -141,7 +141,7 @@ accepts()
 	start_at c "$net.4:2379" "$(list_at 1 2 3),d=$net.5:2380"
 	accepts 4
 	wait_until 120 serve 4
-	[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter' ]
+	assert_equal "$(roles)" $'a\tvoter\nb\tvoter\nc\tvoter'
 }
 
 @test "addresses: a member that was added with a wrong address joins at its configured one" {

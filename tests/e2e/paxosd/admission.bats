@@ -66,12 +66,12 @@ pack_put()
 	needs_program nghttp
 	start_with_users
 	pack_put
-	[ "$(send_gzip KV/Put '')" = 3 ]
-	[ "$(send_gzip KV/Put "$(log_in ann)")" = 7 ]
+	assert_equal "$(send_gzip KV/Put '')" 3
+	assert_equal "$(send_gzip KV/Put "$(log_in ann)")" 7
 	run -0 post "$(log_in ann)" kv/put '{"key":"aw==","value":"cGF5bG9hZA=="}'
 	assert_output_has 'permission denied'
 	run -1 grep -rq payload d
-	[ "$(send_gzip KV/Put "$(log_in root)")" = 0 ]
+	assert_equal "$(send_gzip KV/Put "$(log_in root)")" 0
 	grep -rq payload d
 }
 
@@ -79,23 +79,23 @@ pack_put()
 	needs_program nghttp
 	start_with_users
 	echo 'not gzip' >packed
-	[ "$(send_gzip KV/Put "$(log_in root)")" = 13 ]
-	[ "$(send_gzip KV/Put '')" = 3 ]
-	[ "$(send_gzip KV/Put forged)" = 16 ]
-	[ "$(send_gzip Watch/Watch forged)" = 16 ]
-	[ "$(send_gzip KV/Compact "$(log_in ann)")" = 7 ]
+	assert_equal "$(send_gzip KV/Put "$(log_in root)")" 13
+	assert_equal "$(send_gzip KV/Put '')" 3
+	assert_equal "$(send_gzip KV/Put forged)" 16
+	assert_equal "$(send_gzip Watch/Watch forged)" 16
+	assert_equal "$(send_gzip KV/Compact "$(log_in ann)")" 7
 
 	# A method that waits for a linearizable read still gets its message.
 	paxosctl put k v
 	printf '\10\2' | gzip >packed
-	[ "$(send_gzip KV/Compact "$(log_in root)")" = 0 ]
+	assert_equal "$(send_gzip KV/Compact "$(log_in root)")" 0
 	grep -q 'audit: compact .*revision 2: done' log
 
 	# Methods that are open to all take only small messages.
 	printf '\12\3ann\22\6secret' | gzip >packed
-	[ "$(send_gzip Auth/Authenticate '')" = 0 ]
+	assert_equal "$(send_gzip Auth/Authenticate '')" 0
 	pack_put
-	[ "$(send_gzip Auth/Authenticate '')" = 8 ]
+	assert_equal "$(send_gzip Auth/Authenticate '')" 8
 }
 
 @test "paxosd admission: a burst of 150 logins succeeds" {
@@ -104,7 +104,7 @@ pack_put()
 	curl -fsS -m 120 --parallel --parallel-immediate --parallel-max 150 -o 'reply.#1' \
 		-d '{"name":"ann","password":"other"}' \
 		"$HOLDFAST_STORE/v3/auth/authenticate?[1-150]"
-	[ "$(grep -l '"token"' reply.* | wc -l)" = 150 ]
+	assert_equal "$(grep -l '"token"' reply.* | wc -l)" 150
 }
 
 # is_signed_by TOKEN FILE: succeed if any 32 bytes of FILE are the key that signed TOKEN.
@@ -136,7 +136,7 @@ is_signed_by()
 		start_joined --data "from-$source" -l 127.0.0.1:0
 		run -0 post "$token" kv/range '{"key":"aw=="}'
 		assert_output_has 'invalid auth token'
-		[ "$(paxosctl get -t 1m k)" = v ]
+		assert_equal "$(paxosctl get -t 1m k)" v
 		finish
 	done
 }

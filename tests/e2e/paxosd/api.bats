@@ -55,7 +55,7 @@ compare()
 
 	sed -n 's,^	{ "\(/[a-z/-]*\)"\, ".*,\1,p' \
 		"$HOLDFAST_SOURCE/lib/engine/paxosd/api.c" >routes
-	[ "$(wc -l <routes)" -gt 40 ]
+	assert_compare "$(wc -l <routes)" -gt 40
 	sed -i 's,^/watch$,WATCH,; s,^/,/v3/,' routes
 	printf '%s\n' /version /health /metrics >>routes
 	for server in paxosd etcd3.4 etcd3.5; do
@@ -117,8 +117,8 @@ post()
 	paxosctl snapshot -s "$store_url" first
 	post /v3/kv/put '{"key":"Yg=="}'
 	paxosctl snapshot -s "$store_url" second
-	[ "$(wc -c <first)" -gt 50 ]
-	[ "$(wc -c <second)" -gt "$(wc -c <first)" ]
+	assert_compare "$(wc -c <first)" -gt 50
+	assert_compare "$(wc -c <second)" -gt "$(wc -c <first)"
 }
 
 # count_keys PREFIX-BASE64 END-BASE64 COUNT

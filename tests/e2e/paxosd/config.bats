@@ -140,7 +140,7 @@ is_compacted()
 		has_metric etcd_server_quota_backend_bytes 8388608
 		run ! curl -fsS -H 'Origin: http://a.example' "$HOLDFAST_STORE/version"
 	done
-	[ "$(grep -c 'config: reload failed' log)" = 4 ]
+	assert_equal "$(grep -c 'config: reload failed' log)" 4
 	finish
 }
 
@@ -161,8 +161,8 @@ is_compacted()
 # advertises URL: succeed if the member at URL lists that URL as its own.
 advertises()
 {
-	[ "$(curl -fsS --cacert ca.pem "$1/v3/cluster/member/list" -d '{}' |
-		jq -r '.members[0].clientURLs[]')" = "$1" ]
+	assert_equal "$(curl -fsS --cacert ca.pem "$1/v3/cluster/member/list" -d '{}' |
+		jq -r '.members[0].clientURLs[]')" "$1"
 }
 
 @test "paxosd.conf: a reload turns TLS on and off, and the advertised URL follows" {
@@ -246,7 +246,7 @@ exits_with()
 	finish
 	launch three 3 # is not in the list
 	wait_until 60 paxosctl get -s "http://$net.3:2379" k
-	[ "$(grep -c ' ready name=c ' three.log)" = 2 ]
+	assert_equal "$(grep -c ' ready name=c ' three.log)" 2
 	pid=$first
 	finish
 	configure "$list,c=$net.3:2380"
@@ -270,7 +270,7 @@ exits_with()
 		finish
 	done
 	HOLDFAST_STORE=http://$net.1:2379
-	[ "$(grep -c ' ready name=db3 ' log)" = 2 ]
+	assert_equal "$(grep -c ' ready name=db3 ' log)" 2
 	paxosctl member replace -t 1m db3 "$net.3:2380" >replaced 3>&- 4>&- &
 	wait_until 60 test -s replaced
 	launch four 3

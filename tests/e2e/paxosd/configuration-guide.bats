@@ -42,7 +42,7 @@ teardown()
 
 serves()
 {
-	[ "$(curl -s "http://127.0.0.1:$port/")" = "$1" ]
+	assert_equal "$(curl -s "http://127.0.0.1:$port/")" "$1"
 }
 
 # install_site REVISION VALUE [WAIT]: run the script as the watch does, with time for a slow host.
@@ -74,7 +74,7 @@ install_site()
 	mkdir site.conf
 	run -1 install_site 3 'return 200 new;'
 	serves 'version 1'
-	[ "$(ls "$TMPDIR")" = "" ]
+	assert_no_output ls "$TMPDIR"
 }
 
 @test "install-site: a value is retried if nginx cannot test it" {
@@ -104,7 +104,7 @@ install_site()
 	ln -s ../secret site.conf.new
 	chown -h 12345 . site.conf site.conf.new
 	run -0 install_site 2 'return 200 first;'
-	[ "$(stat -c %u:%a ../secret site.conf)" = $'0:600\n12345:640' ]
+	assert_equal "$(stat -c %u:%a ../secret site.conf)" $'0:600\n12345:640'
 	mv site.conf.new site.conf
 	run -1 install_site 3 'return 200 second;'
 	assert_output_has 'is a symbolic link'

@@ -26,7 +26,7 @@ teardown()
 	kill -HUP "$cluster_pid"
 	wait "$cluster_pid"
 	cluster_pid=
-	[ "$(ls temp)" = "" ]
+	assert_no_output ls temp
 	run_tool paxosd --dev 1 --data gone/data
 	assert_status 66
 	assert_stderr_has 'gone/data'
@@ -45,5 +45,5 @@ teardown()
 	assert_stderr_has 'hint: use --dev 3'
 	start_cluster --data kept
 	[ "$HOLDFAST_STORE" = "$before" ]
-	[ "$(paxosctl get -t 60s greeting)" = hello ]
+	assert_equal "$(paxosctl get -t 60s greeting)" hello
 }

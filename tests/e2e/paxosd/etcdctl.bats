@@ -112,7 +112,7 @@ compare()
 	# help, completion and migrate use no server. tests/system/etcdctl-check runs the others.
 	etcdctl --help | sed -n '/^COMMANDS:/,/^$/p' | cut -s -f 2 |
 		grep -vxE 'help|completion .*|migrate|check (perf|datascale)' >commands
-	[ "$(wc -l <commands)" -gt 40 ]
+	assert_compare "$(wc -l <commands)" -gt 40
 	while read -r command; do
 		grep -qE "^\\\$ etcdctl (--user \S+ )?$command( |\$)" paxosd.txt ||
 			fail "etcdctl.bash does not run: $command"

@@ -38,7 +38,7 @@ teardown()
 
 assert_no_temporary_files()
 {
-	[ "$(ls tmp)" = "" ]
+	assert_no_output ls tmp
 }
 
 @test "examples: during a rolling restart, no client fails twice in a row" {
@@ -60,7 +60,7 @@ assert_no_temporary_files()
 	kill -TERM "$load"
 	wait "$load"
 	grep -qx $'failed_twice\t0' result || fail "$(cat result)"
-	[ "$(cat [abc].log | grep -c ' ready ')" = 6 ]
+	assert_equal "$(cat [abc].log | grep -c ' ready ')" 6
 }
 
 @test "examples: make-credentials.sh refuses an expired CA, and warns in its last year" {
@@ -88,7 +88,7 @@ assert_no_temporary_files()
 	"$examples/make-credentials.sh" db1.example "$net.1"
 	cat ca.pem ca.key paxosd.key | cmp - kept
 	run -1 "$examples/make-credentials.sh" 10.0.0
-	[ "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" = 600 ]
+	assert_equal "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" 600
 	launch a 1 --new -k paxosd.key --tls-ca ca.pem --tls-cert member.pem
 	paxosctl put -t 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
 }
@@ -103,7 +103,7 @@ assert_no_temporary_files()
 		./start c "$net.4" --cluster "$(list_of_store)"
 	assert_output_is 'c is a voter'
 	reads "http://$net.4:2379" before 1
-	[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter' ]
+	assert_equal "$(roles)" $'a\tvoter\nb\tvoter\nc\tvoter'
 	# A refused replacement reports the reason and starts nothing.
 	run -1 --separate-stderr "$examples/replace-member.sh" x "$net.5:2380" touch started
 	assert_stderr_has 'member x'

@@ -58,7 +58,7 @@ has_metric()
 
 lock_has_keys()
 {
-	[ "$(paxosctl get --prefix l/ | wc -l)" -eq "$1" ]
+	assert_compare "$(paxosctl get --prefix l/ | wc -l)" -eq "$1"
 }
 
 @test "paxosd grpc: both transports share the store and the metrics" {

@@ -38,7 +38,7 @@ has_alarm()
 	wait_until 60 has_alarm
 	run_tool paxosctl put -t 1m key small
 	assert_stderr_has 'space exceeded'
-	[ "$(paxosctl get -t 1m --revision 2 key)" = "$(cat large)" ]
+	assert_equal "$(paxosctl get -t 1m --revision 2 key)" "$(cat large)"
 	paxosctl compact -t 1m "$(cat revision)"
 	wait_until 60 paxosctl alarm -t 1m
 	overwrite 1
@@ -77,12 +77,12 @@ first_result()
 	finish
 	start --data d
 	last=$(paxosctl put -t 1m key new)
-	[ "$(first_result $((kept + 1)))" = new ]
-	[ "$(first_result "$kept")" = kept ]
-	[ "$(first_result $((kept - 1)))" = canceled ]
-	[ "$(first_result $((kept + 1)) '"range_end":"AA=="')" = canceled ]
+	assert_equal "$(first_result $((kept + 1)))" new
+	assert_equal "$(first_result "$kept")" kept
+	assert_equal "$(first_result $((kept - 1)))" canceled
+	assert_equal "$(first_result $((kept + 1)) '"range_end":"AA=="')" canceled
 	paxosctl compact -t 1m $((last - 1))
-	[ "$(first_result $((kept + 1)))" = canceled ]
+	assert_equal "$(first_result $((kept + 1)))" canceled
 }
 
 # bats test_tags=slow
@@ -96,6 +96,6 @@ first_result()
 	start --data new --keep-revisions 2
 	compact_automatically
 	paxosctl put -t 1m key new
-	[ "$(first_result $((lost + 1)))" = canceled ]
-	[ "$(first_result "$restored")" = new ]
+	assert_equal "$(first_result $((lost + 1)))" canceled
+	assert_equal "$(first_result "$restored")" new
 }

@@ -31,9 +31,9 @@ etcd_client()
 
 @test "large responses: a list in pages has every key once, and the right counts" {
 	paged_list fill 1050 5000
-	[ "$(paged_list read 500)" = '1050 5250000 3' ]
-	[ "$(paged_list read 7)" = '1050 5250000 150' ]
-	[ "$(paged_list read 0)" = '1050 5250000 1' ]
+	assert_equal "$(paged_list read 500)" '1050 5250000 3'
+	assert_equal "$(paged_list read 7)" '1050 5250000 150'
+	assert_equal "$(paged_list read 0)" '1050 5250000 1'
 }
 
 @test "large responses: a stalled client gets its revision although it is compacted" {
@@ -48,14 +48,14 @@ etcd_client()
 	curl -fsS "$store_url/v3/kv/compaction" -d "{\"revision\":$revision}"
 	exec {hold}>&-
 	wait "$reader"
-	[ "$(tail -n 1 listed)" = '40 40000000 1' ]
+	assert_equal "$(tail -n 1 listed)" '40 40000000 1'
 }
 
 @test "large responses: sorted, limited and empty ranges have the announced size" {
 	needs_program etcdctl
 	paged_list fill 6000 100
 	etcd_client get --prefix /registry/ --keys-only | grep . >keys
-	[ "$(wc -l <keys)" -eq 6000 ]
+	assert_compare "$(wc -l <keys)" -eq 6000
 	etcd_client get --prefix /registry/ --keys-only --order DESCEND | grep . | tac | cmp - keys
 	etcd_client get --prefix /registry/ --keys-only --sort-by MODIFY | grep . | cmp - keys
 	etcd_client get --prefix /registry/ --sort-by VALUE --limit 3 -w json |
@@ -80,7 +80,7 @@ etcd_client()
 	run -1 etcd_client del --prefix /registry/ --prev-kv
 	[[ $output == *'too much at once'* ]] || fail "$(show_run)"
 	etcd_client del --prefix /registry/pods/default/pod-000000 --prev-kv >deleted
-	[ "$(head -n 1 deleted)" = 1000 ]
-	[ "$(awk 'length == 5000' deleted | wc -l)" -eq 1000 ]
-	[ "$(paged_list read 0)" = '6000 30000000 1' ]
+	assert_equal "$(head -n 1 deleted)" 1000
+	assert_compare "$(awk 'length == 5000' deleted | wc -l)" -eq 1000
+	assert_equal "$(paged_list read 0)" '6000 30000000 1'
 }

@@ -42,7 +42,7 @@ has_alarm()
 
 has_no_alarm()
 {
-	[ "$(paxosctl alarm -t 1m)" = "" ]
+	assert_no_output paxosctl alarm -t 1m
 }
 
 @test "members: a member whose data diverges exits permanently, and the others continue" {
@@ -128,7 +128,7 @@ has_no_alarm()
 	assert_status 64
 	paxosctl member -t 1m | grep -q "http://$net.4:2380\$"
 	paxosctl member remove -t 1m "http://$net.4:2380"
-	[ "$(roles)" = $'a\tvoter' ]
+	assert_equal "$(roles)" $'a\tvoter'
 }
 
 @test "members: JSON has arrays of URLs, and null for a missing name" {
@@ -141,8 +141,8 @@ has_no_alarm()
 	url=http://$net.4:2380
 	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/add" \
 		-d "{\"peerURLs\":[\"$url\"],\"isLearner\":true}"
-	[ "$(paxosctl member -t 1m --json | jq -c "$filter")" = "[null,[],[\"$url\"]]" ]
-	[ "$(paxosctl member -t 1m | grep learner | cut -f 2-)" = $'\tlearner\t\t'"$url" ]
+	assert_equal "$(paxosctl member -t 1m --json | jq -c "$filter")" "[null,[],[\"$url\"]]"
+	assert_equal "$(paxosctl member -t 1m | grep learner | cut -f 2-)" $'\tlearner\t\t'"$url"
 }
 
 @test "members: a member list creates a cluster only at a start that is marked as new" {
@@ -191,7 +191,7 @@ has_no_alarm()
 	run_tool paxosctl member replace -t 1m c
 	assert_status 1
 	assert_stderr_has 'it is a running voter'
-	[ "$(paxosctl member -t 1m)" = "$before" ]
+	assert_equal "$(paxosctl member -t 1m)" "$before"
 	kill -0 "$pid_c"
 }
 
@@ -208,7 +208,8 @@ launch_by_log()
 # clients_find HOST...: succeed if the members, sorted by name, advertise these client hosts.
 clients_find()
 {
-	[ "$(paxosctl member -t 5s | sort -k 2 | cut -f 4)" = "$(printf 'http://%s:2379\n' "$@")" ]
+	assert_equal "$(paxosctl member -t 5s | sort -k 2 | cut -f 4)" \
+		"$(printf 'http://%s:2379\n' "$@")"
 }
 
 # Each member has received the new addresses, but may not know yet that they are committed.
@@ -243,7 +244,7 @@ clients_find()
 		let_work 100
 		join d 4 "$protocol"
 		join e 5 "$protocol"
-		[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter\nd\tvoter\ne\tvoter' ]
+		assert_equal "$(roles)" $'a\tvoter\nb\tvoter\nc\tvoter\nd\tvoter\ne\tvoter'
 		let_work 100
 
 		wait_until 120 find_leader
@@ -256,7 +257,7 @@ clients_find()
 			grep -q 'removed from the cluster' "$name.log"
 			let_work 100
 		done
-		[ "$(roles | cut -f 2 | uniq -c | tr -s ' ')" = $' 3 voter' ]
+		assert_equal "$(roles | cut -f 2 | uniq -c | tr -s ' ')" $' 3 voter'
 		end_load
 		stop_members
 	done
@@ -400,7 +401,7 @@ etcd_snapshot_fails()
 	launch b 2 --cluster "$list" --election 100ms
 	wait_until 120 paxosctl put -t 5s color red
 	stop_member b
-	[ "$(paxosctl get -t 1m --stale color)" = red ]
+	assert_equal "$(paxosctl get -t 1m --stale color)" red
 	etcd_snapshot_fails "$HOLDFAST_STORE"
 	echo earlier >backup
 	run -69 paxosctl snapshot -t 500ms backup
@@ -410,7 +411,7 @@ etcd_snapshot_fails()
 	launch a 1 --cluster "$list" --election 50ms
 	wait_until 120 curl -fsS "$HOLDFAST_STORE/v3/maintenance/status" -d '{}'
 	curl -sS "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"Y29sb3I=","serializable":true}' >answer
-	[ "$(jq .code answer)" = 14 ]
+	assert_equal "$(jq .code answer)" 14
 	etcd_snapshot_fails "$HOLDFAST_STORE"
 	run -69 paxosctl snapshot -t 500ms saved
 	[ ! -e saved ]
@@ -423,7 +424,7 @@ etcd_snapshot_fails()
 	launch a 1 --new -l "$net.9:2379" --advertise db1:2379
 	paxosctl put -t 1m -s "http://$net.1:2379" color red
 	export HOLDFAST_STORE=http://$net.9:2379
-	[ "$(paxosctl get color)" = red ]
+	assert_equal "$(paxosctl get color)" red
 	clients_find db1
 	stop_member a
 	launch a 1
@@ -447,7 +448,7 @@ launch_on_any()
 	echo "$!" >>pids
 	export HOLDFAST_STORE=http://127.0.0.1:$port
 	wait_until 60 advertises_port "$port"
-	[ "$(paxosctl member list | cut -f 4)" = "http://$net.1:$port" ]
+	assert_equal "$(paxosctl member list | cut -f 4)" "http://$net.1:$port"
 }
 
 advertises_port()
@@ -476,8 +477,8 @@ ask_as()
 @test "members: browser requests are accepted only from origins in --allow-origin" {
 	choose_net
 	launch a 1 --new --allow-origin http://localhost:3000
-	[ "$(ask_as http://localhost:3000)" = 200 ]
-	[ "$(ask_as "http://$net.1:2379")" = 403 ] # as in a DNS rebinding attack
+	assert_equal "$(ask_as http://localhost:3000)" 200
+	assert_equal "$(ask_as "http://$net.1:2379")" 403 # as in a DNS rebinding attack
 	grep -q 'see --allow-origin' answer
 	run_tool paxosd --allow-origin http://localhost:3000/
 	assert_status 64

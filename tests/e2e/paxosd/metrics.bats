@@ -36,7 +36,7 @@ url_of()
 # responds URL 'BODY STATUS'
 responds()
 {
-	[ "$(curl -sS -w '%{http_code}' "$1" | tr '\n' ' ')" = "$2" ]
+	assert_equal "$(curl -sS -w '%{http_code}' "$1" | tr '\n' ' ')" "$2"
 }
 
 @test "paxosd: the manual lists exactly the metrics, on both ports" {
@@ -64,7 +64,7 @@ responds()
 		metric_exceeds "$url" "etcd_network_peer_${direction}_bytes_total.*\"$leading\"." 0
 	done
 	wait_until 60 metric_exceeds "$url" etcd_disk_wal_fsync_duration_seconds_count 0
-	[ "$(metric "$url" etcd_disk_wal_fsync_duration_seconds_sum)" != 0 ]
+	assert_compare "$(metric "$url" etcd_disk_wal_fsync_duration_seconds_sum)" != 0
 	wait_until 60 metric_exceeds "$url" ".*round_trip_time_seconds_count.*\"$leading\"." 0
 	wait_until 60 metric_is "$url" "etcd_network_active_peers.*\"$leading\"." 1
 	changes=$(metric "$url" etcd_server_leader_changes_seen_total)
@@ -148,7 +148,7 @@ loses_quorum()
 		responds "$url/livez/serializable_read?verbose" '[+]serializable_read ok ok 200'
 		curl -sS "$url/readyz?verbose" | grep -Fx '[-]linearizable_read failed: no leader'
 		for path in livez/disk_sync readyz/ readyz-serving; do
-			[ "$(curl -s -o /dev/null -w '%{http_code}' "$url/$path")" = 404 ]
+			assert_equal "$(curl -s -o /dev/null -w '%{http_code}' "$url/$path")" 404
 		done
 		responds "$url/health" '{"health":"false","reason":"RAFT NO LEADER"}503'
 		responds "$url/health?serializable=true" '{"health":"true","reason":""}200'

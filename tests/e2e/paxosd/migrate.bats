@@ -103,12 +103,12 @@ login()
 	[ -z "$stderr" ]
 	start --data new
 	migrate dump "$HOLDFAST_STORE" >found
-	[ "$(head -n 1 found)" = "revision $revision compacted $revision" ]
+	assert_equal "$(head -n 1 found)" "revision $revision compacted $revision"
 	grep -E '^(key|lease) ' "$SAVED/dump" >expected
 	grep -E '^(key|lease) ' found >kept
 	assert_same_dump expected kept
-	[ "$(grep -c '^lease' "$SAVED/dump")" = 3 ]
-	[ "$(paxosctl put a 3)" = $((revision + 1)) ]
+	assert_equal "$(grep -c '^lease' "$SAVED/dump")" 3
+	assert_equal "$(paxosctl put a 3)" $((revision + 1))
 }
 
 @test "migrate: a backup in etcd's format repeats no revision, however often it is restored" {
@@ -135,11 +135,11 @@ login()
 	login "$HOLDFAST_STORE" root secret
 	run ! login "$HOLDFAST_STORE" alice password
 	export HOLDFAST_USER=alice:pässword
-	[ "$(paxosctl get key/000001)" = third ]
+	assert_equal "$(paxosctl get key/000001)" third
 	paxosctl put a 3
 	run -77 paxosctl get a
 	run -77 paxosctl put key/000001 4
-	[ "$(HOLDFAST_USER=root:secret paxosctl user list)" = $'alice\nrobot\nroot' ]
+	assert_equal "$(HOLDFAST_USER=root:secret paxosctl user list)" $'alice\nrobot\nroot'
 }
 
 @test "migrate: a damaged etcd snapshot is refused, and a file without a hash needs an option" {
@@ -162,7 +162,7 @@ login()
 	[ ! -e new ]
 	run -0 --separate-stderr paxosctl restore --skip-hash-check stopped/member/snap/db new
 	assert_stderr_has 'has no checksum'
-	[ "$(paxosctl restore stopped other | cut -f 3)" -gt 1000000000 ]
+	assert_compare "$(paxosctl restore stopped other | cut -f 3)" -gt 1000000000
 }
 
 @test "migrate: etcd has every key, revision, event and lease of a snapshot from paxosd" {
@@ -178,7 +178,7 @@ login()
 	# etcd can rebalance the tree down to nothing.
 	etcd_at "$url" del --prefix ''
 	etcd_at "$url" compaction --physical "$(paxosctl put -s "$url" last 1)"
-	[ "$(paxosctl get -s "$url" --prefix '')" = $'last\t1' ]
+	assert_equal "$(paxosctl get -s "$url" --prefix '')" $'last\t1'
 }
 
 @test "migrate: etcd continues at a revision that has no change" {
@@ -187,8 +187,8 @@ login()
 	curl -fsS "$HOLDFAST_STORE/v3/maintenance/raise-revision" -d '{"revision":5000}'
 	etcd_at "$HOLDFAST_STORE" snapshot save back.db
 	start_restored back.db
-	[ "$(paxosctl put -s "$url" b 2)" = 5001 ]
-	[ "$(paxosctl get -s "$url" --prefix '')" = $'a\t1\nb\t2' ]
+	assert_equal "$(paxosctl put -s "$url" b 2)" 5001
+	assert_equal "$(paxosctl get -s "$url" --prefix '')" $'a\t1\nb\t2'
 }
 
 @test "migrate: every password works in etcd, however it was set" {

@@ -32,11 +32,11 @@ try_put()
 	kill -KILL "$pid"
 	wait "$pid" || true
 	start --data d
-	[ "$(paxosctl get -t 1m a)" = 1 ]
+	assert_equal "$(paxosctl get -t 1m a)" 1
 	paxosctl put -t 1m a 2
 	finish
 	start --data d
-	[ "$(paxosctl get -t 1m a)" = 2 ]
+	assert_equal "$(paxosctl get -t 1m a)" 2
 	finish
 }
 
@@ -59,10 +59,10 @@ raise_revision()
 	paxosctl watch -t 1m --now --count 2 first >events 3>&- &
 	watcher=$!
 	wait_until 60 test -s events
-	[ "$(raise_revision "$far" | jq -r .header.revision)" = "$far" ]
-	[ "$(raise_revision 5 | jq -r .header.revision)" = "$far" ]
+	assert_equal "$(raise_revision "$far" | jq -r .header.revision)" "$far"
+	assert_equal "$(raise_revision 5 | jq -r .header.revision)" "$far"
 	raise_revision 9000000000000000000 | grep -q 'must be between'
-	[ "$(paxosctl put -t 1m first 1)" = $((far + 1)) ]
+	assert_equal "$(paxosctl put -t 1m first 1)" $((far + 1))
 	wait "$watcher"
 	grep -qw $((far + 1)) events
 	paxosctl snapshot -t 1m backup
@@ -71,11 +71,11 @@ raise_revision()
 		paxosctl put -t 1m first "$number"
 	done
 	wait_until 60 is_compacted $((far + 1))
-	[ "$(paxosctl get -t 1m --revision $((far + 11)) first)" = 11 ]
+	assert_equal "$(paxosctl get -t 1m --revision $((far + 11)) first)" 11
 	kill -KILL "$pid"
 	wait "$pid" || true
 	start --data d
-	[ "$(paxosctl put -t 1m first last)" = $((far + 31)) ]
+	assert_equal "$(paxosctl put -t 1m first last)" $((far + 31))
 	finish
 }
 
@@ -88,7 +88,7 @@ raise_revision()
 		paxosctl put -t 1m first "$number" >revision
 	done
 	wait_until 60 is_compacted 2
-	[ "$(paxosctl get --revision $(($(cat revision) - 19)) first)" = 11 ]
+	assert_equal "$(paxosctl get --revision $(($(cat revision) - 19)) first)" 11
 	finish
 
 	# The old values of these five keys alone exceed the quota.
@@ -112,7 +112,7 @@ raise_revision()
 	run -1 paxosctl alarm
 	assert_output_has NOSPACE
 	wait_until 60 grep -q 'run="paxosctl alarm disarm"' log
-	[ "$(paxosctl get first)" = 1 ]
+	assert_equal "$(paxosctl get first)" 1
 	paxosctl del --prefix large
 	paxosctl alarm disarm
 	paxosctl put -t 1m first 2
@@ -202,7 +202,7 @@ begin_unread_snapshot()
 	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' printed
 	kill "$other"
 	wait $!
-	[ "$(stat -c %s copy)" -gt 30000000 ]
+	assert_compare "$(stat -c %s copy)" -gt 30000000
 }
 
 is_refused_a_snapshot()
@@ -332,7 +332,7 @@ has_ended()
 	done
 	wait "$load"
 	kill -0 "$pid"
-	[ "$(awk '$1 == "answered" { print $2 }' told)" = 60 ]
+	assert_equal "$(awk '$1 == "answered" { print $2 }' told)" 60
 }
 
 @test "paxosd: --log-format json writes JSON lines" {
@@ -354,10 +354,10 @@ has_ended()
 		wait_until 120 grep -q ' leader member=n' log
 		signal_member KILL "$(cluster_leader)"
 		wait_until 120 try_put after "$protocol"
-		[ "$(paxosctl get -t 1m before)" = "$protocol" ]
+		assert_equal "$(paxosctl get -t 1m before)" "$protocol"
 		stop_cluster
 		assert_sound
-		[ "$(ls temp)" = "" ]
+		assert_no_output ls temp
 	done
 }
 
@@ -407,7 +407,7 @@ refused()
 # reads URL KEY VALUE
 reads()
 {
-	[ "$(paxosctl get -s "$1" "$2")" = "$3" ]
+	assert_equal "$(paxosctl get -s "$1" "$2")" "$3"
 }
 
 # bats test_tags=slow

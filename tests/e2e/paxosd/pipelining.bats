@@ -14,7 +14,7 @@ teardown()
 @test "paxosd pipelining: a member survives 10 MB of health checks on one connection" {
 	start_store paxosd
 	printf 'GET /health HTTP/1.1\r\n\r\n' | send_pipelined "$store_url" 400000 2000 >responses
-	[ "$(grep -c '^200 ' responses)" = 2000 ]
+	assert_equal "$(grep -c '^200 ' responses)" 2000
 	curl -fsS "$store_url/health"
 }
 

@@ -75,7 +75,7 @@ launch_with_stale_member()
 @test "recovery: a stale member refuses a snapshot to any client" {
 	launch_with_stale_member
 	run -0 curl -sS -m 120 "http://$net.3:2379/v3/maintenance/snapshot" -d '{}'
-	[ "$(jq .code <<<"$output")" = 14 ]
+	assert_equal "$(jq .code <<<"$output")" 14
 }
 
 # bats test_tags=slow

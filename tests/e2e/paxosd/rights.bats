@@ -48,7 +48,8 @@ teardown()
 	paxosctl role add taken
 	run ! paxosctl user add taken --no-password --allow-prefix a/
 	[[ $output == *'user taken was added, but'* ]]
-	[ -z "$(paxosctl role get taken)$(paxosctl user get taken)" ]
+	assert_no_output paxosctl role get taken
+	assert_no_output paxosctl user get taken
 
 	run -64 paxosctl user add all --no-password --allow-prefix ''
 	run -64 paxosctl user get jobs --role root
@@ -77,7 +78,7 @@ teardown()
 
 @test "paxosctl user, role, auth: users, roles and permissions are managed and enforced" {
 	start --data d
-	[ "$(paxosctl auth status)" = disabled ]
+	assert_equal "$(paxosctl auth status)" disabled
 	paxosctl user add root <<<secret
 	paxosctl user grant-role root root
 	paxosctl user add jobs <<<'a b'
@@ -96,8 +97,8 @@ teardown()
 	run -77 paxosctl put b 1
 	run -77 paxosctl user list
 	HOLDFAST_USER=root:secret
-	[ "$(paxosctl user list)" = $'jobs\nnobody\nroot' ]
-	[ "$(paxosctl user get jobs)" = jobs ]
+	assert_equal "$(paxosctl user list)" $'jobs\nnobody\nroot'
+	assert_equal "$(paxosctl user get jobs)" jobs
 	paxosctl role revoke-permission jobs a c
 	paxosctl user passwd jobs <<<new
 	run -77 env HOLDFAST_USER=jobs:new paxosctl get b
@@ -106,13 +107,13 @@ teardown()
 	run -77 env HOLDFAST_USER=jobs:new dcount next invoice
 	paxosctl user delete jobs
 	paxosctl role delete jobs
-	[ -z "$(paxosctl role list)" ]
+	assert_no_output paxosctl role list
 	run -64 paxosctl user add jobs </dev/null
 	run -64 paxosctl user grant-role jobs
 	run -1 paxosctl user get jobs
 	paxosctl auth disable
 	unset HOLDFAST_USER
-	[ "$(paxosctl auth status)" = disabled ]
+	assert_equal "$(paxosctl auth status)" disabled
 	finish
 }
 
@@ -179,8 +180,8 @@ open_watch()
 		open_watch "$token"
 		echo "$code"
 	done >codes
-	[ "$(uniq -c codes | xargs)" = '32 200 20 429' ]
-	[ "$(grep -c 'too many streams for one user .*identity=root' log)" -lt 20 ]
+	assert_equal "$(uniq -c codes | xargs)" '32 200 20 429'
+	assert_compare "$(grep -c 'too many streams for one user .*identity=root' log)" -lt 20
 	grep -q 'too many streams for one user .*identity=root' log
 	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
 	finish
@@ -205,7 +206,7 @@ cpu_ticks()
 	seq 500 | sed "s,.*,url = $HOLDFAST_STORE/v3/auth/authenticate," >urls
 	curl -sS -m 120 --parallel --parallel-immediate --parallel-max 250 --retry 9 -K urls \
 		-d '{"name":"root","password":"secret"}' >responses
-	[ "$(grep -o '"token"' responses | wc -l)" -eq 500 ]
+	assert_compare "$(grep -o '"token"' responses | wc -l)" -eq 500
 	(($(cpu_ticks) - before < 100 * one))
 	finish
 }

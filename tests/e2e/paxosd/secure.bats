@@ -181,7 +181,7 @@ metrics()
 
 has_no_plaintext_clients()
 {
-	[ "$(metrics | grep -c '^paxosd_plaintext_connections 0$')" = 3 ]
+	assert_equal "$(metrics | grep -c '^paxosd_plaintext_connections 0$')" 3
 }
 
 @test "secure: a cluster moves to TLS and rotates its CA and its key, and no request fails" {
@@ -303,8 +303,9 @@ secrets_in()
 	needs_program tcpdump
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
 	capture_work
-	[ "$(secrets_in clients.pcap)" = 'key value password' ]
-	[ "$(secrets_in peers.pcap)" = 'key value' ] # members exchange only the password's hash
+	assert_equal "$(secrets_in clients.pcap)" 'key value password'
+	# members exchange only the password's hash
+	assert_equal "$(secrets_in peers.pcap)" 'key value'
 }
 
 @test "secure: a capture of a cluster with TLS contains no key, value or password" {
@@ -317,6 +318,6 @@ secrets_in()
 	capture_work --key-file peer.key --tls-cert server.pem --tls-key server.key \
 		--tls-client-auth none
 	(($(stat -c %s clients.pcap) > 5000 && $(stat -c %s peers.pcap) > 5000))
-	[ "$(secrets_in all.pcap)" = '' ]
+	assert_no_output secrets_in all.pcap
 	run -1 grep -qF -f peer.key all.pcap
 }

@@ -64,7 +64,7 @@ has_begun_or_ended()
 		grep -q 'run="paxosd --new -n ' log
 		grep -q 'run="paxosctl member replace ' log
 	done
-	[ "$(ls)" = $'log\npids' ]
+	assert_equal "$(ls)" $'log\npids'
 	begins
 	assert_status 0
 	finish
@@ -136,8 +136,8 @@ cluster_of()
 	assert_status 69
 	run_tool paxosctl health -s "$first,$second"
 	assert_status 1
-	[ "$(cut -f 2 <<<"$output" | uniq)" = ok ]
-	[ "$(cut -f 4 <<<"$output" | sort -u | wc -l)" = 2 ]
+	assert_equal "$(cut -f 2 <<<"$output" | uniq)" ok
+	assert_equal "$(cut -f 4 <<<"$output" | sort -u | wc -l)" 2
 	assert_stderr_has 'belong to different clusters'
 	assert_stderr_has 'from before a restore'
 
@@ -146,14 +146,14 @@ cluster_of()
 	unset HOLDFAST_STORE
 	cluster=$(cluster_of "$second")
 	printf 'store = %s\ncluster = %s\n' "$first,$second" "$cluster" >holdfast.conf
-	[ "$(paxosctl get color)" = green ]
+	assert_equal "$(paxosctl get color)" green
 	printf 'store = %s\ncluster = %s\n' "$first" "$cluster" >holdfast.conf
 	run_tool paxosctl put color blue
 	assert_status 69
 	assert_stderr_has 'is required'
 	run_tool paxosctl health
 	assert_status 1
-	[ "$(paxosctl get -s "$first" color)" = red ]
+	assert_equal "$(paxosctl get -s "$first" color)" red
 }
 
 @test "paxosd: timers work under libfaketime, with a clock that is ahead or behind" {

@@ -70,6 +70,6 @@ teardown()
 	done
 	paxosctl del -p k >/dev/null
 	timeout 120 paxosctl watch -p k -P --from-rev 39 --count 37 >events
-	[ "$(wc -l <events)" -eq 37 ]
-	[ "$(wc -c <events)" -gt $((37 * 1400000)) ]
+	assert_compare "$(wc -l <events)" -eq 37
+	assert_compare "$(wc -c <events)" -gt $((37 * 1400000))
 }

@@ -42,8 +42,9 @@ load ../../lib/rpc
 	done
 	printf '%s\n' 'unix:a[09-10]x[1-2]' 'unix:b[9-11] # a comment' >hosts
 	run_tool rpc fleet --no-input --retries 0 --retry-file rest hosts name
-	[ "$(awk '{ print $NF }' <<<"$output" | sort | xargs)" = 'a09x1 a09x2 a10x1 a10x2 b10 b9' ]
-	[ "$(awk '!/^#/ { print $1 }' rest)" = unix:b11 ]
+	assert_equal "$(awk '{ print $NF }' <<<"$output" | sort | xargs)" \
+		'a09x1 a09x2 a10x1 a10x2 b10 b9'
+	assert_equal "$(awk '!/^#/ { print $1 }' rest)" unix:b11
 	run_tool rpc call --no-input --via 'unix:b[8-9]' name
 	assert_status 0
 	[ "$output" = b9 ]
@@ -81,5 +82,5 @@ load ../../lib/rpc
 		run -64 rpc call --no-input "$hosts" mark
 		run -64 rpc call --no-input --detach "$hosts" mark
 	done
-	[ -z "$(find . -name ran -o -name x)" ]
+	assert_no_output find . -name ran -o -name x
 }

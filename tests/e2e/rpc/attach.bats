@@ -84,21 +84,21 @@ lossy_proxy()
 	start
 	id=$(detach "$server" work)
 	follow_job "$server" "$id"
-	[ "$(rpc jobs "$server" | cut -f 1-5)" = "$id	running	-	work	anonymous" ]
+	assert_equal "$(rpc jobs "$server" | cut -f 1-5)" "$id	running	-	work	anonymous"
 	kill -9 "$served"
 	wait "$served" || :
 	wait_until 60 grep -q reconnecting err
 	proceed
 	start_server --listen "$server" --insecure --state-dir state -m work='sh work'
 	assert_follower_exits 3
-	[ "$(xargs <out)" = 'out1 out2' ]
-	[ "$(grep -v reconnecting err | xargs)" = 'err1 err2' ]
+	assert_equal "$(xargs <out)" 'out1 out2'
+	assert_equal "$(grep -v reconnecting err | xargs)" 'err1 err2'
 	run_tool rpc attach "$server" "$id"
 	assert_status 3
 	assert_output_is $'out1\nout2'
 	assert_stderr_is $'err1\nerr2'
-	[ "$(field "$id" code)" = 3 ]
-	[ "$(cat runs)" = run ]
+	assert_equal "$(field "$id" code)" 3
+	assert_equal "$(cat runs)" run
 }
 
 @test "rpc: with --timeout, a job request waits for a server that is not reachable yet" {
@@ -121,10 +121,10 @@ lossy_proxy()
 	id=$(rpc call --detach "$server" cat <input)
 	rpc attach "$server" "$id" >output
 	cmp input output
-	[ "$(rpc attach --tail 7 "$server" "$id")" = 500000 ]
+	assert_equal "$(rpc attach --tail 7 "$server" "$id")" 500000
 	run_tool rpc call --detach "$server" cat < <(head -c 33M /dev/zero)
 	assert_status 65
-	[ "$(rpc jobs "$server" | wc -l)" = 1 ]
+	assert_equal "$(rpc jobs "$server" | wc -l)" 1
 }
 
 @test "rpc: --tail skips the old output of a running job" {
@@ -138,7 +138,7 @@ lossy_proxy()
 	follow_job --tail 5 "$server" "$id"
 	proceed
 	assert_follower_exits 0
-	[ "$(cat err out | xargs)" = 'err1 new' ]
+	assert_equal "$(cat err out | xargs)" 'err1 new'
 }
 
 @test "rpc: an attach that times out or is interrupted leaves the job running" {
@@ -169,7 +169,7 @@ lossy_proxy()
 	proceed
 	wait "$canceler"
 	wait "$follower" && fail 'a canceled job is not a success'
-	[ "$(field "$id" state)" = canceled ]
+	assert_equal "$(field "$id" state)" canceled
 	rpc cancel "$server" "$id"
 
 	id=$(detach "$server" cat)
@@ -205,9 +205,9 @@ lossy_proxy()
 	rpc cancel "$server" "$id"
 	touch drop
 	wait "$client"
-	[ "$(cat reply)" = "unix:proxy	$id" ]
-	[ "$(rpc jobs "$server" | wc -l)" = 1 ]
-	[ -z "$(rpc jobs unix:other)" ]
+	assert_equal "$(cat reply)" "unix:proxy	$id"
+	assert_equal "$(rpc jobs "$server" | wc -l)" 1
+	assert_no_output rpc jobs unix:other
 }
 
 @test "rpc: --detach names the server that has the job, and does not read a terminal" {
@@ -232,5 +232,5 @@ lossy_proxy()
 	assert_stderr_has job-output-max
 	assert_output_is "$(seq 5; seq 100 | tail -c 10)"
 	rpc attach --tail 0 "$server" "$id"
-	[ "$(field "$id" truncated)" = true ]
+	assert_equal "$(field "$id" truncated)" true
 }

@@ -198,7 +198,7 @@ check_columns()
 		file = $PWD/ci.secret
 	END
 	check_columns none key
-	[ "$(wc -l <runs)" = 1 ] # the administrator's job
+	assert_equal "$(wc -l <runs)" 1 # the administrator's job
 }
 
 @test "authorization: local users" {
@@ -215,7 +215,7 @@ check_columns()
 		allow = uid:65534
 	END
 	check_columns none user
-	[ "$(wc -l <runs)" = 1 ] # the administrator's job
+	assert_equal "$(wc -l <runs)" 1 # the administrator's job
 }
 
 # need_rows FORMAT EXAMPLE: fail unless the table matches FORMAT for each name on standard input.

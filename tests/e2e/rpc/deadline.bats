@@ -126,7 +126,7 @@ assert_not_sent()
 	assert_status 69
 	run_tool rpc ping unix:closing
 	assert_status 69
-	[ "$(rpc call --no-input --via "unix:closing,$server" hello)" = hello ]
+	assert_equal "$(rpc call --no-input --via "unix:closing,$server" hello)" hello
 }
 
 @test "rpc: a call that exceeds its method's time limit fails even if the command exits 0" {

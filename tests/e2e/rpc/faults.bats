@@ -77,7 +77,7 @@ serve_dying()
 		[ "$first" != 0 ] || break
 	done
 	((at > 2 && at < 50))
-	[ "$(sort runs | uniq -d)" = '' ]
+	assert_equal "$(sort runs | uniq -d)" ''
 }
 
 @test "rpc: a client that is killed at any step leaves no command running and can retry" {
@@ -97,7 +97,7 @@ serve_dying()
 		[ "$code" = 137 ]
 	done
 	((at > 1 && at < 50))
-	[ "$(sort runs | uniq -d)" = '' ]
+	assert_equal "$(sort runs | uniq -d)" ''
 }
 
 @test "rpc: a server that is out of descriptors refuses calls with a temporary error" {
@@ -151,7 +151,7 @@ serve_dying()
 	assert_status 75
 	touch go
 	wait_until 30 has_count running 0
-	[ "$(wc -l <runs)" = 2 ]
+	assert_equal "$(wc -l <runs)" 2
 }
 
 # memory_kib FIELD: print this field of the server's /proc/PID/status, in KiB.
@@ -164,7 +164,7 @@ memory_kib()
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	ulimit -n 8200 || skip 'there are not enough descriptors'
 	serve -m hello='echo hello' -m yes=yes
-	[ "$(rpc call --no-input "$server" hello)" = hello ]
+	assert_equal "$(rpc call --no-input "$server" hello)" hello
 	before=$(memory_kib VmRSS)
 	for _ in {1..1000}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
@@ -177,7 +177,7 @@ memory_kib()
 	pids+=("$!")
 	wait_until 30 has_count running 1
 	for _ in {1..10}; do
-		[ "$(rpc call --no-input "$server" hello)" = hello ]
+		assert_equal "$(rpc call --no-input "$server" hello)" hello
 	done
 	((after = $(memory_kib VmHWM)))
 	((after - before < 12000)) || fail "$before KiB before, $after KiB after"
@@ -186,7 +186,7 @@ memory_kib()
 @test "rpc: commands inherit no descriptors, and the server reaps orphans when it is PID 1" {
 	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
 	# The fourth descriptor is the directory that ls reads.
-	[ "$(rpc call --no-input "$server" files | wc -l)" = 4 ]
+	assert_equal "$(rpc call --no-input "$server" files | wc -l)" 4
 	unshare -fp true 2>/dev/null || skip_denied namespaces
 	echo 'timeout 0.05 tail -f /dev/null & :' >leave
 	server=127.0.0.1:$(free_port)

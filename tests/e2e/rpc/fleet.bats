@@ -141,7 +141,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_until 60 grep -q b runs
 	kill -9 "$fleet"
 	wait_for_fleet
-	[ "$(grep -c '^unix:' retry)" = 3 ]
+	assert_equal "$(grep -c '^unix:' retry)" 3
 	run -120 rpc fleet retry work # without the key, no host may be called
 
 	release b
@@ -205,10 +205,10 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	grep -q truncated results/unix:a.status
 	run -1 rpc fleet --output-dir results hosts mistyped
 	run -1 rpc fleet --output-dir results hosts mistyped
-	[ "$(<results/unix:a.out.old)" = 1234 ]
+	assert_equal "$(<results/unix:a.out.old)" 1234
 	[ ! -e results/unix:a.out ]
 	run -0 rpc fleet --output-dir results hosts work
-	[ "$(cd results && echo *)" = 'unix:a.err unix:a.out unix:a.status' ]
+	assert_equal "$(cd results && echo *)" 'unix:a.err unix:a.out unix:a.status'
 }
 
 @test "rpc fleet: a truncated replay is reported, and the complete output is kept" {
@@ -218,7 +218,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	for _ in 1 2; do
 		run_tool rpc fleet --id k --output-dir results hosts work
 		seq 100000 | cmp - results/unix:a.out.old
-		[ "$(<results/unix:a.status)" = $'succeeded\t0\toutput truncated' ]
+		assert_equal "$(<results/unix:a.status)" $'succeeded\t0\toutput truncated'
 		assert_status 74
 	done
 	run -74 rpc fleet --id k hosts work
@@ -229,7 +229,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	run -0 rpc fleet --id small --output-dir results hosts work
 	[ ! -e results/unix:a.out.old ]
 	run -0 rpc fleet --id small --max-file-size 4 --output-dir results hosts work
-	[ "$(<results/unix:a.out.old)" = 123456 ]
+	assert_equal "$(<results/unix:a.out.old)" 123456
 }
 
 @test "rpc fleet: every host gets the input, and a key is refused if the input changes" {
@@ -262,7 +262,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_for_fleet
 	assert_status 130
 	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
-	[ "$(grep -v '^#' retry | cut -d ' ' -f 1 | xargs)" = 'unix:b unix:c' ]
+	assert_equal "$(grep -v '^#' retry | cut -d ' ' -f 1 | xargs)" 'unix:b unix:c'
 
 	release b
 	run -0 rpc fleet --id k hosts work
@@ -288,10 +288,10 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	start_hosts 'a b'
 	echo 'head -c 1200000 /dev/zero | tr "\0" x; echo "$1"' >all.sh
 	rpc fleet hosts work >out
-	[ "$(grep -c '^unix:[ab]: x*[ab]\?$' out) $(wc -l <out)" = '38 38' ]
-	[ "$(tr -cd x <out | wc -c)" = $((2400000 + 38)) ]
-	[ "$(rpc fleet -b hosts work | grep -c '(1): succeeded, output truncated')" = 2 ]
-	[ "$(rpc fleet -j hosts work | jq .truncated | xargs)" = 'true true' ]
+	assert_equal "$(grep -c '^unix:[ab]: x*[ab]\?$' out) $(wc -l <out)" '38 38'
+	assert_equal "$(tr -cd x <out | wc -c)" $((2400000 + 38))
+	assert_equal "$(rpc fleet -b hosts work | grep -c '(1): succeeded, output truncated')" 2
+	assert_equal "$(rpc fleet -j hosts work | jq .truncated | xargs)" 'true true'
 
 	rm runs
 	status=0
@@ -309,8 +309,8 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	printf 'unix:./a\nunix:b\n' >hosts
 	run -1 rpc fleet --jobs 1 --max-failures 1 --output-dir results hosts work
 	printf '\033x' | cmp - 'results/unix:.%2fa.out'
-	[ "$(cat results/*.err)" = oops ]
-	[ "$(cut -f 1,2 results/*.status | xargs)" = 'failed 3 not-started -' ]
+	assert_equal "$(cat results/*.err)" oops
+	assert_equal "$(cut -f 1,2 results/*.status | xargs)" 'failed 3 not-started -'
 	[ ! -e victim ]
 	[ ! -e results/unix:b.out ]
 }

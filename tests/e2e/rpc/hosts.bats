@@ -30,7 +30,7 @@ hosts()
 		'[host db]' "address = $server" 'tls-ca = ~/ca.pem' "tls-cert = $PWD/alice.pem" \
 		"tls-key = $PWD/alice.key"
 	export HOME=$PWD
-	[ "$(rpc call --no-input web1 who)" = key:default ]
+	assert_equal "$(rpc call --no-input web1 who)" key:default
 	printf '%s\n' web1 db | rpc fleet - who >callers
 	grep -q 'web1.*key:default' callers
 	grep -q 'db.*cert:alice' callers

@@ -82,7 +82,7 @@ has_exited()
 	assert_job "$job" 0
 	assert_job "$first" 0 $'start a\nend a'
 	assert_runs 'a b-input c'
-	[ "$(grep -Eo 'job: (started|finished)' log | cut -c 6 | xargs)" = 'f s f s f' ]
+	assert_equal "$(grep -Eo 'job: (started|finished)' log | cut -c 6 | xargs)" 'f s f s f'
 }
 
 @test "jobs: a job that ends while no server runs keeps its result" {
@@ -184,7 +184,7 @@ start_dying()
 		submit "k$n" .
 		[ "${first:-$job}" = "$job" ]
 		assert_job "$job" 0
-		[ "$(grep -cx "k$n." runs)" = 1 ]
+		assert_equal "$(grep -cx "k$n." runs)" 1
 		crash
 	done
 	((n > 5 && n < 80))
@@ -257,7 +257,7 @@ start_dying()
 	has_exited "$(cat a.pid)"
 	has_exited "$(cat daemon)"
 	rpc jobs "$server" >list
-	[ "$(grep -c canceled list)" = 2 ]
+	assert_equal "$(grep -c canceled list)" 2
 	assert_runs a
 }
 
@@ -400,8 +400,8 @@ start_dying()
 	done
 	wait_until 30 has_metric 'rpc_jobs_total{outcome="ok"} 3'
 	wait_until 30 has_metric 'rpc_job_disk_bytes 0'
-	[ "$(sqlite3 state/jobs.db 'SELECT count(*) FROM jobs')" = 0 ]
-	[ -z "$(ls state/spool)" ]
+	assert_equal "$(sqlite3 state/jobs.db 'SELECT count(*) FROM jobs')" 0
+	assert_no_output ls state/spool
 
 	stop_server
 	configure 'argument = text? any'
@@ -421,7 +421,7 @@ start_dying()
 	start_hooks
 	submit a
 	assert_job "$job" 0
-	[ -z "$(find state -perm /077)" ]
+	assert_no_output find state -perm /077
 
 	# With the default directory, a successor waits for the lock.
 	old=$served
@@ -451,7 +451,7 @@ start_dying()
 		rpc call --detach --no-input --id b "$address" deploy >>ids
 		stop_server
 	done
-	[ "$(uniq ids | wc -l)" = 1 ]
+	assert_equal "$(uniq ids | wc -l)" 1
 }
 
 @test "jobs: a synchronous delivery that was waiting at a crash runs when it is redelivered" {

@@ -38,7 +38,7 @@ job_has()
 	third=$(detach slow)
 	wait_until 60 job_has "$second" 'waiting for'
 	id=$(echo hello | rpc call --detach "$server" cat)
-	[ "$(rpc attach --timeout 60s "$server" "$id")" = hello ]
+	assert_equal "$(rpc attach --timeout 60s "$server" "$id")" hello
 	for id in "$third" "$second" "$first"; do
 		rpc cancel "$server" "$id"
 	done
@@ -60,7 +60,7 @@ job_has()
 	rpc attach "$server" "$first"
 	id=$(detach big)
 	wait_until 60 job_has "$id" '"truncated":true'
-	[ "$(rpc attach "$server" "$first")" = hello ]
+	assert_equal "$(rpc attach "$server" "$first")" hello
 }
 
 @test "jobs: a submission that can never fit deletes no output" {
@@ -71,7 +71,7 @@ job_has()
 	head -c 40K /dev/zero >input
 	run rpc call --detach --timeout 1s "$server" cat <input
 	[ "$status" != 0 ]
-	[ "$(rpc attach "$server" "$first")" = hello ]
+	assert_equal "$(rpc attach "$server" "$first")" hello
 	rpc cancel "$server" "$id"
 }
 
@@ -87,8 +87,8 @@ job_has()
 	start -m big='sh big'
 	unset -f rpc
 	id=$(detach big)
-	[ "$(rpc attach "$server" "$id" | tail -n 1)" = 300000 ]
+	assert_equal "$(rpc attach "$server" "$id" | tail -n 1)" 300000
 	wait_until 60 test ! -e "/proc/$served/cwd/state/spool/$id.control"
 	id=$(seq 40000 | rpc call --detach --timeout 60s "$server" cat)
-	[ "$(rpc attach "$server" "$id" | tail -n 1)" = 40000 ]
+	assert_equal "$(rpc attach "$server" "$id" | tail -n 1)" 40000
 }

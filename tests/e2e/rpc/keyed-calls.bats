@@ -40,10 +40,10 @@ assert_runs()
 
 @test "rpc: two callers do not share keys" {
 	serve -l unix:socket -m who='printenv RPC_CALLER'
-	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
-	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
-	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
-	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
+	assert_equal "$(rpc call --no-input -i k unix:socket who)" "$(local_caller)"
+	assert_equal "$(rpc call --no-input -i k "$server" who)" anonymous
+	assert_equal "$(rpc call --no-input -i k "$server" who)" anonymous
+	assert_equal "$(rpc call --no-input -i k unix:socket who)" "$(local_caller)"
 	has_count replayed 2
 }
 
@@ -61,7 +61,7 @@ assert_runs()
 
 @test "rpc: a call with a key that was never sent moves to any server" {
 	start B
-	[ "$(rpc call --no-input -i k --via unix:A,unix:B pay)" = 'paid on B' ]
+	assert_equal "$(rpc call --no-input -i k --via unix:A,unix:B pay)" 'paid on B'
 }
 
 @test "rpc: a keyed call is refused without a usable state directory" {
@@ -85,7 +85,7 @@ assert_runs()
 	echo >finish
 	wait "$first"
 	assert_status 120
-	[ "$(cat first)" = deployed ]
+	assert_equal "$(cat first)" deployed
 }
 
 @test "rpc: a repeated call that times out in the queue does not report status 124" {
@@ -135,7 +135,7 @@ assert_runs()
 	rpc call --no-input -i "$(<id)" "$server" pay
 	stop_server
 	serve -m 'pay=echo second'
-	[ "$(rpc call --no-input -i "$(<id)" "$server" pay)" = first ]
+	assert_equal "$(rpc call --no-input -i "$(<id)" "$server" pay)" first
 }
 
 @test "rpc: an automatic retry gets a failure, and a new call runs again" {
@@ -197,5 +197,5 @@ assert_runs()
 	run -0 --separate-stderr rpc call --no-input --id deploy-812 --retries 30 \
 		"$server" deploy v17
 	assert_output_is 'deployed v17'
-	[ "$(cat runs)" = v17 ]
+	assert_equal "$(cat runs)" v17
 }

@@ -37,7 +37,7 @@ open_idle()
 		'[method deploy]' 'command = true' 'allow = key:ci' \
 		'[method restricted]' 'command = true' 'allow = key:ops'
 	serve_from_file -m open=true
-	[ "$(call ci who) $(call ops who) $(call plain who)" = 'key:ci key:ops key:default' ]
+	assert_equal "$(call ci who) $(call ops who) $(call plain who)" 'key:ci key:ops key:default'
 	call ci deploy
 	log_has 'call: .*method=deploy.*key:ci|call: .*key:ci.*method=deploy'
 	run -77 call ops deploy
@@ -62,7 +62,7 @@ open_idle()
 	call old who
 	call new --id once a
 	call ops --id once a
-	[ "$(xargs <runs)" = 'key:ci key:ops' ]
+	assert_equal "$(xargs <runs)" 'key:ci key:ops'
 }
 
 @test "keys: a reload ends the connections of a removed or renamed key" {
@@ -83,7 +83,7 @@ open_idle()
 	log_has 'identity=key:ci .*key has been removed'
 	log_has 'identity=key:ops .*key has been renamed'
 	run -77 call ci who
-	[ "$(call ops who) $(call kept who)" = 'key:other key:kept' ]
+	assert_equal "$(call ops who) $(call kept who)" 'key:other key:kept'
 }
 
 @test "keys: a reload ends an HTTP connection of a removed key" {

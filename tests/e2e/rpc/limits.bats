@@ -17,7 +17,7 @@ load ../../lib/webhook
 	log_has 'the caller has too many connections'
 	run_tool rpc call --no-input -r 0 "$server" hello
 	assert_status 75
-	[ "$(rpc call --no-input unix:socket hello)" = hello ]
+	assert_equal "$(rpc call --no-input unix:socket hello)" hello
 }
 
 @test "limits: one caller's incomplete frames have a memory budget" {
@@ -28,7 +28,7 @@ load ../../lib/webhook
 		head -c 3000000 /dev/zero 1>&"$fd" 2>/dev/null || :
 	done
 	log_has 'incomplete requests use too much memory'
-	[ "$(rpc call --no-input unix:socket hello)" = hello ]
+	assert_equal "$(rpc call --no-input unix:socket hello)" hello
 }
 
 # Starts a server whose answer to rpc.list has about 15 kB.
@@ -57,7 +57,7 @@ serve_many_methods()
 		signal.pause()
 	END
 	log_has 'unread answers and incomplete requests use too much memory'
-	[ "$(rpc call --no-input unix:socket hello)" = hello ]
+	assert_equal "$(rpc call --no-input unix:socket hello)" hello
 }
 
 @test "limits: a caller that pipelines calls and shuts down its side gets every answer in order" {
@@ -100,7 +100,7 @@ serve_many_methods()
 	done
 	server=unix:socket wait_until 30 has_count waiting 1
 	server=unix:socket wait_until 30 has_count running 4
-	[ "$(rpc call --no-input -r 0 -t 30 -k b "$server" hello)" = hello ]
+	assert_equal "$(rpc call --no-input -r 0 -t 30 -k b "$server" hello)" hello
 }
 
 @test "limits: connections without headers do not evict a delivery whose body is late" {

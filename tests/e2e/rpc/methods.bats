@@ -51,7 +51,8 @@ check_config()
 		argument = unit... in web db
 	END
 	serve_from_file
-	[ "$(rpc list "$server" | cut -f 1,4)" = $'deploy\tversion [stage]\nrestart\t[unit...]' ]
+	assert_equal "$(rpc list "$server" | cut -f 1,4)" \
+		$'deploy\tversion [stage]\nrestart\t[unit...]'
 	refuses 'argument 1 is missing; expected: version [stage]' deploy
 	refuses 'argument 1: version must match v[0-9]+' deploy $'v1\n'
 	refuses 'argument 2: stage must be one of: staging production' deploy v1 hunter2
@@ -62,7 +63,7 @@ check_config()
 	done
 	rpc call --no-input "$server" deploy v17 staging
 	rpc call --no-input "$server" restart web db
-	[ "$(cat runs)" = $'a  b v17 staging\nweb db' ]
+	assert_equal "$(cat runs)" $'a  b v17 staging\nweb db'
 	stop_server
 	run -1 grep hunter2 log
 }
@@ -73,11 +74,11 @@ check_config()
 		command = echo closed
 	END
 	serve_from_file
-	[ -z "$(rpc list "$server")" ]
+	assert_no_output rpc list "$server"
 	refuses 'does not allow anonymous' closed
-	[ "$(rpc call --no-input unix:socket closed)" = closed ]
-	[ "$(stat -c %a socket)" = 600 ]
-	[ "$(rpc list unix:socket | cut -f 1)" = closed ]
+	assert_equal "$(rpc call --no-input unix:socket closed)" closed
+	assert_equal "$(stat -c %a socket)" 600
+	assert_equal "$(rpc list unix:socket | cut -f 1)" closed
 }
 
 @test "methods: the directory, environment and timeout apply, with and without a key" {
@@ -98,8 +99,8 @@ check_config()
 		timeout = 10ms
 	END
 	PASSED=yes HIDDEN=secret serve_from_file
-	[ "$(rpc call --no-input "$server" show)" = 'work a=b, c yes  /home show ' ]
-	[ "$(rpc call --no-input --id 1 "$server" show)" = 'work a=b, c yes  /home show ' ]
+	assert_equal "$(rpc call --no-input "$server" show)" 'work a=b, c yes  /home show '
+	assert_equal "$(rpc call --no-input --id 1 "$server" show)" 'work a=b, c yes  /home show '
 	run -124 rpc call --no-input "$server" slow
 	rmdir work
 	run -126 rpc call --no-input "$server" show
@@ -143,7 +144,7 @@ check_config()
 	for n in 1 2 4; do
 		wait "${clients[n]}"
 	done
-	[ "$(xargs <order)" = '1 2 4' ]
+	assert_equal "$(xargs <order)" '1 2 4'
 }
 
 @test "methods: a reload changes the conditions, and the concurrency of queued calls" {
@@ -221,6 +222,6 @@ check_config()
 		directory = private
 	END
 	serve_from_file
-	[ "$(rpc call --no-input "$server" who)" = 'nobody nobody /usr b' ]
+	assert_equal "$(rpc call --no-input "$server" who)" 'nobody nobody /usr b'
 	run -126 rpc call --no-input "$server" private
 }

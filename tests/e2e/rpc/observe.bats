@@ -47,7 +47,7 @@ logged_calls()
 	run -1 grep secret log
 	jq -es 'map(select(.area == "call")) | (.[4].duration_ms | tonumber >= 40) and
 		all(.caller == "anonymous" and (.address | startswith("127.0.0.1:")))' log
-	[ "$(jq -r 'select(.area == "audit") | .text' log)" = $'call denied\ncall denied' ]
+	assert_equal "$(jq -r 'select(.area == "audit") | .text' log)" $'call denied\ncall denied'
 }
 
 @test "log: a drain is logged, and so are the calls that shutdown ends" {
@@ -71,7 +71,7 @@ logged_calls()
 	grep -qx 'rpc_running_calls 1' metrics
 	grep -qx 'rpc_queued_calls 1' metrics
 	stop_server
-	[ "$(grep -c method=block log)" = 3 ]
+	assert_equal "$(grep -c method=block log)" 3
 }
 
 # bats test_tags=slow,ci
@@ -105,7 +105,7 @@ logged_calls()
 	offer m520 true
 	serve
 	curl -s "http://$server/metrics" | grep '^rpc_calls_total.*outcome="ok"' >labels
-	[ "$(wc -l <labels)" = 501 ]
+	assert_equal "$(wc -l <labels)" 501
 	grep -qF 'method="(other)"' labels
 }
 
@@ -115,7 +115,7 @@ logged_calls()
 	run -123 xargs -n 1 rpc call --no-input "$server" a < <(seq 120)
 	touch called
 	stop_server
-	[ "$(grep -c 'call: finished.*outcome=ok' log)" = 110 ]
+	assert_equal "$(grep -c 'call: finished.*outcome=ok' log)" 110
 	logged=$(grep -c 'call: finished.*outcome=denied' log)
 	suppressed=$(sed -n 's/.*call: not logged outcome=denied suppressed=//p' log)
 	[ "$logged" = 100 ]
@@ -135,7 +135,7 @@ logged_calls()
 	cat <&"$stalled" >log 3>&- 4>&- &
 	pids+=("$!")
 	log_has method=b
-	[ "$(grep -oE 'listening|method=.' log | xargs)" = 'listening method=a method=b' ]
+	assert_equal "$(grep -oE 'listening|method=.' log | xargs)" 'listening method=a method=b'
 }
 
 @test "log: a bad state directory is logged and counted, and calls without a key still work" {

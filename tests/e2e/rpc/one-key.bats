@@ -84,7 +84,7 @@ assert_run_count()
 	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so start --keep-for 1s
 	rm behind
 	# shellcheck disable=SC2016 # expanded by eval
-	wait_until 30 eval '[ -z "$(rpc jobs "$server")" ]'
+	wait_until 30 assert_no_output rpc jobs "$server"
 }
 
 @test "rpc: a call with a key is not sent before the end of its input" {
@@ -165,7 +165,7 @@ start_blocked()
 	: >hold
 	touch go
 	wait_until 30 test -s status
-	[ "$(cat status)" = 75 ]
+	assert_equal "$(cat status)" 75
 	wait "$served"
 	start_server --listen "$server" --insecure --config server0.conf
 	rpc call --no-input --id k "$server" work

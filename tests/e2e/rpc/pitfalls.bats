@@ -75,10 +75,10 @@ rejects()
 	configure '[method m]' 'user = nobody' 'allow = any' \
 		"command = sh -ec 'cat /dev/stdin >/dev/stdout; : >/dev/stderr'"
 	serve_from_file
-	[ "$(echo a | rpc call "$server" m)" = a ]
-	[ "$(echo b | rpc call --id k "$server" m)" = b ]
+	assert_equal "$(echo a | rpc call "$server" m)" a
+	assert_equal "$(echo b | rpc call --id k "$server" m)" b
 	echo c | rpc call --detach "$server" m >id
-	[ "$(rpc attach "$server" "$(cat id)")" = c ]
+	assert_equal "$(rpc attach "$server" "$(cat id)")" c
 }
 
 @test "pitfalls: the log names the key file of a caller" {

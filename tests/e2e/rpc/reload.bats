@@ -114,9 +114,9 @@ connection_count()
 	for client in "${clients[@]}"; do
 		wait "$client"
 	done
-	[ "$(cat running queued)" = $'finished\nold' ]
+	assert_equal "$(cat running queued)" $'finished\nold'
 	grep -q 'Allow-Origin: http://old.example' response
-	[ "$(rpc call --no-input "$server" say)" = new ]
+	assert_equal "$(rpc call --no-input "$server" say)" new
 	curl -sf -H 'Origin: http://new.example' "http://$server/livez"
 	run -22 curl -sf -H 'Origin: http://old.example' "http://$server/livez"
 }
@@ -131,7 +131,7 @@ connection_count()
 	configure insecure=yes slots=4 max-in=1K "$(method copy cat)"
 	reload
 	wait_until 30 has_count running 3
-	[ "$(rpc call "$server" copy <<<small)" = small ]
+	assert_equal "$(rpc call "$server" copy <<<small)" small
 	run -65 rpc call "$server" copy < <(seq 1000)
 	configure insecure=yes slots=1 queue=1 "$(method copy cat)"
 	reload
@@ -149,7 +149,7 @@ connection_count()
 		configure "$(method say 'echo new')" "$first" "$second" "$third"
 		reload
 		log_has "reload failed.*$message"
-		[ "$(rpc call --no-input -k key "$server" say)" = old ]
+		assert_equal "$(rpc call --no-input -k key "$server" say)" old
 	done <<-END
 		absent|key-file = absent
 		requires --key-file|
@@ -160,7 +160,7 @@ connection_count()
 	configure 'key-file = key' "$(method say 'echo new')" 'listen = unix:socket'
 	reload
 	log_has 'restart required settings=listen'
-	[ "$(rpc call --no-input -k key "$server" say)" = new ]
+	assert_equal "$(rpc call --no-input -k key "$server" say)" new
 }
 
 @test "reload: keys rotate, and only connections with a removed key are closed" {
@@ -176,14 +176,14 @@ connection_count()
 	removed=$!
 	wait_until 30 pgrep -x -P "$served" tail
 	open_session -k new
-	[ "$(ask a)" = '0 a' ]
+	assert_equal "$(ask a)" '0 a'
 	configure 'key-file = new' "$(method a 'echo a')"
 	reload
 	wait "$removed" || [ "$?" = 120 ]
 	log_has 'audit: .*identity=key:default .*key has been removed'
 	log_has 'method=block outcome=canceled'
-	[ "$(ask a)" = '0 a' ]
-	[ "$(connection_count)" = 2 ]
+	assert_equal "$(ask a)" '0 a'
+	assert_equal "$(connection_count)" 2
 	run -77 rpc ping -k old "$server"
 }
 
@@ -196,20 +196,20 @@ connection_count()
 	configure "${tls[@]}" "$(method a 'echo a' cert:alice)" "$(method b 'echo b')"
 	serve_from_file
 	open_session --tls-ca ca.pem --tls-cert alice.pem --tls-key alice.key
-	[ "$(ask a)" = '0 a' ]
+	assert_equal "$(ask a)" '0 a'
 	make_certificate ca server second
 	configure "${tls[@]}" "$(method a 'echo a' cert:bob)" "$(method b 'echo b')"
 	reload
-	[ "$(ask a)" = '77 ' ]
-	[ "$(ask b)" = '0 b' ]
-	[ "$(connection_count)" = 1 ]
+	assert_equal "$(ask a)" '77 '
+	assert_equal "$(ask b)" '0 b'
+	assert_equal "$(connection_count)" 1
 	openssl s_client -connect "$server" </dev/null 2>&1 | grep -q '^subject=CN *= *second'
 	make_crl ca alice
 	reload
 	[[ $(ask b) != 0* ]]
-	[ "$(ask b)" = '77 ' ]
+	assert_equal "$(ask b)" '77 '
 	log_has 'audit: .*identity=cert:alice .*is revoked'
-	[ "$(grep -c method=b log)" = 1 ]
+	assert_equal "$(grep -c method=b log)" 1
 }
 
 @test "reload: an open HTTP connection gets no response after its certificate is revoked" {
@@ -230,7 +230,7 @@ connection_count()
 	log_has 'audit: .*identity=cert:alice .*is revoked'
 	stop_server
 	wait "$!" || :
-	[ "$(grep -c '200 OK' responses)" = 1 ]
+	assert_equal "$(grep -c '200 OK' responses)" 1
 }
 
 @test "reload: the mode of a Unix socket follows the methods, but never through a link" {
@@ -239,16 +239,16 @@ connection_count()
 	serve_from_file
 	configure "$(method a true uid:54321)"
 	reload
-	[ "$(stat -c %a socket)" = 666 ]
+	assert_equal "$(stat -c %a socket)" 666
 	configure "$(method a true)"
 	reload
-	[ "$(stat -c %a socket)" = 600 ]
+	assert_equal "$(stat -c %a socket)" 600
 	mv socket moved
 	ln -s moved socket
 	configure "$(method b true uid:54321)"
 	reload
 	log_has 'reload failed.*cannot change the mode of socket'
-	[ "$(stat -c %a moved)" = 600 ]
+	assert_equal "$(stat -c %a moved)" 600
 	rpc call --no-input "$server" a
 }
 
@@ -260,7 +260,7 @@ connection_count()
 	configure "${common[@]}" 'insecure = yes' 'tls-client-auth = optional'
 	serve_from_file
 	open_session --tls-ca ca.pem
-	[ "$(ask a)" = '0 a' ]
+	assert_equal "$(ask a)" '0 a'
 	configure "${common[@]}"
 	reload
 	run -1 grep -E 'reload failed|restart required' log

@@ -34,14 +34,14 @@ fail_deploy()
 	fail_deploy
 	stop_server
 	serve_from_file
-	[ "$(rpc jobs -k ops.key "$server" | cut -f 1,3,8,9)" = "$job	3	d1	v1" ]
+	assert_equal "$(rpc jobs -k ops.key "$server" | cut -f 1,3,8,9)" "$job	3	d1	v1"
 	rpc jobs -j -k ops.key "$server" "$job" | grep -F '"event":"push"'
 	run -3 rpc rerun -k ops.key "$server" "$job"
 	touch fixed
 	run -0 --separate-stderr rpc rerun -k ops.key "$server" "$job"
 	[ "$output" = 'key:ops push v1 {"v":"v1"}' ]
-	[ "$(wc -l <runs)" = 3 ]
-	[ "$(rpc jobs unix:socket "${stderr##* }" | cut -f 3,5,8)" = "0	key:ops	d1" ]
+	assert_equal "$(wc -l <runs)" 3
+	assert_equal "$(rpc jobs unix:socket "${stderr##* }" | cut -f 3,5,8)" "0	key:ops	d1"
 }
 
 @test "rerun: an operator has no other rights, and other callers are not operators" {
@@ -49,13 +49,13 @@ fail_deploy()
 	other=$(rpc call --detach --no-input unix:socket other x)
 	run -77 rpc call --no-input -k ops.key "$server" deploy v2
 	run -77 rpc call --detach --no-input -k ops.key "$server" deploy v2
-	[ "$(rpc jobs -k ops.key "$server" | cut -f 1)" = "$job" ]
-	[ -z "$(rpc jobs -k ci.key "$server")" ]
+	assert_equal "$(rpc jobs -k ops.key "$server" | cut -f 1)" "$job"
+	assert_no_output rpc jobs -k ci.key "$server"
 	for verb in jobs attach cancel rerun; do
 		run -66 rpc "$verb" -k ops.key "$server" "$other"
 		run -66 rpc "$verb" -k ci.key "$server" "$job"
 	done
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 }
 
 @test "rerun: the current permissions and conditions apply" {
@@ -67,7 +67,7 @@ fail_deploy()
 	reload
 	run -66 rpc rerun -k ci.key "$server" "$own"
 	run -77 rpc rerun -k ops.key "$server" "$job"
-	[ "$(wc -l <runs)" = 3 ]
+	assert_equal "$(wc -l <runs)" 3
 }
 
 @test "rerun: a job never runs again with less input or shorter arguments" {
@@ -80,7 +80,7 @@ fail_deploy()
 	[[ $(rpc jobs unix:socket "$long" | cut -f 9) == "'a b' 000"*... ]]
 	run -77 rpc rerun unix:socket "$long"
 	[[ $output == *'too long'* ]]
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 }
 
 @test "rerun: a job that has not ended is refused" {
@@ -110,11 +110,11 @@ fail_deploy()
 	serve_from_file
 	run -0 --separate-stderr rpc call "${ci[@]}" <<<in
 	[ "$output" = 'key:ops  v2 in' ]
-	[ "$(rpc call --detach "${ci[@]}" <<<in)" = "$copy" ]
+	assert_equal "$(rpc call --detach "${ci[@]}" <<<in)" "$copy"
 	run -0 rpc attach -k ci.key "$server" "$copy"
 	github push d1 '{"v":"v1"}'
 	assert_reply 200 duplicate
-	[ "$(wc -l <runs)" = 4 ]
+	assert_equal "$(wc -l <runs)" 4
 }
 
 # Let the delivery $old wait behind the job $first, and cancel it.
@@ -140,7 +140,7 @@ cancel_queued()
 	done
 	run -1 grep old runs
 	run -0 rpc rerun "$server" "$old"
-	[ "$(grep -c old runs)" = 1 ]
+	assert_equal "$(grep -c old runs)" 1
 }
 
 @test "rerun: a delivery that was canceled while running runs again" {
@@ -155,7 +155,7 @@ cancel_queued()
 	rpc cancel "$server" "$job"
 	touch fixed
 	run -0 rpc rerun "$server" "$job"
-	[ "$(wc -l <runs)" = 2 ]
+	assert_equal "$(wc -l <runs)" 2
 }
 
 @test "rerun: a server cannot pass off shell syntax as a job ID" {

@@ -60,7 +60,7 @@ follow_hint()
 	run -120 "${fleet[@]}"
 	follow_hint 'done'
 	run -0 "${fleet[@]}"
-	[ "$(wc -l <runs)" = 2 ]
+	assert_equal "$(wc -l <runs)" 2
 }
 
 @test "rpc resolve: the hints clear the key of a call whose command was killed or canceled" {
@@ -104,5 +104,5 @@ follow_hint()
 	assert_output_has "the latest job with its key is $latest"
 	run -0 rpc resolve "$server" "$latest" 'done'
 	run -0 rpc call --no-input --id k "$server" work
-	[ "$(wc -l <runs)" = 2 ]
+	assert_equal "$(wc -l <runs)" 2
 }

@@ -36,7 +36,7 @@ assert_revocation()
 	queued=$(send old queued)
 	kept=$(send other kept)
 	"$1"
-	[ "$(rpc jobs unix:socket "$queued" | cut -f 2)" = queued ]
+	assert_equal "$(rpc jobs unix:socket "$queued" | cut -f 2)" queued
 	"${@:2}"
 	"$1"
 	run -77 rpc attach -t 30s unix:socket "$queued"
@@ -45,7 +45,7 @@ assert_revocation()
 	: >go
 	rpc attach unix:socket "$running"
 	rpc attach unix:socket "$kept"
-	[ "$(cat runs)" = $'running\nkept' ]
+	assert_equal "$(cat runs)" $'running\nkept'
 }
 
 serve_keys()
@@ -155,7 +155,7 @@ serve_secrets()
 	log_has 'job: still running with a withdrawn credential'
 	: >go
 	wait_until 30 has_job exited
-	[ "$(cat runs)" = running ]
+	assert_equal "$(cat runs)" running
 }
 
 @test "revocation: a call that waits for another with its key does not run" {
@@ -175,7 +175,7 @@ serve_secrets()
 	log_has 'job: still running with a withdrawn credential .*caller=key:ci'
 	: >go
 	log_has 'call: finished caller=key:ci .* status=3 '
-	[ "$(cat runs)" = same ]
+	assert_equal "$(cat runs)" same
 }
 
 @test "revocation: a caller that is no longer allowed loses access to its jobs" {
@@ -202,7 +202,7 @@ serve_secrets()
 	assert_output_is ''
 	wait "$follower" || status=$?
 	assert_status 77
-	[ "$(cat attached)" = before ]
+	assert_equal "$(cat attached)" before
 
 	sed -i s/key:another/key:ci/ rpc.conf
 	reload

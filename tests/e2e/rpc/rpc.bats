@@ -26,7 +26,7 @@ load ../../lib/tls
 	assert_stderr_is errors
 	rpc call "$server" all '' "$odd" -- -t <input >output 2>/dev/null || :
 	printf '|%s|--|-t|in\0put' "$odd" | cmp - output
-	[ "$(rpc call --no-input "unix:$PWD/socket" hello you)" = 'hello you' ]
+	assert_equal "$(rpc call --no-input "unix:$PWD/socket" hello you)" 'hello you'
 	run -127 --separate-stderr rpc call --no-input "$server" nothing
 	assert_stderr_is 'rpc: nothing: no such method'
 	run_tool sh -c "echo | rpc call $server -t 9 hello >/dev/full"
@@ -36,7 +36,7 @@ load ../../lib/tls
 	for _ in {1..20}; do
 		head -c 2000000 /dev/zero | rpc call "$server" hello || [ "$?" = 141 ]
 	done | uniq -c >answers
-	[ "$(cat answers)" = '     20 hello' ]
+	assert_equal "$(cat answers)" '     20 hello'
 	# A remote command that is killed gives the same status as a local one.
 	echo 'kill -9 $$' >die
 	stop_server
@@ -55,31 +55,31 @@ load ../../lib/tls
 	# The server did not buffer the stream.
 	[ "$HOLDFAST_MODE" != release ] || [ "$(sed -n 's/VmHWM:[^0-9]*\([0-9]*\).*/\1/p' \
 		"/proc/$served/status")" -lt 15000 ]
-	[ "$(rpc call "$server" sum <data)" = "$(sha256sum <data)" ]
-	[ "$(rpc call --no-input "$server" yes | head -n 2)" = $'y\ny' ]
+	assert_equal "$(rpc call "$server" sum <data)" "$(sha256sum <data)"
+	assert_equal "$(rpc call --no-input "$server" yes | head -n 2)" $'y\ny'
 	wait_until 30 eval '! ps -o comm= --ppid "$served" | grep -vx holdfast-guard'
 	: >empty
-	[ "$(rpc call "$server" cat <empty | wc -c)" = 0 ]
+	assert_equal "$(rpc call "$server" cat <empty | wc -c)" 0
 	# A megabyte of arguments.
 	word=$(head -c 100000 /dev/zero | tr '\0' x)
 	words=("$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word")
-	[ "$(rpc call --no-input "$server" count "${words[@]}")" = 1000010 ]
+	assert_equal "$(rpc call --no-input "$server" count "${words[@]}")" 1000010
 }
 
 @test "rpc: a command is told its method and caller, and can run as another user" {
 	offer one 'printenv RPC_METHOD RPC_CALLER'
 	serve
-	[ "$(rpc call --no-input "$server" one)" = $'one\nanonymous' ]
+	assert_equal "$(rpc call --no-input "$server" one)" $'one\nanonymous'
 	run -127 rpc call --no-input "$server" two
-	[ "$(rpc list "$server")" = $'one\tonce\t0\t-' ]
-	[ "$(rpc list --json "$server")" = \
-		'{"method":"one","repeat":"once","timeout_ms":null,"arguments":null}' ]
+	assert_equal "$(rpc list "$server")" $'one\tonce\t0\t-'
+	assert_equal "$(rpc list --json "$server")" \
+		'{"method":"one","repeat":"once","timeout_ms":null,"arguments":null}'
 	rpc stat --json "$server" | jq -se 'any(.value == 0)'
 	needs_root
 	stop_server
 	offer id 'id -un' 'user = nobody'
 	serve
-	[ "$(rpc call --no-input "$server" id)" = nobody ]
+	assert_equal "$(rpc call --no-input "$server" id)" nobody
 }
 
 @test "rpc: --no-input does not consume the standard input of an enclosing loop" {
@@ -88,7 +88,7 @@ load ../../lib/tls
 	printf 'a\nb\n' | while read -r name; do
 		rpc call --no-input "$server" hello "$name"
 	done >names
-	[ "$(cat names)" = $'hello a\nhello b' ]
+	assert_equal "$(cat names)" $'hello a\nhello b'
 }
 
 # bats test_tags=slow
@@ -97,8 +97,8 @@ load ../../lib/tls
 	serve -m tree='sh tree' -m stubborn='sh stubborn' \
 		-m outer="rpc call --no-input $server inner" -m inner='printenv RPC_DEADLINE'
 	# The deadline propagates to nested calls.
-	[ "$(rpc call --no-input "$server" outer)" = '' ]
-	[ "$(rpc call --no-input -t 60 "$server" outer)" -gt 0 ]
+	assert_no_output rpc call --no-input "$server" outer
+	assert_compare "$(rpc call --no-input -t 60 "$server" outer)" -gt 0
 	# A zombie counts as exited.
 	gone()
 	{
@@ -154,7 +154,7 @@ load ../../lib/tls
 	[[ $stderr == *'a: already ran'* ]]
 	run_tool rpc call -i a "$server" job two <<<in
 	assert_status 122
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 	run -64 rpc call -i '' "$server" job one
 	mkfifo finish
 	rpc call --no-input -i b "$server" job one >/dev/null &
@@ -166,7 +166,7 @@ load ../../lib/tls
 	run_tool rpc call --no-input -i b "$server" job one
 	assert_status 0
 	assert_output_is one
-	[ "$(wc -l <runs)" = 2 ]
+	assert_equal "$(wc -l <runs)" 2
 }
 
 @test "rpc: a keyed command survives the death of the server" {
@@ -182,8 +182,8 @@ load ../../lib/tls
 	[[ $(cat lost) == *'connection refused' ]]
 	serve -m job='sh job'
 	timeout 60 sh -c 'echo >finish'
-	[ "$(rpc call --no-input --quiet -i a "$server" job)" = 'done' ]
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(rpc call --no-input --quiet -i a "$server" job)" 'done'
+	assert_equal "$(wc -l <runs)" 1
 }
 
 @test "rpc: a call that may have run is retried only if the method is idempotent" {
@@ -198,12 +198,12 @@ load ../../lib/tls
 	run_tool rpc call --no-input --via "$all" job
 	assert_status 120
 	assert_stderr_is 'rpc: job: it may have run, and must not run twice'
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 	rm second
 	run_tool rpc call --no-input --via "$all" safe
 	assert_status 0
 	assert_output_is 'done'
-	[ "$(wc -l <runs)" = 3 ]
+	assert_equal "$(wc -l <runs)" 3
 }
 
 # bats test_tags=slow
@@ -215,7 +215,7 @@ load ../../lib/tls
 	[[ $stderr == *'requires --key-file, --tls-cert or --insecure' ]]
 	offer touch touch 'argument = word? any'
 	serve -k key -m hello='echo hello'
-	[ "$(rpc call --no-input -k key "$server" hello)" = hello ]
+	assert_equal "$(rpc call --no-input -k key "$server" hello)" hello
 	run_tool rpc call --no-input "$server" touch started
 	assert_status 77
 	run_tool rpc call --no-input -k other "$server" touch started
@@ -262,9 +262,9 @@ load ../../lib/tls
 	: >go
 	wait "$first"
 	wait "$second"
-	[ "$(cat first second)" = $'went\nwent' ]
+	assert_equal "$(cat first second)" $'went\nwent'
 	wait "$served"
-	[ "$(wc -l <started)" = 2 ]
+	assert_equal "$(wc -l <started)" 2
 	[ ! -e a ]
 	[ ! -e b ]
 }
@@ -273,12 +273,12 @@ load ../../lib/tls
 	offer who 'echo first' 'argument = word? matches -?.*'
 	serve
 	gone=127.0.0.1:$(free_port)
-	[ "$(rpc call --no-input --via "$gone,$server" who -x)" = 'first -x' ]
+	assert_equal "$(rpc call --no-input --via "$gone,$server" who -x)" 'first -x'
 }
 
 @test "rpc: the same port serves health and metrics over HTTP, but runs no method" {
 	serve -m deploy=true
-	[ "$(curl -s "http://$server/readyz")" = ok ]
+	assert_equal "$(curl -s "http://$server/readyz")" ok
 	curl -s "http://$server/metrics" | grep -qx 'rpc_running_calls 0'
 	[[ $(curl -s -w '%{http_code}' -d '{}' "http://$server/hooks/deploy") == *hook-listen*404 ]]
 	has_count started 0
@@ -298,8 +298,8 @@ load ../../lib/tls
 		rpc call --no-input --tls-ca ca.pem --tls-cert "$1.pem" \
 			--tls-key "$1.key" "$server" "$2"
 	}
-	[ "$(as alice who)" = cert:alice ]
-	[ "$(as alice hers)" = hers ]
+	assert_equal "$(as alice who)" cert:alice
+	assert_equal "$(as alice hers)" hers
 	run_tool as bob hers
 	assert_status 77
 	run_tool rpc call --no-input --tls-ca ca.pem "$server" who
@@ -310,7 +310,7 @@ load ../../lib/tls
 	assert_status 77
 	[[ $stderr == *certificate* ]]
 	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/readyz" >health
-	[ "$(cat health)" = ok ]
+	assert_equal "$(cat health)" ok
 	# A client that uses a shared key does not accept a certificate instead.
 	make_key key
 	server=127.0.0.1:$(free_port)
@@ -351,9 +351,9 @@ load ../../lib/tls
 	chmod +x no
 	run_tool tpc-coord run --log decisions plan
 	assert_status 1
-	[ "$(find prepared committed -type f)" = "" ]
+	assert_no_output find prepared committed -type f
 	printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' >no
 	run_tool tpc-coord run --log decisions plan
 	assert_status 0
-	[ "$(cat committed/*)" = hello ]
+	assert_equal "$(cat committed/*)" hello
 }

@@ -20,12 +20,12 @@ start_slow_link()
 
 @test "slow link: a large output arrives" {
 	start_slow_link
-	[ "$(rpc call --no-input -r 0 -t 10m unix:slow produce | wc -c)" = "$SIZE" ]
+	assert_equal "$(rpc call --no-input -r 0 -t 10m unix:slow produce | wc -c)" "$SIZE"
 }
 
 @test "slow link: a large input arrives" {
 	start_slow_link
-	[ "$(head -c "$SIZE" /dev/zero | rpc call -r 0 -t 10m unix:slow count)" = "$SIZE" ]
+	assert_equal "$(head -c "$SIZE" /dev/zero | rpc call -r 0 -t 10m unix:slow count)" "$SIZE"
 }
 
 @test "slow link: a draining server waits until its client has read the output and the status" {
@@ -39,6 +39,6 @@ start_slow_link()
 	run -124 timeout 1 tail -s 0.05 --pid "$served" -f /dev/null
 	: >go
 	wait "$reader"
-	[ "$(cat size status)" = $'900000\n7' ]
+	assert_equal "$(cat size status)" $'900000\n7'
 	wait "$served"
 }

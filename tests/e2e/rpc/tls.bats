@@ -100,7 +100,8 @@ serve_openssl()
 	serve_tls
 	good=$server server=127.0.0.1:$(free_port)
 	serve --tls-cert server.pem --tls-key server.key --tls-ca self.pem -m who=false
-	[ "$(rpc call --no-input -r 0 "${alice[@]}" --via "$server,$good" who)" = cert:alice ]
+	assert_equal "$(rpc call --no-input -r 0 "${alice[@]}" --via "$server,$good" who)" \
+		cert:alice
 	log_has 'identity=cert:alice .*untrusted CA'
 }
 
@@ -122,8 +123,8 @@ serve_openssl()
 
 @test "tls: only --insecure admits clients without a certificate" {
 	serve_tls --tls-client-auth optional --insecure
-	[ "$(rpc call --no-input --tls-ca ca.pem "$server" who)" = anonymous ]
-	[ "$(rpc call --no-input "${alice[@]}" "$server" who)" = cert:alice ]
+	assert_equal "$(rpc call --no-input --tls-ca ca.pem "$server" who)" anonymous
+	assert_equal "$(rpc call --no-input "${alice[@]}" "$server" who)" cert:alice
 	is_refused 'it is revoked' --tls-ca ca.pem --tls-cert revoked.pem --tls-key revoked.key
 	is_refused 'the server requires TLS'
 	printf '%s\n' '[method b]' 'command = true' 'allow = cert:alice' >"$BATS_TEST_TMPDIR/b.conf"
@@ -149,11 +150,11 @@ serve_openssl()
 	export XDG_CONFIG_HOME=$PWD
 	printf 'tls-%s = %s\n' ca "$PWD/ca.pem" cert "$PWD/alice.pem" key "$PWD/alice.key" \
 		>holdfast.conf
-	[ "$(rpc call --no-input "$server" who)" = cert:alice ]
+	assert_equal "$(rpc call --no-input "$server" who)" cert:alice
 	export HOLDFAST_TLS_CERT=elsewhere.pem HOLDFAST_TLS_KEY=elsewhere.key
-	[ "$(rpc call --no-input "$server" who)" = cert:elsewhere ]
-	[ "$(rpc call --no-input --tls-cert revoked.pem --tls-key revoked.key "$server" who)" = \
-		cert:revoked ]
+	assert_equal "$(rpc call --no-input "$server" who)" cert:elsewhere
+	who=$(rpc call --no-input --tls-cert revoked.pem --tls-key revoked.key "$server" who)
+	assert_equal "$who" cert:revoked
 }
 
 @test "tls: exported certificates do not affect Unix sockets, keys or --no-tls" {
@@ -183,7 +184,7 @@ serve_openssl()
 				-H "Connection: $connection" "https://$server/readyz?[1-3]"
 		done
 	done >answers
-	[ "$(grep -cx ok answers)" = 12 ]
+	assert_equal "$(grep -cx ok answers)" 12
 	run ! curl -sS --tls-max 1.2 --cacert ca.pem "https://$server/readyz"
 	log_has 'certificate is missing'
 }
@@ -193,7 +194,7 @@ serve_openssl()
 	serve_tls
 	sslscan --no-colour --no-groups --no-heartbleed --certs=alice.pem --pk=alice.key \
 		"$server" >scan
-	[ "$(awk '/^(SSL|TLS)v.* enabled/ { print $1 }' scan | xargs)" = 'TLSv1.2 TLSv1.3' ]
+	assert_equal "$(awk '/^(SSL|TLS)v.* enabled/ { print $1 }' scan | xargs)" 'TLSv1.2 TLSv1.3'
 	grep -E '^(Accepted|Preferred)' scan >ciphers
 	run -1 grep -Ev ' (TLS_|ECDHE-).*(GCM|POLY1305)' ciphers
 	grep -q 'Compression disabled\|does not support compression' scan
@@ -240,7 +241,7 @@ serve_openssl()
 	(($(awk '/^rpc_connections.*pending/ { print $2 }' metrics) <= 256))
 	echo finished >proceed
 	wait "$client"
-	[ "$(cat result)" = finished ]
+	assert_equal "$(cat result)" finished
 	log_has 'too many unauthenticated connections'
 	is_refused 'it is revoked' --tls-ca ca.pem --tls-cert revoked.pem --tls-key revoked.key
 	log_has 'identity=cert:revoked'

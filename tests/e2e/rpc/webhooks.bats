@@ -21,7 +21,7 @@ push_body()
 
 @test "webhooks: the guide's seven lines deploy pushes to main, and nothing else" {
 	eval "$(console_command deploy-on-push 'cat >rpc.conf')"
-	[ "$(wc -l <rpc.conf)" -le 7 ]
+	assert_compare "$(wc -l <rpc.conf)" -le 7
 	sed -i 's/\*:9000/127.0.0.1:0/; s/github\.secret/secret/' rpc.conf
 	printf '%s\n' '#!/bin/sh' 'echo "$RPC_CALLER $RPC_EVENT $* $(cat)" >>runs' >deploy
 	chmod 755 deploy
@@ -100,7 +100,8 @@ push_body()
 	bearer '' -d '{}'
 	bearer '' -d '{}'
 	finish_job
-	[ "$(xargs <runs)" = 'start a end a start b end b start c end c start end start end' ]
+	assert_equal "$(xargs <runs)" \
+		'start a end a start b end b start c end c start end start end'
 }
 
 @test "webhooks: a signed body runs once, whatever its delivery ID, event and encoding" {
@@ -122,7 +123,7 @@ push_body()
 	github push a '{"n":2}'
 	assert_reply 202 accepted
 	finish_job
-	[ "$(cat runs)" = '{"n":1}{"n":2}' ]
+	assert_equal "$(cat runs)" '{"n":1}{"n":2}'
 }
 
 @test "webhooks: a reply with output is complete and successful only if the command was" {
@@ -144,10 +145,10 @@ push_body()
 	[ "$status $code $(wc -c <reply)" = '0 200 9000000' ]
 	bearer d -d '{"size":100000,"status":3}'
 	[ "$status $code" = '18 200' ] # curl: partial file
-	[ "$(tail -n 1 reply)" = "rpc: job $job exited with status 3" ]
+	assert_equal "$(tail -n 1 reply)" "rpc: job $job exited with status 3"
 	bearer e --http1.0 -d '{"size":2000000,"status":3}'
 	assert_reply 500 'rpc: the output was truncated'
-	[ "$(xargs <runs)" = 'a b c d e' ]
+	assert_equal "$(xargs <runs)" 'a b c d e'
 }
 
 @test "webhooks: output is streamed, and the command continues when the sender leaves" {
@@ -283,7 +284,7 @@ push_body()
 		'X-GitHub-Delivery: a' "X-Hub-Signature-256: sha256=$(sign $'{}\r\n')" \
 		'Content-Length: 4' '' '{}' >request
 	send_pipelined "$hooks" 55000 1000 <request >responses
-	[ "$(grep -c '^20[02] ' responses)" = 1000 ]
+	assert_equal "$(grep -c '^20[02] ' responses)" 1000
 	github push b '{"another":1}'
 	assert_reply 202 accepted
 }

@@ -25,12 +25,12 @@ has_health()
 
 sets_failover_wait()
 {
-	[ "$(paxosctl failover-wait)" = 60 ]
+	assert_equal "$(paxosctl failover-wait)" 60
 	run_tool dlock --ttl 90s x -- true
 	[ "$status" -ne 0 ]
 	assert_stderr_has 'paxosctl failover-wait'
 	paxosctl failover-wait 2m
-	[ "$(paxosctl failover-wait --json)" = '{"failover_wait_s":120}' ]
+	assert_equal "$(paxosctl failover-wait --json)" '{"failover_wait_s":120}'
 	run_tool dlock --ttl 90s x -- paxosctl failover-wait 1m
 	assert_status 1
 	paxosctl failover-wait 1m
@@ -110,7 +110,7 @@ sets_failover_wait()
 	paxosctl schema >schema.sql
 	sed -n 's/^-- *\(GRANT .* TO \)app;$/\1guest;/p' schema.sql >grants.sql
 	postgres_psql "$HOLDFAST_STORE" -f schema.sql -f grants.sql
-	[ "$(dcount incr --store "${HOLDFAST_STORE/app@/guest@}" x)" = 1 ]
+	assert_equal "$(dcount incr --store "${HOLDFAST_STORE/app@/guest@}" x)" 1
 }
 
 @test "stores: a configuration file with a password in its URL must not be world-readable" {

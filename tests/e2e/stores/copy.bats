@@ -83,7 +83,7 @@ begin_copy()
 	paxosctl copy -t 1m --overwrite "$1" "$2" >rows 2>errors 3>&- 4>&- &
 	copier=$!
 	exec {rows}<rows
-	[ "$(head -n 260 <&"$rows" | grep -c ^replaced)" = 260 ]
+	assert_equal "$(head -n 260 <&"$rows" | grep -c ^replaced)" 260
 }
 
 # Let the copy end, and set status.
@@ -124,20 +124,20 @@ finish_copy()
 		[ "${#token}" -le 14 ] # the most digits that a Lua client of paxosd can write
 		paxosctl copy -t 1m --overwrite "$from" "$to" >/dev/null
 		cmp <(contents "$from") <(contents "$to")
-		[ "$(next_token "$to")" -gt "$token" ]
-		[ "$(lease_of "$to" holdfast/once/job)" = "$lease" ]
+		assert_compare "$(next_token "$to")" -gt "$token"
+		assert_equal "$(lease_of "$to" holdfast/once/job)" "$lease"
 		number=$((number + 1))
-		[ "$(dcount next -s "$to" -t 1m invoice)" = "$number" ]
+		assert_equal "$(dcount next -s "$to" -t 1m invoice)" "$number"
 		from=$to
 	done
 	export HOLDFAST_STORE=$b
-	[ "$(dcount next --id order-1 invoice) $(dcount get visits)" = '1 3' ]
-	[ "$(paxosctl decide leader two)" = one ]
+	assert_equal "$(dcount next --id order-1 invoice) $(dcount get visits)" '1 3'
+	assert_equal "$(paxosctl decide leader two)" one
 	once forget other
 	run_tool once -q job -- sh -c 'echo result; echo warning >&2'
 	assert_output_is result
 	assert_stderr_is warning
-	[ "$(once list | wc -l)" = 1 ]
+	assert_equal "$(once list | wc -l)" 1
 }
 
 @test "copy: a lease keeps its remaining time, and a repeated copy changes nothing" {
@@ -164,7 +164,7 @@ finish_copy()
 	[ "${output##*$'\t'}" -le $((left + 1)) ]
 	[ "${output##*$'\t'}" -gt 3000 ]
 	paxosctl lease -s "$a" revoke "$lease"
-	[ "$(contents "$a")" = $'color\tred' ]
+	assert_equal "$(contents "$a")" $'color\tred'
 }
 
 @test "copy: tpc-coord remembers a committed transaction, and does not use an old lease ID" {
@@ -180,7 +180,7 @@ finish_copy()
 	has_rows 1
 	tpc-coord run --store "$b" --log other --id next plan
 	has_rows 2
-	[ "$(lease_of "$b" holdfast/tpc/name/next)" -gt 0 ]
+	assert_compare "$(lease_of "$b" holdfast/tpc/name/next)" -gt 0
 }
 
 @test "copy: a write whose response is lost is recognized" {
@@ -209,11 +209,11 @@ finish_copy()
 	run_tool paxosctl copy --json "$a" "$b"
 	assert_status 1
 	assert_stderr_has '4 keys differ in the destination'
-	[ "$(jq -r .status <<<"$output" | uniq -c | xargs)" = '4 conflict' ]
+	assert_equal "$(jq -r .status <<<"$output" | uniq -c | xargs)" '4 conflict'
 	contents "$b" | cmp - before
 	paxosctl copy --overwrite "$a" "$b"
-	[ "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" = 'red null' ]
-	[ "$(dcount get -s "$b" visits)" = 2 ]
+	assert_equal "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" 'red null'
+	assert_equal "$(dcount get -s "$b" visits)" 2
 }
 
 @test "copy: --overwrite raises a sequence, but never lowers one" {
@@ -227,7 +227,7 @@ finish_copy()
 	run -0 paxosctl copy --overwrite "$a" "$b"
 	assert_output_has $'kept\tholdfast/count/ahead\nreplaced\tholdfast/count/behind\n'
 	assert_output_has $'done\t1\t0\t1\t1'
-	[ "$(dcount next -s "$b" ahead) $(dcount next -s "$b" behind)" = '4 4' ]
+	assert_equal "$(dcount next -s "$b" ahead) $(dcount next -s "$b" behind)" '4 4'
 }
 
 @test "copy: --overwrite never lets a completed command run again or sooner" {
@@ -247,7 +247,7 @@ finish_copy()
 	run -0 paxosctl copy --overwrite "$a" "$b"
 	assert_output_has $'kept\tholdfast/once/crashed'
 	for key in crashed:b failed:b shorter:b longer:a; do
-		[ "$(WHERE=again once -q -s "$b" "${key%:*}" -- "${job[@]}")" = "${key#*:}" ]
+		assert_equal "$(WHERE=again once -q -s "$b" "${key%:*}" -- "${job[@]}")" "${key#*:}"
 	done
 }
 
@@ -270,7 +270,7 @@ finish_copy()
 	run -77 dcount next -s "$PGBOUNCER_STORE" -t 1m invoice
 	postgres_psql "$PGBOUNCER_STORE" -c 'CREATE TABLE orders (id integer)'
 	paxosctl copy "${STORE/app@/postgres@}" "$b"
-	[ "$(dcount next -s "$b" invoice)" = 2 ]
+	assert_equal "$(dcount next -s "$b" invoice)" 2
 }
 
 @test "copy: the lock-outs of the manual stop the clients of Redis" {
@@ -285,7 +285,7 @@ finish_copy()
 	run -69 dcount next -s "$STORE" -t 1s invoice
 	run -69 dcount next -s "$STORE?accept_data_loss=yes" -t 1s invoice
 	redis_cli primary rename '{holdfast}:retired' '{holdfast}:head'
-	[ "$(dcount next -s "$STORE" -t 1m invoice)" = 2 ]
+	assert_equal "$(dcount next -s "$STORE" -t 1m invoice)" 2
 }
 
 @test "copy: a source with a lock, a leader, a running job or an open transaction is refused" {
@@ -299,7 +299,7 @@ finish_copy()
 	paxosctl put holdfast/tpc/begun/x description
 	run -75 paxosctl copy "$a" "$b"
 	assert_output_has 'the source is in use'
-	[ -z "$(contents "$b")" ]
+	assert_no_output contents "$b"
 }
 
 @test "copy: a change to either store during the copy gives status 75" {
@@ -337,8 +337,8 @@ finish_copy()
 	paxosctl put -s "$a?namespace=other" -t 1m color green
 	finish_copy
 	[ "$status" = 0 ]
-	[ "$(contents "$a?namespace=one")" = "$(contents "$b?namespace=two")" ]
-	[ "$(contents "$b" | wc -l)" = 600 ]
+	assert_equal "$(contents "$a?namespace=one")" "$(contents "$b?namespace=two")"
+	assert_equal "$(contents "$b" | wc -l)" 600
 }
 
 @test "copy: a lease that expires during the copy is not a change" {
@@ -380,14 +380,14 @@ finish_copy()
 	run -0 paxosctl copy --dry-run "$a" "$b"
 	assert_output_is $'dry-run\t1\t0\t0\t0'
 	run -66 paxosctl copy "$b" "$a"
-	[ -z "$(find . -name 'b.db*')" ]
+	assert_no_output find . -name 'b.db*'
 	ln -s a.db link
 	run -64 paxosctl copy "$a" local:link
 	assert_output_has 'the same store'
 	run -64 paxosctl copy "$a" b.db
-	[ "$(paxosctl put -s "$b" other 1 2>/dev/null)" = 2 ]
+	assert_equal "$(paxosctl put -s "$b" other 1 2>/dev/null)" 2
 	run -0 paxosctl copy --dry-run "$a" "$b"
-	[ "$(paxosctl put -s "$b" other 1) $(paxosctl put -s "$a" other 1)" = '3 3' ]
+	assert_equal "$(paxosctl put -s "$b" other 1) $(paxosctl put -s "$a" other 1)" '3 3'
 }
 
 @test "copy: large values are copied, and one that is too large is named" {
@@ -510,7 +510,7 @@ copy_with()
 	once -s "$a" job -- echo result
 	run -1 paxosctl copy "$a" "$store_url"
 	assert_output_has 'etcdutl snapshot restore --mark-compacted --bump-revision'
-	[ -z "$(contents "$store_url")" ]
+	assert_no_output contents "$store_url"
 	run -0 paxosctl copy --allow-lower-tokens "$a" "$store_url"
 	assert_output_has 'fencing tokens go back'
 	for _ in 1 2 3 4; do paxosctl put -s "$store_url" -t 1m other 1; done

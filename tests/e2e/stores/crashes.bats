@@ -136,7 +136,7 @@ survives_crashes()
 	[ ! -s unexpected ] || fail "$(cat unexpected; sort errors | uniq -c)"
 	lincheck --model kv keys
 	lincheck --model counter counter
-	[ -z "$(sort numbers | uniq -d)" ]
+	assert_equal "$(sort numbers | uniq -d)" ''
 	awk '$2 <= last[$1] { print "token out of order:", $0; exit 1 } { last[$1] = $2 }' tokens
 
 	# The check can fail: a read of a value that was overwritten long ago is rejected.

@@ -83,7 +83,8 @@ have_new_ttl_postgres()
 
 have_new_ttl_redis()
 {
-	[ "$(redis_cli replica zcount '{holdfast}:deadlines' 0 "$(($(date +%s) + 1200))000")" = 0 ]
+	due=$(redis_cli replica zcount '{holdfast}:deadlines' 0 "$(($(date +%s) + 1200))000")
+	assert_equal "$due" 0
 }
 
 assert_recovering()
@@ -118,7 +119,7 @@ keeps_only_known_locks()
 	dlock --store-timeout 60s -T 60s -w 60s forgotten -- true
 	run -75 dlock --store-timeout 60s -n known -- true
 	dlock check -t 60s known "$token"
-	[ "$(paxosctl failover-wait -t 60s)" = 1800 ]
+	assert_equal "$(paxosctl failover-wait -t 60s)" 1800
 }
 
 revives_no_lock()

@@ -46,5 +46,5 @@ follow()
 	for _ in web1 web2; do
 		PGPASSWORD=s3cret $redirect sh -e example
 	done
-	[ "$(sort ran | uniq -c | tr -s ' \n' ' ')" = ' 1 backup 2 deploy ' ]
+	assert_equal "$(sort ran | uniq -c | tr -s ' \n' ' ')" ' 1 backup 2 deploy '
 }

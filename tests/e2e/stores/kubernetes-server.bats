@@ -102,7 +102,7 @@ concurrently()
 	wait "$holder"
 	wait "$!"
 	assert_holders 2
-	[ -z "$(apiserver_leases "$kubernetes_store")" ]
+	assert_no_output apiserver_leases "$kubernetes_store"
 }
 
 # bats test_tags=slow,ci
@@ -217,7 +217,7 @@ first_use()
 		wait "$pid"
 	done
 	assert_holders 40
-	[ "$(wc -l <log)" = 80 ]
+	assert_equal "$(wc -l <log)" 80
 	places_are 0
 	for fault in lose repeat throttle; do
 		grep -q "PATCH $fault" proxy.log
@@ -235,7 +235,7 @@ first_use()
 	done
 	wait_until 60 places_are 8
 	run -75 dlock -w 90s "$k" -- true # two TTLs
-	[ "$(places)" -le 8 ]
+	assert_compare "$(places)" -le 8
 	touch finish
 	for pid in "$holder" "${pids[@]}"; do
 		wait "$pid"

@@ -102,11 +102,11 @@ opens_in()
 }
 
 @test "local clock: IDs and TTLs expire during a week of downtime, unless they are longer" {
-	[ "$(host dcount incr --id a n)" = 1 ]
+	assert_equal "$(host dcount incr --id a n)" 1
 	host paxosctl put --ttl 1d short 1
 	host paxosctl put --ttl 8d long 1
 	off_for $((7 * DAY))
-	[ "$(host dcount incr --id a n)" = 2 ]
+	assert_equal "$(host dcount incr --id a n)" 2
 	run -1 host paxosctl get short
 	host paxosctl get long
 	pass $((2 * DAY))
@@ -190,8 +190,8 @@ value_after()
 	dcount incr first
 	for offset in 9000000 -1; do
 		unshare -fT --boottime "$offset" dcount limit --per 1d "n$offset" 1
-		[ "$(value_after $((DAY - HOUR)) "n$offset")" = 1 ]
-		[ "$(value_after $((DAY + 1)) "n$offset")" = 0 ]
+		assert_equal "$(value_after $((DAY - HOUR)) "n$offset")" 1
+		assert_equal "$(value_after $((DAY + 1)) "n$offset")" 0
 	done
 }
 

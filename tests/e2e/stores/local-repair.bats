@@ -36,8 +36,8 @@ set_aside_count()
 	for i in "${pids[@]}"; do
 		wait "$i"
 	done
-	[ "$(sort out? | xargs)" = '6 7 8 9' ]
-	[ "$(set_aside_count)" = 1 ]
+	assert_equal "$(sort out? | xargs)" '6 7 8 9'
+	assert_equal "$(set_aside_count)" 1
 }
 
 # bats test_tags=slow
@@ -58,8 +58,8 @@ set_aside_count()
 			assert_status 137
 			run --separate-stderr dcount get n
 			[[ $output = 5 || ($status = 74 && $stderr = *'repair was interrupted'*) ]]
-			[ "$(dcount incr --new-store n)" = 6 ]
-			[ "$(set_aside_count)" = 1 ]
+			assert_equal "$(dcount incr --new-store n)" 6
+			assert_equal "$(set_aside_count)" 1
 		done
 		((step > 1))
 	done
@@ -72,7 +72,7 @@ set_aside_count()
 	run bash -c 'trap "" XFSZ; ulimit -f 100; dcount get --new-store n'
 	[ "$status" != 0 ]
 	run -74 dcount incr n
-	[ "$(dcount incr --new-store n)" = 6 ]
+	assert_equal "$(dcount incr --new-store n)" 6
 }
 
 @test "local repair: a main file without the other files is refused" {
@@ -84,7 +84,7 @@ set_aside_count()
 		run -74 --separate-stderr dcount incr -s "local:$dir/s.db" n
 		assert_stderr_has 'its -wal and -made files are missing'
 	done
-	[ "$(dcount incr --new-store -s local:late/s.db n)" = 6 ]
+	assert_equal "$(dcount incr --new-store -s local:late/s.db n)" 6
 }
 
 @test "local repair: a store in another format is set aside, but not another program's file" {
@@ -94,7 +94,7 @@ set_aside_count()
 	run -65 dcount incr --new-store -s local:other.db n
 	run -65 --separate-stderr dcount incr n
 	assert_stderr_has '--new-store'
-	[ "$(dcount incr --new-store n)" = 1 ]
+	assert_equal "$(dcount incr --new-store n)" 1
 	cmp other.db z/s.db-damaged-*[0-9]
 }
 
@@ -104,12 +104,12 @@ set_aside_count()
 	chown -R 65534 z
 	chmod 640 z/*
 	dcount incr --new-store n
-	[ "$(stat -c '%u %a' z/* | sort -u)" = '65534 640' ]
+	assert_equal "$(stat -c '%u %a' z/* | sort -u)" '65534 640'
 	rm z/s.db
 	run -69 --separate-stderr dcount incr n
 	assert_stderr_has 'if the store was moved, update the configuration'
 	dcount incr --new-store n
-	[ "$(stat -c '%u %a' z/* | sort -u)" = '65534 640' ]
+	assert_equal "$(stat -c '%u %a' z/* | sort -u)" '65534 640'
 }
 
 @test "local repair: a value is kept if reading it fails only once" {
@@ -128,5 +128,5 @@ set_aside_count()
 	strace -o trace -P "$PWD/z/s.db" -e trace=pread64 -e "inject=pread64:error=EIO:when=$step" \
 		dcount get --new-store n
 	grep INJECTED trace
-	[ "$(paxosctl get large)" = "$(<value)" ]
+	assert_equal "$(paxosctl get large)" "$(<value)"
 }

@@ -34,8 +34,8 @@ basics()
 	run -75 dlock -n "$k-b" -- true
 	dlock renew "$k" "$token"
 	dlock break "$k"
-	[ "$(dlock --slots 2 "$k" -- dlock --slots 2 "$k" -- printenv DLOCK_SLOT)" = 1 ]
-	[ "$(paxosctl elect "$k" me -- paxosctl elect "$k")" = me ]
+	assert_equal "$(dlock --slots 2 "$k" -- dlock --slots 2 "$k" -- printenv DLOCK_SLOT)" 1
+	assert_equal "$(paxosctl elect "$k" me -- paxosctl elect "$k")" me
 }
 
 ttl_limit()
@@ -68,7 +68,7 @@ rides_out()
 	echo holder >>order
 	let_go
 	wait "$waiter"
-	[ "$(paste -s -d ' ' order)" = 'holder waiter' ]
+	assert_equal "$(paste -s -d ' ' order)" 'holder waiter'
 }
 
 crash_postgres()
@@ -146,7 +146,7 @@ refused_by_recovery()
 	for waiter in "${waiters[@]}"; do
 		wait "$waiter"
 	done
-	[ "$(cat token)" -gt "$old_token" ]
+	assert_compare "$(cat token)" -gt "$old_token"
 }
 
 @test "locks: a failover that undoes a release and an expiry does not change the holder" {

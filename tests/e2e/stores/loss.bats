@@ -21,7 +21,7 @@ is_unwell()
 	run_tool paxosctl health -t 60s
 	assert_status 1
 	assert_stderr_has "$2"
-	[ "$(cut -f 2 <<<"$output")" = "$1" ]
+	assert_equal "$(cut -f 2 <<<"$output")" "$1"
 }
 
 # stops_until_accepted MESSAGE: call this after the recovery period that follows a loss.
@@ -33,7 +33,7 @@ stops_until_accepted()
 	any_store_crash
 	before=$(dcount get -t 60s invoice)
 	run -69 dcount next -t 60s invoice
-	[ "$(dcount get -t 60s invoice)" = "$before" ]
+	assert_equal "$(dcount get -t 60s invoice)" "$before"
 	run -69 once --store-timeout 60s --wait 1h job -- touch ran
 	[ ! -e ran ]
 	run -69 paxosctl copy "$STORE" local:copy
@@ -43,7 +43,7 @@ stops_until_accepted()
 	run -64 paxosctl accept-loss -s "$STORE?namespace=staging"
 	run -69 dcount next -s "$STORE?namespace=staging" -t 60s invoice
 	HOLDFAST_STORE=local:other sh -c "${output##*run: } -t 60s"
-	[ "$(dcount next -t 60s invoice)" = 501 ]
+	assert_equal "$(dcount next -t 60s invoice)" 501
 	once --store-timeout 60s job -- touch ran
 	paxosctl health -t 60s
 }
@@ -53,7 +53,7 @@ stops_until_accepted()
 	redis_cli primary -n 1 set cached page
 	dcount next -t 60s invoice
 	redis_cli primary -n 1 flushdb
-	[ "$(dcount next -t 60s invoice)" = 2 ]
+	assert_equal "$(dcount next -t 60s invoice)" 2
 	redis_cli primary flushdb
 	dcount get -t 60s invoice
 	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
@@ -67,7 +67,7 @@ stops_until_accepted()
 	dcount next -t 60s invoice
 	postgres_reset
 	postgres_psql "$STORE" -f dump
-	[ "$(once --store-timeout 60s early -- echo result)" = result ]
+	assert_equal "$(once --store-timeout 60s early -- echo result)" result
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	stops_until_accepted 'restored'
 }
@@ -83,7 +83,7 @@ stops_until_accepted()
 	postgres_stop
 	any_store_start postgres
 	postgres_psql "$STORE" -f dump
-	[ "$(postgres_sql 'SELECT holdfast.location()')" = "$location" ]
+	assert_equal "$(postgres_sql 'SELECT holdfast.location()')" "$location"
 	run -69 dcount next -t 60s invoice
 	is_unwell lost restored
 	postgres_is_true '(SELECT recovery_end > started_at FROM holdfast.head)'
@@ -93,7 +93,7 @@ stops_until_accepted()
 	postgres_sql 'REINDEX SCHEMA CONCURRENTLY holdfast'
 	postgres_sql 'VACUUM (FULL, FREEZE) holdfast.head'
 	postgres_restart
-	[ "$(dcount next -t 60s invoice)" = 2 ]
+	assert_equal "$(dcount next -t 60s invoice)" 2
 }
 
 # bats test_tags=ci
@@ -131,11 +131,11 @@ stops_until_accepted()
 		-d old -D primary -U postgres)
 	cp "$POSTGRES_DIR/old/postgresql.conf" "$POSTGRES_DIR/primary"
 	postgres_resume
-	[ "$(dcount next -t 60s invoice)" = 2 ]
+	assert_equal "$(dcount next -t 60s invoice)" 2
 
 	postgres_sql 'ALTER TABLE holdfast.head VALIDATE CONSTRAINT head_is_loaded'
 	postgres_restart
-	[ "$(dcount next -t 60s invoice)" = 3 ]
+	assert_equal "$(dcount next -t 60s invoice)" 3
 }
 
 @test "loss: a request that was sent before FLUSHDB does not accept that loss" {

@@ -49,12 +49,12 @@ check_keys()
 	revision=$(on "$a" paxosctl put color red)
 	on "$b" paxosctl put size large
 	on "$a" paxosctl put shape round
-	[ "$(on "$a" paxosctl get --prefix '')" = $'color\tred\nshape\tround' ]
+	assert_equal "$(on "$a" paxosctl get --prefix '')" $'color\tred\nshape\tround'
 	run -0 on "$a" paxosctl watch --prefix '' --from-rev "$revision" --count 2
 	[[ ${lines[0]} == *$'\tcolor\tred' && ${lines[1]} == *$'\tshape\tround' ]]
-	[ "$(paxosctl get holdfast-ns/team/color)" = red ]
+	assert_equal "$(paxosctl get holdfast-ns/team/color)" red
 	on "$a" paxosctl del --prefix ''
-	[ "$(on "$b" paxosctl get color)/$(paxosctl get color)" = blue/none ]
+	assert_equal "$(on "$b" paxosctl get color)/$(paxosctl get color)" blue/none
 }
 
 check_locks()
@@ -76,12 +76,12 @@ check_locks()
 
 has_waiter()
 {
-	[ "$(on "$a" paxosctl get --prefix holdfast/lock/ | wc -l)" = 2 ]
+	assert_equal "$(on "$a" paxosctl get --prefix holdfast/lock/ | wc -l)" 2
 }
 
 check_records()
 {
-	[ "$(on "$a" dcount next n)$(on "$a" dcount next n)$(on "$b" dcount next n)" = 121 ]
+	assert_equal "$(on "$a" dcount next n)$(on "$a" dcount next n)$(on "$b" dcount next n)" 121
 	# The steps follow the run's --store, not their environment.
 	set -- job -- sh -c 'once step first -- sh -c "echo run >>runs"; exit 3'
 	run -3 once -s "$a" "$@"
@@ -89,8 +89,9 @@ check_records()
 	on "$a" once forget job --unfinished
 	run -3 once -s "$b" "$@"
 	assert_file_is runs $'run\nrun'
-	[ "$(on "$b" once list | cut -f 1)" = job ]
-	[ -z "$(on "$a" once list)$(once list)" ]
+	assert_equal "$(on "$b" once list | cut -f 1)" job
+	assert_no_output on "$a" once list
+	assert_no_output once list
 }
 
 check_all()
@@ -119,10 +120,10 @@ check_all()
 
 @test "namespaces: are separate in PostgreSQL, and share the failover wait" {
 	check_all postgres
-	[ "$(dcount get -s "$b&sslmode=disable" n)" = 1 ]
-	[ "$(dcount get -s "$HOLDFAST_STORE?sslmode=disable&namespace=team" n)" = 2 ]
+	assert_equal "$(dcount get -s "$b&sslmode=disable" n)" 1
+	assert_equal "$(dcount get -s "$HOLDFAST_STORE?sslmode=disable&namespace=team" n)" 2
 	run -64 on "$a" paxosctl failover-wait 5s
-	[ "$(on "$a" paxosctl failover-wait)" = 60 ]
+	assert_equal "$(on "$a" paxosctl failover-wait)" 60
 }
 
 @test "namespaces: are separate in Redis" {
@@ -164,10 +165,10 @@ check_all()
 	paxosctl copy "$HOLDFAST_STORE" local:new.db
 	touch fixed
 	export HOLDFAST_STORE='local:new.db?namespace=team'
-	[ "$(dcount next n)" = 2 ]
+	assert_equal "$(dcount next n)" 2
 	once job -- sh -c 'echo run >>runs; test -e fixed'
 	paxosctl copy --overwrite local:store.db local:new.db
-	[ "$(dcount next n)" = 3 ]
+	assert_equal "$(dcount next n)" 3
 	once job -- sh -c 'echo run >>runs; test -e fixed'
 	assert_file_is runs $'run\nrun'
 }

@@ -28,7 +28,7 @@ teardown()
 @test "nested tools: a configuration file conflicts only if it names another store" {
 	export XDG_CONFIG_HOME=$PWD
 	echo "store = local:$PWD/a.db?must_exist=yes" >holdfast.conf
-	[ "$(dlock -s local:./a.db x -- dcount next n)" = 1 ]
+	assert_equal "$(dlock -s local:./a.db x -- dcount next n)" 1
 	run -64 dlock -s local:b.db x -- dcount next n
 }
 
@@ -42,7 +42,7 @@ teardown()
 	paxosctl watch -s local:a.db --from-rev "$revision" --count 1 --exec "$count" key
 	dlock -s local:b.db x -- dlock -s local:a.db y -- once z -- sh -c "$count"
 	env -i "$HOLDFAST_BIN/dlock" -s local:a.db x -- "$HOLDFAST_BIN/dcount" next n
-	[ "$(dcount next -s local:a.db n)" = 7 ]
+	assert_equal "$(dcount next -s local:a.db n)" 7
 }
 
 @test "nested tools: a password is passed on only with --pass-credentials" {
@@ -53,9 +53,9 @@ teardown()
 	url=redis://default:s3cret@${STORE#redis://}
 	run -0 dlock -s "$url" x -- env
 	[[ $output != *s3cret* ]]
-	[ "$(dlock -s "$url" --pass-credentials x -- dcount next n)" = 1 ]
-	[ "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" = 2 ]
-	[ "$(HOLDFAST_STORE=$url dlock -s "$url" x -- dcount next n)" = 3 ]
+	assert_equal "$(dlock -s "$url" --pass-credentials x -- dcount next n)" 1
+	assert_equal "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" 2
+	assert_equal "$(HOLDFAST_STORE=$url dlock -s "$url" x -- dcount next n)" 3
 }
 
 @test "nested tools: an @ in a parameter does not make two stores look alike" {
@@ -69,5 +69,5 @@ teardown()
 	unset HOLDFAST_STORE
 	redis_cli primary config set requirepass s3cret
 	url=redis://:s3cret@${STORE#redis://}
-	[ "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" = 1 ]
+	assert_equal "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" 1
 }

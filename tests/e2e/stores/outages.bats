@@ -28,7 +28,7 @@ finish_job()
 {
 	echo >wake
 	wait "$1"
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 	rm runs
 }
 
@@ -112,7 +112,7 @@ survives_downtime()
 	run -69 once -w 7s other -- true # the outage lasts longer than the timeout
 	postgres_resume
 	wait "$runner"
-	[ "$(once status -t 60s key | cut -f 2)" = 'done' ]
+	assert_equal "$(once status -t 60s key | cut -f 2)" 'done'
 }
 
 # --- The first job after a restart or a failover.
@@ -137,7 +137,7 @@ survives_downtime()
 		run -69 once --store-timeout 60s --no-wait "$key" -- true
 		run -69 once --store-timeout 60s --wait 0 "$key" -- true
 	done
-	[ "$(once --store-timeout 60s --no-wait first -- echo ran)" = ran ]
+	assert_equal "$(once --store-timeout 60s --no-wait first -- echo ran)" ran
 }
 
 # --- Holders that were away for longer than their TTL.
@@ -166,7 +166,7 @@ lapse_run()
 	finish_job "$runner"
 
 	lapse_run taken
-	[ "$(once --store-timeout 60s --on-crash 'ask:true' taken -- "${job[@]}")" = '' ]
+	assert_no_output once --store-timeout 60s --on-crash 'ask:true' taken -- "${job[@]}"
 	kill -CONT "$runner"
 	wait_until 60 grep -q 'claim on this run was lost' once.err
 	echo >wake

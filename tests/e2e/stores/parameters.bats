@@ -45,9 +45,9 @@ check_must_exist()
 	assert_output_has 'does not exist'
 	run -69 dlock -s "$1?must_exist=yes" job -- touch ran
 	run -69 paxosctl health -s "$1?must_exist=yes"
-	[ "$(dcount next -t 60s -s "$1?must_exist=no" n)" = 1 ]
-	[ "$(dcount next -t 60s -s "$1?must_exist=yes" n)" = 2 ]
-	[ "$(dcount next -t 60s -s "$1?must_exist=yes&namespace=a" n)" = 1 ]
+	assert_equal "$(dcount next -t 60s -s "$1?must_exist=no" n)" 1
+	assert_equal "$(dcount next -t 60s -s "$1?must_exist=yes" n)" 2
+	assert_equal "$(dcount next -t 60s -s "$1?must_exist=yes&namespace=a" n)" 1
 	once --store-timeout 60s -s "$1?must_exist=yes" job -- test ! -e ran
 	paxosctl health -t 60s -s "$1?must_exist=yes"
 }
@@ -63,12 +63,12 @@ check_must_exist()
 	check_must_exist "valkey://${STORE#redis://}"
 	redis_cli primary flushdb
 	run -69 dcount next -s "$STORE?must_exist=yes" n
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 }
 
 # bats test_tags=slow
 @test "store URLs: must_exist keeps a PostgreSQL store from being created" {
 	any_store_start postgres
 	check_must_exist "$STORE"
-	[ "$(dcount next -t 60s -s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" = 3 ]
+	assert_equal "$(dcount next -t 60s -s "$STORE?user=app&must_exist=yes&sslmode=disable" n)" 3
 }

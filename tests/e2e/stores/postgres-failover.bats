@@ -102,7 +102,7 @@ critical()
 	[ ! -e overlaps ] || fail "commands overlapped, with the tokens: $(cat overlaps)"
 	wait "$holder" || result=$?
 	[ "$result" = 121 ]
-	[ "$(wc -l <tokens)" -ge 6 ]
+	assert_compare "$(wc -l <tokens)" -ge 6
 	sort -c -n -u tokens
 }
 
@@ -131,11 +131,11 @@ critical()
 	use_server standby
 	assert_recovering
 	dlock renew -t 60s job "$token"
-	[ "$(dcount next -t 60s numbers)" -gt "$number" ]
+	assert_compare "$(dcount next -t 60s numbers)" -gt "$number"
 	end_recovery standby
 	once --store-timeout 60s report -- sh -c 'echo ran >>runs'
 	assert_file_is runs ran
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "postgres failover: locks wait if a standby becomes the primary without a promotion" {
@@ -155,7 +155,7 @@ critical()
 	use_server standby
 	assert_recovering
 	end_recovery standby
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "postgres failover: locks wait if the promoted standby has missed the whole store" {
@@ -165,7 +165,7 @@ critical()
 	fail_over
 	assert_recovering
 	end_recovery standby
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "postgres failover: locks wait after a dump is restored, but not after VACUUM FULL" {
@@ -176,9 +176,9 @@ critical()
 	postgres_reset
 	postgres_psql "$STORE" -f dump
 	assert_recovering
-	[ "$(paxosctl get -t 60s key)" = value ]
+	assert_equal "$(paxosctl get -t 60s key)" value
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "postgres restart: a single server needs no wait, even after kill -9" {
@@ -190,7 +190,7 @@ critical()
 	postgres_kill
 	postgres_resume
 	dlock check -t 60s job "$token"
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 	postgres_expect '* recovery_ms 0 can_lose 0' inspect
 	postgres_expect 'ok *' watch a z "$token" '' '' '' 0
 }

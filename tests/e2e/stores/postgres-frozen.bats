@@ -71,7 +71,7 @@ assert_harmless()
 
 	touch resume
 	wait "$client"
-	[ "$(wc -c <reply)" -gt 3000000 ]
+	assert_compare "$(wc -c <reply)" -gt 3000000
 }
 
 @test "postgres frozen: a client that does not read the reply to a write holds nothing" {
@@ -93,7 +93,7 @@ assert_harmless()
 	run_tool paxosctl put -s "$proxy" -t 60s key committed
 	assert_status 120
 	for _ in 1 2 3; do # once for each session of the pool
-		[ "$(paxosctl get -s "$PGBOUNCER_STORE" -t 60s key)" = committed ]
+		assert_equal "$(paxosctl get -s "$PGBOUNCER_STORE" -t 60s key)" committed
 	done
 }
 

@@ -77,7 +77,7 @@ reads()
 
 has_polled()
 {
-	[ "$(grep -c 'holdfast does not exist' "$POSTGRES_DIR/primary.log")" -gt "$1" ]
+	assert_compare "$(grep -c 'holdfast does not exist' "$POSTGRES_DIR/primary.log")" -gt "$1"
 }
 
 @test "postgres guest: a watch that starts before the store exists sees its first change" {
@@ -147,7 +147,7 @@ assert_no_number()
 	postgres_psql "$STORE" -f post-data
 	assert_no_number 'accept-loss'
 	paxosctl accept-loss -t 60s
-	[ "$(dcount next -t 60s invoice)" = 3 ]
+	assert_equal "$(dcount next -t 60s invoice)" 3
 }
 
 @test "postgres restore: a dump that is loaded over a new store duplicates nothing" {

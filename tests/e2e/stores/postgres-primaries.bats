@@ -33,7 +33,7 @@ teardown()
 	number=$(dcount next -t 60s numbers)
 	postgres_resume
 
-	[ "$(dcount next -t 60s numbers)" = $((number + 1)) ]
+	assert_equal "$(dcount next -t 60s numbers)" $((number + 1))
 	postgres_sql 'SET synchronous_commit = local; ALTER ROLE app RESET search_path'
 	run postgres_request inspect
 	[[ $output == *"superseded by 127.0.0.1:$(cat "$POSTGRES_DIR/standby.port")"* ]]
@@ -50,7 +50,7 @@ teardown()
 	assert_output_has 'raise lost sequences with dcount set'
 	dcount set -t 60s numbers $((number + 1))
 	paxosctl accept-loss -t 60s
-	[ "$(dcount next -t 60s numbers)" = $((number + 2)) ]
+	assert_equal "$(dcount next -t 60s numbers)" $((number + 2))
 	postgres_is_true "recovery_end > '-infinity' AND has_synced FROM holdfast.head"
 }
 

@@ -100,8 +100,8 @@ assert_cheap()
 		paxosctl put -t 60s "$long$suffix" "$suffix"
 	done
 	paxosctl del -t 60s "${long}c"
-	[ "$(paxosctl get -t 60s "${long}b")" = b ]
-	[ "$(paxosctl get -t 60s --prefix "$long" | cut -f 2 | paste -s)" = $'a\tb' ]
+	assert_equal "$(paxosctl get -t 60s "${long}b")" b
+	assert_equal "$(paxosctl get -t 60s --prefix "$long" | cut -f 2 | paste -s)" $'a\tb'
 }
 
 @test "postgres schema: expired leases are invisible before their turn, and locks go first" {

@@ -177,7 +177,7 @@ lose_write_of()
 	postgres_resume standby
 	wait "$caller"
 	assert_file_is answer 2
-	[ "$(dcount next -t 60s --id order invoice)" = 2 ]
+	assert_equal "$(dcount next -t 60s --id order invoice)" 2
 }
 
 @test "postgres standby: a poll that finds no event does not wait for the standby" {

@@ -87,7 +87,7 @@ connections_are_at_most()
 # has_connected APPLICATION COUNT
 has_connected()
 {
-	[ "$(grep -c "application_name=$1" "$POSTGRES_DIR/primary.log")" -ge "$2" ]
+	assert_compare "$(grep -c "application_name=$1" "$POSTGRES_DIR/primary.log")" -ge "$2"
 }
 
 @test "postgres waiters: calls of once give up their connections, and replay the result" {
@@ -98,7 +98,7 @@ has_connected()
 	wait_until 30 has_connected once 12
 	wait_until 120 connections_are_at_most 1
 	finish
-	[ "$(wc -l <runs)" = 1 ]
+	assert_equal "$(wc -l <runs)" 1
 }
 
 @test "postgres waiters: a quiet watch gives up its connection and misses no change" {

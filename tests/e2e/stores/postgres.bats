@@ -64,7 +64,7 @@ count_together()
 	for pid in "${pids[@]}"; do
 		wait "$pid"
 	done
-	[ "$(sort -n numbers)" = "$(seq 12)" ]
+	assert_equal "$(sort -n numbers)" "$(seq 12)"
 }
 
 # Print the GRANT statements that the schema's comment recommends, for the role "guest".
@@ -113,7 +113,7 @@ documented_grants()
 		ALTER ROLE app SET search_path = trap, pg_catalog;
 		ALTER ROLE app SET standard_conforming_strings = off"
 	dlock --store-timeout 60s -T 60s job -- paxosctl put -t 60s key value
-	[ "$(paxosctl get -t 60s key)" = value ]
+	assert_equal "$(paxosctl get -t 60s key)" value
 }
 
 # bats test_tags=slow,ci
@@ -182,9 +182,9 @@ documented_grants()
 	for role in guest other admin; do
 		postgres_psql "$admin" -c "$(documented_grants | sed "s/guest/$role/")"
 	done
-	[ "$(dcount next -s "$GUEST" -t 60s n)" = 1 ]
-	[ "$(dcount next -s "${STORE/app@/other@}" -t 60s n)" = 2 ]
-	[ "$(dcount next -s "$admin" -t 60s n)" = 3 ]
+	assert_equal "$(dcount next -s "$GUEST" -t 60s n)" 1
+	assert_equal "$(dcount next -s "${STORE/app@/other@}" -t 60s n)" 2
+	assert_equal "$(dcount next -s "$admin" -t 60s n)" 3
 }
 
 @test "postgres: the store is not created in a schema that has other objects" {
@@ -222,7 +222,7 @@ documented_grants()
 	paxosctl put -s "$GUEST" -t 60s key value
 	PGPASSWORD=$PASSWORD paxosctl get -t 60s key
 	(umask 077 && echo "127.0.0.1:*:app:guest:$PASSWORD" >.pgpass)
-	[ "$(paxosctl get -t 60s key)" = value ]
+	assert_equal "$(paxosctl get -t 60s key)" value
 }
 
 # bats test_tags=slow,ci
@@ -271,7 +271,7 @@ documented_grants()
 	done
 
 	url=$(postgres_url standby primary)
-	[ "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" -t 60s key)" = value ]
+	assert_equal "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" -t 60s key)" value
 	postgres_shut_down standby
 }
 
@@ -290,7 +290,7 @@ documented_grants()
 	large=$(openssl rand -hex 30000)
 	run_tool paxosctl put -s "$GUEST" -t 60s key "$large"
 	assert_fails 74 'No space left on device'
-	[ "$(paxosctl get -t 60s key)" = value ]
+	assert_equal "$(paxosctl get -t 60s key)" value
 	rm "$small/rest"
 	paxosctl put -t 60s key "$large"
 	postgres_reset

@@ -114,7 +114,7 @@ sets_wait_with_warning()
 	sets_wait_on_replicas 2h
 	redis_add_replica replica
 	sets_wait_on_replicas 3h
-	[ "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" = 10800 ]
+	assert_equal "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" 10800
 	kill -STOP "$(redis_pid replica)"
 	sets_wait_with_warning 4h
 	redis_kill replica

@@ -78,7 +78,7 @@ critical()
 
 has_the_store()
 {
-	[ "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" = "$1" ]
+	assert_equal "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" "$1"
 }
 
 # The primary has no password, so a replica that sends one cannot connect again.
@@ -128,7 +128,7 @@ contend_after_failover()
 	[ ! -e overlaps ] || fail "commands overlapped, with the tokens: $(cat overlaps)"
 	wait "$holder" || result=$?
 	[ "$result" = 121 ]
-	[ "$(wc -l <tokens)" -ge 6 ]
+	assert_compare "$(wc -l <tokens)" -ge 6
 	sort -c -n -u tokens
 }
 
@@ -182,7 +182,7 @@ contend_after_failover()
 	start
 	before=$(head_field revision)
 	SEEN=8000000000000000 assert_reply 'recovering *' grant 1 10 lock
-	[ "$(head_field revision)" = 8000000000000001 ]
+	assert_equal "$(head_field revision)" 8000000000000001
 	assert_reply 'error 7' watch key '' $((before + 1)) '' '' '' 0
 }
 
@@ -219,7 +219,7 @@ contend_after_failover()
 	end_ms=$(head_field recovery_end_ms)
 	set_wait 1
 	SEEN=8100000000000000 assert_reply 'recovering *' grant 1 1 lock
-	[ "$(head_field recovery_end_ms)" = "$end_ms" ]
+	assert_equal "$(head_field recovery_end_ms)" "$end_ms"
 }
 
 # --- Restarts.
@@ -232,7 +232,7 @@ contend_after_failover()
 	assert_key_is value
 	dlock check -t 60s job "$token"
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 	APPENDFSYNC=always assert_reply 'ok * recovery_ms 0 can_lose 0' inspect
 }
 
@@ -246,7 +246,7 @@ contend_after_failover()
 	dlock renew -t 60s job "$token"
 	APPENDFSYNC=everysec assert_reply 'ok * can_lose 1 warning appendfsync is everysec*' inspect
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "redis restart: without AOF, the server is refused unless the URL accepts it" {
@@ -256,7 +256,7 @@ contend_after_failover()
 	assert_stderr_has 'appendonly is no'
 	assert_stderr_has 'CONFIG SET appendonly yes, CONFIG SET appendfsync always and'
 	assert_stderr_has 'for 60 s after the server starts or loses keys'
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 }
 
 @test "redis restart: without persistence, locks wait and tokens still increase" {
@@ -267,7 +267,7 @@ contend_after_failover()
 	assert_recovering
 	assert_key_is ''
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "redis restart: from an old snapshot, locks wait and tokens still increase" {
@@ -279,7 +279,7 @@ contend_after_failover()
 	assert_recovering
 	assert_key_is value
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 # --- Lost keys and full memory.
@@ -298,7 +298,7 @@ contend_after_failover()
 	redis_cli primary flushall
 	assert_recovering
 	end_recovery
-	[ "$(next_token)" -gt "$(cat tokens)" ]
+	assert_compare "$(next_token)" -gt "$(cat tokens)"
 }
 
 @test "redis loss: only a policy that can evict the store's keys is refused" {
@@ -319,12 +319,12 @@ contend_after_failover()
 	redis_cli primary config set maxmemory 100mb
 	assert_recovering
 	end_recovery
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 is_empty()
 {
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 }
 
 @test "redis loss: a store that lacks any one of its keys is refused, or else starts over" {
@@ -339,7 +339,7 @@ is_empty()
 		ACCEPTS=1 assert_reply 'recovering *' grant 2 60 lock
 		assert_reply 'ok * 0 0 0 recovering *' run range a z 0 0 0 0 '' 0 0 0 0
 		assert_reply 'ok 0 recovering *' renew 1
-		[ "$(head_field revision)" -gt "$before" ]
+		assert_compare "$(head_field revision)" -gt "$before"
 	done
 }
 
@@ -361,10 +361,10 @@ is_empty()
 	dlock renew -t 60s job "$token"
 	dlock release -t 60s job "$token"
 	paxosctl del -t 60s key
-	[ "$(redis_cli primary memory usage '{holdfast}:values' samples 0)" -lt 100000 ]
+	assert_compare "$(redis_cli primary memory usage '{holdfast}:values' samples 0)" -lt 100000
 
 	redis_cli primary config set maxmemory 0
-	[ "$(next_token)" -gt "$token" ]
+	assert_compare "$(next_token)" -gt "$token"
 }
 
 @test "redis memory: the history does not make the server evict an application's keys" {
@@ -375,5 +375,5 @@ is_empty()
 	for _ in $(seq 40); do
 		paxosctl put -t 60s large - <value
 	done
-	[ "$(redis_cli primary exists session)" = 1 ]
+	assert_equal "$(redis_cli primary exists session)" 1
 }

@@ -13,8 +13,8 @@ teardown()
 
 has_append_only_file()
 {
-	[ "$(redis_cli primary info persistence |
-		grep -cE '^aof_(rewrite_(in_progress|scheduled):0|last_bgrewrite_status:ok)')" = 3 ]
+	assert_equal "$(redis_cli primary info persistence |
+		grep -cE '^aof_(rewrite_(in_progress|scheduled):0|last_bgrewrite_status:ok)')" 3
 }
 
 @test "stores: the guide makes a default Redis server durable, and keeps its data" {
@@ -33,6 +33,6 @@ has_append_only_file()
 	sh create
 	dlock list --store "$STORE/9?must_exist=yes"
 	redis_restart primary
-	[ "$(redis_cli primary get application)" = data ]
-	[ "$(redis_cli primary config get appendfsync)" = $'appendfsync\nalways' ]
+	assert_equal "$(redis_cli primary get application)" data
+	assert_equal "$(redis_cli primary config get appendfsync)" $'appendfsync\nalways'
 }

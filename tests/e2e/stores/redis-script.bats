@@ -28,7 +28,7 @@ repeat()
 		script+="evalsha $sha 1 {holdfast}:head 0 no 0 $template\\n"
 	done
 	seq "$1" | sed "s/.*/${script%\\n}/" | redis_cli primary >replies
-	[ "$(grep -cx ok replies)" = $(($1 * ($# - 1))) ]
+	assert_equal "$(grep -cx ok replies)" $(($1 * ($# - 1)))
 }
 
 # puts PREFIX LEASE: print 1,000 put instructions for `repeat`.
@@ -42,7 +42,7 @@ puts()
 
 counts()
 {
-	[ "$(request run range "$1" "$2" 0 0 0 0 c 0 0 0 0 | cut -d ' ' -f 3)" = "$3" ]
+	assert_equal "$(request run range "$1" "$2" 0 0 0 0 c 0 0 0 0 | cut -d ' ' -f 3)" "$3"
 }
 
 changes_so_far()
@@ -52,7 +52,7 @@ changes_so_far()
 
 @test "redis script: it changes nothing when it asks for appendfsync" {
 	APPENDFSYNC='' assert_reply need-appendfsync inspect
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 	APPENDFSYNC='' assert_reply 'ok *' run put a 1 0 ''
 }
 
@@ -64,7 +64,7 @@ changes_so_far()
 	assert_reply 'error 10' run put b 1 0 '' put c 1 77 ''
 	assert_reply 'error 15' run put b 1 0 '' goto 1
 	assert_reply 'error 15' run put b 1 0 '' range a
-	[ "$(changes_so_far)" = "$before" ]
+	assert_equal "$(changes_so_far)" "$before"
 }
 
 @test "redis script: a user that lacks one write command changes nothing" {
@@ -72,7 +72,7 @@ changes_so_far()
 	before=$(changes_so_far)
 	redis_cli primary acl setuser default -zrem
 	assert_reply 'NOPERM * ZREM *' run delete a '' ''
-	[ "$(changes_so_far)" = "$before" ]
+	assert_equal "$(changes_so_far)" "$before"
 }
 
 @test "redis script: a replica refuses reads too, even if it is writable" {
@@ -90,7 +90,7 @@ changes_so_far()
 @test "redis script: a store of another format is left alone" {
 	redis_cli primary hset '{holdfast}:head' format 2
 	ACCEPTS=1 assert_reply 'ERR the store has format 2, but this program uses format 1*' inspect
-	[ "$(head_field format)" = 2 ]
+	assert_equal "$(head_field format)" 2
 }
 
 @test "redis script: lease IDs and revisions keep all their digits" {
@@ -115,7 +115,7 @@ changes_so_far()
 	assert_reply 'ok 1' run 'if' 1 9 k297 '' 1 0 0
 	assert_reply 'ok * 0 1 1 0 k296 *' watch k296 '' "$next" '' '' '' 0
 	# These requests have done only a bounded part of the work.
-	[ "$(redis_cli primary hlen '{holdfast}:leases')" -gt 200 ]
+	assert_compare "$(redis_cli primary hlen '{holdfast}:leases')" -gt 200
 	counts k l 1
 }
 
@@ -148,11 +148,11 @@ changes_so_far()
 	assert_reply 'ok * a first *' run range a '' "$first" 0 0 0 '' 0 0 0 0
 	repeat 100 'run put a & 0 ""'
 	assert_reply 'error 7' run range a '' "$first" 0 0 0 '' 0 0 0 0
-	[ "$(redis_cli primary hlen '{holdfast}:values')" -le 10002 ]
+	assert_compare "$(redis_cli primary hlen '{holdfast}:values')" -le 10002
 
 	assert_reply ok compact "$(head_field revision)"
 	repeat 160 'run put a & 0 ""'
-	[ "$(redis_cli primary hlen '{holdfast}:values')" -le 163 ]
+	assert_compare "$(redis_cli primary hlen '{holdfast}:values')" -le 163
 }
 
 # age_history MINUTES: move back the time with which each change ends.
@@ -169,7 +169,7 @@ age_history()
 	assert_reply 'ok *' run put a old 0 '' put output secret 0 ''
 	age_history 31
 	assert_reply 'ok *' run delete output '' ''
-	[ "$(head_field history_revisions)" = 2 ]
+	assert_equal "$(head_field history_revisions)" 2
 	last=$(head_field revision)
 	age_history 61
 	assert_reply 'ok *' run put a new 0 ''

@@ -153,16 +153,17 @@ prepare_tls()
 	read -ra rule < <(sed -n '/^ACL SETUSER/,/^\.Ed/p' "$manual" |
 		sed '$d; s/PASSWORD/hunter2/' | paste -s -d ' ')
 	redis_start 'requirepass another-hunter2'
-	[ "$(redis_cli primary "${rule[@]}")" = OK ]
+	assert_equal "$(redis_cli primary "${rule[@]}")" OK
 	export HOLDFAST_STORE=redis://holdfast@${STORE#redis://}/1 REDISCLI_AUTH=hunter2
 	assert_next 1 "$HOLDFAST_STORE"
 	dlock --store-timeout 60s name -- true
-	[ "$(once --store-timeout 60s key -- echo first)" = first ]
-	[ "$(once --store-timeout 60s key -- echo first)" = first ]
+	assert_equal "$(once --store-timeout 60s key -- echo first)" first
+	assert_equal "$(once --store-timeout 60s key -- echo first)" first
 	paxosctl put -t 60s a 1
 	paxosctl del -t 60s a
 	paxosctl failover-wait -t 60s
-	[ "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" = 'config|get' ]
+	assert_equal "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" \
+		'config|get'
 }
 
 # bats test_tags=slow
@@ -173,7 +174,7 @@ prepare_tls()
 		assert_fails 77 'hint: give the user the ACL rule' \
 			"redis://app:hunter2@${STORE#redis://}"
 	done
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 }
 
 # --- TLS.
@@ -258,7 +259,7 @@ prepare_tls()
 	aof_has_failed() { redis_cli primary info persistence | grep aof_last_write_status:err; }
 	wait_until 60 aof_has_failed
 	assert_fails 74 'cannot write to its disk' "$STORE"
-	[ "$(dcount get -t 60s -s "$STORE" counter)" = 1 ]
+	assert_equal "$(dcount get -t 60s -s "$STORE" counter)" 1
 }
 
 @test "a server with too few replicas says so" {
@@ -321,7 +322,7 @@ prepare_tls()
 	stale=127.0.0.1:$(redis_port stale) fresh=127.0.0.1:$(redis_port fresh)
 	assert_next 1 "redis://$stale,$fresh,127.0.0.1:1?sentinel=holdfast"
 	assert_next 2 "redis://$fresh,$stale,127.0.0.1:1?sentinel=holdfast"
-	[ "$(redis_cli primary dbsize)" = 0 ]
+	assert_equal "$(redis_cli primary dbsize)" 0
 }
 
 @test "the role of the server that the sentinels name is verified" {

@@ -92,7 +92,7 @@ rollout()
 	paste -s record
 
 	awk -v slots="$slots" '(down += $1 == "down" ? 1 : -1) > slots { exit 1 }' record
-	[ -z "$(down_hosts | comm -23 - failed)" ]
+	assert_equal "$(down_hosts | comm -23 - failed)" ''
 	for host in "${!pids[@]}"; do
 		check_host "$host" "${statuses[host]}" || fail "host $host: $(cat "$host.err")"
 	done
@@ -145,7 +145,7 @@ forgotten_holder()
 	run -69 dlock who -t 60s "$k"
 	kill -CONT "$holder"
 	assert_job_status "$holder" 121
-	[ "$(dlock who -t 60s "$k" | cut -f 2,5)" = "failed"$'\t'"$holder" ]
+	assert_equal "$(dlock who -t 60s "$k" | cut -f 2,5)" "failed"$'\t'"$holder"
 }
 
 promote_standby()

@@ -21,7 +21,7 @@ teardown()
 
 candidates_are()
 {
-	[ "$(paxosctl get --prefix "$k/" | grep -c .)" = "$1" ]
+	assert_equal "$(paxosctl get --prefix "$k/" | grep -c .)" "$1"
 }
 
 # Start one waiter of each kind. Their time runs out when the file expire exists.
@@ -50,7 +50,7 @@ waiters_exit_69()
 	for waiter in "${waiters[@]}"; do
 		assert_job_status "$waiter" 69
 	done
-	[ "$(jq -r '"\(.result) \(.code)"' status)" = 'failed 69' ]
+	assert_equal "$(jq -r '"\(.result) \(.code)"' status)" 'failed 69'
 	[ ! -e ran ]
 }
 
@@ -74,7 +74,7 @@ recovery()
 	any_store_begin_recovery
 	waiters_exit_69
 	run -69 dlock --store-timeout 60s -n -E 0 --status-fd 5 free -- true 5>status
-	[ "$(jq -r .result status)" = failed ]
+	assert_equal "$(jq -r .result status)" failed
 	# The store may have forgotten a holder whose command is still running.
 	for verb in who list break; do
 		run -69 dlock "$verb" --store-timeout 60s free
@@ -113,5 +113,5 @@ recovery()
 	postgres_sql 'ALTER ROLE app CONNECTION LIMIT 0'
 	echo >wake
 	wait_until 30 test -s status
-	[ "$(jq -r '"\(.result) \(.code)"' status)" = 'failed 69' ]
+	assert_equal "$(jq -r '"\(.result) \(.code)"' status)" 'failed 69'
 }

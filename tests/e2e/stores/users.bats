@@ -36,16 +36,16 @@ basics()
 
 	write_database_plan
 	for _ in 1 2; do
-		[ "$(once job -- sh -c 'echo >>runs; wc -l <runs')" = 1 ]
-		[ "$(dcount incr --id first --ttl 1h visits)" = 1 ]
-		[ "$(paxosctl decide color "red$((++proposal))")" = red1 ]
+		assert_equal "$(once job -- sh -c 'echo >>runs; wc -l <runs')" 1
+		assert_equal "$(dcount incr --id first --ttl 1h visits)" 1
+		assert_equal "$(paxosctl decide color "red$((++proposal))")" red1
 		transact --id invoice
 	done
 	has_rows 1
-	[ "$(dcount next ticket)" = 1 ]
+	assert_equal "$(dcount next ticket)" 1
 	revision=$(paxosctl put --ttl 1h key old)
 	paxosctl put --if-rev "$revision" key new
-	[ "$(paxosctl get -R "$revision" key)" = old ]
+	assert_equal "$(paxosctl get -R "$revision" key)" old
 	paxosctl del key
 
 	run -64 --separate-stderr once --lost-after 61s other -- touch ran
@@ -97,13 +97,13 @@ basics()
 	once fresh -- touch ran 2>fresh.err &
 	waiters+=($!)
 	wait_until 60 grep -q 'waiting for the store: .*failover' fresh.err
-	[ "$(dcount incr --id first --ttl 2h visits)" = 1 ]
+	assert_equal "$(dcount incr --id first --ttl 2h visits)" 1
 	paxosctl put --ttl 2h key value
 	echo >known.wake
 	echo >lost.wake
 	wait "$known"
 	wait "$lost"
-	[ "$(once lost -- "${job[@]}")" = result ]
+	assert_equal "$(once lost -- "${job[@]}")" result
 	[ ! -e ran ]
 
 	postgres_sql 'UPDATE holdfast.head SET recovery_end = now()' standby
@@ -111,8 +111,8 @@ basics()
 		wait "$waiter"
 	done
 	[ -e ran ]
-	[ "$(cat known.runs lost.runs | wc -l)" = 2 ]
-	[ "$(cat known.replay lost.replay)" = $'result\nresult' ]
+	assert_equal "$(cat known.runs lost.runs | wc -l)" 2
+	assert_equal "$(cat known.replay lost.replay)" $'result\nresult'
 }
 
 # Make the store forget all keys and leases, and start a long recovery period, in one step.
@@ -131,7 +131,7 @@ forget_redis()
 check_forgotten_users()
 {
 	use "$1"
-	[ "$(dcount next -t 60s invoice)" = 1 ]
+	assert_equal "$(dcount next -t 60s invoice)" 1
 	mkfifo wake
 	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
 	dlock --store-timeout 60s -T 12s lock -- \
@@ -148,7 +148,7 @@ check_forgotten_users()
 	[[ $(once list -t 60s job) = *running* ]]
 	echo >wake
 	wait "$runner"
-	[ "$(once --store-timeout 60s job -- "${job[@]}")" = result ]
+	assert_equal "$(once --store-timeout 60s job -- "${job[@]}")" result
 	wait "$holder" || result=$?
 	[ "$result" = 121 ]
 	grep -q 'lock was lost.*failover' dlock.err
@@ -222,8 +222,8 @@ replicate()
 	offer trusted 'printenv HOLDFAST_STORE' 'env = HOLDFAST_STORE'
 	HOLDFAST_STORE=$url serve -m 'plain=printenv HOLDFAST_STORE'
 	for id in '' --id=key; do
-		[ "$(rpc call --no-input ${id:+"$id"} "$server" plain)" = "$STORE" ]
-		[ "$(rpc call --no-input ${id:+"$id"} "$server" trusted)" = "$url" ]
+		assert_equal "$(rpc call --no-input ${id:+"$id"} "$server" plain)" "$STORE"
+		assert_equal "$(rpc call --no-input ${id:+"$id"} "$server" trusted)" "$url"
 	done
 
 	run ! grep -a sesame log

@@ -44,7 +44,7 @@ interrupt_at()
 	hold_clock_until preparing run_tool tpc-coord run --log log --id x -t 0.1 plan
 	assert_status 124
 	assert_output_is $'x\taborted\tpending:one'
-	[ "$(grep -c rollback calls)" -le 1 ] # it was not stopped and repeated
+	assert_compare "$(grep -c rollback calls)" -le 1 # it was not stopped and repeated
 }
 
 @test "tpc-coord: after a signal, a rollback that hangs is left to recovery" {
@@ -59,7 +59,7 @@ interrupt_at()
 	assert_status 1
 	assert_output_is $'x\taborted\t-'
 	assert_stderr_has 'aborted: interrupted'
-	[ "$(<calls)" = list ]
+	assert_equal "$(<calls)" list
 	echo 'touch "$2"' >on-prepare
 	echo 'find tpc.* 2>/dev/null; exit 0' >on-list
 	run_tool tpc-coord run --log log --id x plan

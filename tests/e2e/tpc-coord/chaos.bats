@@ -88,9 +88,11 @@ is_recovered()
 	my 'select gid from books.moved' | sort >in_shop
 	diff committed in_ledger
 	diff committed in_shop
-	[ "$(pg 'select sum(balance) from account')" = "$((8000 - $(wc -l <committed)))" ]
-	[ "$(my 'select sum(balance) from books.account')" = "$((8000 + $(wc -l <committed)))" ]
-	[ -z "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" ]
+	assert_equal "$(pg 'select sum(balance) from account')" "$((8000 - $(wc -l <committed)))"
+	assert_equal "$(my 'select sum(balance) from books.account')" \
+		"$((8000 + $(wc -l <committed)))"
+	assert_no_output pg 'select gid from pg_prepared_xacts'
+	assert_no_output my 'xa recover'
 	(($(wc -l <committed) > count / 4)) || fail "$(sort err | uniq -c | sort -rn | head -n 20)"
 	echo "$(wc -l <committed) of $count committed, $(cat status-* | sort | uniq -c | xargs)"
 }

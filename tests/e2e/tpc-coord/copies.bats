@@ -27,7 +27,7 @@ crash_after_sqlite()
 		' insert into t values (1)' >plan
 	run -137 strace -f -o /dev/null -P "$(realpath current/db-wal)" \
 		-e inject=?unlink,unlinkat:signal=KILL tpc-coord run --log log --id x plan
-	[ "$(sqlite3 current/db 'select count(*) from t')" = 1 ]
+	assert_equal "$(sqlite3 current/db 'select count(*) from t')" 1
 }
 
 # Crash after the decision to commit transaction x, and before the directory has changed.
@@ -56,7 +56,7 @@ use_directory()
 	assert_status 120
 	assert_stderr_has 'a different database file is now at this path'
 	assert_stderr_has 'tpc-coord resolve'
-	[ "$(sqlite3 copy/db .tables)" = t ]
+	assert_equal "$(sqlite3 copy/db .tables)" t
 	# A rename does not make the original a copy.
 	mv original moved
 	ln -sfn moved current

@@ -41,7 +41,7 @@ start()
 
 has_reloads()
 {
-	[ "$(grep -cE 'config: (reloaded|reload failed)' errors)" -ge "$1" ]
+	assert_compare "$(grep -cE 'config: (reloaded|reload failed)' errors)" -ge "$1"
 }
 
 # reload LINE...: replace the configuration file, and wait until the daemon has tried to load it.
@@ -194,7 +194,7 @@ write_mixed_plan()
 	wait_until 60 exports 'mixed_transactions 1'
 	tpc-coord forget --log log z
 	grep -q "audit: transaction forgotten .*identity=uid:$UID detail=z" errors
-	[ "$(grep -c 'info transaction: recovered gid=x outcome=committed$' errors)" = 1 ]
+	assert_equal "$(grep -c 'info transaction: recovered gid=x outcome=committed$' errors)" 1
 	grep -q 'warning transaction: decided gid=z outcome=mixed ' errors
 	exports 'mixed_transactions 0'
 	exports 'transaction_duration_seconds_count 2'

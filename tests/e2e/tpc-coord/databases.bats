@@ -234,7 +234,7 @@ has_hook_moved()
 {
 	has "$((1000 - $1))" 1000
 	[ "$(find state -name 'two.*' | wc -l)" = "$1" ] || fail "$(ls state)"
-	[ -z "$(find state -name 'tpc.*')" ]
+	assert_no_output find state -name 'tpc.*'
 }
 
 @test "tpc-coord: PostgreSQL and a hook agree after lost responses or a kill at any step" {
@@ -455,7 +455,7 @@ finish()
 	pg "rollback prepared '$in_ledger'"
 	finish 123
 	has 1000 1010
-	[ "$(cat out)" = $'move\tmixed\t-' ]
+	assert_equal "$(cat out)" $'move\tmixed\t-'
 	grep 'ledger' err
 	rm code
 
@@ -573,7 +573,7 @@ is_asleep()
 	wait_until 20 is_committed
 	kill "$(cat pid)" # otherwise it would wait for the databases
 	finish 120
-	[ "$(cat out)" = $'move\tcommitted\tpending:ledger,shop' ]
+	assert_equal "$(cat out)" $'move\tcommitted\tpending:ledger,shop'
 	run_tool tpc-coord recover --log log -t 1s
 	assert_status 75
 	resume pg my
@@ -624,7 +624,7 @@ hold_lock()
 
 is_held()
 {
-	[ "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
+	assert_equal "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" 1
 }
 
 let_go()
@@ -635,7 +635,8 @@ let_go()
 
 is_preparing()
 {
-	[ "$(pg "select count(*) from pg_locks where locktype = 'advisory' and not granted")" = 1 ]
+	waits=$(pg "select count(*) from pg_locks where locktype = 'advisory' and not granted")
+	assert_equal "$waits" 1
 }
 
 @test "tpc-coord: a blocked PREPARE cannot complete after the abort" {
@@ -682,7 +683,7 @@ is_preparing()
 		tpc-coord run --log log -t 20s plan >"out-$i" 3>&- 4>&- &
 	done
 	wait_for_jobs
-	[ "$(cut -f 2 out-* | sort | uniq -c | xargs)" = '8 committed' ]
+	assert_equal "$(cut -f 2 out-* | sort | uniq -c | xargs)" '8 committed'
 	has 992 1008
 }
 

@@ -49,7 +49,7 @@ refused()
 	assert_status 1
 	assert_stderr_has "$message"
 	[ "$(shown)" = "$before" ] || fail "$(shown)"
-	[ "$(find app/.tpc -mindepth 1 ! -name .name ! -name .guard)" = '' ]
+	assert_no_output find app/.tpc -mindepth 1 ! -name .name ! -name .guard
 }
 
 needs_second_user()
@@ -103,7 +103,7 @@ needs_second_user()
 		change 'delete gone missing=ok' 'mkdir d' 'delete d/gone missing=ok'
 		assert_status 0
 		assert_stderr_is ''
-		[ "$(shown)" = $'conf 644 \nd 755 \nold' ]
+		assert_equal "$(shown)" $'conf 644 \nd 755 \nold'
 	done
 	refused 'add missing=ok' 'delete gone'
 	refused 'add missing=ok' 'mkdir n' 'delete n/gone'
@@ -253,7 +253,8 @@ needs_second_user()
 		change "put conf source $options"
 		assert_status 0
 		assert_stderr_is ''
-		[ "$(getfattr -d app/conf | sed 1d | xargs)" = 'user.empty= user.origin=here' ]
+		assert_equal "$(getfattr -d app/conf | sed 1d | xargs)" \
+			'user.empty= user.origin=here'
 	done
 }
 
@@ -266,7 +267,7 @@ needs_second_user()
 	change 'put conf source'
 	assert_status 0
 	assert_stderr_has 'conf: extended attribute security.capability is not kept'
-	[ "$(getfattr --only-values -n security.selinux app/conf | tr -d '\0')" = "$label" ]
+	assert_equal "$(getfattr --only-values -n security.selinux app/conf | tr -d '\0')" "$label"
 	run -1 getfattr -n security.capability app/conf
 }
 
@@ -282,7 +283,7 @@ needs_second_user()
 	install -m 600 source secret
 	change 'put link source mode=640' 'put private secret' 'put dangling source'
 	assert_status 0
-	[ "$(shown)" = $'conf 600 \ndangling 644 \nlink 640 \nprivate 600 \nold' ]
+	assert_equal "$(shown)" $'conf 600 \ndangling 644 \nlink 640 \nprivate 600 \nold'
 }
 
 @test "tpc-coord: put warns that it replaces a symbolic link, and does not follow it" {
@@ -291,5 +292,5 @@ needs_second_user()
 	assert_status 0
 	assert_stderr_has 'link: replacing a symbolic link with a regular file'
 	[ ! -L app/link ]
-	[ "$(cat app/link app/conf)" = $'new\nold' ]
+	assert_equal "$(cat app/link app/conf)" $'new\nold'
 }

@@ -80,12 +80,12 @@ shown()
 	plan 'put invoice source' 'put a\ b\nc source' 'delete draft' 'link current invoice'
 	run_tool tpc-coord run --log log plan
 	assert_status 0
-	[ "$(cat papers/invoice)" = new ]
-	[ "$(stat -c %a papers/invoice)" = 640 ]
-	[ "$(stat -c %a papers/$'a b\nc')" = 755 ]
-	[ "$(readlink papers/current)" = invoice ]
+	assert_equal "$(cat papers/invoice)" new
+	assert_equal "$(stat -c %a papers/invoice)" 640
+	assert_equal "$(stat -c %a papers/$'a b\nc')" 755
+	assert_equal "$(readlink papers/current)" invoice
 	[ ! -e papers/draft ]
-	[ "$(find papers -name '.tpc?*')" = "" ]
+	assert_no_output find papers -name '.tpc?*'
 }
 
 @test "tpc-coord: files are unchanged after a no vote or a crash before the decision" {
@@ -97,11 +97,11 @@ shown()
 		run_tool tpc-coord recover --log log
 		assert_status 0
 		[ "$(shown)" = "$before" ] || fail "$(shown)"
-		[ "$(find papers/.tpc -type f ! -name .guard)" = "" ]
+		assert_no_output find papers/.tpc -type f ! -name .guard
 	done
 	CRASH=commit run_tool tpc-coord run --log log plan
 	(cd / && tpc-coord recover --log "$OLDPWD/log")
-	[ "$(cat papers/invoice)" = new ]
+	assert_equal "$(cat papers/invoice)" new
 	[ ! -e papers/draft ]
 }
 
@@ -128,8 +128,8 @@ shown()
 	run_tool tpc-coord run --log log plan
 	assert_status 1
 	[[ $stderr == *'no space left on device' ]] || fail "$stderr"
-	[ "$(cat papers/invoice)" = old ]
-	[ "$(find small -type f ! -name .guard -o -type l)" = "" ]
+	assert_equal "$(cat papers/invoice)" old
+	assert_no_output find small -type f ! -name .guard -o -type l
 }
 
 # bats test_tags=slow
@@ -163,7 +163,7 @@ shown()
 	run_tool tpc-coord run --log log --id conf.new plan
 	assert_output_is $'conf.new\tcommitted\t-'
 	assert_file_is papers/invoice new
-	[ "$(find papers -name '.tpc?*')" = "" ]
+	assert_no_output find papers -name '.tpc?*'
 }
 
 # bats test_tags=slow
@@ -176,7 +176,7 @@ shown()
 	run_tool tpc-coord recover --log log
 	assert_output_is $'x\tcommitted\t-'
 	assert_file_is moved/invoice new
-	[ "$(find moved -name '.tpc?*')" = "" ]
+	assert_no_output find moved -name '.tpc?*'
 }
 
 # bats test_tags=slow
@@ -195,7 +195,7 @@ shown()
 	assert_output_is $'x\tcommitted\t-'
 	assert_file_is papers/invoice new
 	assert_file_is papers/sub/page new
-	[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ]
+	assert_no_output find papers -name '.tpc?*' -o -name 'tpc.*'
 }
 
 # bats test_tags=slow
@@ -239,7 +239,7 @@ shown()
 		assert_stderr_has 'is a symbolic link'
 		[ "$(shown)" = "$before" ] || fail "$change" "$(shown)"
 	done
-	[ "$(ls -A outside)" = "" ]
+	assert_no_output ls -A outside
 }
 
 @test "tpc-coord: recovery reports staged files that were deleted instead of installed" {

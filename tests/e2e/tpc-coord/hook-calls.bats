@@ -51,7 +51,7 @@ WAIT='until [ -e release ] || [ ! -e hook ]; do timeout 0.02 tail -f /dev/null; 
 	assert_file_is seen/ship.prepare/variables "TPC_VAR_who=it's \$me"
 	cmp /dev/null seen/ship.rollback/input
 	cmp /dev/null seen/ship.rollback/variables
-	[ -z "$(ls log/calls)" ]
+	assert_no_output ls log/calls
 }
 
 @test "tpc-coord: data that exceeds a limit is an error" {
@@ -62,7 +62,7 @@ WAIT='until [ -e release ] || [ ! -e hook ]; do timeout 0.02 tail -f /dev/null; 
 	assert_stderr_has 'cannot set TPC_VAR_key: the value contains a NUL byte'
 	run_tool tpc-coord run --log log -v key=@long plan
 	assert_stderr_has 'cannot set TPC_VAR_key: the value exceeds 65536 bytes'
-	[ -z "$(ls seen)" ]
+	assert_no_output ls seen
 }
 
 @test "tpc-coord: recovery waits for a call that outlives its coordinator, even without the lock" {
@@ -171,5 +171,5 @@ crash_soon()
 		[[ "$(xargs <"$file") " =~ ^(prepare\ end\ )?(rollback\ end\ )+$ ]] ||
 			fail "$file: $(xargs <"$file")"
 	done
-	[ -z "$(ls log/calls)" ]
+	assert_no_output ls log/calls
 }

@@ -133,11 +133,11 @@ assert_calls()
 	run_tool tpc-coord recover --log log
 	assert_status 75
 	assert_stderr_has 'stuck: subject: commit failed: exit status 6'
-	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
-		'subject: commit failed: exit status 6' ]
+	assert_equal "$(tpc-coord list --log log --json | jq -r .reason)" \
+		'subject: commit failed: exit status 6'
 	rm on-commit
 	tpc-coord recover --log log
-	[ -z "$(ls log/pending)" ]
+	assert_no_output ls log/pending
 }
 
 @test "tpc-coord: serve and commit report why a participant is pending" {
@@ -145,7 +145,7 @@ assert_calls()
 	start_serve --log log 2>serve.log
 	printf 'subject exec:./hook\n\twork\n' | tpc-coord begin --log log --id stuck -
 	wait_until 60 sh -c 'tpc-coord commit --log log stuck 2>&1 | grep "failed: exit status 7"'
-	[ "$(grep -c 'stuck: subject: commit failed: exit status 7' serve.log)" = 1 ]
+	assert_equal "$(grep -c 'stuck: subject: commit failed: exit status 7' serve.log)" 1
 	rm on-commit
 	kill -KILL "$!"
 }
@@ -184,7 +184,7 @@ assert_calls()
 	wait "$!" || :
 	cd "$OLDPWD"
 	tpc-coord recover --log log
-	[ "$(cat seen)" = "<a  b><c\" \$HOME*><><commit>" ]
+	assert_equal "$(cat seen)" "<a  b><c\" \$HOME*><><commit>"
 	echo "one exec:./hook 'open" >plan
 	run_tool tpc-coord run --log log plan
 	assert_stderr_has 'unclosed quote'

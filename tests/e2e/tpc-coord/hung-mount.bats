@@ -81,14 +81,14 @@ is_decided()
 miss_commit()
 {
 	crash_until is_decided
-	[ "$(cat b/ring)" = 1 ]
+	assert_equal "$(cat b/ring)" 1
 }
 
 assert_catches_up()
 {
 	put 9 60 a b
 	assert_status 0
-	[ "$(cat a/ring b/ring | xargs)" = '9 9' ]
+	assert_equal "$(cat a/ring b/ring | xargs)" '9 9'
 }
 
 @test "tpc-coord: a hung directory does not outlast the timeout" {
@@ -96,7 +96,7 @@ assert_catches_up()
 	put 2 0.1 a b
 	assert_status 124
 	[[ $stderr == *"/b: the file system did not respond"* ]]
-	[ "$(cat a/ring b/ring | xargs)" = '1 1' ]
+	assert_equal "$(cat a/ring b/ring | xargs)" '1 1'
 	coordinate recover --timeout 0.1
 	assert_status 75
 }
@@ -104,7 +104,7 @@ assert_catches_up()
 @test "tpc-coord: a directory that hangs during prepare blocks no plan that omits it" {
 	hang_at fsync
 	assert_status 124
-	[ "$(cat a/ring b/ring | xargs)" = '1 1' ]
+	assert_equal "$(cat a/ring b/ring | xargs)" '1 1'
 	put 3 600 a
 	assert_status 0
 	rm b.hung
@@ -118,7 +118,7 @@ assert_catches_up()
 	echo renameat >b.hung
 	put 3 600 a
 	assert_status 0
-	[ "$(cat a/ring b/ring | xargs)" = '3 1' ]
+	assert_equal "$(cat a/ring b/ring | xargs)" '3 1'
 	rm b.hung
 	assert_catches_up
 	coordinate recover
@@ -135,7 +135,7 @@ assert_catches_up()
 	wait_until 60 grep -q committed passes
 	# For this process, b does not hang.
 	run_tool tpc-coord recover --log log --timeout 0.1
-	[ "$(cat b/ring)" = 1 ]
+	assert_equal "$(cat b/ring)" 1
 	rm b.hung
 	wait_until 60 grep -qx 2 b/ring
 	assert_catches_up

@@ -47,7 +47,7 @@ flip()
 	mv copy log
 	run_tool tpc-coord recover --log log
 	assert_output_is $'flipped\tcommitted\t-'
-	[ "$(ls state)" = $'one.flipped\ntwo.flipped' ]
+	assert_equal "$(ls state)" $'one.flipped\ntwo.flipped'
 }
 
 @test "tpc-coord: a name that corrupt records may hide causes a warning" {
@@ -93,7 +93,7 @@ flip()
 	for pid in "${pids[@]}"; do
 		wait "$pid"
 	done
-	[ "$(find state -name '*.g?' | wc -l)" = 6 ]
+	assert_equal "$(find state -name '*.g?' | wc -l)" 6
 	run_tool tpc-coord list --log log
 	assert_output_is ''
 }
@@ -108,11 +108,11 @@ flip()
 	run_tool tpc-coord run --log small/new plan
 	assert_status 74
 	[[ $stderr == *'no space left on device'* ]] || fail "$stderr"
-	[ "$(ls state)" = '' ]
+	assert_no_output ls state
 	run_tool tpc-coord run --log small/log plan # a hook must not prepare without its lock
 	assert_status 1
 	assert_stderr_has 'cannot write a lock in small/log/calls: no space left on device'
-	[ "$(ls state)" = '' ]
+	assert_no_output ls state
 	mkdir files
 	printf '%s\n' 'files file:files' ' put copy plan' >files.plan
 	run_tool tpc-coord run --log small/log files.plan # an existing log has preallocated space
@@ -160,7 +160,7 @@ flip()
 	run_tool tpc-coord run --log log --id g1 large
 	assert_status 0
 	[[ $stderr == *'the transaction already ran'* ]]
-	[ "$(tpc-coord list --all --log log | wc -l)" = 11 ]
+	assert_equal "$(tpc-coord list --all --log log | wc -l)" 11
 }
 
 # bats test_tags=slow
@@ -182,8 +182,8 @@ flip()
 	assert_status 0
 	# A killed process may have started the compaction before its decision.
 	tpc-coord list --all --log log | grep '^g[0-9]*.committed' >committed
-	[ "$(grep -c '^g[1-6]	' committed)" = 6 ]
-	[ "$(find state -name '*.g*' | wc -l)" = $((2 * $(wc -l <committed) - 12)) ]
+	assert_equal "$(grep -c '^g[1-6]	' committed)" 6
+	assert_equal "$(find state -name '*.g*' | wc -l)" $((2 * $(wc -l <committed) - 12))
 }
 
 @test "tpc-coord: a log that was moved still recognizes its branches" {
@@ -229,8 +229,8 @@ leave_prepared()
 	assert_status 0
 	assert_output_is $'x\tcommitted\t-'
 	assert_stderr_has "/hook: rolled back orphaned branches: 20"
-	[ "$(wc -l <<<"$stderr")" = 1 ]
-	[ "$(ls state)" = $'one.x\ntwo.x' ]
+	assert_equal "$(wc -l <<<"$stderr")" 1
+	assert_equal "$(ls state)" $'one.x\ntwo.x'
 }
 
 @test "tpc-coord: recovery uses rollback-many, and rollback for the branches that it skips" {
@@ -252,7 +252,7 @@ leave_prepared()
 	run_tool tpc-coord recover --log log
 	assert_status 0
 	assert_stderr_has 'orphaned branches: 100'
-	[ "$(ls state)" = $'one.x\ntwo.x' ]
+	assert_equal "$(ls state)" $'one.x\ntwo.x'
 	[ "$(wc -l <calls)" -lt 30 ] || fail "$(sort calls | uniq -c)"
 }
 
@@ -281,12 +281,12 @@ leave_prepared()
 	run_tool tpc-coord resolve x abort --reason 'the file is gone' --log log
 	assert_status 0
 	assert_output_is $'x\taborted\t-'
-	[ "$(find state -name '*.0.x')" = '' ]
+	assert_no_output find state -name '*.0.x'
 	run_tool tpc-coord list --log log
 	assert_output_is ''
 	tpc-coord dump --log log | grep 'resolved.*the file is gone'
 	grep "transaction resolved .*identity=uid:$UID detail=.x abort: the file is gone" served
-	[ "$(grep -c 'audit:' served)" = 2 ] # refused requests have changed nothing
+	assert_equal "$(grep -c 'audit:' served)" 2 # refused requests have changed nothing
 	stop_serve
 	run_tool tpc-coord recover --log log
 	assert_output_is ''
@@ -380,7 +380,7 @@ leave_prepared()
 
 is_all_ended()
 {
-	[ "$(find state -name 'tpc.*')" = '' ]
+	assert_no_output find state -name 'tpc.*'
 }
 
 @test "tpc-coord: orphans does not trust a log that has lost its records" {
@@ -418,7 +418,7 @@ is_all_ended()
 		run -3 tpc-coord orphans --log log
 		run -3 tpc-coord orphans --log log --list
 	done
-	[ "$(ls state)" = '' ]
+	assert_no_output ls state
 	mv log/1 damaged # as the manual says
 	tpc-coord recover --log log
 	tpc-coord run --log log --id new plan
@@ -441,10 +441,11 @@ is_all_ended()
 				'$HOLDFAST_BIN/tpc-coord' run --log log large; done >written" \
 				tpc-coord $verb --log log
 			assert_status 0
-			[ "$(grep -c committed written)" = $count ]
-			[ "$(ls state)" = '' ]
+			assert_equal "$(grep -c committed written)" $count
+			assert_no_output ls state
 			# shellcheck disable=SC2086
-			[ "$(cut -f -2 <<<"$output")" = "$(tpc-coord $verb --log log | cut -f -2)" ]
+			assert_equal "$(cut -f -2 <<<"$output")" \
+				"$(tpc-coord $verb --log log | cut -f -2)"
 		done
 	done
 }
@@ -486,7 +487,7 @@ lose_log_at_rename()
 	assert_stderr_has 'commit has begun'
 	run -66 tpc-coord resolve --log log --reason test --at file:a "$branch" commit
 	tpc-coord resolve --log log --reason test --at file:b "$branch" commit
-	[ "$(echo b/*)" = 'b/x b/y' ]
+	assert_equal "$(echo b/*)" 'b/x b/y'
 }
 
 @test "tpc-coord: resolve --at aborts a branch that has installed no file, but reports a deletion" {
@@ -497,7 +498,7 @@ lose_log_at_rename()
 		run_tool tpc-coord resolve --log log --reason test --at file:b "$branch" abort
 		assert_status "${row%:*}"
 		[ -e b/old ] || assert_stderr_has 'old is already deleted'
-		[ "$(ls b/.tpc)" = '' ]
+		assert_no_output ls b/.tpc
 		rm -r a b
 	done
 }

@@ -69,8 +69,8 @@ lists()
 # has LEDGER SHOP: assert these balances, and that no branch is prepared.
 has()
 {
-	[ "$(pg 'select balance from account; select gid from pg_prepared_xacts')" = "$1" ]
-	[ "$(my 'select balance from books.account; xa recover')" = "$2" ]
+	assert_equal "$(pg 'select balance from account; select gid from pg_prepared_xacts')" "$1"
+	assert_equal "$(my 'select balance from books.account; xa recover')" "$2"
 }
 
 ledger_has_prepared()
@@ -366,7 +366,7 @@ follow()
 	DIE_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so run -137 tpc-coord run --log log plan
 	rm -r log
 	"${new_host[@]}" list "$pg_address" "$my_address" >branches
-	[ "$(grep -c other-log branches)" = 2 ]
+	assert_equal "$(grep -c other-log branches)" 2
 	while IFS=$'\t' read -r branch address _; do
 		"${new_host[@]}" resolve "$branch" "$address"
 	done <branches

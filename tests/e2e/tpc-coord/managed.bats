@@ -125,7 +125,7 @@ reads_from()
 
 has_two_sales()
 {
-	[ "$(pg 'select count(*) from sale')/$(my 'select count(*) from books.sale')" = 2/2 ]
+	assert_equal "$(pg 'select count(*) from sale')/$(my 'select count(*) from books.sale')" 2/2
 	pg 'delete from sale'
 	my 'delete from books.sale'
 }

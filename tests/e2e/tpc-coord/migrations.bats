@@ -40,8 +40,8 @@ write()
 # holds TEXT: both shards have this text in t.s, and no branch is prepared.
 holds()
 {
-	[ "$(pg "select x.s || '|' || y.s from a.t x, b.t y")" = "$1|$1" ]
-	[ -z "$(pg 'table pg_prepared_xacts')" ]
+	assert_equal "$(pg "select x.s || '|' || y.s from a.t x, b.t y")" "$1|$1"
+	assert_no_output pg 'table pg_prepared_xacts'
 }
 
 gives()
@@ -71,7 +71,7 @@ fails()
 	gives abc
 	mv m/2_a.up.sql m/002_renamed.up.sql
 	gives abc
-	[ "$(pg 'select count(*) from b.holdfast_migration')" = 7 ]
+	assert_equal "$(pg 'select count(*) from b.holdfast_migration')" 7
 	rm m/[12]* # an older release
 	gives abc
 }
@@ -126,7 +126,7 @@ fails()
 	fails 65 'shard b has tables but no history'
 	pg 'drop schema b cascade'
 	fails 69 'no schema'
-	[ -z "$(pg "select to_regclass('a.t')")" ]
+	assert_no_output pg "select to_regclass('a.t')"
 }
 
 @test "migrate-shards.sh: concurrent first runs all succeed, and apply each file once" {
@@ -197,7 +197,7 @@ fails()
 	fails 65 'shard adopted has tables but no history'
 	assert_stderr_has 'schema app'
 	assert_stderr_has search_path
-	[ -z "$(pg "select to_regclass('public.t')")" ]
+	assert_no_output pg "select to_regclass('public.t')"
 	script[3]+=' options=-csearch_path=public'
 	run -0 "${script[@]}"
 	pg 'table public.t'

@@ -42,7 +42,7 @@ plan()
 	assert_status 1
 	assert_stderr_has 'change.sql:3: MySQL and MariaDB cannot run DDL'
 	assert_stderr_has 'commit implicitly'
-	[ -z "$(my 'select * from safe')" ]
+	assert_no_output my 'select * from safe'
 }
 
 @test "tpc-coord: a write to a non-transactional table causes a warning, but a read does not" {
@@ -64,7 +64,7 @@ leaves_change()
 	run_tool tpc-coord run --log log "$@" plan
 	assert_status 123
 	assert_stderr_has 'non-transactional table (MyISAM, Aria or MEMORY) were not rolled back'
-	[ -z "$(my 'select * from safe; xa recover')" ]
+	assert_no_output my 'select * from safe; xa recover'
 }
 
 @test "tpc-coord: an abort that leaves a change to a non-transactional table is not clean" {
@@ -109,7 +109,7 @@ is_asleep()
 	run_tool tpc-coord run --log log plan
 	assert_status 1
 	assert_stderr_has 'plan:3: Statement violates GTID consistency'
-	[ -z "$(my 'select * from myisam')" ]
+	assert_no_output my 'select * from myisam'
 }
 
 @test "tpc-coord: the manual's init-command lets MySQL compare a column with a user variable" {
@@ -124,7 +124,7 @@ is_asleep()
 	assert_stderr_has 'Illegal mix of collations'
 	echo 'init-command="SET NAMES utf8mb4"' >>my.cnf
 	tpc-coord run --log log plan
-	[ "$(my 'select hex(name) from names')" = 5A6FC3AB ]
+	assert_equal "$(my 'select hex(name) from names')" 5A6FC3AB
 }
 
 @test "tpc-coord: a user with the documented privileges can commit" {
@@ -134,7 +134,7 @@ is_asleep()
 	my_address=mysql:clerk.cnf plan 'insert into safe values (1)'
 	run_tool tpc-coord run --log log plan
 	assert_status 0
-	[ "$(my 'select * from safe')" = 1 ]
+	assert_equal "$(my 'select * from safe')" 1
 }
 
 @test "tpc-coord: recovery commits and rolls back although autocommit is off" {
@@ -151,7 +151,7 @@ is_asleep()
 	after_prepare 'kill -KILL $PPID' shop mysql:my.cnf 'insert into safe values (2)' >plan
 	run -137 tpc-coord run --log log --jobs 1 plan
 	tpc-coord recover --log log
-	[ "$(my 'select * from safe; xa recover')" = 1 ]
+	assert_equal "$(my 'select * from safe; xa recover')" 1
 }
 
 @test "tpc-coord: sql_select_limit=0 hides neither a prepared branch nor a lasting change" {
@@ -161,7 +161,7 @@ is_asleep()
 	after_prepare 'kill -KILL $PPID' shop mysql:my.cnf 'insert into safe values (1)' >plan
 	run -137 tpc-coord run --log log --jobs 1 plan
 	tpc-coord recover --log log
-	[ -z "$(my 'select * from safe; xa recover')" ]
+	assert_no_output my 'select * from safe; xa recover'
 	my_address=mysql:my.cnf plan 'insert into myisam values (1), (1)'
 	leaves_change
 }
@@ -193,5 +193,5 @@ replace_data()
 	replace_data new old
 	run_tool tpc-coord recover --log log
 	assert_status 0
-	[ "$(my 'select * from books.safe')" = 1 ]
+	assert_equal "$(my 'select * from books.safe')" 1
 }

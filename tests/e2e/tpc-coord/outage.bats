@@ -53,8 +53,8 @@ coordinator()
 # entries N: assert that each database has N entries and no prepared branch.
 entries()
 {
-	[ "$(pg 'select count(*) from entry; select gid from pg_prepared_xacts')" = "$1" ]
-	[ "$(my 'select count(*) from books.entry; xa recover')" = "$1" ]
+	assert_equal "$(pg 'select count(*) from entry; select gid from pg_prepared_xacts')" "$1"
+	assert_equal "$(my 'select count(*) from books.entry; xa recover')" "$1"
 }
 
 @test "tpc-coord: a database that is down does not use up the name" {
@@ -62,7 +62,7 @@ entries()
 		crash_and_hold "$server"
 		coordinator --id t --json plan
 		assert_status 75
-		[ "$(jq .retryable <<<"$output")" = true ]
+		assert_equal "$(jq .retryable <<<"$output")" true
 		resume "$server"
 		wait_for "$server"
 	done
@@ -72,8 +72,8 @@ entries()
 	coordinator --id t plan
 	assert_status 0
 	entries 1
-	[ "$(tpc-coord list --log log --all | cut -f2 | sort | xargs)" = \
-		'committed released released' ]
+	assert_equal "$(tpc-coord list --log log --all | cut -f2 | sort | xargs)" \
+		'committed released released'
 }
 
 @test "tpc-coord: a lost session and a connection limit are retryable, a refused login is not" {
@@ -120,7 +120,7 @@ entries()
 	wait_until 60 grep -q 'retry 1 of' error # after the default timeout
 	rm on-rollback
 	wait "$!"
-	[ "$(cat result)" = $'t\tcommitted\t-' ]
+	assert_equal "$(cat result)" $'t\tcommitted\t-'
 	entries 1
 }
 
@@ -138,13 +138,13 @@ entries()
 	assert_status 0
 	coordinator --store "$store_url" --id t plan
 	assert_status 0
-	[ "$(pg 'select count(*) from entry')" = 1 ]
+	assert_equal "$(pg 'select count(*) from entry')" 1
 	printf 'ledger %s\n\t%s\n' "$pg_address" \
 		'select pg_terminate_backend(pg_backend_pid()), pg_sleep(60);' >plan
 	coordinator --store "$store_url" --id u plan
 	assert_status 75
-	[ "$(tpc-coord list --store "$store_url" --all | cut -f2 | sort -u | xargs)" = \
-		'committed released' ]
+	assert_equal "$(tpc-coord list --store "$store_url" --all | cut -f2 | sort -u | xargs)" \
+		'committed released'
 }
 
 has_prepared()

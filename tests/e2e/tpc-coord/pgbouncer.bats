@@ -47,7 +47,7 @@ add_hook()
 
 has_balance()
 {
-	[ "$(postgres_sql 'select balance from account; table pg_prepared_xacts')" = "$1" ]
+	assert_equal "$(postgres_sql 'select balance from account; table pg_prepared_xacts')" "$1"
 }
 
 # This client has no application_name, so PgBouncer does not replace the one in the session.
@@ -117,5 +117,6 @@ is_prepared()
 		tpc-coord commit --log log "$(tpc-coord begin --log log -v body=é plan)"
 	done
 	stop_serve
-	[ "$(postgres_psql "$latin" -c 'select count(*) from note where length(body) = 1')" = 4 ]
+	assert_equal \
+		"$(postgres_psql "$latin" -c 'select count(*) from note where length(body) = 1')" 4
 }

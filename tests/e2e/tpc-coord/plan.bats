@@ -142,8 +142,8 @@ named()
 	seq 0 5 >list
 	echo 'h@list exec:./pair {}' >plan
 	named 0 --jobs 2 --timeout 100
-	[ "$(wc -l <counts)" = 6 ]
-	[ "$(sort -n counts | tail -1)" -le 2 ]
+	assert_equal "$(wc -l <counts)" 6
+	assert_compare "$(sort -n counts | tail -1)" -le 2
 }
 
 @test "tpc-coord plan: a terminal shows how many participants have prepared" {
@@ -173,7 +173,7 @@ named()
 	done
 	run -65 perl -MSocket -e 'socketpair(R, W, AF_UNIX, SOCK_STREAM, 0); print W <STDIN>;
 		close W; open STDIN, "<&R"; exec @ARGV' tpc-coord run --log log - <plan
-	[ -z "$(ls state)" ]
+	assert_no_output ls state
 	tpc-coord run --log log plan
 	tpc-coord run --log log - <plan
 	(cat plan && echo) | tpc-coord run --log log -
@@ -186,7 +186,7 @@ named()
 		run -65 --separate-stderr tpc-coord run --log log $plan < <(printf cut)
 		assert_stderr_has 'may be truncated'
 	done
-	[ -z "$(ls state)" ]
+	assert_no_output ls state
 	printf 'x\0y' | tpc-coord run --log log -v a=@<(printf value) work.plan
 	printf 'x\0y' | cmp - state/a
 }

@@ -37,7 +37,7 @@ start_nginx()
 
 serves()
 {
-	[ "$(curl -s "http://127.0.0.1:$port/")" = "$1" ]
+	assert_equal "$(curl -s "http://127.0.0.1:$port/")" "$1"
 }
 
 # reloads_to MESSAGE: the script succeeds with a reload, and nginx then serves this message.
@@ -70,7 +70,7 @@ run_until_killed()
 @test "update-site: reloads once for each change, also back to old contents or after an edit" {
 	echo B >message.txt
 	run -0 xargs -P 4 -n 1 ./update-site <<<'1 2 3 4'
-	[ "$(grep -c reloaded <<<"$output")" = 1 ]
+	assert_equal "$(grep -c reloaded <<<"$output")" 1
 	wait_until 60 serves B
 	reloads_to A
 	echo 'return 200 edited;' >etc/site.conf

@@ -67,7 +67,7 @@ roll_out()
 		"b remote-file:./wrap $2" ' put conf source' ' mkdir d' ' put d/large large' \
 		' put d/empty empty mode=600' ' link l d/large' >plan
 	CRASH=prepare run -137 tpc-coord run --log log plan
-	[ "$(tpc-coord file-hook b list)" != '' ]
+	assert_compare "$(tpc-coord file-hook b list)" != ''
 	tpc-coord recover --log log
 	assert_file_is a/conf old
 	assert_file_is b/conf old
@@ -79,7 +79,7 @@ roll_out()
 	assert_file_is a/conf new
 	assert_file_is b/conf new
 	cmp large b/l
-	[ "$(stat -c '%s %a' b/d/empty)" = '0 600' ]
+	assert_equal "$(stat -c '%s %a' b/d/empty)" '0 600'
 
 	echo 'bad tpc-answer: read-only' >source
 	run_tool tpc-coord run --log log plan
@@ -179,25 +179,25 @@ roll_out()
 	tpc-coord recover --log log
 	tpc-coord file-hook a list
 	run -75 tpc-coord file-hook a commit $ID
-	[ "$(ls -A a)" = conf ]
+	assert_equal "$(ls -A a)" conf
 	tpc-coord file-hook a rollback $ID
 	[ -d a/.tpc ]
 
 	mkdir b/rules
 	printf '%s\n' 'b file:b' ' put rules/a.yml source' | tpc-coord run --log log -
 	[ -d b/.tpc ]
-	[ "$(ls -A b/rules)" = a.yml ]
+	assert_equal "$(ls -A b/rules)" a.yml
 }
 
 @test "tpc-coord: delete missing=ok locks its name, and commits whether or not the file exists" {
 	capture 'delete conf missing=ok' 'delete never missing=ok' 'delete late missing=ok'
 	run -0 tpc-coord file-hook a prepare $ID <bundle
 	assert_output_is ''
-	[ "$(find a -type l -name '.tpc-*' | wc -l)" = 3 ]
+	assert_equal "$(find a -type l -name '.tpc-*' | wc -l)" 3
 	mv a/conf a/late
 	run -0 tpc-coord file-hook a commit $ID
 	assert_output_is ''
-	[ "$(ls -A a)" = .tpc ]
+	assert_equal "$(ls -A a)" .tpc
 }
 
 @test "tpc-coord: file-hook deletes only old records" {
@@ -238,7 +238,7 @@ roll_out()
 	plan "tpc-coord file-hook --allow owner=$(id -u) --allow mode=1777 a" \
 		"put f source owner=$(id -u)" 'mkdir d mode=1777'
 	tpc-coord run --log log plan
-	[ "$(stat -c %a a/f a/d)" = $'644\n1777' ]
+	assert_equal "$(stat -c %a a/f a/d)" $'644\n1777'
 }
 
 @test "tpc-coord: remote-file: bounds the size of its sources" {

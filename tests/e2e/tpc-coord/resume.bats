@@ -56,7 +56,7 @@ killed_at()
 	expect 0 run --id "$key" other
 	expect 0 run --id "$key" other
 	expect 122 run --id "$key" plan
-	[ "$(cat applied)" = second ]
+	assert_equal "$(cat applied)" second
 }
 
 @test "tpc-coord: a killed attempt is replaced, and its late prepare is rolled back" {
@@ -64,7 +64,7 @@ killed_at()
 	expect 0 run --id "$key" other
 	echo first | ./hook prepare "$(cat id)"
 	expect 0 recover
-	[ "$(cat applied)/$(ls prepared)" = second/ ]
+	assert_equal "$(cat applied)/$(ls prepared)" second/
 }
 
 @test "tpc-coord: no verb exits 0 during an unfinished commit, and its hint finishes it" {
@@ -80,7 +80,7 @@ killed_at()
 	eval "${stderr##*hint: run }"
 	expect 0 outcome "$key"
 	expect 0 run --id "$key" plan
-	[ "$(cat applied)" = first ]
+	assert_equal "$(cat applied)" first
 }
 
 # bats test_tags=slow
@@ -93,7 +93,7 @@ killed_at()
 	[ ! -s applied ]
 	rm on-rollback
 	expect 0 run --id "$key" plan
-	[ "$(cat applied)" = first ]
+	assert_equal "$(cat applied)" first
 }
 
 # bats test_tags=slow

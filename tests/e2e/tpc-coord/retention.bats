@@ -103,10 +103,10 @@ assert_orphan()
 	run -1 tpc-coord outcome --log log refused
 	run -122 tpc-coord run --log log --id paid failing
 	tpc-coord list --all -t 0 --log log | cut -f 1,2 >names
-	[ "$(cat names)" = $'paid\tcommitted\nrefused\treleased' ]
+	assert_equal "$(cat names)" $'paid\tcommitted\nrefused\treleased'
 	sed -i 's/paid/pa1d/' log/0/archive.0
 	run -65 tpc-coord run --log log --id paid plan
-	[ "$(ls state)" = '' ]
+	assert_no_output ls state
 }
 
 @test "tpc-coord: an archive file does not expire because it cannot be read" {

@@ -106,9 +106,10 @@ assert_blocked()
 	coordinator --id t --json plan
 	assert_status 75
 	assert_stderr_has 'ledger: plan:4: conflict (SQLSTATE 40001); detail: why'
-	[ "$(jq -c '[.outcome, .retryable, .participant, .file, .line, .message, .sqlstate, .detail,
-		.hint]' <<<"$output")" = \
-		'["aborted",true,"ledger","plan",4,"conflict","40001","why","how"]' ]
+	assert_equal \
+		"$(jq -c '[.outcome, .retryable, .participant, .file, .line, .message,
+			.sqlstate, .detail, .hint]' <<<"$output")" \
+		'["aborted",true,"ledger","plan",4,"conflict","40001","why","how"]'
 	moved 0
 	for _ in first repeated; do
 		coordinator --id t plan
@@ -138,9 +139,9 @@ assert_blocked()
 	assert_output_is $'t\tcommitted\t-'
 	assert_stderr_has 'retry 2 of 5'
 	moved 1
-	[ "$(pg 'select last_value from attempt')" = 1 ]
-	[ "$(tpc-coord list --log log --all | wc -l)" = 5 ]
-	[ -z "$(sort calls | uniq -d)" ]
+	assert_equal "$(pg 'select last_value from attempt')" 1
+	assert_equal "$(tpc-coord list --log log --all | wc -l)" 5
+	assert_equal "$(sort calls | uniq -d)" ''
 }
 
 @test "tpc-coord --retries: another error is retried only by a new call" {
@@ -149,7 +150,7 @@ assert_blocked()
 		coordinator --id t --retries 3 plan
 		assert_status 1
 	done
-	[ "$(pg 'select last_value from attempt')" = 2 ]
+	assert_equal "$(pg 'select last_value from attempt')" 2
 }
 
 @test "tpc-coord: a commit in one log outranks a released name in another" {
@@ -181,13 +182,13 @@ assert_blocked()
 	hold_clock_until aborted coordinator --id t --retries 1 -t 0.1 plan
 	assert_status 75
 	assert_output_is $'t\taborted\tpending:hook'
-	[ "$(pg 'select last_value from attempt')" = 0 ]
+	assert_equal "$(pg 'select last_value from attempt')" 0
 	rm on-rollback
 	coordinator --id t plan
 	assert_output_is $'t\tcommitted\t-'
-	[ "$(pg 'select count(*) from late')" = 1 ]
-	[ "$(grep '^commit' calls | cut -d' ' -f2)" != \
-		"$(grep -m1 '^rollback' calls | cut -d' ' -f2)" ]
+	assert_equal "$(pg 'select count(*) from late')" 1
+	assert_compare "$(grep '^commit' calls | cut -d' ' -f2)" != \
+		"$(grep -m1 '^rollback' calls | cut -d' ' -f2)"
 }
 
 @test "tpc-coord: a lock timeout in the last agent's commit is retryable" {
@@ -203,7 +204,7 @@ assert_blocked()
 	assert_status 75
 	coordinator --lock-timeout 0.1 --retries 1 plan
 	assert_status 75
-	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback prepare rollback' ]
+	assert_equal "$(cut -d' ' -f1 calls | xargs)" 'prepare rollback prepare rollback'
 	exec 7>&-
 }
 
@@ -220,7 +221,7 @@ assert_blocked()
 		assert_status 75
 		tpc-coord abort --log log t
 	done
-	[ "$(sort -u tags | wc -l)" = "$(wc -l <tags)" ]
+	assert_equal "$(sort -u tags | wc -l)" "$(wc -l <tags)"
 	tpc-coord begin --log log --id t plan
 	tpc-coord exec --log log t ledger "$debit"
 	tpc-coord commit --log log t
@@ -232,8 +233,8 @@ assert_blocked()
 
 end_sleeper()
 {
-	[ "$(pg "select pg_terminate_backend(pid) from pg_stat_activity
-		where wait_event = 'PgSleep'")" = t ]
+	assert_equal "$(pg "select pg_terminate_backend(pid) from pg_stat_activity
+		where wait_event = 'PgSleep'")" t
 }
 
 is_asleep()
@@ -333,7 +334,7 @@ survives_kills()
 	assert_status 0
 	assert_output_is $'t\tdry-run\t-'
 	assert_stderr_is ''
-	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback' ]
+	assert_equal "$(cut -d' ' -f1 calls | xargs)" 'prepare rollback'
 	[ ! -e papers/page ]
 	moved 0
 	coordinator --id t plan
@@ -363,7 +364,7 @@ survives_kills()
 	rm lite.db*
 	run_tool tpc-coord recover --log log
 	assert_output_has $'\taborted\t-'
-	[ "$(cut -d' ' -f1 calls | grep -v status | xargs)" = 'prepare rollback' ]
+	assert_equal "$(cut -d' ' -f1 calls | grep -v status | xargs)" 'prepare rollback'
 }
 
 # has_prepared: succeed if PostgreSQL has a prepared branch.

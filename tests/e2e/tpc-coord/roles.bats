@@ -52,8 +52,8 @@ plan()
 		run_tool tpc-coord run --log log --jobs 1 -t 10s --id "no-$scope" plan
 		assert_output_is "no-$scope"$'\taborted\t-'
 	done
-	[ "$(pg 'select balance from account; select gid from pg_prepared_xacts')" = 102 ]
-	[ "$(pg 'select who from audit' | xargs)" = 'boss boss' ]
+	assert_equal "$(pg 'select balance from account; select gid from pg_prepared_xacts')" 102
+	assert_equal "$(pg 'select who from audit' | xargs)" 'boss boss'
 }
 
 @test "tpc-coord: the error of the server explains a pending participant" {

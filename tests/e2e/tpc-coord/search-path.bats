@@ -51,7 +51,7 @@ plan()
 	tpc-coord orphans --log log
 	plan 'insert into entry values (3); notify done'
 	tpc-coord run --log log -t 60s plan
-	[ "$(pg 'select n from audit order by n' | xargs)" = '1 2 3' ]
+	assert_equal "$(pg 'select n from audit order by n' | xargs)" '1 2 3'
 }
 
 @test "tpc-coord: recovery and lock errors do not use the search path" {
@@ -62,5 +62,5 @@ plan()
 	assert_stderr_has 'blocked by'
 	pg "commit prepared '$(pg 'select min(gid) from pg_prepared_xacts')'"
 	tpc-coord recover --log log
-	[ "$(pg 'select n from audit order by n' | xargs)" = '1 2' ]
+	assert_equal "$(pg 'select n from audit order by n' | xargs)" '1 2'
 }

@@ -165,6 +165,6 @@ leave_undecided()
 	(cd gone && rmdir ../gone && run -65 tpc-coord exec --log "$log" x papers put four source)
 	tpc-coord commit --log "$log" x
 	cd ../papers
-	[ "$(cat one 't wo' three)" = $'right\nright\nwrong' ]
-	[ "$(readlink latest)" = one ]
+	assert_equal "$(cat one 't wo' three)" $'right\nright\nwrong'
+	assert_equal "$(readlink latest)" one
 }

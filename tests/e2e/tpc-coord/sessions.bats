@@ -124,7 +124,7 @@ use_database()
 # is_second_after TIME: succeed if more than a second has passed since TIME.
 is_second_after()
 {
-	[ "$(pg "select now() > '$1'::timestamptz + '1.1 s'")" = t ]
+	assert_equal "$(pg "select now() > '$1'::timestamptz + '1.1 s'")" t
 }
 
 @test "tpc-coord serve: new branches follow an edited service or option file, and open ones stay" {
@@ -143,34 +143,36 @@ is_second_after()
 	commit_through_serve
 	tpc-coord commit --log log "$open"
 	stop_serve
-	[ "$(pg 'select count(*) from note') $(my 'select count(*) from books.note')" = '3 3' ]
-	[ "$(pg_other 'table note') $(my 'select * from other.note')" = '1 1' ]
+	assert_equal "$(pg 'select count(*) from note') $(my 'select count(*) from books.note')" \
+		'3 3'
+	assert_equal "$(pg_other 'table note') $(my 'select * from other.note')" '1 1'
 }
 
 @test "tpc-coord: a plan can have more branches at one address than the pool has sessions" {
 	seq -f "shard%g $pg_address < work" 40 >plan
 	echo 'insert into note values (1)' >work
 	tpc-coord run --log log --timeout 100 plan
-	[ "$(pg 'select count(*) from note; table pg_prepared_xacts')" = 40 ]
+	assert_equal "$(pg 'select count(*) from note; table pg_prepared_xacts')" 40
 
 	printf '%s\n' "last $pg_address" ' select 1 / 0' >>plan
 	run_tool tpc-coord run --log log --timeout 100 plan
 	assert_status 1
-	[ "$(pg 'select count(*) from note; table pg_prepared_xacts')" = 40 ]
+	assert_equal "$(pg 'select count(*) from note; table pg_prepared_xacts')" 40
 }
 
 @test "tpc-coord: a transaction does not wait for the sessions that its own branches must keep" {
 	seq -f 'shard%g mysql:my.cnf < work' 40 >plan
 	echo 'insert into note values (1)' >work
 	tpc-coord run --log log --timeout 100 plan
-	[ "$(my 'select count(*) from books.note; xa recover')" = 40 ]
+	assert_equal "$(my 'select count(*) from books.note; xa recover')" 40
 
 	# No branch is prepared before the client commits.
 	seq -f "pg%g $pg_address < work" 40 >>plan
 	start_serve --log log
 	commit_through_serve
 	stop_serve
-	[ "$(my 'select count(*) from books.note') $(pg 'select count(*) from note')" = '80 40' ]
+	assert_equal "$(my 'select count(*) from books.note') $(pg 'select count(*) from note')" \
+		'80 40'
 }
 
 # The first participant takes so long that the session with which the second was checked expires.
@@ -180,12 +182,12 @@ is_second_after()
 		"count $pg_address" "insert into note select count(*) from pg_stat_activity
 			where usename = 'app'" >plan
 	tpc-coord run --log log --timeout 100 plan
-	[ "$(pg 'table note order by 1' | xargs)" = '1 1 2' ]
+	assert_equal "$(pg 'table note order by 1' | xargs)" '1 1 2'
 }
 
 is_waiting_for_lock()
 {
-	[ "$(pg 'select count(*) from pg_locks where not granted')" = 1 ]
+	assert_equal "$(pg 'select count(*) from pg_locks where not granted')" 1
 }
 
 # awaits_reply PID: succeed if this client has connected, and is blocked.

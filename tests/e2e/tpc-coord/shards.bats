@@ -60,7 +60,7 @@ teardown()
 	run -137 tpc-coord run --log log --id wide --jobs 256 --timeout 100 plan
 	wait_until 60 tpc-coord recover --log log
 	grep -qx 'rollback last' calls
-	[ "$(grep '^rollback' calls | sort -u | wc -l)" = 256 ]
+	assert_equal "$(grep '^rollback' calls | sort -u | wc -l)" 256
 	run -1 tpc-coord outcome --log log wide
 
 	echo 256 >>list
@@ -79,9 +79,9 @@ teardown()
 	run_tool tpc-coord run --log log --id wide --store "$store_url" --timeout 100 plan
 	assert_output_is $'wide\tcommitted\t-'
 	assert_stderr_is ''
-	[ "$(my 'SELECT count(*) FROM wide.t')" = 256 ]
+	assert_equal "$(my 'SELECT count(*) FROM wide.t')" 256
 	paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ >known
-	[ "$(grep -c mysql: known)" = 256 ]
+	assert_equal "$(grep -c mysql: known)" 256
 }
 
 @test "tpc-coord shards: a dry run names every member that fails, and starts no later entry" {
@@ -97,7 +97,7 @@ teardown()
 		[ "$(grep -o 'shard\.[a-z0-9]*: .*"t" does not' <<<"$stderr" | cut -d: -f1 | sort |
 			xargs)" = 'shard.bad1 shard.bad2 shard.bad3' ] || fail "$(show_run)"
 	done
-	[ "$(pg 'SELECT count(*) FROM good.t; SELECT is_called FROM later')" = $'0\nf' ]
+	assert_equal "$(pg 'SELECT count(*) FROM good.t; SELECT is_called FROM later')" $'0\nf'
 }
 
 # follow NAME: run the guide of this name.

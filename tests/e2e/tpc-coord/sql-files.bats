@@ -50,20 +50,20 @@ apply()
 	for db in pg my lite; do
 		apply "$db" --dry-run <<<"$file"
 		assert_status 0
-		[ "$("$db" 'select count(*) from note')" = 0 ]
+		assert_equal "$("$db" 'select count(*) from note')" 0
 		apply "$db" <<<"$file"
 		assert_status 0
-		[ "$("$db" 'select a from note')" = a ]
+		assert_equal "$("$db" 'select a from note')" a
 		apply "$db" <<<$'begin;\n\nselect nothing from note;\ncommit'
 		assert_stderr_has 'work.sql:3'
 	done
 	apply lite <<<'pragma foreign_keys = on; begin immediate transaction; delete from note; end;
 		pragma user_version = 3'
 	assert_status 0
-	[ "$(lite 'select count(*) from note; pragma user_version')" = $'0\n3' ]
+	assert_equal "$(lite 'select count(*) from note; pragma user_version')" $'0\n3'
 	apply my <<<"start transaction; update note set a = 'it\\'s'; commit work;"
 	assert_status 0
-	[ "$(my 'select a from note')" = "it's" ]
+	assert_equal "$(my 'select a from note')" "it's"
 }
 
 @test "tpc-coord: inline work precedes the file, and each keeps its syntax and line numbers" {
@@ -81,7 +81,7 @@ apply()
 			printf 'begin;\nselect :a;\ncommit' >work.sql
 			run_tool tpc-coord run --log log -v a=y plan
 			assert_stderr_has 'work.sql:2'
-			[ "$("$db" 'select a from note')" = X ]
+			assert_equal "$("$db" 'select a from note')" X
 		done
 		sed -i 's/expect 1/expect 2/' plan
 		run_tool tpc-coord run --log log -v a=y plan
@@ -103,7 +103,7 @@ apply()
 			"start transaction read only; $add; commit"; do
 			apply "$db" <<<"$file"
 			assert_status 1
-			[ "$("$db" 'select count(*) from note')" = 0 ]
+			assert_equal "$("$db" 'select count(*) from note')" 0
 		done
 	done
 }
@@ -122,7 +122,7 @@ apply()
 		pg 'delete from note'
 		apply pg <"$file"
 		assert_status 0
-		[ "$(pg 'select a from note')" = $'a\n\\restrict b' ]
+		assert_equal "$(pg 'select a from note')" $'a\n\\restrict b'
 	done
 	for file in '\restrict a \\ delete from note' '\restricted a' $'select\n\\restrict a\n1'; do
 		apply pg <<<"$file"
@@ -135,7 +135,7 @@ apply()
 		insert into t values (1, 2), (2, 1)' .dump >dump.sql
 	apply lite <dump.sql
 	assert_status 0
-	[ "$(lite 'select count(*) from t')" = 2 ]
+	assert_equal "$(lite 'select count(*) from t')" 2
 }
 
 @test "tpc-coord: an SQLite table that others refer to can be rebuilt, after following the hint" {
@@ -156,7 +156,7 @@ apply()
 		assert_stderr_has 'a row of child violates a foreign key'
 		apply lite <<<"PRAGMA foreign_keys=OFF; $rebuild PRAGMA foreign_keys=ON;"
 		assert_status 0
-		[ "$(lite 'select a from parent join child using (id)')" = 7 ]
+		assert_equal "$(lite 'select a from parent join child using (id)')" 7
 	done
 }
 
@@ -169,7 +169,7 @@ apply()
 	assert_stderr_has "${options[*]}"
 	apply my < <("${dump[@]}" "${options[@]}")
 	assert_status 0
-	[ "$(my 'select a from note')" = $'it\'s\nit\'s' ]
+	assert_equal "$(my 'select a from note')" $'it\'s\nit\'s'
 }
 
 # Only READ UNCOMMITTED sees the row of the first participant.
@@ -191,6 +191,6 @@ apply()
 		'set transaction read only; delete from note'; do
 		apply my <<<"$file"
 		assert_status 1
-		[ "$(my 'select count(*) from note')" = 1 ]
+		assert_equal "$(my 'select count(*) from note')" 1
 	done
 }

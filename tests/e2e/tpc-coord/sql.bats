@@ -133,7 +133,7 @@ has_open()
 	wait "$!"
 	stop_serve
 	assert_status 65
-	[ "$(cat work)" = early ]
+	assert_equal "$(cat work)" early
 }
 
 @test "tpc-coord: work with a NUL byte is refused" {

@@ -45,7 +45,7 @@ keeps_locks()
 		tpc-coord commit --log log $reader
 	done
 	sqlite3 app/db 'update t set n = n + 10'
-	[ "$(sqlite3 app/db 'select n from t')" = 12 ]
+	assert_equal "$(sqlite3 app/db 'select n from t')" 12
 	stop_serve
 }
 
@@ -88,7 +88,7 @@ increment()
 		for pid in "${pids[@]}"; do
 			wait "$pid"
 		done
-		[ "$(sqlite3 app/db 'pragma integrity_check; select n from t')" = $'ok\n40' ]
+		assert_equal "$(sqlite3 app/db 'pragma integrity_check; select n from t')" $'ok\n40'
 	done
 	stop_serve
 }

@@ -202,14 +202,14 @@ run_plan()
 	plan 'pragma foreign_keys = 2;' 'delete from account'
 	run_plan
 	assert_status 0
-	[ "$(sqlite3 db 'select count(*) from child')" = 0 ]
+	assert_equal "$(sqlite3 db 'select count(*) from child')" 0
 }
 
 @test "tpc-coord: a temporary table does not receive SQLite's commit record" {
 	plan 'create temp table holdfast_tpc (id, is_committed, time);' 'delete from account'
 	run_plan
 	assert_status 0
-	[ "$(sqlite3 db 'select is_committed from holdfast_tpc')" = 1 ]
+	assert_equal "$(sqlite3 db 'select is_committed from holdfast_tpc')" 1
 }
 
 @test "tpc-coord --dry-run: checks SQLite's deferred foreign keys as a commit does" {
@@ -223,7 +223,7 @@ run_plan()
 	plan 'insert into late values (3);' 'insert into account (id) values (3)'
 	run_plan --dry-run
 	assert_status 0
-	[ "$(sqlite3 db 'select id from late')" = 9 ]
+	assert_equal "$(sqlite3 db 'select id from late')" 9
 }
 
 @test "tpc-coord: rebuilding an SQLite table does not delete the rows that refer to it" {
@@ -234,7 +234,7 @@ run_plan()
 	run_plan
 	assert_status 1
 	assert_stderr_has 'DROP TABLE would change'
-	[ "$(sqlite3 db 'select count(*) from child')" = 1 ]
+	assert_equal "$(sqlite3 db 'select count(*) from child')" 1
 	plan 'drop table child;' 'delete from account;' 'drop table account'
 	run_plan
 	assert_status 0
@@ -284,7 +284,7 @@ commit_long_ago()
 	needs_strace
 	commit_long_ago
 	tpc-coord run --log other - <<<$'lite sqlite:db\n update account set note = 1'
-	[ "$(sqlite3 db 'select count(*) from holdfast_tpc')" = 1 ]
+	assert_equal "$(sqlite3 db 'select count(*) from holdfast_tpc')" 1
 	mv db away
 	tpc-coord resolve --log log --reason expired x commit
 	assert_file_is papers/page new

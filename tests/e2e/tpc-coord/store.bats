@@ -109,7 +109,7 @@ has()
 
 is_asleep()
 {
-	[ "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
+	assert_equal "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" 1
 }
 
 shop_has_prepared()
@@ -338,7 +338,7 @@ is_stopped()
 	: >seen
 	HOLDFAST_USER=backup:secret on log recover
 	assert_status 0
-	[ "$(sort -u seen)" = none ]
+	assert_equal "$(sort -u seen)" none
 }
 
 @test "tpc-coord --store: participants that only this host can finish are refused" {

@@ -56,13 +56,13 @@ assert_files()
 	END
 	chmod +x last
 	run -1 commit_through_serve
-	[ "$(readlink current)" = new ]
+	assert_equal "$(readlink current)" new
 	assert_files
 
 	ln -sfn old current
 	touch agree
 	commit_through_serve
-	[ "$(readlink current)" = new ]
+	assert_equal "$(readlink current)" new
 	assert_files old/page
 }
 

@@ -59,7 +59,8 @@ is_settled()
 	"${move[@]}" invoice-1
 	run -1 tpc-coord run --log log -v amount=5000 plan
 	run -65 tpc-coord run --log log --literal amount='10 WHERE false; --' plan
-	[ "$(pg 'select balance from account')" = 920 ]
-	[ "$(my 'select balance from books.account')" = 1080 ]
-	[ "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" = '' ]
+	assert_equal "$(pg 'select balance from account')" 920
+	assert_equal "$(my 'select balance from books.account')" 1080
+	assert_no_output pg 'select gid from pg_prepared_xacts'
+	assert_no_output my 'xa recover'
 }

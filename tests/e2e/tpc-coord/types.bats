@@ -65,7 +65,7 @@ refused()
 	done
 	call run --id t -v amount=2 plan
 	assert_status 0
-	[ "$(my 'select balance from whole' | xargs)" = '98 102' ]
+	assert_equal "$(my 'select balance from whole' | xargs)" '98 102'
 }
 
 @test "tpc-coord: a declared decimal is exact, and its type also applies to exec" {
@@ -88,8 +88,8 @@ refused()
 	done
 	call commit t
 	assert_status 0
-	[ "$(pg 'select balance from account')" = 9007199254741093.98 ]
-	[ "$(my 'select balance from account')" = 9007199254741093.98 ]
+	assert_equal "$(pg 'select balance from account')" 9007199254741093.98
+	assert_equal "$(my 'select balance from account')" 9007199254741093.98
 }
 
 @test "tpc-coord: a wrong declaration, or a parameter without a value, is refused" {

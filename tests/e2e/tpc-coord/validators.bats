@@ -63,7 +63,7 @@ refused()
 	change "${@:2}"
 	assert_status 1
 	assert_stderr_has "$1"
-	[ "$("${list[@]}" | sort)" = "$before" ]
+	assert_equal "$("${list[@]}" | sort)" "$before"
 }
 
 # Set $outside to a validator like `docker compose exec nginx nginx -t`. It opens compose.yaml in
