@@ -31,6 +31,7 @@ static int64_t time_left_ms(uint64_t time_ns, int64_t step_ms, int64_t now_ms)
 bool racy_wait(const struct stamp *stamp, uint64_t *waited_ms)
 {
 	int64_t now_ms = (int64_t)clock_wall_ms();
+	/* An mtime in whole seconds suggests a file system with coarse timestamps. */
 	int64_t step_ms = stamp->mtime_ns % NS_PER_S == 0 ? COARSE_MS : TICK_MS;
 	int64_t mtime_left_ms = time_left_ms(stamp->mtime_ns, step_ms, now_ms);
 	int64_t ctime_left_ms = time_left_ms(stamp->ctime_ns, TICK_MS, now_ms);
@@ -42,7 +43,7 @@ bool racy_wait(const struct stamp *stamp, uint64_t *waited_ms)
 	    (int64_t)stamp->ctime_ns / NS_PER_MS > now_ms + step_ms)
 		return false;
 	if (wait_ms == 0)
-		return true;
+		return true; /* the ticks of both timestamps are over */
 	if (*waited_ms >= WAIT_MAX_MS)
 		return false;
 	clock_pause(wait_ms);

@@ -85,6 +85,7 @@ static void merge_record(void *context, const struct state_record *record)
 	m->records[m->count++] = *record;
 }
 
+/* Atomically replace the state file with the merged records, and add the stops to its header. */
 static int write_merged(const struct merge *m, struct state_header header, const char *path,
 			struct err *err)
 {
@@ -106,6 +107,10 @@ static int write_merged(const struct merge *m, struct state_header header, const
 	return r;
 }
 
+/*
+ * If the damage has a failure for this record, write the failure over the record, unless the record
+ * already has it. On success, add the key to o->recorded, which the caller counts to detect errors.
+ */
 static void overwrite_record(void *context, const struct state_record *record)
 {
 	struct overwrite *o = context;
@@ -154,8 +159,14 @@ static bool overwrite_failures(const struct state_damage *d, const struct state_
 	/* Another link may belong to a snapshot, which must not change. */
 	if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1) {
 		(void)state_file_read_records(fd, overwrite_record, &o); /* only failures count */
+		/*
+		 * A failure is not recorded if its write failed, or the file has no record for it.
+		 */
 		is_done = fd_sync(fd) == 0 && o.recorded.count == d->keys.count;
-		/* Only an update ends a stop, so a copy that is only scrubbed gets none. */
+		/*
+		 * Flag the unrecorded failures in the header. Only an update clears that flag, so
+		 * do not set it for a copy of the tree on which no update has ever run.
+		 */
 		if (!is_done && source->header.history.updated_s != 0)
 			stops |= STOP_UNRECORDED;
 		is_done &= overwrite_stops(fd, source->header, stops);
@@ -169,25 +180,27 @@ static bool overwrite_failures(const struct state_damage *d, const struct state_
 int state_damage_save(const struct state_damage *d, struct state_source *source, const char *path,
 		      struct err *err)
 {
-	struct merge m = { .damage = d,
-			   .is_merged = mem_zalloc(d->keys.count, sizeof(bool)),
-			   .is_changed = (d->stops & ~source->header.history.stops) != 0 };
+	struct merge merge = { .damage = d,
+			       .is_merged = mem_zalloc(d->keys.count, sizeof(bool)),
+			       .is_changed = (d->stops & ~source->header.history.stops) != 0 };
 	int r = 0;
 
-	state_source_read(source, merge_record, &m);
+	state_source_read(source, merge_record, &merge);
+	/* Append the failures for which the file has no record. */
 	for (size_t i = 0; i < d->keys.count; i++)
-		if (!m.is_merged[i]) {
-			merge_record(&m, &d->failures[i]);
-			m.is_changed = true;
+		if (!merge.is_merged[i]) {
+			merge_record(&merge, &d->failures[i]);
+			merge.is_changed = true;
 		}
-	if (m.is_changed || !source->has_header || source->is_damaged)
-		r = write_merged(&m, source->header, path, err);
+	if (merge.is_changed || !source->has_header || source->is_damaged)
+		r = write_merged(&merge, source->header, path, err);
+	/* The replacement has failed, as on a full disk, so try to write in place. */
 	if (r < 0 && source->has_header && overwrite_failures(d, source, path)) {
 		if (r == -EIO) /* the damage is saved, but the disk may be failing */
 			log_warning_cause(err, "cannot replace %s", path);
 		r = 0;
 	}
-	mem_free(m.is_merged);
-	mem_free(m.records);
+	mem_free(merge.is_merged);
+	mem_free(merge.records);
 	return r;
 }

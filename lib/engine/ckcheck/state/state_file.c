@@ -119,39 +119,45 @@ int state_file_read_header(int fd, struct state_header *out)
 		*fields[i] = wire_u64(&w);
 	out->history.follows_links = wire_u32(&w);
 	out->history.is_renewing = wire_u32(&w);
-	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1);
+	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1); /* only known ones */
 	out->history.stops = wire_u32(&w);
 	out->history.base_mount_level = wire_u32(&w);
 	return 0;
 }
 
-static bool parse_record(const char *bytes, struct state_record *r)
+/* Decode a record into *record. Return whether it is valid and has the right checksum. */
+static bool parse_record(const char *bytes, struct state_record *record)
 {
 	struct wire w = wire_reader(span_of(bytes, STATE_RECORD_BYTES));
 
-	r->key = wire_u64(&w);
-	r->stamp.size = wire_u64(&w);
-	r->stamp.mtime_ns = wire_u64(&w);
-	r->stamp.ctime_ns = wire_u64(&w);
-	r->stamp.inode = wire_u64(&w);
-	r->stamp.access.uid = wire_u32(&w);
-	r->stamp.access.gid = wire_u32(&w);
-	r->stamp.access.mode = wire_u16(&w);
-	r->stamp.access.acl_rights = r->stamp.access.mode >> ACL_RIGHTS_SHIFT & 07;
-	r->stamp.access.mode &= S_IFMT | 0777;
-	r->verified_s = wire_u32(&w);
-	r->birth = wire_u32(&w);
-	r->condition = wire_u8(&w);
-	r->is_denied = (r->condition & DENIED_BIT) != 0;
-	r->stamp.has_failed = (r->condition & FAILED_BIT) != 0;
-	r->stamp.had_other_owner = (r->condition & OTHER_OWNER_BIT) != 0;
-	r->condition &= OTHER_OWNER_BIT - 1;
-	r->marks = wire_u8(&w);
-	r->mount_level = wire_u8(&w);
-	r->is_replaced = (r->mount_level & REPLACED_BIT) != 0;
-	r->mount_level &= REPLACED_BIT - 1;
-	r->root_depth = wire_u8(&w);
-	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
+	record->key = wire_u64(&w);
+	record->stamp.size = wire_u64(&w);
+	record->stamp.mtime_ns = wire_u64(&w);
+	record->stamp.ctime_ns = wire_u64(&w);
+	record->stamp.inode = wire_u64(&w);
+	record->stamp.access.uid = wire_u32(&w);
+	record->stamp.access.gid = wire_u32(&w);
+	/* The rights of the ACL are stored in place of the set-ID and sticky bits of the mode. */
+	record->stamp.access.mode = wire_u16(&w);
+	record->stamp.access.acl_rights = record->stamp.access.mode >> ACL_RIGHTS_SHIFT & 07;
+	record->stamp.access.mode &= S_IFMT | 0777;
+	record->verified_s = wire_u32(&w);
+	record->birth = wire_u32(&w);
+	/*
+	 * The condition shares its byte with three flags, of which OTHER_OWNER_BIT is the lowest.
+	 */
+	record->condition = wire_u8(&w);
+	record->is_denied = (record->condition & DENIED_BIT) != 0;
+	record->stamp.has_failed = (record->condition & FAILED_BIT) != 0;
+	record->stamp.had_other_owner = (record->condition & OTHER_OWNER_BIT) != 0;
+	record->condition &= OTHER_OWNER_BIT - 1;
+	record->marks = wire_u8(&w);
+	/* The mount level shares its byte with one flag. */
+	record->mount_level = wire_u8(&w);
+	record->is_replaced = (record->mount_level & REPLACED_BIT) != 0;
+	record->mount_level &= REPLACED_BIT - 1;
+	record->root_depth = wire_u8(&w);
+	return record->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
 }
 
 uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context)
@@ -220,10 +226,12 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u64(&w, record->stamp.inode);
 	wire_put_u32(&w, record->stamp.access.uid);
 	wire_put_u32(&w, record->stamp.access.gid);
+	/* The rights of the ACL take the place of the set-ID and sticky bits of the mode. */
 	wire_put_u16(&w, (uint16_t)(record->stamp.access.mode | record->stamp.access.acl_rights
 									<< ACL_RIGHTS_SHIFT));
 	wire_put_u32(&w, record->verified_s);
 	wire_put_u32(&w, record->birth);
+	/* The condition and the mount level share their bytes with flags. */
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |
 				  (record->stamp.had_other_owner ? OTHER_OWNER_BIT : 0)));

@@ -64,11 +64,13 @@ static enum directory_presence look_up(struct search *s, struct span path)
 	return (enum directory_presence)(*map_find(&s->directories, path));
 }
 
+/* Create a group for each directory above a vanished file that may be an absent disk. */
 static void add_groups(struct search *s, const struct witness_file *file)
 {
 	for (struct ascent a = ascent_of(file); ascend(&a);) {
 		const enum directory_presence presence = look_up(s, a.path);
 
+		/* If the mount point is unknown, the nearest existing directory stands for it. */
 		a.is_last |=
 			file->mount_level == MOUNT_LEVEL_UNKNOWN && presence != DIRECTORY_MISSING;
 		if (a.is_last || presence == DIRECTORY_DANGLING ||
@@ -77,6 +79,7 @@ static void add_groups(struct search *s, const struct witness_file *file)
 	}
 }
 
+/* Count a file in the group of each directory above it, up to its mount point. */
 static void count_file(struct search *s, size_t index)
 {
 	const struct witness_file file = s->facts->file(s->facts->context, index);
@@ -87,8 +90,10 @@ static void count_file(struct search *s, size_t index)
 		const uint64_t *number = map_find(&s->names, a.path);
 		struct group *g = number == NULL ? NULL : &s->groups[*number];
 
-		if (g == NULL || g->has_witness)
-			continue;
+		if (g == NULL)
+			continue; /* the directory is not suspect */
+		if (g->has_witness)
+			continue; /* another file has proved that the disk is present */
 		g->vanished += file.presence == PRESENCE_VANISHED;
 		g->moved += file.presence == PRESENCE_MOVED;
 		g->has_witness = s->facts->is_original(s->facts->context, index);
@@ -99,6 +104,7 @@ void witness_find_suspects(const struct witness_facts *facts, struct failure_sam
 {
 	struct search s = { .facts = facts };
 
+	/* Create the groups from the vanished files, and then count all files in them. */
 	for (size_t i = 0; i < facts->count; i++) {
 		const struct witness_file file = facts->file(facts->context, i);
 
