@@ -53,18 +53,19 @@ bool algorithms_parse(struct span text, struct algorithms *out, const char **why
 	while (cut_algorithm(&text, &name)) {
 		enum digest_id id = find_digest(name);
 		uint32_t bit = (uint32_t)1 << id;
+		const bool is_checksum = id == DIGEST_COUNT; /* no digest has this name */
 
-		if (id == DIGEST_COUNT && a.checksum.kind != CHECKSUM_NONE) {
+		if (is_checksum && a.checksum.kind != CHECKSUM_NONE) {
 			*why = "at most one crc:NAME or simple checksum is allowed";
 			return false;
 		}
-		if (id == DIGEST_COUNT && !checksum_parse(name, &a.checksum, why))
+		if (is_checksum && !checksum_parse(name, &a.checksum, why))
 			return false;
 		if ((a.digests & bit) != 0) {
 			*why = "an algorithm is specified twice";
 			return false;
 		}
-		a.digests |= id == DIGEST_COUNT ? 0 : bit;
+		a.digests |= is_checksum ? 0 : bit;
 		a.ids[a.count++] = id;
 	}
 	*out = a;

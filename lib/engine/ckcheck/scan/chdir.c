@@ -24,9 +24,13 @@ bool chdir_enter(struct chdir_scope *scope, const char *dir, const struct subtre
 	scope->left = -1;
 	if (dir == NULL)
 		return true;
+	/* Keep the directory that is being left open, so that chdir_leave can return to it. */
 	scope->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
 	fd = scope->left < 0 ? scope->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
-	r = fd < 0 ? fd : fchdir(fd) < 0 ? -errno : 0;
+	if (fd < 0)
+		r = fd;
+	else
+		r = fchdir(fd) < 0 ? -errno : 0;
 	fd_release(fd);
 	if (r == 0)
 		return true;

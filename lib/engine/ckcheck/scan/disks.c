@@ -118,6 +118,7 @@ static char *find_disk(const char *directory, dev_t number)
 
 	buf_addf(&start, "%s/%u:%u", directory, major(number), minor(number));
 	path = buf_detach(&start, NULL);
+	/* Descend through partitions and volumes until a whole disk is reached. */
 	for (unsigned layer = 0; layer < LAYERS_MAX && realpath(path, real) != NULL; layer++) {
 		mem_free(path);
 		path = find_parent_device(real);
@@ -128,6 +129,7 @@ static char *find_disk(const char *directory, dev_t number)
 	return NULL;
 }
 
+/* Append a device, which shares the mutex of the first device on the same rotational disk. */
 static void add_device(struct disks *d, dev_t number)
 {
 	struct device *new = &d->devices[d->count++], *same = d->devices;
@@ -153,6 +155,7 @@ pthread_mutex_t *disks_lock_of(struct disks *d, const struct stat *st)
 	pthread_mutex_lock(&d->lock);
 	while (i < d->count && d->devices[i].number != number)
 		i++;
+	/* Add an unknown device. If the table is full, the device gets no mutex. */
 	if (i == d->count && i < DEVICES_MAX)
 		add_device(d, number);
 	lock = i < d->count ? d->devices[i].lock : NULL;

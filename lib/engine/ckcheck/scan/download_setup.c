@@ -27,11 +27,14 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 		mem_free(label);
 		return EXIT_USAGE;
 	}
-	if (url_scheme(path) != URL_HTTPS || tls->credentials != NULL)
+	if (url_scheme(path) != URL_HTTPS)
 		return EXIT_YES;
+	if (tls->credentials != NULL)
+		return EXIT_YES; /* they were loaded for an earlier operand */
 	tls->files = tls_options_copy(tls_options_with_environment(given));
 	r = tls_credentials_open(&tls->credentials,
 				 &(struct tls_credentials_config){ .files = tls->files }, &err);
+	/* Also prepare credentials that do not present the client's certificate. */
 	if (r == 0 && tls->files.cert != NULL) {
 		const struct tls_credentials_config anonymous = {
 			.files = { .ca = tls->files.ca, .crl = tls->files.crl }

@@ -42,6 +42,7 @@ static bool is_excluded(const struct hash_job *job, const struct candidate *c)
 	return job->part_count > 0 && multipart_count(job->size, c->part_size) > job->part_count;
 }
 
+/* Read the whole input, and add it to the digest of each candidate that can still match. */
 static int read_input(struct pass *p)
 {
 	struct hash_job *job = p->job;
@@ -72,10 +73,12 @@ static int finish_candidate(struct hash_job *job, struct candidate *c)
 	size_t size = digest_alg(c->id)->size;
 	int r;
 
+	/* Without a part count, compute the digest: an ordinary one for less than one part. */
 	if (job->part_count == 0)
 		return job->size < c->part_size
 			       ? multipart_end_plain(&c->digest, job->digests[c->id])
 			       : multipart_end(&c->digest, job->digests[c->id]);
+	/* Otherwise verify it. Both the digest and the number of parts must match. */
 	r = multipart_end(&c->digest, digest);
 	if (r == 0 && multipart_count(job->size, c->part_size) == job->part_count &&
 	    memcmp(digest, job->expected, size) == 0)
@@ -83,6 +86,10 @@ static int finish_candidate(struct hash_job *job, struct candidate *c)
 	return r;
 }
 
+/*
+ * Read the input once, with one candidate digest for each combination of a part size in `sizes` and
+ * an algorithm of the job. Store the results in the job.
+ */
 static int run_pass(struct pass *p, const uint64_t *sizes, size_t size_count)
 {
 	int r = 0;
@@ -118,21 +125,25 @@ int hash_multipart_run(const struct hasher_config *config, struct hash_job *job,
 			  .is_seekable = S_ISREG(st->st_mode) && fd != STDIN_FILENO,
 			  .block = block };
 	uint64_t sizes[MULTIPART_GUESSES_MAX] = { job->part_size };
-	size_t count = 1, first;
+	size_t size_count = 1, first_pass_count;
 	int r;
 
 	assert((job->algs & ~(uint32_t)MULTIPART_ALGS) == 0);
+	/* Make each digest differ from the expected one, until a matching candidate replaces it. */
 	for (uint32_t algs = job->algs; algs != 0; algs &= algs - 1)
-		job->digests[__builtin_ctz(algs)][0] =
-			(uint8_t)~job->expected[0]; /* no match yet */
+		job->digests[__builtin_ctz(algs)][0] = (uint8_t)~job->expected[0];
+	/*
+	 * Guess the part size if it is unknown, or makes no difference because there is one part.
+	 */
 	if (job->part_size == 0 || job->part_count == 1)
-		count = multipart_guess(p.is_seekable ? (uint64_t)st->st_size
-						      : MULTIPART_SIZE_UNKNOWN,
-					job->part_count, sizes);
-	first = p.is_seekable && count > 0 ? 1 : count;
-	r = run_pass(&p, sizes, first);
-	if (r == 0 && first < count && hash_match(job) == DIGEST_COUNT)
-		r = run_pass(&p, sizes + first, count - first);
+		size_count = multipart_guess(p.is_seekable ? (uint64_t)st->st_size
+							   : MULTIPART_SIZE_UNKNOWN,
+					     job->part_count, sizes);
+	/* If the input can be read again, try the likeliest size alone first. */
+	first_pass_count = p.is_seekable && size_count > 0 ? 1 : size_count;
+	r = run_pass(&p, sizes, first_pass_count);
+	if (r == 0 && first_pass_count < size_count && hash_match(job) == DIGEST_COUNT)
+		r = run_pass(&p, sizes + first_pass_count, size_count - first_pass_count);
 	return r;
 }
 
@@ -141,8 +152,10 @@ bool hash_multipart_is_undecided(const struct hash_job *job, struct err *err)
 	uint64_t count;
 
 	/* With one part, or with more parts than bytes, the part size makes no difference. */
-	if (job->part_count <= 1 || job->part_count > job->size || hash_match(job) != DIGEST_COUNT)
+	if (job->part_count <= 1 || job->part_count > job->size)
 		return false;
+	if (hash_match(job) != DIGEST_COUNT)
+		return false; /* it matches */
 	if (job->part_size == 0) {
 		(void)err_set_hinted(err, -ENODATA,
 				     "cannot verify a multipart checksum: no common part size "
@@ -153,7 +166,7 @@ bool hash_multipart_is_undecided(const struct hash_job *job, struct err *err)
 	}
 	count = multipart_count(job->size, job->part_size);
 	if (count == job->part_count)
-		return false;
+		return false; /* the given part size fits, so the data differs */
 	(void)err_set(err, -ENODATA,
 		      "cannot verify a multipart checksum: it has %llu parts, but "
 		      "--part-size gives %llu, so either the part size or the length of "

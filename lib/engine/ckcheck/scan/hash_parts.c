@@ -84,13 +84,18 @@ static void end_turn(struct parallel_read *r, unsigned id)
 	pthread_mutex_unlock(&r->lock);
 }
 
-/* Queue a prepared part, and add all queued parts that are now in sequence. */
+/*
+ * Queue the intermediate result of part `number` for algorithm `id`, and add all queued parts that
+ * are now in sequence. The queue is a ring of AHEAD slots, in which a length of 0 marks a free
+ * slot.
+ */
 static void submit_part(struct parallel_read *r, unsigned id, const struct part *part,
 			uint64_t number)
 {
 	struct part *next;
 
 	pthread_mutex_lock(&r->lock);
+	/* Wait until the ring has room for this part, or another thread has failed. */
 	while (number - r->added[id] >= AHEAD && r->result == 0)
 		pthread_cond_wait(&r->moved, &r->lock);
 	r->prepared[id][number % AHEAD] = *part;
@@ -108,6 +113,11 @@ static void submit_part(struct parallel_read *r, unsigned id, const struct part 
 	pthread_mutex_unlock(&r->lock);
 }
 
+/*
+ * Add part `number` to each digest and to the checksum. If an algorithm is parallelizable, queue
+ * the part's intermediate result. Otherwise, and for the last part of a digest, wait until all
+ * earlier parts have been added.
+ */
 static void add_part(struct parallel_read *r, struct part *part, uint64_t number)
 {
 	const struct hash_parts *p = r->parts;
@@ -166,7 +176,7 @@ static void work(struct parallel_read *r, char *block, bool is_helper)
 			start_helper(r);
 		n = hash_source_read(p->fd, p->reading, block, size, offset);
 		if (n != (int64_t)size) {
-			stop(r, n < 0 ? (int)n : 1);
+			stop(r, n < 0 ? (int)n : 1); /* 1: the file has become shorter */
 			return;
 		}
 		progress_add(p->progress, p->path, size);
@@ -211,12 +221,15 @@ static size_t cached_part_bytes(void)
 
 int hash_parts_run(const struct hash_parts *parts)
 {
-	unsigned serial = count_serial(parts);
+	/*
+	 * A serial algorithm must process the parts in order, so it can keep only one thread busy.
+	 */
+	unsigned serial_count = count_serial(parts);
 	struct parallel_read r = { .parts = parts,
 				   /* Larger parts mean fewer handoffs for serial digests. */
-				   .part_bytes =
-					   serial > 0 ? DIGEST_PART_BYTES : cached_part_bytes(),
-				   .helpers_max = serial > 0 ? serial : HELPERS_MAX };
+				   .part_bytes = serial_count > 0 ? DIGEST_PART_BYTES
+								  : cached_part_bytes(),
+				   .helpers_max = serial_count > 0 ? serial_count : HELPERS_MAX };
 
 	if (parts->size < HASH_PARTS_BYTES_MIN)
 		r.helpers_max = 0;

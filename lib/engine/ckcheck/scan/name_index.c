@@ -27,6 +27,7 @@ static struct name_slot *find_slot(const struct name_index *names, name_index_fn
 	return &names->slots[at];
 }
 
+/* Double the number of slots, and insert the used slots again by their stored hashes. */
 static void grow(struct name_index *names)
 {
 	size_t count = names->slot_count == 0 ? FIRST_SLOTS : 2 * names->slot_count;
@@ -36,7 +37,7 @@ static void grow(struct name_index *names)
 		size_t at = names->slots[i].hash & (count - 1);
 
 		if (names->slots[i].number == 0)
-			continue;
+			continue; /* an empty slot */
 		while (slots[at].number != 0)
 			at = (at + 1) & (count - 1);
 		slots[at] = names->slots[i];

@@ -44,17 +44,18 @@ void path_aliases_find(struct path_aliases *aliases, const char *directory)
 struct span path_aliases_name(struct path_aliases *aliases, size_t index, const char *path)
 {
 	const char *directory = aliases->directories[index], *below = path;
-	bool has_slash = directory[0] == '\0' || strcmp(directory, "/") == 0;
+	bool needs_slash = directory[0] != '\0' && strcmp(directory, "/") != 0;
 
 	if (index == 0)
 		return path_strip_dot(path);
+	/* Skip the directory as it was typed, and the slashes that follow it. */
 	for (const char *given = aliases->directories[0]; *given != '\0' && *given == *below;
 	     given++)
 		below++;
 	below += strspn(below, "/");
 	/* Truncation is harmless: such a result is longer than any valid path. */
 	(void)snprintf(aliases->name, sizeof(aliases->name), "%s%s%s", directory,
-		       has_slash ? "" : "/", below);
+		       needs_slash ? "/" : "", below);
 	return span_str(aliases->name);
 }
 
@@ -80,10 +81,15 @@ bool path_aliases_require_beneath(struct path_aliases_cache *cache, struct span 
 	size_t end = anchor_length(name);
 	char real[PATH_MAX];
 
-	if (end == 0 ||
-	    (cache->len >= end && span_starts(name, span_of(cache->prefix, cache->len)) &&
-	     ends_component(name, cache->len)))
-		return true;
+	if (end == 0)
+		return true; /* the name is relative, and has no ".." */
+	if (cache->len >= end && span_starts(name, span_of(cache->prefix, cache->len)) &&
+	    ends_component(name, cache->len))
+		return true; /* its prefix has already passed for an earlier name */
+	/*
+	 * Look for a prefix that includes the leading "/" or the last "..", and that resolves to
+	 * the current directory or below it. Remember that prefix in the cache.
+	 */
 	for (cache->len = 0; end <= name.len && end < PATH_MAX; end++) {
 		if (!ends_component(name, end))
 			continue;

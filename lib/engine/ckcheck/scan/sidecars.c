@@ -125,23 +125,25 @@ static bool has_stem(const struct sidecars *sidecars, const char *path, size_t c
 
 bool sidecars_has_name(const struct sidecars *sidecars, const char *path)
 {
-	static const char *const ends[] = { SIDECAR_STATE,
-					    SIDECAR_STATE SIDECAR_LOCK,
-					    SIDECAR_STATE SIDECAR_PENDING,
-					    SIDECAR_STATE SIDECAR_LOG,
-					    SIDECAR_PREVIOUS,
-					    SIDECAR_DAMAGED,
-					    SIDECAR_RECOVERY };
+	static const char *const suffixes[] = { SIDECAR_STATE,
+						SIDECAR_STATE SIDECAR_LOCK,
+						SIDECAR_STATE SIDECAR_PENDING,
+						SIDECAR_STATE SIDECAR_LOG,
+						SIDECAR_PREVIOUS,
+						SIDECAR_DAMAGED,
+						SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 
 	if (is_named(sidecars, path, name))
 		return true;
-	for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
-		size_t cut = strlen(ends[i]);
+	for (size_t i = 0; i < ARRAY_COUNT(suffixes); i++) {
+		size_t suffix_len = strlen(suffixes[i]);
 
-		if (span_ends(name, span_of(ends[i], cut)) &&
-		    (is_named(sidecars, path, span_of(name.data, name.len - cut)) ||
-		     has_stem(sidecars, path, cut)))
+		if (!span_ends(name, span_of(suffixes[i], suffix_len)))
+			continue;
+		/* Without the suffix, the path must be an added file, by its name or its inode. */
+		if (is_named(sidecars, path, span_of(name.data, name.len - suffix_len)) ||
+		    has_stem(sidecars, path, suffix_len))
 			return true;
 	}
 	return false;

@@ -70,6 +70,10 @@ static int open_component(int dir_fd, struct span component, int flags)
 	return fd;
 }
 
+/*
+ * Open `name` beneath root_fd one component at a time, following no link. `flags` apply to the last
+ * component. Return a descriptor or a negative errno.
+ */
 static int open_by_components(int root_fd, const char *name, int flags)
 {
 	int fd = root_fd;
@@ -114,7 +118,10 @@ static bool cut_component(struct span *path)
 
 	if (path->len == 0 || (path->len == 1 && slash != NULL))
 		return false;
-	path->len = slash == NULL ? 0 : slash == path->data ? 1 : (size_t)(slash - path->data);
+	if (slash == NULL)
+		path->len = 0;
+	else
+		path->len = slash == path->data ? 1 : (size_t)(slash - path->data);
 	return true;
 }
 
@@ -127,12 +134,15 @@ static int find_root(const struct subtree *subtree, const char *name, const char
 	struct span prefix = spelling_of(name);
 	int fd = SUBTREE_OUTSIDE;
 
+	/* Try each prefix of the name as the path of a root, the longest first. */
 	do {
 		const uint64_t *index = map_find(&subtree->spellings, prefix);
 		const char *rest = prefix.data + prefix.len;
 
-		if (index == NULL || has_dot_dot(rest))
-			continue;
+		if (index == NULL)
+			continue; /* no root has this path */
+		if (has_dot_dot(rest))
+			continue; /* the rest could lead out of this root */
 		fd = subtree->roots[*index];
 		rest += strspn(rest, "/");
 		*rest_out = *rest == '\0' ? "." : rest;
@@ -175,15 +185,17 @@ int subtree_add(struct subtree *subtree, const char *directory, const struct sub
 
 	if (directory[0] == '\0')
 		return -ENOENT;
-	if (known != NULL)
+	if (known != NULL) /* it was added before, so repeat the result */
 		return subtree->roots[*known] < 0 ? subtree->roots[*known] : 0;
 	if (subtree->count == 1)
 		fd_raise_limit(); /* there may be thousands of operands */
 	fd = subtree_open(via, directory, O_PATH | O_DIRECTORY);
 	subtree->roots =
 		mem_room(subtree->roots, subtree->count, &subtree->cap, sizeof(*subtree->roots));
+	/* An error is stored too, so that the names below this root can report it. */
 	subtree->roots[subtree->count] = fd;
 	path_aliases_find(&aliases, directory);
+	/* The first alias is the path as typed. Add the others if they lead to the same place. */
 	for (size_t i = 0; i < aliases.count; i++)
 		if (i == 0 || leads_to(via, aliases.directories[i], fd))
 			(void)map_add(&subtree->spellings, spelling_of(aliases.directories[i]),
@@ -212,24 +224,29 @@ int subtree_root_depth(const struct subtree *subtree, const char *name)
 	return depth + (prefix.len > 0 && prefix.data[prefix.len - 1] != '/');
 }
 
-/* A link to an own file has files of ckcheck next to it, and its target is replaced in place. */
 void subtree_restrict_writes(const struct subtree *subtree, const char *const *own_files,
 			     size_t count)
 {
-	int *fds = mem_zalloc(subtree->count + 2 * count + 1, sizeof(*fds)),
-	    *own = fds + subtree->count;
+	/* The writable directories: first the roots, and then two for each own file. */
+	int *fds = mem_zalloc(subtree->count + 2 * count + 1, sizeof(*fds));
+	int *own = fds + subtree->count;
 
 	for (size_t i = 0; i < subtree->count; i++)
 		fds[i] = subtree->roots[i];
 	for (size_t i = 0; i < count; i++) {
 		struct safe_path target = { .dir_fd = -1 };
 
+		/*
+		 * An own file that is a directory needs only itself. Any other may be a link, and
+		 * needs both the directory of its name, where ckcheck keeps more files, and the
+		 * directory of its target, which is replaced there.
+		 */
 		own[2 * i] = subtree_open(&subtree_own, own_files[i], O_PATH | O_DIRECTORY);
 		if (own[2 * i] < 0 && safe_path_resolve(&target, own_files[i], NULL) == 0)
 			own[2 * i] = subtree_open_parent(&subtree_own, own_files[i]);
 		own[2 * i + 1] = target.dir_fd;
 	}
-	trace_keep_open();
+	trace_keep_open(); /* the trace file may lie outside these directories */
 	landlock_restrict_writes(fds, subtree->count + 2 * count);
 	for (size_t i = 0; i < 2 * count; i++)
 		fd_release(own[i]);
@@ -253,7 +270,10 @@ static int open_without_links(const struct subtree *subtree, const char *name, i
 	return fd == -EAGAIN || fd == -EINTR ? open_by_components(root_fd, rest, flags) : fd;
 }
 
-/* A missing file is judged by the nearest existing directory above it. */
+/*
+ * Open a name whose links or ".." may lead to a file of the tree: resolve it with realpath, and
+ * open the result without following links. With O_NOFOLLOW, resolve only the directory of the name.
+ */
 static int open_through_inner_links(const struct subtree *subtree, const char *name, int flags)
 {
 	char real[PATH_MAX], *path = (flags & O_NOFOLLOW) != 0 ? path_dir(name) : NULL;
@@ -267,6 +287,10 @@ static int open_through_inner_links(const struct subtree *subtree, const char *n
 		mem_free(path);
 		return fd;
 	}
+	/*
+	 * The name cannot be resolved, and fd is the error. If the nearest existing directory above
+	 * it is outside the tree, return SUBTREE_OUTSIDE instead.
+	 */
 	for (struct span above = span_str(name); above.len < PATH_MAX && cut_component(&above);) {
 		bool exists;
 
@@ -292,6 +316,10 @@ static int open_through_trusted_links(const char *name, int flags)
 
 int subtree_open(const struct subtree *subtree, const char *name, int flags)
 {
+	/*
+	 * First try to open the name beneath a root, without links. An unbounded tree has no roots,
+	 * so it continues as if that attempt had met a link.
+	 */
 	const int fd =
 		subtree->is_unbounded ? SUBTREE_LINK : open_without_links(subtree, name, flags);
 
@@ -350,11 +378,14 @@ struct span subtree_read_head(const struct subtree *subtree, const char *name, c
 int subtree_open_parent(const struct subtree *subtree, const char *name)
 {
 	char *directory = path_dir(name);
-	int fd = has_dot_dot(path_name(name)) ? SUBTREE_OUTSIDE
-		 : subtree->is_unbounded
-			 ? subtree_open(subtree, directory, O_PATH | O_DIRECTORY)
-			 : open_without_links(subtree, directory, O_PATH | O_DIRECTORY);
+	int fd;
 
+	if (has_dot_dot(path_name(name)))
+		fd = SUBTREE_OUTSIDE;
+	else if (subtree->is_unbounded)
+		fd = subtree_open(subtree, directory, O_PATH | O_DIRECTORY);
+	else
+		fd = open_without_links(subtree, directory, O_PATH | O_DIRECTORY);
 	mem_free(directory);
 	return fd;
 }
@@ -443,8 +474,10 @@ bool subtree_has(const struct subtree *subtree, const char *name)
 int subtree_remove(const struct subtree *subtree, const char *name)
 {
 	const int dir_fd = subtree_open_parent(subtree, name);
-	int r = dir_fd < 0 ? dir_fd : unlinkat(dir_fd, path_name(name), 0) < 0 ? -errno : 0;
+	int r = dir_fd;
 
+	if (dir_fd >= 0)
+		r = unlinkat(dir_fd, path_name(name), 0) < 0 ? -errno : 0;
 	fd_release(dir_fd);
 	return r;
 }
@@ -452,8 +485,10 @@ int subtree_remove(const struct subtree *subtree, const char *name)
 int subtree_make_directory(const struct subtree *subtree, const char *name, mode_t mode)
 {
 	const int dir_fd = subtree_open_parent(subtree, name);
-	int r = dir_fd < 0 ? dir_fd : mkdirat(dir_fd, path_name(name), mode) < 0 ? -errno : 0;
+	int r = dir_fd;
 
+	if (dir_fd >= 0)
+		r = mkdirat(dir_fd, path_name(name), mode) < 0 ? -errno : 0;
 	fd_release(dir_fd);
 	return r;
 }
@@ -543,15 +578,22 @@ int subtree_cursor_stat_regular(struct subtree_cursor *c, const char *name, stru
 	return require_regular(c->tree, name, st, subtree_cursor_lstat(c, name, st));
 }
 
+/*
+ * Get the status and birth time of `name` in the directory fd, or of fd itself if `name` is empty,
+ * without following a link. Return 0 or a negative errno.
+ */
 static int examine_at(int fd, const char *name, struct subtree_file *out)
 {
 	const int flags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
 	struct statx x;
 
 	out->birth_ns = 0;
-	/* A sandbox may forbid statx. */
-	if (statx(fd, name, flags, STATX_BASIC_STATS | STATX_BTIME, &x) < 0)
-		return errno == ENOENT || fstatat(fd, name, &out->st, flags) < 0 ? -errno : 0;
+	if (statx(fd, name, flags, STATX_BASIC_STATS | STATX_BTIME, &x) < 0) {
+		if (errno == ENOENT)
+			return -errno;
+		/* A sandbox may forbid statx, so do without the birth time. */
+		return fstatat(fd, name, &out->st, flags) < 0 ? -errno : 0;
+	}
 	out->st = (struct stat){
 		.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
 		.st_ino = x.stx_ino,

@@ -99,21 +99,21 @@ static bool is_ancestor(const struct walker *w, const struct stat *st)
  */
 static void push_directory(struct walker *w, char *path, const struct stat *st)
 {
-	struct directory d = subtree_list(w->config->tree, path);
-	struct walk_directory f = { .path = path,
-				    .names = BUF_INIT(UINT32_MAX),
-				    .device = st->st_dev,
-				    .inode = st->st_ino };
+	struct directory listing = subtree_list(w->config->tree, path);
+	struct walk_directory directory = { .path = path,
+					    .names = BUF_INIT(UINT32_MAX),
+					    .device = st->st_dev,
+					    .inode = st->st_ino };
 
-	while (directory_next(&d))
-		add_name(&f, d.name, d.type);
-	if (directory_close(&d) < 0 && !has_vanished(w, d.error))
-		report_failure(w, path, -d.error);
-	if (buf_error(&f.names) < 0)
+	while (directory_next(&listing))
+		add_name(&directory, listing.name, listing.type);
+	if (directory_close(&listing) < 0 && !has_vanished(w, listing.error))
+		report_failure(w, path, -listing.error);
+	if (buf_error(&directory.names) < 0)
 		report_failure(w, path, EOVERFLOW);
-	text_sort(f.names.data, f.offsets, (uint32_t)f.count);
+	text_sort(directory.names.data, directory.offsets, (uint32_t)directory.count);
 	w->stack = mem_room(w->stack, w->depth, &w->stack_cap, sizeof(w->stack[0]));
-	w->stack[w->depth++] = f;
+	w->stack[w->depth++] = directory;
 }
 
 /*
@@ -126,16 +126,21 @@ static const char *skip_reason(struct walker *w, const char *path, const struct 
 	const struct {
 		uint64_t device, inode;
 	} key = { st->st_dev, st->st_ino };
-	size_t root = w->root == NULL ? 0 : strlen(w->root);
+	size_t root_len = w->root == NULL ? 0 : strlen(w->root);
 	char real[PATH_MAX];
 	struct stat link;
 
 	if (is_ancestor(w, st))
 		return "symbolic link to an ancestor directory";
 	if (w->root != NULL && subtree_lstat(w->config->tree, path, &link) == 0 &&
-	    S_ISLNK(link.st_mode) && realpath(path, real) != NULL &&
-	    strncmp(real, w->root, root) == 0 && real[root] == '/')
-		return "symbolic link to a directory that is read under its own name";
+	    S_ISLNK(link.st_mode)) {
+		const bool leads_below_start = realpath(path, real) != NULL &&
+					       strncmp(real, w->root, root_len) == 0 &&
+					       real[root_len] == '/';
+
+		if (leads_below_start)
+			return "symbolic link to a directory that is read under its own name";
+	}
 	if (!map_add(&w->entered, span_of(&key, sizeof(key)), 0))
 		return "directory already read under another name";
 	return NULL;
@@ -150,21 +155,25 @@ static void pop_directory(struct walker *w)
 	mem_free(directory->path);
 }
 
+/*
+ * Return whether an --exclude pattern matches `path`. A trailing slash restricts the pattern to
+ * directories. A pattern without any other slash is matched against the last component only.
+ */
 static bool matches_pattern(const char *pattern, const char *path, bool is_directory)
 {
 	struct span text = path_strip_dot(pattern);
-	bool is_for_directories = span_ends(text, SPAN_LITERAL("/")), does_fit;
+	bool is_for_directories = span_ends(text, SPAN_LITERAL("/")), is_match;
 	char *plain;
 
 	if (is_for_directories && !is_directory)
 		return false;
-	text.len -= is_for_directories;
+	text.len -= is_for_directories ? 1 : 0; /* drop the trailing slash */
 	plain = mem_copy(text.data, text.len);
-	does_fit = strchr(plain, '/') == NULL
+	is_match = strchr(plain, '/') == NULL
 			   ? fnmatch(plain, path_name(path), 0) == 0
 			   : fnmatch(plain, path_strip_dot(path).data, FNM_PATHNAME) == 0;
 	mem_free(plain);
-	return does_fit;
+	return is_match;
 }
 
 static bool matches_any(const struct walker *w, const char *path, bool is_directory)
@@ -229,39 +238,63 @@ static int examine(struct walker *w, const char *path, struct stat *st)
 	return r;
 }
 
+/* Return the d_type of a directory entry, which add_name has stored in front of its name. */
+static int type_of(const char *name)
+{
+	return name[-1];
+}
+
+/* Return whether a directory has the name under which fetch --repair saves old versions. */
+static bool holds_old_versions(const char *name)
+{
+	return strcmp(name, SIDECAR_REPLACED) == 0 ||
+	       span_starts(span_str(name), SPAN_LITERAL(SIDECAR_REPLACED "-"));
+}
+
+/* Report that examine() has failed with `r`, unless the walk may ignore this entry. */
+static void report_unexamined(struct walker *w, const char *path, const struct stat *st, int r)
+{
+	/* A dangling link also gives -ENOENT, but it has not vanished. */
+	if (!S_ISLNK(st->st_mode) && has_vanished(w, r))
+		return;
+	if (!is_excluded_mount(w, path))
+		report_failure(w, path, -r);
+}
+
 /* Visit one entry of the directory on top of the stack. Return false to stop the walk. */
 static bool visit(struct walker *w, const char *name)
 {
 	const struct walk_directory *top = &w->stack[w->depth - 1];
 	char *path = path_join(span_str(top->path), span_str(name));
-	bool continues = true, follows = w->config->follows_links;
+	bool continues = true, follows_links = w->config->follows_links;
 	const char *why;
 	struct stat st = { .st_mode = 0 };
 	int r;
 
-	if (is_own_name(w, path, name[-1] == DT_DIR) || matches_any(w, path, name[-1] == DT_DIR)) {
-		; /* skipped without a stat call, which may fail or block on a mount point */
-	} else if (w->config->needs_names_only && name[-1] == DT_REG) {
+	if (is_own_name(w, path, type_of(name) == DT_DIR) ||
+	    matches_any(w, path, type_of(name) == DT_DIR)) {
+		/*
+		 * Skip ckcheck's own files and the matches of --exclude. Do so before the stat
+		 * call, which may fail or block on a mount point.
+		 */
+	} else if (w->config->needs_names_only && type_of(name) == DT_REG) {
 		continues = w->config->fn(w->config->context, path, NULL);
 	} else if ((r = examine(w, path, &st)) < 0) {
-		/* A dangling link has not vanished. */
-		if ((S_ISLNK(st.st_mode) || !has_vanished(w, r)) && !is_excluded_mount(w, path))
-			report_failure(w, path, -r);
+		report_unexamined(w, path, &st, r);
 	} else if (S_ISDIR(st.st_mode) && is_excluded(w, path, &st)) {
-		; /* skipped silently */
-	} else if (S_ISDIR(st.st_mode) && !w->config->is_exhaustive &&
-		   (strcmp(name, SIDECAR_REPLACED) == 0 ||
-		    span_starts(span_str(name), SPAN_LITERAL(SIDECAR_REPLACED "-")))) {
+		/* Skip an excluded directory silently. */
+	} else if (S_ISDIR(st.st_mode) && !w->config->is_exhaustive && holds_old_versions(name)) {
 		report_skipped(w, path, "old versions from fetch --repair");
-	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
+	} else if (S_ISDIR(st.st_mode) && follows_links &&
+		   (why = skip_reason(w, path, &st)) != NULL) {
 		report_skipped(w, path, why);
 	} else if (S_ISDIR(st.st_mode)) {
-		push_directory(w, path, &st);
+		push_directory(w, path, &st); /* takes ownership of path */
 		return true;
 	} else if (S_ISREG(st.st_mode)) {
 		continues = w->config->fn(w->config->context, path, &st);
 	} else if (S_ISLNK(st.st_mode) && subtree_is_root(w->config->tree, path)) {
-		; /* it was named, so it is followed and stands for its directory */
+		/* The user has named this link, so it is followed and stands for its directory. */
 	} else if (S_ISLNK(st.st_mode)) {
 		if (w->config->link_fn != NULL)
 			continues = w->config->link_fn(w->config->context, path, &st);
@@ -335,13 +368,15 @@ bool walk_excludes(const struct walk_limits *limits, const char *directory, cons
 	char *part = mem_copy(name.data, name.len);
 	bool is_match = false;
 
+	/* Test the file, and then each directory above it that lies below `directory`. */
 	for (size_t end = name.len; end > root_len && !is_match; end--) {
-		if (end < name.len && part[end] != '/')
-			continue;
+		const bool is_directory = end < name.len;
+
+		if (is_directory && part[end] != '/')
+			continue; /* not the end of a component */
 		part[end] = '\0';
 		for (size_t i = 0; i < limits->excluded.count; i++)
-			is_match |=
-				matches_pattern(limits->excluded.items[i], part, end < name.len);
+			is_match |= matches_pattern(limits->excluded.items[i], part, is_directory);
 	}
 	mem_free(part);
 	mem_free(root);
