@@ -110,14 +110,17 @@ bool update_save(struct update *u)
 		return true;
 	if (u->lines.is_changed)
 		line_birth_record_added(&u->lines);
+	/* MANIFEST.previous is written only once per run, although checkpoints save more often. */
 	if (u->lines.exists && u->lines.is_changed && !u->has_kept_previous) {
 		code = backup_keep_previous(u->lines.path);
 		u->has_kept_previous = code == EXIT_YES;
 	}
-	if (code == EXIT_YES)
-		code = u->lines.is_changed || u->lines.is_cache_changed
-			       ? manifest_edit_save(&u->lines)
-			       : manifest_edit_save_history(&u->lines);
+	if (code == EXIT_YES) {
+		if (u->lines.is_changed || u->lines.is_cache_changed)
+			code = manifest_edit_save(&u->lines);
+		else /* no line or record has changed, so only the state's header is written */
+			code = manifest_edit_save_history(&u->lines);
+	}
 	u->code = exit_worse(u->code, code == EXIT_YES ? change_log_save(u->log) : code);
 	return code == EXIT_YES;
 }

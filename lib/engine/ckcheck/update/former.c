@@ -35,6 +35,10 @@ static bool is_other_version(const struct manifest_edit *edit, const char *state
 	return is_other;
 }
 
+/*
+ * Load the former manifest and its state into u->former. Do nothing if that manifest is absent or
+ * not a regular file, and only warn if it cannot be read.
+ */
 static void load(struct update *u, char *manifest, const char *state)
 {
 	const struct manifest_edit_options options = { .manifest = manifest,
@@ -46,8 +50,10 @@ static void load(struct update *u, char *manifest, const char *state)
 	struct stat st;
 	const int r = subtree_stat(&subtree_own, manifest, &st);
 
-	if (r == 0 ? !S_ISREG(st.st_mode) : !subtree_is_unknown(r))
+	if (r == 0 && !S_ISREG(st.st_mode))
 		return;
+	if (r != 0 && !subtree_is_unknown(r))
+		return; /* it is known not to exist */
 	if (manifest_edit_open(&u->former, &options) != EXIT_YES ||
 	    manifest_edit_read(&u->former, &u->config->check, operands, u->out) != EXIT_YES)
 		log_warning("%s: cannot check for lost lines without %s", u->lines.name, manifest);
@@ -63,6 +69,10 @@ void former_load(struct update *u)
 	struct stat st;
 	const int r = subtree_lstat(&subtree_own, copy, &st);
 
+	/*
+	 * Prefer the backup copy, unless it is known not to exist. is_foreign means that the state
+	 * was saved for other contents, so another program has changed the manifest.
+	 */
 	if (r == 0 || subtree_is_unknown(r)) {
 		if (edit->is_foreign || is_other_version(edit, state_copy))
 			load(u, copy, state_copy);
@@ -99,7 +109,7 @@ static uint32_t alg_of(const struct update *u, const struct manifest_edit_line *
 
 bool former_relist(struct update *u, struct span name)
 {
-	const size_t count = u->lines.count;
+	const size_t old_count = u->lines.count;
 
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, name))
 		return false;
@@ -109,7 +119,7 @@ bool former_relist(struct update *u, struct span name)
 		struct manifest_edit_line *l;
 
 		if (alg == 0)
-			continue;
+			continue; /* the manifest does not use this line's algorithm */
 		l = manifest_edit_add(&u->lines, old->name, u->lines.style, alg,
 				      (const uint8_t *)old->digest.data);
 		l->stamp = old->stamp;
@@ -118,8 +128,8 @@ bool former_relist(struct update *u, struct span name)
 		l->state = LINE_PENDING;
 		line_birth_refresh(&u->lines, l->first);
 	}
-	u->relisted += u->lines.count > count;
-	return u->lines.count > count;
+	u->relisted += u->lines.count > old_count;
+	return u->lines.count > old_count;
 }
 
 void former_replace_stale(struct update *u, const struct difference *d)
@@ -131,12 +141,15 @@ void former_replace_stale(struct update *u, const struct difference *d)
 		return;
 	for (const struct manifest_edit_line *old = find_first(u, span_str(l->name)); old != NULL;
 	     old = find_next(u, old)) {
-		if (alg_of(u, old) != alg || stamp_age(&d->stamp, &old->stamp) != STAMP_SAME ||
-		    memcmp(difference_digest(d, alg), old->digest.data, old->digest.len) == 0)
+		if (alg_of(u, old) != alg)
 			continue;
+		if (stamp_age(&d->stamp, &old->stamp) != STAMP_SAME)
+			continue; /* the former line does not describe this version of the file */
+		if (memcmp(difference_digest(d, alg), old->digest.data, old->digest.len) == 0)
+			continue; /* the file is intact, so it can be recorded as an edit */
 		manifest_edit_rewrite(&u->lines, l, alg, (const uint8_t *)old->digest.data);
 		l->stamp = old->stamp;
-		u->relisted += l->first == d->line;
+		u->relisted += l->first == d->line ? 1 : 0; /* count each file once */
 		return;
 	}
 }

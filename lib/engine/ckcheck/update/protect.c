@@ -82,7 +82,7 @@ static void repair_files(void *context, struct recovery *r, struct manifest_edit
 			update_report_row(u, "REPAIRED", targets[i].line->name);
 		else if (targets[i].outcome != OUTCOME_INTACT)
 			report_damaged(u, targets[i].line);
-		if (targets[i].outcome == OUTCOME_FAILED)
+		if (targets[i].outcome == OUTCOME_FAILED) /* an error, which has been logged */
 			u->code = exit_worse(u->code, EXIT_IO);
 	}
 	mem_free(targets);
@@ -98,7 +98,8 @@ static void repair_known_damage(struct update *u, struct recovery *r)
 		struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->name == NULL || l->first != i || l->state != LINE_KEPT)
-			continue;
+			continue; /* not the first line of an existing file */
+		/* Skip a file that is neither corrupt, nor among the failures of this update. */
 		if (l->condition != CONDITION_CORRUPT &&
 		    (u->deferred.count == 0 ||
 		     map_find(&u->deferred, path_strip_dot(l->name)) == NULL))
@@ -151,6 +152,7 @@ static enum exit_code prepare_directory(const struct update *u, const struct rec
 	return exit_not_written(error);
 }
 
+/* Bring the recovery sets up to date. A dry run only logs how much data it would protect. */
 static enum exit_code renew_sets(struct update *u, struct recovery *r)
 {
 	const struct update_config *c = u->config;
@@ -199,26 +201,32 @@ static void postpone_edited(struct update *u, const struct recovery *r)
 /* Renew the sets, report those that were lost or damaged, and record the outcome in the history. */
 static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 {
-	struct archive_history *h = &u->lines.history;
-	const bool is_lost = recovery_record_shows_loss(r, u->was_renewing);
-	const size_t count = r->set_count;
+	struct archive_history *history = &u->lines.history;
+	const bool was_data_lost = recovery_record_shows_loss(r, u->was_renewing);
+	const size_t old_set_count = r->set_count;
 	const enum exit_code code = renew_sets(u, r);
 	const bool is_renewed = code == EXIT_YES || code == EXIT_NO;
-	uint64_t rewritten = is_lost && is_renewed;
+	/* The number of repairs, in which recovery data that was lost as a whole counts once. */
+	uint64_t rewritten = was_data_lost && is_renewed ? 1 : 0;
 
 	postpone_edited(u, r);
 	if (rewritten > 0)
 		report_rewritten(u, r->directory);
-	/* A renewal that was killed leaves incomplete sets, which are no sign of a fault. */
-	for (size_t i = 0; i < count && !u->was_renewing; i++)
+	/*
+	 * Report the damaged sets that have been replaced, unless the previous renewal was killed.
+	 * That leaves incomplete sets, which are no sign of a fault.
+	 */
+	for (size_t i = 0; i < old_set_count && !u->was_renewing; i++)
 		if (r->sets[i].is_damaged && r->sets[i].is_removed) {
 			report_rewritten(u, r->sets[i].path);
 			rewritten++;
 		}
-	h->damaged_sets -= rewritten < h->damaged_sets ? rewritten : h->damaged_sets;
-	h->redundancy = u->config->redundancy;
-	h->has_recovery_option = u->lines.has_recovery_option;
-	h->is_renewing = !is_renewed;
+	/* Subtract them from the damaged sets that scrub has counted, down to 0. */
+	history->damaged_sets -=
+		rewritten < history->damaged_sets ? rewritten : history->damaged_sets;
+	history->redundancy = u->config->redundancy;
+	history->has_recovery_option = u->lines.has_recovery_option;
+	history->is_renewing = !is_renewed;
 	recovery_record_store(r, is_renewed);
 	return code;
 }
@@ -240,63 +248,75 @@ static enum exit_code require_cryptographic(const struct recovery *r)
 	return EXIT_YES;
 }
 
+/*
+ * Check that recovery data may be written. Then repair the damaged files, renew the recovery sets,
+ * and refresh the backup copies. A dry run only reports what it would renew.
+ */
 static void protect(struct update *u)
 {
-	struct recovery r;
-	enum exit_code code = recovery_open(&r, u->lines.recovery, &u->lines);
+	struct recovery recovery;
+	enum exit_code code = recovery_open(&recovery, u->lines.recovery, &u->lines);
 
 	if (code == EXIT_YES)
-		code = require_cryptographic(&r);
+		code = require_cryptographic(&recovery);
 	if (code == EXIT_YES)
-		code = prepare_directory(u, &r);
-	/* The archive may have changed since the check that preceded the lock. */
+		code = prepare_directory(u, &recovery);
+	/*
+	 * Root must not protect an archive that another user can change. That was checked before
+	 * the lock was acquired, but the archive may have changed since.
+	 */
 	if (code == EXIT_YES && !u->config->is_dry_run && !u->lines.is_trusted)
 		code = authority_refuse_protect(&u->lines);
 	if (code == EXIT_YES)
-		code = recovery_owner_claim(&r, u->config->is_dry_run != 0);
+		code = recovery_owner_claim(&recovery, u->config->is_dry_run != 0);
 	if (code == EXIT_YES && u->config->is_dry_run) {
-		code = renew_sets(u, &r);
+		code = renew_sets(u, &recovery);
 	} else if (code == EXIT_YES) {
-		repair_known_damage(u, &r);
-		/* The copies come first too, because the first renewal may take days. */
-		if (r.set_count == 0)
+		repair_known_damage(u, &recovery);
+		/* The first renewal may take days, so write the backup copies before it too. */
+		if (recovery.set_count == 0)
 			code = manifest_edit_save_backup(&u->lines);
-		code = exit_worse(code, renew_and_record(u, &r));
+		code = exit_worse(code, renew_and_record(u, &recovery));
 		if (update_save(u))
 			code = exit_worse(code, manifest_edit_save_backup(&u->lines));
 	}
-	recovery_release(&r);
+	recovery_release(&recovery);
 	u->code = exit_worse(u->code, code);
 }
 
-/* Check the recovery data in an update without --protect. */
+/*
+ * In an update without --protect, warn if the recovery data is out of date or gone, and record its
+ * condition in the state.
+ */
 static void warn_if_stale(struct update *u)
 {
-	struct archive_history *h = &u->lines.history;
+	struct archive_history *history = &u->lines.history;
 	struct recovery_summary summary = { .sets = 0 };
-	struct recovery r;
-	bool is_open = recovery_open(&r, u->lines.recovery, &u->lines) == EXIT_YES;
+	struct recovery recovery;
+	bool is_open = recovery_open(&recovery, u->lines.recovery, &u->lines) == EXIT_YES;
 
-	if (is_open && r.set_count > 0)
-		recovery_summarize(&r, &summary);
+	if (is_open && recovery.set_count > 0)
+		recovery_summarize(&recovery, &summary);
 	if (summary.stale_sets + summary.unprotected_files > 0)
 		log_warning_hint(LOG_TEXT("%s: the recovery data is out of date (stale sets: %llu, "
 					  "unprotected files: %llu)",
 					  u->lines.name, (unsigned long long)summary.stale_sets,
 					  (unsigned long long)summary.unprotected_files),
 				 "run the update with --protect PERCENT");
-	if (is_open && recovery_record_applies(&r)) {
-		recovery_record_store(&r, false);
-		if (!r.exists && !u->lines.has_recovery_option) {
+	if (is_open && recovery_record_applies(&recovery)) {
+		recovery_record_store(&recovery, /* is_renewed */ false);
+		/* The default recovery directory was removed, so forget the protection. */
+		if (!recovery.exists && !u->lines.has_recovery_option) {
 			log_warning_hint(
 				LOG_TEXT("%s is gone, so the files are no longer protected",
-					 r.directory),
+					 recovery.directory),
 				"to protect them again, run the update with --protect PERCENT");
-			h->redundancy = h->sets = h->damaged_sets = h->is_renewing = 0;
+			history->redundancy = history->sets = history->damaged_sets =
+				history->is_renewing = 0;
 		}
 		(void)update_save(u); /* a failure is in u->code */
 	}
-	recovery_release(&r);
+	recovery_release(&recovery);
 }
 
 void update_protect(struct update *u, bool is_recorded)
