@@ -91,7 +91,6 @@ enum exit_code authority_refuse_protect(const struct manifest_edit *edit)
 	return EXIT_DENIED;
 }
 
-/* The command copies, because a user who has a file open could still write to it after a move. */
 void authority_log_hint(const struct manifest_edit *edit)
 {
 	const char *const paths[] = { edit->path, edit->state, edit->recovery };
@@ -103,9 +102,11 @@ void authority_log_hint(const struct manifest_edit *edit)
 			 SUGGESTED_DIRECTORY);
 		return;
 	}
+	/* List the manifest, which comes first, and those of the other files that exist. */
 	for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
 		if (i == 0 || access(paths[i], F_OK) == 0)
 			buf_addf(&files, "%s ", HINT_PATH(paths[i]));
+	/* Suggest a copy: a user who has a file open could still write to it after a move. */
 	log_hint("keep the manifest in a directory that only root can write, and that has "
 		 "room for the recovery data; if no user has tampered with these files, run: "
 		 "mkdir -m 755 " SUGGESTED_DIRECTORY

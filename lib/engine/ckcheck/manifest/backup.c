@@ -26,6 +26,10 @@
 
 #include "base/banned.h"
 
+enum {
+	PRIVATE_MODE = 0600
+};
+
 /* Return whether `path` is readable and has the contents of `source`. `blocks` holds two blocks. */
 static bool is_identical(int source, const char *path, char *blocks)
 {
@@ -54,6 +58,10 @@ static void copy_permissions(int source, int target, const struct stat *st, mode
 	(void)fchmod(target, mode); /* some file systems do not support it */
 }
 
+/*
+ * Copy the permissions (limited to the mode `allowed`), the data and the timestamps of `source` to
+ * `target`. `block` is a buffer of LIMIT_BLOCK_BYTES. Return 0 or a negative errno.
+ */
 static int copy_contents(int source, int target, mode_t allowed, char *block)
 {
 	struct stat st;
@@ -74,18 +82,21 @@ static int copy_contents(int source, int target, mode_t allowed, char *block)
 	return r;
 }
 
-/* Copy `source` to `path` with at most the mode `allowed`, and free `path`. */
+/*
+ * Atomically replace `path` with a copy of `source` that has at most the mode `allowed`, unless the
+ * contents are already the same. Free `path`.
+ */
 static enum exit_code copy_and_free(const char *source, char *path, mode_t allowed)
 {
 	char *blocks = mem_alloc((size_t)2 * LIMIT_BLOCK_BYTES);
 	struct file_replace file = FILE_REPLACE_INIT;
 	struct err err;
-	int fd = subtree_open(&subtree_own, source, O_RDONLY | O_NONBLOCK | O_NOCTTY),
-	    r = fd < 0 ? err_set_errno(&err, fd) : 0;
+	int fd = subtree_open(&subtree_own, source, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+	int r = fd < 0 ? err_set_errno(&err, fd) : 0;
 
 	if (r == 0 && !is_identical(fd, path, blocks)) {
-		r = allowed == 0600 ? file_replace_open_private(&file, path, &err)
-				    : file_replace_open(&file, path, &err);
+		r = allowed == PRIVATE_MODE ? file_replace_open_private(&file, path, &err)
+					    : file_replace_open(&file, path, &err);
 		if (r == 0) {
 			r = copy_contents(fd, file.fd, allowed, blocks);
 			r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
@@ -102,7 +113,7 @@ static enum exit_code copy_and_free(const char *source, char *path, mode_t allow
 
 enum exit_code backup_refresh(const char *source, const char *directory, const char *name)
 {
-	return copy_and_free(source, path_join(span_str(directory), span_str(name)), 0600);
+	return copy_and_free(source, path_join(span_str(directory), span_str(name)), PRIVATE_MODE);
 }
 
 enum exit_code backup_keep_previous(const char *path)
@@ -123,26 +134,39 @@ static void limit_to_manifest(const struct file_replace *file, int manifest_fd, 
 	restore_access_restrict(file->fd, file->name, &st, 1);
 }
 
+/*
+ * Return whether root would reveal the manifest's names by writing them to a file with the owner of
+ * `old`: that owner is a third user, and the manifest is not readable by everyone.
+ */
+static bool would_reveal_names(const struct stat *old, const struct stat *manifest)
+{
+	return geteuid() == 0 && old->st_uid != 0 && old->st_uid != manifest->st_uid &&
+	       (manifest->st_mode & S_IROTH) == 0;
+}
+
 int backup_limit_access(const struct file_replace *file, const struct stat *old,
 			const char *manifest, struct err *err)
 {
 	const int fd = subtree_open(&subtree_own, manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY);
-	const bool is_beside = span_equal(span_str(file->dir), path_prefix(manifest));
+	const bool is_beside_manifest = span_equal(span_str(file->dir), path_prefix(manifest));
 	struct stat st = { .st_mode = 0 };
 	int r = fd < 0 ? fd : fd_stat(fd, &st);
 
 	if (r < 0) {
 		(void)err_set_errno(err, r);
 	} else if (old == NULL) {
-		/* Elsewhere it stays private: the manifest's directory may be what hides it. */
+		/*
+		 * A new file gets the manifest's mode only in the same directory. Elsewhere it
+		 * stays private, because that directory may be what hides the manifest.
+		 */
 		r = permissions_remove_acl(file->fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
-		copy_permissions(fd, file->fd, &st, is_beside ? 0666 : 0600);
-	} else if (geteuid() == 0 && old->st_uid != 0 && old->st_uid != st.st_uid &&
-		   (st.st_mode & S_IROTH) == 0) {
+		copy_permissions(fd, file->fd, &st, is_beside_manifest ? 0666 : PRIVATE_MODE);
+	} else if (would_reveal_names(old, &st)) {
 		r = err_set(err, -EACCES, "it belongs to another user than the manifest");
 	} else {
-		r = permissions_inherit(file->fd, file->dir_fd, file->name, old, true, err);
+		r = permissions_inherit(file->fd, file->dir_fd, file->name, old,
+					/* allow_acl */ true, err);
 		limit_to_manifest(file, fd, st);
 	}
 	fd_release(fd);

@@ -138,7 +138,11 @@ static bool sample_record(void *context, struct span record, uint64_t number)
 	return number < SAMPLE_RECORDS;
 }
 
-/* Count the kinds of a file's first records. Return the result of opening or reading it. */
+/*
+ * Count the checksum lines and the malformed lines among a file's first records. is_found means
+ * that a search has found the file, rather than that the user has named it. Return 0 or a negative
+ * errno.
+ */
 static int read_sample(struct sample *s, const struct subtree *subtree, const char *path,
 		       bool is_found)
 {
@@ -166,7 +170,7 @@ static bool has_checksum_lines(const struct subtree *subtree, const char *path)
 {
 	const struct verify_config any = { .alg = -1 };
 	struct sample s = { .reader = verify_manifest_reader(&any, path) };
-	const int r = read_sample(&s, subtree, path, true);
+	const int r = read_sample(&s, subtree, path, /* is_found */ true);
 	const bool is_other_data = r == -EBADMSG || r == -EMSGSIZE || r == -EINVAL;
 
 	return (subtree_is_unknown(r) && !is_other_data) ||
@@ -198,7 +202,7 @@ bool discover_is_unparsable(const struct verify_config *config, const char *path
 
 	if (strcmp(path, "-") == 0 || !discover_is_data_file(path))
 		return false;
-	r = read_sample(&s, &subtree_anywhere, path, false);
+	r = read_sample(&s, &subtree_anywhere, path, /* is_found */ false);
 	return s.entries == 0 && (s.malformed > 0 || r == -EMSGSIZE);
 }
 
@@ -339,27 +343,33 @@ static void add_path(struct discovered *found, struct span path, const char *roo
 	found->paths[found->count] = NULL;
 }
 
-static void consider(struct search *s, const char *path,
-		     bool (*add_keys)(struct search *, const char *))
+/*
+ * Add a recognized manifest or set to the results, together with the directory that confines its
+ * files. add_keys records the file, and returns false if it is a duplicate. Refuse a file that is
+ * not regular or leads outside the operand.
+ */
+static void add_recognized(struct search *s, const char *path,
+			   bool (*add_keys)(struct search *, const char *))
 {
 	char *directory = path_dir(path);
 	const char *root = s->root;
-	char own[PATH_MAX];
+	char real_directory[PATH_MAX];
 	struct stat st;
 	struct err err;
 	int r = subtree_stat_regular(s->tree, path, &st);
 
 	s->matches++;
 	/* What -L finds outside the operand is confined to its own directory. */
-	if (s->config->follows_links && realpath(directory, own) != NULL &&
-	    subtree_root_depth(&s->operand, own) < 0)
-		root = own;
+	if (s->config->follows_links && realpath(directory, real_directory) != NULL &&
+	    subtree_root_depth(&s->operand, real_directory) < 0)
+		root = real_directory;
 	if (r == SUBTREE_OUTSIDE || r == SUBTREE_NOT_REGULAR) {
 		(void)subtree_explain(&err, r);
 		log_error_hint(LOG_TEXT("%s: %s", path, err.text),
 			       "if you trust this file, check it by name");
 		s->has_refused = true;
 	} else if (add_keys(s, path)) {
+		/* Remove a leading "./", except from "./-": a plain "-" means standard input. */
 		add_path(s->found, strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path),
 			 root);
 	}
@@ -375,19 +385,21 @@ static bool has_state_file(const struct subtree *subtree, struct span manifest)
 	char *path = mem_copy(manifest.data, manifest.len);
 	struct buf state = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct stat st;
-	bool is_it;
+	bool is_manifest_file;
 	int r;
 
 	buf_addf(&state, "%s" SIDECAR_STATE, path);
 	r = buf_error(&state) < 0 ? -ENAMETOOLONG : subtree_stat_regular(subtree, state.data, &st);
 	if (r == 0 && st.st_size > 0 &&
 	    file_starts_with(subtree, state.data, STATE_FILE_PREFIX) > 0)
-		is_it = true;
+		is_manifest_file = true;
+	else if (r == 0 || subtree_is_unknown(r)) /* it may be a damaged or unreadable state */
+		is_manifest_file = has_checksum_lines(subtree, path);
 	else
-		is_it = (r == 0 || subtree_is_unknown(r)) && has_checksum_lines(subtree, path);
+		is_manifest_file = false;
 	buf_release(&state);
 	mem_free(path);
-	return is_it;
+	return is_manifest_file;
 }
 
 /* Return whether a file is one that update keeps next to a manifest. */
@@ -425,11 +437,11 @@ static bool recognize(struct search *s, const char *path)
 	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
 		return false;
 	if (is_manifest(s->tree, path) || has_state_file(s->tree, span_str(path)))
-		consider(s, path, add_name_key);
+		add_recognized(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
 	else if (has_extension(name, ".par2") || is_parity_file(s, path))
-		consider(s, path, add_operand_keys);
+		add_recognized(s, path, add_operand_keys);
 	else
 		return false;
 	return true;
@@ -457,6 +469,10 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
+/*
+ * Add the manifests and sets below the directory `path` to s->found, or add `path` itself if it is
+ * not a directory. Return an exit status as described for discover.
+ */
 static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
@@ -484,16 +500,18 @@ static enum exit_code search_operand(struct search *s, const char *path)
 		log_error_cause(&err, "%s", path);
 		return EXIT_DENIED;
 	}
-	for (s->root_size = strlen(path); s->root_size > 1 && path[s->root_size - 1] == '/';)
+	s->root_size = strlen(path);
+	while (s->root_size > 1 && path[s->root_size - 1] == '/')
 		s->root_size--;
 	s->matches = s->links_skipped = 0;
 	s->has_refused = false;
+	/* Without -L, the search follows only links that stay inside the operand. */
 	subtree_init(&s->operand, SUBTREE_INNER_LINKS);
 	(void)subtree_add(&s->operand, path, &subtree_anywhere); /* the walk reports an error */
 	config.tree = s->tree = config.follows_links ? &subtree_anywhere : &s->operand;
 	walk(path, &config);
 	subtree_release(&s->operand);
-	mem_free(s->directory);
+	mem_free(s->directory); /* the cache of is_in_recovery_directory */
 	s->directory = NULL;
 	config.links_skipped = s->links_skipped;
 	if (!s->config->is_quiet && !s->config->is_status)

@@ -21,7 +21,10 @@
 
 #include "base/banned.h"
 
-static void add_other_name(struct buf *out, struct span name, char separator)
+/*
+ * Append `name` to `out`, replacing each `separator` with a slash and decoding the BagIt escapes.
+ */
+static void add_decoded_name(struct buf *out, struct span name, char separator)
 {
 	static const struct {
 		const char *code;
@@ -66,14 +69,14 @@ bool entry_name_is_bagit_manifest(const char *manifest)
 struct span entry_name_decode_bagit(struct span name, struct buf *other)
 {
 	buf_reset(other);
-	add_other_name(other, name, '/');
+	add_decoded_name(other, name, '/');
 	return buf_span(other);
 }
 
 struct span entry_name_alternative(struct span name, struct buf *other)
 {
 	buf_reset(other);
-	add_other_name(other, name, '\\');
+	add_decoded_name(other, name, '\\');
 	return buf_error(other) == 0 && path_is_inside(entry_name_strip_dot(buf_span(other)))
 		       ? buf_span(other)
 		       : name;

@@ -81,7 +81,7 @@ static void add_key(struct file_lookup *l, size_t file, enum rule rule, const ch
 struct file_lookup *file_lookup_new(const char *manifest, struct opt_operands files)
 {
 	struct file_lookup *l = mem_zalloc(1, sizeof(*l));
-	char *base = real_sibling(manifest, "");
+	char *manifest_dir = real_sibling(manifest, "");
 
 	l->manifest = manifest;
 	l->files = files;
@@ -93,16 +93,18 @@ struct file_lookup *file_lookup_new(const char *manifest, struct opt_operands fi
 		map_init(&l->keys[rule], 0);
 	for (size_t i = 0; i < files.count; i++) {
 		const char *path = files.items[i];
-		char *real = real_sibling(path, path_name(path));
+		char *real_path = real_sibling(path, path_name(path));
 
 		l->has_unicode |= !unicode_names_is_ascii(span_str(path_name(path)));
-		if (base != NULL && real != NULL && span_starts(span_str(real), span_str(base)))
-			add_key(l, i, RULE_RELATIVE, real + strlen(base));
+		/* Only a file below the manifest's directory has a path relative to it. */
+		if (manifest_dir != NULL && real_path != NULL &&
+		    span_starts(span_str(real_path), span_str(manifest_dir)))
+			add_key(l, i, RULE_RELATIVE, real_path + strlen(manifest_dir));
 		add_key(l, i, RULE_TYPED, path);
 		add_key(l, i, RULE_LAST_COMPONENT, path);
-		mem_free(real);
+		mem_free(real_path);
 	}
-	mem_free(base);
+	mem_free(manifest_dir);
 	return l;
 }
 
@@ -127,7 +129,7 @@ void file_lookup_add(struct file_lookup *l, const struct manifest_entry *entry, 
 	struct span name = entry_name_strip_dot(entry_name_resolve_stdin(entry->name, l->manifest));
 
 	if (entry->target.len > 0)
-		return;
+		return; /* a symbolic link */
 	if (l->is_bagit)
 		name = entry_name_decode_bagit(name, &l->decoded);
 	for (enum rule rule = 0; rule < RULE_COUNT; rule++) {
@@ -135,8 +137,9 @@ void file_lookup_add(struct file_lookup *l, const struct manifest_entry *entry, 
 		struct match *m;
 
 		if (index == NULL)
-			continue;
+			continue; /* by this rule, none of the user's files has the name */
 		m = &l->matches[*index];
+		/* The match is ambiguous if entries with different names have the same key. */
 		if (m->name == NULL)
 			m->name = mem_copy(name.data, name.len);
 		m->is_ambiguous |= !span_equal(name, span_str(m->name));

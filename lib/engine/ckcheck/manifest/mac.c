@@ -51,7 +51,7 @@ void mac_log_unchecked(const char *manifest)
 	log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
 }
 
-/* Compute the HMAC of the first `size` bytes of fd. */
+/* Compute the HMAC of the first `size` bytes of fd. Return 0 or a negative errno. */
 static int compute(int fd, uint64_t size, struct span key, uint8_t mac[static HMAC_BYTES])
 {
 	struct hmac *h = hmac_new(key);
@@ -68,7 +68,9 @@ static int compute(int fd, uint64_t size, struct span key, uint8_t mac[static HM
 	hmac_end(h, mac);
 	hmac_free(h);
 	mem_free(block);
-	return n < 0 ? (int)n : n == 0 ? -EIO : 0;
+	if (n < 0)
+		return (int)n;
+	return n == 0 ? -EIO : 0; /* n is 0 if the file ended before `size` */
 }
 
 int mac_append(int fd, struct span key, bool is_zero, struct err *err)
@@ -104,7 +106,10 @@ static int check_terminator(int fd, uint64_t offset, char terminator)
 	return n == 1 && previous == terminator ? 0 : -EKEYREJECTED;
 }
 
-/* Like mac_verify, but return -ENODATA if the HMAC line is missing. */
+/*
+ * Verify the HMAC line at the end of the manifest in fd. Return 0 if it is valid, -ENODATA if it is
+ * missing, -EKEYREJECTED if it is wrong, or the error of a read.
+ */
 static int compare(int fd, struct span key)
 {
 	uint8_t mac[HMAC_BYTES], stored[HMAC_BYTES];
@@ -122,7 +127,9 @@ static int compare(int fd, struct span key)
 	r = check_terminator(fd, size - LINE_BYTES, line[LINE_BYTES - 1]);
 	if (r == 0)
 		r = compute(fd, size - LINE_BYTES, key, mac);
-	return r < 0 ? r : hmac_equal(mac, stored, HMAC_BYTES) ? 0 : -EKEYREJECTED;
+	if (r < 0)
+		return r;
+	return hmac_equal(mac, stored, HMAC_BYTES) ? 0 : -EKEYREJECTED;
 }
 
 int mac_verify(int fd, struct span key, struct err *err)

@@ -33,6 +33,7 @@
 
 enum {
 	BATCH = 256,
+	READ_CONVERTED = 1, /* a result of read_records */
 	PACKED_BYTES_MAX = 256 << 20,
 	PLAIN_BYTES_MAX = 1 << 30
 };
@@ -43,7 +44,8 @@ static const uint64_t verified_bytes_max = (uint64_t)4 << 30;
 /* Copy the rest of `from` into a memfd. Return the memfd, rewound, or a negative errno. */
 static int copy_into_memory(int from, uint64_t size_max)
 {
-	int memory = memfd_create("manifest", MFD_CLOEXEC), r = memory < 0 ? -errno : 0;
+	int memory = memfd_create("manifest", MFD_CLOEXEC);
+	int r = memory < 0 ? -errno : 0;
 	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
 	uint64_t size = 0;
 	int64_t n = 1;
@@ -51,8 +53,10 @@ static int copy_into_memory(int from, uint64_t size_max)
 	while (r == 0 && n > 0) {
 		n = fd_read(from, block, LIMIT_BLOCK_BYTES);
 		size += n < 0 ? 0 : (uint64_t)n;
-		if (n < 0 || size > size_max)
-			r = n < 0 ? (int)n : -EFBIG;
+		if (n < 0)
+			r = (int)n;
+		else if (size > size_max)
+			r = -EFBIG;
 		else
 			r = fd_write(memory, span_of(block, (size_t)n));
 	}
@@ -111,13 +115,15 @@ int manifest_file_open(const struct subtree *tree, const char *path, struct span
 		       const struct download_tls *tls, struct err *err)
 {
 	bool is_stdin = strcmp(path, "-") == 0;
-	int fd = is_stdin ? 0 : file_refuse_named_pipe(path, err), copy;
+	const int r = is_stdin ? 0 : file_refuse_named_pipe(path, err);
+	int fd, copy;
 
-	if (fd < 0)
-		return fd;
+	if (r < 0)
+		return r;
 	if (is_stdin)
 		log_if_stdin_is_terminal();
 	fd = is_stdin ? STDIN_FILENO : open_local(tree, path, err);
+	/* A local file whose name looks like a URL takes precedence. */
 	if (fd < 0 && download_is_url(path))
 		fd = fetch(path, tls, err);
 	if (fd < 0)
@@ -166,40 +172,45 @@ int manifest_file_check_plain(const char *path, struct err *err)
 	return 0;
 }
 
-/* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
+/*
+ * Read the rest of a compressed or UTF-16 manifest, and convert it. `begin` holds the bytes already
+ * read from fd. Return a rewound memfd with the plain text, or a negative errno.
+ */
 static int copy_plain(int fd, struct span begin, const struct manifest_file_handler *handler,
 		      struct err *err)
 {
+	/* A manifest that `check -r` has found, and the user has not chosen, gets lower limits. */
 	const bool is_found = handler->is_found;
 	size_t packed_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PACKED_BYTES_MAX;
 	size_t plain_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PLAIN_BYTES_MAX;
-	struct buf all = BUF_INIT(packed_max), plain = BUF_INIT(plain_max);
+	struct buf data = BUF_INIT(packed_max), converted = BUF_INIT(plain_max);
 	int memory = -1, r;
 
-	buf_add(&all, begin);
-	r = file_read_fd(fd, &all, NULL);
+	buf_add(&data, begin);
+	r = file_read_fd(fd, &data, NULL);
 	/* The conversion would hide a signature that gpgv finds in the original bytes. */
-	if (r == 0 && check_unsigned(handler, buf_span(&all), err) < 0) {
-		buf_release(&all);
+	if (r == 0 && check_unsigned(handler, buf_span(&data), err) < 0) {
+		buf_release(&data);
 		return -EBADMSG;
 	}
+	/* Each conversion replaces `data` with its result. */
 	if (r == 0 && is_compressed(begin)) {
-		r = gz_decompress_all(buf_span(&all), &plain);
-		buf_release(&all);
-		all = plain;
-		plain = (struct buf)BUF_INIT(plain_max);
+		r = gz_decompress_all(buf_span(&data), &converted);
+		buf_release(&data);
+		data = converted;
+		converted = (struct buf)BUF_INIT(plain_max);
 	}
-	if (r == 0 && utf8_is_utf16(buf_span(&all))) {
-		utf8_add_utf16(&plain, buf_span(&all));
-		r = buf_error(&plain);
-		buf_release(&all);
-		all = plain;
+	if (r == 0 && utf8_is_utf16(buf_span(&data))) {
+		utf8_add_utf16(&converted, buf_span(&data));
+		r = buf_error(&converted);
+		buf_release(&data);
+		data = converted;
 	}
 	if (r == 0) {
 		memory = memfd_create("manifest", MFD_CLOEXEC);
-		r = memory < 0 ? -errno : fd_write(memory, buf_span(&all));
+		r = memory < 0 ? -errno : fd_write(memory, buf_span(&data));
 	}
-	buf_release(&all);
+	buf_release(&data);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
 	fd_release(memory);
@@ -224,8 +235,8 @@ static bool would_block(int fd)
 }
 
 /*
- * Detect from the first block whether records end with NUL. -z (is_said) matters only if the block
- * has neither a NUL nor a newline, because the user may have meant it only for the output.
+ * Detect from the first block whether records end with NUL. -z (is_requested) matters only if the
+ * block has neither a NUL nor a newline, because the user may have meant it only for the output.
  */
 static bool is_nul_terminated(struct span block, bool is_requested)
 {
@@ -247,7 +258,11 @@ static int64_t read_until_nul(int fd, char *buffer, size_t size)
 	return n < 0 ? n : (int64_t)used;
 }
 
-/* Pass the complete buffered records to the handler. Return -ECANCELED if it stops. */
+/*
+ * Pass the complete buffered records to the handler, or to `join`, which first combines the lines
+ * of a multi-line entry. is_end says that the input has ended. Return 0, -ECANCELED if the handler
+ * stops, or -EBADMSG for a signed or corrupt manifest.
+ */
 static int deliver_records(struct line *line, const struct manifest_file_handler *handler,
 			   struct manifest_join *join, bool is_end, struct err *err)
 {
@@ -259,29 +274,38 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 		for (size_t i = 0; i < count; i++)
 			if (check_unsigned(handler, records[i], err) < 0)
 				return -EBADMSG;
+		/*
+		 * At the end of the input, records[0] is the unterminated rest. Newlines in it show
+		 * that a stray NUL has made the manifest look NUL-terminated.
+		 */
 		if (is_end && *handler->is_zero && span_find(records[0], '\n') < records[0].len)
 			return err_set(err, -EBADMSG,
 				       "corrupt manifest: newline-terminated lines follow a "
 				       "NUL byte");
-		for (size_t i = 0; i < count; i++)
-			if (joins ? !manifest_join_add(join, records[i], line->number + i)
-				  : !handler->record(handler->context, records[i],
-						     line->number + i))
+		for (size_t i = 0; i < count; i++) {
+			const uint64_t number = line->number + i;
+			const bool continues =
+				joins ? manifest_join_add(join, records[i], number)
+				      : handler->record(handler->context, records[i], number);
+
+			if (!continues)
 				return -ECANCELED;
+		}
 	}
 	return is_end && !manifest_join_flush(join) ? -ECANCELED : 0;
 }
 
 /*
- * Deliver all records, and return 0 or a negative errno. If the input must be converted first,
- * deliver nothing, store the converted descriptor or a negative errno in *copy, and return 1.
+ * Deliver all records of fd to the handler, and return 0 or a negative errno. If the input is
+ * compressed or in UTF-16 and `copy` is not NULL, deliver nothing. Instead, store a descriptor of
+ * the plain text or a negative errno in *copy, and return READ_CONVERTED.
  */
 static int read_records(int fd, const struct manifest_file_handler *handler, int *copy,
 			struct err *err)
 {
 	struct manifest_join join;
 	struct line line;
-	bool is_first = true;
+	bool is_first_block = true;
 	int64_t n = 1;
 	int r = 0;
 
@@ -292,24 +316,28 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 		char *buffer = line_room(&line, &size);
 		struct span block;
 
-		n = buffer == NULL                  ? -EMSGSIZE
-		    : is_first && *handler->is_zero ? read_until_nul(fd, buffer, size)
-						    : fd_read(fd, buffer, size);
+		if (buffer == NULL)
+			n = -EMSGSIZE; /* one record fills the whole buffer */
+		else if (is_first_block && *handler->is_zero)
+			n = read_until_nul(fd, buffer, size); /* enough to confirm the terminator */
+		else
+			n = fd_read(fd, buffer, size);
 		if (n < 0)
 			break;
 		block = span_of(buffer, (size_t)n);
-		if (is_first && copy != NULL && (is_compressed(block) || utf8_is_utf16(block))) {
+		if (is_first_block && copy != NULL &&
+		    (is_compressed(block) || utf8_is_utf16(block))) {
 			*copy = copy_plain(fd, block, handler, err);
-			r = 1;
+			r = READ_CONVERTED;
 			break;
 		}
-		if (is_first) {
+		if (is_first_block) { /* it decides whether records end with NUL or newline */
 			*handler->is_zero = is_nul_terminated(block, *handler->is_zero);
 			line.separator = *handler->is_zero ? '\0' : '\n';
 		}
-		is_first = false;
+		is_first_block = false;
 		line_fed(&line, (size_t)n);
-		r = deliver_records(&line, handler, &join, n == 0, err);
+		r = deliver_records(&line, handler, &join, /* is_end */ n == 0, err);
 		if (n > 0 && r == 0 && handler->pause != NULL && would_block(fd))
 			handler->pause(handler->context);
 	}
@@ -317,7 +345,9 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 	line_release(&line);
 	if (n == -EMSGSIZE)
 		return err_set(err, (int)n, "a line is longer than %d bytes", LIMIT_RECORD_BYTES);
-	return n < 0 ? err_set_errno(err, (int)n) : r == -ECANCELED ? 0 : r;
+	if (n < 0)
+		return err_set_errno(err, (int)n);
+	return r == -ECANCELED ? 0 : r; /* a stop by the handler is no error */
 }
 
 int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)

@@ -25,35 +25,38 @@ void move_detect_release(struct move_detect *moves)
 
 void move_detect_add(struct move_detect *moves, struct span digest, size_t id)
 {
-	uint64_t *first = map_find(&moves->digests, digest);
-	uint64_t *longest = map_find(&moves->longest, span_of(&id, sizeof(id)));
+	uint64_t *head = map_find(&moves->digests, digest);
+	uint64_t *longest_size = map_find(&moves->longest, span_of(&id, sizeof(id)));
 
-	if (longest == NULL)
-		/* Cannot be a duplicate. */
+	/* Remember the size of this id's longest digest. */
+	if (longest_size == NULL)
 		(void)map_add(&moves->longest, span_of(&id, sizeof(id)), digest.len);
-	else if (digest.len > *longest)
-		*longest = digest.len;
+	else if (digest.len > *longest_size)
+		*longest_size = digest.len;
+	/* Prepend the file to its digest's list, whose links are an index + 1, or 0 at the end. */
 	moves->files = mem_room(moves->files, moves->count, &moves->cap, sizeof(moves->files[0]));
 	moves->files[moves->count++] =
-		(struct move_detect_file){ .id = id, .next = first == NULL ? 0 : *first };
-	if (first == NULL)
+		(struct move_detect_file){ .id = id, .next = head == NULL ? 0 : *head };
+	if (head == NULL)
 		(void)map_add(&moves->digests, digest, moves->count); /* cannot be a duplicate */
 	else
-		*first = moves->count;
+		*head = moves->count;
 }
 
 int64_t move_detect_pop_digest(struct move_detect *moves, struct span digest)
 {
-	uint64_t *first = map_find(&moves->digests, digest);
+	uint64_t *head = map_find(&moves->digests, digest);
 
-	while (first != NULL && *first != 0) {
-		const struct move_detect_file *file = &moves->files[*first - 1];
-		uint64_t *longest = map_find(&moves->longest, span_of(&file->id, sizeof(file->id)));
+	/* Pop files from this digest's list, whose links are an index + 1, or 0 at the end. */
+	while (head != NULL && *head != 0) {
+		const struct move_detect_file *file = &moves->files[*head - 1];
+		uint64_t *longest_size =
+			map_find(&moves->longest, span_of(&file->id, sizeof(file->id)));
 
-		*first = file->next;
-		if (*longest != digest.len)
-			continue;
-		*longest = 0;
+		*head = file->next;
+		if (*longest_size != digest.len)
+			continue; /* the file has a longer digest, or was already matched */
+		*longest_size = 0; /* no other digest may match this file again */
 		return (int64_t)file->id;
 	}
 	return MOVE_DETECT_NONE;

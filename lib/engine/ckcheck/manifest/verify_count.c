@@ -39,6 +39,10 @@ struct manifest_reader verify_manifest_reader(const struct verify_config *config
 	};
 }
 
+/*
+ * Add the size of the file that a record lists, if it is selected and regular. Return false to stop
+ * reading if the count has been canceled.
+ */
 static bool add_entry(void *context, struct span record, uint64_t number)
 {
 	struct size_counter *c = context;
@@ -86,6 +90,7 @@ uint64_t verify_count_bytes(const void *context, int directory, const atomic_boo
 				  .is_canceled = is_canceled,
 				  .only.paths = &sizes->config->only,
 				  .names = BUF_INIT(LIMIT_RECORD_BYTES) };
+	/* The total is unknown for downloads (--base), and for a manifest on standard input. */
 	bool is_known = sizes->config->base == NULL && sizes->manifests.count > 0;
 
 	c.directory = fd_open_at(directory, dir == NULL ? "." : dir, O_PATH | O_DIRECTORY, 0);

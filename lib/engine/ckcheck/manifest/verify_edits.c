@@ -25,14 +25,15 @@ bool verify_edits_open(struct verify_edits *edits, const char *manifest, const s
 	char *recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
 	const struct state_paths paths = { .state = state, .recovery = recovery };
 	struct manifest_identity identity = { .size = 0 };
-	bool is_intact = true;
+	bool is_intact = true, may_have_state;
 
 	*edits = (struct verify_edits){ .tree = tree,
 					.state = state,
 					.matched = BUF_INIT(SIZE_MAX),
 					.undecided = BUF_INIT(SIZE_MAX) };
-	if ((subtree_has(&subtree_own, state) || subtree_has(&subtree_own, recovery)) &&
-	    manifest_identity_at(manifest, &identity) == 0) {
+	/* The recovery directory may have a backup copy of a lost state. */
+	may_have_state = subtree_has(&subtree_own, state) || subtree_has(&subtree_own, recovery);
+	if (may_have_state && manifest_identity_at(manifest, &identity) == 0) {
 		edits->has_state = state_source_open(&edits->source, &paths, &identity) == 0 &&
 				   edits->source.exists;
 		edits->manifest_mtime_ns = identity.mtime_ns;
@@ -132,6 +133,10 @@ bool verify_edits_defer(struct verify_edits *edits, const char *path, uint64_t k
 	return true;
 }
 
+/*
+ * Add the files of `list` to the evidence of a copy. The list is either edits->matched, or
+ * edits->undecided, whose files differ from their checksums.
+ */
 static void count_files(struct verify_edits *edits, const struct buf *list,
 			struct copy_evidence *copies)
 {
@@ -147,7 +152,11 @@ static void count_files(struct verify_edits *edits, const struct buf *list,
 		if (subtree_stat(edits->tree, path, &st) < 0)
 			continue;
 		now = stamp_of(&st);
-		marks = copy_evidence_marks(&now, &record.stamp, list == &edits->undecided);
+		marks = copy_evidence_marks(&now, &record.stamp,
+					    /* is_changed */ list == &edits->undecided);
+		/*
+		 * If the mtime shows nothing new, use the marks that an earlier run has recorded.
+		 */
 		copy_evidence_count(copies, path, marks != 0 ? marks : record.marks);
 	}
 }
@@ -170,6 +179,10 @@ void verify_edits_decide(struct verify_edits *edits, verify_edits_fn *fn, void *
 
 	if (edits->undecided.size == 0)
 		return;
+	/*
+	 * Gather the evidence of a copy from all files. A tree that no update maintains counts as a
+	 * copy as a whole.
+	 */
 	copies.is_whole_tree = !is_maintained(edits);
 	for (size_t at = 0; (path = next_file(&edits->undecided, &at, &key)) != NULL;)
 		copy_evidence_watch(&copies, path);
