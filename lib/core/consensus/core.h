@@ -161,6 +161,11 @@ struct core_config {
 	uint32_t inflight_max;
 	uint32_t batch_bytes; /* maximum payload per message */
 	/*
+	 * A Paxos leader rejects proposals while its unchosen values have this many bytes. In the
+	 * next election, a member sends all of those values at once. 0 means no limit.
+	 */
+	uint32_t unchosen_bytes_max;
+	/*
 	 * Flexible quorums: the number of voters needed to elect a leader and to commit an entry. 0
 	 * means a majority. Every election quorum must intersect every commit quorum, and all
 	 * members must use the same values for the lifetime of the cluster.

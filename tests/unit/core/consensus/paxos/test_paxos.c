@@ -273,3 +273,57 @@ static void test_paxos__a_candidate_that_lacks_many_large_values_gets_no_support
 	mem_free(out);
 	mem_free(r);
 }
+
+/* Elect member 1 with the support of member 2. */
+static void elect(struct paxos *r, struct core_out *out)
+{
+	struct paxos_message promise = {
+		.type = PAXOS_PROMISE, .chosen = r->chosen, .first = r->chosen + 1, .is_last = true
+	};
+
+	paxos_campaign(r, true);
+	promise.ballot = r->ballot;
+	tell(r, promise, 0, out);
+	assert_int_equal(r->role, PAXOS_LEADER);
+}
+
+/* Propose values of 4000 bytes until one is rejected. Return how many were accepted. */
+static uint64_t propose_until_full(struct paxos *r, struct core_out *out)
+{
+	static const uint8_t bytes[4000];
+	static const struct core_blob blob = { bytes, sizeof(bytes) };
+	const struct core_event event = { .type = CORE_PROPOSE, .kind = CORE_DATA, .blob = &blob };
+	const uint64_t before = r->last;
+
+	do
+		paxos_ops.step(r, &event, out);
+	while (out->effects[0].outcome == CORE_ACCEPTED);
+	assert_int_equal(out->effects[0].outcome, CORE_FULL);
+	return r->last - before;
+}
+
+/* A promise carries all unchosen values, and must fit into the send queue of a link. */
+static void test_paxos__a_leader_limits_the_size_of_its_unchosen_values(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	struct paxos_message accepted = { .type = PAXOS_ACCEPTED, .chosen = 3, .is_last = true };
+
+	(void)state;
+	r->config.unchosen_bytes_max = 5 * 4000;
+	elect(r, out);
+	assert_int_equal(propose_until_full(r, out), 5);
+
+	/* The values that a new leader proposes again count too. */
+	elect(r, out);
+	assert_int_equal(propose_until_full(r, out), 0);
+
+	/* The first three slots hold a no-op and two values. */
+	paxos_ops.step(r, &(struct core_event){ .type = CORE_PERSISTED, .seq = r->seq }, out);
+	accepted.ballot = r->ballot;
+	tell(r, accepted, 0, out);
+	assert_int_equal(r->chosen, 3);
+	assert_int_equal(propose_until_full(r, out), 2);
+	mem_free(out);
+	mem_free(r);
+}
