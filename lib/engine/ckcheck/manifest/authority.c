@@ -42,6 +42,7 @@ int authority_check_file(const char *path, struct err *err)
 		return 0;
 	directory = path_dir(path);
 	r = trust_check_path(directory, err);
+	/* Check the file itself too, unless it is known not to exist. */
 	if (r == 0 && (lstat(path, &st) == 0 || subtree_is_unknown(-errno)))
 		r = trust_check_path(path, err);
 	mem_free(directory);
@@ -59,6 +60,7 @@ int authority_check(const struct manifest_edit *edit, const struct manifest_edit
 		return 0;
 	for (size_t i = 0; i < ARRAY_COUNT(paths) && r == 0; i++)
 		r = authority_check_file(paths[i], err);
+	/* Check the recovery directory as a state directory, unless it is known not to exist. */
 	if (r == 0 && (access(edit->recovery, F_OK) == 0 || subtree_is_unknown(-errno)))
 		r = trust_check_state(edit->recovery, TRUST_ALLOW_LINKS, err);
 	return without_hint(r, err);

@@ -103,12 +103,17 @@ static bool has_manifest_name(const char *name)
 {
 	const char *dot = strrchr(name, '.');
 
+	/* Recognize an extension, as in x.sha256, x.md5sum, x.sfv or x.DIGESTS. */
 	if (dot != NULL && dot != name &&
 	    (matches(dot + 1, ALGORITHM "?(sum?(s))") || matches(dot + 1, "sfv") ||
 	     strcmp(dot + 1, "DIGESTS") == 0))
 		return true;
 	if (strcasestr(name, "sum") == NULL)
 		return false; /* the patterns below are slow */
+	/*
+	 * In order: SHA256SUMS or checksums.txt, SHASUMS256.txt, CHECKSUM.SHA256-NAME unless it is
+	 * a signature, and names such as MD5SUM, which count only in upper case.
+	 */
 	return matches(name, "?(*[-_.])@(" ALGORITHM "|check)sum@(s|.txt|s.txt)?(.gz)") ||
 	       matches(name, "?(*[-_.])shasums*([0-9])?(.txt)") ||
 	       matches(name, "checksum." ALGORITHM "-!(*.@(asc|gpg|sig|sign))") ||
@@ -255,6 +260,10 @@ static bool is_recovery_directory(const struct subtree *subtree, struct span pat
 	       exists(subtree, path, "/" RECOVERY_STATE_COPY);
 }
 
+/*
+ * Return whether the operand, or any directory between it and `path`, is a recovery directory. The
+ * answer is cached for the directory of the previous file.
+ */
 static bool is_in_recovery_directory(struct search *s, const char *path)
 {
 	struct span directory = path_prefix(path);
@@ -271,7 +280,11 @@ static bool is_in_recovery_directory(struct search *s, const char *path)
 	return s->is_recovery;
 }
 
-/* Record a key that holds within the directory of `path`. Return whether it is new. */
+/*
+ * Record that the directory of `path` has a manifest or set with this key, and return whether the
+ * key is new. `kind` separates the keys of names, stems and set IDs. The directory is identified by
+ * its device and inode, and if that fails, the key counts as new.
+ */
 static bool add_key(struct search *s, const char *path, char kind, struct span key)
 {
 	struct buf whole = BUF_INIT(LIMIT_RECORD_BYTES);

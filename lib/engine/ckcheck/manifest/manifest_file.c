@@ -81,6 +81,7 @@ static int fetch(const char *url, const struct download_tls *tls, struct err *er
 	if (r == 0 && memory >= 0)
 		return memory;
 	fd_release(memory);
+	/* An error of the download takes precedence over an error in copying it. */
 	return r < 0 ? err_copy(err, r, &why) : err_set_errno(err, memory);
 }
 
@@ -359,6 +360,7 @@ int manifest_file_read(int fd, const struct manifest_file_handler *handler, stru
 	r = read_records(fd, handler, &copy, err);
 	if (r <= 0)
 		return r;
+	/* The result was READ_CONVERTED, so read the plain text from `copy` instead. */
 	if (copy < 0)
 		return copy;
 	r = read_records(copy, handler, NULL, err);

@@ -22,6 +22,7 @@ void failure_sample_add(struct failure_sample *sample, const char *path)
 
 	if (sample->is_full)
 		return;
+	/* The text needs room for the name, its separator of two bytes, and a later " and more". */
 	sample->is_full = sample->count > NAMES_MAX || strlen(path) + 2 + sizeof(more) > left;
 	if (!sample->is_full)
 		(void)snprintf(sample->text + used, left, "%s%s", is_first ? ": " : ", ",

@@ -179,7 +179,7 @@ int sidecars_check_state(const char *path, const char *head)
 		return n;
 	}
 	if (n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head)))
-		return 0;
+		return 0; /* it is missing, refused or empty, or is a state file */
 	log_error_hint(LOG_TEXT("cannot use %s: it exists and is not a state file", path),
 		       SIDECARS_NOT_STATE_HINT);
 	return -EEXIST;

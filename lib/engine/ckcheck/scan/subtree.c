@@ -276,14 +276,15 @@ static int open_without_links(const struct subtree *subtree, const char *name, i
  */
 static int open_through_inner_links(const struct subtree *subtree, const char *name, int flags)
 {
-	char real[PATH_MAX], *path = (flags & O_NOFOLLOW) != 0 ? path_dir(name) : NULL;
+	const bool keeps_last = (flags & O_NOFOLLOW) != 0; /* do not resolve the last component */
+	char real[PATH_MAX];
+	char *path = keeps_last ? path_dir(name) : NULL;
 	int fd = realpath(path != NULL ? path : name, real) == NULL ? -errno : 0;
 
 	mem_free(path);
 	if (fd == 0) {
-		path = path_join(span_str(real),
-				 span_str((flags & O_NOFOLLOW) != 0 ? path_name(name) : "."));
-		fd = open_without_links(subtree, (flags & O_NOFOLLOW) != 0 ? path : real, flags);
+		path = path_join(span_str(real), span_str(keeps_last ? path_name(name) : "."));
+		fd = open_without_links(subtree, keeps_last ? path : real, flags);
 		mem_free(path);
 		return fd;
 	}

@@ -41,6 +41,7 @@ enum {
 /* Store the addresses of the header's 64-bit fields, followed by NULL. */
 static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_MAX])
 {
+	/* This is their order in the file. The last element is left NULL. */
 	uint64_t *const all[FIELDS_MAX] = {
 		&h->manifest.size,
 		&h->manifest.mtime_ns,
