@@ -27,7 +27,10 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-/* The shell creates the file in `hbmon key NAME >FILE`, usually with a world-readable mode. */
+/*
+ * If standard output is a file that its group can write or others can access, make it private. The
+ * shell creates the file in `hbmon key NAME >FILE`, usually with a world-readable mode.
+ */
 static void restrict_output_file(void)
 {
 	struct stat st;

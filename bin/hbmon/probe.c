@@ -45,14 +45,14 @@ static const struct opt options[] = {
 
 struct probe_context {
 	const struct probe_config *config;
-	char *shown; /* the target without its secrets */
+	char *shown_target; /* the target without its secrets */
 	struct loop *loop;
 	struct loop_timer *timer;
 	struct probe_runner *runner;
 	struct probe_spec *spec;
 	struct streak streak;
 	uint64_t due_ms;
-	enum probe_outcome logged; /* of the previous check, so that a warning is logged once */
+	enum probe_outcome last_outcome; /* so that a warning is logged only once */
 	bool has_result; /* --once has printed its line */
 	struct out *out;
 	enum exit_code code;
@@ -65,6 +65,7 @@ static void add_text(struct out *out, const char *text)
 		out_char(out, *text == '|' || *text == '\n' ? ' ' : *text);
 }
 
+/* Return the Nagios status for the result of a check. */
 static enum nagios plugin_status(const struct probe_result *r)
 {
 	switch (r->outcome) {
@@ -73,9 +74,10 @@ static enum nagios plugin_status(const struct probe_result *r)
 	case PROBE_DEGRADED:
 		return NAGIOS_WARNING;
 	case PROBE_FAILED:
-		return r->cause.kind == CAUSE_EXIT && r->cause.status == NAGIOS_WARNING
-			       ? NAGIOS_WARNING
-			       : NAGIOS_CRITICAL;
+		/* The command of an exec: target can give a warning with its own exit status. */
+		if (r->cause.kind == CAUSE_EXIT && r->cause.status == NAGIOS_WARNING)
+			return NAGIOS_WARNING;
+		return NAGIOS_CRITICAL;
 	case PROBE_UNRESOLVED:
 	case PROBE_UNCHECKED:
 		break;
@@ -83,6 +85,7 @@ static enum nagios plugin_status(const struct probe_result *r)
 	return NAGIOS_UNKNOWN;
 }
 
+/* Print the result of --once as the line of a Nagios plugin, set the exit status, and stop. */
 static void print_plugin(struct probe_context *p, const struct probe_result *r)
 {
 	char took[2 * NUM_TEXT_BYTES];
@@ -95,12 +98,12 @@ static void print_plugin(struct probe_context *p, const struct probe_result *r)
 	out_add(p->out, SPAN_LITERAL("PROBE "));
 	out_add(p->out, span_str(nagios_name(plugin_status(r))));
 	out_add(p->out, SPAN_LITERAL(" - "));
-	add_text(p->out, p->shown);
+	add_text(p->out, p->shown_target);
 	out_add(p->out, SPAN_LITERAL(": "));
 	add_text(p->out, PRINTABLE_ERR(&r->detail));
 	out_add(p->out, SPAN_LITERAL(" | time="));
 	out_add(p->out, span_str(took));
-	out_add(p->out, SPAN_LITERAL("s;;;0\n"));
+	out_add(p->out, SPAN_LITERAL("s;;;0\n")); /* no thresholds, and a minimum of 0 */
 	p->code = (enum exit_code)plugin_status(r);
 	loop_stop(p->loop);
 }
@@ -112,7 +115,7 @@ static void print_change(struct probe_context *p, const struct probe_result *r)
 
 	row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TSV);
 	row_text(&row, "time", span_str(clock_text(clock_wall_ms(), time)));
-	row_text(&row, "target", span_str(p->shown));
+	row_text(&row, "target", span_str(p->shown_target));
 	row_text(&row, "state", span_str(peer_state_names[p->streak.state]));
 	row_text(&row, "previous", span_str(peer_state_names[p->streak.previous]));
 	row_text(&row, "cause", span_str(r->detail.text));
@@ -122,24 +125,30 @@ static void print_change(struct probe_context *p, const struct probe_result *r)
 		loop_stop(p->loop);
 }
 
+static enum streak_result streak_result_of(const struct probe_result *r)
+{
+	if (r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED)
+		return STREAK_GOOD;
+	return r->outcome == PROBE_FAILED ? STREAK_BAD : STREAK_UNKNOWN;
+}
+
+/* Report the result of a check, and schedule the next check unless --once is given. */
 static void on_done(void *arg, const struct probe_result *r)
 {
 	struct probe_context *p = arg;
 	uint64_t now_ms = loop_now_ms(p->loop);
-	bool is_good = r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
-	enum streak_result result = is_good                      ? STREAK_GOOD
-				    : r->outcome == PROBE_FAILED ? STREAK_BAD
-								 : STREAK_UNKNOWN;
+	enum streak_result result = streak_result_of(r);
 
 	if (p->config->is_once) {
 		print_plugin(p, r);
 		return;
 	}
-	if (r->outcome != p->logged && result == STREAK_UNKNOWN)
-		log_warning("%s: check is inconclusive: %s", p->shown, r->detail.text);
-	if (r->outcome != p->logged && r->outcome == PROBE_DEGRADED)
-		log_warning("%s: degraded: %s", p->shown, r->detail.text);
-	p->logged = r->outcome;
+	if (r->outcome != p->last_outcome && result == STREAK_UNKNOWN)
+		log_warning("%s: check is inconclusive: %s", p->shown_target, r->detail.text);
+	if (r->outcome != p->last_outcome && r->outcome == PROBE_DEGRADED)
+		log_warning("%s: degraded: %s", p->shown_target, r->detail.text);
+	p->last_outcome = r->outcome;
+	/* The state changes after `rise` consecutive successes or `fall` consecutive failures. */
 	if (streak_add(&p->streak, result, p->spec->rise, p->spec->fall))
 		print_change(p, r);
 	p->due_ms += p->spec->interval_ms;
@@ -166,8 +175,11 @@ static void on_signal(void *arg)
 	loop_stop(p->loop);
 }
 
-/* A command is shown to the user who typed it. A malformed URL may have a password anywhere. */
-static char *shown_target(const char *target, const struct probe_spec *spec)
+/*
+ * Return a copy of the target without its secrets. spec is NULL if the target is invalid. A command
+ * is shown to the user who typed it. A malformed URL may have a password anywhere.
+ */
+static char *redact_target(const char *target, const struct probe_spec *spec)
 {
 	struct redacted redacted;
 	char *shown;
@@ -183,6 +195,7 @@ static char *shown_target(const char *target, const struct probe_spec *spec)
 	return shown;
 }
 
+/* Check the target once with --once, and otherwise periodically until a signal arrives. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct probe_context p = { .config = given, .loop = loop_new(), .out = out };
@@ -192,13 +205,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	settings.target = operands.items[0];
 	r = probe_command_line_open(&p.spec, &settings, NULL, &failure.detail);
-	p.shown = shown_target(operands.items[0], p.spec);
+	p.shown_target = redact_target(operands.items[0], p.spec);
 	p.timer = loop_timer_new(p.loop, start_probe, &p);
 	p.runner = probe_runner_new(p.loop);
 	if (r < 0 && p.config->is_once) {
+		/* A Nagios plugin reports invalid settings as its result. */
 		print_plugin(&p, &failure);
 	} else if (r < 0) {
-		log_error_cause(&failure.detail, "%s", p.shown);
+		log_error_cause(&failure.detail, "%s", p.shown_target);
 		p.code = tls_options_exit(r);
 	} else {
 		sigset_t termination = child_termination_signals();
@@ -217,7 +231,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	probe_spec_release(p.spec);
 	loop_timer_free(p.timer);
 	loop_free(p.loop);
-	mem_free(p.shown);
+	mem_free(p.shown_target);
 	return p.code;
 }
 

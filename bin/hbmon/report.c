@@ -57,7 +57,7 @@ struct report_totals {
 
 /* The subjects of one type that match an --aggregate pattern. */
 struct report_group {
-	size_t members;
+	size_t member_count;
 	size_t up, down, acknowledged; /* number of members in each state */
 	struct report_totals totals;
 };
@@ -75,7 +75,7 @@ struct report {
 	struct opt_operands names;
 	struct daemon_settings *settings; /* NULL unless a selector needs the labels */
 	const struct config_sections *sections;
-	struct report_totals empty; /* the initial totals, which hold the period */
+	struct report_totals initial_totals; /* empty, except for the period */
 	uint64_t last_number;
 	size_t unrecognized_count; /* of lines with a correct checksum */
 	uint64_t running_ms; /* the last time at which the monitor is known to have run */
@@ -90,6 +90,17 @@ static bool selects(const char *selector, const struct report_entry *entry)
 	return subject_labels_select(selector, entry->name, &entry->labels);
 }
 
+/* Count e's subject in the group of an --aggregate pattern. The first one starts its totals. */
+static void add_group_member(struct report *r, size_t pattern, const struct event *e)
+{
+	if (r->groups[pattern][e->type].member_count++ == 0)
+		r->groups[pattern][e->type].totals = r->initial_totals;
+}
+
+/*
+ * Return the entry of an event's subject. A new subject gets an entry, and joins the group of each
+ * --aggregate pattern that selects it.
+ */
 static struct report_entry *find_or_add_entry(struct report *r, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
@@ -102,13 +113,12 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 	r->entries = mem_room(r->entries, count, &r->cap, sizeof(r->entries[0]));
 	r->entries[count] = (struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
 						   .type = e->type,
-						   .totals = r->empty };
+						   .totals = r->initial_totals };
 	r->entries[count].labels = subject_labels_find(r->sections, e->type, span_str(e->name));
 	(void)map_add(&r->keys, name, count); /* the key is new */
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (selects(r->config->groups.items[i], &r->entries[count]) &&
-		    r->groups[i][e->type].members++ == 0)
-			r->groups[i][e->type].totals = r->empty;
+		if (selects(r->config->groups.items[i], &r->entries[count]))
+			add_group_member(r, i, e);
 	return &r->entries[count];
 }
 
@@ -133,6 +143,17 @@ static size_t *counter_of(struct report_group *g, enum health health)
 	return health == HEALTH_ACKNOWLEDGED ? &g->acknowledged : &g->down;
 }
 
+/* A group is up if any member is up, and acknowledged only if all of its failures are. */
+static enum health group_health(const struct report_group *g)
+{
+	if (g->up > 0)
+		return HEALTH_UP;
+	if (g->down > 0)
+		return HEALTH_DOWN;
+	return g->acknowledged > 0 ? HEALTH_ACKNOWLEDGED : HEALTH_UNKNOWN;
+}
+
+/* Update a group's counters and totals after one of its members has changed its health. */
 static void change_group(struct report_group *g, enum health before, enum health after,
 			 uint64_t now_ms)
 {
@@ -142,14 +163,10 @@ static void change_group(struct report_group *g, enum health before, enum health
 		(*from)--;
 	if (to != NULL)
 		(*to)++;
-	set_health(&g->totals,
-		   g->up > 0             ? HEALTH_UP
-		   : g->down > 0         ? HEALTH_DOWN
-		   : g->acknowledged > 0 ? HEALTH_ACKNOWLEDGED
-					 : HEALTH_UNKNOWN,
-		   now_ms);
+	set_health(&g->totals, group_health(g), now_ms);
 }
 
+/* Count no time for senders, jobs and probes while the quorum event e says "down". */
 static void set_unobserved(struct report_totals *t, enum subject_type type, const struct event *e)
 {
 	t->is_unobserved = e->state == PEER_DOWN && type < SUBJECT_MONITOR;
@@ -166,16 +183,18 @@ static void change_quorum(struct report *r, const struct event *e)
 			set_unobserved(&r->groups[i][type].totals, (enum subject_type)type, e);
 }
 
-/* Account for a state change. Events that a checkpoint repeats are skipped by their number. */
+/* Account for a state change in the totals of its subject, and of the groups that include it. */
 static void add_event(struct report *r, const struct event *e)
 {
 	struct report_entry *entry;
 	enum health before, after = health_of(e);
 
-	if (e->kind != EVENT_STATE_CHANGE || e->number <= r->last_number)
+	if (e->kind != EVENT_STATE_CHANGE)
 		return;
+	if (e->number <= r->last_number)
+		return; /* a checkpoint repeats an event that has already been counted */
 	r->last_number = e->number;
-	r->running_ms = e->time_ms;
+	r->running_ms = e->time_ms; /* the monitor was evidently running then */
 	entry = find_or_add_entry(r, e);
 	if (e->type == SUBJECT_QUORUM)
 		change_quorum(r, e);
@@ -207,19 +226,31 @@ static void add_gap(struct report *r, struct uptime_gap gap)
 			exclude(&r->groups[i][type].totals, gap);
 }
 
+/* Apply a record of health checks to the downtime of its probe; see probe_history.h. */
 static void add_checks(struct report *r, const struct probe_record *record)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	const uint64_t *index = map_find(&r->keys, subject_key(record->name, SUBJECT_PROBE, key));
 
-	if (index == NULL || record->range != PROBE_HISTORY_RANGES ||
-	    record->bucket.start_ms < r->empty.all.from_ms ||
-	    record->bucket.start_ms > r->empty.all.to_ms)
-		return;
+	if (index == NULL)
+		return; /* the probe has had no event */
+	if (record->range != PROBE_HISTORY_RANGES)
+		return; /* the record only repeats earlier checks */
+	if (record->bucket.start_ms < r->initial_totals.all.from_ms ||
+	    record->bucket.start_ms > r->initial_totals.all.to_ms)
+		return; /* outside the period of the report */
 	r->entries[*index].totals.lost_ms += record->bucket.lost_ms;
 	r->entries[*index].failed_ms += record->bucket.lost_ms > 0 ? record->bucket.lost_ms : 0;
 }
 
+/*
+ * Account for one line of the monitor's journal, which is one of the following:
+ *
+ * - "E" and an event;
+ * - "H" and history, such as the statistics of a probe's checks;
+ * - an uptime line, which gives a period in which the monitor was not running;
+ * - "N" and the number of the last event, which the report does not need.
+ */
 static void read_line(void *arg, struct span line)
 {
 	struct report *r = arg;
@@ -265,24 +296,29 @@ static void add_mean(struct row *row, bool is_json, const char *name, uint64_t t
 		row_number(row, name, failures == 0 ? 0 : total_ms / failures);
 }
 
+/*
+ * Finish the totals of a subject or group, and write them as one line of the report. The percentage
+ * and the downtime are corrected by the results of individual health checks. The other figures come
+ * from the state changes alone.
+ */
 static void write_line(const struct report *r, const char *name, enum subject_type type,
 		       struct report_totals *t, struct out *out)
 {
-	const struct availability *a = &t->all;
-	const struct availability counted = finish(t);
+	const struct availability *uncorrected = &t->all;
+	const struct availability corrected = finish(t);
 	struct row row;
 
 	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", span_str(name));
-	if (a->up_ms + a->down_ms == 0)
+	if (uncorrected->up_ms + uncorrected->down_ms == 0)
 		row_nothing(&row, "available_percent");
 	else
-		row_decimal(&row, "available_percent", availability_percent(&counted));
-	row_number(&row, "failures", a->failures);
-	add_mean(&row, r->config->is_json, "mtbf_ms", a->up_ms, a->failures);
-	add_mean(&row, r->config->is_json, "mttr_ms", a->down_ms, a->failures);
-	row_number(&row, "longest_ms", a->longest_ms);
-	row_number(&row, "down_ms", counted.down_ms);
+		row_decimal(&row, "available_percent", availability_percent(&corrected));
+	row_number(&row, "failures", uncorrected->failures);
+	add_mean(&row, r->config->is_json, "mtbf_ms", uncorrected->up_ms, uncorrected->failures);
+	add_mean(&row, r->config->is_json, "mttr_ms", uncorrected->down_ms, uncorrected->failures);
+	row_number(&row, "longest_ms", uncorrected->longest_ms);
+	row_number(&row, "down_ms", corrected.down_ms);
 	row_number(&row, "acknowledged_ms", t->acknowledged.down_ms);
 	row_text(&row, "type", span_str(subject_type_names[type]));
 	row_close(&row);
@@ -313,7 +349,7 @@ static size_t write_group(struct report *r, size_t index, struct out *out)
 	size_t count = 0;
 
 	for (int type = 0; type < SUBJECT_TYPES; type++)
-		if (r->groups[index][type].members > 0) {
+		if (r->groups[index][type].member_count > 0) {
 			write_line(r, r->config->groups.items[index], (enum subject_type)type,
 				   correct_group(r, index, (enum subject_type)type), out);
 			count++;
@@ -321,7 +357,10 @@ static size_t write_group(struct report *r, size_t index, struct out *out)
 	return count;
 }
 
-/* Write the lines of the selected subjects. Return a selector that matches none, or NULL. */
+/*
+ * Write the lines of the subjects that the operands select, or of all subjects if there are no
+ * operands. Return the first operand that selects nothing, or NULL.
+ */
 static const char *write_entries(struct report *r, struct out *out)
 {
 	bool *is_found = mem_zalloc(r->names.count + 1, sizeof(*is_found));
@@ -332,8 +371,10 @@ static const char *write_entries(struct report *r, struct out *out)
 		bool is_wanted = r->names.count == 0;
 
 		for (size_t k = 0; k < r->names.count; k++)
-			if (selects(r->names.items[k], entry))
-				is_wanted = is_found[k] = true;
+			if (selects(r->names.items[k], entry)) {
+				is_found[k] = true;
+				is_wanted = true;
+			}
 		if (is_wanted)
 			write_line(r, entry->name, entry->type, &entry->totals, out);
 	}
@@ -344,28 +385,33 @@ static const char *write_entries(struct report *r, struct out *out)
 	return missing;
 }
 
+/* Write the lines of the subjects and of the --aggregate groups, and return the exit status. */
 static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out *out)
 {
-	const char *missing;
+	const char *unmatched_selector;
 
+	/* If the monitor is no longer running, exclude the time since it last ran. */
 	if (uptime_is_overdue(r->running_ms, now_ms))
 		add_gap(r, (struct uptime_gap){ .from_ms = r->running_ms, .to_ms = now_ms });
-	missing = write_entries(r, out);
+	unmatched_selector = write_entries(r, out);
 	for (size_t i = 0; i < r->config->groups.count; i++)
 		if (write_group(r, i, out) == 0)
-			missing = r->config->groups.items[i];
+			unmatched_selector = r->config->groups.items[i];
 	if (r->unrecognized_count > 0) {
 		log_error("--state %s: the report omits %zu unrecognized line%s", r->config->state,
 			  r->unrecognized_count, num_plural(r->unrecognized_count));
 		return EXIT_MALFORMED;
 	}
-	if (missing == NULL)
+	if (unmatched_selector == NULL)
 		return EXIT_YES;
-	log_error("%s: no events for that name", missing);
+	log_error("%s: no events for that name", unmatched_selector);
 	return EXIT_NO_INPUT;
 }
 
-/* Events do not record labels, so they come from the configuration, if they are needed. */
+/*
+ * Load the monitor's configuration if --config is given, or if a selector refers to a label (a
+ * group or zone). Events do not record labels.
+ */
 static int load_labels(struct report *r, struct err *err)
 {
 	bool is_needed = r->config->config != NULL;
@@ -384,17 +430,18 @@ static int load_labels(struct report *r, struct err *err)
 	return error;
 }
 
+/* Replay the monitor's journal, and report on the period from --since to --before. */
 static enum exit_code run(const void *given, struct opt_operands names, struct out *out)
 {
 	const struct report_config *c = given;
 	uint64_t now_ms = clock_wall_ms();
 	const struct availability period = { .from_ms = now_ms - c->since_ms,
 					     .to_ms = now_ms - c->until_ms };
-	struct report r = {
-		.config = c,
-		.names = names,
-		.empty = { .health = HEALTH_UNKNOWN, .all = period, .acknowledged = period }
-	};
+	struct report r = { .config = c,
+			    .names = names,
+			    .initial_totals = { .health = HEALTH_UNKNOWN,
+						.all = period,
+						.acknowledged = period } };
 	enum exit_code code;
 	struct err err;
 	int error;
@@ -415,6 +462,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	if (error < 0)
 		log_failure(&err);
 	code = error < 0 ? exit_from_errno(error) : write_report(&r, now_ms, out);
+	/* This result is positive, so the intact lines have been reported above. */
 	if (error == EVENT_LOG_DAMAGED) {
 		log_error_hint(LOG_TEXT("--state %s: the report omits corrupt lines", c->state),
 			       "to accept their loss, delete them while the monitor is stopped");

@@ -158,6 +158,7 @@ static void finish_command(struct send_context *s, enum exit_code code, bool was
 	s->signals.command = NULL;
 	s->code = code;
 	s->final_message = HEARTBEAT_EXIT;
+	/* Report a failure to start, for which the monitors may not have been contacted yet. */
 	if (!was_ready && !was_stopped(s) && code != EXIT_YES) {
 		s->sender.start_status = (uint8_t)code;
 		open_targets(s);
@@ -169,8 +170,10 @@ static void finish_command(struct send_context *s, enum exit_code code, bool was
 static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct send_context *s = arg;
+	/* With --sd-notify, the targets are opened only by a notification from the command. */
+	bool was_ready = s->sender.target_count > 0;
 
-	finish_command(s, (enum exit_code)result->code, s->sender.target_count > 0);
+	finish_command(s, (enum exit_code)result->code, was_ready);
 }
 
 static void start_command(struct send_context *s, char *const *argv)
@@ -187,7 +190,7 @@ static void start_command(struct send_context *s, char *const *argv)
 	if (r < 0) {
 		(void)child_explain(argv[0], r, &err);
 		log_error_cause(&err, "%s", shell_redact_program(argv[0]).text);
-		finish_command(s, exit_not_run(r), false);
+		finish_command(s, exit_not_run(r), /* was_ready */ false);
 	}
 }
 
@@ -206,24 +209,27 @@ static void on_process_end(void *arg, unsigned events)
 
 /* --- Setup. */
 
+/*
+ * Open s->pid_fd, through which the exit of the --pid process is detected. pid is 0 without --pid.
+ */
 static enum exit_code open_process(struct send_context *s, uint64_t pid)
 {
 	struct err err;
-	int code;
+	int error;
 
 	/* glibc has a wrapper for this system call only since 2.36. */
 	s->pid_fd = pid == 0 ? -1 : (int)syscall(SYS_pidfd_open, (pid_t)pid, 0);
 	if (pid == 0 || s->pid_fd >= 0)
 		return EXIT_YES;
-	code = errno;
-	if (code == ENOSYS || code == EPERM) {
+	error = errno;
+	if (error == ENOSYS || error == EPERM) {
 		log_error("--pid needs the system call pidfd_open (Linux 5.3), "
 			  "which is missing or forbidden");
 		return EXIT_UNAVAILABLE;
 	}
-	err_set_errno(&err, -code);
+	err_set_errno(&err, -error);
 	log_error_cause(&err, "--pid %llu", (unsigned long long)pid);
-	return code == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
+	return error == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
 }
 
 static int open_notify(struct send_context *s, struct err *err)
@@ -237,7 +243,10 @@ static int open_notify(struct send_context *s, struct err *err)
 	return s->config->has_notify ? notify_open(&s->notify, &notify, err) : 0;
 }
 
-/* Prepare to send. A problem is fatal only if there is no command, which must run regardless. */
+/*
+ * Load the key and parse the addresses of the monitors. Without a command, a problem is fatal. With
+ * one, it is only a warning, because the command must run regardless.
+ */
 static enum exit_code prepare(struct send_context *s, struct opt_operands operands, struct buf *key)
 {
 	struct err err;
@@ -248,7 +257,7 @@ static enum exit_code prepare(struct send_context *s, struct opt_operands operan
 					  &s->sender.hmac, &s->sender.name, &err);
 	if (r == 0)
 		r = target_parse_monitors(&s->sender, operands.items[0], &err);
-	if (r < 0 && operands.count == 1) {
+	if (r < 0 && operands.count == 1) { /* only the monitors' addresses, and no command */
 		log_failure(&err);
 		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
@@ -259,11 +268,16 @@ static enum exit_code prepare(struct send_context *s, struct opt_operands operan
 						  : "",
 					  err.text),
 				 "%s", err.hint);
+	/* With --sd-notify, the monitors are not contacted until the command is ready or fails. */
 	if (s->notify == NULL)
 		open_targets(s);
 	return EXIT_YES;
 }
 
+/*
+ * Send heartbeats until the command or the --pid process exits, or a signal stops the sender. Then
+ * tell the monitors why the heartbeats end. argv is empty if there is no command.
+ */
 static void send_until_end(struct send_context *s, char *const *argv)
 {
 	s->signals.loop = s->sender.loop;
@@ -275,14 +289,16 @@ static void send_until_end(struct send_context *s, char *const *argv)
 		s->pid_poll = loop_poll_new(s->sender.loop, s->pid_fd, on_process_end, s);
 	if (s->pid_poll != NULL)
 		loop_poll_set(s->pid_poll, LOOP_READABLE);
+	/* Only a command knows when it is ready (see --sd-notify). Without one, be ready now. */
 	if (argv[0] != NULL)
 		start_command(s, argv);
-	else /* only a command knows when it is ready; see --sd-notify */
-		readiness_announce(0, getenv("NOTIFY_SOCKET"));
+	else
+		readiness_announce(/* ready_fd */ 0, getenv("NOTIFY_SOCKET"));
 	(void)loop_run(s->sender.loop);
-	s->sender.number++;
+	s->sender.number++; /* the sequence number of the final message */
 	if (was_stopped(s))
-		s->final_message = HEARTBEAT_LEAVE;
+		s->final_message = HEARTBEAT_LEAVE; /* a requested stop is not a failure */
+	/* There is no final message after the --pid process has exited, which counts as a crash. */
 	if (s->final_message != 0)
 		send_all(s, s->final_message);
 	loop_poll_free(s->pid_poll);
@@ -303,12 +319,16 @@ static uint64_t lock_token(void)
 	return 0;
 }
 
-static enum exit_code begin(const struct send_config *c, struct send_context *s,
-			    struct opt_operands operands)
+/* Initialize s, and check the options against the command, which follows the first operand. */
+static enum exit_code init_context(const struct send_config *c, struct send_context *s,
+				   struct opt_operands operands)
 {
 	s->config = c;
 	s->sender.loop = loop_new();
 	s->sender.is_insecure = c->is_insecure != 0;
+	/*
+	 * A time in microseconds identifies this process, so that a later one has a higher number.
+	 */
 	s->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	s->sender.interval_us = (uint32_t)(c->interval_ms * 1000);
 	s->sender.token = lock_token();
@@ -331,7 +351,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	/* The slot of the address operand leaves room for the terminating NULL. */
 	char **argv = mem_zalloc(operands.count, sizeof(argv[0]));
-	enum exit_code code = begin(given, s, operands);
+	enum exit_code code = init_context(given, s, operands);
 
 	(void)out; /* the command writes to standard output itself */
 	if (code == EXIT_YES)

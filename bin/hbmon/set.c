@@ -18,7 +18,7 @@ enum {
 	ANSWER_BYTES = 64 << 20,
 	REQUEST_BYTES = 512,
 	MAINTENANCE_MS = 24 * 3600000, /* without until= */
-	SPREAD_MS = 3000, /* the longest wait for the disk and the other monitors */
+	PROPAGATION_MS = 3000, /* the longest wait for the disk and the other monitors */
 	POLL_MS = 10
 };
 
@@ -35,30 +35,35 @@ static const struct opt options[] = {
 
 /* The parsed KEY=VALUE operands of hbmon set. */
 struct maintenance_request {
-	bool is_maintenance, is_on, has_end;
+	bool is_maintenance, is_on, has_until;
 	unsigned condition_count;
 	uint64_t for_ms;
 };
 
-static bool read_word(struct span word, struct maintenance_request *request)
+/*
+ * Parse an operand of hbmon set into request: until=[+]TIME, maintenance=on|off or degraded=on|off.
+ * Return false if it is none of these.
+ */
+static bool parse_setting(struct span word, struct maintenance_request *request)
 {
 	struct span key;
 	bool is_on;
 
-	if (!span_cut(&word, '=', &key))
+	if (!span_cut(&word, '=', &key)) /* leaves the value in word */
 		return false;
 	if (span_equal(key, SPAN_LITERAL("until"))) {
 		if (span_starts(word, SPAN_LITERAL("+")))
 			word = span_from(word, 1);
-		request->has_end = true;
+		request->has_until = true;
 		return num_parse_duration(word, 1, MAINTENANCE_MS_MAX, &request->for_ms) == 0;
 	}
 	is_on = span_equal(word, SPAN_LITERAL("on"));
 	request->is_maintenance = span_equal(key, SPAN_LITERAL("maintenance"));
 	request->is_on = is_on;
 	request->condition_count++;
-	return (request->is_maintenance || span_equal(key, SPAN_LITERAL("degraded"))) &&
-	       (is_on || span_equal(word, SPAN_LITERAL("off")));
+	if (!request->is_maintenance && !span_equal(key, SPAN_LITERAL("degraded")))
+		return false; /* an unknown key */
+	return is_on || span_equal(word, SPAN_LITERAL("off"));
 }
 
 /* Warn about the places that a response to "pending" lists. */
@@ -78,18 +83,26 @@ static void warn_pending(struct span lines)
 	}
 }
 
-/* Wait briefly until the changes are on disk and at the other monitors, and otherwise warn. */
-static void wait_until_spread(const struct set_config *c)
+/* Return whether a response to "pending" lists a place that the change is likely to reach soon. */
+static bool is_worth_waiting(const struct buf *response)
 {
-	uint64_t deadline_ms = clock_now_ms() + SPREAD_MS;
+	return span_starts(buf_span(response), SPAN_LITERAL("soon\t")) ||
+	       strstr(response->data, "\nsoon\t") != NULL;
+}
+
+/* Wait briefly until the changes are on disk and at the other monitors, and otherwise warn. */
+static void wait_for_propagation(const struct set_config *c)
+{
+	uint64_t deadline_ms = clock_now_ms() + PROPAGATION_MS;
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct err err;
 	int r;
 
-	while ((r = control_ask(&c->monitor, "pending", &text, &err)) == 0 &&
-	       (span_starts(buf_span(&text), SPAN_LITERAL("soon\t")) ||
-		strstr(text.data, "\nsoon\t") != NULL) &&
-	       clock_now_ms() < deadline_ms) {
+	for (;;) {
+		/* The response lists the places that the latest change has not reached yet. */
+		r = control_ask(&c->monitor, "pending", &text, &err);
+		if (r != 0 || !is_worth_waiting(&text) || clock_now_ms() >= deadline_ms)
+			break;
 		buf_reset(&text);
 		clock_pause(POLL_MS);
 	}
@@ -128,7 +141,7 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 			       "%s", hint);
 	else if (r < 0)
 		log_error_cause(&err, "%s", control_target_name(&c->monitor));
-	else if (text.size == 1)
+	else if (text.size == 1) /* only the final empty line, and no names */
 		log_warning("%s: nothing matches yet; the request will apply to what appears later",
 			    name);
 	else
@@ -137,41 +150,49 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 	return code;
 }
 
+/*
+ * Parse the KEY=VALUE operands that follow the name, and ask the monitor to start or end either
+ * maintenance or the degraded state.
+ */
 static enum exit_code run_set(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
-	struct maintenance_request w = { .for_ms = MAINTENANCE_MS };
+	struct maintenance_request wanted = { .for_ms = MAINTENANCE_MS };
+	const char *required_state;
 	enum exit_code code;
 
 	for (size_t i = 1; i < operands.count; i++)
-		if (!read_word(span_str(operands.items[i]), &w)) {
+		if (!parse_setting(span_str(operands.items[i]), &wanted)) {
 			log_error("%s: expected maintenance=on|off, until=+TIME (at most 365d) or "
 				  "degraded=on|off",
 				  operands.items[i]);
 			return EXIT_USAGE;
 		}
-	if (w.condition_count > 1) {
+	if (wanted.condition_count > 1) {
 		log_error("only one of maintenance= and degraded= can be set at a time");
 		return EXIT_USAGE;
 	}
-	if (w.has_end && !(w.is_maintenance && w.is_on)) {
+	if (wanted.has_until && !(wanted.is_maintenance && wanted.is_on)) {
 		log_error("until= requires maintenance=on");
 		return EXIT_USAGE;
 	}
-	if (!w.is_maintenance)
-		buf_addf(&request, "degrade\t%s", w.is_on ? "on" : "off");
+	/* A "maintain" request carries a duration, and a duration of 0 ends the maintenance. */
+	if (!wanted.is_maintenance)
+		buf_addf(&request, "degrade\t%s", wanted.is_on ? "on" : "off");
 	else
-		buf_addf(&request, "maintain\t%llu", (unsigned long long)(w.is_on ? w.for_ms : 0));
+		buf_addf(&request, "maintain\t%llu",
+			 (unsigned long long)(wanted.is_on ? wanted.for_ms : 0));
 	buf_addf(&request, "\t%s", operands.items[0]);
-	code = send_request(given, request.data, operands.items[0],
-			    w.is_maintenance ? "known" : "up", "", out);
+	required_state = wanted.is_maintenance ? "known" : "up";
+	code = send_request(given, request.data, operands.items[0], required_state, /* hint */ "",
+			    out);
 	buf_release(&request);
-	if (code != EXIT_YES || !w.is_maintenance)
+	if (code != EXIT_YES || !wanted.is_maintenance)
 		return code;
-	if (w.is_on && !w.has_end)
+	if (wanted.is_on && !wanted.has_until)
 		log_warning_hint("maintenance ends in 24 hours",
 				 "choose the time with until=+TIME");
-	wait_until_spread(given);
+	wait_for_propagation(given);
 	return code;
 }
 
@@ -195,7 +216,7 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 	}
 	buf_release(&request);
 	if (has_changed)
-		wait_until_spread(c);
+		wait_for_propagation(c);
 	return code;
 }
 

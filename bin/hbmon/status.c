@@ -24,7 +24,7 @@
 
 enum {
 	NAMES_MAX = 64,
-	SUMMARY_ALWAYS = 4,
+	ALWAYS_SHOWN = 4,
 	NAMES_BYTES = 200 /* space for the names of unhealthy subjects in the Nagios summary */
 };
 
@@ -49,7 +49,7 @@ static const enum status_field terminal_fields[] = {
 	STATUS_HEALTH, STATUS_CAUSE, STATUS_BLAME, STATUS_CONDITION, STATUS_SINCE,
 };
 
-/* The order of the counts in the Nagios summary. The first SUMMARY_ALWAYS are shown even if 0. */
+/* The order of the counts in the Nagios summary. The first ALWAYS_SHOWN are shown even if 0. */
 static const enum health summary_order[HEALTH_COUNT] = {
 	HEALTH_UP,       HEALTH_SUSPECT,      HEALTH_DOWN,        HEALTH_LEFT,
 	HEALTH_DEGRADED, HEALTH_ACKNOWLEDGED, HEALTH_MAINTENANCE, HEALTH_UNKNOWN,
@@ -57,14 +57,30 @@ static const enum health summary_order[HEALTH_COUNT] = {
 
 /* Totals for the selected subjects. */
 struct summary {
-	size_t total, counts[HEALTH_COUNT];
+	size_t monitored_count, counts[HEALTH_COUNT];
 	enum nagios level;
 	struct buf names; /* names of the subjects whose level is not OK */
-	bool has_names; /* the operands select the subjects */
-	bool has_more; /* some names did not fit */
+	bool has_selectors; /* the operands select the subjects */
+	bool is_truncated; /* some names did not fit */
 };
 
-static void count(struct summary *s, const struct status_line *line)
+/*
+ * Return whether a subject shows that something is being monitored. One that has left does not.
+ * Neither does a healthy monitor, unless the user has selected it: monitors that have nothing to
+ * monitor are not a success.
+ */
+static bool is_monitored(const struct summary *s, const struct status_line *line,
+			 enum health health, enum nagios level)
+{
+	if (health == HEALTH_LEFT)
+		return false;
+	if (s->has_selectors || level != NAGIOS_OK)
+		return true;
+	return !span_equal(line->field[STATUS_TYPE], span_str(subject_type_names[SUBJECT_MONITOR]));
+}
+
+/* Count a subject in the Nagios summary, and list its name there if its level is not OK. */
+static void add_to_summary(struct summary *s, const struct status_line *line)
 {
 	struct span name = line->field[STATUS_NAME];
 	enum health health = health_parse(line->field[STATUS_HEALTH]);
@@ -72,36 +88,37 @@ static void count(struct summary *s, const struct status_line *line)
 				     span_str(severity_names[SEVERITY_WARNING]));
 	enum nagios level = health_level(health, is_warning ? SEVERITY_WARNING : SEVERITY_CRITICAL);
 
-	/* Monitors that have nothing to monitor are not a success. */
-	s->total += health != HEALTH_LEFT &&
-		    (s->has_names || level != NAGIOS_OK ||
-		     !span_equal(line->field[STATUS_TYPE],
-				 span_str(subject_type_names[SUBJECT_MONITOR])));
+	s->monitored_count += is_monitored(s, line, health, level);
 	s->counts[health]++;
 	s->level = health_worse_level(s->level, level);
 	if (level == NAGIOS_OK)
 		return;
-	s->has_more = s->has_more || name.len + 2 > buf_left(&s->names);
-	if (s->has_more)
+	/*
+	 * A name needs up to two more bytes for its separator. Once one does not fit, list no more.
+	 */
+	s->is_truncated = s->is_truncated || name.len + 2 > buf_left(&s->names);
+	if (s->is_truncated)
 		return;
 	buf_add_str(&s->names, s->names.size == 0 ? ": " : " ");
-	/* A "|" would introduce the performance data. */
+	/* In the output of a Nagios plugin, a "|" would introduce the performance data. */
 	for (size_t i = 0; i < name.len; i++)
 		buf_add_char(&s->names, name.data[i] == '|' ? '?' : (char)name.data[i]);
 }
 
+/* Add a field of the monitor's response to row, as null, a boolean, a number or text. */
 static void print_field(struct row *row, const struct status_line *line, enum status_field field)
 {
 	const char *name = status_field_names[field];
 	struct span text = line->field[field];
+	bool is_numeric = field == STATUS_SILENT_MS || field == STATUS_NUMBER;
 	uint64_t number;
 
+	/* The monitor sends "-" for a missing value, but a name can really be "-". */
 	if (text.len == 0 || (field != STATUS_NAME && span_equal(text, SPAN_LITERAL("-"))))
 		row_nothing(row, name);
 	else if (field == STATUS_ACKNOWLEDGED)
 		row_boolean(row, name, span_equal(text, SPAN_LITERAL("true")));
-	else if ((field == STATUS_SILENT_MS || field == STATUS_NUMBER) &&
-		 num_parse(text, 0, UINT64_MAX, &number) == 0)
+	else if (is_numeric && num_parse(text, 0, UINT64_MAX, &number) == 0)
 		row_number(row, name, number);
 	else
 		row_text(row, name, text);
@@ -132,6 +149,7 @@ static const char *text_of(struct span field, char room[static HEARTBEAT_NAME_BY
 	return room;
 }
 
+/* Return whether a line is selected, and set is_found[i] for each of the names that selects it. */
 static bool is_wanted(struct opt_operands names, const struct status_line *line, bool *is_found)
 {
 	char room[3][HEARTBEAT_NAME_BYTES + 1];
@@ -150,37 +168,43 @@ static bool is_wanted(struct opt_operands names, const struct status_line *line,
 static bool process_lines(const struct status_config *c, struct span text,
 			  struct opt_operands names, struct summary *s, struct out *out)
 {
-	bool is_found[NAMES_MAX] = { false }, is_all = true, is_terminal = isatty(out->fd) == 1;
+	bool is_found[NAMES_MAX] = { false }, all_found = true, is_terminal = isatty(out->fd) == 1;
 	struct status_line line;
 
 	while (status_line_read(&text, &line)) {
 		if (!is_wanted(names, &line, is_found))
 			continue;
-		count(s, &line);
+		add_to_summary(s, &line);
 		if (!c->is_plugin)
 			print(c, &line, is_terminal, out);
 	}
 	for (size_t i = 0; i < names.count; i++)
 		if (!is_found[i]) {
 			log_error("%s: no such sender, job or probe", names.items[i]);
-			is_all = false;
+			all_found = false;
 		}
-	return is_all;
+	return all_found;
 }
 
-static enum exit_code print_summary(const struct summary *s, bool is_all, struct out *out)
+/*
+ * Print the summary as the line of a Nagios plugin, and return the plugin's exit status. The line
+ * has the counts and the unhealthy names for people, then "|", and then the counts as performance
+ * data.
+ */
+static enum exit_code print_summary(const struct summary *s, bool all_found, struct out *out)
 {
-	enum nagios state =
-		is_all && s->total > 0 ? s->level : health_worse_level(s->level, NAGIOS_UNKNOWN);
+	/* The result is not OK if a name matched nothing, or if nothing is being monitored. */
+	bool is_conclusive = all_found && s->monitored_count > 0;
+	enum nagios state = is_conclusive ? s->level : health_worse_level(s->level, NAGIOS_UNKNOWN);
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	buf_addf(&line, "HBMON %s", nagios_name(state));
 	for (size_t i = 0; i < HEALTH_COUNT; i++)
-		if (i < SUMMARY_ALWAYS || s->counts[summary_order[i]] > 0)
+		if (i < ALWAYS_SHOWN || s->counts[summary_order[i]] > 0)
 			buf_addf(&line, "%s %zu %s", i == 0 ? " -" : ",",
 				 s->counts[summary_order[i]], health_names[summary_order[i]]);
 	buf_add(&line, buf_span(&s->names));
-	buf_add_str(&line, s->has_more ? " ... |" : " |");
+	buf_add_str(&line, s->is_truncated ? " ... |" : " |");
 	for (size_t i = 0; i < HEALTH_COUNT; i++)
 		buf_addf(&line, " %s=%zu", health_names[summary_order[i]],
 			 s->counts[summary_order[i]]);
@@ -190,15 +214,19 @@ static enum exit_code print_summary(const struct summary *s, bool is_all, struct
 	return (enum exit_code)state;
 }
 
+/*
+ * Fetch the state of all subjects, and print the selected ones, or a Nagios plugin's summary of
+ * them.
+ */
 static enum exit_code run(const void *given, struct opt_operands names, struct out *out)
 {
 	const struct status_config *c = given;
-	struct summary s = { .names = BUF_INIT(NAMES_BYTES), .has_names = names.count > 0 };
+	struct summary s = { .names = BUF_INIT(NAMES_BYTES), .has_selectors = names.count > 0 };
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err;
 	int r = control_ask(&c->monitor, NULL, &text, &err);
 	enum exit_code code = control_exit(r);
-	bool is_all;
+	bool all_found;
 
 	if (r < 0 && c->is_plugin) {
 		out_add(out, SPAN_LITERAL("HBMON UNKNOWN - "));
@@ -208,10 +236,11 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	} else if (r < 0) {
 		log_error_cause(&err, "%s", control_target_name(&c->monitor));
 	} else {
-		is_all = process_lines(c, buf_span(&text), names, &s, out);
-		code = c->is_plugin ? print_summary(&s, is_all, out)
-		       : is_all     ? EXIT_YES
-				    : EXIT_NO_INPUT;
+		all_found = process_lines(c, buf_span(&text), names, &s, out);
+		if (c->is_plugin)
+			code = print_summary(&s, all_found, out);
+		else
+			code = all_found ? EXIT_YES : EXIT_NO_INPUT;
 	}
 	buf_release(&s.names);
 	buf_release(&text);

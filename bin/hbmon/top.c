@@ -32,8 +32,24 @@
 enum {
 	REFRESH_MS = 1000,
 	CELL_BYTES = 256,
-	SCREEN_BYTES = 1 << 18
+	SCREEN_BYTES = 1 << 18,
+	DEFAULT_ROWS = 24, /* the size of a terminal that does not report one */
+	DEFAULT_COLUMNS = 80,
+	OTHER_LINES = 3, /* the summary, the header, and "and N more" */
+	DATE_BYTES = 11, /* what precedes the time of day in a timestamp */
+	CTRL_C = 3
 };
+
+/* Escape sequences of ANSI terminals. */
+#define CURSOR_HOME "\x1b[H"
+#define HIDE_CURSOR "\x1b[?25l"
+#define SHOW_CURSOR "\x1b[?25h"
+#define ERASE_REST_OF_LINE "\x1b[K"
+#define ERASE_REST_OF_SCREEN "\x1b[J"
+#define ENTER_ALTERNATE_SCREEN "\x1b[?1049h"
+#define LEAVE_ALTERNATE_SCREEN "\x1b[?1049l"
+#define REVERSE_VIDEO "\x1b[7m"
+#define RESET_STYLE "\x1b[0m"
 
 struct top_config {
 	struct control_target monitor;
@@ -78,7 +94,7 @@ struct top {
 	struct loop_timer *timer;
 	struct loop_poll *keys;
 	int terminal;
-	struct termios before;
+	struct termios saved_mode;
 };
 
 static int compare(const void *a, const void *b)
@@ -137,46 +153,62 @@ static void add_row(struct buf *out, const struct top_row *row, const int widths
 {
 	char cell[CELL_BYTES];
 
-	buf_add_str(out, row == NULL ? "\x1b[7m" : colours[row->health]);
+	buf_add_str(out, row == NULL ? REVERSE_VIDEO : colours[row->health]);
 	for (size_t i = 0; i < COLUMNS && room > 0; i++) {
-		int width = widths[i] < room ? widths[i] : room, size = format_cell(row, i, cell);
+		int width = widths[i] < room ? widths[i] : room;
+		int size = format_cell(row, i, cell);
 
+		/* Pad or truncate the cell to its width. */
 		buf_addf(out, "%-*.*s", width, size < width ? size : width, cell);
 		if (row != NULL && i == 0)
-			buf_add_str(out, "\x1b[0m");
+			buf_add_str(out, RESET_STYLE); /* only the first cell of a row is colored */
 		room -= width;
 	}
-	buf_add_str(out, "\x1b[K\x1b[0m\n");
+	buf_add_str(out, ERASE_REST_OF_LINE RESET_STYLE "\n");
 }
 
+/* Return how many rows of the table fit on the terminal, which is at least one. */
+static size_t table_height(const struct winsize *size)
+{
+	if (size->ws_row == 0)
+		return DEFAULT_ROWS - OTHER_LINES;
+	return size->ws_row > OTHER_LINES + 1 ? size->ws_row - (unsigned)OTHER_LINES : 1;
+}
+
+/*
+ * Append one screen to out: a line with the number of subjects in each state and the time, and then
+ * a table with as many of the rows as fit, sorted by health and name.
+ */
 static void draw(const struct top *t, struct top_row *rows, size_t count, struct buf *out)
 {
 	struct winsize size = { .ws_row = 0 };
 	size_t counts[HEALTH_COUNT] = { 0 }, shown;
-	int widths[COLUMNS] = { 0 }, room;
+	int widths[COLUMNS] = { 0 }, line_width;
 	char time[CLOCK_TEXT_BYTES];
 
 	(void)ioctl(t->terminal, TIOCGWINSZ, &size); /* on failure, the size stays 0 */
-	shown = size.ws_row == 0 ? 21 : size.ws_row > 4 ? size.ws_row - 3U : 1;
+	shown = table_height(&size);
 	shown = shown < count ? shown : count;
-	room = (size.ws_col == 0 ? 80 : size.ws_col) - 1;
+	line_width = (size.ws_col == 0 ? DEFAULT_COLUMNS : size.ws_col) - 1;
 	if (count > 0)
 		qsort(rows, count, sizeof(rows[0]), compare);
 	for (size_t i = 0; i < count; i++)
 		counts[rows[i].health]++;
-	buf_add_str(out, "\x1b[H");
+	buf_add_str(out, CURSOR_HOME);
 	for (size_t i = 0; i < HEALTH_COUNT; i++)
 		if (counts[i] > 0)
-			buf_addf(out, "%s%zu %s\x1b[0m  ", colours[i], counts[i], health_names[i]);
-	buf_addf(out, "%s  %.8s UTC\x1b[K\n", control_target_name(&t->config->monitor),
-		 clock_text(clock_wall_ms(), time) + 11);
-	widen_columns(widths, NULL);
+			buf_addf(out, "%s%zu %s" RESET_STYLE "  ", colours[i], counts[i],
+				 health_names[i]);
+	buf_addf(out, "%s  %.8s UTC" ERASE_REST_OF_LINE "\n",
+		 control_target_name(&t->config->monitor),
+		 clock_text(clock_wall_ms(), time) + DATE_BYTES);
+	widen_columns(widths, NULL); /* NULL is the header */
 	for (size_t i = 0; i < shown; i++)
 		widen_columns(widths, &rows[i]);
-	add_row(out, NULL, widths, room);
+	add_row(out, NULL, widths, line_width);
 	for (size_t i = 0; i < shown; i++)
-		add_row(out, &rows[i], widths, room);
-	buf_add_str(out, "\x1b[J");
+		add_row(out, &rows[i], widths, line_width);
+	buf_add_str(out, ERASE_REST_OF_SCREEN);
 	if (count > shown)
 		buf_addf(out, "and %zu more", count - shown);
 }
@@ -188,6 +220,10 @@ static void write_to(struct top *t, struct span text)
 		loop_stop(t->loop);
 }
 
+/*
+ * Fetch the monitor's state, redraw the screen with it or with the error, and schedule the next
+ * refresh.
+ */
 static void refresh(void *arg)
 {
 	struct top *t = arg;
@@ -200,7 +236,7 @@ static void refresh(void *arg)
 	size_t count = 0, cap = 0;
 
 	if (r < 0) {
-		buf_addf(&out, "\x1b[H%s: %s\x1b[K\n\x1b[J",
+		buf_addf(&out, CURSOR_HOME "%s: %s" ERASE_REST_OF_LINE "\n" ERASE_REST_OF_SCREEN,
 			 control_target_name(&t->config->monitor), PRINTABLE_ERR(&err));
 	} else {
 		while (status_line_read(&rest, &line)) {
@@ -223,7 +259,7 @@ static void on_key(void *arg, unsigned events)
 	char key = 'q';
 
 	(void)events;
-	if (fd_read(t->terminal, &key, 1) <= 0 || key == 'q' || key == 3)
+	if (fd_read(t->terminal, &key, 1) <= 0 || key == 'q' || key == CTRL_C)
 		loop_stop(t->loop);
 }
 
@@ -234,13 +270,17 @@ static void stop(void *arg)
 	loop_stop(t->loop);
 }
 
+/*
+ * Take over the terminal, keep the screen up to date until the user quits, and restore the
+ * terminal.
+ */
 static void show(struct top *t)
 {
-	struct termios raw = t->before;
+	struct termios raw = t->saved_mode;
 
 	raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
 	(void)tcsetattr(t->terminal, TCSAFLUSH, &raw); /* on failure, keys are echoed */
-	write_to(t, SPAN_LITERAL("\x1b[?1049h\x1b[?25l"));
+	write_to(t, SPAN_LITERAL(ENTER_ALTERNATE_SCREEN HIDE_CURSOR));
 	loop_signal(t->loop, SIGTERM, stop, t);
 	loop_signal(t->loop, SIGINT, stop, t);
 	loop_signal(t->loop, SIGHUP, stop, t);
@@ -248,8 +288,8 @@ static void show(struct top *t)
 	loop_poll_set(t->keys, LOOP_READABLE);
 	refresh(t);
 	(void)loop_run(t->loop);
-	write_to(t, SPAN_LITERAL("\x1b[?25h\x1b[?1049l"));
-	(void)tcsetattr(t->terminal, TCSAFLUSH, &t->before);
+	write_to(t, SPAN_LITERAL(SHOW_CURSOR LEAVE_ALTERNATE_SCREEN));
+	(void)tcsetattr(t->terminal, TCSAFLUSH, &t->saved_mode);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -257,7 +297,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct top t = { .config = given, .terminal = fd_open("/dev/tty", O_RDWR, 0) };
 
 	(void)operands;
-	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.before) < 0) {
+	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.saved_mode) < 0) {
 		log_error_hint("top requires a terminal", "use hbmon status in scripts");
 		fd_release(t.terminal);
 		return EXIT_USAGE;

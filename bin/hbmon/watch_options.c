@@ -117,24 +117,36 @@ const struct config_section_type *const watch_section_types[] = {
 	&sender_section, &monitor_section, &job_section, &probe_section, &receiver_section, NULL,
 };
 
+/* Return what must precede the configured address of the status page to make it a URL. */
+static const char *page_scheme(const struct watch_config *c)
+{
+	if (c->http_url != NULL)
+		return ""; /* it is a URL already */
+	return c->tls.cert != NULL ? "https://" : "http://";
+}
+
+static bool is_wildcard_address(const char *address)
+{
+	return strncmp(address, "*:", 2) == 0 || strncmp(address, "0.0.0.0:", 8) == 0 ||
+	       strncmp(address, "[::]:", 5) == 0;
+}
+
 void watch_config_page_url(const struct watch_config *c, char url[static NOTIFICATION_URL_BYTES])
 {
-	const char *rest = c->http_url != NULL ? c->http_url : c->http;
-	const char *scheme = c->http_url != NULL   ? ""
-			     : c->tls.cert != NULL ? "https://"
-						   : "http://";
+	const char *address = c->http_url != NULL ? c->http_url : c->http;
+	const char *scheme = page_scheme(c);
 	char host[HOST_NAME_MAX + 1] = "";
 
 	url[0] = '\0';
-	if (rest == NULL || rest[0] == '\0')
+	if (address == NULL || address[0] == '\0')
 		return;
-	if (strncmp(rest, "*:", 2) == 0 || strncmp(rest, "0.0.0.0:", 8) == 0 ||
-	    strncmp(rest, "[::]:", 5) == 0) {
+	/* Replace a wildcard with the name of this host, and keep only the port. */
+	if (is_wildcard_address(address)) {
 		(void)gethostname(host, sizeof(host)); /* the buffer holds any name */
-		rest = strrchr(rest, ':');
+		address = strrchr(address, ':');
 	}
-	(void)snprintf(url, NOTIFICATION_URL_BYTES, "%s%s%s%s", scheme, host, rest,
-		       rest[strlen(rest) - 1] == '/' ? "" : "/");
+	(void)snprintf(url, NOTIFICATION_URL_BYTES, "%s%s%s%s", scheme, host, address,
+		       address[strlen(address) - 1] == '/' ? "" : "/");
 }
 
 struct watch_config watch_config_complete(const struct daemon_settings *settings,
@@ -153,9 +165,16 @@ struct watch_config watch_config_complete(const struct daemon_settings *settings
 					       .sections = complete.sections,
 					       .tls = complete.tls,
 					       .allows_plaintext = c->allows_plaintext != 0 };
+	/* The check of --canary uses the same TLS files, unless --canary-public is given. */
 	if (!c->is_canary_public)
 		complete.input.canary_tls = complete.tls;
 	return complete;
+}
+
+static bool wants_client_certificates(const struct tls_credentials_config *config)
+{
+	return config->client_auth != TLS_CLIENT_AUTH_AUTO &&
+	       config->client_auth != TLS_CLIENT_AUTH_NONE;
 }
 
 int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct err *err)
@@ -170,9 +189,9 @@ int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct e
 	int r;
 
 	*out = (struct watch_tls){ .server = NULL };
-	if (!config.is_server && config.client_auth != TLS_CLIENT_AUTH_AUTO &&
-	    config.client_auth != TLS_CLIENT_AUTH_NONE)
+	if (!config.is_server && wants_client_certificates(&config))
 		return err_set(err, -EINVAL, "--tls-client-auth requires --http and --tls-cert");
+	/* is_server_cert is set if there is a server, that is, with --http or --ping-listen. */
 	if (c->allows_plaintext && (c->tls.cert == NULL || !c->tls.is_server_cert))
 		return err_set(
 			err, -EINVAL,
