@@ -134,7 +134,11 @@ static enum exit_code get(struct account *a)
 	return code;
 }
 
-/* Read KEY [END] or a prefix, starting at operand number at. b provides the storage. */
+/*
+ * Read the range that the operands give from index `at` on: KEY [END], or with --prefix, all keys
+ * that start with KEY. The two buffers provide the storage. After an error, print it and return
+ * false.
+ */
 static bool read_keys(const struct account *a, size_t at, struct buf b[static 2],
 		      struct kv_keys *out)
 {
@@ -150,9 +154,13 @@ static bool read_keys(const struct account *a, size_t at, struct buf b[static 2]
 		return false;
 	if (c->has_prefix)
 		*out = store_prefix(out->key, &b[1]);
-	return !has_end || common_read_key(a->common, a->words[at + 1], false, &b[1], &out->end);
+	if (!has_end)
+		return true;
+	return common_read_key(a->common, a->words[at + 1], /* is_prefix */ false, &b[1],
+			       &out->end);
 }
 
+/* Run `role grant-permission`, whose operands are ROLE read|write|readwrite KEY [END]. */
 static enum exit_code grant_permission(struct account *a)
 {
 	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
@@ -167,13 +175,14 @@ static enum exit_code grant_permission(struct account *a)
 			  a->words[1]);
 		return EXIT_USAGE;
 	}
-	if (read_keys(a, 2, b, &keys))
+	if (read_keys(a, /* at */ 2, b, &keys))
 		code = permit(a, a->words[0], (Api__Permission__Type)type, keys);
 	buf_release(&b[0]);
 	buf_release(&b[1]);
 	return code;
 }
 
+/* Run `role revoke-permission`, whose operands are ROLE KEY [END]. */
 static enum exit_code revoke_permission(struct account *a)
 {
 	Api__AuthRoleRevokePermissionRequest request =
@@ -182,7 +191,7 @@ static enum exit_code revoke_permission(struct account *a)
 	enum exit_code code = EXIT_USAGE;
 	struct kv_keys keys;
 
-	if (read_keys(a, 1, b, &keys)) {
+	if (read_keys(a, /* at */ 1, b, &keys)) {
 		request.role = a->words[0];
 		request.key = message_bytes(keys.key);
 		request.range_end = message_bytes(keys.end);

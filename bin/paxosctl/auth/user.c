@@ -55,6 +55,7 @@ static bool type_password(struct buf *out)
 	return false;
 }
 
+/* Read a password into out, as a string: typed twice at a terminal, or else from standard input. */
 static enum exit_code read_password(struct buf *out)
 {
 	const struct paxosctl_options plain = { .is_hex = 0 };
@@ -66,7 +67,7 @@ static enum exit_code read_password(struct buf *out)
 	code = common_read_input(&plain, out, &line);
 	if (code != EXIT_YES)
 		return code;
-	out->size = line.len;
+	out->size = line.len; /* drop the trailing newline */
 	buf_add_char(out, '\0');
 	if (line.len > 0 && strlen(out->data) == line.len)
 		return EXIT_YES;
@@ -116,6 +117,7 @@ static enum exit_code grant_initial_roles(struct account *a, struct span prefix)
 	enum exit_code code = c->role == NULL ? EXIT_YES : grant(a, c->role);
 
 	if (code == EXIT_YES && c->allowed_prefix != NULL) {
+		/* The permission goes into a new role that has the user's name. */
 		code = role_add_for_prefix(a, a->words[0], prefix);
 		if (code == EXIT_YES)
 			code = grant(a, a->words[0]);
@@ -125,6 +127,7 @@ static enum exit_code grant_initial_roles(struct account *a, struct span prefix)
 	return code;
 }
 
+/* Run `user add`. An invalid --allow-prefix is refused before the user is created. */
 static enum exit_code add(struct account *a)
 {
 	const struct user_config *c = a->config;
@@ -133,7 +136,7 @@ static enum exit_code add(struct account *a)
 	enum exit_code code = EXIT_USAGE;
 
 	if (c->allowed_prefix == NULL ||
-	    common_read_key(a->common, c->allowed_prefix, true, &text, &prefix))
+	    common_read_key(a->common, c->allowed_prefix, /* is_prefix */ true, &text, &prefix))
 		code = create(a);
 	if (code == EXIT_YES)
 		code = grant_initial_roles(a, prefix);
@@ -227,9 +230,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	};
 	const struct user_config *c = given;
 	struct account a = { .common = &c->common, .config = c, .arena = ARENA_INIT, .out = out };
+	bool has_add_option = c->has_no_password || c->role != NULL || c->allowed_prefix != NULL;
 
-	if ((c->has_no_password || c->role != NULL || c->allowed_prefix != NULL) &&
-	    strcmp(operands.items[0], "add") != 0) {
+	if (has_add_option && strcmp(operands.items[0], "add") != 0) {
 		log_error("user: --no-password, --role and --allow-prefix apply only to add");
 		return EXIT_USAGE;
 	}
