@@ -16,7 +16,11 @@
 
 #include "base/banned.h"
 
-/* Parse text into h. On failure, return a negative errno and set *line_out to the line, or 0. */
+/*
+ * Parse the lines of text into h, and check that the history has a successful operation. On
+ * failure, return a negative errno, and set *line_out to the number of the line at fault, or to 0
+ * if the error concerns the whole history.
+ */
 static int load(struct history *h, struct span text, uint64_t *line_out, struct err *err)
 {
 	struct history_event_reader reader = HISTORY_EVENT_READER_INIT;
@@ -54,6 +58,10 @@ static void print_op(const struct paxosctl_options *o, const struct history *h,
 	row_close(&row);
 }
 
+/*
+ * Check the history, and print the verdict: its size if it is linearizable, or else the operation
+ * at fault and any operation that it contradicts.
+ */
 static enum exit_code print_result(const struct paxosctl_options *o, const struct history *h,
 				   const char *path, struct out *out)
 {
@@ -73,7 +81,7 @@ static enum exit_code print_result(const struct paxosctl_options *o, const struc
 		if (violation.other != NULL)
 			print_op(o, h, violation.other, "against", out);
 		return EXIT_NO;
-	case HISTORY_NO_REVISIONS:
+	case HISTORY_NO_REVISIONS: /* a response has no revision, so nothing can be checked */
 		break;
 	}
 	log_error("%s: line %llu: the answer %s", path,
