@@ -59,6 +59,9 @@ static enum exit_code disarm(struct endpoints *cluster, const Api__AlarmResponse
 	return code;
 }
 
+/*
+ * Disarm the active alarms, or without an operand, list them and return EXIT_NO if there are any.
+ */
 static enum exit_code run_alarm(const void *given, struct opt_operands operands, struct out *out)
 {
 	bool is_disarm = operands.count == 1;

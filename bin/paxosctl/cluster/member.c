@@ -24,13 +24,13 @@ enum member_action {
 	PROMOTE,
 	UPDATE,
 	REPLACE,
-	WHATS
+	ACTION_COUNT
 };
 
 static const struct {
 	const char *word;
 	size_t min, max; /* the number of operands after the word; a second one is a URL */
-} whats[WHATS] = {
+} actions[ACTION_COUNT] = {
 	[LIST] = { "list", 0, 0 },     [ADD] = { "add", 2, 2 },
 	[REMOVE] = { "remove", 1, 1 }, [PROMOTE] = { "promote", 1, 1 },
 	[UPDATE] = { "update", 2, 2 }, [REPLACE] = { "replace", 1, 2 },
@@ -70,6 +70,7 @@ static void print_added(void *arg, const Api__Member *member, const char *name)
 	(void)row_flush(p->out); /* errors are reported at exit */
 }
 
+/* Perform an action. words[0] names the member, and words[1] is its peer URL or NULL. */
 static enum exit_code change(const struct paxosctl_options *o, struct endpoints *cluster,
 			     enum member_action action, char *const *words, struct out *out)
 {
@@ -88,7 +89,7 @@ static enum exit_code change(const struct paxosctl_options *o, struct endpoints 
 	case REPLACE:
 		return member_replace(&o->store, cluster, words[0], words[1], &listener);
 	case LIST:
-	case WHATS:
+	case ACTION_COUNT:
 		break;
 	}
 	return print_all(o, cluster, out);
@@ -117,6 +118,7 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 			       "specify an address that the other members can reach");
 		return false;
 	}
+	/* url_parse_host returns NULL if the address is valid. */
 	if (url_parse_host(address, &host) == NULL && host.port != 0 &&
 	    address.len + strlen("http://") < CORE_ADDRESS_BYTES_MAX) {
 		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);
@@ -127,6 +129,15 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 	return false;
 }
 
+/* Return whether the first operand names the action, and the number of the others suits it. */
+static bool matches_action(const struct opt_operands *operands, enum member_action action)
+{
+	return strcmp(operands->items[0], actions[action].word) == 0 &&
+	       operands->count - 1 >= actions[action].min &&
+	       operands->count - 1 <= actions[action].max;
+}
+
+/* Find the action, which is "list" without operands, validate its operands, and perform it. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct paxosctl_options *o = given;
@@ -135,11 +146,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char url[LIMIT_URL_BYTES], *words[2] = { NULL };
 	enum exit_code code;
 
-	while (operands.count > 0 && action < WHATS &&
-	       (strcmp(operands.items[0], whats[action].word) != 0 ||
-		operands.count - 1 < whats[action].min || operands.count - 1 > whats[action].max))
+	while (operands.count > 0 && action < ACTION_COUNT && !matches_action(&operands, action))
 		action++;
-	if (action == WHATS) {
+	if (action == ACTION_COUNT) {
 		log_error("member: must be one of list, add NAME URL, remove MEMBER, promote "
 			  "MEMBER, update MEMBER URL, replace NAME [URL]");
 		return EXIT_USAGE;
@@ -156,7 +165,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			  operands.items[0]);
 		return EXIT_USAGE;
 	}
-	if (words[1] != NULL) {
+	if (words[1] != NULL) { /* the second operand of an action is always a URL */
 		if (!parse_url(words[1], url))
 			return EXIT_USAGE;
 		words[1] = url;

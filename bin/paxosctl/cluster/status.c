@@ -40,7 +40,7 @@ struct status_output {
 	struct out *out;
 	size_t tls_refusals;
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
-	bool is_split;
+	bool has_mixed_clusters;
 	bool has_quorum; /* some server has one */
 	bool has_isolated; /* some server responds, but has no quorum */
 	size_t down, healthy;
@@ -56,19 +56,19 @@ static const char *role_of(const Api__StatusResponse *status)
 	return status->leader == status->header->member_id ? "leader" : "follower";
 }
 
-static void print_status(void *arg, const struct server_response *responses)
+static void print_status(void *arg, const struct server_response *response)
 {
 	struct status_output *output = arg;
-	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	const Api__StatusResponse *status = (const Api__StatusResponse *)response->answer;
 	struct row row;
 
-	output->tls_refusals += responses->is_tls_refused;
+	output->tls_refusals += response->is_tls_refused;
 	if (status == NULL) {
-		log_failure(responses->err);
+		log_failure(response->err);
 		return;
 	}
 	common_table_row(&row, output->common, output->out);
-	row_text(&row, "url", span_str(responses->url));
+	row_text(&row, "url", span_str(response->url));
 	row_text(&row, "role", span_str(role_of(status)));
 	row_id(&row, "member", status->header->member_id);
 	/* paxosd reports its own version as release; its version field is that of the API. */
@@ -108,49 +108,65 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* Probe a server, print its row and the reason for a failure, and count it. */
+static const char *health_name(bool is_healthy, bool is_down)
+{
+	if (is_healthy)
+		return "ok";
+	return is_down ? "down" : "unhealthy";
+}
+
+/*
+ * Probe the server at this position of the store URL, print its row and the reason for a failure,
+ * and add it to the totals. The server is "unhealthy" if it reports a problem itself. Otherwise it
+ * is "ok" if it reaches a quorum, and "down" if not.
+ */
 static void examine(struct status_output *output, size_t position, const char *url)
 {
-	struct server_health h = { .has_quorum = false };
+	struct server_health health = { .has_quorum = false };
 	bool is_healthy, is_down;
-	char cluster[17] = "";
+	char cluster[17] = ""; /* the ID in hexadecimal */
 	struct row row;
 
-	quorum_probe(output->common->store, url, &h);
-	if (h.has_quorum)
+	quorum_probe(output->common->store, url, &health);
+	if (health.has_quorum)
 		output->has_quorum = true;
-	else if (h.lacks_leader || h.member != 0)
+	else if (health.lacks_leader || health.member != 0) /* it responds, but has no quorum */
 		output->has_isolated = true;
-	if (h.lacks_leader)
-		h.failure.hint[0] = '\0'; /* it is meant for a client of one server */
-	is_healthy = h.has_quorum && h.problem[0] == '\0';
-	is_down = !h.has_quorum && h.problem[0] == '\0';
-	if (h.cluster != 0)
-		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, h.cluster);
+	if (health.lacks_leader)
+		health.failure.hint[0] = '\0'; /* it is meant for a client of one server */
+	is_healthy = health.has_quorum && health.problem[0] == '\0';
+	is_down = !health.has_quorum && health.problem[0] == '\0';
+	if (health.cluster != 0)
+		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, health.cluster);
 	common_table_row(&row, output->common, output->out);
 	row_text(&row, "url", span_str(url));
-	row_text(&row, "health", span_str(is_healthy ? "ok" : is_down ? "down" : "unhealthy"));
-	row_number(&row, "took_ms", h.took_ms);
+	row_text(&row, "health", span_str(health_name(is_healthy, is_down)));
+	row_number(&row, "took_ms", health.took_ms);
 	row_optional(&row, "cluster", span_str(cluster));
 	row_close(&row);
 	if (is_down)
-		log_failure(&h.failure);
+		log_failure(&health.failure);
 	else if (!is_healthy)
-		log_error("%s: %s", url, h.problem);
+		log_error("%s: %s", url, health.problem);
 	else
-		output->healthy_ids[position] = h.member;
+		output->healthy_ids[position] = health.member;
 	output->healthy += is_healthy;
 	output->down += is_down;
-	output->tls_refusals += h.is_tls_refused;
-	output->is_split = output->is_split ||
-			   (h.cluster != 0 && output->cluster != 0 && h.cluster != output->cluster);
-	output->cluster = output->cluster == 0 ? h.cluster : output->cluster;
+	output->tls_refusals += health.is_tls_refused;
+	/* Compare the server's cluster ID with the first one that was known. 0 means unknown. */
+	output->has_mixed_clusters =
+		output->has_mixed_clusters ||
+		(health.cluster != 0 && output->cluster != 0 && health.cluster != output->cluster);
+	output->cluster = output->cluster == 0 ? health.cluster : output->cluster;
 }
 
-/* Print the advice that follows from the responses of all servers together. */
+/*
+ * Print the advice that follows from the responses of all servers together. An isolated server is
+ * one that responds, but has no quorum.
+ */
 static void advise(const struct status_output *output)
 {
-	if (output->is_split) {
+	if (output->has_mixed_clusters) {
 		log_error_hint(
 			"health: these servers belong to different clusters",
 			"check the store URL and the data directories: a member may have kept its "
@@ -167,29 +183,34 @@ static void advise(const struct status_output *output)
 	}
 }
 
+/*
+ * Print the health of each server. Succeed if all are healthy or, with --without, if that member
+ * can be stopped. Servers of different clusters are never a success.
+ */
 static enum exit_code health_of_cluster(const struct health_config *c, struct out *out)
 {
-	struct status_output t = { .common = &c->common, .out = out };
+	struct status_output totals = { .common = &c->common, .out = out };
 	struct endpoints *cluster;
 	enum exit_code code = common_open_servers(&c->common, &cluster);
 
 	if (code != EXIT_YES)
 		return code;
-	t.cluster = endpoints_cluster_id(cluster);
+	totals.cluster = endpoints_cluster_id(cluster);
 	for (size_t i = 0; i < endpoints_count(cluster); i++)
-		examine(&t, i, endpoints_url(cluster, i));
-	if (t.down == endpoints_count(cluster))
-		code = exit_of(&t, 0, t.down);
+		examine(&totals, i, endpoints_url(cluster, i));
+	if (totals.down == endpoints_count(cluster))
+		code = exit_of(&totals, /* answered */ 0, totals.down);
 	else if (c->without.count > 0)
-		code = quorum_check_without(&c->common.store, cluster, t.healthy_ids,
+		code = quorum_check_without(&c->common.store, cluster, totals.healthy_ids,
 					    c->without.items[0]);
 	else
-		code = t.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
+		code = totals.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);
-	advise(&t);
-	return t.is_split && code == EXIT_YES ? EXIT_NO : code;
+	advise(&totals);
+	return totals.has_mixed_clusters && code == EXIT_YES ? EXIT_NO : code;
 }
 
+/* Check a cluster server by server, and any other kind of store as a whole. */
 static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct health_config *c = given;
@@ -197,7 +218,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	enum exit_code code;
 
 	(void)operands;
-	/* health_of_cluster reports an error in the configuration, or a store without members. */
+	/* health_of_cluster also reports a bad configuration, and --without on another store. */
 	if (store_options_choose(&choice, &c->common.store, STORE_DEFAULT_SERVER, NULL) < 0 ||
 	    store_url_is_cluster(choice.url) || c->without.count > 0)
 		code = health_of_cluster(c, out);
