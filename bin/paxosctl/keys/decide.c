@@ -16,7 +16,7 @@
 
 struct decide_config {
 	struct paxosctl_options common;
-	int is_input, is_raw, has_status;
+	int is_input, is_raw, wants_exit_code;
 	uint64_t wait_ms;
 };
 
@@ -29,7 +29,7 @@ static const struct opt options[] = {
 		    "without a value, wait up to this time for a decision"),
 	OPT_FLAG("input", 0, decide_config, is_input,
 		 "propose standard input, without its trailing newline"),
-	OPT_FLAG("exit-code", 'e', decide_config, has_status,
+	OPT_FLAG("exit-code", 'e', decide_config, wants_exit_code,
 		 "exit with status 1 if a different value was decided"),
 	OPT_FLAG("raw", 0, decide_config, is_raw,
 		 "print the value unchanged, without adding a newline"),
@@ -37,8 +37,12 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-static const char prefix[] = "holdfast/decide/";
+static const char key_prefix[] = "holdfast/decide/";
 
+/*
+ * Print the decided value. JSON output also has the name, without the prefix of its key, and the
+ * revision.
+ */
 static void print(const struct decide_config *c, const struct kv_item *item, struct out *out)
 {
 	struct row row;
@@ -49,7 +53,7 @@ static void print(const struct decide_config *c, const struct kv_item *item, str
 	}
 	common_row(&row, &c->common, out);
 	if (c->common.is_json)
-		row_bytes(&row, "name", span_from(item->key, sizeof(prefix) - 1));
+		row_bytes(&row, "name", span_from(item->key, sizeof(key_prefix) - 1));
 	row_value(&row, "value", item->value);
 	if (c->common.is_json)
 		row_number(&row, "revision", item->mod_revision);
@@ -71,6 +75,19 @@ static void on_decided(void *arg, const struct kv_item *item)
 	p->is_different = !span_equal(item->value, p->proposal);
 }
 
+/* --wait applies only to a read, and --exit-code only to a proposal. */
+static bool has_misplaced_option(const struct decide_config *c, bool is_proposal)
+{
+	if (is_proposal)
+		return c->wait_ms != 0;
+	return c->wants_exit_code != 0;
+}
+
+/*
+ * Propose a value for the name, or without a value, read the decision. The value is the second
+ * operand, or comes from standard input if that operand is "-" or --input is given. The callback
+ * prints the decided value.
+ */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct decide_config *c = given;
@@ -80,29 +97,34 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				  .on_decided = on_decided,
 				  .arg = &printer };
 	bool is_proposal = operands.count == 2 || c->is_input != 0;
-	bool is_input = c->is_input || (is_proposal && strcmp(operands.items[1], "-") == 0);
-	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), key = BUF_INIT(LIMIT_KV_KEY_BYTES);
-	struct buf digits = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool reads_stdin = c->is_input || (is_proposal && strcmp(operands.items[1], "-") == 0);
+	struct buf value_bytes = BUF_INIT(LIMIT_RECORD_BYTES), key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct buf name_bytes = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span name, value = SPAN_LITERAL("");
 	enum exit_code code = EXIT_USAGE;
 	struct store *s = NULL;
 
 	if (operands.count == 2 && c->is_input)
 		log_error("decide: --input cannot be combined with a value");
-	else if (is_proposal ? c->wait_ms != 0 : c->has_status != 0)
+	else if (has_misplaced_option(c, is_proposal))
 		log_error("decide: --exit-code requires a value, and --wait cannot be used "
 			  "with one");
-	else if (common_read_key(&c->common, operands.items[0], false, &digits, &name) &&
-		 (operands.count == 1 || is_input ||
-		  common_read(&c->common, operands.items[1], &bytes, &value)))
-		code = is_input ? common_read_input(&c->common, &bytes, &value) : EXIT_YES;
-	if (code == EXIT_YES && c->has_status && value.len == 0) {
+	else if (!common_read_key(&c->common, operands.items[0], /* is_prefix */ false, &name_bytes,
+				  &name))
+		code = EXIT_USAGE;
+	else if (reads_stdin)
+		code = common_read_input(&c->common, &value_bytes, &value);
+	else if (operands.count == 1) /* there is no value to decode */
+		code = EXIT_YES;
+	else if (common_read(&c->common, operands.items[1], &value_bytes, &value))
+		code = EXIT_YES;
+	if (code == EXIT_YES && c->wants_exit_code && value.len == 0) {
 		log_error("decide: --exit-code refuses an empty value, with which every caller "
 			  "could win");
 		code = EXIT_USAGE;
 	}
 	if (code == EXIT_YES) {
-		buf_add_str(&key, prefix);
+		buf_add_str(&key, key_prefix);
 		buf_add(&key, name);
 		code = common_open(&c->common, &s);
 	}
@@ -114,11 +136,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES)
 		code = is_proposal ? write_once_propose(&how, s, buf_span(&key), value)
 				   : write_once_read(&how, s, buf_span(&key));
-	if (c->has_status && printer.is_different)
-		code = EXIT_NO;
+	if (c->wants_exit_code && printer.is_different)
+		code = EXIT_NO; /* another proposal has won */
 	store_free(s);
-	buf_release(&bytes);
-	buf_release(&digits);
+	buf_release(&value_bytes);
+	buf_release(&name_bytes);
 	buf_release(&key);
 	return code;
 }

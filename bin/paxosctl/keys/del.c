@@ -45,6 +45,7 @@ static void print(const struct del_config *c, const struct kv_reply *reply, uint
 	row_close(&row);
 }
 
+/* Delete the key or prefix if the conditions hold. Return EXIT_NO if nothing was deleted. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct del_config *c = given;
@@ -70,6 +71,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = guard_run(s, &guard, op, &reply);
 	}
 	if (code == EXIT_YES) {
+		/* The result of the deletion is the last; that of the conditions may precede it. */
 		deleted = reply.results[reply.result_count - 1].count;
 		print(c, &reply, deleted, out);
 		code = deleted == 0 ? EXIT_NO : EXIT_YES;

@@ -53,9 +53,10 @@ static const char *read_name(const struct paxosctl_options *o, const char *text,
 
 	if (!common_read(o, text, b, &name))
 		return NULL;
-	if (!o->is_hex)
+	if (!o->is_hex) /* with --hex, the decoded name is in b already */
 		buf_add(b, name);
 	buf_add_char(b, '\0');
+	/* The comparison with strlen refuses a name that contains a NUL byte. */
 	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_valid(b->data))
 		return b->data;
 	log_error("an election name must be 1 to %d bytes long, without control characters",
@@ -79,6 +80,7 @@ static void print(const struct paxosctl_options *o, const char *name, const stru
 	row_close(&row);
 }
 
+/* Print the value of the leader, which is the candidate whose key under NAME/ was created first. */
 static enum exit_code show_leader(const struct paxosctl_options *o, const char *name,
 				  struct out *out)
 {
@@ -111,7 +113,7 @@ static enum exit_code show_leader(const struct paxosctl_options *o, const char *
 
 /* --- Campaigning */
 
-/* The operands are NAME VALUE COMMAND [ARG...]. */
+/* Campaign, and run the command while elected. The operands are NAME VALUE COMMAND [ARG...]. */
 static enum exit_code lead(const struct elect_config *c, const char *name, struct span value,
 			   struct opt_operands operands)
 {
@@ -134,11 +136,13 @@ static enum exit_code lead(const struct elect_config *c, const char *name, struc
 	return exit_as_command(locked_run_report(&hold, &result));
 }
 
+/* With only NAME, print the leader. With NAME VALUE COMMAND, stand for election. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), b = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct buf value_bytes = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct buf name_bytes = BUF_INIT(LIMIT_RECORD_BYTES);
 	const struct elect_config *c = given;
-	const char *name = read_name(&c->common, operands.items[0], &b);
+	const char *name = read_name(&c->common, operands.items[0], &name_bytes);
 	enum exit_code code = EXIT_USAGE;
 	struct span value;
 
@@ -146,10 +150,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("elect: missing command after the value");
 	else if (name != NULL && operands.count == 1)
 		code = show_leader(&c->common, name, out);
-	else if (name != NULL && common_read(&c->common, operands.items[1], &bytes, &value))
+	else if (name != NULL && common_read(&c->common, operands.items[1], &value_bytes, &value))
 		code = lead(c, name, value, operands);
-	buf_release(&bytes);
-	buf_release(&b);
+	buf_release(&value_bytes);
+	buf_release(&name_bytes);
 	return code;
 }
 

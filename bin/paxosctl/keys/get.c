@@ -41,23 +41,24 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
+/* Print one key. For a single key without other options, that is only its bare value. */
 static void print_item(const struct get_config *c, const struct kv_item *item, struct out *out)
 {
-	bool is_whole = c->common.is_json || c->is_long;
+	bool has_metadata = c->common.is_json || c->is_long;
 	struct row row;
 
 	if (c->is_long)
 		common_table_row(&row, &c->common, out);
 	else
 		common_row(&row, &c->common, out);
-	if (c->has_prefix || c->is_keys || is_whole) {
+	if (c->has_prefix || c->is_keys || has_metadata) {
 		row_bytes(&row, "key", item->key);
 		if (!c->is_keys)
 			row_bytes(&row, "value", item->value);
 	} else {
 		row_value(&row, "value", item->value);
 	}
-	if (is_whole) {
+	if (has_metadata) {
 		row_number(&row, "mod_revision", item->mod_revision);
 		row_number(&row, "create_revision", item->create_revision);
 		row_number(&row, "version", item->version);
@@ -85,6 +86,7 @@ static void print(const struct get_config *c, const struct kv_reply *reply, stru
 			print_item(c, &reply->items[i], out);
 }
 
+/* Print the range, page by page. Return EXIT_NO if it has no keys. */
 static enum exit_code get(const struct get_config *c, struct store *store, struct kv_range range,
 			  struct out *out)
 {
@@ -118,10 +120,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct store *store = NULL;
 	enum exit_code code;
 
-	code = common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
-			       &range.keys.key)
-		       ? common_open(&c->common, &store)
-		       : EXIT_USAGE;
+	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
+			    &range.keys.key))
+		code = common_open(&c->common, &store);
+	else
+		code = EXIT_USAGE;
 	if (code == EXIT_YES) {
 		if (c->has_prefix)
 			range.keys = store_prefix(range.keys.key, &end);

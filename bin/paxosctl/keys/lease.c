@@ -70,6 +70,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 		return EXIT_IO;
 	}
 	store_wake_on(s, fd);
+	/* Other failures may be temporary, so keep trying while the lease lasts. */
 	while (result != STORE_REFUSED && result != STORE_DENIED && lease_left_ms(&lease) > 0) {
 		int r = clock_set_alarm(fd, lease.deadline_ms);
 
@@ -77,7 +78,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 		clock_pause(lease_due_ms(&lease));
 		result = lease_renew_if_due(&lease, err);
 	}
-	store_wake_on(s, -1);
+	store_wake_on(s, -1); /* stop watching the timer */
 	fd_release(fd);
 	log_error_cause(err, "lease %llu is lost", (unsigned long long)id);
 	return EXIT_LOST;
@@ -91,7 +92,7 @@ static enum exit_code renew(const struct paxosctl_options *o, struct store *s, u
 	enum exit_code code = store_report_answer(store_lease_renew(s, id, &ttl_s, &err), &err);
 
 	if (code == EXIT_YES && ttl_s == 0)
-		code = EXIT_NO;
+		code = EXIT_NO; /* the lease does not exist */
 	if (code == EXIT_YES)
 		print(o, id, ttl_s, out);
 	return code;

@@ -65,7 +65,10 @@ static void print(const struct put_config *c, const struct kv_reply *reply, uint
 	row_close(&row);
 }
 
-/* Write the key. With --ttl it gets a new lease, which is revoked if the write surely failed. */
+/*
+ * Write the key if the guard's conditions hold, and print the revision. With --ttl the key gets a
+ * new lease, which is revoked unless the write has or may have taken effect.
+ */
 static enum exit_code put(const struct put_config *c, struct store *s, const struct guard *guard,
 			  struct span value, struct out *out)
 {
@@ -93,11 +96,12 @@ static enum exit_code put(const struct put_config *c, struct store *s, const str
 	return code;
 }
 
+/* Decode the key, the value of --if-value and the new value, and then write the key. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct put_config *c = given;
 	struct guard guard = { .is_absent = c->is_absent != 0,
-			       .has_revision = c->revision != UINT64_MAX,
+			       .has_revision = c->revision != UINT64_MAX, /* --if-rev is given */
 			       .has_value = c->value != NULL,
 			       .revision = c->revision };
 	struct buf key = BUF_INIT(LIMIT_RECORD_BYTES), bytes = BUF_INIT(LIMIT_RECORD_BYTES);
@@ -106,7 +110,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct store *s = NULL;
 	struct span value = { .data = "", .len = 0 };
 
-	if (common_read_key(&c->common, operands.items[0], false, &key, &guard.key) &&
+	if (common_read_key(&c->common, operands.items[0], /* is_prefix */ false, &key,
+			    &guard.key) &&
 	    (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
 		code = read_value(c, operands, &bytes, &value);
 	if (code == EXIT_YES)

@@ -40,6 +40,7 @@ static void print_item(const struct paxosctl_options *o, struct out *out,
 /* Print the branch that ran and the revision, then each deletion and each key that was read. */
 static void print(const struct paxosctl_options *o, const struct kv_reply *reply, struct out *out)
 {
+	/* The first result is that of the transaction itself; those of its operations follow. */
 	print_number(o, out, reply->results[0].succeeded ? "then" : "else", "revision",
 		     reply->revision);
 	for (size_t i = 1; i < reply->result_count; i++) {
@@ -52,6 +53,10 @@ static void print(const struct paxosctl_options *o, const struct kv_reply *reply
 	}
 }
 
+/*
+ * Read a transaction from a file or standard input, and run it. Return EXIT_NO if its conditions
+ * did not hold.
+ */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *path = operands.count == 0 ? "-" : operands.items[0];

@@ -75,7 +75,8 @@ static void print(const struct watch_config *c, const struct kv_event *event, st
 static enum exit_code run_command(const struct watch_config *c, const struct kv_event *event,
 				  unsigned *status_out)
 {
-	int fd = memfd_create("change", MFD_CLOEXEC), r = fd < 0 ? -errno : 0;
+	int fd = memfd_create("change", MFD_CLOEXEC);
+	int r = fd < 0 ? -errno : 0;
 	enum exit_code code = EXIT_IO;
 	struct out input;
 	struct row row;
@@ -89,7 +90,8 @@ static enum exit_code run_command(const struct watch_config *c, const struct kv_
 		row_value(&row, "value", event->item.value);
 		row_close(&row);
 	}
-	r = r < 0 ? r : out_finish(&input);
+	if (r >= 0)
+		r = out_finish(&input);
 	if (r == 0) {
 		code = watch_command_run(c->command, event, fd, status_out);
 	} else {
@@ -136,6 +138,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			    &watch.wanted.keys.key))
 		code = common_open(&c->common, &s);
 	if (code == EXIT_YES) {
+		/*
+		 * The command of --exec inherits the store's address, but by default not its
+		 * password.
+		 */
 		store_options_export(&c->common.store);
 		store_options_hide_credentials(&c->common.store);
 		if (c->has_prefix)

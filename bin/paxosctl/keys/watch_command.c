@@ -16,6 +16,7 @@
 
 #include "base/banned.h"
 
+/* Run the command with `input` as its standard input, and with the change in its environment. */
 static int run(const char *command, const struct kv_event *event, int input,
 	       struct child_result *result)
 {
@@ -52,6 +53,7 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 		log_error_cause(&err, "--exec: cannot run the command");
 		return EXIT_IO;
 	}
+	/* A termination signal was forwarded to the command. Now let it end this process too. */
 	if (result.end_signal != 0)
 		(void)raise(result.end_signal); /* returns if the signal is ignored */
 	*status_out = result.code;
