@@ -75,6 +75,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char *path;
 	int r;
 
+	/* Remove trailing slashes, except for the root directory. */
 	while (dir.len > 1 && dir.data[dir.len - 1] == '/')
 		dir.len--;
 	path = mem_copy(dir.data, dir.len);
@@ -84,7 +85,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return EXIT_YES;
 	log_failure(&err);
 	if (r == -EBUSY)
-		return EXIT_RETRY;
+		return EXIT_RETRY; /* the source is in use by a running server */
 	return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 }
 

@@ -33,16 +33,16 @@ static void print_damage(void *arg, const char *where, const char *what, uint64_
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct verify_context l = { .config = given, .out = out };
+	struct verify_context verify = { .config = given, .out = out };
 	const char *dir = operands.items[0];
 	struct err err;
-	int r = damage_find(dir, print_damage, &l, &err);
+	int r = damage_find(dir, print_damage, &verify, &err);
 
 	if (r < 0) {
 		log_failure(&err);
 		return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);
 	}
-	return l.faults > 0 ? EXIT_NO : EXIT_YES;
+	return verify.faults > 0 ? EXIT_NO : EXIT_YES;
 }
 
 const struct opt_verb verify_verb = {
