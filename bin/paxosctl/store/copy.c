@@ -62,7 +62,7 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-/* Return whether url names a local store that opening would create. */
+/* Return whether url names a local store that opening would create: its file is absent or empty. */
 static bool is_missing_file(const char *url)
 {
 	const struct span scheme = SPAN_LITERAL(STORE_DEFAULT_LOCAL);
@@ -71,9 +71,12 @@ static bool is_missing_file(const char *url)
 	struct stat status;
 
 	if (store_options_choose(&choice, &(struct store_options){ .url = url }, url, NULL) == 0 &&
-	    span_starts(span_str(choice.url), scheme))
-		is_missing = stat(choice.location + scheme.len, &status) == 0 ? status.st_size == 0
-									      : errno == ENOENT;
+	    span_starts(span_str(choice.url), scheme)) {
+		if (stat(choice.location + scheme.len, &status) == 0)
+			is_missing = status.st_size == 0;
+		else
+			is_missing = errno == ENOENT;
+	}
 	store_choice_release(&choice);
 	return is_missing;
 }
@@ -84,11 +87,15 @@ static enum exit_code read_credentials(struct copy_side *side, const char *path,
 	int r = key_file_check_exists(path, &side->err);
 
 	if (r == 0)
-		r = key_file_read(path, 1, out, &side->err);
+		r = key_file_read(path, /* size_min */ 1, out, &side->err);
 	if (r < 0) {
 		log_error_cause(&side->err, "cannot read the credentials for the %s", side->name);
 		return exit_from_errno(r);
 	}
+	/*
+	 * A colon must precede the first newline. span_find returns the length if there is no
+	 * match.
+	 */
 	if (span_find(buf_span(out), ':') >= span_find(buf_span(out), '\n')) {
 		log_error("%s: the first line is not NAME:PASSWORD", path);
 		return EXIT_MALFORMED;
@@ -97,6 +104,7 @@ static enum exit_code read_credentials(struct copy_side *side, const char *path,
 	return EXIT_YES;
 }
 
+/* Open the store at url as side->store, with the TLS files and credentials given for that side. */
 static enum exit_code open_side(struct copy_side *side, const char *url,
 				const struct side_config *given, uint64_t timeout_ms)
 {
@@ -122,6 +130,7 @@ static enum exit_code open_side(struct copy_side *side, const char *url,
 	return code;
 }
 
+/* Validate both URLs, and open the source and the destination. */
 static enum exit_code open_sides(const struct copy_config *c, const char *from, const char *to,
 				 struct pass_context *out)
 {
@@ -138,8 +147,10 @@ static enum exit_code open_sides(const struct copy_config *c, const char *from, 
 		return EXIT_NO_INPUT;
 	}
 	code = open_side(&out->from, from, &c->from, c->timeout_ms);
-	if (code != EXIT_YES || (c->is_dry_run && is_missing_file(to)))
+	if (code != EXIT_YES)
 		return code;
+	if (c->is_dry_run && is_missing_file(to))
+		return code; /* a dry run must not create the file, which counts as empty */
 	return open_side(&out->to, to, &c->to, c->timeout_ms);
 }
 
