@@ -11,6 +11,10 @@ enum {
 	STEPS = 32 /* buckets per power of two */
 };
 
+/*
+ * Return the bucket of a latency. Values below 2 * STEPS have a bucket each, and every further
+ * power of two has STEPS buckets.
+ */
 static size_t bucket_of(uint64_t us)
 {
 	unsigned shift = 0;

@@ -27,9 +27,9 @@ enum {
 /* Set by SIGINT and SIGTERM. */
 static volatile sig_atomic_t is_interrupted;
 
-static void start(struct load_client *c, uint64_t due_us);
+static void start_request(struct load_client *c, uint64_t due_us);
 
-static void wait_for_work(struct load_client *c)
+static void add_to_waiting(struct load_client *c)
 {
 	c->next = c->load->waiting;
 	c->load->waiting = c;
@@ -43,23 +43,27 @@ static bool is_over(const struct bench_load *l, uint64_t now_us)
 	       (config->operations_max != 0 && l->started >= config->operations_max);
 }
 
+/*
+ * Count a response. Without a target rate, the client sends its next request at once, unless it
+ * must back off after a failure. Otherwise it waits for start_due.
+ */
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct load_client *c = arg;
 	struct bench_load *l = c->load;
-	bool may_go_on = load_client_count(c, answer);
+	bool has_succeeded = load_client_count(c, answer);
 	uint64_t now_us = clock_now_us();
 
 	l->running--;
-	if (!may_go_on)
+	if (!has_succeeded)
 		c->due_us = now_us + 1000 * endpoints_pause_ms(l->cluster, c->failures);
-	if (may_go_on && l->config->rate == 0 && !is_over(l, now_us))
-		start(c, now_us);
+	if (has_succeeded && l->config->rate == 0 && !is_over(l, now_us))
+		start_request(c, now_us);
 	else
-		wait_for_work(c);
+		add_to_waiting(c);
 }
 
-static void start(struct load_client *c, uint64_t due_us)
+static void start_request(struct load_client *c, uint64_t due_us)
 {
 	struct bench_load *l = c->load;
 
@@ -76,14 +80,17 @@ static void start(struct load_client *c, uint64_t due_us)
 					       .arg = c });
 }
 
-/* Take an idle client that is not in backoff, or return NULL. Failed clients retry first. */
+/*
+ * Remove and return a waiting client: the first one that has failed and whose backoff has ended, or
+ * else the first one that has not failed. Return NULL if there is neither.
+ */
 static struct load_client *remove_waiting(struct bench_load *l, uint64_t now_us)
 {
 	struct load_client **found = NULL, *c;
 
 	for (struct load_client **at = &l->waiting; *at != NULL; at = &(*at)->next) {
 		if ((*at)->failures > 0 && (*at)->due_us > now_us)
-			continue;
+			continue; /* it is still in backoff */
 		if (found == NULL || (*at)->failures > 0)
 			found = at;
 		if ((*at)->failures > 0)
@@ -96,6 +103,9 @@ static struct load_client *remove_waiting(struct bench_load *l, uint64_t now_us)
 	return c;
 }
 
+/*
+ * Start the requests that are due, as far as clients are idle. Without a rate (0), all are due now.
+ */
 static void start_due(struct bench_load *l, uint64_t now_us)
 {
 	uint64_t rate = l->config->rate;
@@ -105,7 +115,7 @@ static void start_due(struct bench_load *l, uint64_t now_us)
 		c = remove_waiting(l, now_us);
 		if (c == NULL)
 			return;
-		start(c, rate == 0 ? now_us : l->next_us);
+		start_request(c, rate == 0 ? now_us : l->next_us);
 		if (rate != 0)
 			l->next_us = l->start_us + l->started * 1000000 / rate;
 	}
@@ -119,7 +129,7 @@ static uint64_t wait_ms(const struct bench_load *l, uint64_t now_us)
 	if (l->config->rate != 0 && l->next_us < until_us)
 		until_us = l->next_us;
 	if (l->waiting != NULL && l->config->rate == 0)
-		until_us = now_us + 1000;
+		until_us = now_us + 1000; /* poll for the end of a client's backoff */
 	return until_us > now_us ? (until_us - now_us + 999) / 1000 : 1;
 }
 
@@ -150,7 +160,7 @@ static int run(struct bench_load *l, struct err *err)
 			return err_set_errno(err, r);
 		now_us = clock_now_us();
 		if (now_us - shown_us < PROGRESS_US)
-			continue;
+			continue; /* the progress and the history are updated only periodically */
 		shown_us = now_us;
 		if (l->config->shows_progress)
 			show(l, now_us);
@@ -169,6 +179,7 @@ static void open_clients(struct bench_load *l)
 	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
 
 	l->clients = mem_zalloc(count, sizeof(l->clients[0]));
+	/* In reverse order, so that client 0 heads the waiting list. */
 	for (uint64_t i = count; i-- > 0;) {
 		struct load_client *c = &l->clients[i];
 
@@ -177,7 +188,7 @@ static void open_clients(struct bench_load *l)
 		c->server = (size_t)(i % endpoints_count(l->cluster));
 		buf_init(&c->url, 2 * LIMIT_URL_BYTES);
 		buf_init(&c->body, LIMIT_REPLY_BYTES);
-		wait_for_work(c);
+		add_to_waiting(c);
 	}
 }
 
@@ -217,31 +228,31 @@ static void catch_signal(int number)
 int load_run(struct endpoints *e, const struct load_config *config, struct load_result *out,
 	     struct err *err)
 {
-	struct bench_load l = { .cluster = e,
-				.authorization = endpoints_authorization(e),
-				.config = config,
-				.result = out };
+	struct bench_load load = { .cluster = e,
+				   .authorization = endpoints_authorization(e),
+				   .config = config,
+				   .result = out };
 	struct load_watch *watch = NULL;
 	int r = 0;
 
 	*out = (struct load_result){ 0 };
-	l.keys = mem_zalloc(config->keys, sizeof(l.keys[0]));
-	l.value = mem_zalloc(config->value_bytes + 1, 1);
-	memset(l.value, 'v', config->value_bytes);
-	kv_reply_init(&l.reply);
-	l.draws = clock_now_us();
-	open_clients(&l);
-	if (!is_interrupted) {
+	load.keys = mem_zalloc(config->keys, sizeof(load.keys[0]));
+	load.value = mem_zalloc(config->value_bytes + 1, 1);
+	memset(load.value, 'v', config->value_bytes);
+	kv_reply_init(&load.reply);
+	load.draws = clock_now_us(); /* the random seed */
+	open_clients(&load);
+	if (!is_interrupted) { /* after a first signal, the next must still terminate the process */
 		catch_signal(SIGINT);
 		catch_signal(SIGTERM);
 	}
 	if (config->kind == LOAD_WATCH)
-		r = load_watch_open(&watch, &l, err);
-	l.start_us = l.next_us = clock_now_us();
-	l.end_us = config->time_ms == 0 ? UINT64_MAX : l.start_us + config->time_ms * 1000;
+		r = load_watch_open(&watch, &load, err);
+	load.start_us = load.next_us = clock_now_us();
+	load.end_us = config->time_ms == 0 ? UINT64_MAX : load.start_us + config->time_ms * 1000;
 	if (r == 0)
-		r = run(&l, err);
+		r = run(&load, err);
 	load_watch_free(watch);
-	release(&l);
+	release(&load);
 	return r;
 }

@@ -30,14 +30,25 @@ static void add_word(struct json_write *j, const char *key, const char *word)
 
 static const char *name_of(enum load_op op)
 {
-	return op == LOAD_GET ? "get" : op == LOAD_SWAP ? "cas" : "put";
+	if (op == LOAD_GET)
+		return "get";
+	return op == LOAD_SWAP ? "cas" : "put";
 }
 
-/* {"process":1,"type":"ok","op":"cas","key":"k1","time":9,"value":["a","b"],"revision":7,..} */
+/*
+ * Write an event of the client's operation to the history, if one is kept, as a line of JSON:
+ *
+ * {"process":1,"type":"ok","op":"cas","key":"k1","time":9,"value":["a","b"],"revision":7,..}
+ *
+ * type is "invoke", "ok", "fail", or "info" for an unknown outcome. Only "ok" has a revision, which
+ * is the store's, and `changed`, which is that of the key's last modification. Otherwise both are
+ * 0.
+ */
 static void record(const struct load_client *c, const char *type, uint64_t revision,
 		   uint64_t changed)
 {
 	struct out *out = c->load->config->history;
+	/* A get has a value only once it has succeeded. */
 	bool has_value = c->op != LOAD_GET || revision != 0;
 	char key[LOAD_VALUE_BYTES];
 	struct json_write j;
@@ -68,12 +79,22 @@ static void record(const struct load_client *c, const char *type, uint64_t revis
 
 /* --- Requests */
 
+/*
+ * Map a random number below 20 to an operation: 40% gets, 45% puts and 15% swaps. Swaps are rare,
+ * because most of them find a different value and have no effect.
+ */
+static enum load_op mix_op(uint64_t draw)
+{
+	if (draw < 8)
+		return LOAD_GET;
+	return draw < 17 ? LOAD_SET : LOAD_SWAP;
+}
+
 static void choose_mix(struct load_client *c)
 {
 	uint64_t draw = splitmix_below(&c->load->draws, 20);
 
-	/* Swaps are rare, because most of them find a different value and have no effect. */
-	c->op = draw < 8 ? LOAD_GET : draw < 17 ? LOAD_SET : LOAD_SWAP;
+	c->op = mix_op(draw);
 	c->value[0] = '\0';
 	if (c->op == LOAD_GET)
 		return;
@@ -83,6 +104,10 @@ static void choose_mix(struct load_client *c)
 	(void)snprintf(c->expected, sizeof(c->expected), "%s", c->load->keys[c->key].last);
 }
 
+/*
+ * Choose the client's next key and operation. A run that fills the store takes the keys in order;
+ * others draw them at random.
+ */
 static void choose(struct load_client *c)
 {
 	c->number++;
@@ -121,7 +146,10 @@ static struct span value_of(const struct load_client *c)
 		       : span_of(c->load->value, c->load->config->value_bytes);
 }
 
-/* Return the condition for a swap: the key has the last value seen, or is absent if none was. */
+/*
+ * Return the condition of a transaction. That of LOAD_PAIR always holds. A swap requires that the
+ * key has the last value seen, or is absent if none was.
+ */
 static struct kv_compare condition(const struct load_client *c, struct span key)
 {
 	struct kv_compare compare = { .keys.key = key };
@@ -139,12 +167,21 @@ static struct kv_compare condition(const struct load_client *c, struct span key)
 	return compare;
 }
 
+/*
+ * Build the request for the client's operation from the parts in ops: a swap is a transaction with
+ * the put, LOAD_PAIR is one with the put and the get, and a plain get or put stands alone.
+ */
 static struct etcd_call call_of(const struct load_client *c, struct span key)
 {
+	enum {
+		TXN,
+		PUT,
+		GET
+	};
 	struct kv_op ops[3] = {
-		{ .type = KV_OP_TXN, .txn = { .compare_count = 1, .success_count = 1 } },
-		{ .type = KV_OP_PUT, .put = { .key = key, .value = value_of(c) } },
-		{ .type = KV_OP_RANGE, .range = { .keys.key = key } },
+		[TXN] = { .type = KV_OP_TXN, .txn = { .compare_count = 1, .success_count = 1 } },
+		[PUT] = { .type = KV_OP_PUT, .put = { .key = key, .value = value_of(c) } },
+		[GET] = { .type = KV_OP_RANGE, .range = { .keys.key = key } },
 	};
 	struct kv_compare compare = condition(c, key);
 	struct kv_program p = {
@@ -152,10 +189,10 @@ static struct etcd_call call_of(const struct load_client *c, struct span key)
 	};
 
 	if (c->op == LOAD_PAIR) {
-		ops[0].txn.success_count = 2;
+		ops[TXN].txn.success_count = 2;
 		p.op_count = 3;
 	} else if (c->op == LOAD_GET || c->op == LOAD_SET) {
-		p.ops = &ops[c->op == LOAD_GET ? 2 : 1];
+		p.ops = &ops[c->op == LOAD_GET ? GET : PUT];
 		p.op_count = 1;
 	}
 	return etcd_call_of(&p, c->load->config->may_be_stale, &c->load->arena);
@@ -201,39 +238,47 @@ static void read_lease(struct load_client *c, struct span body)
 		c->lease = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
 }
 
+static const ProtobufCMessageDescriptor *response_type(enum load_op op)
+{
+	if (op == LOAD_GET)
+		return &api__range_response__descriptor;
+	return op == LOAD_SET ? &api__put_response__descriptor : &api__txn_response__descriptor;
+}
+
 /* Parse a response and record it in the history. Return false if it is malformed. */
 static bool read_answer(struct load_client *c, struct span body)
 {
-	const ProtobufCMessageDescriptor *type =
-		c->op == LOAD_GET   ? &api__range_response__descriptor
-		: c->op == LOAD_SET ? &api__put_response__descriptor
-				    : &api__txn_response__descriptor;
+	const ProtobufCMessageDescriptor *type = response_type(c->op);
 	const ProtobufCMessage *answer;
 	struct kv_reply *reply = &c->load->reply;
-	char *last = c->load->keys[c->key].last;
-	uint64_t changed;
+	char *last_seen = c->load->keys[c->key].last;
+	uint64_t mod_revision;
 
 	arena_reset(&c->load->arena);
 	answer = message_read_answer(type, body, &c->load->arena, NULL);
 	if (answer == NULL || etcd_reply(reply, answer, NULL) < 0)
 		return false;
-	changed = reply->revision;
+	mod_revision = reply->revision; /* for a write */
 	if (c->op == LOAD_GET) {
 		struct span value = reply->item_count == 0 ? span_of("", 0) : reply->items[0].value;
 
 		(void)snprintf(c->value, sizeof(c->value), "%.*s", (int)value.len, value.data);
-		changed = reply->item_count == 0 ? 0 : reply->items[0].mod_revision;
+		mod_revision = reply->item_count == 0 ? 0 : reply->items[0].mod_revision;
 	}
 	if (c->op == LOAD_SWAP && !reply->results[0].succeeded) {
 		record(c, "fail", 0, 0);
 		return true;
 	}
-	(void)snprintf(last, LOAD_VALUE_BYTES, "%s", c->value);
-	record(c, "ok", reply->revision, changed);
+	/* The next swap of this key expects this value. */
+	(void)snprintf(last_seen, LOAD_VALUE_BYTES, "%s", c->value);
+	record(c, "ok", reply->revision, mod_revision);
 	return true;
 }
 
-/* Count a request that got no response, or an error. */
+/*
+ * Count a request that got no response, an error or a malformed response, and record it in the
+ * history. The client then moves on to the next server.
+ */
 static void count_failure(struct load_client *c, const struct http_answer *answer)
 {
 	struct load_result *result = c->load->result;
@@ -246,6 +291,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 		http_answer_explain(answer, &refusal.why);
 	else
 		err_set(&refusal.why, 0, "malformed response");
+	/* The request may have taken effect, unless it was never sent or was clearly refused. */
 	is_unknown = answer->outcome != HTTP_NOT_SENT && refusal.result == STORE_UNKNOWN;
 	result->reason = refusal.why;
 	if (is_unknown)
@@ -257,7 +303,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 	if (is_unknown)
 		c->process += c->load->config->clients;
 	c->server = (c->server + 1) % endpoints_count(c->load->cluster);
-	c->lease = 0;
+	c->lease = 0; /* the lease workload starts over with a new lease */
 	result->failed_twice += c->failures > 0;
 	c->failures++;
 }

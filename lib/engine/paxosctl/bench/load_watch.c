@@ -40,6 +40,7 @@ static void measure_event(struct load_watch *w, const Api__Event *event)
 		latency_add(&w->load->result->latency, now_us - sent_us);
 }
 
+/* Process one message of a watch stream: the confirmation that it has started, or events. */
 static void read_line(struct watch_stream *s, struct span line)
 {
 	struct arena *arena = &s->watch->load->arena;
@@ -102,6 +103,7 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 	/* Watch all keys from the prefix onward, which includes those of the load. */
 	create.range_end = message_bytes(SPAN_LITERAL("\0"));
 	message_write(&w->body, &request.base);
+	/* Start one stream per client, spread over the servers. */
 	for (uint64_t i = 0; i < count; i++) {
 		struct watch_stream *s = &w->streams[i];
 
@@ -119,6 +121,7 @@ int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *e
 							       .on_done = on_end,
 							       .arg = s });
 	}
+	/* Wait until the servers have confirmed all streams, one has failed, or the time is up. */
 	while (w->begun < count && w->ended == 0) {
 		uint64_t now_ms = clock_now_ms();
 
