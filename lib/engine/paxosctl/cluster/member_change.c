@@ -59,6 +59,7 @@ static void suggest(const struct store_options *o, struct endpoints *cluster, st
 {
 	struct buf words = BUF_INIT(SIZE_MAX / 2); /* bounded by the arguments and one response */
 
+	/* If the user has specified the store, repeat its servers as "-s URL,URL". */
 	for (size_t i = 0; o->url != NULL && i < endpoints_count(cluster); i++)
 		buf_addf(&words, "%s%s", i == 0 ? " -s " : ",",
 			 HINT_WORD(endpoints_url(cluster, i)));
@@ -78,7 +79,10 @@ static bool has_address(char *const *urls, size_t count, const char *url)
 	return false;
 }
 
-/* Refuse every client address, and the peer address of every member but self (0: none). */
+/*
+ * Return EXIT_NO and print an error if url is in use: as any member's client address, or as the
+ * peer address of a member other than the one with the ID `self` (0: none).
+ */
 static enum exit_code check_address(const struct member_list *list, uint64_t self, const char *url)
 {
 	for (size_t i = 0; i < list->count; i++) {
@@ -111,12 +115,12 @@ static const Api__Member *look_up(struct endpoints *cluster, struct member_list 
 
 /* --- Detecting a running member */
 
-static void read_id(void *arg, const struct server_response *responses)
+static void read_id(void *arg, const struct server_response *response)
 {
 	uint64_t *id = arg;
 
-	if (responses->answer != NULL)
-		*id = etcd_header(responses->answer)->member_id;
+	if (response->answer != NULL)
+		*id = etcd_header(response->answer)->member_id;
 }
 
 /* Return whether a member responds at one of its client URLs. */
@@ -134,7 +138,10 @@ static bool is_alive(const struct store_options *o, const struct endpoints *clus
 	return id == member->id;
 }
 
-/* Return whether the server is the member or has a link to it. etcd does not report its links. */
+/*
+ * Return whether the server that sent status is the member or has a link to it. Only paxosd reports
+ * its missing links, and its name; for etcd, the result is false.
+ */
 static bool is_linked(const Api__StatusResponse *status, const Api__Member *member)
 {
 	for (size_t i = 0; i < status->n_unlinked; i++)
@@ -183,7 +190,12 @@ static enum exit_code check_new_member(struct endpoints *cluster, const char *na
 	return code;
 }
 
-/* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
+/*
+ * Add a learner, pass it to the listener, and store its ID in *id_out.
+ *
+ * The member list decides whether that has succeeded. After a lost response, the retried request is
+ * refused although the first one has added the member.
+ */
 static enum exit_code add(struct endpoints *cluster, const char *name, const char *url,
 			  const struct member_listener *listener, uint64_t *id_out)
 {
@@ -198,6 +210,7 @@ static enum exit_code add(struct endpoints *cluster, const char *name, const cha
 
 	if (code != EXIT_YES)
 		return code;
+	/* This reason applies if the list can be read, but lacks the new member. */
 	(void)err_set(&list_err, -ENOENT, "another command has removed the new member");
 	request.n_peerurls = 1;
 	request.peerurls = &peer_url;
@@ -207,11 +220,13 @@ static enum exit_code add(struct endpoints *cluster, const char *name, const cha
 	if ((result == STORE_DONE || result == STORE_REFUSED) &&
 	    member_list_read(&list, cluster, &list_err) == STORE_DONE)
 		added = member_at_url(&list, url);
+	/* The member at this URL is the new one if it has the name, or none yet, as with etcd. */
 	if (added != NULL && (added->name[0] == '\0' || strcmp(added->name, name) == 0)) {
 		result = STORE_DONE;
 		*id_out = added->id;
 		listener->on_added(listener->arg, added, name);
 	} else if (result == STORE_DONE) {
+		/* The request has succeeded, but the list does not confirm that. */
 		err = list_err;
 		result = STORE_UNKNOWN;
 	}
@@ -260,7 +275,11 @@ enum exit_code member_remove(struct endpoints *cluster, const char *who)
 
 /* --- Updating and promoting */
 
-/* A running member may have moved already, or may have been named by mistake, so only warn. */
+/*
+ * Change a member's peer URL. Warn if the member is running and the URL is a different one. That is
+ * not an error, because the member may have moved already, but it may also have been named by
+ * mistake.
+ */
 static enum exit_code update(const struct store_options *o, struct endpoints *cluster,
 			     const Api__Member *old, const char *url)
 {
@@ -323,8 +342,11 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
 }
 
 /*
- * Wait until the member with this ID is a voter. If id is 0, first wait for a member that matches
- * who, because a member of etcd has no name until it joins.
+ * Request the promotion of a learner repeatedly, until it is a voter or the store's timeout
+ * expires. The cluster refuses (STORE_REFUSED) as long as the learner has not caught up.
+ *
+ * If id is 0, first wait for a member that matches who, because a member of etcd has no name until
+ * it joins.
  */
 static enum exit_code await_voter(const struct store_options *o, struct endpoints *cluster,
 				  const char *who, uint64_t id)
@@ -338,9 +360,10 @@ static enum exit_code await_voter(const struct store_options *o, struct endpoint
 		enum exit_code code =
 			store_report_answer(member_list_read(&list, cluster, &err), &err);
 		const Api__Member *m = member_of_id(&list, id != 0 ? id : member_find(&list, who));
-		bool is_voter = m != NULL && !m->islearner, is_removed = m == NULL && id != 0;
+		bool is_voter = m != NULL && !m->islearner;
+		bool is_removed = m == NULL && id != 0;
 
-		id = m == NULL ? 0 : m->id;
+		id = m == NULL ? 0 : m->id; /* 0: no member matches yet */
 		member_list_release(&list);
 		if (code != EXIT_YES || is_voter)
 			return code;
@@ -410,7 +433,10 @@ static void suggest_add(const struct store_options *o, struct endpoints *cluster
 			       url == NULL ? "HOST:PORT" : url });
 }
 
-/* Remove the old member first, because it raises the size of the quorum without voting. */
+/*
+ * Remove a member, add a learner with its name at url, and wait until that is a voter. The old
+ * member is removed first, because it raises the size of the quorum without voting.
+ */
 static enum exit_code replace(const struct store_options *o, struct endpoints *cluster,
 			      const Api__Member *old, const char *url,
 			      const struct member_listener *listener)
@@ -419,7 +445,7 @@ static enum exit_code replace(const struct store_options *o, struct endpoints *c
 	uint64_t id = 0;
 
 	if (code == EXIT_NO || code == EXIT_DENIED)
-		return code;
+		return code; /* the removal was refused, so nothing has changed */
 	if (code == EXIT_YES && old->islearner)
 		log_warning_hint(LOG_TEXT("member %s was still joining, and must begin again",
 					  label_of(old)),
@@ -428,6 +454,7 @@ static enum exit_code replace(const struct store_options *o, struct endpoints *c
 		code = add(cluster, old->name, url, listener, &id);
 	if (code == EXIT_YES)
 		return await_voter(o, cluster, old->name[0] == '\0' ? url : old->name, id);
+	/* The old member is or may be gone, and its successor may be missing. */
 	suggest_add(o, cluster, old->name, url);
 	return code;
 }
@@ -448,7 +475,7 @@ enum exit_code member_replace(const struct store_options *o, struct endpoints *c
 		code = EXIT_NO;
 	}
 	if (url == NULL && old != NULL && old->n_peerurls == 1)
-		url = old->peerurls[0];
+		url = old->peerurls[0]; /* by default, the new member keeps the address */
 	if (code == EXIT_YES && url != NULL)
 		code = check_address(&list, id, url);
 	if (code != EXIT_YES)
@@ -460,7 +487,7 @@ enum exit_code member_replace(const struct store_options *o, struct endpoints *c
 		goto out;
 	}
 	code = check_replaceable(o, cluster, &list, old);
-	if (code == EXIT_YES && url == NULL) {
+	if (code == EXIT_YES && url == NULL) { /* the old member has no single URL to keep */
 		log_error_hint(
 			LOG_TEXT("cannot replace %s: it has %zu peer URLs", who, old->n_peerurls),
 			"specify one");

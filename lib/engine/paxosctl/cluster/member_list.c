@@ -51,18 +51,21 @@ void member_list_release(struct member_list *list)
 	list->count = 0;
 }
 
+/* Count the members whose name, peer URL or ID is `wanted`, and store the ID of the last one. */
 static size_t count_matches(const struct member_list *list, const char *wanted, uint64_t *id_out)
 {
 	const Api__Member *at_url = member_at_url(list, wanted);
-	uint64_t number = 0;
+	uint64_t wanted_id = 0;
 	size_t count = 0;
 
-	if (num_parse(span_str(wanted), 1, UINT64_MAX, &number) < 0)
-		number = 0;
+	if (num_parse(span_str(wanted), 1, UINT64_MAX, &wanted_id) < 0)
+		wanted_id = 0; /* it is not an ID */
 	for (size_t i = 0; i < list->count; i++) {
 		const Api__Member *m = list->all[i];
+		bool is_match = strcmp(m->name, wanted) == 0 || m == at_url ||
+				(wanted_id != 0 && m->id == wanted_id);
 
-		if (strcmp(m->name, wanted) != 0 && m != at_url && (number == 0 || m->id != number))
+		if (!is_match)
 			continue;
 		*id_out = m->id;
 		count++;

@@ -23,48 +23,59 @@ enum {
 };
 
 /* Record the result of a linearizable request. A denial shows a quorum too. */
-static void read_quorum(void *arg, const struct server_response *responses)
+static void read_quorum(void *arg, const struct server_response *response)
 {
 	struct server_health *h = arg;
 
-	h->is_tls_refused = responses->is_tls_refused;
-	h->lacks_leader = responses->lacks_leader;
-	h->has_quorum = responses->answer != NULL ||
-			(responses->result == STORE_DENIED && !responses->is_tls_refused);
-	h->took_ms = responses->took_ms;
+	h->is_tls_refused = response->is_tls_refused;
+	h->lacks_leader = response->lacks_leader;
+	h->has_quorum = response->answer != NULL ||
+			(response->result == STORE_DENIED && !response->is_tls_refused);
+	h->took_ms = response->took_ms;
 	if (!h->has_quorum)
-		h->failure = *responses->err;
-	if (responses->answer != NULL)
-		h->cluster = etcd_header(responses->answer)->cluster_id;
+		h->failure = *response->err;
+	if (response->answer != NULL)
+		h->cluster = etcd_header(response->answer)->cluster_id;
 }
 
-/* Like read_quorum, for the member list. Only paxosd reports a protocol. */
-static void read_list(void *arg, const struct server_response *responses)
+/*
+ * Record the response to the member list request, like read_quorum. Only the list of paxosd, which
+ * alone reports a protocol, proves a quorum. Otherwise a key must be read too.
+ */
+static void read_list(void *arg, const struct server_response *response)
 {
-	const Api__MemberListResponse *list = (const Api__MemberListResponse *)responses->answer;
+	const Api__MemberListResponse *list = (const Api__MemberListResponse *)response->answer;
 	struct server_health *h = arg;
 
-	read_quorum(h, responses);
+	read_quorum(h, response);
 	h->needs_read = h->has_quorum && (list == NULL || list->protocol[0] == '\0');
 }
 
-/* Record the server's own verdict. etcd reports only alarms, and may demand a permission. */
-static void read_problem(void *arg, const struct server_response *responses)
+/* paxosd states its problem. etcd only lists errors, such as alarms, which count with a quorum. */
+static const char *problem_of(const Api__StatusResponse *status, const struct server_health *h)
 {
-	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	if (status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0)
+		return status->errors[0];
+	return status->problem;
+}
+
+/*
+ * Record a server's IDs from its status, and the problem that it reports about itself. A denial is
+ * not a failure, because etcd may demand a permission for the status.
+ */
+static void read_problem(void *arg, const struct server_response *response)
+{
+	const Api__StatusResponse *status = (const Api__StatusResponse *)response->answer;
 	struct server_health *h = arg;
 
 	if (status == NULL) {
-		if (h->has_quorum && responses->result != STORE_DENIED)
-			read_quorum(h, responses); /* the server has failed in the meantime */
+		if (h->has_quorum && response->result != STORE_DENIED)
+			read_quorum(h, response); /* the server has failed in the meantime */
 		return;
 	}
 	h->cluster = status->header->cluster_id;
 	h->member = status->header->member_id;
-	(void)snprintf(h->problem, sizeof(h->problem), "%s",
-		       status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0
-			       ? status->errors[0]
-			       : status->problem);
+	(void)snprintf(h->problem, sizeof(h->problem), "%s", problem_of(status, h));
 }
 
 /*
@@ -88,9 +99,11 @@ void quorum_probe(struct store_options options, const char *url, struct server_h
 	request.linearizable = true;
 	(void)request_one(&options, url, list, read_list, h);
 	if (h->needs_read)
-		(void)request_one(&options, url, etcd_call_of(&question, false, &arena),
+		(void)request_one(&options, url,
+				  etcd_call_of(&question, /* may_be_stale */ false, &arena),
 				  read_quorum, h);
 	arena_release(&arena);
+	/* A server that has just failed may be hung, so do not wait long for its status. */
 	if (!h->has_quorum && options.timeout_ms > DIAGNOSIS_MS)
 		options.timeout_ms = DIAGNOSIS_MS;
 	if (!h->is_tls_refused)
@@ -120,13 +133,13 @@ static bool remains(const struct stop_plan *plan, uint64_t id)
 }
 
 /* Record a remaining voter that the server cannot reach. etcd does not report its links. */
-static void read_links(void *arg, const struct server_response *responses)
+static void read_links(void *arg, const struct server_response *response)
 {
-	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	const Api__StatusResponse *status = (const Api__StatusResponse *)response->answer;
 	struct stop_plan *plan = arg;
 
-	if (status == NULL && responses->result != STORE_DENIED)
-		plan->missing_link = *responses->err;
+	if (status == NULL && response->result != STORE_DENIED)
+		plan->missing_link = *response->err;
 	for (size_t i = 0; status != NULL && i < status->n_unlinked; i++)
 		if (remains(plan, member_find(&plan->list, status->unlinked[i])))
 			(void)err_set(&plan->missing_link, -ENOTCONN, "%s has no link to %s",
@@ -162,7 +175,7 @@ static bool has_quorum_left(struct stop_plan *plan, struct endpoints *cluster, c
 		voters += !plan->list.all[i]->islearner;
 		remaining += remains(plan, plan->list.all[i]->id);
 	}
-	if (plan->stopped == 0)
+	if (plan->stopped == 0) /* the name matched no single member */
 		log_error_hint(LOG_TEXT("--without %s: no such member, or more than one", name),
 			       "see 'paxosctl member list'");
 	else if (remaining <= voters / 2)
@@ -180,13 +193,14 @@ enum exit_code quorum_check_without(const struct store_options *options, struct 
 				    const uint64_t healthy_ids[static LIMIT_ENDPOINTS],
 				    const char *name)
 {
-	struct stop_plan r = { .options = options, .healthy_ids = healthy_ids };
+	struct stop_plan plan = { .options = options, .healthy_ids = healthy_ids };
 	struct err err;
-	enum exit_code code = store_report_answer(member_list_read(&r.list, cluster, &err), &err);
+	enum exit_code code =
+		store_report_answer(member_list_read(&plan.list, cluster, &err), &err);
 
-	r.stopped = member_find(&r.list, name);
-	if (code == EXIT_YES && !has_quorum_left(&r, cluster, name))
+	plan.stopped = member_find(&plan.list, name);
+	if (code == EXIT_YES && !has_quorum_left(&plan, cluster, name))
 		code = EXIT_NO;
-	member_list_release(&r.list);
+	member_list_release(&plan.list);
 	return code;
 }

@@ -23,7 +23,7 @@ struct server_response {
 };
 
 /* Receives each result, which is valid only during the call. */
-typedef void ask_fn(void *arg, const struct server_response *responses);
+typedef void ask_fn(void *arg, const struct server_response *response);
 
 /*
  * Send call to url, with the timeout and TLS files of options, and pass the result to the callback
