@@ -24,6 +24,7 @@ void batch_release(struct copy_batch *b)
 
 enum exit_code batch_add(struct copy_batch *b, struct batch_change change)
 {
+	/* The key is sent twice: in the condition, and in the operation. */
 	size_t size = 2 * change.put.key.len + change.put.value.len;
 	enum exit_code code = EXIT_YES;
 
@@ -36,11 +37,19 @@ enum exit_code batch_add(struct copy_batch *b, struct batch_change change)
 	return code;
 }
 
+/*
+ * Build the transaction of a batch. If every key still has its expected revision, it applies the
+ * changes. Otherwise it reads the first key, which shows whether an earlier attempt has applied
+ * them.
+ */
 static void build(const struct copy_batch *b, struct kv_program *p)
 {
 	uint32_t count = (uint32_t)b->count;
 
-	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 1, 0 } });
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_TXN,
+					     .txn = { .compare_count = count,
+						      .success_count = count,
+						      .failure_count = 1 } });
 	for (size_t i = 0; i < b->count; i++) {
 		const struct batch_change *change = &b->changes[i];
 		struct kv_op op = { .type = KV_OP_PUT, .put = change->put };
@@ -77,6 +86,7 @@ static enum store_result send_changes(struct copy_batch *b, bool *is_written)
 	build(b, &p);
 	result = store_run_idempotent(to->store, &p, &to->reply, &has_lost_response, &to->err);
 	kv_program_release(&p);
+	/* After a lost response, the condition also fails if the first attempt has succeeded. */
 	*is_written =
 		result == STORE_DONE && (to->reply.results[0].succeeded ||
 					 (has_lost_response && is_applied(b->changes, &to->reply)));
@@ -90,7 +100,7 @@ static enum exit_code drop_expired(struct copy_batch *b)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < b->count && code == EXIT_YES; i++) {
-		uint64_t left_s = 1;
+		uint64_t left_s = 1; /* a change without a lease is always kept */
 
 		if (b->changes[i].put.lease != 0)
 			code = side_lease_left(b->to, b->changes[i].put.lease, &left_s);
@@ -101,6 +111,7 @@ static enum exit_code drop_expired(struct copy_batch *b)
 	return code;
 }
 
+/* Report why a batch was not written. STORE_DONE means that its condition did not hold. */
 static enum exit_code report_failure(const struct copy_batch *b, enum store_result result)
 {
 	const struct kv_put *first = &b->changes[0].put;
@@ -112,6 +123,7 @@ static enum exit_code report_failure(const struct copy_batch *b, enum store_resu
 	}
 	if (result != STORE_REFUSED || b->to->reply.error != KV_ERR_REQUEST_TOO_LARGE)
 		return side_report(b->to, result);
+	/* A large change is written alone, so the first one is at fault. */
 	log_error_hint(
 		LOG_TEXT("cannot copy %.*s: a value of %zu bytes is too large for the destination",
 			 first->key.len < KEY_SHOWN_BYTES ? (int)first->key.len : KEY_SHOWN_BYTES,
@@ -129,6 +141,10 @@ enum exit_code batch_flush(struct copy_batch *b)
 	for (size_t round = 0; b->count > 0 && !is_written && code == EXIT_YES; round++) {
 		enum store_result result = send_changes(b, &is_written);
 
+		/*
+		 * If a lease has expired since its change was added, retry without the expired
+		 * keys. There is no need for more rounds than a batch has changes.
+		 */
 		if (result == STORE_REFUSED && b->to->reply.error == KV_ERR_LEASE_NOT_FOUND &&
 		    round < BATCH_CHANGES_MAX)
 			code = drop_expired(b);

@@ -20,7 +20,7 @@ enum {
 struct lease_pair {
 	uint64_t from, to; /* to is 0 until a lease has been granted or matched */
 	uint64_t alive_until_ms; /* the source's lease does not expire before this time */
-	int64_t balance;
+	int64_t balance; /* keys seen by the write pass, minus those seen by the verify pass */
 };
 
 void lease_map_release(struct lease_map *m)
@@ -80,7 +80,7 @@ enum exit_code lease_map_match(struct lease_map *m, uint64_t from, uint64_t to, 
 	struct lease_pair *pair = pair_of(m, from);
 	enum exit_code code = EXIT_YES;
 
-	if (pair->to == 0) {
+	if (pair->to == 0) { /* no lease stands for it yet */
 		uint64_t from_s = 0, to_s;
 
 		/* In this order, a pause cannot make the destination's lease look too short. */
@@ -115,6 +115,7 @@ bool lease_map_has_surplus(const struct lease_map *m)
 	for (size_t i = 0; i < m->table.count; i++) {
 		const struct lease_pair *pair = &m->pairs[i];
 
+		/* The pair whose source lease is 0 counts the keys without a lease. */
 		if (pair->balance > 0 && (pair->from == 0 || pair->alive_until_ms > now_ms))
 			return true;
 	}

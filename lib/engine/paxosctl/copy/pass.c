@@ -34,12 +34,12 @@ enum {
 };
 
 struct pass {
-	struct pass_context *c;
+	struct pass_context *context;
 	enum pass_kind kind;
 	struct pass_counts counts;
 	struct copy_batch batch;
-	struct buf judged; /* the counter to which is_ahead applies */
-	bool is_ahead;
+	struct buf judged_counter; /* the main key of the counter that was compared last */
+	bool is_sequence_ahead; /* it is a sequence, with a higher value in the destination */
 	uint64_t seen; /* source keys so far */
 	uint64_t progress_ms; /* when to show the progress next */
 };
@@ -49,17 +49,17 @@ static void print(struct pass *p, const char *status, struct span key)
 {
 	struct row row;
 
-	row_open(&row, p->c->out, p->c->row_form);
+	row_open(&row, p->context->out, p->context->row_form);
 	row_text(&row, "status", span_str(status));
 	row_bytes(&row, "key", key);
 	row_close(&row);
-	(void)row_flush(p->c->out); /* main reports a failure */
+	(void)row_flush(p->context->out); /* main reports a failure */
 }
 
 /* Print how a difference is resolved, in only one of the passes. */
 static void print_resolution(struct pass *p, const char *status, struct span key)
 {
-	if (p->kind == PASS_WRITE || p->c->is_dry_run)
+	if (p->kind == PASS_WRITE || p->context->is_dry_run)
 		print(p, status, key);
 }
 
@@ -72,11 +72,12 @@ static void show_progress(struct pass *p)
 		return;
 	p->progress_ms = now_ms + PROGRESS_EVERY_MS;
 	log_progress("%s: %" PRIu64 " of %" PRIu64 " keys", actions[p->kind], p->seen,
-		     p->c->start.key_count);
+		     p->context->start.key_count);
 }
 
 /* --- Sequences. */
 
+/* Read the main key and the shards of a counter, and sum them. */
 static enum exit_code read_counter(struct copy_side *side, struct span counter,
 				   struct layout_counter *out)
 {
@@ -84,7 +85,7 @@ static enum exit_code read_counter(struct copy_side *side, struct span counter,
 	enum store_result result;
 
 	buf_add(&end, counter);
-	buf_add_char(&end, '\x01');
+	buf_add_char(&end, '\x01'); /* the keys of the shards continue with a NUL */
 	result = side_read(side, (struct kv_range){ .keys = { counter, buf_span(&end) } });
 	if (result == STORE_DONE)
 		*out = layout_counter_sum(&side->reply);
@@ -92,25 +93,27 @@ static enum exit_code read_counter(struct copy_side *side, struct span counter,
 	return side_report(side, result);
 }
 
-/* Set p->is_ahead if key belongs to a sequence that has a higher value in the destination. */
+/*
+ * Set p->is_sequence_ahead if key belongs to a sequence that has a higher value in the destination.
+ */
 static enum exit_code judge_sequence(struct pass *p, struct span key)
 {
 	struct span counter = layout_counter_of(key);
 	struct layout_counter from = { 0 }, to = { 0 };
 	enum exit_code code;
 
-	if (span_equal(counter, buf_span(&p->judged)))
-		return EXIT_YES;
-	buf_reset(&p->judged);
-	buf_add(&p->judged, counter);
-	p->is_ahead = false;
-	if (counter.len == 0 || p->c->to.store == NULL)
-		return EXIT_YES;
-	code = read_counter(&p->c->to, counter, &to);
-	if (code != EXIT_YES || p->c->to.reply.item_count == 0)
-		return code;
-	code = read_counter(&p->c->from, counter, &from);
-	p->is_ahead = (from.is_sequence || to.is_sequence) && to.value > from.value;
+	if (span_equal(counter, buf_span(&p->judged_counter)))
+		return EXIT_YES; /* the verdict on the previous key of this counter still applies */
+	buf_reset(&p->judged_counter);
+	buf_add(&p->judged_counter, counter);
+	p->is_sequence_ahead = false;
+	if (counter.len == 0 || p->context->to.store == NULL)
+		return EXIT_YES; /* it is not a counter, or the destination does not exist yet */
+	code = read_counter(&p->context->to, counter, &to);
+	if (code != EXIT_YES || p->context->to.reply.item_count == 0)
+		return code; /* an error, or the destination lacks the counter */
+	code = read_counter(&p->context->from, counter, &from);
+	p->is_sequence_ahead = (from.is_sequence || to.is_sequence) && to.value > from.value;
 	return code;
 }
 
@@ -122,8 +125,9 @@ static uint64_t expiry_of(const struct request_record *r)
 }
 
 /*
- * Return whether replacing `to` could let its command run again or sooner. This uses the recorded
- * times, not the leases, so that a record and its output get the same answer in every pass.
+ * Return whether replacing the destination's record of a request, `to`, with the source's, `from`,
+ * could let its command run again or sooner. This uses the recorded times, not the leases, so that
+ * a record and its output get the same answer in every pass.
  */
 static bool is_result_ahead(const struct request_record *from, const struct request_record *to)
 {
@@ -133,12 +137,16 @@ static bool is_result_ahead(const struct request_record *from, const struct requ
 		return to->state == REQUEST_DONE || to->state == REQUEST_RUNNING;
 	if (to->state != REQUEST_DONE)
 		return false;
+	/* Both are done. The result that lasts longer is ahead, or else the one that is newer. */
 	if (expiry_of(to) != expiry_of(from))
 		return expiry_of(to) > expiry_of(from);
 	return to->time_s > from->time_s;
 }
 
-/* Read the record to which key belongs. A side without a namespace enters that of the key. */
+/*
+ * Read the record of the request to which key belongs. A store that was opened without a namespace
+ * enters the key's namespace for this read.
+ */
 static enum exit_code read_record(struct copy_side *side, struct span key, struct request_record *r)
 {
 	bool is_whole = store_key_prefix(side->store).len == 0;
@@ -146,7 +154,7 @@ static enum exit_code read_record(struct copy_side *side, struct span key, struc
 
 	if (is_whole)
 		store_set_key_prefix(side->store, namespace_prefix_of_key(key));
-	result = request_record_read(r, false);
+	result = request_record_read(r, /* wants_output */ false);
 	if (is_whole)
 		store_set_key_prefix(side->store, span_str(""));
 	if (result != STORE_DONE)
@@ -154,7 +162,11 @@ static enum exit_code read_record(struct copy_side *side, struct span key, struc
 	return side_report(side, result);
 }
 
-/* Set *is_ahead if key belongs to a request whose record in the destination must be kept. */
+/*
+ * If key belongs to a request of `once`, compare the request's records in both stores. Set
+ * *is_ahead to whether the destination has progressed further, so that its key must be kept. For
+ * other keys, leave *is_ahead unchanged.
+ */
 static enum exit_code judge_result(struct pass_context *c, struct span key, bool *is_ahead)
 {
 	struct buf text = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -164,8 +176,10 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	enum exit_code code;
 	bool is_step;
 
-	if (kind == NULL || name.len == 0 || c->to.store == NULL)
-		return EXIT_YES;
+	if (kind == NULL || name.len == 0)
+		return EXIT_YES; /* not the key of a request */
+	if (c->to.store == NULL)
+		return EXIT_YES; /* the destination of a dry run does not exist yet */
 	buf_add(&text, name);
 	request_record_init(&from, c->from.store, kind, text.data);
 	request_record_init(&to, c->to.store, kind, text.data);
@@ -173,11 +187,13 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	if (code == EXIT_YES && to.state != REQUEST_NONE)
 		code = read_record(&c->from, key, &from);
 	*is_ahead = is_result_ahead(&from, &to);
-	/*
-	 * Later attempts in the destination may have done more steps. If they continue the source's
-	 * run, its record and variables stay too, because they describe those attempts.
-	 */
+	/* Only the key of a step continues after the request's name. */
 	is_step = name.data + name.len < key.data + key.len;
+	/*
+	 * If the source's run is unfinished, later attempts in the destination may have done more
+	 * steps, which are kept. If those attempts continue the same run (they have its ID), their
+	 * record and variables are kept too.
+	 */
 	if (from.state != REQUEST_DONE && (is_step || strcmp(from.id, to.id) == 0))
 		*is_ahead = *is_ahead || to.attempt > from.attempt;
 	request_record_release(&from);
@@ -188,6 +204,10 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 
 /* --- Differences. `from` or `to` is NULL if that store lacks the key. */
 
+/*
+ * Add to the batch the change that makes the destination's key, `to`, equal to the source's,
+ * `from`. Either is NULL if that store lacks the key.
+ */
 static enum exit_code write_key(struct pass *p, const struct kv_item *from,
 				const struct kv_item *to)
 {
@@ -195,7 +215,7 @@ static enum exit_code write_key(struct pass *p, const struct kv_item *from,
 
 	if (to != NULL) {
 		change.put.key = to->key;
-		change.revision = to->mod_revision;
+		change.revision = to->mod_revision; /* the write requires that it is unchanged */
 	}
 	if (from != NULL) {
 		change.put.key = from->key;
@@ -203,22 +223,27 @@ static enum exit_code write_key(struct pass *p, const struct kv_item *from,
 	}
 	if (from != NULL && from->lease != 0) {
 		enum exit_code code =
-			lease_map_translate(&p->c->leases, from->lease, &change.put.lease);
+			lease_map_translate(&p->context->leases, from->lease, &change.put.lease);
 
-		if (code != EXIT_YES || change.put.lease == 0)
+		if (code != EXIT_YES)
 			return code;
+		if (change.put.lease == 0)
+			return code; /* the source's key has expired in the meantime */
 	}
 	return batch_add(&p->batch, change);
 }
 
-/* A key whose lease is ending may already have expired in one of the stores. */
+/*
+ * Report a key that still differs after the copy, unless its lease in the source is ending: it may
+ * then have expired in one of the stores already.
+ */
 static enum exit_code report_unverified(struct pass *p, struct span key, uint64_t lease)
 {
 	enum exit_code code = EXIT_YES;
 	bool is_ending = false;
 
 	if (lease != 0)
-		code = lease_map_is_ending(&p->c->leases, lease, &is_ending);
+		code = lease_map_is_ending(&p->context->leases, lease, &is_ending);
 	if (code == EXIT_YES && !is_ending) {
 		p->counts.conflicts++;
 		print(p, "differs", key);
@@ -226,16 +251,21 @@ static enum exit_code report_unverified(struct pass *p, struct span key, uint64_
 	return code;
 }
 
+/*
+ * Decide what happens to a key that differs between the stores, count and report it, and in the
+ * write pass, change it. `from` or `to` is NULL if the source or the destination lacks the key.
+ */
 static enum exit_code resolve(struct pass *p, struct span key, const struct kv_item *from,
 			      const struct kv_item *to)
 {
-	enum exit_code code = p->c->may_overwrite ? judge_sequence(p, key) : EXIT_YES;
-	bool is_ahead = p->is_ahead;
+	enum exit_code code = p->context->may_overwrite ? judge_sequence(p, key) : EXIT_YES;
+	bool is_ahead = p->is_sequence_ahead;
 
-	if (code == EXIT_YES && p->c->may_overwrite)
-		code = judge_result(p->c, key, &is_ahead);
+	if (code == EXIT_YES && p->context->may_overwrite)
+		code = judge_result(p->context, key, &is_ahead);
 	if (code != EXIT_YES)
 		return code;
+	/* Even --overwrite never sets back a sequence or result, or changes a store's identity. */
 	if (is_ahead || (to != NULL && layout_is_identity(key))) {
 		p->counts.kept++;
 		print_resolution(p, "kept", key);
@@ -245,7 +275,7 @@ static enum exit_code resolve(struct pass *p, struct span key, const struct kv_i
 		return report_unverified(p, key, from == NULL ? 0 : from->lease);
 	if (to == NULL) {
 		p->counts.copied++;
-	} else if (p->c->may_overwrite) {
+	} else if (p->context->may_overwrite) {
 		p->counts.replaced++;
 		print_resolution(p, from == NULL ? "deleted" : "replaced", key);
 	} else {
@@ -267,21 +297,30 @@ static enum exit_code visit_source(struct pass *p, const struct kv_item *from,
 	bool is_same;
 
 	p->seen++;
-	p->counts.modified += from->mod_revision > p->c->start.revision;
+	/* Count the keys that were written after the copy began. */
+	p->counts.modified += from->mod_revision > p->context->start.revision;
 	if (kind == LAYOUT_ACTIVE) {
 		p->counts.active++;
 		print(p, "in-use", from->key);
 	}
 	if (kind != LAYOUT_DATA)
-		return EXIT_YES;
+		return EXIT_YES; /* only data is copied */
+	/*
+	 * The write pass adds and the verify pass subtracts, which reveals keys deleted in between.
+	 */
 	if (p->kind != PASS_CHECK)
-		lease_map_count(&p->c->leases, from->lease, p->kind == PASS_WRITE ? 1 : -1);
+		lease_map_count(&p->context->leases, from->lease, p->kind == PASS_WRITE ? 1 : -1);
+	/*
+	 * Keys are the same if their values are, and they have either no leases or matching ones.
+	 */
 	is_same = to != NULL && span_equal(from->value, to->value) &&
 		  (from->lease == 0) == (to->lease == 0);
 	if (is_same && from->lease != 0)
-		code = lease_map_match(&p->c->leases, from->lease, to->lease, &is_same);
+		code = lease_map_match(&p->context->leases, from->lease, to->lease, &is_same);
 	p->counts.unchanged += is_same;
-	return code != EXIT_YES || is_same ? code : resolve(p, from->key, from, to);
+	if (code != EXIT_YES || is_same)
+		return code;
+	return resolve(p, from->key, from, to);
 }
 
 /* Process a key that only the destination has. `next` is the following source key, or NULL. */
@@ -294,6 +333,15 @@ static enum exit_code visit_destination(struct pass *p, const struct kv_item *to
 	return EXIT_YES;
 }
 
+/* Compare the next keys of both scans. A scan that has ended (NULL) sorts last. */
+static int compare_next(const struct kv_item *from, const struct kv_item *to)
+{
+	if (from == NULL)
+		return 1;
+	return to == NULL ? -1 : span_compare(from->key, to->key);
+}
+
+/* Walk through both scans in key order, as in a merge, visit each key, and write the last batch. */
 static enum exit_code merge(struct pass *p, struct side_scan *source, struct side_scan *destination)
 {
 	const struct kv_item *from, *to = NULL;
@@ -302,9 +350,9 @@ static enum exit_code merge(struct pass *p, struct side_scan *source, struct sid
 	if (code == EXIT_YES)
 		code = side_scan_next(destination, &to);
 	while (code == EXIT_YES && (from != NULL || to != NULL)) {
-		int order = from == NULL ? 1 : to == NULL ? -1 : span_compare(from->key, to->key);
+		int order = compare_next(from, to);
 
-		if (order > 0)
+		if (order > 0) /* only the destination has the lower key */
 			code = visit_destination(p, to, from);
 		else
 			code = visit_source(p, from, order == 0 ? to : NULL);
@@ -319,10 +367,10 @@ static enum exit_code merge(struct pass *p, struct side_scan *source, struct sid
 
 enum exit_code pass_run(struct pass_context *c, enum pass_kind kind, struct pass_counts *out)
 {
-	struct pass p = { .c = c,
+	struct pass p = { .context = c,
 			  .kind = kind,
 			  .batch.to = &c->to,
-			  .judged = BUF_INIT(LIMIT_KV_KEY_BYTES),
+			  .judged_counter = BUF_INIT(LIMIT_KV_KEY_BYTES),
 			  .progress_ms = UINT64_MAX };
 	struct side_scan source, destination;
 	enum exit_code code;
@@ -336,7 +384,7 @@ enum exit_code pass_run(struct pass_context *c, enum pass_kind kind, struct pass
 	side_scan_release(&source);
 	side_scan_release(&destination);
 	batch_release(&p.batch);
-	buf_release(&p.judged);
+	buf_release(&p.judged_counter);
 	*out = p.counts;
 	return code;
 }

@@ -104,8 +104,9 @@ void side_scan_release(struct side_scan *scan)
 /* Copy a page that is not empty, and derive the start and the limit of the next one from it. */
 static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 {
-	bool is_counted = reply->results[0].count > scan->count + 1;
-	uint64_t bytes = 0, fitting;
+	/* Some stores count all remaining keys for each page, and so need larger pages. */
+	bool counts_all_keys = reply->results[0].count > scan->count + 1;
+	uint64_t bytes = 0, fitting_count;
 
 	scan->items = arena_alloc(&scan->page, scan->count, sizeof(*scan->items));
 	for (size_t i = 0; i < scan->count; i++) {
@@ -116,15 +117,20 @@ static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 		bytes += item.key.len + item.value.len;
 		scan->items[i] = item;
 	}
-	fitting = PAGE_BYTES * (uint64_t)scan->count / (bytes + 1);
-	if (scan->limit < (is_counted ? ITEMS_MAX_COUNTED : ITEMS_MAX))
+	/*
+	 * Double the limit up to its maximum, but keep it within the number of items of this
+	 * average size that fit in PAGE_BYTES.
+	 */
+	fitting_count = PAGE_BYTES * (uint64_t)scan->count / (bytes + 1);
+	if (scan->limit < (counts_all_keys ? ITEMS_MAX_COUNTED : ITEMS_MAX))
 		scan->limit *= 2;
-	while (scan->limit > fitting && scan->limit > ITEMS_MIN)
+	while (scan->limit > fitting_count && scan->limit > ITEMS_MIN)
 		scan->limit /= 2;
 	if (!scan->is_last_page)
 		(void)store_key_after(scan->items[scan->count - 1].key, &scan->from);
 }
 
+/* Read the next page of a scan. If a large page fails, try once more with the smallest size. */
 static enum exit_code read_page(struct side_scan *scan)
 {
 	struct kv_range range = { .keys = side_all_keys(), .limit = scan->limit };

@@ -25,14 +25,20 @@ enum {
 	PROBE_TTL_S = 3600
 };
 
-/* Different URLs can name one store. If they do, a new lease in one appears in the other. */
+/*
+ * Refuse to copy a store to itself, which different URLs can name. If the revisions allow that they
+ * are the same store, grant a lease in the destination, and see whether it appears in the source.
+ */
 static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revision)
 {
 	uint64_t ttl_s = PROBE_TTL_S, lease, left_s = 0;
 	struct side_size later;
 	enum exit_code code;
 
-	if (to_revision == 0 || to_revision < c->start.revision) /* 0: it does not exist yet */
+	if (to_revision == 0)
+		return EXIT_YES; /* the destination does not exist yet */
+	/* In one store, to_revision would lie between an earlier and a later reading. */
+	if (to_revision < c->start.revision)
 		return EXIT_YES;
 	code = side_measure(&c->from, &later);
 	if (code != EXIT_YES || to_revision > later.revision)
@@ -44,12 +50,15 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 	code = side_lease_left(&c->from, lease, &left_s);
 	(void)store_lease_revoke(c->to.store, lease, &c->to.err); /* otherwise it expires */
 	if (left_s == 0)
-		return code;
+		return code; /* the source does not have the lease */
 	log_error("cannot copy: the source and the destination are the same store");
 	return EXIT_USAGE;
 }
 
-/* During a recovery period, the holder of a lock that the source has lost may still be running. */
+/*
+ * Refuse a source database that has lost data, or that is in the recovery period after a failover.
+ * During that period, the holder of a lock that it has forgotten may still be running.
+ */
 static enum exit_code refuse_recovering(struct copy_side *from)
 {
 	struct store_info info;
@@ -70,6 +79,9 @@ static enum exit_code refuse_recovering(struct copy_side *from)
 
 /* --- Tokens. */
 
+/*
+ * Refuse a destination that is etcd and has a lower revision than the source: it cannot be raised.
+ */
 static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revision)
 {
 	struct store_info info;
@@ -92,8 +104,9 @@ static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revi
 }
 
 /*
- * Raise the destination above a revision of the source. If it refuses but is already there, only
- * the margin is missing. *is_lower is set if the user has accepted that it stays below.
+ * Raise the destination's revision, and so its fencing tokens, to REVISION_MARGIN above a revision
+ * of the source. If the destination refuses, that is harmless as long as it has reached that
+ * revision. If it has not, set *is_lower, and fail unless allows_lower is set.
  */
 static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bool allows_lower,
 				   bool *is_lower)
@@ -126,6 +139,7 @@ static enum exit_code report_changed(void)
 	return EXIT_RETRY;
 }
 
+/* Run a pass, and fail if it has found keys that are in use, were modified meanwhile, or differ. */
 static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, struct pass_counts *out)
 {
 	enum exit_code code = pass_run(c, kind, out);
@@ -157,9 +171,8 @@ static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, stru
 }
 
 /*
- * Check that nothing but expiry has changed the source since the start. An expiry takes one
- * revision and deletes at least one key, so more revisions reveal even a lock that came and went.
- * That does not hold in a namespace, because the other namespaces take revisions too.
+ * Check that nothing but the expiry of leases has changed the source since the start of the copy.
+ * `end` has the source's current revision and number of keys.
  */
 static enum exit_code refuse_changed_source(struct pass_context *c, const struct side_size *end)
 {
@@ -167,16 +180,27 @@ static enum exit_code refuse_changed_source(struct pass_context *c, const struct
 				  .min_mod = c->start.revision + 1,
 				  .limit = 1,
 				  .is_keys_only = true };
-	bool is_whole = store_key_prefix(c->from.store).len == 0;
+	bool has_no_namespace = store_key_prefix(c->from.store).len == 0;
 	enum store_result result;
 
 	if (end->revision == c->start.revision)
 		return EXIT_YES;
-	if (end->revision < c->start.revision || end->key_count > c->start.key_count ||
-	    (is_whole && end->revision - c->start.revision > c->start.key_count - end->key_count) ||
-	    lease_map_has_surplus(&c->leases))
+	if (end->revision < c->start.revision || end->key_count > c->start.key_count)
+		return report_changed(); /* expiry neither lowers the revision nor adds keys */
+	/*
+	 * An expiry takes one revision and deletes at least one key, so more revisions reveal even
+	 * a lock that came and went. That does not hold in a namespace, because the other
+	 * namespaces take revisions too.
+	 */
+	if (has_no_namespace &&
+	    end->revision - c->start.revision > c->start.key_count - end->key_count)
 		return report_changed();
-	/* Find a write behind the last pass, if the store allows a request to scan all keys. */
+	if (lease_map_has_surplus(&c->leases))
+		return report_changed(); /* keys have disappeared that cannot have expired */
+	/*
+	 * Look for a key that was written after the last pass had visited it. A store may refuse
+	 * this request, which scans all keys; the check is then skipped.
+	 */
 	result = side_read(&c->from, newer);
 	if (result == STORE_DONE && c->from.reply.item_count > 0)
 		return report_changed();
@@ -185,6 +209,10 @@ static enum exit_code refuse_changed_source(struct pass_context *c, const struct
 
 /* --- The steps. */
 
+/*
+ * Do everything that precedes the first write: record the source's revision and size in c->start,
+ * refuse stores that cannot be copied safely, and run the check pass.
+ */
 static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
 			    struct pass_counts *out)
 {
@@ -228,6 +256,7 @@ enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
 		code = run_pass(c, PASS_VERIFY, &verified);
 	if (code == EXIT_YES)
 		code = side_measure(&c->from, &end);
+	/* Raise the tokens again, because the source's revision advances as its leases expire. */
 	if (code == EXIT_YES)
 		code = raise_tokens(c, end.revision, allows_lower_tokens, &is_lower);
 	if (code == EXIT_YES)
