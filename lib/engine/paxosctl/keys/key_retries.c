@@ -63,7 +63,7 @@ void key_retries_remove(struct key_retries *r, struct span key)
 		return;
 	retry = node->value;
 	r->bytes -= size_of(&retry->event);
-	timer_heap_set(&r->timers, &retry->due, UINT64_MAX);
+	timer_heap_set(&r->timers, &retry->due, UINT64_MAX); /* cancels the timer */
 	mem_free(retry->value);
 	mem_free(retry->previous);
 	mem_free(retry);
@@ -84,7 +84,8 @@ uint64_t key_retries_add(struct key_retries *r, const struct kv_event *event, un
 	}
 	retry = node->value;
 	retry->status = status;
-	(void)live_schedule_add_run(&retry->schedule, false, now_ms); /* retries are unlimited */
+	/* Compute the next delay. The result is ignored, because retries are unlimited. */
+	(void)live_schedule_add_run(&retry->schedule, /* has_succeeded */ false, now_ms);
 	timer_heap_set(&r->timers, &retry->due, retry->schedule.due_ms);
 	return retry->schedule.due_ms - now_ms;
 }

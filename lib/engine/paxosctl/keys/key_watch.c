@@ -24,7 +24,7 @@
 #include "base/banned.h"
 
 enum {
-	AGAIN_MS = 100,
+	RESYNCHRONIZE_PAUSE_MS = 100,
 	/* The minimum wait between retries. The watch connects and reads only while it waits. */
 	WAIT_MIN_MS = 100
 };
@@ -33,33 +33,34 @@ struct watch_context {
 	const struct key_watch *config;
 	struct store *store;
 	struct store_watch_options wanted;
-	struct tree known; /* with --now: maps each reported key to its revision */
-	uint64_t left; /* changes left before exiting */
+	struct tree reported; /* with --now: maps each reported key to its revision */
+	uint64_t changes_left; /* until --count is reached */
 	struct key_retries retries;
 };
 
 /* Pass an event to the callback, and schedule a retry if its command fails. */
 static enum exit_code deliver(struct watch_context *w, const struct kv_event *event)
 {
-	unsigned status = 0;
-	enum exit_code code = w->config->on_change(w->config->arg, event, &status);
+	unsigned command_status = 0;
+	enum exit_code code = w->config->on_change(w->config->arg, event, &command_status);
 	char delay[NUM_TEXT_BYTES];
 	uint64_t delay_ms;
 
-	if (status == 0) {
+	if (command_status == 0) {
 		key_retries_remove(&w->retries, event->item.key);
 		return code;
 	}
-	delay_ms = key_retries_add(&w->retries, event, status, clock_now_ms());
+	delay_ms = key_retries_add(&w->retries, event, command_status, clock_now_ms());
 	if (delay_ms == 0) {
 		log_error("--exec: cannot retry the command: the failed changes exceed %d MiB",
 			  KEY_RETRIES_BYTES_MAX >> 20);
 		return EXIT_RETRY;
 	}
+	/* After the last change that --count allows, the watch ends, and there is no retry. */
 	log_error("--exec: revision %" PRIu64 " of %.*s: the command exited with status %u%s%s",
-		  event->item.mod_revision, (int)event->item.key.len, event->item.key.data, status,
-		  w->left > 0 ? "; retrying after " : "",
-		  w->left > 0 ? num_duration_text(delay_ms, delay) : "");
+		  event->item.mod_revision, (int)event->item.key.len, event->item.key.data,
+		  command_status, w->changes_left > 0 ? "; retrying after " : "",
+		  w->changes_left > 0 ? num_duration_text(delay_ms, delay) : "");
 	return code;
 }
 
@@ -68,7 +69,7 @@ static enum exit_code retry_one(struct watch_context *w)
 {
 	const struct kv_event *event = key_retries_due(&w->retries, clock_now_ms());
 
-	return event == NULL || w->left == 0 ? EXIT_YES : deliver(w, event);
+	return event == NULL || w->changes_left == 0 ? EXIT_YES : deliver(w, event);
 }
 
 /* Return how long to wait for changes before the next retry, or UINT64_MAX if there is none. */
@@ -79,38 +80,41 @@ static uint64_t retry_wait_ms(const struct watch_context *w)
 	return due_ms == UINT64_MAX ? UINT64_MAX : num_max(due_ms, now_ms + WAIT_MIN_MS) - now_ms;
 }
 
-/* Report one change, unless --count has been reached. */
+/*
+ * Report one change, unless --count has been reached. With --now, also remember the key's revision,
+ * or forget a deleted key, so that a later resynchronization can tell what has changed.
+ */
 static enum exit_code report_event(struct watch_context *w, const struct kv_event *event)
 {
 	struct tree_node *node;
 
-	if (w->left == 0)
+	if (w->changes_left == 0)
 		return EXIT_YES;
-	w->left--;
+	w->changes_left--;
 	if (w->config->starts_now && event->is_deletion) {
-		node = tree_find(&w->known, event->item.key);
+		node = tree_find(&w->reported, event->item.key);
 		if (node != NULL)
-			tree_remove(&w->known, node);
+			tree_remove(&w->reported, node);
 	} else if (w->config->starts_now) {
-		node = tree_add(&w->known, event->item.key);
+		node = tree_add(&w->reported, event->item.key);
 		node->value = (void *)(uintptr_t)event->item.mod_revision;
 	}
-	key_retries_remove(&w->retries, event->item.key);
+	key_retries_remove(&w->retries, event->item.key); /* this change supersedes a failed one */
 	return deliver(w, event);
 }
 
-/* Report a deletion for each previously reported key that is not in there. */
-static enum exit_code report_missing(struct watch_context *w, const struct tree *there,
+/* Report a deletion at this revision for each previously reported key that is not in `existing`. */
+static enum exit_code report_missing(struct watch_context *w, const struct tree *existing,
 				     uint64_t revision)
 {
-	struct tree_node *node = tree_first(&w->known), *next;
+	struct tree_node *node = tree_first(&w->reported), *next;
 	struct kv_event event = { .is_deletion = true, .item.mod_revision = revision };
 	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	enum exit_code code = EXIT_YES;
 
 	for (; node != NULL && code == EXIT_YES; node = next) {
 		next = tree_next(node);
-		if (tree_find(there, tree_key(node)) != NULL)
+		if (tree_find(existing, tree_key(node)) != NULL)
 			continue;
 		buf_reset(&key);
 		buf_add(&key, tree_key(node)); /* report_event frees the node */
@@ -121,43 +125,54 @@ static enum exit_code report_missing(struct watch_context *w, const struct tree 
 	return code;
 }
 
+/* Return whether this revision of a key has been reported. node is the key's entry, or NULL. */
+static bool is_reported_at(const struct tree_node *node, const struct kv_item *item)
+{
+	return node != NULL && (uintptr_t)node->value == item->mod_revision;
+}
+
 /*
  * Read the current keys and report how they differ from what has been reported: all keys at first,
- * and later the changes that the watch missed. Then position the watch after that revision.
+ * and later the changes that the watch missed. Then position the watch after that revision. Return
+ * the store's result. A failure to report a change is stored in *code.
  */
 static enum store_result resynchronize(struct watch_context *w, enum exit_code *code,
 				       struct err *err)
 {
 	struct pages pages = pages_of((struct kv_range){ .keys = w->wanted.keys });
 	enum store_result result = STORE_DONE;
-	struct tree there = TREE_INIT;
+	struct tree existing = TREE_INIT;
 	uint64_t revision = 0;
 	struct kv_reply reply;
 
 	kv_reply_init(&reply);
 	while (result == STORE_DONE && *code == EXIT_YES && !pages.is_over) {
 		result = pages_next(&pages, w->store, &reply, err);
-		revision = revision == 0 ? reply.revision : revision;
+		if (revision == 0) /* all pages are read at the revision of the first */
+			revision = reply.revision;
 		for (size_t i = 0; result == STORE_DONE && i < reply.item_count; i++) {
 			struct kv_event event = { .item = reply.items[i] };
-			const struct tree_node *known = tree_find(&w->known, event.item.key);
+			const struct tree_node *node = tree_find(&w->reported, event.item.key);
 
-			(void)tree_add(&there, event.item.key);
-			if (*code == EXIT_YES &&
-			    (known == NULL || (uintptr_t)known->value != event.item.mod_revision))
+			(void)tree_add(&existing, event.item.key);
+			if (*code == EXIT_YES && !is_reported_at(node, &event.item))
 				*code = report_event(w, &event);
 		}
 	}
 	if (result == STORE_DONE && *code == EXIT_YES)
-		*code = report_missing(w, &there, revision);
+		*code = report_missing(w, &existing, revision);
 	w->wanted.from_revision = revision + 1;
-	tree_release(&there);
+	tree_release(&existing);
 	kv_reply_release(&reply);
 	pages_release(&pages);
 	return result;
 }
 
-/* Report changes until --count is reached or the watch fails. */
+/*
+ * Report changes, and retry failed commands in between, until --count is reached or something
+ * fails. Return the store's result. Other reasons to end, such as the --idle timeout, are stored in
+ * *code.
+ */
 static enum store_result follow_changes(struct watch_context *w, enum exit_code *code,
 					struct err *err)
 {
@@ -167,7 +182,7 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 	struct store_events events;
 	enum store_result result = store_watch_open(w->store, &w->wanted, &watch, err);
 
-	while (result == STORE_DONE && *code == EXIT_YES && w->left > 0) {
+	while (result == STORE_DONE && *code == EXIT_YES && w->changes_left > 0) {
 		const uint64_t idle_left_ms = idle_ms == 0 ? UINT64_MAX : idle_ms - waited_ms;
 		const uint64_t wait_ms = num_min(idle_left_ms, retry_wait_ms(w));
 
@@ -177,6 +192,10 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 			result = store_watch_next(watch, wait_ms, &events, err);
 		if (*code != EXIT_YES || result != STORE_DONE)
 			break;
+		/*
+		 * The wait ended without a change, and not for a retry: either --idle has expired,
+		 * or the reader of the output has gone, which also interrupts the wait.
+		 */
 		if (events.count == 0 && wait_ms == idle_left_ms)
 			*code = out_has_no_reader(w->config->out) ? EXIT_IO : EXIT_DEADLINE;
 		waited_ms = events.count == 0 ? waited_ms + wait_ms : 0;
@@ -190,8 +209,9 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 }
 
 /*
- * Run the watch. With --now, resynchronize when a compaction or restore has removed the next
- * revision, and keep retrying if the store is unavailable by then.
+ * Run the watch until it ends, and return its exit status. STORE_REFUSED means that a compaction or
+ * restore has removed the next revision. With --now, the watch then resynchronizes, and keeps
+ * trying if the store is unavailable.
  */
 static enum exit_code watch(struct watch_context *w)
 {
@@ -201,19 +221,26 @@ static enum exit_code watch(struct watch_context *w)
 	struct err err;
 
 	for (;;) {
+		/*
+		 * Let a closed output pipe interrupt only the wait for changes, and not the
+		 * reading of keys.
+		 */
 		store_wake_on(w->store, -1);
 		result = starts_now ? resynchronize(w, &code, &err) : STORE_DONE;
 		has_begun = has_begun || result == STORE_DONE;
 		if (w->config->needs_reader)
 			store_wake_on(w->store, out_pipe(w->config->out));
-		if (result == STORE_DONE && code == EXIT_YES && w->left > 0)
+		if (result == STORE_DONE && code == EXIT_YES && w->changes_left > 0)
 			result = follow_changes(w, &code, &err);
-		if (result == STORE_DONE || !starts_now || !has_begun ||
-		    (result != STORE_REFUSED && result != STORE_UNAVAILABLE))
-			break;
+		if (result == STORE_DONE)
+			break; /* the watch has ended, for the reason in code */
+		if (!starts_now || !has_begun)
+			break; /* only --now resumes, and only if the keys have been read once */
+		if (result != STORE_REFUSED && result != STORE_UNAVAILABLE)
+			break; /* resynchronizing would not help */
 		if (code == EXIT_YES)
 			code = retry_one(w);
-		clock_pause(AGAIN_MS);
+		clock_pause(RESYNCHRONIZE_PAUSE_MS);
 	}
 	if (result == STORE_REFUSED)
 		log_error_hint(err.text, "use --now to resynchronize automatically");
@@ -222,18 +249,20 @@ static enum exit_code watch(struct watch_context *w)
 	return result == STORE_REFUSED ? EXIT_NO : code;
 }
 
-enum exit_code key_watch_run(const struct key_watch *key, struct store *s)
+enum exit_code key_watch_run(const struct key_watch *config, struct store *s)
 {
-	struct watch_context w = { .config = key,
+	struct watch_context w = { .config = config,
 				   .store = s,
-				   .wanted = key->wanted,
-				   .known = TREE_INIT,
-				   .left = key->count == 0 ? UINT64_MAX : key->count };
+				   .wanted = config->wanted,
+				   .reported = TREE_INIT,
+				   .changes_left =
+					   config->count == 0 ? UINT64_MAX : config->count };
 	enum exit_code code = watch(&w);
 
+	/* If a command still awaits its retry, exit with its status. */
 	if (code == EXIT_YES)
 		code = (enum exit_code)key_retries_status(&w.retries);
 	key_retries_release(&w.retries);
-	tree_release(&w.known);
+	tree_release(&w.reported);
 	return code;
 }

@@ -31,8 +31,9 @@ static enum store_result propose_once(struct store *s, struct span key, struct s
 						       .failure_count = 1 } });
 	kv_program_add_op(
 		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
-	kv_program_add_op(&p, get);
-	kv_program_add_op(&p, get);
+	kv_program_add_op(&p, get); /* after the put, if the key was absent */
+	kv_program_add_op(&p, get); /* otherwise */
+	/* An absent key has the create revision 0. */
 	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = key,
 							.target = KV_COMPARE_CREATE,
 							.result = KV_COMPARE_EQUAL });
@@ -41,26 +42,34 @@ static enum store_result propose_once(struct store *s, struct span key, struct s
 	return result;
 }
 
+/* Return whether it is still unknown if any attempt has written the value. */
+static bool is_in_doubt(enum store_result result, bool may_have_written)
+{
+	return result == STORE_UNKNOWN || (may_have_written && result == STORE_UNAVAILABLE);
+}
+
 enum exit_code write_once_propose(const struct write_once *once, struct store *s, struct span key,
 				  struct span value)
 {
 	uint64_t end_ms = clock_now_ms() + once->timeout_ms;
 	enum store_result result;
 	enum exit_code code;
-	bool is_unknown = false;
+	bool may_have_written = false;
 	struct kv_reply reply;
 	struct err err;
 
 	kv_reply_init(&reply);
+	/*
+	 * After an unknown outcome, retry until the store gives a definite one, or the time is up.
+	 */
 	do {
-		if (is_unknown)
+		if (may_have_written)
 			clock_pause(PAUSE_MS);
 		result = propose_once(s, key, value, &reply, &err);
-		is_unknown = is_unknown || result == STORE_UNKNOWN;
-	} while ((result == STORE_UNKNOWN || (is_unknown && result == STORE_UNAVAILABLE)) &&
-		 clock_now_ms() < end_ms);
-	if (is_unknown && result == STORE_UNAVAILABLE)
-		result = STORE_UNKNOWN;
+		may_have_written = may_have_written || result == STORE_UNKNOWN;
+	} while (is_in_doubt(result, may_have_written) && clock_now_ms() < end_ms);
+	if (may_have_written && result == STORE_UNAVAILABLE)
+		result = STORE_UNKNOWN; /* "unavailable" would promise that nothing was written */
 	code = store_report_answer(result, &err);
 	if (code == EXIT_YES && reply.item_count == 0) {
 		log_error("decide: the store did not return the value");
@@ -82,6 +91,7 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 	struct store_watch *w = NULL;
 	struct store_events events = { .count = 0 };
 	uint64_t now_ms = clock_now_ms(), left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
+	/* A watch that can stall unnoticed is trusted only for a limited time. */
 	bool reads_again = store_watch_can_stall(s) && left_ms > STORE_WATCH_CHECK_MS;
 	struct err err;
 	enum store_result result = store_watch_open(s, wanted, &w, &err);
@@ -91,7 +101,7 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 	if (is_open)
 		result = store_watch_next(w, reads_again ? STORE_WATCH_CHECK_MS : left_ms, &events,
 					  &err);
-	if (is_open && result == STORE_REFUSED) {
+	if (is_open && result == STORE_REFUSED) { /* the watch cannot resume */
 		store_watch_free(w);
 		return EXIT_RETRY;
 	}
@@ -120,12 +130,15 @@ enum exit_code write_once_read(const struct write_once *once, struct store *s, s
 	do {
 		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
 		wanted.from_revision = reply.revision + 1;
-		if (code == EXIT_YES && reply.item_count > 0)
-			once->on_decided(once->arg, &reply.items[0]);
-		else if (code == EXIT_YES)
-			code = once->wait_ms == 0 ? EXIT_NO
-						  : wait_for_decision(once, s, &wanted, end_ms);
-	} while (code == EXIT_RETRY);
+		if (code == EXIT_YES) {
+			if (reply.item_count > 0)
+				once->on_decided(once->arg, &reply.items[0]);
+			else if (once->wait_ms == 0)
+				code = EXIT_NO;
+			else
+				code = wait_for_decision(once, s, &wanted, end_ms);
+		}
+	} while (code == EXIT_RETRY); /* wait_for_decision wants the key to be read again */
 	kv_reply_release(&reply);
 	return code;
 }
