@@ -25,7 +25,7 @@ enum {
 struct damage_search {
 	damage_fn *report;
 	void *arg;
-	uint64_t snapshot; /* index of the newest intact snapshot, or 0 */
+	uint64_t snapshot_index; /* of the newest intact snapshot, or 0 */
 };
 
 static int verify_quarantine(struct damage_search *search, const char *dir, struct err *err)
@@ -40,9 +40,15 @@ static int verify_quarantine(struct damage_search *search, const char *dir, stru
 	return r < 0 ? r : 0;
 }
 
+static bool has_snapshot(const char *dir)
+{
+	return snapshot_find(dir, UINT64_MAX) != 0;
+}
+
 /*
- * Verify the member list and the incarnations. A restored member has neither file until its first
- * start, but its snapshot contains the members.
+ * Verify the files "members" and "incarnations", each of which holds two copies of its contents.
+ * Report their damage, and return an error only if they cannot be read. A restored member has
+ * neither file until its first start, but its snapshot contains the members.
  */
 static int verify_lists(struct damage_search *search, const char *dir, struct err *err)
 {
@@ -51,21 +57,24 @@ static int verify_lists(struct damage_search *search, const char *dir, struct er
 
 	for (size_t i = 0; i < ARRAY_COUNT(names) && r >= 0; i++) {
 		struct buf b = BUF_INIT(LIST_BYTES_MAX);
+		bool is_member_list = i == 0;
 
 		r = mirrored_file_load(dir, names[i], &b, err);
-		if (r == 1)
+		if (r == 1) /* one copy is corrupt */
 			search->report(search->arg, names[i], "copies", 1,
 				       "damaged, the other copy is whole");
 		else if (r == -EBADMSG)
 			search->report(search->arg, names[i], "copies", 2, "damaged");
-		else if (r == -ENOENT && i == 0 && snapshot_find(dir, UINT64_MAX) == 0)
+		else if (r == -ENOENT && is_member_list && !has_snapshot(dir))
 			search->report(search->arg, names[i], "copies", 2, "missing");
-		r = r == -ENOENT || r == -EBADMSG ? 0 : r;
+		if (r == -ENOENT || r == -EBADMSG)
+			r = 0;
 		buf_release(&b);
 	}
 	return r < 0 ? r : 0;
 }
 
+/* Load each snapshot, newest first. Report the damaged ones, and note the newest intact one. */
 static void verify_snapshots(struct damage_search *search, const char *dir)
 {
 	uint64_t index = UINT64_MAX;
@@ -78,8 +87,8 @@ static void verify_snapshots(struct damage_search *search, const char *dir)
 		if (snapshot_load(path, &state, &err) < 0)
 			search->report(search->arg, path_name(path), "snapshot", index,
 				       ERR_TEXT("damaged: %s", err.text));
-		else if (search->snapshot == 0)
-			search->snapshot = index;
+		else if (search->snapshot_index == 0)
+			search->snapshot_index = index;
 		cluster_state_release(&state);
 		mem_free(path);
 	}
@@ -94,6 +103,11 @@ static void on_record(void *arg, const struct wal_record *record)
 			       record->index, "damaged");
 }
 
+/*
+ * Read the log, whose damaged records on_record reports, and then report what is missing from it.
+ * Return an error only if the log cannot be read. A "forgetful" log has lost data that the member
+ * needs in order to know what it has promised.
+ */
 static int verify_log(struct damage_search *search, const char *dir,
 		      const struct data_directory *directory, struct err *err)
 {
@@ -101,13 +115,13 @@ static int verify_log(struct damage_search *search, const char *dir,
 	struct wal_config how = { .dir = path,
 				  .seed = directory->secret,
 				  .was_begun = directory->has_log,
-				  .snapshot_index = search->snapshot,
+				  .snapshot_index = search->snapshot_index,
 				  .is_read_only = true,
 				  .replay = on_record,
 				  .arg = search };
 	struct wal_report report;
 	struct wal *wal = NULL;
-	uint64_t gone;
+	uint64_t trimmed_index;
 	int r = wal_open(&wal, &how, &report, err);
 
 	mem_free(path);
@@ -121,13 +135,15 @@ static int verify_log(struct damage_search *search, const char *dir,
 	if (report.repaired_copies > 0)
 		search->report(search->arg, "log", "copies", report.repaired_copies,
 			       "damaged, the other copy is whole");
-	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
+	/* The log no longer has the entries up to this index, so a snapshot must cover them. */
+	trimmed_index =
+		report.gone_index > report.base_index ? report.gone_index : report.base_index;
 	if (report.lost_records > 0)
 		search->report(search->arg, "log", "records", report.lost_records, "lost");
 	else if (report.is_new && report.is_forgetful)
 		search->report(search->arg, "log", "files", 0, "missing");
-	else if (gone > search->snapshot)
-		search->report(search->arg, "log", "entries", gone,
+	else if (trimmed_index > search->snapshot_index)
+		search->report(search->arg, "log", "entries", trimmed_index,
 			       "missing up to here, and no snapshot has them");
 	else if (report.is_forgetful)
 		search->report(search->arg, "log", "files", 1,
@@ -137,24 +153,24 @@ static int verify_log(struct damage_search *search, const char *dir,
 
 int damage_find(const char *dir, damage_fn *report, void *arg, struct err *err)
 {
-	struct damage_search l = { .report = report, .arg = arg };
+	struct damage_search search = { .report = report, .arg = arg };
 	struct data_directory directory;
 	int r = stopped_member_inspect(&directory, dir, err);
 
 	if (r == -EBADMSG) {
 		/* The log cannot be read without the metadata. */
 		report(arg, "meta", "copies", 2, "damaged or missing");
-		return verify_quarantine(&l, dir, err);
+		return verify_quarantine(&search, dir, err);
 	}
 	if (r == 0 && directory.has_bad_copy)
 		report(arg, "meta", "copies", 1, "damaged, the other copy is whole");
 	if (r == 0)
-		r = verify_quarantine(&l, dir, err);
+		r = verify_quarantine(&search, dir, err);
 	if (r == 0)
-		r = verify_lists(&l, dir, err);
+		r = verify_lists(&search, dir, err);
 	if (r == 0) {
-		verify_snapshots(&l, dir);
-		r = verify_log(&l, dir, &directory, err);
+		verify_snapshots(&search, dir);
+		r = verify_log(&search, dir, &directory, err);
 	}
 	data_directory_release(&directory);
 	return r;

@@ -30,7 +30,10 @@ static bool is_directory(const char *path)
 	return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Open path, or the database file below it. Return the descriptor or a negative errno. */
+/*
+ * Open path or, if it is a data directory of etcd, the database file in it. Return the descriptor,
+ * -ESPIPE if the file is not a regular one, which could not be mapped, or another negative errno.
+ */
 static int open_database(const char *path)
 {
 	char *below = path_join(span_str(path), SPAN_LITERAL("member/snap/db"));
@@ -57,6 +60,10 @@ bool etcd_file_is_at(const char *path)
 	return size > 0 && bolt_has_signature(span_of(start, (size_t)size));
 }
 
+/*
+ * Warn about what the import has not carried over, and about a store that exceeds the default
+ * quota.
+ */
 static void warn(const struct kv_etcd_import_report *report, const struct kv *kv)
 {
 	struct kv_status status;
@@ -85,6 +92,10 @@ static void warn(const struct kv_etcd_import_report *report, const struct kv *kv
 			    (unsigned long long)report->invalid_passwords);
 }
 
+/*
+ * Map the database file, and import it into a new store. With needs_hash, refuse it if it has no
+ * checksum.
+ */
 static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 {
 	struct kv_etcd_import_report report;

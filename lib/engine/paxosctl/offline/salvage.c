@@ -21,6 +21,10 @@ enum {
 	SLICE_BYTES = 512 << 10
 };
 
+/*
+ * Load the newest snapshot that is intact. If there is none, start with an empty store whose only
+ * member is self.
+ */
 static void load_snapshot(const char *dir, uint64_t self, struct cluster_state *out)
 {
 	struct core_members alone = { .count = 1, .all = { { .id = self, .role = CORE_VOTER } } };
@@ -49,20 +53,22 @@ static void note_last(void *arg, const struct wal_record *record)
 }
 
 /*
- * Apply the log up to index last. Stop and return false at a missing or damaged entry.
+ * Apply the log to state, up to index last. Stop and return false at a missing or damaged entry.
  *
- * If has_cuts is set, also stop at an entry whose epoch is lower than its predecessor's, because it
- * was truncated and never overwritten. In Multi-Paxos such an entry may still have been chosen.
+ * If stops_at_lower_epoch is set, the log also ends at an entry whose epoch is lower than its
+ * predecessor's, because that entry was truncated and never overwritten. This does not hold in
+ * Multi-Paxos, where such an entry may still have been chosen.
  */
-static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct cluster_state *state)
+static bool apply_log(struct wal *wal, uint64_t last, bool stops_at_lower_epoch,
+		      struct cluster_state *state)
 {
 	struct buf body = BUF_INIT(LIMIT_WAL_BODY_BYTES);
 	struct kv_reply reply;
 	struct wal_record record;
-	bool is_cut = false;
+	bool is_truncated = false;
 
 	kv_reply_init(&reply);
-	while (!is_cut && state->applied < last &&
+	while (!is_truncated && state->applied < last &&
 	       wal_read(wal, state->applied + 1, &record, &body) == 0) {
 		struct core_blob blob = { .data = (const uint8_t *)record.body.data,
 					  .size = (uint32_t)record.body.len };
@@ -72,14 +78,14 @@ static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct clus
 					    .blob = &blob };
 		struct cluster_batch batch;
 
-		is_cut = has_cuts && record.epoch < state->epoch;
-		if (!is_cut && cluster_state_begin(state, &entry, &batch))
+		is_truncated = stops_at_lower_epoch && record.epoch < state->epoch;
+		if (!is_truncated && cluster_state_begin(state, &entry, &batch))
 			while (cluster_state_next(state, &reply))
-				;
+				continue; /* each call applies one item of the batch */
 	}
 	kv_reply_release(&reply);
 	buf_release(&body);
-	return is_cut || state->applied >= last;
+	return is_truncated || state->applied >= last;
 }
 
 /* Warn if only the end of the log is lost. Fail if a snapshot's contents, or all data, are lost. */
@@ -124,7 +130,7 @@ int salvage(const char *dir, struct kv_restore *to,
 	struct wal_report report;
 	struct wal *wal = NULL;
 	struct data_directory directory;
-	uint64_t last = 0;
+	uint64_t last_index = 0;
 	int r = stopped_member_inspect(&directory, dir, err);
 
 	if (r == 0) {
@@ -136,14 +142,17 @@ int salvage(const char *dir, struct kv_restore *to,
 						   .snapshot_index = state.applied,
 						   .is_read_only = true,
 						   .replay = note_last,
-						   .arg = &last },
+						   .arg = &last_index },
 			     &report, err);
 	}
 	if (r == 0) {
-		bool has_all =
-			apply_log(wal, last, strcmp(directory.protocol, "paxos") != 0, &state);
+		/* Only in Multi-Paxos can a valid entry have a lower epoch than its predecessor. */
+		bool stops_at_lower_epoch = strcmp(directory.protocol, "paxos") != 0;
+		bool has_applied_all = apply_log(wal, last_index, stops_at_lower_epoch, &state);
+		/* A forgetful log is one in which wal_open has detected a loss of data. */
+		bool is_log_whole = has_applied_all && !report.is_forgetful;
 
-		r = check_recovered(dir, state.applied, has_all && !report.is_forgetful, err);
+		r = check_recovered(dir, state.applied, is_log_whole, err);
 	}
 	if (r == 0)
 		r = copy_store(state.kv, to, err);
