@@ -27,14 +27,15 @@ int diagnosis_check_primaries(const char *url, uint64_t timeout_ms, struct err *
 	return r;
 }
 
-/* Test a write that changes no key, and that does not create a store in PostgreSQL. */
+/* Return whether the store accepts a write. The test grants a lease, which changes no key. */
 static bool can_write(struct store *s, const struct store_info *info, struct err *err)
 {
 	uint64_t ttl_s = 1, lease;
 
+	/* A database at revision 0 has no store yet, and the test must not create one. */
 	if (store_has_failover_wait(s) && info->revision == 0)
 		return database_store_can_create(s, err);
-	/* A recovery period allows leases with this owner. */
+	/* A lease for STORE_KEYS is granted even during a recovery period. */
 	if (store_lease_grant(s, STORE_KEYS, &ttl_s, &lease, err) != STORE_DONE)
 		return false;
 	(void)store_lease_revoke(s, lease, err); /* or it expires */
