@@ -50,7 +50,7 @@ struct call_records {
 	uint64_t deadline_ms; /* of a prepare */
 };
 
-static int report(const struct call_records *records, int error, struct err *err)
+static int report_calls_error(const struct call_records *records, int error, struct err *err)
 {
 	return err_wrap(err, err_set_errno(err, error), "%s/.tpc/" CALLS, records->dir);
 }
@@ -61,7 +61,10 @@ static int report_no_record(const struct call_records *records, struct err *err)
 		       records->dir);
 }
 
-/* Open the directories; may_create applies to DIR/.tpc. Always call close_records. */
+/*
+ * Open DIR, DIR/.tpc (lists_fd) and DIR/.tpc/.calls (calls_fd), which is created if necessary.
+ * DIR/.tpc is created only with may_create. Call close_records after a failure too.
+ */
 static int open_records(struct call_records *records, const struct file_hook *hook, bool may_create,
 			struct err *err)
 {
@@ -80,11 +83,11 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 		return records->lists_fd;
 	records->dir_fd = fd_open_at(records->lists_fd, "..", O_PATH | O_DIRECTORY, 0);
 	if (records->dir_fd < 0)
-		return report(records, records->dir_fd, err);
+		return report_calls_error(records, records->dir_fd, err);
 	if (mkdirat(records->lists_fd, CALLS, 0700) < 0 && errno != EEXIST)
-		return report(records, -errno, err);
+		return report_calls_error(records, -errno, err);
 	records->calls_fd = file_tree_open(records->lists_fd, CALLS);
-	return records->calls_fd < 0 ? report(records, records->calls_fd, err) : 0;
+	return records->calls_fd < 0 ? report_calls_error(records, records->calls_fd, err) : 0;
 }
 
 static void close_records(struct call_records *records)
@@ -109,7 +112,9 @@ static int find_marker(const struct call_records *records, const char *suffix)
 	int fd = open_record(records, suffix, O_PATH);
 
 	fd_release(fd);
-	return fd >= 0 ? 1 : fd == -ENOENT ? 0 : fd;
+	if (fd >= 0)
+		return 1;
+	return fd == -ENOENT ? 0 : fd;
 }
 
 static int add_marker(const struct call_records *records, const char *suffix, struct err *err)
@@ -118,7 +123,7 @@ static int add_marker(const struct call_records *records, const char *suffix, st
 	int r = fd < 0 ? fd : fd_sync(records->calls_fd);
 
 	fd_release(fd);
-	return r < 0 ? report(records, r, err) : 0;
+	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
 
 /* Durably record the identity of DIR, if it has one. Any copy of the branch then has the record. */
@@ -128,15 +133,16 @@ static int record_identity(const struct call_records *records, struct err *err)
 	int r;
 
 	(void)snprintf(name, sizeof(name), "%s" IDENTITY, records->id);
+	/* A failed prepare may have left its record. */
 	if (unlinkat(records->calls_fd, name, 0) < 0 && errno != ENOENT)
-		return report(records, -errno, err); /* a failed prepare has left its record */
+		return report_calls_error(records, -errno, err);
 	identity_format(records->dir_fd, identity);
 	if (identity[0] == '\0')
 		return 0;
 	if (symlinkat(identity, records->calls_fd, name) < 0)
-		return report(records, -errno, err);
+		return report_calls_error(records, -errno, err);
 	r = fd_sync(records->calls_fd);
-	return r < 0 ? report(records, r, err) : 0;
+	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
 
 /* Check that DIR is not a copy of the directory in which the branch was prepared. */
@@ -150,7 +156,7 @@ static int check_identity(const struct call_records *records, struct err *err)
 	if (size < 0 && errno == ENOENT)
 		return 0; /* no identity was recorded */
 	if (size < 0)
-		return report(records, -errno, err);
+		return report_calls_error(records, -errno, err);
 	return file_root_check_original(records->dir_fd, span_of(identity, (size_t)size), err);
 }
 
@@ -161,7 +167,8 @@ struct branch_state {
 /* Wait until no other call for the branch is running, and read the state of the branch. */
 static int lock_branch(struct call_records *records, struct branch_state *state, struct err *err)
 {
-	int found[4], r;
+	int found[4]; /* for each flag of the state: 1 if set, 0 if not, or a negative errno */
+	int r;
 
 	records->lock_fd = file_lock_at(records->calls_fd, records->id, O_RDWR | O_CREAT);
 	r = records->lock_fd < 0 ? records->lock_fd : 0;
@@ -169,13 +176,14 @@ static int lock_branch(struct call_records *records, struct branch_state *state,
 	found[1] = find_marker(records, ABORTED);
 	found[2] = find_marker(records, COMMITTED);
 	found[3] = find_marker(records, MIXED);
+	/* Report the first error, but fill in the state in any case. */
 	for (size_t i = 0; i < 4 && r == 0; i++)
 		r = found[i] < 0 ? found[i] : 0;
 	*state = (struct branch_state){ .is_prepared = found[0] > 0,
 					.is_aborted = found[1] > 0,
 					.is_committed = found[2] > 0,
 					.is_mixed = found[3] > 0 };
-	return r < 0 ? report(records, r, err) : 0;
+	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
 
 /* --- Pruning. */
@@ -229,9 +237,10 @@ static int check_allowed(const struct file_hook *hook, const char *name, const c
 }
 
 /*
- * The caller is trusted with the directory, but not with the rights of this process. A link could
- * make a service or a validator read any file, and an owner or a world-writable mode could give
- * files to any user.
+ * Refuse changes that the remote caller may not make: a link that leaves the directory, and an
+ * owner or a world-writable mode that --allow does not list. The caller is trusted with the
+ * directory, but not with the rights of this process. A link could make a service or a validator
+ * read any file, and an owner or a world-writable mode could give files to any user.
  */
 static int authorize(const struct file_hook *hook, struct file_changes *changes, struct err *err)
 {
@@ -279,7 +288,7 @@ static enum txn_answer stage(struct call_records *records, const struct file_cha
 		enum txn_answer answer = file_stage_prepare(&s, changes, err);
 
 		if (answer != TXN_UNKNOWN)
-			return answer;
+			return answer; /* TXN_UNKNOWN would mean that a file is locked */
 		if (attempt == FILE_STAGE_WARNING_ATTEMPT)
 			log_warning_hint(LOG_TEXT("%s: waiting for %s", records->dir, err->text),
 					 "%s", err->hint);
@@ -289,6 +298,10 @@ static enum txn_answer stage(struct call_records *records, const struct file_cha
 	}
 }
 
+/*
+ * Lock the branch and prepare it, unless an earlier call has prepared or finished it. A failure is
+ * TXN_REFUSED if nothing is staged, and TXN_UNKNOWN while prepared changes exist.
+ */
 static enum txn_answer prepare_locked(struct call_records *records,
 				      const struct file_changes *changes, struct err *err)
 {
@@ -315,7 +328,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 	struct arena arena = ARENA_INIT;
 	struct file_bundle bundle;
 	struct call_records records;
-	int r = open_records(&records, hook, true, err);
+	int r = open_records(&records, hook, /* may_create */ true, err);
 
 	assert(hook->validator_count <= FILE_VALIDATORS_MAX);
 	assert(hook->unchecked_count <= FILE_UNCHECKED_MAX);
@@ -324,6 +337,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 	if (r == 0)
 		r = authorize(hook, &bundle.changes, err);
 	if (r == 0) {
+		/* Add this host's validators, unless there is no change to validate. */
 		for (size_t i = 0; i < hook->validator_count && bundle.changes.count > 0; i++)
 			bundle.changes.validators[bundle.changes.validator_count++] =
 				hook->validators[i];
@@ -331,7 +345,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 			bundle.changes.unchecked[bundle.changes.unchecked_count++] =
 				hook->unchecked[i];
 		if (!num_add(clock_now_ms(), bundle.timeout_ms, &records.deadline_ms))
-			records.deadline_ms = UINT64_MAX;
+			records.deadline_ms = UINT64_MAX; /* the sum has overflowed */
 		answer = prepare_locked(&records, &bundle.changes, err);
 	}
 	close_records(&records);
@@ -341,11 +355,12 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 
 /* --- The second phase. */
 
+/* Record that the commit has begun, and then apply the staged changes or resume applying them. */
 static enum txn_answer commit_prepared(const struct call_records *records,
 				       const struct branch_state *state, struct err *err)
 {
 	struct file_commit commit = { .id = records->id,
-				      .directory = "",
+				      .directory = "", /* check_identity has checked it */
 				      .is_first = !state->is_committed,
 				      .may_have_rebooted = true };
 
@@ -359,17 +374,19 @@ static enum txn_answer commit_prepared(const struct call_records *records,
 	return commit.answer;
 }
 
+/* Commit a branch whose lock is held, or report how it has already ended. */
 static enum txn_answer commit_locked(const struct call_records *records,
 				     const struct branch_state *state, struct err *err)
 {
-	if (state->is_prepared || (state->is_committed && !state->is_mixed))
+	if (state->is_prepared)
+		return commit_prepared(records, state, err);
+	/* A repeated commit finds out whether the earlier one missed changes without a marker. */
+	if (state->is_committed && !state->is_mixed)
 		return commit_prepared(records, state, err);
 	if (state->is_mixed) {
 		err_set(err, 0, "only some of the changes were applied");
 		return TXN_HEURISTIC_MIXED;
 	}
-	if (state->is_committed)
-		return TXN_DONE;
 	if (state->is_aborted) {
 		err_set(err, 0, "the branch has been rolled back");
 		return TXN_HEURISTIC_ROLLBACK;
@@ -384,13 +401,17 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 	struct branch_state state;
 	struct call_records records;
 
-	if (open_records(&records, hook, false, err) == 0 &&
+	if (open_records(&records, hook, /* may_create */ false, err) == 0 &&
 	    lock_branch(&records, &state, err) == 0 && check_identity(&records, err) == 0)
 		answer = commit_locked(&records, &state, err);
 	close_records(&records);
 	return answer;
 }
 
+/*
+ * Roll back a branch whose lock is held. If its commit has begun (is_committed), report a heuristic
+ * outcome instead of success.
+ */
 static enum txn_answer roll_back_locked(const struct call_records *records,
 					const struct branch_state *state, struct err *err)
 {
@@ -399,6 +420,7 @@ static enum txn_answer roll_back_locked(const struct call_records *records,
 	if (!state->is_committed)
 		return file_stage_rollback(&s, err);
 	if (!state->is_prepared) {
+		/* The list of prepared changes is gone, so the commit has also finished. */
 		err_set(err, 0, "the branch has been committed");
 		return state->is_mixed ? TXN_HEURISTIC_MIXED : TXN_HEURISTIC_COMMIT;
 	}
@@ -414,14 +436,20 @@ enum txn_answer file_hook_rollback(const struct file_hook *hook, struct err *err
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct branch_state state;
 	struct call_records records;
-	int r = open_records(&records, hook, true, err); /* the marker stops a late prepare */
+	int r = open_records(&records, hook, /* may_create */ true, err);
+	bool cannot_record;
 
+	/* The marker stops a prepare that is running or that arrives late. */
 	if (r == 0)
 		r = add_marker(&records, ABORTED, err);
 	if (r == 0 && lock_branch(&records, &state, err) == 0)
 		answer = roll_back_locked(&records, &state, err);
-	/* A directory that is missing or cannot be written refuses a late prepare by itself. */
-	if ((r == -ENOENT || r == -EROFS || r == -EPERM) &&
+	/*
+	 * A directory that is missing or cannot be written refuses a late prepare by itself. The
+	 * rollback then succeeds without a marker, provided that the branch is not prepared there.
+	 */
+	cannot_record = r == -ENOENT || r == -EROFS || r == -EPERM;
+	if (cannot_record &&
 	    (records.lists_fd < 0 || file_stage_is_prepared(records.lists_fd, hook->id) == 0))
 		answer = TXN_DONE;
 	close_records(&records);

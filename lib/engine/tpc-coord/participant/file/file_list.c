@@ -19,7 +19,8 @@
 #include "base/banned.h"
 
 enum {
-	LIST_BYTES = 64 << 20
+	LIST_BYTES = 64 << 20,
+	CHECKSUM_BYTES = 8
 };
 
 int file_list_write(int fd, const struct file_changes *changes)
@@ -52,10 +53,12 @@ int file_list_write(int fd, const struct file_changes *changes)
 	return r;
 }
 
+/* Read the whole file `name` into b. Return 0 or a negative errno. */
 static int read_bytes(int dir_fd, const char *name, struct buf *b)
 {
 	int fd = fd_open_at(dir_fd, name, O_RDONLY | O_NOFOLLOW, 0);
 	struct stat st = { .st_size = 0 };
+	/* The number of bytes that have been read, or a negative errno. */
 	int64_t n = fd < 0 ? fd : fd_stat(fd, &st);
 
 	if (n == 0 && st.st_size > 0) {
@@ -69,23 +72,31 @@ static int read_bytes(int dir_fd, const char *name, struct buf *b)
 	return n < 0 ? (int)n : 0;
 }
 
+/* Return the size of the part of a list that precedes its checksum; 0 if the list is too short. */
+static size_t body_size(const struct buf *list)
+{
+	return list->size < CHECKSUM_BYTES ? 0 : list->size - CHECKSUM_BYTES;
+}
+
 int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_changes *out,
 		   struct err *err)
 {
 	struct buf b = BUF_INIT(LIST_BYTES);
 	int r = read_bytes(dir_fd, name, &b);
-	struct wire w, sum;
+	struct wire w, checksum;
 	uint32_t count;
 
 	if (r < 0) {
 		buf_release(&b);
 		return err_set_errno(err, r);
 	}
-	w = wire_reader(span_of(b.data, b.size < 8 ? 0 : b.size - 8));
-	sum = wire_reader(span_from(buf_span(&b), b.size < 8 ? b.size : b.size - 8));
+	/* The file ends with a checksum of its body. A file that is too short yields none. */
+	w = wire_reader(span_of(b.data, body_size(&b)));
+	checksum = wire_reader(
+		span_from(buf_span(&b), b.size < CHECKSUM_BYTES ? b.size : body_size(&b)));
 	count = wire_u32(&w);
-	if (wire_u64(&sum) != xxh64(span_of(b.data, b.size < 8 ? 0 : b.size - 8), 0) ||
-	    wire_done(&sum) < 0 || count > FILE_CHANGES_MAX) {
+	if (wire_u64(&checksum) != xxh64(span_of(b.data, body_size(&b)), 0) ||
+	    wire_done(&checksum) < 0 || count > FILE_CHANGES_MAX) {
 		buf_release(&b);
 		return err_set(err, -EBADMSG, ".tpc/%s: damaged", name);
 	}

@@ -76,6 +76,7 @@ static int create_lists(struct file_root *root, struct err *err)
 
 	if (mkdirat(root->fd, FILE_ROOT_LISTS, 0700) < 0 && errno != EEXIST) {
 		r = -errno;
+		/* Prefer a specific reason, such as an immutable directory, to the errno. */
 		if (file_check_directory(root->fd, err) == 0)
 			err_set_errno(err, r);
 		return err_wrap(err, -ENOENT, "cannot create %s/" FILE_ROOT_LISTS, root->path);
@@ -97,7 +98,11 @@ int file_root_open_trusted(struct file_root *root, const char *path, bool may_cr
 	return r < 0 ? r : file_root_check_lists(root, err);
 }
 
-/* Replace *fd with its subdirectory `name`, or with a negative errno. */
+/*
+ * Replace *fd with its subdirectory `name`, or with a negative errno. A symbolic link is never
+ * followed. With refuses_planted, also refuse a subdirectory that another user owns in a sticky
+ * directory.
+ */
 static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
 {
 	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
@@ -126,7 +131,7 @@ int file_root_open_parent(struct file_root *root, struct span parent, struct err
 	if (parent.len == 0)
 		return root->fd;
 	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
-		return root->parent_fd;
+		return root->parent_fd; /* still open from the previous call */
 	fd_release(root->parent_fd);
 	root->parent = arena_copy(&root->arena, parent);
 	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
@@ -135,6 +140,10 @@ int file_root_open_parent(struct file_root *root, struct span parent, struct err
 	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part)) {
 		struct span path = span_of(parent.data, parent.len - rest.len);
 
+		/*
+		 * If the caller has set root->accepted, a directory that another user may have
+		 * planted is refused, unless that set has its path.
+		 */
 		if (part.len > 0)
 			descend(&root->parent_fd, arena_copy(&root->arena, part),
 				root->accepted != NULL && tree_find(root->accepted, path) == NULL,

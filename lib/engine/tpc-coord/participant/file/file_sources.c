@@ -81,6 +81,7 @@ int file_sources_check(struct file_sources *s, const char *path, uint64_t hash, 
 	return *first == hash ? 0 : report_change(err);
 }
 
+/* Read fd to its end, pass each block to source->on_block, and store the hash of the contents. */
 static int read_blocks(int fd, struct file_source *source)
 {
 	char *block = mem_alloc(BLOCK_BYTES);
@@ -99,6 +100,10 @@ static int read_blocks(int fd, struct file_source *source)
 	return n < 0 ? (int)n : r;
 }
 
+/*
+ * Read a source file, and store its status in source->st. Fail if it is not a regular file, or if
+ * it is modified while it is being read.
+ */
 static int read_regular_file(int fd, struct file_source *source, struct err *err)
 {
 	struct stat *st = &source->st, after;
@@ -116,6 +121,7 @@ static int read_regular_file(int fd, struct file_source *source, struct err *err
 	if (after.st_size != st->st_size || after.st_mtim.tv_sec != st->st_mtim.tv_sec ||
 	    after.st_mtim.tv_nsec != st->st_mtim.tv_nsec)
 		return report_change(err);
+	/* If the file has an ACL, reduce the mode to one that is safe without that ACL. */
 	st->st_mode = permissions_plain_mode(fd, st->st_mode & 0777);
 	return 0;
 }

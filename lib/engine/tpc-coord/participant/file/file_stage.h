@@ -74,9 +74,9 @@ struct file_commit {
 	enum txn_answer answer;
 	struct err err;
 	struct file_changes changes; /* private, like the following fields */
-	int gone; /* number of missing changes, or a negative errno */
+	int missing_count; /* number of missing changes, or a negative errno */
 	int lock_fd; /* of the list, or a negative errno */
-	bool is_marked;
+	bool is_marked_renamed;
 };
 
 /*

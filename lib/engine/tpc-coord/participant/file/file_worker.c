@@ -76,6 +76,7 @@ static void dequeue(struct task_queue *q, struct file_task *t)
 	LIST_UNLINK(t);
 }
 
+/* Return the thread pool for a path, and create it if there is none. The caller holds the lock. */
 static struct path_pool *open_pool(const char *path)
 {
 	pthread_condattr_t monotonic;
@@ -111,6 +112,7 @@ static void discard(struct file_task *t)
 	mem_free(t);
 }
 
+/* The body of a thread: run the pool's queued tasks until none is left. */
 static void *run_tasks(void *arg)
 {
 	struct path_pool *p = arg;
@@ -202,10 +204,10 @@ struct file_task *file_worker_submit(struct file_worker *w, const struct file_ta
 	pthread_mutex_lock(&lock);
 	enqueue(&w->pool->queued, t);
 	needs_thread = w->pool->thread_count < THREADS_MAX;
-	w->pool->thread_count += needs_thread;
+	w->pool->thread_count += needs_thread ? 1 : 0;
 	pthread_mutex_unlock(&lock);
 	if (!needs_thread)
-		return t;
+		return t; /* one of the running threads will take the task */
 	if (thread_start(&thread, NULL, run_tasks, w->pool) == 0)
 		pthread_detach(thread);
 	else

@@ -38,7 +38,7 @@ struct upload {
 	struct remote_file *owner;
 	struct upload *next, **prev_next;
 	const struct participant_call *call;
-	const struct participant_call *after; /* a rollback that waits for the thread to stop */
+	const struct participant_call *pending_rollback; /* it waits for the thread to stop */
 	struct participant_call forwarded; /* the call with the bundle as its work */
 	bool is_forwarded;
 	atomic_bool is_stopped;
@@ -85,31 +85,35 @@ static int read_source(struct upload *u, struct file_change *c, struct buf *all)
 	return r;
 }
 
+/* Read the source of each put, and encode the changes with those contents into u->bundle. */
 static int write_bundle(struct upload *u, struct file_bundle *bundle)
 {
-	struct buf all = BUF_INIT(FILE_BUNDLE_BYTES);
+	struct buf all_contents = BUF_INIT(FILE_BUNDLE_BYTES);
 	struct file_change *items = bundle->changes.items;
 	size_t offset = 0;
 	int r = 0;
 
 	for (size_t i = 0; i < bundle->changes.count && r == 0; i++)
 		if (items[i].kind == FILE_PUT)
-			r = read_source(u, &items[i], &all);
+			r = read_source(u, &items[i], &all_contents);
+	/* Point each change at its contents only now, because the buffer moves as it grows. */
 	for (size_t i = 0; i < bundle->changes.count && r == 0; i++) {
-		items[i].contents.data = items[i].contents.len == 0 ? "" : all.data + offset;
+		items[i].contents.data =
+			items[i].contents.len == 0 ? "" : all_contents.data + offset;
 		offset += items[i].contents.len;
 	}
 	bundle->timeout_ms = time_left_ms(u);
 	if (r == 0)
 		r = file_bundle_write(bundle, &u->bundle);
-	buf_release(&all);
+	buf_release(&all_contents);
 	if (r == -EMSGSIZE)
 		err_set(&u->err, r, "the files for one host exceed %d MiB",
 			FILE_BUNDLE_BYTES >> 20);
 	return r;
 }
 
-static void build(void *arg)
+/* Parse the work of a prepare and build its bundle, in a worker thread. The result is u->error. */
+static void build_bundle(void *arg)
 {
 	struct upload *u = arg;
 	struct arena arena = ARENA_INIT;
@@ -158,16 +162,20 @@ static void on_hint(void *arg, const char *hint)
 	participant_send_hint(u->call, hint);
 }
 
+/*
+ * Send the finished bundle to the hook as the work of the prepare. Refuse the prepare instead if
+ * the bundle could not be built, or if a rollback has arrived meanwhile.
+ */
 static void on_built(void *arg)
 {
 	struct upload *u = arg;
-	const struct participant_call *after = u->after;
+	const struct participant_call *pending_rollback = u->pending_rollback;
 
-	if (u->error < 0 || after != NULL) {
+	if (u->error < 0 || pending_rollback != NULL) {
 		participant_send_hint(u->call, u->err.hint);
 		on_answer(u, TXN_REFUSED, u->err.text);
-		if (after != NULL) /* nothing has reached the other host */
-			after->on_answer(after->arg, TXN_DONE, "");
+		if (pending_rollback != NULL) /* nothing has reached the other host */
+			pending_rollback->on_answer(pending_rollback->arg, TXN_DONE, "");
 		return;
 	}
 	u->is_forwarded = true;
@@ -180,14 +188,16 @@ static void on_built(void *arg)
 	hook_call(u->owner->hook, &u->forwarded);
 }
 
+/* Pass a call to the hook. For a prepare, first build the bundle in a worker thread. */
 static void handle_call(void *participant, const struct participant_call *call)
 {
 	struct remote_file *f = participant;
 	struct upload *u;
 
+	/* If the branch's bundle is still being built, stop that; on_built answers the rollback. */
 	for (u = f->uploads; u != NULL && call->verb == TXN_ROLLBACK; u = u->next)
 		if (!u->is_forwarded && strcmp(u->call->id, call->id) == 0) {
-			u->after = call;
+			u->pending_rollback = call;
 			atomic_store(&u->is_stopped, true);
 			return;
 		}
@@ -200,7 +210,7 @@ static void handle_call(void *participant, const struct participant_call *call)
 	u->call = call;
 	buf_init(&u->bundle, FILE_BUNDLE_BYTES);
 	LIST_PUSH(&f->uploads, u);
-	loop_work(f->loop, build, on_built, u);
+	loop_work(f->loop, build_bundle, on_built, u);
 }
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)
