@@ -43,11 +43,11 @@ struct invocation {
 	const struct participant_call *call; /* exactly one of call, list and batch is set */
 	const struct participant_list *list;
 	struct invocation *batch; /* the calls that this one process answers */
-	const struct participant_call *after; /* a rollback that waits for this call to stop */
+	const struct participant_call *pending_rollback; /* it waits for this call to stop */
 	struct hook_process *process;
 	uint64_t timeout_ms; /* the time that the call had left when it was queued or launched */
 	bool asks_status; /* this is the status query that precedes a retry */
-	bool is_single; /* must not be batched again */
+	bool must_run_alone; /* a batch has not confirmed this call */
 	struct buf input; /* of a batch */
 	struct hook_output parser;
 	struct buf output; /* standard output, without the answer */
@@ -60,7 +60,7 @@ struct hook {
 	struct arena arena; /* owns the command */
 	bool has_no_status, has_no_batch; /* the hook lacks these optional verbs */
 	struct invocation *calls; /* running calls */
-	size_t count; /* number of running calls, excluding lists */
+	size_t running_count; /* number of running calls, excluding lists */
 	struct invocation *waiting, **last_waiting;
 	size_t waiting_prepares;
 	struct loop_timer *start_timer; /* starts queued calls */
@@ -93,6 +93,7 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 	h->last_waiting = &h->waiting;
 	h->start_timer = loop_timer_new(host->loop, on_start_timer, h);
 	r = command_words_split(config->command, &h->arena, &h->command, err);
+	/* Check a program that is given as a path. A bare name is searched in PATH later. */
 	if (r == 0 && strchr(h->command.items[0], '/') != NULL &&
 	    access(h->command.items[0], X_OK) < 0) {
 		r = err_set_errno(err, -errno);
@@ -176,6 +177,7 @@ static enum txn_answer answer_of(const struct invocation *invocation, struct spa
 				 struct err *why)
 {
 	enum txn_verb verb = invocation->call->verb;
+	/* The valid words are a range of answers: votes for a prepare, else heuristic outcomes. */
 	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
 	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
 
@@ -187,6 +189,7 @@ static enum txn_answer answer_of(const struct invocation *invocation, struct spa
 	return reject_answer(word, txn_verb_names[verb], why);
 }
 
+/* Split the output of a hook into the reason and, after HOOK_HINT_MARKER, the hint. */
 static void read_reason(struct span output, struct err *why)
 {
 	const struct span marker = SPAN_LITERAL("\n" HOOK_HINT_MARKER);
@@ -199,10 +202,12 @@ static void read_reason(struct span output, struct err *why)
 			       at + marker.len);
 }
 
+/* Answer a single call whose program has exited, and start the call that waited for it. */
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct invocation *invocation = arg;
-	const struct participant_call *call = invocation->call, *after = invocation->after;
+	const struct participant_call *call = invocation->call;
+	const struct participant_call *pending_rollback = invocation->pending_rollback;
 	struct hook *h = invocation->owner;
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct err why = { .text = "" };
@@ -210,15 +215,17 @@ static void on_end(void *arg, const struct child_result *result)
 
 	if (evaluate_exit(invocation, result, &word, &why) == 0)
 		answer = answer_of(invocation, word, &why);
-	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1)
-		read_reason(span_of(invocation->output.data, invocation->output.size - 1),
-			    &why); /* no newline */
-	else if (buf_error(&invocation->output) == 0)
+	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1) {
+		/* The output, without its final newline, is the reason for the answer. */
+		read_reason(span_of(invocation->output.data, invocation->output.size - 1), &why);
+	} else if (buf_error(&invocation->output) == 0) {
 		forward_output(invocation); /* it may explain the failure */
+	}
 	free_call(invocation);
-	h->count--;
-	if (after != NULL)
-		start_call(h, after, after->deadline_ms);
+	h->running_count--;
+	/* A rollback that has interrupted this prepare runs before the queued calls. */
+	if (pending_rollback != NULL)
+		start_call(h, pending_rollback, pending_rollback->deadline_ms);
 	else
 		start_waiting(h);
 	participant_send_hint(call, why.hint);
@@ -257,7 +264,7 @@ static void on_failure(void *arg, const char *why)
 	struct hook *h = invocation->owner;
 
 	free_call(invocation);
-	h->count--;
+	h->running_count--;
 	loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 	call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN, why);
 }
@@ -287,29 +294,32 @@ static void on_status(void *arg, const struct child_result *result)
 	struct invocation *invocation = arg;
 	const struct participant_call *call = invocation->call;
 	struct span word = SPAN_LITERAL("");
-	bool is_known = evaluate_exit(invocation, result, &word, NULL) == 0;
+	bool has_succeeded = evaluate_exit(invocation, result, &word, NULL) == 0;
 	struct span state = span_trim(buf_span(&invocation->output));
-	bool is_commit = call->verb == TXN_COMMIT;
-	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
-	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
+	bool wants_commit = call->verb == TXN_COMMIT;
+	bool is_committed = has_succeeded && span_starts(state, SPAN_LITERAL("committed"));
+	bool is_aborted = has_succeeded && span_starts(state, SPAN_LITERAL("aborted"));
 	struct hook *h = invocation->owner;
 	uint64_t deadline_ms = loop_now_ms(h->host->loop) + invocation->timeout_ms;
+	enum txn_answer answer;
 
-	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
+	/* Remember that the hook lacks the optional verb, so that it is not asked again. */
+	h->has_no_status = h->has_no_status || (has_succeeded && span_equal(word, UNSUPPORTED));
 	free_call(invocation);
-	h->count--;
+	h->running_count--;
 	if (!is_committed && !is_aborted) {
-		launch(h, call, deadline_ms, false);
+		launch(h, call, deadline_ms, /* asks_status */ false);
 		return;
 	}
 	start_waiting(h);
-	call->on_answer(call->arg,
-			is_committed == is_commit ? TXN_DONE
-			: is_committed            ? TXN_HEURISTIC_COMMIT
-						  : TXN_HEURISTIC_ROLLBACK,
-			"reported by the hook's status verb");
+	if (is_committed == wants_commit)
+		answer = TXN_DONE; /* the branch has ended as was decided */
+	else
+		answer = is_committed ? TXN_HEURISTIC_COMMIT : TXN_HEURISTIC_ROLLBACK;
+	call->on_answer(call->arg, answer, "reported by the hook's status verb");
 }
 
+/* Start a call. Before repeating a commit or rollback, ask the hook whether it has finished. */
 static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
 {
 	launch(h, call, deadline_ms,
@@ -317,16 +327,17 @@ static void start_call(struct hook *h, const struct participant_call *call, uint
 		       !h->has_no_status);
 }
 
+/* Run the program for a call, or with asks_status run `status` for the call's branch instead. */
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status)
 {
 	struct invocation *invocation = add_call(h);
 	uint64_t now_ms = loop_now_ms(h->host->loop);
-	bool has_data = call->verb == TXN_PREPARE;
+	bool is_prepare = call->verb == TXN_PREPARE;
 	struct hook_process_config config = {
 		.verb = asks_status ? "status" : txn_verb_names[call->verb],
 		.call = call,
-		.has_parameters = has_data && h->config.takes_parameters,
+		.has_parameters = is_prepare && h->config.takes_parameters,
 		.deadline_ms = deadline_ms,
 		.callbacks.on_end = asks_status ? on_status : on_end
 	};
@@ -335,8 +346,8 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 	invocation->call = call;
 	invocation->asks_status = asks_status;
 	invocation->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
-	h->count++;
-	if (has_data)
+	h->running_count++;
+	if (is_prepare)
 		config.input = call->work;
 	if (!spawn(invocation, &config, &err))
 		on_failure(invocation, err.text);
@@ -389,7 +400,7 @@ static void dequeue(struct hook *h, struct invocation **at)
 static bool cancel_waiting(struct hook *h, const struct participant_call *rollback)
 {
 	struct invocation **at = &h->waiting, *invocation;
-	const struct participant_call *call;
+	const struct participant_call *prepare;
 
 	if (h->waiting_prepares == 0)
 		return false;
@@ -398,10 +409,10 @@ static bool cancel_waiting(struct hook *h, const struct participant_call *rollba
 	invocation = *at;
 	if (invocation == NULL)
 		return false;
-	call = invocation->call;
+	prepare = invocation->call;
 	dequeue(h, at);
 	mem_free(invocation);
-	call->on_answer(call->arg, TXN_REFUSED, "");
+	prepare->on_answer(prepare->arg, TXN_REFUSED, ""); /* the program never ran */
 	rollback->on_answer(rollback->arg, TXN_DONE, "");
 	return true;
 }
@@ -417,61 +428,68 @@ static void read_ids(struct span output, struct tree *ids)
 }
 
 /*
- * Branches that the hook did not confirm are retried individually, unless it timed out. The output
- * of a failed batch confirms nothing.
+ * Answer the calls of a batch whose branch IDs the hook has printed as confirmation. Branches that
+ * the hook did not confirm are retried individually, unless it timed out. The output of a failed
+ * batch confirms nothing.
  */
 static void on_batch_end(void *arg, const struct child_result *result)
 {
 	struct invocation *invocation = arg, *batch = invocation->batch, *next;
-	size_t count = 0;
-	bool was_asked = !result->is_late;
-	struct tree done = TREE_INIT;
+	size_t confirmed_count = 0;
+	bool may_retry = !result->is_late;
+	struct tree confirmed = TREE_INIT;
 	struct err why = { .text = "" };
 	struct hook *h = invocation->owner;
 	struct span word;
 
 	if (evaluate_exit(invocation, result, &word, &why) == 0 && word.len == 0)
-		read_ids(buf_span(&invocation->output), &done);
+		read_ids(buf_span(&invocation->output), &confirmed);
 	for (next = batch; next != NULL; next = next->next)
-		count += tree_find(&done, span_str(next->call->id)) != NULL;
-	h->has_no_batch = h->has_no_batch || (result->code == 0 && count == 0);
-	invocation->batch = NULL;
+		if (tree_find(&confirmed, span_str(next->call->id)) != NULL)
+			confirmed_count++;
+	/* A hook that succeeds but confirms nothing is taken to lack the batch verbs. */
+	h->has_no_batch = h->has_no_batch || (result->code == 0 && confirmed_count == 0);
+	invocation->batch = NULL; /* so that free_call leaves the calls for the loop below */
 	free_call(invocation);
-	h->count--;
+	h->running_count--;
 	for (; batch != NULL; batch = next) {
 		const struct participant_call *call = batch->call;
-		bool is_done = tree_find(&done, span_str(call->id)) != NULL;
+		bool is_confirmed = tree_find(&confirmed, span_str(call->id)) != NULL;
 
 		next = batch->next;
-		if (!is_done && was_asked) {
-			batch->is_single = true;
-			append(h, batch);
+		if (!is_confirmed && may_retry) {
+			batch->must_run_alone = true;
+			append(h, batch); /* queue the call again */
 			continue;
 		}
 		mem_free(batch);
-		call->on_answer(call->arg, is_done ? TXN_DONE : TXN_UNKNOWN, why.text);
+		call->on_answer(call->arg, is_confirmed ? TXN_DONE : TXN_UNKNOWN, why.text);
 	}
-	tree_release(&done);
+	tree_release(&confirmed);
 	start_waiting(h);
 }
 
 /* Count the calls at the head of the queue that can form one batch. */
-static size_t count_alike(const struct hook *h)
+static size_t count_batchable(const struct hook *h)
 {
 	enum txn_verb verb = h->waiting->call->verb;
 	size_t count = 0;
 
 	for (const struct invocation *invocation = h->waiting;
 	     invocation != NULL && count < BATCH_MAX && invocation->call->verb == verb &&
-	     !invocation->is_single;
+	     !invocation->must_run_alone;
 	     invocation = invocation->next)
 		count++;
 	return count;
 }
 
+/*
+ * Move the first `count` queued calls into a batch, and run commit-many or rollback-many for it.
+ * The program receives one line of input for each call.
+ */
 static void start_batch(struct hook *h, size_t count)
 {
-	struct invocation *invocation = add_call(h), **last = &invocation->batch;
+	struct invocation *invocation = add_call(h), **batch_end = &invocation->batch;
 	const char *ids[BATCH_MAX];
 	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
 					      .batch_ids = ids,
@@ -481,19 +499,19 @@ static void start_batch(struct hook *h, size_t count)
 	const struct child_result failure = { .code = EXIT_RETRY };
 
 	for (; count > 0; count--) {
-		struct invocation *one = h->waiting;
+		struct invocation *queued = h->waiting;
 
 		dequeue(h, &h->waiting);
-		buf_addf(&invocation->input, "%s\t%s\t%s\n", one->call->id, one->call->gid,
-			 one->call->name);
-		ids[config.batch_count++] = one->call->id;
-		*last = one;
-		last = &one->next;
+		buf_addf(&invocation->input, "%s\t%s\t%s\n", queued->call->id, queued->call->gid,
+			 queued->call->name);
+		ids[config.batch_count++] = queued->call->id;
+		*batch_end = queued;
+		batch_end = &queued->next;
 	}
-	h->count++;
+	h->running_count++;
 	config.input = buf_span(&invocation->input);
 	if (!spawn(invocation, &config, NULL))
-		on_batch_end(invocation, &failure);
+		on_batch_end(invocation, &failure); /* queues the calls to run individually */
 }
 
 /*
@@ -514,9 +532,10 @@ static void start_one(struct hook *h)
 
 static void start_waiting(struct hook *h)
 {
-	while (h->waiting != NULL && h->count < HOOK_RUNNING_MAX) {
-		size_t count =
-			is_second_phase(h->waiting->call) && !h->has_no_batch ? count_alike(h) : 0;
+	while (h->waiting != NULL && h->running_count < HOOK_RUNNING_MAX) {
+		size_t count = is_second_phase(h->waiting->call) && !h->has_no_batch
+				       ? count_batchable(h)
+				       : 0;
 
 		if (count < BATCH_MIN)
 			start_one(h);
@@ -540,19 +559,21 @@ void hook_call(void *participant, const struct participant_call *call)
 		call->on_answer(call->arg, is_valid ? TXN_DONE : TXN_REFUSED, why.text);
 		return;
 	}
+	/* If the branch is still preparing, stop that program; on_end then starts the rollback. */
 	for (struct invocation *invocation = h->calls;
 	     invocation != NULL && call->verb == TXN_ROLLBACK; invocation = invocation->next)
 		if (invocation->call != NULL && invocation->call->verb == TXN_PREPARE &&
 		    strcmp(invocation->call->id, call->id) == 0) {
-			invocation->after = call;
+			invocation->pending_rollback = call;
 			hook_process_stop(invocation->process);
 			return;
 		}
+	/* If the prepare is still queued, both calls are answered without running the program. */
 	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
 		return;
 	if (call->attempt > 1) /* defer, so that recovery's calls can be batched */
 		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
-	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
+	if (h->running_count < HOOK_RUNNING_MAX && call->attempt == 1)
 		start_call(h, call, call->deadline_ms); /* may answer, which frees the call */
 	else
 		enqueue(h, call);
@@ -575,6 +596,7 @@ static enum txn_answer list_answer(struct invocation *invocation, const struct c
 	return span_equal(word, UNSUPPORTED) ? TXN_REFUSED : reject_answer(word, "list", why);
 }
 
+/* Report the branch IDs that `list` has printed, one per line, and then end the listing. */
 static void on_list_end(void *arg, const struct child_result *result)
 {
 	struct invocation *invocation = arg;
@@ -586,6 +608,7 @@ static void on_list_end(void *arg, const struct child_result *result)
 	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
 		if (span_starts(line, list->prefix))
 			list->on_branch(list->arg, line);
+	/* These two exit statuses mean that the participant is unavailable for now. */
 	if ((result->code == EXIT_UNAVAILABLE || result->code == EXIT_RETRY) &&
 	    list->on_outage != NULL)
 		list->on_outage(list->arg);

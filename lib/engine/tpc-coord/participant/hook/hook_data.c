@@ -51,18 +51,20 @@ struct child_variable *hook_data_variables(const struct child_variable *given, s
 					   struct txn_parameters parameters, struct arena *arena)
 {
 	struct child_variable *all;
-	size_t inherited = 0;
+	size_t inherited_count = 0;
 
-	while (environ != NULL && environ[inherited] != NULL)
-		inherited++;
-	all = arena_zalloc(arena, count + inherited + parameters.count + 1, sizeof(all[0]));
+	while (environ != NULL && environ[inherited_count] != NULL)
+		inherited_count++;
+	all = arena_zalloc(arena, count + inherited_count + parameters.count + 1, sizeof(all[0]));
 	memcpy(all, given, count * sizeof(all[0]));
-	for (size_t i = 0; i < inherited; i++)
+	/* An entry with a name but no value removes that variable from the environment. */
+	for (size_t i = 0; i < inherited_count; i++)
 		if (span_starts(span_str(environ[i]), SPAN_LITERAL(PREFIX)))
 			all[count++].name =
 				arena_copy(arena, span_of(environ[i], strcspn(environ[i], "=")));
 	for (size_t i = 0; i < parameters.count; i++) {
 		const struct txn_parameter *p = &parameters.items[i];
+		/* The name is PREFIX plus the parameter's name; sizeof counts the final NUL. */
 		char *name = arena_zalloc(arena, sizeof(PREFIX) + p->name.len, 1);
 
 		memcpy(name, PREFIX, sizeof(PREFIX) - 1);

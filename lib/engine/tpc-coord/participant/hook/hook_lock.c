@@ -52,34 +52,42 @@ void hook_lock_init(struct hook_lock *l, const char *directory)
 	fd_release(fd);
 }
 
+/*
+ * Determine from the lock file fd whether the earlier call that created it is still running. The
+ * file records that call's process ID, start time (0 if unknown), deadline and boot ID.
+ */
 static enum holder_state read_holder(struct hook_lock *l, int fd)
 {
 	/* Test the lock first: once it is free, the record cannot change. */
 	bool is_locked = flock(fd, LOCK_EX | LOCK_NB) < 0;
 	char record[RECORD_BYTES];
 	struct wire w = wire_reader(span_of(record, sizeof(record)));
-	uint64_t pid, started;
-	bool is_late;
+	uint64_t pid, start_time;
+	bool is_past_deadline;
 
+	/* Without a record, a held lock means that the program is about to start. */
 	if (fd_read_at(fd, record, sizeof(record), 0) != RECORD_BYTES)
 		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
 	pid = wire_u64(&w);
-	started = wire_u64(&w);
-	is_late = clock_now_ms() >= wire_u64(&w);
+	start_time = wire_u64(&w);
+	is_past_deadline = clock_now_ms() >= wire_u64(&w);
+	/* A record that is invalid or from another boot identifies no process. */
 	if (pid == 0 || pid > INT32_MAX ||
 	    !span_equal(wire_raw(&w, sizeof(l->boot_id)), span_of(l->boot_id, sizeof(l->boot_id))))
 		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
 	l->earlier_pid = (pid_t)pid;
-	if (started != 0 && descendants_start_time(l->earlier_pid) == started)
-		return is_late ? HOLDER_OVERDUE : HOLDER_RUNNING;
+	/* The same start time proves that the recorded process is still alive. */
+	if (start_time != 0 && descendants_start_time(l->earlier_pid) == start_time)
+		return is_past_deadline ? HOLDER_OVERDUE : HOLDER_RUNNING;
 	/* Without /proc, the process ID may have been reused, so it must not be signaled. */
-	if (started == 0 && is_locked && kill(l->earlier_pid, 0) == 0)
+	if (start_time == 0 && is_locked && kill(l->earlier_pid, 0) == 0)
 		return HOLDER_RUNNING;
-	return is_locked && !is_late ? HOLDER_RUNNING : HOLDER_GONE;
+	/* The process has exited. Descendants that hold the lock count until the deadline. */
+	return is_locked && !is_past_deadline ? HOLDER_RUNNING : HOLDER_GONE;
 }
 
 /* Examine the file of an earlier call, and remove it if that call is over. */
-static enum holder_state examine(struct hook_lock *l, const char *path)
+static enum holder_state examine_earlier_call(struct hook_lock *l, const char *path)
 {
 	int fd = fd_open(path, O_RDWR | O_NOFOLLOW, 0);
 	enum holder_state state;
@@ -94,19 +102,27 @@ static enum holder_state examine(struct hook_lock *l, const char *path)
 }
 
 /* Continue to terminate an overdue call. Return whether any of its processes is left. */
-static bool terminate(struct hook_lock *l)
+static bool continue_termination(struct hook_lock *l)
 {
-	int number = l->kill_at_ms == 0 ? SIGTERM : clock_now_ms() >= l->kill_at_ms ? SIGKILL : 0;
+	int signal_number = 0; /* during the grace period, only look for the processes */
+
+	if (l->kill_at_ms == 0)
+		signal_number = SIGTERM;
+	else if (clock_now_ms() >= l->kill_at_ms)
+		signal_number = SIGKILL;
 
 	if (l->kill_at_ms == 0)
 		l->kill_at_ms = clock_now_ms() + HOOK_GRACE_MS;
-	if (descendants_signal_tree(&l->earlier_tree, l->earlier_pid, number) > 0)
+	if (descendants_signal_tree(&l->earlier_tree, l->earlier_pid, signal_number) > 0)
 		return true;
 	l->kill_at_ms = 0;
 	return false;
 }
 
-/* Create the file at path, or a further name for the file that exists. */
+/*
+ * Create and lock the file at path. For each further branch of a batch, make path a hard link to
+ * that file instead. Add path to l->names, so that it is removed later.
+ */
 static int create(struct hook_lock *l, const char *path)
 {
 	struct hook_lock_name *name;
@@ -132,11 +148,13 @@ static int create(struct hook_lock *l, const char *path)
 int hook_lock_acquire(struct hook_lock *l, const char *id, struct err *err)
 {
 	char *path = path_join(span_str(l->directory), span_str(id));
-	enum holder_state state = l->kill_at_ms != 0 ? HOLDER_OVERDUE : examine(l, path);
+	bool is_terminating = l->kill_at_ms != 0; /* an earlier attempt has sent SIGTERM */
+	enum holder_state state = is_terminating ? HOLDER_OVERDUE : examine_earlier_call(l, path);
 	int r;
 
-	if (state == HOLDER_OVERDUE && !terminate(l))
-		state = examine(l, path);
+	/* Terminate an overdue call. Once none of its processes is left, look again. */
+	if (state == HOLDER_OVERDUE && !continue_termination(l))
+		state = examine_earlier_call(l, path);
 	if (state != HOLDER_GONE && l->earlier_pid != 0) {
 		r = err_set(err, -EBUSY, "an earlier call is still running (process %d)",
 			    (int)l->earlier_pid);
@@ -156,7 +174,7 @@ int hook_lock_acquire(struct hook_lock *l, const char *id, struct err *err)
 bool hook_lock_add(struct hook_lock *l, const char *id)
 {
 	char *path = path_join(span_str(l->directory), span_str(id));
-	bool is_taken = examine(l, path) == HOLDER_GONE && create(l, path) == 0;
+	bool is_taken = examine_earlier_call(l, path) == HOLDER_GONE && create(l, path) == 0;
 
 	mem_free(path);
 	return is_taken;
@@ -169,12 +187,13 @@ int hook_lock_inherit(const struct hook_lock *l, uint64_t deadline_ms)
 	int r;
 
 	if (l->fd < 0)
-		return 0;
+		return 0; /* the lock could not be created, so the call runs without it */
 	wire_put_u64(&w, (uint64_t)getpid());
 	wire_put_u64(&w, descendants_start_time(getpid()));
 	wire_put_u64(&w, deadline_ms);
 	wire_put_raw(&w, span_of(l->boot_id, sizeof(l->boot_id)));
 	r = fd_write(l->fd, span_of(record, sizeof(record)));
+	/* Unlike l->fd, the duplicate is not closed on exec. */
 	if (r == 0 && fcntl(l->fd, F_DUPFD, INHERITED_FD_MIN) < 0)
 		r = -errno;
 	return r;
@@ -193,7 +212,7 @@ void hook_lock_release(struct hook_lock *l, bool is_finished)
 		if (is_finished)
 			(void)unlink(name->path); /* otherwise the next call removes it */
 		else
-			(void)examine(l, name->path);
+			(void)examine_earlier_call(l, name->path);
 	}
 	mem_free(l->earlier_tree.items);
 	arena_release(&l->arena);

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/array.h"
 #include "base/mem.h"
@@ -38,7 +39,7 @@ struct hook_process {
 	struct loop_timer *poll;
 	struct child_task *task;
 	bool has_ended;
-	bool is_unrecorded; /* set by the child if it cannot write to the lock */
+	bool has_lock_write_failed; /* set by the child if it cannot write to the lock */
 };
 
 static bool is_prepare(const struct hook_process *p)
@@ -67,8 +68,8 @@ static int before_exec(void *arg)
 	uint64_t deadline_ms = p->timeout_ms == 0 ? UINT64_MAX : clock_now_ms() + p->timeout_ms;
 	int r = p->directory == NULL ? 0 : hook_lock_inherit(&p->lock, deadline_ms);
 
-	p->is_unrecorded = r < 0 && is_prepare(p);
-	return p->is_unrecorded ? r : 0;
+	p->has_lock_write_failed = r < 0 && is_prepare(p);
+	return p->has_lock_write_failed ? r : 0;
 }
 
 static char *number_text(uint64_t number, struct arena *arena)
@@ -78,6 +79,10 @@ static char *number_text(uint64_t number, struct arena *arena)
 	return arena_copy(arena, span_of(text, num_put(number, text)));
 }
 
+/*
+ * Return the changes to the program's environment. An entry whose value is NULL removes the
+ * variable. A list or a batch has no single call.
+ */
 static struct child_variable *make_variables(const struct hook_process *p, struct arena *arena)
 {
 	const struct participant_call *call = p->config.call;
@@ -87,9 +92,12 @@ static struct child_variable *make_variables(const struct hook_process *p, struc
 		{ "TPC_GID", call == NULL ? NULL : call->gid },
 		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
 		{ "TPC_ATTEMPT", call == NULL ? NULL : number_text(call->attempt, arena) },
-		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
+		{ STORE_USER_VARIABLE, NULL }, /* hides the credentials */
 	};
-	size_t count = ARRAY_COUNT(given) - !p->config.host->hides_credentials;
+	size_t count = ARRAY_COUNT(given);
+
+	if (!p->config.host->hides_credentials)
+		count--; /* omit the last entry */
 
 	if (call != NULL && p->config.has_parameters)
 		parameters = call->parameters;
@@ -108,6 +116,9 @@ static char **make_arguments(const struct hook_process *p, struct arena *arena)
 	return argv;
 }
 
+/*
+ * Start the hook's program with its arguments, variables and input. Return 0 or a negative errno.
+ */
 static int spawn(struct hook_process *p, struct err *err)
 {
 	const struct child_callbacks calls = { .on_output = on_output, .on_end = on_end, .arg = p };
@@ -127,18 +138,18 @@ static int spawn(struct hook_process *p, struct err *err)
 		r = hook_data_open_input(p->config.input);
 		if (r < 0)
 			return err_wrap(err, err_set_errno(err, r), "cannot pass the input");
-		config.streams[0] = r;
+		config.streams[STDIN_FILENO] = r;
 	}
 	config.argv = make_arguments(p, &arena);
 	config.variables = make_variables(p, &arena);
 	r = child_loop_start(p->config.host->children, &config, &calls, &p->task);
-	fd_release(config.streams[0]); /* the child has its own copy */
-	if (p->directory != NULL)
+	fd_release(config.streams[STDIN_FILENO]); /* the child has its own copy */
+	if (p->directory != NULL) /* the call uses a lock, which the child has inherited */
 		hook_lock_close(&p->lock);
 	arena_release(&arena);
 	if (r == 0)
 		return 0;
-	if (p->is_unrecorded)
+	if (p->has_lock_write_failed) /* set by before_exec in the child */
 		return err_wrap(err, err_set_errno(err, r), "cannot write a lock in %s",
 				p->directory);
 	child_explain(p->config.command->items[0], r, err);
@@ -165,13 +176,20 @@ static int try_start(struct hook_process *p, struct err *err)
 {
 	struct loop *loop = p->config.host->loop;
 	int r = p->directory == NULL ? 0 : acquire_lock(p, err);
-	/* A termination is completed, because its remaining processes could not be found again. */
+	/*
+	 * If an earlier call is being terminated (kill_at_ms), wait for that even beyond the
+	 * deadline, because its remaining processes could not be found again.
+	 */
 	uint64_t until_ms =
 		p->lock.kill_at_ms != 0 ? p->lock.kill_at_ms + STUCK_MS : p->config.deadline_ms;
 
 	if (r == 0)
 		return spawn(p, err);
-	if (r != -EBUSY || is_prepare(p) || loop_now_ms(loop) >= until_ms)
+	if (r != -EBUSY)
+		return r; /* only an earlier call that is still running is worth waiting for */
+	if (is_prepare(p))
+		return r; /* a prepare fails instead of waiting */
+	if (loop_now_ms(loop) >= until_ms)
 		return r;
 	if (p->poll == NULL)
 		p->poll = loop_timer_new(loop, on_poll, p);
@@ -194,8 +212,10 @@ struct hook_process *hook_process_start(const struct hook_process_config *config
 	uint64_t now_ms = loop_now_ms(config->host->loop);
 
 	p->config = *config;
+	/* A timeout of 0 means no limit, so a deadline that has passed gives 1 ms. */
 	if (config->deadline_ms != UINT64_MAX)
 		p->timeout_ms = config->deadline_ms > now_ms ? config->deadline_ms - now_ms : 1;
+	/* A single call or a batch locks its branches. A listing has none to lock. */
 	if (config->host->log_dir != NULL && (config->call != NULL || config->batch_count > 0)) {
 		p->directory = path_join(span_str(config->host->log_dir), SPAN_LITERAL("calls"));
 		hook_lock_init(&p->lock, p->directory);
