@@ -125,9 +125,14 @@ static bool is_sibling(const struct lock_wait *w, uint32_t number, const char *n
 	return strcmp(name, id) == 0 || strcmp(name, tag) == 0;
 }
 
+/*
+ * Append the description of a blocker that is a branch of a tpc-coord transaction, and set the
+ * hint. The blocker's session is 0 if it is a prepared transaction.
+ */
 static void describe_branch(struct lock_wait *w, const struct branch_id *id, struct buf *text)
 {
 	const struct blocker *b = &w->blocker;
+	/* A shortened tag has no start time. If it has the full length, its GID may be cut. */
 	bool may_be_cut = id->begun_s == 0 && strlen(b->name) == DIALECT_TAG_BYTES;
 
 	w->is_own_transaction = is_sibling(w, id->number, b->name);
@@ -146,11 +151,15 @@ static void describe_branch(struct lock_wait *w, const struct branch_id *id, str
 	}
 }
 
+/*
+ * Turn the latest sample of the blocker into the detail and the hint of an error. The blocker's
+ * session is 0 if it is a prepared transaction, which has no connection.
+ */
 static void describe(struct lock_wait *w)
 {
 	const struct blocker *b = &w->blocker;
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
-	bool has_name = b->name_count == 1;
+	bool has_name = b->name_count == 1; /* with several candidates, the name is uncertain */
 	struct branch_id id;
 
 	w->hint = NULL;
@@ -164,7 +173,7 @@ static void describe(struct lock_wait *w)
 		return;
 	if (has_name && branch_id_read(span_str(b->name), &id))
 		describe_branch(w, &id, &text);
-	else if (b->session == 0)
+	else if (b->session == 0) /* "the prepared transaction NAME" or "a prepared transaction" */
 		buf_addf(&text, "%s prepared transaction%s%s", has_name ? "the" : "a",
 			 has_name ? " " : "", has_name ? b->name : "");
 	else
@@ -212,6 +221,10 @@ static void add_candidate(const struct lock_wait *w, const char *id, struct buf 
 		      &values, query);
 }
 
+/*
+ * Record a row of the query for the blocker. The query has several results, which differ in their
+ * number of columns.
+ */
 static void on_blocker_row(void *arg, const char *const *values, size_t count)
 {
 	struct lock_wait *w = arg;
@@ -219,13 +232,17 @@ static void on_blocker_row(void *arg, const char *const *values, size_t count)
 	struct branch_id id;
 
 	if (count == 1) {
-		b->is_metadata = true;
+		b->is_metadata = true; /* MariaDB: the call waits for a metadata lock */
 	} else if (count == 4) {
-		/* A valid branch ID needs no escaping. */
+		/*
+		 * MariaDB's XA RECOVER: values[3] is the ID of a prepared branch, which may be the
+		 * blocker. A valid branch ID needs no escaping.
+		 */
 		if (values[3] != NULL && branch_id_read(span_str(values[3]), &id) &&
 		    w->candidate_count++ < PREPARED_MAX)
 			add_candidate(w, values[3], &w->candidates);
 	} else if (count >= 2 && values[0] != NULL) {
+		/* The blocker: its session, its user and, on PostgreSQL, its name. */
 		b->is_known = num_parse(span_str(values[0]), 0, UINT64_MAX, &b->session) == 0;
 		(void)snprintf(b->user, sizeof(b->user), "%s", values[1] != NULL ? values[1] : "");
 		set_name(b, count > 2 ? values[2] : NULL);
@@ -250,6 +267,10 @@ static void end_sample(void *arg, const struct sql_answer *a)
 	w->is_stale = !w->blocker.is_known && !w->blocker.is_metadata;
 }
 
+/*
+ * Finish the first query. If it has found a blocker on MariaDB, send the second query, which tests
+ * which tag the blocker holds.
+ */
 static void on_blocker_answer(void *arg, const struct sql_answer *a)
 {
 	struct lock_wait *w = arg;
@@ -259,10 +280,11 @@ static void on_blocker_answer(void *arg, const struct sql_answer *a)
 
 	if (a->outcome != SQL_DONE || !w->blocker.is_known ||
 	    w->dialect->kind == SQL_TEXT_POSTGRES) {
-		end_sample(w, a);
+		end_sample(w, a); /* there is no blocker to name, or PostgreSQL has named it */
 		return;
 	}
 	buf_addf(&query, "SET @blocker = NULLIF(%" PRIu64 ", 0); SELECT ''", w->blocker.session);
+	/* Test the prepared branches and, if the blocker has a session, this transaction's. */
 	buf_add(&query, buf_span(&w->candidates));
 	for (uint32_t i = 0; w->blocker.session != 0 && i < TXN_BRANCHES_MAX; i++)
 		if (write_sibling(w, i, id))
@@ -272,6 +294,7 @@ static void on_blocker_answer(void *arg, const struct sql_answer *a)
 	buf_release(&query);
 }
 
+/* On each tick of the timer, open a second connection and ask who blocks the call. */
 static void start_sample(void *arg)
 {
 	struct lock_wait *w = arg;
@@ -283,7 +306,7 @@ static void start_sample(void *arg)
 
 	schedule(w);
 	if (w->session != NULL)
-		return;
+		return; /* the previous sample is still running */
 	w->blocker = (struct blocker){ .is_known = false };
 	w->candidate_count = 0;
 	buf_reset(&w->candidates);

@@ -26,7 +26,8 @@
 enum {
 	BATCH_BYTES = 256 << 10,
 	ROW_BYTES = 64 << 20,
-	NUMBER_BYTES = 64 /* holds any REAL as text */
+	NUMBER_BYTES = 64, /* holds any REAL as text */
+	END_OF_WORK = 1 /* a result of step */
 };
 
 struct sqlite_work {
@@ -36,7 +37,7 @@ struct sqlite_work {
 	struct sql_statement statement;
 	sqlite3_stmt *prepared; /* NULL between statements */
 	uint64_t row_count; /* rows that the statement has returned */
-	int earlier_changes; /* rows changed before the statement; the count wraps */
+	int changes_before_statement; /* sqlite3_total_changes, which wraps */
 	struct buf rows; /* a report_queue */
 	struct participant_report failure; /* its message is NULL unless the work has failed */
 	struct err why;
@@ -91,8 +92,9 @@ static bool would_cascade(struct sqlite_work *w, int action, const char *table)
 }
 
 /*
- * Prevent the work from ending the transaction, or from attaching a file that would commit
- * separately.
+ * SQLite's authorizer callback, which it calls for each action of a statement. Deny what would end
+ * the transaction, attach a file that would commit separately, change a pragma on which the commit
+ * depends, or make DROP TABLE change other tables.
  */
 static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
 		     const char *trigger)
@@ -102,11 +104,13 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	(void)schema, (void)trigger; /* the rules do not depend on these */
 	if (would_cascade(w, action, name))
 		return SQLITE_DENY;
-	if (action == SQLITE_PRAGMA && value != NULL) {
-		/* Turning defer_foreign_keys off would discard the pending violations. */
-		if (is_fixed_pragma(name) ||
-		    (sqlite->sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value)))
+	if (action == SQLITE_PRAGMA && value != NULL) { /* the pragma is set, not read */
+		if (is_fixed_pragma(name))
 			return SQLITE_DENY;
+		/* Turning defer_foreign_keys off would discard the pending violations. */
+		if (sqlite->sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value))
+			return SQLITE_DENY;
+		/* After foreign_keys=OFF, the keys are checked only when the work ends. */
 		w->suspends_keys |=
 			sqlite->sqlite3_stricmp(name, "foreign_keys") == 0 && !is_on(value);
 	}
@@ -115,18 +119,21 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 
 /* --- Failures. Each function sets w->why and returns a negative errno. */
 
+/* Record SQLite's latest error as the failure of the work, with its line and a hint. */
 static int database_error(struct sqlite_work *w)
 {
-	int code = sqlite->sqlite3_errcode(w->db) & 0xff,
-	    offset = sqlite_library_error_offset(w->db);
+	int code = sqlite->sqlite3_errcode(w->db) & 0xff; /* the primary result code */
+	int offset = sqlite_library_error_offset(w->db);
 
+	/* If the statement could not be compiled, SQLite may give the position of the error. */
 	if (offset >= 0 && w->prepared == NULL)
 		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
 	w->failure.is_retryable = code == SQLITE_BUSY;
+	/* A DROP TABLE was denied because of an ON DELETE action, or has violated a foreign key. */
 	if (w->would_cascade || (w->dropped.size > 0 && code == SQLITE_CONSTRAINT))
 		w->failure.hint = "DROP TABLE would change or orphan the rows that refer to this "
 				  "table; to rebuild it, start with PRAGMA foreign_keys=OFF";
-	else if (code == SQLITE_AUTH)
+	else if (code == SQLITE_AUTH) /* authorize has denied it */
 		w->failure.hint = "work cannot begin or end a transaction, attach a database, or "
 				  "change a setting on which commit depends";
 	return err_set(&w->why, -EIO, "%s", sqlite->sqlite3_errmsg(w->db));
@@ -154,6 +161,7 @@ static bool parse_integer(struct span text, int64_t *out)
 	bool is_negative = text.data[0] == '-';
 	uint64_t magnitude;
 
+	/* Skip the sign. The magnitude of a negative number may exceed INT64_MAX by 1. */
 	if (num_parse(span_from(text, is_negative || text.data[0] == '+'), 0,
 		      (uint64_t)INT64_MAX + is_negative, &magnitude) < 0)
 		return false;
@@ -161,17 +169,21 @@ static bool parse_integer(struct span text, int64_t *out)
 	return true;
 }
 
+/*
+ * Bind a number as an integer if possible, and otherwise as a double, unless that would round it.
+ */
 static int bind_number(struct sqlite_work *w, int index, const struct txn_parameter *p)
 {
-	size_t digits = 0;
+	size_t significant_digits = 0;
 	int64_t integer;
 	int code;
 
+	/* Count the digits, except leading zeros. The sign and the point sort before '0'. */
 	for (size_t i = 0; i < p->value.len; i++)
-		digits += p->value.data[i] >= (digits == 0 ? '1' : '0');
+		significant_digits += p->value.data[i] >= (significant_digits == 0 ? '1' : '0');
 	if (parse_integer(p->value, &integer)) {
 		code = sqlite->sqlite3_bind_int64(w->prepared, index, integer);
-	} else if (digits <= DBL_DIG) {
+	} else if (significant_digits <= DBL_DIG) {
 		char *text = mem_copy(p->value.data, p->value.len);
 
 		code = sqlite->sqlite3_bind_double(w->prepared, index, strtod(text, NULL));
@@ -214,7 +226,7 @@ static int bind_parameter(struct sqlite_work *w, int index)
 /* --- Statements. */
 
 /* ?1 can stand for a named parameter, so the names of a prepared statement do not reveal it. */
-static int refuse_numbered(struct sqlite_work *w)
+static int refuse_numbered_parameters(struct sqlite_work *w)
 {
 	struct span rest = w->statement.text;
 	struct sql_token token;
@@ -225,25 +237,27 @@ static int refuse_numbered(struct sqlite_work *w)
 	return 0;
 }
 
+/* Compile the current statement and bind its parameters. Return 0 or a negative errno. */
 static int prepare(struct sqlite_work *w)
 {
 	struct span source = w->statement.text;
 	char *text = mem_copy(source.data, source.len);
 	const char *tail = "";
-	int r = refuse_numbered(w);
+	int r = refuse_numbered_parameters(w);
 
-	buf_reset(&w->dropped);
+	buf_reset(&w->dropped); /* authorize notes the table that this statement drops */
 	if (r == 0 && strlen(text) < source.len)
 		r = err_set(&w->why, -EINVAL, "the statement contains a NUL byte");
 	if (r == 0 && sqlite->sqlite3_prepare_v2(w->db, text, -1, &w->prepared, &tail) != SQLITE_OK)
 		r = database_error(w);
+	/* The scanner has cut out one statement, so SQLite must not find a second one. */
 	if (r == 0 && tail[0] != '\0')
 		r = err_set(&w->why, -EINVAL, "cannot determine where the statement ends");
 	mem_free(text);
 	for (int i = 1; r == 0 && i <= sqlite->sqlite3_bind_parameter_count(w->prepared); i++)
 		r = bind_parameter(w, i);
 	w->row_count = 0;
-	w->earlier_changes = sqlite->sqlite3_total_changes(w->db);
+	w->changes_before_statement = sqlite->sqlite3_total_changes(w->db);
 	return r;
 }
 
@@ -258,6 +272,7 @@ static struct span format_real(double real, char *text)
 	return span_str(text);
 }
 
+/* Queue the statement's current result row as a report. Return 0 or -EMSGSIZE. */
 static int add_row(struct sqlite_work *w)
 {
 	int count = sqlite->sqlite3_column_count(w->prepared);
@@ -266,7 +281,8 @@ static int add_row(struct sqlite_work *w)
 						.line = w->statement.line,
 						.columns = columns,
 						.column_count = (size_t)count };
-	char(*reals)[NUMBER_BYTES] = mem_zalloc((size_t)count, sizeof(*reals));
+	/* For each column, room for the text of a reformatted REAL. */
+	char(*real_texts)[NUMBER_BYTES] = mem_zalloc((size_t)count, sizeof(*real_texts));
 	bool is_added;
 
 	for (int i = 0; i < count; i++) {
@@ -282,11 +298,12 @@ static int add_row(struct sqlite_work *w)
 		columns[i].is_null = type == SQLITE_NULL;
 		columns[i].value = span_of(value == NULL ? "" : value,
 					   (size_t)sqlite->sqlite3_column_bytes(w->prepared, i));
+		/* If SQLite's text for a REAL has lost precision, format it with more digits. */
 		if (type == SQLITE_FLOAT && value != NULL && strtod(value, NULL) != real)
-			columns[i].value = format_real(real, reals[i]);
+			columns[i].value = format_real(real, real_texts[i]);
 	}
 	is_added = report_queue_add(&w->rows, "", &row);
-	mem_free(reals);
+	mem_free(real_texts);
 	mem_free(columns);
 	w->row_count++;
 	return is_added ? 0 : err_set(&w->why, -EMSGSIZE, "a result row exceeds 64 MiB");
@@ -300,15 +317,20 @@ static bool count_rows(struct sqlite_work *w, uint64_t *count_out)
 
 	(void)sql_text_next_token(&rest, SQL_TEXT_SQLITE, &first); /* a statement is not empty */
 	*count_out = w->row_count;
-	/* ALTER TABLE can have the result columns of an internal check. */
+	/* A query counts its rows. ALTER TABLE may have the result columns of an internal check. */
 	if (sqlite->sqlite3_column_count(w->prepared) > 0)
 		return !is_token(&first, "alter");
+	/* Of the other statements, only those that change rows have a count. */
 	if (!is_token(&first, "insert") && !is_token(&first, "replace") &&
 	    !is_token(&first, "update") && !is_token(&first, "delete") && !is_token(&first, "with"))
 		return false;
 	*count_out = sqlite_library_change_count(w->db);
-	/* SQLite reports 0 for a view, whatever its INSTEAD OF triggers have changed. */
-	return *count_out > 0 || sqlite->sqlite3_total_changes(w->db) == w->earlier_changes;
+	/*
+	 * SQLite reports 0 for a view, whatever its INSTEAD OF triggers have changed. A count of 0
+	 * is therefore valid only if the total number of changes is the same as before.
+	 */
+	return *count_out > 0 ||
+	       sqlite->sqlite3_total_changes(w->db) == w->changes_before_statement;
 }
 
 /* SQLite ignores PRAGMA foreign_keys within a transaction, but obeys this setting. */
@@ -318,15 +340,18 @@ static void enforce_keys(struct sqlite_work *w, int is_enforced)
 					(int *)NULL);
 }
 
-/* Check the foreign keys if the work has suspended them. Return 1, or a negative errno. */
+/*
+ * At the end of the work, check the foreign keys if the work has suspended them. Return END_OF_WORK
+ * or a negative errno.
+ */
 static int finish_work(struct sqlite_work *w)
 {
 	int code;
 
 	if (!w->suspends_keys)
-		return 1;
+		return END_OF_WORK;
 	enforce_keys(w, true);
-	w->failure.line = 0;
+	w->failure.line = 0; /* a violation belongs to no single statement */
 	code = sqlite->sqlite3_prepare_v2(w->db, "PRAGMA foreign_key_check", -1, &w->prepared,
 					  NULL);
 	if (code == SQLITE_OK)
@@ -334,7 +359,7 @@ static int finish_work(struct sqlite_work *w)
 	if (code == SQLITE_ROW)
 		return err_set(&w->why, -EINVAL, "a row of %s violates a foreign key",
 			       (const char *)sqlite->sqlite3_column_text(w->prepared, 0));
-	return code == SQLITE_DONE ? 1 : database_error(w);
+	return code == SQLITE_DONE ? END_OF_WORK : database_error(w);
 }
 
 static int finish_statement(struct sqlite_work *w)
@@ -351,20 +376,25 @@ static int finish_statement(struct sqlite_work *w)
 	return sql_statement_check_rows(&w->statement, count, &w->why);
 }
 
-/* Prepare the next statement, or take one step in the current one. Return 1 at the end. */
+/*
+ * Prepare the next statement, or take one step in the current one. Return 0 if there is more to do,
+ * END_OF_WORK, or a negative errno.
+ */
 static int step(struct sqlite_work *w)
 {
 	int r;
 
 	if (w->prepared != NULL) {
 		r = sqlite->sqlite3_step(w->prepared);
-		return r == SQLITE_ROW    ? add_row(w)
-		       : r == SQLITE_DONE ? finish_statement(w)
-					  : database_error(w);
+		if (r == SQLITE_ROW)
+			return add_row(w);
+		return r == SQLITE_DONE ? finish_statement(w) : database_error(w);
 	}
 	r = sql_scan_next(&w->scan, &w->statement, &w->why);
 	w->failure.line = r < 0 ? w->scan.error_line : w->statement.line;
-	return r < 0 ? r : r == 0 ? finish_work(w) : prepare(w);
+	if (r < 0)
+		return r;
+	return r == 0 ? finish_work(w) : prepare(w);
 }
 
 struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant_call *call)
