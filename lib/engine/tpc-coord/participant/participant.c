@@ -74,6 +74,16 @@ bool participant_work_is_blank(struct span work)
 	return true;
 }
 
+/* Return whether `path`, the part of an address after the colon, depends on the directory. */
+static bool is_relative_address(const struct participant_type *type, const char *path)
+{
+	if (path[0] == '\0')
+		return false;
+	if (type->has_command)
+		return has_relative_program(path);
+	return type->has_path && path[0] != '/';
+}
+
 char *participant_normalize_address(const char *text)
 {
 	const char *path;
@@ -81,8 +91,7 @@ char *participant_normalize_address(const char *text)
 	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 2 * PATH_MAX);
 	char directory[PATH_MAX];
 
-	if (type == NULL || path[0] == '\0' ||
-	    !(type->has_command ? has_relative_program(path) : type->has_path && path[0] != '/') ||
+	if (type == NULL || !is_relative_address(type, path) ||
 	    getcwd(directory, sizeof(directory)) == NULL)
 		return mem_copy(text, strlen(text));
 	buf_addf(&address, "%s:", type->scheme);

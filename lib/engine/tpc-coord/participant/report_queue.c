@@ -60,6 +60,7 @@ bool report_queue_add(struct buf *queue, const char *name, const struct particip
 	return is_added;
 }
 
+/* Decode the next report and pass it to on_report. If it is malformed, mark w as failed. */
 static void deliver_next(struct wire *w, report_queue_fn *on_report, void *arg)
 {
 	const char *name = read_string(w);
@@ -67,6 +68,7 @@ static void deliver_next(struct wire *w, report_queue_fn *on_report, void *arg)
 	struct participant_report r = { .kind = (enum participant_report_kind)kind,
 					.line = wire_u64(w) };
 	struct participant_column *columns;
+	bool is_known_kind, needs_message;
 
 	r.message = read_string(w);
 	r.sqlstate = read_string(w);
@@ -80,8 +82,9 @@ static void deliver_next(struct wire *w, report_queue_fn *on_report, void *arg)
 		columns[i].is_null = wire_bool(w);
 		columns[i].value = wire_bytes(w, UINT32_MAX);
 	}
-	if (name == NULL || kind > PARTICIPANT_FAILURE ||
-	    (kind != PARTICIPANT_ROW && r.message == NULL))
+	is_known_kind = kind <= PARTICIPANT_FAILURE;
+	needs_message = kind != PARTICIPANT_ROW;
+	if (name == NULL || !is_known_kind || (needs_message && r.message == NULL))
 		wire_fail(w);
 	if (wire_error(w) == 0)
 		on_report(arg, name, &r);
