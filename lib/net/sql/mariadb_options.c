@@ -22,7 +22,7 @@ static const struct {
 	enum option_setting setting;
 	enum mysql_option option;
 	enum option_use use;
-} texts[] = {
+} text_options[] = {
 	{ OPTION_HOST, MARIADB_OPT_HOST, USE_ALWAYS },
 	{ OPTION_SOCKET, MARIADB_OPT_UNIXSOCKET, USE_ALWAYS },
 	{ OPTION_SSL_CA, MYSQL_OPT_SSL_CA, USE_IF_VERIFIED },
@@ -80,11 +80,12 @@ void mariadb_options_apply(MYSQL *db, const struct option_file *o)
 		set_number(db, MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP);
 	if (port_text != NULL && num_parse(span_str(port_text), 0, UINT16_MAX, &port) == 0)
 		set_number(db, MARIADB_OPT_PORT, (unsigned)port);
-	for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
-		const char *text = option_file_text(o, texts[i].setting);
+	/* Pass on the settings that are strings, except those that the TLS level rules out. */
+	for (size_t i = 0; i < ARRAY_COUNT(text_options); i++) {
+		const char *text = option_file_text(o, text_options[i].setting);
 
-		if (text != NULL && is_used(texts[i].use, tls.level))
-			(void)my->mysql_options(db, texts[i].option, text);
+		if (text != NULL && is_used(text_options[i].use, tls.level))
+			(void)my->mysql_options(db, text_options[i].option, text);
 	}
 	if (tls.level != OPTION_TLS_DEFAULT) {
 		set_switch(db, MYSQL_OPT_SSL_ENFORCE, tls.level != OPTION_TLS_DISABLED);

@@ -26,16 +26,19 @@
 #include "base/banned.h"
 
 enum {
-	CELL_BYTES = 384 /* holds any number or time as text */
+	CELL_BYTES = 384, /* holds any number or time as text */
+	FETCH_FAILED = 1 /* the result of mysql_stmt_fetch after an error */
 };
 
 /* --- Parameters. */
 
+/* Bind a value with the type that suits it: a string or BLOB, a 64-bit integer, or a decimal. */
 static void bind_value(MYSQL_BIND *bind, const struct sql_value *value, struct arena *arena)
 {
 	struct span bytes = value->bytes.len > 0 ? value->bytes : SPAN_LITERAL("");
 	bool is_negative = span_starts(bytes, SPAN_LITERAL("-"));
-	struct span digits = span_from(bytes, is_negative || span_starts(bytes, SPAN_LITERAL("+")));
+	bool has_sign = is_negative || span_starts(bytes, SPAN_LITERAL("+"));
+	struct span digits = span_from(bytes, has_sign ? 1 : 0);
 	uint64_t magnitude;
 
 	bind->buffer = (void *)(uintptr_t)bytes.data;
@@ -49,7 +52,7 @@ static void bind_value(MYSQL_BIND *bind, const struct sql_value *value, struct a
 		bind->buffer = integer;
 		bind->buffer_type = MYSQL_TYPE_LONGLONG;
 	} else {
-		bind->buffer_type = MYSQL_TYPE_NEWDECIMAL;
+		bind->buffer_type = MYSQL_TYPE_NEWDECIMAL; /* it has a fraction, or is too large */
 	}
 }
 
@@ -59,7 +62,7 @@ bool mariadb_values_bind(struct mariadb_values *v, MYSQL_STMT *statement, struct
 	MYSQL_BIND *binds;
 
 	if (my->mysql_stmt_param_count(statement) != c->value_count) {
-		sql_session_fail(s, "07001", 0,
+		sql_session_fail(s, "07001" /* wrong number of parameters */, 0,
 				 "the statement has a '?' outside quotes, or a parameter that the "
 				 "server takes for part of a string or comment");
 		return false;
@@ -93,7 +96,10 @@ struct fetched_row {
 	struct sql_column *columns;
 };
 
-/* Pass the row that was just fetched. Values that exceed their cells are fetched again. */
+/*
+ * Pass the row that was just fetched to the session. A value that has been truncated to the fixed
+ * buffer of its cell is fetched again in full. Return false if that fails.
+ */
 static bool pass_row(MYSQL_STMT *statement, struct sql_session *s, const struct fetched_row *row)
 {
 	struct arena arena = ARENA_INIT;
@@ -144,10 +150,11 @@ bool mariadb_values_pass_rows(MYSQL_STMT *statement, struct sql_session *s, uint
 	}
 	*count_out = 0;
 	r = my->mysql_stmt_bind_result(statement, binds);
+	/* Fetch until MYSQL_NO_DATA or an error. pass_row completes a truncated value. */
 	while (r == 0) {
 		r = my->mysql_stmt_fetch(statement);
 		if (r == 0 || r == MYSQL_DATA_TRUNCATED) {
-			r = pass_row(statement, s, &row) ? 0 : 1;
+			r = pass_row(statement, s, &row) ? 0 : FETCH_FAILED;
 			++*count_out;
 		}
 	}
@@ -189,6 +196,7 @@ void mariadb_values_use_warning(struct sql_session *s, MYSQL_ROW row, size_t cou
 	    num_parse(span_str(row[1]), 0, UINT16_MAX, &number) < 0)
 		return;
 	warning.message = row[2];
+	/* It stays a warning unless the statement has parameters and a value was altered. */
 	if (s->call.commands[s->place.command].value_count == 0 ||
 	    state_of_alteration(number) == NULL) {
 		sql_session_pass_warning(s, &warning);

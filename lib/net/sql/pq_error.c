@@ -38,7 +38,7 @@ struct pq_sqlstate pq_error_of_connection(const char *message, struct err *err)
 	struct pq_sqlstate sqlstate = { .text = "" };
 
 	while (span_cut(&rest, '\n', &line)) {
-		size_t at = find_sqlstate(line);
+		size_t sqlstate_offset = find_sqlstate(line);
 
 		/* Omit the indented advice of libpq and the position in the server's source. */
 		if (line.len == 0 || line.data[0] == '\t' ||
@@ -46,10 +46,11 @@ struct pq_sqlstate pq_error_of_connection(const char *message, struct err *err)
 			continue;
 		if (text.size > 0)
 			buf_add_str(&text, "; ");
-		if (at > 0) {
-			memcpy(sqlstate.text, line.data + at, PQ_SQLSTATE_BYTES);
-			buf_add(&text, span_of(line.data, at - 1));
-			line = span_from(line, at + PQ_SQLSTATE_BYTES + 2);
+		/* Take out the SQLSTATE: "FATAL:  28P01: reason" becomes "FATAL: reason". */
+		if (sqlstate_offset > 0) {
+			memcpy(sqlstate.text, line.data + sqlstate_offset, PQ_SQLSTATE_BYTES);
+			buf_add(&text, span_of(line.data, sqlstate_offset - 1));
+			line = span_from(line, sqlstate_offset + PQ_SQLSTATE_BYTES + 2);
 		}
 		buf_add(&text, line);
 	}

@@ -68,7 +68,7 @@ int pq_library_check_address(const char *address, struct err *err)
 		pq->PQconninfoFree(options);
 		return r;
 	}
-	/* The message of libpq quotes parts of the address. */
+	/* libpq's message quotes parts of the address, so hide it if there may be a password. */
 	if (why == NULL || strchr(address, '@') != NULL || strcasestr(address, "password") != NULL)
 		r = err_set(
 			err, -EINVAL,

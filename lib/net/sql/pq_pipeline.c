@@ -54,7 +54,7 @@ static bool needs_types(const struct sql_command *c)
 
 static bool is_binary(const struct pq_pipeline *p, size_t index)
 {
-	return p->known == PQ_TYPES_RESOLVED && p->types[index] == BYTEA_OID;
+	return p->type_state == PQ_TYPES_RESOLVED && p->types[index] == BYTEA_OID;
 }
 
 /* Return whether the value needs its type, and that type may be a domain over bytea. */
@@ -99,6 +99,7 @@ static void check_values(struct pq_pipeline *p, const struct sql_command *c)
 			sql_session_fail_with(p->session, 0, &error);
 }
 
+/* Queue one command with its values, each in text or binary format. Return false on failure. */
 static bool send_command(struct pq_pipeline *p, const struct sql_command *c)
 {
 	struct arena arena = ARENA_INIT;
@@ -114,7 +115,7 @@ static bool send_command(struct pq_pipeline *p, const struct sql_command *c)
 	for (size_t i = 0; i < c->value_count; i++) {
 		values[i] = arena_copy(&arena, c->values[i].bytes);
 		sizes[i] = (int)c->values[i].bytes.len;
-		formats[i] = is_binary(p, i);
+		formats[i] = is_binary(p, i) ? 1 : 0; /* 1: binary, 0: text */
 	}
 	is_sent = pq->PQsendQueryParams(p->db, c->text, (int)c->value_count, NULL, values, sizes,
 					formats, 0);
@@ -122,6 +123,10 @@ static bool send_command(struct pq_pipeline *p, const struct sql_command *c)
 	return is_sent;
 }
 
+/*
+ * Queue the commands that have not been sent yet. If the parameter types of a command are needed,
+ * end the batch with a request for them. Return false if the connection has failed.
+ */
 static bool queue_batch(struct pq_pipeline *p)
 {
 	const struct sql_call *call = &p->session->call;
@@ -129,17 +134,18 @@ static bool queue_batch(struct pq_pipeline *p)
 	for (size_t n = 0; n < BATCH_COMMANDS && p->sent < call->command_count; n++) {
 		const struct sql_command *c = &call->commands[p->sent];
 
-		if (p->known == PQ_TYPES_DECLARED)
+		/* The types are known, but some may be domains, so ask for their base types. */
+		if (p->type_state == PQ_TYPES_DECLARED)
 			return describe_domains(p, c);
-		if (p->known == PQ_TYPES_UNKNOWN && needs_types(c))
+		if (p->type_state == PQ_TYPES_UNKNOWN && needs_types(c))
 			return describe(p, c->text, c->value_count, NULL);
-		if (p->known == PQ_TYPES_RESOLVED)
+		if (p->type_state == PQ_TYPES_RESOLVED)
 			check_values(p, c);
 		if (p->session->outcome != SQL_DONE)
-			return true;
+			return true; /* the call has failed, but the connection is intact */
 		if (!send_command(p, c))
 			return false;
-		p->known = PQ_TYPES_UNKNOWN;
+		p->type_state = PQ_TYPES_UNKNOWN; /* for the next command */
 		p->sent++;
 	}
 	return true;
@@ -161,28 +167,34 @@ bool pq_pipeline_send_more(struct pq_pipeline *p)
 
 /* --- Results. */
 
+/*
+ * Store the parameter types that the server has reported for the next command. A user-defined type
+ * may be a domain over bytea, so it needs a second description, whose result columns have the base
+ * types.
+ */
 static void use_description(struct pq_pipeline *p, const PGresult *result)
 {
 	const struct sql_command *c = &p->session->call.commands[p->sent];
-	bool has_base_types = p->known == PQ_TYPES_DECLARED;
+	bool is_second_description = p->type_state == PQ_TYPES_DECLARED;
 	int column = 0;
 
 	p->types = mem_resize(p->types, c->value_count, sizeof(*p->types));
-	p->known = PQ_TYPES_RESOLVED;
+	p->type_state = PQ_TYPES_RESOLVED;
 	for (size_t i = 0; i < c->value_count; i++) {
 		p->types[i] = pq->PQparamtype(result, (int)i);
-		if (is_unresolved(p, c, i) && has_base_types)
+		if (is_unresolved(p, c, i) && is_second_description)
 			p->types[i] = pq->PQftype(result, column++);
 		else if (is_unresolved(p, c, i))
-			p->known = PQ_TYPES_DECLARED;
+			p->type_state = PQ_TYPES_DECLARED; /* ask for the second description */
 	}
 }
 
-static bool is_escaped(const PGresult *result, int column)
+static bool is_escaped_bytea(const PGresult *result, int column)
 {
 	return pq->PQftype(result, column) == BYTEA_OID && pq->PQfformat(result, column) == 0;
 }
 
+/* Pass one row of a result to the session, with bytea values decoded from their text format. */
 static void pass_row(struct pq_pipeline *p, const PGresult *result, int row)
 {
 	int count = pq->PQnfields(result);
@@ -195,14 +207,14 @@ static void pass_row(struct pq_pipeline *p, const PGresult *result, int row)
 		c->is_null = pq->PQgetisnull(result, row, i);
 		c->value = span_of(pq->PQgetvalue(result, row, i),
 				   (size_t)pq->PQgetlength(result, row, i));
-		if (is_escaped(result, i))
+		if (is_escaped_bytea(result, i))
 			c->value.data = (const char *)pq->PQunescapeBytea(
 				(const unsigned char *)c->value.data, &c->value.len);
 		assert(c->value.data != NULL); /* fails only if out of memory */
 	}
 	sql_session_pass_row(p->session, columns, (size_t)count);
 	for (int i = 0; i < count; i++)
-		if (is_escaped(result, i))
+		if (is_escaped_bytea(result, i))
 			pq->PQfreemem((void *)(uintptr_t)columns[i].value.data);
 	mem_free(columns);
 }
@@ -214,6 +226,7 @@ void pq_pipeline_use_result(struct pq_pipeline *p, PGresult *result)
 
 	if (p->session->outcome != SQL_DONE)
 		return;
+	/* All commands that were sent have finished, so this answers a request for types. */
 	if (p->session->place.command == p->sent) {
 		if (pq->PQnparams(result) > 0) /* not the result of PQsendPrepare */
 			use_description(p, result);
@@ -222,7 +235,8 @@ void pq_pipeline_use_result(struct pq_pipeline *p, PGresult *result)
 	for (int row = 0; row < pq->PQntuples(result); row++, p->rows++)
 		pass_row(p, result, row);
 	if (status == PGRES_SINGLE_TUPLE)
-		return;
+		return; /* the command has more results */
+	/* A query counts the rows it has returned. Other commands may have a count in their tag. */
 	has_count = status == PGRES_TUPLES_OK ||
 		    num_parse(span_str(pq->PQcmdTuples(result)), 0, UINT64_MAX, &p->rows) == 0;
 	sql_session_end_command(p->session, has_count ? &p->rows : NULL);

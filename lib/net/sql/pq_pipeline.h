@@ -25,7 +25,7 @@ struct pq_pipeline {
 	PGconn *db;
 	size_t sent; /* number of commands */
 	uint64_t rows; /* returned by the current command so far */
-	enum pq_types known;
+	enum pq_types type_state;
 	Oid *types;
 };
 

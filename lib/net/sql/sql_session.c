@@ -183,10 +183,12 @@ void sql_session_answer(struct sql_session *s)
 				     .is_outage = s->is_outage,
 				     .has_left_transaction = s->has_left_transaction };
 
+	/* on_answer must not run inside the driver's `run`, so come back from a timer. */
 	if (s->is_starting) {
 		loop_timer_set(s->late, loop_now_ms(s->loop));
 		return;
 	}
+	/* The callback may start another call or free s, so the answer must use only copies. */
 	memcpy(state, s->state, sizeof(state));
 	s->call = (struct sql_call){ .text = NULL };
 	mem_free((void *)(uintptr_t)call.text);

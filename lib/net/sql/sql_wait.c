@@ -41,6 +41,9 @@ int sql_wait_for(const struct sql_wait *w, int fd, int events, int *stop)
 			     w->deadline_ms == UINT64_MAX ? -1 : (int)num_min(left_ms, INT32_MAX));
 		if (w->on_wait != NULL)
 			w->on_wait(w->arg, -1);
+		/*
+		 * Record a wake-up or the deadline. A ready socket still wins, for this call only.
+		 */
 		if (ready > 0 && fds[1].revents != 0)
 			*stop = -EINTR;
 		else if (left_ms == 0)
@@ -52,7 +55,7 @@ int sql_wait_for(const struct sql_wait *w, int fd, int events, int *stop)
 }
 
 /* Wait for a TCP handshake. Return whether limit_ms has passed, with time left for another. */
-static bool is_silent(const struct sql_wait *w, int fd, uint64_t limit_ms)
+static bool has_handshake_timed_out(const struct sql_wait *w, int fd, uint64_t limit_ms)
 {
 	struct sql_wait share = *w;
 	int stop = 0;
@@ -72,12 +75,13 @@ static uint64_t address_deadline_ms(const struct sql_wait *w, uint64_t round)
 
 int sql_wait_connect(const struct sql_wait *w, const struct sql_wait_ops *ops, void *arg)
 {
-	int fd = -1, stop = 0, events = ops->step(arg, 0, &fd);
-	uint64_t round = 1;
+	int fd = -1, stop = 0;
+	int events = ops->step(arg, 0, &fd); /* those to wait for; 0 if connected; or an error */
+	uint64_t round = 1; /* counts the passes over all addresses */
 
 	while (events > 0) {
 		(void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* cannot fail for an open socket */
-		if (!is_silent(w, fd, address_deadline_ms(w, round))) {
+		if (!has_handshake_timed_out(w, fd, address_deadline_ms(w, round))) {
 			int ready = sql_wait_for(w, fd, events, &stop);
 
 			if (stop == -EINTR)
@@ -85,9 +89,10 @@ int sql_wait_connect(const struct sql_wait *w, const struct sql_wait_ops *ops, v
 			events = ready < 0 ? ready : ops->step(arg, ready, &fd);
 			continue;
 		}
+		/* The address does not respond, so make the library go on to the next one. */
 		(void)shutdown(fd, SHUT_RDWR); /* the library reports any error */
 		events = ops->step(arg, POLLOUT, &fd);
-		if (events < 0) {
+		if (events < 0) { /* no address may be left, so start again with the first */
 			round++;
 			ops->reset(arg);
 			events = ops->step(arg, 0, &fd);
