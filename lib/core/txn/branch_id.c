@@ -62,7 +62,7 @@ bool branch_id_read(struct span text, struct branch_id *out)
 {
 	struct span part = { 0 }, rest = text;
 	struct branch_id id = { 0 };
-	char again[BRANCH_ID_BYTES + 1];
+	char canonical[BRANCH_ID_BYTES + 1];
 	uint64_t number = 0;
 
 	if (text.len > BRANCH_ID_BYTES || !span_cut(&rest, '.', &part) ||
@@ -83,8 +83,9 @@ bool branch_id_read(struct span text, struct branch_id *out)
 		return false;
 	id.number = (uint32_t)number;
 	id.gid = rest;
-	branch_id_write(&id, again);
-	if (!span_equal(span_str(again), text))
+	/* Accept only the canonical spelling, for example without leading zeros. */
+	branch_id_write(&id, canonical);
+	if (!span_equal(span_str(canonical), text))
 		return false;
 	*out = id;
 	return true;

@@ -19,12 +19,23 @@ static const char *skip_spaces(const char *text)
 	return text;
 }
 
+/* Return whether `at` is a backslash that escapes the next character, given the open quote. */
+static bool is_escape(const char *at, char quote)
+{
+	if (*at != '\\')
+		return false;
+	if (quote == '"')
+		return at[1] == '"' || at[1] == '\\';
+	return quote == '\0';
+}
+
 /* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
 static bool copy_word(const char **from, char **to)
 {
 	const char *at = *from;
-	char quote = '\0';
+	char quote = '\0'; /* the quote that is open, if any */
 
+	/* The word ends at a space or tab outside quotes. */
 	for (; *at != '\0' && (quote != '\0' || (*at != ' ' && *at != '\t')); at++) {
 		if (*at == quote) {
 			quote = '\0';
@@ -34,11 +45,10 @@ static bool copy_word(const char **from, char **to)
 			quote = *at;
 			continue;
 		}
-		if (*at == '\\' &&
-		    (quote == '\0' || (quote == '"' && (at[1] == '"' || at[1] == '\\'))))
+		if (is_escape(at, quote))
 			at++;
 		if (*at == '\0')
-			return false;
+			return false; /* a trailing backslash */
 		*(*to)++ = *at;
 	}
 	*(*to)++ = '\0';

@@ -93,7 +93,7 @@ static void read_change(struct wire *w, struct arena *arena, struct file_change 
 		wire_fail(w);
 }
 
-static bool is_complete(struct span bytes)
+static bool has_valid_checksum(struct span bytes)
 {
 	struct wire sum;
 
@@ -109,10 +109,11 @@ int file_bundle_read(struct file_bundle *out, struct span bytes, struct arena *a
 	struct file_bundle b = { .timeout_ms = 0 };
 	struct wire w;
 
+	/* Input that ends inside MAGIC is reported below as truncated. */
 	if (bytes.len > 0 && !span_starts(bytes, MAGIC) && !span_starts(MAGIC, bytes))
 		return err_set_hinted(err, -EBADMSG, "the input is not a bundle of files",
 				      "use an address of the form remote-file:COMMAND");
-	if (!is_complete(bytes))
+	if (!has_valid_checksum(bytes))
 		return err_set(err, -EBADMSG, "the input is truncated or corrupt");
 	w = wire_reader(span_of(bytes.data + MAGIC.len, bytes.len - MAGIC.len - CHECKSUM_BYTES));
 	b.timeout_ms = wire_u64(&w);
@@ -126,7 +127,7 @@ int file_bundle_read(struct file_bundle *out, struct span bytes, struct arena *a
 
 		read_change(&w, arena, c);
 		if (wire_error(&w) < 0)
-			break;
+			break; /* reported below as malformed */
 		fault = file_change_check(c);
 		if (fault != NULL)
 			return err_set(err, -EBADMSG, "%.100s: %s", c->name, fault);

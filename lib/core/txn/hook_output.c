@@ -12,7 +12,7 @@
 
 static const char marker[] = "tpc-answer:";
 
-static void release_withheld(struct hook_output *o, struct buf *rest)
+static void release_partial_marker(struct hook_output *o, struct buf *rest)
 {
 	if (o->matched == 0)
 		return;
@@ -21,6 +21,11 @@ static void release_withheld(struct hook_output *o, struct buf *rest)
 	o->is_mid_line = true;
 }
 
+/*
+ * Process one byte of output. Bytes that match the start of the marker are withheld, and counted in
+ * o->matched. The rest of the line after a complete marker is the answer; everything else is
+ * appended to `rest`.
+ */
 static void feed_byte(struct hook_output *o, char c, struct buf *rest)
 {
 	if (o->in_answer) {
@@ -29,14 +34,17 @@ static void feed_byte(struct hook_output *o, char c, struct buf *rest)
 			o->word[o->word_size++] = c;
 		return;
 	}
+	/* Only white space may follow the answer line. */
 	if (o->has_answer && c != '\n' && c != '\r' && c != ' ' && c != '\t')
 		o->is_misplaced = true;
+	/* On a mismatch, the withheld bytes were ordinary output, and matching restarts at c. */
 	if (c != marker[o->matched])
-		release_withheld(o, rest);
+		release_partial_marker(o, rest);
 	if (c != marker[o->matched]) {
 		buf_add_char(rest, c);
 		o->is_mid_line = c != '\n';
 	} else if (++o->matched == sizeof(marker) - 1) {
+		/* The marker is complete. It must have started its line. */
 		o->matched = 0;
 		o->in_answer = o->has_answer = true;
 		o->is_misplaced = o->is_misplaced || o->is_mid_line;
@@ -53,7 +61,7 @@ int hook_output_end(struct hook_output *o, struct buf *rest, struct span *word_o
 {
 	struct span word = span_trim(span_of(o->word, o->word_size));
 
-	release_withheld(o, rest);
+	release_partial_marker(o, rest);
 	if (o->is_misplaced)
 		return err_set(err, -EBADMSG, "'%s' must start the last line of output", marker);
 	if (o->has_answer && word.len == 0)

@@ -60,6 +60,7 @@ int txn_parameters_merge(struct txn_parameters base, struct txn_parameters added
 		items[merged.count++] = added.items[i];
 	if (!is_within_limits(merged))
 		return -EMSGSIZE;
+	/* Copy the names and values, so that the result does not point into the two lists. */
 	for (size_t i = 0; i < merged.count; i++) {
 		items[i].name.data = arena_copy(arena, items[i].name);
 		items[i].value.data = arena_copy(arena, items[i].value);
@@ -89,24 +90,35 @@ bool txn_parameter_type_is_valid(struct span text)
 	       parse_decimal_type(text, &precision, &scale);
 }
 
+/*
+ * Return whether a value fits the type "integer", which has 64 bits, or "decimal(P,S)", which has
+ * at most P - S digits before the point and S after it.
+ */
 static bool is_number_of_type(struct span value, struct span type)
 {
 	bool is_negative = span_starts(value, SPAN_LITERAL("-"));
-	struct span digits = span_from(value, is_negative || span_starts(value, SPAN_LITERAL("+")));
-	size_t point = span_find(digits, '.'), zeros = 0;
+	bool has_sign = is_negative || span_starts(value, SPAN_LITERAL("+"));
+	struct span digits = span_from(value, has_sign ? 1 : 0);
+	size_t point = span_find(digits, '.'); /* digits.len if there is none */
+	size_t leading_zeros = 0;
 	uint64_t precision, scale, magnitude;
 
-	if (point == 0 || point + 1 == digits.len || digits.len > PRECISION_MAX + 1)
+	if (point == 0 || point + 1 == digits.len)
+		return false; /* there is no digit before the point, or none after it */
+	if (digits.len > PRECISION_MAX + 1)
 		return false;
+	/* The magnitude of a negative integer may exceed INT64_MAX by 1. */
 	if (span_equal(type, SPAN_LITERAL("integer")))
-		return num_parse(digits, 0, (uint64_t)INT64_MAX + is_negative, &magnitude) == 0;
+		return num_parse(digits, 0, (uint64_t)INT64_MAX + (is_negative ? 1 : 0),
+				 &magnitude) == 0;
 	for (size_t i = 0; i < digits.len; i++)
 		if (i != point && (digits.data[i] < '0' || digits.data[i] > '9'))
 			return false;
-	while (zeros < point && digits.data[zeros] == '0')
-		zeros++;
-	return parse_decimal_type(type, &precision, &scale) && point - zeros <= precision - scale &&
-	       digits.len - point <= scale + 1;
+	while (leading_zeros < point && digits.data[leading_zeros] == '0')
+		leading_zeros++;
+	/* The length of the fraction, digits.len - point, includes the point itself. */
+	return parse_decimal_type(type, &precision, &scale) &&
+	       point - leading_zeros <= precision - scale && digits.len - point <= scale + 1;
 }
 
 /* Give the parameter the type of this name, and return whether its value fits. */
@@ -131,13 +143,13 @@ int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_param
 
 	for (size_t i = 0; i < parameters->count; i++) {
 		struct txn_parameter p = parameters->items[i];
-		const struct txn_parameter *parameter = txn_parameters_find(declarations, p.name);
+		const struct txn_parameter *declaration = txn_parameters_find(declarations, p.name);
 
-		if (parameter != NULL && !set_type(&p, parameter->value))
+		if (declaration != NULL && !set_type(&p, declaration->value))
 			return err_set(err, -EBADMSG,
 				       "the value of :%.*s does not fit its type, %.*s",
-				       (int)p.name.len, p.name.data, (int)parameter->value.len,
-				       parameter->value.data);
+				       (int)p.name.len, p.name.data, (int)declaration->value.len,
+				       declaration->value.data);
 		items[i] = p;
 	}
 	parameters->items = items;
@@ -179,6 +191,7 @@ struct txn_parameters txn_parameters_read(struct wire *w, struct arena *arena)
 
 		*p = (struct txn_parameter){ .name = wire_bytes(w, TXN_PARAMETER_NAME_BYTES) };
 		p->value = wire_bytes(w, TXN_PARAMETERS_BYTES);
+		/* Reject an invalid name, and one that an earlier parameter already has. */
 		if (!txn_parameter_name_is_valid(p->name) ||
 		    txn_parameters_find(parameters, p->name) != NULL)
 			wire_fail(w);

@@ -68,7 +68,10 @@ static bool is_in_code(struct statement_cursor *c, const struct sql_token *token
 	return c->has_code;
 }
 
-/* Return what is wrong with a token, or NULL. It starts in lines[0] and ends in lines[last]. */
+/*
+ * Return what is wrong with a token that is not closed, or that is quoted and spans lines, or NULL
+ * if it is harmless. The token starts in lines[0] and ends in lines[last].
+ */
 static const char *find_problem(const struct sql_token *token, const struct txn_plan_line *lines,
 				size_t last, struct statement_cursor *cursor)
 {
@@ -80,6 +83,7 @@ static const char *find_problem(const struct sql_token *token, const struct txn_
 	if (!is_in_code(cursor, token))
 		return "a dollar-quoted string can span lines only in DO, CREATE FUNCTION and "
 		       "CREATE PROCEDURE";
+	/* A gap in the line numbers means that the parser has dropped a comment line. */
 	if (lines[last].number - lines[0].number != last)
 		return "the dollar-quoted string would lose a line that starts with #";
 	for (size_t i = 0; i < last; i++)
@@ -96,11 +100,13 @@ int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err
 
 	if (!txn_plan_work_is_sql(part->address, &cursor.scan.kind))
 		return 0;
+	/* Examine each quoted token that spans lines, and any token that is not closed. */
 	while (sql_scan_next_long_quote(work, cursor.scan.kind, &quote)) {
 		const struct txn_plan_line *line = &part->work_lines[quote.line - 1];
 		const char *problem =
 			find_problem(&quote.token, line, quote.last_line - quote.line, &cursor);
 
+		/* If a string may end at \', that is the likely cause, so explain the rule. */
 		if (problem != NULL && cursor.scan.kind == SQL_TEXT_POSTGRES &&
 		    sql_text_has_ambiguous_string(work))
 			return err_set_hinted(

@@ -84,14 +84,18 @@ struct txn_entry *txn_table_find_branch(const struct txn_table *table, const str
 	return t != NULL && txn_description_has_branch(&t->description, id) ? t : NULL;
 }
 
-static struct txn_entry *add(struct txn_table *table, uint64_t number)
+/* Return the entry with this transaction number, and create it if there is none. */
+static struct txn_entry *find_or_add(struct txn_table *table, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];
 	struct tree_node *node = tree_add(&table->txns, number_key(number, key));
 	struct txn_entry *t = node->value;
 
 	if (t == NULL) {
-		/* A replay adds thousands of entries, which rarely use many of their parts. */
+		/*
+		 * Leave the large array of participants uninitialized: a replay adds thousands of
+		 * entries, which rarely use much of it.
+		 */
 		t = mem_alloc(sizeof(*t));
 		memset(t, 0, offsetof(struct txn_entry, description.parts));
 		t->number = number;
@@ -142,8 +146,12 @@ static void claim_name(struct txn_table *table, struct txn_entry *t)
 		name->value = t;
 }
 
-/* Adopt the latest valid description, because later records contain more evidence. */
-static bool describe(struct txn_table *table, struct txn_entry *t, struct span bytes)
+/*
+ * Replace the entry's description with the one in `bytes`, because later records contain more
+ * evidence. Ignore it if it is missing, malformed, or has another name. Return whether the entry
+ * has a description afterwards; is_damaged means that it has none.
+ */
+static bool update_description(struct txn_table *table, struct txn_entry *t, struct span bytes)
 {
 	struct txn_description d;
 	char *body;
@@ -160,7 +168,7 @@ static bool describe(struct txn_table *table, struct txn_entry *t, struct span b
 	t->bytes = span_of(body, bytes.len);
 	txn_description_copy(&t->description, &d);
 	if (t->is_damaged)
-		claim_name(table, t);
+		claim_name(table, t); /* this is the entry's first description */
 	t->is_damaged = false;
 	return true;
 }
@@ -195,10 +203,18 @@ static void forget(struct txn_entry *t, const struct txn_log_record *r)
 	t->is_ended = true;
 }
 
-static bool end(struct txn_entry *t, const struct txn_log_record *r)
+/*
+ * Apply an END or MIXED record: the time, the final answer of each branch, and the flags. Return
+ * false if the record is damaged.
+ */
+static bool apply_end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
-	/* If an operator has decided in place of the last agent, the agent may have committed. */
+	/*
+	 * t->reason is set if an operator has decided. If that was in place of the last agent, the
+	 * agent may have committed, so the abort is certain only in a repeatable transaction that
+	 * has no agent.
+	 */
 	bool is_certain =
 		t->reason == NULL || (t->description.is_repeatable && t->agent == TXN_NO_BRANCH);
 	bool is_plain_abort =
@@ -211,26 +227,30 @@ static bool end(struct txn_entry *t, const struct txn_log_record *r)
 	for (uint32_t i = 0; i < t->description.count; i++) {
 		uint8_t answer = wire_u8(&w);
 
+		/* An invalid answer counts as an unknown outcome. */
 		t->answers[i] = answer <= TXN_HEURISTIC_HAZARD ? answer : TXN_HEURISTIC_HAZARD;
 		is_plain_abort = is_plain_abort && answer < TXN_HEURISTIC_COMMIT;
 	}
 	flags = wire_u8(&w);
 	t->is_late = (flags & TXN_END_LATE) != 0;
+	/* The name is free for reuse only after a certain abort without heuristic outcomes. */
 	t->is_released = (flags & TXN_END_RELEASED) != 0 && is_plain_abort && !r->is_lost;
 	return !r->is_lost && wire_error(&w) == 0;
 }
 
-/* Apply a record that refers to an existing transaction. */
+/*
+ * Apply a record that refers to an existing transaction. Return false if it is damaged or invalid.
+ */
 static bool update(struct txn_entry *t, const struct txn_log_record *r)
 {
 	switch (r->kind) {
 	case TXN_RECORD_MIXED:
 	case TXN_RECORD_END:
-		return end(t, r);
+		return apply_end(t, r);
 	case TXN_LOG_FORGOTTEN:
 		forget(t, r);
 		return true;
-	case TXN_LOG_RESOLVED:
+	case TXN_LOG_RESOLVED: /* the body is the reason for an operator's decision */
 		mem_free(t->reason);
 		t->reason = mem_copy(r->body.len == 0 ? "" : r->body.data, r->body.len);
 		return !r->is_lost;
@@ -247,7 +267,7 @@ static bool is_agent_known(const struct txn_entry *t)
 		(t->description.parts[t->agent].capabilities & TXN_CAN_COMMIT_ALONE) != 0);
 }
 
-static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
+static bool advance_last_record(struct txn_entry *t, enum txn_record last, uint32_t agent)
 {
 	/* A compaction repeats earlier records, so never move backward. */
 	if (last > t->last)
@@ -257,7 +277,11 @@ static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
 	return t->is_damaged || is_agent_known(t);
 }
 
-/* If this record is lost, the participant is simply logged again on its next use. */
+/*
+ * Apply a TXN_LOG_PARTICIPANT record, whose body is a byte of capabilities and an address. Return
+ * false if its size is invalid. If this record is lost, the participant is simply logged again on
+ * its next use.
+ */
 static bool add_participant(struct txn_table *table, struct span body)
 {
 	struct tree_node *node;
@@ -265,11 +289,12 @@ static bool add_participant(struct txn_table *table, struct span body)
 	if (body.len < 2 || body.len > TXN_PLAN_ADDRESS_BYTES + 1)
 		return false;
 	node = tree_find(&table->participants, span_from(body, 1));
-	if (body.data[0] == 0) {
+	if (body.data[0] == 0) { /* no capabilities: the participant is removed */
 		if (node != NULL)
 			tree_remove(&table->participants, node);
 		return true;
 	}
+	/* The node stores the capabilities in place of a pointer. */
 	tree_add(&table->participants, span_from(body, 1))->value =
 		(void *)(uintptr_t)(uint8_t)body.data[0];
 	return true;
@@ -288,7 +313,12 @@ void txn_log_write_lost(struct wire_writer *w, const struct txn_entry *t)
 	txn_entry_copy_end(t, w);
 }
 
-/* This is one record, because recovery would take a lone commit record for an unfinished commit. */
+/*
+ * Apply a TXN_LOG_LOST record, which says that a participant has lost a finished commit. Its body
+ * is a description followed by the body of a MIXED record, and it acts like a COMMIT and a MIXED
+ * record. They are combined because recovery would take a lone commit record for an unfinished
+ * commit.
+ */
 static bool apply_lost(struct txn_table *table, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
@@ -301,30 +331,36 @@ static bool apply_lost(struct txn_table *table, const struct txn_log_record *r)
 		return false;
 	mixed.body =
 		span_from(r->body, (size_t)(description.data - r->body.data) + description.len);
-	t = add(table, r->number);
-	(void)describe(table, t, description); /* it is valid */
-	return advance(t, TXN_RECORD_COMMIT, 0) && end(t, &mixed);
+	t = find_or_add(table, r->number);
+	(void)update_description(table, t, description); /* it is valid */
+	return advance_last_record(t, TXN_RECORD_COMMIT, /* agent, unused */ 0) &&
+	       apply_end(t, &mixed);
 }
 
 bool txn_table_apply(struct txn_table *table, const struct txn_log_record *r)
 {
+	/* The kind of an agent record is TXN_LOG_AGENT plus the number of the agent's branch. */
 	bool is_agent = r->kind >= TXN_LOG_AGENT && r->kind < TXN_LOG_AGENT + TXN_BRANCHES_MAX;
 	struct txn_entry *t;
-	bool is_good;
+	bool has_description;
 
 	if (r->kind == TXN_LOG_PARTICIPANT)
 		return add_participant(table, r->body);
 	if (r->kind == TXN_LOG_LOST)
 		return apply_lost(table, r);
 	if (r->kind == TXN_LOG_TIMELINE)
-		return true;
+		return true; /* another module reads it */
+	/* These records carry the full description, so any of them can create the entry. */
 	if (is_agent || r->kind == TXN_RECORD_BEGIN || r->kind == TXN_RECORD_COMMIT ||
 	    r->kind == TXN_RECORD_ABORT) {
-		t = add(table, r->number);
-		is_good = describe(table, t, r->body);
-		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
-			       is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0) &&
-		       is_good;
+		enum txn_record record;
+		uint32_t agent;
+
+		t = find_or_add(table, r->number);
+		has_description = update_description(table, t, r->body);
+		record = is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind;
+		agent = is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0;
+		return advance_last_record(t, record, agent) && has_description;
 	}
 	t = txn_table_find(table, r->number);
 	return t == NULL || update(t, r);
@@ -374,25 +410,32 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	struct txn_log_record r = { .kind = (uint16_t)(TXN_LOG_AGENT + t->agent),
 				    .number = t->number,
 				    .body = t->bytes };
-	uint8_t room[8 + TXN_BRANCHES_MAX + 1];
+	uint8_t room[TXN_LOG_TIME_BYTES + TXN_BRANCHES_MAX + 1]; /* time, answers and flags */
 	struct wire_writer w = wire_writer(room, sizeof(room));
 
-	/* Recovery needs to know the agent even after the decision. */
+	/* The agent record, if it is the latest. Recovery needs it even after the decision. */
 	if (t->agent != TXN_NO_BRANCH && (t->last == TXN_RECORD_AGENT || !t->is_ended))
 		copy(arg, &r);
+
+	/* The latest of the begin, commit and abort records, with the same description. */
 	r.kind = (uint8_t)t->last;
 	if (t->last != TXN_RECORD_AGENT)
 		copy(arg, &r);
+
+	/* The reason for an operator's decision, if there was one. */
 	r = (struct txn_log_record){ .kind = TXN_LOG_RESOLVED, .number = t->number };
 	r.body = span_str(t->reason == NULL ? "" : t->reason);
 	if (t->reason != NULL)
 		copy(arg, &r);
+
+	/* The record that has ended the transaction. */
 	if (!t->is_ended)
 		return;
 	txn_entry_copy_end(t, &w);
-	r.kind = t->is_abandoned ? TXN_LOG_FORGOTTEN
-		 : t->is_mixed   ? TXN_RECORD_MIXED
-				 : TXN_RECORD_END;
+	if (t->is_abandoned)
+		r.kind = TXN_LOG_FORGOTTEN;
+	else
+		r.kind = t->is_mixed ? TXN_RECORD_MIXED : TXN_RECORD_END;
 	r.body = span_of(room, w.used);
 	copy(arg, &r);
 }
