@@ -71,8 +71,10 @@ struct span namespace_prefix_of_key(struct span key)
 
 	if (!span_starts(key, root))
 		return span_of(key.data, 0);
-	size = root.len + span_find(span_from(key, root.len), '/') + 1;
-	return span_of(key.data, size <= key.len && size < NAMESPACE_PREFIX_BYTES ? size : 0);
+	size = root.len + span_find(span_from(key, root.len), '/') + 1; /* through the slash */
+	if (size > key.len || size >= NAMESPACE_PREFIX_BYTES)
+		return span_of(key.data, 0); /* there is no slash, or the name is too long */
+	return span_of(key.data, size);
 }
 
 /* An empty key stays empty: the store refuses it, and as the end of a range it means "one key". */

@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	ITEMS_SURE = 10, /* this many fit in a response even at the maximum size */
+	ITEMS_THAT_FIT = 10, /* this many fit in a response even at the maximum size */
 	ITEMS_MAX = 10000, /* with PAGE_BYTES, this fits the work limit of every store */
 	PAGE_BYTES = 16 << 20
 };
@@ -21,25 +21,27 @@ enum {
 struct pages pages_of(struct kv_range range)
 {
 	return (struct pages){ .range = range,
-			       .items_max = ITEMS_SURE,
+			       .items_max = ITEMS_THAT_FIT,
 			       .from = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
 }
 
 /* Continue after the last key of the reply, with a limit that suits the sizes of its items. */
 static void advance_range(struct pages *p, const struct kv_reply *reply)
 {
-	uint64_t bytes = 1, count = reply->item_count;
+	uint64_t bytes = 1; /* not 0, because it is a divisor */
+	uint64_t count = reply->item_count;
 
 	for (size_t i = 0; i < reply->item_count; i++)
 		bytes += reply->items[i].key.len + reply->items[i].value.len;
 	p->items_max = PAGE_BYTES * count / bytes;
-	if (p->items_max < ITEMS_SURE)
-		p->items_max = ITEMS_SURE;
+	if (p->items_max < ITEMS_THAT_FIT)
+		p->items_max = ITEMS_THAT_FIT;
 	if (p->items_max > ITEMS_MAX)
 		p->items_max = ITEMS_MAX;
+	/* The later pages are read at the revision of the first one. */
 	if (p->range.revision == 0)
 		p->range.revision = reply->revision;
-	if (p->range.limit != 0)
+	if (p->range.limit != 0) /* 0 means no limit */
 		p->range.limit -= count;
 	p->range.keys.key = store_key_after(reply->items[count - 1].key, &p->from);
 }
@@ -49,6 +51,7 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range = p->range };
 	enum store_result result;
+	bool is_later_page;
 
 	if (op.range.limit == 0 || op.range.limit > p->items_max)
 		op.range.limit = p->items_max;
@@ -57,12 +60,18 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 		op.range.limit /= 2;
 		result = store_run_op(s, op, reply, err);
 	}
-	if (result == STORE_UNAVAILABLE && p->from.size > 0 && op.range.limit > ITEMS_SURE) {
-		op.range.limit = ITEMS_SURE; /* these values may be larger than earlier ones */
+	/*
+	 * The limit of a later page is estimated from earlier values. If these values are larger,
+	 * the response may not fit, so try again with a limit that always does.
+	 */
+	is_later_page = p->from.size > 0;
+	if (result == STORE_UNAVAILABLE && is_later_page && op.range.limit > ITEMS_THAT_FIT) {
+		op.range.limit = ITEMS_THAT_FIT;
 		result = store_run_op(s, op, reply, err);
 	}
 	if (result != STORE_DONE)
 		return result;
+	/* Stop at the end of the range, or when the caller's own limit is used up. */
 	p->is_over = reply->item_count == 0 || !reply->results[0].has_more ||
 		     reply->item_count == p->range.limit;
 	if (!p->is_over)

@@ -17,7 +17,11 @@
 
 #include "base/banned.h"
 
-/* Append the hosts and the database of a URL that has neither credentials nor a query. */
+/*
+ * Append the hosts and the database from `rest`, which is the part "HOST[,HOST...][/DATABASE]" of a
+ * URL, without credentials or a query. An invalid host may be part of a secret, so it becomes
+ * "***", and ends the output.
+ */
 static void add_location(struct buf *out, enum url_scheme scheme, struct span rest)
 {
 	struct span item;
@@ -29,34 +33,49 @@ static void add_location(struct buf *out, enum url_scheme scheme, struct span re
 
 		buf_addf(out, "%s%s", comma, url_scheme_prefix(url.scheme));
 		buf_add(out, is_valid ? url.authority : SPAN_LITERAL("***"));
-		if (is_valid && !url_scheme_is_http(scheme) && trace_is_plain(url.path))
-			buf_add(out, url.path);
-		if (!is_valid || url.path.len > 1)
+		if (!is_valid)
 			return;
+		/* Except in an HTTP URL, the path names the database. */
+		if (!url_scheme_is_http(scheme) && trace_is_plain(url.path))
+			buf_add(out, url.path);
+		if (url.path.len > 1)
+			return; /* a path other than "/" ends the list of hosts */
 	}
 }
 
+/* Return whether a URL without its query names a file or a Lease, and so has no credentials. */
+static bool is_file_or_lease(struct span address)
+{
+	if (span_starts(address, SPAN_LITERAL("local:")))
+		return true;
+	return span_starts(address, SPAN_LITERAL("kubernetes:")) &&
+	       trace_is_plain(span_from(address, strlen("kubernetes:")));
+}
+
+/* Append the parts of a store URL that cannot hold a secret, and "***" in place of credentials. */
 static void add_url(struct buf *out, const char *url)
 {
-	struct span head = span_of(url, strcspn(url, "?")), name = namespace_of_url(span_str(url));
+	struct span before_query = span_of(url, strcspn(url, "?"));
+	struct span namespace_name = namespace_of_url(span_str(url));
 	enum url_scheme scheme = url_scheme(url);
-	const char *prefix = url_scheme_prefix(scheme), *at = strrchr(url, '@');
+	const char *prefix = url_scheme_prefix(scheme);
+	const char *at_sign = strrchr(url, '@'); /* ends the credentials */
+	bool has_at_in_query = at_sign != NULL && at_sign > url + before_query.len;
 
-	if (span_starts(head, SPAN_LITERAL("local:")) ||
-	    (span_starts(head, SPAN_LITERAL("kubernetes:")) &&
-	     trace_is_plain(span_from(head, strlen("kubernetes:"))))) {
-		buf_add(out, head);
-	} else if (prefix[0] == '\0' || (at != NULL && at > url + head.len)) {
-		buf_addf(out, "%s***", prefix); /* any part could belong to a password */
+	if (is_file_or_lease(before_query)) {
+		buf_add(out, before_query);
+	} else if (prefix[0] == '\0' || has_at_in_query) {
+		/* With an unknown scheme or such an @, any part could belong to a password. */
+		buf_addf(out, "%s***", prefix);
 		return;
 	} else {
-		buf_addf(out, "%s%s", prefix, at != NULL ? "***@" : "");
+		buf_addf(out, "%s%s", prefix, at_sign != NULL ? "***@" : "");
 		add_location(out, scheme,
-			     at != NULL ? span_from(head, (size_t)(at + 1 - url))
-					: url_after_scheme(head));
+			     at_sign != NULL ? span_from(before_query, (size_t)(at_sign + 1 - url))
+					     : url_after_scheme(before_query));
 	}
-	if (name.len > 0 && namespace_validate_url(url) == NULL)
-		buf_addf(out, "?namespace=%.*s", (int)name.len, name.data);
+	if (namespace_name.len > 0 && namespace_validate_url(url) == NULL)
+		buf_addf(out, "?namespace=%.*s", (int)namespace_name.len, namespace_name.data);
 }
 
 void store_trace_url(const char *url, const char *source)
