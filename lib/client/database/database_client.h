@@ -35,7 +35,7 @@ struct database_client {
 	struct store store;
 	struct database_driver *driver;
 	uint64_t timeout_ms;
-	uint64_t seen; /* the highest revision received */
+	uint64_t seen_revision; /* the highest revision received */
 	struct database_request request;
 	const struct kv_program *program; /* see struct database_call */
 	uint64_t deadline_ms; /* for the request; may be lowered before it is sent */
@@ -47,7 +47,7 @@ struct database_client {
 	uint64_t refused_ms; /* when the last of them ended */
 	pid_t pid; /* the process that the connection belongs to */
 	uint64_t answered_ms; /* when the server last responded */
-	uint64_t replies, poll_replies; /* counts of all replies, and of those to watches */
+	uint64_t replies, watch_replies; /* counts of all replies, and of those to watches */
 	uint64_t lock_leases; /* granted and not revoked */
 	bool is_waiter; /* the latest watch was opened in the queue of a lock */
 	bool is_far_back; /* if is_waiter: the latest poll showed that no handover is near */

@@ -21,10 +21,11 @@ enum {
 	IF_FIELDS = 3,
 	CONDITION_FIELDS = 5,
 	RANGE_FIELDS = 12,
-	DELETE_FIELDS = 4
+	DELETE_FIELDS = 4,
+	RANGE_REVISION_INDEX = 3 /* in "range KEY END REVISION ..." */
 };
 
-static bool is(struct span field, const char *text)
+static bool field_is(struct span field, const char *text)
 {
 	return span_equal(field, span_str(text));
 }
@@ -62,7 +63,7 @@ static bool holds(const struct span *condition)
 
 	if (number_of(condition[2]) == KV_COMPARE_VALUE)
 		return false;
-	if (is(operand, "0"))
+	if (field_is(operand, "0"))
 		return result == KV_COMPARE_EQUAL;
 	return result == KV_COMPARE_NOT_EQUAL ||
 	       result == (operand.data[0] == '-' ? KV_COMPARE_GREATER : KV_COMPARE_LESS);
@@ -80,22 +81,28 @@ static size_t run_if(const struct span *program, size_t at, struct database_requ
 	return is_true ? end : number_of(program[at + 2]) - 1;
 }
 
+/*
+ * Run the `count` fields of a program on an empty store, and append the results to reply. Return
+ * false at a put, which would change the store.
+ */
 static bool run(const struct span *program, size_t count, struct database_request *reply)
 {
 	for (size_t at = 0; at < count;) {
-		if (is(program[at], "put"))
+		if (field_is(program[at], "put"))
 			return false;
-		if (is(program[at], "if")) {
+		if (field_is(program[at], "if")) {
 			at = run_if(program, at, reply);
-		} else if (is(program[at], "goto")) {
-			at = number_of(program[at + 1]) - 1;
-		} else if (is(program[at], "delete")) {
-			add_words(reply, "0 0 0");
+		} else if (field_is(program[at], "goto")) {
+			at = number_of(program[at + 1]) - 1; /* targets count from 1 */
+		} else if (field_is(program[at], "delete")) {
+			add_words(reply, "0 0 0"); /* revision, keys deleted, items */
 			at += DELETE_FIELDS;
-		} else if (is(program[at + 3], "0")) { /* a range at the current revision */
-			add_words(reply, "0 0 0 0");
+		} else if (field_is(program[at + RANGE_REVISION_INDEX], "0")) {
+			/* Only "range" is left. Revision 0 means the current one. */
+			add_words(reply, "0 0 0 0"); /* revision, keys, has_more, items */
 			at += RANGE_FIELDS;
 		} else {
+			/* A range at a specific revision; an empty store has none yet. */
 			refuse(reply, KV_ERR_FUTURE_REVISION);
 			break;
 		}
@@ -108,21 +115,25 @@ bool database_empty_answer(const struct span *request, size_t count, struct data
 	const struct span verb = request[1], *arguments = request + HEADER_FIELDS;
 
 	database_request_clear(reply);
-	add_words(reply, "ok 0");
-	if (is(verb, "run"))
+	add_words(reply, "ok 0"); /* the status and the revision */
+	if (field_is(verb, "run"))
 		return run(arguments, count - HEADER_FIELDS, reply);
-	if (is(verb, "watch") && number_of(arguments[2]) <= 1) {
-		add_words(reply, "1 0 0");
-	} else if (is(verb, "watch")) {
+	/* In "watch KEY END FROM", a FROM of 0 (from now on) or 1 suits an empty store. */
+	if (field_is(verb, "watch") && number_of(arguments[2]) <= 1) {
+		add_words(reply, "1 0 0"); /* next revision, position in the queue, events */
+	} else if (field_is(verb, "watch")) {
 		refuse(reply, KV_ERR_COMPACTED); /* the revision is from a store that is gone */
-	} else if (is(verb, "renew") || is(verb, "confirm") || is(verb, "extend")) {
-		add_words(reply, "0");
-	} else if (is(verb, "remaining") || is(verb, "revoke")) {
+	} else if (field_is(verb, "renew") || field_is(verb, "confirm") ||
+		   field_is(verb, "extend")) {
+		add_words(reply, "0"); /* a TTL of 0: the lease does not exist */
+	} else if (field_is(verb, "remaining") || field_is(verb, "revoke")) {
 		refuse(reply, KV_ERR_LEASE_NOT_FOUND);
-	} else if (is(verb, "inspect")) {
+	} else if (field_is(verb, "inspect")) {
 		add_words(reply, INSPECTION);
 		database_request_add(reply, SPAN_LITERAL(WARNING));
-	} else if (!is(verb, "accept-loss") && !is(verb, "end-recovery")) {
+	} else if (field_is(verb, "accept-loss") || field_is(verb, "end-recovery")) {
+		return true; /* there is no loss or recovery period, so nothing changes */
+	} else {
 		return false;
 	}
 	return true;

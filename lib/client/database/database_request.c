@@ -104,6 +104,7 @@ static void add_flags(struct database_request *r, const char *letters, const boo
 	database_request_add(r, span_of(flags, count));
 }
 
+/* Append a "range" instruction. Its flags are k for keys only, and c for the count only. */
 static void add_range(struct database_request *r, const struct kv_range *range)
 {
 	const bool flags[] = { range->is_keys_only, range->is_count_only };
@@ -152,6 +153,10 @@ static void resolve_jump(struct database_request *r, size_t jump)
 	r->fields[jump] = number_field(r, r->count - HEADER_FIELDS + 1);
 }
 
+/*
+ * Append the "if" instruction for the transaction at index op, with its conditions. Return the
+ * transaction with the jump that is taken if a condition fails, for the caller to resolve.
+ */
 static struct open_txn add_if(struct database_request *r, const struct kv_program *p, size_t op)
 {
 	const struct kv_txn *txn = &p->ops[op].txn;
@@ -225,8 +230,10 @@ enum kv_error database_request_add_program(struct database_request *r, const str
 	for (size_t i = 0; i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
 
+		/* Close the transactions that ended before this operation. */
 		while (depth > 0 && txns[depth - 1].op != op->parent)
 			resolve_jump(r, txns[--depth].jump);
+		/* This is the first operation in the failure branch of its transaction. */
 		if (depth > 0 && op->in_failure && !txns[depth - 1].is_in_failure)
 			begin_failure_list(r, &txns[depth - 1]);
 		if (op->type == KV_OP_RANGE)
@@ -236,7 +243,7 @@ enum kv_error database_request_add_program(struct database_request *r, const str
 		else if (op->type == KV_OP_DELETE)
 			add_delete(r, &op->del);
 		else
-			txns[depth++] = add_if(r, p, i);
+			txns[depth++] = add_if(r, p, i); /* a transaction opens */
 	}
 	while (depth > 0)
 		resolve_jump(r, txns[--depth].jump);

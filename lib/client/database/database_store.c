@@ -70,11 +70,12 @@ static enum database_effect effect_of(const struct kv_program *program)
 	return DATABASE_READ;
 }
 
+/* Implement store_run: check and encode the program, send it, and decode its results. */
 static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
 	struct database_client *c = as_client(s);
-	struct kv_program linked = *program;
+	struct kv_program linked = *program; /* kv_program_check links operations to parents */
 	enum store_result result;
 
 	database_client_begin(c, "run");
@@ -83,7 +84,7 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 		reply->error = database_request_add_program(&c->request, &linked);
 	if (reply->error != KV_OK)
 		return refuse(reply->error, err);
-	c->program = &linked;
+	c->program = &linked; /* for a driver that runs programs in the client */
 	result = database_client_send(c, effect_of(&linked), err);
 	c->program = NULL;
 	reply->error = c->reply.error;
@@ -124,18 +125,20 @@ static const char *lease_kind(enum store_owner owner)
 	return owner == STORE_KEYS ? "keys" : "plain";
 }
 
+/* Implement store_lease_grant. The client chooses the ID of the lease. */
 static enum store_result grant_lease(struct store *s, enum store_owner owner, uint64_t *ttl_s,
 				     uint64_t *lease_out, struct err *err)
 {
 	bool is_lock = owner == STORE_PROCESS || owner == STORE_HOST;
-	bool is_keys = owner == STORE_KEYS || owner == STORE_HOLDER;
+	bool is_granted_in_recovery = owner == STORE_KEYS || owner == STORE_HOLDER;
 	uint64_t id = random_lease_id(), granted_s = *ttl_s == 0 ? 1 : *ttl_s;
 	struct database_client *c = begin(s, "grant", id);
 	enum store_result result;
 
 	if (granted_s > LIMIT_LEASE_S)
 		return refuse(KV_ERR_LEASE_TTL_TOO_LARGE, err);
-	if (!is_keys && clock_now_ms() < c->next_grant_ms)
+	/* During a recovery period, ask the server only occasionally. */
+	if (!is_granted_in_recovery && clock_now_ms() < c->next_grant_ms)
 		return database_client_report_recovery(c, err);
 	database_request_add_number(&c->request, granted_s);
 	database_request_add(&c->request, span_str(lease_kind(owner)));
@@ -148,8 +151,8 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 		return result;
 	if (is_lock)
 		c->lock_leases++;
-	if (!is_keys)
-		s->recovery_end_ms = 0;
+	if (!is_granted_in_recovery)
+		s->recovery_end_ms = 0; /* this grant shows that any recovery period is over */
 	*ttl_s = granted_s;
 	*lease_out = id;
 	return STORE_DONE;
@@ -239,6 +242,7 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	return result;
 }
 
+/* Implement store_end_recovery, and explain each way in which the server can refuse it. */
 static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t revision,
 				      struct err *err)
 {
@@ -257,14 +261,14 @@ static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t
 			"use a time of at least that TTL; only if the job of that lock has "
 			"ended, free the lock with 'dlock release' or 'paxosctl lease revoke', as "
 			"paxosctl-cluster(1) describes, and try again");
-	else if (c->reply.error == KV_ERR_COMPACTED)
+	else if (c->reply.error == KV_ERR_COMPACTED) /* `revision` is outdated */
 		err_set_hinted(
 			err, 0,
 			ERR_TEXT("store %s: another recovery period may have begun while this "
 				 "command ran",
 				 c->driver->name),
 			"check the locks again, and then repeat the command");
-	else if (c->reply.error == KV_ERR_MALFORMED)
+	else if (c->reply.error == KV_ERR_MALFORMED) /* the verb is unknown */
 		err_set_hinted(err, 0,
 			       ERR_TEXT("store %s: cannot end the recovery period: the store's "
 					"functions are from a release without end-recovery",
@@ -273,18 +277,22 @@ static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t
 	return result;
 }
 
-/* The request has the current revision, so that a late copy cannot accept a later loss. */
+/*
+ * Implement store_loss_accept. The request carries the current revision, so that a late copy cannot
+ * accept a later loss.
+ */
 static enum store_result accept_loss(struct store *s, struct err *err)
 {
 	struct database_client *c = as_client(s);
 	struct store_info info = { .revision = 0 };
-	enum store_result result = inspect(s, &info, err);
+	enum store_result result = inspect(s, &info, err); /* updates c->seen_revision */
 
 	if (result != STORE_DONE)
 		return result;
-	result = send_command(begin(s, "accept-loss", c->seen), DATABASE_IDEMPOTENT, err);
+	result = send_command(begin(s, "accept-loss", c->seen_revision), DATABASE_IDEMPOTENT, err);
 	if (result != STORE_REFUSED || c->reply.error != KV_ERR_COMPACTED)
 		return result;
+	/* The revision has been compacted since, so the loss may be newer than the request. */
 	err_set_hinted(err, 0,
 		       ERR_TEXT("store %s: it may have lost data again while this command ran",
 				c->driver->name),
