@@ -104,12 +104,14 @@ struct op_cursor {
 
 static Api__TxnRequest *txn_request(struct op_cursor *at, const struct kv_txn *txn);
 
+/* Convert the operation at the cursor, with any nested ones, and advance the cursor past them. */
 static Api__RequestOp *next_op(struct op_cursor *at)
 {
 	Api__RequestOp *r = arena_alloc(at->arena, 1, sizeof(*r));
 	const struct kv_op *op = &at->program->ops[at->op++];
 
 	api__request_op__init(r);
+	/* The union numbers its cases as enum kv_op_type does. */
 	r->request_case = (Api__RequestOp__RequestCase)op->type;
 	if (op->type == KV_OP_RANGE)
 		r->request_range = range_request(&op->range, at->arena);
@@ -278,8 +280,9 @@ static bool add_txn(struct kv_reply *reply, const Api__TxnResponse *txn)
 			add_put(reply, op->response_put);
 		else if (op->response_case == API__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE)
 			add_delete(reply, op->response_delete_range);
-		else if (op->response_case != API__RESPONSE_OP__RESPONSE_RESPONSE_TXN ||
-			 !add_txn(reply, op->response_txn))
+		else if (op->response_case != API__RESPONSE_OP__RESPONSE_RESPONSE_TXN)
+			return false; /* an unknown type */
+		else if (!add_txn(reply, op->response_txn))
 			return false;
 	}
 	return true;
@@ -318,7 +321,7 @@ int etcd_check_results(const struct etcd_call *call, const ProtobufCMessage *ans
 int etcd_reply(struct kv_reply *reply, const ProtobufCMessage *answer, struct err *err)
 {
 	const ProtobufCMessageDescriptor *type = answer->descriptor;
-	bool is_whole = true;
+	bool has_known_types = true;
 
 	kv_reply_reset(reply);
 	if (type == &api__range_response__descriptor)
@@ -328,9 +331,10 @@ int etcd_reply(struct kv_reply *reply, const ProtobufCMessage *answer, struct er
 	else if (type == &api__delete_range_response__descriptor)
 		add_delete(reply, (const Api__DeleteRangeResponse *)answer);
 	else
-		is_whole = add_txn(reply, (const Api__TxnResponse *)answer);
+		has_known_types = add_txn(reply, (const Api__TxnResponse *)answer);
 	reply->revision = reply->results[0].revision;
-	if (!is_whole || reply->revision == 0)
+	/* Every real response has a header with a revision. */
+	if (!has_known_types || reply->revision == 0)
 		return err_set(err, -EBADMSG, "not an etcd v3 API response");
 	return 0;
 }

@@ -14,6 +14,7 @@ static struct http_store *as_http_store(struct store *s)
 	return (struct http_store *)s; /* store is the first member */
 }
 
+/* Implement store_run: send the program as one API call, and convert the response. */
 static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
@@ -25,11 +26,13 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	arena_reset(&h->arena);
 	call = etcd_call_of(program, s->may_be_stale, &h->arena);
 	result = endpoints_request(h->cluster, &call, &answer, err);
+	/* A server that asks for a retry has responded, even if the request fails. */
 	s->has_responded |= endpoints_has_been_busy(h->cluster);
 	if (result == STORE_REFUSED)
 		reply->error = answer.error;
 	if (result != STORE_DONE)
 		return result;
+	/* A malformed response does not show whether a write was applied. */
 	if (etcd_check_results(&call, answer.message, err) < 0 ||
 	    etcd_reply(reply, answer.message, err) < 0)
 		return call.kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
@@ -161,6 +164,7 @@ static enum store_result read_status(struct store *s, const Api__StatusResponse 
 	return result;
 }
 
+/* Implement store_raise_revision, which only paxosd supports. */
 static enum store_result raise_revision(struct store *s, uint64_t revision, struct err *err)
 {
 	Api__RaiseRevisionRequest request = API__RAISE_REVISION_REQUEST__INIT;
@@ -170,9 +174,11 @@ static enum store_result raise_revision(struct store *s, uint64_t revision, stru
 	const ProtobufCMessage *answer;
 	enum store_result result = read_status(s, &status, err);
 
-	if (result != STORE_DONE || message_number(status->header->revision) >= revision)
+	if (result != STORE_DONE)
 		return result;
-	if (status->release[0] == '\0') {
+	if (message_number(status->header->revision) >= revision)
+		return result; /* the store is already that far */
+	if (status->release[0] == '\0') { /* only paxosd reports a release */
 		err_set(err, 0, "etcd cannot skip revisions");
 		return STORE_REFUSED;
 	}
@@ -180,7 +186,10 @@ static enum store_result raise_revision(struct store *s, uint64_t revision, stru
 	return send_request(s, call, &answer, err);
 }
 
-/* A write is acknowledged only when a majority has it on disk, so a failover loses nothing. */
+/*
+ * Implement store_inspect. can_lose_writes stays false, because a write is acknowledged only when a
+ * majority has it on disk.
+ */
 static enum store_result inspect(struct store *s, struct store_info *out, struct err *err)
 {
 	const Api__StatusResponse *status;
@@ -188,7 +197,7 @@ static enum store_result inspect(struct store *s, struct store_info *out, struct
 
 	if (result != STORE_DONE)
 		return result;
-	if (status->release[0] != '\0')
+	if (status->release[0] != '\0') /* only paxosd reports a release */
 		(void)snprintf(out->product, sizeof(out->product), "paxosd %s", status->release);
 	else
 		(void)snprintf(out->product, sizeof(out->product), "etcd %s", status->version);

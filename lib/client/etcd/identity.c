@@ -32,6 +32,7 @@ struct discovery {
 	struct server_probe servers[LIMIT_ENDPOINTS];
 };
 
+/* Record one server's response to the status request: its cluster ID, and whether it leads. */
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct arena arena = ARENA_INIT;
@@ -100,19 +101,20 @@ static bool is_decided(const struct discovery *d)
 static bool wait_for_responses(struct discovery *d)
 {
 	uint64_t now = clock_now_ms(), end = now + d->question->timeout_ms;
-	bool is_first = true;
+	bool awaits_first_answer = true;
 
 	for (; now < end; now = clock_now_ms()) {
 		size_t answers = 0, waiting = 0;
 
 		for (size_t i = 0; i < d->question->count; i++) {
-			answers += d->servers[i].has_answered;
-			waiting += d->servers[i].exchange != NULL;
+			answers += d->servers[i].has_answered ? 1 : 0;
+			waiting += d->servers[i].exchange != NULL ? 1 : 0;
 		}
 		if (waiting == 0 || is_decided(d))
 			return true;
-		if (answers > 0 && is_first) {
-			is_first = false;
+		/* After the first answer, the other servers get at most SLOW_MS more. */
+		if (answers > 0 && awaits_first_answer) {
+			awaits_first_answer = false;
 			end = now + SLOW_MS < end ? now + SLOW_MS : end;
 		}
 		if (http_client_run(d->question->http, end - now) == HTTP_CLIENT_WOKEN)
@@ -126,12 +128,13 @@ static void choose(const struct discovery *d, struct identity *out)
 {
 	size_t count = d->question->count;
 
-	out->server = count;
+	out->server = count; /* none yet */
 	for (size_t i = 0; i < count; i++) {
 		const struct server_probe *s = &d->servers[i];
 
-		if (s->has_answered && s->cluster == out->cluster &&
-		    (out->server == count || s->is_leader)) {
+		if (!s->has_answered || s->cluster != out->cluster)
+			continue;
+		if (out->server == count || s->is_leader) {
 			out->server = i;
 			out->is_leader = s->is_leader;
 		}
@@ -139,12 +142,13 @@ static void choose(const struct discovery *d, struct identity *out)
 	assert(out->server < count);
 }
 
-/* Report a server that does not belong to cluster. */
+/* Report the first server that names a cluster other than `cluster`. There must be one. */
 static enum identity_result refuse(const struct discovery *d, uint64_t cluster,
 				   struct identity *out)
 {
 	size_t i = 0;
 
+	/* 0 means that the server reported no ID. */
 	while (d->servers[i].cluster == cluster || d->servers[i].cluster == 0)
 		i++;
 	err_set(&out->reason, 0,
@@ -155,55 +159,67 @@ static enum identity_result refuse(const struct discovery *d, uint64_t cluster,
 			  "%016llx",
 		d->question->urls[i], (unsigned long long)d->servers[i].cluster,
 		(unsigned long long)cluster);
-	if (d->question->cluster == 0)
+	if (d->question->cluster == 0) /* no ID is required: the servers disagree */
 		err_hint(&out->reason, 0, "run `paxosctl health`");
 	return IDENTITY_MISMATCH;
 }
 
-/* Report the most informative failure: a server's silence, a refused certificate, or the first. */
+/*
+ * Explain why no server has responded, with the most informative failure: that of a server that
+ * accepted the connection, or else the first refused certificate, or else that of the first server.
+ */
 static enum identity_result report_no_response(const struct discovery *d, struct identity *out)
 {
-	const struct server_probe *s = &d->servers[0];
+	const struct server_probe *best = &d->servers[0];
 	size_t denials = 0;
 
 	for (size_t i = 0; i < d->question->count; i++) {
-		const struct server_probe *other = &d->servers[i];
+		const struct server_probe *server = &d->servers[i];
 
-		denials += other->is_denied;
-		if (other->is_connected || (other->is_denied && !s->is_connected && !s->is_denied))
-			s = other;
+		denials += server->is_denied ? 1 : 0;
+		if (server->is_connected)
+			best = server;
+		else if (server->is_denied && !best->is_connected && !best->is_denied)
+			best = server;
 	}
-	out->is_connected = s->is_connected;
-	out->is_denied = s->is_denied;
+	out->is_connected = best->is_connected;
+	out->is_denied = best->is_denied;
 	out->is_denied_by_all = denials == d->question->count;
-	out->is_untrusted = s->is_untrusted;
-	out->reason = s->reason;
-	if (s->reason.text[0] == '\0')
+	out->is_untrusted = best->is_untrusted;
+	out->reason = best->reason;
+	if (best->reason.text[0] == '\0')
 		err_set(&out->reason, 0, "no response");
-	err_wrap(&out->reason, 0, "%s", d->question->urls[s - d->servers]);
+	err_wrap(&out->reason, 0, "%s", d->question->urls[best - d->servers]);
 	return IDENTITY_NO_RESPONSE;
 }
 
+/*
+ * Select the cluster (the required one, or else the most common one) and one of its servers. Fail
+ * if no server has responded, if the servers disagree, or if none is in the required cluster.
+ */
 static enum identity_result evaluate_responses(const struct discovery *d, struct identity *out)
 {
-	uint64_t wanted = d->question->cluster, cluster = wanted != 0 ? wanted : most_common(d);
-	size_t answers = 0, others = 0;
+	uint64_t required = d->question->cluster; /* 0: any */
+	uint64_t cluster = required != 0 ? required : most_common(d);
+	size_t answers = 0, in_other_clusters = 0;
 
 	*out = (struct identity){ .cluster = cluster };
 	for (size_t i = 0; i < d->question->count; i++) {
 		const struct server_probe *s = &d->servers[i];
+		bool names_other = s->has_answered && s->cluster != 0 && s->cluster != cluster;
 
-		answers += s->has_answered;
-		others += s->has_answered && s->cluster != 0 && s->cluster != cluster;
+		answers += s->has_answered ? 1 : 0;
+		in_other_clusters += names_other ? 1 : 0;
 		out->is_connected = out->is_connected || s->is_connected;
 	}
 	if (answers == 0)
 		return report_no_response(d, out);
-	if (others > 0 && !is_decided(d))
+	/* Such servers are ignored if a majority, or the required ID, settles the choice. */
+	if (in_other_clusters > 0 && !is_decided(d))
 		return refuse(d, cluster, out);
-	if (wanted != 0 && count_of(d, wanted) == 0) {
+	if (required != 0 && count_of(d, required) == 0) {
 		err_set(&out->reason, 0, "no server reports the required cluster ID %016llx",
-			(unsigned long long)wanted);
+			(unsigned long long)required);
 		return IDENTITY_MISMATCH;
 	}
 	out->is_majority = cluster != 0 && count_of(d, cluster) > d->question->count / 2;
@@ -213,29 +229,29 @@ static enum identity_result evaluate_responses(const struct discovery *d, struct
 
 enum identity_result identity_discover(const struct identity_query *question, struct identity *out)
 {
-	struct discovery a = { .question = question };
+	struct discovery discovery = { .question = question };
 	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
-	bool is_over;
+	bool is_complete;
 
 	assert(question->count <= LIMIT_ENDPOINTS);
 	for (size_t i = 0; i < question->count; i++) {
 		buf_reset(&url);
 		buf_addf(&url, "%s/v3/maintenance/status", question->urls[i]);
-		a.servers[i].exchange = http_client_start(
+		discovery.servers[i].exchange = http_client_start(
 			question->http, &(struct http_call){ .url = url.data,
 							     .body = SPAN_LITERAL("{}"),
 							     .timeout_ms = question->timeout_ms,
 							     .is_repeatable = true,
 							     .on_done = on_done,
-							     .arg = &a.servers[i] });
+							     .arg = &discovery.servers[i] });
 	}
 	buf_release(&url);
-	is_over = wait_for_responses(&a);
+	is_complete = wait_for_responses(&discovery);
 	for (size_t i = 0; i < question->count; i++)
-		if (a.servers[i].exchange != NULL)
-			http_client_cancel(question->http, a.servers[i].exchange);
-	if (is_over)
-		return evaluate_responses(&a, out);
+		if (discovery.servers[i].exchange != NULL)
+			http_client_cancel(question->http, discovery.servers[i].exchange);
+	if (is_complete)
+		return evaluate_responses(&discovery, out);
 	*out = (struct identity){ .is_connected = true, .reason.text = "interrupted" };
 	return IDENTITY_INTERRUPTED;
 }

@@ -15,21 +15,26 @@
 
 #include "base/banned.h"
 
-static int add_url(struct server_urls *out, enum url_scheme *scheme, struct span part,
+/*
+ * Add one entry of the list to out, as a URL with a scheme. *scheme is that of the previous entry,
+ * and is updated if this entry has its own.
+ */
+static int add_url(struct server_urls *out, enum url_scheme *scheme, struct span entry,
 		   struct err *err)
 {
 	struct buf url = BUF_INIT(LIMIT_URL_BYTES);
-	struct url parts = url_split(part);
-	struct span host = part;
+	struct url parts = url_split(entry);
+	struct span host = entry;
 
 	if (url_scheme_is_http(parts.scheme))
-		host = url_after_scheme(part);
+		host = url_after_scheme(entry);
 	if (parts.scheme != URL_NO_SCHEME)
 		*scheme = parts.scheme;
 	while (span_ends(host, SPAN_LITERAL("/")))
 		host.len--;
 	if (host.len == 0 || out->count == LIMIT_ENDPOINTS)
 		return err_set(err, -EINVAL, host.len == 0 ? "missing host" : "too many hosts");
+	/* An entry may have no other scheme, no query and no fragment, and needs a valid host. */
 	if (!url_scheme_is_http(*scheme) || parts.query.data != NULL ||
 	    parts.fragment.data != NULL || url_parse_host(parts.authority, &parts.host) != NULL)
 		return err_set(err, -EINVAL, "%.*s is not HOST:PORT", (int)host.len, host.data);
