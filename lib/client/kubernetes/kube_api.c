@@ -67,12 +67,19 @@ static enum kube_result unanswered(const struct exchange *exchange)
 	return exchange->method == METHOD_GET ? KUBE_UNAVAILABLE : KUBE_UNKNOWN;
 }
 
+/* Return whether the client sends neither a token nor a certificate to an https:// server. */
+static bool lacks_credentials(const struct kube_api *api)
+{
+	return api->url.token_file == NULL && api->tls.cert == NULL &&
+	       url_scheme(api->url.server) == URL_HTTPS;
+}
+
+/* Convert the HTTP status of a failure to a result, and add a hint if access was denied. */
 static enum kube_result classify_failure(const struct exchange *exchange, unsigned status)
 {
 	const struct kube_url *url = &exchange->api->url;
 
-	if ((status == 401 || status == 403) && url->token_file == NULL &&
-	    exchange->api->tls.cert == NULL && url_scheme(url->server) == URL_HTTPS)
+	if ((status == 401 || status == 403) && lacks_credentials(exchange->api))
 		err_hint(exchange->err, 0, "add token_file=PATH to the URL, or use --tls-cert");
 	else if (status == 401)
 		err_hint(exchange->err, 0,
@@ -87,22 +94,30 @@ static enum kube_result classify_failure(const struct exchange *exchange, unsign
 	case 401:
 	case 403:
 		return KUBE_DENIED;
-	case 404:
+	case 404: /* for a patch: the Lease was deleted after it was read */
 	case 422: /* a test of the patch failed */
 		return exchange->method == METHOD_PATCH ? KUBE_CONFLICT : KUBE_UNUSABLE;
-	case 409:
+	case 409: /* another client has created or changed the Lease first */
 		return exchange->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_CONFLICT;
 	case 429:
 		return KUBE_THROTTLED;
 	default:
+		/* After a server error or a timeout, the request may have been executed. */
 		return status >= 500 || status == 408 ? unanswered(exchange) : KUBE_UNUSABLE;
 	}
 }
 
+/*
+ * Classify a response. It is KUBE_DONE if it has a valid date, and either holds the store's Lease
+ * or shows that the Lease does not exist.
+ */
 static enum kube_result classify(const struct exchange *exchange, const struct http_answer *answer,
 				 const struct kube_json *body)
 {
-	/* The 404 of a proxy or of a wrong path must not make every lock look free. */
+	/*
+	 * Only the API server's own Status about this name shows that the Lease is missing. The 404
+	 * of a proxy or of a wrong path must not make every lock look free.
+	 */
 	bool is_missing = exchange->method == METHOD_GET && answer->status == 404 &&
 			  body->kind == KUBE_JSON_STATUS && body->object.uid.len == 0 &&
 			  span_equal(body->subject, span_str(exchange->api->url.name));
@@ -124,9 +139,11 @@ static enum kube_result classify(const struct exchange *exchange, const struct h
 			exchange->api->url.server);
 	else
 		return KUBE_DONE;
+	/* The server reported success, so a write may have been applied. */
 	return exchange->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_UNKNOWN;
 }
 
+/* Set exchange->result from the HTTP outcome, and after a success replace *exchange->out. */
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct exchange *exchange = arg;
@@ -138,6 +155,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	if (answer->outcome != HTTP_ANSWERED) {
 		http_answer_explain(answer, exchange->err);
 		err_wrap(exchange->err, 0, "%s", exchange->api->url.server);
+		/* A write that was sent but not answered is in doubt. */
 		if (answer->outcome == HTTP_UNKNOWN && exchange->method != METHOD_GET)
 			exchange->result = KUBE_UNKNOWN;
 		else
@@ -207,37 +225,43 @@ static enum kube_result perform(struct exchange *exchange, const struct http_cal
 	return unanswered(exchange);
 }
 
+/*
+ * Read the Lease if change is NULL. Otherwise create it (POST) or change it (PATCH). After a
+ * success, *out is the current object.
+ */
 static enum kube_result request(struct kube_transport *t, const struct database_call *call,
 				const struct kube_write *change, struct kube_object *out,
 				struct err *err)
 {
 	struct kube_api *api = as_api(t);
-	struct exchange x = { .api = api, .method = METHOD_GET, .out = out, .err = err };
+	struct exchange exchange = { .api = api, .method = METHOD_GET, .out = out, .err = err };
 	struct http_call http = { .is_repeatable = change == NULL,
 				  .response_max = KUBE_JSON_BYTES,
 				  .on_done = on_done,
-				  .arg = &x };
+				  .arg = &exchange };
 	struct buf body = BUF_INIT(SIZE_MAX / 2);
 	enum kube_result result;
 	uint64_t start_ms;
 
+	/* This worked when the store was opened, so a token or TLS file is being replaced. */
 	if (prepare(api, err) < 0)
-		return KUBE_UNAVAILABLE; /* it succeeded at first, so a file is being replaced */
+		return KUBE_UNAVAILABLE;
 	start_ms = clock_now_ms();
 	if (start_ms >= call->deadline_ms) {
 		err_set(err, 0, "timed out");
 		return KUBE_UNAVAILABLE;
 	}
 	if (change != NULL) {
-		x.method = change->base->uid.len == 0 ? METHOD_POST : METHOD_PATCH;
+		/* An object without a uid does not exist yet. */
+		exchange.method = change->base->uid.len == 0 ? METHOD_POST : METHOD_PATCH;
 		kube_json_write(change, api->url.name, &body);
 		http.body = buf_span(&body);
 	}
-	http.url = api->targets[x.method];
-	http.is_patch = x.method == METHOD_PATCH;
+	http.url = api->targets[exchange.method];
+	http.is_patch = exchange.method == METHOD_PATCH;
 	http.authorization = api->url.token_file != NULL ? api->authorization.data : NULL;
 	http.timeout_ms = call->deadline_ms - start_ms;
-	result = perform(&x, &http, call->wake_fd);
+	result = perform(&exchange, &http, call->wake_fd);
 	buf_release(&body);
 	return result;
 }

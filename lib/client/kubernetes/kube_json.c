@@ -61,12 +61,13 @@ static struct span read_text(struct reader *r)
 	return SPAN_LITERAL("");
 }
 
+/* Add an annotation to the object's fields, or skip it if it belongs to another program. */
 static void read_annotation(struct reader *r, struct span name)
 {
 	struct kube_object *o = &r->out->object;
 
 	o->has_annotations = true;
-	r->is_malformed |= o->count == KUBE_JSON_FIELDS;
+	r->is_malformed |= o->count == KUBE_JSON_FIELDS; /* too many fields */
 	if (r->is_malformed || !span_starts(name, SPAN_LITERAL(PREFIX))) {
 		json_pull_skip(&r->json);
 		return;
@@ -153,6 +154,7 @@ void kube_json_parse(struct kube_json *out, struct span text)
 
 /* --- Requests. */
 
+/* Write the JSON of a new Lease, with an annotation for each change that sets a value. */
 static void write_lease(struct json_write *j, const struct kube_write *change, const char *name,
 			struct arena *arena)
 {
@@ -187,12 +189,20 @@ static void write_operation(struct json_write *j, const char *op, const char *pa
 	json_end_object(j);
 }
 
+/*
+ * Write a JSON patch (RFC 6902) for the changes. It applies only if all its "test" operations hold.
+ */
 static void write_patch(struct json_write *j, const struct kube_write *change, struct arena *arena)
 {
 	const struct kube_object *base = change->base;
 
 	json_begin_array(j, NULL);
+	/* The Lease must not have been deleted and created again. */
 	write_operation(j, "test", "/metadata/uid", base->uid);
+	/*
+	 * A Lease without fields has none to test, so test its version, and claim it as a store.
+	 * The map of annotations must exist before an annotation can be added.
+	 */
 	if (base->count == 0) {
 		write_operation(j, "test", "/metadata/resourceVersion", base->version);
 		write_operation(j, "add", "/spec/holderIdentity", SPAN_LITERAL(HOLDER));

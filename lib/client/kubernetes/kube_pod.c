@@ -107,7 +107,9 @@ int kube_pod_complete(struct kube_url *url, struct tls_options *tls, struct aren
 		if (tls->ca == NULL)
 			tls->ca = ACCOUNT "ca.crt";
 	}
-	return r == 0 && url->kube_namespace == NULL ? find_namespace(url, arena, err) : r;
+	if (r == 0 && url->kube_namespace == NULL)
+		r = find_namespace(url, arena, err);
+	return r;
 }
 
 int kube_pod_authorization(const char *path, struct buf *out, struct err *err)

@@ -182,6 +182,10 @@ static bool cut_number(struct span *rest, uint64_t max, uint64_t *out)
 	return span_cut(rest, ' ', &word) && num_parse(word, 0, max, out) == 0;
 }
 
+/*
+ * Fill s->leases from the field of each lease in s->kv. Such a field holds four numbers: "DEADLINE
+ * BEAT START HAS_PROCESS". Return false if a lease is malformed or exceeds a limit.
+ */
 static bool decode_leases(struct kube_state *s, const struct kube_object *object)
 {
 	for (const struct kv_lease *l = kv_lease_first(s->kv); l != NULL; l = kv_lease_next(l)) {
@@ -189,9 +193,11 @@ static bool decode_leases(struct kube_state *s, const struct kube_object *object
 		struct kube_lease lease = { .id = l->id, .term.ttl_s = l->ttl_s };
 		uint64_t has_process;
 
-		if (s->lease_count == KUBE_LEASES_MAX || l->ttl_s == 0 ||
-		    l->ttl_s > KUBE_TTL_MAX_S ||
-		    !cut_number(&text, KUBE_TIME_MAX_S, &lease.term.deadline_s) ||
+		if (s->lease_count == KUBE_LEASES_MAX)
+			return false;
+		if (l->ttl_s == 0 || l->ttl_s > KUBE_TTL_MAX_S)
+			return false;
+		if (!cut_number(&text, KUBE_TIME_MAX_S, &lease.term.deadline_s) ||
 		    !cut_number(&text, UINT64_MAX, &lease.beat) ||
 		    !cut_number(&text, KUBE_TIME_MAX_S, &lease.term.start_s) ||
 		    !cut_number(&text, 1, &has_process) || text.len > 0)
@@ -256,6 +262,7 @@ int kube_state_decode(struct kube_state *s, const struct kube_object *object, st
 				 format, FORMAT),
 			"upgrade holdfast");
 	}
+	/* The state records the uid of its object. Another uid means that it was copied. */
 	s->is_original = span_equal(wire_bytes(&w, KUBE_OBJECT_BYTES), object->uid);
 	s->load.bytes = wire_u32(&w);
 	s->load.date_s = wire_u64(&w);
@@ -295,6 +302,10 @@ static void trim_history(struct kube_state *s)
 			true);
 }
 
+/*
+ * Return the value of the field `state`, in base64: the format, the uid of the object, the write
+ * load, and a snapshot of the keys and leases.
+ */
 static struct span encode_state(struct kube_state *s, struct span uid)
 {
 	struct buf frames = BUF_INIT(SCRATCH_BYTES), bytes = BUF_INIT(SCRATCH_BYTES);
@@ -303,10 +314,11 @@ static struct span encode_state(struct kube_state *s, struct span uid)
 	struct span text;
 
 	while (kv_snapshot_read(snapshot, &frames, KUBE_OBJECT_BYTES))
-		continue;
+		continue; /* each call appends more of the snapshot to frames */
 	kv_snapshot_close(snapshot);
 	wire_put_u8(&w, FORMAT);
 	wire_put_bytes(&w, uid);
+	/* The load includes this write. */
 	wire_put_u32(&w, (uint32_t)num_min(s->load.bytes + s->size, UINT32_MAX));
 	wire_put_u64(&w, s->load.date_s);
 	wire_put_bytes(&w, buf_span(&frames));
@@ -355,17 +367,20 @@ static bool is_obsolete(const struct kube_state *s, struct span name)
 struct kube_write kube_state_encode(struct kube_state *s, const struct kube_object *base,
 				    uint64_t mark)
 {
+	/* At most: `marks`, `state`, each lease, and the removal of each old field. */
 	struct kube_change *changes =
 		arena_alloc(&s->arena, 2 + s->lease_count + base->count, sizeof(*changes));
 	size_t count = 0;
 
 	if (s->is_changed) {
 		trim_history(s);
+		/* A change is a name, the value that the field must have, and its new value. */
 		changes[count++] = (struct kube_change){ MARKS_FIELD, value_of(base, MARKS_FIELD),
 							 encode_marks(s, mark) };
 		changes[count++] = (struct kube_change){ .name = STATE_FIELD,
 							 .value = encode_state(s, base->uid) };
 	}
+	/* Write the leases that are new or were renewed. */
 	for (size_t i = 0; i < s->lease_count; i++) {
 		struct span name = lease_name(s, s->leases[i].id);
 		struct kube_change change = { name, value_of(base, name),
@@ -374,11 +389,13 @@ struct kube_write kube_state_encode(struct kube_state *s, const struct kube_obje
 		if (!span_equal(change.expected, change.value))
 			changes[count++] = change;
 	}
+	/* Remove obsolete fields, such as those of ended leases, unless they have changed. */
 	for (size_t i = 0; i < base->count; i++)
 		if (is_obsolete(s, base->fields[i].name))
 			changes[count++] =
 				(struct kube_change){ .name = base->fields[i].name,
 						      .expected = base->fields[i].value };
+	/* Update s->size to the size of the object after this write. */
 	for (size_t i = 0; i < count; i++) {
 		s->size += field_size(changes[i].name, changes[i].value);
 		s->size -= field_size(changes[i].name, value_of(base, changes[i].name));

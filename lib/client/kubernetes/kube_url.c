@@ -63,6 +63,12 @@ bool kube_url_is_parameter(struct span name)
 	return find_parameter(&url, name) != NULL;
 }
 
+static bool has_nul(const struct buf *text)
+{
+	return strlen(text->data) < text->size;
+}
+
+/* Store the decoded value of each NAME=VALUE parameter in its member of url. */
 static int parse_query(struct kube_url *url, struct span query, struct arena *arena,
 		       struct err *err)
 {
@@ -71,25 +77,29 @@ static int parse_query(struct kube_url *url, struct span query, struct arena *ar
 	int r = 0;
 
 	while (r == 0 && span_cut(&query, '&', &value) && span_cut(&value, '=', &name)) {
-		const char **place = find_parameter(url, name);
+		const char **member = find_parameter(url, name);
 
 		buf_reset(&decoded);
-		if (place == NULL)
+		if (member == NULL)
 			r = invalid(err, "unknown parameter");
-		else if (*place != NULL)
+		else if (*member != NULL)
 			r = invalid(err, "a parameter is repeated");
 		else if (value.len == 0)
 			r = invalid(err, "a parameter has no value");
-		else if (!url_decode(value, &decoded) || strlen(decoded.data) < decoded.size)
+		else if (!url_decode(value, &decoded) || has_nul(&decoded))
 			r = invalid(err, "a value is not correctly percent-encoded");
 		else
-			*place = arena_copy(arena, buf_span(&decoded));
+			*member = arena_copy(arena, buf_span(&decoded));
 	}
 	buf_release(&decoded);
 	return r;
 }
 
-/* Without TLS, the address is never resolved, because a name server could direct it anywhere. */
+/*
+ * Check url->server, and remove its trailing slashes. Without TLS, the server must have a loopback
+ * address. "localhost" is replaced with 127.0.0.1 instead of being resolved, because a name server
+ * could direct it anywhere.
+ */
 static int normalize_server(struct kube_url *url, struct arena *arena, struct err *err)
 {
 	const struct span localhost = SPAN_LITERAL("localhost:");
@@ -102,8 +112,9 @@ static int normalize_server(struct kube_url *url, struct arena *arena, struct er
 	url->server = arena_copy(arena, text);
 	if (!http_target_of(url->server, &target) || strchr(url->server, '?') != NULL)
 		return invalid(err, "server must have the form https://HOST[:PORT][/PATH]");
-	if (target.is_tls ||
-	    (address_parse(span_str(target.server), &address) && address_is_loopback(&address)))
+	if (target.is_tls)
+		return 0;
+	if (address_parse(span_str(target.server), &address) && address_is_loopback(&address))
 		return 0;
 	if (!span_case_starts(span_str(target.server), localhost))
 		return err_hint(err, invalid(err, "an http:// server must have a loopback address"),

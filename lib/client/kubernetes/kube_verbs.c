@@ -11,6 +11,23 @@
 
 #include "base/banned.h"
 
+/* The indexes of a request's fields. Field 0 is the revision seen, and field 1 is the verb. */
+enum {
+	LEASE_ID = 2, /* for all verbs that take a lease */
+	GRANT_TTL = 3,
+	GRANT_KIND = 4
+};
+
+enum {
+	WATCH_KEY = 2,
+	WATCH_END,
+	WATCH_FROM,
+	WATCH_FLAGS,
+	WATCH_QUEUE_KEY,
+	WATCH_QUEUE_END,
+	WATCH_QUEUE_REVISION
+};
+
 static struct span field(const struct database_call *call, size_t index)
 {
 	assert(index < call->request.count);
@@ -43,7 +60,7 @@ bool kube_verbs_attaches(const struct database_call *call, uint64_t id)
 
 /* --- Replies. */
 
-static void add(const struct kube_execution *exec, uint64_t number)
+static void add_number(const struct kube_execution *exec, uint64_t number)
 {
 	database_request_add_number(exec->reply, number);
 }
@@ -51,7 +68,7 @@ static void add(const struct kube_execution *exec, uint64_t number)
 static void add_pair(const struct kube_execution *exec, const char *name, uint64_t number)
 {
 	database_request_add(exec->reply, span_str(name));
-	add(exec, number);
+	add_number(exec, number);
 }
 
 static void add_status(const struct kube_execution *exec, const char *status)
@@ -64,11 +81,11 @@ static enum kube_verdict answer(const struct kube_execution *exec, const char *s
 				uint64_t result)
 {
 	add_status(exec, status);
-	add(exec, result);
+	add_number(exec, result);
 	return KUBE_VERDICT_READ;
 }
 
-static void add_notice(const struct kube_execution *exec)
+static void add_recovery_notice(const struct kube_execution *exec)
 {
 	if (exec->recovery_ms > 0)
 		add_pair(exec, "recovering", exec->recovery_ms);
@@ -78,39 +95,48 @@ static void add_item(const struct kube_execution *exec, const struct kv_item *it
 {
 	database_request_add(exec->reply, item->key);
 	database_request_add(exec->reply, item->value);
-	add(exec, item->create_revision);
-	add(exec, item->mod_revision);
-	add(exec, item->version);
-	add(exec, item->lease);
+	add_number(exec, item->create_revision);
+	add_number(exec, item->mod_revision);
+	add_number(exec, item->version);
+	add_number(exec, item->lease);
 }
 
+/*
+ * Append the result of one operation to the reply. `revision` is that of the whole reply, which no
+ * result may exceed.
+ */
 static void add_result(const struct kube_execution *exec, const struct kv_result *result,
 		       uint64_t revision)
 {
 	if (result->type == KV_OP_TXN) {
-		add(exec, result->succeeded);
+		add_number(exec, result->succeeded);
 		return;
 	}
-	add(exec, num_min(result->revision, revision));
+	add_number(exec, num_min(result->revision, revision));
 	if (result->type != KV_OP_PUT)
-		add(exec, result->count);
+		add_number(exec, result->count);
 	if (result->type == KV_OP_RANGE)
-		add(exec, result->has_more);
-	add(exec, result->item_count);
+		add_number(exec, result->has_more);
+	add_number(exec, result->item_count);
 	for (size_t i = 0; i < result->item_count; i++)
 		add_item(exec, &exec->state->reply.items[result->first_item + i]);
 }
 
 /* --- Leases. */
 
-/* grant ID TTL KIND */
+/*
+ * Execute "grant ID TTL KIND". The grant is only remembered as pending: it is written with its
+ * first key or renewal, so an attempt on a lock that is held writes nothing.
+ */
 static enum kube_verdict grant(const struct kube_execution *exec)
 {
-	struct kube_grant wanted = { kube_verbs_number(exec->call, 2),
-				     kube_verbs_number(exec->call, 3),
-				     span_equal(field(exec->call, 4), SPAN_LITERAL("lock")) };
+	struct kube_grant wanted = { .id = kube_verbs_number(exec->call, LEASE_ID),
+				     .ttl_s = kube_verbs_number(exec->call, GRANT_TTL),
+				     .has_process = span_equal(field(exec->call, GRANT_KIND),
+							       SPAN_LITERAL("lock")) };
 
-	if (!wanted.has_process && !span_equal(field(exec->call, 4), SPAN_LITERAL("held")))
+	/* Only the two kinds for locks are supported: "lock" and "held". */
+	if (!wanted.has_process && !span_equal(field(exec->call, GRANT_KIND), SPAN_LITERAL("held")))
 		return KUBE_VERDICT_UNSUPPORTED;
 	if (wanted.ttl_s > KUBE_TTL_MAX_S)
 		return answer(exec, "ttl", KUBE_TTL_MAX_S);
@@ -121,14 +147,14 @@ static enum kube_verdict grant(const struct kube_execution *exec)
 	return KUBE_VERDICT_READ;
 }
 
-static bool names_grant(const struct kube_execution *exec)
+static bool names_pending_grant(const struct kube_execution *exec)
 {
-	return exec->grant->id != 0 && exec->grant->id == kube_verbs_number(exec->call, 2);
+	return exec->grant->id != 0 && exec->grant->id == kube_verbs_number(exec->call, LEASE_ID);
 }
 
 static struct kube_lease *named_lease(const struct kube_execution *exec)
 {
-	return kube_state_lease(exec->state, kube_verbs_number(exec->call, 2));
+	return kube_state_lease(exec->state, kube_verbs_number(exec->call, LEASE_ID));
 }
 
 /* renew ID, confirm ID and extend ID */
@@ -137,9 +163,9 @@ static enum kube_verdict confirm(const struct kube_execution *exec)
 	struct kube_lease *lease = named_lease(exec);
 
 	add_status(exec, "ok");
-	add(exec, lease == NULL ? 0 : lease->term.ttl_s);
+	add_number(exec, lease == NULL ? 0 : lease->term.ttl_s);
 	if (kube_verbs_is(exec->call, "renew"))
-		add_notice(exec);
+		add_recovery_notice(exec);
 	if (lease == NULL || kube_verbs_is(exec->call, "confirm"))
 		return KUBE_VERDICT_READ;
 	lease->term = kube_time_term(lease->term.ttl_s, exec->clocks);
@@ -152,7 +178,7 @@ static enum kube_verdict revoke_lease(const struct kube_execution *exec)
 {
 	struct kube_lease *lease = named_lease(exec);
 
-	if (names_grant(exec)) {
+	if (names_pending_grant(exec)) {
 		add_status(exec, "ok");
 		return KUBE_VERDICT_READ;
 	}
@@ -172,32 +198,37 @@ static enum kube_verdict remaining(const struct kube_execution *exec)
 	if (lease == NULL)
 		return answer(exec, "error", KV_ERR_LEASE_NOT_FOUND);
 	add_status(exec, "ok");
-	add(exec, lease->term.ttl_s);
-	add(exec, kube_time_assured_ms(lease->term, exec->clocks));
+	add_number(exec, lease->term.ttl_s);
+	add_number(exec, kube_time_assured_ms(lease->term, exec->clocks));
 	return KUBE_VERDICT_READ;
 }
 
 /* --- Keys. */
 
+/* Execute "run": apply the program to the state, and append its results to the reply. */
 static enum kube_verdict run(const struct kube_execution *exec)
 {
 	struct kube_state *s = exec->state;
-	uint64_t stored = kube_state_revision(s), revision;
+	uint64_t stored_revision = kube_state_revision(s), revision;
 	bool has_written;
 
+	/* A write gets a revision above exec->revision, which is derived from the clock. */
 	kube_state_raise(s, exec->revision);
 	if (kube_state_run(s, exec->call->program) != KV_OK) {
-		add_pair(exec, "error", stored);
-		add(exec, s->reply.error);
+		add_pair(exec, "error", stored_revision);
+		add_number(exec, s->reply.error);
 		return KUBE_VERDICT_READ;
 	}
-	/* A client must not see a revision that is not stored, or it would suspect a rollback. */
-	has_written = s->reply.revision > num_max(stored, exec->revision);
-	revision = has_written ? s->reply.revision : stored;
+	/*
+	 * Without a write, the raised revision is not stored, so report the stored one. A client
+	 * that had seen the higher one would later suspect a rollback.
+	 */
+	has_written = s->reply.revision > num_max(stored_revision, exec->revision);
+	revision = has_written ? s->reply.revision : stored_revision;
 	add_pair(exec, "ok", revision);
 	for (size_t i = 0; i < s->reply.result_count; i++)
 		add_result(exec, &s->reply.results[i], revision);
-	add_notice(exec);
+	add_recovery_notice(exec);
 	return has_written ? KUBE_VERDICT_WRITE : KUBE_VERDICT_READ;
 }
 
@@ -211,15 +242,20 @@ static uint64_t queue_position(struct kube_state *s, struct kv_keys queue, uint6
 	return kv_range(s->kv, &range, &s->reply) == KV_OK ? s->reply.item_count : 0;
 }
 
-/* watch KEY END FROM FLAGS QUEUE_KEY QUEUE_END QUEUE_REVISION */
+/*
+ * Execute "watch": reply with the next revision to ask for, the position of the caller in a lock's
+ * queue, and the events since the requested revision.
+ */
 static enum kube_verdict watch(const struct kube_execution *exec)
 {
-	uint64_t from = kube_verbs_number(exec->call, 4),
-		 next = kube_state_revision(exec->state) + 1;
-	struct kv_keys queue = { field(exec->call, 6), field(exec->call, 7) };
-	struct kv_watch w = { .keys = { field(exec->call, 2), field(exec->call, 3) },
+	uint64_t from = kube_verbs_number(exec->call, WATCH_FROM); /* 0: from now on */
+	uint64_t next = kube_state_revision(exec->state) + 1;
+	struct kv_keys queue = { field(exec->call, WATCH_QUEUE_KEY),
+				 field(exec->call, WATCH_QUEUE_END) };
+	struct kv_watch w = { .keys = { field(exec->call, WATCH_KEY),
+					field(exec->call, WATCH_END) },
 			      .next_revision = from == 0 ? next : from,
-			      .wants_prev = field(exec->call, 5).len > 0 };
+			      .wants_prev = field(exec->call, WATCH_FLAGS).len > 0 };
 	struct kv_events events;
 
 	kv_events_init(&events);
@@ -228,12 +264,13 @@ static enum kube_verdict watch(const struct kube_execution *exec)
 		return answer(exec, "error", KV_ERR_COMPACTED);
 	}
 	add_status(exec, "ok");
-	add(exec, num_max(from, next));
-	add(exec, queue_position(exec->state, queue, kube_verbs_number(exec->call, 8)));
-	add(exec, events.count);
+	add_number(exec, num_max(from, next));
+	add_number(exec, queue_position(exec->state, queue,
+					kube_verbs_number(exec->call, WATCH_QUEUE_REVISION)));
+	add_number(exec, events.count);
 	for (size_t i = 0; i < events.count; i++) {
-		add(exec, events.events[i].is_deletion);
-		add(exec, events.events[i].has_prev);
+		add_number(exec, events.events[i].is_deletion);
+		add_number(exec, events.events[i].has_prev);
 		add_item(exec, &events.events[i].item);
 		if (events.events[i].has_prev)
 			add_item(exec, &events.events[i].prev);
@@ -266,21 +303,31 @@ static const struct {
 	{ "inspect", inspect },
 };
 
+/* Return whether the request attaches a key to the client's pending grant, or renews it. */
+static bool uses_pending_grant(const struct kube_execution *exec, const struct kube_grant *pending)
+{
+	if (kube_verbs_attaches(exec->call, pending->id))
+		return true;
+	return kube_verbs_is(exec->call, "renew") && names_pending_grant(exec);
+}
+
 enum kube_verdict kube_verbs_execute(const struct kube_execution *exec)
 {
-	const struct kube_grant *g = exec->grant;
+	const struct kube_grant *pending = exec->grant;
 
 	database_request_clear(exec->reply);
-	if (kube_verbs_attaches(exec->call, g->id) ||
-	    (kube_verbs_is(exec->call, "renew") && names_grant(exec))) {
+	/* A granted lease is added to the store only when it is first used. */
+	if (uses_pending_grant(exec, pending)) {
 		if (exec->recovery_ms > 0)
 			return answer(exec, "recovering", exec->recovery_ms);
 		if (exec->state->lease_count == KUBE_LEASES_MAX)
 			return KUBE_VERDICT_FULL;
-		kube_state_grant(exec->state,
-				 (struct kube_lease){ g->id, g->has_process,
-						      kube_time_term(g->ttl_s, exec->clocks),
-						      exec->beat });
+		kube_state_grant(
+			exec->state,
+			(struct kube_lease){ .id = pending->id,
+					     .has_process = pending->has_process,
+					     .term = kube_time_term(pending->ttl_s, exec->clocks),
+					     .beat = exec->beat });
 	}
 	for (size_t i = 0; i < ARRAY_COUNT(verbs); i++)
 		if (kube_verbs_is(exec->call, verbs[i].name))
