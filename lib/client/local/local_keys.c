@@ -57,6 +57,7 @@ static void encode_version(struct wire_writer *w, const struct local_version *v)
 		wire_put_raw(w, v->item.value);
 }
 
+/* Decode a version of `key`. Its value is either in the row or in a blob. Return 0 or -EBADMSG. */
 static int decode_version(struct wire *w, struct span key, struct local_version *v, struct err *err)
 {
 	uint8_t flags = wire_u8(w);
@@ -91,20 +92,25 @@ static void start_past_key(struct local_state *l, struct span key)
 	buf_add(b, SPAN_LITERAL("\0\0"));
 }
 
-/* Append the key in the row key of a past version to out. */
+/*
+ * Extract the key from the row key of a past version, and append it to out. In the row key, the
+ * bytes 0 255 stand for a zero byte, and 0 0 ends the key.
+ */
 static int parse_past_key(struct span row_key, struct buf *out, struct err *err)
 {
-	struct span rest = span_from(row_key, 1);
+	struct span rest = span_from(row_key, 1); /* skip the row's kind */
 
+	/* Go from one zero byte to the next, as long as another byte follows it. */
 	for (size_t zero; (zero = span_find(rest, '\0')) + 1 < rest.len;
 	     rest = span_from(rest, zero + 2)) {
 		uint8_t next = (uint8_t)rest.data[zero + 1];
+		size_t kept_zeros = next != 0 ? 1 : 0; /* the zero that ends the key is dropped */
 
-		buf_add(out, span_of(rest.data, zero + (next != 0)));
+		buf_add(out, span_of(rest.data, zero + kept_zeros));
 		if (next == 0 && out->size > 0 && buf_error(out) == 0)
 			return 0;
 		if (next != UINT8_MAX)
-			break;
+			break; /* an invalid escape, or an empty or overlong key */
 	}
 	return fail_malformed(err);
 }
@@ -130,26 +136,34 @@ void local_scan_release(struct local_scan *s)
 	buf_release(&s->past_key);
 }
 
-/* Find the row of the next current version. It may be outside the range. */
+/*
+ * Find the row of the scan's next current version, which may be outside the range. Return 1, or 0
+ * if there is none.
+ */
 static int find_current(struct local_scan *s, struct rows_entry *row, struct err *err)
 {
 	struct local_state *l = s->state;
 	struct buf *b;
 	int r;
 
+	/*
+	 * A scan of current versions continues from the table's cursor, unless another access has
+	 * moved that since. In all other cases, build a row key and seek it.
+	 */
 	if (s->is_started && s->revision == 0 && s->access_count == l->access_count)
 		return local_state_next(l, LOCAL_KEY, row, err);
 	b = local_state_key(l, LOCAL_KEY);
 	if (s->is_started) {
+		/* Resume after the last key. Going forward, its successor is KEY + "\0". */
 		buf_add(b, buf_span(&s->key));
 		if (s->direction == ROWS_FORWARD)
 			buf_add_char(b, '\0');
 	} else if (s->direction == ROWS_FORWARD) {
-		buf_add(b, s->keys.key);
+		buf_add(b, s->keys.key); /* start at the beginning of the range */
 	} else if (!span_equal(s->keys.end, SPAN_LITERAL("\0"))) {
-		buf_add(b, s->keys.end);
+		buf_add(b, s->keys.end); /* backward: start at the end of the range */
 	} else {
-		/* Start above the highest possible key. */
+		/* Backward, and the range has no end: start above the highest possible key. */
 		memset(buf_room(b, LIMIT_KV_KEY_BYTES + 1), UINT8_MAX, LIMIT_KV_KEY_BYTES + 1);
 		buf_commit(b, LIMIT_KV_KEY_BYTES + 1);
 	}
@@ -214,10 +228,12 @@ static int load_past(struct local_scan *s, struct err *err)
 {
 	struct local_state *l = s->state;
 	struct rows_entry row;
+	uint64_t replaced_revision;
 	size_t prefix_size;
 	struct wire w;
 	int r;
 
+	/* Find the last past version of this key that was written up to s->revision. */
 	start_past_key(l, buf_span(&s->key));
 	prefix_size = l->row_key.size;
 	local_state_key_number(l, s->revision + 1);
@@ -225,37 +241,50 @@ static int load_past(struct local_scan *s, struct err *err)
 	if (r <= 0 || !span_starts(row.key, span_of(l->row_key.data, prefix_size)))
 		return r < 0 ? r : 0;
 	w = wire_reader(row.value);
-	if (wire_u64(&w) <= s->revision) /* the revision that replaced it */
+	replaced_revision = wire_u64(&w);
+	if (replaced_revision <= s->revision) /* it was already gone by then */
 		return wire_error(&w) < 0 ? fail_malformed(err) : 0;
 	return load_version(s, span_from(row.value, sizeof(uint64_t)), err);
 }
 
 /*
- * Step to the next key that has a current or a past version, and set *is_over at the end of the
- * range. Return 1 if the key existed at s->revision, or 0.
+ * Advance a scan at an old revision by one key. Such a scan merges two sorted sequences: the keys
+ * that have a current version, and those that have past versions, of which s->past_key is the next.
+ *
+ * Return 1 and set s->version if the key existed at s->revision, or else 0. Set *is_over at the end
+ * of the range.
  */
-static int step_old(struct local_scan *s, bool *is_over, struct err *err)
+static int step_at_revision(struct local_scan *s, bool *is_over, struct err *err)
 {
-	struct span past_key = buf_span(&s->past_key), key = past_key;
+	struct span past_key = buf_span(&s->past_key); /* empty: there are no more */
+	struct span key = past_key;
 	struct rows_entry row;
-	int r = find_current(s, &row, err), found = 0;
-	bool is_current = r > 0 && (key.len == 0 || span_compare(span_from(row.key, 1), key) <= 0);
+	int r = find_current(s, &row, err);
+	int found = 0;
+	/* Take the smaller key of the two sequences. A row key starts with its kind. */
+	bool has_current = r > 0 && (key.len == 0 || span_compare(span_from(row.key, 1), key) <= 0);
 
-	if (is_current)
+	if (has_current)
 		key = span_from(row.key, 1);
-	*is_over = r < 0 || (!is_current && key.len == 0) || !kv_keys_end_after(&s->keys, key);
+	/* Stop after an error, when both sequences are exhausted, or beyond the range. */
+	*is_over = r < 0 || (!has_current && key.len == 0) || !kv_keys_end_after(&s->keys, key);
 	if (*is_over)
 		return r < 0 ? r : 0;
 	r = move_to(s, key, err);
-	if (r == 0 && is_current) {
+	if (r == 0 && has_current) {
+		/* The current version counts if it had been written by s->revision. */
 		r = load_version(s, row.value, err);
 		found = r > 0 && s->version.item.mod_revision <= s->revision;
 	}
-	if (r < 0 || !span_equal(past_key, buf_span(&s->key)))
-		return r < 0 ? r : found;
+	if (r < 0)
+		return r;
+	if (!span_equal(past_key, buf_span(&s->key)))
+		return found; /* this key has no past versions */
 	if (found == 0)
 		found = load_past(s, err);
-	r = found < 0 ? found : find_past_key(s, err);
+	if (found < 0)
+		return found;
+	r = find_past_key(s, err); /* for the next step */
 	return r < 0 ? r : found;
 }
 
@@ -265,12 +294,12 @@ int local_scan_next(struct local_scan *s, struct err *err)
 	int r;
 
 	if (s->is_started && s->keys.end.len == 0)
-		return 0;
+		return 0; /* the range is a single key */
 	if (s->revision == 0)
 		return next_current(s, err);
 	r = s->is_started ? 0 : find_past_key(s, err);
 	while (r == 0 && !is_over)
-		r = step_old(s, &is_over, err);
+		r = step_at_revision(s, &is_over, err);
 	return r;
 }
 
@@ -292,7 +321,8 @@ int local_keys_value(struct local_state *l, const struct local_version *v, struc
 int local_keys_item(struct local_state *l, const struct local_version *v, bool is_key_only,
 		    struct kv_item *out, struct err *err)
 {
-	size_t key_size = v->item.key.len, size = key_size + (is_key_only ? 0 : v->value_size);
+	size_t key_size = v->item.key.len;
+	size_t size = key_size + (is_key_only ? 0 : v->value_size);
 	struct buf copy = BUF_INIT(size);
 	struct span bytes;
 	int r;
@@ -302,6 +332,7 @@ int local_keys_item(struct local_state *l, const struct local_version *v, bool i
 	(void)buf_room(&copy, size); /* allocate once */
 	buf_add(&copy, v->item.key);
 	r = is_key_only ? 0 : local_keys_value(l, v, &copy, err);
+	/* l->reply owns the copy from here on, even after a failure. */
 	bytes = local_memory_add(&l->reply, buf_detach(&copy, NULL), size);
 	if (r < 0)
 		return r;
@@ -330,7 +361,10 @@ static int add_past(struct local_state *l, const struct local_version *v, struct
 	return local_state_set(l, span_of(room, w.used), err);
 }
 
-/* Record a change, and keep the version that it replaces. */
+/*
+ * Add a change of `key` to the history of the revision in progress. If the change replaces a
+ * version (`before` is not NULL), keep that as a past version.
+ */
 static int add_change(struct local_state *l, struct span key, const struct local_version *before,
 		      bool is_deletion, struct err *err)
 {
@@ -351,6 +385,7 @@ static int add_change(struct local_state *l, struct span key, const struct local
 	wire_put_u32(&w, (uint32_t)change.before_size);
 	wire_put_u64(&w, l->now_ms);
 	wire_put_raw(&w, key);
+	/* The row key is the revision in progress, and the change's number within it. */
 	(void)local_state_key(l, LOCAL_CHANGE);
 	local_state_key_number(l, l->head.revision + 1);
 	local_state_key_number(l, l->change_count++);
@@ -371,8 +406,8 @@ static void start_attachment_key(struct local_state *l, uint64_t lease, struct s
 }
 
 /* Move a key from one lease to another. Either may be 0. */
-static int attach(struct local_state *l, struct span key, uint64_t from, uint64_t to,
-		  struct err *err)
+static int move_to_lease(struct local_state *l, struct span key, uint64_t from, uint64_t to,
+			 struct err *err)
 {
 	int r = 0;
 
@@ -387,16 +422,17 @@ static int attach(struct local_state *l, struct span key, uint64_t from, uint64_
 	return r;
 }
 
-/* Write the current version of a key, which was attached to old_lease. */
+/* Write v as the current version of its key, and move the key from old_lease to v's lease. */
 static int write_version(struct local_state *l, struct local_version v, uint64_t old_lease,
 			 struct err *err)
 {
 	char room[VERSION_BYTES];
 	struct wire_writer w = wire_writer(room, sizeof(room));
-	int r = attach(l, v.item.key, old_lease, v.item.lease, err);
+	int r = move_to_lease(l, v.item.key, old_lease, v.item.lease, err);
 
 	v.value_size = v.item.value.len;
 	v.blob = 0;
+	/* A large value goes into a blob, unless the number of the blob would be as long. */
 	if (v.value_size > sizeof(v.blob) && v.item.key.len + v.value_size > INLINE_BYTES)
 		v.blob = ++l->head.blob_count;
 	if (r == 0 && v.blob != 0)
@@ -423,7 +459,7 @@ int local_keys_delete(struct local_state *l, const struct local_version *before,
 	int r = add_change(l, before->item.key, before, true, err);
 
 	if (r == 0)
-		r = attach(l, before->item.key, before->item.lease, 0, err);
+		r = move_to_lease(l, before->item.key, before->item.lease, 0, err);
 	buf_add(local_state_key(l, LOCAL_KEY), before->item.key);
 	return r < 0 ? r : local_state_remove(l, err);
 }
@@ -435,11 +471,12 @@ int local_keys_restore(struct local_state *l, struct local_version v, struct err
 
 /* --- The history. */
 
-/* Return 1. */
+/* Decode and validate a row of the history. Return 1 or -EBADMSG. */
 static int decode_change(const struct local_state *l, const struct rows_entry *row,
 			 struct local_change *out, struct err *err)
 {
-	struct wire key = wire_reader(span_from(row->key, 1)), w = wire_reader(row->value);
+	struct wire key = wire_reader(span_from(row->key, 1)); /* after the row's kind */
+	struct wire w = wire_reader(row->value);
 
 	out->revision = wire_u64(&key);
 	out->number = wire_u64(&key);
@@ -448,9 +485,12 @@ static int decode_change(const struct local_state *l, const struct rows_entry *r
 	out->before_blob = wire_u64(&w);
 	out->before_size = wire_u32(&w);
 	out->made_ms = wire_u64(&w);
-	if (wire_done(&key) < 0 || wire_error(&w) < 0 || out->revision > l->head.revision ||
-	    out->number > LOCAL_NUMBER_MAX || out->before_revision >= out->revision)
+	if (wire_done(&key) < 0 || wire_error(&w) < 0)
 		return fail_malformed(err);
+	if (out->revision > l->head.revision || out->number > LOCAL_NUMBER_MAX)
+		return fail_malformed(err);
+	if (out->before_revision >= out->revision)
+		return fail_malformed(err); /* a change can replace only an older version */
 	out->key = span_from(row->value, CHANGE_HEAD_BYTES);
 	return out->key.len == 0 || out->key.len > LIMIT_KV_KEY_BYTES ? fail_malformed(err) : 1;
 }
@@ -479,33 +519,40 @@ int local_keys_next_change(struct local_state *l, struct local_change *out, stru
 int local_keys_written_at(struct local_state *l, struct span key, uint64_t revision,
 			  struct kv_item *out, struct err *err)
 {
+	const bool is_key_only = false;
 	struct local_scan s = local_scan_of(l, (struct kv_keys){ .key = key }, 0, ROWS_FORWARD);
-	int r = local_scan_next(&s, err);
+	int r = local_scan_next(&s, err); /* 1 if the key has a current version */
 
 	s.revision = revision;
-	if (r == 0 || (r > 0 && s.version.item.mod_revision != revision)) {
-		r = r == 0 ? move_to(&s, key, err) : 0;
+	if (r == 0) {
+		/* The key has been deleted since. Position the scan at it, for load_past. */
+		r = move_to(&s, key, err);
 		if (r == 0)
 			r = load_past(&s, err);
+	} else if (r > 0 && s.version.item.mod_revision != revision) {
+		r = load_past(&s, err); /* the key has been overwritten since */
 	}
 	if (r == 0)
 		r = err_set(err, -EBADMSG, "a past version of a key is missing");
 	if (r > 0)
-		r = local_keys_item(l, &s.version, false, out, err);
+		r = local_keys_item(l, &s.version, is_key_only, out, err);
 	local_scan_release(&s);
 	return r;
 }
 
-/* Delete a change and the version that it replaced. */
+/*
+ * Delete a change from the history, with the past version that it replaced and that version's blob.
+ */
 static int drop_change(struct local_state *l, const struct local_change *change, struct err *err)
 {
 	uint64_t cost = cost_of(change);
 	int r = 0;
 
 	l->head.history_bytes -= cost < l->head.history_bytes ? cost : l->head.history_bytes;
+	/* history_count counts revisions, so only the first change of one lowers it. */
 	if (change->number == 0 && l->head.history_count > 0)
 		l->head.history_count--;
-	if (change->before_revision != 0) {
+	if (change->before_revision != 0) { /* 0: the change created the key */
 		start_past_key(l, change->key);
 		local_state_key_number(l, change->before_revision);
 		r = local_state_remove(l, err);
@@ -521,17 +568,24 @@ static int drop_change(struct local_state *l, const struct local_change *change,
 int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 {
 	struct local_head *head = &l->head;
-	uint64_t count_max = KEPT_REVISIONS + TRIM_BATCH, dropped_bytes = 0;
+	/* Start only when a whole batch is in excess, and then trim down to KEPT_REVISIONS. */
+	uint64_t count_max = KEPT_REVISIONS + TRIM_BATCH;
+	uint64_t dropped_bytes = 0;
 	struct local_change change;
 	int r;
 
+	/* Each iteration looks at the oldest change that is left. */
 	while ((r = local_keys_first_change(l, 0, 0, &change, err)) > 0) {
 		bool is_excess = head->history_count > count_max ||
 				 head->history_bytes > KEPT_BYTES ||
 				 change.made_ms + KEPT_MS < l->now_ms;
+		/* It was compacted, or a part of its revision is already deleted. */
+		bool is_obsolete =
+			change.revision < head->compacted || change.revision <= head->trimmed;
+		/* The changes of the latest revision are kept even if they exceed a limit. */
+		bool must_compact = is_excess && change.revision != head->revision;
 
-		if (change.revision >= head->compacted && change.revision > head->trimmed &&
-		    (!is_excess || change.revision == head->revision))
+		if (!is_obsolete && !must_compact)
 			return 0;
 		if (dropped_bytes >= bytes)
 			return 1;

@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	SURPLUS_LEAST = 64 /* candidates beyond the limit that are collected between sorts */
+	SORT_BATCH_MIN = 64 /* candidates that are collected before a limit is applied */
 };
 
 struct candidate {
@@ -39,7 +39,10 @@ static bool is_selected(const struct kv_range *range, const struct kv_item *item
 	       (range->max_create == 0 || item->create_revision <= range->max_create);
 }
 
-/* A read of a given revision shows what existed then, whatever has happened to its lease. */
+/*
+ * Check the lease of a key, like local_leases_check. A read of a given revision shows what existed
+ * then, whatever has happened to its lease.
+ */
 static int check_lease(struct reading *reading, const struct local_version *v, bool tests_owner,
 		       struct err *err)
 {
@@ -109,6 +112,10 @@ static void sort_candidates(struct reading *reading)
 	}
 }
 
+/*
+ * Copy a version to the candidates for the sorted result. A value in a blob is loaded only if the
+ * order depends on it.
+ */
 static int add_candidate(struct reading *reading, const struct local_version *v, struct err *err)
 {
 	bool needs_value = v->blob == 0 || reading->range->target == KV_SORT_VALUE;
@@ -123,25 +130,31 @@ static int add_candidate(struct reading *reading, const struct local_version *v,
 	c.version.item.key = span_of(c.bytes, v->item.key.len);
 	c.version.item.value = span_from(span_of(c.bytes, size), v->item.key.len);
 	if (needs_value)
-		c.version.blob = 0;
+		c.version.blob = 0; /* the copy now has the value inline */
 	reading->candidates = mem_room(reading->candidates, reading->count, &reading->cap,
 				       sizeof(reading->candidates[0]));
 	reading->candidates[reading->count++] = c;
-	if (reading->range->limit > 0 && reading->count >= SURPLUS_LEAST &&
+	/* To bound the memory, sort and cut back to the limit once there are twice as many. */
+	if (reading->range->limit > 0 && reading->count >= SORT_BATCH_MIN &&
 	    reading->count / 2 >= reading->range->limit)
 		sort_candidates(reading);
 	return r;
 }
 
 /*
- * Only the owners of the returned keys are tested, because each client in a queue reads all of it.
+ * Read a whole range, sort it, and add the keys within the limit to the reply. check_lease returns
+ * 1 for a key whose lease is over, which is left out.
+ *
+ * Testing whether a lease's owner is alive costs a system call. It is done only for the returned
+ * keys, because each client in a lock's queue reads the whole queue.
  */
 static int read_sorted(struct reading *reading, struct local_scan *scan, struct err *err)
 {
+	const bool deadline_only = false, with_owner = true;
 	int r;
 
 	while ((r = local_scan_next(scan, err)) > 0) {
-		r = check_lease(reading, &scan->version, false, err);
+		r = check_lease(reading, &scan->version, deadline_only, err);
 		reading->result->count++;
 		if (r == 0 && is_selected(reading->range, &scan->version.item))
 			r = add_candidate(reading, &scan->version, err);
@@ -149,9 +162,10 @@ static int read_sorted(struct reading *reading, struct local_scan *scan, struct 
 			break;
 	}
 	sort_candidates(reading);
+	/* This loop frees every candidate, so it continues after an error. */
 	for (size_t i = 0; i < reading->count; i++) {
 		if (r >= 0)
-			r = check_lease(reading, &reading->candidates[i].version, true, err);
+			r = check_lease(reading, &reading->candidates[i].version, with_owner, err);
 		if (r == 0)
 			r = add_item(reading, &reading->candidates[i].version, err);
 		mem_free(reading->candidates[i].bytes);
@@ -162,12 +176,17 @@ static int read_sorted(struct reading *reading, struct local_scan *scan, struct 
 
 /* --- Key order. */
 
+/*
+ * Add the selected keys to the reply in the order of the scan, and stop at the first one beyond the
+ * limit. check_lease returns 1 for a key whose lease is over, which is left out.
+ */
 static int read_in_order(struct reading *reading, struct local_scan *scan, struct err *err)
 {
+	const bool tests_owner = true;
 	int r;
 
 	while ((r = local_scan_next(scan, err)) > 0) {
-		r = check_lease(reading, &scan->version, true, err);
+		r = check_lease(reading, &scan->version, tests_owner, err);
 		reading->result->count++;
 		if (r == 0 && is_selected(reading->range, &scan->version.item)) {
 			reading->result->has_more =
@@ -187,24 +206,34 @@ int local_range_read(struct local_leases *leases, const struct kv_range *range,
 		     struct kv_reply *reply, struct err *err)
 {
 	struct local_state *l = leases->state;
-	struct reading g = { .leases = leases,
-			     .range = range,
-			     .reply = reply,
-			     .result = kv_reply_add_result(reply, KV_OP_RANGE) };
+	struct reading reading = { .leases = leases,
+				   .range = range,
+				   .reply = reply,
+				   .result = kv_reply_add_result(reply, KV_OP_RANGE) };
+	/* The current versions serve if the requested revision is the present state. */
 	bool is_current = range->revision == 0 ||
 			  (range->revision == l->head.revision && l->change_count == 0);
 	bool is_backward = range->order == KV_SORT_DESCEND && range->target == KV_SORT_KEY;
-	bool is_sorted = range->target != KV_SORT_KEY || (is_backward && !is_current);
+	/* A scan gives key order, and can run backward only over current versions. */
+	bool needs_sort = range->target != KV_SORT_KEY || (is_backward && !is_current);
 	struct local_scan scan =
 		local_scan_of(l, range->keys, is_current ? 0 : range->revision,
 			      is_backward && is_current ? ROWS_BACKWARD : ROWS_FORWARD);
-	int r = is_sorted && !range->is_count_only ? read_sorted(&g, &scan, err)
-						   : read_in_order(&g, &scan, err);
+	int r;
 
-	/* The caller may read the next pages at this revision, which tests no owner. */
-	if (!is_sorted && g.result->has_more && range->revision == 0)
+	if (needs_sort && !range->is_count_only)
+		r = read_sorted(&reading, &scan, err);
+	else
+		r = read_in_order(&reading, &scan, err);
+
+	/*
+	 * The caller may read the next pages at this fixed revision. Such reads do not notice
+	 * leases whose owner has terminated, so ask for a sweep of those now.
+	 */
+	if (!needs_sort && reading.result->has_more && range->revision == 0)
 		local_leases_request_sweep(leases);
-	g.result->revision = l->head.revision + (l->change_count > 0);
+	/* Earlier writes of this program belong to the next revision. */
+	reading.result->revision = l->head.revision + (l->change_count > 0 ? 1 : 0);
 	local_scan_release(&scan);
 	return r;
 }

@@ -61,7 +61,10 @@ static bool read_key(struct salvage *s, struct local_version *v, struct local_le
 	return found > 0 && s->from.over_count == 0;
 }
 
-/* Copy a key with its lease, unless an earlier scan has copied it. */
+/*
+ * Copy a key and its lease to the new store. Skip the key if it has been copied before, is
+ * unreadable, or has a lease that is over.
+ */
 static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 {
 	struct local_state *l = s->to.state;
@@ -70,13 +73,15 @@ static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 	int r;
 
 	buf_add(local_state_key(l, LOCAL_KEY), v.item.key);
-	r = local_state_get(l, &row, err);
+	r = local_state_get(l, &row, err); /* 1 if the new store has the key already */
 	if (r != 0 || !read_key(s, &v, &lease))
-		return r < 0 ? r : 0;
+		return r < 0 ? r : 0; /* skipping a key is no error */
+	/* r becomes 0 if the key has a lease that the new store lacks, and otherwise 1. */
 	r = lease.id == 0 ? 1 : local_leases_find(&s->to, lease.id, &copied, err);
 	lease.is_stored = false; /* it is new in this store */
 	if (r == 0)
 		r = local_leases_start(&s->to, lease, err);
+	/* The new store's revision must cover the key. It has no history before that. */
 	if (v.item.mod_revision > l->head.revision)
 		l->head.revision = l->head.compacted = v.item.mod_revision;
 	s->count++;
@@ -98,6 +103,7 @@ static int copy_range(struct salvage *s, struct span end, enum rows_direction di
 	while (r == 0 && (found = local_scan_next(&scan, NULL)) > 0) {
 		r = copy_key(s, scan.version, err);
 		if (direction == ROWS_FORWARD) {
+			/* The successor of a key is that key followed by a zero byte. */
 			buf_reset(&s->position);
 			buf_add(&s->position, scan.version.item.key);
 			buf_add_char(&s->position, '\0');
@@ -105,10 +111,16 @@ static int copy_range(struct salvage *s, struct span end, enum rows_direction di
 	}
 	local_scan_release(&scan);
 	mem_free(start);
-	return r < 0 ? r : found < 0;
+	if (r < 0)
+		return r;
+	return found < 0 ? 1 : 0;
 }
 
-/* Return the end of the longest prefix of s->position after which reading works, or "\0". */
+/*
+ * Find a key beyond the damage at s->position, from which the old store can be read again. Each try
+ * jumps further: past all keys that share a prefix of s->position, which is one byte shorter each
+ * time. Return that key, stored in b, or "\0" (no upper bound) if there is none.
+ */
 static struct span find_readable(struct salvage *s, struct buf *b)
 {
 	struct span end = SPAN_LITERAL("\0");
@@ -118,8 +130,9 @@ static struct span find_readable(struct salvage *s, struct buf *b)
 		buf_reset(b);
 		end = store_prefix(span_of(s->position.data, size), b).end;
 		if (span_equal(end, SPAN_LITERAL("\0")))
-			break;
+			break; /* no key can follow this prefix */
 		buf_add(local_state_key(s->from.state, LOCAL_KEY), end);
+		/* A damaged index could also return a row before the key that was sought. */
 		if (local_state_seek(s->from.state, ROWS_FORWARD, &row, NULL) > 0 &&
 		    span_compare(span_from(row.key, 1), end) >= 0)
 			return end;
@@ -127,13 +140,18 @@ static struct span find_readable(struct salvage *s, struct buf *b)
 	return SPAN_LITERAL("\0");
 }
 
+/*
+ * Copy all readable keys. Scan forward until damage stops the scan (copy_range returns 1). Then
+ * find a readable key beyond the damage, scan backward from there to the damage, and continue
+ * forward from that key.
+ */
 static int copy_keys(struct salvage *s, struct err *err)
 {
 	const struct span unbounded = SPAN_LITERAL("\0");
 	struct buf room = BUF_INIT(LIMIT_KV_KEY_BYTES + 1);
 	int r;
 
-	buf_add_char(&s->position, '\0');
+	buf_add_char(&s->position, '\0'); /* the lowest key */
 	while ((r = copy_range(s, unbounded, ROWS_FORWARD, err)) > 0) {
 		struct span end = find_readable(s, &room);
 
@@ -161,41 +179,45 @@ static int copy_store(struct salvage *s, const struct rows_config *config, struc
 	return r < 0 ? r : copy_keys(s, err);
 }
 
-/* Build the new store in one transaction. */
+/*
+ * Create the new store at replacement->new_path, and copy the readable keys of the damaged store to
+ * it in one transaction.
+ */
 static int build_store(const struct replacement *replacement, const struct rows_config *config,
 		       struct err *err)
 {
-	struct rows_config fresh = { .path = replacement->new_path,
-				     .timeout_ms = config->timeout_ms,
-				     .may_replace = true };
-	struct local_state damaged = { .path = NULL }, l = { .path = NULL };
-	struct salvage s = { .from.state = &damaged,
-			     .to.state = &l,
-			     .value = BUF_INIT(LIMIT_KV_ENTRY_BYTES),
-			     .position = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
-	int r = local_state_open(&l, &fresh, err);
+	struct rows_config new_config = { .path = replacement->new_path,
+					  .timeout_ms = config->timeout_ms,
+					  .may_replace = true };
+	struct local_state damaged = { .path = NULL }, rebuilt = { .path = NULL };
+	struct salvage salvage = { .from.state = &damaged,
+				   .to.state = &rebuilt,
+				   .value = BUF_INIT(LIMIT_KV_ENTRY_BYTES),
+				   .position = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
+	int r = local_state_open(&rebuilt, &new_config, err);
 
 	if (r == 0)
-		r = local_state_begin(&l, ROWS_WRITE, err);
-	if (r == 0 && replacement->floor > l.head.revision) {
-		l.head.revision = l.head.compacted = replacement->floor;
-		l.has_written = true;
+		r = local_state_begin(&rebuilt, ROWS_WRITE, err);
+	/* Start above every revision that the old file may have issued. */
+	if (r == 0 && replacement->floor > rebuilt.head.revision) {
+		rebuilt.head.revision = rebuilt.head.compacted = replacement->floor;
+		rebuilt.has_written = true;
 	}
 	if (r == 0)
-		r = copy_store(&s, config, err);
+		r = copy_store(&salvage, config, err);
 	if (r == 0)
-		r = local_state_commit(&l, err);
+		r = local_state_commit(&rebuilt, err);
 	if (r == 0)
 		log_warning("%s: recovered %" PRIu64
 			    " %s; numbers may be reissued and commands may "
 			    "run again",
-			    config->path, s.count, s.count == 1 ? "key" : "keys");
+			    config->path, salvage.count, salvage.count == 1 ? "key" : "keys");
 	local_state_release(&damaged);
-	local_state_release(&l);
-	mem_free(s.from.over);
-	mem_free(s.to.over);
-	buf_release(&s.value);
-	buf_release(&s.position);
+	local_state_release(&rebuilt);
+	mem_free(salvage.from.over);
+	mem_free(salvage.to.over);
+	buf_release(&salvage.value);
+	buf_release(&salvage.position);
 	return r;
 }
 
@@ -228,13 +250,15 @@ static int repair_locked(struct replacement *replacement, const struct rows_conf
 	struct local_state l = { .path = NULL };
 	int r;
 
+	/* An interrupted repair may have built the new file already. */
 	if (replacement->is_built)
 		return replacement_finish(replacement, err);
 	exclusive.is_exclusive = true;
+	/* If a repair has begun, the old file is unusable. Otherwise check it again. */
 	r = replacement->is_begun ? -EBADMSG : open_verified(&l, &exclusive, err);
 	local_state_release(&l);
 	if (!local_repair_applies(config->path, r))
-		return r;
+		return r; /* it is intact, or has an error that a repair cannot cure */
 	r = replacement_begin(replacement, err);
 	if (r == 0)
 		r = build_store(replacement, config, err);
@@ -243,11 +267,14 @@ static int repair_locked(struct replacement *replacement, const struct rows_conf
 
 int local_repair_open(struct local_state *l, const struct rows_config *config, struct err *err)
 {
-	struct replacement p;
+	struct replacement replacement;
 	struct err why;
 	int r = open_verified(l, config, &why);
 
-	/* -ESTALE means that another process has just replaced the store. */
+	/*
+	 * Return if the store is intact, or has an error that a repair cannot cure. After -ESTALE,
+	 * another process has just replaced the store, so check it again under the lock.
+	 */
 	if (r != -ESTALE && !local_repair_applies(config->path, r)) {
 		if (r < 0 && err != NULL)
 			*err = why;
@@ -255,9 +282,9 @@ int local_repair_open(struct local_state *l, const struct rows_config *config, s
 	}
 	if (r != -ESTALE)
 		log_warning_cause(&why, "%s", config->path);
-	r = replacement_lock(&p, config->path, config->timeout_ms, err);
+	r = replacement_lock(&replacement, config->path, config->timeout_ms, err);
 	if (r == 0)
-		r = repair_locked(&p, config, err);
-	replacement_release(&p);
+		r = repair_locked(&replacement, config, err);
+	replacement_release(&replacement);
 	return r < 0 ? err_wrap(err, r, "cannot repair") : local_state_open(l, config, err);
 }

@@ -31,18 +31,21 @@ static int next_live(struct local_leases *leases, struct local_scan *scan, struc
 
 /* --- Conditions. */
 
-/* Return 1 if a condition holds for every key in its range, or 0. */
-static int holds(struct local_leases *leases, const struct kv_compare *c, struct err *err)
+/*
+ * Return 1 if a condition holds for every key in its range, 0 if it does not, or a negative errno.
+ */
+static int evaluate_condition(struct local_leases *leases, const struct kv_compare *c,
+			      struct err *err)
 {
 	struct local_scan scan = scan_current(leases, c->keys);
 	struct buf value = BUF_INIT(LIMIT_KV_ENTRY_BYTES);
-	bool is_true = kv_compare_holds(c, NULL);
+	bool is_true = kv_compare_holds(c, NULL); /* the answer if the range has no keys */
 	int r;
 
 	while ((r = next_live(leases, &scan, err)) > 0) {
 		struct kv_item item = scan.version.item;
 
-		if (c->target == KV_COMPARE_VALUE) {
+		if (c->target == KV_COMPARE_VALUE) { /* a scan does not load large values */
 			buf_reset(&value);
 			r = local_keys_value(leases->state, &scan.version, &value, err);
 			item.value = buf_span(&value);
@@ -56,6 +59,12 @@ static int holds(struct local_leases *leases, const struct kv_compare *c, struct
 	return r < 0 ? r : is_true;
 }
 
+/* Return whether an operation's parent transaction runs, and takes the branch that has it. */
+static bool is_in_chosen_branch(const struct local_run *run, const struct kv_op *op)
+{
+	return run->is_taken[op->parent] && run->succeeded[op->parent] != op->in_failure;
+}
+
 int local_run_choose(struct local_leases *leases, struct local_run *run, struct err *err)
 {
 	const struct kv_program *p = run->program;
@@ -63,15 +72,20 @@ int local_run_choose(struct local_leases *leases, struct local_run *run, struct 
 	run->has_write = false;
 	for (size_t i = 0; i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
-		int r = i == 0 ||
-			(run->is_taken[op->parent] && run->succeeded[op->parent] != op->in_failure);
+		bool is_taken = i == 0 || is_in_chosen_branch(run, op); /* 0 is the root */
+		int r = is_taken ? 1 : 0;
 
-		run->is_taken[i] = r > 0;
-		if (r > 0 && (op->type == KV_OP_PUT || op->type == KV_OP_DELETE))
+		run->is_taken[i] = is_taken;
+		if (is_taken && (op->type == KV_OP_PUT || op->type == KV_OP_DELETE))
 			run->has_write = true;
+		/*
+		 * Evaluate the conditions of a transaction that runs. r stays 1 while they hold,
+		 * and becomes 0 at the first that does not.
+		 */
 		for (uint32_t k = 0; op->type == KV_OP_TXN && r > 0 && k < op->txn.compare_count;
 		     k++)
-			r = holds(leases, &p->compares[op->txn.first_compare + k], err);
+			r = evaluate_condition(leases, &p->compares[op->txn.first_compare + k],
+					       err);
 		if (r < 0)
 			return r;
 		run->succeeded[i] = r > 0;
@@ -81,10 +95,15 @@ int local_run_choose(struct local_leases *leases, struct local_run *run, struct 
 
 /* --- Checks. */
 
+/*
+ * Set *error if a put names a lease that does not exist, or keeps the value or lease of a key that
+ * does not exist. Return 0 or a negative errno.
+ */
 static int check_put(struct local_leases *leases, const struct kv_put *put, enum kv_error *error,
 		     struct err *err)
 {
 	struct local_lease lease;
+	/* 1: the lease exists, or none is needed. */
 	int r = put->lease == 0 ? 1 : local_leases_find(leases, put->lease, &lease, err);
 
 	if (r == 0)
@@ -108,8 +127,8 @@ static enum kv_error check_range(const struct local_head *head, const struct kv_
 }
 
 /* Set *error if an operation is invalid. Return -ENOSPC if the puts would not fit on the disk. */
-static int check_taken(struct local_leases *leases, const struct local_run *run,
-		       enum kv_error *error, struct err *err)
+static int check_chosen_ops(struct local_leases *leases, const struct local_run *run,
+			    enum kv_error *error, struct err *err)
 {
 	uint64_t put_bytes = 0;
 	int r = 0;
@@ -144,6 +163,10 @@ static int add_previous(struct local_state *l, const struct local_version *v,
 	return r;
 }
 
+/*
+ * Write the key of a put. `before` is the key's current version, or NULL. With ignores_lease or
+ * ignores_value, the new version keeps the lease or the value of `before`.
+ */
 static int write_key(struct local_leases *leases, const struct kv_put *put,
 		     const struct local_version *before, struct err *err)
 {
@@ -188,6 +211,7 @@ static int run_put(struct local_leases *leases, const struct kv_put *put, struct
 	return r;
 }
 
+/* Delete the keys in a range, and add the result to the reply. */
 static int run_delete(struct local_leases *leases, const struct kv_delete *del,
 		      struct kv_reply *reply, struct err *err)
 {
@@ -204,7 +228,8 @@ static int run_delete(struct local_leases *leases, const struct kv_delete *del,
 			break;
 		result->count++;
 	}
-	result->revision = l->head.revision + (l->change_count > 0);
+	/* If this program has changed anything so far, that belongs to the next revision. */
+	result->revision = l->head.revision + (l->change_count > 0 ? 1 : 0);
 	local_scan_release(&scan);
 	return r;
 }
@@ -220,12 +245,14 @@ static void run_txn(const struct kv_txn *txn, bool succeeded, struct kv_reply *r
 int local_run_execute(struct local_leases *leases, const struct local_run *run,
 		      struct kv_reply *reply, struct err *err)
 {
-	int r = check_taken(leases, run, &reply->error, err);
+	int r = check_chosen_ops(leases, run, &reply->error, err);
 
 	for (size_t i = 0; r == 0 && reply->error == KV_OK && i < run->program->op_count; i++) {
 		const struct kv_op *op = &run->program->ops[i];
 
-		switch (run->is_taken[i] ? op->type : KV_OP_NONE) {
+		if (!run->is_taken[i])
+			continue; /* it is in a branch that was not chosen */
+		switch (op->type) {
 		case KV_OP_NONE:
 			break;
 		case KV_OP_RANGE:

@@ -20,7 +20,7 @@
 #include "base/banned.h"
 
 enum {
-	PIECE_BYTES = 1 << 20 /* a read ends with the revision that reaches this size */
+	READ_BYTES_MAX = 1 << 20 /* a read ends with the revision that reaches this size */
 };
 
 struct local_watch {
@@ -34,7 +34,7 @@ struct local_watch {
 	struct kv_event *events;
 	size_t count, cap;
 	uint64_t read_revision; /* all changes up to this revision have been read */
-	uint64_t quiet_ms; /* time until an expiry may cause an event */
+	uint64_t until_expiry_ms; /* time until an expiry may cause an event */
 	struct local_lease lease; /* of the single watched key; id 0: none */
 };
 
@@ -70,7 +70,7 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 	w->keys = (struct kv_keys){ buf_span(&w->key), buf_span(&w->end) };
 	w->wants_prev = options->wants_prev;
 	w->is_delete_only = options->is_delete_only;
-	result = local_request_run(&as_local_watch(s)->leases, &request, err);
+	result = local_request_run(&as_local_watch(s)->leases, &request, err); /* sets revision */
 	if (result != STORE_DONE) {
 		local_watch_free(&w->watch);
 		return result;
@@ -82,6 +82,7 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 
 /* --- Reading. */
 
+/* Append the event for a change to w->events. l->reply owns the copies of its key and values. */
 static int add_event(struct local_state *l, struct local_watch *w,
 		     const struct local_change *change, struct err *err)
 {
@@ -92,6 +93,10 @@ static int add_event(struct local_state *l, struct local_watch *w,
 					    .mod_revision = change->revision } };
 	int r = 0;
 
+	/*
+	 * There is no previous version if the change created the key, or if compaction has
+	 * discarded the version that it replaced.
+	 */
 	event.has_prev = w->wants_prev && change->before_revision != 0 &&
 			 change->revision > l->head.compacted;
 	if (!event.is_deletion)
@@ -103,6 +108,10 @@ static int add_event(struct local_state *l, struct local_watch *w,
 	return r;
 }
 
+/*
+ * Collect the events for the watched keys from w->next_revision on. Set w->read_revision to the
+ * last revision that was read completely.
+ */
 static int read_events(struct local_state *l, struct local_watch *w, struct err *err)
 {
 	struct local_change change;
@@ -111,7 +120,8 @@ static int read_events(struct local_state *l, struct local_watch *w, struct err 
 	w->count = 0;
 	w->read_revision = l->head.revision;
 	while (r > 0) {
-		if (change.number == 0 && l->reply.bytes >= PIECE_BYTES) {
+		/* If enough has been read, stop before the first change of a revision. */
+		if (change.number == 0 && l->reply.bytes >= READ_BYTES_MAX) {
 			w->read_revision = change.revision - 1;
 			return 0;
 		}
@@ -120,6 +130,7 @@ static int read_events(struct local_state *l, struct local_watch *w, struct err 
 			continue;
 		}
 		r = add_event(l, w, &change, err);
+		/* add_event has read other rows, so seek the next change again. */
 		if (r == 0)
 			r = local_keys_first_change(l, change.revision, change.number + 1, &change,
 						    err);
@@ -127,7 +138,10 @@ static int read_events(struct local_state *l, struct local_watch *w, struct err 
 	return r;
 }
 
-/* Find out whether the end of a lease is about to cause an event, and when at the earliest. */
+/*
+ * Set w->until_expiry_ms to the time until the expiry of a lease can cause an event. For a watch on
+ * a single key, also set w->lease to that key's lease.
+ */
 static int check_leases(struct local_leases *leases, struct local_watch *w, struct err *err)
 {
 	struct local_state *l = leases->state;
@@ -136,17 +150,21 @@ static int check_leases(struct local_leases *leases, struct local_watch *w, stru
 
 	w->lease.id = 0;
 	if (w->keys.end.len > 0) {
-		w->quiet_ms = leases->due_ms > l->now_ms ? leases->due_ms - l->now_ms : 0;
+		/*
+		 * For a range, any lease may matter, so use the earliest deadline in the store, and
+		 * have the owners of all locks checked.
+		 */
+		w->until_expiry_ms = leases->due_ms > l->now_ms ? leases->due_ms - l->now_ms : 0;
 		local_leases_request_sweep(leases);
 		return 0;
 	}
-	w->quiet_ms = UINT64_MAX;
+	w->until_expiry_ms = UINT64_MAX;
 	scan = local_scan_of(l, w->keys, 0, ROWS_FORWARD);
 	r = local_scan_next(&scan, err);
 	if (r > 0 && scan.version.item.lease != 0)
 		r = local_leases_find(leases, scan.version.item.lease, &w->lease, err);
 	if (r > 0 && w->lease.id != 0)
-		w->quiet_ms = local_leases_left_ms(leases, &w->lease);
+		w->until_expiry_ms = local_leases_left_ms(leases, &w->lease);
 	local_scan_release(&scan);
 	return r < 0 ? r : 0;
 }
@@ -180,8 +198,12 @@ static bool wait_for_change(struct local_store *l, const struct local_watch *w, 
 	const struct liveness_lock *liveness = local_state_liveness(&l->state);
 	bool is_woken;
 
-	if (w->quiet_ms < timeout_ms)
-		timeout_ms = w->quiet_ms;
+	if (w->until_expiry_ms < timeout_ms)
+		timeout_ms = w->until_expiry_ms;
+	/*
+	 * Wait for any commit, unless the watch awaits the deletion of a key whose lease another
+	 * handle holds through the same liveness file.
+	 */
 	if (!w->is_delete_only || w->lease.id == 0 || w->lease.liveness == 0 ||
 	    w->lease.liveness != liveness->file || local_store_find_grant(l, w->lease.id) != NULL)
 		return rows_wait(l->state.rows, timeout_ms, l->store.wake_fd);
@@ -208,13 +230,14 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 				(unsigned long long)oldest_revision(&l->state.head));
 		if (result != STORE_DONE)
 			return result;
+		/* Advance, unless the watch starts at a revision that is still to come. */
 		if (w->read_revision >= w->next_revision)
 			w->next_revision = w->read_revision + 1;
 		*out = (struct store_events){ .items = w->events, .count = w->count };
 		if (out->count > 0 || passed_ms >= timeout_ms)
 			return STORE_DONE;
 		if (wait_for_change(l, w, timeout_ms - passed_ms))
-			return STORE_DONE;
+			return STORE_DONE; /* the wake descriptor is readable */
 		passed_ms = clock_now_ms() - start_ms;
 	}
 }
