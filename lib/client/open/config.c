@@ -33,17 +33,20 @@ static const char *const names[CONFIG_NAMES] = {
 static const char *check_value(enum config_name name, struct span value)
 {
 	const struct span local = SPAN_LITERAL("local:");
+	bool is_relative;
 
 	if (value.len == 0 || memchr(value.data, '\0', value.len) != NULL)
 		return "requires a value";
 	switch (name) {
 	case CONFIG_STORE:
-		return span_starts(value, local) && value.len > local.len &&
-				       value.data[local.len] != '/' &&
-				       !span_starts(value, SPAN_LITERAL("local:?namespace="))
-			       ? "must be an absolute path, or each working directory would "
-				 "have its own store"
-			       : NULL;
+		/* "local:" without a path, or with only a namespace, is the default store. */
+		is_relative = span_starts(value, local) && value.len > local.len &&
+			      value.data[local.len] != '/' &&
+			      !span_starts(value, SPAN_LITERAL("local:?namespace="));
+		if (is_relative)
+			return "must be an absolute path, or each working directory would "
+			       "have its own store";
+		return NULL;
 	case CONFIG_CLUSTER:
 		return hex_number(value, &(uint64_t){ 0 }) == 0
 			       ? NULL
@@ -62,26 +65,29 @@ static const char *check_value(enum config_name name, struct span value)
 	return NULL;
 }
 
+/* Parse "NAME = VALUE", check the value, and store a copy of it in c. */
 static int parse_line(struct config_file *c, struct span line, struct err *err)
 {
 	struct span name = span_of(line.data, span_find(line, '=')), value;
-	const char *wrong;
-	int at = 0;
+	const char *problem;
+	int setting = 0;
 
+	/* The value follows the "=", and is empty if there is none. */
 	value = span_trim(span_from(line, name.len < line.len ? name.len + 1 : line.len));
 	name = span_trim(name);
-	while (at < CONFIG_NAMES && !span_equal(name, span_str(names[at])))
-		at++;
-	if (at == CONFIG_NAMES)
+	while (setting < CONFIG_NAMES && !span_equal(name, span_str(names[setting])))
+		setting++;
+	if (setting == CONFIG_NAMES)
 		return err_set(
 			err, -EINVAL,
 			"%.*s: unknown setting (expected store, cluster, user, key-file, "
 			"tls-ca, tls-cert, tls-key or tls-crl, as in store = http://HOST:2379)",
 			(int)(name.len < 40 ? name.len : 40), name.data);
-	wrong = c->values[at] != NULL ? "is set twice" : check_value((enum config_name)at, value);
-	if (wrong != NULL)
-		return err_set(err, -EINVAL, "%s %s", names[at], wrong);
-	c->values[at] = mem_copy(value.data, value.len);
+	problem = c->values[setting] != NULL ? "is set twice"
+					     : check_value((enum config_name)setting, value);
+	if (problem != NULL)
+		return err_set(err, -EINVAL, "%s %s", names[setting], problem);
+	c->values[setting] = mem_copy(value.data, value.len);
 	return 0;
 }
 
@@ -124,7 +130,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 	if (r == 0)
 		r = config_parse(out, buf_span(&text), err);
 	else if (file_is_absent(r))
-		r = 0;
+		r = 0; /* a missing file has no settings */
 	else if (r == -EMSGSIZE)
 		r = err_set(err, -EINVAL, "file is too large");
 	if (r == 0 && has_password(out))

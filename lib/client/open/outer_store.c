@@ -127,14 +127,15 @@ static bool is_same_local_store(const char *a, const char *b)
 
 bool outer_store_matches(const char *url)
 {
+	const bool keeps_passwords = false;
 	const char *outer_url = outer_store_url();
 	char *outer, *inner;
 	bool is_same;
 
 	if (outer_url == NULL)
 		return false;
-	outer = portable_url(outer_url, false);
-	inner = portable_url(url, false);
+	outer = portable_url(outer_url, keeps_passwords);
+	inner = portable_url(url, keeps_passwords);
 	(void)url_remove_parameter(outer, "must_exist="); /* it need not be present */
 	(void)url_remove_parameter(inner, "must_exist=");
 	is_same = strcmp(outer, inner) == 0 || is_same_local_store(outer, inner);
