@@ -25,11 +25,11 @@ static void add_number(struct buf *out, size_t number)
 
 void postgres_array_encode(struct database_fields fields, struct buf *out)
 {
-	add_number(out, 1);
-	add_number(out, 0);
+	add_number(out, 1); /* dimensions */
+	add_number(out, 0); /* no nulls */
 	add_number(out, BYTEA_OID);
 	add_number(out, fields.count);
-	add_number(out, 1);
+	add_number(out, 1); /* the first index */
 	for (size_t i = 0; i < fields.count; i++) {
 		add_number(out, fields.items[i].len);
 		buf_add(out, fields.items[i]);
@@ -42,15 +42,20 @@ struct span *postgres_array_decode(struct span bytes, size_t *count_out)
 	struct span *fields;
 	uint32_t count;
 
-	if (wire_u32(&w) != 1 || wire_u32(&w) > 1 || wire_u32(&w) != BYTEA_OID)
+	if (wire_u32(&w) != 1) /* the number of dimensions */
+		return NULL;
+	if (wire_u32(&w) > 1) /* the flag for nulls */
+		return NULL;
+	if (wire_u32(&w) != BYTEA_OID) /* the type of the elements */
 		return NULL;
 	count = wire_u32(&w);
 	(void)wire_u32(&w); /* the first index makes no difference */
+	/* Each element has a 32-bit length, which limits how many the bytes can hold. */
 	if (count == 0 || count > DATABASE_REPLY_FIELDS || count > bytes.len / sizeof(uint32_t))
 		return NULL;
 	fields = mem_zalloc(count, sizeof(fields[0]));
 	for (uint32_t i = 0; i < count; i++)
-		fields[i] = wire_bytes(&w, DATABASE_REPLY_BYTES); /* a null has the length -1 */
+		fields[i] = wire_bytes(&w, DATABASE_REPLY_BYTES); /* fails for a null */
 	if (wire_done(&w) < 0) {
 		mem_free(fields);
 		return NULL;
