@@ -52,6 +52,7 @@ struct redis_connection {
 
 /* --- Connecting. */
 
+/* Start connecting to the host's next address. Return -ECONNREFUSED if none is left. */
 static int dial_next_address(struct redis_connection *c, struct err *err)
 {
 	c->phase = CONNECTING;
@@ -59,7 +60,10 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 	if (c->fd < 0) {
 		char address[ADDRESS_TEXT_BYTES];
 
-		/* The caller names the endpoint, so do not repeat a numeric one. */
+		/*
+		 * dial.why names the address that failed. The caller names the endpoint, so if both
+		 * are the same, give only the errno.
+		 */
 		if (c->dial.list.count == 1 &&
 		    strcmp(address_text(dial_address(&c->dial), address), c->endpoint.text) == 0)
 			err_set_errno(err, c->dial.error);
@@ -67,10 +71,15 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 			err_copy(err, 0, &c->dial.why);
 		return err_wrap(err, -ECONNREFUSED, "cannot connect");
 	}
+	/* The addresses that are left share the time until the deadline. */
 	c->next_address_ms = dial_deadline_ms(c->deadline_ms, c->dial.left);
 	return 0;
 }
 
+/*
+ * Begin to connect without blocking: to a Unix socket, to a numeric address, or by first resolving
+ * a host name.
+ */
 static int start_connecting(struct redis_connection *c, struct err *err)
 {
 	struct address_list list = { .count = 1 };
@@ -81,6 +90,7 @@ static int start_connecting(struct redis_connection *c, struct err *err)
 		if (c->fd >= 0)
 			return 0;
 		(void)err_set_errno(err, c->fd);
+		/* Here -EAGAIN means a full backlog; for callers it means "in progress". */
 		return err_wrap(err, c->fd == -EAGAIN ? -EBUSY : c->fd, "cannot connect");
 	}
 	if (address_parse(span_str(c->endpoint.text), &list.all[0])) {
@@ -107,6 +117,10 @@ static int finish_resolving(struct redis_connection *c, struct err *err)
 	return dial_next_address(c, err);
 }
 
+/*
+ * Check the TCP connection in progress, and move on to the next address if it has failed or timed
+ * out. Once connected, create the TLS session if one is needed. Return -EAGAIN while connecting.
+ */
 static int finish_connecting(struct redis_connection *c, struct err *err)
 {
 	struct tls_credentials *credentials;
@@ -115,7 +129,7 @@ static int finish_connecting(struct redis_connection *c, struct err *err)
 	while (!socket_is_connected(c->fd)) {
 		r = socket_error(c->fd);
 		if (r == 0 && clock_now_ms() < c->next_address_ms)
-			return -EAGAIN;
+			return -EAGAIN; /* this address still has time */
 		dial_failed(&c->dial, r == 0 ? -ETIMEDOUT : r);
 		fd_release(c->fd);
 		r = dial_next_address(c, err);
@@ -126,6 +140,7 @@ static int finish_connecting(struct redis_connection *c, struct err *err)
 	if (c->tls == NULL)
 		return 0;
 	r = tls_client_credentials(c->tls, &credentials, err);
+	/* -ELIBACC means a missing TLS library. Any other error is a TLS failure. */
 	if (r < 0)
 		return r == -ELIBACC ? r : -EPROTO;
 	c->session = tls_session_connect(credentials, c->fd, c->endpoint.host);
@@ -221,24 +236,28 @@ static int explain(const struct redis_connection *c, int error, struct err *err)
 			      may_need_tls ? "if it requires TLS, use rediss://" : "");
 }
 
-/* A failed write is not reported: the next read gives the server's reason, or fails too. */
+/*
+ * Write as much queued output as possible without blocking. After a failed write, discard the
+ * output without reporting an error: the next read gives the server's reason, or fails too.
+ */
 static void send_output(struct redis_connection *c)
 {
 	struct iovec part;
-	int64_t n;
+	int64_t written;
 
 	assert(buf_error(&c->output) == 0);
 	if (c->sent == c->output.size) {
+		/* Nothing is queued, but TLS may still have buffered output. */
 		if (c->session != NULL && tls_session_has_output(c->session))
 			(void)tls_session_flush(c->session);
 		return;
 	}
 	part = (struct iovec){ c->output.data + c->sent, c->output.size - c->sent };
-	n = c->session != NULL ? tls_session_write(c->session, &part, 1)
-			       : socket_write(c->fd, &part, 1);
-	if (n > 0)
-		c->sent += (size_t)n;
-	if (c->sent == c->output.size || (n < 0 && n != -EAGAIN)) {
+	written = c->session != NULL ? tls_session_write(c->session, &part, 1)
+				     : socket_write(c->fd, &part, 1);
+	if (written > 0)
+		c->sent += (size_t)written;
+	if (c->sent == c->output.size || (written < 0 && written != -EAGAIN)) {
 		buf_reset(&c->output);
 		c->sent = 0;
 	}
@@ -270,6 +289,7 @@ static int next_reply(struct redis_connection *c, struct resp_reply *reply, stru
 
 int redis_connection_read(struct redis_connection *c, struct resp_reply *reply, struct err *err)
 {
+	/* Advance through the phases of connecting. Each gives -EAGAIN until it is done. */
 	int r = c->phase == RESOLVING ? finish_resolving(c, err) : 0;
 
 	if (c->phase == CONNECTING && r == 0)
@@ -283,6 +303,7 @@ int redis_connection_read(struct redis_connection *c, struct resp_reply *reply, 
 		c->phase = OPEN;
 	}
 	send_output(c);
+	/* Return a reply that is already buffered. Otherwise read once, and look again. */
 	r = next_reply(c, reply, err);
 	if (r != -EAGAIN)
 		return r;
@@ -334,6 +355,7 @@ int redis_connection_wait(struct redis_connection *c, const struct database_call
 	for (;;) {
 		/* Read once more after the deadline, because the delay may have been our own. */
 		bool is_late = clock_now_ms() >= call->deadline_ms;
+		/* The connection, which is filled in below, and the wake descriptor. */
 		struct pollfd fds[2] = { [1] = { .fd = call->wake_fd, .events = POLLIN } };
 		uint64_t until_ms = call->deadline_ms;
 		int r = redis_connection_read(c, reply, err);

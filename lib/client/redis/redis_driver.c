@@ -32,7 +32,9 @@
 enum {
 	MAJOR_VERSION_MIN = 7, /* scripts have flags */
 	SENTINEL_INTERVAL_MS = 2000, /* how long the sentinels' answer is used */
-	SETTING_BYTES = 16
+	SETTING_BYTES = 16,
+	FLAG_ACCEPTS_DATA_LOSS = 1, /* for ARGV[1] of the script */
+	FLAG_MUST_EXIST = 2
 };
 
 extern const char redis_store_lua[]; /* generated from store.lua */
@@ -101,12 +103,16 @@ static bool info_has(struct span info, const char *name, const char *value)
 	return span_equal(info_value(info, name), span_str(value));
 }
 
+/*
+ * Check in the output of INFO that the server is recent enough, and neither a sentinel nor part of
+ * a Redis Cluster.
+ */
 static enum database_outcome check_server(struct span info, struct err *err)
 {
 	struct span version = info_value(info, "redis_version");
 	uint64_t major;
 
-	version.len = span_find(version, '.');
+	version.len = span_find(version, '.'); /* keep only the major version */
 	if (num_parse(version, MAJOR_VERSION_MIN, UINT64_MAX, &major) < 0)
 		(void)err_set(err, 0, "the server must be Redis 7.0 or later, or Valkey");
 	else if (info_has(info, "redis_mode", "sentinel") ||
@@ -133,6 +139,10 @@ static enum database_outcome check_role(const struct redis_driver *d, struct spa
 	return DATABASE_UNREACHABLE;
 }
 
+/*
+ * Connect to d->server. Send AUTH and SELECT if they are needed, and INFO, in one pipeline. Then
+ * read their replies in that order, and check that the server is a usable primary.
+ */
 static enum database_outcome connect_server(struct redis_driver *d,
 					    const struct database_call *call, struct err *err)
 {
@@ -150,13 +160,13 @@ static enum database_outcome connect_server(struct redis_driver *d,
 	redis_connection_queue(d->connection, (const char *[]){ "INFO", NULL });
 
 	if (has_login)
-		outcome = await_reply(d, call, err);
+		outcome = await_reply(d, call, err); /* the reply to AUTH */
 	if (has_login && outcome == DATABASE_ANSWERED && d->reply.type == RESP_ERROR)
 		return redis_error_explain_login(d->reply.text.data, err);
 	if (outcome == DATABASE_ANSWERED && d->url.database != 0)
-		outcome = await_success(d, call, err);
+		outcome = await_success(d, call, err); /* the reply to SELECT */
 	if (outcome == DATABASE_ANSWERED)
-		outcome = await_success(d, call, err);
+		outcome = await_success(d, call, err); /* the reply to INFO */
 	if (outcome == DATABASE_ANSWERED)
 		outcome = check_server(d->reply.text, err);
 	return outcome == DATABASE_ANSWERED ? check_role(d, d->reply.text, err) : outcome;
@@ -192,10 +202,14 @@ static enum database_outcome follow_sentinels(struct redis_driver *d,
 
 /* --- Running the script. */
 
-/* Send EVALSHA or EVAL, and wait for the reply, which may be an error reply. */
+/*
+ * Call the script with the request: by its hash (EVALSHA), or with has_source by its text (EVAL).
+ * Wait for the reply, which may be an error reply.
+ */
 static enum database_outcome send_script(struct redis_driver *d, const struct database_call *call,
 					 bool has_source, struct err *err)
 {
+	/* The command, the script, the number of keys, the key, and two arguments of the script. */
 	const struct span head[] = { span_str(has_source ? "EVAL" : "EVALSHA"),
 				     span_str(has_source ? redis_store_lua : d->script_sha1),
 				     SPAN_LITERAL("1"),
@@ -203,17 +217,22 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     span_str(d->flags),
 				     span_str(d->appendfsync) };
 	struct database_fields request = call->request;
-	struct span inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
-				  SPAN_LITERAL("sentinel") };
+	/* A request starts with the highest revision seen, and the verb. */
+	struct span monitored_inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
+					    SPAN_LITERAL("sentinel") };
 
 	if (clock_now_ms() >= call->deadline_ms) {
 		(void)err_set(err, 0, "timed out before the request was sent");
 		return DATABASE_UNREACHABLE;
 	}
-	/* The server cannot tell that it is monitored, and so may be replaced. */
+	/*
+	 * Add "sentinel" to an `inspect` request, because the server cannot tell by itself that it
+	 * is monitored, and so may be replaced in a failover.
+	 */
 	if (d->url.sentinel != NULL && request.count == 2 &&
-	    span_equal(request.items[1], inspect[1]))
-		request = (struct database_fields){ inspect, ARRAY_COUNT(inspect) };
+	    span_equal(request.items[1], monitored_inspect[1]))
+		request = (struct database_fields){ monitored_inspect,
+						    ARRAY_COUNT(monitored_inspect) };
 	redis_connection_queue_fields(d->connection,
 				      (struct database_fields){ head, ARRAY_COUNT(head) }, request);
 	if (redis_connection_wait(d->connection, call, &d->reply, err) < 0)
@@ -221,14 +240,19 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 	return DATABASE_ANSWERED;
 }
 
+/*
+ * Run the request's script, and send its text if the server has not cached it. A valid reply is an
+ * array.
+ */
 static enum database_outcome run_script(struct redis_driver *d, const struct database_call *call,
 					struct err *err)
 {
-	enum database_outcome outcome = send_script(d, call, false, err);
+	const bool by_hash = false, with_source = true;
+	enum database_outcome outcome = send_script(d, call, by_hash, err);
 
 	if (outcome == DATABASE_ANSWERED && d->reply.type == RESP_ERROR &&
 	    span_starts(d->reply.text, SPAN_LITERAL("NOSCRIPT ")))
-		outcome = send_script(d, call, true, err);
+		outcome = send_script(d, call, with_source, err);
 	if (outcome != DATABASE_ANSWERED || d->reply.type == RESP_ARRAY)
 		return outcome;
 	/* A script that fails is not rolled back, so an unknown error may have had an effect. */
@@ -244,7 +268,10 @@ static bool needs_appendfsync(const struct redis_driver *d)
 	       span_equal(d->reply.items[0], SPAN_LITERAL("need-appendfsync"));
 }
 
-/* Scripts cannot call CONFIG. Many hosted servers deny it to clients too. */
+/*
+ * Read the server's appendfsync setting into d->appendfsync, for the script, which cannot call
+ * CONFIG itself. Many hosted servers deny CONFIG to clients too; the setting is then "unknown".
+ */
 static enum database_outcome ask_appendfsync(struct redis_driver *d,
 					     const struct database_call *call, struct err *err)
 {
@@ -256,20 +283,27 @@ static enum database_outcome ask_appendfsync(struct redis_driver *d,
 	outcome = await_reply(d, call, err);
 	if (outcome != DATABASE_ANSWERED)
 		return outcome;
+	/* A busy server can be asked again. Any other error leaves the setting unknown. */
 	if (reply->type == RESP_ERROR &&
 	    redis_error_explain(reply->text.data, DATABASE_DENIED, err) == DATABASE_BUSY)
 		return DATABASE_BUSY;
+	/* A successful reply has two items: the name and the value. */
 	(void)snprintf(d->appendfsync, sizeof(d->appendfsync), "%s",
 		       reply->count == 2 && reply->items[1].data[0] != '\0' ? reply->items[1].data
 									    : "unknown");
 	return DATABASE_ANSWERED;
 }
 
+/*
+ * Implement the driver's `call`: find the primary, connect if necessary, and run the script. Any
+ * failure closes the connection.
+ */
 static enum database_outcome call_server(struct database_driver *base,
 					 const struct database_call *call,
 					 struct database_fields *reply_out, struct err *err)
 {
 	struct redis_driver *d = (struct redis_driver *)base;
+	const bool is_inherited = false;
 	enum database_outcome outcome = DATABASE_ANSWERED;
 
 	if (must_ask_sentinels(d, call->request))
@@ -278,6 +312,7 @@ static enum database_outcome call_server(struct database_driver *base,
 		outcome = connect_server(d, call, err);
 	if (outcome == DATABASE_ANSWERED)
 		outcome = run_script(d, call, err);
+	/* The script may ask for the server's appendfsync setting instead of answering. */
 	if (outcome == DATABASE_ANSWERED && needs_appendfsync(d)) {
 		outcome = ask_appendfsync(d, call, err);
 		if (outcome == DATABASE_ANSWERED)
@@ -287,7 +322,7 @@ static enum database_outcome call_server(struct database_driver *base,
 		*reply_out = (struct database_fields){ d->reply.items, d->reply.count };
 		return outcome;
 	}
-	disconnect(base, false);
+	disconnect(base, is_inherited);
 	if (d->url.sentinel != NULL && d->server.text[0] != '\0')
 		(void)err_wrap(err, 0, "primary %s", d->server.text);
 	return outcome;
@@ -319,6 +354,10 @@ static const struct database_driver_ops operations = { .call = call_server,
 						       .end = end,
 						       .product = "Redis" };
 
+/*
+ * Set login->password from login->password_file, if that is set. `parameter` is the name of the
+ * URL's parameter, for the error message.
+ */
 static int read_password_file(struct redis_login *login, const char *parameter, struct err *err)
 {
 	struct buf password = BUF_INIT(LIMIT_KEY_FILE_BYTES);
@@ -337,6 +376,10 @@ static int read_password_file(struct redis_login *login, const char *parameter, 
 	return r < 0 ? err_wrap(err, r, "cannot read %s", parameter) : 0;
 }
 
+/*
+ * Read the URL's password files. If the server's login still has no password, use `fallback`, which
+ * may be NULL.
+ */
 static int find_passwords(struct redis_url *url, const char *fallback, struct err *err)
 {
 	struct redis_login *login = &url->login;
@@ -396,8 +439,9 @@ int redis_driver_open(struct database_driver **out, const struct redis_config *c
 	d->base.ops = &operations;
 	d->base.can_fail_over = d->url.sentinel != NULL;
 	if (d->url.sentinel == NULL)
-		d->server = d->url.hosts[0];
-	(void)num_put((d->url.accepts_data_loss ? 1U : 0U) + (config->must_exist ? 2U : 0U),
+		d->server = d->url.hosts[0]; /* otherwise the sentinels name it later */
+	(void)num_put((d->url.accepts_data_loss ? (unsigned)FLAG_ACCEPTS_DATA_LOSS : 0U) +
+			      (config->must_exist ? (unsigned)FLAG_MUST_EXIST : 0U),
 		      d->flags);
 	set_name(d);
 	hash_script(d->script_sha1);

@@ -53,6 +53,7 @@ static int decode(char **out, struct span text, struct err *err)
 
 /* --- Hosts. */
 
+/* Set *out to a TCP endpoint. Return false unless host is a valid name or IP address. */
 static bool set_endpoint(struct redis_endpoint *out, struct span host, uint16_t port)
 {
 	bool is_ipv6 = span_find(host, ':') < host.len;
@@ -79,6 +80,7 @@ bool redis_endpoint_set(struct redis_endpoint *out, struct span host, struct spa
 	       set_endpoint(out, host, (uint16_t)number);
 }
 
+/* Set *out to a Unix socket, whose path is the percent-encoded text. */
 static int parse_socket_path(struct redis_endpoint *out, struct span text, struct err *err)
 {
 	char *path;
@@ -97,6 +99,7 @@ static int parse_socket_path(struct redis_endpoint *out, struct span text, struc
 	return r;
 }
 
+/* Add one entry of the list of hosts to url->hosts: HOST[:PORT], or the path of a Unix socket. */
 static int parse_host(struct redis_url *url, struct span text, struct err *err)
 {
 	uint16_t default_port = url->sentinel != NULL ? SENTINEL_PORT : SERVER_PORT;
@@ -107,10 +110,11 @@ static int parse_host(struct redis_url *url, struct span text, struct err *err)
 		return err_set(err, -EINVAL, "invalid Redis URL: more than %d hosts",
 			       REDIS_HOSTS_MAX);
 	out = &url->hosts[url->host_count++];
-	if (span_starts(text, SPAN_LITERAL("%")))
-		return url->is_tls
-			       ? invalid_hint(err, "a Unix socket cannot use TLS", "use redis://")
-			       : parse_socket_path(out, text, err);
+	if (span_starts(text, SPAN_LITERAL("%"))) { /* a path starts with %2F */
+		if (url->is_tls)
+			return invalid_hint(err, "a Unix socket cannot use TLS", "use redis://");
+		return parse_socket_path(out, text, err);
+	}
 	if (url_parse_host(text, &host) != NULL ||
 	    !set_endpoint(out, host.name, host.port != 0 ? host.port : default_port))
 		return invalid(err, "expected HOST, HOST:PORT or [IPV6]:PORT");
@@ -169,28 +173,30 @@ bool redis_url_is_parameter(struct span name)
 	return find_parameter(&url, name, &accept) != NULL;
 }
 
+/* Store the decoded value of each NAME=VALUE parameter in url. */
 static int parse_query(struct redis_url *url, struct span query, struct err *err)
 {
-	char *accept = NULL;
+	char *accept_text = NULL; /* the value of accept_data_loss */
 	struct span name, value;
 	int r = 0;
 
 	while (r == 0 && span_cut(&query, '&', &value) && span_cut(&value, '=', &name)) {
-		char **place = find_parameter(url, name, &accept);
+		char **destination = find_parameter(url, name, &accept_text);
 
-		if (place == NULL)
+		if (destination == NULL)
 			r = invalid(err, "unknown parameter");
-		else if (*place != NULL)
+		else if (*destination != NULL)
 			r = invalid(err, "a parameter is repeated");
 		else if (value.len == 0)
 			r = invalid(err, "a parameter has no value");
 		else
-			r = decode(place, value, err);
+			r = decode(destination, value, err);
 	}
-	url->accepts_data_loss = accept != NULL && strcmp(accept, "yes") == 0;
-	if (r == 0 && accept != NULL && !url->accepts_data_loss && strcmp(accept, "no") != 0)
+	url->accepts_data_loss = accept_text != NULL && strcmp(accept_text, "yes") == 0;
+	if (r == 0 && accept_text != NULL && !url->accepts_data_loss &&
+	    strcmp(accept_text, "no") != 0)
 		r = invalid(err, "accept_data_loss must be yes or no");
-	mem_free(accept);
+	mem_free(accept_text);
 	return r;
 }
 
@@ -207,6 +213,7 @@ static int check_characters(struct span text, struct err *err)
 		if (c <= ' ' || c == 0x7f || c == '#')
 			return invalid_hint(err, "it contains a space, a control character or a #",
 					    ENCODING_HINT);
+		/* An @ ends the login, so there can be only one, before any path or query. */
 		if (c == '@' && !may_have_login)
 			return invalid_hint(err, "an @ is misplaced", ENCODING_HINT);
 		if (c == '@' || c == '/' || c == '?')
@@ -231,10 +238,11 @@ static int check_combination(const struct redis_url *url, struct err *err)
 	return 0;
 }
 
+/* Parse and check a whole URL. After a failure, url may be partly filled. */
 static int parse(struct redis_url *url, struct span text, struct err *err)
 {
 	struct url parts = url_split(text);
-	struct span path = span_from(parts.path, 1);
+	struct span path = span_from(parts.path, 1); /* without its slash */
 	int r;
 
 	url->is_tls = parts.scheme == URL_REDISS;

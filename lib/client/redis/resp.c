@@ -75,6 +75,10 @@ static int cut_bytes(struct span *rest, uint64_t size, struct span *out)
 	return 0;
 }
 
+/*
+ * Add a copy of a value to the partial reply: as the next item if the reply is an array, which may
+ * hold only strings, and otherwise as the whole reply.
+ */
 static int add_value(struct resp_reader *r, enum resp_type type, struct span text)
 {
 	struct resp_reply *reply = &r->partial;
@@ -112,7 +116,16 @@ static int start_array(struct resp_reader *r, uint64_t count)
 	return 0;
 }
 
-/* Move one element from *rest, which is not empty, to the partial reply. */
+/*
+ * Move one element from *rest, which is not empty, to the partial reply. Its first byte is its
+ * type:
+ *
+ * - "+" a status, "-" an error, or ":" an integer, each with its text on the same line;
+ * - "$" a string, with its length on the line, followed by its bytes;
+ * - "*" an array, with its number of items on the line.
+ *
+ * A length of -1 means null.
+ */
 static int read_element(struct resp_reader *r, struct span *rest)
 {
 	const struct span types = SPAN_LITERAL("+-:$*");
@@ -187,15 +200,17 @@ int resp_reader_next(struct resp_reader *r, struct resp_reply *reply)
 
 	if (r->error < 0)
 		return r->error;
+	/* Read one element, and after the start of an array also all its items. */
 	do {
 		int result = rest.len == 0 ? -EAGAIN : read_element(r, &rest);
 
 		if (result != -EAGAIN)
-			r->error = result;
+			r->error = result; /* any other error is permanent */
 		if (result < 0)
 			return result;
 		r->consumed_bytes = r->input.size - rest.len;
 	} while (r->partial.count < r->announced_count);
+	/* The reply is complete. Move it to the caller. */
 	resp_reply_release(reply);
 	*reply = r->partial;
 	r->partial = (struct resp_reply){ .type = RESP_NULL };

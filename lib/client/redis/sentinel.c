@@ -57,6 +57,10 @@ static void fail(struct query *q, enum database_outcome outcome)
 	q->outcome = outcome;
 }
 
+/*
+ * Start connecting to one sentinel, and queue the commands that ask it for the epoch and the
+ * address of the primary.
+ */
 static void start_query(struct query *q, struct sentinel_group group,
 			const struct redis_endpoint *sentinel, uint64_t deadline_ms)
 {
@@ -76,6 +80,7 @@ static void start_query(struct query *q, struct sentinel_group group,
 	redis_connection_queue(q->connection, address);
 }
 
+/* Fail the query with the outcome and the explanation for a sentinel's error reply. */
 static void accept_error(struct query *q, struct span text)
 {
 	if (q->stage == AWAITS_LOGIN) {
@@ -106,6 +111,7 @@ static bool find_epoch(const struct resp_reply *pairs, uint64_t *epoch_out)
 	return false;
 }
 
+/* Process the next reply of a sentinel, and advance the query to its next stage. */
 static void accept_reply(struct query *q, const struct resp_reply *reply)
 {
 	if (reply->type == RESP_ERROR) {
@@ -116,7 +122,7 @@ static void accept_reply(struct query *q, const struct resp_reply *reply)
 		q->stage = AWAITS_ADDRESS;
 	} else if (q->stage == AWAITS_ADDRESS && reply->count == 2 &&
 		   redis_endpoint_set(&q->primary, reply->items[0], reply->items[1])) {
-		q->stage = ANSWERED;
+		q->stage = ANSWERED; /* the two items were the host and the port */
 	} else {
 		fail(q, DATABASE_UNUSABLE);
 		(void)err_set(&q->err, 0, "the reply does not describe a primary");
@@ -168,6 +174,10 @@ static int wait_for_input(const struct round *round, int wake_fd, uint64_t until
 	return redis_poll(fds, count, until_ms);
 }
 
+/*
+ * Wait until a majority of the sentinels has answered, all have finished, or the deadline passes.
+ * Exactly half of them are enough too, so in that case wait only briefly for a majority.
+ */
 static void collect_answers(struct round *round, const struct database_call *call)
 {
 	size_t total = round->url->host_count;
@@ -177,8 +187,11 @@ static void collect_answers(struct round *round, const struct database_call *cal
 		uint64_t now_ms = clock_now_ms();
 
 		advance_round(round);
-		if (2 * round->answered > total || round->answered + round->failed == total ||
-		    now_ms >= until_ms)
+		if (2 * round->answered > total)
+			return; /* a majority */
+		if (round->answered + round->failed == total)
+			return; /* no query is pending */
+		if (now_ms >= until_ms)
 			return;
 		if (2 * round->answered == total) {
 			/* Leave most of the time for the request itself. */
@@ -189,7 +202,7 @@ static void collect_answers(struct round *round, const struct database_call *cal
 			until_ms = end_ms < until_ms ? end_ms : until_ms;
 		}
 		if (wait_for_input(round, call->wake_fd, until_ms) < 0)
-			return;
+			return; /* the wake descriptor is readable */
 	}
 }
 
@@ -209,9 +222,16 @@ static void choose_primary(const struct round *round, struct redis_endpoint *out
 	}
 }
 
+static bool has_failed_permanently(const struct query *q)
+{
+	return q->stage == FAILED && q->outcome != DATABASE_UNREACHABLE &&
+	       q->outcome != DATABASE_BUSY;
+}
+
 /*
- * Describe one failure, preferably a permanent one. The outcome is permanent only if the other
- * sentinels are too few.
+ * Explain why too few sentinels have answered, with the failure of one of them. Prefer a permanent
+ * failure, which a retry cannot cure. Return its outcome if a majority has failed permanently, and
+ * otherwise DATABASE_UNREACHABLE, so that the caller retries.
  */
 static enum database_outcome explain_failure(const struct round *round, struct err *err)
 {
@@ -219,13 +239,11 @@ static enum database_outcome explain_failure(const struct round *round, struct e
 	const struct query *q;
 
 	for (size_t i = 0; i < total; i++) {
-		q = &round->queries[i];
-		if (q->stage == FAILED && q->outcome != DATABASE_UNREACHABLE &&
-		    q->outcome != DATABASE_BUSY) {
+		if (has_failed_permanently(&round->queries[i])) {
 			permanent++;
 			shown = i;
 		} else if (round->queries[shown].stage == ANSWERED) {
-			shown = i;
+			shown = i; /* move on until one is found that has not answered */
 		}
 	}
 	q = &round->queries[shown];
@@ -251,7 +269,7 @@ enum database_outcome sentinel_find_primary(struct sentinel_group group,
 	for (size_t i = 0; i < total; i++)
 		start_query(&round->queries[i], group, &group.url->hosts[i], call->deadline_ms);
 	collect_answers(round, call);
-	if (2 * round->answered >= total)
+	if (2 * round->answered >= total) /* at least half have answered */
 		choose_primary(round, out);
 	else
 		outcome = explain_failure(round, err);
