@@ -193,11 +193,12 @@ failure_id()
 @test "jobs: a run that ends while the monitor is down is delivered without another run" {
 	declare_job 'every = 1h'
 	export TSAN_OPTIONS="${TSAN_OPTIONS-} die_after_fork=0"
-	run -0 backup true # returns only when no process holds the output
-	assert_output_has 'the report is kept in ./backup'
+	# This returns only when no process holds the output. The retry changes its directory.
+	run -0 hbmon run -n backup --to "$monitor" --spool spool -- true
+	assert_output_has 'the report is kept in spool/backup'
 	watch --config hbmon.conf
 	wait_until 20 shows up heard
-	wait_until 20 test ! -s backup
+	wait_until 20 test ! -s spool/backup
 }
 
 @test "jobs: a flood of runs is limited, and its last report still arrives" {
