@@ -86,3 +86,8 @@ histories()
 	echo nonsense | run -65 paxosctl check-history
 	run -66 paxosctl check-history missing
 }
+
+@test "bench: a misplaced --history is named, also beside --find-capacity" {
+	run -64 paxosctl bench put --history h --find-capacity
+	assert_output_has '--history requires the mix workload'
+}
