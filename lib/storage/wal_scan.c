@@ -66,14 +66,18 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 	uint32_t copy_offset;
 	struct stat st;
 	int64_t n;
+	int r;
 
 	mem_free(path);
 	if (fd < 0)
 		return fd;
 	replay->segment = (struct wal_segment){ .number = number, .fd = fd };
 	*is_valid = false;
-	if (fstat(fd, &st) < 0)
-		return -errno;
+	r = fd_stat(fd, &st);
+	if (r < 0) {
+		fd_release(fd);
+		return r;
+	}
 	/* A file of an impossible size is not a valid segment. */
 	if (st.st_size < 4 * WAL_HEADER_BYTES || st.st_size > LIMIT_WAL_SEGMENT_BYTES)
 		return 0;
@@ -83,8 +87,10 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 		replay->bytes_cap = replay->segment.size;
 	}
 	n = fd_read_at(fd, replay->bytes, replay->segment.size, 0);
-	if (n < 0)
+	if (n < 0) {
+		fd_release(fd);
 		return (int)n;
+	}
 	/* Use the head at the start or else its copy at the end, and repair the other from it. */
 	copy_offset = replay->segment.size - WAL_HEADER_BYTES;
 	*is_valid = wal_head_decode(replay->bytes, replay->w->seed, &replay->head);

@@ -153,7 +153,7 @@ struct wal_replay {
  * Open and read a whole segment, and repair a damaged copy of its head. Return 0 or a negative
  * errno. A file that is not a valid segment of this log yields 0 with *is_valid false.
  *
- * Once the file is open, the caller owns replay->segment.fd, even if reading fails.
+ * The caller owns replay->segment.fd if the result is 0.
  */
 int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid);
 
