@@ -39,7 +39,7 @@ bool directory_next(struct directory *d)
 		errno = 0;
 		entry = readdir(d->stream);
 		if (entry == NULL) {
-			d->error = -errno;
+			d->error = -errno; /* 0 at the end of the directory */
 			break;
 		}
 		d->name = entry->d_name;
@@ -74,6 +74,7 @@ uint64_t directory_count_descriptors(void)
 	return directory_close(&d) < 0 || count == 0 ? 0 : count - 1; /* without d.fd */
 }
 
+/* Remove a file, or a directory with all its contents. depth is 1 for the top of the tree. */
 static int remove_entry(int dir_fd, const char *name, unsigned depth)
 {
 	struct directory d;
@@ -84,14 +85,18 @@ static int remove_entry(int dir_fd, const char *name, unsigned depth)
 		return -errno;
 	if (depth > DIRECTORY_DEPTH_MAX)
 		return -ELOOP;
-	/* Root needs no permission, and must not risk a chmod by name. */
+	/*
+	 * Make the directory writable so that it can be emptied. Root needs no permission, and must
+	 * not risk a chmod by name.
+	 */
 	if (geteuid() != 0)
 		(void)!fchmodat(dir_fd, name, 0700, 0); /* the next steps report a failure */
 	d = directory_of_fd(fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0));
 	while (directory_next(&d))
-		d.error = remove_entry(d.fd, d.name, depth + 1);
-	return directory_close(&d) == 0 && unlinkat(dir_fd, name, AT_REMOVEDIR) < 0 ? -errno
-										    : d.error;
+		d.error = remove_entry(d.fd, d.name, depth + 1); /* an error ends the listing */
+	if (directory_close(&d) != 0)
+		return d.error;
+	return unlinkat(dir_fd, name, AT_REMOVEDIR) < 0 ? -errno : d.error;
 }
 
 int directory_remove(int dir_fd, const char *name)

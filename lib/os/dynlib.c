@@ -51,10 +51,13 @@ static bool load(struct dynlib *lib, const char *file)
 	return true;
 }
 #else
-/* Return whether the file exists and has all functions. */
+/*
+ * Open one library file, and store the address of each function in the caller's table. Return
+ * whether the file exists and has all functions. Record a missing function for the error message.
+ */
 static bool load(struct dynlib *lib, const char *file)
 {
-	char *place = lib->functions;
+	char *table = lib->functions;
 	void *handle = dlopen(file, RTLD_LAZY | RTLD_LOCAL);
 
 	for (size_t i = 0; handle != NULL && lib->names[i] != NULL; i++) {
@@ -65,15 +68,15 @@ static bool load(struct dynlib *lib, const char *file)
 			lib->missing_name = lib->names[i];
 			return false;
 		}
-		memcpy(place + i * sizeof(function), &function, sizeof(function));
+		memcpy(table + i * sizeof(function), &function, sizeof(function));
 	}
 	return handle != NULL;
 }
 #endif
 
 /*
- * Try each file, and set the state. If no descriptor is free, which dlopen reports only as text,
- * leave the state unchanged and return -EMFILE or -ENFILE.
+ * Load the first of the library's files that is usable, and set the state. If no descriptor is
+ * free, leave the state unchanged and return -EMFILE or -ENFILE.
  */
 static int load_any(struct dynlib *lib)
 {
@@ -81,15 +84,16 @@ static int load_any(struct dynlib *lib)
 
 	for (size_t i = 0; lib->files[i] != NULL; i++) {
 		if (load(lib, lib->files[i])) {
-			lib->state = 1;
+			lib->state = DYNLIB_LOADED;
 			return 0;
 		}
 	}
+	/* dlopen reports a lack of descriptors only as text, so test whether one is free. */
 	fd = fd_open("/", O_PATH, 0);
 	if (fd == -EMFILE || fd == -ENFILE)
 		return fd;
 	fd_release(fd);
-	lib->state = -1;
+	lib->state = DYNLIB_UNAVAILABLE;
 	return 0;
 }
 
@@ -98,13 +102,13 @@ int dynlib_load_once(struct dynlib *lib, struct err *err)
 	int r;
 
 	(void)pthread_mutex_lock(&lib->mutex); /* fails only if this thread already holds it */
-	r = lib->state == 0 ? load_any(lib) : 0;
+	r = lib->state == DYNLIB_NOT_TRIED ? load_any(lib) : 0;
 	(void)pthread_mutex_unlock(&lib->mutex);
 	if (r < 0) {
 		(void)err_set_errno(err, r);
 		return err_wrap(err, -ELIBACC, "cannot load %s", lib->files[0]);
 	}
-	if (lib->state > 0)
+	if (lib->state > 0) /* DYNLIB_LOADED */
 		return 0;
 	if (lib->old_file != NULL)
 		return err_set_hinted(

@@ -23,6 +23,12 @@
 
 #include "base/err.h"
 
+enum {
+	DYNLIB_UNAVAILABLE = -1,
+	DYNLIB_NOT_TRIED = 0,
+	DYNLIB_LOADED = 1
+};
+
 struct dynlib {
 	const char *const *names; /* NULL-terminated list of function names */
 	void *functions; /* a struct of function pointers in the same order */
@@ -30,7 +36,7 @@ struct dynlib {
 	const char *const *files; /* NULL-terminated list of sonames, tried in order */
 	const char *old_file, *missing_name; /* private: a file that lacks a function, or NULL */
 	pthread_mutex_t mutex; /* private */
-	atomic_int state; /* private; 0: not tried yet, 1: loaded, -1: unavailable */
+	atomic_int state; /* private: one of the constants above */
 };
 
 #define DYNLIB_MEMBER(name) __typeof__(&(name)) name;

@@ -62,9 +62,15 @@ int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 	int64_t waited_ms = 0, pause_ms = 1;
 	struct stat st;
 
-	while (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && waited_ms < LEASE_WAIT_MS &&
-	       fstatat(dir_fd, path, &st, 0) == 0 && S_ISREG(st.st_mode) &&
-	       atomic_fetch_sub(&lease_wait_left_ms, pause_ms) > 0) {
+	/*
+	 * A non-blocking open fails with EAGAIN while another process holds a lease on the file
+	 * (F_SETLEASE). Retry until the lease is given up, or this call has waited long enough.
+	 */
+	while (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && waited_ms < LEASE_WAIT_MS) {
+		if (fstatat(dir_fd, path, &st, 0) != 0 || !S_ISREG(st.st_mode))
+			break; /* only regular files have leases */
+		if (atomic_fetch_sub(&lease_wait_left_ms, pause_ms) <= 0)
+			break; /* the process has used up the time of fd_limit_lease_waits */
 		clock_pause((uint64_t)pause_ms);
 		waited_ms += pause_ms;
 		pause_ms = (int64_t)backoff_ms((uint64_t)pause_ms, LEASE_PAUSE_MS_MAX, 1);
@@ -174,7 +180,9 @@ int64_t fd_write_some(int fd, struct span bytes)
 
 	while ((n = write(fd, bytes.data, bytes.len)) < 0 && errno == EINTR)
 		;
-	return n >= 0 ? n : errno == EAGAIN ? 0 : -errno;
+	if (n >= 0)
+		return n;
+	return errno == EAGAIN ? 0 : -errno;
 }
 
 int fd_sync(int fd)
@@ -266,7 +274,7 @@ static void skip_pieces(struct iovec **pieces, size_t *count, size_t n)
 
 int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offset)
 {
-	skip_pieces(&pieces, &count, 0);
+	skip_pieces(&pieces, &count, 0); /* drop empty pieces at the start */
 	while (count > 0) {
 		ssize_t n =
 			pwritev(fd, pieces, count < IOV_MAX ? (int)count : IOV_MAX, (off_t)offset);
@@ -314,35 +322,39 @@ void fd_release(int fd)
 		(void)close(fd);
 }
 
-static void withdraw(int fd, bool is_closed, const int *kept, size_t count)
+/* Close fd if must_close is set, and otherwise set close-on-exec. Skip it if it is in `kept`. */
+static void withdraw(int fd, bool must_close, const int *kept, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
 		if (fd == kept[i])
 			return;
 	/* The descriptor is inherited or not open, so errors are irrelevant. */
-	(void)(is_closed ? close(fd) : fcntl(fd, F_SETFD, FD_CLOEXEC));
+	(void)(must_close ? close(fd) : fcntl(fd, F_SETFD, FD_CLOEXEC));
 }
 
 /*
- * Close each descriptor above 2, or set close-on-exec. close_range does that since Linux 5.9 and
- * 5.11, but some containers forbid it. Without /proc either, try every possible number.
+ * Close each descriptor above 2 that is not in `kept` or, without must_close, set close-on-exec on
+ * it. This is the fallback for close_range, which needs Linux 5.9 or 5.11, and which some
+ * containers forbid.
  */
-static void withdraw_each(bool is_closed, const int *kept, size_t count)
+static void withdraw_each(bool must_close, const int *kept, size_t count)
 {
-	DIR *own = opendir("/proc/self/fd");
+	DIR *listing = opendir("/proc/self/fd");
 	const struct dirent *entry;
 	uint64_t number = 0;
 
-	if (own == NULL) {
+	if (listing == NULL) { /* without /proc, try every possible number */
 		for (int fd = getdtablesize() - 1; fd > STDERR_FILENO; fd--)
-			withdraw(fd, is_closed, kept, count);
+			withdraw(fd, must_close, kept, count);
 		return;
 	}
-	while ((entry = readdir(own)) != NULL)
-		if (num_parse(span_str(entry->d_name), 3, INT32_MAX, &number) == 0 &&
-		    (int)number != dirfd(own))
-			withdraw((int)number, is_closed, kept, count);
-	closedir(own);
+	while ((entry = readdir(listing)) != NULL) {
+		if (num_parse(span_str(entry->d_name), STDERR_FILENO + 1, INT32_MAX, &number) != 0)
+			continue; /* ".", ".." or a standard descriptor */
+		if ((int)number != dirfd(listing))
+			withdraw((int)number, must_close, kept, count);
+	}
+	closedir(listing);
 }
 
 void fd_keep_all_private(void)
@@ -353,17 +365,20 @@ void fd_keep_all_private(void)
 
 void fd_close_others(const int *kept, size_t count)
 {
-	int from = 3, next = 0;
+	int from = STDERR_FILENO + 1, next_kept = 0;
 
-	while (next < INT32_MAX) {
-		next = INT32_MAX;
+	/* Close the gaps between the kept descriptors, from the lowest to the highest. */
+	while (next_kept < INT32_MAX) {
+		next_kept = INT32_MAX; /* if none is left, the gap extends to the end */
 		for (size_t i = 0; i < count; i++)
-			if (kept[i] >= from && kept[i] < next)
-				next = kept[i];
-		if (next > from && close_range((unsigned)from, (unsigned)next - 1, 0) < 0) {
+			if (kept[i] >= from && kept[i] < next_kept)
+				next_kept = kept[i];
+		if (next_kept > from &&
+		    close_range((unsigned)from, (unsigned)next_kept - 1, 0) < 0) {
+			/* Without close_range, close the descriptors one by one. */
 			withdraw_each(true, kept, count);
 			return;
 		}
-		from = next < INT32_MAX ? next + 1 : next;
+		from = next_kept < INT32_MAX ? next_kept + 1 : next_kept;
 	}
 }

@@ -20,7 +20,9 @@ enum {
 	CALL_ADD_RULE = 445,
 	CALL_RESTRICT_SELF = 446,
 	QUERY_VERSION = 1,
-	RULE_PATH_BENEATH = 1
+	RULE_PATH_BENEATH = 1,
+	VERSION_WITH_REFER = 2, /* Linux 5.19 */
+	VERSION_WITH_TRUNCATE = 3
 };
 
 enum {
@@ -39,18 +41,23 @@ void landlock_restrict_writes(const int *dir_fds, size_t count)
 {
 	const long version = syscall(CALL_CREATE_RULESET, NULL, 0, QUERY_VERSION);
 	const uint64_t access = ACCESS_WRITE_FILE | ACCESS_REMOVE_AND_MAKE | ACCESS_REFER |
-				(version >= 3 ? ACCESS_TRUNCATE : 0);
-	const int ruleset =
-		version < 2 ? -1 : (int)syscall(CALL_CREATE_RULESET, &access, sizeof(access), 0);
+				(version >= VERSION_WITH_TRUNCATE ? ACCESS_TRUNCATE : 0);
+	const int ruleset = version < VERSION_WITH_REFER
+				    ? -1
+				    : (int)syscall(CALL_CREATE_RULESET, &access, sizeof(access), 0);
 	bool is_complete = ruleset >= 0;
 
 	for (size_t i = 0; i < count && is_complete; i++) {
 		const struct path_beneath rule = { .access = access, .dir_fd = dir_fds[i] };
 
-		is_complete = dir_fds[i] < 0 ||
-			      syscall(CALL_ADD_RULE, ruleset, RULE_PATH_BENEATH, &rule, 0) == 0;
+		if (dir_fds[i] < 0)
+			is_complete = true; /* a skipped descriptor needs no rule */
+		else
+			is_complete =
+				syscall(CALL_ADD_RULE, ruleset, RULE_PATH_BENEATH, &rule, 0) == 0;
 	}
+	/* Never enforce an incomplete ruleset, which would forbid legitimate writes. */
 	if (is_complete && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
-		(void)syscall(CALL_RESTRICT_SELF, ruleset, 0); /* see the header */
+		(void)syscall(CALL_RESTRICT_SELF, ruleset, 0); /* a failure is not an error */
 	fd_release(ruleset);
 }

@@ -71,9 +71,10 @@ static struct span first_piece(struct span text)
 	return span_of(text.data, end == NULL ? PIPE_BUF : (size_t)(end - text.data) + 1);
 }
 
+/* Run the writer thread: write the queue to standard error, piece by piece, until it is empty. */
 static void *run_writer(void *arg)
 {
-	char copy[PIPE_BUF + 1];
+	char copy[PIPE_BUF + 1]; /* the extra byte shows first_piece that more text follows */
 
 	pthread_mutex_lock(&lock);
 	while (queue.written < queue.added) {
@@ -89,7 +90,7 @@ static void *run_writer(void *arg)
 		pthread_mutex_lock(&lock);
 		queue.written += piece.len;
 		if (queue.written == queue.added)
-			append_notice();
+			append_notice(); /* report any lines that were dropped meanwhile */
 	}
 	queue.has_writer = false;
 	pthread_mutex_unlock(&lock);
@@ -131,6 +132,10 @@ static bool has_room(size_t size, bool is_urgent)
 	return queue.added - queue.written + size <= limit;
 }
 
+/*
+ * Write a piece directly if the queue is empty. Queue what remains of it or, if there is no room,
+ * drop it and count its lines. The caller holds the lock.
+ */
 static void add_piece(struct span piece, bool is_urgent)
 {
 	if (queue.written == queue.added)
@@ -138,13 +143,14 @@ static void add_piece(struct span piece, bool is_urgent)
 	if (piece.len == 0)
 		return;
 	if (has_room(piece.len, is_urgent)) {
-		append_notice();
+		append_notice(); /* report earlier drops first */
 		append(piece);
 	} else {
-		uint64_t lines = 1;
+		uint64_t lines = 1; /* the last line, with or without its newline */
 
 		for (size_t i = 0; i + 1 < piece.len; i++)
-			lines += piece.data[i] == '\n';
+			if (piece.data[i] == '\n')
+				lines++;
 		queue.dropped += lines;
 		queue.unreported += lines;
 	}

@@ -34,17 +34,23 @@ static struct {
 	pthread_mutex_t lock;
 	struct secret *first;
 	uint64_t reuse_count;
-} kept = { .lock = PTHREAD_MUTEX_INITIALIZER };
+} cache = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-/* The caller holds the lock. Only next and last_reuse of the result can change afterwards. */
+/*
+ * Return the cache entry of the pipe fd, whose status is st. If there is none yet, read the pipe
+ * into a new entry at the end of the list.
+ *
+ * The caller holds the lock. It may use the entry after unlocking, because only the members next
+ * and last_reuse ever change.
+ */
 static const struct secret *find_or_read(int fd, const struct stat *st, const char *path,
 					 size_t size_max)
 {
-	struct secret **link = &kept.first, *s;
+	struct secret **link = &cache.first, *s;
 
 	for (; (s = *link) != NULL; link = &s->next) {
 		if (s->device == st->st_dev && s->inode == st->st_ino) {
-			s->last_reuse = ++kept.reuse_count;
+			s->last_reuse = ++cache.reuse_count; /* for piped_secret_list_reused */
 			return s;
 		}
 	}
@@ -80,9 +86,9 @@ int piped_secret_read(int fd, const char *path, struct buf *out, struct err *err
 		return err_set_errno(err, r);
 	if (!is_piped(path, st.st_mode))
 		return file_read_fd(fd, out, err);
-	pthread_mutex_lock(&kept.lock);
+	pthread_mutex_lock(&cache.lock);
 	s = find_or_read(fd, &st, path, out->max);
-	pthread_mutex_unlock(&kept.lock);
+	pthread_mutex_unlock(&cache.lock);
 	if (s->error < 0)
 		return err_copy(err, s->error, &s->why);
 	if (s->contents.size > buf_left(out))
@@ -95,17 +101,17 @@ uint64_t piped_secret_reuse_count(void)
 {
 	uint64_t count;
 
-	pthread_mutex_lock(&kept.lock);
-	count = kept.reuse_count;
-	pthread_mutex_unlock(&kept.lock);
+	pthread_mutex_lock(&cache.lock);
+	count = cache.reuse_count;
+	pthread_mutex_unlock(&cache.lock);
 	return count;
 }
 
 void piped_secret_list_reused(uint64_t since, struct buf *out)
 {
-	pthread_mutex_lock(&kept.lock);
-	for (const struct secret *s = kept.first; s != NULL; s = s->next)
+	pthread_mutex_lock(&cache.lock);
+	for (const struct secret *s = cache.first; s != NULL; s = s->next)
 		if (s->last_reuse > since)
 			buf_addf(out, "%s%s", out->size == 0 ? "" : ",", s->path);
-	pthread_mutex_unlock(&kept.lock);
+	pthread_mutex_unlock(&cache.lock);
 }

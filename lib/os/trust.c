@@ -157,15 +157,19 @@ static int check_config(const struct open_file *f, bool must_be_trusted, struct 
 	return must_be_trusted ? trust_check_fd(f->fd, f->path, err) : 0;
 }
 
+/* Check that an open file meets the requirements of `use`. Return 0 or a negative errno. */
 static int check_use(const struct open_file *f, enum trust_use use, struct err *err)
 {
 	int r = 0;
 
 	switch (use) {
 	case TRUST_CONFIG:
-		return check_config(f, true, err);
+		return check_config(f, true, err); /* it must be trusted */
 	case TRUST_CLIENT_CONFIG:
-		/* Its writer could redirect root to a store in which every lock is free. */
+		/*
+		 * The file must be trusted only if the caller is root. Its writer could redirect
+		 * root to a store in which every lock is free.
+		 */
 		return check_config(f, geteuid() == 0, err);
 	case TRUST_CONFIG_DIRECTORY:
 		return trust_check_fd(f->fd, f->path, err);
@@ -175,7 +179,9 @@ static int check_use(const struct open_file *f, enum trust_use use, struct err *
 			r = prepare_input(f, err);
 		break;
 	}
-	return r < 0 || use == TRUST_INPUT ? r : trust_check_secret(f->st.st_mode, f->path, err);
+	if (r < 0 || use == TRUST_INPUT)
+		return r;
+	return trust_check_secret(f->st.st_mode, f->path, err);
 }
 
 int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
@@ -246,6 +252,7 @@ struct tree_walk {
 static int check_entry(const char *path, const struct stat *st, struct tree_walk walk,
 		       struct err *err);
 
+/* Check each entry of the directory `dir` with check_entry. Stop at the first refusal. */
 static int check_children(const char *dir, struct tree_walk walk, struct err *err)
 {
 	struct directory d = directory_open(AT_FDCWD, dir);
@@ -267,6 +274,10 @@ static int check_children(const char *dir, struct tree_walk walk, struct err *er
 	return r;
 }
 
+/*
+ * Check the owner and the mode of one entry of a state directory. If the entry is a directory,
+ * check its contents too, down to DEPTH_MAX.
+ */
 static int check_entry(const char *path, const struct stat *st, struct tree_walk walk,
 		       struct err *err)
 {
@@ -276,6 +287,7 @@ static int check_entry(const char *path, const struct stat *st, struct tree_walk
 		return err_set_hinted(err, -EACCES, ERR_TEXT("%s is a symbolic link", path),
 				      "if you created the link, move its target into its place; "
 				      "otherwise remove it");
+	/* The mode matters only if other users can search all directories above the entry. */
 	if (r == 0 && walk.is_reachable && (S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		r = check_mode(path, st, err);
 	if (r < 0 || !S_ISDIR(st->st_mode) || walk.depth == DEPTH_MAX)
@@ -358,10 +370,11 @@ int trust_check_program_path(const char *path, uid_t user, struct err *err)
 		return err_set(err, -EACCES, "cannot determine the directory of %s", path);
 	absolute = path_join(span_str(here), span_str(path));
 	r = safe_path_visit(absolute, check_component, &check, err);
+	/* A missing program is unsafe in a sticky directory such as /tmp. */
 	if (r == -ENOENT && check.is_in_sticky)
 		r = err_set(err, -EACCES, "%s does not exist, and other users can create it", path);
 	else if (r == -EACCES && is_like_own_program(absolute))
-		r = 0;
+		r = 0; /* a user who can change it can change this running program too */
 	mem_free(absolute);
 	return r;
 }
@@ -380,11 +393,16 @@ struct span trust_first_word(const char *command)
 {
 	const char *start = command + strspn(command, " \t\n");
 	const bool is_quoted = *start == '\'' || *start == '"';
+	/*
+	 * Skip the opening quote, and end the word at the first character with a special meaning.
+	 */
 	const char *word = start + is_quoted;
 	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[=");
+	/* Skip the closing quote. */
 	const char *end = word + size + (is_quoted && word[size] == *start);
 	const bool is_whole = *end == '\0' || strchr(" \t\n;|&<>", *end) != NULL;
-	const bool is_function = end[strspn(end, " \t")] == '(';
+	const bool is_function = end[strspn(end, " \t")] == '('; /* as in "name() {" */
+	/* As in "2>file". */
 	const bool is_descriptor =
 		(*end == '<' || *end == '>') && strspn(start, "0123456789") == size;
 	const bool is_special = strchr("~#!", *start) != NULL; /* only at the start of a word */
