@@ -25,7 +25,7 @@ struct child_stream {
 	struct child_task *task;
 	int number;
 	struct loop_poll *poll; /* NULL if there is no pipe, or it is closed */
-	bool is_paused, is_read; /* is_read: the end was reached */
+	bool is_paused, is_at_end;
 };
 
 struct child_task {
@@ -41,7 +41,7 @@ struct child_task {
 struct child_loop {
 	struct loop *loop;
 	struct child_task *tasks;
-	struct child_task *over; /* tasks with is_reported set */
+	struct child_task *reported; /* tasks with is_reported set */
 	char piece[PIECE_BYTES];
 };
 
@@ -67,11 +67,11 @@ static void free_finished(void *arg)
 {
 	struct child_loop *l = arg;
 
-	while (l->over != NULL)
-		free_task(l->over);
+	while (l->reported != NULL)
+		free_task(l->reported);
 }
 
-/* Read one piece and pass it to on_output. Return false if none is available. */
+/* Read one piece of output and pass it to on_output. Return false if none is available. */
 static bool read_piece(struct child_stream *s)
 {
 	struct child_task *t = s->task;
@@ -81,11 +81,13 @@ static bool read_piece(struct child_stream *s)
 	if (s->poll == NULL || s->is_paused)
 		return false;
 	n = child_pipes_read(&t->child.pipes, s->number, piece, PIECE_BYTES);
-	s->is_read = n == 0;
+	s->is_at_end = n == 0;
+	/* Close a stream that ends before the command is over, or it would keep waking the loop. */
 	if (n == 0 && !t->child.is_over)
-		end_stream(s); /* it would stay readable while the other stream is awaited */
+		end_stream(s);
 	if (n <= 0)
 		return false;
+	/* The callback returns false to pause the stream. */
 	if (!t->calls.on_output(t->calls.arg, s->number, span_of(piece, (size_t)n))) {
 		s->is_paused = true;
 		loop_poll_set(s->poll, 0);
@@ -97,10 +99,13 @@ static bool read_piece(struct child_stream *s)
 static void poll_task(void *arg)
 {
 	struct child_task *t = arg;
-	bool is_read = true;
+	bool is_all_read = true;
 
+	/*
+	 * The timer can fire after on_end, if a callback has called child_task_stop, for example.
+	 */
 	if (t->is_reported)
-		return; /* one of the last callbacks has set the timer, as child_task_stop does */
+		return;
 	loop_timer_set(t->timer, child_poll(&t->child));
 	if (!t->child.is_over)
 		return;
@@ -109,16 +114,18 @@ static void poll_task(void *arg)
 
 		while (read_piece(s))
 			; /* bounded by the pipe's capacity */
-		is_read = is_read && (s->is_read || s->poll == NULL);
+		is_all_read = is_all_read && (s->is_at_end || s->poll == NULL);
 	}
-	if (is_read || t->child.result.is_late) {
+	/* Paused output delays the end, except after a timeout, which discards it. */
+	if (is_all_read || t->child.result.is_late) {
 		LIST_UNLINK(t);
-		LIST_PUSH(&t->owner->over, t);
+		LIST_PUSH(&t->owner->reported, t); /* free_finished frees it later */
 		t->is_reported = true;
 		t->calls.on_end(t->calls.arg, &t->child.result);
 	}
 }
 
+/* Handle a ready pipe: read the command's output, or report that its input has room again. */
 static void on_stream(void *arg, unsigned events)
 {
 	struct child_stream *s = arg;

@@ -56,17 +56,20 @@ void supervisor_note_late_exit(struct supervisor_page *page)
 		page->is_late = true;
 }
 
+/* Return whether all descendants are gone. One that may not be signaled is a survivor. */
 bool supervisor_kill(const struct supervisor_channels *channels)
 {
 	struct supervisor_page *page = channels->page;
 	struct descendant *all;
 	size_t count;
 
-	if (page->ended_ms == 0) /* otherwise, background processes are being killed */
+	/* If the command's exit has not been seen yet, it may have run past its deadline. */
+	if (page->ended_ms == 0)
 		supervisor_note_late_exit(page);
 	page->was_signaled = true;
 	if (descendants_kill_permitted(channels->config.scope))
 		return true;
+	/* Some processes have survived. Name them in the shared page, the first time only. */
 	all = descendants_find(channels->config.scope, &count);
 	if (!page->has_survivors)
 		descendants_describe(all, count, page->names);
@@ -111,8 +114,9 @@ static bool has_parent(int children)
 }
 
 /*
- * Wait until the parent exits or is overdue. The status pipe would report the exit sooner than
- * SIGCHLD, but waking then would compete with the owner for the CPU.
+ * Wait until the command's parent exits or is overdue. `children` is a signalfd for SIGCHLD. The
+ * status pipe would report the exit sooner, but waking then would compete with the owner for the
+ * CPU.
  */
 static void watch(const struct supervisor_channels *channels, int children)
 {
@@ -123,7 +127,7 @@ static void watch(const struct supervisor_channels *channels, int children)
 
 	while (has_parent(children)) {
 		(void)poll(fds, 2, wait_ms(kill_ms(channels, owner_died_ms)));
-		if (fds[0].revents != 0) {
+		if (fds[0].revents != 0) { /* the owner has died, which starts the grace period */
 			fds[0].fd = -1;
 			owner_died_ms = clock_now_ms();
 		}
@@ -148,6 +152,7 @@ static void kill_command(const struct supervisor_channels *channels)
 		}
 }
 
+/* Fork the command's parent, and watch it. If it fails to end the command, kill all descendants. */
 void supervisor_guard(const struct supervisor_channels *channels)
 {
 	int null = fd_open("/dev/null", O_RDWR, 0), children;
@@ -160,16 +165,17 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	fd_release(channels->control[1]);
+	/* A child inherits no pending signal, so pass a SIGINT on through the shared page. */
 	supervisor_note_interrupt(channels->page);
 	parent = fork();
 	if (parent == 0)
-		supervisor_parent(channels);
+		supervisor_parent(channels); /* does not return */
 	if (parent < 0) {
 		channels->page->error = errno;
 		channels->page->state = SUPERVISOR_STATE_ENDED;
 	}
 	(void)prctl(PR_SET_NAME, SUPERVISOR_GUARD_NAME);
-	supervisor_hide_argv(environ[0]);
+	supervisor_hide_argv(environ[0]); /* so that `pkill -f COMMAND` spares the guard */
 	(void)setsid(); /* cannot fail: this process is not a group leader */
 	/* Let the command alone close its input and output. kill_command needs standard error. */
 	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)
@@ -179,8 +185,8 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
 	watch(channels, children);
 	if (channels->page->state != SUPERVISOR_STATE_ENDED)
-		kill_command(channels);
-	else if (parent > 0 && !channels->page->is_sheltering)
+		kill_command(channels); /* the parent has died or is overdue */
+	else if (parent > 0 && !channels->page->is_sheltering) /* a shelter stays on */
 		reap_helper(parent); /* the deadline may have passed while it was exiting */
 	_exit(0);
 }
