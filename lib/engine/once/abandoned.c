@@ -27,6 +27,7 @@ static uint64_t family_of(const struct script_config *config, struct span first_
 
 	if (config->base_key != NULL)
 		return xxh3(span_str(config->base_key), 1);
+	/* Take the first word that names a file, except for system programs such as /bin/sh. */
 	for (size_t i = 0; argv[i] != NULL; i++)
 		if (!span_starts(span_str(argv[i]), SPAN_LITERAL("/bin/")) &&
 		    !span_starts(span_str(argv[i]), SPAN_LITERAL("/usr/bin/")) &&
@@ -35,26 +36,33 @@ static uint64_t family_of(const struct script_config *config, struct span first_
 	return xxh3(first_step, xxh3(span_str(path_name(argv[0])), 0));
 }
 
+/*
+ * Read the run with this key from the index of unfinished runs. If it has stopped before its end,
+ * report it to the observer and return true. If it needs no resumption, remove its stale entry.
+ */
 static bool report_if_abandoned(const struct script_config *config, const char *key)
 {
 	struct once_run other;
-	struct request_record *r = &other.record;
-	bool is_stopped = false;
+	const bool wants_output = false;
+	struct request_record *record = &other.record;
+	bool is_abandoned = false;
 
 	once_run_init(&other, config->run->options, config->run->store, key);
-	if (request_record_read(r, false) == STORE_DONE && r->state != REQUEST_RUNNING) {
-		is_stopped = r->has_steps &&
-			     (r->state == REQUEST_FAILED || r->state == REQUEST_CRASHED ||
-			      r->state == REQUEST_PENDING);
-		if (!is_stopped)
-			(void)run_index_remove(&other); /* a crash has left the entry */
+	if (request_record_read(record, wants_output) == STORE_DONE &&
+	    record->state != REQUEST_RUNNING) {
+		/* Only a script with steps can be resumed. `once forget` makes it PENDING. */
+		is_abandoned = record->has_steps && (record->state == REQUEST_FAILED ||
+						     record->state == REQUEST_CRASHED ||
+						     record->state == REQUEST_PENDING);
+		if (!is_abandoned)
+			(void)run_index_remove(&other); /* a crash has left this entry behind */
 	}
-	if (is_stopped)
+	if (is_abandoned)
 		run_observer_notify(
 			config->observer,
 			(struct run_progress){ .kind = RUN_FOUND_ABANDONED, .other = &other });
 	once_run_release(&other);
-	return is_stopped;
+	return is_abandoned;
 }
 
 enum store_result abandoned_runs_report(const struct script_config *config, const char *directory,
@@ -67,7 +75,7 @@ enum store_result abandoned_runs_report(const struct script_config *config, cons
 
 	for (size_t i = 0, named = 0; i < OTHERS_READ_MAX && named < OTHERS_NAMED_MAX; i++)
 		if (span_cut(&rest, '\0', &key) && key.len > 0)
-			named += report_if_abandoned(config, key.data);
+			named += report_if_abandoned(config, key.data) ? 1 : 0;
 	buf_release(&others);
 	return result;
 }

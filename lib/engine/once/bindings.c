@@ -16,6 +16,7 @@
 
 #include "base/banned.h"
 
+/* Return the innermost of `step` and its outer steps whose ID is in key, or RUNBOOK_SCRIPT. */
 static uint32_t find_owner(const struct once_run *run, uint32_t step, struct span key)
 {
 	char id[REQUEST_ID_BYTES];
@@ -33,35 +34,41 @@ static bool has_outlived(const struct stored_binding *b, uint64_t kept_ms)
 	return kept_ms != 0 && clock_wall_ms() >= b->since_ms + kept_ms;
 }
 
-/* Count a use in *b, or report why it is refused and return false. */
+/*
+ * Count one use of a key, as the BIND message m requests, in its stored binding. If core/runbook
+ * refuses the use, report why and return false.
+ */
 static bool add_use(const struct script_config *config, uint32_t step, const struct step_message *m,
-		    struct stored_binding *b)
+		    struct stored_binding *stored)
 {
 	struct once_run *run = config->run;
-	uint64_t place = once_run_hash(run, m->value);
-	struct runbook_decision d;
+	uint64_t place = once_run_hash(run, m->value); /* m->value identifies the store or log */
+	struct runbook_decision decision;
 
-	b->binding.has_expired = has_outlived(b, b->kept_ms) || has_outlived(b, m->time_ms);
-	d = runbook_bind(&run->rules, step, b->uses == 0 ? NULL : &b->binding, place);
-	if (d.action == RUNBOOK_STOP) {
+	/* Check the lifetime that was stored at the first use, and the one that is stated now. */
+	stored->binding.has_expired =
+		has_outlived(stored, stored->kept_ms) || has_outlived(stored, m->time_ms);
+	decision =
+		runbook_bind(&run->rules, step, stored->uses == 0 ? NULL : &stored->binding, place);
+	if (decision.action == RUNBOOK_STOP) {
 		run_observer_notify(config->observer,
 				    (struct run_progress){ .kind = RUN_DECIDED,
 							   .step = step,
-							   .decision = d,
-							   .text = span_str(b->description) });
+							   .decision = decision,
+							   .text = span_str(stored->description) });
 		return false;
 	}
-	if (d.action == RUNBOOK_START) {
-		*b = (struct stored_binding){
+	if (decision.action == RUNBOOK_START) { /* the key is unbound, so bind it to this place */
+		*stored = (struct stored_binding){
 			.binding = { .place = place,
 				     .releases = once_run_record(run, step)->releases },
 			.since_ms = clock_wall_ms(),
 			.kept_ms = m->time_ms,
 		};
-		(void)snprintf(b->description, sizeof(b->description), "%.*s", (int)m->text.len,
-			       m->text.data);
+		(void)snprintf(stored->description, sizeof(stored->description), "%.*s",
+			       (int)m->text.len, m->text.data);
 	}
-	b->uses++;
+	stored->uses++;
 	return true;
 }
 
@@ -71,23 +78,23 @@ enum store_result bindings_serve(const struct script_config *config, uint32_t st
 	struct once_run *run = config->run;
 	uint32_t owner = find_owner(run, step, m->key);
 	uint64_t hash = once_run_hash(run, m->key);
-	struct stored_binding b;
+	struct stored_binding binding;
 	enum store_result result;
 	bool is_ours = false;
 
 	if (owner == RUNBOOK_SCRIPT)
-		return STORE_DONE;
-	result = run_store_read_binding(run, hash, &b);
+		return STORE_DONE; /* the key contains no ID of a step */
+	result = run_store_read_binding(run, hash, &binding);
 	if (result != STORE_DONE)
 		return result;
 	if (m->type == STEP_UNBIND) {
-		b.uses -= b.uses > 0;
-	} else if (!add_use(config, owner, m, &b)) {
+		binding.uses -= binding.uses > 0 ? 1 : 0;
+	} else if (!add_use(config, owner, m, &binding)) {
 		*code_out = EXIT_KEY_REUSED;
 		return STORE_DONE;
 	}
-	result = run_store_write_binding(run, hash, &b, &is_ours);
-	if (!is_ours)
+	result = run_store_write_binding(run, hash, &binding, &is_ours);
+	if (!is_ours) /* the write has failed, or another process has taken over the run */
 		*code_out = EXIT_LOST;
 	return result;
 }

@@ -30,18 +30,19 @@ const char *const slot_names[] = { "day", "week", "month", NULL };
 bool slot_parse(const char *text, struct calendar_slot *out)
 {
 	/* In the order of slot_names, with an extra hour for the end of daylight saving time. */
-	static const struct calendar_slot parts[] = {
+	static const struct calendar_slot periods[] = {
 		{ "%Y-%m-%d", (uint64_t)25 * HOUR_MS },
 		{ "%G-W%V", (uint64_t)(7 * 24 + 1) * HOUR_MS },
 		{ "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS },
 	};
 
-	for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(periods); i++)
 		if (span_equal(span_str(text), span_str(slot_names[i]))) {
-			*out = parts[i];
+			*out = periods[i];
 			return true;
 		}
 	*out = (struct calendar_slot){ .format = NULL };
+	/* Anything else must be a fixed duration of at least one second. */
 	return num_parse_duration(span_str(text), 1000, (uint64_t)LIMIT_LEASE_S * 1000,
 				  &out->span_ms) == 0;
 }
@@ -72,6 +73,7 @@ int slot_add_name(const struct calendar_slot *slot, uint64_t now_ms, struct buf 
 	int r;
 
 	if (slot->format == NULL) {
+		/* Round down to the start of the period, and convert that to seconds. */
 		buf_addf(out, "%" PRIu64, now_ms / slot->span_ms * slot->span_ms / 1000);
 		return 0;
 	}
@@ -98,6 +100,7 @@ const char *calendar_age(uint64_t then_ms, char text[static NUM_TEXT_BYTES])
 	uint64_t age_s = (num_max(clock_wall_ms(), then_ms) - then_ms) / 1000;
 	size_t i = 0;
 
+	/* Use the largest unit that fits into the age at least twice. */
 	while (units_s[i] > 1 && age_s < 2 * units_s[i])
 		i++;
 	(void)snprintf(text, NUM_TEXT_BYTES, "%u%c", (unsigned)(age_s / units_s[i]), "dhms"[i]);

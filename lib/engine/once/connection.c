@@ -67,7 +67,11 @@ struct step_connection *step_connection_find(const struct script *s, uint64_t to
 
 /* --- Messages. Each function returns whether the connection is to stay open. */
 
-/* A step whose enclosing command is over belongs to the script, and stops it. */
+/*
+ * Handle the HELLO of a step, and attach the step to the enclosing step whose command has this
+ * token (0: the script itself). Return false, to close the connection, if that command is over. The
+ * step then counts as a failed step of the script, and stops it.
+ */
 static bool greet(struct step_connection *c, uint64_t token)
 {
 	struct script *s = c->script;
@@ -77,17 +81,22 @@ static bool greet(struct step_connection *c, uint64_t token)
 		run_observer_notify(s->config.observer,
 				    (struct run_progress){ .kind = RUN_HAS_STEPS });
 	s->has_steps = c->is_step = true;
+	/* Only a step's command can have inner steps; its probe cannot. */
 	if (outer != NULL && outer->decision.action == RUNBOOK_START) {
 		c->outer = outer;
 		outer->has_inner = true;
 	}
+	/* Count it among the connected steps of the enclosing step or script. */
 	++*sibling_count(c);
-	LIST_UNLINK(c); /* so that it precedes the enclosing step, whenever it has connected */
+	/* Move it to the front of the list, so that it is freed before the enclosing step. */
+	LIST_UNLINK(c);
 	LIST_PUSH(&s->connections, c);
 	return token == 0 || c->outer != NULL;
 }
 
-static bool keep(struct step_connection *c, const struct step_message *m, enum step_phase phase)
+/* Copy a message into the connection, where it outlives the input buffer, and enter `phase`. */
+static bool save_request(struct step_connection *c, const struct step_message *m,
+			 enum step_phase phase)
 {
 	struct buf *bytes = m->type == STEP_ENTER ? &c->enter_bytes : &c->request_bytes;
 	struct span input;
@@ -100,6 +109,10 @@ static bool keep(struct step_connection *c, const struct step_message *m, enum s
 	return step_message_decode(&input, m->type == STEP_ENTER ? &c->enter : &c->request) == 0;
 }
 
+/*
+ * Handle a LEAVE, and return false to close the connection. Unless the step is done, closing it
+ * stops the script.
+ */
 static bool leave(struct step_connection *c, const struct step_message *m)
 {
 	const struct runbook *rules = &c->script->run->rules;
@@ -115,7 +128,10 @@ static bool leave(struct step_connection *c, const struct step_message *m)
 	return false;
 }
 
-/* The run cannot know what a step of another version was to do, so it must not finish. */
+/*
+ * Return whether a message has our protocol version. If not, refuse the step and fail the run: the
+ * run cannot know what that step was to do, so it must not finish.
+ */
 static bool check_version(struct step_connection *c, const struct step_message *m)
 {
 	const struct step_message refusal = { .type = STEP_RESULT, .code = EXIT_UNAVAILABLE };
@@ -124,7 +140,7 @@ static bool check_version(struct step_connection *c, const struct step_message *
 
 	if (version_check("step", m->version, STEP_VERSION, &err) == 0)
 		return true;
-	if (s->failure == EXIT_YES) {
+	if (s->failure == EXIT_YES) { /* log only the first failure */
 		s->failure = EXIT_UNAVAILABLE;
 		log_error_hint(LOG_TEXT("%s: stopped: a step %s", s->run->key, err.text),
 			       "resume the run with the same release of holdfast as its steps");
@@ -134,6 +150,10 @@ static bool check_version(struct step_connection *c, const struct step_message *
 	return false;
 }
 
+/*
+ * Handle one message. Return false to close the connection: after LEAVE, or if the message is not
+ * valid in the connection's current phase.
+ */
 static bool dispatch(struct step_connection *c, const struct step_message *m)
 {
 	bool is_idle = c->phase == PHASE_IDLE;
@@ -144,19 +164,24 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 	case STEP_HELLO:
 		return is_idle && !c->is_step && greet(c, m->token);
 	case STEP_ENTER:
-		return c->is_step && (is_idle || is_probing) &&
-		       (c->step == RUNBOOK_SCRIPT || is_active) && keep(c, m, PHASE_ARRIVING);
+		/* A step enters at its start, for a retry, or to pass on the answer of a probe. */
+		if (!c->is_step || !(is_idle || is_probing))
+			return false;
+		/* Once the step is known, it may enter again only until it is done or has left. */
+		if (c->step != RUNBOOK_SCRIPT && !is_active)
+			return false;
+		return save_request(c, m, PHASE_ARRIVING);
 	case STEP_LOG:
 		step_connection_store_log(c, m->log);
 		return true;
 	case STEP_END:
-		return c->phase == PHASE_RUNNING && keep(c, m, PHASE_ENDING);
+		return c->phase == PHASE_RUNNING && save_request(c, m, PHASE_ENDING);
 	case STEP_BIND:
-	case STEP_UNBIND:
-		return is_idle && !c->is_step && keep(c, m, PHASE_BINDING);
+	case STEP_UNBIND: /* these come from other tools, which send no HELLO */
+		return is_idle && !c->is_step && save_request(c, m, PHASE_BINDING);
 	case STEP_LEAVE:
 		return leave(c, m);
-	case STEP_SAY:
+	case STEP_SAY: /* a message for our standard error; its value is the hint */
 		if ((m->flags & STEP_IS_WARNING) != 0)
 			log_warning_hint(LOG_TEXT("%.*s", (int)m->text.len, m->text.data), "%.*s",
 					 (int)m->value.len, m->value.data);
@@ -167,7 +192,7 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 	case STEP_START:
 	case STEP_PROBE:
 	case STEP_RESULT:
-		break;
+		break; /* only the run sends these */
 	}
 	return false;
 }

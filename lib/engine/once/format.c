@@ -78,6 +78,7 @@ static void put_definition(struct wire_writer *w, const struct step_definition *
 	}
 }
 
+/* Decode a step's definition, and allocate its variables in the arena. Errors are left in w. */
 static void read_definition(struct wire *w, struct arena *arena, struct step_definition *d)
 {
 	struct step_variable *variables;
@@ -132,8 +133,8 @@ int step_decode(struct span bytes, struct arena *arena, struct step_record *r,
 {
 	struct wire w = wire_reader(bytes);
 
-	(void)read_between(&w, VERSION, VERSION);
-	r->state = read_between(&w, STEP_RUNNING, STEP_PENDING);
+	(void)read_between(&w, VERSION, VERSION); /* any other version fails */
+	r->state = read_between(&w, STEP_RUNNING, STEP_PENDING); /* any state but STEP_NEW */
 	r->code = wire_u8(&w);
 	r->position = wire_u64(&w);
 	r->generation = wire_u64(&w);

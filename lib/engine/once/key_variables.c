@@ -27,6 +27,7 @@ struct stored_variable {
 	uint64_t value; /* its second hash */
 };
 
+/* Look up a variable, given as NAME or NAME=VALUE, among the hashes in the key's record. */
 static struct stored_variable find_stored(const struct once_run *run, struct span variable)
 {
 	struct span entries = buf_span(&run->record.variables);

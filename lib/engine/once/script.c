@@ -50,20 +50,30 @@ static void receive_all(struct script *s)
 		step_connection_receive(step_connection_new(s, &peer));
 }
 
-/* The connection of a killed step outlives it, so look at its process too. */
+/*
+ * Before a newly arrived step is judged, collect the news of all steps that have failed or died
+ * earlier. Mark the arriving connections as settled, which lets them proceed.
+ */
 static void settle(struct script *s)
 {
-	bool is_needed = false;
+	bool has_arrival = false;
 
 	for (struct step_connection *c = s->connections; c != NULL; c = c->next)
-		if (c->phase == PHASE_ARRIVING && !c->is_settled)
-			c->is_settled = is_needed = true;
-	if (!is_needed)
+		if (c->phase == PHASE_ARRIVING && !c->is_settled) {
+			c->is_settled = true;
+			has_arrival = true;
+		}
+	if (!has_arrival)
 		return;
 	receive_all(s);
+	/*
+	 * The connection of a killed step stays open while its command runs, so check its process.
+	 */
 	for (struct step_connection *c = s->connections; c != NULL; c = c->next) {
-		if (c->peer.pid == 0 || kill(c->peer.pid, 0) == 0 || errno != ESRCH)
-			continue;
+		if (c->peer.pid == 0)
+			continue; /* it is in another PID namespace */
+		if (kill(c->peer.pid, 0) == 0 || errno != ESRCH)
+			continue; /* it is alive */
 		step_connection_receive(c);
 		step_connection_leave(c);
 	}
@@ -101,6 +111,10 @@ unsigned script_finish(struct script *s, unsigned code, bool is_final)
 	struct runbook *rules = &s->run->rules;
 
 	runbook_exit(rules, RUNBOOK_SCRIPT, s->inner_count > 0);
+	/*
+	 * s->writer is a step whose decision is still not stored. If its command has already run
+	 * (has_ended), the outcome is unknown to later calls.
+	 */
 	if (s->writer != NULL && s->writer->has_ended)
 		log_error("step %s: finished, but was not recorded",
 			  s->run->steps[s->writer->step]->path);

@@ -27,6 +27,9 @@ void step_server_open(struct step_server *s)
 	socklen_t size;
 
 	random_fill(&s->address, sizeof(s->address));
+	/*
+	 * Keep only the random name and the two secrets. The name must not be 0, which means none.
+	 */
 	s->address = (struct run_address){ .socket = s->address.socket | 1,
 					   .of_step = s->address.of_step,
 					   .of_run = s->address.of_run };
@@ -66,20 +69,24 @@ void step_server_close(struct step_server *s)
 	s->listener = s->event_fd = -1;
 }
 
-/* Return whether a pending connection has become a peer. A wrong secret closes it. */
+/*
+ * Check the secret of the pending connection with this index, and answer with our own. Return true
+ * and set *out if it is correct. A wrong secret closes the connection.
+ */
 static bool authenticate(struct step_server *s, size_t index, struct step_peer *out)
 {
 	int fd = s->pending[index];
 	int r = run_secret_check(fd, &s->address.of_step);
 
 	if (r == -EAGAIN)
-		return false;
+		return false; /* the secret has not arrived yet */
 	(void)remove_pending(s, index);
 	if (r < 0) {
 		drop(s, fd);
 		return false;
 	}
-	(void)run_secret_send(fd, &s->address.of_run); /* a step that has died still counts */
+	/* Even a step that has died by now is accepted. */
+	(void)run_secret_send(fd, &s->address.of_run);
 	*out = (struct step_peer){ .pid = run_address_peer(fd),
 				   .fd = fd,
 				   .in = BUF_INIT(STEP_MESSAGE_BYTES + PIECE_BYTES),
@@ -104,9 +111,11 @@ static bool add_pending(struct step_server *s, int fd)
 /* A flood is handled one backlog at a time. Any later connection causes an event. */
 bool step_server_accept(struct step_server *s, struct step_peer *out)
 {
+	/* First try the connections that were accepted earlier, but had not sent their secret. */
 	for (size_t i = s->pending_count; i-- > 0;)
 		if (authenticate(s, i, out))
 			return true;
+	/* Then accept new connections, and check at once whether their secret has arrived. */
 	for (int i = 0; i <= SOMAXCONN; i++) {
 		int fd = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
@@ -155,16 +164,21 @@ static void flush(struct step_peer *p)
 
 bool step_peer_receive(struct step_server *s, struct step_peer *p, struct step_message *out)
 {
-	flush(p);
+	flush(p); /* the event may also mean that there is room to send */
 	while (p->fd >= 0) {
 		struct span rest = span_from(buf_span(&p->in), p->taken);
 		int64_t n = step_message_decode(&rest, out);
 
+		/* The message is complete, or has another version, which the caller handles. */
 		if (n == 0 || n == -EPROTONOSUPPORT) {
 			p->taken = p->in.size - rest.len;
 			return true;
 		}
 		if (n == -EAGAIN) {
+			/*
+			 * The message is incomplete. Move it to the front of the buffer, and read
+			 * more.
+			 */
 			if (p->taken > 0 && rest.len > 0)
 				memmove(p->in.data, rest.data, rest.len);
 			p->in.size = rest.len;
@@ -172,8 +186,8 @@ bool step_peer_receive(struct step_server *s, struct step_peer *p, struct step_m
 			n = fd_read(p->fd, buf_room(&p->in, PIECE_BYTES), PIECE_BYTES);
 		}
 		if (n == -EAGAIN)
-			break;
-		if (n <= 0)
+			break; /* no more input has arrived */
+		if (n <= 0) /* end of file, a read error or a malformed message */
 			step_peer_close(s, p);
 		else
 			buf_commit(&p->in, (size_t)n);
