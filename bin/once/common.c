@@ -42,6 +42,7 @@ enum exit_code once_find(struct once_run *run, bool wants_output)
 
 	if (code != EXIT_YES || run->record.state != REQUEST_NONE)
 		return code;
+	/* There is no such run. Name the store in the message, if its URL can be determined. */
 	if (store_options_choose(&choice, run->options, STORE_DEFAULT_LOCAL, &err) == 0) {
 		url = arena_copy(&run->texts, span_str(choice.url)); /* the log hides a password */
 		store_choice_release(&choice);

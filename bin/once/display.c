@@ -48,15 +48,17 @@ static const struct label {
 	[DISPLAY_OK] = { " ok", "32" },      [DISPLAY_FAILED] = { "FAILED", "1;31" },
 };
 
+/* Write "LABEL TEXT" to standard error, through the script's output relay while that is open. */
 static void write_line(const struct display *d, struct label label, const char *text)
 {
 	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
 	bool has_color = d->has_color && label.color != NULL;
+	const bool keeps_lines = false;
 
 	if (has_color)
 		buf_addf(&line, "\033[%sm", label.color);
 	buf_addf(&line, "%s ", label.text);
-	printable_add(&line, span_str(text), false);
+	printable_add(&line, span_str(text), keeps_lines);
 	buf_add_str(&line, has_color ? "\033[0m\n" : "\n");
 	if (d->call->command != NULL && d->call->command->is_running)
 		output_relay_insert(&d->call->command->relay, buf_span(&line));
@@ -84,6 +86,7 @@ static void join_output(struct display *d)
 	log_redirect(write_message, d);
 }
 
+/* Format and write a line of progress with the label of its kind, unless --quiet hides it. */
 __attribute__((format(__printf__, 3, 4))) static void show(const struct display *d,
 							   enum display_kind kind,
 							   const char *format, ...)
@@ -105,6 +108,7 @@ __attribute__((format(__printf__, 3, 4))) static void show(const struct display 
 
 /* --- The beginning. */
 
+/* Count the done steps, except those inside another done step. */
 static size_t count_done(const struct runbook *rules)
 {
 	size_t count = 0;
@@ -159,25 +163,26 @@ static void show_skipped(struct display *d, uint32_t step)
 		     e->where, e->remark[0] == '\0' ? "" : ": ", e->remark);
 }
 
+/* Show the outcome of the attempt or wait that a step has just ended. reason may be empty. */
 static void show_end(struct display *d, const struct once_step *step, struct span reason)
 {
-	const struct step_event *e = step->details.history;
+	const struct step_event *event = step->details.history;
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	bool is_done = e->state == STEP_DONE;
+	bool is_done = event->state == STEP_DONE;
 	char time[NUM_TEXT_BYTES];
 
-	d->ran += is_done;
+	d->ran += is_done ? 1 : 0;
 	buf_add_str(&line, step->path);
-	if (e->code != 0)
-		buf_addf(&line, ": %sstatus %u", is_done ? "answered no, " : "", e->code);
+	if (event->code != 0) /* a done step has such a status only with --may-fail */
+		buf_addf(&line, ": %sstatus %u", is_done ? "answered no, " : "", event->code);
 	if (reason.len > 0)
 		buf_addf(&line, ": %.*s", (int)reason.len, reason.data);
-	if (e->state == STEP_CRASHED)
+	if (event->state == STEP_CRASHED)
 		buf_add_str(&line, ", outcome unknown");
-	if (e->kind == STEP_EVENT_WAIT)
-		buf_addf(&line, ": %s", e->remark);
+	if (event->kind == STEP_EVENT_WAIT)
+		buf_addf(&line, ": %s", event->remark); /* the note of the operator's mark */
 	else
-		buf_addf(&line, " (%s)", calendar_duration(e->duration_ms, time));
+		buf_addf(&line, " (%s)", calendar_duration(event->duration_ms, time));
 	show(d, is_done ? DISPLAY_OK : DISPLAY_FAILED, "%s", line.data);
 	buf_release(&line);
 }
@@ -188,6 +193,7 @@ static void note_misuse(struct display *d, struct span name)
 		d->misused = arena_copy(&d->call->run.texts, name);
 }
 
+/* Explain why a step or the script was stopped, and note what the final message must add. */
 static void show_refusal(struct display *d, const struct run_progress *p)
 {
 	enum runbook_reason reason = p->decision.reason;
@@ -201,6 +207,7 @@ static void show_refusal(struct display *d, const struct run_progress *p)
 		d->has_hint = true;
 }
 
+/* Show that a step starts, waits for a mark, or is refused. */
 static void show_decision(struct display *d, const struct run_progress *p)
 {
 	const struct once_step *s = d->call->run.steps[p->decision.subject];
@@ -232,6 +239,7 @@ static void show_decision(struct display *d, const struct run_progress *p)
 
 /* --- The end. */
 
+/* Show the summary of a finished run, after a warning for each step that it has left undone. */
 static void show_finish(const struct display *d)
 {
 	const struct once_run *run = &d->call->run;
@@ -240,6 +248,7 @@ static void show_finish(const struct display *d)
 	for (uint32_t i = 1; i < run->rules.count; i++) {
 		const struct runbook_step *s = &run->rules.steps[i];
 
+		/* A run can finish with a step that is not done only if --diverge exempts it. */
 		if (s->is_exempt && s->record.state != STEP_NEW && s->record.state != STEP_DONE)
 			log_warning("%s: step %s stays %s, because the script no longer reaches it",
 				    run->key, run->steps[i]->path,
@@ -270,7 +279,10 @@ static const char *place_of_stop(const struct display *d)
 				      : arena_join(&run->texts, "at ", run->steps[step]->path, "");
 }
 
-/* A step in doubt can keep the script from others. Any of those may have --may-fail. */
+/*
+ * Report the other steps whose outcome is unknown, which the script did not reach because it
+ * stopped at the first. Their options are unknown, so word each hint as if it had --may-fail.
+ */
 static void show_other_doubts(const struct display *d)
 {
 	const struct runbook *rules = &d->call->run.rules;
@@ -284,9 +296,15 @@ static void show_other_doubts(const struct display *d)
 							.reason = RUNBOOK_IN_DOUBT,
 							.subject = i } };
 
-		if (s->record.state == STEP_CRASHED && !s->is_reached && !s->is_exempt &&
-		    !runbook_is_covered(rules, i))
-			explain_decision(d->call, &p);
+		if (s->record.state != STEP_CRASHED)
+			continue;
+		if (s->is_reached)
+			continue; /* it was handled when it arrived */
+		if (s->is_exempt)
+			continue; /* --diverge lets the script leave it out */
+		if (runbook_is_covered(rules, i))
+			continue; /* it is inside a step that is done */
+		explain_decision(d->call, &p);
 	}
 }
 
@@ -305,6 +323,7 @@ static void show_stop(struct display *d, const struct run_progress *p)
 		       d->has_hint ? "" : hint_for_call(d->call, NULL));
 }
 
+/* Turn an event of the engine into messages. This is the call's observer. */
 static void on_progress(void *arg, const struct run_progress *p)
 {
 	struct display *d = arg;
@@ -312,6 +331,7 @@ static void on_progress(void *arg, const struct run_progress *p)
 
 	switch (p->kind) {
 	case RUN_HAS_STEPS:
+		/* Each attempt of the script starts afresh. */
 		*d = (struct display){ .call = d->call };
 		join_output(d);
 		break;

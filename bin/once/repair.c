@@ -24,6 +24,7 @@ enum {
 	RESULT_BYTES = 64 << 10
 };
 
+/* Log why core/runbook has refused to mark or forget a step, and return the exit status. */
 static enum exit_code refuse(struct once_run *run, struct runbook_decision d)
 {
 	const char *path = run->steps[d.subject]->path;
@@ -67,18 +68,23 @@ static const char *sign_note(struct once_run *run, const char *note)
 	return arena_join(&run->texts, user, ": ", note);
 }
 
+/* Check that the step may be marked as done, with or without --result, and store the mark. */
 static enum exit_code mark(const struct mark_config *c, struct once_run *run, uint32_t step)
 {
 	const struct once_step *s = run->steps[step];
 	bool has_call = run->record.state == REQUEST_RUNNING, was_waiting = s->is_stored_waiting;
 	struct runbook_decision d = runbook_mark(&run->rules, step, has_call);
+	/* A step that is already done may still be given the value that it lacks. */
 	bool adds_value = d.reason == RUNBOOK_IS_DONE && d.subject == step && c->result != NULL &&
 			  !s->details.has_value;
 	enum exit_code code;
 
 	if (d.action == RUNBOOK_STOP && !adds_value)
 		return refuse(run, d);
-	/* A script may have added --value to a command that is done. */
+	/*
+	 * --result needs a step that was recorded with --value. The exception is a done step with a
+	 * command (a manual one has no program), to which the script may have added --value.
+	 */
 	if (c->result != NULL && !s->details.wants_value &&
 	    (!adds_value || s->details.program[0] == '\0')) {
 		log_error_hint(LOG_TEXT("%s: step %s: it has no --value, so the script would "
@@ -94,6 +100,7 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 			"%s", hint_for_mark(run, step));
 		return EXIT_USAGE;
 	}
+	/* The value ends with a newline, like the output of a command. */
 	code = run_repair_mark(run, step, sign_note(run, c->note),
 			       c->result == NULL ? NULL
 						 : arena_join(&run->texts, c->result, "\n", ""));
@@ -103,11 +110,13 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 	return code;
 }
 
+/* Implement `once mark KEY STEP`. */
 static enum exit_code run_mark(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct mark_config *c = given;
 	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES);
 	struct step_reading reading = { .value = &value };
+	const bool wants_output = false;
 	uint32_t step;
 	struct once_run run;
 	enum exit_code code;
@@ -117,7 +126,10 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 		log_error("--note is required: say why the step counts as done");
 		return EXIT_USAGE;
 	}
-	/* Flush first, so that no delay lies between reading the run and writing it. */
+	/*
+	 * Make the operator's work durable before it is recorded as done. Flush before reading the
+	 * run, so that no delay lies between that read and the write.
+	 */
 	if (!c->skips_flush && !flush_run("--no-sync")) {
 		log_error("cannot mark the step: the flush of the file systems was killed");
 		return EXIT_IO;
@@ -125,10 +137,11 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 	code = once_open(&run, &c->common.store, operands.items[0]);
 	if (code != EXIT_YES)
 		return code;
-	code = once_find(&run, false);
+	code = once_find(&run, wants_output);
 	if (code == EXIT_YES)
 		code = once_find_step(&run, operands.items[1], &step);
-	if (code == EXIT_YES && runbook_is_done(&run.rules, step)) /* is its value missing? */
+	/* Read the value of a done step only to learn whether it is missing (details.has_value). */
+	if (code == EXIT_YES && runbook_is_done(&run.rules, step))
 		code = run_store_report(&run, run_store_read_step(&run, step, &reading));
 	buf_release(&value);
 	if (code == EXIT_YES)

@@ -14,6 +14,10 @@
 static struct step_link run_link;
 static struct step_message leave = { .type = STEP_LEAVE };
 
+/*
+ * Implement `once step`: check the line, read --stdin, and run or skip the command. Also prepare
+ * the message `leave`, which step_main sends to the run afterwards.
+ */
 static enum exit_code run_step(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct step_line line = { .config = given,
@@ -23,18 +27,24 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	enum exit_code code = step_link_check(&run_link);
 	struct buf input = { 0 };
 	bool is_done = false;
+	const bool is_quiet = true;
 
-	(void)out; /* the run must learn whether the value was delivered */
+	(void)out; /* the value is written directly, so that a failure is seen before LEAVE */
 	leave.name = span_str(line.name);
-	if (code == EXIT_YES)
-		code = refusal_check(&line)
-			       ? command_read_input(&line.config->command, true, &input)
-			       : EXIT_USAGE;
+	if (code == EXIT_YES) {
+		if (refusal_check(&line))
+			code = command_read_input(&line.config->command, is_quiet, &input);
+		else
+			code = EXIT_USAGE;
+	}
 	line.input = buf_span(&input);
 	line.merges_errors = refusal_merges_errors(&line);
-	if (code == EXIT_YES)
-		code = refusal_check_text(&line, line.input) ? step_process_run(&line, &is_done)
-							     : EXIT_USAGE;
+	if (code == EXIT_YES) {
+		if (refusal_check_text(&line, line.input))
+			code = step_process_run(&line, &is_done);
+		else
+			code = EXIT_USAGE;
+	}
 	leave.flags = is_done ? STEP_IS_DONE : 0U;
 	buf_release(&input);
 	return code;

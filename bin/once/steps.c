@@ -55,27 +55,33 @@ static int by_start(const void *a, const void *b)
 	return (p->start_ms > q->start_ms) - (p->start_ms < q->start_ms);
 }
 
+/*
+ * Place the latest event of each step on a timeline that omits the time in which no step ran, as
+ * before a resumption. The caller frees offsets_ms, which is indexed by step.
+ */
 static struct timeline timeline_of(const struct once_run *run, uint64_t now_ms)
 {
-	size_t count = run->rules.count - 1;
+	size_t count = run->rules.count - 1; /* steps are numbered from 1 */
 	struct timeline t = { .offsets_ms = mem_zalloc(count + 1, sizeof(uint64_t)) };
-	struct step_interval *all = mem_zalloc(count + 1, sizeof(all[0]));
-	uint64_t end_ms = 0, idle_ms = 0;
+	struct step_interval *intervals = mem_zalloc(count + 1, sizeof(intervals[0]));
+	uint64_t busy_until_ms = 0, idle_ms = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct step_event *e = run->steps[i + 1]->details.history;
 
-		all[i] = (struct step_interval){ e->start_ms, e->start_ms + duration_of(e, now_ms),
-						 i + 1 };
+		intervals[i] =
+			(struct step_interval){ e->start_ms, e->start_ms + duration_of(e, now_ms),
+						i + 1 };
 	}
-	qsort(all, count, sizeof(all[0]), by_start);
+	qsort(intervals, count, sizeof(intervals[0]), by_start);
+	/* idle_ms sums all gaps so far, including the time from 0 to the first start. */
 	for (size_t i = 0; i < count; i++) {
-		idle_ms += num_max(all[i].start_ms, end_ms) - end_ms;
-		t.offsets_ms[all[i].index] = all[i].start_ms - idle_ms;
-		end_ms = num_max(end_ms, all[i].end_ms);
+		idle_ms += num_max(intervals[i].start_ms, busy_until_ms) - busy_until_ms;
+		t.offsets_ms[intervals[i].index] = intervals[i].start_ms - idle_ms;
+		busy_until_ms = num_max(busy_until_ms, intervals[i].end_ms);
 	}
-	t.length_ms = num_max(end_ms - idle_ms, 1);
-	mem_free(all);
+	t.length_ms = num_max(busy_until_ms - idle_ms, 1); /* never 0, because it is a divisor */
+	mem_free(intervals);
 	return t;
 }
 
@@ -120,6 +126,7 @@ static void add_exact_details(struct row *row, const struct step_details *detail
 	row_optional(row, "program", span_str(details->program));
 }
 
+/* Print a row for each step. A terminal gets ages and a timeline instead of exact values. */
 static void print_steps(struct once_run *run, bool is_json, struct out *out)
 {
 	bool is_for_people = !is_json && isatty(STDOUT_FILENO);
@@ -156,11 +163,12 @@ static enum exit_code run_steps(const void *given, struct opt_operands operands,
 {
 	const struct once_options *options = given;
 	struct once_run run;
+	const bool wants_output = false;
 	enum exit_code code = once_open(&run, &options->store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
-	code = once_find(&run, false);
+	code = once_find(&run, wants_output);
 	if (code == EXIT_YES)
 		code = once_load(&run);
 	if (code == EXIT_YES)
@@ -171,7 +179,10 @@ static enum exit_code run_steps(const void *given, struct opt_operands operands,
 
 /* --- once show */
 
-/* "attempt 2: failed with status 1 after 41s, 2026-12-24 13:30 on web1:4711: No space left" */
+/*
+ * Append one line of a step's history, such as:
+ * "attempt 2: failed with status 1 after 41s, 2026-12-24 13:30 on web1:4711: No space left"
+ */
 static void add_event(struct buf *out, const struct step_event *e, uint64_t attempt)
 {
 	static const char *const kinds[] = { [STEP_EVENT_ATTEMPT] = "attempt",
@@ -197,6 +208,7 @@ static void add_event(struct buf *out, const struct step_event *e, uint64_t atte
 	buf_add_char(out, '\n');
 }
 
+/* Append the events of a step, oldest first, and number the attempts among them. */
 static void add_history(struct buf *out, const struct step_details *details)
 {
 	uint64_t attempt = details->attempts;
@@ -212,30 +224,34 @@ static void add_history(struct buf *out, const struct step_details *details)
 enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out)
 {
 	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES), log = BUF_INIT(LIMIT_REPLY_BYTES);
-	struct buf errors = BUF_INIT(LIMIT_REPLY_BYTES);
+	struct buf for_stderr = BUF_INIT(LIMIT_REPLY_BYTES);
 	struct step_reading reading = { .value = &value, .log = &log };
 	enum exit_code code = run_store_report(run, run_store_read_step(run, step, &reading));
 	const struct step_details *details = &run->steps[step]->details;
 	enum step_state state = once_run_record(run, step)->state;
-	bool is_usable = state == STEP_DONE && details->has_value;
+	bool has_final_value = state == STEP_DONE && details->has_value;
 
-	add_history(&errors, details);
+	/*
+	 * Standard output gets the step's value or, without --value, its log. Everything else goes
+	 * to standard error: the history, the log beside a value, and an unfinished value.
+	 */
+	add_history(&for_stderr, details);
 	if (details->wants_value)
-		buf_add(&errors, buf_span(&log));
-	if (details->wants_value && !is_usable)
-		buf_add(&errors, buf_span(&value));
+		buf_add(&for_stderr, buf_span(&log));
+	if (details->wants_value && !has_final_value)
+		buf_add(&for_stderr, buf_span(&value));
 	else
 		out_add(out, buf_span(details->wants_value ? &value : &log));
-	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&errors)) < 0)
+	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&for_stderr)) < 0)
 		code = EXIT_IO;
-	if (code == EXIT_YES && details->wants_value && !is_usable) {
+	if (code == EXIT_YES && details->wants_value && !has_final_value) {
 		log_error("%s: step %s: it has no value (state: %s)", run->key,
 			  run->steps[step]->path, step_state_names[state]);
 		code = EXIT_NO;
 	}
 	buf_release(&value);
 	buf_release(&log);
-	buf_release(&errors);
+	buf_release(&for_stderr);
 	return code;
 }
 
