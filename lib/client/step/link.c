@@ -119,7 +119,10 @@ bool step_link_send(const struct step_link *l, const struct step_message *m)
 	return is_good;
 }
 
-/* Return 0 once the reply is complete, the number of a signal, or a negative errno. */
+/*
+ * Wait for the run's reply, or for a signal on the signalfd `signals`. Return 0 once the reply is
+ * complete, the number of the signal, or a negative errno.
+ */
 static int receive(struct step_link *l, int signals, struct step_message *out)
 {
 	struct pollfd fds[] = { { .fd = l->fd, .events = POLLIN },
@@ -141,7 +144,7 @@ static int receive(struct step_link *l, int signals, struct step_message *out)
 			return -ECONNRESET;
 		buf_commit(&l->reply, (size_t)n);
 		input = buf_span(&l->reply);
-		r = step_message_decode(&input, out);
+		r = step_message_decode(&input, out); /* -EAGAIN while the reply is incomplete */
 	}
 	return r;
 }
@@ -161,18 +164,24 @@ struct step_message step_link_ask(struct step_link *l, const struct step_message
 	sigset_t set = child_termination_signals();
 	int signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	struct step_message reply = { 0 };
-	/* A run of another version replies to HELLO, and may have closed the connection by now. */
-	int r = step_link_send(l, m) || step_link_is_lost(l) ? receive(l, signals, &reply) : -EPIPE;
+	int r = -EPIPE;
 
+	/*
+	 * Read even if the run has closed the connection: a run of another version does that after
+	 * it has sent its refusal.
+	 */
+	if (step_link_send(l, m) || step_link_is_lost(l))
+		r = receive(l, signals, &reply);
 	fd_release(signals);
 	if (r == 0)
 		return reply;
-	if (r > 0)
+	if (r > 0) /* the number of a signal */
 		return (struct step_message){ .type = STEP_RESULT, .code = (uint8_t)(128 + r) };
 	if (r == -EPROTONOSUPPORT)
 		report_version(l, reply.version);
 	else
 		log_error("the enclosing run has ended");
+	/* After an END, the command has run, but its result may not have been stored. */
 	return (struct step_message){ .type = STEP_RESULT,
 				      .code = m->type == STEP_END ? EXIT_UNKNOWN
 								  : EXIT_UNAVAILABLE };
