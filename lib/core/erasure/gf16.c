@@ -25,6 +25,7 @@ uint16_t gf16_multiply(uint16_t a, uint16_t b)
 {
 	uint16_t product = 0;
 
+	/* Add a * 2^bit for each set bit of b. The mask, 0 - 1 or 0 - 0, avoids a branch. */
 	for (unsigned bit = 0; bit < 16; bit++, a = gf16_twice(a))
 		product ^= (uint16_t)(a & (0 - ((uint32_t)b >> bit & 1)));
 	return product;
@@ -60,6 +61,7 @@ static void fill_tables(uint16_t factor, uint16_t low[256], uint16_t high[256])
 			high[bit + i] = (uint16_t)(high[i] ^ factor);
 }
 
+/* The portable kernel: add every input, times its factor, to the outputs from first to end - 1. */
 static void add_generic(const struct gf16_sums *sums, size_t first, size_t end)
 {
 	uint16_t low[256], high[256];
@@ -92,9 +94,11 @@ const struct gf16_kernel *gf16_kernels(void)
 		{ "generic", add_generic }, { NULL, NULL },
 	};
 #ifdef __x86_64__
+	const size_t first_avx2_index = 1, generic_index = 3;
+
 	if (cpu_has(CPU_GFNI))
 		return all;
-	return cpu_has(CPU_AVX2) ? all + 1 : all + 3;
+	return cpu_has(CPU_AVX2) ? all + first_avx2_index : all + generic_index;
 #else
 	return all;
 #endif

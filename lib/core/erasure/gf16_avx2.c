@@ -71,6 +71,7 @@ static __m256i products(uint16_t factor)
 	return deinterleave(sum);
 }
 
+/* Build the lookup tables for `factor`. of[n] holds its products with nibble n of a word. */
 static struct tables tables(uint16_t factor)
 {
 	__m256i of[4];
@@ -99,9 +100,13 @@ static void split(const char *from, struct step *to)
 	}
 }
 
-/* Add the products of one step of each input to `to`. The inputs are TILE_STEPS apart. */
+/*
+ * Multiply one step (four registers) of each of `count` inputs by its factor, and add the products
+ * to `to`. Input n is input[n * TILE_STEPS], and t[n] holds the tables of its factor.
+ */
 static void add_step(char *to, const struct step *input, const struct tables *t, size_t count)
 {
+	/* The sums of the bytes that stay in their half of a register, and that cross over. */
 	__m256i stays[4] = { 0 }, crosses[4] = { 0 };
 
 	for (size_t n = 0; n < count; n++, input += TILE_STEPS, t++) {
@@ -120,7 +125,7 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 #pragma GCC unroll 4
 	for (unsigned i = 0; i < 4; i++) {
 		__m256i *out = (__m256i *)(void *)to + i;
-		__m256i crossed = _mm256_permute4x64_epi64(crosses[i], 0x4e);
+		__m256i crossed = _mm256_permute4x64_epi64(crosses[i], 0x4e); /* swap halves */
 
 		_mm256_storeu_si256(out, _mm256_loadu_si256(out) ^ interleave(stays[i] ^ crossed));
 	}

@@ -32,7 +32,10 @@ struct tables {
 	long long low_to_low, high_to_low, low_to_high, high_to_high;
 };
 
-/* Build the four matrices. Byte 7 - i of a matrix selects the input bits of result bit i. */
+/*
+ * Build the four 8x8 bit matrices that multiply a word by `factor`. Byte 7 - i of a matrix selects
+ * the input bits of result bit i.
+ */
 static struct tables tables(uint16_t factor)
 {
 	const __m256i bit_of_byte = _mm256_set1_epi64x(0x0102040810204080);
@@ -42,11 +45,16 @@ static struct tables tables(uint16_t factor)
 		struct tables matrices;
 	} t;
 
+	/*
+	 * The image of input bit `bit` is factor * 2^bit. Its low byte goes into matrix 0 or 1, for
+	 * a bit of the low or high input byte, and its high byte into matrix 2 or 3.
+	 */
 	for (unsigned bit = 0; bit < 16; bit++, factor = gf16_twice(factor)) {
 		t.columns[bit / 8][7 - bit % 8] = (uint8_t)factor;
 		t.columns[2 + bit / 8][7 - bit % 8] = (uint8_t)(factor >> 8);
 	}
-	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0); /* transpose */
+	/* The instruction needs rows: applying the matrices to single bits transposes them. */
+	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0);
 	return t.matrices;
 }
 
@@ -70,12 +78,16 @@ static __m512i times(__m512i bytes, long long matrix)
 	return _mm512_gf2p8affine_epi64_epi8(bytes, _mm512_set1_epi64(matrix), 0);
 }
 
+/* Return a ^ b ^ c. 0x96 is the truth table of that expression. */
 static __m512i sum_of(__m512i a, __m512i b, __m512i c)
 {
 	return _mm512_ternarylogic_epi64(a, b, c, 0x96);
 }
 
-/* Add the products of one step of each input to `to`. The inputs are TILE_STEPS apart. */
+/*
+ * Multiply one step (PAIRS register pairs) of each of `count` inputs by its factor, and add the
+ * products to `to`. Input n is input[n * TILE_STEPS], and t[n] holds the matrices of its factor.
+ */
 static void add_step(char *to, const struct step *input, const struct tables *t, size_t count)
 {
 	__m512i lows[PAIRS] = { 0 }, highs[PAIRS] = { 0 };
@@ -98,6 +110,7 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 	}
 #pragma GCC unroll 4
 	for (unsigned i = 0; i < PAIRS; i++, to += 128) {
+		/* Interleave the low and high bytes into words again. */
 		__m512i first = _mm512_unpacklo_epi8(lows[i], highs[i]);
 		__m512i second = _mm512_unpackhi_epi8(lows[i], highs[i]);
 

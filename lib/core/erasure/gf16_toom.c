@@ -46,13 +46,18 @@ static void tabulate(const uint32_t of_bits[4], uint32_t table[16])
 			table[(1u << bit) + i] = table[i] ^ of_bits[bit];
 }
 
+/*
+ * Tabulate multiplication in GF(16) by two factors at once: products[a | b << 4][i] has a * i in
+ * its low nibble, and b * i in its high nibble.
+ */
 static void fill_products(uint8_t products[256][16])
 {
-	uint8_t single[16][16];
+	uint8_t single[16][16]; /* single[a][i] = a * i */
 
 	for (unsigned a = 0; a < 16; a++) {
 		uint32_t of_bits[4] = { a }, table[16];
 
+		/* Compute a * 2^bit by doubling, and reduce whenever the top bit overflows. */
 		for (unsigned bit = 1; bit < 4; bit++)
 			of_bits[bit] =
 				of_bits[bit - 1] << 1 ^ (of_bits[bit - 1] >> 3) * GF4_POLYNOMIAL;
@@ -91,6 +96,11 @@ void gf16_toom_init(struct gf16_toom *t)
 	uint32_t table[16];
 
 	fill_products(t->products);
+	/*
+	 * Evaluation: table[i] is what nibble n of a word, if it equals i, contributes to the
+	 * values at the seven points, one nibble per point. Store that once with a byte per point
+	 * (values), and once with two points per byte (evaluation).
+	 */
 	for (unsigned n = 0; n < 4; n++) {
 		tabulate(values_of_bits[n], table);
 		for (unsigned i = 0; i < 16; i++) {
@@ -99,6 +109,10 @@ void gf16_toom_init(struct gf16_toom *t)
 				t->evaluation[j][n][i] = (uint8_t)(table[i] >> 8 * j);
 		}
 	}
+	/*
+	 * Interpolation: table[i] is what the value i at this point contributes to the word. Store
+	 * its low and high byte separately.
+	 */
 	for (unsigned point = 0; point < GF16_TOOM_POINTS; point++) {
 		tabulate(words_of_bits[point], table);
 		for (unsigned i = 0; i < 16; i++) {
@@ -114,6 +128,10 @@ void gf16_toom_convert(const struct gf16_toom *t, const struct gf16_sums *sums, 
 	assert(sums->input_count <= GF16_TOOM_INPUTS);
 	assert(end - first <= 2 * GF16_TOOM_PAIRS);
 	for (size_t o = first, pair = 0; o < end; o += 2, pair++) {
+		/*
+		 * For each input, byte p holds the values at point p of its factors for two
+		 * outputs: o in the low nibble, and o + 1 in the high nibble.
+		 */
 		uint64_t both[GF16_TOOM_INPUTS] = { 0 };
 
 		for (size_t i = 0; i < sums->input_count; i++) {
@@ -123,9 +141,10 @@ void gf16_toom_convert(const struct gf16_toom *t, const struct gf16_sums *sums, 
 			if (o + 1 < end)
 				both[i] |= values_of(t, factors[1]) << 4;
 		}
+		/* Each byte selects a 16-byte row of t->products. Store that row's offset. */
 		for (unsigned point = 0; point < GF16_TOOM_POINTS; point++)
 			for (size_t i = 0; i < GF16_TOOM_INPUTS; i++)
 				out->rows[point][pair][i] =
-					(uint16_t)((both[i] >> 8 * point & 255) << 4);
+					(uint16_t)(((both[i] >> (8 * point)) & 255) << 4);
 	}
 }

@@ -77,53 +77,66 @@ static void prefetch_step(const char *step)
 		__builtin_prefetch(step + line, 0, 2);
 }
 
-/* Evaluate one step of an input at all points. */
+/* Evaluate the words of one step at `from` at all points, and store the values in w->inputs. */
 static void evaluate_step(struct workspace *w, size_t input, const char *from)
 {
 	static const uint8_t order[16] = { 0, 2, 4, 6, 8, 10, 12, 14, 1, 3, 5, 7, 9, 11, 13, 15 };
 
 	for (unsigned v = 0; v < VECTORS; v++, from += 2 * sizeof(vector)) {
+		/* Separate the low bytes of 32 words from their high bytes. */
 		vector a = _mm256_shuffle_epi8(load_vector(from), table_at(order));
 		vector b = _mm256_shuffle_epi8(load_vector(from + sizeof(vector)), table_at(order));
 		vector low = _mm256_unpacklo_epi64(a, b), high = _mm256_unpackhi_epi64(a, b);
 
 #pragma GCC unroll 4
 		for (unsigned point = 0; point < GF16_TOOM_POINTS; point += 2) {
+			/*
+			 * Sum what each of a word's four nibbles contributes. One lookup serves two
+			 * points: this one in the low nibble, the next in the high.
+			 */
 			uint8_t(*t)[16] = w->tables.evaluation[point / 2];
-			vector two = map_nibbles(t[0], nibbles_of(low, 0)) ^
-				     map_nibbles(t[1], nibbles_of(low, 4)) ^
-				     map_nibbles(t[2], nibbles_of(high, 0)) ^
-				     map_nibbles(t[3], nibbles_of(high, 4));
+			vector two_points = map_nibbles(t[0], nibbles_of(low, 0)) ^
+					    map_nibbles(t[1], nibbles_of(low, 4)) ^
+					    map_nibbles(t[2], nibbles_of(high, 0)) ^
+					    map_nibbles(t[3], nibbles_of(high, 4));
 
-			w->inputs[point][input].v[v] = nibbles_of(two, 0);
+			w->inputs[point][input].v[v] = nibbles_of(two_points, 0);
 			if (point + 1 < GF16_TOOM_POINTS)
-				w->inputs[point + 1][input].v[v] = nibbles_of(two, 4);
+				w->inputs[point + 1][input].v[v] = nibbles_of(two_points, 4);
 		}
 	}
 }
 
-/* Compute the sums of a pair of outputs at one point. An odd count is rounded up. */
+/*
+ * Multiply the values of all inputs at one point by their factors for a pair of outputs, and store
+ * the sums in w->sums. Each lookup yields both products, one in each nibble. The inputs are taken
+ * two at a time; an odd input_count is padded with an input of zeros.
+ */
 static void multiply_pair(struct workspace *w, unsigned point, size_t pair, size_t input_count)
 {
 	const uint8_t *products = (const uint8_t *)w->tables.products;
-	const uint16_t *rows = w->factors.rows[point][pair];
+	const uint16_t *row_offsets = w->factors.rows[point][pair];
 	const struct plane *in = w->inputs[point];
 	vector sum[VECTORS] = { 0 };
 
 	for (size_t i = 0; i < input_count; i += 2) {
 #pragma GCC unroll 8
 		for (unsigned v = 0; v < VECTORS; v++)
-			sum[v] ^= map_nibbles(products + rows[i], in[i].v[v]) ^
-				  map_nibbles(products + rows[i + 1], in[i + 1].v[v]);
+			sum[v] ^= map_nibbles(products + row_offsets[i], in[i].v[v]) ^
+				  map_nibbles(products + row_offsets[i + 1], in[i + 1].v[v]);
 	}
 #pragma GCC unroll 8
 	for (unsigned v = 0; v < VECTORS; v++)
 		w->sums[point][pair].v[v] = sum[v];
 }
 
-/* Interpolate the sums of an output, which is counted from the start of the batch, into `to`. */
+/*
+ * Turn one output's sums at the seven points back into words, and add them to the step at `to`.
+ * `output` is counted from the start of the batch.
+ */
 static void interpolate_step(const struct workspace *w, size_t output, char *to)
 {
+	/* Two outputs share their sums: the even one has the low nibbles, the odd one the high. */
 	const vector shift = _mm256_set1_epi32(output % 2 == 0 ? 0 : 4);
 
 	for (unsigned v = 0; v < VECTORS; v++, to += 2 * sizeof(vector)) {
@@ -137,6 +150,7 @@ static void interpolate_step(const struct workspace *w, size_t output, char *to)
 			low ^= map_nibbles(w->tables.interpolation[point][0], values);
 			high ^= map_nibbles(w->tables.interpolation[point][1], values);
 		}
+		/* Interleave the low and high bytes into words. */
 		add_to(to, _mm256_unpacklo_epi8(low, high));
 		add_to(to + sizeof(vector), _mm256_unpackhi_epi8(low, high));
 	}
@@ -162,7 +176,10 @@ static void multiply_all(struct workspace *w, const struct gf16_sums *sums, size
 	}
 }
 
-/* Process the step at offset `at` of every region. The last step may be partial. */
+/*
+ * Add the products of all inputs to the outputs from first to end - 1, for the step at offset `at`.
+ * A partial last step is copied through `padded`, because the helpers access whole steps.
+ */
 static void process_step(struct workspace *w, const struct gf16_sums *sums, size_t at, size_t first,
 			 size_t end)
 {
@@ -174,15 +191,23 @@ static void process_step(struct workspace *w, const struct gf16_sums *sums, size
 	for (size_t i = 0; i < sums->input_count; i++) {
 		const char *in = sums->inputs[i] + at;
 
-		evaluate_step(w, i, left < STEP ? memcpy(padded, in, left) : in);
+		if (left < STEP) {
+			memcpy(padded, in, left);
+			in = padded;
+		}
+		evaluate_step(w, i, in);
 	}
 	multiply_all(w, sums, at, first, end);
 	for (size_t o = first; o < end; o++) {
 		char *out = sums->outputs[o] + at;
 
-		interpolate_step(w, o - first, left < STEP ? memcpy(padded, out, left) : out);
-		if (left < STEP)
+		if (left < STEP) {
+			memcpy(padded, out, left);
+			interpolate_step(w, o - first, padded);
 			memcpy(out, padded, left);
+		} else {
+			interpolate_step(w, o - first, out);
+		}
 	}
 }
 
@@ -197,9 +222,13 @@ static void process_batch(struct workspace *w, const struct gf16_sums *sums, siz
 		process_step(w, sums, at, first, end);
 }
 
+/*
+ * Divide the inputs, and the outputs from first to end - 1, into batches that fit in the workspace,
+ * and process each.
+ */
 static void add_batches(const struct gf16_sums *sums, size_t first, size_t end)
 {
-	const size_t outputs = 2 * GF16_TOOM_PAIRS;
+	const size_t outputs_max = 2 * GF16_TOOM_PAIRS;
 	struct gf16_sums batch = *sums;
 	struct workspace w;
 
@@ -210,8 +239,8 @@ static void add_batches(const struct gf16_sums *sums, size_t first, size_t end)
 		batch.inputs = sums->inputs + i;
 		batch.input_count = left < GF16_TOOM_INPUTS ? left : GF16_TOOM_INPUTS;
 		batch.factors = sums->factors + i * sums->stride;
-		for (size_t o = first; o < end; o += outputs)
-			process_batch(&w, &batch, o, end - o < outputs ? end : o + outputs);
+		for (size_t o = first; o < end; o += outputs_max)
+			process_batch(&w, &batch, o, end - o < outputs_max ? end : o + outputs_max);
 	}
 }
 

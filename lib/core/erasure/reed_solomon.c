@@ -25,6 +25,7 @@ void reed_solomon_constants(uint16_t *constants, size_t count)
 	size_t found = 0;
 
 	assert(count <= REED_SOLOMON_SLICES);
+	/* 2^n has the order 65535 if n shares no factor with 65535 = 3 * 5 * 17 * 257. */
 	for (unsigned n = 0; found < count; n++, power = gf16_multiply(power, 2))
 		if (n % 3 != 0 && n % 5 != 0 && n % 17 != 0 && n % 257 != 0)
 			constants[found++] = power;
@@ -71,14 +72,20 @@ static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, cha
 {
 	uint16_t *pivot = matrix + row * count;
 	uint16_t inverse = gf16_inverse(pivot[column]);
+	/* Describes the final step: add a multiple of the pivot row to each other row. */
 	const struct gf16_sums sums = { .outputs = others,
 					.inputs = (const char *const[]){ (char *)pivot },
 					.input_count = 1,
 					.factors = factors,
 					.stride = count - 1,
 					.size = count * sizeof(*pivot) };
-	size_t found = 0;
+	size_t other_count = 0;
 
+	/*
+	 * Divide the pivot row by the pivot element. The eliminated column is reused for the
+	 * inverse, so it starts as a column of the identity matrix: 1 here, and 0 in the other
+	 * rows.
+	 */
 	pivot[column] = 1;
 	scale(pivot, count, inverse);
 	for (size_t r = 0; r < count; r++) {
@@ -86,11 +93,11 @@ static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, cha
 
 		if (r == row)
 			continue;
-		factors[found] = other[column];
-		others[found++] = (char *)other;
+		factors[other_count] = other[column];
+		others[other_count++] = (char *)other;
 		other[column] = 0;
 	}
-	gf16_add(&sums, 0, found);
+	gf16_add(&sums, 0, other_count);
 }
 
 /* Undo the permutation caused by pivoting. Row r solves for the unknown column_of[r]. */
@@ -117,10 +124,11 @@ size_t reed_solomon_invert(uint16_t *matrix, size_t count)
 	for (row = 0; row < count; row++) {
 		size_t column = 0;
 
+		/* Choose as the pivot the first nonzero element in a column that has none yet. */
 		while (column < count && (is_used[column] || matrix[row * count + column] == 0))
 			column++;
 		if (column == count)
-			break;
+			break; /* there is none, so the matrix is singular */
 		pivot(matrix, count, row, column, others, factors);
 		is_used[column] = true;
 		column_of[row] = column;
