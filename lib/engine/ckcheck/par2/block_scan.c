@@ -29,11 +29,11 @@ struct scan_target {
 
 struct block_scan {
 	uint64_t slice_size;
-	uint32_t step[256]; /* CRC table for the byte that enters */
-	uint32_t leave[256]; /* CRC table for the byte that leaves */
-	uint32_t start; /* contribution of the CRC's initial value */
+	uint32_t enter_crc[256]; /* CRC table for the byte that enters */
+	uint32_t leave_crc[256]; /* CRC table for the byte that leaves */
+	uint32_t initial_crc; /* contribution of the CRC's initial value */
 	struct scan_target *wanted;
-	size_t count, cap, left;
+	size_t count, cap, unfound_count;
 	uint32_t buckets[BUCKETS];
 	struct slice_reader head, tail;
 	const char *path;
@@ -47,18 +47,24 @@ struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tre
 
 	s->slice_size = slice_size;
 	s->head = s->tail = (struct slice_reader)SLICE_READER_INIT(tree, progress);
+	/* The CRC register after each possible byte. The two ~ cancel those within crc32_gzip. */
 	for (unsigned i = 0; i < 256; i++) {
 		char byte = (char)i;
 
-		s->step[i] = ~crc32_gzip(~(uint32_t)0, span_of(&byte, 1));
+		s->enter_crc[i] = ~crc32_gzip(~(uint32_t)0, span_of(&byte, 1));
 	}
-	/* Joining a register with 0 has the effect of feeding it zero bytes. */
+	/*
+	 * What a byte still contributes slice_size bytes later, when it leaves the window.
+	 * crc32_join with 0 feeds a register that many zero bytes. It is needed only for single
+	 * bits: since a CRC is linear, the other entries are XORs of those.
+	 */
 	for (unsigned bit = 1; bit < 256; bit <<= 1) {
-		s->leave[bit] = crc32_join(s->step[bit], 0, slice_size);
+		s->leave_crc[bit] = crc32_join(s->enter_crc[bit], 0, slice_size);
 		for (unsigned i = 1; i < bit; i++)
-			s->leave[bit + i] = s->leave[bit] ^ s->leave[i];
+			s->leave_crc[bit + i] = s->leave_crc[bit] ^ s->leave_crc[i];
 	}
-	s->start = crc32_join(~(uint32_t)0, 0, slice_size);
+	/* What the standard initial value, all ones, contributes to the CRC of a window. */
+	s->initial_crc = crc32_join(~(uint32_t)0, 0, slice_size);
 	return s;
 }
 
@@ -74,13 +80,13 @@ void block_scan_free(struct block_scan *s)
 
 void block_scan_add(struct block_scan *s, const struct par2_slice *slice, size_t number)
 {
-	uint32_t *bucket = &s->buckets[(~slice->crc ^ s->start) % BUCKETS];
+	uint32_t *bucket = &s->buckets[(~slice->crc ^ s->initial_crc) % BUCKETS];
 
 	s->wanted = mem_room(s->wanted, s->count, &s->cap, sizeof(*s->wanted));
 	s->wanted[s->count++] =
 		(struct scan_target){ .slice = slice, .number = number, .next = *bucket };
 	*bucket = (uint32_t)s->count;
-	s->left++;
+	s->unfound_count++;
 }
 
 /*
@@ -90,6 +96,7 @@ void block_scan_add(struct block_scan *s, const struct par2_slice *slice, size_t
 static int hash_window(struct block_scan *s, uint64_t offset, struct digest *digest,
 		       uint32_t *register_out)
 {
+	/* crc32_gzip inverts the register on entry and on return, so this stands for 0. */
 	uint32_t sum = ~(uint32_t)0;
 
 	for (uint64_t at = 0; at < s->slice_size; at += sizeof(s->piece)) {
@@ -108,32 +115,36 @@ static int hash_window(struct block_scan *s, uint64_t offset, struct digest *dig
 }
 
 /*
- * Report each wanted slice that equals the window. Return 1 if any does, 0 if none does, or a
- * negative errno.
+ * Report each wanted slice that equals the window at `offset`, whose CRC register is window_crc,
+ * and remove it from the hash table. Return 1 if any does, 0 if none does, or a negative errno.
  */
-static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_scan_found_fn *found,
-		 void *context)
+static int match(struct block_scan *s, uint32_t window_crc, uint64_t offset,
+		 block_scan_found_fn *found, void *context)
 {
-	uint32_t *link = &s->buckets[value % BUCKETS], ignored;
-	uint8_t hash[LIMIT_DIGEST_BYTES];
+	uint32_t *link = &s->buckets[window_crc % BUCKETS], ignored;
+	uint8_t window_md5[LIMIT_DIGEST_BYTES];
 	struct digest *digest = NULL;
 	int is_found = 0, r = 0;
 
+	/* Walk the bucket's chain. A link is an index into s->wanted plus 1, or 0 at the end. */
 	while (*link != 0 && r == 0) {
 		struct scan_target *target = &s->wanted[*link - 1];
+		/* Convert the raw register to a standard CRC-32 for the comparison. */
+		bool crc_matches = target->slice->crc == ~(window_crc ^ s->initial_crc);
 
-		if (target->slice->crc == ~(value ^ s->start) && digest == NULL) {
+		/* Compute the window's MD5 only once, at the first slice whose CRC matches. */
+		if (crc_matches && digest == NULL) {
 			r = digest_open(&digest, DIGEST_MD5, NULL);
 			if (r == 0)
 				r = hash_window(s, offset, digest, &ignored);
 			if (r == 0)
-				r = digest_end(digest, hash);
+				r = digest_end(digest, window_md5);
 		}
 		if (r == 0 && digest != NULL &&
-		    memcmp(hash, &target->slice->md5, sizeof(target->slice->md5)) == 0) {
+		    memcmp(window_md5, &target->slice->md5, sizeof(target->slice->md5)) == 0) {
 			found(context, target->number, offset);
-			*link = target->next;
-			s->left--;
+			*link = target->next; /* do not search for this slice again */
+			s->unfound_count--;
 			is_found = 1;
 		} else {
 			link = &target->next;
@@ -156,27 +167,30 @@ int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint6
 		    block_scan_found_fn *found, void *context)
 {
 	uint64_t offset = from;
-	uint32_t value = 0;
+	uint32_t window_crc = 0;
 	int r = 0;
 
 	s->path = path;
-	if (s->left > 0 && offset < end) {
+	if (s->unfound_count > 0 && offset < end) {
+		/* Each byte is read twice: as it enters the window, and as it leaves. */
 		progress_expect(s->head.progress, 2 * (end - offset));
-		r = hash_window(s, offset, NULL, &value);
+		r = hash_window(s, offset, NULL, &window_crc);
 	}
-	while (r == 0 && s->left > 0 && offset < end) {
+	while (r == 0 && s->unfound_count > 0 && offset < end) {
 		size_t size = end - offset < PIECE_BYTES ? (size_t)(end - offset) : PIECE_BYTES;
 
+		/* Slide the window over this piece, until a match (r == 1) or an error. */
 		r = read_pieces(s, offset, size);
 		for (size_t i = 0; i < size && r == 0; i++, offset++) {
-			if (s->buckets[value % BUCKETS] != 0)
-				r = match(s, value, offset, found, context);
-			value = s->step[(value ^ (uint8_t)s->entering[i]) & 255] ^ value >> 8 ^
-				s->leave[(uint8_t)s->leaving[i]];
+			if (s->buckets[window_crc % BUCKETS] != 0)
+				r = match(s, window_crc, offset, found, context);
+			/* Roll the CRC: add the entering byte, and cancel the leaving one. */
+			window_crc = s->enter_crc[(window_crc ^ (uint8_t)s->entering[i]) & 255] ^
+				     window_crc >> 8 ^ s->leave_crc[(uint8_t)s->leaving[i]];
 		}
 		if (r > 0) { /* skip past the match: the next slice probably follows it */
-			offset += s->slice_size - 1;
-			r = offset < end ? hash_window(s, offset, NULL, &value) : 0;
+			offset += s->slice_size - 1; /* the loop has already added 1 */
+			r = offset < end ? hash_window(s, offset, NULL, &window_crc) : 0;
 		}
 	}
 	slice_reader_release(&s->head); /* the readers must not keep the caller's path */

@@ -31,6 +31,7 @@ struct search {
 	char piece[PIECE_BYTES];
 };
 
+/* Fill the table that runs the CRC register backwards by one byte. */
 static void fill_undo_table(uint32_t undo[static 256])
 {
 	for (uint32_t top = 0; top < 256; top++) {
@@ -68,8 +69,11 @@ static uint32_t read_syndrome(struct search *s)
 	return crc ^ s->slice->expected->crc;
 }
 
-/* Return whether the slice has its expected MD5 once `error` is removed from the byte at c->at. */
-static bool confirm(struct search *s, uint8_t error, struct byte_correction *c)
+/*
+ * Return whether the slice has its expected MD5 once the byte at c->at is XORed with wrong_bits.
+ * Store the corrected byte in c->value.
+ */
+static bool confirm(struct search *s, uint8_t wrong_bits, struct byte_correction *c)
 {
 	const char *row = s->piece;
 	struct par2_slice result = { .crc = 0 };
@@ -78,9 +82,9 @@ static bool confirm(struct search *s, uint8_t error, struct byte_correction *c)
 		size_t size = read_piece(s, at);
 
 		if (size == 0)
-			return false;
-		if (c->at >= at && c->at - at < size)
-			c->value = (uint8_t)((uint8_t)s->piece[c->at - at] ^ error);
+			return false; /* read error */
+		if (c->at >= at && c->at - at < size) /* the wrong byte is in this piece */
+			c->value = (uint8_t)((uint8_t)s->piece[c->at - at] ^ wrong_bits);
 		byte_correct_apply(c, at, s->piece, size);
 		slices_hash(&result, &row, 1, at, size, s->slice->slice_size);
 	}
@@ -93,19 +97,23 @@ bool byte_correct_find(const struct damaged_slice *slice, struct byte_correction
 	struct byte_correction candidate = { .at = (uint32_t)slice->slice_size };
 	unsigned tried = 0;
 	bool is_found = false;
-	uint32_t value;
+	uint32_t syndrome;
 
 	s->slice = slice;
 	s->reader = (struct slice_reader)SLICE_READER_INIT(slice->tree, NULL);
 	fill_undo_table(s->undo);
-	value = read_syndrome(s);
-	while (value != 0 && candidate.at > 0 && !is_found && tried < CANDIDATES_MAX) {
-		value = value << 8 ^ s->undo[value >> 24];
+	/* It is 0 if the CRC is right or the slice is unreadable: there is nothing to find. */
+	syndrome = read_syndrome(s);
+	while (syndrome != 0 && candidate.at > 0 && !is_found && tried < CANDIDATES_MAX) {
+		/* Run the CRC register backwards by one byte, starting at the slice's end. */
+		syndrome = syndrome << 8 ^ s->undo[syndrome >> 24];
 		candidate.at--;
-		if (value > UINT8_MAX || candidate.at >= slice->length)
-			continue;
+		if (syndrome > UINT8_MAX)
+			continue; /* an error in this byte alone does not explain the CRC */
+		if (candidate.at >= slice->length)
+			continue; /* the padding is not stored, so it cannot be wrong */
 		tried++;
-		is_found = confirm(s, (uint8_t)value, &candidate);
+		is_found = confirm(s, (uint8_t)syndrome, &candidate);
 	}
 	if (is_found)
 		*out = candidate;

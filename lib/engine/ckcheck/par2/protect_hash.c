@@ -31,7 +31,7 @@ struct protect_hash {
 	struct md5 *hashes; /* one per file */
 	uint64_t jobs;
 	struct progress *progress;
-	bool is_first; /* hash only the first PAR2_FIRST_BYTES */
+	bool is_prefix_only; /* hash only the first PAR2_FIRST_BYTES */
 	bool has_failed;
 	atomic_bool is_stopped;
 	pthread_t thread;
@@ -44,11 +44,14 @@ struct md5_job {
 	int error;
 };
 
+/* Store the MD5 of a file, or of its first 16 KiB if h->is_prefix_only, in h->hashes. */
 static int hash_file(struct protect_hash *h, size_t file, char *buffer)
 {
-	struct slice_reader reader = SLICE_READER_INIT(h->tree, h->is_first ? NULL : h->progress);
-	uint64_t size_all = h->set->files[file].size;
-	uint64_t end = h->is_first && size_all > PAR2_FIRST_BYTES ? PAR2_FIRST_BYTES : size_all;
+	struct slice_reader reader =
+		SLICE_READER_INIT(h->tree, h->is_prefix_only ? NULL : h->progress);
+	uint64_t file_size = h->set->files[file].size;
+	uint64_t end =
+		h->is_prefix_only && file_size > PAR2_FIRST_BYTES ? PAR2_FIRST_BYTES : file_size;
 	struct digest *digest = NULL;
 	uint8_t bytes[LIMIT_DIGEST_BYTES] = { 0 };
 	int r = digest_open(&digest, DIGEST_MD5, NULL);
@@ -67,7 +70,7 @@ static int hash_file(struct protect_hash *h, size_t file, char *buffer)
 	return r;
 }
 
-static void work(void *context, void *arg, unsigned thread)
+static void hash_job(void *context, void *arg, unsigned thread)
 {
 	struct protect_hash *h = context;
 	struct md5_job *job = arg;
@@ -77,7 +80,7 @@ static void work(void *context, void *arg, unsigned thread)
 	job->error = hash_file(h, job->file, h->buffers[thread]);
 }
 
-static void done(void *context, void *arg)
+static void report_error(void *context, void *arg)
 {
 	struct protect_hash *h = context;
 	const struct md5_job *job = arg;
@@ -88,14 +91,15 @@ static void done(void *context, void *arg)
 	h->has_failed = true;
 }
 
+/* Hash all files on a thread pool, until one fails or the work is canceled. */
 static void *hash_files(void *arg)
 {
 	struct protect_hash *h = arg;
 	struct thread_pool_config config = { .threads = thread_pool_threads(h->jobs),
 					     .window = WINDOW,
 					     .job_size = sizeof(struct md5_job),
-					     .work = work,
-					     .done = done,
+					     .work = hash_job,
+					     .done = report_error,
 					     .context = h };
 	struct thread_pool *pool = thread_pool_open(&config);
 
@@ -131,7 +135,7 @@ bool protect_hash_first(struct par2_set *set, const struct subtree *tree, char *
 {
 	struct protect_hash *h = open_hash(set, tree, paths, jobs, progress);
 
-	h->is_first = true;
+	h->is_prefix_only = true;
 	(void)hash_files(h);
 	return protect_hash_end(h, true);
 }
@@ -159,8 +163,9 @@ bool protect_hash_end(struct protect_hash *h, bool is_wanted)
 		(void)pthread_join(h->thread, NULL);
 	for (size_t f = 0; f < h->set->file_count; f++) {
 		struct par2_file *file = &h->set->files[f];
+		struct md5 *md5 = h->is_prefix_only ? &file->md5_first : &file->md5;
 
-		*(h->is_first ? &file->md5_first : &file->md5) = h->hashes[f];
+		*md5 = h->hashes[f];
 	}
 	is_done = !h->has_failed;
 	mem_free(h->hashes);

@@ -69,7 +69,8 @@ static uint64_t copies_before(size_t number)
 	return copies;
 }
 
-static uint64_t offset_of(const struct write_context *w, size_t number)
+/* Return the offset in a volume of its recovery packet with index `number`. */
+static uint64_t packet_offset(const struct write_context *w, size_t number)
 {
 	uint64_t packet = PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size;
 	uint64_t copies = w->config->has_one_volume ? 1 : copies_before(number);
@@ -109,23 +110,28 @@ static int open_output(const struct protect_write *protect, struct file_replace 
 				   : file_replace_open_secret(file, path, err);
 }
 
+/*
+ * Divide the recovery blocks among volumes of 1, 2, 4, ... blocks, or put them all into one, and
+ * open a file for each volume.
+ */
 static int open_volumes(struct write_context *w, struct err *err)
 {
 	size_t total = w->config->recovery_count, largest = 0;
-	size_t count = w->config->has_one_volume ? total : 1;
+	size_t capacity = w->config->has_one_volume ? total : 1;
 	int r = 0;
 
-	for (size_t first = 0; first < total; first += count, count *= 2) {
+	for (size_t first = 0; first < total; first += capacity, capacity *= 2) {
 		struct volume *v = &w->volumes[w->volume_count++];
 
 		v->first = first;
-		v->count = total - first < count ? total - first : count;
+		v->count = total - first < capacity ? total - first : capacity;
 		largest = v->count > largest ? v->count : largest;
 		v->file = (struct file_replace)FILE_REPLACE_INIT;
 	}
 	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
 		struct volume *v = &w->volumes[i];
 
+		/* `total` and `largest` determine the widths of the numbers in the name. */
 		v->name = volume_path(w->config->stem, v, total, largest);
 		r = open_output(w->config, &v->file, v->name, err);
 		if (r < 0)
@@ -136,7 +142,8 @@ static int open_volumes(struct write_context *w, struct err *err)
 	return r;
 }
 
-static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
+/* The `load` callback of struct encode_job: read part of a slice. Return 1 or a negative errno. */
+static int load_slice(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
 	struct write_context *w = context;
 	const struct par2_file *file = blocks_file_of(w->config->set, slice);
@@ -148,8 +155,9 @@ static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 	return r < 0 ? r : 1;
 }
 
-static void hash(void *context, size_t first, const char *const *rows, size_t count, uint64_t at,
-		 size_t size)
+/* The `loaded` callback of struct encode_job: add a column of `count` slices to their checksums. */
+static void hash_slices(void *context, size_t first, const char *const *rows, size_t count,
+			uint64_t at, size_t size)
 {
 	struct write_context *w = context;
 
@@ -164,6 +172,10 @@ static void hash(void *context, size_t first, const char *const *rows, size_t co
 	}
 }
 
+/*
+ * Write one computed piece of every recovery block into its volume, and add it to the MD5 of that
+ * block's packet. sums[i] holds `size` bytes of block i, starting at its offset `at`.
+ */
 static int write_sums(void *context, uint64_t at, char *const *sums, size_t size,
 		      struct thread_pool *pool)
 {
@@ -179,7 +191,7 @@ static int write_sums(void *context, uint64_t at, char *const *sums, size_t size
 
 			digest_add(w->hashes[v->first + n], bytes);
 			r = fd_write_at(v->file.fd, bytes,
-					offset_of(w, n) + PAR2_RECOVERY_HEAD_BYTES + at);
+					packet_offset(w, n) + PAR2_RECOVERY_HEAD_BYTES + at);
 		}
 	}
 	return r;
@@ -205,23 +217,29 @@ static int begin_hashes(struct write_context *w, struct err *err)
 /* Write the rest of a volume: the recovery packet headers and the descriptive packets. */
 static int end_volume(struct write_context *w, const struct volume *v)
 {
-	size_t last_copy = w->config->has_one_volume ? 0 : v->count;
+	size_t last_copy_position = w->config->has_one_volume ? 0 : v->count;
 	char head[PAR2_RECOVERY_HEAD_BYTES];
 	uint8_t hash[LIMIT_DIGEST_BYTES];
 	struct md5 md5;
 	int r = 0;
 
+	/* Each header contains the MD5 of its packet, which is complete only now. */
 	for (size_t n = 0; n < v->count && r == 0; n++) {
 		par2_recovery_head(w->config->set, (uint32_t)(v->first + n), head);
 		r = digest_end(w->hashes[v->first + n], hash);
 		memcpy(&md5, hash, sizeof(md5));
 		par2_put_hash(head, &md5);
 		if (r == 0)
-			r = fd_write_at(v->file.fd, span_of(head, sizeof(head)), offset_of(w, n));
+			r = fd_write_at(v->file.fd, span_of(head, sizeof(head)),
+					packet_offset(w, n));
 	}
-	for (size_t n = 0; n <= last_copy && r == 0; n = n == 0 ? 1 : 2 * n)
+	/*
+	 * Write a copy of the descriptive packets after 0, 1, 2, 4, ... recovery packets, directly
+	 * before packet n. A set with a single volume has only the first copy.
+	 */
+	for (size_t n = 0; n <= last_copy_position && r == 0; n = n == 0 ? 1 : 2 * n)
 		r = fd_write_at(v->file.fd, buf_span(&w->packets),
-				offset_of(w, n) - w->packets.size);
+				packet_offset(w, n) - w->packets.size);
 	return r;
 }
 
@@ -247,24 +265,25 @@ static int build_packets(struct write_context *w, struct err *err)
 	return r;
 }
 
+/* Read all input files, and write the recovery blocks and checksums to the open volumes. */
 static int make_volumes(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
 	uint16_t *exponents = mem_zalloc(w->config->recovery_count, sizeof(*exponents));
-	struct encode_job recode = { .jobs = w->config->jobs,
-				     .slice_count = set->slice_count,
-				     .slice_size = set->slice_size,
-				     .exponents = exponents,
-				     .sum_count = w->config->recovery_count,
-				     .context = w,
-				     .load = load,
-				     .loaded = hash,
-				     .done = write_sums };
+	struct encode_job job = { .jobs = w->config->jobs,
+				  .slice_count = set->slice_count,
+				  .slice_size = set->slice_size,
+				  .exponents = exponents,
+				  .sum_count = w->config->recovery_count,
+				  .context = w,
+				  .load = load_slice,
+				  .loaded = hash_slices,
+				  .done = write_sums };
 	int r;
 
 	for (size_t i = 0; i < w->config->recovery_count; i++)
 		exponents[i] = (uint16_t)i;
-	r = encode_run(&recode);
+	r = encode_run(&job);
 	mem_free(exponents);
 	if (r < 0) {
 		r = err_set_errno(err, r);
@@ -370,6 +389,7 @@ int protect_write(const struct protect_write *config, struct err *err)
 				   .reader = SLICE_READER_INIT(config->tree, config->progress) };
 	int r;
 
+	/* The checksums are still unknown. This determines the packets' size, for the layout. */
 	write_packets(&w);
 	r = buf_error(&w.packets);
 	if (r < 0) {

@@ -29,7 +29,7 @@ void rebuild_init(struct rebuild *r, const struct blocks *blocks)
 
 void rebuild_release(struct rebuild *r)
 {
-	mem_free(r->numbers);
+	mem_free(r->lost_index);
 	mem_free(r->piece);
 	file_replace_release(&r->reconstructed);
 }
@@ -37,22 +37,24 @@ void rebuild_release(struct rebuild *r)
 int rebuild_solve(struct rebuild *r, const char *directory, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = r->blocks->volumes->set;
-	size_t number = 0;
+	size_t lost_count = 0;
 	int error = 0;
 
-	r->numbers = mem_zalloc(set->slice_count, sizeof(*r->numbers));
+	/* Note where each lost slice will be in the temporary file. */
+	r->lost_index = mem_zalloc(set->slice_count, sizeof(*r->lost_index));
 	for (size_t i = 0; i < set->slice_count; i++)
 		if (!r->blocks->locations[i].is_known)
-			r->numbers[i] = number++;
+			r->lost_index[i] = lost_count++;
 	if (directory != NULL) {
-		char *place = path_join(span_str(directory), SPAN_LITERAL("ckcheck-repair"));
-		int dir_fd = subtree_open_parent(r->blocks->volumes->tree, place);
+		char *path = path_join(span_str(directory), SPAN_LITERAL("ckcheck-repair"));
+		int dir_fd = subtree_open_parent(r->blocks->volumes->tree, path);
 
 		error = dir_fd < 0 ? subtree_explain(err, dir_fd)
-				   : file_replace_open_at(&r->reconstructed, dir_fd, place, err);
+				   : file_replace_open_at(&r->reconstructed, dir_fd, path, err);
 		fd_release(dir_fd);
-		mem_free(place);
+		mem_free(path);
 	}
+	/* Without a directory, the descriptor is negative, which requests only the check. */
 	return error < 0 ? error : reconstruct_blocks(r->blocks, r->reconstructed.fd, jobs, err);
 }
 
@@ -61,7 +63,7 @@ static int read_reconstructed(struct rebuild *r, size_t slice, uint64_t at, size
 {
 	const struct volumes *v = r->blocks->volumes;
 	int64_t n = fd_read_at(r->reconstructed.fd, r->piece, size,
-			       r->numbers[slice] * v->set->slice_size + at);
+			       r->lost_index[slice] * v->set->slice_size + at);
 
 	if (n != (int64_t)size)
 		return n < 0 ? (int)n : -EIO;
@@ -83,20 +85,21 @@ static int write_slice(struct rebuild *r, struct slice_reader *reader, const str
 		       size_t number, int fd)
 {
 	uint64_t slice_size = r->blocks->volumes->set->slice_size;
-	uint64_t left = file->size - number * slice_size;
+	uint64_t file_left = file->size - number * slice_size;
 	uint32_t crc = 0;
 	int error = 0;
 
 	for (uint64_t at = 0; at < slice_size && error == 0; at += PIECE_BYTES) {
 		size_t size =
 			slice_size - at < PIECE_BYTES ? (size_t)(slice_size - at) : PIECE_BYTES;
-		size_t in_file = left < size ? (size_t)left : size;
+		size_t unpadded_size = file_left < size ? (size_t)file_left : size;
 
 		error = read_slice(r, reader, file->slice_first + number, at, size);
+		/* The CRC covers the padding too. */
 		crc = crc32_gzip(crc, span_of(r->piece, size));
 		if (error == 0)
-			error = fd_write(fd, span_of(r->piece, in_file));
-		left -= in_file;
+			error = fd_write(fd, span_of(r->piece, unpadded_size));
+		file_left -= unpadded_size;
 	}
 	return error == 0 && crc != file->slices[number].crc ? -EAGAIN : error;
 }
@@ -117,15 +120,16 @@ int rebuild_write(struct rebuild *r, size_t file, int fd, struct err *err)
 	return error < 0 ? err_set_errno(err, error) : 0;
 }
 
+/* Write the file's reconstructed slice `number` at its offset in fd, without padding. */
 static int write_reconstructed(struct rebuild *r, const struct par2_file *file, size_t number,
 			       int fd)
 {
 	uint64_t slice_size = r->blocks->volumes->set->slice_size, start = number * slice_size;
-	uint64_t size_all = file->size - start < slice_size ? file->size - start : slice_size;
+	uint64_t unpadded_size = file->size - start < slice_size ? file->size - start : slice_size;
 	int error = 0;
 
-	for (uint64_t at = 0; at < size_all && error == 0; at += PIECE_BYTES) {
-		uint64_t left = size_all - at;
+	for (uint64_t at = 0; at < unpadded_size && error == 0; at += PIECE_BYTES) {
+		uint64_t left = unpadded_size - at;
 		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
 
 		error = read_reconstructed(r, file->slice_first + number, at, size);

@@ -13,7 +13,7 @@
 struct rebuild {
 	const struct blocks *blocks;
 	struct file_replace reconstructed; /* the lost blocks, concatenated; never committed */
-	size_t *numbers; /* for each lost slice, its index in `reconstructed` */
+	size_t *lost_index; /* for each lost slice, its index in `reconstructed` */
 	char *piece;
 };
 

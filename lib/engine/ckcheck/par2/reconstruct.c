@@ -47,32 +47,41 @@ static void transpose_inverse(uint16_t *matrix, size_t count)
 	}
 }
 
-/* Choose recovery blocks with an invertible matrix, and invert it. Return false if that fails. */
-static bool choose_recovery_blocks(struct reconstruction *reconstruction, const uint16_t *lost)
+/*
+ * Choose one recovery block for each lost block, so that their matrix is invertible, and leave its
+ * inverse in reconstruction->factors. Return false if the recovery blocks run out.
+ */
+static bool choose_recovery_blocks(struct reconstruction *reconstruction,
+				   const uint16_t *lost_constants)
 {
 	const struct volumes *v = reconstruction->blocks->volumes;
-	size_t count = reconstruction->blocks->lost, next = count, bad;
+	size_t count = reconstruction->blocks->lost, next_spare = count, dependent_row;
 
+	/* Start with the first `count` blocks; the others are spares. */
 	memcpy(reconstruction->chosen, v->recovery, count * sizeof(*reconstruction->chosen));
 	for (;;) {
 		for (size_t i = 0; i < count; i++)
 			reconstruction->exponents[i] = (uint16_t)reconstruction->chosen[i].exponent;
-		reed_solomon_matrix(lost, reconstruction->exponents, count,
+		reed_solomon_matrix(lost_constants, reconstruction->exponents, count,
 				    reconstruction->factors);
-		bad = reed_solomon_invert(reconstruction->factors, count);
-		if (bad == count)
-			break;
-		if (next == v->recovery_count)
+		dependent_row = reed_solomon_invert(reconstruction->factors, count);
+		if (dependent_row == count)
+			break; /* no row is dependent, so the matrix has been inverted */
+		if (next_spare == v->recovery_count)
 			return false;
-		/* Equation `bad` is linearly dependent: drop it and append the next one. */
-		memmove(reconstruction->chosen + bad, reconstruction->chosen + bad + 1,
-			(count - bad - 1) * sizeof(*reconstruction->chosen));
-		reconstruction->chosen[count - 1] = v->recovery[next++];
+		/* Drop the linearly dependent equation, and append a spare one. */
+		memmove(reconstruction->chosen + dependent_row,
+			reconstruction->chosen + dependent_row + 1,
+			(count - dependent_row - 1) * sizeof(*reconstruction->chosen));
+		reconstruction->chosen[count - 1] = v->recovery[next_spare++];
 	}
 	transpose_inverse(reconstruction->factors, count);
 	return true;
 }
 
+/*
+ * The `load` callback of struct encode_job. Return 1, 0 to omit a lost slice, or a negative errno.
+ */
 static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
 	struct reconstruction *reconstruction = context;
@@ -104,25 +113,30 @@ static int add_recovery(struct reconstruction *reconstruction, uint64_t at, char
 	return r;
 }
 
+/*
+ * Compute bytes [at, at + size) of every lost block, hash them, and write them to the output.
+ * `sums` holds the contribution of the surviving blocks to each chosen recovery block.
+ */
 static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
 	struct reconstruction *reconstruction = context;
 	const uint64_t slice_size = reconstruction->blocks->volumes->set->slice_size;
 	size_t count = reconstruction->blocks->lost;
-	char *buffer, **blocks;
+	char *buffer, **lost_blocks;
 	int r = add_recovery(reconstruction, at, sums, size);
 
 	if (r < 0)
 		return r;
 	buffer = mem_alloc_aligned(ALIGNMENT, count * size);
 	memset(buffer, 0, count * size);
-	blocks = mem_zalloc(count, sizeof(*blocks));
+	lost_blocks = mem_zalloc(count, sizeof(*lost_blocks));
 	for (size_t i = 0; i < count; i++)
-		blocks[i] = buffer + i * size;
+		lost_blocks[i] = buffer + i * size;
+	/* Multiply the sums by the inverse matrix, a batch of them at a time. */
 	for (size_t i = 0; i < count; i += BATCH) {
 		const struct gf16_sums products = {
-			.outputs = blocks,
+			.outputs = lost_blocks,
 			.inputs = (const char *const *)(sums + i),
 			.input_count = count - i < BATCH ? count - i : BATCH,
 			.factors = reconstruction->factors + i * count,
@@ -132,13 +146,15 @@ static int solve_column(void *context, uint64_t at, char *const *sums, size_t si
 
 		encode_add(pool, &products, count);
 	}
+	/* Update the MD5s of the lost blocks, which are verified after the last column. */
 	for (size_t i = 0; i < count; i += SLICES_BATCH)
-		slices_hash(reconstruction->results + i, (const char *const *)(blocks + i),
+		slices_hash(reconstruction->results + i, (const char *const *)(lost_blocks + i),
 			    count - i < SLICES_BATCH ? count - i : SLICES_BATCH, at, size,
 			    slice_size);
 	for (size_t i = 0; i < count && r == 0; i++)
-		r = fd_write_at(reconstruction->fd, span_of(blocks[i], size), i * slice_size + at);
-	mem_free(blocks);
+		r = fd_write_at(reconstruction->fd, span_of(lost_blocks[i], size),
+				i * slice_size + at);
+	mem_free(lost_blocks);
 	mem_free(buffer);
 	return r;
 }
@@ -160,29 +176,30 @@ static bool verify_results(const struct reconstruction *reconstruction)
 	return true;
 }
 
+/* Compute and write the lost blocks, one byte range at a time, and then verify their MD5s. */
 static int reconstruct(struct reconstruction *reconstruction, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = reconstruction->blocks->volumes->set;
-	struct encode_job recode = { .jobs = jobs,
-				     .slice_count = set->slice_count,
-				     .slice_size = set->slice_size,
-				     .exponents = reconstruction->exponents,
-				     .sum_count = reconstruction->blocks->lost,
-				     .context = reconstruction,
-				     .load = load,
-				     .done = solve_column };
+	struct encode_job job = { .jobs = jobs,
+				  .slice_count = set->slice_count,
+				  .slice_size = set->slice_size,
+				  .exponents = reconstruction->exponents,
+				  .sum_count = reconstruction->blocks->lost,
+				  .context = reconstruction,
+				  .load = load,
+				  .done = solve_column };
 	int r;
 
 	/* For each slice, either the slice itself or one recovery block is read. */
 	progress_expect(reconstruction->blocks->volumes->progress,
 			set->slice_count * set->slice_size);
-	r = encode_run(&recode);
+	r = encode_run(&job);
 	if (r < 0)
 		return err_set_errno(err, r);
-	return verify_results(reconstruction)
-		       ? 0
-		       : err_set_hinted(err, -EAGAIN, "a file changed during the repair",
-					"run the repair again");
+	if (!verify_results(reconstruction))
+		return err_set_hinted(err, -EAGAIN, "a file changed during the repair",
+				      "run the repair again");
+	return 0;
 }
 
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
@@ -194,7 +211,7 @@ int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err
 		.reader = SLICE_READER_INIT(b->volumes->tree, b->volumes->progress),
 		.recovery_reader = SLICE_READER_INIT(b->volumes->volume_tree, b->volumes->progress)
 	};
-	uint16_t *constants, *lost;
+	uint16_t *constants, *lost_constants;
 	size_t found = 0;
 	int r;
 
@@ -203,22 +220,23 @@ int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err
 			       b->lost, num_plural(b->lost), b->volumes->recovery_count,
 			       num_plural(b->volumes->recovery_count));
 	constants = mem_zalloc(set->slice_count, sizeof(*constants));
-	lost = mem_zalloc(b->lost, sizeof(*lost));
+	lost_constants = mem_zalloc(b->lost, sizeof(*lost_constants));
 	s.chosen = mem_zalloc(b->lost, sizeof(*s.chosen));
 	s.results = mem_zalloc(b->lost, sizeof(*s.results));
 	s.exponents = mem_zalloc(b->lost, sizeof(*s.exponents));
 	s.factors = mem_zalloc(b->lost * b->lost, sizeof(*s.factors));
+	/* Each slice has a Reed-Solomon constant. Those of the lost slices define the matrix. */
 	reed_solomon_constants(constants, set->slice_count);
 	for (size_t i = 0; i < set->slice_count; i++)
 		if (!b->locations[i].is_known)
-			lost[found++] = constants[i];
-	if (choose_recovery_blocks(&s, lost))
+			lost_constants[found++] = constants[i];
+	if (choose_recovery_blocks(&s, lost_constants))
 		r = fd < 0 ? 0 : reconstruct(&s, jobs, err);
 	else
 		r = err_set(err, -ENODATA,
 			    "the recovery blocks are linearly dependent, so more are needed");
 	mem_free(constants);
-	mem_free(lost);
+	mem_free(lost_constants);
 	mem_free(s.chosen);
 	mem_free(s.results);
 	mem_free(s.exponents);

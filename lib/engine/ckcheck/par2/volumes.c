@@ -36,7 +36,7 @@ struct volume {
 	int fd;
 	struct stat st;
 	struct err *err;
-	bool is_other; /* it contains packets of another set */
+	bool has_foreign_packets; /* it contains packets of another set */
 };
 
 bool is_par2_file(const struct subtree *tree, const char *path)
@@ -82,24 +82,29 @@ char *volumes_stem(const char *path)
 
 char **volumes_list(const struct subtree *tree, const char *stem, size_t *count, int *error)
 {
+	const size_t extension_size = sizeof(".par2") - 1;
 	char *directory = path_dir(stem);
-	const char *start = path_name(stem);
-	size_t start_size = strlen(start);
+	const char *stem_name = path_name(stem);
+	size_t stem_size = strlen(stem_name);
 	char **paths = NULL;
 	struct directory dir = subtree_list(tree, directory);
 
 	*count = 0;
 	while (directory_next(&dir)) {
 		size_t size = strlen(dir.name);
-		bool is_volume = size >= start_size + 5 &&
-				 memcmp(dir.name, start, start_size) == 0 &&
-				 dir.name[start_size] == '.' &&
-				 strcasecmp(dir.name + size - 5, ".par2") == 0;
+		/* Accept STEM.par2 and STEM.volN....par2. */
+		bool has_stem_and_extension =
+			size >= stem_size + extension_size &&
+			memcmp(dir.name, stem_name, stem_size) == 0 && dir.name[stem_size] == '.' &&
+			strcasecmp(dir.name + size - extension_size, ".par2") == 0;
 
-		if (!is_volume || (size > start_size + 5 && !is_numbered(dir.name + start_size)))
+		if (!has_stem_and_extension)
 			continue;
+		if (size > stem_size + extension_size && !is_numbered(dir.name + stem_size))
+			continue; /* such as STEM.old.par2, which has another stem */
 		paths = mem_resize(paths, *count + 1, sizeof(*paths));
-		paths[(*count)++] = strcmp(directory, ".") == 0 && stem == start
+		/* If the stem has no directory part, do not add "./" to the name. */
+		paths[(*count)++] = strcmp(directory, ".") == 0 && stem == stem_name
 					    ? mem_copy(dir.name, size)
 					    : path_join(span_str(directory), span_str(dir.name));
 	}
@@ -140,11 +145,12 @@ static void set_oldest(const struct volume *v)
 	v->all->oldest.st_mode = permissions_plain_mode(v->fd, v->st.st_mode);
 }
 
+/* Add one intact packet of the volume to the set that is being loaded. */
 static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
 {
 	struct volume *v = context;
 	struct volumes *all = v->all;
-	uint64_t size = h->size - PAR2_HEADER_BYTES;
+	uint64_t body_size = h->size - PAR2_HEADER_BYTES;
 	char *body;
 	int r = 0;
 
@@ -154,22 +160,28 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 	}
 	all->has_id = true;
 	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
-		v->is_other = all->has_foreign_packets = true;
+		all->has_foreign_packets = true;
+		v->has_foreign_packets = true;
 		return 0;
 	}
+	/* Keep all->oldest at the volume with the earliest mtime. */
 	if (repair_is_later(all->oldest.st_mtim, v->st.st_mtim))
 		set_oldest(v);
+	/* All recovery packets must have the size of the first one; ignore any others. */
 	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
 		all->packet_size = h->size;
 		add_recovery(v, offset);
 	}
 	if (h->type == PAR2_CREATOR)
 		all->is_own = is_own_creator(v, offset);
-	if (h->type >= PAR2_RECOVERY || size > LIMIT_PAR2_PACKET_BYTES)
+	if (h->type >= PAR2_RECOVERY)
+		return 0; /* only the main, file and checksum packets describe the set */
+	if (body_size > LIMIT_PAR2_PACKET_BYTES)
 		return 0;
-	body = mem_alloc((size_t)size);
-	if (fd_read_at(v->fd, body, (size_t)size, offset + PAR2_HEADER_BYTES) == (int64_t)size)
-		r = par2_add(all->set, h->type, span_of(body, (size_t)size), v->err);
+	body = mem_alloc((size_t)body_size);
+	if (fd_read_at(v->fd, body, (size_t)body_size, offset + PAR2_HEADER_BYTES) ==
+	    (int64_t)body_size)
+		r = par2_add(all->set, h->type, span_of(body, (size_t)body_size), v->err);
 	mem_free(body);
 	return r;
 }
@@ -208,10 +220,14 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		packets.size = (uint64_t)st.st_size;
 		v.st = st;
 		r = packets_read(&packets);
+		/*
+		 * A lone, readable file without any valid packet gets no warning, because the
+		 * caller reports it as an error.
+		 */
 		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
 			log_damage(all, &packets);
 	}
-	if (v.is_other)
+	if (v.has_foreign_packets)
 		log_warning("%s: ignoring packets that belong to another set", packets.path);
 	fd_release(v.fd);
 	return r;
@@ -276,6 +292,10 @@ static void convert_windows_names(struct volumes *v)
 			convert_name(v, v->set->files[f].name);
 }
 
+/*
+ * Fill v->paths with the volume at `path` and the other volumes next to it, and load the set from
+ * their packets. The file names in the set are relative to `directory`, if that is not NULL.
+ */
 static int load_set(struct volumes *v, const char *path, const char *directory, struct err *err)
 {
 	struct progress *progress = v->progress;
@@ -303,6 +323,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	for (size_t i = 0; i < other_count; i++) {
 		bool exists = r == 0 && subtree_stat(v->volume_tree, others[i], &other) == 0;
 
+		/* The listing includes the named volume, which is in v->paths already. */
 		if (exists && other.st_ino == named.st_ino) {
 			mem_free(others[i]);
 			continue;
@@ -319,7 +340,8 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 		r = par2_finish(v->set, err);
 	if (r == 0)
 		sort_recovery(v);
-	if (r == 0 && !v->is_own && !v->is_in_archive) /* ckcheck does not run on Windows */
+	/* Only a set that another program wrote can come from Windows. */
+	if (r == 0 && !v->is_own && !v->is_in_archive)
 		convert_windows_names(v);
 	return r;
 }
