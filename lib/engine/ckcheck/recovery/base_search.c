@@ -35,7 +35,7 @@ struct search {
 struct proposal {
 	struct span base;
 	size_t live_count; /* of the best base */
-	unsigned tried;
+	unsigned tried_count;
 };
 
 static int compare_keys(const struct manifest_edit_line *line, struct span digest, const char *name)
@@ -54,6 +54,7 @@ static int compare_files(const void *left, const void *right)
 	return order != 0 ? order : (a > b) - (a < b);
 }
 
+/* List the files that no set protects in s->files, sorted by digest and file name. */
 static void list_files(struct search *s)
 {
 	const struct recovery *r = s->r;
@@ -74,6 +75,10 @@ static uint32_t find_line(struct search *s, struct span base, const struct recov
 				   RECOVERY_NO_LINE);
 }
 
+/*
+ * Count the members of the set that would match unprotected files of the manifest if `base` were
+ * the set's base directory. Keep that base in `best` if it matches more than any earlier one.
+ */
 static void try_base(struct search *s, const struct recovery_set *set, struct span base,
 		     struct proposal *best)
 {
@@ -82,9 +87,10 @@ static void try_base(struct search *s, const struct recovery_set *set, struct sp
 	for (size_t i = 0; i < set->member_count; i++) {
 		uint32_t line = find_line(s, base, &set->members[i]);
 
-		count += line != RECOVERY_NO_LINE && set_links_first(s->r, line) == NULL;
+		if (line != RECOVERY_NO_LINE && set_links_first(s->r, line) == NULL)
+			count++; /* the file is listed, and in no set yet */
 	}
-	best->tried++;
+	best->tried_count++;
 	if (count > best->live_count) {
 		best->base = base;
 		best->live_count = count;
@@ -107,34 +113,44 @@ static size_t find_first(const struct search *s, const struct recovery_member *m
 	return low;
 }
 
-/* Try the bases at which one member would be live. */
+/*
+ * Try a few base directories that one member suggests. Each unprotected file with the member's
+ * digest, and with a path that ends in the member's name, suggests the start of that path.
+ */
 static void try_member(struct search *s, const struct recovery_set *set,
 		       const struct recovery_member *m, struct proposal *best)
 {
 	size_t first = find_first(s, m);
-	unsigned tried_max = best->tried + PROPOSALS_PER_MEMBER;
+	unsigned tried_max = best->tried_count + PROPOSALS_PER_MEMBER;
 	struct span name = span_str(m->name);
 
-	for (size_t i = first; i < s->count && i < first + MATCHES_MAX && best->tried < tried_max &&
-			       compare_keys(s->files[i], recovery_digest_of(m), m->name) == 0;
+	/* Visit the files that have the member's digest and file name, which are adjacent. */
+	for (size_t i = first;
+	     i < s->count && i < first + MATCHES_MAX && best->tried_count < tried_max &&
+	     compare_keys(s->files[i], recovery_digest_of(m), m->name) == 0;
 	     i++) {
 		struct span base = path_strip_dot(s->files[i]->name);
 
-		if (set_links_first(s->r, s->files[i]->first) != NULL || !span_ends(base, name))
+		if (set_links_first(s->r, s->files[i]->first) != NULL)
+			continue; /* an earlier set has claimed this file meanwhile */
+		if (!span_ends(base, name))
 			continue;
 		base.len -= name.len;
-		if (member_packet_is_base(base) &&
-		    (best->live_count == 0 || !span_equal(base, best->base)))
-			try_base(s, set, base, best);
+		if (!member_packet_is_base(base))
+			continue;
+		if (best->live_count > 0 && span_equal(base, best->base))
+			continue; /* it is the best base already */
+		try_base(s, set, base, best);
 	}
 }
 
+/* Move the set to the base at which most of its members are live, if there is one. */
 static void search_set(struct search *s, struct recovery_set *set)
 {
 	struct proposal best = { .live_count = 0 };
 
 	for (size_t i = 0; i < set->member_count && best.live_count < set->member_count &&
-			   best.tried < PROPOSALS_MAX;
+			   best.tried_count < PROPOSALS_MAX;
 	     i++)
 		try_member(s, set, &set->members[i], &best);
 	if (best.live_count == 0)

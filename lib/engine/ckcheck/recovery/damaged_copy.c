@@ -37,39 +37,52 @@ static bool is_empty(int dir_fd)
 	return directory_close(&d) == 0 && !has_entry;
 }
 
-/* Open or create a directory, or create a file. Return -EEXIST if the name is taken. */
+/*
+ * Create a new file, or open a directory, creating it if necessary. Return the descriptor, -EEXIST
+ * if the name is taken by something that cannot be used, or another negative errno.
+ */
 static int open_entry(int dir_fd, const char *name, bool is_directory)
 {
 	bool is_new;
-	int fd;
+	int fd, r;
 
 	if (!is_directory)
 		return fd_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
 	is_new = mkdirat(dir_fd, name, 0700) == 0;
 	if (!is_new && errno != EEXIST)
 		return -errno;
-	fd = fd_sync(dir_fd);
-	if (fd == 0)
-		fd = fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
-	/* The owner of the parent may have substituted an existing directory for the new one. */
+	r = fd_sync(dir_fd);
+	fd = r == 0 ? fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0) : r;
+	/*
+	 * Root gives a new directory to the owner of its parent. It must still be empty, because
+	 * that owner may have substituted an existing directory for it.
+	 */
 	if (fd >= 0 && is_new && is_empty(fd))
 		restore_access_hand_over(fd, dir_fd, NULL, 0);
-	return fd == -ENOTDIR || fd == -ELOOP ? -EEXIST : fd;
+	if (fd == -ENOTDIR || fd == -ELOOP)
+		return -EEXIST; /* a file or a symbolic link has the name */
+	return fd;
 }
 
-/* Open a component in c->dir_fd under the first usable name, and append that name to c->path. */
+/*
+ * Open one path component in c->dir_fd under the first usable name among PART, PART.2, PART.3 and
+ * so on, and append that name to c->path. Return the descriptor or a negative errno.
+ */
 static int open_component(struct damaged_copy *c, struct span part, bool is_directory)
 {
 	struct buf name = BUF_INIT(NAME_MAX + 1);
 	int fd = -EEXIST;
 
+	/* The copy must stay below the chosen directory. */
 	if (span_equal(part, SPAN_LITERAL("..")))
 		part = SPAN_LITERAL("__");
 	for (unsigned i = 1; fd == -EEXIST && i <= SUFFIX_MAX; i++) {
+		const bool has_suffix = i > 1;
+		const bool must_shorten = has_suffix && part.len > STEM_BYTES;
+
 		buf_reset(&name);
-		buf_add(&name,
-			i > 1 && part.len > STEM_BYTES ? span_of(part.data, STEM_BYTES) : part);
-		if (i > 1)
+		buf_add(&name, must_shorten ? span_of(part.data, STEM_BYTES) : part);
+		if (has_suffix)
 			buf_addf(&name, ".%u", i);
 		fd = buf_error(&name) < 0 ? -ENAMETOOLONG
 					  : open_entry(c->dir_fd, name.data, is_directory);
@@ -80,7 +93,8 @@ static int open_component(struct damaged_copy *c, struct span part, bool is_dire
 	return fd;
 }
 
-static int enter(struct damaged_copy *c, struct span part)
+/* Descend into the subdirectory `part` of c->dir_fd, creating it if necessary. */
+static int enter_directory(struct damaged_copy *c, struct span part)
 {
 	int fd = open_component(c, part, true);
 
@@ -91,25 +105,30 @@ static int enter(struct damaged_copy *c, struct span part)
 	return 0;
 }
 
-/* Create the empty copy and its directories. Return its descriptor or a negative errno. */
+/*
+ * Create the empty file DIRECTORY/NAME and the directories above it, and store its actual path in
+ * c->path. Return its descriptor or a negative errno.
+ */
 static int create(struct damaged_copy *c, const char *directory, const char *name, struct err *err)
 {
-	const char *last = path_name(name);
-	struct span rest = span_of(name, (size_t)(last - name)), part;
+	const char *file_name = path_name(name);
+	struct span directories = span_of(name, (size_t)(file_name - name)), part;
 	char *parent = path_dir(directory);
 	int r;
 
+	/* Start in the parent of `directory`, which may itself have to be created. */
 	c->dir_fd = subtree_open(&subtree_own, parent, O_RDONLY | O_DIRECTORY);
 	mem_free(parent);
 	if (c->dir_fd < 0)
 		return subtree_explain(err, c->dir_fd);
+	/* c->path starts with that parent, without its final slash. */
 	buf_add(&c->path, span_of(directory, path_prefix(directory).len - 1));
-	r = enter(c, span_str(path_name(directory)));
-	while (r == 0 && rest.len > 0 && span_cut(&rest, '/', &part))
+	r = enter_directory(c, span_str(path_name(directory)));
+	while (r == 0 && directories.len > 0 && span_cut(&directories, '/', &part))
 		if (part.len > 0 && !span_equal(part, SPAN_LITERAL(".")))
-			r = enter(c, part);
+			r = enter_directory(c, part);
 	if (r == 0)
-		r = open_component(c, span_str(last), false);
+		r = open_component(c, span_str(file_name), false); /* a file, not a directory */
 	if (r < 0)
 		buf_reset(&c->path);
 	return r < 0 ? err_set_errno(err, r) : r;
@@ -121,8 +140,11 @@ static int read_piece(int fd, char *piece, size_t size, uint64_t offset)
 	int64_t n = fd_read_at(fd, piece, size, offset);
 
 	progress_add(NULL, NULL, size); /* for the rate limit */
-	if (n != -EIO)
-		return n == (int64_t)size ? 0 : n < 0 ? (int)n : -EAGAIN;
+	if (n != -EIO) {
+		if (n == (int64_t)size)
+			return 0;
+		return n < 0 ? (int)n : -EAGAIN; /* a short read: the file has shrunk */
+	}
 	for (size_t at = 0; at < size; at += SECTOR_BYTES) {
 		size_t part = size - at < SECTOR_BYTES ? size - at : SECTOR_BYTES;
 
@@ -170,6 +192,7 @@ int damaged_copy_save(struct damaged_copy *c, const char *directory, const struc
 	int fd = create(c, directory, name, err), r = fd;
 
 	if (fd >= 0) {
+		/* If root runs this, the copy may go to the owner of the original. */
 		restore_access_hand_over(fd, c->dir_fd, seen, 1);
 		r = copy_contents(tree, name, seen, fd);
 		if (fd_close(fd) < 0 && r == 0)

@@ -104,6 +104,7 @@ static int compare_groups(const void *left, const void *right)
 	return compare_names(a, b);
 }
 
+/* Give the items a new group number. A set on its own needs no group: it is kept as it is. */
 static void form_group(struct grouping *g, struct group_item *const *items, size_t count)
 {
 	if (count == 1 && items[0]->is_set)
@@ -124,30 +125,36 @@ static size_t count_unit(struct group_item *const *items, size_t count, size_t d
 	return end;
 }
 
-/* Divide the items of a directory into groups of similar size, without dividing a subdirectory. */
+/*
+ * Divide the items of a directory into groups of similar size. A "unit" is what stays together: a
+ * single item of the directory itself, or all items of one subdirectory.
+ */
 static void form_groups(struct grouping *g, struct group_item *const *items, size_t count,
 			size_t directory_size)
 {
-	struct load left = load_of(items, count), group = { 0 };
-	uint64_t files_max = left.files / ((left.files + GROUP_FILES - 1) / GROUP_FILES) + 1;
+	struct load remaining = load_of(items, count), group = { 0 };
+	uint64_t groups_needed = (remaining.files + GROUP_FILES - 1) / GROUP_FILES;
+	uint64_t files_max = remaining.files / groups_needed + 1;
 	size_t start = 0;
 
 	for (size_t i = 0, unit_count; i < count; i += unit_count) {
 		struct load unit;
+		bool would_overflow;
 
 		unit_count = count_unit(items + i, count - i, directory_size);
 		unit = load_of(items + i, unit_count);
-		if (!is_small(group) && !is_small(left) &&
-		    (group.files + unit.files > files_max ||
-		     group.bytes + unit.bytes > GROUP_BYTES)) {
+		would_overflow = group.files + unit.files > files_max ||
+				 group.bytes + unit.bytes > GROUP_BYTES;
+		/* Start a new group here, unless this one or the rest would be too small. */
+		if (!is_small(group) && !is_small(remaining) && would_overflow) {
 			form_group(g, items + start, i - start);
 			start = i;
 			group = (struct load){ 0 };
 		}
 		group.files += unit.files;
 		group.bytes += unit.bytes;
-		left.files -= unit.files;
-		left.bytes -= unit.bytes;
+		remaining.files -= unit.files;
+		remaining.bytes -= unit.bytes;
 	}
 	form_group(g, items + start, count - start);
 }
@@ -157,13 +164,19 @@ static bool is_full_set(struct group_item *item)
 	return item->is_set && !is_small(load_of(&item, 1));
 }
 
-/* Settle a directory, whose items are on the stack from index `start` on. */
+/*
+ * Group the items of a finished directory, which are on the stack from index `start` on, or leave
+ * them there for the parent directory. is_top says that there is no parent.
+ */
 static void settle(struct grouping *g, size_t start, size_t directory_size, bool is_top)
 {
 	struct group_item **items = g->pending + start, *neighbor = NULL;
 	size_t total = g->pending_count - start, count = 0;
 
-	/* Full sets leave the stack, but the one that precedes the last item may receive it. */
+	/*
+	 * Sets that are large enough leave the stack. Remember one as a neighbor for the remaining
+	 * items, preferably the closest one whose name sorts before the last item.
+	 */
 	for (size_t i = 0; i < total; i++) {
 		struct group_item *item = items[i];
 
@@ -178,12 +191,12 @@ static void settle(struct grouping *g, size_t start, size_t directory_size, bool
 	if (!is_small(load_of(items, count))) {
 		form_groups(g, items, count, directory_size);
 	} else if (neighbor != NULL) {
-		items[count++] = neighbor;
+		items[count++] = neighbor; /* too few for a group, so they join that set */
 		form_group(g, items, count);
 	} else if (is_top) {
-		form_group(g, items, count);
+		form_group(g, items, count); /* the one undersized group */
 	} else {
-		g->pending_count = start + count;
+		g->pending_count = start + count; /* leave them for the parent directory */
 	}
 }
 
@@ -215,15 +228,18 @@ void grouping_assign(struct group_item *items, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		struct group_item *item = &items[i];
 
+		/* A very large file forms a group of its own; all else goes onto the stack. */
 		if (item->bytes > GROUP_BYTES && item->files == 1)
 			form_group(&g, &item, 1);
 		else
 			g.pending[g.pending_count++] = item;
 		if (i + 1 < count && compare_anchors(item, item + 1) == 0) {
+			/* Settle the directories that the next item is not in. */
 			leave_directories(
 				&g, item,
 				common_directory(item->name, item[1].name, item[1].directory_size));
 		} else {
+			/* This is the last item of its anchor, so settle all, up to the top. */
 			leave_directories(&g, item, item->anchor_size);
 			settle(&g, 0, item->anchor_size, true);
 		}

@@ -57,6 +57,7 @@ bool member_packet_open(struct member_packet_reader *p, struct span body)
 	h->redundancy = wire_u8(&p->wire);
 	h->member_count = wire_u16(&p->wire);
 	h->base = wire_bytes(&p->wire, LIMIT_SET_NAME_BYTES);
+	/* PAR2 requires a block size that is a multiple of 4. The redundancy is in percent. */
 	return wire_error(&p->wire) == 0 && h->block_size > 0 && h->block_size % 4 == 0 &&
 	       h->block_size <= LIMIT_PAR2_SLICE_BYTES && h->recovery_count > 0 &&
 	       h->redundancy > 0 && h->redundancy <= 100 && h->member_count > 0 &&
@@ -71,6 +72,7 @@ static bool read_name(struct member_packet_reader *p)
 
 	if (rest.len == 0 || shared > p->name_size || rest.len > sizeof(p->name) - shared)
 		return false;
+	/* The names must ascend, so the first byte that differs must be greater. */
 	if (shared < p->name_size && (uint8_t)rest.data[0] <= (uint8_t)p->name[shared])
 		return false;
 	memcpy(p->name + shared, rest.data, rest.len);
@@ -89,8 +91,11 @@ bool member_packet_next(struct member_packet_reader *p, struct member_packet_ent
 	e.size = wire_u64(&p->wire);
 	e.digest = wire_raw(&p->wire, wire_u8(&p->wire));
 	blocks = par2_slices_of(e.size, p->head.block_size);
-	if (e.digest.len == 0 || e.digest.len > LIMIT_DIGEST_BYTES || blocks == 0 ||
-	    blocks > PAR2_SLICES_MAX - p->block_count)
+	if (e.digest.len == 0 || e.digest.len > LIMIT_DIGEST_BYTES)
+		return false;
+	if (blocks == 0)
+		return false; /* a set has no empty files */
+	if (blocks > PAR2_SLICES_MAX - p->block_count)
 		return false;
 	p->block_count += (uint32_t)blocks;
 	p->read_count++;

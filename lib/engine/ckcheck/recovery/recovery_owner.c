@@ -45,7 +45,7 @@ static bool are_most_members_live(const struct recovery *r)
 	return count == 0 || 2 * live > count;
 }
 
-/* `owner` is the recorded path, or empty. */
+/* Return whether this manifest may take the directory from `owner`, which may be empty. */
 static bool may_take_over(const struct recovery *r, const char *owner)
 {
 	struct stat st;
@@ -69,10 +69,13 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 
 	if (error < 0)
 		buf_reset(&text);
+	/* The recorded owner is the file's contents without the final newline. */
 	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
+	/* Reuse the buffer for the new contents. */
 	buf_reset(&text);
 	buf_addf(&text, "%s\n", r->lines->path);
 	if (subtree_is_unknown(error) && !is_next_to_manifest(r)) {
+		/* The owner file is unreadable, and the location does not settle the matter. */
 		subtree_log_error(path, error);
 		code = exit_from_errno(error);
 	} else if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
@@ -82,6 +85,7 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 			       "give each manifest its own directory with --recovery-dir DIR");
 		code = EXIT_USAGE;
 	} else if (!is_dry_run) {
+		/* An unused directory for an existing archive may be a bare mount point. */
 		if (owner[0] == '\0' && r->set_count == 0 && r->lines->loaded_count > 0 &&
 		    !is_next_to_manifest(r))
 			log_warning_hint(LOG_TEXT("%s has no recovery data yet", r->directory),

@@ -51,6 +51,7 @@ static void remove_set(struct renewal *renewal, size_t set)
 	renewal->code = exit_worse(renewal->code, set_files_remove(&renewal->r->sets[set]));
 }
 
+/* Count for each old set the files that it holds and that are in no kept set. */
 static void count_dependents(struct renewal *renewal)
 {
 	renewal->dependents = mem_zalloc(renewal->old_count, sizeof(*renewal->dependents));
@@ -62,21 +63,25 @@ static void count_dependents(struct renewal *renewal)
 			renewal->dependents[link->set]++;
 }
 
-/* Record that the members of the newest set no longer depend on old sets. */
+/*
+ * Record that the members of the newest set no longer depend on old sets, and remove each old set
+ * that this leaves without dependents.
+ */
 static void release_old_sets(struct renewal *renewal)
 {
 	const struct recovery_set *set = &renewal->r->sets[renewal->r->set_count - 1];
 
 	for (size_t i = 0; i < set->member_count; i++) {
+		/* Hard links to one file are all represented by one line, their leader. */
 		uint32_t line = renewal->r->leaders[set->members[i].line];
 
 		if (renewal->plan.is_covered[line])
-			continue;
+			continue; /* it has a kept or new set already */
 		renewal->plan.is_covered[line] = true;
 		for (const struct recovery_link *link = set_links_first(renewal->r, line);
 		     link != NULL; link = set_links_next(renewal->r, link)) {
 			if (link->set >= renewal->old_count)
-				continue;
+				continue; /* a set of this run */
 			renewal->dependents[link->set]--;
 			if (is_obsolete(renewal, link->set))
 				remove_set(renewal, link->set);
@@ -122,6 +127,7 @@ static int compare_bases(const void *left, const void *right)
 	return order != 0 ? order : strcmp(a->name, b->name);
 }
 
+/* Bring index.tsv up to date: list each remaining set with its base directory. */
 static enum exit_code write_index(const struct recovery *r)
 {
 	const struct recovery_set **sets = mem_zalloc(r->set_count, sizeof(struct recovery_set *));
@@ -133,7 +139,7 @@ static enum exit_code write_index(const struct recovery *r)
 		if (!r->sets[i].is_removed && r->sets[i].member_count > 0)
 			sets[count++] = &r->sets[i];
 	qsort(sets, count, sizeof(struct recovery_set *), compare_bases);
-	out_open(&text, -1);
+	out_open(&text, -1); /* no descriptor: collect the text in memory */
 	for (size_t i = 0; i < count; i++)
 		set_index_write(&text, sets[i]->name, sets[i]->base);
 	code = set_files_refresh(r->directory, SET_INDEX_FILE, out_drain(&text));
@@ -150,7 +156,7 @@ static int write_group(struct renewal *renewal, struct set_writer *writer,
 	struct err err;
 	int r = set_write(writer, lines, g->count, g->redundancy, &err);
 
-	if (r > 0)
+	if (r > 0) /* a set was written; 0 means that no file was left for it */
 		release_old_sets(renewal);
 	if (r >= 0)
 		return 0;
@@ -164,6 +170,10 @@ static int write_group(struct renewal *renewal, struct set_writer *writer,
 	return r;
 }
 
+/*
+ * Write a set for each group of the plan, and refresh index.tsv at intervals. Give up after
+ * FAILURES_MAX consecutive failures.
+ */
 static void write_groups(struct renewal *renewal)
 {
 	uint64_t indexed_ms = clock_now_ms();
@@ -171,15 +181,17 @@ static void write_groups(struct renewal *renewal)
 	unsigned failures = 0;
 	struct err err;
 
-	if (hash_probe(1u << DIGEST_MD5, &err) < 0) {
+	if (hash_probe(1u << DIGEST_MD5, &err) < 0) { /* PAR2 needs MD5 */
 		log_error_cause(&err, "cannot write recovery data");
 		renewal->code = exit_worse(renewal->code, EXIT_UNAVAILABLE);
 		return;
 	}
 	writer = set_writer_new(renewal->r, renewal->options, renewal->result, renewal->plan.bytes);
 	for (size_t i = 0; i < renewal->plan.group_count && failures < FAILURES_MAX; i++) {
-		failures = write_group(renewal, writer, &renewal->plan.groups[i]) < 0 ? failures + 1
-										      : 0;
+		if (write_group(renewal, writer, &renewal->plan.groups[i]) < 0)
+			failures++;
+		else
+			failures = 0;
 		if (clock_now_ms() - indexed_ms < INDEX_EVERY_MS)
 			continue;
 		renewal->code = exit_worse(renewal->code, write_index(renewal->r));
@@ -191,28 +203,28 @@ static void write_groups(struct renewal *renewal)
 enum exit_code recovery_renew(struct recovery *r, const struct recovery_renew_options *options,
 			      struct recovery_renew_result *result_out)
 {
-	struct renewal n = {
+	struct renewal renewal = {
 		.r = r, .options = options, .result = result_out, .old_count = r->set_count
 	};
 
 	*result_out = (struct recovery_renew_result){ .sets_written = 0 };
-	n.code = recovery_owner_claim(r, options->is_dry_run);
-	if (n.code != EXIT_YES)
-		return n.code;
-	renew_plan_make(&n.plan, r, options->redundancy);
+	renewal.code = recovery_owner_claim(r, options->is_dry_run);
+	if (renewal.code != EXIT_YES)
+		return renewal.code;
+	renew_plan_make(&renewal.plan, r, options->redundancy);
 	if (options->is_dry_run) {
-		result_out->sets_written = n.plan.group_count;
-		result_out->files = n.plan.line_count;
-		result_out->bytes = n.plan.bytes;
+		result_out->sets_written = renewal.plan.group_count;
+		result_out->files = renewal.plan.line_count;
+		result_out->bytes = renewal.plan.bytes;
 	} else {
 		set_files_remove_temporary(r->directory);
-		count_dependents(&n);
-		if (n.plan.group_count > 0)
-			write_groups(&n);
-		remove_unused_sets(&n);
-		n.code = exit_worse(n.code, write_index(r));
+		count_dependents(&renewal);
+		if (renewal.plan.group_count > 0)
+			write_groups(&renewal);
+		remove_unused_sets(&renewal);
+		renewal.code = exit_worse(renewal.code, write_index(r));
 	}
-	mem_free(n.dependents);
-	renew_plan_release(&n.plan);
-	return exit_worse(n.code, result_out->damaged_files > 0 ? EXIT_NO : EXIT_YES);
+	mem_free(renewal.dependents);
+	renew_plan_release(&renewal.plan);
+	return exit_worse(renewal.code, result_out->damaged_files > 0 ? EXIT_NO : EXIT_YES);
 }

@@ -28,6 +28,7 @@ struct planner {
 	size_t count, cap;
 };
 
+/* Mark a set as kept or not, and its live members as covered or not. */
 static void keep_set(struct planner *p, size_t index, bool is_kept)
 {
 	const struct recovery_set *set = &p->r->sets[index];
@@ -93,7 +94,10 @@ static void add_file(struct planner *p, uint32_t line, uint64_t size)
 					 .id = line });
 }
 
-/* Add each file under its first intact name. */
+/*
+ * Add an item for each intact, nonempty file that no kept set covers. Of several hard links to a
+ * file, which share a leader, add only the first intact name.
+ */
 static void add_uncovered_files(struct planner *p)
 {
 	bool *is_added = mem_zalloc(p->r->line_count, sizeof(*is_added));
@@ -103,8 +107,9 @@ static void add_uncovered_files(struct planner *p)
 		const uint32_t leader = p->r->leaders[i];
 		uint64_t size;
 
-		if (p->plan->is_covered[leader] || is_added[leader] ||
-		    !set_links_is_file(p->r, i) || !recovery_is_intact(line))
+		if (p->plan->is_covered[leader] || is_added[leader])
+			continue;
+		if (!set_links_is_file(p->r, i) || !recovery_is_intact(line))
 			continue;
 		is_added[leader] = true;
 		size = recovery_size_of(p->r->lines, line);
@@ -114,6 +119,7 @@ static void add_uncovered_files(struct planner *p)
 	mem_free(is_added);
 }
 
+/* Add an item for each kept set, so that the grouping can merge it with new files nearby. */
 static void add_kept_sets(struct planner *p)
 {
 	for (uint32_t s = 0; s < p->r->set_count; s++) {
@@ -124,12 +130,19 @@ static void add_kept_sets(struct planner *p)
 
 		if (!p->plan->is_kept[s])
 			continue;
+		/* A set is sorted by its first member. What precedes that name is its base. */
 		item.name = path_strip_dot(recovery_line_of(p->r, &set->members[0])->name).data;
 		item.directory_size = (uint32_t)(strlen(item.name) - strlen(set->members[0].name));
 		for (size_t i = 0; i < set->member_count; i++)
 			item.bytes += set->members[i].size;
 		add_item(p, item);
 	}
+}
+
+/* Return whether an item is an existing set that the grouping has merged into a new group. */
+static bool is_merged_set(const struct group_item *item)
+{
+	return item->is_set && item->group != GROUP_NONE;
 }
 
 /* Replace the sets that were assigned to groups with their files. Return whether there were any. */
@@ -140,7 +153,7 @@ static bool dissolve_sets(struct planner *p)
 	for (size_t i = 0; i < count; i++) {
 		const struct recovery_set *set;
 
-		if (!p->items[i].is_set || p->items[i].group == GROUP_NONE)
+		if (!is_merged_set(&p->items[i]))
 			continue;
 		set = &p->r->sets[p->items[i].id];
 		keep_set(p, p->items[i].id, false);
@@ -148,11 +161,12 @@ static bool dissolve_sets(struct planner *p)
 			add_file(p, set->members[n].line, set->members[n].size);
 	}
 	if (p->count == count)
-		return false;
+		return false; /* no file was added */
+	/* Remove the items of the dissolved sets. */
 	count = p->count;
 	p->count = 0;
 	for (size_t i = 0; i < count; i++)
-		if (!p->items[i].is_set || p->items[i].group == GROUP_NONE)
+		if (!is_merged_set(&p->items[i]))
 			p->items[p->count++] = p->items[i];
 	return true;
 }
@@ -173,6 +187,7 @@ static void add_to_group(struct renew_plan *plan, uint32_t line, uint64_t size)
 	plan->bytes += size;
 }
 
+/* Keep the sets that are up to date, and plan new sets for all other intact files. */
 static void plan_all_files(struct planner *p, uint32_t redundancy)
 {
 	keep_current_sets(p, redundancy);
@@ -180,9 +195,11 @@ static void plan_all_files(struct planner *p, uint32_t redundancy)
 	if (p->count == 0)
 		return;
 	add_kept_sets(p);
+	/* A set that is merged into a group turns into its files, which are then regrouped. */
 	do
 		grouping_assign(p->items, p->count);
 	while (dissolve_sets(p));
+	/* The items are now sorted by group. The kept sets, with GROUP_NONE, come last. */
 	for (size_t i = 0; i < p->count && p->items[i].group != GROUP_NONE; i++) {
 		if (i == 0 || p->items[i].group != p->items[i - 1].group)
 			begin_group(p->plan, redundancy);
@@ -190,22 +207,27 @@ static void plan_all_files(struct planner *p, uint32_t redundancy)
 	}
 }
 
+/*
+ * Plan to rewrite only the damaged sets, each with its own redundancy and those of its members that
+ * are intact and in no kept set.
+ */
 static void plan_damaged_sets(struct planner *p)
 {
 	const struct recovery *r = p->r;
 
+	/* Keep the undamaged sets, and those whose list of members is unreadable. */
 	for (size_t s = 0; s < r->set_count; s++)
 		if (!r->sets[s].is_removed &&
 		    (!r->sets[s].is_damaged || r->sets[s].member_count == 0))
 			keep_set(p, s, true);
 	for (size_t s = 0; s < r->set_count; s++) {
 		const struct recovery_set *set = &r->sets[s];
-		size_t line_count = p->plan->line_count;
+		size_t first_line = p->plan->line_count;
 
 		for (size_t i = 0; i < set->member_count && !set->is_removed; i++) {
 			if (!needs_set(p, &set->members[i]))
 				continue;
-			if (p->plan->line_count == line_count)
+			if (p->plan->line_count == first_line) /* the first such member */
 				begin_group(p->plan, set->redundancy);
 			add_to_group(p->plan, set->members[i].line, set->members[i].size);
 		}

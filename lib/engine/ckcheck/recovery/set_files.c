@@ -54,6 +54,7 @@ static bool is_set_file(const char *name)
 	return strcmp(name, ".par2") == 0;
 }
 
+/* Add a set for each NAME among the file names NAME.par2 and NAME.vol....par2. */
 static void add_files(struct recovery *r, char **names, size_t count)
 {
 	struct recovery_set *set = NULL;
@@ -89,29 +90,37 @@ int set_files_list(struct recovery *r)
 	return directory_close(&dir);
 }
 
+/*
+ * Read and verify the member packet at the start of fd, and append its body to `body`. Return 0,
+ * -EBADMSG if the packet is missing or damaged, or another negative errno.
+ */
 static int read_packet(int fd, struct buf *body)
 {
 	char bytes[PAR2_HEADER_BYTES];
 	struct par2_header header;
 	int64_t n = fd_read_at(fd, bytes, sizeof(bytes), 0);
-	size_t size;
+	size_t hashed_size, body_size;
 	struct md5 hash;
 	char *room;
 
 	if (n != sizeof(bytes) || !par2_header_read(bytes, &header) ||
 	    header.type != PAR2_MEMBERS || header.size > LIMIT_MEMBER_PACKET_BYTES)
 		return n < 0 ? (int)n : -EBADMSG;
-	size = (size_t)header.size - PAR2_HASHED_FROM;
-	room = buf_room(body, size);
-	n = room == NULL ? 0 : fd_read_at(fd, room, size, PAR2_HASHED_FROM);
-	if (room == NULL || n != (int64_t)size)
+	/* The MD5 covers the end of the header as well as the body. */
+	hashed_size = (size_t)header.size - PAR2_HASHED_FROM;
+	room = buf_room(body, hashed_size);
+	if (room == NULL)
+		return -EBADMSG;
+	n = fd_read_at(fd, room, hashed_size, PAR2_HASHED_FROM);
+	if (n != (int64_t)hashed_size)
 		return n < 0 ? (int)n : -EBADMSG;
-	hash = md5(span_of(room, size));
+	hash = md5(span_of(room, hashed_size));
 	if (memcmp(&hash, &header.hash, sizeof(hash)) != 0)
 		return -EBADMSG;
-	size = (size_t)header.size - PAR2_HEADER_BYTES;
-	memmove(room, room + PAR2_HEADER_BYTES - PAR2_HASHED_FROM, size);
-	buf_commit(body, size);
+	/* Keep only the body. */
+	body_size = (size_t)header.size - PAR2_HEADER_BYTES;
+	memmove(room, room + PAR2_HEADER_BYTES - PAR2_HASHED_FROM, body_size);
+	buf_commit(body, body_size);
 	return 0;
 }
 

@@ -28,11 +28,14 @@ static bool is_same_file(const struct manifest_edit_line *a, const struct manife
 	       !stamp_owners_differ(&a->stamp, &b->stamp);
 }
 
-/* A struct map would take more than ten times the memory of this table of line numbers. */
+/*
+ * A file's leader is the first line among its hard links. They are found with an open-addressing
+ * hash table, because a struct map would take more than ten times the memory.
+ */
 void set_links_find_leaders(struct recovery *r)
 {
 	const size_t size = 2 * r->line_count;
-	uint32_t *slots = mem_zalloc(size, sizeof(*slots));
+	uint32_t *slots = mem_zalloc(size, sizeof(*slots)); /* 1 + a line's index, or 0 if free */
 
 	for (uint32_t i = 0; i < r->line_count; i++) {
 		const struct manifest_edit_line *l = &r->lines->items[i];
@@ -40,12 +43,12 @@ void set_links_find_leaders(struct recovery *r)
 
 		r->leaders[i] = i;
 		if (!set_links_is_file(r, i) || stamp_is_none(&l->stamp))
-			continue;
+			continue; /* it has no recorded inode to compare */
 		at = xxh3(l->digest, l->stamp.inode) % size;
 		while (slots[at] != 0 && !is_same_file(l, &r->lines->items[slots[at] - 1]))
 			at = (at + 1) % size;
 		if (slots[at] == 0)
-			slots[at] = i + 1;
+			slots[at] = i + 1; /* the first name of this file */
 		r->leaders[i] = slots[at] - 1;
 	}
 	mem_free(slots);
@@ -117,23 +120,29 @@ static bool needs_stand_in(const struct recovery *r, size_t line)
 	return r->leaders[line] == line && r->first_links[line] == 0 && set_links_is_file(r, line);
 }
 
-/* Offer each dead or each live member to its digest, but only one per set. */
+/*
+ * For each digest in `digests`, append the members that have it to that digest's element of
+ * `offers`, at most one per set. Consider only live members if is_live is set, and else only dead
+ * ones.
+ */
 static void collect_offers(const struct recovery *r, const struct map *digests,
 			   struct offer *offers, bool is_live)
 {
 	for (uint32_t s = 0; s < r->set_count; s++) {
 		for (uint32_t i = 0; i < r->sets[s].member_count; i++) {
 			const struct recovery_member *m = &r->sets[s].members[i];
-			const uint64_t *at = (m->line != RECOVERY_NO_LINE) == is_live
+			const bool is_member_live = m->line != RECOVERY_NO_LINE;
+			const uint64_t *at = is_member_live == is_live
 						     ? map_find(digests, recovery_digest_of(m))
 						     : NULL;
-			struct offer *o = at == NULL ? NULL : &offers[*at];
+			struct offer *offer = at == NULL ? NULL : &offers[*at];
 
-			if (o == NULL || o->count == RECOVERY_SETS_OF_MAX ||
-			    (o->count > 0 && o->sets[o->count - 1] == s))
+			if (offer == NULL || offer->count == RECOVERY_SETS_OF_MAX)
 				continue;
-			o->sets[o->count] = s;
-			o->members[o->count++] = (uint16_t)i;
+			if (offer->count > 0 && offer->sets[offer->count - 1] == s)
+				continue; /* this set has offered a member already */
+			offer->sets[offer->count] = s;
+			offer->members[offer->count++] = (uint16_t)i;
 		}
 	}
 }
@@ -144,27 +153,29 @@ void set_links_add_stand_ins(struct recovery *r)
 	struct map digests; /* of the files without a set -> index into offers */
 
 	map_init(&digests, 0);
+	/* Number the distinct digests of the files that need a stand-in. */
 	for (size_t i = 0; i < r->line_count && r->set_count > 0; i++)
 		if (needs_stand_in(r, i))
-			(void)map_add(&digests, r->lines->items[i].digest,
-				      digests.count); /* or known */
+			(void)map_add(&digests, r->lines->items[i].digest, digests.count);
 	if (digests.count == 0)
 		return;
 	offers = mem_zalloc(digests.count, sizeof(*offers));
+	/* For each digest, list the dead members that have it, and then the live ones. */
 	collect_offers(r, &digests, offers, false);
 	collect_offers(r, &digests, offers, true);
+	/* Link each such file to the sets of those members that are acceptable for it. */
 	for (size_t i = 0; i < r->line_count; i++) {
-		const struct offer *o =
+		const struct offer *offer =
 			needs_stand_in(r, i)
 				? &offers[*map_find(&digests, r->lines->items[i].digest)]
 				: NULL;
 
-		for (size_t n = 0; o != NULL && n < o->count; n++) {
+		for (size_t n = 0; offer != NULL && n < offer->count; n++) {
 			const struct recovery_member *m =
-				&r->sets[o->sets[n]].members[o->members[n]];
+				&r->sets[offer->sets[n]].members[offer->members[n]];
 
 			if (set_links_can_stand_in(r, m, i))
-				add_link(r, i, o->sets[n], m->line != RECOVERY_NO_LINE);
+				add_link(r, i, offer->sets[n], m->line != RECOVERY_NO_LINE);
 		}
 	}
 	mem_free(offers);

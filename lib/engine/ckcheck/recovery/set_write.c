@@ -86,6 +86,7 @@ static uint32_t algs_of(const struct manifest_edit *lines, const struct manifest
 	return (algs & lines->verified_algs) != 0 ? algs & lines->verified_algs : algs;
 }
 
+/* Return whether one of the algorithms that the line may use has produced the line's digest. */
 static bool matches(const struct set_writer *w, const struct input_job *job)
 {
 	struct span expected = job->input->line->digest;
@@ -97,7 +98,7 @@ static bool matches(const struct set_writer *w, const struct input_job *job)
 	return false;
 }
 
-/* Record why a file could not be verified. */
+/* Set the condition of a file that could not be read or does not match the manifest. */
 static void record_failure(struct manifest_edit *lines, const struct input_job *job)
 {
 	struct manifest_edit_line *line = job->input->line;
@@ -105,6 +106,7 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 	enum change_kind kind = CHANGE_EDIT;
 
 	now.access = job->hash.access;
+	/* A file that changed while it was read (HASH_UNSTABLE) counts as edited. */
 	if (job->hash.verdict == HASH_DONE)
 		kind = change_judge(&lines->tree, job->input->path, &now, &line->stamp, NULL);
 	if (job->hash.verdict == HASH_MISSING) {
@@ -113,13 +115,18 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 		log_error_cause(&job->hash.err, "%s", line->name);
 		line_verdict_set_unreadable(lines, line, &job->hash);
 	} else if (kind != CHANGE_EDIT) {
-		line_verdict_set_failed(lines, line, &now, kind);
+		line_verdict_set_failed(lines, line, &now, kind); /* corrupt or doubtful */
 	} else {
 		line->condition = CONDITION_EDITED;
 		lines->is_cache_changed = true;
 	}
 }
 
+/*
+ * Process the hashes of one input. If it matches the manifest, keep its MD5, CRC and size for the
+ * encoding. Otherwise record its condition, and list it in w->damaged unless it was edited or is
+ * missing.
+ */
 static void on_hashed(void *context, void *arg)
 {
 	struct set_writer *w = context;
@@ -129,7 +136,7 @@ static void on_hashed(void *context, void *arg)
 	const int r = subtree_stat_regular(job->hash.tree, in->path, &in->st);
 
 	if (r < 0 && job->hash.verdict == HASH_DONE)
-		line_verdict_fail_job(&job->hash, r);
+		line_verdict_fail_job(&job->hash, r); /* it was read, but cannot be looked up now */
 	if (job->hash.verdict == HASH_DONE && matches(w, job)) {
 		memcpy(&in->md5, job->hash.digests[DIGEST_MD5], sizeof(in->md5));
 		in->crc = wire_u32(&crc);
@@ -170,6 +177,7 @@ static void verify_inputs(struct set_writer *w)
 
 	for (size_t i = 0; i < w->count; i++)
 		w->inputs[i].is_verified = false;
+	/* on_damage may repair the damaged files, which the next round then hashes again. */
 	for (unsigned round = 0; round == 0 || (round < ATTEMPTS && w->damaged_count > 0);
 	     round++) {
 		hash_inputs(w);
@@ -177,6 +185,7 @@ static void verify_inputs(struct set_writer *w)
 			w->options->on_damage(w->options->context, w->r, w->damaged,
 					      w->damaged_count);
 	}
+	/* PAR2 cannot hold empty files. Edited and missing files do not count as damage. */
 	for (size_t i = 0; i < w->count; i++) {
 		const struct input *in = &w->inputs[i];
 
@@ -191,6 +200,12 @@ static void verify_inputs(struct set_writer *w)
 
 /* --- Encoding. */
 
+static bool is_same_inode(const struct stat *a, const struct stat *b)
+{
+	return a->st_ino == b->st_ino && a->st_dev == b->st_dev;
+}
+
+/* Choose the block size and the number of recovery blocks for the verified inputs. */
 static struct set_geometry choose_geometry(const struct set_writer *w, uint32_t redundancy)
 {
 	struct set_geometry_file *files = mem_zalloc(w->count, sizeof(*files));
@@ -200,36 +215,36 @@ static struct set_geometry choose_geometry(const struct set_writer *w, uint32_t 
 		const struct stat *st = &w->inputs[i].st;
 
 		files[i] = (struct set_geometry_file){ .size = w->inputs[i].size, .links = 1 };
+		/* Count the earlier inputs that are hard links to this file. */
 		for (size_t n = 0; n < i; n++)
-			files[i].links += w->inputs[n].st.st_ino == st->st_ino &&
-					  w->inputs[n].st.st_dev == st->st_dev;
+			files[i].links += is_same_inode(&w->inputs[n].st, st) ? 1 : 0;
 	}
 	geometry = set_geometry_choose(files, w->count, redundancy);
 	mem_free(files);
 	return geometry;
 }
 
-/* Add an input to the PAR2 set. The start of its file is part of the file's ID. */
-static int add_file(struct draft *d, size_t place, struct err *err)
+/* Add the input with this index to the PAR2 set, with the MD5 of its first 16 KiB (md5_first). */
+static int add_file(struct draft *d, size_t index, struct err *err)
 {
-	const struct input *in = &d->w->inputs[place];
+	const struct input *in = &d->w->inputs[index];
 	struct span name = span_str(in->path + d->head.base.len);
 	struct slice_reader reader = SLICE_READER_INIT(&d->w->r->lines->tree, NULL);
 	struct par2_file *file = par2_add_file(d->set);
-	char first[PAR2_FIRST_BYTES];
+	char prefix[PAR2_FIRST_BYTES];
 	int r;
 
 	file->name = mem_copy(name.data, name.len);
 	file->size = in->size;
 	file->md5 = file->md5_first = in->md5;
-	(void)map_add(&d->places, name, place); /* the names are distinct */
-	if (in->size <= sizeof(first))
-		return 0;
-	r = slice_read(&reader, in->path, 0, in->size, first, sizeof(first));
+	(void)map_add(&d->places, name, index); /* the names are distinct */
+	if (in->size <= sizeof(prefix))
+		return 0; /* the prefix is the whole file */
+	r = slice_read(&reader, in->path, 0, in->size, prefix, sizeof(prefix));
 	slice_reader_release(&reader);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "%s", in->path);
-	file->md5_first = md5(span_of(first, sizeof(first)));
+	file->md5_first = md5(span_of(prefix, sizeof(prefix)));
 	return 0;
 }
 
@@ -255,8 +270,10 @@ static int confirm(void *context, struct err *err)
 		const struct input *in = input_of(d, file);
 		uint32_t crc = file->slices[0].crc;
 
+		/* Combine the CRCs of the blocks into that of the whole file. */
 		for (size_t i = 1; i < file->slice_count; i++)
 			crc = crc32_join(crc, file->slices[i].crc, block_size);
+		/* The last block is padded with zeros, so pad the verified CRC too. */
 		if (crc != crc_with_zeros(in->crc, file->slice_count * block_size - file->size))
 			return err_set(err, -EAGAIN, "%s changed while it was being read",
 				       in->path);
@@ -264,6 +281,7 @@ static int confirm(void *context, struct err *err)
 	return 0;
 }
 
+/* Append the packet that lists the names, digests and sizes of the set's files to `packet`. */
 static int build_member_packet(const struct draft *d, struct buf *packet)
 {
 	struct member_packet_entry *entries = mem_zalloc(d->w->count, sizeof(*entries));
@@ -285,6 +303,9 @@ static int build_member_packet(const struct draft *d, struct buf *packet)
 	return r < 0 ? r : buf_error(packet);
 }
 
+/*
+ * Encode the draft, and write its index file and its single volume, each led by the member packet.
+ */
 static int write_files(struct draft *d, const char *stem, struct err *err)
 {
 	const struct set_writer *w = d->w;
@@ -306,13 +327,17 @@ static int write_files(struct draft *d, const char *stem, struct err *err)
 					      .confirm = confirm,
 					      .context = d };
 
+	/* protect_write needs these in the order of the PAR2 files, not that of the inputs. */
 	for (size_t f = 0; f < w->count; f++) {
 		const struct input *in = input_of(d, &d->set->files[f]);
 
 		paths[f] = mem_copy(in->path, strlen(in->path));
 		memcpy(&stats[f], &in->st, sizeof(stats[f]));
 	}
-	r = r < 0 ? err_set_errno(err, r) : protect_write(&config, err);
+	if (r < 0) /* the member packet could not be built */
+		r = err_set_errno(err, r);
+	else
+		r = protect_write(&config, err);
 	for (size_t f = 0; f < w->count; f++)
 		mem_free(paths[f]);
 	buf_release(&packet);
@@ -328,6 +353,7 @@ static uint64_t size_at(const char *path)
 	return subtree_stat(&subtree_own, path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
+/* Add the set that has just been written to w->r, and count it in w->result. */
 static void add_to_inventory(struct set_writer *w, const struct draft *d, const char *stem)
 {
 	struct recovery *r = w->r;
@@ -360,6 +386,7 @@ static void add_to_inventory(struct set_writer *w, const struct draft *d, const 
 	set_links_add_live(r, set);
 }
 
+/* Write the verified inputs as one PAR2 set with a random name, and add it to the inventory. */
 static int encode_inputs(struct set_writer *w, uint32_t redundancy, struct err *err)
 {
 	struct set_geometry geometry = choose_geometry(w, redundancy);
@@ -404,12 +431,13 @@ struct set_writer *set_writer_new(struct recovery *r, const struct recovery_rene
 						 .out = &w->out,
 						 .context = w,
 						 .progress = options->progress,
+						 /* Each file is read twice. */
 						 .bytes_total = 2 * bytes };
 
 	w->r = r;
 	w->options = options;
 	w->result = result;
-	out_open(&w->out, -1);
+	out_open(&w->out, -1); /* the pool needs an output, but nothing is written */
 	w->pool = hash_pool_open(&config);
 	return w;
 }
@@ -421,10 +449,16 @@ void set_writer_free(struct set_writer *w)
 	mem_free(w);
 }
 
+/* Return whether an error of the encoding suggests that a file has changed, vanished or failed. */
+static bool may_be_input_error(int r)
+{
+	return r == -EAGAIN || file_is_absent(r) || r == -EIO || r == -EISDIR;
+}
+
 int set_write(struct set_writer *w, const uint32_t *lines, size_t count, uint32_t redundancy,
 	      struct err *err)
 {
-	int r = -EAGAIN;
+	int r = -EAGAIN; /* so that the first attempt is made */
 
 	assert(count <= LIMIT_SET_MEMBERS);
 	w->count = count;
@@ -434,10 +468,8 @@ int set_write(struct set_writer *w, const uint32_t *lines, size_t count, uint32_
 		w->inputs[i] =
 			(struct input){ .line = line, .path = path_strip_dot(line->name).data };
 	}
-	/* After these errors, verifying again shows which file has changed, vanished or failed. */
-	for (unsigned attempt = 0;
-	     attempt < ATTEMPTS && (r == -EAGAIN || file_is_absent(r) || r == -EIO || r == -EISDIR);
-	     attempt++) {
+	/* If an input spoils the encoding, verifying again finds it and leaves it out. */
+	for (unsigned attempt = 0; attempt < ATTEMPTS && may_be_input_error(r); attempt++) {
 		verify_inputs(w);
 		if (w->count == 0)
 			return 0;
