@@ -100,22 +100,27 @@ static enum listing look_up(struct alias_search *s, struct span component)
 	return *map_find(&s->entries, directory) ? LISTING_LACKS_ENTRY : LISTING_FAILED;
 }
 
-/* Find out whether a name is missing or respelled. */
+/*
+ * Find out whether a listed file is missing, or else whether its name or one of its directories is
+ * "respelled": the file exists, but the parent's listing lacks that exact spelling.
+ */
 static void examine(struct alias_search *s, struct listed_name *item)
 {
 	const char *path = set_path(s, item->name);
 	struct span rest = span_from(buf_span(&s->path), strlen(s->base)), component;
-	enum listing last = LISTING_HAS_ENTRY;
+	enum listing last_listing = LISTING_HAS_ENTRY;
 	bool has_unlisted_directory = false;
 	struct stat st;
 
+	/* Look up each component. When another follows, the previous one was a directory. */
 	while (span_cut(&rest, '/', &component)) {
-		has_unlisted_directory |= last == LISTING_LACKS_ENTRY;
-		last = look_up(s, component);
+		has_unlisted_directory |= last_listing == LISTING_LACKS_ENTRY;
+		last_listing = look_up(s, component);
 	}
-	item->is_missing =
-		last != LISTING_HAS_ENTRY && file_is_absent(subtree_lstat(s->tree, path, &st));
-	item->has_respelled_name = !item->is_missing && last == LISTING_LACKS_ENTRY;
+	/* Ask the file system only if the listing does not show the name. */
+	item->is_missing = last_listing != LISTING_HAS_ENTRY &&
+			   file_is_absent(subtree_lstat(s->tree, path, &st));
+	item->has_respelled_name = !item->is_missing && last_listing == LISTING_LACKS_ENTRY;
 	item->has_respelled_directory = !item->is_missing && has_unlisted_directory;
 }
 
@@ -133,13 +138,14 @@ static void read_stamp(struct alias_search *s, struct listed_name *item)
 }
 
 /*
- * Group the files by size and mtime and, if by_file_name is set, by their file names. In a group
- * that has a respelled name, give each member one with another checksum as its alias.
+ * Group the files by size and mtime and, if by_file_name is set, also by their last component. If a
+ * group has a respelled path, its members may be one file. Give each of them a member with
+ * different contents, if there is one, as its possible alias (`other`).
  */
 static void pair_up(struct aliases *a, bool by_file_name)
 {
 	struct alias_group *groups = mem_zalloc(a->count, sizeof(*groups)); /* by first member */
-	size_t *firsts = mem_zalloc(a->count, sizeof(*firsts));
+	size_t *first_index = mem_zalloc(a->count, sizeof(*first_index));
 	struct buf key = BUF_INIT(SIZE_MAX / 2);
 	struct map keys;
 
@@ -147,32 +153,36 @@ static void pair_up(struct aliases *a, bool by_file_name)
 	for (size_t i = 0; i < a->count; i++) {
 		const struct listed_name *item = &a->items[i];
 		struct alias_group *group;
+		bool starts_group;
 
 		buf_reset(&key);
 		buf_add(&key, span_of(&item->stamp, sizeof(item->stamp)));
 		buf_add_str(&key, by_file_name ? path_name(item->name) : "");
-		firsts[i] = !item->is_regular || map_add(&keys, buf_span(&key), i)
-				    ? i
-				    : *map_find(&keys, buf_span(&key));
-		group = &groups[firsts[i]];
-		group->first = &a->items[firsts[i]];
+		/* An item starts a group if its key is new, or if it is no regular file. */
+		starts_group = !item->is_regular || map_add(&keys, buf_span(&key), i);
+		first_index[i] = starts_group ? i : *map_find(&keys, buf_span(&key));
+		group = &groups[first_index[i]];
+		group->first = &a->items[first_index[i]];
+		/* Remember one member whose contents differ from those of the first. */
 		if (group->different == NULL && item->checksum != group->first->checksum)
 			group->different = item;
 		group->has_respelled |=
 			by_file_name ? item->has_respelled_directory : item->has_respelled_name;
 	}
 	for (size_t i = 0; i < a->count; i++) {
-		const struct alias_group *group = &groups[firsts[i]];
+		const struct alias_group *group = &groups[first_index[i]];
 		struct listed_name *item = &a->items[i];
 
-		if (group->has_respelled && group->different != NULL)
-			item->other = (item->checksum == group->first->checksum ? group->different
-										: group->first)
-					      ->name;
+		if (!group->has_respelled || group->different == NULL)
+			continue;
+		if (item->checksum == group->first->checksum)
+			item->other = group->different->name;
+		else
+			item->other = group->first->name;
 	}
 	map_release(&keys);
 	buf_release(&key);
-	mem_free(firsts);
+	mem_free(first_index);
 	mem_free(groups);
 }
 
@@ -210,7 +220,7 @@ void aliases_search(struct aliases *a, const struct subtree *tree, const char *b
 
 	map_init(&s.entries, a->seed);
 	for (size_t i = 0; i < a->count; i++) {
-		a->items[i].name = a->indexes.entries[i].key.data;
+		a->items[i].name = a->indexes.entries[i].key.data; /* the map owns the names */
 		examine(&s, &a->items[i]);
 		has_respelled |=
 			a->items[i].has_respelled_name || a->items[i].has_respelled_directory;
@@ -219,8 +229,8 @@ void aliases_search(struct aliases *a, const struct subtree *tree, const char *b
 	if (has_respelled) {
 		for (size_t i = 0; i < a->count; i++)
 			read_stamp(&s, &a->items[i]);
-		pair_up(a, false);
-		pair_up(a, true);
+		pair_up(a, false); /* for respelled file names */
+		pair_up(a, true); /* for respelled directories, with equal file names */
 	}
 	buf_release(&s.path);
 	mem_free(prefix);
@@ -231,9 +241,11 @@ int aliases_check(const struct aliases *a, const char *name, struct err *err)
 	const uint64_t *index = map_find(&a->indexes, span_str(name));
 	const struct listed_name *item = index == NULL ? NULL : &a->items[*index];
 
-	if (item == NULL || (item->other == NULL && !item->is_missing))
-		return 0;
-	if (item->other == NULL)
+	if (item == NULL)
+		return 0; /* the name is not listed */
+	if (item->other == NULL && !item->is_missing)
+		return 0; /* it existed during the search, and has no possible alias */
+	if (item->other == NULL) /* it was missing during the search */
 		return err_set_hinted(
 			err, -ENOTUNIQ,
 			"it has appeared during this run, perhaps under another listed name",

@@ -43,7 +43,10 @@ void directory_batch_free(struct directory_batch *b)
 	mem_free(b);
 }
 
-/* Count a new entry of the directory `fd`, and return whether directory_batch_sync covers it. */
+/*
+ * Count a new subdirectory of the directory `fd`. Return true if the final syncfs of
+ * directory_batch_sync will make it durable, or false if the caller must sync `fd` now.
+ */
 static bool defer_sync(struct directory_batch *b, int fd)
 {
 	struct stat st;
@@ -54,7 +57,10 @@ static bool defer_sync(struct directory_batch *b, int fd)
 	pthread_mutex_lock(&b->lock);
 	b->count++;
 	if (b->fd < 0 && file_batch_prefers_syncfs(fd, b->count)) {
-		/* syncfs reports the errors that have occurred since its descriptor was opened. */
+		/*
+		 * Defer the syncs on this file system from now on. Keep this descriptor, because
+		 * syncfs reports only the errors since its descriptor was opened.
+		 */
 		b->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 		b->device = st.st_dev;
 	}
@@ -68,8 +74,10 @@ int directory_batch_create(struct directory_batch *b, const struct subtree *tree
 {
 	const int path_fd = subtree_open_parent(tree, path);
 	const int fd = path_fd < 0 ? path_fd : fd_open_at(path_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-	int r = fd < 0 ? fd : mkdirat(fd, path_name(path), mode) < 0 ? -errno : 0;
+	int r = fd;
 
+	if (fd >= 0)
+		r = mkdirat(fd, path_name(path), mode) < 0 ? -errno : 0;
 	if (r == 0 && !defer_sync(b, fd))
 		r = fd_sync(fd);
 	fd_release(fd);

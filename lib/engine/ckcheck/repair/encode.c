@@ -42,10 +42,14 @@ struct share {
 	const struct gf16_sums *sums; /* NULL for the callback */
 	size_t first, end; /* the range of sums */
 	size_t at, size; /* the range of bytes in each */
-	const struct encode_job *r;
+	const struct encode_job *job;
 	const struct batch *batch;
 };
 
+/*
+ * Compute one thread's share of the sums: s->size bytes at offset s->at of the outputs from
+ * s->first to s->end - 1. `part` describes only that range of the whole operation.
+ */
 static void add_share(const struct share *s)
 {
 	const size_t count = s->end - s->first;
@@ -76,8 +80,8 @@ static void work(void *context, void *job, unsigned thread)
 	if (s->sums != NULL)
 		add_share(s);
 	else
-		s->r->loaded(s->r->context, b->first, b->inputs, b->sums.input_count, b->at,
-			     b->sums.size);
+		s->job->loaded(s->job->context, b->first, b->inputs, b->sums.input_count, b->at,
+			       b->sums.size);
 }
 
 static void ignore(void *context, void *job)
@@ -87,20 +91,26 @@ static void ignore(void *context, void *job)
 }
 
 /*
- * Divide the work into strips of bytes, because a kernel then reads and converts each input only
- * once. If the regions are too short for that, also divide the sums.
+ * Divide the computation of `count` sums into jobs for the pool. Prefer strips of bytes, because
+ * each input is then read and converted only once. If there would be too few strips to occupy all
+ * threads, also divide the sums into groups.
  */
 static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
 	const size_t shares = SHARES * (size_t)thread_pool_size(pool);
-	size_t width = (sums->size / shares / STRIP_ALIGNMENT + 1) * STRIP_ALIGNMENT, groups = 1;
+	size_t strip_size = (sums->size / shares / STRIP_ALIGNMENT + 1) * STRIP_ALIGNMENT;
+	size_t groups = 1;
 
-	if (width < STRIP_BYTES_MIN) {
-		width = STRIP_BYTES_MIN;
-		groups = thread_pool_size(pool) / (sums->size / width + 1);
-		groups = groups < 1 ? 1 : groups > count ? count : groups;
+	if (strip_size < STRIP_BYTES_MIN) {
+		strip_size = STRIP_BYTES_MIN;
+		/* The threads divided by the number of strips. */
+		groups = thread_pool_size(pool) / (sums->size / strip_size + 1);
+		if (groups < 1)
+			groups = 1;
+		else if (groups > count)
+			groups = count;
 	}
-	for (size_t at = 0; at < sums->size; at += width) {
+	for (size_t at = 0; at < sums->size; at += strip_size) {
 		for (size_t i = 0; i < groups; i++) {
 			struct share *s = thread_pool_job(pool);
 			size_t left = sums->size - at;
@@ -109,7 +119,7 @@ static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_
 					     .first = count * i / groups,
 					     .end = count * (i + 1) / groups,
 					     .at = at,
-					     .size = left < width ? left : width };
+					     .size = left < strip_size ? left : strip_size };
 			thread_pool_submit(pool);
 		}
 	}
@@ -123,7 +133,7 @@ void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t c
 
 /* The state of one encode_run. */
 struct columns {
-	const struct encode_job *r;
+	const struct encode_job *job;
 	struct thread_pool *pool;
 	uint16_t *constants;
 	char **sums, *sum_buffer;
@@ -135,42 +145,46 @@ struct columns {
 static void submit_batch(struct columns *c, struct batch *b)
 {
 	thread_pool_drain(c->pool);
-	if (c->r->loaded != NULL) {
+	if (c->job->loaded != NULL) {
 		struct share *s = thread_pool_job(c->pool);
 
-		*s = (struct share){ .r = c->r, .batch = b };
+		*s = (struct share){ .job = c->job, .batch = b };
 		thread_pool_submit(c->pool);
 	}
-	submit(c->pool, &b->sums, c->r->sum_count);
+	submit(c->pool, &b->sums, c->job->sum_count);
 }
 
-/* Fill a batch, starting at *slice and advancing it. Return 0 or a negative errno. */
+/*
+ * Load bytes [at, at + size) of up to ENCODE_BATCH slices into `b`, with their Reed-Solomon
+ * factors. Start at *slice, and advance it. Return 0 or a negative errno.
+ */
 static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
 {
-	const struct encode_job *job = c->r;
+	const struct encode_job *job = c->job;
 	struct gf16_sums *sums = &b->sums;
-	int n = 0;
+	int result = 0;
 
 	b->first = *slice;
 	b->at = at;
 	sums->size = size;
 	sums->input_count = 0;
-	for (; *slice < job->slice_count && sums->input_count < ENCODE_BATCH && n >= 0; ++*slice) {
-		n = job->load(job->context, *slice, at, b->buffer + sums->input_count * c->size,
-			      size);
-		if (n <= 0)
-			continue;
+	for (; *slice < job->slice_count && sums->input_count < ENCODE_BATCH && result >= 0;
+	     ++*slice) {
+		result = job->load(job->context, *slice, at,
+				   b->buffer + sums->input_count * c->size, size);
+		if (result <= 0)
+			continue; /* 0 omits the slice, and an error ends the loop */
 		reed_solomon_factors(c->constants[*slice], job->exponents, job->sum_count,
 				     b->factors + sums->input_count * job->sum_count);
 		sums->input_count++;
 	}
-	return n < 0 ? n : 0;
+	return result < 0 ? result : 0;
 }
 
 /* Compute the sums of one column, and pass them to the `done` callback. */
 static int add_column(struct columns *c, uint64_t at, size_t size)
 {
-	const struct encode_job *job = c->r;
+	const struct encode_job *job = c->job;
 	size_t slice = 0;
 	int result = 0;
 
@@ -196,9 +210,13 @@ static size_t column_size(const struct encode_job *job)
 	return job->slice_size < size ? (size_t)job->slice_size : size;
 }
 
+/*
+ * Allocate the buffers for one column: a sum for each exponent, and two batches of inputs, so that
+ * one can be loaded while the other is processed.
+ */
 static void open_columns(struct columns *c)
 {
-	const struct encode_job *job = c->r;
+	const struct encode_job *job = c->job;
 
 	c->constants = mem_zalloc(job->slice_count, sizeof(*c->constants));
 	reed_solomon_constants(c->constants, job->slice_count);
@@ -238,7 +256,7 @@ int encode_run(const struct encode_job *job)
 					     .job_size = sizeof(struct share),
 					     .work = work,
 					     .done = ignore };
-	struct columns c = { .r = job, .size = column_size(job) };
+	struct columns c = { .job = job, .size = column_size(job) };
 	int result = 0;
 
 	c.pool = thread_pool_open(&config);

@@ -85,11 +85,17 @@ void file_batch_commit(struct file_batch_item *items, size_t count)
 	const bool uses_syncfs = count > 0 && file_batch_prefers_syncfs(items[0].file->fd, count);
 	int r = uses_syncfs ? file_batch_syncfs(items[0].file->fd) : 0;
 
+	/* First make the data durable, then link the names, and then make the names durable. */
 	for (size_t i = 0; i < count; i++) {
 		const int fd = items[i].file->fd;
 
 		/* Before Linux 5.8, only the file's own descriptor reports a failed write. */
-		items[i].error = r < 0 ? r : uses_syncfs ? fd_write_out(fd, 0, 0) : fd_sync(fd);
+		if (r < 0)
+			items[i].error = r;
+		else if (uses_syncfs)
+			items[i].error = fd_write_out(fd, 0, 0); /* all of it, to get its error */
+		else
+			items[i].error = fd_sync(fd);
 	}
 	for (size_t i = 0; i < count; i++)
 		if (items[i].error == 0)

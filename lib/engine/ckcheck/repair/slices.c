@@ -17,9 +17,12 @@
 int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
 	       size_t size)
 {
-	size_t wanted = offset >= end ? 0 : end - offset < size ? (size_t)(end - offset) : size;
+	size_t wanted = 0; /* the part of `size` that lies before `end` */
 	int64_t n = 0;
 
+	if (offset < end)
+		wanted = end - offset < size ? (size_t)(end - offset) : size;
+	/* Open the file, unless it is the one that is open already. */
 	if (wanted > 0 && (r->path == NULL || strcmp(r->path, path) != 0)) {
 		slice_reader_release(r);
 		r->fd = subtree_open_regular(r->tree, path, NULL);
@@ -44,19 +47,22 @@ void slice_reader_release(struct slice_reader *r)
 	r->path = NULL;
 }
 
-/* The final chaining value of MD5 is its digest, so `results` holds either. */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
 		 size_t size, uint64_t slice_size)
 {
 	struct digest_stream streams[SLICES_BATCH];
 	struct digest_piece pieces[SLICES_BATCH] = { 0 };
 
+	/*
+	 * Between calls, results[i].md5 holds the internal state of the MD5. After the last call,
+	 * that state is the digest.
+	 */
 	for (size_t i = 0; i < count; i++) {
 		streams[i] = (struct digest_stream){ .size = at };
 		memcpy(streams[i].words, &results[i].md5, sizeof(struct md5));
 		pieces[i] = (struct digest_piece){ .bytes = span_of(rows[i], size),
 						   .stream = &streams[i] };
-		if (at + size == slice_size)
+		if (at + size == slice_size) /* the last piece */
 			pieces[i].result = (uint8_t *)&results[i].md5;
 	}
 	digest_many(DIGEST_MD5, pieces, count);
