@@ -125,7 +125,10 @@ enum {
 	GROUP_UNVERIFIED /* after group_unverified, only the arrivals */
 };
 
-/* Among rechecks, the most recently changed file is the most likely to have been dealt with. */
+/*
+ * Return the sort key of a file for the queue: its group, and a time that orders it within the
+ * group. For a file that was OK, that is when it was last verified.
+ */
 static struct place place_of(const struct scrub *s, size_t index)
 {
 	const struct manifest_edit_line *line = &s->lines.items[index];
@@ -133,11 +136,18 @@ static struct place place_of(const struct scrub *s, size_t index)
 	struct place p = { .group = GROUP_OLD, .time = line->verified_s, .line = (uint32_t)index };
 
 	if (condition != CONDITION_GOOD) {
+		/*
+		 * A recheck. The most recently changed file is the most likely to have been fixed,
+		 * so invert the ctime to sort it first.
+		 */
 		p.group = line_verdict_is_failure(condition) ? GROUP_FAILED : GROUP_CHANGED;
 		p.time = ~s->files[index].ctime_s;
 		return p;
 	}
-	/* A line whose algorithm is unavailable is never verified, and must not block the queue. */
+	/*
+	 * Use the latest verification among the file's lines. A line whose algorithm is unavailable
+	 * is never verified, and must not keep the file at the head of the queue.
+	 */
 	for (size_t i = line->next; i != 0; i = s->lines.items[i].next)
 		if (s->lines.items[i].verified_s > p.time)
 			p.time = s->lines.items[i].verified_s;
@@ -159,7 +169,11 @@ static int compare_places(const void *a, const void *b)
 	return x->line < y->line ? -1 : x->line > y->line;
 }
 
-/* Give a file a place. `inodes` maps the files that have hard links to the places they share. */
+/*
+ * Append the sort key ("place") of a file to `places`. Hard links to one file share a place, which
+ * `inodes` finds. The most urgent name holds it, and the others are chained to that name through
+ * next_name, which is a line index plus 1.
+ */
 static void add_place(struct scrub *s, struct place *places, struct map *inodes, size_t index,
 		      const struct stat *st)
 {
@@ -167,16 +181,17 @@ static void add_place(struct scrub *s, struct place *places, struct map *inodes,
 	const struct place own = place_of(s, index);
 	struct place *shared;
 
+	/* A file with one name, or the first name of its inode, gets a new place. */
 	if (st->st_nlink < 2 || map_add(inodes, span_of(key, sizeof(key)), s->queue_count)) {
 		s->bytes += s->files[index].size;
 		places[s->queue_count++] = own;
 		return;
 	}
 	shared = &places[*map_find(inodes, span_of(key, sizeof(key)))];
-	if (compare_places(&own, shared) < 0) {
+	if (compare_places(&own, shared) < 0) { /* this name becomes the head of the chain */
 		s->files[index].next_name = shared->line + 1;
 		*shared = own;
-	} else {
+	} else { /* insert it after the head */
 		s->files[index].next_name = s->files[shared->line].next_name;
 		s->files[shared->line].next_name = own.line + 1;
 	}
@@ -195,7 +210,11 @@ static uint64_t find_arrival_time(const struct scrub *s, const struct place *pla
 	return created_s <= clock_wall_ms() / 1000 ? num_max(oldest_s, created_s) : oldest_s;
 }
 
-/* Shuffle the unverified files, and move all but the arrivals to the old files. */
+/*
+ * Put the files that were never verified into random order, and move all but the recent arrivals to
+ * the group of old files. Without a budget, all files are read, so there is no shuffling and no
+ * group of arrivals.
+ */
 static void group_unverified(const struct scrub *s, struct place *places)
 {
 	const bool has_budget = s->unit != UNIT_NONE;
@@ -223,6 +242,7 @@ void schedule_build(struct scrub *s)
 	map_init(&inodes, 0);
 	subtree_cursor_init(&cursor, &s->lines.tree);
 	if (s->config->budget != NULL)
+		/* Ensure that this run's verifications will sort after all earlier ones. */
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
 		if (!s->files[i].is_selected || s->lines.items[i].is_symlink)
@@ -241,8 +261,9 @@ void schedule_build(struct scrub *s)
 	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));
 	for (size_t i = 0; i < s->queue_count; i++) {
 		s->queue[i] = places[i].line;
-		s->recheck_count += places[i].group < GROUP_OLD;
-		s->arrival_count += places[i].group == GROUP_UNVERIFIED;
+		/* The groups before GROUP_OLD are rechecks; the unverified are arrivals. */
+		s->recheck_count += places[i].group < GROUP_OLD ? 1 : 0;
+		s->arrival_count += places[i].group == GROUP_UNVERIFIED ? 1 : 0;
 	}
 	mem_free(places);
 }
@@ -273,15 +294,18 @@ static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
 	const uint64_t spent = spent_of(s, c->bytes);
 
 	if (s->unit == UNIT_NONE)
-		return c->position < s->queue_count;
+		return c->position < s->queue_count; /* there is no budget */
+	/* The first recheck is always read; the others only within half of the budget. */
 	if (c->position > 0 && c->position < s->recheck_count && spent >= (s->budget + 1) / 2)
 		c->position = s->recheck_count;
 	if (c->position == s->queue_count - s->arrival_count)
-		return false;
+		return false; /* only arrivals are left */
+	/* This is a recheck, or the first old file, which is always read so as to make progress. */
 	if (c->position <= s->recheck_count) {
 		c->recheck_spent = spent;
 		return true;
 	}
+	/* If arrivals are waiting, old files get only half of the time that the rechecks left. */
 	if (s->unit == UNIT_MS && c->arrivals < s->arrival_count)
 		return spent < (c->recheck_spent + s->budget) / 2;
 	return spent < s->budget;

@@ -15,6 +15,7 @@
 
 #include "base/banned.h"
 
+/* Verify one listed symbolic link. With --restore, recreate it if it differs and that is safe. */
 static void check_one(struct scrub *s, size_t index)
 {
 	struct manifest_edit *edit = &s->lines;
@@ -29,7 +30,10 @@ static void check_one(struct scrub *s, size_t index)
 		log_error("cannot restore %s: another user can change %s or its state", line->name,
 			  edit->name);
 	} else if (line->stamp.access.mode == 0 && geteuid() == 0) {
-		/* Programs trust root's links, and a user may have chosen this target. */
+		/*
+		 * Without a recorded owner (mode 0), the link would belong to root. Programs trust
+		 * root's links, and a user may have chosen this target.
+		 */
 		log_error_hint(LOG_TEXT("cannot restore %s: its owner is not recorded", line->name),
 			       "copy the link with 'cp -a'");
 	} else if (restore_symlink(&edit->tree, line->name, manifest_edit_target(line),
