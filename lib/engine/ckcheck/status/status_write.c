@@ -46,6 +46,10 @@ static const char *const failure_names[CONDITION_COUNT + 1] = {
 	[CONDITION_UNREADABLE] = "unreadable",
 };
 
+/*
+ * Return the table of all status fields. Each entry has the name for text and JSON, the name and
+ * help text of the metric, the kind, and then the value as a number or else as a ratio.
+ */
 static struct fields fields_of(const struct archive_status *s)
 {
 	const struct archive_history *h = &s->lines->history;
@@ -185,6 +189,7 @@ void status_write_metrics(const struct archive_status *s, enum nagios level,
 {
 	const struct metrics_label labels[] = { { .name = "manifest", .value = edit->path },
 						{ .name = "state", .value = edit->state } };
+	const size_t label_count = sizeof(labels) / sizeof(labels[0]);
 	struct buf text = BUF_INIT(METRICS_BYTES_MAX);
 	struct metrics_writer w = { .out = &text, .tool = "ckcheck" };
 	struct fields fields = { .items[0].name = NULL };
@@ -192,14 +197,14 @@ void status_write_metrics(const struct archive_status *s, enum nagios level,
 	if (s != NULL)
 		fields = fields_of(s);
 	metrics_begin(&w, "health", METRICS_GAUGE, "0 ok, 1 warning, 2 critical, 3 unknown.");
-	metrics_sample(&w, labels, 2, level);
+	metrics_sample(&w, labels, label_count, level);
 	for (const struct field *f = fields.items; f->name != NULL; f++) {
 		metrics_begin(&w, f->metric,
 			      f->kind == FIELD_COUNTER ? METRICS_COUNTER : METRICS_GAUGE, f->help);
 		if (f->kind == FIELD_RATIO)
-			metrics_sample_ratio(&w, labels, 2, f->ratio);
+			metrics_sample_ratio(&w, labels, label_count, f->ratio);
 		else
-			metrics_sample(&w, labels, 2, f->number);
+			metrics_sample(&w, labels, label_count, f->number);
 	}
 	out_add(out, buf_span(&text));
 	buf_release(&text);
@@ -217,6 +222,7 @@ void status_write_nagios(const struct archive_status *s, struct out *out)
 	buf_addf(&line, "%llu file%s, %.1f%% verified in %d days, %.1f%% redundancy left |",
 		 (unsigned long long)s->files, num_plural(s->files), 100 * s->recent_ratio,
 		 STATUS_RECENT_DAYS, s->recovery.redundancy_left);
+	/* The performance data follows the bar. It omits times, and marks counters with "c". */
 	for (const struct field *f = fields.items; f->name != NULL; f++)
 		if (f->kind == FIELD_RATIO)
 			buf_addf(&line, " %s=%.3f%%", f->name, 100 * f->ratio);
@@ -249,10 +255,10 @@ void status_write_sets(const struct recovery *r, bool is_json, struct out *out)
 
 		for (size_t n = 0; n < set->member_count; n++)
 			bytes += set->members[n].size;
-		base.len -= base.len > 1; /* the final slash */
+		base.len -= base.len > 1 ? 1 : 0; /* drop the final slash, except from "/" */
 		row_open(&row, out, is_json ? ROW_JSON : ROW_TABLE);
 		row_text(&row, "path", span_str(set->path));
-		if (set->member_count == 0)
+		if (set->member_count == 0) /* its list of files is unreadable */
 			row_nothing(&row, "base");
 		else
 			row_text(&row, "base", base.len == 0 ? SPAN_LITERAL(".") : base);
