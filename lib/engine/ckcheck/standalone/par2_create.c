@@ -44,7 +44,7 @@ struct protect {
 	char directory[PATH_MAX]; /* absolute path of the base directory */
 	struct subtree tree; /* the base directory */
 	/* The directory of the current operand, or the operand itself if it is a directory. */
-	char real[PATH_MAX]; /* its absolute path, without links */
+	char real_prefix[PATH_MAX]; /* its absolute path, without links */
 	size_t prefix_size; /* the length of its spelling in the paths of its files */
 	struct map names; /* name -> index into stats */
 	struct stat *stats; /* taken before reading */
@@ -62,13 +62,14 @@ static void reject_file(struct protect *p, const char *path, const char *why, co
 }
 
 /*
- * Resolve the directory with which the paths of an operand's files begin. This is done only once,
- * because the directories below it may be renamed during the walk.
+ * Resolve the first `size` bytes of `path`, the directory with which the paths of an operand's
+ * files begin, into p->real_prefix. This is done only once, because the directories below it may be
+ * renamed during the walk. Return false after logging an error.
  */
 static bool resolve_prefix(struct protect *p, const char *path, size_t size)
 {
 	char *prefix = size == 0 ? mem_copy(".", 1) : mem_copy(path, size);
-	int error = realpath(prefix, p->real) == NULL ? -errno : 0;
+	int error = realpath(prefix, p->real_prefix) == NULL ? -errno : 0;
 	struct err err;
 
 	mem_free(prefix);
@@ -86,7 +87,8 @@ static bool resolve_prefix(struct protect *p, const char *path, size_t size)
 static char *name_of(const struct protect *p, const char *path)
 {
 	const char *rest = path + p->prefix_size;
-	char *full = path_join(span_str(p->real), span_str(rest + strspn(rest, "/"))), *name = NULL;
+	char *full = path_join(span_str(p->real_prefix), span_str(rest + strspn(rest, "/")));
+	char *name = NULL;
 	size_t size = strcmp(p->directory, "/") == 0 ? 0 : strlen(p->directory);
 
 	if (strncmp(full, p->directory, size) == 0 && full[size] == '/')
@@ -95,6 +97,10 @@ static char *name_of(const struct protect *p, const char *path)
 	return name;
 }
 
+/*
+ * Add a regular file to the set. Skip it if it is empty or has been added already, and reject it if
+ * it is outside the base directory or the set is full.
+ */
 static void add_file(struct protect *p, const char *path, const struct stat *st)
 {
 	char *name = name_of(p, path);
@@ -117,7 +123,7 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 		memcpy(&p->stats[index], st, sizeof(*st));
 		file_access_make_plain(&p->tree, path, &p->stats[index]);
 		p->bytes += file->size;
-		return;
+		return; /* the set now owns `name` */
 	}
 	mem_free(name);
 }
@@ -130,6 +136,7 @@ static bool add_walked(void *context, const char *path, const struct stat *st)
 	return p->code == EXIT_YES;
 }
 
+/* Add the file that an operand names, or with -r the files below a directory. */
 static void add_operand(struct protect *p, const char *path)
 {
 	struct walk_config walk_config = {
@@ -144,6 +151,7 @@ static void add_operand(struct protect *p, const char *path)
 		reject_file(p, path, err.text, err.hint, exit_from_errno(error));
 	} else if (S_ISREG(st.st_mode) && subtree_lstat(&subtree_named, path, &st) == 0 &&
 		   S_ISLNK(st.st_mode)) {
+		/* stat has found a regular file, but lstat shows that a link leads to it. */
 		reject_file(p, path, "is a symbolic link, and a repair follows none",
 			    "protect its target", EXIT_USAGE);
 	} else if (S_ISREG(st.st_mode)) {
@@ -154,7 +162,7 @@ static void add_operand(struct protect *p, const char *path)
 	} else if (!p->config->is_recursive) {
 		reject_file(p, path, "is a directory", "use -r to include its files", EXIT_IO);
 	} else if (resolve_prefix(p, path, strlen(path))) {
-		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports an error */
+		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports any error */
 		walk(path, &walk_config);
 		if (walk_config.links_skipped > 0)
 			log_warning("symbolic links skipped: %llu",
@@ -181,6 +189,7 @@ static uint64_t count_slices(const struct par2_set *set, uint64_t slice_size)
 static uint64_t choose_slice_size(const struct protect *p)
 {
 	const uint64_t unit = BLOCK_BYTES_MIN;
+	/* All sizes are rounded up to a multiple of `unit`. */
 	uint64_t size = (p->bytes / BLOCKS + unit) / unit * unit;
 
 	while (size > unit && count_slices(p->set, size) * size > p->bytes + p->bytes / 8) {
@@ -258,6 +267,7 @@ static size_t recovery_count(const struct protect *p)
 	return count == 0 ? 1 : (size_t)count;
 }
 
+/* Hash the collected files, and write the set's index file and volumes. Log any error. */
 static enum exit_code write_set(struct protect *p, const char *stem)
 {
 	/* Each file is read twice: once for its MD5, and once slice by slice. */
@@ -278,6 +288,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	p->paths = mem_zalloc(p->set->file_count, sizeof(*p->paths));
 	make_paths(p);
 	progress_start(&progress, (enum progress_mode)p->config->progress);
+	/* The set's IDs depend on the hashes of the files' first 16 KiB, so those come first. */
 	if (protect_hash_first(p->set, &p->tree, p->paths, p->config->jobs, &progress)) {
 		par2_seal(p->set);
 		make_paths(p); /* sealing has reordered the files */
@@ -286,6 +297,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 		write_config.paths = p->paths;
 		write_config.recovery_count = recovery_count(p);
 		r = protect_write(&write_config, &err);
+		/* If the write failed before `confirm` waited for the hashes, cancel them. */
 		if (p->hash != NULL)
 			(void)protect_hash_end(p->hash, false);
 		if (r < 0)
@@ -300,27 +312,31 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 static enum exit_code check_names_unused(const char *stem)
 {
 	size_t count;
-	int r;
+	int list_error;
 	struct err err;
-	char **there = volumes_list(&subtree_own, stem, &count, &r);
+	char **existing = volumes_list(&subtree_own, stem, &count, &list_error);
 
 	if (count > 0)
 		log_error_hint(
-			LOG_TEXT("cannot create the set: %s exists", there[0]),
+			LOG_TEXT("cannot create the set: %s exists", existing[0]),
 			"choose another name with -o; or run 'ckcheck check' on the old set, and "
 			"only if all files are intact, remove it with all its volumes, because a "
 			"new set cannot repair earlier damage");
 	for (size_t i = 0; i < count; i++)
-		mem_free(there[i]);
-	mem_free(there);
-	/* After EACCES, creating the set fails too, and gives the precise reason. */
-	if (count > 0 || !subtree_is_unknown(r) || r == -EACCES)
+		mem_free(existing[i]);
+	mem_free(existing);
+	/*
+	 * The question is settled if a volume was found, or if the listing had no error that leaves
+	 * doubt. EACCES is let through, because creating the set then fails with a precise reason.
+	 */
+	if (count > 0 || !subtree_is_unknown(list_error) || list_error == -EACCES)
 		return count > 0 ? EXIT_NO : EXIT_YES;
-	(void)subtree_explain(&err, r);
+	(void)subtree_explain(&err, list_error);
 	log_error_cause(&err, "cannot list the directory of %s", stem);
-	return exit_from_errno(r);
+	return exit_from_errno(list_error);
 }
 
+/* Collect the files that the operands name, and write their set unless one was rejected. */
 static enum exit_code protect_operands(struct protect *p, struct opt_operands operands,
 				       const char *stem)
 {
@@ -355,11 +371,12 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 	while (name.len > 1 && name.data[name.len - 1] == '/')
 		name.len--;
 	named = mem_copy(name.data, name.len);
+	/* Strip ".par2" and a volume number from -o, but use an operand's name as it is. */
 	stem = c->output != NULL ? volumes_stem(named) : mem_copy(named, name.len);
 	mem_free(named);
 	if (c->directory == NULL)
 		return stem;
-	absolute = sidecars_path(stem, "");
+	absolute = sidecars_path(stem, ""); /* with no suffix, this makes it absolute */
 	mem_free(stem);
 	return absolute;
 }
@@ -385,8 +402,8 @@ enum exit_code par2_create(const struct protect_config *config, struct opt_opera
 {
 	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
 	char *stem = choose_stem(p.config, operands);
-	char *directory = stem == NULL ? NULL : path_dir(stem);
-	struct chdir_scope visit = { .left = -1 };
+	char *output_directory = stem == NULL ? NULL : path_dir(stem);
+	struct chdir_scope working_directory = { .left = -1 };
 	enum exit_code code = EXIT_USAGE;
 
 	p.set = par2_new();
@@ -395,10 +412,11 @@ enum exit_code par2_create(const struct protect_config *config, struct opt_opera
 		code = check_names_unused(stem);
 	if (code == EXIT_YES) {
 		code = EXIT_NO_INPUT;
-		if (chdir_enter(&visit, p.config->directory, &subtree_named) &&
-		    open_base(&p, p.config->directory != NULL ? "." : directory))
+		/* The base directory is that of -C, which is entered here, or else the output's. */
+		if (chdir_enter(&working_directory, p.config->directory, &subtree_named) &&
+		    open_base(&p, p.config->directory != NULL ? "." : output_directory))
 			code = protect_operands(&p, operands, stem);
-		chdir_leave(&visit);
+		chdir_leave(&working_directory);
 	}
 	for (size_t f = 0; p.paths != NULL && f < p.set->file_count; f++)
 		mem_free(p.paths[f]);
@@ -407,7 +425,7 @@ enum exit_code par2_create(const struct protect_config *config, struct opt_opera
 	subtree_release(&p.tree);
 	map_release(&p.names);
 	par2_free(p.set);
-	mem_free(directory);
+	mem_free(output_directory);
 	mem_free(stem);
 	return code;
 }

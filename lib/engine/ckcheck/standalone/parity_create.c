@@ -82,8 +82,13 @@ static enum exit_code reject_duplicates(const char *path, const char *other)
 	return EXIT_USAGE;
 }
 
+/*
+ * Check the input files, and add them to the set as its data files. They are all examined first,
+ * because the block size depends on the largest.
+ */
 static enum exit_code add_operands(struct parity_context *parity, struct opt_operands operands)
 {
+	const bool is_parity = false;
 	uint64_t largest = 0;
 
 	if (operands.count > PARITY_DATA_MAX) {
@@ -100,6 +105,7 @@ static enum exit_code add_operands(struct parity_context *parity, struct opt_ope
 			subtree_log_error(path, r);
 			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
+		/* The parity files will be no more accessible than this mode. */
 		file_access_make_plain(&parity->tree, path, &parity->stats[i]);
 		for (size_t j = 0; j < i; j++)
 			if (parity->stats[j].st_dev == parity->stats[i].st_dev &&
@@ -115,7 +121,7 @@ static enum exit_code add_operands(struct parity_context *parity, struct opt_ope
 		if (code != EXIT_YES)
 			return code;
 		parity_add(parity->set, path_strip_dot(operands.items[i]),
-			   (uint64_t)parity->stats[i].st_size, false);
+			   (uint64_t)parity->stats[i].st_size, is_parity);
 		parity->progress.bytes_total += (uint64_t)parity->stats[i].st_size;
 	}
 	return EXIT_YES;
@@ -142,9 +148,11 @@ static bool may_replace(const struct parity_context *parity, const char *path,
 	return false;
 }
 
+/* Check the paths of -o, and add them to the set as its parity files. */
 static enum exit_code add_outputs(struct parity_context *parity)
 {
 	const struct opt_texts *outputs = &parity->config->outputs;
+	const bool is_parity = true;
 
 	if (outputs->count == 0 || outputs->count > PARITY_SUMS_MAX) {
 		log_error_hint("-o FILE is required, once or twice",
@@ -167,21 +175,25 @@ static enum exit_code add_outputs(struct parity_context *parity)
 			return EXIT_USAGE;
 		}
 		r = subtree_stat(&parity->tree, outputs->items[i], &st);
-		if (subtree_is_unknown(r)) {
+		if (subtree_is_unknown(r)) { /* the lookup does not show whether it exists */
 			subtree_log_error(outputs->items[i], r);
 			return exit_from_errno(r);
 		}
 		if (r == 0 && !may_replace(parity, outputs->items[i], &st))
 			return EXIT_NO;
 		parity_add(parity->set, path_strip_dot(outputs->items[i]),
-			   parity_length(parity->set), true);
+			   parity_length(parity->set), is_parity);
 	}
 	return EXIT_YES;
 }
 
 /* --- Computing the parity. */
 
-static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
+/*
+ * The `load` callback of struct encode_job: read `size` bytes at offset `at` of an input file, and
+ * add them to its CRCs. Return 1, 0 if the file ends before `at`, or a negative errno.
+ */
+static int load_input(void *context, size_t index, uint64_t at, char *to, size_t size)
 {
 	struct parity_context *parity = context;
 	struct parity_file *file = &parity->set->files[index];
@@ -193,11 +205,15 @@ static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 	r = slice_read(&parity->reader, file->name, at, file->size, to, size);
 	if (r < 0)
 		return r;
-	left = left < size ? left : size;
+	left = left < size ? left : size; /* the CRCs exclude the zero padding */
 	parity_add_crc(file, parity->set->block_size, at, span_of(to, (size_t)left));
 	return 1;
 }
 
+/*
+ * The `done` callback of struct encode_job: write the computed piece at offset `at` to each parity
+ * file, and add it to that file's CRCs.
+ */
 static int write_parity(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
@@ -252,17 +268,19 @@ static int open_output(struct parity_context *parity, size_t index, struct err *
 	return r;
 }
 
+/* Compute the parity files, write their checksum tables, and commit them. */
 static int write_outputs(struct parity_context *parity, struct err *err)
 {
+	/* Exponent 0 gives the plain XOR of RAID 5, and exponent 1 the second sum of RAID 6. */
 	const uint16_t exponents[PARITY_SUMS_MAX] = { 0, 1 };
-	const struct encode_job recode = { .jobs = parity->config->jobs,
-					   .slice_count = parity->set->data_count,
-					   .slice_size = parity_length(parity->set),
-					   .exponents = exponents,
-					   .sum_count = parity->set->parity_count,
-					   .context = parity,
-					   .load = load,
-					   .done = write_parity };
+	const struct encode_job job = { .jobs = parity->config->jobs,
+					.slice_count = parity->set->data_count,
+					.slice_size = parity_length(parity->set),
+					.exponents = exponents,
+					.sum_count = parity->set->parity_count,
+					.context = parity,
+					.load = load_input,
+					.done = write_parity };
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
 	int r = parity_write(parity->set, &table); /* only to determine the table's size */
 
@@ -272,15 +290,15 @@ static int write_outputs(struct parity_context *parity, struct err *err)
 	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++)
 		r = open_output(parity, i, err);
 	if (r == 0) {
-		r = encode_run(&recode);
+		r = encode_run(&job);
 		r = r < 0 ? err_set_errno(err, r) : check_unchanged(parity, err);
 	}
+	/* Build the table again, now that the CRCs are known. */
 	buf_reset(&table);
 	if (r == 0)
 		r = parity_write(parity->set, &table);
 	for (size_t i = 0; i < parity->set->parity_count && r == 0; i++) {
-		r = raid_set_write_table(parity->outputs[i].fd, buf_span(&table),
-					 recode.slice_size);
+		r = raid_set_write_table(parity->outputs[i].fd, buf_span(&table), job.slice_size);
 		if (r == 0) /* sync first, so that the two commits are close together */
 			r = fd_sync(parity->outputs[i].fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
@@ -320,27 +338,28 @@ static void write_rows(const struct parity_context *parity, struct out *out)
 enum exit_code parity_create(const struct parity_config *config, struct opt_operands operands,
 			     struct out *out)
 {
-	struct parity_context m = { .config = config,
-				    .reader = SLICE_READER_INIT(&m.tree, &m.progress) };
-	struct chdir_scope visit;
+	struct parity_context parity = {
+		.config = config, .reader = SLICE_READER_INIT(&parity.tree, &parity.progress)
+	};
+	struct chdir_scope working_directory;
 	enum exit_code code = EXIT_NO_INPUT;
 
-	m.set = parity_new();
+	parity.set = parity_new();
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
-		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
-	if (chdir_enter(&visit, m.config->directory, &subtree_named)) {
-		subtree_init(&m.tree, SUBTREE_NO_LINKS);
-		(void)subtree_add(&m.tree, ".",
-				  &subtree_named); /* opening a file reports the error */
-		code = make_parity(&m, operands);
-		if (code == EXIT_YES && m.config->is_json)
-			write_rows(&m, out);
-		chdir_leave(&visit);
+		parity.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
+	if (chdir_enter(&working_directory, parity.config->directory, &subtree_named)) {
+		subtree_init(&parity.tree, SUBTREE_NO_LINKS);
+		/* If this fails, opening a file reports the error. */
+		(void)subtree_add(&parity.tree, ".", &subtree_named);
+		code = make_parity(&parity, operands);
+		if (code == EXIT_YES && parity.config->is_json)
+			write_rows(&parity, out);
+		chdir_leave(&working_directory);
 	}
-	slice_reader_release(&m.reader);
-	subtree_release(&m.tree);
+	slice_reader_release(&parity.reader);
+	subtree_release(&parity.tree);
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
-		file_replace_release(&m.outputs[i]);
-	parity_free(m.set);
+		file_replace_release(&parity.outputs[i]);
+	parity_free(parity.set);
 	return code;
 }
