@@ -75,7 +75,7 @@ static enum exit_code load_sets(struct loaded_archive *a, const struct status_co
 }
 
 static enum exit_code load(struct loaded_archive *a, const struct status_config *c,
-			   struct opt_operands operands, struct out *out)
+			   struct opt_operands operands)
 {
 	const struct manifest_edit_options options = { .manifest = operands.items[0],
 						       .state = c->state,
@@ -89,7 +89,7 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 	/* Test the lock twice, because a job may start or end while the archive is loaded. */
 	in.is_busy = manifest_edit_is_busy(&a->lines);
 	if (code == EXIT_YES)
-		code = manifest_edit_read(&a->lines, &c->check, operands, out);
+		code = manifest_edit_read(&a->lines, &c->check);
 	if (code == EXIT_YES)
 		code = load_sets(a, c, &in);
 	if (code != EXIT_YES)
@@ -165,7 +165,7 @@ static enum exit_code report(const struct status_config *c, struct opt_operands 
 			     struct out *out)
 {
 	struct loaded_archive a = { .recovery.set_count = 0 };
-	enum exit_code code = load(&a, c, operands, out);
+	enum exit_code code = load(&a, c, operands);
 
 	code = code == EXIT_YES ? write_status(&a, c, out) : write_failure(&a, c, code, out);
 	recovery_release(&a.recovery);

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "engine/ckcheck/compare/tree_digests.h"
 #include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/manifest_load.h"
 #include "engine/ckcheck/manifest/move_detect.h"
 #include "engine/ckcheck/manifest/verify.h"
 #include "engine/ckcheck/scan/name_index.h"
@@ -120,17 +121,15 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	d->algs[d->side] |= digest->algs;
 }
 
-static enum exit_code load(struct diff *d, const struct verify_config *config,
-			   struct opt_operands manifest, struct out *out)
+static enum exit_code load(struct diff *d, const struct verify_config *config, const char *manifest)
 {
-	const struct verify_listener listener = { .record = on_record, .context = d };
-	enum exit_code code = verify_with_listener(config, manifest, out, &listener);
+	enum exit_code code = manifest_load(config, manifest, on_record, d);
 
 	if (code != EXIT_YES || !d->has_unsupported)
 		return code;
-	log_error_hint(LOG_TEXT("cannot compare %s: it has multipart or simple checksums",
-				manifest.items[0]),
-		       VERIFY_RECREATE_HINT);
+	log_error_hint(
+		LOG_TEXT("cannot compare %s: it has multipart or simple checksums", manifest),
+		VERIFY_RECREATE_HINT);
 	return EXIT_MALFORMED;
 }
 
@@ -247,11 +246,8 @@ enum exit_code manifest_diff(const struct verify_config *config, struct opt_oper
 	struct diff d = { .arena = ARENA_INIT };
 	enum exit_code code = EXIT_YES;
 
-	for (d.side = SIDE_OLD; d.side < SIDE_COUNT && code == EXIT_YES; d.side++) {
-		const struct opt_operands one = { .items = operands.items + d.side, .count = 1 };
-
-		code = load(&d, config, one, out);
-	}
+	for (d.side = SIDE_OLD; d.side < SIDE_COUNT && code == EXIT_YES; d.side++)
+		code = load(&d, config, operands.items[d.side]);
 	name_index_release(&d.names);
 	if (code == EXIT_YES && !judge_files(&d, operands))
 		code = EXIT_MALFORMED;

@@ -77,15 +77,9 @@ enum exit_code verify_all(const struct verify_config *config, struct opt_operand
 /* Make a job verify an entry. `part_size` is as in struct verify_config. */
 void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size);
 
-/* Callbacks that observe and steer a verification. Any of them may be NULL. */
+/* A callback that observes and steers a verification, for `ckcheck audit`. */
 struct verify_listener {
 	void *context;
-	/*
-	 * Called for each well-formed record in order. `entry` is NULL for a record that names no
-	 * file, such as a comment, and has a target for a symbolic link. With this callback, no
-	 * listed file is read.
-	 */
-	void (*record)(void *context, struct span record, const struct manifest_entry *entry);
 	/*
 	 * Called with the result for each file. Return true to take over the verdict, which the
 	 * verifier then neither prints nor counts.

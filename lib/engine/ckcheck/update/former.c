@@ -39,14 +39,12 @@ static bool is_other_version(const struct manifest_edit *edit, const char *state
  * Load the former manifest and its state into u->former. Do nothing if that manifest is absent or
  * not a regular file, and only warn if it cannot be read.
  */
-static void load(struct update *u, char *manifest, const char *state)
+static void load(struct update *u, const char *manifest, const char *state)
 {
 	const struct manifest_edit_options options = { .manifest = manifest,
 						       .state = state,
 						       .recovery = u->lines.recovery,
 						       .mode = EDIT_NOTHING };
-	char *const items[] = { manifest, NULL };
-	const struct opt_operands operands = { .items = items, .count = 1 };
 	struct stat st;
 	const int r = subtree_stat(&subtree_own, manifest, &st);
 
@@ -55,7 +53,7 @@ static void load(struct update *u, char *manifest, const char *state)
 	if (r != 0 && !subtree_is_unknown(r))
 		return; /* it is known not to exist */
 	if (manifest_edit_open(&u->former, &options) != EXIT_YES ||
-	    manifest_edit_read(&u->former, &u->config->check, operands, u->out) != EXIT_YES)
+	    manifest_edit_read(&u->former, &u->config->check) != EXIT_YES)
 		log_warning("%s: cannot check for lost lines without %s", u->lines.name, manifest);
 	u->former.name = u->former.path; /* the caller frees `manifest` */
 }

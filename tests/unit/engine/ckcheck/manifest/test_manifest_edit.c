@@ -36,15 +36,11 @@ static void expect_file(const char *path, const char *text)
 
 static void open_lines(struct manifest_edit *l, char *path)
 {
-	const struct opt_operands manifest = { .items = &path, .count = 1 };
 	const struct manifest_edit_options options = { .manifest = path };
-	struct out out;
 
-	out_open(&out, -1);
 	assert_int_equal(manifest_edit_open(l, &options), EXIT_YES);
 	assert_true(l->exists);
-	assert_int_equal(manifest_edit_read(l, &config, manifest, &out), EXIT_YES);
-	out_release(&out);
+	assert_int_equal(manifest_edit_read(l, &config), EXIT_YES);
 }
 
 static void test_lines__unchanged_lines_are_written_verbatim(void **state)
