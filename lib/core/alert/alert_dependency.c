@@ -13,52 +13,74 @@
 
 #include "base/banned.h"
 
-/* Return whether an outage of a dependency explains an incident, and start the grace period. */
+/*
+ * Return whether the outage of a dependency explains an incident. It does so while the dependency
+ * is down, and for one grace period afterwards. This function also starts that grace period.
+ */
 static bool is_explained(struct alert_core *c, struct alert_incident *incident,
 			 const struct alert_incident *outage)
 {
-	const struct alert_subject *subject = outage->subject;
-	bool is_down = outage->ended_ms == 0 && subject->is_failing;
-	uint64_t known_ms = num_max(subject->failing_until_ms, outage->started_ms);
-	uint64_t until_ms = (outage->ended_ms != 0 ? outage->ended_ms : known_ms) + c->grace_ms;
+	const struct alert_subject *dependency = outage->subject;
+	bool is_down = outage->ended_ms == 0 && dependency->is_failing;
+	uint64_t last_down_ms = num_max(dependency->failing_until_ms, outage->started_ms);
+	uint64_t grace_end_ms =
+		(outage->ended_ms != 0 ? outage->ended_ms : last_down_ms) + c->grace_ms;
+	uint64_t end_by_wall_clock_at, end_by_core_clock_at;
 
 	if (outage->is_warning && !incident->is_warning)
+		return false; /* a warning does not suppress a critical alert */
+	/* An incident that has ended is explained if it overlapped with the outage. */
+	if (incident->ended_ms != 0) {
+		if (incident->ended_ms + incident->dependency_wait_ms < outage->started_ms)
+			return false; /* it ended too long before the outage began */
+		return is_down || incident->ended_ms < grace_end_ms;
+	}
+	if (is_down)
+		return true;
+	if (c->wall_ms >= grace_end_ms)
 		return false;
-	if (incident->ended_ms != 0)
-		return incident->ended_ms + incident->dependency_wait_ms >= outage->started_ms &&
-		       (is_down || incident->ended_ms < until_ms);
-	if (is_down || c->wall_ms >= until_ms)
-		return is_down;
-	/* Only the first recovery during this failure counts, or flapping would hide it forever. */
-	if (incident->grace_at == 0 && !subject->is_failing &&
-	    subject->failing_until_ms > incident->started_ms)
+	/*
+	 * The grace period is running. Only the dependency's first recovery during this incident
+	 * starts one, or a flapping dependency would hide the incident forever.
+	 */
+	if (incident->grace_at == 0 && !dependency->is_failing &&
+	    dependency->failing_until_ms > incident->started_ms)
 		incident->grace_at = c->now_at + c->grace_ms;
-	/* The core's clock limits the wait if the wall clock is set back. */
-	return !alert_state_is_time(
-		c, num_min(c->now_at + (until_ms - c->wall_ms),
-			   incident->grace_at != 0
-				   ? incident->grace_at
-				   : num_max(outage->seen_at, outage->ended_at) + c->grace_ms));
+	/* The core's monotonic clock limits the wait if the wall clock is set back. */
+	end_by_wall_clock_at = c->now_at + (grace_end_ms - c->wall_ms);
+	if (incident->grace_at != 0)
+		end_by_core_clock_at = incident->grace_at;
+	else
+		end_by_core_clock_at = num_max(outage->seen_at, outage->ended_at) + c->grace_ms;
+	return !alert_state_is_time(c, num_min(end_by_wall_clock_at, end_by_core_clock_at));
 }
 
-/* Return the receivers that are about to get the first message about a dependency's outage. */
+/*
+ * Return the bit set of receivers that are about to get the first message about a dependency's
+ * outage. The messages about the dependent incident wait for that message.
+ */
 static uint32_t awaiting_receivers(const struct alert_core *c,
 				   const struct alert_incident *incident,
 				   const struct alert_incident *outage)
 {
-	/* An escalation does not wait for that of a dependency that has failed much later. */
+	/*
+	 * A receiver with a delay (after_ms) gets only escalations. Do not wait for one if the
+	 * outage is muted, or began much later than the incident.
+	 */
 	bool may_escalate = !alert_incident_is_muted(outage) &&
 			    outage->started_ms <= incident->started_ms + c->grace_ms;
 	uint32_t receivers = outage->selected;
 
+	/* An ended outage is still sent to the receivers that are owed it or may have got it. */
 	if (outage->ended_ms != 0)
-		return (outage->owed | outage->attempted) & ~outage->delivered;
+		return (outage->owed | outage->attempted) & ~outage->answered;
 	for (size_t i = 0; i < c->queue_count; i++)
 		if (c->queues[i].route.after_ms > 0 && !may_escalate)
 			receivers &= ~((uint32_t)1 << i);
-	return receivers & ~outage->delivered;
+	return receivers & ~outage->answered;
 }
 
+/* Record that the receivers in this bit set are never to learn about an ended incident. */
 static void waive(struct alert_core *c, struct alert_incident *incident, uint32_t receivers)
 {
 	struct alert_record r;
@@ -71,6 +93,10 @@ static void waive(struct alert_core *c, struct alert_incident *incident, uint32_
 	alert_state_store(c, incident, &r);
 }
 
+/*
+ * Work out from the outages of an incident's dependencies for which receivers the incident is
+ * suppressed, held and waived. Each set has one bit per receiver.
+ */
 static void review(struct alert_core *c, struct alert_incident *incident)
 {
 	struct wire names =
@@ -78,24 +104,31 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 	uint32_t suppressed = 0, held = 0;
 	struct span name;
 
+	/* Each name is preceded by one byte with its length. */
 	while ((name = wire_raw(&names, wire_u8(&names))).len > 0) {
 		const struct alert_subject *subject = alert_state_find_subject(c, ALERT_DOWN, name);
+		const struct alert_incident *outages = subject == NULL ? NULL : subject->incidents;
 
-		for (const struct alert_incident *outage = subject == NULL ? NULL
-									   : subject->incidents;
-		     outage != NULL; outage = outage->next_in_subject) {
+		for (const struct alert_incident *outage = outages; outage != NULL;
+		     outage = outage->next_in_subject) {
+			uint32_t accepted, suppressed_itself;
+
 			if (!is_explained(c, incident, outage))
 				continue;
-			suppressed |= (outage->delivered & ~outage->rejected) | outage->waived |
-				      (outage->suppressed & ~outage->attempted & outage->selected);
+			/* The receiver knows of the outage, or of another that explains it. */
+			accepted = outage->answered & ~outage->never_accepted;
+			suppressed_itself =
+				outage->suppressed & ~outage->attempted & outage->selected;
+			suppressed |= accepted | outage->waived | suppressed_itself;
 			held |= awaiting_receivers(c, incident, outage);
 		}
 	}
 	if (suppressed != incident->suppressed)
-		c->due_at = 0; /* its own dependents may have been reviewed already */
+		c->due_at = 0; /* tick again: its dependents may have been reviewed already */
 	incident->suppressed = suppressed;
 	/* A receiver that may have got the alert needs it, so that the recovery can follow. */
 	incident->held = (held | suppressed) & ~incident->attempted;
+	/* If it has ended while suppressed, and was never sent, the receiver never learns of it. */
 	if (incident->ended_ms != 0)
 		waive(c, incident, suppressed & incident->owed & ~incident->attempted);
 }

@@ -19,7 +19,7 @@ static bool may_be_observed(const struct alert_core *c, const struct alert_incid
 {
 	const struct alert_observed_failure *observed = incident->subject->observed;
 
-	return incident->role == ALERT_ROLE_FAILING || incident->failing_count > 0 ||
+	return incident->role == ALERT_ROLE_FAILING || incident->other_witness_count > 0 ||
 	       c->now_at < incident->ended_at + c->grace_ms ||
 	       (observed != NULL && !observed->is_recorded);
 }
@@ -40,9 +40,10 @@ static int compare_latest_end_first(const void *a, const void *b)
 	return (x->id > y->id) - (x->id < y->id);
 }
 
+/* Keep the history_max removable incidents that ended last, and remove the other removable ones. */
 static void review(struct alert_core *c)
 {
-	struct alert_incident **all = mem_zalloc(c->incidents.count, sizeof(all[0]));
+	struct alert_incident **removable = mem_zalloc(c->incidents.count, sizeof(removable[0]));
 	size_t count = 0;
 
 	for (const struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
@@ -51,17 +52,18 @@ static void review(struct alert_core *c)
 
 		incident->is_removable = is_removable(c, incident);
 		if (was_removable && incident->is_removable)
-			all[count++] = incident;
+			removable[count++] = incident;
 	}
-	qsort(all, count, sizeof(all[0]), compare_latest_end_first);
+	qsort(removable, count, sizeof(removable[0]), compare_latest_end_first);
 	for (size_t i = c->host.history_max; i < count; i++) {
-		if (all[i]->generation > c->generation_floor) {
-			c->generation_floor = all[i]->generation;
+		/* New incidents start above the floor, so the removed ID is not used again. */
+		if (removable[i]->generation > c->generation_floor) {
+			c->generation_floor = removable[i]->generation;
 			c->have_claims_changed = true;
 		}
-		alert_state_forget(c, all[i]);
+		alert_state_forget(c, removable[i]);
 	}
-	mem_free(all);
+	mem_free(removable);
 }
 
 void alert_history_tick(struct alert_core *c)
@@ -70,6 +72,6 @@ void alert_history_tick(struct alert_core *c)
 	    !alert_state_is_time(c, c->history_at))
 		return;
 	c->history_at = c->now_at + ALERT_HISTORY_MS;
-	(void)alert_state_is_time(c, c->history_at);
+	(void)alert_state_is_time(c, c->history_at); /* schedule a tick for the next review */
 	review(c);
 }

@@ -22,7 +22,10 @@ void alert_lifecycle_observe(struct alert_core *c, const struct alert_observatio
 /* Review the active incidents and the waiting subjects. The view must be settled. */
 void alert_lifecycle_tick(struct alert_core *c);
 
-/* See alert_acknowledge_warnings. */
+/*
+ * Acknowledge a subject's open degraded and suspect incidents. Return false if there is none, or if
+ * the subject is known to be down.
+ */
 bool alert_lifecycle_acknowledge(struct alert_core *c, struct span name);
 
 #endif

@@ -30,7 +30,7 @@ struct alert_observed_failure {
 	struct alert_failure failure; /* its strings point into text */
 	uint64_t since_ms;
 	uint64_t recovered_ms; /* 0 while it lasts */
-	uint64_t counts_at; /* the end of the observation's delay */
+	uint64_t delay_end_at; /* the end of the observation's delay */
 	bool is_restored;
 	bool is_update; /* its details have yet to replace those of the incident */
 	bool is_recorded; /* it has opened or joined an incident */
@@ -80,17 +80,20 @@ struct alert_incident {
 	uint32_t own_record_size;
 	uint16_t causes, acknowledged_causes;
 	uint32_t generation;
-	uint32_t selected, owed, attempted, delivered;
+	uint32_t selected; /* the receiver's route matches the incident */
+	uint32_t owed; /* it has ended, and the receiver must learn about it */
+	uint32_t attempted; /* a monitor has begun to send a firing message */
+	uint32_t answered; /* the receiver has accepted or rejected a message */
 	uint32_t ever_attempted; /* also according to records that have since been replaced */
-	uint32_t rejected; /* it counts as delivered, but no firing message was accepted */
-	uint32_t refused; /* the latest message was rejected */
-	uint32_t given_up; /* this monitor has had a rejection since the end or the last reload */
+	uint32_t never_accepted; /* the receiver has answered, but has accepted no firing message */
+	uint32_t last_rejected; /* the latest message was rejected */
+	uint32_t rejected_here; /* this monitor has had a rejection since the end or last reload */
 	uint32_t unresolved; /* the last message may have been a firing one */
-	uint32_t outdated; /* it has a cause that the receiver has not accepted */
+	uint32_t lacks_cause; /* it has a cause that the receiver has not accepted */
 	uint32_t suppressed, held, waived; /* see alert_dependency.h */
-	uint32_t stale; /* a refresh is due */
+	uint32_t refresh_due;
 	enum alert_role role; /* of this monitor */
-	uint8_t failing_count; /* other live monitors that observe the failure */
+	uint8_t other_witness_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_acknowledged, is_paused, is_warning;
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
@@ -135,7 +138,7 @@ struct alert_queue {
 	size_t batch_max; /* is lowered to find the incident that makes a message unacceptable */
 	uint64_t failures; /* consecutive failed attempts */
 	uint64_t stuck_attempts; /* failed attempts that count toward splitting; see fill_batch */
-	uint64_t failing_at, retry_at, refresh_at;
+	uint64_t first_failure_at, retry_at, refresh_at;
 	uint64_t rejected_at; /* of the last rejection; 0 after a later delivery */
 	uint64_t accepted_ms; /* the latest delivery by any monitor */
 	uint64_t tested_ms; /* of the last alert_confirm_receiver; 0 if none */
