@@ -51,6 +51,7 @@ static const struct config_section *cursor_next(const struct config_sections *al
 	const struct config_section *s = NULL;
 
 	while (s == NULL || s == c->self) {
+		/* Try each name as a sender, a job and a probe, and then move to the next name. */
 		if (c->type == SUBJECT_PROBE && !span_cut(&c->rest, ',', &c->name))
 			return NULL;
 		c->type = c->type == SUBJECT_PROBE ? SUBJECT_SENDER : c->type + 1;
@@ -59,17 +60,22 @@ static const struct config_section *cursor_next(const struct config_sections *al
 	return s;
 }
 
-/* A pattern may name a subject that it matches, which then does not depend on itself. */
+/*
+ * Check that each name in the depends-on setting of section s refers to another declared subject. A
+ * pattern may name a subject that it matches, which then does not depend on itself.
+ */
 static int check_names(const struct config_sections *all, const struct config_section *s,
 		       struct err *err)
 {
 	struct span rest = cursor_of(s).rest, name;
 
+	/* An inherited setting is checked in the section that contains it. */
 	while (config_section_has_key(s, "depends-on") && span_cut(&rest, ',', &name)) {
-		struct cursor one = { .self = s, .rest = name, .type = SUBJECT_PROBE };
+		/* SUBJECT_PROBE is the last type, so the cursor begins by reading the name. */
+		struct cursor single_name = { .self = s, .rest = name, .type = SUBJECT_PROBE };
 
 		name = span_trim(name);
-		if (cursor_next(all, &one) == NULL)
+		if (cursor_next(all, &single_name) == NULL)
 			return config_section_error(
 				s, "depends-on", err,
 				"depends-on: no other sender, job or probe is declared as \"%.*s\"",
@@ -78,7 +84,10 @@ static int check_names(const struct config_sections *all, const struct config_se
 	return 0;
 }
 
-/* Search depth first from a section. visits maps the address of a section to an enum visit. */
+/*
+ * Refuse a dependency cycle that is reachable from section s, by a depth-first search. visits maps
+ * the address of a section to VISIT_OPEN while it is on the path, and then to VISIT_DONE.
+ */
 static int check_cycles(const struct config_sections *all, const struct config_section *s,
 			struct map *visits, struct err *err)
 {
@@ -88,12 +97,15 @@ static int check_cycles(const struct config_sections *all, const struct config_s
 
 	do {
 		if (s == NULL) {
+			/* The last section on the path has no more dependencies, so leave it. */
 			s = path[--depth].self;
 			*map_find(visits, span_of(&s, sizeof(s))) = VISIT_DONE;
 		} else if (map_add(visits, span_of(&s, sizeof(s)), VISIT_OPEN)) {
+			/* This is the first visit, so descend into the section. */
 			path = mem_room(path, depth, &cap, sizeof(path[0]));
 			path[depth++] = cursor_of(s);
 		} else if (depth > 0 && *map_find(visits, span_of(&s, sizeof(s))) == VISIT_OPEN) {
+			/* The section is already on the path. */
 			r = config_section_error(path[depth - 1].self, "depends-on", err,
 						 "depends-on: forms a cycle with [%s %s]",
 						 s->type->name, s->name);
@@ -131,21 +143,23 @@ uint64_t dependencies_list(const struct config_sections *sections, const struct 
 		cursor_new(config_sections_find(sections, type_of(sections, i->type), name),
 			   subject_labels_find(sections, i->type, name).depends_on);
 	const struct config_section *s;
-	uint64_t checks_ms = 0;
+	uint64_t detect_ms = 0;
 
 	while ((s = cursor_next(sections, &c)) != NULL) {
 		char room[HEARTBEAT_NAME_BYTES + 1];
 		struct span key = subject_key(span_str(s->name), (enum subject_type)c.type, room);
 
+		/* Each key is preceded by one byte with its length. */
 		buf_add_char(out, (char)key.len);
 		buf_add(out, key);
 		if (c.type == SUBJECT_PROBE) {
 			const struct probe_settings *p = s->values;
 
-			checks_ms = num_max(checks_ms,
+			/* It takes `fall` failed checks to declare a probe down. */
+			detect_ms = num_max(detect_ms,
 					    p->fall * num_max(p->interval_ms, p->timeout_ms) +
 						    p->timeout_ms);
 		}
 	}
-	return checks_ms;
+	return detect_ms;
 }

@@ -32,8 +32,10 @@ static bool is_held_back(const struct event *e, enum alert_kind kind, enum alert
 
 	if (kind == ALERT_SUSPECT)
 		return false;
+	/* A failure counts only once it has been announced. */
 	if (health == ALERT_FAILING)
 		return !is_announced || (kind == ALERT_DOWN && e->has_hidden_failure);
+	/* An announced failure lasts for as long as the subject is flapping. */
 	return e->state == PEER_UP && e->condition == SUPPRESSION_CONDITION_FLAPPING &&
 	       is_announced;
 }
@@ -60,6 +62,7 @@ static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
 		return e->reason;
 	if (e->type == SUBJECT_MONITOR && e->cause.kind == CAUSE_ISOLATED)
 		return e->cause;
+	/* These causes explain the event, but not why the subject is degraded. */
 	if (e->cause.kind == CAUSE_MAINTENANCE || e->cause.kind == CAUSE_STABLE ||
 	    e->cause.kind == CAUSE_ACKNOWLEDGED || event_cause_to_peer(e->cause) != PEER_NO_CAUSE)
 		return (struct event_cause){ .kind = CAUSE_DEGRADED };
@@ -99,6 +102,7 @@ static bool is_outage(const struct event *e, enum alert_kind kind)
 				      (cause == CAUSE_NO_RESPONSE || cause == CAUSE_ISOLATED));
 }
 
+/* Fill in failure f, whose kind is set, from an event. The encoded details are stored in room. */
 static void describe_failure(const struct subject *s, const struct event *e,
 			     struct alert_failure *f, char room[static ALERT_DETAILS_BYTES])
 {
@@ -119,9 +123,12 @@ static void describe_failure(const struct subject *s, const struct event *e,
 			      .output = e->output };
 
 	f->details = incident_details_encode(&i, room);
+	/* All monitors see the same incarnation, so it identifies the failure among them. */
 	f->fact = e->incarnation;
 	f->causes = f->kind == ALERT_DEGRADED ? warning_bit(cause_of(e, f->kind).kind) : 0;
+	/* A job's incarnation is the ID of one run, so no other failure has the same one. */
 	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
+	/* Warnings and failed receivers are this monitor's view, which others cannot overrule. */
 	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
 }
 
@@ -140,9 +147,15 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};
 
+	/*
+	 * The subject is up again, and only flap suppression delays the end of the incident. A
+	 * subject that is pending has no result yet, and one that is degraded has not recovered
+	 * from a warning.
+	 */
 	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
 			  e->reason.kind != CAUSE_PENDING &&
 			  (kind == ALERT_DOWN || !is_degraded(s, e));
+	/* Maintenance masks a failure, so that it opens no incident. */
 	o.is_masked = o.health == ALERT_FAILING && o.is_paused;
 	if (o.is_masked)
 		o.health = ALERT_UNDECIDED;

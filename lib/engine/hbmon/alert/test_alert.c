@@ -84,20 +84,21 @@ static void on_done(void *arg, const struct err *error, bool is_rejected)
 }
 
 /* Parse the fields after the first. Return the receiver that they name, or NULL. */
-static struct receiver *parse_test(const struct test_alert_source *source, struct span rest,
+static struct receiver *parse_test(const struct test_alert_source *source, struct span fields,
 				   struct test_alert *out)
 {
 	struct span status, number, started;
 	struct receiver *r;
 
-	if (!span_cut(&rest, '\t', &status) || !span_cut(&rest, '\t', &number) ||
-	    !span_cut(&rest, '\t', &started) ||
+	if (!span_cut(&fields, '\t', &status) || !span_cut(&fields, '\t', &number) ||
+	    !span_cut(&fields, '\t', &started) ||
 	    num_parse(number, 0, UINT64_MAX, &out->number) < 0 ||
 	    num_parse(started, 0, UINT32_MAX * 1000ULL, &out->started_ms) < 0)
 		return NULL;
 	out->is_resolved = span_equal(status, SPAN_LITERAL("resolved"));
+	/* The last field is the receiver's name. r is NULL if the loop finds none. */
 	for (size_t i = 0; (r = alerter_receiver(source->alerter, i)) != NULL; i++)
-		if (span_equal(rest, span_str(receiver_name(r))))
+		if (span_equal(fields, span_str(receiver_name(r))))
 			break;
 	return r;
 }
