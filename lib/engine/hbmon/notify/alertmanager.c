@@ -52,45 +52,49 @@ static void add_labels(struct json_write *j, const struct notification *n, const
 	json_end_object(j);
 }
 
+/* Append the alert object for a notification that has exactly one incident. */
 static void add_alert(struct json_write *j, const struct notification *n)
 {
-	struct wording_totals t = wording_totals(n);
+	struct wording_totals totals = wording_totals(n);
 	char time[CLOCK_TEXT_BYTES];
-	struct message m;
+	struct message message;
 
-	message_render(&m, n);
+	message_render(&message, n);
 	json_begin_object(j, NULL);
-	add_labels(j, n, &m);
+	add_labels(j, n, &message);
 	json_begin_object(j, "annotations");
-	json_text(j, "description", span_str(m.fields[MESSAGE_TEXT]));
-	add_field(j, &m, MESSAGE_SUMMARY);
-	add_field(j, &m, MESSAGE_TITLE);
-	add_field(j, &m, MESSAGE_MONITOR);
-	add_field(j, &m, MESSAGE_STATE);
-	add_field(j, &m, MESSAGE_CAUSE);
-	add_field(j, &m, MESSAGE_BLAME);
+	json_text(j, "description", span_str(message.fields[MESSAGE_TEXT]));
+	add_field(j, &message, MESSAGE_SUMMARY);
+	add_field(j, &message, MESSAGE_TITLE);
+	add_field(j, &message, MESSAGE_MONITOR);
+	add_field(j, &message, MESSAGE_STATE);
+	add_field(j, &message, MESSAGE_CAUSE);
+	add_field(j, &message, MESSAGE_BLAME);
 	json_end_object(j);
-	add_member(j, "generatorURL", m.fields[MESSAGE_URL]);
-	add_member(j, "startsAt", m.fields[MESSAGE_STARTED]);
+	add_member(j, "generatorURL", message.fields[MESSAGE_URL]);
+	add_member(j, "startsAt", message.fields[MESSAGE_STARTED]);
 	if (n->is_resolved) /* an end before the start would be refused */
 		add_member(j, "endsAt",
-			   clock_text(t.ended_ms > t.started_ms ? t.ended_ms : t.started_ms, time));
+			   clock_text(totals.ended_ms > totals.started_ms ? totals.ended_ms
+									  : totals.started_ms,
+				      time));
 	json_end_object(j);
-	message_release(&m);
+	message_release(&message);
 }
 
 void alertmanager_write(const struct notification *n, struct buf *out)
 {
 	struct json_write j = json_writer(out, JSON_STYLE_BYTES);
-	struct notification one = *n;
+	struct notification single = *n;
 
-	one.reminder = 0; /* Alertmanager has its own reminders */
+	single.reminder = 0; /* Alertmanager has its own reminders */
 	json_begin_array(&j, NULL);
 	for (size_t i = 0; i < n->incident_count; i++) {
-		one.incidents = &n->incidents[i];
-		one.incident_count = 1;
-		memcpy(one.id, one.incidents->id, sizeof(one.id));
-		add_alert(&j, &one);
+		/* Each incident is a separate alert, so render it alone. */
+		single.incidents = &n->incidents[i];
+		single.incident_count = 1;
+		memcpy(single.id, single.incidents->id, sizeof(single.id));
+		add_alert(&j, &single);
 	}
 	json_end_array(&j);
 	buf_add_char(out, '\n');

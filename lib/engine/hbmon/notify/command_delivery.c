@@ -38,6 +38,9 @@ static void write_input(void *arg)
 		child_task_end_input(d->task);
 }
 
+/*
+ * Keep the last OUTPUT_BYTES of the command's output, with spaces in place of control characters.
+ */
 static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct command_delivery *d = arg;
@@ -52,11 +55,15 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return true;
 }
 
+/* Report the end of the command to the caller, with its output if it has failed, and free d. */
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command_delivery *d = arg;
 	struct span output = span_trim(buf_span(&d->output));
-	const char *colon = output.len > 0 ? ": " : "", *text = output.len > 0 ? output.data : "";
+	const char *colon = output.len > 0 ? ": " : "";
+	const char *text = output.len > 0 ? output.data : "";
+	const bool is_rejected = false; /* the failure of a command is never final */
+	bool has_failed;
 	char time[NUM_TEXT_BYTES];
 	struct err err;
 
@@ -67,7 +74,8 @@ static void on_end(void *arg, const struct child_result *result)
 	else
 		(void)err_set(&err, 0, "exit status %u%s%.*s", result->code, colon, (int)output.len,
 			      text);
-	d->config.on_done(d->config.arg, result->is_late || result->code != 0 ? &err : NULL, false);
+	has_failed = result->is_late || result->code != 0;
+	d->config.on_done(d->config.arg, has_failed ? &err : NULL, is_rejected);
 	buf_release(&d->output);
 	mem_free(d);
 }
@@ -93,6 +101,7 @@ int command_delivery_start(struct command_delivery **out,
 		mem_free(d);
 		return r;
 	}
+	/* Pass each field of the message in a variable, such as HBMON_SUMMARY. */
 	for (size_t i = 0; i < MESSAGE_FIELDS; i++) {
 		(void)snprintf(names[i], NAME_BYTES, "HBMON_%s", message_field_names[i]);
 		for (char *c = names[i]; *c != '\0'; c++)

@@ -48,32 +48,35 @@ static bool is_secret(const char *key, const char *value)
 void config_warnings_log_secrets(const struct config_sections *all)
 {
 	const struct config_section *s = NULL;
-	const char **seen = NULL;
-	size_t count = 0, cap = 0;
+	const char **seen_paths = NULL;
+	size_t seen_count = 0, cap = 0;
 
 	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
 		const char *key = config_section_find_key(s, is_secret);
 		const char *path = config_section_path(s);
-		size_t i = count;
+		size_t i = seen_count;
 		struct stat st;
 		struct err err;
 
 		if (key == NULL)
-			continue;
-		while (i > 0 && strcmp(seen[i - 1], path) != 0)
+			continue; /* the section has no secret */
+		/* Search the files that have been checked, so that each gets one warning. */
+		while (i > 0 && strcmp(seen_paths[i - 1], path) != 0)
 			i--;
 		if (i > 0)
+			continue; /* found */
+		seen_paths = mem_room(seen_paths, seen_count, &cap, sizeof(seen_paths[0]));
+		seen_paths[seen_count++] = path;
+		if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
 			continue;
-		seen = mem_room(seen, count, &cap, sizeof(seen[0]));
-		seen[count++] = path;
-		if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || (st.st_mode & S_IROTH) == 0)
-			continue;
+		if ((st.st_mode & S_IROTH) == 0)
+			continue; /* it is not world-readable */
 		(void)config_section_error(
 			s, key, &err, "%s is confidential, but the file is world-readable", key);
 		log_warning_hint(err.text, "give it the monitor's group, and chmod o-r %s",
 				 HINT_PATH(path));
 	}
-	mem_free(seen);
+	mem_free(seen_paths);
 }
 
 /* --- Patterns. */
@@ -94,9 +97,11 @@ void config_warnings_log_patterns(const struct config_sections *all)
 	struct err err;
 
 	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
-		/* Senders and monitors exist without a section. */
-		if (!s->is_pattern || type == SUBJECT_SENDER || type == SUBJECT_MONITOR ||
-		    is_used(all, s))
+		if (!s->is_pattern)
+			continue;
+		if (type == SUBJECT_SENDER || type == SUBJECT_MONITOR)
+			continue; /* these exist without a section, so the pattern may yet apply */
+		if (is_used(all, s))
 			continue;
 		(void)config_section_error(s, NULL, &err,
 					   "has no effect, because it matches no declared %s",
@@ -125,9 +130,11 @@ static bool is_group_declared(const struct config_sections *all, const char *pat
 	return is_found;
 }
 
+/* Warn about each pattern in a receiver's groups setting that matches no declared group. */
 static void check_groups(const struct config_sections *all, const struct config_section *receiver)
 {
 	const struct receiver_settings *settings = receiver->values;
+	/* "-" stands for no group. It always counts as declared, so an unset key passes. */
 	struct span rest = span_str(settings->groups == NULL ? "-" : settings->groups), item;
 
 	while (span_cut(&rest, ',', &item)) {
@@ -159,27 +166,33 @@ static bool has_receiver(const struct config_sections *all, const struct config_
 	return false;
 }
 
+/* Log one warning about the declared subjects that no receiver selects, which names the first. */
 static void check_subjects(const struct config_sections *all)
 {
 	const struct config_section *s = NULL, *first = NULL;
 	const struct subject_labels *labels;
-	size_t count = 0;
+	size_t unrouted_count = 0;
 	struct err err;
 
-	for (int type = 0; (s = next_section(all, &type, s)) != NULL;)
-		if (type != SUBJECT_RECEIVER && !s->is_pattern && !has_receiver(all, s) &&
-		    count++ == 0)
+	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
+		if (type == SUBJECT_RECEIVER || s->is_pattern)
+			continue;
+		if (has_receiver(all, s))
+			continue;
+		if (unrouted_count == 0)
 			first = s;
+		unrouted_count++;
+	}
 	if (first == NULL)
 		return;
 	labels = first->values;
 	(void)config_section_error(first, NULL, &err,
 				   "no receiver matches its failures (group %s, severity %s)",
 				   group_of(first), severity_names[labels->severity]);
-	if (count == 1)
+	if (unrouted_count == 1)
 		log_warning_hint(err.text, "%s", err.hint);
 	else
-		log_warning("%s; %zu subjects in all have no receiver", err.text, count);
+		log_warning("%s; %zu subjects in all have no receiver", err.text, unrouted_count);
 }
 
 void config_warnings_log_routes(const struct config_sections *all)

@@ -85,6 +85,7 @@ static bool has_name(const char *header, const char *name)
 	return strncasecmp(header, name, strlen(name)) == 0 && header[strlen(name)] == ':';
 }
 
+/* Check that a header starts with "NAME:", and that hbmon does not set this header itself. */
 static int check_header_name(const char *header, struct err *err)
 {
 	static const char *const reserved[] = { "Content-Length",    "Host",
@@ -105,20 +106,22 @@ static int check_header_name(const char *header, struct err *err)
 	return 0;
 }
 
+/* Validate a configured header of the form "NAME: VALUE", and add it to d. */
 static int add_header(struct http_delivery *d, struct span text, struct err *err)
 {
 	const char *header = arena_copy(&d->arena, text);
-	size_t count = 0;
+	size_t placeholder_count = 0;
 	int r = check_header_name(header, err);
 
 	for (size_t i = 0; r == 0 && i < text.len; i++)
 		if ((unsigned char)header[i] < ' ' || header[i] == 0x7f)
 			r = err_set(err, -EINVAL, "a header cannot have control characters");
 	if (r == 0)
-		r = template_check(text, TEMPLATE_HEADER, &count, err);
+		r = template_check(text, TEMPLATE_HEADER, &placeholder_count, err);
 	if (r < 0)
 		return r;
-	d->headers_bytes += text.len + 2 + count * TEMPLATE_HEADER_VALUE_BYTES;
+	/* Count the most that the header can expand to, including the 2 bytes of its CRLF. */
+	d->headers_bytes += text.len + 2 + placeholder_count * TEMPLATE_HEADER_VALUE_BYTES;
 	if (d->headers.count == LINES_MAX || d->headers_bytes > HEADERS_BYTES)
 		return err_set(err, -EINVAL, "more than %d headers, or more than %d bytes",
 			       LINES_MAX, HEADERS_BYTES);
@@ -134,11 +137,16 @@ struct line_source {
 	int (*add)(struct http_delivery *d, struct span text, struct err *err);
 };
 
+/*
+ * Pass each value of a repeatable key (url or header) to source->add, and then each nonblank line
+ * of the file that its companion key (url-file or header-file) names.
+ */
 static int read_lines(struct http_delivery *d, const struct config_section *section,
 		      const struct line_source *source, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	struct span rest, line;
+	const size_t bytes_min = 1;
 	int r;
 
 	for (size_t i = 0; i < source->values->count; i++)
@@ -148,7 +156,7 @@ static int read_lines(struct http_delivery *d, const struct config_section *sect
 		return 0;
 	r = key_file_check_exists(source->path, err);
 	if (r == 0)
-		r = key_file_read(source->path, 1, &text, err);
+		r = key_file_read(source->path, bytes_min, &text, err);
 	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
 		if (span_trim(line).len > 0)
 			r = source->add(d, span_trim(line), err);
@@ -158,28 +166,30 @@ static int read_lines(struct http_delivery *d, const struct config_section *sect
 	return 0;
 }
 
+/* Read the URLs, headers, proxy and TLS settings of a [receiver] section into d. */
 static int configure(struct http_delivery *d, const struct config_section *section, struct err *err)
 {
-	const struct receiver_settings *s = section->values;
-	const struct line_source urls = { "url", "url-file", &s->urls, s->url_file, add_url };
-	const struct line_source headers = { "header", "header-file", &s->headers, s->header_file,
-					     add_header };
+	const struct receiver_settings *settings = section->values;
+	const struct line_source urls = { "url", "url-file", &settings->urls, settings->url_file,
+					  add_url };
+	const struct line_source headers = { "header", "header-file", &settings->headers,
+					     settings->header_file, add_header };
 
 	if (read_lines(d, section, &urls, err) < 0 || read_lines(d, section, &headers, err) < 0)
 		return -EINVAL;
 	if (d->urls.count == 0)
 		return config_section_error(section, NULL, err, "url or url-file is missing");
-	if (d->urls.count > 1 && s->type == RECEIVER_WEBHOOK)
+	if (d->urls.count > 1 && settings->type == RECEIVER_WEBHOOK)
 		return err_hint(err,
-				config_section_error(section,
-						     s->url_file != NULL ? "url-file" : "url", err,
-						     "a webhook has one URL"),
+				config_section_error(
+					section, settings->url_file != NULL ? "url-file" : "url",
+					err, "a webhook has one URL"),
 				"add another receiver");
-	d->timeout_ms = s->route.timeout_ms;
-	if (s->proxy != NULL)
-		d->proxy = arena_copy(&d->arena, span_str(s->proxy));
+	d->timeout_ms = settings->route.timeout_ms;
+	if (settings->proxy != NULL)
+		d->proxy = arena_copy(&d->arena, span_str(settings->proxy));
 	d->tls = tls_client_new(NULL, "http/1.1");
-	if (http_loop_load(err) < 0 || tls_client_set(d->tls, &s->tls, err) < 0)
+	if (http_loop_load(err) < 0 || tls_client_set(d->tls, &settings->tls, err) < 0)
 		return config_section_wrap(section, NULL, NULL, err);
 	return 0;
 }
@@ -193,10 +203,12 @@ static void add_redacted(struct buf *out, const struct request *r, struct span t
 	struct url url = url_split(span_str(r->url));
 	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
 
+	/* Hide USER:PASSWORD, which ends at the "@" before the host. */
 	if (url.user.data != NULL)
 		secret_mask_add_user(
 			mask,
 			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+	/* Hide everything from the path to the end of the URL, and the value of each header. */
 	secret_mask_add_words(mask, span_str(url.path.data));
 	for (size_t i = 0; i < d->headers.count; i++)
 		secret_mask_add_words(mask,
@@ -218,21 +230,26 @@ static void add_reason(struct buf *out, struct span host, const struct http_answ
 	}
 }
 
-static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
+/* Write to err why a request has failed, as "HOST: REASON", without any secrets. */
+static void describe(const struct request *request, const struct http_answer *answer,
+		     struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
-	struct span host = url_split(span_str(r->url)).authority, reason;
+	struct span host = url_split(span_str(request->url)).authority, reason;
 	char time[NUM_TEXT_BYTES];
 
 	if (answer->status != 0) {
+		/* The server has responded, so quote the start of its response. */
 		buf_addf(&text, "HTTP status %u%s", answer->status,
-			 r->response.size > 0 ? ": " : "");
-		add_redacted(&text, r,
-			     span_of(buf_span(&r->response).data,
-				     (size_t)num_min(r->response.size, RESPONSE_SEARCH_BYTES)));
+			 request->response.size > 0 ? ": " : "");
+		add_redacted(
+			&text, request,
+			span_of(buf_span(&request->response).data,
+				(size_t)num_min(request->response.size, RESPONSE_SEARCH_BYTES)));
 	} else if (answer->is_late) {
 		buf_addf(&text, "timed out after %s",
-			 num_duration_text(r->owner->timeout_ms, time));
+			 num_duration_text(request->owner->timeout_ms, time));
+		/* Name the address that did not respond, unless that would only repeat the host. */
 		if (answer->outcome == HTTP_NOT_SENT && answer->peer != NULL &&
 		    !span_equal(host, span_str(answer->peer)))
 			buf_addf(&text, " while connecting to %s", answer->peer);
@@ -243,8 +260,8 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);
 	if (answer->status == 0 && answer->hint != NULL)
 		(void)err_hint(err, 0, "%s", answer->hint);
-	if (r->owner->proxy != NULL) {
-		struct span proxy = url_split(span_str(r->owner->proxy)).authority;
+	if (request->owner->proxy != NULL) {
+		struct span proxy = url_split(span_str(request->owner->proxy)).authority;
 
 		(void)err_wrap(err, 0, "through the proxy %.*s", (int)proxy.len, proxy.data);
 	} else if (answer->proxy_variable != NULL) {
@@ -270,26 +287,43 @@ static bool on_body(void *arg, struct span piece)
 	return piece.len < room;
 }
 
+/* Return whether an HTTP status may come with a Retry-After header that asks for a pause. */
+static bool is_overloaded(unsigned status)
+{
+	return status == 429 || status == 503; /* Too Many Requests, Service Unavailable */
+}
+
+/* Return whether an HTTP status means that this message will never be accepted. */
+static bool is_rejection(unsigned status)
+{
+	/* Bad Request, Content Too Large, Unprocessable Content */
+	return status == 400 || status == 413 || status == 422;
+}
+
+/* Pass the result of a request to its callback, and free the request. Only 2xx is a success. */
 static void on_answer(void *arg, const struct http_answer *answer)
 {
-	struct request *r = arg;
+	struct request *request = arg;
 	unsigned status = answer->status;
 	struct err err;
 	const struct err *error = status / 100 == 2 ? NULL : &err;
 
-	LIST_UNLINK(r);
-	r->owner->status = status;
-	r->owner->retry_after_s = status == 429 || status == 503 ? answer->retry_after_s : 0;
+	LIST_UNLINK(request);
+	request->owner->status = status;
+	request->owner->retry_after_s = is_overloaded(status) ? answer->retry_after_s : 0;
 	if (error != NULL)
-		describe(r, answer, &err);
-	if (r->config.on_response != NULL)
-		r->config.on_response(r->config.arg, error, buf_span(&r->response));
+		describe(request, answer, &err);
+	if (request->config.on_response != NULL)
+		request->config.on_response(request->config.arg, error,
+					    buf_span(&request->response));
 	else
-		r->config.on_done(r->config.arg, error,
-				  status == 400 || status == 413 || status == 422);
-	free_request(r);
+		request->config.on_done(request->config.arg, error, is_rejection(status));
+	free_request(request);
 }
 
+/*
+ * Append url. If path is not NULL, insert it before the query, in place of any ALERTMANAGER_PATH.
+ */
 static void add_target(struct buf *out, const char *url, const char *path)
 {
 	struct span base = span_of(url, path == NULL ? strlen(url) : strcspn(url, "?#"));
@@ -305,38 +339,40 @@ static void add_target(struct buf *out, const char *url, const char *path)
 	buf_add_str(out, query);
 }
 
-void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *request)
+void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *config)
 {
-	struct request *r = mem_zalloc(1, sizeof(*r));
+	struct request *request = mem_zalloc(1, sizeof(*request));
 	struct buf url = BUF_INIT(2 * URL_BYTES), headers = BUF_INIT(2 * HEADERS_BYTES);
-	struct http_service service = { .method = request->method,
-					.content_type = request->content_type,
+	struct http_service service = { .method = config->method,
+					.content_type = config->content_type,
 					.proxy = d->proxy,
 					.tls = d->tls };
 	struct http_call call = { .service = &service,
-				  .body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
+				  .body = config->body.len > 0 ? config->body : SPAN_LITERAL(""),
 				  .timeout_ms = d->timeout_ms,
 				  .on_body = on_body,
 				  .on_done = on_answer,
-				  .arg = r };
+				  .arg = request };
 
-	*r = (struct request){ .owner = d,
-			       .url = d->urls.items[request->url_index],
-			       .config = *request };
-	if (request->response_bytes < RESPONSE_SEARCH_BYTES)
-		r->config.response_bytes = RESPONSE_SEARCH_BYTES;
-	buf_init(&r->response, r->config.response_bytes);
-	add_target(&url, r->url, request->path);
-	buf_add_str(&headers, request->headers);
+	*request = (struct request){ .owner = d,
+				     .url = d->urls.items[config->url_index],
+				     .config = *config };
+	/* Read enough of an error response to find the secrets in the part that is quoted. */
+	if (config->response_bytes < RESPONSE_SEARCH_BYTES)
+		request->config.response_bytes = RESPONSE_SEARCH_BYTES;
+	buf_init(&request->response, request->config.response_bytes);
+	add_target(&url, request->url, config->path);
+	/* The caller's headers come first, then the section's with their placeholders expanded. */
+	buf_add_str(&headers, config->headers);
 	for (size_t i = 0; i < d->headers.count; i++) {
 		template_expand(&headers, span_str(d->headers.items[i]), TEMPLATE_HEADER,
-				request->message);
+				config->message);
 		buf_add_str(&headers, "\r\n");
 	}
 	call.url = url.data;
 	service.headers = headers.data;
-	LIST_PUSH(&d->requests, r);
-	r->exchange = http_loop_start(d->client, &call);
+	LIST_PUSH(&d->requests, request);
+	request->exchange = http_loop_start(d->client, &call);
 	buf_release(&headers);
 	buf_release(&url);
 }

@@ -52,7 +52,7 @@ bool http_delivery_is_transient(const struct http_delivery *d);
 bool http_delivery_has_header(const struct http_delivery *d, const char *name);
 
 /* Start a request. on_done is called later, within the section's timeout. */
-void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *request);
+void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *config);
 
 /* Cancel all requests without calling their callbacks. Do not call it from on_done. */
 void http_delivery_cancel(struct http_delivery *d);

@@ -52,7 +52,10 @@ static void add_author(struct buf *out, const char *from)
 	buf_addf(out, "From: hbmon <hbmon@%s>\n", host);
 }
 
-/* RFC 2047. Text that resembles an encoded word is encoded too, so that it is shown literally. */
+/*
+ * Append the Subject header. Text that is not ASCII is written as encoded words (RFC 2047), one per
+ * line. So is text that resembles an encoded word, so that it is shown literally.
+ */
 static void add_subject(struct buf *out, const char *subject)
 {
 	bool is_plain = strstr(subject, "=?") == NULL;
@@ -63,6 +66,7 @@ static void add_subject(struct buf *out, const char *subject)
 	buf_add_str(out, "Subject:");
 	if (is_plain)
 		buf_addf(out, " %s\n", subject);
+	/* Otherwise, encode it in pieces that keep UTF-8 characters whole. */
 	for (struct span rest = span_str(subject); !is_plain && rest.len > 0;) {
 		struct span word = wording_head(rest, WORD_BYTES);
 
@@ -78,6 +82,7 @@ static void add_message_id(struct buf *out, const struct notification *n, const 
 		 n->is_resolved ? "resolved" : "firing", message_key(n, receiver));
 }
 
+/* Append the headers that put the mails about the same incidents into one thread. */
 static void add_thread(struct buf *out, const struct notification *n, const char *receiver)
 {
 	struct notification original = *n;
@@ -90,21 +95,33 @@ static void add_thread(struct buf *out, const struct notification *n, const char
 	for (size_t i = 0; i < n->incident_count && i < REFERENCES_MAX; i++)
 		buf_addf(out, " <%s@hbmon.invalid>\n", n->incidents[i].id);
 	if (!n->is_resolved && n->reminder == 0)
-		return;
+		return; /* this is the original alert */
+	/* A recovery notice or a reminder also refers to the original alert, and replies to it. */
 	add_message_id(out, &original, receiver);
 	buf_add_str(out, "In-Reply-To:");
 	add_message_id(out, &original, receiver);
 }
 
-/* RFC 2045, section 6.7. A leading period is encoded, because it can end sendmail's input. */
+/* Return whether a byte other than a newline must be written as =XX. */
+static bool needs_escape(unsigned char byte, bool is_first_in_line, bool is_last_in_line)
+{
+	if (byte < ' ' || byte > '~' || byte == '=')
+		return true;
+	if (byte == ' ')
+		return is_last_in_line; /* decoders remove trailing spaces */
+	return byte == '.' && is_first_in_line; /* it could end sendmail's input */
+}
+
+/* Append text in the quoted-printable encoding (RFC 2045, section 6.7), with a final newline. */
 static void add_quoted_printable(struct buf *out, const char *text)
 {
 	size_t column = 0;
 
 	for (const char *c = text; *c != '\0'; c++) {
 		unsigned char byte = (unsigned char)*c;
-		bool is_last = c[1] == '\n' || c[1] == '\0';
+		bool is_last_in_line = c[1] == '\n' || c[1] == '\0';
 
+		/* Insert a soft line break if an escape, which takes 3 columns, might not fit. */
 		if (byte != '\n' && column + 3 > LINE_COLUMNS) {
 			buf_add_str(out, "=\n");
 			column = 0;
@@ -112,8 +129,7 @@ static void add_quoted_printable(struct buf *out, const char *text)
 		if (byte == '\n') {
 			buf_add_char(out, '\n');
 			column = 0;
-		} else if (byte < ' ' || byte > '~' || byte == '=' || (byte == ' ' && is_last) ||
-			   (byte == '.' && column == 0)) {
+		} else if (needs_escape(byte, column == 0, is_last_in_line)) {
 			buf_addf(out, "=%02X", byte);
 			column += 3;
 		} else {

@@ -102,6 +102,7 @@ void message_render(struct message *m, const struct notification *n)
 	wording_add_text(&text, n);
 	set_field(m, MESSAGE_TEXT, buf_span(&text));
 	buf_reset(&text);
+	/* Link to the subject's page if there is one incident, and otherwise to the overview. */
 	wording_add_link(&text, "", n, n->incident_count == 1 ? n->incidents : NULL);
 	set_field(m, MESSAGE_URL, buf_span(&text));
 	buf_release(&text);
@@ -111,6 +112,7 @@ void message_render(struct message *m, const struct notification *n)
 	set_field(m, MESSAGE_STARTED, span_str(clock_text(totals.started_ms, time)));
 	set_field(m, MESSAGE_ENDED,
 		  span_str(n->is_resolved ? clock_text(totals.ended_ms, time) : ""));
+	/* The remaining fields are empty unless all incidents have the same value. */
 	for (size_t field = MESSAGE_TYPE; field < MESSAGE_FIELDS; field++)
 		set_field(m, field, common_field(n, field));
 }
@@ -137,26 +139,30 @@ static void add_member(struct json_write *j, size_t field, struct span value)
 	buf_release(&text);
 }
 
+/* Append the JSON object for one incident of a notification. */
 static void add_incident(struct json_write *j, const struct notification *n,
-			 const struct incident *i)
+			 const struct incident *incident)
 {
 	struct buf url = BUF_INIT(MESSAGE_BODY_BYTES);
 	bool is_resolved = n->is_resolved;
 	char time[CLOCK_TEXT_BYTES];
 
 	json_begin_object(j, NULL);
-	json_text(j, "id", span_str(i->id));
+	json_text(j, "id", span_str(incident->id));
 	for (size_t field = MESSAGE_TYPE; field < MESSAGE_FIELDS; field++) {
+		/* The severity is not among these fields; it is written before the cause. */
 		if (field == MESSAGE_CAUSE)
-			add_member(j, MESSAGE_SEVERITY, span_str(severity_names[i->severity]));
-		add_member(j, field, incident_field(i, field));
+			add_member(j, MESSAGE_SEVERITY,
+				   span_str(severity_names[incident->severity]));
+		add_member(j, field, incident_field(incident, field));
 	}
-	add_member(j, MESSAGE_STARTED, span_str(clock_text(i->started_ms, time)));
-	add_member(j, MESSAGE_ENDED, span_str(is_resolved ? clock_text(i->ended_ms, time) : ""));
-	wording_add_link(&url, "", n, i);
+	add_member(j, MESSAGE_STARTED, span_str(clock_text(incident->started_ms, time)));
+	add_member(j, MESSAGE_ENDED,
+		   span_str(is_resolved ? clock_text(incident->ended_ms, time) : ""));
+	wording_add_link(&url, "", n, incident);
 	add_member(j, MESSAGE_URL, buf_span(&url));
 	buf_release(&url);
-	json_boolean(j, "retired", is_resolved && i->is_retired);
+	json_boolean(j, "retired", is_resolved && incident->is_retired);
 	json_end_object(j);
 }
 

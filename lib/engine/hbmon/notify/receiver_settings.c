@@ -139,6 +139,7 @@ static bool applies(size_t offset, int type)
 	return offset < AT(urls) || type == RECEIVER_WEBHOOK || type == RECEIVER_ALERTMANAGER;
 }
 
+/* Return whether the value of an option differs from its default. */
 static bool is_set(const struct receiver_settings *s, const struct opt *o)
 {
 	size_t size = o->kind == OPT_KIND_CHOICE ? sizeof(int) : sizeof(char *); /* or a count */
@@ -148,19 +149,19 @@ static bool is_set(const struct receiver_settings *s, const struct opt *o)
 
 int receiver_settings_check(const struct config_section *section, struct err *err)
 {
-	const struct receiver_settings *s = section->values;
+	const struct receiver_settings *settings = section->values;
 
-	if (s->type == RECEIVER_NO_TYPE)
+	if (settings->type == RECEIVER_NO_TYPE)
 		return err_hint(err, config_section_error(section, NULL, err, "type is missing"),
 				"add type = alertmanager, command, mail or webhook");
-	for (const struct opt *o = options; o->name != NULL; o++)
-		if (!applies(o->offset, s->type) && is_set(s, o))
-			return config_section_error(section, o->name, err,
-						    "%s does not apply to type = %s", o->name,
-						    type_names[s->type]);
-	if (s->type == RECEIVER_COMMAND && s->command == NULL)
+	for (const struct opt *option = options; option->name != NULL; option++)
+		if (!applies(option->offset, settings->type) && is_set(settings, option))
+			return config_section_error(section, option->name, err,
+						    "%s does not apply to type = %s", option->name,
+						    type_names[settings->type]);
+	if (settings->type == RECEIVER_COMMAND && settings->command == NULL)
 		return config_section_error(section, NULL, err, "command is missing");
-	if (s->type == RECEIVER_MAIL && s->to == NULL)
+	if (settings->type == RECEIVER_MAIL && settings->to == NULL)
 		return err_hint(err, config_section_error(section, NULL, err, "to is missing"),
 				"add to = ADDRESS");
 	return 0;

@@ -59,16 +59,24 @@ static bool read_code_unit(struct span text, uint64_t *out)
 	       hex_number(span_of(text.data + 2, 4), out) == 0;
 }
 
+/*
+ * Decode the JSON escape at the start of text into out. Return its length, or 0 if there is none.
+ */
 static size_t unescape_json(struct span text, struct view *out)
 {
 	uint64_t code, low;
 
+	/* An escaped quote, backslash or slash. */
 	if (text.len >= 2 && text.data[0] == '\\' && memchr("\"\\/", text.data[1], 3) != NULL) {
 		out->bytes[out->size++] = text.data[1];
 		return 2;
 	}
+	/* \uXXXX, which has 6 bytes. */
 	if (!read_code_unit(text, &code))
 		return 0;
+	/*
+	 * A high surrogate (0xd800 to 0xdbff) and the next \uXXXX each carry 10 bits of one code.
+	 */
 	if (code >> 10 == 0xd800 >> 10 && read_code_unit(span_from(text, 6), &low)) {
 		add_utf8(out, 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff)));
 		return 12;
@@ -77,24 +85,31 @@ static size_t unescape_json(struct span text, struct view *out)
 	return 6;
 }
 
-/* unescape may be NULL. origins are those of text, or NULL if it is the original. */
+/*
+ * Return a copy of text with its escapes decoded, and for each byte of the copy its offset in the
+ * original response. unescape may be NULL, to decode nothing. If text is itself a decoded copy,
+ * origins holds its offsets; if it is the original, origins is NULL. The caller releases the
+ * result.
+ */
 static struct view decode(struct span text, const size_t *origins, unescape_fn *unescape)
 {
-	struct view v = { .bytes = mem_alloc(text.len + 1),
-			  .origins = mem_zalloc(text.len + 1, sizeof(size_t)) };
+	struct view view = { .bytes = mem_alloc(text.len + 1),
+			     .origins = mem_zalloc(text.len + 1, sizeof(size_t)) };
 
 	for (size_t i = 0; i < text.len;) {
-		size_t first = v.size;
-		size_t used = unescape == NULL ? 0 : unescape(span_from(text, i), &v);
+		size_t unmapped = view.size;
+		size_t escape_len = unescape == NULL ? 0 : unescape(span_from(text, i), &view);
 
-		if (used == 0)
-			v.bytes[v.size++] = text.data[i];
-		while (first < v.size)
-			v.origins[first++] = origins == NULL ? i : origins[i];
-		i += used == 0 ? 1 : used;
+		/* No escape starts here, so copy the byte. */
+		if (escape_len == 0)
+			view.bytes[view.size++] = text.data[i];
+		/* All bytes that this step has appended come from the same offset. */
+		while (unmapped < view.size)
+			view.origins[unmapped++] = origins == NULL ? i : origins[i];
+		i += escape_len == 0 ? 1 : escape_len;
 	}
-	v.origins[v.size] = origins == NULL ? text.len : origins[text.len];
-	return v;
+	view.origins[view.size] = origins == NULL ? text.len : origins[text.len];
+	return view;
 }
 
 static struct span view_span(const struct view *v)
@@ -128,21 +143,24 @@ void secret_mask_free(struct secret_mask *m)
 	mem_free(m);
 }
 
+/* Hide each occurrence of a secret, or of a long enough start of it, in any version of the text. */
 static void mark(struct secret_mask *m, struct span secret)
 {
 	if (secret.len < SECRET_BYTES_MIN)
 		return;
-	for (const struct view *v = m->views; v < m->views + VIEWS; v++) {
-		for (size_t i = 0; i < v->size && v->origins[i] < m->shown.len; i++) {
-			size_t n = 0;
+	for (const struct view *view = m->views; view < m->views + VIEWS; view++) {
+		for (size_t i = 0; i < view->size && view->origins[i] < m->shown.len; i++) {
+			/* Count how many bytes of the secret match at offset i. */
+			size_t matched = 0;
 
-			while (n < secret.len && i + n < v->size &&
-			       v->bytes[i + n] == secret.data[n])
-				n++;
-			if (n < secret.len && n < PREFIX_BYTES_MIN)
+			while (matched < secret.len && i + matched < view->size &&
+			       view->bytes[i + matched] == secret.data[matched])
+				matched++;
+			if (matched < secret.len && matched < PREFIX_BYTES_MIN)
 				continue;
-			for (size_t k = v->origins[i]; k < v->origins[i + n] && k < m->shown.len;
-			     k++)
+			/* Hide the bytes of the original from which the match was decoded. */
+			for (size_t k = view->origins[i];
+			     k < view->origins[i + matched] && k < m->shown.len; k++)
 				m->is_hidden[k] = true;
 		}
 	}
@@ -161,6 +179,7 @@ static void mark_encodings(struct secret_mask *m, struct span secret)
 	mem_free(text);
 }
 
+/* Split a secret at the separators, and hide each word, both as written and percent-decoded. */
 static void mark_words(struct secret_mask *m, struct span secret, const char *separators)
 {
 	for (size_t start = 0, end = 0; end <= secret.len; end++) {
@@ -168,7 +187,7 @@ static void mark_words(struct secret_mask *m, struct span secret, const char *se
 		struct span word;
 
 		if (end < secret.len && strchr(separators, secret.data[end]) == NULL)
-			continue;
+			continue; /* the word goes on */
 		word = span_of(secret.data + start, end - start);
 		decoded = decode(word, NULL, unescape_percent);
 		mark_encodings(m, word);

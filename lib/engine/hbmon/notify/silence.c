@@ -34,7 +34,7 @@ struct member {
 	char id[UUID_BYTES + 1]; /* empty if there is none */
 	uint64_t start_ms, sent_ms; /* Unix time of its start, and of the last request */
 	struct buf body;
-	bool is_busy, is_outdated, is_failing;
+	bool is_busy, needs_update, is_failing;
 };
 
 struct silence {
@@ -59,23 +59,25 @@ struct span silence_read_id(struct span response)
 
 static void update_member(struct member *m);
 
+/* Store the ID that one Alertmanager has returned for the silence, and send any pending change. */
 static void on_response(void *arg, const struct err *error, struct span response)
 {
-	struct member *m = arg;
+	struct member *member = arg;
 	struct span id = error == NULL ? silence_read_id(response) : SPAN_LITERAL("");
 
-	/* Alertmanager may have lost the silence, so try once more without its ID. */
-	m->is_outdated |= error != NULL && m->id[0] != '\0';
-	if (error != NULL && !m->is_failing)
+	/* After an error, try once more without the ID: Alertmanager may have lost the silence. */
+	member->needs_update |= error != NULL && member->id[0] != '\0';
+	if (error != NULL && !member->is_failing)
 		log_warning_cause(error, "[receiver %s]: cannot silence alerts",
-				  m->owner->receiver);
-	m->is_failing = error != NULL;
-	if (!span_equal(id, span_str(m->id)))
-		m->start_ms = m->sent_ms;
-	(void)snprintf(m->id, sizeof(m->id), "%.*s", (int)id.len, id.data);
-	buf_release(&m->body);
-	m->is_busy = false;
-	update_member(m);
+				  member->owner->receiver);
+	member->is_failing = error != NULL;
+	/* A new ID means a new silence, which started with this request. */
+	if (!span_equal(id, span_str(member->id)))
+		member->start_ms = member->sent_ms;
+	(void)snprintf(member->id, sizeof(member->id), "%.*s", (int)id.len, id.data);
+	buf_release(&member->body);
+	member->is_busy = false;
+	update_member(member);
 }
 
 void silence_write(const struct silence_fields *f, struct buf *out)
@@ -112,33 +114,38 @@ static void write_body(struct member *m)
 		&m->body);
 }
 
-static void update_member(struct member *m)
+/* Create, renew, replace or delete the silence at one URL, if that is due. */
+static void update_member(struct member *member)
 {
-	const struct silence *s = m->owner;
-	struct http_delivery_request request = { .url_index = (size_t)(m - s->members),
+	const struct silence *silence = member->owner;
+	struct http_delivery_request request = { .url_index = (size_t)(member - silence->members),
 						 .path = "/api/v2/silences",
 						 .headers = "",
 						 .on_response = on_response,
-						 .arg = m };
+						 .arg = member };
 	char path[sizeof("/api/v2/silence/") + UUID_BYTES];
 	uint64_t now_ms = clock_wall_ms();
 
-	if (m->is_busy || (s->ids.size == 0 && m->id[0] == '\0') ||
-	    (!m->is_outdated && now_ms - m->sent_ms < RENEW_MS))
-		return;
-	m->is_busy = true;
-	m->is_outdated = false;
-	m->sent_ms = now_ms;
-	buf_init(&m->body, MESSAGE_BODY_BYTES);
-	if (s->ids.size > 0) {
-		write_body(m);
+	if (member->is_busy)
+		return; /* on_response calls this again */
+	if (silence->ids.size == 0 && member->id[0] == '\0')
+		return; /* no incident needs a silence, and none exists */
+	if (!member->needs_update && now_ms - member->sent_ms < RENEW_MS)
+		return; /* it is unchanged, and not yet due for renewal */
+	member->is_busy = true;
+	member->needs_update = false;
+	member->sent_ms = now_ms;
+	buf_init(&member->body, MESSAGE_BODY_BYTES);
+	if (silence->ids.size > 0) {
+		write_body(member);
 	} else {
-		(void)snprintf(path, sizeof(path), "/api/v2/silence/%s", m->id);
+		/* No incident needs the silence any longer. */
+		(void)snprintf(path, sizeof(path), "/api/v2/silence/%s", member->id);
 		request.path = path;
 		request.method = "DELETE";
 	}
-	request.body = buf_span(&m->body);
-	http_delivery_start(s->http, &request);
+	request.body = buf_span(&member->body);
+	http_delivery_start(silence->http, &request);
 }
 
 struct silence *silence_new(struct http_delivery *http, const char *receiver)
@@ -190,7 +197,7 @@ void silence_update(struct silence *s, struct span ids)
 	buf_reset(&s->ids);
 	buf_add(&s->ids, ids);
 	for (size_t i = 0; i < s->count; i++) {
-		s->members[i].is_outdated |= is_changed;
+		s->members[i].needs_update |= is_changed;
 		update_member(&s->members[i]);
 	}
 }

@@ -38,15 +38,17 @@ static size_t find_pair(struct span text, char c)
 	return text.len;
 }
 
+/* Parse the text between {{ and }}, which is NAME or NAME|slack, into p's field and is_slack. */
 static int parse_placeholder(struct span inside, struct piece *p, struct err *err)
 {
 	size_t bar = span_find(inside, '|');
 	struct span name = span_trim(span_of(inside.data, bar));
+	bool has_filter = bar != inside.len;
 
 	p->is_slack = span_equal(span_trim(span_from(inside, bar + 1)), SPAN_LITERAL("slack"));
 	for (p->field = 0; p->field < MESSAGE_FIELDS; p->field++)
 		if (span_equal(name, span_str(message_field_names[p->field])) &&
-		    (p->is_slack || bar == inside.len))
+		    (!has_filter || p->is_slack))
 			return 0;
 	inside = wording_head(inside, QUOTED_NAME_BYTES);
 	return err_set_hinted(
@@ -55,6 +57,10 @@ static int parse_placeholder(struct span inside, struct piece *p, struct err *er
 		"see PLACEHOLDERS in hbmon-receivers(5)");
 }
 
+/*
+ * Consume the literal text at the start of *rest and the placeholder that follows it, if any.
+ * p->field is MESSAGE_FIELDS if there is no placeholder.
+ */
 static int next_piece(struct span *rest, struct piece *p, struct err *err)
 {
 	size_t start = find_pair(*rest, '{');
@@ -62,7 +68,7 @@ static int next_piece(struct span *rest, struct piece *p, struct err *err)
 	size_t end = find_pair(inside, '}');
 
 	*p = (struct piece){ .literal = span_of(rest->data, start), .field = MESSAGE_FIELDS };
-	if (start == rest->len) {
+	if (start == rest->len) { /* no "{{" remains */
 		*rest = span_from(*rest, start);
 		return 0;
 	}
@@ -133,24 +139,27 @@ int template_check(struct span text, enum template_syntax syntax, size_t *count_
 {
 	struct buf sample = BUF_INIT(TEMPLATE_BYTES);
 	size_t count = 0;
-	bool has_name = false;
-	struct piece p;
+	bool is_in_member_name = false;
+	struct piece piece;
 	int r = 0;
 
 	if (text.len > TEMPLATE_BYTES)
 		return err_set(err, -EINVAL, "longer than %d bytes", TEMPLATE_BYTES);
+	/* Build a sample expansion, with "x" for each placeholder, to check the JSON syntax. */
 	while (r == 0 && text.len > 0) {
-		r = next_piece(&text, &p, err);
-		buf_add(&sample, p.literal);
-		if (p.field < MESSAGE_FIELDS) {
+		r = next_piece(&text, &piece, err);
+		buf_add(&sample, piece.literal);
+		/* The last piece may have no placeholder. */
+		if (piece.field < MESSAGE_FIELDS) {
 			buf_add_char(&sample, 'x');
-			has_name = has_name || (syntax == TEMPLATE_JSON && is_in_name(text));
+			is_in_member_name =
+				is_in_member_name || (syntax == TEMPLATE_JSON && is_in_name(text));
 			count++;
 		}
 	}
 	if (r == 0 && syntax == TEMPLATE_JSON)
 		r = check_json(buf_span(&sample), err);
-	if (r == 0 && has_name) /* its value could duplicate another name */
+	if (r == 0 && is_in_member_name) /* its value could duplicate another name */
 		r = err_set(err, -EINVAL, "a placeholder cannot be in the name of a JSON member");
 	buf_release(&sample);
 	if (r == 0 && count_out != NULL)
@@ -160,8 +169,10 @@ int template_check(struct span text, enum template_syntax syntax, size_t *count_
 
 /* --- Expanding. */
 
-/* Slack decodes only the first three entities. */
-static const char *entity_of(char c, bool has_quotes)
+/*
+ * Return the XML entity for c, or NULL. Slack decodes no entities for quotes, so they are optional.
+ */
+static const char *entity_of(char c, bool escapes_quotes)
 {
 	switch (c) {
 	case '&':
@@ -171,14 +182,15 @@ static const char *entity_of(char c, bool has_quotes)
 	case '>':
 		return "&gt;";
 	case '"':
-		return has_quotes ? "&quot;" : NULL;
+		return escapes_quotes ? "&quot;" : NULL;
 	case '\'':
-		return has_quotes ? "&#39;" : NULL;
+		return escapes_quotes ? "&#39;" : NULL;
 	default:
 		return NULL;
 	}
 }
 
+/* Append one byte of a placeholder's value, escaped for the syntax that surrounds it. */
 static void add_escaped(struct buf *out, char c, enum template_syntax syntax)
 {
 	char scratch[JSON_ESCAPE_BYTES];
@@ -197,15 +209,18 @@ static void add_escaped(struct buf *out, char c, enum template_syntax syntax)
 		buf_addf(out, "%%%02X", byte);
 		return;
 	case TEMPLATE_XML:
-		escape = entity_of(c, true);
+		escape = entity_of(c, /* escapes_quotes */ true);
 		break;
 	case TEMPLATE_HEADER:
-		escape = byte < ' ' ? " " : NULL;
+		escape = byte < ' ' ? " " : NULL; /* a newline would end the header */
 		break;
 	}
 	buf_add(out, escape != NULL ? span_str(escape) : span_of(&c, 1));
 }
 
+/*
+ * Append the value of a placeholder: escaped first for Slack if p asks for that, then for syntax.
+ */
 static void add_value(struct buf *out, const struct piece *p, enum template_syntax syntax,
 		      const char *field)
 {
@@ -213,7 +228,7 @@ static void add_value(struct buf *out, const struct piece *p, enum template_synt
 	struct span value;
 
 	for (const char *c = field; *c != '\0'; c++) {
-		const char *entity = p->is_slack ? entity_of(*c, false) : NULL;
+		const char *entity = p->is_slack ? entity_of(*c, /* escapes_quotes */ false) : NULL;
 
 		buf_add(&text, entity != NULL ? span_str(entity) : span_of(c, 1));
 	}

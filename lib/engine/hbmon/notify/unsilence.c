@@ -41,7 +41,7 @@ static struct span next_value(struct json_pull *p)
 }
 
 /* Return the text of an object's member, or an empty span. */
-static struct span member(struct span object, const char *name)
+static struct span member_text(struct span object, const char *name)
 {
 	struct span found = SPAN_LITERAL(""), raw, member_name;
 	struct arena names = ARENA_INIT;
@@ -61,37 +61,42 @@ static struct span member(struct span object, const char *name)
 }
 
 /* Return a member that is a string, with its escapes but without quotes, or an empty span. */
-static struct span string(struct span object, const char *name)
+static struct span string_member(struct span object, const char *name)
 {
 	struct json_pull p;
 	struct span raw;
 
-	json_pull_init(&p, member(object, name));
+	json_pull_init(&p, member_text(object, name));
 	return json_pull_value(&p, &raw) == JSON_PULL_STRING ? raw : SPAN_LITERAL("");
 }
 
 static bool has_string(struct span object, const char *name, const char *value)
 {
-	return span_equal(string(object, name), span_str(value));
+	return span_equal(string_member(object, name), span_str(value));
 }
 
-/* Return the incidents of a monitor's unexpired silence, or an empty span for any other. */
+/*
+ * Return the IDs of the incidents that a silence (a JSON object) covers, separated by "|". Return
+ * an empty span unless it is an unexpired silence that a monitor has created.
+ */
 static struct span silenced_ids(struct span silence)
 {
 	struct json_pull p;
 	struct span matcher;
 
 	if (!has_string(silence, "createdBy", SILENCE_AUTHOR) ||
-	    !has_string(silence, "comment", SILENCE_COMMENT) ||
-	    has_string(member(silence, "status"), "state", "expired"))
+	    !has_string(silence, "comment", SILENCE_COMMENT))
+		return SPAN_LITERAL(""); /* no monitor has created it */
+	if (has_string(member_text(silence, "status"), "state", "expired"))
 		return SPAN_LITERAL("");
-	json_pull_init(&p, member(silence, "matchers"));
+	/* A monitor's silence has exactly one matcher, which is on the label "incident". */
+	json_pull_init(&p, member_text(silence, "matchers"));
 	if (json_pull_value(&p, &matcher) != JSON_PULL_ARRAY || !json_pull_item(&p))
 		return SPAN_LITERAL("");
 	matcher = next_value(&p);
 	if (json_pull_item(&p) || !has_string(matcher, "name", "incident"))
 		return SPAN_LITERAL("");
-	return string(matcher, "value");
+	return string_member(matcher, "value");
 }
 
 static bool is_resolved(const struct unsilence *u, struct span id)
@@ -118,35 +123,40 @@ static bool drop_resolved(const struct unsilence *u, struct span ids, struct buf
 
 static void on_changed(void *arg, const struct err *error, struct span response);
 
-/* Start to replace or delete a silence. Return false if it needs no change. */
-static bool change(struct unsilence *u, struct span silence)
+/*
+ * Start a request that removes the resolved incidents from a silence. Return false if the silence
+ * covers none of them.
+ */
+static bool start_change(struct unsilence *u, struct span silence)
 {
 	struct http_delivery_request request = { .url_index = u->recovery.url_index,
 						 .path = "/api/v2/silences",
 						 .headers = "",
 						 .on_response = on_changed,
 						 .arg = u };
-	struct buf kept = BUF_INIT(LIST_BYTES);
-	struct span id = silence_read_id(string(silence, "id"));
-	bool is_affected = id.len > 0 && drop_resolved(u, silenced_ids(silence), &kept);
+	struct buf remaining_ids = BUF_INIT(LIST_BYTES);
+	struct span id = silence_read_id(string_member(silence, "id"));
+	bool is_affected = id.len > 0 && drop_resolved(u, silenced_ids(silence), &remaining_ids);
 	char path[PATH_BYTES];
 
-	if (is_affected && kept.size > 0) {
+	if (is_affected && remaining_ids.size > 0) {
+		/* It covers other incidents too, so replace it by a silence for only those. */
 		buf_reset(&u->body);
 		silence_write(&(struct silence_fields){ .id = id,
-							.start = string(silence, "startsAt"),
-							.end = string(silence, "endsAt"),
-							.incidents = buf_span(&kept) },
+							.start = string_member(silence, "startsAt"),
+							.end = string_member(silence, "endsAt"),
+							.incidents = buf_span(&remaining_ids) },
 			      &u->body);
 		request.body = buf_span(&u->body);
 	} else if (is_affected) {
+		/* All of its incidents are resolved. */
 		(void)snprintf(path, sizeof(path), "/api/v2/silence/%.*s", (int)id.len, id.data);
 		request.path = path;
 		request.method = "DELETE";
 	}
 	if (is_affected)
 		http_delivery_start(u->http, &request);
-	buf_release(&kept);
+	buf_release(&remaining_ids);
 	return is_affected;
 }
 
@@ -156,7 +166,7 @@ static void warn(const struct unsilence *u, const struct err *error)
 			  u->receiver);
 }
 
-/* Report the error of a request, if any, and return whether to go on. */
+/* Report the error of a request, if any. A transient error fails the attempt; then return false. */
 static bool may_continue(const struct unsilence *u, const struct err *error)
 {
 	if (error != NULL && http_delivery_is_transient(u->http)) {
@@ -168,10 +178,11 @@ static bool may_continue(const struct unsilence *u, const struct err *error)
 	return true;
 }
 
+/* Start to change the next affected silence of the list, or send the recovery if none remains. */
 static void change_next(struct unsilence *u)
 {
 	while (json_pull_item(&u->unread))
-		if (change(u, next_value(&u->unread)))
+		if (start_change(u, next_value(&u->unread)))
 			return;
 	if (u->unread.error != 0)
 		warn(u, &(struct err){ .text = "their list is malformed or too long" });
@@ -185,13 +196,16 @@ static void on_changed(void *arg, const struct err *error, struct span response)
 		change_next(arg);
 }
 
+/*
+ * Receive the list of silences, and start to change them. Without a list, send the recovery anyway.
+ */
 static void on_list(void *arg, const struct err *error, struct span response)
 {
 	struct unsilence *u = arg;
 	struct span raw;
 
 	if (!may_continue(u, error))
-		return;
+		return; /* a transient error has failed the attempt, which is retried */
 	buf_add(&u->list, response);
 	json_pull_init(&u->unread, buf_span(&u->list));
 	if (error == NULL && json_pull_value(&u->unread, &raw) == JSON_PULL_ARRAY) {

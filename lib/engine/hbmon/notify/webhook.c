@@ -58,36 +58,43 @@ struct webhook {
 
 /* --- Configuration. */
 
-static int read_body(struct webhook *w, const struct receiver_settings *s, struct err *err)
+/*
+ * Set and validate the template of the body: from body-file, body or the built-in template. If
+ * there is none, leave w->body unset, so that the default JSON object is sent.
+ */
+static int read_body(struct webhook *w, const struct receiver_settings *settings, struct err *err)
 {
-	const char *given = s->body != NULL ? s->body : w->built_in->body;
+	const char *inline_body = settings->body != NULL ? settings->body : w->built_in->body;
 	struct buf text = BUF_INIT(TEMPLATE_BYTES);
 	struct span body;
 	int r = 0;
 
-	if (s->body_file != NULL) {
-		r = trust_read(s->body_file, TRUST_INPUT, &text, NULL, err);
+	if (settings->body_file != NULL) {
+		r = trust_read(settings->body_file, TRUST_INPUT, &text, NULL, err);
 		if (r < 0)
-			(void)err_wrap(err, r, "cannot read %s", s->body_file);
-	} else if (given == NULL) {
+			(void)err_wrap(err, r, "cannot read %s", settings->body_file);
+	} else if (inline_body == NULL) {
 		return 0;
 	}
-	body = s->body_file != NULL ? buf_span(&text) : span_str(given);
+	body = settings->body_file != NULL ? buf_span(&text) : span_str(inline_body);
 	w->body = span_of(arena_copy(&w->arena, body), body.len);
 	buf_release(&text);
 	return r < 0 ? r : template_check(w->body, w->syntax, NULL, err);
 }
 
+/* Read the method, content type, body template and signing key of a [receiver] section into w. */
 static int configure(struct webhook *w, const struct config_section *section, struct err *err)
 {
-	const struct receiver_settings *s = section->values;
-	const char *body_key = s->body_file != NULL ? "body-file" : "body";
+	const struct receiver_settings *settings = section->values;
+	const char *body_key = settings->body_file != NULL ? "body-file" : "body";
 
-	w->built_in = &built_ins[s->template];
+	w->built_in = &built_ins[settings->template];
 	w->name = arena_copy(&w->arena, span_str(section->name));
-	w->method = arena_copy(&w->arena, span_str(s->method != NULL ? s->method : "POST"));
-	w->content_type = s->content_type != NULL ? arena_copy(&w->arena, span_str(s->content_type))
-						  : w->built_in->content_type;
+	w->method = arena_copy(&w->arena,
+			       span_str(settings->method != NULL ? settings->method : "POST"));
+	w->content_type = settings->content_type != NULL
+				  ? arena_copy(&w->arena, span_str(settings->content_type))
+				  : w->built_in->content_type;
 	if (!template_syntax_of(w->content_type, &w->syntax))
 		return err_hint(err,
 				config_section_error(section, "content-type", err,
@@ -95,13 +102,15 @@ static int configure(struct webhook *w, const struct config_section *section, st
 						     w->content_type),
 				"use JSON, XML, text/html, text/plain or "
 				"application/x-www-form-urlencoded");
-	if (read_body(w, s, err) < 0)
+	if (read_body(w, settings, err) < 0)
 		return config_section_wrap(section, body_key, body_key, err);
+	/* Without a template, the body is a JSON object. */
 	if (w->body.data == NULL && w->syntax != TEMPLATE_JSON)
 		return config_section_error(section, "content-type", err,
 					    "this content-type requires body or body-file");
-	if (s->key_file != NULL && (key_file_check_exists(s->key_file, err) < 0 ||
-				    key_files_open_monitor(s->key_file, &w->key, err) < 0))
+	if (settings->key_file != NULL &&
+	    (key_file_check_exists(settings->key_file, err) < 0 ||
+	     key_files_open_monitor(settings->key_file, &w->key, err) < 0))
 		return config_section_wrap(section, "key-file", "key-file", err);
 	return 0;
 }
@@ -130,6 +139,9 @@ void webhook_free(struct webhook *w)
 
 /* --- Requests. */
 
+/*
+ * Append the headers of Standard Webhooks: the ID, the time and, if there is a key, the signature.
+ */
 static void add_standard_headers(struct buf *out, const struct webhook *w,
 				 const struct notification *n, struct span body)
 {
@@ -163,6 +175,7 @@ void webhook_send(struct webhook *w, struct http_delivery *http, const struct no
 	else
 		template_expand(body, w->body, w->syntax, request.message);
 	add_standard_headers(&headers, w, n, buf_span(body));
+	/* Add the headers of the built-in template, unless the section overrides them. */
 	for (size_t i = 0; w->built_in->headers[i].name != NULL; i++) {
 		if (http_delivery_has_header(http, w->built_in->headers[i].name))
 			continue;

@@ -123,36 +123,37 @@ void wording_add_duration(struct buf *out, uint64_t started_ms, uint64_t ended_m
 
 /* --- One incident. */
 
-void wording_add_clause(struct buf *out, const struct incident *i, bool is_resolved)
+void wording_add_clause(struct buf *out, const struct incident *incident, bool is_resolved)
 {
 	const char *verb = is_resolved ? "was" : "is";
-	bool is_down = strcmp(i->state, "down") == 0;
+	bool is_down = strcmp(incident->state, "down") == 0;
 
-	buf_addf(out, "%s ", i->type == SUBJECT_QUORUM ? "monitor" : subject_type_names[i->type]);
-	if (i->title != NULL) { /* commands need the name, and subjects may share a title */
-		add_name(out, i->title);
+	buf_addf(out, "%s ",
+		 incident->type == SUBJECT_QUORUM ? "monitor" : subject_type_names[incident->type]);
+	if (incident->title != NULL) { /* commands need the name, and subjects may share a title */
+		add_name(out, incident->title);
 		buf_add_str(out, " (");
 	}
-	add_name(out, i->name);
-	if (i->title != NULL)
+	add_name(out, incident->name);
+	if (incident->title != NULL)
 		buf_add_char(out, ')');
-	if (is_resolved && i->is_retired) {
+	if (is_resolved && incident->is_retired) {
 		buf_add_str(out, " is no longer monitored");
 		return;
 	}
-	if (i->type == SUBJECT_QUORUM)
+	if (incident->type == SUBJECT_QUORUM)
 		buf_addf(out, " %s without a quorum", verb);
-	else if (is_down && i->type == SUBJECT_JOB)
+	else if (is_down && incident->type == SUBJECT_JOB)
 		buf_add_str(out, is_resolved ? " was failing" : " has failed");
-	else if (is_down && i->type == SUBJECT_RECEIVER)
+	else if (is_down && incident->type == SUBJECT_RECEIVER)
 		buf_addf(out, " %s not accepting alerts", verb);
-	else if (strcmp(i->state, "suspect") == 0)
+	else if (strcmp(incident->state, "suspect") == 0)
 		buf_addf(out, " %s possibly down", verb);
 	else
-		buf_addf(out, " %s %s", verb, i->state);
+		buf_addf(out, " %s %s", verb, incident->state);
 	if (is_resolved) {
 		buf_add_str(out, " for ");
-		wording_add_duration(out, i->started_ms, i->ended_ms);
+		wording_add_duration(out, incident->started_ms, incident->ended_ms);
 	}
 }
 
@@ -260,25 +261,28 @@ static void add_period(struct buf *out, uint64_t started_ms, uint64_t ended_ms, 
 	}
 }
 
-static void add_details(struct buf *out, const struct notification *n, const struct incident *i)
+/* Append the paragraph that describes one incident in full. */
+static void add_details(struct buf *out, const struct notification *n,
+			const struct incident *incident)
 {
 	buf_add_str(out, "The ");
-	wording_add_clause(out, i, n->is_resolved);
+	wording_add_clause(out, incident, n->is_resolved);
 	buf_add_char(out, '.');
-	add_period(out, i->started_ms, i->ended_ms, n->is_resolved);
+	add_period(out, incident->started_ms, incident->ended_ms, n->is_resolved);
 	buf_add_str(out, "\nCause: ");
-	wording_add_cause(out, i);
-	if (event_has_value(i->blame)) {
+	wording_add_cause(out, incident);
+	if (event_has_value(incident->blame)) {
 		buf_add_str(out, "\nAt fault: ");
-		wording_add_blame(out, i->blame);
+		wording_add_blame(out, incident->blame);
 	}
-	add_label(out, "Group", i->group);
-	add_label(out, "Zone", i->zone);
-	buf_addf(out, "\nIncident: %s", i->id);
-	wording_add_link(out, "\nDetails: ", n, i);
+	add_label(out, "Group", incident->group);
+	add_label(out, "Zone", incident->zone);
+	buf_addf(out, "\nIncident: %s", incident->id);
+	wording_add_link(out, "\nDetails: ", n, incident);
 	buf_add_char(out, '\n');
-	if (i->output.len > 0 && !wording_has_reason(i) && !n->is_resolved)
-		add_output(out, i->output, WORDING_OUTPUT_BYTES / n->incident_count);
+	/* Show the output of a current failure, unless it has already been given as the cause. */
+	if (incident->output.len > 0 && !wording_has_reason(incident) && !n->is_resolved)
+		add_output(out, incident->output, WORDING_OUTPUT_BYTES / n->incident_count);
 	buf_add_char(out, '\n');
 }
 
@@ -353,7 +357,7 @@ static const char *heading_of(const struct notification *n)
 	return wording_totals(n).severity == SEVERITY_CRITICAL ? "CRITICAL" : "WARNING";
 }
 
-/* State the first incident with its cause, then as many others as fit, and count the rest. */
+/* Append the first incident with its cause, then as many others as fit, and count the rest. */
 static void summarize_incidents(struct buf *line, const struct notification *n,
 				const struct incident *sorted)
 {
@@ -364,6 +368,7 @@ static void summarize_incidents(struct buf *line, const struct notification *n,
 	add_limited(line, buf_span(&part),
 		    n->incident_count == 1 ? WORDING_SUMMARY_BYTES : LEAD_BYTES);
 	for (; shown < n->incident_count && shown < NAMED_MAX; shown++) {
+		/* Leave room for "; and N more", unless this is the last incident. */
 		size_t reserved = shown + 1 < n->incident_count ? COUNT_BYTES : 0;
 
 		buf_reset(&part);
@@ -412,13 +417,16 @@ void wording_add_text(struct buf *out, const struct notification *n)
 		add_introduction(&text, n);
 	for (; shown < n->incident_count && shown < LISTED_MAX; shown++) {
 		buf_reset(&entry);
+		/* Describe a few incidents in full, and many with one line each. */
 		(is_detailed ? add_details : add_line)(&entry, n, &sorted[shown]);
+		/* Always show the first incident, and the others only if the footer still fits. */
 		if (shown > 0 && text.size + entry.size > WORDING_TEXT_BYTES - FOOTER_BYTES)
 			break;
 		buf_add(&text, buf_span(&entry));
 	}
 	if (shown < n->incident_count)
 		buf_addf(&text, "- and %zu more; see hbmon status\n", n->incident_count - shown);
+	/* End a list with an empty line. A full description already ends with one. */
 	if (shown < n->incident_count || !is_detailed)
 		buf_add_char(&text, '\n');
 	buf_add_str(&text, "Reported by the monitor ");
