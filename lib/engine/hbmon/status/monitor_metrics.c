@@ -19,6 +19,7 @@ static void add_change(struct monitor_metrics *m, const struct event *e)
 
 	m->changes[e->state]++;
 	m->mistakes += e->previous == PEER_SUSPECT && e->state == PEER_UP;
+	/* The detection time is the silence until a suspect was declared down. */
 	if (e->state != PEER_DOWN || e->previous != PEER_SUSPECT)
 		return;
 	while (i < MONITOR_METRICS_BUCKETS && e->silent_ms > bucket_ms[i])
@@ -103,42 +104,50 @@ enum {
 	DETAILS = 6
 };
 
-static struct detail detail_of(const struct status_details *d, size_t index)
+/*
+ * Return the job or probe metric with this index, with its value for a subject. Each row has the
+ * name, help text, type, whether the subject has the metric, and the value. Gauges are times in
+ * microseconds.
+ */
+static struct detail detail_of(const struct status_details *details, size_t index)
 {
 	const struct detail all[DETAILS] = {
 		{ "job_last_success_timestamp_seconds", "End of a job's last successful run, or 0.",
-		  METRICS_GAUGE, d->is_job, d->job.last_success_ms * 1000 },
+		  METRICS_GAUGE, details->is_job, details->job.last_success_ms * 1000 },
 		{ "job_next_due_timestamp_seconds", "Time at which a job's next run is due.",
-		  METRICS_GAUGE, d->job.next_due_ms != 0, d->job.next_due_ms * 1000 },
+		  METRICS_GAUGE, details->job.next_due_ms != 0, details->job.next_due_ms * 1000 },
 		{ "probe_latency_seconds", "Duration of a probe's last check.", METRICS_GAUGE,
-		  d->probe.checked_ms != 0, d->probe.latency_us },
+		  details->probe.checked_ms != 0, details->probe.latency_us },
 		{ "probe_certificate_expiry_timestamp_seconds",
 		  "Time at which the certificate of a probe's target expires.", METRICS_GAUGE,
-		  d->probe.certificate_expires_ms != 0, d->probe.certificate_expires_ms * 1000 },
+		  details->probe.certificate_expires_ms != 0,
+		  details->probe.certificate_expires_ms * 1000 },
 		{ "probe_checks_total", "Checks of a probe that passed or failed.", METRICS_COUNTER,
-		  d->is_probe, d->probe.checks },
+		  details->is_probe, details->probe.checks },
 		{ "probe_failed_checks_total", "Checks of a probe that failed.", METRICS_COUNTER,
-		  d->is_probe, d->probe.failed },
+		  details->is_probe, details->probe.failed },
 	};
 
 	return all[index];
 }
 
+/* Write the job or probe metric with this index, with a sample for each subject that has it. */
 static void write_detail(const struct subject_writer *s, size_t index)
 {
-	struct detail m = detail_of(&(struct status_details){ .is_job = false }, index);
+	/* The name, type and help text are the same for any subject, so use an empty one. */
+	struct detail metric = detail_of(&(struct status_details){ .is_job = false }, index);
 
-	metrics_begin(s->writer, m.name, m.type, m.help);
+	metrics_begin(s->writer, metric.name, metric.type, metric.help);
 	for (size_t i = 0; i < s->count; i++) {
-		struct status_details d = status_source_details(s->source, &s->all[i]);
+		struct status_details details = status_source_details(s->source, &s->all[i]);
 		struct metrics_label labels[LABELS_MAX];
 		size_t count = identify(&s->all[i], labels);
 
-		m = detail_of(&d, index);
-		if (m.is_present && m.type == METRICS_COUNTER)
-			metrics_sample(s->writer, labels, count, m.value);
-		else if (m.is_present)
-			metrics_sample_seconds(s->writer, labels, count, m.value);
+		metric = detail_of(&details, index);
+		if (metric.is_present && metric.type == METRICS_COUNTER)
+			metrics_sample(s->writer, labels, count, metric.value);
+		else if (metric.is_present)
+			metrics_sample_seconds(s->writer, labels, count, metric.value);
 	}
 }
 
@@ -152,24 +161,24 @@ static void write_state(const struct metrics_writer *w, int state, uint64_t valu
 void monitor_metrics_write(const struct monitor_metrics *m, const struct status_source *source,
 			   struct metrics_writer *w)
 {
-	struct subject_writer s = { .source = source, .writer = w };
-	size_t states[PEER_LEFT + 1] = { 0 };
+	struct subject_writer subjects = { .source = source, .writer = w };
+	size_t state_counts[PEER_LEFT + 1] = { 0 };
 
-	status_source_each(source, add_entry, &s);
+	status_source_each(source, add_entry, &subjects);
 	metrics_begin(w, "up", METRICS_GAUGE, "Whether a subject that is expected to be up is up.");
-	for (size_t i = 0; i < s.count; i++)
-		write_up(w, &s.all[i]);
+	for (size_t i = 0; i < subjects.count; i++)
+		write_up(w, &subjects.all[i]);
 	metrics_begin(w, "health", METRICS_GAUGE, "Always 1; the labels hold a subject's health.");
-	for (size_t i = 0; i < s.count; i++) {
-		write_health(w, &s.all[i]);
-		states[s.all[i].state]++;
+	for (size_t i = 0; i < subjects.count; i++) {
+		write_health(w, &subjects.all[i]);
+		state_counts[subjects.all[i].state]++;
 	}
 	for (size_t i = 0; i < DETAILS; i++)
-		write_detail(&s, i);
-	mem_free(s.all);
+		write_detail(&subjects, i);
+	mem_free(subjects.all);
 	metrics_begin(w, "states", METRICS_GAUGE, "Subjects in each state.");
 	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
-		write_state(w, i, states[i]);
+		write_state(w, i, state_counts[i]);
 	metrics_begin(w, "changes_total", METRICS_COUNTER, "Transitions into each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		write_state(w, i, m->changes[i]);

@@ -41,31 +41,36 @@ struct operator_request {
 	size_t count; /* number of affected subjects */
 };
 
-static bool parse_request(struct operator_request *r, struct span text)
+/* Parse "VERB [VALUE] SELECTOR", separated by tabs. Return false if it is malformed. */
+static bool parse_request(struct operator_request *request, struct span text)
 {
 	struct span word, value = SPAN_LITERAL("");
 
 	if (!span_cut(&text, '\t', &word))
 		return false;
 	if (span_equal(word, SPAN_LITERAL("maintain")))
-		r->kind = MAINTAIN;
+		request->kind = MAINTAIN;
 	else if (span_equal(word, SPAN_LITERAL("degrade")))
-		r->kind = DEGRADE;
+		request->kind = DEGRADE;
 	else if (span_equal(word, SPAN_LITERAL("acknowledge")))
-		r->kind = ACKNOWLEDGE;
+		request->kind = ACKNOWLEDGE;
 	else if (span_equal(word, SPAN_LITERAL("forget")))
-		r->kind = FORGET;
+		request->kind = FORGET;
 	else
 		return false;
-	if ((r->kind == MAINTAIN || r->kind == DEGRADE) && !span_cut(&text, '\t', &value))
+	/* Only maintain and degrade have a value. */
+	if ((request->kind == MAINTAIN || request->kind == DEGRADE) &&
+	    !span_cut(&text, '\t', &value))
 		return false;
-	r->is_on = span_equal(value, SPAN_LITERAL("on"));
-	if (r->kind == MAINTAIN && num_parse(value, 0, MAINTENANCE_MS_MAX, &r->for_ms) < 0)
+	request->is_on = span_equal(value, SPAN_LITERAL("on"));
+	if (request->kind == MAINTAIN &&
+	    num_parse(value, 0, MAINTENANCE_MS_MAX, &request->for_ms) < 0)
 		return false;
-	if (text.len == 0 || text.len >= sizeof(r->pattern))
+	/* The rest is the selector. */
+	if (text.len == 0 || text.len >= sizeof(request->pattern))
 		return false;
-	memcpy(r->pattern, text.data, text.len);
-	r->pattern[text.len] = '\0';
+	memcpy(request->pattern, text.data, text.len);
+	request->pattern[text.len] = '\0';
 	return true;
 }
 
@@ -91,24 +96,32 @@ static bool is_declared(const struct subject *s)
 				    span_str(subject_name(s))) != NULL;
 }
 
+/*
+ * Apply a request to a subject if the request selects it, and write its name if that had an effect.
+ */
 static void apply(void *arg, struct subject *s)
 {
-	struct operator_request *r = arg;
-	struct operator_requests *o = r->owner;
-	bool is_applied = maintenance_selects(r->pattern, s);
+	struct operator_request *request = arg;
+	struct operator_requests *o = request->owner;
+	bool is_applied = true; /* for MAINTAIN, which the caller has already applied */
 
-	if (is_applied && r->kind == ACKNOWLEDGE)
+	if (!maintenance_selects(request->pattern, s))
+		return;
+	if (request->kind == ACKNOWLEDGE) {
+		/* Acknowledge the subject's failure, or if it has none, its warnings. */
 		is_applied =
-			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position) ||
-
-			alerter_acknowledge(o->config.alerter, s, &o->position);
-	else if (is_applied && r->kind == FORGET)
-		is_applied = !is_declared(s) &&
-			     failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
-	else if (is_applied && r->kind == DEGRADE)
-		is_applied = subject_set_degraded(s, r->is_on);
+			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position);
+		if (!is_applied)
+			is_applied = alerter_acknowledge(o->config.alerter, s, &o->position);
+	} else if (request->kind == FORGET) {
+		if (is_declared(s))
+			return; /* it would only reappear */
+		is_applied = failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
+	} else if (request->kind == DEGRADE) {
+		is_applied = subject_set_degraded(s, request->is_on);
+	}
 	if (is_applied)
-		write_name(r, subject_name(s));
+		write_name(request, subject_name(s));
 }
 
 /* Write the name of the monitor that the request names. It may not be a subject yet. */
@@ -150,14 +163,19 @@ void operator_requests_write_pending(const struct operator_requests *o, struct o
 	const struct shared_sync *sync = shared_state_sync(shared);
 	bool is_settled = shared_state_view(shared).is_settled;
 
+	/* This monitor's disk: waiting helps unless writing to it has failed. */
 	if (!shared_state_is_durable(shared, o->position))
 		write_place(out, !shared_state_has_failed(shared), "");
 	for (uint32_t i = 0; i < sync->link_count; i++) {
-		const struct shared_link *l = &sync->links[i];
-		bool is_in_contact = l->role == SHARED_LINK_OTHER &&
-				     shared_sync_is_heard(sync, l, clock_now_ms());
+		const struct shared_link *link = &sync->links[i];
+		bool is_in_contact = link->role == SHARED_LINK_OTHER &&
+				     shared_sync_is_heard(sync, link, clock_now_ms());
 
-		if (l->role != SHARED_LINK_SELF && l->feed.received < o->change_number)
+		/*
+		 * Another monitor has not received the change. Waiting may help if that monitor is
+		 * in contact, or if it is too early to know.
+		 */
+		if (link->role != SHARED_LINK_SELF && link->feed.received < o->change_number)
 			write_place(out, is_in_contact || !is_settled,
 				    cluster_health_name(o->config.health, i));
 	}

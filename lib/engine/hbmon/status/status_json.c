@@ -40,23 +40,25 @@ static void add_time(struct json_write *j, const char *key, uint64_t time_ms)
 
 /* --- Subjects. */
 
+/* Append the availability, and the history as runs of consecutive cells with the same health. */
 static void add_history(struct json_write *j, const struct status_view *v,
-			const struct timeline_summary *s)
+			const struct timeline_summary *summary)
 {
-	if (s->up_ms + s->down_ms == 0)
+	/* The availability is null without data, and otherwise rounded down to 0.001 percent. */
+	if (summary->up_ms + summary->down_ms == 0)
 		json_null(j, "available_percent");
 	else
-		json_decimal(j, "available_percent", timeline_summary_percent(s, 1000));
+		json_decimal(j, "available_percent", timeline_summary_percent(summary, 1000));
 	json_begin_array(j, "history");
-	for (size_t i = 0, count = 0; i < TIMELINE_CELLS; i++) {
-		count++;
-		if (i + 1 < TIMELINE_CELLS && s->cells[i + 1] == s->cells[i])
-			continue;
+	for (size_t i = 0, run_length = 0; i < TIMELINE_CELLS; i++) {
+		run_length++;
+		if (i + 1 < TIMELINE_CELLS && summary->cells[i + 1] == summary->cells[i])
+			continue; /* the run goes on */
 		json_begin_object(j, NULL);
-		add_text(j, "health", health_names[s->cells[i]]);
-		json_number(j, "duration_ms", count * v->query.range->ms / TIMELINE_CELLS);
+		add_text(j, "health", health_names[summary->cells[i]]);
+		json_number(j, "duration_ms", run_length * v->query.range->ms / TIMELINE_CELLS);
 		json_end_object(j);
-		count = 0;
+		run_length = 0;
 	}
 	json_end_array(j);
 }
@@ -70,7 +72,7 @@ static void add_job(struct json_write *j, const struct job_details *d)
 	add_time(j, "last_success", d->last_success_ms);
 	add_time(j, "next_due", d->next_due_ms);
 	if (d->last_status < 0)
-		json_null(j, "last_code");
+		json_null(j, "last_code"); /* no exit status is known */
 	else
 		json_number(j, "last_code", (uint64_t)d->last_status);
 	json_number(j, "running", d->running);
@@ -92,6 +94,7 @@ static void add_probe(struct json_write *j, const struct probe_details *d)
 	json_end_object(j);
 }
 
+/* Append the JSON object for one subject. */
 static void add_entry(struct json_write *j, const struct status_view *v,
 		      const struct status_entry *entry)
 {
@@ -114,6 +117,7 @@ static void add_entry(struct json_write *j, const struct status_view *v,
 	add_field(j, "blame", e.blame);
 	add_field(j, "condition", suppression_condition_names[e.condition]);
 	json_boolean(j, "acknowledged", e.is_acknowledged);
+	/* UINT64_MAX is maintenance without an end. It is written as null, like 0. */
 	add_time(j, "maintenance_until",
 		 e.maintenance_until_ms == UINT64_MAX ? 0 : e.maintenance_until_ms);
 	add_bytes(j, "output", e.output);
@@ -202,6 +206,7 @@ void status_json_write(const struct status_view *v, struct buf *out)
 	for (size_t i = 0; i < v->group_count; i++)
 		for (size_t k = 0; k < v->groups[i].totals.count; k++)
 			add_entry(&j, v, &v->groups[i].entries[k]);
+	/* The services are the monitors, the quorum and the receivers, which are in no group. */
 	for (size_t i = 0; i < v->service_count; i++)
 		add_entry(&j, v, &v->services[i]);
 	json_end_array(&j);

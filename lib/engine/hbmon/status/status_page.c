@@ -19,7 +19,8 @@
 
 #include "base/banned.h"
 
-#define DOT " \xc2\xb7 "
+#define DOT " \xc2\xb7 " /* a middle dot, which separates the items of a line */
+#define EN_DASH "\xe2\x80\x93"
 
 enum {
 	PROBLEMS_MAX = 12 /* rows at the top of the overview */
@@ -38,7 +39,14 @@ static bool is_subject_page(const struct page *p)
 	return p->view->query.subject[0] != '\0';
 }
 
-static bool is_at_top(const struct page *p, const struct status_entry *entry)
+/* Return whether a subject needs attention. enum health is ordered from the most urgent. */
+static bool has_problem(const struct status_entry *entry)
+{
+	return entry->health < HEALTH_MAINTENANCE;
+}
+
+/* Return whether a subject is in the list of problems at the top of the overview. */
+static bool is_in_problem_list(const struct page *p, const struct status_entry *entry)
 {
 	for (size_t i = 0; i < p->problem_count; i++)
 		if (p->problems[i] == entry)
@@ -89,6 +97,7 @@ static void add_time(const struct page *p, uint64_t time_ms)
 	buf_add_str(p->out, time_ms > now_ms ? "</span>" : " ago</span>");
 }
 
+/* Append the output of a job or check, if any, as a block that the reader can expand. */
 static void add_output(struct buf *out, struct span text, bool is_open)
 {
 	struct span line;
@@ -97,11 +106,13 @@ static void add_output(struct buf *out, struct span text, bool is_open)
 		return;
 	buf_addf(out, "<details class='more meta'%s><summary>output</summary><pre>",
 		 is_open ? " open" : "");
+	/* Escape each field separately, to keep the tabs and newlines between them. */
 	while (text.len > 0 && span_cut(&text, '\n', &line)) {
 		struct span field;
 
 		while (span_cut(&line, '\t', &field)) {
 			xml_add_text(out, field);
+			/* span_cut sets line.data to NULL after the last field. */
 			buf_add_char(out, line.data == NULL ? '\n' : '\t');
 		}
 	}
@@ -143,33 +154,34 @@ static void add_json_link(const struct page *p, struct status_query q)
 static void add_history(const struct page *p, const struct status_entry *entries, size_t count)
 {
 	const struct status_view *v = p->view;
-	struct timeline_summary s = status_view_history(v, entries, count);
+	struct timeline_summary summary = status_view_history(v, entries, count);
 	uint64_t cell_ms = v->query.range->ms / TIMELINE_CELLS;
 
 	buf_add_str(p->out, "<div class=bar role=img aria-label=history>");
 	for (size_t i = 0; i < TIMELINE_CELLS; i++) {
-		if (s.cells[i] == HEALTH_UP) {
-			buf_add_str(p->out, "<i></i>");
+		if (summary.cells[i] == HEALTH_UP) {
+			buf_add_str(p->out, "<i></i>"); /* a cell without a class is up */
 			continue;
 		}
-		if (s.cells[i] == HEALTH_UNKNOWN) {
+		if (summary.cells[i] == HEALTH_UNKNOWN) {
 			buf_add_str(p->out, "<i class=unknown></i>");
 			continue;
 		}
-		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[s.cells[i]],
-			 label_of(s.cells[i]));
+		/* Any other cell has a tooltip that says what happened, and when. */
+		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[summary.cells[i]],
+			 label_of(summary.cells[i]));
 		wording_add_duration(p->out, 0, cell_ms);
 		buf_add_str(p->out, " after ");
 		wording_add_time(p->out, v->now_ms - (TIMELINE_CELLS - i) * cell_ms);
 		buf_add_str(p->out, "'></i>");
 	}
 	buf_add_str(p->out, "</div><span class=percent>");
-	if (s.up_ms + s.down_ms == 0)
-		buf_add_str(p->out, "\xe2\x80\x93");
-	else if (s.down_ms == 0)
+	if (summary.up_ms + summary.down_ms == 0)
+		buf_add_str(p->out, EN_DASH); /* no data */
+	else if (summary.down_ms == 0)
 		buf_add_str(p->out, "100%");
 	else
-		buf_addf(p->out, "%.2f%%", timeline_summary_percent(&s, 100));
+		buf_addf(p->out, "%.2f%%", timeline_summary_percent(&summary, 100));
 	buf_add_str(p->out, "</span>");
 }
 
@@ -199,34 +211,42 @@ static void add_cause(struct buf *out, const char *prefix, const struct incident
 	buf_release(&text);
 }
 
-static void add_state(const struct page *p, const struct status_entry *entry, const struct event *e,
-		      const struct incident *i)
+/*
+ * Append the line that gives a subject's health, how long that has lasted, and its cause. event is
+ * the subject's last event, and incident describes the cause.
+ */
+static void add_state(const struct page *p, const struct status_entry *entry,
+		      const struct event *event, const struct incident *incident)
 {
 	struct buf *out = p->out;
 
+	/* entry->subject is NULL if the subject has had no event yet. */
 	if (entry->type == SUBJECT_RECEIVER && entry->subject == NULL) {
 		buf_add_str(out, "no failed deliveries"); /* it may never have been used */
 		return;
 	}
 	buf_addf(out, "<span class=health>%s</span>", label_of(entry->health));
-	if (entry->health == HEALTH_MAINTENANCE && e->maintenance_until_ms != UINT64_MAX) {
+	/* UINT64_MAX is maintenance without an end. */
+	if (entry->health == HEALTH_MAINTENANCE && event->maintenance_until_ms != UINT64_MAX) {
 		buf_add_str(out, " ends ");
-		add_time(p, e->maintenance_until_ms);
+		add_time(p, event->maintenance_until_ms);
 	}
-	if (entry->subject == NULL || e->reason.kind == CAUSE_PENDING)
+	/* Without an event, or before a job's first result, there is nothing more to say. */
+	if (entry->subject == NULL || event->reason.kind == CAUSE_PENDING)
 		return;
 	if (entry->health == HEALTH_DEGRADED) {
-		add_cause(out, DOT, i);
+		add_cause(out, DOT, incident);
 		return;
 	}
+	/* These labels do not show whether the subject is up or down, so add its state. */
 	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED ||
 	    entry->health == HEALTH_UNKNOWN)
-		buf_addf(out, DOT "%s", peer_state_names[e->state]);
+		buf_addf(out, DOT "%s", peer_state_names[event->state]);
 	buf_add_str(out, " for ");
-	wording_add_duration(out, e->since_ms, p->view->now_ms);
-	if (e->state == PEER_DOWN || e->state == PEER_SUSPECT)
-		add_cause(out, DOT, i);
-	if (e->condition == SUPPRESSION_CONDITION_FLAPPING)
+	wording_add_duration(out, event->since_ms, p->view->now_ms);
+	if (event->state == PEER_DOWN || event->state == PEER_SUSPECT)
+		add_cause(out, DOT, incident);
+	if (event->condition == SUPPRESSION_CONDITION_FLAPPING)
 		buf_add_str(out, DOT "flapping");
 }
 
@@ -239,22 +259,25 @@ static void add_time_fact(const struct page *p, const char *label, uint64_t time
 	buf_add_str(p->out, "</b></li>");
 }
 
-static void add_job_facts(const struct page *p, const struct job_details *d)
+/* Append list items with the times of a job's runs and its schedule. A time of 0 is omitted. */
+static void add_job_facts(const struct page *p, const struct job_details *job)
 {
-	if (d->running > 0)
-		add_time_fact(p, "running, started", d->last_start_ms);
-	if (d->last_end_ms != 0) {
+	if (job->running > 0)
+		add_time_fact(p, "running, started", job->last_start_ms);
+	if (job->last_end_ms != 0) {
 		buf_add_str(p->out, "<li>last run <b>");
-		add_time(p, d->last_end_ms);
-		if (d->last_status >= 0)
-			buf_addf(p->out, ", exit status %d", d->last_status);
+		add_time(p, job->last_end_ms);
+		if (job->last_status >= 0) /* negative if it is unknown */
+			buf_addf(p->out, ", exit status %d", job->last_status);
 		buf_add_str(p->out, "</b></li>");
 	}
-	if (d->last_success_ms != d->last_end_ms)
-		add_time_fact(p, "last success", d->last_success_ms);
-	add_time_fact(p, d->next_due_ms > p->view->now_ms ? "next due" : "was due", d->next_due_ms);
-	if (event_has_value(d->schedule)) {
-		add_optional(p->out, "<li>schedule <b>", d->schedule);
+	/* Show the last success only if that was not the last run. */
+	if (job->last_success_ms != job->last_end_ms)
+		add_time_fact(p, "last success", job->last_success_ms);
+	add_time_fact(p, job->next_due_ms > p->view->now_ms ? "next due" : "was due",
+		      job->next_due_ms);
+	if (event_has_value(job->schedule)) {
+		add_optional(p->out, "<li>schedule <b>", job->schedule);
 		buf_add_str(p->out, "</b></li>");
 	}
 }
@@ -266,8 +289,9 @@ static void add_probe_facts(const struct page *p, const struct probe_details *d,
 		add_optional(p->out, "", d->target);
 		buf_add_str(p->out, "</li>");
 	}
+	/* Show one decimal below 10 ms. */
 	if (d->checked_ms != 0)
-		buf_addf(p->out, "<li>latency <b>%.*f ms</b></li>", d->latency_us < 10000,
+		buf_addf(p->out, "<li>latency <b>%.*f ms</b></li>", d->latency_us < 10000 ? 1 : 0,
 			 (double)d->latency_us / 1000);
 	add_time_fact(p,
 		      d->certificate_expires_ms > p->view->now_ms ? "certificate expires"
@@ -275,52 +299,75 @@ static void add_probe_facts(const struct page *p, const struct probe_details *d,
 		      d->certificate_expires_ms);
 }
 
+/* Return whether a probe's row shows its target. The cause of a failure already includes it. */
+static bool shows_probe_target(const struct page *p, const struct status_entry *entry,
+			       bool is_problem)
+{
+	return is_subject_page(p) || !is_problem || entry->health == HEALTH_UNKNOWN;
+}
+
+/* Append the row of one subject: its name, state, history bar, job or probe facts, and output. */
 static void add_entry(const struct page *p, const struct status_entry *entry)
 {
-	struct status_details d = status_source_details(&p->view->source, entry);
-	struct event e = status_entry_event(entry);
-	bool has_problem = entry->health < HEALTH_MAINTENANCE;
+	struct status_details details = status_source_details(&p->view->source, entry);
+	struct event event = status_entry_event(entry);
+	bool is_problem = has_problem(entry);
+	/* The services (monitors, the quorum and receivers) are at the end of the entries. */
 	bool is_service = p->view->service_count > 0 && entry >= p->view->services;
 	bool is_degraded = entry->health == HEALTH_DEGRADED;
 	char cause[EVENT_CAUSE_TEXT_BYTES];
-	struct incident i = { .type = entry->type,
-			      .name = entry->name,
-			      .cause = event_cause_text(is_degraded ? e.cause : e.reason, cause),
-			      .blame = is_degraded ? NULL : e.blame,
-			      .output = d.job.output.len > 0 ? d.job.output : e.output };
+	bool shows_output;
+	/* Describe the subject as an incident, so that the wording of alerts can be used. */
+	struct incident incident = {
+		.type = entry->type,
+		.name = entry->name,
+		.cause = event_cause_text(is_degraded ? event.cause : event.reason, cause),
+		.blame = is_degraded ? NULL : event.blame,
+		.output = details.job.output.len > 0 ? details.job.output : event.output
+	};
 
-	if (i.output.len == 0 && d.probe.result != NULL)
-		i.output = span_str(d.probe.result);
+	if (incident.output.len == 0 && details.probe.result != NULL)
+		incident.output = span_str(details.probe.result);
 	buf_addf(p->out, "<li class='row %s'>", health_names[entry->health]);
-	add_name(p, entry->health, &i, status_entry_title(entry));
+	add_name(p, entry->health, &incident, status_entry_title(entry));
 	buf_add_str(p->out, subject_type_names[entry->type]);
+	/* The link shows the title, so add the name. */
 	if (entry->labels.title != NULL)
 		add_optional(p->out, " ", entry->name);
-	if (is_at_top(p, entry))
+	/* The list of problems has no group headings, so add the group. */
+	if (is_in_problem_list(p, entry))
 		add_optional(p->out, DOT, entry->labels.group);
 	add_optional(p->out, DOT, entry->labels.zone);
 	buf_add_str(p->out, "</small><p class=meta>");
-	add_state(p, entry, &e, &i);
+	add_state(p, entry, &event, &incident);
 	buf_add_str(p->out, "</p></div>");
+	/* The overview shows no history for the services. */
 	if (!is_service || is_subject_page(p))
 		add_history(p, entry, 1);
-	if (d.is_job || d.is_probe) {
+	if (details.is_job || details.is_probe) {
 		buf_add_str(p->out, "<ul class='more meta facts'>");
-		if (d.is_job)
-			add_job_facts(p, &d.job);
-		else /* the cause of a failure includes the URL */
-			add_probe_facts(p, &d.probe,
-					is_subject_page(p) || !has_problem ||
-						entry->health == HEALTH_UNKNOWN);
+		if (details.is_job)
+			add_job_facts(p, &details.job);
+		else
+			add_probe_facts(p, &details.probe,
+					shows_probe_target(p, entry, is_problem));
 		buf_add_str(p->out, "</ul>");
 	}
-	if (d.is_job ? !is_subject_page(p) : has_problem && !wording_has_reason(&i))
-		add_output(p->out, i.output, has_problem && p->problem_count <= 1);
+	if (details.is_job)
+		shows_output = !is_subject_page(p); /* that page shows the output of each run */
+	else /* unless the output has already been given as the cause */
+		shows_output = is_problem && !wording_has_reason(&incident);
+	if (shows_output) {
+		bool is_expanded = is_problem && p->problem_count <= 1;
+
+		add_output(p->out, incident.output, is_expanded);
+	}
 	buf_add_str(p->out, "</li>\n");
 }
 
 /* --- Groups. */
 
+/* Append a group's heading: its name, its number of subjects with each health, and its history. */
 static void add_group_head(const struct page *p, const struct status_group *g)
 {
 	const char *separator = "";
@@ -343,44 +390,52 @@ static void add_group_head(const struct page *p, const struct status_group *g)
 	buf_add_str(p->out, "</div>");
 }
 
-/* Return how many of a group's subjects to show, including those at the top of the page. */
-static size_t rows_of(const struct page *p, const struct status_group *g)
+/*
+ * Return how many of a group's first subjects to show, including those in the list of problems. The
+ * subjects are sorted with the most urgent first.
+ */
+static size_t rows_to_show(const struct page *p, const struct status_group *g)
 {
-	size_t count = g->totals.count,
-	       room = STATUS_PAGE_ROWS_MAX - num_min(p->row_count, STATUS_PAGE_ROWS_MAX);
+	size_t count = g->totals.count;
+	size_t rows_left = STATUS_PAGE_ROWS_MAX - num_min(p->row_count, STATUS_PAGE_ROWS_MAX);
 
+	/* An overview of many subjects shows only those that are more urgent than HEALTH_UP. */
 	if (!p->view->query.has_group && p->view->totals.count > STATUS_PAGE_OVERVIEW_MAX) {
 		count = 0;
 		while (count < g->totals.count && count < STATUS_PAGE_GROUP_ROWS_MAX &&
 		       g->entries[count].health < HEALTH_UP)
 			count++;
 	}
-	count = count < room ? count : room;
-	while (count < g->totals.count && is_at_top(p, &g->entries[count]))
+	count = count < rows_left ? count : rows_left;
+	/* Subjects in the list of problems are shown there, whatever the limits. */
+	while (count < g->totals.count && is_in_problem_list(p, &g->entries[count]))
 		count++;
 	return count;
 }
 
+/* Append a group's card: its heading, the rows that fit, and a note about the omitted subjects. */
 static void add_group(struct page *p, const struct status_group *g)
 {
-	size_t count = rows_of(p, g), problems = 0;
+	size_t shown = rows_to_show(p, g);
+	size_t omitted_problems = 0;
 
 	buf_add_str(p->out, "<section class='card group'>");
 	add_group_head(p, g);
 	buf_add_str(p->out, "<ul>\n");
-	for (size_t i = 0; i < count; i++)
-		if (!is_at_top(p, &g->entries[i]))
+	for (size_t i = 0; i < shown; i++)
+		if (!is_in_problem_list(p, &g->entries[i]))
 			add_entry(p, &g->entries[i]);
 	buf_add_str(p->out, "</ul>");
-	p->row_count += count;
-	for (size_t i = count; i < g->totals.count; i++)
-		problems += g->entries[i].health < HEALTH_MAINTENANCE;
-	if (count < g->totals.count) {
-		buf_addf(p->out, "<p class=note>%zu not shown, ", g->totals.count - count);
-		if (problems == 0)
+	p->row_count += shown;
+	for (size_t i = shown; i < g->totals.count; i++)
+		omitted_problems += has_problem(&g->entries[i]) ? 1 : 0;
+	if (shown < g->totals.count) {
+		buf_addf(p->out, "<p class=note>%zu not shown, ", g->totals.count - shown);
+		if (omitted_problems == 0)
 			buf_add_str(p->out, "none with a problem. ");
 		else
-			buf_addf(p->out, "%zu with a problem. ", problems);
+			buf_addf(p->out, "%zu with a problem. ", omitted_problems);
+		/* Link to a fuller view: the group's page, or from that page, the JSON. */
 		if (p->view->query.has_group) {
 			buf_add_str(p->out, "All are in the ");
 			add_json_link(p, p->view->query);
@@ -409,6 +464,7 @@ static void add_axis(const struct page *p)
 			 v->query.range->label);
 }
 
+/* Append the cards of the first STATUS_PAGE_GROUPS_MAX groups, and a note about any others. */
 static void add_groups(struct page *p)
 {
 	const struct status_view *v = p->view;
@@ -441,45 +497,56 @@ static enum health incident_health(const struct page *p, const struct incident *
 	return i->is_acknowledged ? HEALTH_ACKNOWLEDGED : health_parse(span_str(i->state));
 }
 
-static void add_incident(void *arg, const struct incident *i)
+/* Return the end of the opening tag, and the word, for the state of an incident. */
+static const char *incident_state_html(const struct incident *i, bool is_open)
+{
+	if (is_open)
+		return " class=health>open for ";
+	return i->is_retired ? ">closed" : ">resolved";
+}
+
+/* Count an incident, and append its row unless STATUS_PAGE_INCIDENTS_MAX have been shown. */
+static void add_incident(void *arg, const struct incident *incident)
 {
 	struct page *p = arg;
-	bool is_open = i->ended_ms == 0;
-	enum health health = incident_health(p, i);
+	bool is_open = incident->ended_ms == 0;
+	enum health health = incident_health(p, incident);
 	struct buf clause = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
 		return;
 	buf_addf(p->out, "<li class='row %s%s'>", health_names[health], is_open ? "" : " ended");
-	status_view_add_clause(i, &clause);
-	add_name(p, health, i, clause.data);
+	status_view_add_clause(incident, &clause);
+	add_name(p, health, incident, clause.data);
 	buf_release(&clause);
-	add_optional(p->out, "", i->group);
-	add_optional(p->out, event_has_value(i->group) ? DOT : "", i->zone);
+	add_optional(p->out, "", incident->group);
+	add_optional(p->out, event_has_value(incident->group) ? DOT : "", incident->zone);
 	buf_add_str(p->out, "</small><p class=meta>");
-	if (!is_open || is_subject_page(p)) /* the subject's row has the current cause */
-		add_cause(p->out, "", i);
+	/* The overview omits the cause of an open incident, which the subject's row shows. */
+	if (!is_open || is_subject_page(p))
+		add_cause(p->out, "", incident);
 	else
-		buf_add_str(p->out, severity_names[i->severity]);
+		buf_add_str(p->out, severity_names[incident->severity]);
 	if (health == HEALTH_MAINTENANCE)
 		buf_add_str(p->out, DOT "in maintenance");
-	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
+	buf_add_str(p->out,
+		    incident->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
 	buf_add_str(p->out, "<div class='when meta'><p");
-	buf_add_str(p->out, is_open         ? " class=health>open for "
-			    : i->is_retired ? ">closed"
-					    : ">resolved");
+	buf_add_str(p->out, incident_state_html(incident, is_open));
 	if (is_open)
-		wording_add_duration(p->out, i->started_ms, p->view->now_ms);
+		wording_add_duration(p->out, incident->started_ms, p->view->now_ms);
 	buf_add_str(p->out, "</p><p title='incident ");
-	add_text(p->out, i->id);
+	add_text(p->out, incident->id);
 	buf_add_str(p->out, "'>");
-	add_date(p->out, i->started_ms);
+	add_date(p->out, incident->started_ms);
 	buf_add_str(p->out, "</p></div>");
-	if (is_subject_page(p) && !wording_has_reason(i))
-		add_output(p->out, i->output, false);
+	/* Only a subject's page has the output, unless that has been given as the cause. */
+	if (is_subject_page(p) && !wording_has_reason(incident))
+		add_output(p->out, incident->output, /* is_open */ false);
 	buf_add_str(p->out, "</li>\n");
 }
 
+/* Append the section that lists the incidents, with a note if there are none or too many. */
 static void add_incidents(struct page *p)
 {
 	buf_addf(p->out,
@@ -508,6 +575,7 @@ static bool lists_own_monitor(const struct status_view *v)
 	return false;
 }
 
+/* Append the section that lists the monitors, the quorum and the receivers. */
 static void add_services(const struct page *p)
 {
 	const struct status_view *v = p->view;
@@ -518,6 +586,7 @@ static void add_services(const struct page *p)
 			 "%" PRIu32 " of %" PRIu32 " monitors are live; the quorum is %" PRIu32,
 			 v->monitors.live, v->monitors.count, v->monitors.quorum);
 	buf_add_str(p->out, "</small></h2><section class=card id=services><ul>");
+	/* Always show the monitor that serves the page, even if it is not among the subjects. */
 	if (!lists_own_monitor(v)) {
 		buf_add_str(p->out, "<li class='row up'>");
 		status_style_add_icon(p->out, HEALTH_UP);
@@ -528,7 +597,7 @@ static void add_services(const struct page *p)
 			    "</div></li>\n");
 	}
 	for (size_t i = 0; i < v->service_count; i++)
-		if (!is_at_top(p, &v->services[i]))
+		if (!is_in_problem_list(p, &v->services[i]))
 			add_entry(p, &v->services[i]);
 	buf_add_str(p->out, "</ul></section>\n");
 }
@@ -542,17 +611,36 @@ static uint64_t run_ms(const struct page *p, const struct job_run *run)
 	return end_ms - num_min(end_ms, run->start_ms);
 }
 
+static enum health run_health(bool is_success, bool has_ended)
+{
+	if (is_success)
+		return HEALTH_UP;
+	return has_ended ? HEALTH_DOWN : HEALTH_UNKNOWN;
+}
+
+/* Return the words for a run that has not failed. */
+static const char *run_words(const struct job_run *run, bool is_success)
+{
+	if (is_success)
+		return "it succeeded";
+	return run->phase == JOB_ATTACHED ? "it is running" : "it has not reported its end";
+}
+
+/*
+ * Append the row of one run of a job: its start, its outcome, a bar for its duration relative to
+ * longest_ms, and its output, which is expanded for the latest run.
+ */
 static void add_run(const struct page *p, const struct job_run_details *d, uint64_t longest_ms,
 		    bool is_latest)
 {
 	const struct job_run *run = &d->run;
 	bool has_ended = run->phase == JOB_ENDED || run->phase == JOB_LOST;
 	bool is_success = run->phase == JOB_ENDED && run->status == 0;
-	enum health health = is_success ? HEALTH_UP : has_ended ? HEALTH_DOWN : HEALTH_UNKNOWN;
+	enum health health = run_health(is_success, has_ended);
 	struct event_cause cause = { run->phase == JOB_LOST ? CAUSE_GONE : CAUSE_EXIT,
 				     run->status };
-	char text[EVENT_CAUSE_TEXT_BYTES];
-	uint64_t ms = run_ms(p, run);
+	char cause_text[EVENT_CAUSE_TEXT_BYTES];
+	uint64_t duration_ms = run_ms(p, run);
 
 	buf_addf(p->out, "<li class='row %s'>", health_names[health]);
 	status_style_add_icon(p->out, health);
@@ -562,21 +650,19 @@ static void add_run(const struct page *p, const struct job_run_details *d, uint6
 	if (health == HEALTH_DOWN)
 		add_cause(p->out, "",
 			  &(struct incident){ .type = SUBJECT_JOB,
-					      .cause = event_cause_text(cause, text) });
+					      .cause = event_cause_text(cause, cause_text) });
 	else
-		buf_add_str(p->out, is_success                   ? "it succeeded"
-				    : run->phase == JOB_ATTACHED ? "it is running"
-								 : "it has not reported its end");
+		buf_add_str(p->out, run_words(run, is_success));
 	buf_addf(p->out,
 		 "</p></div><svg class=bar aria-hidden=true>"
 		 "<rect height=8 width='%.1f%%'/></svg><span class=percent>",
-		 100 * (double)ms / (double)longest_ms);
-	if (ms == 0) /* a ping has reported only the start or only the end */
-		buf_add_str(p->out, "\xe2\x80\x93");
-	else if (ms < 10000)
-		buf_addf(p->out, "%.2fs", (double)ms / 1000);
+		 100 * (double)duration_ms / (double)longest_ms);
+	if (duration_ms == 0) /* a ping has reported only the start or only the end */
+		buf_add_str(p->out, EN_DASH);
+	else if (duration_ms < 10000)
+		buf_addf(p->out, "%.2fs", (double)duration_ms / 1000);
 	else
-		wording_add_duration(p->out, 0, ms);
+		wording_add_duration(p->out, 0, duration_ms);
 	buf_add_str(p->out, "</span>");
 	add_output(p->out, d->output, is_latest);
 	buf_add_str(p->out, "</li>\n");
@@ -611,38 +697,47 @@ static double round_axis(double ms)
 	return (double)us / 1000;
 }
 
-/* Append a graph with the mean latency above its axis, and the share of failed checks below. */
+/*
+ * Append a probe's graph, with the mean latency above its axis and the share of failed checks
+ * below. The SVG is 100 units high, and one unit wide for each bucket of time.
+ */
 static void add_graph(const struct page *p, const struct probe_history *history)
 {
 	const struct status_range *range = p->view->query.range;
-	struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+	struct probe_bucket buckets[PROBE_HISTORY_BUCKETS];
 	uint64_t checks = 0, failed = 0;
-	double top_ms = 0.001;
+	double axis_max_ms = 0.001; /* not 0, because it is a divisor */
 
-	probe_history_read(history, range->ms, p->view->now_ms, all);
+	probe_history_read(history, range->ms, p->view->now_ms, buckets);
 	for (size_t i = 0; i < PROBE_HISTORY_BUCKETS; i++) {
-		top_ms = mean_ms(&all[i]) > top_ms ? mean_ms(&all[i]) : top_ms;
-		checks += all[i].checks;
-		failed += all[i].failed;
+		axis_max_ms =
+			mean_ms(&buckets[i]) > axis_max_ms ? mean_ms(&buckets[i]) : axis_max_ms;
+		checks += buckets[i].checks;
+		failed += buckets[i].failed;
 	}
-	top_ms = round_axis(top_ms);
+	axis_max_ms = round_axis(axis_max_ms);
 	buf_addf(p->out,
 		 "<h2>Latency and failures</h2><section class='card meta' id=graph>"
 		 "<p>Mean latency</p><ul><li>%g ms<li>%g ms<li>0 ms<li>failed</ul>"
 		 "<svg role=img aria-label=graph "
 		 "viewBox='0 0 %d 100' preserveAspectRatio=none>",
-		 top_ms, top_ms / 2, PROBE_HISTORY_BUCKETS);
-	for (const struct probe_bucket *b = all; b < all + PROBE_HISTORY_BUCKETS; b++) {
-		if (b->checks == 0)
+		 axis_max_ms, axis_max_ms / 2, PROBE_HISTORY_BUCKETS);
+	for (const struct probe_bucket *bucket = buckets; bucket < buckets + PROBE_HISTORY_BUCKETS;
+	     bucket++) {
+		if (bucket->checks == 0)
 			continue;
+		/*
+		 * Draw two bars, each 0.8 wide. The latency rises from y = 70, by up to 70. The
+		 * failures hang from y = 72, by 2 to 28 if any check has failed.
+		 */
 		buf_addf(p->out,
 			 "\n<g><path class=latency d='M%td.1 70h.8v-%.1fh-.8z'/>"
 			 "<path class=down d='M%td.1 72h.8v%.1fh-.8z'/><title>mean %.1f ms, "
 			 "maximum %.1f ms, %" PRIu32 " of %" PRIu32 " checks failed after ",
-			 b - all, 70 * mean_ms(b) / top_ms, b - all,
-			 b->failed == 0 ? 0 : 2 + 26.0 * b->failed / b->checks, mean_ms(b),
-			 b->max_us / 1000.0, b->failed, b->checks);
-		wording_add_time(p->out, b->start_ms);
+			 bucket - buckets, 70 * mean_ms(bucket) / axis_max_ms, bucket - buckets,
+			 bucket->failed == 0 ? 0 : 2 + 26.0 * bucket->failed / bucket->checks,
+			 mean_ms(bucket), bucket->max_us / 1000.0, bucket->failed, bucket->checks);
+		wording_add_time(p->out, bucket->start_ms);
 		buf_add_str(p->out, "</title></g>");
 	}
 	buf_addf(p->out,
@@ -651,23 +746,24 @@ static void add_graph(const struct page *p, const struct probe_history *history)
 		 range->label, failed, checks);
 }
 
+/* Append the body of one subject's page. entry is NULL if no such subject is monitored. */
 static void add_subject(struct page *p)
 {
 	const struct status_entry *entry = p->view->entries;
-	struct status_details d = { .is_job = false };
+	struct status_details details = { .is_job = false };
 
 	add_axis(p);
 	if (entry != NULL) {
 		buf_add_str(p->out, "<section class=card><ul>");
 		add_entry(p, entry);
-		d = status_source_details(&p->view->source, entry);
+		details = status_source_details(&p->view->source, entry);
 		buf_add_str(p->out, "</ul></section>\n");
 	}
-	if (d.is_probe)
-		add_graph(p, d.probe.history);
+	if (details.is_probe)
+		add_graph(p, details.probe.history);
 	add_incidents(p);
-	if (d.job.run_count > 0)
-		add_runs(p, &d.job);
+	if (details.job.run_count > 0)
+		add_runs(p, &details.job);
 }
 
 /* --- The page. */
@@ -684,13 +780,16 @@ static enum health overall_health(const struct page *p)
 	return t->level == NAGIOS_OK ? HEALTH_UP : t->worst->health;
 }
 
+/*
+ * Append the HTML head, and the page's header with the title, the date and a link for each range.
+ */
 static void add_head(const struct page *p, struct span verdict)
 {
 	const struct status_view *v = p->view;
 	const char *title = v->source.title != NULL ? v->source.title : v->name;
-	struct status_query q = v->query;
+	struct status_query query = v->query;
 
-	/* A reload would close the output that the reader of a subject's page has opened. */
+	/* Only the overview reloads itself: on a subject's page, that would close opened output. */
 	buf_addf(p->out,
 		 "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
 		 "content='width=device-width,initial-scale=1'>%s<title>",
@@ -708,8 +807,8 @@ static void add_head(const struct page *p, struct span verdict)
 	buf_add_str(p->out, "</small></p><nav aria-label=range>");
 	for (size_t i = 0; i < STATUS_RANGES; i++) {
 		buf_add_str(p->out, "<a href='");
-		q.range = &status_ranges[i];
-		add_query(p->out, q);
+		query.range = &status_ranges[i];
+		add_query(p->out, query);
 		buf_addf(p->out, "'%s>%s</a>",
 			 &status_ranges[i] == v->query.range ? " aria-current=page" : "",
 			 status_ranges[i].label);
@@ -717,23 +816,24 @@ static void add_head(const struct page *p, struct span verdict)
 	buf_add_str(p->out, "</nav></header>\n");
 }
 
+/* Append the banner with the overall verdict, and in the overview the count for each health. */
 static void add_verdict(const struct page *p, struct span verdict)
 {
-	const struct status_totals *t = &p->view->totals;
+	const struct status_totals *totals = &p->view->totals;
 
 	buf_addf(p->out, "<section id=verdict class='card %s'>",
 		 is_subject_page(p) ? health_names[overall_health(p)]
-				    : nagios_name(status_totals_level(t)));
+				    : nagios_name(status_totals_level(totals)));
 	status_style_add_icon(p->out, overall_health(p));
 	buf_add_str(p->out, "<div><h1>");
 	xml_add_text(p->out, verdict);
 	buf_add_str(p->out, "</h1><ul>");
 	for (int i = 0; i < HEALTH_COUNT; i++) {
-		if (t->counts[i] == 0 || is_subject_page(p))
+		if (totals->counts[i] == 0 || is_subject_page(p))
 			continue;
 		buf_addf(p->out, "<li class=%s>", health_names[i]);
 		status_style_add_icon(p->out, (enum health)i);
-		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", t->counts[i],
+		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", totals->counts[i],
 			 label_of((enum health)i));
 	}
 	buf_add_str(p->out, "</ul></div></section>\n");
@@ -763,6 +863,7 @@ static void select_problems(struct page *p)
 			/* Begin with the services, whose failure puts the rest in doubt. */
 			size_t index = (v->entry_count - v->service_count + i) % v->entry_count;
 
+			/* The page of one group lists only the services here. */
 			if ((int)v->entries[index].health != health ||
 			    (v->query.has_group && i >= v->service_count))
 				continue;

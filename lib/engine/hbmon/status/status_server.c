@@ -37,6 +37,10 @@ static void add_headers(struct buf *out)
 			 "Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\n");
 }
 
+/*
+ * Respond with the status page, as HTML or as JSON, for the range and subjects that the query
+ * selects.
+ */
 static void reply_view(const struct status_server *server, struct http_request *request,
 		       bool is_json)
 {
@@ -59,6 +63,7 @@ static void reply_view(const struct status_server *server, struct http_request *
 		status_json_write(&view, &body);
 	else
 		status_page_write(&view, &body);
+	/* The status is 404 if the query names a subject that is not monitored. */
 	status = view.query.subject[0] != '\0' && view.entry_count == 0 ? 404 : 200;
 	status_view_release(&view);
 	request->headers = server->headers.data;
@@ -80,9 +85,9 @@ static void on_request(void *arg, struct http_request *request)
 	if (!span_equal(request->method, SPAN_LITERAL("GET")))
 		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
 	else if (span_equal(request->path, SPAN_LITERAL("/")))
-		reply_view(server, request, false);
+		reply_view(server, request, /* is_json */ false);
 	else if (span_equal(request->path, SPAN_LITERAL("/status.json")))
-		reply_view(server, request, true);
+		reply_view(server, request, /* is_json */ true);
 	else
 		http_reply(request, 404, "text/plain",
 			   SPAN_LITERAL("not found; try /, /status.json or /metrics\n"));

@@ -73,6 +73,7 @@ static void write_entry(void *arg, const struct status_entry *entry)
 		[STATUS_SEVERITY] = severity_names[entry->labels.severity],
 	};
 
+	/* The silence is shown only together with a number, such as that of the last heartbeat. */
 	if (e.number != 0) {
 		silent[num_put(silent_ms(output, &e), silent)] = '\0';
 		number[num_put(e.number, number)] = '\0';
@@ -82,6 +83,7 @@ static void write_entry(void *arg, const struct status_entry *entry)
 			out_char(output->out, '\t');
 		out_add(output->out, span_str(fields[i]));
 	}
+	/* An extra field marks a restored state that has not been confirmed. */
 	out_add(output->out, span_str(is_stale(output->source, &e) ? "\tstale\n" : "\n"));
 }
 

@@ -56,6 +56,7 @@ bool status_query_parse(struct span text, struct status_query *out)
 	struct span value, key;
 
 	while (span_cut(&text, '&', &value)) {
+		/* This cuts the key off the parameter, and leaves its value. */
 		if (!span_cut(&value, '=', &key))
 			continue;
 		if (span_equal(key, SPAN_LITERAL("range")))
@@ -65,6 +66,7 @@ bool status_query_parse(struct span text, struct status_query *out)
 			if (!parse_name(value, query.group))
 				return false;
 		}
+		/* A key that is the name of a type, as in job=NAME, selects one subject. */
 		for (int type = 0; type < SUBJECT_TYPES; type++) {
 			if (!span_equal(key, span_str(subject_type_names[type])))
 				continue;
@@ -73,7 +75,7 @@ bool status_query_parse(struct span text, struct status_query *out)
 				return false;
 		}
 	}
-	if (query.range != NULL)
+	if (query.range != NULL) /* it is NULL if the range is unknown */
 		*out = query;
 	return query.range != NULL;
 }
@@ -164,22 +166,28 @@ void status_view_fill(struct status_view *v)
 {
 	size_t group_cap = 0;
 
+	/* Without a shared state, this is the only monitor. */
 	v->monitors = (struct shared_view){ .count = 1, .quorum = 1, .live = 1 };
 	if (v->source.shared != NULL)
 		v->monitors = shared_state_view(v->source.shared);
 	status_source_each(&v->source, add_entry, v);
+	/* Add the monitors and receivers that have never failed. */
 	status_source_each_unfailed(&v->source, add_entry, v);
+	/* Sort by group, with the services (monitors, the quorum and receivers) last. */
 	if (v->entry_count > 0)
 		qsort(v->entries, v->entry_count, sizeof(v->entries[0]), compare_entries);
 	for (size_t i = 0; i < v->entry_count; i++) {
-		const struct status_entry *e = &v->entries[i];
+		const struct status_entry *entry = &v->entries[i];
 
-		if (!is_service(e) || e->subject != NULL) /* the subjects that hbmon status lists */
-			add_to_totals(&v->totals, e);
-		if (is_service(e) && v->service_count++ == 0)
-			v->services = e;
-		if (!is_service(e) && is_selected(v, e->labels.group))
-			add_to_group(v, e, &group_cap);
+		/*
+		 * Count the subjects that hbmon status lists, which omits services without events.
+		 */
+		if (!is_service(entry) || entry->subject != NULL)
+			add_to_totals(&v->totals, entry);
+		if (is_service(entry) && v->service_count++ == 0)
+			v->services = entry; /* the first service; the others follow it */
+		if (!is_service(entry) && is_selected(v, entry->labels.group))
+			add_to_group(v, entry, &group_cap);
 	}
 	if (v->group_count > 0)
 		qsort(v->groups, v->group_count, sizeof(v->groups[0]), compare_groups);
@@ -200,20 +208,25 @@ struct timeline_summary status_view_history(const struct status_view *v,
 	struct timeline_summary sum = timeline_summary_empty();
 
 	for (size_t i = 0; i < count; i++) {
-		struct timeline_summary one =
+		struct timeline_summary history =
 			timeline_summarize(v->timeline, entries[i].name, entries[i].type, period);
-		struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+		struct probe_bucket buckets[PROBE_HISTORY_BUCKETS];
 		struct probe_details probe;
 		int64_t lost_ms = 0;
 
+		/*
+		 * A probe's checks show downtime that its announced states do not, such as a
+		 * failure that was too short to change the state. Correct its availability by that
+		 * time.
+		 */
 		if (entries[i].type == SUBJECT_PROBE &&
 		    probe_table_details(v->source.probes, span_str(entries[i].name), &probe)) {
-			probe_history_read(probe.history, v->query.range->ms, v->now_ms, all);
+			probe_history_read(probe.history, v->query.range->ms, v->now_ms, buckets);
 			for (size_t k = 0; k < PROBE_HISTORY_BUCKETS; k++)
-				lost_ms += all[k].lost_ms;
+				lost_ms += buckets[k].lost_ms;
 		}
-		availability_correct(&one.up_ms, &one.down_ms, lost_ms);
-		timeline_summary_add(&sum, &one);
+		availability_correct(&history.up_ms, &history.down_ms, lost_ms);
+		timeline_summary_add(&sum, &history);
 	}
 	return sum;
 }
@@ -234,9 +247,13 @@ static void filter_incident(void *arg, const struct incident *i)
 	bool is_recent =
 		v->query.subject[0] != '\0' || i->ended_ms + v->query.range->ms > v->now_ms;
 
-	if (is_selected(v, i->group) && is_in_view(v, i->type, i->name) &&
-	    (f->wants_open ? i->ended_ms == 0 : i->ended_ms != 0 && is_recent))
-		f->each(f->arg, i);
+	if (!is_selected(v, i->group) || !is_in_view(v, i->type, i->name))
+		return;
+	if (f->wants_open && i->ended_ms != 0)
+		return;
+	if (!f->wants_open && (i->ended_ms == 0 || !is_recent))
+		return;
+	f->each(f->arg, i);
 }
 
 void status_view_each_incident(const struct status_view *v, incident_fn *each, void *arg)
@@ -261,11 +278,15 @@ void status_view_add_clause(const struct incident *i, struct buf *out)
 
 static const char *words_of(enum health health)
 {
-	return health == HEALTH_ACKNOWLEDGED  ? "down"
-	       : health == HEALTH_UNKNOWN     ? "in an unknown state"
-	       : health == HEALTH_MAINTENANCE ? "in maintenance"
-	       : health == HEALTH_LEFT        ? "stopped"
-					      : health_names[health];
+	if (health == HEALTH_ACKNOWLEDGED)
+		return "down";
+	if (health == HEALTH_UNKNOWN)
+		return "in an unknown state";
+	if (health == HEALTH_MAINTENANCE)
+		return "in maintenance";
+	if (health == HEALTH_LEFT)
+		return "stopped";
+	return health_names[health];
 }
 
 /* Append the names of the first few subjects that have this health. */
@@ -283,30 +304,34 @@ static void add_names(const struct status_view *v, enum health health, struct bu
 
 void status_view_add_verdict(const struct status_view *v, struct buf *out)
 {
-	bool is_subject = v->query.subject[0] != '\0';
-	const struct status_entry *worst = is_subject ? v->entries : v->totals.worst;
-	struct incident i = { .type = v->query.type,
-			      .name = v->query.subject,
-			      .state = "not monitored" };
+	bool is_overview = v->query.subject[0] == '\0';
+	/* The most urgent subject, or the one that the query names. It is NULL if there is none. */
+	const struct status_entry *worst = is_overview ? v->totals.worst : v->entries;
+	/* Describe that subject as an incident, so that the wording of alerts can be used. */
+	struct incident incident = { .type = v->query.type,
+				     .name = v->query.subject,
+				     .state = "not monitored" };
 
 	if (worst != NULL)
-		i = (struct incident){ .type = worst->type,
-				       .name = worst->name,
-				       .title = worst->labels.title,
-				       .state = words_of(worst->health) };
-	if (i.type == SUBJECT_QUORUM && (worst == NULL || worst->state != PEER_DOWN))
-		i.type = SUBJECT_MONITOR; /* the clause would say that it has no quorum */
-	if (!is_subject && worst == NULL) {
+		incident = (struct incident){ .type = worst->type,
+					      .name = worst->name,
+					      .title = worst->labels.title,
+					      .state = words_of(worst->health) };
+	/* A clause about a quorum always says that it is lost, so use that only if it is. */
+	if (incident.type == SUBJECT_QUORUM && (worst == NULL || worst->state != PEER_DOWN))
+		incident.type = SUBJECT_MONITOR;
+	if (is_overview && worst == NULL) {
 		buf_add_str(out, "Nothing is monitored yet");
-	} else if (!is_subject && v->totals.level == NAGIOS_OK) {
+	} else if (is_overview && v->totals.level == NAGIOS_OK) {
 		buf_add_str(out, v->totals.counts[HEALTH_UP] == v->totals.count ? "Everything is up"
 										: "No problems");
 		return;
-	} else if (!is_subject && v->totals.counts[worst->health] > 1) {
-		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health], i.state);
+	} else if (is_overview && v->totals.counts[worst->health] > 1) {
+		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health],
+			 incident.state);
 		add_names(v, worst->health, out);
 	} else {
-		status_view_add_clause(&i, out);
+		status_view_add_clause(&incident, out);
 	}
 	if (worst != NULL && worst->health == HEALTH_ACKNOWLEDGED)
 		buf_add_str(out, " (acknowledged)");

@@ -23,7 +23,7 @@
 #include "base/banned.h"
 
 enum {
-	WHOLE = 1 << 30, /* the share that stands for all of a segment */
+	FULL_SHARE = 1 << 30, /* the share that stands for all of a segment */
 	TIME_BITS = 56
 };
 
@@ -35,7 +35,7 @@ struct segment {
 };
 
 struct history {
-	struct segment *all;
+	struct segment *segments;
 	uint8_t count, cap;
 };
 
@@ -71,7 +71,7 @@ static void remove_row(struct timeline *t, struct tree_node *n)
 	struct history *h = n->value;
 
 	t->total_cap -= h->cap;
-	mem_free(h->all);
+	mem_free(h->segments);
 	mem_free(h);
 	tree_remove(&t->rows, n);
 }
@@ -93,13 +93,13 @@ static struct segment segment_of(uint64_t start_ms, enum health health)
 
 	return (struct segment){ .start_ms = start_ms & ((UINT64_C(1) << TIME_BITS) - 1),
 				 .health = health,
-				 .up_share = state == AVAILABILITY_UP ? WHOLE : 0,
-				 .down_share = state == AVAILABILITY_DOWN ? WHOLE : 0 };
+				 .up_share = state == AVAILABILITY_UP ? FULL_SHARE : 0,
+				 .down_share = state == AVAILABILITY_DOWN ? FULL_SHARE : 0 };
 }
 
 static uint64_t start_of(const struct history *h, size_t index)
 {
-	return index < h->count ? (uint64_t)h->all[index].start_ms : UINT64_MAX;
+	return index < h->count ? (uint64_t)h->segments[index].start_ms : UINT64_MAX;
 }
 
 /* Return the health that represents two periods. Any data takes precedence over none. */
@@ -113,7 +113,8 @@ static enum health more_urgent(enum health a, enum health b)
 static void remove_segment(struct history *h, size_t index)
 {
 	h->count--;
-	memmove(h->all + index, h->all + index + 1, (h->count - index) * sizeof(h->all[0]));
+	memmove(h->segments + index, h->segments + index + 1,
+		(h->count - index) * sizeof(h->segments[0]));
 }
 
 static uint32_t mean_share(uint32_t first, uint32_t second, double second_weight)
@@ -121,36 +122,44 @@ static uint32_t mean_share(uint32_t first, uint32_t second, double second_weight
 	return (uint32_t)(first + ((double)second - first) * second_weight + 0.5);
 }
 
-/* Merge the two neighbors that are shortest relative to their age. The last segment is kept. */
+/*
+ * Free one slot by merging the two adjacent segments that are shortest relative to their age. The
+ * last segment, which has not ended, is never merged.
+ */
 static void merge_segments(struct history *h, uint64_t now_ms)
 {
-	double least = 0, weight;
-	struct segment *s;
+	double least_cost = 0, second_weight;
+	struct segment *pair;
 	size_t best = 0;
 
 	for (size_t i = 0; i + 2 < h->count; i++) {
+		/* The combined length of segments i and i + 1, divided by their age. */
 		double cost = (double)(start_of(h, i + 2) - start_of(h, i)) /
 			      (double)(now_ms - start_of(h, i));
 
-		if (i == 0 || cost < least) {
-			least = cost;
+		if (i == 0 || cost < least_cost) {
+			least_cost = cost;
 			best = i;
 		}
 	}
-	s = &h->all[best];
-	weight = (double)(start_of(h, best + 2) - start_of(h, best + 1)) /
-		 (double)(start_of(h, best + 2) - start_of(h, best));
-	s->up_share = mean_share(s[0].up_share, s[1].up_share, weight);
-	s->down_share = mean_share(s[0].down_share, s[1].down_share, weight);
-	s->health = more_urgent((enum health)s[0].health, (enum health)s[1].health);
+	pair = &h->segments[best];
+	/* The shares of uptime and downtime are averaged, weighted by the segments' lengths. */
+	second_weight = (double)(start_of(h, best + 2) - start_of(h, best + 1)) /
+			(double)(start_of(h, best + 2) - start_of(h, best));
+	pair->up_share = mean_share(pair[0].up_share, pair[1].up_share, second_weight);
+	pair->down_share = mean_share(pair[0].down_share, pair[1].down_share, second_weight);
+	pair->health = more_urgent((enum health)pair[0].health, (enum health)pair[1].health);
 	remove_segment(h, best + 1);
 }
 
+/* Make room for one more segment: drop those that have expired, grow the row, or merge two. */
 static void make_room(struct timeline *t, struct history *h, uint64_t now_ms)
 {
+	/* Once the total limit is reached, only the monitor's row and very short rows grow. */
 	bool may_grow = t->total_cap < TIMELINE_SEGMENTS_TOTAL || h == &t->monitor ||
 			h->cap < TIMELINE_SEGMENTS_MIN;
 
+	/* The first segment has expired if the second began at least TIMELINE_MS ago. */
 	while (h->count > 1 && start_of(h, 1) + TIMELINE_MS <= now_ms)
 		remove_segment(h, 0);
 	if (h->count < h->cap)
@@ -162,7 +171,7 @@ static void make_room(struct timeline *t, struct history *h, uint64_t now_ms)
 	t->total_cap -= h->cap;
 	h->cap = h->cap == 0 ? 1 : (uint8_t)(2 * h->cap);
 	t->total_cap += h->cap;
-	h->all = mem_resize(h->all, h->cap, sizeof(h->all[0]));
+	h->segments = mem_resize(h->segments, h->cap, sizeof(h->segments[0]));
 }
 
 /* Append a segment. If the clock was set back, it replaces the segments that start later. */
@@ -172,12 +181,12 @@ static void append(struct timeline *t, struct history *h, struct segment added)
 
 	while (h->count > 0 && start_of(h, h->count - 1U) >= (uint64_t)added.start_ms)
 		h->count--;
-	last = h->count == 0 ? NULL : &h->all[h->count - 1];
+	last = h->count == 0 ? NULL : &h->segments[h->count - 1];
 	if (last != NULL && last->health == added.health && last->up_share == added.up_share &&
 	    last->down_share == added.down_share)
-		return;
+		return; /* the last segment goes on */
 	make_room(t, h, added.start_ms);
-	h->all[h->count++] = added;
+	h->segments[h->count++] = added;
 }
 
 void timeline_add(struct timeline *t, const struct event *e)
@@ -232,21 +241,28 @@ struct summary_builder {
 	double gap_ms[TIMELINE_CELLS]; /* time in each cell when the monitor was not running */
 };
 
-/* Add part of a segment, during which the monitor was running for the fraction `running`. */
-static void add_part(struct summary_builder *b, const struct segment *s,
+/*
+ * Add a part of segment s to the summary's uptime and downtime, and to each cell that the part
+ * overlaps. running is the fraction of the part during which the monitor was running.
+ */
+static void add_part(struct summary_builder *builder, const struct segment *s,
 		     struct timeline_period part, double running)
 {
 	double watched_ms = (double)(part.to_ms - part.from_ms) * running;
 
-	b->sum.up_ms += (uint64_t)(watched_ms * s->up_share / WHOLE + 0.5);
-	b->sum.down_ms += (uint64_t)(watched_ms * s->down_share / WHOLE + 0.5);
-	for (uint64_t i = (part.from_ms - b->from_ms) / b->cell_ms; part.from_ms < part.to_ms;
-	     i++) {
-		uint64_t end_ms = num_min(b->from_ms + (i + 1) * b->cell_ms, part.to_ms);
+	/* Each share is a fraction of FULL_SHARE. Adding 0.5 rounds to the nearest. */
+	builder->sum.up_ms += (uint64_t)(watched_ms * s->up_share / FULL_SHARE + 0.5);
+	builder->sum.down_ms += (uint64_t)(watched_ms * s->down_share / FULL_SHARE + 0.5);
+	/* Cut the part at the boundaries of the cells; i is the index of the cell. */
+	for (uint64_t i = (part.from_ms - builder->from_ms) / builder->cell_ms;
+	     part.from_ms < part.to_ms; i++) {
+		uint64_t end_ms =
+			num_min(builder->from_ms + (i + 1) * builder->cell_ms, part.to_ms);
 
-		b->gap_ms[i] += (double)(end_ms - part.from_ms) * (1 - running);
+		builder->gap_ms[i] += (double)(end_ms - part.from_ms) * (1 - running);
 		if (running > 0)
-			b->sum.cells[i] = more_urgent(b->sum.cells[i], (enum health)s->health);
+			builder->sum.cells[i] =
+				more_urgent(builder->sum.cells[i], (enum health)s->health);
 		part.from_ms = end_ms;
 	}
 }
@@ -254,31 +270,41 @@ static void add_part(struct summary_builder *b, const struct segment *s,
 struct timeline_summary timeline_summarize(const struct timeline *t, const char *name,
 					   enum subject_type type, struct timeline_period period)
 {
-	const struct history *h = find(t, span_str(name), type), *monitor = &t->monitor;
-	struct summary_builder b = { .sum = timeline_summary_empty(),
-				     .from_ms = period.from_ms,
-				     .cell_ms = (period.to_ms - period.from_ms) / TIMELINE_CELLS };
+	const struct history *history = find(t, span_str(name), type), *monitor = &t->monitor;
+	struct summary_builder builder = { .sum = timeline_summary_empty(),
+					   .from_ms = period.from_ms,
+					   .cell_ms = (period.to_ms - period.from_ms) /
+						      TIMELINE_CELLS };
 	struct timeline_period part = { .from_ms = period.from_ms };
-	size_t next = 0, next_run = 0;
+	/* The index of the first segment after part.from_ms, in each of the two histories. */
+	size_t next = 0, next_monitor = 0;
 
-	/* Walk through the parts of the period in which neither history changes. */
-	for (; h != NULL && part.from_ms < period.to_ms; part.from_ms = part.to_ms) {
-		uint32_t running;
+	/*
+	 * Walk through the parts of the period in which neither the subject's history nor that of
+	 * the monitor itself changes.
+	 */
+	for (; history != NULL && part.from_ms < period.to_ms; part.from_ms = part.to_ms) {
+		uint32_t running_share;
 
-		while (start_of(h, next) <= part.from_ms)
+		while (start_of(history, next) <= part.from_ms)
 			next++;
-		while (start_of(monitor, next_run) <= part.from_ms)
-			next_run++;
-		part.to_ms = num_min(start_of(h, next), start_of(monitor, next_run));
+		while (start_of(monitor, next_monitor) <= part.from_ms)
+			next_monitor++;
+		part.to_ms = num_min(start_of(history, next), start_of(monitor, next_monitor));
 		part.to_ms = num_min(part.to_ms, period.to_ms);
-		running = next_run == 0 ? WHOLE : monitor->all[next_run - 1].up_share;
-		if (next > 0)
-			add_part(&b, &h->all[next - 1], part, (double)running / WHOLE);
+		/* Before its first segment, the monitor counts as running. */
+		running_share = next_monitor == 0 ? FULL_SHARE
+						  : monitor->segments[next_monitor - 1].up_share;
+		if (next > 0) /* otherwise the subject's history begins later */
+			add_part(&builder, &history->segments[next - 1], part,
+				 (double)running_share / FULL_SHARE);
 	}
+	/* A cell that the monitor has mostly missed is not shown as up. */
 	for (size_t i = 0; i < TIMELINE_CELLS; i++)
-		if (b.sum.cells[i] == HEALTH_UP && b.gap_ms[i] > (double)b.cell_ms / 2)
-			b.sum.cells[i] = HEALTH_UNKNOWN;
-	return b.sum;
+		if (builder.sum.cells[i] == HEALTH_UP &&
+		    builder.gap_ms[i] > (double)builder.cell_ms / 2)
+			builder.sum.cells[i] = HEALTH_UNKNOWN;
+	return builder.sum;
 }
 
 /* --- Saving and restoring. */
@@ -290,7 +316,8 @@ static struct span encode(struct buf *line, const char *type, struct span name,
 	buf_addf(line, "%s\t%.*s", type, (int)name.len, name.data);
 	for (size_t i = 0; i < h->count; i++)
 		buf_addf(line, "\t%" PRIu64 " %s %" PRIu32 " %" PRIu32, start_of(h, i),
-			 health_names[h->all[i].health], h->all[i].up_share, h->all[i].down_share);
+			 health_names[h->segments[i].health], h->segments[i].up_share,
+			 h->segments[i].down_share);
 	return buf_span(line);
 }
 
@@ -313,7 +340,8 @@ static bool parse_segment(struct span text, struct segment *out)
 
 	if (!span_cut(&text, ' ', &start) || !span_cut(&text, ' ', &health) ||
 	    !span_cut(&text, ' ', &up) || num_parse(start, 0, UINT64_MAX, &start_ms) < 0 ||
-	    num_parse(up, 0, WHOLE, &up_share) < 0 || num_parse(text, 0, WHOLE, &down_share) < 0)
+	    num_parse(up, 0, FULL_SHARE, &up_share) < 0 ||
+	    num_parse(text, 0, FULL_SHARE, &down_share) < 0)
 		return false;
 	*out = segment_of(start_ms, health_parse(health));
 	out->up_share = (uint32_t)up_share;
@@ -335,22 +363,26 @@ static struct history *find_saved(struct timeline *t, struct span type, struct s
 
 bool timeline_restore(struct timeline *t, struct span line)
 {
-	struct segment all[TIMELINE_SEGMENTS_MAX];
+	struct segment segments[TIMELINE_SEGMENTS_MAX];
 	struct span type, name, field;
 	struct history *h;
 	size_t count = 0;
 
 	if (!span_cut(&line, '\t', &type) || !span_cut(&line, '\t', &name))
 		return false;
-	while (span_cut(&line, '\t', &field))
-		if (count == TIMELINE_SEGMENTS_MAX || !parse_segment(field, &all[count++]))
+	while (span_cut(&line, '\t', &field)) {
+		if (count == TIMELINE_SEGMENTS_MAX || !parse_segment(field, &segments[count]))
 			return false;
-	h = count == 0 ? NULL : find_saved(t, type, name);
+		count++;
+	}
+	if (count == 0)
+		return false;
+	h = find_saved(t, type, name);
 	if (h == NULL)
 		return false;
-	h->count = 0;
+	h->count = 0; /* discard the previous history */
 	for (size_t i = 0; i < count; i++)
-		append(t, h, all[i]);
+		append(t, h, segments[i]);
 	return true;
 }
 
@@ -367,6 +399,6 @@ void timeline_free(struct timeline *t)
 		return;
 	while (t->rows.count > 0)
 		remove_row(t, tree_first(&t->rows));
-	mem_free(t->monitor.all);
+	mem_free(t->monitor.segments);
 	mem_free(t);
 }
