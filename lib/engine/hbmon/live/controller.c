@@ -96,21 +96,25 @@ static void await_command(struct controller *c, pid_t pid)
 static int run_command(struct controller *c)
 {
 	struct watchdog_entry *watched = watchdog_add(c->session->watchdog, 0);
-	int list = open_list(c->session->names);
+	int list_fd = open_list(c->session->names);
+	/* The command reads the live names from its standard input. */
 	const struct child_config command = { .argv = c->argv,
-					      .streams = { list, CHILD_INHERIT, CHILD_INHERIT },
+					      .streams = { list_fd, CHILD_INHERIT, CHILD_INHERIT },
 					      .pid_out = &watched->pid };
 	const struct child_callbacks calls = { .on_end = on_end, .arg = c };
-	int r = list < 0 ? list : child_loop_start(c->children, &command, &calls, &c->task);
+	int r = list_fd < 0 ? list_fd : child_loop_start(c->children, &command, &calls, &c->task);
 
-	fd_release(list);
+	fd_release(list_fd);
 	if (r == 0)
 		await_command(c, watched->pid);
 	watchdog_remove(watched);
 	return r;
 }
 
-/* Add the latest run to the schedule, and log a failure or its end. Return false to give up. */
+/*
+ * Record the result of the latest run in the schedule. Log a failure, and the first success after
+ * failures. Return false if the run has failed and no retry is left.
+ */
 static bool add_run(const struct controller *c, struct live_schedule *schedule)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -130,20 +134,23 @@ static bool add_run(const struct controller *c, struct live_schedule *schedule)
 	return true;
 }
 
+/* Check the names, run the command if it is due, and repeat. Return hbmon's exit status. */
 static enum exit_code alternate(struct controller *c, struct live_schedule *schedule)
 {
-	struct live_session *s = c->session;
+	struct live_session *session = c->session;
 
 	for (;;) {
-		enum exit_code code = live_session_round(s);
+		enum exit_code code = live_session_round(session);
+		bool has_changed;
 		struct err err;
 		int r;
 
+		/* A termination signal between runs is a normal exit (EXIT_YES). */
 		if (code != EXIT_YES)
-			return s->stop_signal != 0 ? EXIT_YES : code;
-		if (!live_schedule_add_round(schedule, live_names_log_changes(s->names),
-					     clock_now_ms()))
-			continue;
+			return session->stop_signal != 0 ? EXIT_YES : code;
+		has_changed = live_names_log_changes(session->names);
+		if (!live_schedule_add_round(schedule, has_changed, clock_now_ms()))
+			continue; /* no run is due */
 		r = run_command(c);
 		if (r < 0) {
 			(void)child_explain(c->argv[0], r, &err);
@@ -151,8 +158,10 @@ static enum exit_code alternate(struct controller *c, struct live_schedule *sche
 					shell_redact_program(c->argv[0]).text);
 			return exit_not_run(r);
 		}
-		if (s->stop_signal != 0 || !add_run(c, schedule))
+		if (session->stop_signal != 0) /* the signal was forwarded to the command */
 			return (enum exit_code)c->code;
+		if (!add_run(c, schedule))
+			return (enum exit_code)c->code; /* no retry is left */
 	}
 }
 
