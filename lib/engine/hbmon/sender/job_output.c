@@ -57,7 +57,7 @@ static void close_reader(struct output_pipe *p)
 	p->reader = -1;
 }
 
-/* Forward one piece, and return its size, which is 0 if there is none. */
+/* Forward one piece from a pipe, and add it to the tail. Return its size, or 0 if there is none. */
 static size_t forward_piece(struct output_pipe *p)
 {
 	struct job_output *o = p->owner;
@@ -65,6 +65,7 @@ static size_t forward_piece(struct output_pipe *p)
 	int error;
 
 	if (n <= 0) {
+		/* -EAGAIN: the pipe is empty or already closed. Anything else ends it. */
 		if (n != -EAGAIN)
 			close_reader(p);
 		return 0;
@@ -73,7 +74,7 @@ static size_t forward_piece(struct output_pipe *p)
 	error = terminal_forward(p->destination, span_of(o->piece, (size_t)n));
 	if (o->error == 0)
 		o->error = error;
-	if (error == -EPIPE)
+	if (error == -EPIPE) /* pass the broken pipe on to the job */
 		close_reader(p);
 	return (size_t)n;
 }
@@ -142,15 +143,18 @@ bool job_output_flush(struct job_output *o)
 {
 	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
 		int buffered = 0;
-		size_t done = 0, n;
+		size_t forwarded = 0, n;
 
 		if (p->reader < 0 || ioctl(p->reader, FIONREAD, &buffered) < 0)
 			continue;
-		/* One read more finds the end. A busy writer cannot prolong the loop. */
+		/*
+		 * Forward the bytes that are buffered now, and read once more to find the end of
+		 * the pipe. The limit keeps a busy writer from prolonging the loop.
+		 */
 		do {
 			n = forward_piece(p);
-			done += n;
-		} while (n > 0 && done <= (size_t)buffered);
+			forwarded += n;
+		} while (n > 0 && forwarded <= (size_t)buffered);
 	}
 	return is_open(o);
 }
@@ -181,7 +185,10 @@ int job_output_error(const struct job_output *o)
 	return o->error;
 }
 
-/* Signals are blocked, because a writer that is being terminated may have a last message. */
+/*
+ * In a detached child process, forward a pipe until its last writer closes it, and then exit. All
+ * signals are blocked, because a writer that is being terminated may have a last message.
+ */
 static _Noreturn void relay(const struct output_pipe *p)
 {
 	char *piece = p->owner->piece;
@@ -191,10 +198,12 @@ static _Noreturn void relay(const struct output_pipe *p)
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)setsid(); /* cannot fail in a new process */
+	/* Keep only the pipe and its destination open. */
 	for (int fd = 0; fd < 3; fd++)
 		if (fd != p->destination)
 			fd_release(fd);
 	fd_close_others(&p->reader, 1);
+	/* Make reads block, and keep no directory in use. */
 	if (fcntl(p->reader, F_SETFL, 0) < 0 || chdir("/") < 0)
 		_exit(1);
 	while ((n = fd_read(p->reader, piece, PIECE_BYTES)) > 0)
@@ -208,11 +217,12 @@ void job_output_free(struct job_output *o)
 	job_output_close_writers(o);
 	(void)job_output_flush(o); /* each pipe is checked below */
 	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
-		pid_t pid = p->reader < 0 ? 1 : fork();
+		/* A pipe that is still open has a background process as its writer. */
+		pid_t pid = p->reader < 0 ? 1 : fork(); /* 1: no relay is needed */
 		struct err err;
 
 		if (pid == 0)
-			relay(p);
+			relay(p); /* does not return */
 		if (pid < 0) {
 			(void)err_set_errno(&err, -errno);
 			log_warning_cause(&err,

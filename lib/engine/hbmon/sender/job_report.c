@@ -30,7 +30,7 @@ enum reporter_state {
 	REPORTER_RESOLVING,
 	REPORTER_CONNECTING,
 	REPORTER_GREETING, /* waiting for the monitor's challenge */
-	REPORTER_SENDING, /* waiting for the answer to the report at `next` */
+	REPORTER_SENDING, /* waiting for the answer to the report at next_offset */
 	REPORTER_IDLE /* connected, with nothing to send */
 };
 
@@ -39,12 +39,12 @@ struct job_reporter {
 	struct span text;
 	struct job_delivery delivery;
 	enum reporter_state state;
-	size_t next; /* offset of the first report that this attempt has yet to deliver */
-	size_t start; /* offset of the start report, once has_started is set */
+	size_t next_offset; /* offset of the first report that this attempt has yet to deliver */
+	size_t start_offset; /* offset of the start report, once has_started is set */
 	bool has_ended; /* job_reporter_finish has been called */
-	bool is_last_attempt; /* this attempt began after that call */
+	bool began_after_end; /* this attempt began after that call */
 	struct address_list list;
-	uint32_t at;
+	uint32_t next_address; /* index in list */
 	struct heartbeat_stream stream; /* fd is -1 while disconnected */
 	struct loop_poll *poll;
 	struct loop_timer *timer; /* the connect timeout, or the next attempt */
@@ -83,21 +83,37 @@ static void close_stream(struct job_reporter *reporter)
 	reporter->state = REPORTER_WAITING;
 }
 
+/*
+ * Return whether a failed attempt is final. It is if it began after the job had ended, unless the
+ * monitor has recorded the start and so is waiting for the end.
+ */
+static bool should_give_up(const struct job_reporter *reporter)
+{
+	return reporter->began_after_end && !reporter->delivery.has_started &&
+	       !reporter->outbox->is_persistent;
+}
+
+/* Return the pause before the next attempt. The first attempt after the job's end has none. */
+static uint64_t retry_delay_ms(const struct job_reporter *reporter)
+{
+	return reporter->has_ended && !reporter->began_after_end ? 0 : RETRY_MS;
+}
+
+/* Close the connection. Then either finish the delivery, or schedule the next attempt. */
 static void end_attempt(struct job_reporter *reporter)
 {
+	/* The job has ended, and the monitor has answered all reports. */
 	bool is_complete = reporter->has_ended &&
 			   reporter->delivery.answered == reporter->outbox->reports.size;
 
 	close_stream(reporter);
-	if (is_complete || (reporter->is_last_attempt && !reporter->delivery.has_started &&
-			    !reporter->outbox->is_persistent)) {
+	if (is_complete || should_give_up(reporter)) {
 		reporter->delivery.is_done = true;
 		reporter->outbox->on_done(reporter->outbox->arg);
 		return;
 	}
 	loop_timer_set(reporter->timer,
-		       loop_now_ms(reporter->outbox->sender->loop) +
-			       (reporter->has_ended && !reporter->is_last_attempt ? 0 : RETRY_MS));
+		       loop_now_ms(reporter->outbox->sender->loop) + retry_delay_ms(reporter));
 }
 
 static bool send_frame(const struct job_reporter *reporter, const struct heartbeat *h)
@@ -112,6 +128,7 @@ static bool send_report(const struct job_reporter *reporter, struct heartbeat *h
 {
 	uint64_t now_us = clock_wall_us();
 
+	/* The stored report has a Unix time, but the monitor gets its age. */
 	h->sent_us = h->sent_us < now_us ? now_us - h->sent_us : 0;
 	return send_frame(reporter, h);
 }
@@ -119,7 +136,7 @@ static bool send_report(const struct job_reporter *reporter, struct heartbeat *h
 /* Send the next report, if any. Return false if the attempt is complete or has failed. */
 static bool send_next(struct job_reporter *reporter)
 {
-	size_t after = reporter->next;
+	size_t after = reporter->next_offset;
 	struct heartbeat h;
 
 	while (read_report(reporter, &after, &h)) {
@@ -127,26 +144,33 @@ static bool send_next(struct job_reporter *reporter)
 			reporter->state = REPORTER_SENDING;
 			return send_report(reporter, &h);
 		}
-		reporter->next = after; /* the end implies the start */
+		reporter->next_offset = after; /* the end implies the start */
 	}
 	reporter->state = REPORTER_IDLE;
 	return !reporter->has_ended;
 }
 
-static bool read_answer(struct job_reporter *reporter, const struct heartbeat *h)
+/*
+ * Process the monitor's answer to the report that was sent last, and send the next report. Return
+ * false if the answer is not to that report, or if the attempt is complete or has failed.
+ */
+static bool read_answer(struct job_reporter *reporter, const struct heartbeat *answer)
 {
 	struct heartbeat report;
-	size_t after = reporter->next;
+	size_t end_offset = reporter->next_offset;
 
-	if (h->type != HEARTBEAT_JOB_TAKEN || !read_report(reporter, &after, &report) ||
-	    h->incarnation != report.incarnation || h->number != (uint64_t)report.type)
+	if (answer->type != HEARTBEAT_JOB_TAKEN || !read_report(reporter, &end_offset, &report))
 		return false;
-	reporter->delivery.is_undeclared = (h->flags & HEARTBEAT_UNDECLARED) != 0;
+	/* An answer repeats the run's ID, and has the type of the report as its number. */
+	if (answer->incarnation != report.incarnation || answer->number != (uint64_t)report.type)
+		return false;
+	reporter->delivery.is_undeclared = (answer->flags & HEARTBEAT_UNDECLARED) != 0;
+	/* The monitor has recorded the start. Each later connection must send it again. */
 	if (report.type == HEARTBEAT_JOB_BEGIN && !reporter->delivery.is_undeclared) {
 		reporter->delivery.has_started = true;
-		reporter->start = reporter->next;
+		reporter->start_offset = reporter->next_offset;
 	}
-	reporter->delivery.answered = reporter->next = after;
+	reporter->delivery.answered = reporter->next_offset = end_offset;
 	return send_next(reporter);
 }
 
@@ -164,16 +188,22 @@ static bool read_frame(struct job_reporter *reporter, struct span frame)
 		return false;
 	if (reporter->state == REPORTER_SENDING)
 		return read_answer(reporter, &h);
+	/* The only other valid frame is the monitor's challenge, a ping, which a pong answers. */
 	if (reporter->state != REPORTER_GREETING || h.type != HEARTBEAT_PING)
 		return false;
 	h.type = HEARTBEAT_PONG;
-	reporter->next =
-		reporter->delivery.has_started ? reporter->start : reporter->delivery.answered;
+	/*
+	 * Resume at the start report if the monitor has recorded it, so that it knows that the run
+	 * is still alive. Otherwise, resume at the first unanswered report.
+	 */
+	reporter->next_offset = reporter->delivery.has_started ? reporter->start_offset
+							       : reporter->delivery.answered;
 	return send_frame(reporter, &h) && send_next(reporter);
 }
 
 static void connect_next(struct job_reporter *reporter);
 
+/* Once the connection attempt has ended, introduce the job, or else try the next address. */
 static void greet(struct job_reporter *reporter)
 {
 	struct heartbeat hello = { .type = HEARTBEAT_LINK,
@@ -189,12 +219,13 @@ static void greet(struct job_reporter *reporter)
 	}
 	reporter->state = REPORTER_GREETING;
 	reporter->delivery.why = (struct err){ .text = "" };
-	loop_timer_set(reporter->timer, UINT64_MAX);
+	loop_timer_set(reporter->timer, UINT64_MAX); /* cancel the connect timeout */
 	loop_poll_set(reporter->poll, LOOP_READABLE);
-	socket_watch_host(
-		reporter->stream.fd); /* notices if the monitor has given up on this host */
+	/* Keepalives show if the monitor has given up on this host. */
+	socket_watch_host(reporter->stream.fd);
 }
 
+/* Complete the connection, or process the monitor's frames. End the attempt if that fails. */
 static void on_stream(void *arg, unsigned events)
 {
 	struct job_reporter *reporter = arg;
@@ -206,11 +237,13 @@ static void on_stream(void *arg, unsigned events)
 		greet(reporter);
 		return;
 	}
+	/* The result is 1 for each frame, and -EAGAIN if no further frame has arrived. */
 	while ((r = heartbeat_stream_read(&reporter->stream, &frame)) == 1)
 		if (!read_frame(reporter, frame))
 			break;
 	if (r == -EAGAIN)
 		return;
+	/* If r is 1, read_frame has asked to stop. Otherwise, the connection has ended. */
 	if (r != 1)
 		(void)err_set(&reporter->delivery.why, 0, "the monitor closed the connection%s",
 			      reporter->state == REPORTER_GREETING
@@ -232,6 +265,7 @@ static bool connect_to(struct job_reporter *reporter, const struct address *to)
 	reporter->stream.fd = socket_connect(to);
 	if (reporter->stream.fd >= 0)
 		reporter->poll = loop_poll_new(loop, reporter->stream.fd, on_stream, reporter);
+	/* Either the socket could not be created, or the loop cannot watch it (ENOSPC). */
 	if (reporter->poll == NULL) {
 		(void)err_set_errno(&reporter->delivery.why,
 				    reporter->stream.fd < 0 ? reporter->stream.fd : -ENOSPC);
@@ -239,17 +273,19 @@ static bool connect_to(struct job_reporter *reporter, const struct address *to)
 	}
 	reporter->state = REPORTER_CONNECTING;
 	loop_poll_set(reporter->poll, LOOP_WRITABLE);
+	/* The last address gets more time. */
 	loop_timer_set(reporter->timer,
-		       loop_now_ms(loop) + (reporter->at < reporter->list.count ? CONNECT_MS
-										: CONNECT_LAST_MS));
+		       loop_now_ms(loop) + (reporter->next_address < reporter->list.count
+						    ? CONNECT_MS
+						    : CONNECT_LAST_MS));
 	return true;
 }
 
 static void connect_next(struct job_reporter *reporter)
 {
-	while (reporter->at < reporter->list.count) {
+	while (reporter->next_address < reporter->list.count) {
 		close_stream(reporter);
-		if (connect_to(reporter, &reporter->list.all[reporter->at++]))
+		if (connect_to(reporter, &reporter->list.all[reporter->next_address++]))
 			return;
 	}
 	end_attempt(reporter);
@@ -262,7 +298,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	if (found->result < 0)
 		reporter->delivery.why = found->err;
 	reporter->list = found->list;
-	reporter->at = 0;
+	reporter->next_address = 0;
 	connect_next(reporter);
 }
 
@@ -272,7 +308,7 @@ static void on_timer(void *arg)
 
 	if (reporter->state == REPORTER_WAITING) {
 		reporter->state = REPORTER_RESOLVING;
-		reporter->is_last_attempt = reporter->has_ended;
+		reporter->began_after_end = reporter->has_ended;
 		lookup_begin(reporter->outbox->sender->loop, reporter->text, 0, on_resolved,
 			     reporter);
 	} else if (!socket_is_connected(reporter->stream.fd)) {
@@ -308,8 +344,9 @@ const struct job_delivery *job_reporter_delivery(const struct job_reporter *repo
 void job_reporter_close(struct job_reporter *reporter)
 {
 	struct heartbeat h;
-	size_t offset = reporter->next;
+	size_t offset = reporter->next_offset;
 
+	/* Skip the report that has been sent already, and send only the last of the others. */
 	if (reporter->state == REPORTER_SENDING && read_report(reporter, &offset, &h))
 		while (read_report(reporter, &offset, &h))
 			if (offset == reporter->outbox->reports.size)

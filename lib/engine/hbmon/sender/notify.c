@@ -36,6 +36,7 @@
 enum {
 	MESSAGE_BYTES = 4096,
 	WATCHDOG_US = 10000000,
+	WATCHDOG_MIN_US = 1000,
 	CHANGE_PERIODS = 9 /* for starting or stopping: by default 90 s, as in systemd */
 };
 
@@ -92,14 +93,17 @@ static void restart_watchdog(struct notify *n, uint64_t least_us)
 
 	if (limit_us < least_us)
 		limit_us = least_us;
+	/* A command that is ready and does not use the watchdog has no time limit. */
 	loop_timer_set(n->timer, n->is_ready && !n->has_watchdog
 					 ? UINT64_MAX
 					 : loop_now_ms(n->config.loop) + limit_us / 1000 + 1);
 }
 
-/* Act on one line of a message, and return whether it was understood. */
+/* Act on one line of an sd_notify(3) message, and return whether it was understood. */
 static bool read_line(struct notify *n, struct span line)
 {
+	const size_t watchdog_prefix_len = sizeof("WATCHDOG_USEC=") - 1;
+	const size_t extend_prefix_len = sizeof("EXTEND_TIMEOUT_USEC=") - 1;
 	uint64_t period_us;
 
 	if (span_equal(line, SPAN_LITERAL("READY=1"))) {
@@ -112,19 +116,22 @@ static bool read_line(struct notify *n, struct span line)
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
 		n->has_watchdog = true;
 		restart_watchdog(n, 0);
-		set_hung(n, n->is_hung && !n->is_ready); /* only READY=1 ends a late start */
+		/* This ends a hang, unless that is a late start, which only READY=1 ends. */
+		set_hung(n, n->is_hung && !n->is_ready);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
 		set_hung(n, true);
 	} else if (span_equal(line, SPAN_LITERAL("STOPPING=1"))) {
 		n->is_stopping = true;
 		restart_watchdog(n, 0);
 	} else if (span_starts(line, SPAN_LITERAL("WATCHDOG_USEC=")) &&
-		   num_parse(span_from(line, 14), 1000, watchdog_max_us, &period_us) == 0) {
+		   num_parse(span_from(line, watchdog_prefix_len), WATCHDOG_MIN_US, watchdog_max_us,
+			     &period_us) == 0) {
 		n->watchdog_us = period_us;
 		n->has_watchdog = true;
 		restart_watchdog(n, 0);
 	} else if (span_starts(line, SPAN_LITERAL("EXTEND_TIMEOUT_USEC=")) &&
-		   num_parse(span_from(line, 20), 0, watchdog_max_us, &period_us) == 0) {
+		   num_parse(span_from(line, extend_prefix_len), 0, watchdog_max_us, &period_us) ==
+			   0) {
 		restart_watchdog(n, period_us);
 	} else {
 		return false;
@@ -163,6 +170,17 @@ static void read_message(struct notify *n, struct span message)
 	buf_release(&known);
 }
 
+/* Return whether a message from this process is accepted; see the comment at the top. */
+static bool is_trusted(const struct notify *n, const struct ucred *from)
+{
+	bool has_path = n->name[0] == '/'; /* otherwise, any process can reach the socket */
+
+	if (has_path && (from->uid == 0 || from->uid == geteuid()))
+		return true;
+	return is_child(from->pid) || is_descendant(from->pid);
+}
+
+/* Receive one datagram with its sender's credentials, and act on it if the sender is trusted. */
 static void on_message(void *arg, unsigned events)
 {
 	struct notify *n = arg;
@@ -184,18 +202,18 @@ static void on_message(void *arg, unsigned events)
 	if (head == NULL || head->cmsg_type != SCM_CREDENTIALS)
 		return;
 	memcpy(&from, CMSG_DATA(head), sizeof(from));
-	if (!(n->name[0] == '/' && (from.uid == 0 || from.uid == geteuid())) &&
-	    !is_child(from.pid) && !is_descendant(from.pid))
-		return;
-	read_message(n, span_of(bytes, (size_t)size));
+	if (is_trusted(n, &from))
+		read_message(n, span_of(bytes, (size_t)size));
 }
 
-/* Every user may send, because the command may change its user. */
+/*
+ * Bind the socket to a random name in TMPDIR, and store that in n->name. Return false on failure.
+ */
 static bool bind_path(struct notify *n)
 {
 	struct sockaddr_un name = { .sun_family = AF_UNIX };
 	const char *directory = getenv("TMPDIR");
-	mode_t mask = umask(0);
+	mode_t old_mask = umask(0); /* every user may send, as the command may change its user */
 	uint64_t bits;
 	int size;
 
@@ -205,10 +223,11 @@ static bool bind_path(struct notify *n)
 	if ((size_t)size < sizeof(name.sun_path) &&
 	    bind(n->fd, (const struct sockaddr *)&name, sizeof(name)) == 0)
 		memcpy(n->name, name.sun_path, sizeof(name.sun_path));
-	(void)umask(mask);
+	(void)umask(old_mask);
 	return n->name[0] != '\0';
 }
 
+/* Create and bind the notification socket, and set n->name. Return 0 or a negative errno. */
 static int open_socket(struct notify *n)
 {
 	struct sockaddr_un name = { .sun_family = AF_UNIX };
@@ -220,6 +239,10 @@ static int open_socket(struct notify *n)
 		return -errno;
 	if (bind_path(n))
 		return 0;
+	/*
+	 * Binding without a name makes the kernel choose an abstract one. That starts with a NUL
+	 * byte, which NOTIFY_SOCKET writes as "@".
+	 */
 	if (bind(n->fd, (const struct sockaddr *)&name, sizeof(name.sun_family)) < 0 ||
 	    getsockname(n->fd, (struct sockaddr *)&name, &size) < 0)
 		return -errno;
@@ -235,8 +258,8 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 
 	*n = (struct notify){ .config = *config, .fd = -1 };
 	n->has_watchdog =
-		config->watchdog != NULL &&
-		num_parse(span_str(config->watchdog), 1000, watchdog_max_us, &n->watchdog_us) == 0;
+		config->watchdog != NULL && num_parse(span_str(config->watchdog), WATCHDOG_MIN_US,
+						      watchdog_max_us, &n->watchdog_us) == 0;
 	if (!n->has_watchdog)
 		n->watchdog_us = WATCHDOG_US;
 	n->timer = loop_timer_new(config->loop, on_watchdog_timeout, n);
@@ -248,6 +271,7 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 	r = open_socket(n);
 	if (r == 0)
 		n->poll = loop_poll_new(config->loop, n->fd, on_message, n);
+	/* Either the socket could not be opened, or the loop cannot watch it (ENOSPC). */
 	if (n->poll == NULL) {
 		notify_free(n);
 		return err_wrap(err, err_set_errno(err, r < 0 ? r : -ENOSPC), "--sd-notify");

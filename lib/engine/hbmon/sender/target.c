@@ -21,7 +21,7 @@
 #include "base/banned.h"
 
 enum {
-	AGAIN_MS = 1000,
+	RETRY_MS = 1000,
 	CONNECT_MS = 3000, /* for one address, before the next one is tried */
 	LOOKUP_BEATS = 20, /* heartbeat intervals between lookups, within the limits below */
 	LOOKUP_MIN_MS = 1000,
@@ -34,7 +34,7 @@ struct target {
 	struct local_sender *sender;
 	struct span text;
 	struct address_list list;
-	uint32_t at; /* index in list of the address in use */
+	uint32_t address_index; /* index in list of the address in use */
 	struct loop_timer *lookup_timer; /* NULL if text is a numeric address */
 	bool is_resolving; /* a lookup is in progress */
 	bool is_retired; /* never reconnects */
@@ -44,19 +44,19 @@ struct target {
 	struct loop_poll *udp_poll, *link_poll;
 	struct heartbeat_stream link; /* fd is -1 while disconnected */
 	struct loop_timer *timer; /* starts the next attempt to connect, or ends this one */
-	bool is_linked;
-	bool is_asked; /* the monitor has pinged on this connection, so the keys match */
-	uint64_t linked_ms; /* time at which the connection was established */
-	bool is_known; /* a ping has been answered, so the monitor knows this sender */
+	bool is_connected;
+	bool was_pinged; /* the monitor has pinged on this connection, so the keys match */
+	uint64_t connected_ms; /* time at which the connection was established */
+	bool is_known_to_monitor; /* a ping has been answered, so the monitor knows this sender */
 	bool has_duplicate; /* according to the last ping */
-	bool is_reported; /* a failure to reach the monitor has been logged */
+	bool is_failure_logged; /* a failure to reach the monitor has been logged */
 };
 
 static void report_failure(struct target *t, const char *why)
 {
-	if (!t->is_reported)
+	if (!t->is_failure_logged)
 		log_warning("%.*s: %s; retrying every second", (int)t->text.len, t->text.data, why);
-	t->is_reported = true;
+	t->is_failure_logged = true;
 }
 
 /* Sign a frame and send it as a datagram or over the connection. Return whether it was sent. */
@@ -88,7 +88,7 @@ static void close_link(struct target *t)
 	fd_release(t->link.fd);
 	heartbeat_stream_release(&t->link);
 	t->link = (struct heartbeat_stream){ .fd = -1 };
-	t->is_linked = t->is_asked = false;
+	t->is_connected = t->was_pinged = false;
 }
 
 static void close_udp(struct target *t)
@@ -121,33 +121,42 @@ static void warn_of_duplicate(struct target *t, bool has_duplicate)
 	t->has_duplicate = has_duplicate;
 }
 
-/*
- * Answer a ping. A sender whose command has failed answers only the first ping of a connection, so
- * that a monitor that has not heard of the failure learns of it.
- */
+/* If frame is a valid ping for this process, answer it with a pong, and act on its flags. */
 static void answer_ping(struct target *t, struct span frame, bool is_udp)
 {
-	const struct local_sender *s = t->sender;
-	uint16_t failure = (s->is_hung ? HEARTBEAT_IS_HUNG : 0) |
-			   (s->start_status != 0 ? HEARTBEAT_START_FAILED : 0);
+	const struct local_sender *sender = t->sender;
+	uint16_t failure_flags = (sender->is_hung ? HEARTBEAT_IS_HUNG : 0) |
+				 (sender->start_status != 0 ? HEARTBEAT_START_FAILED : 0);
 	struct heartbeat ping, pong;
 
-	if (failure != 0 && (is_udp || t->is_asked))
+	/*
+	 * A sender whose command has failed answers only the first ping of a connection, so that a
+	 * monitor that has not heard of the failure learns of it.
+	 */
+	if (failure_flags != 0 && (is_udp || t->was_pinged))
 		return;
-	if (heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING ||
-	    ping.incarnation != s->incarnation || !span_equal(ping.name, s->name) ||
-	    !heartbeat_verify(s->hmac, frame))
+	if (heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING)
 		return;
-	pong = frame_of(s, HEARTBEAT_PONG, ping.number);
-	pong.flags = failure;
-	pong.status = s->start_status;
-	t->is_known = send_frame(t, &pong, is_udp) || t->is_known; /* the monitor retries */
-	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
-		if (s->targets[i] != t)
-			(void)send_frame(s->targets[i], &pong, true); /* relayed to the asker */
+	if (ping.incarnation != sender->incarnation || !span_equal(ping.name, sender->name))
+		return; /* it is meant for another process */
+	if (!heartbeat_verify(sender->hmac, frame))
+		return;
+	pong = frame_of(sender, HEARTBEAT_PONG, ping.number);
+	pong.flags = failure_flags;
+	pong.status = sender->start_status;
+	/* If the pong cannot be sent, the monitor pings again. */
+	t->is_known_to_monitor = send_frame(t, &pong, is_udp) || t->is_known_to_monitor;
+	/* On request, send the pong to the other monitors too, which relay it to this one. */
+	for (size_t i = 0; i < sender->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
+		if (sender->targets[i] != t)
+			(void)send_frame(sender->targets[i], &pong, /* is_udp */ true);
 	warn_of_duplicate(t, (ping.flags & HEARTBEAT_DUPLICATE) != 0);
-	if ((ping.flags & HEARTBEAT_NO_LINK) != 0 && t->is_linked && is_udp &&
-	    loop_now_ms(s->loop) - t->linked_ms > LINK_MS)
+	/*
+	 * The monitor says that it has no connection from this sender, although it has had the time
+	 * to notice ours. So the connection is dead; reconnect at once.
+	 */
+	if ((ping.flags & HEARTBEAT_NO_LINK) != 0 && t->is_connected && is_udp &&
+	    loop_now_ms(sender->loop) - t->connected_ms > LINK_MS)
 		schedule_retry(t, 0);
 }
 
@@ -163,44 +172,49 @@ static void on_datagrams(void *arg, unsigned events)
 }
 
 /* Handle a failed connection. Try the next address immediately, or pause after the last one. */
-static void fail(struct target *t, int error)
+static void fail_connection(struct target *t, int error)
 {
 	char address[ADDRESS_TEXT_BYTES];
 	struct err err;
 
-	(void)address_text(&t->list.all[t->at], address);
-	t->at = (t->at + 1) % t->list.count;
-	if (t->at == 0) {
+	(void)address_text(&t->list.all[t->address_index], address);
+	t->address_index = (t->address_index + 1) % t->list.count;
+	if (t->address_index == 0) {
+		/* All addresses have failed. Report the last, and look the name up again. */
 		err_set_errno(&err, error);
 		if (!span_equal(t->text, span_str(address)))
 			err_wrap(&err, error, "%s", address);
 		report_failure(t, err.text);
 		resolve(t);
 	}
-	schedule_retry(t, t->at == 0 ? AGAIN_MS : 0);
+	schedule_retry(t, t->address_index == 0 ? RETRY_MS : 0);
 }
 
+/*
+ * Handle an event on the TCP connection: complete the connect and introduce this sender, and then
+ * answer the monitor's pings. Retry if the connection fails or ends.
+ */
 static void on_link(void *arg, unsigned events)
 {
-	struct heartbeat hello =
-		frame_of(((struct target *)arg)->sender, HEARTBEAT_LINK, HEARTBEAT_OF_PROCESS);
 	struct target *t = arg;
+	struct heartbeat hello = frame_of(t->sender, HEARTBEAT_LINK, HEARTBEAT_OF_PROCESS);
 	struct span frame;
-	int r = t->is_linked ? 0 : socket_error(t->link.fd);
+	int r = t->is_connected ? 0 : socket_error(t->link.fd);
 
 	(void)events;
-	if (r < 0 || (!t->is_linked && !send_frame(t, &hello, false))) {
-		fail(t, r < 0 ? r : -EPIPE);
+	/* The first event ends the connect. If that has succeeded, introduce this sender. */
+	if (r < 0 || (!t->is_connected && !send_frame(t, &hello, /* is_udp */ false))) {
+		fail_connection(t, r < 0 ? r : -EPIPE);
 		return;
 	}
-	if (!t->is_linked) {
+	if (!t->is_connected) {
 		loop_poll_set(t->link_poll, LOOP_READABLE);
-		loop_timer_set(t->timer, UINT64_MAX);
+		loop_timer_set(t->timer, UINT64_MAX); /* cancel the connect timeout */
 		/* Keepalives detect a vanished monitor, and keep the mapping of a NAT alive. */
 		socket_watch_host(t->link.fd);
-		t->linked_ms = loop_now_ms(t->sender->loop);
+		t->connected_ms = loop_now_ms(t->sender->loop);
 	}
-	t->is_linked = true;
+	t->is_connected = true;
 	while ((r = heartbeat_stream_read(&t->link, &frame)) == 1) {
 		struct err why;
 
@@ -208,16 +222,16 @@ static void on_link(void *arg, unsigned events)
 			report_failure(t, why.text);
 			break;
 		}
-		t->is_reported = false;
-		answer_ping(t, frame, false);
-		t->is_asked = true;
+		t->is_failure_logged = false;
+		answer_ping(t, frame, /* is_udp */ false);
+		t->was_pinged = true;
 	}
 	if (r == -EAGAIN)
-		return;
-	if (!t->is_asked)
+		return; /* all frames have been read, and the connection is still open */
+	if (!t->was_pinged)
 		report_failure(t, "the monitor closed the connection, possibly because the keys "
 				  "do not match");
-	schedule_retry(t, AGAIN_MS);
+	schedule_retry(t, RETRY_MS);
 }
 
 /* Open the datagram socket for this address. It stays open while the connection is down. */
@@ -235,14 +249,15 @@ static int open_udp(struct target *t, const struct address *to)
 	return 0;
 }
 
+/* Start to connect to the current address, and open a UDP socket for it unless one is open. */
 static void open_sockets(struct target *t)
 {
-	const struct address *to = &t->list.all[t->at];
+	const struct address *to = &t->list.all[t->address_index];
 	int r = 0;
 
 	if (!target_is_allowed(t->sender, to)) {
 		report_failure(t, "a non-loopback monitor requires --key-file or --insecure");
-		schedule_retry(t, AGAIN_MS);
+		schedule_retry(t, RETRY_MS);
 		return;
 	}
 	/*
@@ -254,8 +269,9 @@ static void open_sockets(struct target *t)
 		r = open_udp(t, to);
 	if (r >= 0)
 		t->link_poll = loop_poll_new(t->sender->loop, t->link.fd, on_link, t);
+	/* Either a socket could not be opened, or the loop cannot watch it (ENOSPC). */
 	if (t->link_poll == NULL) {
-		fail(t, r < 0 ? r : -ENOSPC);
+		fail_connection(t, r < 0 ? r : -ENOSPC);
 		return;
 	}
 	loop_poll_set(t->link_poll, LOOP_WRITABLE);
@@ -271,7 +287,7 @@ static void on_timer(void *arg)
 	else if (socket_is_connected(t->link.fd))
 		on_link(t, LOOP_WRITABLE); /* this process was paused while it connected */
 	else
-		fail(t, -ETIMEDOUT);
+		fail_connection(t, -ETIMEDOUT);
 }
 
 static struct target *allocate(struct local_sender *sender, struct span text, bool is_name)
@@ -291,7 +307,7 @@ static void prune_retired(struct target *t)
 	while (t->retired != NULL) {
 		struct target *old = t->retired;
 
-		if (old->is_linked) {
+		if (old->is_connected) {
 			t = old;
 			continue;
 		}
@@ -320,30 +336,40 @@ static struct target *retire(struct target *old)
 /* Switch to a new, non-empty list of addresses. Return the target that is current afterwards. */
 static struct target *use_addresses(struct target *t, const struct address_list *list)
 {
+	/* If the address in use is in the new list, go on using it. */
 	for (uint32_t i = 0; t->list.count > 0 && i < list->count; i++)
-		if (address_equal(&list->all[i], &t->list.all[t->at])) {
-			/* The order of an answer varies, so keep the position of this round. */
+		if (address_equal(&list->all[i], &t->list.all[t->address_index])) {
+			/*
+			 * The order of a DNS answer varies. Swap the address to the index that it
+			 * had, so that the current round of attempts keeps its position.
+			 */
 			struct address current = list->all[i];
 
-			t->at = t->at < list->count ? t->at : list->count - 1;
+			t->address_index =
+				t->address_index < list->count ? t->address_index : list->count - 1;
 			t->list = *list;
-			t->list.all[i] = t->list.all[t->at];
-			t->list.all[t->at] = current;
+			t->list.all[i] = t->list.all[t->address_index];
+			t->list.all[t->address_index] = current;
 			return t;
 		}
-	if (t->is_linked)
+	/* The address is no longer listed. A connected target stays until its connection ends. */
+	if (t->is_connected)
 		t = retire(t);
 	close_link(t);
 	t->list = *list;
-	t->at = 0;
+	t->address_index = 0;
 	open_sockets(t);
 	return t;
 }
 
-/* If the lookup failed, the last known addresses stay in use. */
+/*
+ * Use the result of a lookup, and schedule the next. After a failure, the last known addresses stay
+ * in use.
+ */
 static void on_resolved(void *arg, const struct lookup *found)
 {
-	struct target *t = arg;
+	struct target *requester = arg;
+	struct target *t = requester; /* use_addresses may replace it */
 	uint64_t wait_ms = (uint64_t)t->sender->interval_us / 1000 * LOOKUP_BEATS;
 
 	if (found->result == 0)
@@ -351,7 +377,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	else if (t->list.count == 0)
 		report_failure(t, found->err.text);
 	/* Cleared last, so that an immediate connection failure cannot start a loop of lookups. */
-	((struct target *)arg)->is_resolving = false;
+	requester->is_resolving = false;
 	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)
 		wait_ms = LOOKUP_MIN_MS;
 	if (wait_ms > LOOKUP_MAX_MS)
@@ -376,24 +402,29 @@ bool target_is_allowed(const struct local_sender *s, const struct address *to)
 
 int target_parse_monitors(struct local_sender *s, const char *list, struct err *err)
 {
-	struct span rest = span_str(list), each;
+	struct span rest = span_str(list), entry;
 	struct address to;
 	int r = 0;
 
-	while (span_cut(&rest, ',', &each)) {
-		if (!address_is_valid(each)) {
+	while (span_cut(&rest, ',', &entry)) {
+		if (!address_is_valid(entry)) {
 			(void)err_set(err, 0, "invalid address; expected HOST:PORT");
-		} else if (address_parse(each, &to) && !target_is_allowed(s, &to)) {
+		} else if (address_parse(entry, &to) && !target_is_allowed(s, &to)) {
+			/*
+			 * Only a numeric address is checked here. A name is checked once it is
+			 * resolved.
+			 */
 			(void)err_set_hinted(
 				err, 0, "a non-loopback monitor requires --key-file or --insecure",
 				"derive a key with: hbmon key -k MONITOR-KEY NAME");
 		} else if (s->monitor_count == TARGETS_MAX) {
 			(void)err_set(err, 0, "more than 16 monitors");
 		} else {
-			s->monitors[s->monitor_count++] = each;
+			s->monitors[s->monitor_count++] = entry;
 			continue;
 		}
-		r = err_wrap(err, -EINVAL, "%.*s", (int)each.len, each.data);
+		/* Leave this entry out, but go on with the others. The last error is reported. */
+		r = err_wrap(err, -EINVAL, "%.*s", (int)entry.len, entry.data);
 	}
 	return r;
 }
@@ -415,7 +446,8 @@ struct target *target_new(struct local_sender *sender, struct span text)
 
 bool target_is_settled(const struct target *t)
 {
-	return t->is_known || (t->link.fd < 0 && !(t->is_resolving && t->list.count == 0));
+	return t->is_known_to_monitor ||
+	       (t->link.fd < 0 && !(t->is_resolving && t->list.count == 0));
 }
 
 void target_warn_unsettled(const struct target *t)
@@ -430,7 +462,7 @@ void target_free(struct target *t)
 {
 	for (struct target *next; t != NULL; t = next) {
 		next = t->retired;
-		if (t->is_linked)
+		if (t->is_connected)
 			socket_end(t->link.fd);
 		close_link(t);
 		close_udp(t);
@@ -445,7 +477,7 @@ void target_send(struct target *t, const struct heartbeat *h)
 	int copies = h->type == HEARTBEAT_BEAT ? 1 : LAST_COPIES;
 
 	for (; t != NULL; t = t->retired) {
-		if (t->is_linked && h->type != HEARTBEAT_BEAT)
+		if (t->is_connected && h->type != HEARTBEAT_BEAT)
 			(void)send_frame(t, h, false); /* the datagrams are the fallback */
 		for (int i = 0; i < copies && t->udp >= 0; i++)
 			(void)send_frame(t, h, true); /* loss is tolerated */
