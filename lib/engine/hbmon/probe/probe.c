@@ -58,7 +58,7 @@ struct probe_runner {
 	struct probe_canary canary;
 	struct loop_timer *canary_timer;
 	struct probe *canary_check; /* or NULL */
-	uint64_t asked_us; /* when the last check of the canary started */
+	uint64_t canary_started_us; /* when the last check of the canary started */
 	uint64_t canary_failures;
 };
 
@@ -74,10 +74,10 @@ struct probe {
 	struct probe_chain *chain; /* or NULL */
 	struct child_task *task; /* or NULL */
 	struct watchdog_entry *watched; /* or NULL */
-	struct probe_result unstarted; /* why the command was not started */
+	struct probe_result start_failure; /* why the command was not started */
 	struct buf output;
-	struct probe_result held; /* a failure that waits for the canary */
-	uint64_t held_us; /* when it began to wait, or 0 */
+	struct probe_result waiting_result; /* a failure that waits for the canary */
+	uint64_t waiting_since_us; /* when it began to wait, or 0 */
 };
 
 /* --- Stalls. */
@@ -130,44 +130,61 @@ static uint64_t canary_interval_ms(const struct probe_runner *r)
 	return r->canary_failures < CANARY_FALL ? CANARY_MS : timeout_ms;
 }
 
+/*
+ * Record the result of a check of the canary, and schedule the next. Then release the failed checks
+ * that have been waiting to learn whether this host's network works.
+ */
 static void on_canary_result(void *arg, const struct probe_result *result)
 {
-	struct probe_runner *r = arg;
+	struct probe_runner *runner = arg;
 	bool has_failed = result->outcome != PROBE_PASSED && result->outcome != PROBE_DEGRADED;
 
-	r->canary_check = NULL;
-	r->canary_failures = has_failed ? r->canary_failures + 1 : 0;
-	loop_timer_set(r->canary_timer, r->asked_us / 1000 + canary_interval_ms(r));
+	runner->canary_check = NULL;
+	runner->canary_failures = has_failed ? runner->canary_failures + 1 : 0;
+	loop_timer_set(runner->canary_timer,
+		       runner->canary_started_us / 1000 + canary_interval_ms(runner));
 	if (has_failed) {
-		r->canary.cut_off_us = UINT64_MAX;
+		/* This host is cut off until further notice. */
+		runner->canary.cut_off_us = UINT64_MAX;
 	} else {
-		r->canary.answered_us = clock_now_us();
-		r->canary.cut_off_us = num_min(r->canary.cut_off_us, r->canary.answered_us);
-		r->canary.recovered_us = r->canary.cut_off_us;
-		r->canary.failure = (struct err){ .text = "" };
+		runner->canary.answered_us = clock_now_us();
+		/*
+		 * If the previous check failed, the outage ends now. Otherwise this keeps its
+		 * value.
+		 */
+		runner->canary.cut_off_us =
+			num_min(runner->canary.cut_off_us, runner->canary.answered_us);
+		runner->canary.recovered_us = runner->canary.cut_off_us;
+		runner->canary.failure = (struct err){ .text = "" };
 	}
-	if (r->canary_failures == CANARY_FALL)
-		r->canary.failure = result->detail;
-	for (struct probe *p = r->checks; p != NULL; p = p->next)
-		if (p->held_us > r->asked_us && !has_failed)
-			probe_runner_ask_canary(r);
-		else if (p->held_us != 0)
-			loop_timer_set(p->timer, loop_now_ms(r->loop));
-	r->canary.on_checked(r->canary.arg);
+	if (runner->canary_failures == CANARY_FALL)
+		runner->canary.failure = result->detail;
+	for (struct probe *check = runner->checks; check != NULL; check = check->next) {
+		if (check->waiting_since_us > runner->canary_started_us && !has_failed) {
+			/*
+			 * The canary passed, but it started before this check failed, so ask again.
+			 */
+			probe_runner_ask_canary(runner);
+		} else if (check->waiting_since_us != 0) {
+			/* The timer delivers the result that has been waiting. */
+			loop_timer_set(check->timer, loop_now_ms(runner->loop));
+		}
+	}
+	runner->canary.on_checked(runner->canary.arg);
 }
 
 static void on_canary_due(void *arg)
 {
 	struct probe_runner *r = arg;
 
-	r->asked_us = clock_now_us();
+	r->canary_started_us = clock_now_us();
 	r->canary_check = probe_start(r, r->canary.spec, on_canary_result, r);
 }
 
 void probe_runner_ask_canary(struct probe_runner *r)
 {
 	if (r->canary.spec != NULL && r->canary_check == NULL)
-		loop_timer_set(r->canary_timer, r->asked_us / 1000 + CANARY_MS);
+		loop_timer_set(r->canary_timer, r->canary_started_us / 1000 + CANARY_MS);
 }
 
 struct probe_canary *probe_runner_canary(struct probe_runner *r)
@@ -184,6 +201,7 @@ void probe_warn(struct probe_result *result, enum probe_warning warning,
 
 	if (result->outcome == PROBE_PASSED)
 		result->cause.kind = cause;
+	/* Shorten a list of failed addresses, so that the new warning fits after it. */
 	if (result->warnings == 1U << PROBE_WARNING_PARTIAL && strlen(before.text) > PARTIAL_BYTES)
 		memcpy(before.text + PARTIAL_BYTES - strlen("..."), "...", sizeof("..."));
 	result->outcome = PROBE_DEGRADED;
@@ -191,16 +209,24 @@ void probe_warn(struct probe_result *result, enum probe_warning warning,
 	(void)err_set(&result->detail, 0, "%s; %s", before.text, text);
 }
 
+/* Degrade a check that has passed if a certificate expires soon, or if the check was too slow. */
 static void add_warnings(const struct probe_spec *spec, struct probe_result *result)
 {
-	bool is_scaled = spec->certificate_warning_ms == PROBE_WARN_BY_LIFETIME;
+	/*
+	 * By default, warn only about a certificate that is overdue for renewal, given its
+	 * lifetime, and at most 14 days before it expires.
+	 */
+	bool is_by_lifetime = spec->certificate_warning_ms == PROBE_WARN_BY_LIFETIME;
 	uint64_t warning_ms =
-		is_scaled ? 14 * (uint64_t)PROBE_DAY_MS : spec->certificate_warning_ms;
+		is_by_lifetime ? 14 * (uint64_t)PROBE_DAY_MS : spec->certificate_warning_ms;
 	uint64_t expires_ms =
-		is_scaled ? result->overdue_expires_ms : result->certificate_expires_ms;
+		is_by_lifetime ? result->overdue_expires_ms : result->certificate_expires_ms;
 	char time[CLOCK_TEXT_BYTES];
 	struct err err;
 
+	/*
+	 * A time of 0 means that there is no such certificate, or that the warning is turned off.
+	 */
 	if (expires_ms != 0 && warning_ms != 0 && expires_ms < clock_wall_ms() + warning_ms) {
 		(void)err_set(&err, 0, "a certificate expires at %s", clock_text(expires_ms, time));
 		probe_warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
@@ -235,12 +261,14 @@ static void free_check(struct probe *p)
 
 static void start_try(struct probe *p);
 
+/* Free a check, and pass its result to the caller. */
 static void deliver(struct probe *p, struct probe_result result)
 {
 	probe_fn *on_done = p->on_done;
 	void *arg = p->arg;
 
-	if (p->held_us != 0 && p->start_us < p->runner->canary.cut_off_us) {
+	/* The check ran while this host was cut off, so it says nothing about the target. */
+	if (p->waiting_since_us != 0 && p->start_us < p->runner->canary.cut_off_us) {
 		result.outcome = PROBE_UNCHECKED;
 		result.cause = (struct event_cause){ .kind = CAUSE_ISOLATED };
 		(void)err_wrap(&result.detail, 0, "the canary fails too");
@@ -249,48 +277,62 @@ static void deliver(struct probe *p, struct probe_result result)
 	on_done(arg, &result);
 }
 
-static void finish(struct probe *p, struct probe_result *result)
+/*
+ * Handle the result of one try of a check: repeat the try if a stall of this process may have
+ * spoiled it, and otherwise deliver the result, possibly after a check of the canary.
+ */
+static void finish(struct probe *check, struct probe_result *result)
 {
-	uint64_t stall_ms = stalled_ms(p->runner) - p->start_stalled_ms;
-	uint64_t took_us = clock_now_us() - p->start_us;
-	struct probe_runner *r = p->runner;
+	uint64_t stall_ms = stalled_ms(check->runner) - check->start_stalled_ms;
+	uint64_t took_us = clock_now_us() - check->start_us;
+	struct probe_runner *runner = check->runner;
 
-	if (stall_ms > p->spec->timeout_ms / 4 && may_be_due_to_stall(result)) {
-		if (p->tries < TRIES_MAX) {
-			start_try(p);
+	/* A stall matters if it has taken more than a quarter of the timeout. */
+	if (stall_ms > check->spec->timeout_ms / 4 && may_be_due_to_stall(result)) {
+		if (check->tries < TRIES_MAX) {
+			start_try(check);
 			return;
 		}
 		set_unchecked(result);
 		(void)err_set(&result->detail, 0, "hbmon was stalled during the check");
 	}
+	/* The stall does not count towards the latency. */
 	result->took_us = took_us > stall_ms * 1000 ? took_us - stall_ms * 1000 : 0;
 	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
-		add_warnings(p->spec, result);
-	if (r->canary.spec == NULL || p == r->canary_check || !may_be_due_to_network(result)) {
-		deliver(p, *result);
+		add_warnings(check->spec, result);
+	if (runner->canary.spec == NULL || check == runner->canary_check ||
+	    !may_be_due_to_network(result)) {
+		deliver(check, *result);
 		return;
 	}
-	p->held = *result;
-	p->held_us = clock_now_us();
-	loop_timer_set(p->timer, UINT64_MAX);
-	probe_runner_ask_canary(r);
+	/*
+	 * This host's own network may be at fault, so keep the failure until the canary has a
+	 * result.
+	 */
+	check->waiting_result = *result;
+	check->waiting_since_us = clock_now_us();
+	loop_timer_set(check->timer, UINT64_MAX);
+	probe_runner_ask_canary(runner);
 }
 
-/* End a network check, a command that did not start, or the wait for the canary. */
+/*
+ * Handle the end or timeout of a network check, a command that did not start, or the end of the
+ * wait for the canary.
+ */
 static void on_end(void *arg)
 {
 	struct probe *p = arg;
 	struct probe_result result = { .took_us = 0 };
 
-	if (p->held_us != 0) {
-		deliver(p, p->held);
+	if (p->waiting_since_us != 0) {
+		deliver(p, p->waiting_result);
 		return;
 	}
 	if (p->chain != NULL) {
 		probe_chain_finish(p->chain, &result);
 		p->chain = NULL;
 	} else {
-		result = p->unstarted;
+		result = p->start_failure;
 	}
 	finish(p, &result);
 }
@@ -317,21 +359,26 @@ static void free_survivor(struct probe_survivor *s)
 	mem_free(s);
 }
 
-/* Return whether the check's command has a survivor, and if so, store a failure that names it. */
+/*
+ * Return whether a process from an earlier check with the same command has survived SIGKILL and
+ * still exists. If so, store a failure that names it in result.
+ */
 static bool report_survivor(const struct probe *p, struct probe_result *result)
 {
 	char name[DESCENDANTS_TEXT_BYTES];
 	struct probe_survivor *next;
 
-	for (struct probe_survivor *s = p->runner->survivors; s != NULL; s = next) {
-		next = s->next;
-		if (strcmp(s->command, p->spec->command) != 0)
+	for (struct probe_survivor *survivor = p->runner->survivors; survivor != NULL;
+	     survivor = next) {
+		next = survivor->next;
+		if (strcmp(survivor->command, p->spec->command) != 0)
 			continue;
-		if (descendants_start_time((pid_t)s->process.pid) != s->process.started) {
-			free_survivor(s);
+		if (descendants_start_time((pid_t)survivor->process.pid) !=
+		    survivor->process.started) {
+			free_survivor(survivor); /* it has exited since */
 			continue;
 		}
-		descendants_describe(&s->process, 1, name);
+		descendants_describe(&survivor->process, 1, name);
 		*result = (struct probe_result){ .outcome = PROBE_FAILED,
 						 .cause.kind = CAUSE_NO_RESPONSE };
 		(void)err_set(&result->detail, 0,
@@ -354,32 +401,32 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return true;
 }
 
-/* Report the command's first line of output, without Nagios performance data. */
+/* Turn the end of a check's command into a result. The detail is its first line of output. */
 static void on_command_end(void *arg, const struct child_result *end)
 {
 	struct probe *p = arg;
 	struct probe_result result = { .outcome = PROBE_PASSED };
-	struct span words = buf_span(&p->output);
+	struct span first_line = buf_span(&p->output);
 	char time[NUM_TEXT_BYTES];
 
 	add_survivors(p);
 	p->task = NULL;
 	if (p->on_done == NULL) {
-		free_check(p);
+		free_check(p); /* the check has been cancelled */
 		return;
 	}
-	words.len = span_find(words, '\n');
-	words.len = span_find(words, '|');
-	words = span_trim(words);
+	first_line.len = span_find(first_line, '\n');
+	first_line.len = span_find(first_line, '|'); /* omit Nagios performance data */
+	first_line = span_trim(first_line);
 	if (end->is_late) {
 		result.cause.kind = CAUSE_NO_RESPONSE;
 		(void)err_set(&result.detail, 0, "no response within %s",
 			      num_duration_text(p->spec->timeout_ms, time));
 		(void)report_survivor(p, &result); /* without one, the detail stays */
-	} else if (words.len == 0) {
+	} else if (first_line.len == 0) {
 		(void)err_set(&result.detail, 0, "exit status %u", end->code);
 	} else {
-		(void)err_set(&result.detail, 0, "%.*s", (int)words.len, words.data);
+		(void)err_set(&result.detail, 0, "%.*s", (int)first_line.len, first_line.data);
 	}
 	if (!end->is_late && end->code != 0) {
 		result.cause = event_cause_from_peer(PEER_EXIT, (uint8_t)end->code);
@@ -390,7 +437,7 @@ static void on_command_end(void *arg, const struct child_result *end)
 	finish(p, &result);
 }
 
-/* Start the command, or fill p->unstarted and return false. */
+/* Start the check's command. On failure, store the reason in p->start_failure and return false. */
 static bool start_command(struct probe *p)
 {
 	struct probe_runner *r = p->runner;
@@ -404,11 +451,12 @@ static bool start_command(struct probe *p)
 					 .arg = p };
 	int error;
 
-	if (report_survivor(p, &p->unstarted))
-		return false;
+	if (report_survivor(p, &p->start_failure))
+		return false; /* a process of an earlier check cannot be killed */
 	if (r->children == NULL)
 		r->children = child_loop_new(r->loop);
 	if (r->watchdog != NULL) {
+		/* A contained command is known to the watchdog, and its stderr is captured too. */
 		watchdog_remove(p->watched); /* of an earlier try */
 		p->watched = watchdog_add(r->watchdog, 0);
 		command.pid_out = &p->watched->pid;
@@ -419,9 +467,9 @@ static bool start_command(struct probe *p)
 	if (error == 0)
 		error = child_loop_start(r->children, &command, &calls, &p->task);
 	if (error < 0) {
-		set_unchecked(&p->unstarted);
-		(void)child_explain(NULL, error, &p->unstarted.detail);
-		(void)err_wrap(&p->unstarted.detail, 0, "cannot start the command");
+		set_unchecked(&p->start_failure);
+		(void)child_explain(NULL, error, &p->start_failure.detail);
+		(void)err_wrap(&p->start_failure.detail, 0, "cannot start the command");
 	}
 	return error == 0;
 }
@@ -440,30 +488,38 @@ static int highest_fd(void)
 	return (int)limit.rlim_cur - RESERVED_FDS;
 }
 
+/* Start one try of a check: run its command, or start its network requests. */
 static void start_try(struct probe *p)
 {
-	struct probe_runner *r = p->runner;
+	struct probe_runner *runner = p->runner;
 
 	p->tries++;
 	p->start_us = clock_now_us();
-	p->start_stalled_ms = stalled_ms(r);
+	p->start_stalled_ms = stalled_ms(runner);
 	if (p->spec->command != NULL) {
+		/*
+		 * If it cannot start, the timer reports that, because on_done must be called later.
+		 */
 		if (!start_command(p))
-			loop_timer_set(p->timer, loop_now_ms(r->loop));
+			loop_timer_set(p->timer, loop_now_ms(runner->loop));
 		return;
 	}
-	if (r->http == NULL && probe_kind_uses_curl(probe_kind_of(p->spec->url.scheme)) &&
-	    http_loop_open(&r->http, r->loop, NULL) < 0)
-		r->http = NULL; /* the chain reports the shortage */
-	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,
-								   .resolver = r->resolver,
-								   .http = r->http,
+	/* Create the HTTP client on first use. */
+	if (runner->http == NULL && probe_kind_uses_curl(probe_kind_of(p->spec->url.scheme)) &&
+	    http_loop_open(&runner->http, runner->loop, NULL) < 0)
+		runner->http = NULL; /* the chain reports the shortage */
+	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = runner->loop,
+								   .resolver = runner->resolver,
+								   .http = runner->http,
 								   .spec = p->spec,
 								   .fd_max = highest_fd(),
 								   .on_done = on_end,
 								   .arg = p });
+	/*
+	 * The timer ends the check: at once if it has its result already, or else at the timeout.
+	 */
 	loop_timer_set(p->timer, probe_chain_is_done(p->chain)
-					 ? loop_now_ms(r->loop)
+					 ? loop_now_ms(runner->loop)
 					 : p->start_us / 1000 + p->spec->timeout_ms);
 }
 

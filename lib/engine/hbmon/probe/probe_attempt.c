@@ -40,8 +40,9 @@ static const struct probe_kind *kind_of(const struct probe_attempt *a)
 
 /* --- Results. */
 
-static void end(struct probe_attempt *a, enum probe_outcome outcome, enum event_cause_kind cause,
-		const char *text)
+/* Store the result of an attempt, and close its connection. This does not call on_done. */
+static void end_attempt(struct probe_attempt *a, enum probe_outcome outcome,
+			enum event_cause_kind cause, const char *text)
 {
 	bool has_answered = a->phase != PROBE_PHASE_CONNECT || cause == CAUSE_REFUSED;
 
@@ -66,8 +67,8 @@ static void end_unanswered(struct probe_attempt *a, const struct http_answer *an
 		(void)err_hint(&err, 0,
 			       "if you have confirmed that it is the server's own, "
 			       "trust it with --tls-pin sha256//BASE64, or with --tls-ca");
-	end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
-	    PRINTABLE_ERR(&err));
+	end_attempt(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
+		    PRINTABLE_ERR(&err));
 }
 
 static void end_with_errno(struct probe_attempt *a, enum probe_outcome outcome,
@@ -76,19 +77,20 @@ static void end_with_errno(struct probe_attempt *a, enum probe_outcome outcome,
 	struct err err;
 
 	(void)err_set_errno(&err, error);
-	end(a, outcome, cause, err.text);
+	end_attempt(a, outcome, cause, err.text);
+}
+
+static enum event_cause_kind cause_of_error(int error)
+{
+	if (error == -ECONNREFUSED || error == -ECONNRESET || error == -EPIPE)
+		return CAUSE_REFUSED;
+	return error == -ETIMEDOUT ? CAUSE_NO_RESPONSE : CAUSE_UNREACHABLE;
 }
 
 /* Handle an error that came back from the network while connecting or pinging. */
 static void fail_to_connect(struct probe_attempt *a, int error)
 {
-	bool is_refused = error == -ECONNREFUSED || error == -ECONNRESET || error == -EPIPE;
-
-	end_with_errno(a, PROBE_FAILED,
-		       is_refused            ? CAUSE_REFUSED
-		       : error == -ETIMEDOUT ? CAUSE_NO_RESPONSE
-					     : CAUSE_UNREACHABLE,
-		       error);
+	end_with_errno(a, PROBE_FAILED, cause_of_error(error), error);
 	if (error == -EHOSTUNREACH)
 		a->result.blame = PROBE_BLAME_HOST;
 }
@@ -109,7 +111,17 @@ static bool may_open_socket(const struct probe_attempt *a)
 	return fd >= 0;
 }
 
-/* Handle an error that occurred before any packet left this host. */
+/* Return whether the error means that this host has no way to reach the address. */
+static bool is_unroutable(int error)
+{
+	return error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
+	       error == -EADDRNOTAVAIL;
+}
+
+/*
+ * End an attempt after an error that occurred before any packet left this host. The result says
+ * whether the address cannot be reached from here, or this host cannot make checks at all.
+ */
 static void fail_to_start(struct probe_attempt *a, int error)
 {
 	bool is_denied = error == -EPERM || error == -EACCES;
@@ -119,17 +131,21 @@ static void fail_to_start(struct probe_attempt *a, int error)
 
 	if (error == -EINVAL) /* from a blackhole route */
 		error = -EHOSTUNREACH;
-	if (error == -ECONNREFUSED)
+	if (error == -ECONNREFUSED) {
 		fail_to_connect(a, error);
-	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
-		 error == -EADDRNOTAVAIL || is_prohibited ||
-		 (a->step->is_redirected && !is_shortage(error)))
+	} else if (is_unroutable(error) || is_prohibited) {
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
-	else if (is_denied && is_ping)
-		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
-		    "this user may not send pings (see net.ipv4.ping_group_range)");
-	else
+	} else if (a->step->is_redirected && !is_shortage(error)) {
+		/*
+		 * The server has redirected to an unusable address, which is not this host's fault.
+		 */
+		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
+	} else if (is_denied && is_ping) {
+		end_attempt(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
+			    "this user may not send pings (see net.ipv4.ping_group_range)");
+	} else {
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_START_FAILED, error);
+	}
 }
 
 static void time_out(struct probe_attempt *a, const char *what)
@@ -139,7 +155,7 @@ static void time_out(struct probe_attempt *a, const char *what)
 
 	(void)err_set(&err, 0, "no %s within %s", what,
 		      num_duration_text(a->step->spec->timeout_ms, time));
-	end(a, PROBE_FAILED, CAUSE_NO_RESPONSE, err.text);
+	end_attempt(a, PROBE_FAILED, CAUSE_NO_RESPONSE, err.text);
 }
 
 /* --- HTTP. */
@@ -170,80 +186,100 @@ static void reject_status(struct probe_attempt *a, unsigned status)
 	struct err err;
 
 	(void)err_set(&err, 0, "status %u, expected %s", status, a->step->spec->status);
-	end(a, PROBE_FAILED, CAUSE_HTTP_STATUS, err.text);
+	end_attempt(a, PROBE_FAILED, CAUSE_HTTP_STATUS, err.text);
 	a->result.cause.status = (uint16_t)status;
 	a->is_redirect = ((status >= 301 && status <= 303) || status == 307 || status == 308) &&
 			 a->location.size > 0 && buf_error(&a->location) == 0;
 }
 
-/* The body is never quoted, because it may reflect the secrets of the request. */
+/*
+ * End an attempt whose status was expected: it passes if the body matches all patterns. The body is
+ * never quoted, because it may reflect the secrets of the request.
+ */
 static void judge_body(struct probe_attempt *a, unsigned status)
 {
 	const struct probe_spec *spec = a->step->spec;
 	struct regex_text body = { .bytes = buf_span(&a->body), .is_truncated = a->is_truncated };
 	const char *pattern = "";
-	struct err err, limit;
-	int r = 1;
+	struct err err, exceeded_limit;
+	int match = 1; /* 1 for a match, 0 for none, or a negative errno */
 
-	for (size_t i = 0; r == 1 && i < spec->body_match_count; i++) {
+	for (size_t i = 0; match == 1 && i < spec->body_match_count; i++) {
 		pattern = spec->body_matches[i];
-		r = regex_search(pattern, &body, &limit);
+		match = regex_search(pattern, &body, &exceeded_limit);
 	}
-	if (r == 1) {
+	if (match == 1) {
 		(void)err_set(&err, 0, "status %u", status);
-		end(a, PROBE_PASSED, CAUSE_NONE, err.text);
+		end_attempt(a, PROBE_PASSED, CAUSE_NONE, err.text);
 		return;
 	}
-	if (r == -EMSGSIZE)
+	if (match == -EMSGSIZE)
 		(void)err_set(&err, 0,
 			      "status %u, but the body exceeds 1 MiB, "
 			      "and the rest is needed to match %s",
 			      status, pattern);
-	else if (r < 0)
+	else if (match < 0)
 		(void)err_set(&err, 0, "status %u, but matching the body exceeded %s", status,
-			      limit.text);
+			      exceeded_limit.text);
 	else
 		(void)err_set(&err, 0, "status %u, but %s does not match %s", status,
 			      a->is_truncated ? "the first MiB of the body" : "the body", pattern);
-	end(a, PROBE_FAILED, CAUSE_BODY, err.text);
+	end_attempt(a, PROBE_FAILED, CAUSE_BODY, err.text);
 }
 
+/*
+ * Return whether the server's certificate has expired although it matches the pin. The check of a
+ * pin ignores the dates. expiry_s is 0 if it is unknown.
+ */
+static bool is_pinned_and_expired(const struct probe_attempt *a, uint64_t expiry_s, uint64_t now_s)
+{
+	return a->step->spec->tls_pin != NULL && expiry_s != 0 && expiry_s < now_s;
+}
+
+/* Judge the outcome of an HTTP request or TLS handshake, and end the attempt. */
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct probe_attempt *a = arg;
 	bool is_handshake = kind_of(a)->goal == PROBE_GOAL_HANDSHAKE;
 	bool has_tls = kind_of(a)->has_tls;
+	/* A body that on_body has cut off at the size limit counts as complete. */
 	bool is_complete =
 		answer->outcome == HTTP_ANSWERED || (answer->status != 0 && a->is_truncated);
-	bool is_expired = a->exchange == NULL;
+	bool has_timed_out = a->exchange == NULL; /* probe_attempt_expire clears it */
 	uint64_t expiry_s = answer->certificate_expiry_s, now_s = clock_wall_ms() / 1000;
 
 	a->exchange = NULL;
+	/* Report no expiry if either side has refused the other's certificate. */
 	a->result.certificate_expires_ms = answer->is_denied ? 0 : expiry_s * 1000;
 	a->result.overdue_expires_ms = answer->is_denied ? 0 : answer->overdue_expiry_s * 1000;
 	buf_add(&a->location, answer->location);
 	buf_add(&a->cookies, answer->cookies);
-	if (is_expired && has_tls && answer->outcome == HTTP_NOT_SENT)
+	if (has_timed_out && has_tls && answer->outcome == HTTP_NOT_SENT)
 		time_out(a, "TLS handshake");
-	else if (is_expired)
+	else if (has_timed_out)
 		time_out(a, answer->status != 0 ? "complete body" : "response");
 	else if (answer->status != 0 && !is_expected(a, answer->status))
 		reject_status(a, answer->status);
 	else if (!is_complete)
 		end_unanswered(a, answer);
-	else if (a->step->spec->tls_pin != NULL && expiry_s != 0 && expiry_s < now_s)
-		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
-	else if (answer->certificate_start_s > now_s)
-		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate is not yet valid");
+	else if (is_pinned_and_expired(a, expiry_s, now_s))
+		end_attempt(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
+	else if (answer->certificate_start_s > now_s) /* it is reported only with a pin */
+		end_attempt(a, PROBE_FAILED, CAUSE_TLS,
+			    "the server's certificate is not yet valid");
 	else if (is_handshake)
-		end(a, PROBE_PASSED, CAUSE_NONE, "the certificate is valid");
+		end_attempt(a, PROBE_PASSED, CAUSE_NONE, "the certificate is valid");
 	else
 		judge_body(a, answer->status);
+	/*
+	 * A check that is meant to watch the certificate's expiry must not pass without knowing it.
+	 */
 	if (a->result.outcome == PROBE_PASSED && has_tls && expiry_s == 0 &&
 	    (is_handshake || a->step->spec->certificate_warning_ms != 0))
-		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
-		    "this libcurl does not report when certificates expire");
-	if (!is_expired)
+		end_attempt(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
+			    "this libcurl does not report when certificates expire");
+	/* After a timeout, the caller of probe_attempt_expire reads the result itself. */
+	if (!has_timed_out)
 		a->step->on_done(a->step->arg, a);
 }
 
@@ -257,7 +293,13 @@ static void write_proxy(const struct probe_attempt *a, struct buf *out)
 	probe_http_write_url(&url, &url, out);
 }
 
-/* Headers, the URL's password and the client certificate are all treated as credentials. */
+/*
+ * Have libcurl make the attempt's HTTP request or TLS handshake on the connected socket fd.
+ *
+ * The headers, the URL's password and the client certificate are credentials. They are sent only if
+ * step->is_trusted, that is, unless a redirect has led to another server. The pin and the expected
+ * name also apply only then.
+ */
 static void send_request(struct probe_attempt *a, int fd)
 {
 	const struct probe_step *step = a->step;
@@ -283,17 +325,19 @@ static void send_request(struct probe_attempt *a, int fd)
 	struct err err;
 
 	if (kind->has_tls && tls_client_credentials(service.tls, &credentials, &err) < 0) {
-		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, PRINTABLE_ERR(&err));
+		end_attempt(a, PROBE_UNCHECKED, CAUSE_START_FAILED, PRINTABLE_ERR(&err));
 		return;
 	}
 	if (spec->proxy != NULL)
 		write_proxy(a, &proxy);
-	service.proxy = spec->proxy != NULL ? proxy.data : "";
+	service.proxy = spec->proxy != NULL ? proxy.data : ""; /* "" means none */
 	peer.scheme = kind->curl_scheme;
+	/* The socket is already connected, so this name only selects the expected certificate. */
 	if (step->is_trusted && spec->tls_authority != NULL)
 		peer.authority = span_str(spec->tls_authority);
 	probe_http_write_url(&peer, step->is_trusted ? &spec->url : NULL, &url);
 	call.url = url.data;
+	/* A method other than GET sends a body, even an empty one. */
 	if (step->body.len > 0)
 		call.body = step->body;
 	else if (step->method != NULL && strcmp(step->method, "GET") != 0)
@@ -320,25 +364,32 @@ static void start_exchange(struct probe_attempt *a)
 }
 
 /*
- * Advance STARTTLS for FTP or LDAP. libcurl 7.88 cannot: for FTP it blocks the thread during the
- * handshake, and for LDAP it omits the handshake and closes the socket twice.
+ * Advance the STARTTLS dialog of FTP or LDAP with what the server has sent, and start the TLS
+ * handshake once the server agrees.
+ *
+ * libcurl 7.88 cannot do this: for FTP it blocks the thread during the handshake, and for LDAP it
+ * omits the handshake and closes the socket twice.
  */
 static void start_tls(struct probe_attempt *a)
 {
 	char packet[PACKET_BYTES];
 	int64_t n = stream_read(a->stream, packet, sizeof(packet));
 	struct span request = { 0 };
-	int fd = stream_fd(a->stream), r;
+	bool is_closed = n <= 0 && n != -EAGAIN;
+	int fd = stream_fd(a->stream);
+	int r;
 
 	a->phase = PROBE_PHASE_EXCHANGE;
 	stream_watch(a->stream, LOOP_READABLE);
+	/* a->body collects all that the server has sent so far. */
 	buf_add(&a->body, span_of(packet, n > 0 ? (size_t)n : 0));
+	/* r is negative if the server refuses, and 1 if it awaits the handshake. */
 	r = probe_http_starttls(kind_of(a)->dialog, buf_span(&a->body), &request);
-	if (r < 0 || (n <= 0 && n != -EAGAIN) || buf_error(&a->body) < 0)
-		end(a, PROBE_FAILED, CAUSE_TLS, HTTP_NO_STARTTLS_REASON);
+	if (r < 0 || is_closed || buf_error(&a->body) < 0)
+		end_attempt(a, PROBE_FAILED, CAUSE_TLS, HTTP_NO_STARTTLS_REASON);
 	else if (r == 1)
 		start_exchange(a);
-	else if (request.len > 0 && !a->has_asked)
+	else if (request.len > 0 && !a->has_asked) /* it is ready to be asked */
 		a->has_asked = send(fd, request.data, request.len, MSG_NOSIGNAL) > 0;
 }
 
@@ -391,11 +442,15 @@ static void read_ping_reply(struct probe_attempt *a)
 	int64_t n = stream_read(a->stream, packet, sizeof(packet));
 
 	if (n > 0 && icmp_echo_is_answer(span_of(packet, (size_t)n), is_v6(a), a->nonce))
-		end(a, PROBE_PASSED, CAUSE_NONE, "answers");
+		end_attempt(a, PROBE_PASSED, CAUSE_NONE, "answers");
 	else if (n < 0 && n != -EAGAIN)
 		fail_to_connect(a, (int)n);
 }
 
+/*
+ * Continue once the TCP connection has been made or has failed: end the attempt, or start TLS or
+ * HTTP.
+ */
 static void end_connect(struct probe_attempt *a)
 {
 	int r = socket_error(stream_fd(a->stream));
@@ -403,11 +458,11 @@ static void end_connect(struct probe_attempt *a)
 	/* Some services reset a connection right after accepting it. */
 	if (kind_of(a)->goal == PROBE_GOAL_CONNECTION &&
 	    (r == 0 || r == -ECONNRESET || r == -EPIPE))
-		end(a, PROBE_PASSED, CAUSE_NONE, "connected");
+		end_attempt(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
 	else if (a->step->http == NULL)
-		fail_to_start(a, -EMFILE);
+		fail_to_start(a, -EMFILE); /* the HTTP client could not be created */
 	else if (kind_of(a)->dialog != PROBE_DIALOG_NONE)
 		start_tls(a);
 	else
@@ -441,6 +496,9 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 				     .cookies = BUF_INIT(HTTP_LOOP_COOKIE_BYTES),
 				     .step = step,
 				     .body = BUF_INIT(PROBE_HTTP_READ_BYTES) };
+	/*
+	 * fd is a negative errno if any step fails, and ENOSPC means that the loop cannot watch it.
+	 */
 	fd = check_descriptors(step->fd_max);
 	if (fd == 0)
 		fd = is_ping ? send_ping(a) : socket_connect(address);

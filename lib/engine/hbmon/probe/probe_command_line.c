@@ -21,28 +21,31 @@ int probe_command_line_open(struct probe_spec **out, const struct probe_settings
 			    struct probe_tls_pool *pool, struct err *err)
 {
 	struct probe_settings settings = *given;
-	const bool has_option = tls_options_is_specified(given->tls);
+	const bool has_tls_option = tls_options_is_specified(given->tls);
 	struct url url;
 	const char *key;
 	int r;
 
 	if (probe_url_parse(span_str(settings.target), &url) != NULL)
-		url.scheme = URL_NO_SCHEME;
+		url.scheme = URL_NO_SCHEME; /* a command, or an error that is reported below */
 	if (probe_kind_of(url.scheme)->has_tls) {
 		settings.tls = tls_options_with_environment(given->tls);
 	} else if (url.scheme == URL_HTTP) {
-		if (has_option && has_credentials(given, &url))
+		/* A plain http target uses TLS only after a redirect to https. */
+		if (has_tls_option && has_credentials(given, &url))
 			return err_set(err, -EINVAL,
 				       "TLS options require an https:// URL if the request has a "
 				       "client certificate, a user, a header or a body");
 		/* A redirect in plain text can be forged, so it gets no client certificate. */
 		settings.tls = tls_options_with_environment(given->tls);
 		settings.tls.cert = settings.tls.key = NULL;
-		settings.inherits_tls = !has_option;
-	} else if (has_option) {
+		/* Files that only the environment names are read when a redirect needs them. */
+		settings.inherits_tls = !has_tls_option;
+	} else if (has_tls_option) {
 		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");
 	}
 	r = probe_spec_open(out, &settings, pool, &key, err);
+	/* Name the option at fault, except for the target and the TLS options. */
 	if (r < 0 && strcmp(key, "target") != 0 &&
 	    !span_starts(span_str(key), SPAN_LITERAL("tls-")))
 		return err_wrap(err, r, "--%s", key);

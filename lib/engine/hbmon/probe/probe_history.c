@@ -52,8 +52,10 @@ void probe_history_restore(struct probe_history *h, const struct probe_record *r
 		uint64_t n = record->bucket.start_ms / bucket_ms[r];
 		struct probe_bucket *b = &h->rings[r][n % PROBE_HISTORY_BUCKETS];
 
+		/* A saved bucket belongs to one range, whereas new checks belong to all. */
 		if (record->range != r && record->range != PROBE_HISTORY_RANGES)
 			continue;
+		/* A saved bucket replaces the slot, and so do checks from another period. */
 		if (record->range == r || b->start_ms != n * bucket_ms[r])
 			*b = (struct probe_bucket){ .start_ms = n * bucket_ms[r] };
 		add(b, &record->bucket);
@@ -93,18 +95,33 @@ void probe_history_save(struct probe_history *h, const char *name, bool is_check
 
 bool probe_history_parse(struct span line, struct probe_record *out)
 {
+	/* The numeric fields of a line. Those before CHECKS have 64 bits, and the others 32. */
+	enum {
+		RANGE,
+		START,
+		TOTAL,
+		CHECKS,
+		FAILED,
+		MAX,
+		LOST,
+		FIELD_COUNT
+	};
 	struct span field;
-	uint64_t n[7];
+	uint64_t numbers[FIELD_COUNT];
 
 	if (!span_cut(&line, '\t', &field) || !span_equal(field, SPAN_LITERAL("checks")) ||
 	    !span_cut(&line, '\t', &out->name) || !heartbeat_name_is_valid(out->name))
 		return false;
-	for (size_t i = 0; i < ARRAY_COUNT(n); i++)
+	for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
 		if (!span_cut(&line, '\t', &field) ||
-		    num_parse(field, 0, i < 3 ? UINT64_MAX : UINT32_MAX, &n[i]) < 0)
+		    num_parse(field, 0, i < CHECKS ? UINT64_MAX : UINT32_MAX, &numbers[i]) < 0)
 			return false;
-	out->range = (size_t)n[0];
-	out->bucket = (struct probe_bucket){ n[1],           n[2],           (uint32_t)n[3],
-					     (uint32_t)n[4], (uint32_t)n[5], (int32_t)n[6] };
-	return n[0] <= PROBE_HISTORY_RANGES && n[4] <= n[3];
+	out->range = (size_t)numbers[RANGE];
+	out->bucket = (struct probe_bucket){ .start_ms = numbers[START],
+					     .total_us = numbers[TOTAL],
+					     .checks = (uint32_t)numbers[CHECKS],
+					     .failed = (uint32_t)numbers[FAILED],
+					     .max_us = (uint32_t)numbers[MAX],
+					     .lost_ms = (int32_t)numbers[LOST] };
+	return numbers[RANGE] <= PROBE_HISTORY_RANGES && numbers[FAILED] <= numbers[CHECKS];
 }

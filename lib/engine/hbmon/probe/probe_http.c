@@ -57,6 +57,7 @@ int probe_http_status_is_listed(const char *list, unsigned status)
 	struct span rest = span_str(list), item;
 	int is_listed = 0;
 
+	/* Each item is a status or a range. Go on after a match, to validate the whole list. */
 	while (span_cut(&rest, ',', &item)) {
 		size_t dash = span_find(item, '-');
 		struct span first = span_trim(span_of(item.data, dash));
@@ -71,22 +72,34 @@ int probe_http_status_is_listed(const char *list, unsigned status)
 	return is_listed;
 }
 
-/* RFC 4511, section 4.14, and RFC 4217. A wrong guess can only make the handshake fail. */
+/*
+ * The dialog of LDAP is in RFC 4511, section 4.14, and that of FTP in RFC 4217. The input is not
+ * parsed strictly, because a wrong guess can only make the handshake fail.
+ */
 int probe_http_starttls(enum probe_dialog dialog, struct span input, struct span *request)
 {
 	struct span line = { 0 }, next;
 
 	if (dialog == PROBE_DIALOG_LDAP) {
+		/* A result is a code, as a BER ENUMERATED (0x0a 0x01 CODE), and two strings. */
+		const size_t result_bytes_min = 7;
+
+		/* The client speaks first, with an ExtendedRequest for the OID of StartTLS. */
 		*request = SPAN_LITERAL("0\35\2\1\1w\30\200\0261.3.6.1.4.1.1466.20037");
-		/* The response has the result code, as an ENUMERATED, and two strings. */
-		while (input.len >= 7 && !span_starts(input, SPAN_LITERAL("\12\1")))
+		while (input.len >= result_bytes_min && !span_starts(input, SPAN_LITERAL("\12\1")))
 			input = span_from(input, 1);
-		return input.len < 7 ? 0 : input.data[2] == 0 ? 1 : -EPROTO;
+		if (input.len < result_bytes_min)
+			return 0; /* the result has not arrived yet */
+		return input.data[2] == 0 ? 1 : -EPROTO; /* the code 0 means success */
 	}
+	/* FTP: find the last complete line. input.data is NULL after a part without a newline. */
 	while (span_cut(&input, '\n', &next) && input.data != NULL)
 		line = next;
+	/* The final line of a reply starts with a code of three digits and a space. */
 	if (line.len < 4 || !isdigit((unsigned char)line.data[0]) || line.data[3] != ' ')
 		return 0;
 	*request = SPAN_LITERAL("AUTH TLS\r\n");
-	return span_starts(line, SPAN_LITERAL("234")) ? 1 : line.data[0] >= '4' ? -EPROTO : 0;
+	if (span_starts(line, SPAN_LITERAL("234")))
+		return 1; /* the server has accepted AUTH TLS */
+	return line.data[0] >= '4' ? -EPROTO : 0; /* 4xx and 5xx are errors */
 }

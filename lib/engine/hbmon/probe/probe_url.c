@@ -43,8 +43,10 @@ const char *probe_url_parse(struct span text, struct url *out)
 	if (text.len > PROBE_URL_BYTES)
 		return "the URL is too long";
 	why = url_parse(text, out);
+	/* An HTTP URL needs no further checks. */
 	if (why != NULL || goal == PROBE_GOAL_RESPONSE)
 		return why;
+	/* Other targets must have nothing but HOST[:PORT] after the scheme. */
 	if (out->authority.len < url_after_scheme(text).len)
 		return "only http and https URLs can have a user or a path";
 	if (goal == PROBE_GOAL_ECHO)
@@ -58,12 +60,15 @@ void probe_url_write_origin(const struct url *url, struct buf *out)
 	buf_add(out, url->authority);
 }
 
-/* Append a relative path to the directory of base_path. */
+/*
+ * Append the path that results from resolving a relative path against the directory of base_path.
+ */
 static void write_relative(struct span base_path, struct span path, struct buf *out)
 {
 	struct span directory =
 		base_path.len == 0 ? SPAN_LITERAL("/") : through_last(base_path, '/');
 
+	/* Consume the leading "." and ".." segments. Each ".." goes up one directory, up to "/". */
 	for (;;) {
 		struct span rest = path, segment = cut_before(&rest, "/?#");
 		bool is_parent = span_equal(segment, SPAN_LITERAL(".."));
@@ -72,7 +77,7 @@ static void write_relative(struct span base_path, struct span path, struct buf *
 			break;
 		if (is_parent && directory.len > 1)
 			directory = through_last(span_of(directory.data, directory.len - 1), '/');
-		path = span_from(rest, span_starts(rest, SPAN_LITERAL("/")));
+		path = span_from(rest, span_starts(rest, SPAN_LITERAL("/")) ? 1 : 0);
 	}
 	buf_add(out, directory);
 	buf_add(out, path);
@@ -80,22 +85,23 @@ static void write_relative(struct span base_path, struct span path, struct buf *
 
 void probe_url_resolve(const struct url *base, struct span location, struct buf *out)
 {
-	struct span rest = location, first = cut_before(&rest, "/?#");
+	struct span rest = location, first_segment = cut_before(&rest, "/?#");
 
-	if (span_find(first, ':') < first.len) {
+	if (span_find(first_segment, ':') < first_segment.len) { /* SCHEME:..., which is absolute */
 		buf_add(out, location);
 		return;
 	}
-	if (span_starts(location, SPAN_LITERAL("//"))) {
+	if (span_starts(location, SPAN_LITERAL("//"))) { /* //HOST/PATH */
 		buf_add_str(out, url_scheme_prefix(base->scheme));
 		buf_add(out, span_from(location, 2));
 		return;
 	}
 	probe_url_write_origin(base, out);
-	if (first.len > 0) {
+	if (first_segment.len > 0) { /* a relative path */
 		write_relative(base->path, location, out);
 		return;
 	}
+	/* What remains is /PATH, ?QUERY, #FRAGMENT or empty. Parts that it lacks come from base. */
 	if (!span_starts(location, SPAN_LITERAL("/")))
 		buf_add(out, base->path);
 	if (base->query.data != NULL && (location.len == 0 || location.data[0] == '#'))
