@@ -1,0 +1,436 @@
+/*
+ * Decides how much of a periodic job's evaluated state this monitor can be sure of, and posts an
+ * event if that differs from the job's state in the subject table.
+ *
+ * A job reports a failing exit status itself. Every other failure, including every missed deadline,
+ * is inferred from the absence of a report. Such a failure is posted only if a quorum of monitors
+ * lacks the report, and if the report cannot still be on its way.
+ */
+#include "engine/hbmon/job/job_publisher.h"
+
+#include <string.h>
+
+#include "base/array.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/printable.h"
+#include "engine/hbmon/job/job_explanation.h"
+#include "engine/hbmon/job/job_store.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	RECENT_MS = 1000, /* a failure, or a response of the canary, is recent for this long */
+	RECHECK_MS = 1000, /* between updates while the canary fails */
+	ESCAPED_BYTES = 4 * JOB_RECORD_OUTPUT_BYTES /* each byte may become \xNN */
+};
+
+struct job_publisher {
+	struct job_publisher_config config;
+	/* Times of the loop's clock. */
+	uint64_t catch_up_until_ms; /* more spooled reports may follow until this time */
+	uint64_t held_until_ms; /* see holds_failure */
+	uint64_t recheck_ms; /* see awaits_canary */
+	uint64_t excused_until_ms; /* end of the extra time after an outage; 0 if it is unused */
+	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
+	uint64_t missed_ms; /* as in struct job_state, at the last update */
+	/* The output of recent runs, newest first. A record has only that of its last run. */
+	struct {
+		uint64_t run;
+		char *text;
+	} outputs[JOB_RUNS_KEPT];
+	bool is_restored_down; /* see awaits_success */
+};
+
+/* --- Output. */
+
+/* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
+static struct span escaped_output(const struct job_publisher *p, uint64_t run,
+				  char text[static ESCAPED_BYTES])
+{
+	struct span output = job_store_output(p->config.shared, span_str(p->config.name), run);
+	size_t size = printable_copy(text, ESCAPED_BYTES, &output, true);
+
+	return span_of(text, size);
+}
+
+struct span job_publisher_output(const struct job_publisher *p, uint64_t run)
+{
+	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
+		if (p->outputs[i].run == run && p->outputs[i].text != NULL)
+			return span_str(p->outputs[i].text);
+	return span_str("");
+}
+
+static void keep_output(struct job_publisher *p, const struct job_run *run)
+{
+	char text[ESCAPED_BYTES];
+	struct span output;
+
+	if (run == NULL || job_publisher_output(p, run->id).len > 0)
+		return;
+	output = escaped_output(p, run->id, text);
+	if (output.len == 0)
+		return;
+	mem_free(p->outputs[JOB_RUNS_KEPT - 1].text);
+	memmove(p->outputs + 1, p->outputs, sizeof(p->outputs) - sizeof(p->outputs[0]));
+	p->outputs[0].run = run->id;
+	p->outputs[0].text = mem_copy(output.data, output.len);
+}
+
+/* Write to text a printable explanation of a result that has no output, such as a missed run. */
+static struct span escaped_explanation(const struct job_publisher *p, const struct job_view *v,
+				       const struct job_result *r, char text[static ESCAPED_BYTES])
+{
+	struct job_explanation x = {
+		.result = r,
+		.record = &v->all,
+		.rule = &v->rule,
+		.schedule = v->schedule,
+		.host = job_store_host(p->config.shared, span_str(p->config.name), r->id),
+	};
+	struct buf line = BUF_INIT(JOB_RECORD_OUTPUT_BYTES);
+	const bool keeps_lines = true;
+	struct span rest;
+	size_t size;
+
+	job_explanation_write(&x, &line);
+	rest = buf_span(&line);
+	size = printable_copy(text, ESCAPED_BYTES, &rest, keeps_lines);
+	buf_release(&line);
+	return span_of(text, size);
+}
+
+/* --- Events. */
+
+static struct subject *find_subject(const struct job_publisher *p)
+{
+	struct subject *s =
+		subject_table_find(p->config.subjects, span_str(p->config.name), SUBJECT_JOB);
+
+	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
+}
+
+static bool is_down(const struct subject *s)
+{
+	return s != NULL && s->state == PEER_DOWN;
+}
+
+static struct event_cause cause_of(const struct job_result *r)
+{
+	struct event_cause pending = { .kind = CAUSE_PENDING };
+
+	return r->cause == PEER_NO_CAUSE ? pending : event_cause_from_peer(r->cause, r->status);
+}
+
+/* Return whether the subject shows this result. Each failure is new; a second success is not. */
+static bool is_shown(const struct subject *s, const struct job_result *r)
+{
+	struct event last;
+
+	if (s == NULL || s->state != r->state)
+		return false;
+	last = subject_last_event(s);
+	return last.reason.kind == cause_of(r).kind &&
+	       (r->cause == PEER_HEARD || r->cause == PEER_UNREACHABLE ||
+		last.incarnation == r->id);
+}
+
+/* Pass a result to the subject table, which posts it as an event. */
+static void post(const struct job_publisher *p, const struct job_result *r, struct span output)
+{
+	const struct subject *s = find_subject(p);
+	struct event change = {
+		.name = p->config.name,
+		.type = SUBJECT_JOB,
+		.state = r->state,
+		.previous = s == NULL ? PEER_UNKNOWN : s->state,
+		.cause = cause_of(r),
+		.blame = r->cause == PEER_EXIT || r->cause == PEER_HUNG ? "process" : "-",
+		.incarnation = r->id,
+		.output = output,
+	};
+
+	subject_table_update(p->config.subjects, &change);
+}
+
+static void show(const struct job_publisher *p, const struct job_view *v,
+		 const struct job_result *r)
+{
+	char output[ESCAPED_BYTES];
+
+	if (is_shown(find_subject(p), r))
+		return;
+	if (r->cause == PEER_EXIT || r->cause == PEER_HEARD)
+		post(p, r, escaped_output(p, r->id, output));
+	else
+		post(p, r, escaped_explanation(p, v, r, output));
+}
+
+void job_publisher_show_tolerated(const struct job_publisher *p, const struct job_run *run,
+				  struct span output)
+{
+	const struct subject *s = find_subject(p);
+	struct job_result r = { PEER_UP, PEER_EXIT, run->status, run->id };
+	char text[ESCAPED_BYTES];
+
+	if (s != NULL && s->state == PEER_UP && !is_shown(s, &r))
+		post(p, &r, span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true)));
+}
+
+/* --- Deciding what to show. */
+
+static uint64_t catch_up_until_ms(const struct job_publisher *p,
+				  const struct job_monitor_status *monitor)
+{
+	return num_max(p->catch_up_until_ms, monitor->catch_up_until_ms);
+}
+
+/*
+ * Return whether to wait before showing the failure r, because an outage of this monitor's network
+ * may explain the missing report. The canary is a known-good target that tests that network.
+ *
+ * While the canary fails, the job is shown as suspect. After its recovery, the job has the
+ * detection time to report. The job gets that extra time again only after it has been up, or an
+ * unreliable canary would hide its failure.
+ */
+static bool awaits_canary(struct job_publisher *p, const struct job_view *v,
+			  const struct job_monitor_status *monitor, struct job_result r)
+{
+	const struct probe_canary *canary = probe_runner_canary(p->config.runner);
+	uint64_t now_ms = clock_now_ms(), answered_ms = canary->answered_us / 1000;
+	uint64_t report_due_ms = canary->recovered_us / 1000 + monitor->timeout_ms;
+	bool is_canary_failing = canary->cut_off_us == UINT64_MAX;
+	bool is_answer_recent = answered_ms + RECENT_MS > now_ms;
+	bool is_network_proven;
+
+	if (canary->spec == NULL)
+		return false; /* no canary is configured */
+	/* Grant the extra time if the job has not had it yet, and the canary has just recovered. */
+	if (p->excused_until_ms == 0 && now_ms < report_due_ms)
+		p->excused_until_ms = report_due_ms;
+	if (p->excused_until_ms == 0)
+		is_network_proven = !is_canary_failing;
+	else /* one response after the extra time is enough, even if the next check has failed */
+		is_network_proven = answered_ms > p->excused_until_ms;
+	if (is_network_proven && is_answer_recent)
+		return false;
+
+	probe_runner_ask_canary(p->config.runner);
+	p->recheck_ms = now_ms + (is_canary_failing ? RECHECK_MS : RECHECK_MS / 4);
+	r.state = PEER_SUSPECT;
+	r.cause = PEER_ISOLATED;
+	if (is_canary_failing)
+		show(p, v, &r);
+	return true;
+}
+
+/* Return whether a report that changes the result r may still arrive, here or from a monitor. */
+static bool may_reports_follow(const struct job_publisher *p,
+			       const struct job_monitor_status *monitor, const struct job_result *r,
+			       bool is_missed)
+{
+	if (!monitor->cluster.is_settled)
+		return true;
+	if (r->cause == PEER_GONE && !is_missed)
+		return false; /* a lost connection does not wait for delayed reports */
+	return clock_now_ms() < catch_up_until_ms(p, monitor);
+}
+
+/*
+ * Show as much of the job's evaluated state as this monitor can be sure of. A failure that is not
+ * certain yet, or has occurred fewer times than the setting `fall`, is at most shown as suspect.
+ */
+static void publish(struct job_publisher *p, const struct job_view *v,
+		    const struct job_monitor_status *monitor)
+{
+	const struct job_state *state = &v->state;
+	const struct subject *shown = find_subject(p); /* NULL if the job has no state yet */
+	struct job_result r = state->result;
+	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success;
+	bool is_below_fall = state->failures > 0 && state->failures < v->rule.fall;
+	bool has_enough_exits = r.cause == PEER_EXIT && state->exits >= v->rule.fall;
+	bool must_wait, is_inferred, is_confirmed_failure;
+
+	/* Show a missed due time as such, unless a failed run explains a missed deadline. */
+	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
+		r = (struct job_result){ .state = PEER_DOWN,
+					 .cause = PEER_MISSED,
+					 .id = state->missed_ms };
+	if (r.state == PEER_UP)
+		p->excused_until_ms = 0; /* it may get extra time after the next network outage */
+	must_wait = may_reports_follow(p, monitor, &r, is_missed);
+	is_inferred = is_missed || r.cause != PEER_EXIT;
+
+	/*
+	 * A monitor that has lost its disk must not take a partial history for a recovery. Until
+	 * the other monitors' records have arrived, it shows only a run that was reported to it.
+	 */
+	if (shown == NULL && !monitor->cluster.is_settled && (r.id == 0 || r.id != p->reported_run))
+		return;
+	/* A new failure that is inferred from a missing report may be due to a network outage. */
+	if (r.state == PEER_DOWN && is_inferred && !is_down(shown) &&
+	    awaits_canary(p, v, monitor, r))
+		return;
+	if (r.cause == PEER_NO_CAUSE) { /* no run has an outcome yet */
+		if (shown == NULL || monitor->cluster.is_settled)
+			show(p, v, &r);
+		return;
+	}
+
+	is_confirmed_failure = r.state == PEER_DOWN && !is_below_fall && !must_wait &&
+			       monitor->cluster.live >= monitor->cluster.quorum;
+	if (r.state == PEER_UP || is_confirmed_failure) {
+		show(p, v, &r);
+	} else if (has_enough_exits && !is_missed) {
+		show(p, v, &r); /* the job has reported these failures, so they need no quorum */
+	} else if (has_enough_exits && !has_deadline && !is_shown(shown, &r)) {
+		show(p, v, &state->result); /* the miss is not certain, but the failed run is */
+	} else {
+		bool is_reported_exit = r.cause == PEER_EXIT && !is_missed;
+		/* A job that is down stays down, unless it has certainly failed too few times. */
+		bool is_suspect = is_down(shown) ? is_below_fall && !must_wait
+						 : is_reported_exit || !must_wait;
+
+		if (is_suspect) {
+			r.state = PEER_SUSPECT;
+			show(p, v, &r);
+		}
+	}
+}
+
+/* While a spool file is being delivered, each old report makes the next one appear missed. */
+static void await_backlog(struct job_publisher *p, const struct job_view *v, uint64_t now_ms)
+{
+	uint64_t missed_ms = v->state.missed_ms;
+
+	if (missed_ms != 0 && missed_ms != p->missed_ms &&
+	    missed_ms + v->rule.grace_ms + RECENT_MS <= now_ms)
+		p->catch_up_until_ms = clock_now_ms() + JOB_CATCH_UP_MS;
+	p->missed_ms = missed_ms;
+}
+
+/*
+ * Return whether to wait before showing an old failure that was not reported to this process. After
+ * a start, a stall or a partition, the monitors' records arrive one by one, and the next may show
+ * that the failure is long over.
+ */
+static bool holds_failure(struct job_publisher *p, const struct job_state *state, bool is_settled,
+			  uint64_t now_ms)
+{
+	const struct job_result *r = &state->result;
+	const struct subject *s = find_subject(p);
+
+	if (r->state != PEER_DOWN)
+		return false;
+	if (r->id == p->reported_run)
+		return false; /* the run has reported its end to this process */
+	if (is_down(s))
+		return false;
+	if (s != NULL && s->state == PEER_SUSPECT && r->cause == PEER_GONE)
+		return false; /* the job has already waited for this run to reconnect */
+	/* Start the wait once for each failed run, unless the run has only just failed. */
+	if (r->id != p->held_run && state->outcome_ms + RECENT_MS <= now_ms) {
+		p->held_run = r->id;
+		p->held_until_ms = clock_now_ms() + JOB_CATCH_UP_MS;
+	}
+	return !is_settled || (r->id == p->held_run && clock_now_ms() < p->held_until_ms);
+}
+
+/* Return whether the records contain the failure that an event shows, or something after it. */
+static bool accounts_for(const struct job_view *v, const struct event *failure)
+{
+	const struct job_run *run = job_history_find(&v->all.history, failure->incarnation);
+	uint64_t early_ms = v->rule.schedule == NULL ? 0 : JOB_EARLY_MS;
+
+	if (v->all.success_ms >= failure->since_ms)
+		return true;
+	if (failure->reason.kind == CAUSE_MISSED)
+		return v->state.last_start_ms + early_ms >= failure->incarnation;
+	return run != NULL && (run->phase == JOB_ENDED || failure->reason.kind != CAUSE_EXIT);
+}
+
+/*
+ * Return whether to keep a failure that was restored from the journal. The records may have lost it
+ * because the disk was full, and their older state is no evidence of a recovery.
+ */
+static bool awaits_success(struct job_publisher *p, const struct job_view *v)
+{
+	const struct subject *s = find_subject(p);
+	struct event failure;
+
+	p->is_restored_down = p->is_restored_down && s != NULL && s->state == PEER_DOWN;
+	if (!p->is_restored_down)
+		return false;
+	if (v->state.failures >= v->rule.fall)
+		return false;
+	failure = subject_last_event(s);
+	return !accounts_for(v, &failure);
+}
+
+void job_publisher_update(struct job_publisher *p, const struct job_view *v,
+			  const struct job_monitor_status *monitor, uint64_t now_ms)
+{
+	keep_output(p, job_history_last_ended(&v->all.history));
+	await_backlog(p, v, now_ms);
+	if (!awaits_success(p, v) &&
+	    !holds_failure(p, &v->state, monitor->cluster.is_settled, now_ms))
+		publish(p, v, monitor);
+	if (v->state.result.state != PEER_DOWN)
+		p->held_run = 0; /* the failure that holds_failure delayed is over */
+}
+
+uint64_t job_publisher_due_ms(const struct job_publisher *p,
+			      const struct job_monitor_status *monitor, uint64_t after_ms)
+{
+	const uint64_t waits[] = { catch_up_until_ms(p, monitor), p->held_until_ms, p->recheck_ms };
+	uint64_t due_ms = UINT64_MAX;
+
+	for (size_t i = 0; i < ARRAY_COUNT(waits); i++)
+		if (waits[i] > after_ms && waits[i] < due_ms)
+			due_ms = waits[i];
+	return due_ms;
+}
+
+void job_publisher_note_end(struct job_publisher *p, uint64_t run)
+{
+	p->reported_run = run;
+}
+
+void job_publisher_await_reports(struct job_publisher *p)
+{
+	p->catch_up_until_ms = clock_now_ms() + JOB_CATCH_UP_MS;
+}
+
+/* --- Lifecycle. */
+
+struct job_publisher *job_publisher_new(const struct job_publisher_config *config)
+{
+	struct job_publisher *p = mem_zalloc(1, sizeof(*p));
+
+	p->config = *config;
+	return p;
+}
+
+void job_publisher_restore(struct job_publisher *p, enum peer_state state)
+{
+	p->is_restored_down = state == PEER_DOWN;
+}
+
+void job_publisher_retire(const struct job_publisher *p)
+{
+	struct subject *s = find_subject(p);
+
+	if (s != NULL)
+		subject_retire(s);
+}
+
+void job_publisher_free(struct job_publisher *p)
+{
+	if (p == NULL)
+		return;
+	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
+		mem_free(p->outputs[i].text);
+	mem_free(p);
+}
