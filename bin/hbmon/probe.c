@@ -176,8 +176,8 @@ static void on_signal(void *arg)
 }
 
 /*
- * Return a copy of the target without its secrets. spec is NULL if the target is invalid. A command
- * is shown to the user who typed it. A malformed URL may have a password anywhere.
+ * Return a copy of the target without its secrets. spec is NULL if the target is invalid, and may
+ * then have a password anywhere. A command is shown as typed, except for the secrets in its URLs.
  */
 static char *redact_target(const char *target, const struct probe_spec *spec)
 {

@@ -170,7 +170,7 @@ static void finish_command(struct send_context *s, enum exit_code code, bool was
 static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct send_context *s = arg;
-	/* With --sd-notify, the targets are opened only by a notification from the command. */
+	/* With --sd-notify, no target is open until the command has sent a notification. */
 	bool was_ready = s->sender.target_count > 0;
 
 	finish_command(s, (enum exit_code)result->code, was_ready);

@@ -185,7 +185,7 @@ static void post_monitor(const struct cluster_health *h, struct watched *watched
 
 /*
  * Report a monitor that has missed its deadline, with the most specific explanation. It is down,
- * unless this monitor has recently lacked a quorum and so may itself be cut off.
+ * unless it is merely silent and this monitor, having recently lacked a quorum, may be cut off.
  */
 static void report_overdue(const struct cluster_health *h, struct watched *watched, uint64_t now_ms)
 {
@@ -306,7 +306,7 @@ static void check_monitor(const struct cluster_health *h, struct watched *watche
 	}
 	watched->mismatch_due_ms = 0;
 
-	/* Set the deadline if it has just lost contact. A duplicate name gets no longer grace. */
+	/* Set the deadline if it has just lost contact. For a duplicate name, undo extensions. */
 	if (watched->due_ms == 0 || (has_duplicate_name && watched->due_ms > now_ms + confirm_ms))
 		watched->due_ms = now_ms + (has_duplicate_name ? CONFIRM_DETECTS : 1) * detect_ms;
 	/* Extend it if that monitor has stopped in an orderly way, and may be restarting. */

@@ -233,8 +233,9 @@ static bool may_reports_follow(const struct job_publisher *p,
 {
 	if (!monitor->cluster.is_settled)
 		return true;
+	/* A run is gone only if its connection has died, or its time to reconnect has passed. */
 	if (r->cause == PEER_GONE && !is_missed)
-		return false; /* a lost connection does not wait for delayed reports */
+		return false;
 	return clock_now_ms() < catch_up_until_ms(p, monitor);
 }
 

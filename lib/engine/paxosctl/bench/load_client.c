@@ -40,9 +40,9 @@ static const char *name_of(enum load_op op)
  *
  * {"process":1,"type":"ok","op":"cas","key":"k1","time":9,"value":["a","b"],"revision":7,..}
  *
- * type is "invoke", "ok", "fail", or "info" for an unknown outcome. Only "ok" has a revision, which
- * is the store's, and `changed`, which is that of the key's last modification. Otherwise both are
- * 0.
+ * type is "invoke", "ok", "fail", or "info" for an unknown outcome. For "ok", `revision` is the
+ * store's revision, and `changed` is that of the key's last modification. For the other types, both
+ * are 0 and are omitted.
  */
 static void record(const struct load_client *c, const char *type, uint64_t revision,
 		   uint64_t changed)

@@ -47,8 +47,11 @@ static bool has_snapshot(const char *dir)
 
 /*
  * Verify the files "members" and "incarnations", each of which holds two copies of its contents.
- * Report their damage, and return an error only if they cannot be read. A restored member has
- * neither file until its first start, but its snapshot contains the members.
+ * Report their damage, and return an error only if they cannot be read.
+ *
+ * A missing "members" is damage only without a snapshot, which contains the members: a restored
+ * member has neither file until its first start. A missing "incarnations" is never reported,
+ * because paxosd then starts with an empty table (incarnation_file_load).
  */
 static int verify_lists(struct damage_search *search, const char *dir, struct err *err)
 {

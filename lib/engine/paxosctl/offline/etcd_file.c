@@ -61,8 +61,8 @@ bool etcd_file_is_at(const char *path)
 }
 
 /*
- * Warn about what the import has not carried over, and about a store that exceeds the default
- * quota.
+ * Warn about a store that exceeds the default quota, about a database without a checksum, and about
+ * what the import has not carried over.
  */
 static void warn(const struct kv_etcd_import_report *report, const struct kv *kv)
 {
