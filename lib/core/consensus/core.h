@@ -162,7 +162,8 @@ struct core_config {
 	uint32_t batch_bytes; /* maximum payload per message */
 	/*
 	 * A Paxos leader rejects proposals while its unchosen values have this many bytes. In the
-	 * next election, a member sends all of those values at once. 0 means no limit.
+	 * next election, a member sends all of those values at once. For the same reason, new
+	 * values do not overtake missed ones if a member lacks this many bytes. 0 means no limit.
 	 */
 	uint32_t unchosen_bytes_max;
 	/*

@@ -131,6 +131,26 @@ static bool may_send_missed(const struct paxos *paxos, const struct paxos_peer *
 }
 
 /*
+ * Return whether new proposals, up to last, may overtake the slots that a member has missed. The
+ * member cannot know that the values after its gap are chosen, so its next promise may carry them.
+ */
+static bool may_overtake(const struct paxos *paxos, const struct paxos_peer *p, uint64_t last)
+{
+	uint64_t bytes = 0;
+
+	if (paxos->config.unchosen_bytes_max == 0)
+		return true;
+	for (uint64_t i = p->match + 1; i <= last; i++) {
+		const struct paxos_slot *slot = paxos_slot(paxos, i);
+
+		if (slot == NULL || slot->blob == NULL)
+			return false; /* its size is unknown */
+		bytes += slot->blob->size;
+	}
+	return bytes < paxos->config.unchosen_bytes_max;
+}
+
+/*
  * Send new proposals first, because clients are waiting for them. Then send missed slots, using at
  * most half of the in-flight limit. The member accepts only slots within reach of its chosen
  * prefix, and `last` is a conservative estimate of that bound.
@@ -144,7 +164,9 @@ static void emit_lanes(struct paxos *paxos, struct core_out *out, struct paxos_p
 		last = paxos->last;
 	while (p->sent - p->answered < paxos->config.inflight_max) {
 		/* p->fresh is the next new proposal to send, or 0. p->old is the missed range. */
-		bool is_fresh = p->fresh != 0 && p->fresh <= last;
+		bool has_fresh = p->fresh != 0 && p->fresh <= last;
+		bool has_gap = p->old.next < p->old.end;
+		bool is_fresh = has_fresh && (!has_gap || may_overtake(paxos, p, last));
 		uint64_t *next = is_fresh ? &p->fresh : &p->old.next;
 
 		if (!is_fresh && !may_send_missed(paxos, p, last))

@@ -74,7 +74,10 @@ static void test_paxos__ids_with_the_same_ballot_tag_are_rejected(void **state)
 	assert_int_not_equal(paxos_ops.size(&config), 0);
 }
 
-/* Deliver a message from member 2 to member 1. Its entry, if any, has `size` bytes (1 or 4000). */
+/*
+ * Deliver a message to member 1, by default from member 2. Its entry, if any, has `size` bytes (1
+ * or 4000).
+ */
 static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct core_out *out)
 {
 	static const uint8_t bytes[4000];
@@ -85,7 +88,7 @@ static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct 
 	};
 	uint8_t head[CORE_HEAD_BYTES_MAX];
 	struct core_event event = { .type = CORE_RECV,
-				    .peer = 2,
+				    .peer = m.from != 0 ? m.from : 2,
 				    .session = 1,
 				    .head = head,
 				    .blobs = &blob,
@@ -93,7 +96,7 @@ static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct 
 				    .is_more = true };
 
 	m.cluster = 1;
-	m.from = 2;
+	m.from = event.peer;
 	event.head_size = (uint32_t)paxos_encode(&m, &entry, head, sizeof(head));
 	paxos_ops.step(r, &event, out);
 }
@@ -324,6 +327,56 @@ static void test_paxos__a_leader_limits_the_size_of_its_unchosen_values(void **s
 	tell(r, accepted, 0, out);
 	assert_int_equal(r->chosen, 3);
 	assert_int_equal(propose_until_full(r, out), 2);
+	mem_free(out);
+	mem_free(r);
+}
+
+/* Let a member acknowledge all slots up to index, and all messages that it was sent. */
+static void acknowledge(struct paxos *r, const struct paxos_peer *peer, uint64_t index,
+			struct core_out *out)
+{
+	const struct paxos_message accepted = { .type = PAXOS_ACCEPTED,
+						.from = peer->id,
+						.ballot = r->ballot,
+						.chosen = index,
+						.number = peer->sent,
+						.is_last = true };
+
+	tell(r, accepted, 0, out);
+}
+
+/* A member cannot know that the values after a gap are chosen, so its promise carries them all. */
+static void test_paxos__a_member_gets_no_new_values_after_a_large_gap(void **state)
+{
+	const struct core_event link = {
+		.type = CORE_LINK, .peer = 3, .session = 1, .is_up = true
+	};
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	const struct paxos_peer *late = paxos_peer(r, 3);
+	uint64_t gap_end;
+
+	(void)state;
+	r->config.unchosen_bytes_max = 10 * 4000;
+	elect(r, out);
+	assert_int_equal(propose_until_full(r, out), 10);
+	paxos_ops.step(r, &(struct core_event){ .type = CORE_PERSISTED, .seq = r->seq }, out);
+	acknowledge(r, paxos_peer(r, 2), r->last, out);
+	gap_end = r->last + 1;
+
+	paxos_ops.step(r, &link, out);
+	acknowledge(r, late, 0, out);
+	assert_int_equal(propose_until_full(r, out), 10);
+	assert_in_range(late->old.next, 2, gap_end - 1);
+	assert_int_equal(late->fresh, gap_end);
+
+	/* The new values follow the missed ones. */
+	for (int round = 0; round < 10; round++) {
+		acknowledge(r, late, late->old.next - 1, out);
+		paxos_ops.step(r, &(struct core_event){ .type = CORE_TIMEOUT }, out);
+	}
+	assert_int_equal(late->old.next, gap_end);
+	assert_int_equal(late->fresh, r->last + 1);
 	mem_free(out);
 	mem_free(r);
 }
