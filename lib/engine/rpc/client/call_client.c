@@ -171,11 +171,15 @@ static int add_credit(struct call_client *c, struct span payload)
 static int read_end(struct call_client *c, const struct call_frame *frame)
 {
 	struct call_result result = { .outcome = CALL_COMPLETED };
+	int r;
 
-	if (frame->type == CALL_REFUSED)
+	if (frame->type == CALL_REFUSED) {
 		result.outcome = CALL_WAS_REFUSED;
-	if ((frame->type == CALL_REFUSED ? call_read_refused(frame->payload, &result.refused)
-					 : call_read_end(frame->payload, &result.end)) < 0)
+		r = call_read_refused(frame->payload, &result.refused);
+	} else {
+		r = call_read_end(frame->payload, &result.end);
+	}
+	if (r < 0)
 		return -EBADMSG;
 	finish_request(c, &result);
 	return 0;

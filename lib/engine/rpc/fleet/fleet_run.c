@@ -169,7 +169,8 @@ static void end_host(struct task *t)
 	const struct fleet_host *h = &r->config->hosts[t->index];
 
 	r->done++;
-	r->failures += h->state != FLEET_SUCCEEDED && h->state != FLEET_NOT_STARTED;
+	if (h->state != FLEET_SUCCEEDED && h->state != FLEET_NOT_STARTED)
+		r->failures++;
 	if (h->is_key_reused)
 		stop_starting(r, FLEET_STOP_KEY_REUSED);
 	fleet_output_end(r->config->output, t->index);

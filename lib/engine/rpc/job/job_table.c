@@ -163,7 +163,8 @@ void job_finish(struct live_job *j, bool reports_at_once)
 	/* A lost runner has reported no sizes, so take them from its output file. */
 	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
 		job_spool_read_progress(t->spool_fd, info);
-	t->outcomes[outcome_of(info)] += !j->is_executor_call;
+	if (!j->is_executor_call)
+		t->outcomes[outcome_of(info)]++;
 	/* The executor logs its own calls, and direct jobs whose command it has or has had. */
 	if (j->command == NULL && !j->has_flush && !j->is_executor_call)
 		log_end(t, info);
@@ -922,7 +923,8 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 	start.method = span_str(original.info.method);
 	start.arguments = span_of(original.info.arguments, original.info.arguments_bytes);
 	for (size_t i = 0; i < start.arguments.len; i++)
-		start.count += start.arguments.data[i] == '\0';
+		if (start.arguments.data[i] == '\0') /* it ends an argument */
+			start.count++;
 	repeater.is_rerun = true;
 	rerun.owner = original.info.owner;
 	is_ok = read_input(t, &original, &input, why);
