@@ -346,6 +346,17 @@ static void check_name(struct lint *l, const struct ring_node *n)
 		     "use_hostname_for_hashing is set");
 }
 
+/* Return the finding for a node with too many keys, with the remedy that suits the layout. */
+static const char *busy_finding(enum ring_layout layout)
+{
+	if (shares_can_have_more_points(layout))
+		return "it has over 1.25 times its fair share of keys; run hashring tune";
+	if (layout == RING_LAYOUT_CASSANDRA)
+		return "it has over 1.25 times its fair share of keys; more tokens per "
+		       "node (num_tokens) distribute them more evenly";
+	return "it has over 1.25 times its fair share of keys; layout balanced is more even";
+}
+
 /* Report the pitfalls of one node. load is its actual share divided by its fair share. */
 static void check_node(struct lint *l, uint32_t node, double load)
 {
@@ -383,15 +394,7 @@ static void check_node(struct lint *l, uint32_t node, double load)
 		     "it has over 1.25 times its fair share of replicas, which favor light nodes "
 		     "and zones; make the weights more equal");
 	else if (load > SHARES_BUSY_LOAD)
-		warn(l, "busy", n->address,
-		     shares_can_have_more_points(s->layout)
-			     ? "it has over 1.25 times its fair share of keys; run hashring "
-			       "tune"
-		     : s->layout == RING_LAYOUT_CASSANDRA
-			     ? "it has over 1.25 times its fair share of keys; more tokens per "
-			       "node (num_tokens) distribute them more evenly"
-			     : "it has over 1.25 times its fair share of keys; layout balanced "
-			       "is more even");
+		warn(l, "busy", n->address, busy_finding(s->layout));
 }
 
 static void check_zones(struct lint *l)
