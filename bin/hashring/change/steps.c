@@ -243,7 +243,7 @@ static void add_attribute(struct buf *b, const char *key, const char *value)
 	buf_addf(b, " %s=%s", key, value);
 }
 
-/* Write a step's ring as a ring file, whose name is the -o pattern with step for %n. */
+/* Write a step's ring to a ring file. Its name is the -o pattern, with %n replaced by step. */
 static enum exit_code write_ring(const struct steps *s, const struct ring_spec *spec,
 				 const char *step)
 {

@@ -176,9 +176,7 @@ static size_t count_shared_bytes(const struct canvas *c, const char *address)
 
 			while (address[n] != '\0' && address[n] == other[n])
 				n++;
-			/*
-			 * If the two are equal here, both have ended, and other is the same node.
-			 */
+			/* Equal bytes mean that both have ended, so this is the same node. */
 			if (address[n] != other[n] && n > most)
 				most = n;
 		}

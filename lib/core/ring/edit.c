@@ -37,7 +37,6 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 
 		/* Like the parser, ignore the comment and trailing whitespace, including CR. */
 		line = ring_spec_without_comment(line);
-		/* Drop the last byte for as long as span_trim takes that byte for whitespace. */
 		while (line.len > 0 && span_trim(line).len < line.len &&
 		       span_trim(span_from(line, line.len - 1)).len == 0)
 			line.len--;

@@ -215,7 +215,8 @@ uint32_t *partitions_new(const struct ring_spec *spec, const bool *takes_keys, u
 	/*
 	 * Run the race up to ever later times. A partition's row of claims is final once it is
 	 * full. Stop when so few places are unclaimed that it is cheap to compute every node's
-	 * claim on them directly, which complete_rows then does.
+	 * claim on them directly, which complete_rows then does. The factor by which the time grows
+	 * affects only the speed, and not the result.
 	 */
 	for (double end_time = 1 / total_weight; unclaimed * a.count > (size_t)DIRECT_CLAIMS_MAX;
 	     end_time *= 1.2)

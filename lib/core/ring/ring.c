@@ -505,7 +505,10 @@ size_t ring_arc_count(const struct ring *ring)
 {
 	if (!ring_has_points(ring))
 		return 0;
-	/* count excludes the last arc, which is an arc of its own only if all arcs are equal. */
+	/*
+	 * count excludes the arc at the top of the circle. With points, that is a part of the first
+	 * arc. If all arcs are equal (ends is NULL), it is an arc of its own.
+	 */
 	return ring->circle.count + (ring->circle.ends == NULL);
 }
 

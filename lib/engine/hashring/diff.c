@@ -80,8 +80,9 @@ static void match_nodes(struct ring_diff *d)
 		if (old_index == PAIRS_NONE || new_index == PAIRS_NONE)
 			continue; /* the node was added or removed */
 		/*
-		 * The weight must be the same. So must the checksum, unless the layouts differ, and
-		 * the zone, if replicas are spread across zones.
+		 * The weight must be the same, and so must the zone if replicas are spread across
+		 * zones. The checksums are compared only within one layout, because the attributes
+		 * that they cover depend on the layout.
 		 */
 		d->old.is_unchanged[old_index] = d->new.is_unchanged[new_index] =
 			shares_weight(old, old_index) == shares_weight(new, new_index) &&

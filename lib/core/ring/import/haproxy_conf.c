@@ -567,7 +567,10 @@ static void begin_section(struct haproxy_parser *p, struct span kind, struct spa
 	}
 	if (is_backend && count > 0)
 		sections_begin(p->sections, words[0]);
-	/* Record the index that end_section will give these defaults, for a later "from". */
+	/*
+	 * Record the index that end_section will give these defaults, for a later "from". That
+	 * needs a unique name, so a duplicate is ignored.
+	 */
 	if (p->is_in_defaults && count > 0)
 		(void)map_add(&p->defaults_by_name, words[0], p->defaults_count);
 }

@@ -112,10 +112,12 @@ static void set_distribution(struct sections *sections, struct span value)
 static void apply_setting(struct sections *sections, struct span key, struct span value)
 {
 	if (keywords_have("servers", key)) {
-		/* The servers must follow on separate lines. Only a YAML anchor may be here. */
+		/*
+		 * The servers must follow on separate lines. A YAML anchor may be here, but a list
+		 * in brackets or an alias is not supported.
+		 */
 		if (value.len > 0 && value.data[0] != '&')
-			sections_refuse_unsupported(sections,
-						    key); /* a list in brackets, or an alias */
+			sections_refuse_unsupported(sections, key);
 	} else if (keywords_have(PLACEMENT_KEYS, key) && value.len == 0) {
 		sections_report_invalid(sections, key, "missing value");
 	} else if (keywords_have("hash", key)) {

@@ -260,7 +260,7 @@ static void on_link_end(void *arg, int error)
 			      c->address);
 	else
 		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
-	/* The request learns only whether a credential was rejected, as -EACCES. */
+	/* Only a rejected credential has an error code in the result; see struct call_result. */
 	fail(c, error == -EKEYREJECTED ? -EACCES : 0);
 }
 

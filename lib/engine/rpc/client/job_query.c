@@ -109,6 +109,7 @@ static struct refusal_meaning record_failure(struct job_query *q, const struct c
 	(void)err_set(&q->why, 0, "%s", result->why);
 	if (result->error == -EACCES)
 		return (struct refusal_meaning){ .code = EXIT_DENIED };
+	/* -ETIMEDOUT: the attempt has already used up its time without receiving a greeting. */
 	return (struct refusal_meaning){ .code = EXIT_UNAVAILABLE,
 					 .may_retry = q->reconnects_until_deadline ||
 						      result->error != -ETIMEDOUT };

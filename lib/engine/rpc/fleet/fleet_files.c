@@ -143,7 +143,7 @@ static int set_aside(int dir_fd, const char *host, struct err *err)
 
 	if (has_old < 0)
 		return has_old;
-	if (has_current == 0 || has_old > 0) /* there is no set, or the old one is better */
+	if (has_current == 0 || has_old > 0) /* no complete set, or the .old set is kept */
 		return remove_files(dir_fd, host, suffixes, err);
 	for (int i = STATUS_FILE; i >= OUT_FILE; i--)
 		if (renameat(dir_fd, fleet_files_name(host, suffixes[i], from), dir_fd,

@@ -77,7 +77,7 @@ int condition_parse(struct condition *out, const char *text, struct arena *a, st
 	needs_operand = kind != CONDITION_ANY;
 	if (has_operand != needs_operand)
 		return err_set(err, -EINVAL, "expected " FORMS);
-	/* Only the words of `in` are unquoted. */
+	/* Quotes are removed only from the words after `in`. */
 	if (kind != CONDITION_IN && ini_syntax_is_quoted(rest))
 		return err_set_hinted(err, -EINVAL, "the quotes would be part of the value",
 				      "remove them");

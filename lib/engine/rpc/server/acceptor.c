@@ -164,7 +164,10 @@ static void report_tls_failure(const struct pending_connection *p, const char *r
 			  tls_session_has_refused_certificate(stream_tls(p->stream)));
 }
 
-/* Close the oldest unadmitted connection of the source with the most. The list is newest first. */
+/*
+ * Close the oldest unadmitted connection of the source that has the most such connections. The list
+ * of pending connections is ordered newest first.
+ */
 static void evict_one(struct acceptor *a)
 {
 	struct pending_connection *victim = NULL;
@@ -277,6 +280,7 @@ static void hand_over(struct pending_connection *p, bool is_http)
 		struct caller *caller = mem_alloc(sizeof(*caller));
 
 		*caller = p->caller;
+		/* The HTTP server takes NULL for a local client, which has no per-host budget. */
 		http_server_adopt(config->http, stream, p->is_same_host ? NULL : &caller->address,
 				  caller);
 	} else {

@@ -300,7 +300,7 @@ void delivery_reply_submit(struct delivery_context *context, struct http_request
 			     .request = request,
 			     .delivery = *d,
 			     .awaits_result = job->is_direct };
-	/* This holds back output, and has room for two lines about a truncation and a failure. */
+	/* Besides the output, leave room for two lines about a truncation and a failure. */
 	buf_init(&r->held, UNCHUNKED_BYTES_MAX + 2 * LINE_BYTES);
 	request->user = r;
 	request->on_gone = on_gone;
