@@ -174,7 +174,7 @@ static bool may_op(const struct kv *kv, const struct kv_caller *caller, const st
 		       may_access(kv, caller, KV_ACCESS_READ, op->del.keys, last);
 	case KV_OP_NONE:
 	case KV_OP_TXN:
-		return true; /* the caller checks a transaction's compares and operations */
+		return true; /* a transaction's contents are checked separately */
 	}
 	return false;
 }

@@ -346,7 +346,7 @@ void api_serve(void *arg, struct http_request *request)
 	if (span_equal(request->method, SPAN_LITERAL("OPTIONS"))) {
 		http_reply(request, 200, NULL, SPAN_LITERAL("")); /* a CORS preflight request */
 	} else if (route == NULL) {
-		/* Try the monitoring endpoints. The two error texts are those of etcd. */
+		/* Try the monitoring endpoints. The two error texts are those of etcd 3.4. */
 		if (!api_info(api, request))
 			http_reply(request, 404, "text/plain; charset=utf-8",
 				   is_versioned ? SPAN_LITERAL("Not Found\n")

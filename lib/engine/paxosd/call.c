@@ -271,7 +271,7 @@ void api_fail_result(struct api_call *call, enum replica_result result)
 		assert(!"only membership changes are refused");
 		return;
 	case REPLICA_UNKNOWN:
-		/* A timeout: the error says whether it was the client's or the server's. */
+		/* Report a timeout: the client's if that applied, or else the server's. */
 		if (api_timeout(call) == call->request->timeout_ms)
 			api_fail(call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 		else

@@ -104,7 +104,7 @@ static void list_checks(const struct api *api, const struct replica_status *s,
 	const char *why = why_not_serving(api);
 	const struct cluster_member *self = cluster_members_find(s->members, s->self);
 	const struct check checks[] = {
-		/* no_space and corrupt list the members with that alarm, and end with 0. */
+		/* no_space and corrupt list the members with that alarm, padded with 0. */
 		{ "NOSPACE", IN_HEALTH | IN_LOCAL_HEALTH, s->no_space[0] != 0, "ALARM NOSPACE" },
 		{ "CORRUPT", IN_HEALTH | IN_LOCAL_HEALTH, s->corrupt[0] != 0, "ALARM CORRUPT" },
 		{ "serving", IN_READYZ | IN_HEALTH, why != NULL, why },

@@ -73,7 +73,7 @@ static Api__Member *member(struct arena *arena, const struct cluster_member *fro
 	return to;
 }
 
-/* Return the member list as messages in the arena. A remote client gets no loopback URLs. */
+/* Return the member list as messages in the arena. Remote clients get no loopback client URLs. */
 static Api__Member **all_members(struct api_call *call, size_t *count_out)
 {
 	bool is_from_here = api_is_local_peer(call);

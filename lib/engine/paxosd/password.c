@@ -93,7 +93,7 @@ static void start_works(struct api *api)
 		work->next = api->running_works;
 		api->running_works = work;
 		loop_work(api->loop, compute, on_computed, work);
-		link = &api->queued_works; /* search again from the head */
+		link = &api->queued_works;
 	}
 }
 

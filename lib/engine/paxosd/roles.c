@@ -116,7 +116,6 @@ static void answer_role(struct api_call *call)
 		return;
 	}
 	response = api_response(api, &api__auth_role_get_response__descriptor, api_revision(api));
-	/* As in etcd, the role root is reported with one permission for everything. */
 	response->n_perm = is_root_role ? 1 : role->count;
 	response->perm = is_root_role ? root_permissions(api) : permissions_of(api, role);
 	api_answer(call, &response->base);

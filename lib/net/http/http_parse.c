@@ -59,7 +59,7 @@ uint64_t http_parse_timeout(struct span text)
 	/* gRPC allows at most eight digits, so the product cannot overflow. */
 	if (num_parse(digits, 0, 99999999, &count) < 0)
 		return 0;
-	/* Adding 1 rounds up, and keeps a valid timeout from becoming 0. */
+	/* With the extra millisecond, the division cannot shorten a timeout or make it 0. */
 	for (size_t i = 0; i < ARRAY_COUNT(units); i++)
 		if (text.data[text.len - 1] == units[i].unit)
 			return count * units[i].times / units[i].per + 1;
@@ -153,7 +153,7 @@ static int on_head(http_parser *parser)
 	p->has_head = p->is_head_new = true;
 	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
-		p->status = 400; /* this server is not a proxy */
+		p->status = 400; /* it asks for a tunnel, which this server does not provide */
 	/*
 	 * Refuse a body whose stated length is too large (UINT64_MAX: none is stated), unless the
 	 * caller keeps only the end of the body.

@@ -136,7 +136,7 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
 
 /*
  * Load our own certificate, and the intermediate certificates that follow it in the file. A client
- * may turn out to omit them, if the certificate is only for servers (see check_usage).
+ * that was given the server's certificate omits them if that lacks clientAuth (see check_usage).
  */
 static int parse_chain(struct loader *l, BIO *input, struct err *err)
 {

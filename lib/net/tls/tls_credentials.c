@@ -500,10 +500,6 @@ const char *tls_binding_recheck(struct tls_binding *b)
 {
 	const struct tls_material *m = &b->credentials->material;
 
-	/*
-	 * After a reload, return why the peer is no longer acceptable, or NULL if it still is. The
-	 * reason continues "the client" or "the server".
-	 */
 	if (b->generation == b->credentials->generation)
 		return NULL; /* no reload since the last check */
 	b->generation = b->credentials->generation;
@@ -524,7 +520,6 @@ bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *conte
 	X509 *certificate = lib->SSL_CTX_get0_certificate(own);
 	STACK_OF(X509) *chain = NULL;
 
-	/* Give the other library's context our policy, our CAs and our client certificate. */
 	set_policy(lib, context);
 	lib->ERR_clear_error();
 	lib->SSL_CTX_set_verify(context, SSL_VERIFY_PEER, tls_certificates_trace);

@@ -151,9 +151,9 @@ static bool is_proven(void *arg, uint64_t peer)
 }
 
 /*
- * Log a problem with a connection to another member. peer is 0 if the other side is unknown, in
- * which case the refusal goes to the audit log. address is NULL if no single connection is
- * concerned.
+ * Log a problem with a link. peer is 0 if the other side is unidentified, and address is NULL if no
+ * single connection is concerned. A refused connection of an unidentified peer goes to the audit
+ * log.
  */
 static void on_warning(void *arg, uint64_t peer, const struct address *address, const char *what)
 {
@@ -683,7 +683,7 @@ static int open_replica(struct member_context *m, struct err *err)
 	return r;
 }
 
-/* Create the network of links to the other members. No link starts before peer_net_begin. */
+/* Create the network of links to the other members. Sessions wait for peer_net_begin. */
 static void open_peers(struct member_context *m)
 {
 	struct peer_config config = { .loop = m->loop,
@@ -829,9 +829,7 @@ static int open_all(struct member_context *m, struct err *err)
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	hints_corrupt_records(status.damaged, m->log);
-	/*
-	 * A new member links to its peers only after enough of them have confirmed that it is new.
-	 */
+	/* A new member starts no sessions until enough peers have confirmed that it is new. */
 	if (data_setup_is_known(&m->data, status.commit))
 		peer_net_begin(m->peers);
 	r = listen_to_peers(m, err);

@@ -158,7 +158,7 @@ static void write_store(const struct replica *replica, const struct replica_stat
 	metrics_gauge(w, "store_versions", "Versions of all keys.", kv.version_count);
 	metrics_gauge(w, "store_leases", "Number of active leases.", kv.lease_count);
 	metrics_begin(w, "alarm_active", METRICS_GAUGE, "Whether any member has this alarm.");
-	/* Each array lists the members with that alarm, and ends with 0. */
+	/* Each array lists the members with that alarm. Unused elements are 0. */
 	metrics_sample(w, &(struct metrics_label){ "alarm", "NOSPACE" }, 1, s->no_space[0] != 0);
 	metrics_sample(w, &(struct metrics_label){ "alarm", "CORRUPT" }, 1, s->corrupt[0] != 0);
 }
