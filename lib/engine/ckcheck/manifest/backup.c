@@ -157,7 +157,8 @@ int backup_limit_access(const struct file_replace *file, const struct stat *old,
 	} else if (old == NULL) {
 		/*
 		 * A new file gets the manifest's mode only in the same directory. Elsewhere it
-		 * stays private, because that directory may be what hides the manifest.
+		 * stays private, because the manifest may be hidden only by the mode of its own
+		 * directory.
 		 */
 		r = permissions_remove_acl(file->fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;

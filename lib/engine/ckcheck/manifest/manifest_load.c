@@ -45,7 +45,7 @@ static enum exit_code summarize(const struct loader *loader)
 		return entry_reader_refuse_empty(reader);
 	if (tally.malformed == 0)
 		return EXIT_YES;
-	/* As in a verification, --only omits the summary as long as it has selected no file. */
+	/* With --only, the summary is omitted. The lines have been reported in any case. */
 	if (reader->config->only.count == 0 && !reader->config->is_status)
 		tally_log(&tally, reader->name, /* has_names */ false);
 	return EXIT_MALFORMED;

@@ -103,7 +103,7 @@ static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_
 
 	if (strip_size < STRIP_BYTES_MIN) {
 		strip_size = STRIP_BYTES_MIN;
-		/* The threads divided by the number of strips. */
+		/* Choose enough groups to give each thread about one job. */
 		groups = thread_pool_size(pool) / (sums->size / strip_size + 1);
 		if (groups < 1)
 			groups = 1;

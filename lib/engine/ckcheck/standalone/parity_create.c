@@ -105,7 +105,7 @@ static enum exit_code add_operands(struct parity_context *parity, struct opt_ope
 			subtree_log_error(path, r);
 			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
-		/* The parity files will be no more accessible than this mode. */
+		/* The modes of the inputs limit those of the parity files. */
 		file_access_make_plain(&parity->tree, path, &parity->stats[i]);
 		for (size_t j = 0; j < i; j++)
 			if (parity->stats[j].st_dev == parity->stats[i].st_dev &&
