@@ -123,12 +123,12 @@ static void describe_failure(const struct subject *s, const struct event *e,
 			      .output = e->output };
 
 	f->details = incident_details_encode(&i, room);
-	/* All monitors see the same incarnation, so it identifies the failure among them. */
+	/* The incarnation identifies a process or a job's run at all monitors, or is 0. */
 	f->fact = e->incarnation;
 	f->causes = f->kind == ALERT_DEGRADED ? warning_bit(cause_of(e, f->kind).kind) : 0;
 	/* A job's incarnation is the ID of one run, so no other failure has the same one. */
 	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
-	/* Warnings and failed receivers are this monitor's view, which others cannot overrule. */
+	/* Other monitors cannot overrule a degradation, a suspicion or a receiver's failure. */
 	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
 }
 

@@ -45,7 +45,10 @@ int probe_command_line_open(struct probe_spec **out, const struct probe_settings
 		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");
 	}
 	r = probe_spec_open(out, &settings, pool, &key, err);
-	/* Name the option at fault, except for the target and the TLS options. */
+	/*
+	 * Name the option at fault. The target is not given as an option, and a key tls-* may just
+	 * be the first TLS setting, or stand for a variable of the environment.
+	 */
 	if (r < 0 && strcmp(key, "target") != 0 &&
 	    !span_starts(span_str(key), SPAN_LITERAL("tls-")))
 		return err_wrap(err, r, "--%s", key);
