@@ -214,7 +214,7 @@ static enum identity_result evaluate_responses(const struct discovery *d, struct
 	}
 	if (answers == 0)
 		return report_no_response(d, out);
-	/* Such servers are ignored if a majority, or the required ID, settles the choice. */
+	/* Ignore servers of other clusters if a majority or the required ID settles the choice. */
 	if (in_other_clusters > 0 && !is_decided(d))
 		return refuse(d, cluster, out);
 	if (required != 0 && count_of(d, required) == 0) {

@@ -97,7 +97,7 @@ static enum kube_result classify_failure(const struct exchange *exchange, unsign
 	case 404: /* for a patch: the Lease was deleted after it was read */
 	case 422: /* a test of the patch failed */
 		return exchange->method == METHOD_PATCH ? KUBE_CONFLICT : KUBE_UNUSABLE;
-	case 409: /* another client has created or changed the Lease first */
+	case 409: /* another write has created or changed the Lease first */
 		return exchange->method == METHOD_GET ? KUBE_UNUSABLE : KUBE_CONFLICT;
 	case 429:
 		return KUBE_THROTTLED;

@@ -94,8 +94,8 @@ static int add_event(struct local_state *l, struct local_watch *w,
 	int r = 0;
 
 	/*
-	 * There is no previous version if the change created the key, or if compaction has
-	 * discarded the version that it replaced.
+	 * There is no previous version if the change created the key. A version that was replaced
+	 * at the compacted revision counts as compacted.
 	 */
 	event.has_prev = w->wants_prev && change->before_revision != 0 &&
 			 change->revision > l->head.compacted;

@@ -212,8 +212,8 @@ static bool apply_end(struct txn_entry *t, const struct txn_log_record *r)
 	struct wire w = wire_reader(r->body);
 	/*
 	 * t->reason is set if an operator has decided. If that was in place of the last agent, the
-	 * agent may have committed, so the abort is certain only in a repeatable transaction that
-	 * has no agent.
+	 * agent may have committed. The coordinator then clears is_repeatable in the abort record,
+	 * so the abort is certain if that flag is still set and there is no agent.
 	 */
 	bool is_certain =
 		t->reason == NULL || (t->description.is_repeatable && t->agent == TXN_NO_BRANCH);
@@ -413,7 +413,10 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	uint8_t room[TXN_LOG_TIME_BYTES + TXN_BRANCHES_MAX + 1]; /* time, answers and flags */
 	struct wire_writer w = wire_writer(room, sizeof(room));
 
-	/* The agent record, if it is the latest. Recovery needs it even after the decision. */
+	/*
+	 * The agent record, if it is the latest record or the transaction has not ended. Recovery
+	 * needs to know the agent even after the decision.
+	 */
 	if (t->agent != TXN_NO_BRANCH && (t->last == TXN_RECORD_AGENT || !t->is_ended))
 		copy(arg, &r);
 

@@ -41,9 +41,7 @@ int sql_wait_for(const struct sql_wait *w, int fd, int events, int *stop)
 			     w->deadline_ms == UINT64_MAX ? -1 : (int)num_min(left_ms, INT32_MAX));
 		if (w->on_wait != NULL)
 			w->on_wait(w->arg, -1);
-		/*
-		 * Record a wake-up or the deadline. A ready socket still wins, for this call only.
-		 */
+		/* After a wake-up or the deadline, a ready socket is returned one last time. */
 		if (ready > 0 && fds[1].revents != 0)
 			*stop = -EINTR;
 		else if (left_ms == 0)
@@ -92,7 +90,7 @@ int sql_wait_connect(const struct sql_wait *w, const struct sql_wait_ops *ops, v
 		/* The address does not respond, so make the library go on to the next one. */
 		(void)shutdown(fd, SHUT_RDWR); /* the library reports any error */
 		events = ops->step(arg, POLLOUT, &fd);
-		if (events < 0) { /* no address may be left, so start again with the first */
+		if (events < 0) { /* if that was the last address, start again with the first */
 			round++;
 			ops->reset(arg);
 			events = ops->step(arg, 0, &fd);

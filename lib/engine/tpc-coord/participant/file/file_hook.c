@@ -380,7 +380,10 @@ static enum txn_answer commit_locked(const struct call_records *records,
 {
 	if (state->is_prepared)
 		return commit_prepared(records, state, err);
-	/* A repeated commit finds out whether the earlier one missed changes without a marker. */
+	/*
+	 * Commit again, because the earlier commit may have missed changes without leaving the
+	 * MIXED marker.
+	 */
 	if (state->is_committed && !state->is_mixed)
 		return commit_prepared(records, state, err);
 	if (state->is_mixed) {

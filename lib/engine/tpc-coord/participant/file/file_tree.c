@@ -39,6 +39,7 @@ int file_tree_each(int dir_fd, file_tree_fn *fn, void *arg)
 {
 	struct directory d = directory_of_fd(file_tree_open(dir_fd, "."));
 
+	/* An error from fn ends the loop, and directory_close returns it. */
 	while (directory_next(&d))
 		d.error = fn(arg, d.fd, d.name);
 	return directory_close(&d);

@@ -149,7 +149,7 @@ static int spawn(struct hook_process *p, struct err *err)
 	arena_release(&arena);
 	if (r == 0)
 		return 0;
-	if (p->has_lock_write_failed) /* set by before_exec in the child */
+	if (p->has_lock_write_failed)
 		return err_wrap(err, err_set_errno(err, r), "cannot write a lock in %s",
 				p->directory);
 	child_explain(p->config.command->items[0], r, err);

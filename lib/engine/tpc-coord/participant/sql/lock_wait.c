@@ -132,7 +132,9 @@ static bool is_sibling(const struct lock_wait *w, uint32_t number, const char *n
 static void describe_branch(struct lock_wait *w, const struct branch_id *id, struct buf *text)
 {
 	const struct blocker *b = &w->blocker;
-	/* A shortened tag has no start time. If it has the full length, its GID may be cut. */
+	/*
+	 * A tag that dialect_tag has shortened has no start time, and may lack the end of the GID.
+	 */
 	bool may_be_cut = id->begun_s == 0 && strlen(b->name) == DIALECT_TAG_BYTES;
 
 	w->is_own_transaction = is_sibling(w, id->number, b->name);
