@@ -52,9 +52,7 @@ void mountinfo_add_path(const struct mountinfo *m, struct buf *path)
 	for (size_t i = 0; i < m->point.len; i++) {
 		const char *at = m->point.data + i;
 
-		/*
-		 * A backslash is followed by three octal digits, whose low bits are their values.
-		 */
+		/* Decode an escape, which is a backslash and three octal digits. */
 		if (at[0] == '\\' && m->point.len - i > 3) {
 			buf_add_char(path,
 				     (char)((at[1] & 3) << 6 | (at[2] & 7) << 3 | (at[3] & 7)));

@@ -115,7 +115,7 @@ int commit_mark_check(const struct commit_mark *mark, uint32_t commit, struct er
 
 	if (!mark->is_set || !is_before(commit, mark->last))
 		return 0;
-	/* A power failure may have undone unsynced commits, unless the host has not rebooted. */
+	/* If the host may have rebooted, a power failure can explain missing unsynced commits. */
 	if (!is_before(commit, mark->synced) &&
 	    (mark->boot == 0 || mark->boot != commit_mark_boot()))
 		return 0;

@@ -78,7 +78,7 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 		fd_release(fd);
 		return r;
 	}
-	/* A file of an impossible size is not a valid segment. */
+	/* A segment needs room for its head, the head's copy, the mark and a record's header. */
 	if (st.st_size < 4 * WAL_HEADER_BYTES || st.st_size > LIMIT_WAL_SEGMENT_BYTES)
 		return 0;
 	replay->segment.size = (uint32_t)st.st_size;

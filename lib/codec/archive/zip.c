@@ -261,7 +261,10 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 			    "the compression method differs between the local "
 			    "header and the central directory");
 	crc = little_endian_read(head.data + LOCAL_CRC_AT, 4);
-	/* The header may lack the CRC: it is then 0, or follows the data in a descriptor. */
+	/*
+	 * With a data descriptor, the header has no CRC. A CRC of 0 is treated as missing too. The
+	 * data itself is always checked against the CRC in the central directory.
+	 */
 	if ((e->flags & HAS_DATA_DESCRIPTOR) == 0 && crc != 0 && crc != e->crc)
 		return fail(z->data, err,
 			    "the CRC-32 differs between the local header and the "

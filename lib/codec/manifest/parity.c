@@ -192,15 +192,12 @@ int parity_read(struct parity_set *set, struct span table, struct err *err)
 	is_valid = wire_error(&w) == 0 && set->block_size >= PARITY_BLOCK_BYTES &&
 		   set->block_size % 2 == 0 && data_count > 0 && parity_count > 0 &&
 		   parity_count <= PARITY_SUMS_MAX;
-	/*
-	 * read_file increments the set's counts. Its last argument says whether it is a parity
-	 * file.
-	 */
+	/* read_file increments the set's counts. */
 	while (is_valid && set->data_count < data_count)
-		is_valid = read_file(set, &w, false);
+		is_valid = read_file(set, &w, /* is_parity */ false);
 	/* Each parity file must have the length that the data files determine. */
 	while (is_valid && set->parity_count < parity_count)
-		is_valid = read_file(set, &w, true) &&
+		is_valid = read_file(set, &w, /* is_parity */ true) &&
 			   set->files[set->data_count + set->parity_count - 1].size ==
 				   parity_length(set);
 	if (!is_valid || wire_done(&w) < 0)

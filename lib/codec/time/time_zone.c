@@ -22,6 +22,7 @@ enum {
 	TYPE_BYTES = 6,
 };
 
+/* About 35,000 years. The limit keeps arithmetic on times after a transition from overflowing. */
 #define TRANSITION_MAX_S (INT64_C(1) << 40)
 
 /* The local time at which daylight saving time starts or ends each year. */

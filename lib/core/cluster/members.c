@@ -125,6 +125,7 @@ static int parse_member(struct cluster_members *out, struct span item, struct er
 	    (slash < address.len && !has_port(span_from(address, slash + 1))))
 		return err_set(err, -EINVAL, "%.*s is not NAME=HOST:PORT, such as a=10.0.0.1:2380",
 			       (int)item.len, item.data);
+	/* An address must still fit after cluster_member_set_url has added the scheme. */
 	if (name.len > CORE_ADDRESS_BYTES_MAX || address.len > CORE_ADDRESS_BYTES_MAX / 2)
 		return err_set(err, -EINVAL, "%.20s... is too long", item.data);
 	m.id = cluster_member_id(name);

@@ -156,7 +156,7 @@ void raft_advance_commit(struct raft *r)
 	uint64_t index = quorum_match(r), epoch;
 
 	assert(r->role == RAFT_LEADER);
-	if (r->role != RAFT_LEADER || index <= r->commit)
+	if (index <= r->commit)
 		return;
 	/*
 	 * An entry that a quorum has stored counts as committed only if it is from the current
