@@ -61,12 +61,16 @@ enum store_result lease_grant(struct lease *l, struct store *s, enum store_owner
 	return result;
 }
 
+/*
+ * Renew the lease, and move its deadline. Return STORE_REFUSED if the lease no longer exists. After
+ * any other failure, the deadline stays, and a retry is scheduled.
+ */
 static enum store_result renew(struct lease *l, struct err *err)
 {
 	uint64_t sent_ms = clock_now_ms(), ttl_s;
 	enum store_result result = store_lease_renew(l->store, l->id, &ttl_s, err);
 
-	if (result == STORE_DONE && ttl_s == 0) {
+	if (result == STORE_DONE && ttl_s == 0) { /* the store does not have the lease */
 		l->deadline_ms = 0;
 		err_set(err, 0, "the lease has expired or was revoked");
 		return STORE_REFUSED;

@@ -105,22 +105,22 @@ struct lock {
 	bool is_watch_over; /* the watch has delivered the awaited event */
 	struct lock_part parts[LOCK_NAMES_MAX];
 	size_t part_count;
-	size_t awaited; /* index of the part that a waiter watches */
+	size_t awaited_part; /* index of the part that a waiter watches */
 	/*
 	 * In LOCK_ENDED or after a failed lock_enter: the store may still have this client's
 	 * entries.
 	 */
 	bool may_have_entries;
 	bool is_reentering; /* lock_reclaim has a new lease, but does not hold the lock yet */
-	struct buf blocker;
+	struct buf blocker; /* the key that a waiter watches; empty: the whole queue */
 	struct buf slot_key; /* empty until lock_acquire_slot has succeeded */
 	struct buf marker_key; /* empty unless this client's marker may exist */
 	struct kv_reply reply;
 	uint64_t revision; /* of the last queue read that found this client's entries */
 	uint64_t queue_revision; /* for the hint in struct store_watch_options */
 	uint64_t read_ms; /* time of the last attempt to read the queues */
-	uint64_t held_ms;
-	size_t needed; /* deletions of entries to wait for before the queue is read again */
+	uint64_t held_since_ms; /* when the lock was first held; 0: never */
+	size_t awaited_deletions; /* of entries, before the queue is read again */
 };
 
 /*

@@ -15,8 +15,16 @@
 
 #include "base/banned.h"
 
+/* The fields of an entry's value, in their stored order. */
 enum {
-	FIELDS = 7
+	FIELD_MODE,
+	FIELD_SLOTS,
+	FIELD_KIND,
+	FIELD_HOST,
+	FIELD_PID,
+	FIELD_SECONDS,
+	FIELD_COMMAND,
+	FIELD_COUNT
 };
 
 bool lock_name_is_valid(const char *name)
@@ -29,7 +37,10 @@ bool lock_name_is_valid(const char *name)
 	return size > 0 && size <= LIMIT_NAME_BYTES;
 }
 
-/* Extract the lock name, and the token of a marker. An entry's ID only makes its key unique. */
+/*
+ * Parse the key of an entry or a marker, and return false if it is malformed. Set the lock's name
+ * and, for a marker, has_failed and the token. An entry's ID only makes its key unique.
+ */
 static bool parse_key(struct span key, struct lock_entry *out)
 {
 	struct span rest = span_from(key, strlen(LOCK_PREFIX));
@@ -42,8 +53,10 @@ static bool parse_key(struct span key, struct lock_entry *out)
 	out->has_failed = span_starts(rest, SPAN_LITERAL(LOCK_MARKER));
 	if (out->has_failed)
 		rest = span_from(rest, strlen(LOCK_MARKER));
-	if (tab == 0 || rest.len != 2 * sizeof(id) || hex_number(rest, &id) < 0)
-		return false;
+	if (tab == 0)
+		return false; /* the name is empty */
+	if (rest.len != 2 * sizeof(id) || hex_number(rest, &id) < 0)
+		return false; /* the rest is not 16 hexadecimal digits */
 	if (out->has_failed)
 		out->token = id;
 	return true;
@@ -51,23 +64,24 @@ static bool parse_key(struct span key, struct lock_entry *out)
 
 bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out)
 {
-	struct span rest = item->value, fields[FIELDS];
+	struct span rest = item->value, fields[FIELD_COUNT];
 	uint64_t mode, kind;
 
 	*out = (struct lock_entry){ .token = item->create_revision, .lease = item->lease };
 	if (!parse_key(item->key, out))
 		return false;
-	for (size_t i = 0; i < FIELDS; i++)
+	for (size_t i = 0; i < FIELD_COUNT; i++)
 		if (!span_cut(&rest, '\t', &fields[i]))
 			return false;
+	/* has_failed is set for a marker. Its holder confirms a failure by writing it again. */
 	out->is_confirmed = out->has_failed && item->version > 1;
-	out->host = fields[3];
-	out->command = fields[6];
-	if (num_parse(fields[0], LOCK_EXCLUSIVE, LOCK_SLOTS, &mode) < 0 ||
-	    num_parse(fields[1], 0, UINT64_MAX, &out->slots) < 0 ||
-	    num_parse(fields[2], LOCK_RUNS, LOCK_STUCK, &kind) < 0 ||
-	    num_parse(fields[4], 0, UINT64_MAX, &out->pid) < 0 ||
-	    num_parse(fields[5], 0, UINT64_MAX, &out->since_s) < 0)
+	out->host = fields[FIELD_HOST];
+	out->command = fields[FIELD_COMMAND];
+	if (num_parse(fields[FIELD_MODE], LOCK_EXCLUSIVE, LOCK_SLOTS, &mode) < 0 ||
+	    num_parse(fields[FIELD_SLOTS], 0, UINT64_MAX, &out->slots) < 0 ||
+	    num_parse(fields[FIELD_KIND], LOCK_RUNS, LOCK_STUCK, &kind) < 0 ||
+	    num_parse(fields[FIELD_PID], 0, UINT64_MAX, &out->pid) < 0 ||
+	    num_parse(fields[FIELD_SECONDS], 0, UINT64_MAX, &out->since_s) < 0)
 		return false;
 	out->mode = (enum lock_mode)mode;
 	out->kind = (enum lock_kind)kind;
@@ -119,6 +133,7 @@ static int by_name_and_token(const void *a, const void *b)
 	return p->has_failed - q->has_failed;
 }
 
+/* Set is_holder in the entries, which are sorted by lock name and then by token. */
 static void find_holders(struct lock_entry *entries, size_t count)
 {
 	struct lock_predecessors before = { { 0 } };
@@ -139,6 +154,7 @@ static size_t drop_running_markers(struct lock_entry *entries, size_t count)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < count; i++) {
+		/* A marker sorts directly after its holder's entry, if that still exists. */
 		bool is_running = entries[i].has_failed && !entries[i].is_confirmed && kept > 0 &&
 				  entries[kept - 1].token == entries[i].token &&
 				  span_equal(entries[kept - 1].name, entries[i].name);

@@ -56,7 +56,7 @@ static void test_lock__rereading_the_queue_keeps_the_acquisition_time(void **sta
 	s = open_store(url);
 	kv_reply_init(&reply);
 	assert_int_equal(lock_enter(&l, s, &options, NULL), STORE_DONE);
-	held_ms = l.held_ms -= 5000;
+	held_ms = l.held_since_ms -= 5000;
 	/* Compact the revisions after its last read, which forces it to reread the queue. */
 	for (int i = 0; i < 3; i++)
 		assert_int_equal(store_run_op(s, put, &reply, NULL), STORE_DONE);
@@ -64,7 +64,7 @@ static void test_lock__rereading_the_queue_keeps_the_acquisition_time(void **sta
 	lock_wait(&l, 0, NULL);
 	assert_int_equal(l.state, LOCK_HELD);
 	assert_int_equal(l.revision, reply.revision);
-	assert_int_equal(l.held_ms, held_ms);
+	assert_int_equal(l.held_since_ms, held_ms);
 	assert_int_equal(lock_leave(&l, NULL), STORE_DONE);
 	kv_reply_release(&reply);
 	store_free(s);
@@ -90,7 +90,7 @@ static void test_lock__a_holder_ignores_a_predecessor_that_reappears(void **stat
 	assert_int_equal(lock_enter(&predecessor, first, &options, NULL), STORE_DONE);
 	assert_int_equal(lock_enter(&holder, second, &options, NULL), STORE_DONE);
 	holder.state = LOCK_HELD;
-	holder.held_ms = predecessor.held_ms - 5000;
+	holder.held_since_ms = predecessor.held_since_ms - 5000;
 	for (int i = 0; i < 3; i++)
 		assert_int_equal(store_run_op(first, put, &reply, NULL), STORE_DONE);
 	assert_int_equal(store_compact(first, reply.revision, NULL), STORE_DONE);
