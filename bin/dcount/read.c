@@ -52,7 +52,7 @@ static enum exit_code run_get(const void *given, struct opt_operands operands, s
 	enum exit_code code = counter_open_store(&c->common.store, name, &s);
 
 	if (code == EXIT_YES)
-		code = counter_read(s, name, 0, counter_now_s(s), &value, &revision);
+		code = counter_read(s, name, /* revision */ 0, counter_now_s(s), &value, &revision);
 	if (code == EXIT_YES)
 		common_print(&c->common, out, span_str(name), value, false);
 	store_free(s);
@@ -87,11 +87,15 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 
 /* --- watch */
 
+/*
+ * Parse the value of --until, such as "ge 10". NULL gives a condition that never holds. Log an
+ * error and return false if the text is malformed.
+ */
 static bool read_condition(const char *text, struct wait_condition *out)
 {
 	static const struct {
 		const char *name;
-		bool less, equal, greater;
+		bool less, equal, greater; /* which comparisons with the number satisfy it */
 	} kinds[] = {
 		{ "eq", false, true, false }, { "ne", true, false, true },
 		{ "lt", true, false, false }, { "le", true, true, false },
@@ -99,7 +103,7 @@ static bool read_condition(const char *text, struct wait_condition *out)
 	};
 	struct span rest = span_str(text == NULL ? "" : text), name;
 
-	*out = (struct wait_condition){ .is_there = text != NULL };
+	*out = (struct wait_condition){ .is_set = text != NULL };
 	if (text == NULL)
 		return true;
 	if (span_word(&rest, &name) && num_parse_signed(span_trim(rest), &out->number) == 0)

@@ -15,7 +15,7 @@
 #include "os/out.h"
 
 struct wait_condition {
-	bool is_there; /* false: never satisfied */
+	bool is_set; /* false: never satisfied */
 	bool less, equal, greater; /* which comparisons with number satisfy it */
 	int64_t number;
 };

@@ -47,6 +47,7 @@ static enum exit_code reserve_block(const struct sequence_options *options, cons
 	struct store *s = NULL;
 	enum exit_code code = counter_open_store(options->store, name, &s);
 
+	/* Add size to the counter. The block ends at the counter's new value. */
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
 	if (code == EXIT_YES && store_recovery_ms(s) > 0)
@@ -82,17 +83,18 @@ static void write_state(struct buf *b, const struct state *state, struct span na
 static const char *read_state(const struct buf *file, struct state *out)
 {
 	struct span rest = buf_span(file), next, last;
-	struct buf again = BUF_INIT(FILE_BYTES);
-	bool is_ours = file->size > LINE_BYTES && span_word(&rest, &next) &&
-		       span_word(&rest, &last) && num_parse_signed(next, &out->next) == 0 &&
-		       num_parse_signed(last, &out->last) == 0;
+	struct buf expected = BUF_INIT(FILE_BYTES);
+	bool is_valid = file->size > LINE_BYTES && span_word(&rest, &next) &&
+			span_word(&rest, &last) && num_parse_signed(next, &out->next) == 0 &&
+			num_parse_signed(last, &out->last) == 0;
 
-	if (is_ours) {
-		write_state(&again, out, span_from(buf_span(file), LINE_BYTES));
-		is_ours = span_equal(buf_span(&again), buf_span(file));
+	/* Verify the checksum and the layout by serializing the state again. */
+	if (is_valid) {
+		write_state(&expected, out, span_from(buf_span(file), LINE_BYTES));
+		is_valid = span_equal(buf_span(&expected), buf_span(file));
 	}
-	buf_release(&again);
-	return is_ours ? file->data + LINE_BYTES : NULL;
+	buf_release(&expected);
+	return is_valid ? file->data + LINE_BYTES : NULL;
 }
 
 /*
@@ -135,11 +137,15 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 	return EXIT_MALFORMED;
 }
 
+/*
+ * Issue the next number of the block in options->file, and reserve a new block if that one is used
+ * up. The file stays locked until the new state is on disk.
+ */
 static enum exit_code next_of_file(const struct sequence_options *options, const char *name,
 				   int64_t *out)
 {
 	int fd = announced_lock_path(options->file, O_RDWR | O_CREAT, 0666), r;
-	struct state state = { .next = 1 };
+	struct state state = { .next = 1, .last = 0 }; /* an empty block, for a new file */
 	struct buf file = BUF_INIT(FILE_BYTES);
 	enum exit_code code;
 	int64_t size;
@@ -157,7 +163,7 @@ static enum exit_code next_of_file(const struct sequence_options *options, const
 		if (state.next < INT64_MAX)
 			state.next++;
 		else
-			state.last--; /* this also leaves the block empty */
+			state.last--; /* next would overflow; this also empties the block */
 		r = save(fd, &file, &state, name);
 		if (r < 0)
 			code = report_file(options->file, r);
