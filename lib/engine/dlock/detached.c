@@ -27,7 +27,7 @@ static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l
 	if (outcome == LOCK_ATTEMPT_FAILED)
 		return store_report(attempt->result, &err);
 	if (outcome != LOCK_ATTEMPT_TTL_TOO_LONG)
-		return EXIT_RETRY;
+		return EXIT_RETRY; /* the lock is busy, halted or was broken */
 	log_error_cause(&err, "cannot acquire %s", attempt->options.name);
 	return EXIT_USAGE;
 }
@@ -50,7 +50,7 @@ static enum exit_code find_holder(struct store *s, const char *name, uint64_t to
 	kv_reply_init(&reply);
 	code = store_report(lock_queue_read(s, name, &reply, &entries, &count, &err), &err);
 	if (code == EXIT_YES)
-		code = EXIT_NO;
+		code = EXIT_NO; /* until the holder is found */
 	for (size_t i = 0; i < count; i++)
 		if (entries[i].token == token && entries[i].is_holder) {
 			out->lease = entries[i].lease;
@@ -117,8 +117,10 @@ enum exit_code detached_release(struct store *s, const char *name, uint64_t toke
 	/* The store also refuses a revocation that was repeated after it had succeeded. */
 	code = find_holder(s, name, token, &holder);
 	if (code == EXIT_YES)
-		return store_report(result, &err);
-	return code == EXIT_NO ? EXIT_YES : EXIT_UNKNOWN;
+		return store_report(result, &err); /* the lock is still held: a real refusal */
+	if (code == EXIT_NO)
+		return EXIT_YES; /* the holder is gone */
+	return EXIT_UNKNOWN;
 }
 
 void detached_abandon(struct store *s, const char *name, uint64_t token)

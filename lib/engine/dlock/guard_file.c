@@ -34,10 +34,13 @@ static void write_line(uint64_t token, char line[static LINE_BYTES + 1])
 		       xxh64(span_of(line, TOKEN_DIGITS), 0));
 }
 
-/* Read the token in the file, or 0 if the file is empty. */
+/*
+ * Read the token in the file, or 0 if the file is empty. Return -EBADMSG for a wrong size or
+ * checksum, and the error of num_parse for a malformed number.
+ */
 static int read_token(int fd, uint64_t *out)
 {
-	char line[LINE_BYTES], whole[LINE_BYTES + 1];
+	char line[LINE_BYTES], expected[LINE_BYTES + 1];
 	int64_t size = fd_read_at(fd, line, sizeof(line), 0);
 	int r;
 
@@ -47,8 +50,9 @@ static int read_token(int fd, uint64_t *out)
 	if (size != LINE_BYTES)
 		return -EBADMSG;
 	r = num_parse(span_of(line, TOKEN_DIGITS), 0, UINT64_MAX, out);
-	write_line(*out, whole);
-	return r == 0 && memcmp(line, whole, LINE_BYTES) != 0 ? -EBADMSG : r;
+	/* Verify the checksum by formatting the line again. */
+	write_line(*out, expected);
+	return r == 0 && memcmp(line, expected, LINE_BYTES) != 0 ? -EBADMSG : r;
 }
 
 static int write_token(int fd, uint64_t token, const char *path, bool is_new)
@@ -63,6 +67,10 @@ static int write_token(int fd, uint64_t token, const char *path, bool is_new)
 	return r == 0 && is_new ? file_sync_parent(path) : r;
 }
 
+/*
+ * Log an error about a guard file, and return the exit status. -EINVAL and -ERANGE come from
+ * parsing the token, and mean a corrupt file like -EBADMSG.
+ */
 static enum exit_code refuse(const char *what, int error)
 {
 	struct err err;
@@ -85,7 +93,7 @@ enum exit_code guard_file_admit(const char *path, uint64_t token, int *lock_fd)
 		return refuse(path, fd);
 	r = read_token(fd, &highest);
 	if (r == 0 && highest == 0)
-		unlink_check_warn_temporary(path);
+		unlink_check_warn_temporary(path); /* the file is new */
 	if (r == 0 && token < highest) {
 		log_error("%s: fencing token %" PRIu64 " is stale: token %" PRIu64
 			  " has already been used",
@@ -93,7 +101,7 @@ enum exit_code guard_file_admit(const char *path, uint64_t token, int *lock_fd)
 		return EXIT_LOST;
 	}
 	if (r == 0 && token > highest)
-		r = write_token(fd, token, path, highest == 0);
+		r = write_token(fd, token, path, /* is_new */ highest == 0);
 	if (r < 0)
 		return refuse(path, r);
 	*lock_fd = fd;

@@ -24,11 +24,18 @@ static uint64_t number_of(const char *variable)
 /* Return whether a holder excludes every client that the wanted lock would. */
 static bool is_sufficient(const struct lock_entry *holder, const struct lock_options *wanted)
 {
-	return holder->mode == LOCK_EXCLUSIVE ||
-	       (holder->mode == wanted->mode &&
-		(holder->mode != LOCK_SLOTS || holder->slots <= wanted->slots));
+	if (holder->mode == LOCK_EXCLUSIVE)
+		return true;
+	if (holder->mode != wanted->mode)
+		return false;
+	return holder->mode != LOCK_SLOTS || holder->slots <= wanted->slots;
 }
 
+/*
+ * Find out whether the enclosing dlock, identified by in->token and lease, holds the lock with this
+ * name. Store the name in in->held or in->missing, and also in in->weaker if the lock is held in a
+ * mode that admits more clients than the wanted one.
+ */
 static void classify(struct inheritance *in, struct store *s, const char *name, uint64_t lease)
 {
 	struct lock_entry *entries = NULL;
@@ -61,8 +68,9 @@ void inheritance_find(const struct locked_run_options *hold, struct inheritance 
 	struct store *s = NULL;
 
 	*out = (struct inheritance){ .wanted = wanted, .token = number_of("DLOCK_TOKEN") };
-	if (out->token == 0 || lease == 0 ||
-	    store_open_options(&s, hold->store, hold->standard, NULL) < 0)
+	if (out->token == 0 || lease == 0)
+		return; /* there is no enclosing dlock */
+	if (store_open_options(&s, hold->store, hold->standard, NULL) < 0)
 		return; /* the attempt to acquire the lock reports store errors */
 	if (hold->wait_ms != UINT64_MAX)
 		store_set_wait(s, hold->wait_ms);

@@ -63,8 +63,10 @@ static void note_if_stuck(struct break_context *b, const struct lock_entry *entr
 }
 
 /*
- * Copy the oldest holder whose token is in [first, *last] into b, and lower *last to the newest
- * such token. b->token is 0 if there is no such holder.
+ * Choose the next holder to break: the oldest one whose token is in [first, *last]. Copy it into b,
+ * with the key and value that ask it to release the lock. b->token is 0 if there is none.
+ *
+ * *last is lowered to the newest holder in the range, so that later calls ignore successors.
  */
 static enum exit_code find_holder(struct break_context *b, const char *name, uint64_t first,
 				  uint64_t *last)
@@ -82,12 +84,15 @@ static enum exit_code find_holder(struct break_context *b, const char *name, uin
 			continue;
 		*last = entries[i].token;
 		if (b->token != 0)
-			continue;
+			continue; /* the oldest holder has been chosen */
 		b->token = entries[i].token;
 		b->lease = entries[i].lease;
 		b->kind = entries[i].kind;
 		note_if_stuck(b, &entries[i]);
-		/* A later break must still see that an expiry does not end this holder. */
+		/*
+		 * The request is the entry with the kind LOCK_BROKEN. A holder with --keep-running
+		 * keeps its kind, because a later break must see that an expiry does not end it.
+		 */
 		if (entries[i].kind != LOCK_OUTLASTS)
 			entries[i].kind = LOCK_BROKEN;
 		buf_reset(&b->key);
@@ -111,7 +116,9 @@ static enum store_result notify_holder(struct break_context *b)
 
 	if (b->kind == LOCK_KEPT)
 		return store_lease_revoke(b->store, b->lease, &b->err);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 2, 1, 0 } });
+	/* Rewrite the holder's entry, if it is unchanged since the read and still exists. */
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
+					      .txn = { .compare_count = 2, .success_count = 1 } });
 	kv_program_add_compare(
 		&p,
 		store_not_written_after((struct kv_keys){ .key = buf_span(&b->key) }, b->revision));
@@ -129,6 +136,7 @@ static enum store_result notify_holder(struct break_context *b)
 	return result;
 }
 
+/* Set b->expiry_ms to a time before which the holder's lease cannot expire. */
 static enum store_result read_expiry(struct break_context *b)
 {
 	uint64_t start_ms = clock_now_ms(), ttl_s, left_s = 0;
@@ -162,7 +170,11 @@ static enum store_result check_idle_watch(struct break_context *b, bool *is_gone
 	return STORE_DONE;
 }
 
-/* Wait until the holder's key is deleted or says that the holder is stuck. */
+/*
+ * Wait until the holder's key is deleted, or says that the holder cannot terminate its command
+ * (LOCK_STUCK). For a holder with --keep-running (LOCK_OUTLASTS), also keep b->expiry_ms current,
+ * so that the caller can tell a release from an expiry.
+ */
 static enum store_result watch_for_end(struct break_context *b)
 {
 	struct store_watch_options watched = { .keys.key = buf_span(&b->key),
@@ -183,6 +195,7 @@ static enum store_result watch_for_end(struct break_context *b)
 			if (!is_gone && lock_entry_parse(&events.items[i].item, &entry))
 				note_if_stuck(b, &entry);
 		}
+		/* The watch was idle for idle_ms, so ask the store directly. */
 		if (result == STORE_DONE && events.count == 0)
 			result = check_idle_watch(b, &is_gone);
 		if (result == STORE_DONE && events.count == 0 && b->kind == LOCK_OUTLASTS)
@@ -193,21 +206,24 @@ static enum store_result watch_for_end(struct break_context *b)
 }
 
 /*
- * Wait like watch_for_end, but read the key if its history has been discarded, which a busy
- * Kubernetes store does within seconds. A missing key proves the holder's end only in a store that
- * would be in a recovery period if it had lost the key.
+ * Wait like watch_for_end. If the store refuses the watch because the history has been discarded,
+ * which a busy Kubernetes store does within seconds, read the holder's key and watch from there.
  */
 static enum store_result wait_for_end(struct break_context *b)
 {
-	struct kv_op look = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&b->key) };
+	struct kv_op get_holder = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&b->key) };
 
 	for (;;) {
 		enum store_result result = watch_for_end(b);
 		struct lock_entry entry;
 
+		/*
+		 * A missing key proves the holder's end only in a store with a failover wait, which
+		 * would be in a recovery period if it had lost the key.
+		 */
 		if (result != STORE_REFUSED || !store_has_failover_wait(b->store))
 			return result;
-		result = store_run_op(b->store, look, &b->reply, &b->err);
+		result = store_run_op(b->store, get_holder, &b->reply, &b->err);
 		if (result != STORE_DONE)
 			return result;
 		if (b->reply.item_count == 0)
@@ -221,8 +237,9 @@ static enum store_result wait_for_end(struct break_context *b)
 }
 
 /*
- * Break the holder in b. The end of a holder that outlasts its lease is certain only if its key is
- * deleted before that lease can have expired.
+ * Ask the holder in b to release the lock, and wait for its end. A holder with --keep-running
+ * (LOCK_OUTLASTS) continues after its lease has expired, so its end is certain only if its key is
+ * deleted before that lease can have expired. Otherwise the result is STORE_UNKNOWN.
  */
 static enum store_result break_holder(struct break_context *b)
 {
@@ -240,13 +257,19 @@ static enum store_result break_holder(struct break_context *b)
 	/* Any other refusal means that the holder has just released the lock. */
 	if (result == STORE_DONE || result == STORE_REFUSED)
 		result = wait_for_end(b);
-	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS || clock_now_ms() < b->expiry_ms)
+	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS)
 		return result;
+	if (clock_now_ms() < b->expiry_ms)
+		return result; /* the lease cannot have expired, so the holder has released it */
 	err_set(&b->err, 0, "it has --keep-running, and its lock may merely have expired");
 	return STORE_UNKNOWN;
 }
 
-/* Break the holder with this token, or all current holders if it is 0, but never a successor. */
+/*
+ * Break the holder with this token, or all current holders if it is 0, but never a successor.
+ * Return EXIT_NO if there is no such holder, and EXIT_DENIED if one is stuck, which means that it
+ * is not permitted to terminate its command.
+ */
 static enum exit_code break_all(struct break_context *b, const char *name, uint64_t token)
 {
 	uint64_t last = token == 0 ? UINT64_MAX : token;
@@ -258,14 +281,15 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	while (code == EXIT_YES && b->token != 0) {
 		enum store_result result = b->kind == LOCK_STUCK ? STORE_DONE : break_holder(b);
 
+		/* The holder was stuck already, or break_holder has just found it so. */
 		if (b->kind == LOCK_STUCK) {
 			log_error_hint(LOG_TEXT("cannot break %s: %s", name, b->err.text),
 				       "kill those processes as root");
 			is_any_stuck = true;
-			token = b->token + 1;
+			token = b->token + 1; /* it stays in the queue, so search after it */
 		}
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
-			result = STORE_UNKNOWN;
+			result = STORE_UNKNOWN; /* the request may have reached the holder */
 			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",
 				 name);
 		}
@@ -277,7 +301,10 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	return is_any_stuck ? EXIT_DENIED : code;
 }
 
-/* The key contains the token, so a late copy of this deletion cannot clear another failure. */
+/*
+ * Delete the marker that records the failure of the holder with this token. The key contains the
+ * token, so a late copy of this deletion cannot clear another failure.
+ */
 static enum exit_code clear_failure(struct break_context *b, const char *name, uint64_t token)
 {
 	struct kv_op op = { .type = KV_OP_DELETE };
@@ -297,17 +324,20 @@ static enum exit_code clear_failure(struct break_context *b, const char *name, u
  */
 static enum exit_code break_and_clear(struct break_context *b, const char *name, uint64_t token)
 {
-	struct lock_entry *before = NULL;
+	struct lock_entry *entries_before = NULL;
 	size_t count = 0;
 	enum exit_code code = store_report(
-		lock_queue_read(b->store, name, &b->reply, &before, &count, &b->err), &b->err);
+		lock_queue_read(b->store, name, &b->reply, &entries_before, &count, &b->err),
+		&b->err);
 
 	if (code == EXIT_YES)
 		code = break_all(b, name, token);
+	/* EXIT_NO means that no holder was found. Clearing a failure turns it into EXIT_YES. */
 	for (size_t i = 0; i < count && (code == EXIT_YES || code == EXIT_NO); i++)
-		if (before[i].has_failed && (token == 0 || before[i].token == token))
-			code = clear_failure(b, name, before[i].token);
-	mem_free(before);
+		if (entries_before[i].has_failed &&
+		    (token == 0 || entries_before[i].token == token))
+			code = clear_failure(b, name, entries_before[i].token);
+	mem_free(entries_before);
 	return code == EXIT_NO ? store_report_no_holder(b->store) : code;
 }
 
