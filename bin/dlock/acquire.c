@@ -50,6 +50,9 @@ static const struct opt plain_options[] = {
 	{ .name = NULL },
 };
 
+/*
+ * Run `dlock acquire`: take a lock that stays held after this process exits, and print its token.
+ */
 static enum exit_code acquire(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct acquire_config *c = given;
@@ -61,6 +64,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.is_ttl_default = true,
 					.is_quiet = c->is_quiet,
 					.is_try = c->is_try };
+	/* WAITER_TTL_S applies while this process waits, and kept_s (--ttl) after it has exited. */
 	struct lock_attempt attempt = { .options = options,
 					.wait_ms = c->is_try ? 0 : c->wait_ms,
 					.kept_s = c->ttl_ms == 0 ? DEFAULT_TTL_S
@@ -78,6 +82,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	if (code == EXIT_YES)
 		code = detached_acquire(&attempt, &token);
 	if (code == EXIT_YES) {
+		/* A closed pipe must cause a write error, and not kill this process. */
 		(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 		(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", token);
 		out_add(out, span_str(text));

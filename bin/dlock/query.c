@@ -33,9 +33,16 @@ static const struct opt check_options[] = {
 	{ .name = NULL },
 };
 
+static const char *state_name(const struct lock_entry *entry)
+{
+	if (entry->has_failed)
+		return "failed";
+	return entry->is_holder ? "holds" : "waits";
+}
+
 static void print(const struct query_config *c, const struct lock_entry *entry, struct out *out)
 {
-	const char *state = entry->has_failed ? "failed" : entry->is_holder ? "holds" : "waits";
+	const char *state = state_name(entry);
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
@@ -63,7 +70,11 @@ static bool matches(const struct query *q, const struct lock_entry *entry)
 	return !q->omits_waiters || entry->is_holder || entry->has_failed;
 }
 
-/* Print the matching entries, unless out is NULL. Return EXIT_NO if none match. */
+/*
+ * Read the entries of the lock q->name, or of all locks if that is NULL, and print those that match
+ * the query, unless out is NULL. Return EXIT_NO if none match. A query with a token is that of
+ * `dlock check`, which also requires the holder's lease to be valid.
+ */
 static enum exit_code run_query(const struct query_config *c, const struct query *q,
 				struct out *out)
 {
@@ -86,16 +97,20 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 		result = lock_queue_read(s, q->name, &reply, &entries, &count, &err);
 	code = store_report(result, &err);
 	if (code == EXIT_YES)
-		code = EXIT_NO;
+		code = EXIT_NO; /* until an entry matches */
 	for (size_t i = 0; i < count; i++) {
 		if (!matches(q, &entries[i]))
 			continue;
-		code = q->token == 0 ? EXIT_YES
-				     : detached_confirm_lease(s, entries[i].lease, false);
+		code = q->token == 0
+			       ? EXIT_YES
+			       : detached_confirm_lease(s, entries[i].lease, /* renews */ false);
 		if (out != NULL)
 			print(c, &entries[i], out);
 	}
-	/* A holder that the store has forgotten has lost its lock, so check needs no exception. */
+	/*
+	 * A recovering store may have forgotten a holder, so it cannot say that a lock is free. For
+	 * `dlock check`, the answer is still no: a forgotten holder has lost its lock.
+	 */
 	if (code == EXIT_NO && q->token == 0)
 		code = store_report_no_holder(s);
 	mem_free(entries);

@@ -111,7 +111,11 @@ static void write_status(const struct run_config *c, const char *name, const cha
 		log_warning("cannot write to --status-fd");
 }
 
-/* Run the command in place of this process, if the enclosing dlock holds all the locks. */
+/*
+ * Run the command in place of this process, for --reentrant, when an enclosing dlock holds at least
+ * one of the locks. Refuse if it lacks another one, or holds one in a weaker mode. This returns
+ * only after a failure.
+ */
 static enum exit_code run_inherited(const struct run_config *c,
 				    const struct locked_run_options *hold,
 				    const struct inheritance *in)
@@ -168,6 +172,10 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	}
 }
 
+/*
+ * Run the command under the lock, or under that of an enclosing dlock with --reentrant. Then report
+ * the outcome, run any --on-lost hook, and return the exit status.
+ */
 static enum exit_code run_locked(const struct run_config *c, const struct locked_run_options *hold)
 {
 	const char *name = hold->lock.name;
@@ -192,6 +200,7 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	if (result.end == LOCKED_RUN_BUSY)
 		code = (enum exit_code)c->busy_code;
 	write_status(c, name, end_names[result.end], &result, code);
+	/* A token of 0 means that the lock was lost before the command started. */
 	if (result.end == LOCKED_RUN_LOST && result.token != 0 && c->on_lost != NULL)
 		run_on_lost(c->on_lost, name, result.token);
 	return code;
@@ -214,11 +223,13 @@ static bool check_texts(const struct run_config *c)
 static bool has_command(const struct run_config *c, struct opt_operands operands)
 {
 	const char *name = operands.items[0];
+	bool has_option = c->command != NULL, has_operands = operands.count > 1;
+	/* A number without a command is how flock(1) is told to lock a descriptor. */
 	bool is_number = name[0] != '\0' && name[strspn(name, "0123456789")] == '\0';
 
-	if ((c->command != NULL) != (operands.count > 1))
+	if (has_option != has_operands)
 		return true;
-	if (c->command != NULL)
+	if (has_option)
 		log_error("%s: cannot run both --command and %s", name,
 			  shell_redact_program(operands.items[1]).text);
 	else if (is_number)
@@ -236,6 +247,7 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 	return false;
 }
 
+/* Run `dlock run`: check the arguments, and run the command under the lock that they describe. */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
