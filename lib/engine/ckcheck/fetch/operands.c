@@ -26,27 +26,33 @@ static enum exit_code refuse(const char *why, const char *hint)
 
 enum exit_code operands_check(const struct fetch_config *config, struct opt_operands operands)
 {
-	const char *const single = "for one file: ckcheck fetch --expect DIGEST [-o FILE] URL";
+	const char *const single_file_hint =
+		"for one file: ckcheck fetch --expect DIGEST [-o FILE] URL";
 
 	if (config->expected == NULL && config->output != NULL)
 		return refuse("-o requires --expect", "for a manifest, use -C DIR");
+	if (config->expected == NULL && operands.count < 2)
+		return refuse("fetch requires a MANIFEST and a SOURCE", single_file_hint);
 	if (config->expected == NULL)
-		return operands.count < 2 ? refuse("fetch requires a MANIFEST and a SOURCE", single)
-					  : EXIT_YES;
+		return EXIT_YES;
+	/* The remaining checks are for --expect. */
 	if (config->output != NULL && strcmp(config->output, "-") == 0)
 		return refuse("fetch cannot write to standard output",
 			      "to verify a stream, use ckcheck pipe");
 	for (size_t i = 0; i < operands.count; i++)
 		if (!download_is_url(operands.items[i]))
 			return refuse("with --expect, every operand must be an HTTP(S) URL",
-				      single);
+				      single_file_hint);
 	return EXIT_YES;
 }
 
-/* Mirrors are not trusted, so one must not get the headers that are meant for another. */
+/*
+ * Check that the URLs suit --header-file: they must have one origin, and no credentials of their
+ * own. Mirrors are not trusted, so one must not get the headers that are meant for another.
+ */
 static enum exit_code check_one_origin(struct opt_operands operands)
 {
-	struct url first = { .scheme = URL_NO_SCHEME }, url;
+	struct url previous = { .scheme = URL_NO_SCHEME }, url;
 
 	for (size_t i = 0; i < operands.count; i++) {
 		if (url_parse(span_str(operands.items[i]), &url) != NULL)
@@ -54,12 +60,12 @@ static enum exit_code check_one_origin(struct opt_operands operands)
 		if (url.user.data != NULL)
 			return refuse("with --header-file, a URL cannot have a user or a password",
 				      "");
-		if (first.scheme != URL_NO_SCHEME && !url_has_same_origin(&first, &url))
+		if (previous.scheme != URL_NO_SCHEME && !url_has_same_origin(&previous, &url))
 			return refuse("with --header-file, all URLs must have one origin",
 				      "run fetch once for each scheme, host and port");
-		first = url;
+		previous = url;
 	}
-	if (first.scheme == URL_HTTP)
+	if (previous.scheme == URL_HTTP)
 		log_warning("the headers of --header-file are not encrypted over http://");
 	return EXIT_YES;
 }
@@ -93,6 +99,10 @@ enum exit_code operands_read_headers(const struct fetch_config *config,
 	return r == 0 ? EXIT_YES : exit_from_errno(r);
 }
 
+/*
+ * Store the local name of the file of --expect in `name`: the last component of `output` (-o), or
+ * else that of the URL. Log an error and return EXIT_USAGE if it is not acceptable.
+ */
 static enum exit_code choose_name(const char *output, const char *url, struct buf *name)
 {
 	if (output == NULL)
