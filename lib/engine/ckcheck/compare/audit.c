@@ -49,47 +49,58 @@ struct tree_audit {
 	enum exit_code code;
 };
 
-/* Note a verified entry. Return true to defer its verdict, as a missing file may have moved. */
+/*
+ * Note the name of a manifest entry that has been checked. If its file is missing, also remember
+ * its digest, and return true to defer its verdict, because the file may have moved.
+ */
 static bool on_entry(void *context, const struct hash_job *job)
 {
 	struct tree_audit *a = context;
 	uint32_t algs = job->algs | job->algs_fallback;
-	uint64_t *number;
+	uint64_t *missing_number;
 
 	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
 	if (job->verdict != HASH_MISSING)
 		return false;
-	number = map_find(&a->listed, path_strip_dot(job->path));
-	if (*number == 0) {
+	/* The map holds the file's index in a->missing plus 1, or 0 if it is not there yet. */
+	missing_number = map_find(&a->listed, path_strip_dot(job->path));
+	if (*missing_number == 0) {
 		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
 				      sizeof(*a->missing));
 		a->missing[a->missing_count++] =
 			(struct missing_file){ .path = mem_copy(job->path, strlen(job->path)) };
-		*number = a->missing_count;
+		*missing_number = a->missing_count;
 	}
 	if (algs == 0)
 		return true; /* a link has no digest, and a simple checksum is too weak */
 	a->algs |= algs;
+	/* The algorithms in algs have one digest size, so take that of the first. */
 	move_detect_add(
 		&a->moves,
 		span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
-		*number - 1);
+		*missing_number - 1);
 	return true;
 }
 
+/*
+ * Add a file that the walk has found to a->new_files, unless the manifest lists it. Always return
+ * true, to continue the walk.
+ */
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct tree_audit *a = context;
 
+	/* The manifest may spell the directory's path in any of several ways. */
 	for (size_t i = 0; i < a->directory.count; i++) {
 		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL) {
 			a->has_found_listed = true;
 			return true;
 		}
 	}
-	if (sidecars_has(&a->sidecars, st) ||
-	    !map_add(&a->listed, path_strip_dot(path), 0)) /* directories may overlap */
-		return true;
+	if (sidecars_has(&a->sidecars, st))
+		return true; /* the manifest, or one of ckcheck's own files */
+	if (!map_add(&a->listed, path_strip_dot(path), 0))
+		return true; /* already found, because the directories overlap */
 	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
 	a->new_files[a->new_count++] = mem_copy(path, strlen(path));
 	a->new_bytes += (uint64_t)st->st_size;
@@ -102,7 +113,8 @@ static void on_digest(void *context, void *arg)
 	struct tree_audit *a = context;
 	const struct hash_job *job = arg;
 	char **path = &a->new_files[a->next++];
-	int64_t id = job->verdict == HASH_DONE ? move_detect_pop(&a->moves, job) : MOVE_DETECT_NONE;
+	int64_t missing_index =
+		job->verdict == HASH_DONE ? move_detect_pop(&a->moves, job) : MOVE_DETECT_NONE;
 
 	if (job->is_refused)
 		return; /* a link has no digest, and remains new */
@@ -110,15 +122,16 @@ static void on_digest(void *context, void *arg)
 		log_error_cause(&job->err, "%s", job->path);
 		a->code = exit_worse(a->code, EXIT_IO);
 	}
-	if (id == MOVE_DETECT_NONE)
+	if (missing_index == MOVE_DETECT_NONE)
 		return;
-	a->missing[id].has_moved = true;
+	a->missing[missing_index].has_moved = true;
 	a->moved++;
-	verify_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
+	verify_write_row(a->config, a->out, "MOVED", *path, a->missing[missing_index].path);
 	mem_free(*path);
-	*path = NULL;
+	*path = NULL; /* it is no longer reported as new */
 }
 
+/* Hash the new files, and report those that have the digest of a missing file as moved. */
 static void find_moved(struct tree_audit *a)
 {
 	struct hash_pool_config config = { .jobs = a->config->jobs,
@@ -133,7 +146,7 @@ static void find_moved(struct tree_audit *a)
 	struct err err;
 
 	if (a->algs == 0 || a->new_count == 0)
-		return;
+		return; /* no missing file has a digest, or no file is new */
 	if (hash_probe(a->algs, &err) < 0) {
 		log_error_cause(
 			&err, "cannot detect moved files, so they are reported as MISSING and NEW");
@@ -151,6 +164,7 @@ static void find_moved(struct tree_audit *a)
 	hash_pool_close(hash_pool);
 }
 
+/* Collect the unlisted files of the directories, or of "." if there are none. */
 static void walk_directories(struct tree_audit *a, struct opt_operands directories)
 {
 	struct walk_config config = { .tree = a->config->tree,
@@ -193,7 +207,10 @@ static void report_remaining(struct tree_audit *a, const char *manifest)
 			  (unsigned long long)new_files);
 }
 
-/* The user may have meant the directory as a copy, but the listed files were read elsewhere. */
+/*
+ * Fail because the directories contain none of the listed files. The user may have meant a
+ * directory as a copy to verify, but the listed files were read elsewhere.
+ */
 static void report_unrelated(struct tree_audit *a, struct opt_operands directories)
 {
 	const char *first = directories.count == 0 ? "." : directories.items[0];
@@ -235,6 +252,7 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 	struct subtree tree;
 	char *label;
 
+	/* Files are opened only within `tree`: the base directory and, without -C, the operands. */
 	if (!chdir_enter(&visit, confined.directory, via))
 		return EXIT_NO_INPUT;
 	subtree_init(&tree, SUBTREE_NO_LINKS);
@@ -244,6 +262,7 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
 	chdir_leave(&visit);
 	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;
+	/* Verify the listed files. on_entry collects their names, and the missing ones. */
 	map_init(&a.listed, 0);
 	move_detect_init(&a.moves);
 	sidecars_add_manifest(&a.sidecars, operands.items[0]);
@@ -259,6 +278,7 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 			chdir_leave(&visit);
 		}
 		report_remaining(&a, label);
+		/* The listed files all exist, but none of them is in the searched directories. */
 		if (!a.has_found_listed && a.missing_count == 0 && a.code != EXIT_IO)
 			report_unrelated(&a, directories);
 	}

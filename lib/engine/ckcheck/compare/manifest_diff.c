@@ -78,6 +78,7 @@ static struct span bytes_of(const struct listed_digest *digest)
 	return span_of(digest->bytes, digest->size);
 }
 
+/* Return the file with this name, and add it to the table if it is new. */
 static struct listed_file *find_or_add(struct diff *d, struct span name)
 {
 	uint32_t *number;
@@ -85,6 +86,7 @@ static struct listed_file *find_or_add(struct diff *d, struct span name)
 	/* The manifests usually have the same order, which saves a cache miss in the index. */
 	if (d->next < d->count && span_equal(name_at(d->files, d->next), name))
 		return &d->files[d->next++];
+	/* The index holds the file's position plus 1, or 0 for a new name. */
 	number = name_index_add(&d->names, name_at, d->files, name);
 	if (*number == 0) {
 		assert(d->count < UINT32_MAX);
@@ -96,6 +98,10 @@ static struct listed_file *find_or_add(struct diff *d, struct span name)
 	return &d->files[*number - 1];
 }
 
+/*
+ * Add a manifest entry's digest, or its link target, to the current side of its file. e is NULL for
+ * a record that is not an entry.
+ */
 static void on_record(void *context, struct span record, const struct manifest_entry *e)
 {
 	struct diff *d = context;
@@ -115,8 +121,9 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	memcpy(digest->bytes, bytes.data, bytes.len);
 	file->digests[d->side] = digest;
 	if (e->target.len > 0)
-		return;
+		return; /* a symbolic link has no algorithm */
 	digest->algs = e->algs | e->algs_fallback | manifest_guess_algs(e->style, e->digest_size);
+	/* A simple checksum (no algorithm) or a multipart digest cannot be compared. */
 	d->has_unsupported |= e->algs == 0 || e->part_count > 0;
 	d->algs[d->side] |= digest->algs;
 }
@@ -133,17 +140,25 @@ static enum exit_code load(struct diff *d, const struct verify_config *config, c
 	return EXIT_MALFORMED;
 }
 
-/* Return bit 0 if the lines list a file, and bit 1 if they list a symbolic link. */
+enum {
+	TYPE_FILE = 1,
+	TYPE_SYMLINK = 2
+};
+
+/* Return the bit set of the types that these lines list. */
 static unsigned types_of(const struct listed_digest *digest)
 {
 	unsigned types = 0;
 
 	for (; digest != NULL; digest = digest->next)
-		types |= digest->algs == ALG_SYMLINK ? 2 : 1;
+		types |= digest->algs == ALG_SYMLINK ? TYPE_SYMLINK : TYPE_FILE;
 	return types;
 }
 
-/* A file is unchanged only if all its digests that can be compared are equal. */
+/*
+ * Compare the two sides of a file. It is unchanged (VERDICT_NONE) only if all digests that share an
+ * algorithm are equal, and incomparable if no two share one.
+ */
 static enum verdict judge(const struct listed_file *file)
 {
 	const struct listed_digest *old = file->digests[SIDE_OLD], *new = file->digests[SIDE_NEW];
@@ -151,7 +166,7 @@ static enum verdict judge(const struct listed_file *file)
 
 	if (old == NULL || new == NULL)
 		return old == NULL ? VERDICT_NEW : VERDICT_MISSING;
-	if (types_of(old) != types_of(new))
+	if (types_of(old) != types_of(new)) /* a file has become a link, or the reverse */
 		return VERDICT_CHANGED;
 	for (; old != NULL; old = old->next)
 		for (new = file->digests[SIDE_NEW]; new != NULL; new = new->next) {
@@ -164,17 +179,22 @@ static enum verdict judge(const struct listed_file *file)
 	return verdict;
 }
 
+/* Return whether two manifests share an algorithm, or one has none because it lists only links. */
+static bool are_algorithms_compatible(uint32_t old, uint32_t new)
+{
+	return (old & new) != 0 || old == 0 || new == 0;
+}
+
 /* Give each file its verdict. Return false, after logging, if the algorithms prevent that. */
 static bool judge_files(struct diff *d, struct opt_operands manifests)
 {
-	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW]; /* 0: only links */
+	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW];
 
 	for (size_t i = 0; i < d->count; i++) {
 		struct listed_file *file = &d->files[i];
 
 		file->verdict = judge(file);
-		if (file->verdict != VERDICT_INCOMPARABLE &&
-		    ((old & new) != 0 || old == 0 || new == 0))
+		if (file->verdict != VERDICT_INCOMPARABLE && are_algorithms_compatible(old, new))
 			continue;
 		log_error_hint(LOG_TEXT("cannot compare %s with %s: they use different algorithms",
 					manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]),
@@ -184,18 +204,26 @@ static bool judge_files(struct diff *d, struct opt_operands manifests)
 	return true;
 }
 
+/*
+ * Mark each new file that has the digest of a missing file as moved. The missing file then gets no
+ * row of its own.
+ */
 static void find_moved(struct diff *d)
 {
 	const struct listed_digest *digest;
 	struct move_detect moves;
 
 	move_detect_init(&moves);
-	/* The last file added is matched first, so identical files are paired in their order. */
+	/*
+	 * Index the digests of the missing files. Go backwards, because the last file added is
+	 * matched first, and identical files should be paired in their order.
+	 */
 	for (size_t i = d->count; i-- > 0;)
 		for (digest = d->files[i].digests[SIDE_OLD];
 		     d->files[i].verdict == VERDICT_MISSING && digest != NULL;
 		     digest = digest->next)
 			move_detect_add(&moves, bytes_of(digest), i);
+	/* Look up the digests of each new file, until one matches. */
 	for (size_t i = 0; i < d->count; i++) {
 		struct listed_file *file = &d->files[i];
 
@@ -213,6 +241,10 @@ static void find_moved(struct diff *d)
 	move_detect_release(&moves);
 }
 
+/*
+ * Write a row for each file that differs or is unreadable, grouped by verdict, and log a summary.
+ * Return EXIT_NO if any file differs.
+ */
 static enum exit_code report(const struct diff *d, const struct verify_config *config,
 			     struct opt_operands manifests, struct out *out)
 {
@@ -302,6 +334,7 @@ enum exit_code manifest_diff_directories(const struct verify_config *config,
 		find_moved(&d);
 		code = report(&d, config, operands, out);
 	}
+	/* An unreadable file or directory overrides the result of the comparison. */
 	if (!is_complete[SIDE_OLD] || !is_complete[SIDE_NEW])
 		code = EXIT_IO;
 	else if (d.count == 0)
