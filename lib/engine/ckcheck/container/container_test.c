@@ -49,7 +49,7 @@ static const char *const verdict_names[VERDICTS] = { "OK",      "FAILED",     "T
 
 struct test_job {
 	char *path;
-	bool is_walked;
+	bool is_from_directory;
 	enum verdict verdict; /* result, together with err */
 	struct err err;
 };
@@ -101,9 +101,12 @@ static enum verdict verdict_of(int r, uint64_t trailing, struct err *err)
 			      (unsigned long long)trailing);
 		return TRAILING;
 	}
-	return r == -EBADMSG ? FAILED : r == -ENOTSUP ? UNKNOWN : UNREADABLE;
+	if (r == -EBADMSG)
+		return FAILED;
+	return r == -ENOTSUP ? UNKNOWN : UNREADABLE;
 }
 
+/* Identify the type of an open input, verify its embedded checksums, and return the verdict. */
 static enum verdict test_input(struct test_job *job, struct worker *w, struct test_source *input)
 {
 	const struct byte_reader_source source = { .load = read_input,
@@ -118,20 +121,26 @@ static enum verdict test_input(struct test_job *job, struct worker *w, struct te
 		byte_reader_open(&w->reader, &source, CONTAINER_ROOM_BYTES);
 	}
 	byte_reader_reset(&w->reader, &source);
+	/*
+	 * The first four bytes identify the type. Text can look like a zlib stream, so that type is
+	 * guessed only for a file that the user has named.
+	 */
 	kind = container_kind(span_str(job->path), byte_reader_peek(&w->reader, 4),
-			      !job->is_walked);
+			      !job->is_from_directory);
 	if (w->reader.error < 0)
 		r = err_set_errno(&job->err, w->reader.error);
 	else
 		r = container_test(kind, &w->reader, w->inflater, &trailing, &job->err);
-	if (kind == CONTAINER_OTHER && job->is_walked && r == -ENOTSUP)
+	/* A file of an unknown type is no error if it was merely found in a directory. */
+	if (kind == CONTAINER_OTHER && job->is_from_directory && r == -ENOTSUP)
 		return SKIPPED;
 	return verdict_of(r, trailing, &job->err);
 }
 
+/* Open the file of a job, test it, and return the verdict. job->err explains any failure. */
 static enum verdict test_file(struct test *t, struct test_job *job, struct worker *w)
 {
-	bool is_stdin = strcmp(job->path, "-") == 0 && !job->is_walked;
+	bool is_stdin = strcmp(job->path, "-") == 0 && !job->is_from_directory;
 
 	struct test_source input = { .size = UINT64_MAX,
 				     .path = job->path,
@@ -140,16 +149,24 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 	struct stat before, after;
 	int fd;
 
-	if (!is_stdin && !job->is_walked && file_refuse_named_pipe(job->path, &job->err) < 0)
+	if (!is_stdin && !job->is_from_directory &&
+	    file_refuse_named_pipe(job->path, &job->err) < 0)
 		return UNREADABLE;
-	fd = is_stdin         ? STDIN_FILENO
-	     : job->is_walked ? subtree_open_regular(&t->tree, job->path, NULL)
-			      : subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY);
+	if (is_stdin)
+		fd = STDIN_FILENO;
+	else if (job->is_from_directory)
+		fd = subtree_open_regular(&t->tree, job->path, NULL);
+	else
+		fd = subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY);
 	input.fd = fd;
 	if (fd < 0 || fstat(fd, &before) < 0) {
 		(void)subtree_explain(&job->err, fd < 0 ? fd : -errno);
 		return UNREADABLE;
 	}
+	/*
+	 * A regular file is read by offset, unless it is standard input and already partly
+	 * consumed. Any other input is a stream, whose size stays UINT64_MAX.
+	 */
 	if (S_ISREG(before.st_mode) && (!is_stdin || lseek(fd, 0, SEEK_CUR) == 0)) {
 		input.size = (uint64_t)before.st_size;
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
@@ -196,6 +213,7 @@ static enum exit_code exit_code_of(enum verdict verdict)
 	return EXIT_INTERNAL;
 }
 
+/* Count and print the result of a job. Results arrive in the order of the files. */
 static void done(void *context, void *arg)
 {
 	struct test *t = context;
@@ -225,12 +243,12 @@ static void flush(void *context)
 
 /* --- Selecting files. */
 
-static void submit(struct test *t, const char *path, bool is_walked)
+static void submit(struct test *t, const char *path, bool is_from_directory)
 {
 	struct test_job *job = thread_pool_job(t->pool);
 
 	job->path = mem_copy(path, strlen(path));
-	job->is_walked = is_walked;
+	job->is_from_directory = is_from_directory;
 	thread_pool_submit(t->pool);
 }
 
@@ -243,6 +261,7 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 	return t->out->error == 0;
 }
 
+/* Submit an operand for testing: standard input, a file or, with -r, a directory's files. */
 static void test_operand(struct test *t, const char *path)
 {
 	struct walk_config config = {
@@ -254,13 +273,16 @@ static void test_operand(struct test *t, const char *path)
 
 	if (strcmp(path, "-") == 0) {
 		log_if_stdin_is_terminal();
-		submit(t, path, false);
-	} else if ((error = subtree_stat(&subtree_anywhere, path, &st)) < 0) {
+		submit(t, path, /* is_from_directory */ false);
+		return;
+	}
+	error = subtree_stat(&subtree_anywhere, path, &st);
+	if (error < 0) {
 		(void)err_set_errno(&err, error);
 		log_error_cause(&err, "%s", path);
 		t->code = exit_worse(t->code, exit_from_errno(error));
 	} else if (!S_ISDIR(st.st_mode)) {
-		submit(t, path, false);
+		submit(t, path, /* is_from_directory */ false);
 	} else if (!t->config->is_recursive) {
 		log_error_hint(LOG_TEXT("%s: is a directory", path), "use -r to include its files");
 		t->code = exit_worse(t->code, EXIT_IO);
@@ -274,6 +296,10 @@ static void test_operand(struct test *t, const char *path)
 	}
 }
 
+/*
+ * Log the number of files with each verdict if one of several has failed, and report skipped files
+ * and an empty search.
+ */
 static void log_summary(const struct test *t)
 {
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
@@ -288,6 +314,7 @@ static void log_summary(const struct test *t)
 	if (t->counts[SKIPPED] > 0 && !t->config->is_quiet)
 		log_warning("files of unsupported types skipped: %llu",
 			    (unsigned long long)t->counts[SKIPPED]);
+	/* Name some of the failed files only if their rows are mixed with OK rows. */
 	if (files > 1 && files > t->counts[OK])
 		log_error("%llu files: %s%s", (unsigned long long)files, text.data,
 			  t->config->is_quiet || t->counts[OK] == 0 ? ""
@@ -300,7 +327,7 @@ static void log_summary(const struct test *t)
 enum exit_code container_test_files(const struct verify_config *config,
 				    struct opt_operands operands, struct out *out)
 {
-	char *const standard[] = { (char[]){ "-" }, (char[]){ "." } };
+	char *const default_operands[] = { (char[]){ "-" }, (char[]){ "." } };
 	struct test t = { .config = config, .out = out, .code = EXIT_YES };
 	struct walk_sizes sizes = { .tree = &t.tree, .limits = &t.config->limits };
 	const struct thread_pool_config pool = { .threads = thread_pool_threads(t.config->jobs),
@@ -311,9 +338,11 @@ enum exit_code container_test_files(const struct verify_config *config,
 						 .idle = flush,
 						 .context = &t };
 
+	/* The default is standard input, or "." with -r. */
 	if (operands.count == 0)
-		operands = (struct opt_operands){ .items = &standard[t.config->is_recursive != 0],
-						  .count = 1 };
+		operands = (struct opt_operands){
+			.items = &default_operands[t.config->is_recursive != 0], .count = 1
+		};
 	subtree_init(&t.tree, SUBTREE_NO_LINKS);
 	walk_add_operands(&t.tree, operands);
 	sizes.paths = operands;
@@ -335,6 +364,6 @@ enum exit_code container_test_files(const struct verify_config *config,
 	if (!t.config->is_status)
 		log_summary(&t);
 	if (t.code == EXIT_YES && t.counts[OK] == 0)
-		return EXIT_NO_INPUT;
+		return EXIT_NO_INPUT; /* no file was tested */
 	return t.code;
 }
