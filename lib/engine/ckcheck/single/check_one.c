@@ -49,6 +49,7 @@ static void log_mismatch(const struct check_one *c, const struct hash_job *job)
 			       "'ckcheck sum --part-size SIZE' prints the actual checksum");
 		return;
 	}
+	/* Print each expected digest and then, in one more round, the actual one. */
 	for (size_t i = 0; i <= c->expected.count; i++) {
 		const bool is_actual = i == c->expected.count;
 		struct span text;
@@ -60,22 +61,29 @@ static void log_mismatch(const struct check_one *c, const struct hash_job *job)
 	}
 }
 
+/*
+ * Compare the hashed file with the expected digests, of which one must match. Write the verdict,
+ * set c->code, and explain a failure.
+ */
 static void report(void *context, void *arg)
 {
 	struct check_one *c = context;
 	struct hash_job *job = arg;
 	const bool is_read = job->verdict == HASH_DONE;
-	const char *alg = NULL;
+	const char *matched_alg = NULL;
 
-	for (size_t i = 0; is_read && alg == NULL && i < c->expected.count; i++) {
+	for (size_t i = 0; is_read && matched_alg == NULL && i < c->expected.count; i++) {
 		memcpy(job->expected, c->expected.lines[i].digest, sizeof(job->expected));
-		alg = hash_match_name(job);
+		matched_alg = hash_match_name(job);
 	}
-	c->code = alg != NULL ? EXIT_YES : failures[job->verdict].code;
-	verify_write_result(c->config, c->out, alg != NULL ? "OK" : failures[job->verdict].verdict,
-			    c->path, alg, is_read ? NULL : job->err.text);
-	if (alg != NULL || (c->code == EXIT_NO && c->config->is_status))
+	c->code = matched_alg != NULL ? EXIT_YES : failures[job->verdict].code;
+	verify_write_result(c->config, c->out,
+			    matched_alg != NULL ? "OK" : failures[job->verdict].verdict, c->path,
+			    matched_alg, is_read ? NULL : job->err.text);
+	if (matched_alg != NULL)
 		return;
+	if (c->code == EXIT_NO && c->config->is_status)
+		return; /* --status hides a mismatch or a missing file, but not an error */
 	(void)out_flush(c->out); /* print the row first; errors are reported at exit */
 	if (is_read)
 		log_mismatch(c, job);
@@ -110,9 +118,13 @@ enum exit_code check_one_file(const struct verify_config *config, const char *di
 	job = hash_pool_job(pool, span_str(is_stdin ? "-" : path));
 	job->source = HASH_LISTED;
 	verify_expect(job, c.expected.lines, config->part_size);
+	/*
+	 * Other algorithms with this digest size are tried in a second pass, except for a multipart
+	 * digest. Standard input can be read only once, so it gets them all at once.
+	 */
 	job->algs_guess = job->part_count == 0 ? c.expected.algs_guess : 0;
 	if (is_stdin && hash_probe(job->algs_guess, NULL) == 0)
-		job->algs |= job->algs_guess; /* there is no second pass */
+		job->algs |= job->algs_guess;
 	hash_pool_submit(pool);
 	hash_pool_close(pool);
 	return c.code;

@@ -44,13 +44,20 @@ static bool read_integrity(const char *text, int alg, struct expected_digests *o
 		if (!manifest_digest_parse(word, &e) || e.encoding != MANIFEST_INTEGRITY) {
 			int id = find_algorithm(span_of(word.data, span_find(word, '-')));
 
-			/* Never fall back from a damaged string to a weaker one. */
+			/*
+			 * Skip a word with an unknown algorithm. If its prefix names an algorithm
+			 * of integrity strings, it is damaged: never fall back to a weaker one.
+			 */
 			if ((MANIFEST_INTEGRITY_ALGS >> id & 1) != 0)
 				return false;
 			continue;
 		}
 		if (alg >= 0 && e.algs != 1u << alg)
-			continue;
+			continue; /* -a asks for another algorithm */
+		/*
+		 * A longer digest is stronger. It replaces those so far, and a shorter one is
+		 * ignored.
+		 */
 		if (count > 0 && e.digest_size > out->lines[0].digest_size)
 			count = 0;
 		if (count < EXPECTED_MAX &&
@@ -62,7 +69,10 @@ static bool read_integrity(const char *text, int alg, struct expected_digests *o
 	return count > 0;
 }
 
-/* Return whether the operand has the form "NAME:DIGEST" or "NAME-DIGEST" with an unknown NAME. */
+/*
+ * Return whether the operand has the form "NAME:DIGEST" or "NAME-DIGEST", where NAME is one word
+ * that is not a known algorithm, and DIGEST has at least four bytes. If so, *name is NAME.
+ */
 static bool has_unknown_prefix(const char *text, struct span *name)
 {
 	const char *end = strrchr(text, strchr(text, ':') != NULL ? ':' : '-');
@@ -86,6 +96,7 @@ enum exit_code expected_parse(const char *text, int alg, struct expected_digests
 
 	if (read_integrity(text, alg, out))
 		return EXIT_YES;
+	/* Split off a prefix, "ALG:" or "md5-". Without one, `name` is the whole text. */
 	if (span_starts(digits, SPAN_LITERAL("md5-")))
 		name = SPAN_LITERAL("md5");
 	if (name.len < digits.len) {
@@ -101,10 +112,14 @@ enum exit_code expected_parse(const char *text, int alg, struct expected_digests
 	}
 	if (alg >= 0)
 		reader.algs_only = 1u << alg;
+	/* alg is DIGEST_COUNT if the prefix is not a known algorithm. */
 	if (alg < DIGEST_COUNT)
 		kind = manifest_read(&reader, digits, &names, out->lines, &why);
 	buf_release(&names);
-	/* Integrity strings that get here are part of a list with a damaged member. */
+	/*
+	 * Accept a digest with a known algorithm. An integrity string is refused here, because
+	 * read_integrity has rejected it as part of a list with a damaged member.
+	 */
 	if (kind == MANIFEST_ENTRY && e->algs != 0 && e->encoding != MANIFEST_INTEGRITY) {
 		out->count = 1;
 		if (alg < 0)
@@ -126,9 +141,13 @@ bool expected_is_digest(const char *text)
 	const size_t end = span_find(word, strchr(text, ':') != NULL ? ':' : '-');
 	struct manifest_entry e;
 
+	/*
+	 * A name such as "md5-abc" may be a file, so only "ALG:" allows a digest of under 16 bytes.
+	 */
 	if (end < word.len && find_algorithm(span_of(text, end)) < DIGEST_COUNT)
 		return manifest_digest_parse(span_from(word, end + 1), &e) &&
 		       (text[end] == ':' || e.digest_size >= 16);
+	/* Without a prefix, require at least 16 bytes, in hexadecimal or in padded Base64. */
 	return manifest_digest_parse(word, &e) && e.digest_size >= 16 &&
 	       (e.encoding == MANIFEST_HEX || strchr(text, '=') != NULL);
 }

@@ -70,6 +70,10 @@ static bool ends_with_name(struct span name, struct span end)
 	       name.data[name.len - end.len - 1] == '/';
 }
 
+/*
+ * Return how well a name in the manifest matches the name to look up. It may be equal, or end with
+ * that name after a slash, either exactly or after Unicode normalization.
+ */
 static enum name_match match_name(struct manifest_search *s, struct span name)
 {
 	bool is_end = ends_with_name(name, s->name);
@@ -78,7 +82,7 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 	if (span_equal(name, s->name))
 		return MATCH_EXACT;
 	wanted = unicode_names_normalize(s->name, &s->normal_name);
-	/* An ASCII name needs no library, whatever else the manifest lists. */
+	/* If the wanted name is ASCII, avoid normalizing, which needs a library. */
 	normal = unicode_names_is_ascii(wanted) ? name
 						: unicode_names_normalize(name, &s->normal_entry);
 	if (span_equal(normal, wanted))
@@ -88,25 +92,31 @@ static enum name_match match_name(struct manifest_search *s, struct span name)
 	return ends_with_name(normal, wanted) ? MATCH_EQUIVALENT_END : MATCH_NONE;
 }
 
-/* Collect the entry unless another matches better. "x.tar" also matches "dist/x.tar". */
+/*
+ * Add a manifest entry to s->out if its name matches the name to look up, and no earlier name has
+ * matched better. "x.tar" also matches "dist/x.tar".
+ */
 static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
 {
 	struct span name = entry_name_strip_dot(
 		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
 	enum name_match match;
 
+	/* An entry named "-" stands for the file after which the manifest is named. */
 	if (!span_equal(name, s->name))
 		name = entry_name_resolve_stdin(name, s->manifest);
 	match = match_name(s, name);
 	if (match == MATCH_NONE || match < s->match)
 		return;
 	if (!span_equal(name, buf_span(&s->found))) {
+		/* This is another name than before. Its entries replace those collected so far. */
 		s->is_ambiguous = match == s->match;
 		s->match = match;
 		s->out->count = 0;
 		buf_reset(&s->found);
 		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
 	}
+	/* Count the entry even if it does not fit, so that the caller can report that. */
 	if (s->out->count++ < EXPECTED_MAX)
 		s->out->lines[s->out->count - 1] = *e;
 }
@@ -143,14 +153,15 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 	if (code == EXIT_YES)
 		code = download_setup(&tls, c->tls, c->manifest);
 	if (code == EXIT_YES) {
-		fd = r = manifest_file_open(&subtree_anywhere, c->manifest, buf_span(&key), &tls,
-					    &err);
+		fd = manifest_file_open(&subtree_anywhere, c->manifest, buf_span(&key), &tls, &err);
+		r = fd;
 		if (fd >= 0) {
 			r = manifest_file_read(fd, &reading, &err);
 			manifest_file_close(fd);
 		}
 		if (r < 0) {
 			log_error_cause(&err, "%s", c->manifest);
+			/* -EKEYREJECTED means that the manifest does not match its HMAC. */
 			code = r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
 		}
 	}
@@ -159,6 +170,10 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 	return code;
 }
 
+/*
+ * Look up the digests of the file `name` in the manifest c->manifest, and store them in *out. Fail
+ * if the name matches no file or several. Errors are logged.
+ */
 static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 				  struct expected_digests *out)
 {
@@ -198,11 +213,17 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 			       "include the directory in the name");
 		return EXIT_USAGE;
 	}
+	/*
+	 * Without -a (c->alg < 0), the manifest's file name may hint at the algorithm, as
+	 * SHA256SUMS does. If it does not explain the only entry, try others of that digest size
+	 * too.
+	 */
 	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
 		out->algs_guess =
 			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
 	out->manifest = c->manifest;
 	out->algs_named = c->alg < 0 ? s.reader.algs_hint : 0;
+	/* The file name may also indicate an unsupported algorithm, which explains a mismatch. */
 	if (c->alg < 0 && manifest_is_untagged(out->lines))
 		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
 							out->lines[0].digest_size);
@@ -239,10 +260,11 @@ static enum exit_code verify_line(struct pipe_input *input, const struct manifes
 	struct hash_job job = { .path = (char[]){ "" }, .source = HASH_OPEN, .fd = file };
 
 	verify_expect(&job, line, input->part_size);
+	/* Guess other algorithms only for a plain digest: not a multipart or integrity one. */
 	if (line->part_count == 0 && line->encoding != MANIFEST_INTEGRITY)
 		job.algs_guess = input->expected->algs_guess;
 	hash_one(&job, NULL);
-	if (job.verdict == HASH_UNKNOWN) {
+	if (job.verdict == HASH_UNKNOWN) { /* the digest cannot be computed */
 		*err = job.err;
 		return EXIT_UNAVAILABLE;
 	}
@@ -251,26 +273,31 @@ static enum exit_code verify_line(struct pipe_input *input, const struct manifes
 			       "cannot read the buffered input");
 		return EXIT_IO;
 	}
+	/* Record which algorithm has matched; DIGEST_COUNT means none. */
 	if (hash_match(&job) != DIGEST_COUNT)
 		input->matched |= 1u << hash_match(&job);
 	return hash_match_name(&job) != NULL ? EXIT_YES : EXIT_NO;
 }
 
-/* Like verify_line, for all expected digests. */
+/*
+ * Compare the temporary file with the expected digests. All must match, unless they are
+ * alternatives (is_choice). Set err for a status other than yes or no.
+ */
 static enum exit_code verify_input(struct pipe_input *input, int file, struct err *err)
 {
 	enum exit_code code = EXIT_YES;
 
 	for (size_t i = 0; i < input->expected->count; i++) {
-		const enum exit_code own =
+		const enum exit_code line_code =
 			verify_line(input, &input->expected->lines[i], file, err);
 
-		if (own == EXIT_YES && input->expected->is_choice)
+		if (line_code == EXIT_YES && input->expected->is_choice)
 			return EXIT_YES;
-		code = exit_worse(code, own);
+		code = exit_worse(code, line_code);
 	}
 	if (code != EXIT_NO || input->expected->unsupported == NULL)
 		return code;
+	/* The mismatch proves nothing, because the digest may be of an unsupported algorithm. */
 	(void)err_set(err, -ENOTSUP,
 		      "cannot verify the input: the manifest's name indicates %s, which is not "
 		      "supported",
@@ -288,20 +315,21 @@ static void warn_if_misnamed(const struct pipe_input *input)
 		(void)entry_name_warn_misnamed(e->manifest, e->algs_named, (enum digest_id)id);
 }
 
+/* Copy all of standard input into the temporary file. Return 0 or a negative errno. */
 static int spool_input(struct pipe_input *input, int file, struct err *err)
 {
 	int64_t n = 0;
-	int written = 0;
+	int write_error = 0;
 
-	while (written == 0 && (n = fd_read(STDIN_FILENO, input->piece, PIECE_BYTES)) > 0) {
+	while (write_error == 0 && (n = fd_read(STDIN_FILENO, input->piece, PIECE_BYTES)) > 0) {
 		struct span piece = span_of(input->piece, (size_t)n);
 
-		written = fd_write(file, piece);
+		write_error = fd_write(file, piece);
 		progress_add(&input->progress, "standard input", piece.len);
 	}
 	if (n < 0)
 		return err_wrap(err, err_set_errno(err, (int)n), "standard input");
-	return written < 0 ? err_wrap(err, err_set_errno(err, written), keep_failure) : 0;
+	return write_error < 0 ? err_wrap(err, err_set_errno(err, write_error), keep_failure) : 0;
 }
 
 static int copy_to_output(struct pipe_input *input, int file, struct out *out, struct err *err)
@@ -318,6 +346,10 @@ static int copy_to_output(struct pipe_input *input, int file, struct out *out, s
 		     : 0;
 }
 
+/*
+ * Buffer standard input in a temporary file, verify it, and copy it to out only if it matches.
+ * Errors are logged.
+ */
 static enum exit_code copy_if_verified(const struct pipe_config *c,
 				       const struct expected_digests *expected, struct out *out)
 {
