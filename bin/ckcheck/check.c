@@ -77,27 +77,30 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 			      const struct failure_sample *bad)
 {
 	const struct volumes *v = b->volumes;
-	const size_t there = v->recovery_count, bad_files = (size_t)bad->count;
+	const size_t available = v->recovery_count, bad_files = (size_t)bad->count;
 
-	if (bad_files == 0 && there == 0)
+	if (bad_files == 0 && available == 0)
 		volumes_log_no_recovery(path);
 	if (bad_files == 0)
 		return;
-	if (b->lost <= there)
+	if (b->lost <= available) /* each recovery block can replace one lost block */
 		log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK (%zu block%s lost, %zu "
 					"recovery block%s)%s",
 					path, bad_files, v->set->file_count,
 					files_are(v->set->file_count), b->lost, num_plural(b->lost),
-					there, num_plural(there), failure_sample_text(bad)),
+					available, num_plural(available), failure_sample_text(bad)),
 			       "run 'ckcheck repair' to restore them");
 	else
 		log_error("%s: %zu of %zu %s not OK (%zu block%s lost, only %zu recovery "
 			  "block%s, %zu too few for a repair)%s",
 			  path, bad_files, v->set->file_count, files_are(v->set->file_count),
-			  b->lost, num_plural(b->lost), there, num_plural(there), b->lost - there,
-			  failure_sample_text(bad));
+			  b->lost, num_plural(b->lost), available, num_plural(available),
+			  b->lost - available, failure_sample_text(bad));
 }
 
+/*
+ * Verify the files of a PAR2 set, write a verdict for each, and log whether they can be repaired.
+ */
 static enum exit_code check_par2_set(const struct verify_config *config, const char *path,
 				     const struct subtree *tree, struct progress *progress,
 				     struct out *out)
@@ -106,79 +109,87 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 						.volume_tree = tree,
 						.directory = config->directory,
 						.progress = progress };
-	struct volumes v;
-	struct blocks b;
+	struct volumes volumes;
+	struct blocks blocks;
 	struct err err;
 	struct failure_sample bad = { .count = 0 };
-	size_t newer = 0;
-	enum exit_code code = volumes_open(&v, path, &opening);
+	size_t newer_count = 0; /* differing files that are newer than the set */
+	enum exit_code code = volumes_open(&volumes, path, &opening);
 
 	if (code != EXIT_YES)
 		return code;
-	volumes_match_names(&v);
-	if (blocks_find(&b, &v, NULL, (struct opt_operands){ .count = 0 }, config->jobs, &err) <
-	    0) {
+	volumes_match_names(&volumes);
+	if (blocks_find(&blocks, &volumes, NULL, (struct opt_operands){ .count = 0 }, config->jobs,
+			&err) < 0) {
 		log_error_cause(&err, "%s", path);
 		code = EXIT_IO;
 	}
-	for (size_t f = 0; f < v.set->file_count; f++) {
-		code = exit_worse(code, report_file(config, out, b.states[f], b.sources[f], &bad));
-		newer += blocks_file_is_newer(&b, f);
+	for (size_t f = 0; f < volumes.set->file_count; f++) {
+		code = exit_worse(
+			code, report_file(config, out, blocks.states[f], blocks.sources[f], &bad));
+		newer_count += blocks_file_is_newer(&blocks, f);
 	}
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
-	if (v.recovery_count == 0)
+	if (volumes.recovery_count == 0) /* a set without recovery blocks protects nothing */
 		code = exit_worse(code, EXIT_NO);
 	if (!config->is_status) {
-		log_repair_advice(&b, path, &bad);
-		repair_log_newer(path, newer);
+		log_repair_advice(&blocks, path, &bad);
+		repair_log_newer(path, newer_count);
 	}
-	blocks_release(&b);
-	volumes_release(&v);
+	blocks_release(&blocks);
+	volumes_release(&volumes);
 	return code;
 }
 
+/*
+ * Verify the files of a parity set, write a verdict for each, and log whether they can be repaired.
+ */
 static enum exit_code check_raid_set(const struct verify_config *config, const char *path,
 				     const struct subtree *tree, struct progress *progress,
 				     struct out *out)
 {
-	struct raid_set m;
-	enum exit_code code = raid_set_open(&m, tree, path, progress);
-	struct failure_sample names = { .count = 0 };
-	size_t lost = 0, newer = 0;
+	struct raid_set raid;
+	enum exit_code code = raid_set_open(&raid, tree, path, progress);
+	struct failure_sample bad = { .count = 0 };
+	size_t lost_blocks = 0, newer_count = 0;
 
+	/* Find the directory of the set's files, and check them. */
 	if (code == EXIT_YES && config->is_recursive)
-		raid_set_locate(&m, path);
+		raid_set_locate(&raid, path);
 	else if (code == EXIT_YES)
-		code = raid_set_place(&m, path, config->directory);
+		code = raid_set_place(&raid, path, config->directory);
 	if (code == EXIT_YES)
-		code = raid_set_check(&m, tree, config->jobs);
+		code = raid_set_check(&raid, tree, config->jobs);
 	if (code != EXIT_YES) {
-		raid_set_release(&m);
+		raid_set_release(&raid);
 		return code;
 	}
-	for (size_t f = 0; f < m.count; f++) {
-		code = exit_worse(code, report_file(config, out, m.all[f].state,
-						    m.set->files[f].name, &names));
-		newer += raid_set_file_is_newer(&m, f);
+	for (size_t f = 0; f < raid.count; f++) {
+		code = exit_worse(code, report_file(config, out, raid.all[f].state,
+						    raid.set->files[f].name, &bad));
+		newer_count += raid_set_file_is_newer(&raid, f);
 	}
-	for (size_t b = 0; b < m.set->files[m.count - 1].block_count; b++)
-		lost += raid_set_is_block_lost(&m, b);
+	/* The last file is a parity file, which spans all block positions. */
+	for (size_t b = 0; b < raid.set->files[raid.count - 1].block_count; b++)
+		lost_blocks += raid_set_is_block_lost(&raid, b);
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
-	if (names.count == 0 || config->is_status || raid_set_report_mismatch(&m, path))
-		;
-	else if (lost == 0)
-		log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK%s", path, (size_t)names.count,
-					m.count, files_are(m.count), failure_sample_text(&names)),
-			       "run 'ckcheck repair' to restore them");
-	else
-		log_error("%s: %zu of %zu %s not OK; %zu block%s damaged in more than %zu "
-			  "of them and cannot be restored%s",
-			  path, (size_t)names.count, m.count, files_are(m.count), lost,
-			  lost == 1 ? " is" : "s are", m.set->parity_count,
-			  failure_sample_text(&names));
+	/* If the parity files disagree, raid_set_report_mismatch logs that instead of advice. */
+	if (bad.count > 0 && !config->is_status && !raid_set_report_mismatch(&raid, path)) {
+		if (lost_blocks == 0)
+			log_error_hint(LOG_TEXT("%s: %zu of %zu %s not OK%s", path,
+						(size_t)bad.count, raid.count,
+						files_are(raid.count), failure_sample_text(&bad)),
+				       "run 'ckcheck repair' to restore them");
+		else
+			log_error("%s: %zu of %zu %s not OK; %zu block%s damaged in more than %zu "
+				  "of them and cannot be restored%s",
+				  path, (size_t)bad.count, raid.count, files_are(raid.count),
+				  lost_blocks, lost_blocks == 1 ? " is" : "s are",
+				  raid.set->parity_count, failure_sample_text(&bad));
+	}
 	if (!config->is_status)
-		repair_log_newer(path, newer);
-	raid_set_release(&m);
+		repair_log_newer(path, newer_count);
+	raid_set_release(&raid);
 	return code;
 }
 
@@ -217,7 +228,7 @@ static bool refuse_data_file(struct opt_operands operands)
 		return false;
 	for (size_t i = 0; i < 2; i++) {
 		if (set_kind_of(&subtree_anywhere, operands.items[i]) != SET_NONE)
-			return false;
+			return false; /* a PAR2 or parity set */
 		is_data[i] = discover_is_data_file(operands.items[i]);
 	}
 	if (is_data[0] == is_data[1])
@@ -238,13 +249,19 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 
 	if (operands.count == 0 || config->is_recursive)
 		return EXIT_YES;
+	/* Go backwards, so that `why` ends up describing the first operand. */
 	for (size_t i = operands.count; i-- > 0;) {
 		const char *path = operands.items[i];
 
-		if (!inputs_is_directory(path) &&
-		    (config->hmac != NULL || config->is_lenient ||
-		     set_kind_of(&subtree_anywhere, path) != SET_NONE ||
-		     !discover_is_unparsable(config, path, &why)))
+		if (inputs_is_directory(path))
+			continue;
+		if (config->hmac != NULL)
+			return EXIT_YES; /* nothing is parsed before it has been authenticated */
+		if (config->is_lenient)
+			return EXIT_YES; /* malformed lines are allowed */
+		if (set_kind_of(&subtree_anywhere, path) != SET_NONE)
+			return EXIT_YES; /* a PAR2 or parity set */
+		if (!discover_is_unparsable(config, path, &why))
 			return EXIT_YES;
 	}
 	if (inputs_is_directory(first)) {
@@ -259,6 +276,7 @@ static enum exit_code refuse_without_manifest(const struct verify_config *config
 	return EXIT_MALFORMED;
 }
 
+/* Verify only the given files against the manifest of --manifest. */
 static enum exit_code check_named_files(const struct check_config *options,
 					struct opt_operands files, struct out *out)
 {
@@ -280,6 +298,10 @@ static enum exit_code check_named_files(const struct check_config *options,
 	return code == EXIT_YES ? verify_all(&config, manifest, out, NULL) : code;
 }
 
+/*
+ * Run `ckcheck check` in one of its modes: one file with --expect, named files with --manifest, the
+ * manifests and sets in the operands, or with -r all those that are found below them.
+ */
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct check_config *options = arg;
@@ -296,9 +318,11 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 		return check_one_file(config, options->expected, operands.items[0], out);
 	if (options->manifest != NULL)
 		return check_named_files(options, operands, out);
+	/* Catch a digest or a data file that was given in place of a manifest. */
+	if (refuse_digest(operands))
+		return EXIT_USAGE;
 	/* With a key, nothing is parsed before it has been authenticated. */
-	if (refuse_digest(operands) ||
-	    (!config->is_recursive && config->hmac == NULL && refuse_data_file(operands)))
+	if (!config->is_recursive && config->hmac == NULL && refuse_data_file(operands))
 		return EXIT_USAGE;
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
@@ -307,6 +331,7 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 		return code;
 	if (!config->is_recursive)
 		return verify_all(config, operands, out, check_set);
+	/* With -r, search the operands, check what was found, and report what that covers. */
 	code = discover(&found, config, operands);
 	operands.items = found.paths;
 	operands.count = found.count;

@@ -34,7 +34,10 @@ static enum exit_code refuse_mixed(const char *directory, const char *other)
 	return EXIT_USAGE;
 }
 
-/* A backup that is only a link to its original would otherwise pass. */
+/*
+ * Refuse to compare a directory with itself. A backup that is only a link to its original would
+ * otherwise pass.
+ */
 static enum exit_code check_distinct(const char *old, const char *new)
 {
 	const char *const paths[] = { old, new };
@@ -67,6 +70,7 @@ static bool refuse_data_files(const struct verify_config *config, const char *ol
 	return true;
 }
 
+/* Compare two directories or two manifests, after checking that the options suit them. */
 static enum exit_code diff_run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct verify_config *config = arg;

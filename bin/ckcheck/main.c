@@ -93,6 +93,9 @@ static bool refuse_file_as_verb(const char *word)
 	    subtree_stat(&subtree_anywhere, word, &st) < 0)
 		return false;
 	log_open(tool.name);
+	/*
+	 * Suggest a verb for a directory, for a data file, or by default for a manifest or a set.
+	 */
 	if (S_ISDIR(st.st_mode))
 		advice = "to print the checksums of its files: ckcheck sum -r";
 	else if (!S_ISREG(st.st_mode) || st.st_size == 0 ||

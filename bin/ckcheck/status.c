@@ -74,6 +74,7 @@ static enum exit_code load_sets(struct loaded_archive *a, const struct status_co
 	return exit_from_errno(r);
 }
 
+/* Read an archive's manifest, state and recovery sets, and compute its status in a->status. */
 static enum exit_code load(struct loaded_archive *a, const struct status_config *c,
 			   struct opt_operands operands)
 {
@@ -96,16 +97,23 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 		return code;
 	if (!chdir_enter(&visit, c->check.directory, &subtree_anywhere))
 		return EXIT_NO_INPUT;
-	/* Without -C, the working directory of a monitoring job says nothing about the tree. */
-	if (c->check.directory != NULL && !manifest_tree_claim_state(&a->lines, false)) {
+	/*
+	 * With -C, check that the state belongs to that directory. Without it, the working
+	 * directory of a monitoring job says nothing about the tree.
+	 */
+	if (c->check.directory != NULL &&
+	    !manifest_tree_claim_state(&a->lines, /* is_forced */ false)) {
 		chdir_leave(&visit);
 		return EXIT_USAGE;
 	}
-	/* The files that no update has examined are counted with their current sizes. */
+	/*
+	 * Open the tree, so that files that no update has examined are counted with their current
+	 * sizes. If that fails, they count as empty.
+	 */
 	subtree_init(&a->lines.tree, SUBTREE_TRUSTED_LINKS);
-	(void)subtree_add(&a->lines.tree, ".",
-			  &subtree_anywhere); /* otherwise they count as empty */
+	(void)subtree_add(&a->lines.tree, ".", &subtree_anywhere);
 	(void)subtree_add(&a->lines.tree, "/", &subtree_anywhere);
+	/* If most files are absent, the disk is probably not mounted. */
 	if (c->check.directory != NULL)
 		in.lacks_disk = archive_status_survey(&a->lines);
 	in.is_busy |= manifest_edit_is_busy(&a->lines);
@@ -131,6 +139,10 @@ static enum exit_code write_failure(const struct loaded_archive *a, const struct
 	return (enum exit_code)level;
 }
 
+/*
+ * Write the status in the requested format, and return the exit status. Nagios gets its own status
+ * levels, and Prometheus always gets success. The other formats also log each problem.
+ */
 static enum exit_code write_status(const struct loaded_archive *a, const struct status_config *c,
 				   struct out *out)
 {
@@ -173,6 +185,7 @@ static enum exit_code report(const struct status_config *c, struct opt_operands 
 	return code;
 }
 
+/* Write the report to the file c->output, which is replaced atomically. */
 static enum exit_code report_into_file(const struct status_config *c, struct opt_operands operands)
 {
 	enum exit_code code = EXIT_YES;
