@@ -102,6 +102,10 @@ static void reduce_participant(struct txn_participant *part, bool is_auditable,
 		part->server.len = 0;
 }
 
+/*
+ * Encode the body of an entry. It keeps only what a lookup needs, and what an audit needs to ask a
+ * PostgreSQL server whether a failover has lost the commit (the evidence).
+ */
 static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
 	struct txn_description d;
@@ -113,9 +117,12 @@ static void write_body(struct wire_writer *w, const struct txn_entry *t)
 
 	txn_description_copy(&d, &t->description);
 	for (uint32_t i = 0; i < d.count; i++) {
-		reduce_participant(&d.parts[i], timelines_of_commit(t, i) != 0, tags[i]);
+		bool is_auditable = timelines_of_commit(t, i) != 0;
+
+		reduce_participant(&d.parts[i], is_auditable, tags[i]);
 		has_evidence = has_evidence || d.parts[i].evidence.len > 0;
 	}
+	/* Only an audit needs the URL of the store, and an overlong URL is not kept. */
 	if (!has_evidence || d.store.len > STORE_BYTES)
 		d.store = span_str("");
 	txn_description_write(&description_writer, &d);
@@ -146,20 +153,26 @@ static bool next_entry(struct wire *entries, uint64_t *hash_out, struct span *bo
 void archive_add(struct archive *a, const struct txn_entry *t)
 {
 	const struct txn_description *d = &t->description;
+	/*
+	 * The expiry in the branch IDs counts from the transaction's start, but the entry is kept
+	 * for the retention period after its end.
+	 */
 	uint64_t expires_s = txn_description_branch(d, 0, 0).expires_s;
-	uint64_t kept_s = (t->ended_ms + d->retain_ms) / 1000;
+	uint64_t kept_until_s = (t->ended_ms + d->retain_ms) / 1000;
 	uint8_t body[BODY_BYTES];
 	struct wire_writer w = wire_writer(body, sizeof(body));
 
+	/* Widen the range of expiry times that the next file will cover. */
 	if (a->pending_count++ == 0)
 		a->earliest_s = a->latest_s = expires_s;
 	if (expires_s < a->earliest_s)
 		a->earliest_s = expires_s;
 	if (expires_s > a->latest_s)
 		a->latest_s = expires_s;
-	if (kept_s > a->latest_s)
-		a->latest_s = kept_s;
+	if (kept_until_s > a->latest_s)
+		a->latest_s = kept_until_s;
 	write_body(&w, t);
+	/* If the entry does not fit, record that decisions with this expiry may be missing. */
 	if (wire_end(&w) < 0 || add_entry(&a->pending, xxh3(d->gid, 0), span_of(body, w.used)) < 0)
 		archive_raise_horizon(a, expires_s);
 }
@@ -173,33 +186,35 @@ void archive_discard_pending(struct archive *a)
 /* Encode the pending entries as the next file. */
 static int encode_file(const struct archive *a, struct buf *out)
 {
-	size_t count = a->pending_count / BUCKET_ENTRIES + 1,
-	       offset = HEADER_BYTES + count * SLOT_BYTES;
-	struct buf *buckets = mem_zalloc(count, sizeof(buckets[0]));
+	size_t bucket_count = a->pending_count / BUCKET_ENTRIES + 1;
+	size_t offset = HEADER_BYTES + bucket_count * SLOT_BYTES;
+	struct buf *buckets = mem_zalloc(bucket_count, sizeof(buckets[0]));
 	struct wire entries = wire_reader(buf_span(&a->pending));
-	uint8_t header[HEADER_BYTES - sizeof(uint64_t)];
+	uint8_t header[HEADER_BYTES - sizeof(uint64_t)]; /* without its checksum */
 	struct wire_writer w = wire_writer(header, sizeof(header));
 	struct span body;
 	uint64_t hash;
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < bucket_count; i++)
 		buf_init(&buckets[i], ENTRIES_BYTES);
 	while (next_entry(&entries, &hash, &body))
 		/* A bucket can hold all entries. */
-		(void)add_entry(&buckets[hash % count], hash, body);
+		(void)add_entry(&buckets[hash % bucket_count], hash, body);
+	/* The header is encoded separately first, so that its checksum can be computed. */
 	wire_put_u64(&w, a->earliest_s);
 	wire_put_u64(&w, a->latest_s);
-	wire_put_u64(&w, count);
+	wire_put_u64(&w, bucket_count);
 	w = wire_buf(out);
 	wire_put_raw(&w, span_of(header, sizeof(header)));
 	wire_put_u64(&w, xxh3(span_of(header, sizeof(header)), a->next));
-	for (size_t i = 0; i < count; i++) {
+	/* Write the slots, and then the buckets to which they point. */
+	for (size_t i = 0; i < bucket_count; i++) {
 		wire_put_u32(&w, (uint32_t)offset);
 		wire_put_u32(&w, (uint32_t)buckets[i].size);
 		wire_put_u64(&w, bucket_checksum(buf_span(&buckets[i]), a->next, i));
 		offset += buckets[i].size;
 	}
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < bucket_count; i++) {
 		wire_put_raw(&w, buf_span(&buckets[i]));
 		buf_release(&buckets[i]);
 	}
@@ -268,7 +283,10 @@ static bool is_selected(const struct query *q, const struct txn_description *d, 
 	return q->branch != NULL ? txn_description_has_branch(d, q->branch) : d->is_named;
 }
 
-/* Add the transaction of an entry to the table if it matches the query. */
+/*
+ * If the transaction of an entry matches the query, rebuild it in the table by applying its two log
+ * records: the decision and the end. With q->each_commit, it is only passed to that callback.
+ */
 static void load_entry(struct span body, const struct query *q, struct txn_table *out)
 {
 	struct wire w = wire_reader(body);
@@ -277,8 +295,10 @@ static void load_entry(struct span body, const struct query *q, struct txn_table
 
 	r.kind = wire_bool(&w) ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
 	r.body = wire_bytes(&w, BODY_BYTES);
-	if (txn_description_read(r.body, &d) < 0 || (q->gid.len > 0 && !span_equal(d.gid, q->gid)))
+	if (txn_description_read(r.body, &d) < 0)
 		return;
+	if (q->gid.len > 0 && !span_equal(d.gid, q->gid))
+		return; /* another name has the same hash */
 	if (!is_selected(q, &d, r.kind == TXN_RECORD_COMMIT))
 		return;
 	(void)txn_table_apply(out, &r); /* the checksum has been verified */
@@ -302,7 +322,10 @@ static void load_entries(struct span entries, const struct query *q, struct txn_
 			load_entry(body, q, out);
 }
 
-/* Return 0, -EBADMSG if the bucket is corrupt, or another negative errno. */
+/*
+ * Read one bucket of a file, and add its entries that match the query to the table. Return 0,
+ * -EBADMSG if the bucket is corrupt, or another negative errno.
+ */
 static int load_bucket(const struct archive_file *f, uint64_t index, const struct query *q,
 		       struct txn_table *out)
 {
@@ -327,7 +350,9 @@ static int load_bucket(const struct archive_file *f, uint64_t index, const struc
 	if (is_intact)
 		load_entries(span_of(bytes, size), q, out);
 	mem_free(bytes);
-	return is_intact ? 0 : n < 0 ? (int)n : -EBADMSG;
+	if (is_intact)
+		return 0;
+	return n < 0 ? (int)n : -EBADMSG;
 }
 
 static bool may_contain(const struct archive_file *f, const struct query *q)
@@ -336,9 +361,14 @@ static bool may_contain(const struct archive_file *f, const struct query *q)
 	       (q->branch->expires_s >= f->earliest_s && q->branch->expires_s <= f->latest_s);
 }
 
+/*
+ * Load the latest transaction that matches the query: search the entries in memory, and then the
+ * files from newest to oldest, until one has a match. Return 0, -ENOENT if there is no match, or
+ * the error of a damaged or unreadable file that could have changed the answer.
+ */
 static int load(const struct archive *a, const struct query *q, struct txn_table *out)
 {
-	int r = -ENOENT;
+	int failure = -ENOENT; /* stays so while every file can be read */
 
 	load_entries(buf_span(&a->pending), q, out);
 	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
@@ -348,14 +378,16 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 		if (error == 0 && may_contain(&f, q))
 			error = load_bucket(&f, q->hash % f.bucket_count, q, out);
 		if (error < 0)
-			r = file_is_absent(error) ? -EBADMSG : error;
+			failure = file_is_absent(error) ? -EBADMSG : error;
 		fd_release(f.fd);
 	}
 	if (txn_table_first(out) == NULL)
-		return r;
-	/* After a name was released, a newer file may have the transaction that used it again. */
-	if (r != -ENOENT && q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
-		return r;
+		return failure;
+	if (failure == -ENOENT)
+		return 0; /* no newer file was skipped */
+	/* In a search by name, the skipped file may have a later user of a released name. */
+	if (q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
+		return failure;
 	return 0;
 }
 
@@ -392,17 +424,17 @@ uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg)
 	uint64_t damaged = 0;
 
 	for (uint64_t number = a->first; number <= a->next; number++) {
-		struct txn_table j;
+		struct txn_table table;
 
-		txn_table_init(&j);
-		if (number == a->next)
-			load_entries(buf_span(&a->pending), &all, &j);
-		else
-			damaged += !load_file(a, number, &all, &j);
-		for (struct txn_entry *t = txn_table_first(&j); t != NULL && each != NULL;
+		txn_table_init(&table);
+		if (number == a->next) /* the entries that are not in a file yet */
+			load_entries(buf_span(&a->pending), &all, &table);
+		else if (!load_file(a, number, &all, &table))
+			damaged++;
+		for (struct txn_entry *t = txn_table_first(&table); t != NULL && each != NULL;
 		     t = txn_table_next(t))
 			each(arg, t);
-		txn_table_release(&j);
+		txn_table_release(&table);
 	}
 	return damaged;
 }
@@ -411,14 +443,14 @@ bool archive_scan_commits(const struct archive *a, uint64_t number, archive_fn *
 {
 	const struct query commits = { .gid = SPAN_LITERAL(""), .each_commit = each, .arg = arg };
 	bool is_intact = true;
-	struct txn_table j;
+	struct txn_table table;
 
-	txn_table_init(&j);
+	txn_table_init(&table);
 	if (number == a->next)
-		load_entries(buf_span(&a->pending), &commits, &j);
+		load_entries(buf_span(&a->pending), &commits, &table);
 	else
-		is_intact = load_file(a, number, &commits, &j);
-	txn_table_release(&j);
+		is_intact = load_file(a, number, &commits, &table);
+	txn_table_release(&table);
 	return is_intact;
 }
 
@@ -440,11 +472,14 @@ void archive_expire(struct archive *a, uint64_t now_s)
 		fd_release(f.fd);
 		if (r == -EBADMSG)
 			continue;
-		if (r < 0 || f.latest_s >= now_s)
-			return;
-		/* A damaged file may have had a longer retention period than this one. */
-		archive_raise_horizon(a, number == a->first ? f.latest_s
-							    : now_s + TXN_RETAIN_MS / 1000);
+		if (r < 0)
+			return; /* the file cannot be read now, but may be intact */
+		if (f.latest_s >= now_s)
+			return; /* it has a transaction that is still retained */
+		if (number == a->first)
+			archive_raise_horizon(a, f.latest_s);
+		else /* damaged files were skipped, and may have had a longer retention period */
+			archive_raise_horizon(a, now_s + TXN_RETAIN_MS / 1000);
 		a->first = number + 1;
 	}
 }

@@ -80,13 +80,14 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 	enum store_result result;
 
 	if (!store_has_failover_wait(store))
-		return STORE_DONE;
+		return STORE_DONE; /* a cluster, not a database */
 	result = store_inspect(store, &info, err);
 	if (result == STORE_DONE && info.revision == 0) {
 		result = store_raise_revision(store, 1, err); /* creates the store */
 		if (result == STORE_DONE)
 			result = store_inspect(store, &info, err);
 	}
+	/* A refused request is no answer, and must not pass for "can lose writes". */
 	if (result != STORE_DONE)
 		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
 	if (!info.can_lose_writes)
@@ -184,6 +185,7 @@ const char *decision_store_url(const struct decision_store *s)
 	return s->url;
 }
 
+/* Propose the request's commit or abort to the store, and return the decision that holds. */
 static enum decision_answer decide(struct store *store, struct queued_request *queued)
 {
 	const struct decision_request *request = &queued->request;
@@ -194,8 +196,12 @@ static enum decision_answer decide(struct store *store, struct queued_request *q
 		return DECISION_IS_UNKNOWN;
 	if (queued->record.is_decided)
 		return queued->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	/*
+	 * The store does not know the transaction. Within the retention period, this means that the
+	 * transaction never began there, and so cannot have committed.
+	 */
 	if (clock_wall_ms() / 1000 <= request->expires_s)
-		return DECISION_IS_ABORT; /* it never reached the store */
+		return DECISION_IS_ABORT;
 	(void)err_set(&queued->why, 0,
 		      "the decision has expired; see tpc-coord forget --unfinished");
 	return DECISION_IS_UNKNOWN;
@@ -216,12 +222,17 @@ static void run_request(void *arg)
 			decision_store_check_durable(s->store, &queued->why) != STORE_DONE ||
 			decision_begin(s->store, &request->txn, &is_begun, &queued->why) !=
 				STORE_DONE;
+		/* It is not begun if it is already decided, or if its name is taken. */
 		if (!queued->has_failed)
 			queued->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
 		break;
 	case DECISION_COMMIT:
 	case DECISION_ABORT:
 		queued->answer = decide(s->store, queued);
+		/*
+		 * Only recovery proposes an abort. It goes ahead even if the store can lose
+		 * decisions, but on_done then warns, once for each store.
+		 */
 		if (request->verb == DECISION_ABORT && queued->answer != DECISION_IS_UNKNOWN &&
 		    !s->has_warned)
 			queued->is_at_risk = decision_store_check_durable(s->store, &queued->why) ==
@@ -266,6 +277,10 @@ static void start_request(struct decision_store *s)
 	loop_work(s->all->loop, run_request, on_done, s);
 }
 
+/*
+ * Back on the loop, remove the request that the worker thread has finished, start the next one, and
+ * pass the result to the store's observer and to the requester.
+ */
 static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
@@ -276,7 +291,7 @@ static void on_done(void *arg)
 					      .description =
 						      buf_span(&queued->record.description) };
 
-	if (queued->is_at_risk) {
+	if (queued->is_at_risk) { /* recovery has used a store that can lose decisions */
 		log_warning_hint(LOG_TEXT("recovering although %s", queued->why.text), "%s",
 				 queued->why.hint);
 		s->has_warned = true;
