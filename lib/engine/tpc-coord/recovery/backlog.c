@@ -43,19 +43,26 @@ void backlog_add_mixed(struct backlog *b, struct decision_log *log)
 
 void backlog_add_directory(struct backlog *b, const char *dir, const char *store)
 {
-	struct inspection s;
+	struct inspection inspection;
 
-	if (inspect_logs(&s, dir, NULL, 0, NULL) < 0)
+	if (inspect_logs(&inspection, dir, NULL, 0, NULL) < 0)
 		return;
-	for (size_t i = 0; i < s.count; i++) {
-		const struct txn_entry *t = txn_table_first(decision_log_table(s.logs[i].log));
+	for (size_t i = 0; i < inspection.count; i++) {
+		const struct txn_entry *t =
+			txn_table_first(decision_log_table(inspection.logs[i].log));
 
 		for (; t != NULL; t = txn_table_next(t)) {
-			if (store == NULL || !span_equal(t->description.store, span_str(store)))
+			bool is_counted_in_store =
+				store != NULL && span_equal(t->description.store, span_str(store));
+
+			if (!is_counted_in_store)
 				b->mixed += t->is_mixed;
-			if (!t->is_ended && (!s.logs[i].is_used || t->last >= TXN_RECORD_AGENT))
+			if (t->is_ended)
+				continue;
+			/* Its process is gone, or has written a record that starts the decision. */
+			if (!inspection.logs[i].is_used || t->last >= TXN_RECORD_AGENT)
 				add_in_doubt(b, t->description.begun_ms);
 		}
 	}
-	inspection_release(&s);
+	inspection_release(&inspection);
 }

@@ -66,13 +66,14 @@ static void warn_unreadable(const struct host_takeover *t, struct span id)
 		    redact_address(span_str(t->options.store)).text, (int)id.len, id.data);
 }
 
+/* Add an unfinished transaction that the store lists to those that may be taken over. */
 static void collect_transaction(void *arg, struct span id, struct span description)
 {
 	struct host_takeover *t = arg;
 	const struct txn_entry *known = NULL;
-	struct decision_log *own;
+	struct decision_log *own_log;
 	struct branch_id branch;
-	struct adopted_transaction *one;
+	struct adopted_transaction *adopted;
 
 	if (t->options.only_id != NULL && !span_equal(id, span_str(t->options.only_id)))
 		return;
@@ -81,43 +82,48 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 		t->failures++;
 		return;
 	}
-	own = find_own_log(t, branch.coordinator);
-	if (own != NULL)
-		known = txn_table_find_branch(decision_log_table(own), &branch);
+	own_log = find_own_log(t, branch.coordinator);
+	if (own_log != NULL)
+		known = txn_table_find_branch(decision_log_table(own_log), &branch);
 	if (known != NULL && !known->is_ended)
 		return; /* the session of that log finishes it */
-	one = mem_zalloc(1, sizeof(*one));
-	one->next = t->first;
-	one->id = tree_add(&t->ids, id);
-	one->coordinator = branch.coordinator;
-	buf_init(&one->description, description.len);
-	buf_add(&one->description, description);
-	t->first = one;
+	adopted = mem_zalloc(1, sizeof(*adopted));
+	adopted->next = t->first;
+	adopted->id = tree_add(&t->ids, id);
+	adopted->coordinator = branch.coordinator;
+	buf_init(&adopted->description, description.len);
+	buf_add(&adopted->description, description);
+	t->first = adopted;
 }
 
 /*
- * Start recovering a transaction if it is due. Return false if it is due but cannot be recovered.
+ * Start recovering a transaction, or only count it if its coordinator may still be alive. Return
+ * false if it is unreadable, or is due but cannot be recovered.
  */
-static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
+static bool finish_one(struct host_takeover *t, struct adopted_transaction *adopted)
 {
-	struct decision_log *own = find_own_log(t, one->coordinator);
+	struct decision_log *own_log = find_own_log(t, adopted->coordinator);
 	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
 	const struct participant_pool_config participants = { .host = t->options.host,
 							      .allowed = &t->allowed,
-							      .coordinator = one->coordinator };
+							      .coordinator = adopted->coordinator };
 	struct coordinator c = { .loop = t->options.host.loop,
 				 .stores = t->stores,
-				 .id = one->coordinator };
+				 .id = adopted->coordinator };
 	const struct transaction_options options = { .timeout_ms = t->options.timeout_ms,
 						     .on_change = t->options.on_change,
 						     .arg = t->options.arg };
 	struct err err;
 
-	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
-		warn_unreadable(t, tree_key(one->id));
+	if (txn_description_read(buf_span(&adopted->description), &known.description) < 0) {
+		warn_unreadable(t, tree_key(adopted->id));
 		return false;
 	}
-	if (own == NULL && t->options.only_id == NULL &&
+	/*
+	 * Another coordinator has until takeover_ms to finish. There is no need to wait if this
+	 * process holds its log, or if the caller has asked for this very transaction.
+	 */
+	if (own_log == NULL && t->options.only_id == NULL &&
 	    known.description.takeover_ms > clock_wall_ms()) {
 		t->not_due++;
 		if (known.description.takeover_ms > t->last_due_ms)
@@ -126,14 +132,17 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	}
 	if (!can_finish(&known.description))
 		return false;
-	/* The URL in the record could load code, or send the credentials to another server. */
+	/*
+	 * Use the configured URL of the store. Any writer to the store controls the URL in the
+	 * record, which could load code, or send the credentials to another server.
+	 */
 	known.description.store = span_str(t->options.store);
-	one->participants = c.participants = participant_pool_new(&participants);
-	one->transaction = transaction_restore(&c, &known, &options, &err);
-	if (one->transaction == NULL)
+	adopted->participants = c.participants = participant_pool_new(&participants);
+	adopted->transaction = transaction_restore(&c, &known, &options, &err);
+	if (adopted->transaction == NULL)
 		log_warning_cause(&err, "cannot recover %.*s", (int)known.description.gid.len,
 				  known.description.gid.data);
-	return one->transaction != NULL;
+	return adopted->transaction != NULL;
 }
 
 struct host_takeover *host_takeover_start(const struct host_takeover_options *options)

@@ -50,7 +50,10 @@ static void on_branch(void *arg, struct span id)
 		resolution->presence = PRESENCE_PREPARED;
 }
 
-/* Set resolution->presence. Return false if no time is left for the call. */
+/*
+ * List the participant's prepared branches, and set resolution->presence to whether the branch is
+ * among them. Return false if the listing has timed out, so that no time is left for the call.
+ */
 static bool find_branch(const struct participant_type *type, void *participant,
 			uint64_t deadline_ms, struct manual_resolution *resolution)
 {
@@ -60,21 +63,28 @@ static bool find_branch(const struct participant_type *type, void *participant,
 					       .on_end = on_answer,
 					       .arg = resolution };
 
-	resolution->presence = PRESENCE_ABSENT;
+	resolution->presence = PRESENCE_ABSENT; /* until on_branch sees it */
 	if (type->list == NULL)
 		return true; /* this type never has prepared branches */
 	type->list(participant, &list);
 	loop_run(resolution->loop);
 	if (resolution->answer != TXN_DONE) {
+		/* TXN_REFUSED means that the participant does not support listing. */
 		resolution->presence =
 			resolution->answer == TXN_REFUSED ? PRESENCE_UNKNOWN : PRESENCE_LIST_FAILED;
 		resolution->list_failure = resolution->why;
 	}
-	return resolution->answer != TXN_UNKNOWN || loop_now_ms(resolution->loop) < deadline_ms;
+	if (resolution->answer == TXN_UNKNOWN)
+		return loop_now_ms(resolution->loop) < deadline_ms;
+	return true;
 }
 
+/*
+ * Create the participant, look for the branch, make the call, and store the results in *resolution.
+ * This frees host->children.
+ */
 static void call_branch(const struct participant_host *host, const char *address,
-			struct participant_call *call, struct manual_resolution *end)
+			struct participant_call *call, struct manual_resolution *resolution)
 {
 	const char *rest;
 	const struct participant_type *type = participant_type_find(address, &rest);
@@ -82,12 +92,14 @@ static void call_branch(const struct participant_host *host, const char *address
 	void *participant = type == NULL ? NULL : type->create(host, rest, &err);
 
 	if (participant == NULL) {
-		on_answer(end, TXN_UNKNOWN, err.text);
-		end->why = err;
+		on_answer(resolution, TXN_UNKNOWN, err.text);
+		resolution->why = err; /* on_answer has copied only the text, not the hint */
 		child_loop_free(host->children);
 		return;
 	}
-	if (call->verb == TXN_FORGET || find_branch(type, participant, call->deadline_ms, end)) {
+	/* A forget needs no listing. Any other call is made unless the listing has timed out. */
+	if (call->verb == TXN_FORGET ||
+	    find_branch(type, participant, call->deadline_ms, resolution)) {
 		type->call(participant, call);
 		loop_run(host->loop);
 	}
@@ -95,9 +107,11 @@ static void call_branch(const struct participant_host *host, const char *address
 	type->release(participant);
 }
 
+/* Log what the listing and the call together have shown, and return the exit status. */
 static enum exit_code report(const struct manual_resolution *resolution, const char *address,
 			     enum txn_verb verb)
 {
+	/* The branch was not listed, so the call did nothing or could not find its outcome. */
 	if (resolution->presence == PRESENCE_ABSENT &&
 	    (resolution->answer == TXN_DONE || resolution->answer == TXN_HEURISTIC_HAZARD)) {
 		log_error_hint(LOG_TEXT("%s: %s: no such prepared branch", address, resolution->id),
@@ -118,6 +132,7 @@ static enum exit_code report(const struct manual_resolution *resolution, const c
 			       "the decision was delivered; check the participant's data");
 		return EXIT_UNKNOWN;
 	}
+	/* The participant does not support listing. A forget has not asked for a list. */
 	if (resolution->presence == PRESENCE_UNKNOWN && verb != TXN_FORGET)
 		log_warning("%s: cannot confirm that %s existed: no list of branches", address,
 			    resolution->id);
@@ -128,7 +143,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 				     uint64_t timeout_ms)
 {
 	struct participant_host host = { .loop = loop_new() };
-	struct manual_resolution end = { .loop = host.loop, .id = id };
+	struct manual_resolution resolution = { .loop = host.loop, .id = id };
 	char gid[BRANCH_GID_BYTES + 1] = "";
 	struct participant_call call = { .verb = verb,
 					 .id = id,
@@ -140,8 +155,8 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 					 .attempt = 1,
 					 .is_manual = true,
 					 .on_answer = on_answer,
-					 .arg = &end };
-	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
+					 .arg = &resolution };
+	struct buf redacted = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 	struct branch_id branch;
 	enum exit_code code;
 
@@ -152,10 +167,10 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 	}
 	memcpy(gid, branch.gid.data, branch.gid.len);
 	host.children = child_loop_new(host.loop);
-	call_branch(&host, address, &call, &end);
+	call_branch(&host, address, &call, &resolution);
 	loop_free(host.loop);
-	txn_plan_redact_address(span_str(address), &shown);
-	code = report(&end, shown.size > 0 ? shown.data : "", verb);
-	buf_release(&shown);
+	txn_plan_redact_address(span_str(address), &redacted);
+	code = report(&resolution, redacted.size > 0 ? redacted.data : "", verb);
+	buf_release(&redacted);
 	return code;
 }

@@ -33,14 +33,15 @@ void recovery_metrics_write_outcomes(const struct metrics_writer *w,
 void recovery_metrics_write(const struct recovery_metrics *m, struct metrics_writer *w)
 {
 	uint64_t now_ms = clock_wall_ms(), oldest_ms = m->backlog.oldest_ms;
+	/* oldest_ms is 0 if nothing is in doubt, and may be ahead of this host's clock. */
+	uint64_t age_us = oldest_ms == 0 || oldest_ms > now_ms ? 0 : (now_ms - oldest_ms) * 1000;
 
 	metrics_gauge(w, "in_doubt_transactions",
 		      "Transactions whose participants may be waiting for the outcome.",
 		      m->backlog.in_doubt);
 	metrics_begin(w, "in_doubt_oldest_age_seconds", METRICS_GAUGE,
 		      "Time since the oldest in-doubt transaction began.");
-	metrics_sample_seconds(
-		w, NULL, 0, oldest_ms == 0 || oldest_ms > now_ms ? 0 : (now_ms - oldest_ms) * 1000);
+	metrics_sample_seconds(w, NULL, 0, age_us);
 	metrics_gauge(w, "mixed_transactions",
 		      "Transactions with a heuristic outcome that await an operator.",
 		      m->backlog.mixed);

@@ -85,10 +85,11 @@ static enum exit_code remove_from(const char *dir, unsigned number, struct span 
 	return code;
 }
 
+/* Retire the participant in every log that has it, and stop at the first failure. */
 static enum exit_code remove_from_all(const struct inspection *inspection, const char *dir,
 				      struct span address)
 {
-	enum exit_code code = EXIT_NO_INPUT;
+	enum exit_code code = EXIT_NO_INPUT; /* until a log with the participant is found */
 
 	if (inspection->bad_logs > 0) {
 		log_error("cannot retire the participant: an unreadable log may need it");
@@ -104,7 +105,7 @@ static enum exit_code remove_from_all(const struct inspection *inspection, const
 		const struct inspected_log *log = &inspection->logs[i];
 
 		if (txn_table_capabilities(decision_log_table(log->log), address) == 0)
-			continue;
+			continue; /* this log does not have the participant */
 		if (log->is_used) {
 			log_error_hint(LOG_TEXT("cannot retire the participant: log %u is in use",
 						log->number),
@@ -120,18 +121,18 @@ static enum exit_code remove_from_all(const struct inspection *inspection, const
 
 enum exit_code retire_participant(const char *dir, const char *address, uint64_t timeout_ms)
 {
-	char *whole = participant_normalize_address(address);
+	char *normalized = participant_normalize_address(address);
 	enum exit_code code;
-	struct inspection s;
+	struct inspection inspection;
 	struct err err;
-	int r = inspect_logs(&s, dir, NULL, timeout_ms, &err);
+	int r = inspect_logs(&inspection, dir, NULL, timeout_ms, &err);
 
 	if (r == 0) {
-		code = remove_from_all(&s, dir, span_str(whole));
-		inspection_release(&s);
+		code = remove_from_all(&inspection, dir, span_str(normalized));
+		inspection_release(&inspection);
 	} else {
 		code = log_directory_fail(r, &err);
 	}
-	mem_free(whole);
+	mem_free(normalized);
 	return code;
 }

@@ -33,6 +33,7 @@ static enum exit_code find_ended(struct store_view *v, const struct inspection *
 	return code;
 }
 
+/* Apply the recorded outcome to a branch that has reappeared, unless it needs an operator. */
 static enum exit_code resolve_branch(struct span id, const char *address,
 				     const struct decision_outcome *outcome, uint64_t timeout_ms)
 {
@@ -56,7 +57,10 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 	return code;
 }
 
-/* Most candidates have just been finished since the first list, so ask the servers again. */
+/*
+ * Resolve the branches in `ended` that are still prepared. Most of them have just been finished
+ * normally since the first listing, so list the participants again.
+ */
 static enum exit_code resolve_ended(const struct store_view *v, const struct tree *addresses,
 				    const struct tree *ended, uint64_t timeout_ms)
 {
@@ -77,31 +81,32 @@ static enum exit_code resolve_ended(const struct store_view *v, const struct tre
 }
 
 /*
- * An unreachable server causes only a warning: it has no known pending work, and may be retired.
- * An unlisted one is a failure, because no later pass would reach it either.
+ * An unreachable server causes only a warning: it has no known pending work, and may be retired. A
+ * server that is not on the allow list is a failure, because no later pass would reach it either.
  */
 enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;
 	struct store_view view;
-	enum exit_code status = store_view_open(&view, url, tls), code = EXIT_YES;
+	enum exit_code store_status = store_view_open(&view, url, tls);
+	enum exit_code code = EXIT_YES;
 
-	if (status == EXIT_YES)
-		status = store_view_add_retained_addresses(&view, &addresses);
-	if (status == EXIT_YES) {
-		struct inspection s;
+	if (store_status == EXIT_YES)
+		store_status = store_view_add_retained_addresses(&view, &addresses);
+	if (store_status == EXIT_YES) {
+		struct inspection inspection;
 
-		inspect_participants(&s, &addresses, &view.allowed, timeout_ms);
-		if (s.unlisted > 0)
+		inspect_participants(&inspection, &addresses, &view.allowed, timeout_ms);
+		if (inspection.unlisted > 0) /* not on the allow list */
 			code = EXIT_RETRY;
-		status = find_ended(&view, &s, &ended);
-		if (ended.count == 0)
-			inspection_warn_unreachable(&s);
-		inspection_release(&s);
+		store_status = find_ended(&view, &inspection, &ended);
+		if (ended.count == 0) /* otherwise resolve_ended lists again, and warns */
+			inspection_warn_unreachable(&inspection);
+		inspection_release(&inspection);
 	}
 	if (ended.count > 0)
 		code = exit_worse(code, resolve_ended(&view, &addresses, &ended, timeout_ms));
-	if (status != EXIT_YES) {
+	if (store_status != EXIT_YES) {
 		log_error_cause(&view.err, "cannot look for reappeared branches");
 		code = exit_worse(code, EXIT_RETRY);
 	}

@@ -37,6 +37,10 @@ static enum exit_code refuse_undecided(struct store_view *v, const struct stored
 		      "abort it with tpc-coord resolve and the same --store");
 }
 
+/*
+ * Propose an abort, record the operator's reason if the abort wins, and read *t again. The
+ * transaction's coordinator may commit first, which is no error here.
+ */
 static enum exit_code abort_undecided(struct store_view *v, struct stored_transaction *t,
 				      const char *reason)
 {
@@ -44,7 +48,8 @@ static enum exit_code abort_undecided(struct store_view *v, struct stored_transa
 					  .description = buf_span(&t->record.description),
 					  .reason = span_str(reason) };
 	struct decision_record record = DECISION_RECORD_INIT;
-	enum store_result result = decision_make(v->store, &txn, false, &record, &v->err);
+	enum store_result result =
+		decision_make(v->store, &txn, /* wants_commit */ false, &record, &v->err);
 	bool is_aborted = result == STORE_DONE && record.is_decided && !record.outcome.is_commit;
 	enum exit_code code;
 
@@ -54,6 +59,7 @@ static enum exit_code abort_undecided(struct store_view *v, struct stored_transa
 	code = store_view_status(v, result);
 	if (code == EXIT_YES)
 		code = store_view_read(v, &t->branch, &t);
+	/* After the abort, a failure must not claim that nothing has changed. */
 	return is_aborted ? store_exit_after_write(code) : code;
 }
 
@@ -87,6 +93,7 @@ enum exit_code store_repair_check_branch(struct store_view *v, const char *id, b
 		return code;
 	if (!t->record.is_decided && t->record.is_unfinished)
 		return refuse_undecided(v, t);
+	/* The store has no record, although it would still retain a transaction of its own. */
 	if (!t->record.is_decided && branch.expires_s >= clock_wall_ms() / 1000)
 		return refuse(v, t, "the transaction belongs to another store or namespace",
 			      "check the URL, or omit --store if its decision is lost");
@@ -118,7 +125,10 @@ enum exit_code store_repair_forget(struct store_view *v, const struct stored_tra
 			      "run tpc-coord recover with the same --store; only if a "
 			      "participant is permanently lost, add --unfinished, after which "
 			      "recovery no longer finishes the transaction");
-	/* A branch of an abandoned commit that returns is left to the operator. */
+	/*
+	 * Mark an abandoned commit as mixed, so that recovery leaves a branch that reappears later
+	 * to the operator.
+	 */
 	outcome.is_mixed = outcome.is_mixed || outcome.is_commit;
 	outcome.is_forgotten = true;
 	return store_view_status(v, decision_end(v->store, &txn, &outcome, &v->err));
@@ -126,13 +136,13 @@ enum exit_code store_repair_forget(struct store_view *v, const struct stored_tra
 
 enum exit_code store_repair_retire(struct store_view *v, const char *address)
 {
-	char *whole = participant_normalize_address(address);
+	char *normalized = participant_normalize_address(address);
 	enum exit_code code = store_view_read_pending(v);
 	struct tree needed = TREE_INIT;
 	bool was_listed = false;
 
 	store_view_add_addresses(v, &needed);
-	if (code == EXIT_YES && tree_find(&needed, span_str(whole)) != NULL) {
+	if (code == EXIT_YES && tree_find(&needed, span_str(normalized)) != NULL) {
 		(void)err_set_hinted(&v->err, 0,
 				     "cannot retire the participant: an unfinished or mixed "
 				     "transaction has it",
@@ -140,13 +150,14 @@ enum exit_code store_repair_retire(struct store_view *v, const char *address)
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)
-		code = store_view_status(v, decision_retire_participant(v->store, span_str(whole),
-									&was_listed, &v->err));
+		code = store_view_status(v,
+					 decision_retire_participant(v->store, span_str(normalized),
+								     &was_listed, &v->err));
 	if (code == EXIT_YES && !was_listed) {
 		(void)err_set(&v->err, 0, "the store has no participant with this address");
 		code = EXIT_NO_INPUT;
 	}
 	tree_release(&needed);
-	mem_free(whole);
+	mem_free(normalized);
 	return code;
 }

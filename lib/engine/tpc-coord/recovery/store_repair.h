@@ -22,8 +22,8 @@ enum exit_code store_repair_decide(struct store_view *v, struct stored_transacti
 				   bool is_commit, const char *reason);
 
 /*
- * Check that finishing this one branch by hand would not contradict the store. A branch that the
- * store would still know if it were its own is refused.
+ * Check that finishing this one branch by hand would not contradict the store. A branch that is
+ * unknown to the store, but too recent to have expired, is refused as that of another store.
  */
 enum exit_code store_repair_check_branch(struct store_view *v, const char *id, bool is_commit);
 

@@ -69,14 +69,16 @@ enum exit_code store_view_read(struct store_view *v, const struct branch_id *bra
 	if (t == NULL) {
 		node->value = t = mem_zalloc(1, sizeof(*t));
 		t->record = (struct decision_record)DECISION_RECORD_INIT;
+		/* Parse a copy of the ID, so that t->branch points into memory that t owns. */
 		branch_id_write_transaction(branch, t->id);
 		if (!branch_id_read(span_str(t->id), &t->branch))
 			return store_view_status(v, STORE_REFUSED);
 	}
 	result = decision_read(v->store, &t->branch, &t->record, &v->err);
 	if (txn_description_read(buf_span(&t->record.description), &t->description) < 0)
-		t->description.count = 0;
+		t->description.count = 0; /* marks it as missing or unreadable */
 	*out = t;
+	/* Only a finished transaction may lack its description. */
 	if (result == STORE_DONE && t->record.is_unfinished && t->description.count == 0)
 		return refuse_unreadable(v, span_str(id));
 	return store_view_status(v, result);
@@ -88,7 +90,10 @@ static void add_key(void *arg, struct span name, struct span value)
 	(void)tree_add(arg, name);
 }
 
-/* Read the pending transactions with this name, or all if it is NULL. */
+/*
+ * Read the pending (unfinished or mixed) transactions with this name, or all if it is NULL.
+ * *last_out receives the last one that was read.
+ */
 static enum exit_code read_pending(struct store_view *v, const char *gid,
 				   struct stored_transaction **last_out)
 {
@@ -104,6 +109,7 @@ static enum exit_code read_pending(struct store_view *v, const char *gid,
 	     n = tree_next(n)) {
 		struct branch_id branch;
 
+		/* A transaction is listed under the ID of its first branch. */
 		if (!branch_id_read(tree_key(n), &branch) || branch.number != 0)
 			code = refuse_unreadable(v, tree_key(n));
 		else if (gid == NULL || span_equal(branch.gid, span_str(gid)))
@@ -128,11 +134,13 @@ enum exit_code store_view_find(struct store_view *v, const char *gid,
 	enum exit_code code =
 		store_view_status(v, decision_read_name(v->store, span_str(gid), &name, &v->err));
 
+	/* A random name is never claimed, so look for it among the pending transactions. */
 	if (code == EXIT_YES)
 		code = name.is_claimed ? store_view_read(v, &name.id, &t)
 				       : read_pending(v, gid, &t);
 	if (code != EXIT_YES)
 		return code;
+	/* A record that is neither decided nor unfinished has never begun, or has expired. */
 	if (t == NULL || !(t->record.is_decided || t->record.is_unfinished)) {
 		(void)err_set(&v->err, 0, "%s: no such transaction in the store", gid);
 		return EXIT_NO_INPUT;
