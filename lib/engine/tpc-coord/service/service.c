@@ -61,7 +61,7 @@ struct request {
 	uint64_t end_ms; /* when the timer fires */
 	struct served_transaction *served; /* the transaction that it waits for, or NULL */
 	struct transaction *restored; /* set instead if a dead process began it */
-	bool has_worked, is_late;
+	bool has_sent_work, has_timed_out;
 	bool awaits_agent; /* an operator's decision is held back while the last agent is asked */
 	bool has_asked_agent; /* an inquiry has begun since this request arrived */
 	bool is_latest_work; /* no later request has sent work to the same participant */
@@ -128,6 +128,17 @@ static struct transaction *transaction_of(const struct request *req)
 	return req->served != NULL ? req->served->transaction : req->restored;
 }
 
+/* Return whether the request is a commit, an abort, a resolve or a forget. */
+static bool asks_to_end(const struct request *req)
+{
+	return req->message.kind > TXN_REQUEST_EXEC;
+}
+
+static bool is_resolve_or_forget(const struct request *req)
+{
+	return req->message.kind >= TXN_REQUEST_RESOLVE;
+}
+
 static void report(struct request *req)
 {
 	struct arena texts = ARENA_INIT;
@@ -166,19 +177,27 @@ static struct request *find_recipient(const struct service *s, const struct tran
 	return other;
 }
 
+/*
+ * Queue a participant's result row or warning for the reply to the request that caused it. If the
+ * queue is full, a warning is dropped, but a row makes the transaction abort.
+ */
 static void on_report(void *arg, struct transaction *t, const char *name,
 		      const struct participant_report *r)
 {
 	const struct served_transaction *served = arg;
 	struct service *s = served->owner;
-	/* During transaction_new, the begin is the latest request, and is not attached yet. */
+	/* During transaction_new, the recipient is the begin request, which heads the list. */
 	struct request *req =
 		served->transaction == NULL ? s->requests : find_recipient(s, t, name);
 	bool is_row = r->kind == PARTICIPANT_ROW;
 
-	if (req == NULL || req->has_lost_rows || r->kind == PARTICIPANT_FAILURE ||
-	    (is_row && req->message.kind != TXN_REQUEST_EXEC) ||
-	    report_queue_add(&req->reports, name, r))
+	if (req == NULL || req->has_lost_rows)
+		return; /* no request is waiting, or its queue has been discarded */
+	if (r->kind == PARTICIPANT_FAILURE)
+		return; /* the reply takes the failure from the transaction */
+	if (is_row && req->message.kind != TXN_REQUEST_EXEC)
+		return; /* only an exec returns rows */
+	if (report_queue_add(&req->reports, name, r))
 		return;
 	if (!is_row) {
 		req->has_lost_warnings = true;
@@ -186,7 +205,8 @@ static void on_report(void *arg, struct transaction *t, const char *name,
 	}
 	req->has_lost_rows = true;
 	buf_release(&req->reports);
-	loop_timer_set(req->timer, loop_now_ms(s->loop)); /* a participant cannot abort from here */
+	/* A participant's callback must not abort, so let the request's timer do that. */
+	loop_timer_set(req->timer, loop_now_ms(s->loop));
 }
 
 /* --- Transactions. */
@@ -231,23 +251,27 @@ static bool submit_work(struct request *req, struct transaction *t)
 				    .parameters = req->message.parameters };
 	struct err err;
 	struct arena arena = ARENA_INIT;
-	int r = req->served == NULL
-			? 0
-			: txn_parameters_set_types(&work.parameters, req->served->declarations,
-						   &arena, &err);
+	int r = 0;
 
+	if (req->served != NULL) /* a restored transaction has no declarations */
+		r = txn_parameters_set_types(&work.parameters, req->served->declarations, &arena,
+					     &err);
 	if (r == 0)
 		r = transaction_work(t, req->message.name, &work, &err);
 	arena_release(&arena);
-	if (r < 0 && r != -EBUSY)
+	if (r < 0) {
+		if (r == -EBUSY)
+			return false; /* the participant is busy; retry after the next change */
+		/* -ENOENT: the transaction has no participant with this name. */
 		refuse_with_hint(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED, err.text,
 				 err.hint);
-	if (r < 0)
 		return false;
+	}
+	/* From now on, the participant's rows and warnings go to this request. */
 	for (struct request *other = req->owner->requests; other != NULL; other = other->next)
 		if (is_work_for(other, t, req->message.name))
 			other->is_latest_work = false;
-	req->has_worked = req->is_latest_work = true;
+	req->has_sent_work = req->is_latest_work = true;
 	return true;
 }
 
@@ -257,29 +281,37 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t);
 static void advance_request(struct request *req)
 {
 	struct transaction *t = transaction_of(req);
-	bool is_decided, is_finished, awaits_end;
+	bool is_decided, is_finished, awaits_end, has_unsent_work;
 
+	/* An operator's decision waits while a participant is asked if it has committed alone. */
 	if (req->awaits_agent && !resolve_after_inquiry(req, t))
 		return;
 	is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
-	is_finished = transaction_is_ended(t) || req->is_late;
+	is_finished = transaction_is_ended(t) || req->has_timed_out;
 	/* After a retryable abort, the client needs the name to be free for its next attempt. */
-	awaits_end = req->message.kind > TXN_REQUEST_EXEC || transaction_is_retryable(t);
+	awaits_end = asks_to_end(req) || transaction_is_retryable(t);
 	if (req->message.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
 		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
 		return;
 	}
-	if (req->message.kind == TXN_REQUEST_EXEC && !req->has_worked && !is_decided &&
-	    !transaction_is_aborting(t) && !submit_work(req, t))
-		return;
+	has_unsent_work = req->message.kind == TXN_REQUEST_EXEC && !req->has_sent_work;
+	if (has_unsent_work && !is_decided && !transaction_is_aborting(t)) {
+		if (!submit_work(req, t))
+			return;
+	}
+	/* Too many result rows abort the transaction. If it is too late, only the request fails. */
 	if (req->has_lost_rows && !transaction_abort(t, too_many_rows, too_many_rows_hint)) {
 		refuse_with_hint(req, EXIT_IO, too_many_rows, too_many_rows_hint);
 		return;
 	}
-	if (awaits_end ? is_finished : is_decided || transaction_work_is_done(t))
-		report(req);
-	else if (awaits_end)
-		limit_wait(req, t);
+	if (awaits_end) {
+		if (is_finished)
+			report(req);
+		else
+			limit_wait(req, t);
+	} else if (is_decided || transaction_work_is_done(t)) {
+		report(req); /* a begin or an exec waits only for the work */
+	}
 }
 
 /* Log the decision without waiting for the participants, and again if the outcome turns mixed. */
@@ -287,7 +319,7 @@ static void log_outcome(struct served_transaction *t)
 {
 	enum transaction_outcome outcome = transaction_outcome(t->transaction);
 	bool is_clean = outcome == TRANSACTION_COMMITTED || outcome == TRANSACTION_ABORTED;
-	char duration[NUM_TEXT_BYTES];
+	char duration[NUM_TEXT_BYTES]; /* filled in below */
 	const char *const words[] = {
 		/* clang-format off */
 		"transaction", "decided",
@@ -296,14 +328,14 @@ static void log_outcome(struct served_transaction *t)
 		"begun_by", t->begun_by,
 		"ended_by", t->ended_by[0] == '\0' ? "server" : t->ended_by,
 		"duration_ms", duration,
-		outcome == TRANSACTION_ABORTED ? "reason" : NULL,
+		outcome == TRANSACTION_ABORTED ? "reason" : NULL, /* NULL ends the list early */
 		transaction_abort_reason(t->transaction),
 		NULL
 		/* clang-format on */
 	};
 
 	if (outcome == t->logged)
-		return;
+		return; /* still undecided, or already logged */
 	t->logged = outcome;
 	duration[num_put((clock_now_us() - t->started_us) / 1000, duration)] = '\0';
 	daemon_log_line(t->owner->log, is_clean ? DAEMON_LOG_INFO : DAEMON_LOG_WARNING, words);
@@ -358,8 +390,8 @@ static void on_timeout(void *arg)
 	struct request *req = arg;
 	struct served_transaction *t = req->served;
 
-	req->is_late = loop_now_ms(req->owner->loop) >= req->end_ms;
-	if (!req->is_late && req->end_ms != UINT64_MAX)
+	req->has_timed_out = loop_now_ms(req->owner->loop) >= req->end_ms;
+	if (!req->has_timed_out && req->end_ms != UINT64_MAX)
 		loop_timer_set(req->timer, req->end_ms); /* on_report has moved it */
 	advance_request(req);
 	if (t != NULL)
@@ -368,11 +400,19 @@ static void on_timeout(void *arg)
 
 /* --- Requests. */
 
+/*
+ * Decode and check the plan of a begin request, start its transaction, and attach the request to
+ * it. A failure unlocks the name, and refuses the request.
+ */
 static void begin(struct request *req)
 {
 	struct service *s = req->owner;
-	struct served_transaction *t = mem_zalloc(1, sizeof(*t));
+	struct served_transaction *served = mem_zalloc(1, sizeof(*served));
 	struct arena arena = ARENA_INIT;
+	/*
+	 * Even a random name counts as named, because later requests look it up in the log. The
+	 * plan's hash must not be 0, which means unknown.
+	 */
 	struct transaction_options options = { .is_named = true,
 					       .is_interactive = true,
 					       .plan_hash = xxh64(req->message.text, 0) | 1,
@@ -381,7 +421,7 @@ static void begin(struct request *req)
 					       .on_report = on_report,
 					       .is_awaited = is_awaited,
 					       .on_change = on_change,
-					       .arg = t };
+					       .arg = served };
 	struct txn_parameters parameters = req->message.parameters;
 	struct txn_plan plan;
 	struct err err;
@@ -393,34 +433,36 @@ static void begin(struct request *req)
 	if (r == 0)
 		r = plan_check_store(&plan, session_coordinator(s->session)->store, &err);
 	if (r == 0)
-		r = plan_check(&plan, true, &parameters, &arena, &err);
-	if (r == 0) /* these merges only copy, so they cannot fail */
-		r = txn_parameters_merge(t->declarations, plan.declarations, &t->arena,
-					 &t->declarations);
+		r = plan_check(&plan, /* is_interactive */ true, &parameters, &arena, &err);
+	/* Merging into an empty list copies into the transaction's arena, and cannot fail. */
 	if (r == 0)
-		r = txn_parameters_merge(options.parameters, parameters, &t->arena,
+		r = txn_parameters_merge(served->declarations, plan.declarations, &served->arena,
+					 &served->declarations);
+	if (r == 0)
+		r = txn_parameters_merge(options.parameters, parameters, &served->arena,
 					 &options.parameters);
-	t->owner = s;
-	t->started_us = clock_now_us();
-	control_identity(req->connection, t->begun_by);
-	t->gid = mem_copy(req->message.gid.data, req->message.gid.len);
-	options.gid = t->gid;
+	served->owner = s;
+	served->started_us = clock_now_us();
+	control_identity(req->connection, served->begun_by);
+	served->gid = mem_copy(req->message.gid.data, req->message.gid.len);
+	options.gid = served->gid;
 	if (r == 0)
-		t->transaction =
+		served->transaction =
 			transaction_new(session_coordinator(s->session), &plan, &options, &err);
 	arena_release(&arena);
-	if (t->transaction == NULL) {
-		session_unlock_gid(s->session, t->gid);
-		arena_release(&t->arena);
-		mem_free(t->gid);
-		mem_free(t);
+	if (served->transaction == NULL) {
+		session_unlock_gid(s->session, served->gid);
+		arena_release(&served->arena);
+		mem_free(served->gid);
+		mem_free(served);
+		/* Either the plan is invalid, or transaction_new could not start it. */
 		refuse_with_hint(req, r < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text,
 				 err.hint);
 		return;
 	}
-	tree_add(&s->transactions, span_str(t->gid))->value = t;
-	req->served = t;
-	t->waiters++;
+	tree_add(&s->transactions, span_str(served->gid))->value = served;
+	req->served = served;
+	served->waiters++;
 	advance_request(req);
 }
 
@@ -454,6 +496,7 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 		refuse(req, EXIT_RETRY, "the transaction is being recovered after a crash");
 		return;
 	}
+	/* The operator asks for the opposite of the logged decision. */
 	if (req->message.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(req)) {
 		refuse_decided(req, known->last == TXN_RECORD_COMMIT ? TRANSACTION_COMMITTED
 								     : TRANSACTION_ABORTED);
@@ -461,16 +504,16 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 	}
 	reply_collect_logged(known, &reply, &names);
 	if (req->message.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
-		refuse_work(req);
+		refuse_work(req); /* a reply of "open" would mean that the work was done */
 	else
 		send_reply(req, &reply);
 	buf_release(&names);
 }
 
 /*
- * Search the other logs, because an earlier server may have used one of them. The resolve and
- * forget verbs open such a log themselves. `released` is NULL, or this log's transaction that has
- * released the name, which another process may have used since.
+ * Answer a request from the other logs in the directory, because an earlier server may have used
+ * one of them. `released` is NULL, or an aborted transaction in this server's log that has freed
+ * the name, which another process may have used since.
  */
 static void answer_from_other_log(struct request *req, const char *gid,
 				  const struct txn_entry *released)
@@ -478,21 +521,25 @@ static void answer_from_other_log(struct request *req, const char *gid,
 	const struct txn_entry *known = NULL;
 	struct decision_log *log = NULL;
 	struct err err;
-	int r = req->message.kind >= TXN_REQUEST_RESOLVE
-			? -ENOENT
-			: session_peek_other(req->owner->session, gid, &log, &err);
+	int r = -ENOENT;
 
+	/* After "no such transaction", resolve and forget open the other log themselves. */
+	if (!is_resolve_or_forget(req))
+		r = session_peek_other(req->owner->session, gid, &log, &err);
 	if (r == 0)
 		r = decision_log_find(log, req->message.gid, &known, &err);
-	if (released != NULL && req->message.kind < TXN_REQUEST_RESOLVE &&
-	    (r == -ENOENT || (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))))
-		known = released;
+	if (released != NULL && !is_resolve_or_forget(req)) {
+		if (r == -ENOENT)
+			known = released; /* no other log has the name */
+		else if (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))
+			known = released; /* the other log has only an older attempt */
+	}
 	if (known != NULL)
 		reply_from_log(req, known);
 	else if (r == 0 || r == -ENOENT)
 		refuse(req, EXIT_NO_INPUT, "no such transaction");
 	else if (r == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
-		refuse_work(req);
+		refuse_work(req); /* another process is running the transaction */
 	else
 		refuse_with_hint(req, EXIT_UNKNOWN, err.text, err.hint); /* it may be committed */
 	decision_log_close(log);
@@ -510,14 +557,18 @@ static void warn_if_damaged(struct request *req, const char *gid)
 		req->has_lost_warnings = !report_queue_add(&req->reports, gid, &warning);
 }
 
-/* `known` is the latest transaction with the name in this log, or NULL. */
+/*
+ * Begin a transaction if the server has room for it and its name is free, or else refuse the
+ * request. `known` is the latest transaction with the name in this log, or NULL. is_running says
+ * that this server is running a transaction with the name.
+ */
 static void begin_new(struct request *req, const char *gid, const struct txn_entry *known,
 		      bool is_running)
 {
 	struct service *s = req->owner;
-	bool is_used = is_running || (known != NULL && !known->is_released);
+	bool is_name_taken = is_running || (known != NULL && !known->is_released);
 	struct err err;
-	int claim = 0;
+	int lock_result = 0;
 
 	if (s->transactions.count == TRANSACTIONS_MAX)
 		audit_refusal(s->audit,
@@ -528,22 +579,25 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 				      : "too many transactions are open");
 		return;
 	}
-	if (is_used && known != NULL && known->description.is_retryable && !known->is_ended) {
+	/* A retryable abort frees the name as soon as its rollback has ended. */
+	if (is_name_taken && known != NULL && known->description.is_retryable && !known->is_ended) {
 		refuse(req, EXIT_RETRY, "the previous attempt is still being rolled back");
 		return;
 	}
-	if (!is_used && known != NULL)
+	/* The name is being reused. A new epoch gives this attempt different branch IDs. */
+	if (!is_name_taken && known != NULL)
 		decision_log_leave_epoch(session_coordinator(s->session)->log,
 					 known->description.epoch);
-	if (!is_used && req->message.is_named) {
+	/* A name that the user chose may also be taken in another process or log (-EEXIST). */
+	if (!is_name_taken && req->message.is_named) {
 		warn_if_damaged(req, gid);
-		claim = session_lock_gid(s->session, gid, &err);
+		lock_result = session_lock_gid(s->session, gid, &err);
 	}
-	if (is_used || claim == -EEXIST)
+	if (is_name_taken || lock_result == -EEXIST)
 		refuse_with_hint(req, EXIT_KEY_REUSED, "the name is already in use",
 				 "run tpc-coord list --all with the same --log");
-	else if (claim < 0)
-		refuse_with_hint(req, log_directory_exit_code(claim), err.text, err.hint);
+	else if (lock_result < 0)
+		refuse_with_hint(req, log_directory_exit_code(lock_result), err.text, err.hint);
 	else
 		begin(req);
 }
@@ -601,15 +655,18 @@ static bool start_resolve(struct request *req, struct transaction *t)
 }
 
 /*
- * Call resolve once the last agent has answered, a new inquiry has failed, or the request's timeout
- * has passed. An earlier inquiry does not count, because the agent may have returned since then.
+ * Apply an operator's decision that was held back because the last agent, a participant that
+ * commits without preparing, may have committed. The wait ends when the agent answers an inquiry, a
+ * new inquiry fails, or the request times out. An inquiry from before the request does not count,
+ * because the agent may have returned since then.
+ *
  * Return false if the request must wait, or was refused and has been freed.
  */
 static bool resolve_after_inquiry(struct request *req, struct transaction *t)
 {
-	if (transaction_outcome(t) == TRANSACTION_OPEN && !req->is_late) {
+	if (transaction_outcome(t) == TRANSACTION_OPEN && !req->has_timed_out) {
 		if (!transaction_is_waiting(t))
-			return false;
+			return false; /* a call or a write is still in progress */
 		if (!req->has_asked_agent && transaction_is_agent_in_doubt(t)) {
 			req->has_asked_agent = true;
 			transaction_ask_agent(t);
@@ -621,7 +678,7 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t)
 		refuse(req, EXIT_RETRY, "the request was interrupted");
 		return false;
 	}
-	req->awaits_agent = req->is_late = false;
+	req->awaits_agent = req->has_timed_out = false;
 	req->end_ms = UINT64_MAX; /* the second phase has a limit of its own; see limit_wait */
 	return resolve(req, t);
 }
@@ -638,10 +695,13 @@ static void on_forgotten(void *arg, enum decision_log_result result)
 static void forget(struct request *req, const struct txn_entry *known, struct transaction *t)
 {
 	struct decision_log *log = session_coordinator(req->owner->session)->log;
-	bool is_open = t != NULL ? transaction_outcome(t) == TRANSACTION_OPEN
-				 : !known->is_ended && known->last < TXN_RECORD_COMMIT;
+	bool is_undecided;
 
-	if (is_open) {
+	if (t != NULL) /* this process is running it */
+		is_undecided = transaction_outcome(t) == TRANSACTION_OPEN;
+	else /* its log entry has neither a commit nor an abort record */
+		is_undecided = !known->is_ended && known->last < TXN_RECORD_COMMIT;
+	if (is_undecided) {
 		refuse_with_hint(req, EXIT_NO, "the transaction is undecided",
 				 "abort or resolve it first");
 		return;
@@ -662,10 +722,12 @@ static void note_requester(const struct request *req, struct served_transaction 
 		control_identity(req->connection, t->ended_by);
 }
 
+/* Attach a request to a transaction that this server has begun, and carry out what it asks for. */
 static void join_served(struct request *req, struct served_transaction *t)
 {
 	struct err err;
 
+	/* Paths in the work are relative to the client's working directory. */
 	if (req->message.kind == TXN_REQUEST_EXEC &&
 	    participant_make_absolute(transaction_address(t->transaction, req->message.name),
 				      req->message.directory, &req->message.text, &req->arena,
@@ -675,7 +737,8 @@ static void join_served(struct request *req, struct served_transaction *t)
 	}
 	if (req->message.kind == TXN_REQUEST_RESOLVE && !start_resolve(req, t->transaction))
 		return;
-	if (req->message.kind > TXN_REQUEST_EXEC && t->logged == TRANSACTION_OPEN)
+	/* Until the outcome has been logged, remember who asked for it, for that log line. */
+	if (asks_to_end(req) && t->logged == TRANSACTION_OPEN)
 		note_requester(req, t);
 	req->served = t;
 	t->waiters++;
@@ -697,20 +760,34 @@ static void join_restored(struct request *req, struct transaction *t)
 		advance_request(req);
 }
 
-static void start(struct request *req)
+/* Return whether a request needs the log's entry for its name. `t` is NULL unless it is served. */
+static bool needs_log_entry(const struct request *req, const struct served_transaction *t)
+{
+	return t == NULL || req->message.kind == TXN_REQUEST_FORGET ||
+	       req->message.kind == TXN_REQUEST_BEGIN;
+}
+
+/*
+ * Route a request by where its transaction is found:
+ * - served: this server has begun it and is still running it;
+ * - restored: a dead process has left it unfinished, and this server is recovering it;
+ * - known: this server's log has an entry for it;
+ * - otherwise, it may be in another log.
+ */
+static void dispatch(struct request *req)
 {
 	struct service *s = req->owner;
 	struct tree_node *node = tree_find(&s->transactions, req->message.gid);
 	bool is_random = req->message.kind == TXN_REQUEST_BEGIN && !req->message.is_named;
 	const struct txn_entry *known = NULL;
 	char gid[BRANCH_GID_BYTES + 1] = "";
-	struct served_transaction *t = node == NULL ? NULL : node->value;
+	struct served_transaction *served = node == NULL ? NULL : node->value;
 	struct transaction *restored;
+	bool is_forget;
 	struct err err;
 
-	if (!is_random &&
-	    (t == NULL || req->message.kind == TXN_REQUEST_FORGET ||
-	     req->message.kind == TXN_REQUEST_BEGIN) &&
+	/* A random name is new, so it cannot be in the log. */
+	if (!is_random && needs_log_entry(req, served) &&
 	    decision_log_find(session_coordinator(s->session)->log, req->message.gid, &known,
 			      &err) < 0) {
 		err_wrap(&err, 0, "cannot search the log");
@@ -721,23 +798,27 @@ static void start(struct request *req)
 	}
 	memcpy(gid, req->message.gid.data, req->message.gid.len);
 	if (req->message.kind == TXN_REQUEST_BEGIN) {
-		begin_new(req, gid, known, t != NULL);
+		begin_new(req, gid, known, /* is_running */ served != NULL);
 		return;
 	}
 	restored = session_find_restored(s->session, gid);
-	if (req->message.kind == TXN_REQUEST_FORGET && known != NULL &&
-	    (t != NULL || !known->is_released))
-		forget(req, known, t != NULL ? t->transaction : restored);
-	else if (t != NULL)
-		join_served(req, t);
-	else if (known != NULL && known->is_released)
-		answer_from_other_log(req, gid, known);
-	else if (known != NULL && (known->is_ended || restored == NULL))
-		reply_from_log(req, known);
-	else if (restored != NULL && req->message.kind != TXN_REQUEST_FORGET)
+	is_forget = req->message.kind == TXN_REQUEST_FORGET;
+	if (served != NULL) {
+		if (is_forget && known != NULL)
+			forget(req, known, served->transaction);
+		else
+			join_served(req, served);
+	} else if (known != NULL && known->is_released) {
+		answer_from_other_log(req, gid, known); /* the freed name may have been reused */
+	} else if (known != NULL && is_forget) {
+		forget(req, known, restored);
+	} else if (known != NULL && (known->is_ended || restored == NULL)) {
+		reply_from_log(req, known); /* there is nothing to wait for */
+	} else if (restored != NULL && !is_forget) {
 		join_restored(req, restored);
-	else
+	} else {
 		answer_from_other_log(req, gid, NULL);
+	}
 }
 
 static void on_request(void *arg, struct control_connection *c, struct span bytes)
@@ -755,7 +836,7 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 	if (txn_request_read(bytes, &req->arena, &req->message) < 0)
 		refuse(req, EXIT_MALFORMED, "malformed request");
 	else
-		start(req);
+		dispatch(req);
 }
 
 struct service *service_new(struct session *session, const char *path, const struct daemon_log *log,

@@ -24,6 +24,10 @@ struct store_health {
 	bool has_result, has_failed;
 };
 
+/*
+ * Record the result of a request to the store (failure is NULL on success), and plan the next
+ * probe.
+ */
 static void on_result(void *arg, const char *failure)
 {
 	struct store_health *h = arg;
@@ -40,8 +44,10 @@ static void on_result(void *arg, const char *failure)
 	h->has_result = true;
 	h->has_failed = failure != NULL;
 	h->error_count += h->has_failed;
-	loop_timer_set(h->next_probe,
-		       now_ms + (h->has_failed && h->every_ms > RETRY_MS ? RETRY_MS : h->every_ms));
+	if (h->has_failed && h->every_ms > RETRY_MS) /* probe a failed store more often */
+		loop_timer_set(h->next_probe, now_ms + RETRY_MS);
+	else
+		loop_timer_set(h->next_probe, now_ms + h->every_ms);
 }
 
 static void probe(void *arg)
