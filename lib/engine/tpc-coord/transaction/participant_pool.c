@@ -182,12 +182,13 @@ struct pooled_participant *participant_pool_reopen(struct participant_pool *p, c
 
 	if (entry != NULL)
 		return entry;
+	/* Add a stand-in that answers every call with the reason for this failure. */
 	log_warning_hint(err.text, "%s", err.hint);
 	entry = add_participant(p, address, &participant_missing,
 				mem_copy(err.text, strlen(err.text)));
 	entry->missing_reason = entry->instance;
 	type = participant_type_find(address, &rest);
-	/* Written to the log. */
+	/* The log records the capabilities, so keep those of the real type if it is known. */
 	entry->capabilities = type == NULL ? TXN_CAN_PREPARE : type->capabilities;
 	return entry;
 }
@@ -265,20 +266,28 @@ void pooled_participant_call(struct pooled_participant *p, const struct particip
 
 /* --- Lists. */
 
+/*
+ * Handle one branch ID of a listing, which has the branches of all logs that were created at this
+ * log's location. Pass it to the active queries, unless it shows that this log is stale.
+ */
 static void on_id(void *arg, struct span id)
 {
 	struct pooled_participant *p = arg;
-	const struct participant_pool_config *ours = &p->owner->config;
-	uint64_t epoch = ours->log != NULL ? decision_log_epoch(ours->log) : UINT64_MAX;
+	const struct participant_pool_config *config = &p->owner->config;
+	uint64_t max_epoch = config->log != NULL ? decision_log_epoch(config->log) : UINT64_MAX;
 	char text[BRANCH_ID_BYTES + 1] = "";
 	struct branch_id branch;
 
 	if (!branch_id_read(id, &branch))
 		return;
-	if (branch.coordinator != ours->coordinator || branch.epoch > epoch) {
+	/*
+	 * Another coordinator means that this log has replaced a lost one. A later epoch means that
+	 * this log is an old copy, and only that case is also recorded in the log.
+	 */
+	if (branch.coordinator != config->coordinator || branch.epoch > max_epoch) {
 		p->owner->log_is_stale = true;
-		if (ours->log != NULL && branch.coordinator == ours->coordinator)
-			decision_log_set_stale(ours->log, true);
+		if (config->log != NULL && branch.coordinator == config->coordinator)
+			decision_log_set_stale(config->log, true);
 		return;
 	}
 	memcpy(text, id.data, id.len);
@@ -306,33 +315,47 @@ static void on_outage(void *arg)
 
 static void start_list(struct pooled_participant *p);
 
+/*
+ * Answer one query from the result of a listing. A query with an ID verifies that a branch that
+ * voted yes is listed; one without an ID only needs the listing to succeed.
+ */
+static void answer_query(const struct pooled_participant *p, const struct list_query *q,
+			 enum txn_answer answer, const char *why)
+{
+	if (p->owner->log_is_stale) {
+		/* Every query fails. TXN_UNKNOWN causes a listed branch to be rolled back. */
+		q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
+			  "the participant has branches that are missing from the log");
+	} else if (answer == TXN_REFUSED) {
+		q->answer(q->arg, TXN_DONE, why); /* it cannot list, so its vote is trusted */
+	} else if (answer == TXN_DONE && q->id != NULL && !q->is_listed) {
+		q->answer(q->arg, TXN_REFUSED,
+			  "the participant voted yes but does not list the branch");
+	} else {
+		q->answer(q->arg, answer, why);
+	}
+}
+
+/* Handle the end of a listing: answer its queries, and start the next listing if any wait. */
 static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 {
 	struct pooled_participant *p = arg;
 	struct list_query *active = p->active;
 
-	if (answer == TXN_REFUSED)
+	if (answer == TXN_REFUSED) /* the participant does not support listing */
 		p->capabilities &= ~(unsigned)TXN_CAN_LIST;
-	if (answer == TXN_DONE) {
+	if (answer == TXN_DONE) { /* `why` then identifies the server */
 		mem_free(p->server);
 		p->server = mem_copy(why, strlen(why));
 	}
 	p->active = NULL;
-	for (struct list_query *q = active; q != NULL; q = q->next) {
-		/* TXN_UNKNOWN causes a listed branch to be rolled back. */
-		if (p->owner->log_is_stale)
-			q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
-				  "the participant has branches that are missing from the log");
-		else if (answer != TXN_DONE || q->id == NULL || q->is_listed)
-			q->answer(q->arg, answer == TXN_REFUSED ? TXN_DONE : answer, why);
-		else
-			q->answer(q->arg, TXN_REFUSED,
-				  "the participant voted yes but does not list the branch");
-	}
+	for (struct list_query *q = active; q != NULL; q = q->next)
+		answer_query(p, q, answer, why);
 	free_queries(active);
 	start_list(p);
 }
 
+/* Unless a listing is running, start one for all waiting queries, with their latest deadline. */
 static void start_list(struct pooled_participant *p)
 {
 	uint64_t deadline_ms = 0;
@@ -381,15 +404,19 @@ void pooled_participant_verify(struct pooled_participant *p, const char *id, uin
 	submit_query(p, &q);
 }
 
-/* A new session may be connected to a different server, whose identity the log must record. */
 void pooled_participant_confirm(struct pooled_participant *p, const struct participant_call *call,
 				pooled_participant_fn *answer, void *arg)
 {
-	bool lists_itself = p->type->is_on_listed_server != NULL;
+	bool verifies_own_vote = p->type->is_on_listed_server != NULL;
 	bool is_prepared = call->verb == TXN_PREPARE;
+	bool needs_listing;
 
-	if (is_prepared ? !lists_itself || p->owner->log_is_stale
-			: lists_itself && !p->type->is_on_listed_server(p->instance, call->id))
+	if (is_prepared)
+		needs_listing = !verifies_own_vote || p->owner->log_is_stale;
+	else /* the work may have reached another server, whose identity the log must record */
+		needs_listing =
+			verifies_own_vote && !p->type->is_on_listed_server(p->instance, call->id);
+	if (needs_listing)
 		pooled_participant_verify(p, is_prepared ? call->id : NULL, call->deadline_ms,
 					  answer, arg);
 	else

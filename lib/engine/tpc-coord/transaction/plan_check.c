@@ -49,34 +49,37 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 	const struct txn_plan_participant *part = &plan->parts[index];
 	struct sql_scan scan = { .work = txn_plan_inline_work(part), .is_parameter = is_name };
 	bool is_sql = txn_plan_work_is_sql(part->address, &scan.kind);
-	struct sql_statement s;
+	struct sql_statement statement;
 	const char *rest;
-	int r = -1,
-	    result = 0; /* a program may use any parameter; malformed SQL is reported later */
+	int scan_result = -1; /* stays negative if the work is not SQL */
+	int result = 0;
 
 	if (participant_type_find(part->address, &rest) == &participant_file)
-		return 0;
-	while (is_sql && (r = sql_scan_next(&scan, &s, NULL)) > 0) {
-		for (struct sql_reference ref = { 0 }; sql_scan_next_reference(&scan, &s, &ref);) {
+		return 0; /* file: uses no parameters */
+	while (is_sql && (scan_result = sql_scan_next(&scan, &statement, NULL)) > 0) {
+		for (struct sql_reference ref = { 0 };
+		     sql_scan_next_reference(&scan, &statement, &ref);) {
 			const struct txn_parameter *p = txn_parameters_find(parameters, ref.name);
 
 			if (p != NULL)
 				is_used[p - parameters.items] = true;
 			if (result < 0)
-				continue;
+				continue; /* keep the first error, but go on marking */
 			result = p == NULL ? no_value(ref.name, err)
 					   : txn_parameter_check_declared(p, err);
 			if (result < 0)
 				result = add_location(plan, index,
-						      sql_statement_line_at(&s, ref.start), err);
+						      sql_statement_line_at(&statement, ref.start),
+						      err);
 		}
 	}
-	for (size_t i = 0; r < 0 && i < parameters.count; i++)
+	/* A program may use any parameter, and so may malformed SQL, which is reported later. */
+	for (size_t i = 0; scan_result < 0 && i < parameters.count; i++)
 		is_used[i] = true;
 	return result;
 }
 
-static int check_listed(const struct txn_plan *plan, struct err *err)
+static int check_allow_list(const struct txn_plan *plan, struct err *err)
 {
 	struct allow_list allowed;
 	int r = 0;
@@ -103,7 +106,7 @@ int plan_check_store(const struct txn_plan *plan, const char *store, struct err 
 					 "another host could not finish its branch",
 					 plan->parts[i].name),
 				"use only pg: and mysql: participants, or omit --store");
-	return store == NULL ? 0 : check_listed(plan, err);
+	return store == NULL ? 0 : check_allow_list(plan, err);
 }
 
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
@@ -112,6 +115,7 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 	bool is_used[TXN_PARAMETERS_MAX] = { false };
 	int r = txn_parameters_set_types(parameters, plan->declarations, arena, err);
 
+	/* Go on after an error, to mark all used parameters, but keep the first message. */
 	for (uint32_t i = 0; i < plan->count; i++)
 		if (check_references(plan, i, *parameters, is_used, r == 0 ? err : NULL) < 0)
 			r = -EBADMSG;
@@ -122,6 +126,7 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 						  parameters->items[i].name.data),
 					 ":NAME is recognized only in inline SQL, outside quotes "
 					 "and comments");
+	/* Every declared parameter needs a value, unless later work can still supply it. */
 	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
 		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
 			r = no_value(plan->declarations.items[i].name, err);

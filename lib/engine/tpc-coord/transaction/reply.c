@@ -59,15 +59,24 @@ static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 	return !t->is_ended && !part->is_out && (part->capabilities & TXN_CAN_PREPARE) != 0;
 }
 
+/* Return whether a reply names this branch: as one with a heuristic outcome, or else as pending. */
+static bool is_mixed_or_pending(const struct txn_entry *t, uint32_t branch)
+{
+	if (t->is_mixed)
+		return t->answers[branch] >= TXN_HEURISTIC_COMMIT;
+	return may_be_pending(t, branch);
+}
+
 void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names)
 {
 	for (uint32_t i = 0; i < t->description.count; i++) {
-		if (t->is_mixed ? t->answers[i] < TXN_HEURISTIC_COMMIT : !may_be_pending(t, i))
+		if (!is_mixed_or_pending(t, i))
 			continue;
 		if (names->size > 0)
 			buf_add_char(names, ',');
 		buf_add(names, t->description.parts[i].name);
 	}
+	/* An abort that has ended without releasing its name can no longer be retried. */
 	*reply = (struct txn_reply){ .outcome = (uint8_t)outcome_of(t),
 				     .is_late = t->is_late,
 				     .is_retryable = t->description.is_retryable &&
