@@ -37,7 +37,7 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-static const char *state_of(const struct txn_entry *t, bool is_used)
+static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 {
 	if (t->is_mixed)
 		return "mixed";
@@ -47,11 +47,14 @@ static const char *state_of(const struct txn_entry *t, bool is_used)
 		return "released";
 	if (t->is_ended)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
-	if (is_used)
+	if (is_log_in_use)
 		return "running";
-	return t->last == TXN_RECORD_COMMIT  ? "committing"
-	       : t->last == TXN_RECORD_AGENT ? "asking"
-					     : "aborting";
+	/* Its process is gone, so the state is what recovery will do. */
+	if (t->last == TXN_RECORD_COMMIT)
+		return "committing";
+	if (t->last == TXN_RECORD_AGENT)
+		return "asking"; /* whether the participant that cannot prepare has committed */
+	return "aborting";
 }
 
 /* Add the participants that hold locks for d. A question mark marks an unreachable one. */
@@ -62,20 +65,21 @@ static void add_locks(const struct inspection *inspection, uint64_t coordinator,
 
 	for (uint32_t i = 0; i < d->count; i++) {
 		const struct txn_participant *part = &d->parts[i];
-		bool is_silent = inspection_is_unreachable(inspection, part->address);
+		bool is_unreachable = inspection_is_unreachable(inspection, part->address);
 
-		if (!is_silent && !inspection_is_prepared(inspection, coordinator, d, i))
+		if (!is_unreachable && !inspection_is_prepared(inspection, coordinator, d, i))
 			continue;
 		if (names.size > 0)
 			buf_add_char(&names, ',');
 		buf_add(&names, part->name);
-		if (is_silent)
+		if (is_unreachable)
 			buf_add_char(&names, '?');
 	}
 	row_optional(row, "locks", buf_span(&names));
 	buf_release(&names);
 }
 
+/* Print the row of a transaction in a log. */
 static void write_txn(const struct inspection *inspection, const struct inspected_log *log,
 		      const struct txn_entry *t, bool is_json, struct out *out)
 {
@@ -94,6 +98,10 @@ static void write_txn(const struct inspection *inspection, const struct inspecte
 		row_nothing(&row, "locks");
 	else
 		add_locks(inspection, log->coordinator, &t->description, &row);
+	/*
+	 * Show the time until the recovery service's next pass, if there is such a service (next_ms
+	 * is not 0) and it will handle this transaction.
+	 */
 	if (inspection->next_ms == 0 || t->is_ended || log->is_used)
 		row_nothing(&row, "next_s");
 	else
@@ -122,40 +130,46 @@ static void write_archived(void *arg, const struct txn_entry *t)
 	write_txn(l->inspection, l->log, t, l->is_json, l->out);
 }
 
+/* List the unfinished and mixed transactions of all logs, and with --all also the finished ones. */
 static enum exit_code list_logs(const struct list_config *c, struct out *out)
 {
-	size_t waiting = 0;
-	struct inspection s;
+	size_t awaiting_recovery = 0;
+	struct inspection inspection;
 	struct err err;
-	int r = inspect_logs(&s, c->log, NULL, c->timeout_ms, &err);
+	int r = inspect_logs(&inspection, c->log, NULL, c->timeout_ms, &err);
 	enum exit_code code;
 
 	if (r < 0)
 		return log_directory_fail(r, &err);
-	for (size_t i = 0; i < s.count; i++) {
-		const struct inspected_log *log = &s.logs[i];
+	for (size_t i = 0; i < inspection.count; i++) {
+		const struct inspected_log *log = &inspection.logs[i];
 		const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
-		struct list_context listing = { &s, log, NULL, c->is_json, out, TREE_INIT };
+		struct list_context listing = { .inspection = &inspection,
+						.log = log,
+						.is_json = c->is_json,
+						.out = out,
+						.released = TREE_INIT };
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
 			log_error_hint(LOG_TEXT("the archive of log %u is damaged", log->number),
 				       DECISION_LOG_DAMAGE_HINT);
-			s.bad_logs++;
+			inspection.bad_logs++;
 		}
 		for (; t != NULL; t = txn_table_next(t)) {
 			if (t->is_ended && !t->is_mixed && !c->has_all)
 				continue;
-			waiting += !t->is_ended && !log->is_used;
-			write_txn(&s, log, t, c->is_json, out);
+			if (!t->is_ended && !log->is_used)
+				awaiting_recovery++;
+			write_txn(&inspection, log, t, c->is_json, out);
 		}
 	}
-	if (waiting > 0 && s.next_ms == 0)
+	if (awaiting_recovery > 0 && inspection.next_ms == 0) /* no pass is scheduled */
 		log_warning_hint("no recovery service is running",
 				 "run tpc-coord recover --every 10s%s as a service",
 				 REPORT_SOURCE(c->log, NULL));
-	code = s.bad_logs > 0 ? EXIT_MALFORMED : EXIT_YES;
-	inspection_release(&s);
+	code = inspection.bad_logs > 0 ? EXIT_MALFORMED : EXIT_YES;
+	inspection_release(&inspection);
 	return code;
 }
 
@@ -182,7 +196,7 @@ static void write_stored(const struct list_context *l, const struct stored_trans
 	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "gid", t->branch.gid);
 	row_text(&row, "state", span_str(stored_state_of(t)));
-	if (t->description.count == 0)
+	if (t->description.count == 0) /* its description is unreadable */
 		row_nothing(&row, "age_s");
 	else
 		row_number(&row, "age_s", now_ms > begun_ms ? (now_ms - begun_ms) / 1000 : 0);
@@ -198,25 +212,28 @@ static void add_released(void *arg, struct span id, struct span value)
 	(void)tree_add(arg, id);
 }
 
-/* Of a finished transaction, the store retains only the ID and the decision. */
+/*
+ * Print the row of a finished transaction, of which the store retains only the ID and the decision.
+ */
 static void write_finished(void *arg, struct span id, struct span decision)
 {
 	const struct list_context *l = arg;
 	const struct tree_node *node = tree_find(&l->view->transactions, id);
-	const char *aborted = tree_find(&l->released, id) != NULL ? "released" : "aborted";
+	const char *abort_state = tree_find(&l->released, id) != NULL ? "released" : "aborted";
 	struct branch_id branch;
 	struct row row;
 
+	/* A transaction is listed under the ID of its first branch. */
 	if (!branch_id_read(id, &branch) || branch.number != 0) {
 		log_warning("%.*s is corrupt or was written by another version", (int)id.len,
 			    id.data);
 		return;
 	}
 	if (node != NULL && stored_transaction_is_pending(node->value))
-		return;
+		return; /* write_stored prints it, with more details */
 	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "gid", branch.gid);
-	row_text(&row, "state", span_str(decision_is_commit(decision) ? "committed" : aborted));
+	row_text(&row, "state", span_str(decision_is_commit(decision) ? "committed" : abort_state));
 	row_nothing(&row, "age_s");
 	row_nothing(&row, "locks");
 	row_nothing(&row, "next_s");
@@ -224,18 +241,19 @@ static void write_finished(void *arg, struct span id, struct span decision)
 	row_close(&row);
 }
 
+/* List the pending transactions of a store, and with --all first the finished ones. */
 static enum exit_code write_view(const struct list_config *c, struct store_view *v, struct out *out)
 {
-	struct inspection s;
+	struct inspection inspection;
 	struct list_context listing = {
-		.inspection = &s, .view = v, .is_json = c->is_json, .out = out
+		.inspection = &inspection, .view = v, .is_json = c->is_json, .out = out
 	};
 	enum store_result result = STORE_DONE;
 	struct tree addresses = TREE_INIT;
 
 	store_view_add_addresses(v, &addresses);
-	inspect_participants(&s, &addresses, &v->allowed, c->timeout_ms);
-	inspection_warn_unreachable(&s);
+	inspect_participants(&inspection, &addresses, &v->allowed, c->timeout_ms);
+	inspection_warn_unreachable(&inspection);
 	tree_init(&listing.released);
 	if (c->has_all)
 		result = decision_list_released(v->store, add_released, &listing.released, &v->err);
@@ -244,7 +262,7 @@ static enum exit_code write_view(const struct list_config *c, struct store_view 
 	for (struct tree_node *n = tree_first(&v->transactions); n != NULL; n = tree_next(n))
 		if (stored_transaction_is_pending(n->value))
 			write_stored(&listing, n->value);
-	inspection_release(&s);
+	inspection_release(&inspection);
 	tree_release(&addresses);
 	tree_release(&listing.released);
 	return store_view_status(v, result);

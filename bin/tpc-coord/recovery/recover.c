@@ -54,6 +54,7 @@ static void warn_not_due(const struct resolve_in_doubt_state *state, const char 
 				 "run tpc-coord list%s", REPORT_SOURCE(NULL, store));
 }
 
+/* Open the log directory, and run a single pass or, with --every, the daemon. */
 static enum exit_code recover(struct daemon_settings *settings, struct tls_expiry expiry,
 			      struct out *out)
 {
@@ -74,9 +75,10 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 			.config = c, .directory = &directory, .stop_fd = -1, .out = out
 		};
 
-		hangup_unblock();
+		hangup_unblock(); /* this is no daemon, so SIGHUP is not a request to reload */
 		code = recover_run_pass(&pass);
 		warn_not_due(&pass.state, c->store);
+		/* Some transactions of other hosts are not overdue yet, and need a later pass. */
 		if (code == EXIT_YES && pass.state.not_due > 0)
 			code = EXIT_RETRY;
 		if (pass.state.taken_over.mixed > 0)
@@ -113,7 +115,10 @@ static int check_options(const struct recover_config *c, struct tls_expiry *expi
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct recover_config *c = given;
-	/* The service's file must not turn a single pass into another service. */
+	/*
+	 * Without --every, ignore the default configuration file, because its "every" would turn a
+	 * single pass into a second service. --check-config still reads it.
+	 */
 	const struct daemon_settings_spec spec = { .verb = &recover_verb,
 						   .size = sizeof(*c),
 						   .operands = operands,
@@ -128,7 +133,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (r < 0)
 		return daemon_fail(r, &err);
-	c = daemon_settings_values(settings);
+	c = daemon_settings_values(settings); /* now merged with the configuration file */
 	r = check_options(c, &expiry, &err);
 	if (r < 0) {
 		code = store_open_exit(daemon_settings_locate(settings, r, &err));

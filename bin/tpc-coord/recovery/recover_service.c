@@ -112,6 +112,7 @@ static void end_pass(struct recover_service *s, bool is_complete)
 		schedule_pass(s, c->every_ms);
 }
 
+/* Start a pass in its own thread, with a copy of the settings, which a reload may replace. */
 static void start_pass(void *arg)
 {
 	struct recover_service *s = arg;
@@ -132,7 +133,7 @@ static void start_pass(void *arg)
 		return;
 	(void)err_set_errno(&err, r);
 	log_error_cause(&err, "cannot start a recovery pass");
-	end_pass(s, false);
+	end_pass(s, /* is_complete */ false);
 }
 
 static void on_job_done(void *arg, unsigned events)
@@ -195,6 +196,7 @@ static const char *why_not_ready(void *arg)
 	return s->is_stopping ? "shutting down" : common_why_expired(c->store, c->tls, &s->expiry);
 }
 
+/* Create the descriptors that stop a pass and announce its end, and start the metrics server. */
 static int open_service(struct recover_service *s, const char *metrics, struct err *err)
 {
 	const struct metrics_source source = { .tool = COMMON_METRICS_TOOL,
@@ -209,7 +211,8 @@ static int open_service(struct recover_service *s, const char *metrics, struct e
 	if (s->done == NULL)
 		return err_set(err, -EMFILE, "cannot create descriptors for recovery passes");
 	loop_poll_set(s->done, LOOP_READABLE);
-	if (metrics != NULL) /* the first pass may take long */
+	/* The first pass may take long, so give the metrics their initial values now. */
+	if (metrics != NULL)
 		backlog_add_directory(&s->metrics.backlog, s->directory->dir, NULL);
 	return metrics_server_open(&s->metrics_server, s->loop, metrics, &source, &s->log, err);
 }
