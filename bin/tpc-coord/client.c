@@ -103,7 +103,7 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 	}
 	r = exchange(fd, request, bytes, reply, &err);
 	fd_release(fd);
-	if (r == -EPROTONOSUPPORT) {
+	if (r == -EPROTONOSUPPORT) { /* the server has another version, and did nothing */
 		buf_addf(bytes, "tpc-coord serve %s", err.text);
 		*reply = (struct txn_reply){ .why = buf_span(bytes) };
 		return EXIT_UNAVAILABLE;
@@ -183,12 +183,14 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 
 	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
 	code = send_request(c, &step, &bytes, &reply);
+	/* A step succeeds only if the transaction is still open afterwards. */
 	printer.out = reply.outcome == TRANSACTION_OPEN ? out : NULL;
 	if (code == EXIT_YES && !print_reports(&printer, &reply))
 		code = EXIT_IO;
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		diagnostics_locate(&printer.diagnostics, &reply.failure);
 		report_reason(request->gid, &reply);
+		/* If it ended other than by an abort, the name has already been used. */
 		code = reply.outcome == TRANSACTION_ABORTED ? report_status(&reply)
 							    : EXIT_KEY_REUSED;
 	}
@@ -216,6 +218,10 @@ static enum exit_code write_plan(struct txn_plan *plan, struct arena *arena, str
 	return EXIT_MALFORMED;
 }
 
+/*
+ * Send the plan to the server, and print the name of the new transaction. Inside a step of once(1),
+ * the name is first bound to this log directory; see gid_binding.h.
+ */
 static enum exit_code begin(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct client_config *c = given;
@@ -244,6 +250,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 		code = gid_binding_bind_served(&binding, c->gid, c->log);
 	if (code == EXIT_YES)
 		code = run_step(c, &request, &plan, NULL);
+	/* After EXIT_UNKNOWN or EXIT_IO the transaction may have begun, so keep the binding. */
 	if (code != EXIT_YES && code != EXIT_UNKNOWN && code != EXIT_IO)
 		key_binding_cancel(&binding);
 	if (code == EXIT_YES) {
@@ -265,7 +272,7 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 		log_if_stdin_is_terminal();
 	if (path != NULL)
 		r = plan_file_read_lines(path, work, &err);
-	for (size_t i = 2; i < operands.count; i++)
+	for (size_t i = 2; i < operands.count; i++) /* the operands are GID NAME [WORK...] */
 		buf_addf(work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
 	if (r == -EMSGSIZE || buf_error(work) < 0) {
 		log_error("%s: the work is too large", operands.items[0]);
@@ -277,13 +284,16 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 
+/* Send work to one participant. The operands are GID NAME [WORK...]. */
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct client_config *c = given;
+	/* Without --file and WORK, the work is read from standard input. */
 	const char *path = c->file == NULL && operands.count == 2 ? "-" : c->file;
+	/* With --file, a plan of one participant lets messages refer to the lines of that file. */
 	const struct txn_plan source = { .parts = { { .name = operands.items[1],
 						      .work_file = c->file } },
-					 .count = c->file != NULL };
+					 .count = c->file != NULL ? 1 : 0 };
 	struct buf work = BUF_INIT(TXN_PLAN_BYTES);
 	struct arena arena = ARENA_INIT;
 	struct txn_request request = { .kind = TXN_REQUEST_EXEC,
@@ -309,6 +319,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	return code;
 }
 
+/* Ask the server to commit or abort a transaction, and report the outcome. */
 static enum exit_code end(const struct client_config *c, const char *gid,
 			  enum txn_request_kind kind, struct out *out)
 {
@@ -326,8 +337,8 @@ static enum exit_code end(const struct client_config *c, const char *gid,
 		(void)print_reports(&printer, &reply); /* only the outcome decides the status */
 		report_set_source(c->log, NULL);
 		code = report_reply(request.gid, &reply, c->is_json, out);
-		if (kind == TXN_REQUEST_ABORT)
-			code = report_decision_status(request.gid, &reply, false);
+		if (kind == TXN_REQUEST_ABORT) /* an abort that was asked for is a success */
+			code = report_decision_status(request.gid, &reply, /* is_commit */ false);
 	}
 	buf_release(&bytes);
 	return code;

@@ -68,6 +68,7 @@ static bool is_same(const struct diagnostics_warning *w, struct span text, struc
 	return span_equal(span_str(w->text), text) && span_equal(span_str(w->hint), hint);
 }
 
+/* Count a repeated warning, or else append it to the list, unless that is full. */
 static void add_text(struct diagnostics *d, const char *name, struct span text, struct span hint)
 {
 	struct diagnostics_warning **at = &d->warnings;

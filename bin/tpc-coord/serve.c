@@ -293,13 +293,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)out; /* replies go to the socket */
 	if (r < 0)
 		return daemon_fail(r, &err);
-	c = current_config(&s);
+	c = current_config(&s); /* the command line, merged with the configuration file */
 	r = common_check_store(c->store, c->tls, &s.expiry, &err);
 	if (r < 0) {
 		code = store_open_exit(daemon_settings_locate(s.settings, r, &err));
 		log_failure(&err);
 	} else if (c->daemon.is_check) {
-		code = common_check_rest(s.settings, c->log, true, c->daemon.metrics);
+		code = common_check_rest(s.settings, c->log, /* may_create */ true,
+					 c->daemon.metrics);
 	} else {
 		code = serve(&s, c);
 	}

@@ -93,16 +93,18 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 	while (true) {
 		enum store_result result = decision_read(store, id, record, err);
 
-		if (result != STORE_DONE || !record->is_unfinished ||
-		    txn_description_read(buf_span(&record->description), &d) < 0)
+		if (result != STORE_DONE || !record->is_unfinished)
 			return result;
+		if (txn_description_read(buf_span(&record->description), &d) < 0)
+			return result; /* its deadline is unknown */
 		if (d.takeover_ms <= clock_wall_ms()) {
 			struct buf copy = BUF_INIT(TXN_DESCRIPTION_BYTES);
 			struct decision_txn txn = { .coordinator = id->coordinator };
 
+			/* Copy the description, because decision_make overwrites the record. */
 			buf_add(&copy, buf_span(&record->description));
 			txn.description = buf_span(&copy);
-			result = decision_make(store, &txn, false, record, err);
+			result = decision_make(store, &txn, /* wants_commit */ false, record, err);
 			buf_release(&copy);
 			return result;
 		}
@@ -144,7 +146,7 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 				   .why = span_str(o->is_late ? "the deadline has passed" : "") };
 	enum exit_code code;
 
-	if (o->is_mixed)
+	if (o->is_mixed) /* the reason then describes the heuristic outcome */
 		reply.mixed = buf_span(&record->reason);
 	else if (record->reason.size > 0)
 		reply.why = buf_span(&record->reason);
@@ -202,7 +204,9 @@ static enum exit_code finish(const struct store_query_decision *q, const char *i
 		deliver(&d, id);
 	if (!d.is_reported)
 		d.code = store_query_report(span_str(q->gid), record, q->is_json, out);
-	return !d.is_ended && (d.code == EXIT_NO || d.code == EXIT_DEADLINE) ? EXIT_RETRY : d.code;
+	if (!d.is_ended && (d.code == EXIT_NO || d.code == EXIT_DEADLINE))
+		return EXIT_RETRY;
+	return d.code;
 }
 
 static bool is_overdue(const struct decision_record *record)
@@ -214,6 +218,7 @@ static bool is_overdue(const struct decision_record *record)
 	       d.takeover_ms <= clock_wall_ms();
 }
 
+/* Report the transaction that holds the name. If its coordinator is overdue, finish it first. */
 static enum exit_code report_record(const struct store_query_name *q,
 				    const struct branch_id *branch,
 				    const struct decision_record *record, struct out *out)
@@ -236,7 +241,7 @@ static enum exit_code report_record(const struct store_query_name *q,
 	return finish(&decision, id, record, out);
 }
 
-static bool is_other(const struct decision_name *name, const char *own_id)
+static bool is_claimed_by_other(const struct decision_name *name, const char *own_id)
 {
 	char id[BRANCH_ID_BYTES + 1];
 
@@ -275,34 +280,39 @@ static void roll_back(const struct store_query_name *q, const struct branch_id *
 }
 
 /*
- * Find the transaction that has the name, and wait for its end if it has the caller's plan. If it
- * releases the name meanwhile, look again. name->is_claimed is false if there is nothing to report.
+ * Find the transaction that holds the name in the store, and read its record. Wait for its end if
+ * it has the caller's plan. An abort may release the name, so look again after one.
+ * name->is_claimed is false if there is nothing to report.
  */
 static enum store_result find_owner(struct store *store, const struct store_query_name *q,
 				    struct decision_name *name, struct decision_record *record,
 				    struct err *err)
 {
 	uint64_t end_ms = clock_now_ms() + q->timeout_ms;
-	char awaited[BRANCH_ID_BYTES + 1] = "";
+	char awaited[BRANCH_ID_BYTES + 1] = ""; /* the holder in the previous iteration */
 
 	while (true) {
 		enum store_result result = decision_read_name(store, span_str(q->gid), name, err);
 		uint64_t now_ms = clock_now_ms();
 
-		if (result != STORE_DONE || !is_other(name, awaited))
+		if (result != STORE_DONE)
 			return result;
-		if (!is_other(name, q->own_id) && !q->is_own_released) {
-			name->is_claimed = false;
+		if (!is_claimed_by_other(name, awaited))
+			return result; /* the name is free, or the same holder has kept it */
+		if (!is_claimed_by_other(name, q->own_id) && !q->is_own_released) {
+			name->is_claimed = false; /* the caller reports its own attempt */
 			return result;
 		}
-		if (!is_other(name, q->own_id))
+		/* The caller's log has released the name, but the store has not heard of it. */
+		if (!is_claimed_by_other(name, q->own_id))
 			result = finish_release(store, &name->id, err);
-		if (result == STORE_DONE)
-			result = await_end(store, &name->id,
-					   name->plan_hash == q->plan_hash && end_ms > now_ms
-						   ? end_ms - now_ms
-						   : 0,
+		if (result == STORE_DONE) {
+			bool should_wait = name->plan_hash == q->plan_hash && end_ms > now_ms;
+
+			result = await_end(store, &name->id, should_wait ? end_ms - now_ms : 0,
 					   record, err);
+		}
+		/* Its coordinator is presumed lost, so finish its abort here. */
 		if (result == STORE_DONE && is_overdue(record) && !record->outcome.is_commit) {
 			roll_back(q, &name->id);
 			result = decision_read(store, &name->id, record, err);
@@ -360,9 +370,14 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 	struct err err;
 	struct store *store = open_store(url, tls, &err);
 
+	/* Propose an abort. An earlier decision takes precedence. */
 	if (store != NULL)
-		result = decision_make(store, &txn, false, &record, &err);
+		result = decision_make(store, &txn, /* wants_commit */ false, &record, &err);
 	if (result == STORE_DONE && (record.is_unfinished || record.outcome.is_mixed)) {
+		/*
+		 * Mark an abandoned commit as mixed, so that recovery leaves a branch that
+		 * reappears later to the operator.
+		 */
 		record.outcome.is_mixed = record.outcome.is_mixed || record.outcome.is_commit;
 		record.outcome.is_forgotten = true;
 		result = decision_end(store, &txn, &record.outcome, &err);

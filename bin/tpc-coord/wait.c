@@ -48,6 +48,7 @@ void wait_notify(struct wait_context *w)
 		start_finishing(w);
 }
 
+/* Abort the transaction if that is allowed, and make the timeout of the wait expire at once. */
 static void on_signal(void *arg)
 {
 	struct wait_context *w = arg;
@@ -61,7 +62,7 @@ static void on_signal(void *arg)
 	w->is_interrupted = true;
 	if (w->may_abort)
 		w->has_aborted = transaction_abort(w->transaction, "interrupted", "");
-	if (!w->is_finishing)
+	if (!w->is_finishing) /* do not cut short a grace period that has already begun */
 		loop_timer_set(w->end, loop_now_ms(w->loop));
 }
 
@@ -89,7 +90,10 @@ static void add_counts(const struct txn *txn, struct buf *text)
 			 txn->is_committed ? "committed" : "rolled back");
 }
 
-/* Keep a line up to date on a terminal. Elsewhere, write it once. */
+/*
+ * Show which participants the transaction is waiting for. On a terminal, keep that line up to date.
+ * Elsewhere, write it only once.
+ */
 static void show_progress(void *arg)
 {
 	const struct wait_context *w = arg;
@@ -97,9 +101,9 @@ static void show_progress(void *arg)
 	struct buf counts = BUF_INIT(LIMIT_ERR_BYTES), busy = BUF_INIT(LIMIT_ERR_BYTES);
 	bool is_terminal = isatty(STDERR_FILENO);
 
-	if (txn == NULL)
+	if (txn == NULL) /* the participants are still being probed */
 		buf_add_str(&busy, "connections");
-	else if (txn->count >= COUNTED_MIN)
+	else if (txn->count >= COUNTED_MIN) /* too many for their names to fit in a line */
 		add_counts(txn, &counts);
 	transaction_list_busy(w->transaction, &busy);
 	if (busy.size > 0 && is_terminal)
@@ -108,7 +112,7 @@ static void show_progress(void *arg)
 	else if (busy.size > 0)
 		log_warning("%s: %swaiting for %s", transaction_gid(w->transaction),
 			    counts.size > 0 ? counts.data : "", busy.data);
-	if (is_terminal || busy.size == 0)
+	if (is_terminal || busy.size == 0) /* refresh the line, or try again to write it */
 		loop_timer_set(w->progress, loop_now_ms(w->loop) + PROGRESS_MS);
 	buf_release(&counts);
 	buf_release(&busy);
