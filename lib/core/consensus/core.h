@@ -161,7 +161,7 @@ struct core_config {
 	uint32_t inflight_max;
 	uint32_t batch_bytes; /* maximum payload per message */
 	/*
-	 * A Paxos leader rejects proposals while its unchosen values have this many bytes. In the
+	 * A Paxos leader rejects new data while its unchosen values have this many bytes. In the
 	 * next election, a member sends all of those values at once. For the same reason, new
 	 * values do not overtake missed ones if a member lacks this many bytes. 0 means no limit.
 	 */

@@ -331,6 +331,28 @@ static void test_paxos__a_leader_limits_the_size_of_its_unchosen_values(void **s
 	mem_free(r);
 }
 
+/* Waiting writes take any free room at once, so a change that had to wait might never get any. */
+static void test_paxos__large_unchosen_values_do_not_delay_a_change_of_members(void **state)
+{
+	struct core_out *out = mem_zalloc(1, sizeof(*out));
+	struct paxos *r = new_member(out);
+	uint8_t bytes[CORE_HEAD_BYTES_MAX];
+	struct core_blob blob = { .data = bytes };
+	const struct core_event event = { .type = CORE_PROPOSE,
+					  .kind = CORE_CONFIG,
+					  .blob = &blob };
+
+	(void)state;
+	blob.size = (uint32_t)core_members_encode(&r->members, bytes);
+	r->config.unchosen_bytes_max = 5 * 4000;
+	elect(r, out);
+	assert_int_equal(propose_until_full(r, out), 5);
+	paxos_ops.step(r, &event, out);
+	assert_int_equal(out->effects[0].outcome, CORE_ACCEPTED);
+	mem_free(out);
+	mem_free(r);
+}
+
 /* Let a member acknowledge all slots up to index, and all messages that it was sent. */
 static void acknowledge(struct paxos *r, const struct paxos_peer *peer, uint64_t index,
 			struct core_out *out)
