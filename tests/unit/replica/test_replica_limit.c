@@ -4,6 +4,7 @@
 #include "replica/replica.h"
 #include "replica/node.h"
 
+#include "base/num.h"
 #include "unit/unit.h"
 
 #include "unit/fake_clock.h"
@@ -212,4 +213,85 @@ static void test_replica_limit__pending_copies_of_values_are_limited_by_the_quot
 	put(&c, "b", "1"); /* other writes are not affected */
 	replicas_until(&c, all_answered);
 	replicas_end(&c);
+}
+
+enum {
+	FLOOD_VALUE_BYTES = 1 << 20,
+	FLOOD_CLIENTS = 40, /* more values than a Paxos leader leaves unchosen */
+	FLOOD_WRITES_MAX = 4 * FLOOD_CLIENTS,
+	LINK_BYTES_PER_MS = 100000
+};
+
+/* Clients of a follower that each write a large value again as soon as the last one is done. */
+struct flood {
+	struct tally own; /* the leader's writes; first, for all_answered */
+	uint32_t leader, asked, done;
+	struct replica *follower;
+	struct kv_entry entry;
+	uint64_t link_free_ms[REPLICAS_MAX];
+};
+
+/* Only the leader's outgoing links are slow. */
+static uint64_t leave_leader_slowly(struct replicas *c, const struct replicas_frame *frame)
+{
+	struct flood *flood = c->user;
+	uint64_t *free_ms = &flood->link_free_ms[frame->to];
+
+	if (frame->from != flood->leader)
+		return 0;
+	*free_ms = num_max(*free_ms, clock_now_ms()) + frame->size / LINK_BYTES_PER_MS;
+	return *free_ms;
+}
+
+static void write_again(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct flood *flood = arg;
+
+	(void)reply;
+	assert_int_equal(result, REPLICA_DONE);
+	flood->done++;
+	if (flood->asked == FLOOD_WRITES_MAX)
+		return;
+	flood->asked++;
+	replica_write(flood->follower, &flood->entry, REPLICAS_PATIENCE_MS, write_again, flood);
+}
+
+static bool is_flooded(struct replicas *c)
+{
+	return ((const struct flood *)c->user)->done > 0;
+}
+
+static void test_replica_limit__forwarded_writes_do_not_starve_those_of_the_leader(void **state)
+{
+	char *value = calloc(1, FLOOD_VALUE_BYTES + 1);
+	struct kv_op large, small = kvs_put_op("b", "1");
+	const struct kv_entry own = { .type = KV_ENTRY_WRITE,
+				      .program = { .ops = &small, .op_count = 1 } };
+	struct flood flood = { .own.asked = 1,
+			       .entry = { .type = KV_ENTRY_WRITE,
+					  .program = { .ops = &large, .op_count = 1 } } };
+	struct replicas c = { 0 };
+
+	(void)state;
+	assert_non_null(value);
+	memset(value, 'x', FLOOD_VALUE_BYTES);
+	large = kvs_put_op("a", value);
+	replicas_make(&c, "paxos", 2);
+	replicas_until(&c, replicas_are_level);
+	flood.leader = replicas_leader(&c);
+	flood.follower = c.members[1 - flood.leader].replica;
+	c.user = &flood;
+	c.arrival_ms = leave_leader_slowly;
+	for (; flood.asked < FLOOD_CLIENTS; flood.asked++)
+		replica_write(flood.follower, &flood.entry, REPLICAS_PATIENCE_MS, write_again,
+			      &flood);
+	replicas_until(&c, is_flooded);
+
+	replica_write(c.members[flood.leader].replica, &own, REPLICAS_PATIENCE_MS, count,
+		      &flood.own);
+	replicas_until(&c, all_answered);
+	assert_in_range(flood.done, 1, 2 * FLOOD_CLIENTS);
+	replica_cancel(flood.follower, &flood);
+	replicas_end(&c);
+	free(value);
 }
