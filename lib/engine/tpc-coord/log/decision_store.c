@@ -80,7 +80,7 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 	enum store_result result;
 
 	if (!store_has_failover_wait(store))
-		return STORE_DONE; /* a cluster, not a database */
+		return STORE_DONE;
 	result = store_inspect(store, &info, err);
 	if (result == STORE_DONE && info.revision == 0) {
 		result = store_raise_revision(store, 1, err); /* creates the store */
