@@ -140,7 +140,8 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	backlog_add_mixed(&m.backlog, s->coordinator->log);
 	for (size_t i = 0; (t = session_restored_at(s->session, i)) != NULL; i++) {
 		backlog_add_transaction(&m.backlog, t);
-		m.recovered[transaction_outcome(t)] += transaction_is_ended(t);
+		if (transaction_is_ended(t))
+			m.recovered[transaction_outcome(t)]++;
 	}
 	service_write_metrics(s->service, w);
 	metrics_histogram(w, "log_fsync_duration_seconds", "Time taken to sync the decision log.",

@@ -162,7 +162,8 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 		t->failures++;
 	}
 	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)
-		t->failures += !finish_one(t, one);
+		if (!finish_one(t, one))
+			t->failures++;
 	return t;
 }
 
