@@ -33,7 +33,10 @@ enum exit_code call_binding_bind(struct call_binding *b, const struct call_clien
 	(void)snprintf(text, sizeof(text), "the caller %s at %s", call_client_hello(client)->caller,
 		       call_client_address(client));
 	code = key_binding_bind(&b->by_server, place);
-	/* Also bind it to the host names, which must lead to the same server every time. */
+	/*
+	 * The record by_server cannot detect that the same host names now lead to another server,
+	 * so make a second record under those names.
+	 */
 	if (code == EXIT_YES && b->hosts != NULL &&
 	    key_binding_init(&b->by_hosts, b->key, "rpc %s via %s", b->method, b->hosts))
 		code = key_binding_bind(&b->by_hosts, place);

@@ -221,7 +221,8 @@ static int on_frame(void *arg, const struct call_frame *frame)
 
 	if (c->state == AWAITING_HELLO)
 		return read_greeting(c, frame);
-	if (c->state == PROBING) /* any frame shows that the server is alive */
+	/* PROBING means that the client is waiting for a sign of life, which any frame gives. */
+	if (c->state == PROBING)
 		enter_state(c, READY, time_after(c, PEER_CHECK_MS));
 	if (!call_client_is_sent(c) || frame->call != c->request.number) {
 		if (frame->call > c->last_call_number)
@@ -260,7 +261,7 @@ static void on_link_end(void *arg, int error)
 			      c->address);
 	else
 		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
-	/* Only a rejected credential has an error code in the result; see struct call_result. */
+	/* Pass a rejected credential on as -EACCES. For other causes, c->why suffices. */
 	fail(c, error == -EKEYREJECTED ? -EACCES : 0);
 }
 
@@ -412,7 +413,7 @@ static void on_time(void *arg)
 	case IDLE:
 		connect_now(c);
 		break;
-	case BACKLOGGED:
+	case BACKLOGGED: /* the Unix socket's backlog was full, so try again */
 		connect_unix(c);
 		break;
 	case DIALING:
@@ -424,7 +425,7 @@ static void on_time(void *arg)
 		break;
 	case RESOLVING:
 	case AWAITING_HELLO:
-	case PROBING:
+	case PROBING: /* the server has given no sign of life */
 		(void)err_set(&c->why, -ETIMEDOUT, "%s: %s", c->address,
 			      c->state == RESOLVING ? "name lookup timed out"
 						    : "the server does not respond");

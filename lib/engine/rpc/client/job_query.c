@@ -97,7 +97,12 @@ static void on_output(void *arg, int stream, struct span piece)
 	q->events.on_output(q->events.arg, stream, piece);
 }
 
-/* Store the reason for a failed attempt in q->why, and return what the failure means. */
+/*
+ * Store the reason for a failed attempt in q->why, and return what the failure means.
+ *
+ * q->reconnects_until_deadline is set once the server has described a job, or if the caller has
+ * chosen to wait for the server. Until then, a connection that has timed out is not retried.
+ */
 static struct refusal_meaning record_failure(struct job_query *q, const struct call_result *result)
 {
 	q->failures++;
@@ -109,7 +114,6 @@ static struct refusal_meaning record_failure(struct job_query *q, const struct c
 	(void)err_set(&q->why, 0, "%s", result->why);
 	if (result->error == -EACCES)
 		return (struct refusal_meaning){ .code = EXIT_DENIED };
-	/* -ETIMEDOUT: the attempt has already used up its time without receiving a greeting. */
 	return (struct refusal_meaning){ .code = EXIT_UNAVAILABLE,
 					 .may_retry = q->reconnects_until_deadline ||
 						      result->error != -ETIMEDOUT };

@@ -127,11 +127,12 @@ static int has_file(int dir_fd, const char *host, const char *suffix, struct err
 }
 
 /*
- * Rename the files that an earlier run has left for a host to their .old names.
+ * Rename the files that the previous run has left for a host to their .old names.
  *
- * If .old files still exist, that run got no complete result, so its files are deleted and the .old
- * ones kept. A set of files counts as present if it has standard output, which is therefore renamed
- * last.
+ * If .old files still exist, the previous run got no complete result. Its files are then deleted,
+ * and the .old ones are kept.
+ *
+ * NAME.out stands for the whole set of files, and is therefore renamed last.
  */
 static int set_aside(int dir_fd, const char *host, struct err *err)
 {

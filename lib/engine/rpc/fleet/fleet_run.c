@@ -4,6 +4,10 @@
  *
  * Two names in the list may lead to the same server. Servers are therefore told apart by the ID
  * that they send when a client connects, and no call is sent to a second name of the same server.
+ *
+ * A run passes over the list once for each phase. PHASE_LOOKUP asks the servers for stored results
+ * and runs nothing. PHASE_RERUN runs the command where it has failed before, and PHASE_FIRST_RUN
+ * runs it on the remaining hosts.
  */
 #include "engine/rpc/fleet/fleet_run.h"
 
@@ -207,7 +211,11 @@ static void on_end(void *arg, const struct retry_result *result)
 	struct fleet_host *h = &c->hosts[t->index];
 
 	t->retry = NULL;
-	if (t->is_withdrawn) { /* the host keeps its state: not started, or an earlier failure */
+	/*
+	 * The call was canceled before the command could start, as after a signal. The host keeps
+	 * its state: not started, or an earlier failure.
+	 */
+	if (t->is_withdrawn) {
 		end_host(t);
 		return;
 	}
@@ -216,6 +224,7 @@ static void on_end(void *arg, const struct retry_result *result)
 	if (defer_host(t, result))
 		return;
 	fleet_host_set_result(h, result);
+	/* If `approve` has refused to send the call, report its reason instead. */
 	if (t->duplicate_of != NULL) {
 		h->state = FLEET_FAILED;
 		h->code = EXIT_MALFORMED;
@@ -300,6 +309,7 @@ static bool may_start_host(struct run *r)
 	bool is_late = c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms;
 	bool has_lost_output = fleet_output_has_failed(c->output);
 
+	/* This sets r->next_host. */
 	if (!find_next_host(r))
 		return false;
 	if (has_lost_output)

@@ -4,6 +4,10 @@
  *
  * The summary is written directly to standard error, because its list of hosts can exceed the
  * maximum length of a log message.
+ *
+ * Two kinds of hosts with an unknown outcome need special advice. A "held" host was not called,
+ * because the list already marked it as unknown. A "crashed" host has an earlier job with the same
+ * key whose outcome its server does not know.
  */
 #include "engine/rpc/fleet/fleet_summary.h"
 

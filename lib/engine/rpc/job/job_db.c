@@ -104,7 +104,7 @@ static int open_files(struct job_db *db)
 	if (r == 0)
 		r = job_db_run(db, &format, "PRAGMA user_version", ""); /* 0 until a checkpoint */
 	buf_release(&format.bytes);
-	if (format.number > 1)
+	if (format.number > 1) /* this version writes format 1 */
 		return -EPROTO;
 	if (r >= 0)
 		r = execute(db->main, setup);

@@ -2,6 +2,11 @@
  * Submits, finds, cancels and reruns the jobs of a server, and advances them through their states.
  *
  * See job_private.h for the division of the work.
+ *
+ * A "keyed call" is the job that records a connected client's call with an idempotency key. The
+ * executor (exec/executor.h) queues and starts keyed calls and direct jobs; this table starts all
+ * others. A job's stored_bytes is the size of its record in the database, and is 0 until the first
+ * write.
  */
 #include "engine/rpc/job/job_table.h"
 
@@ -124,7 +129,7 @@ static void log_end(const struct job_table *t, const struct job_info *info)
 	uint64_t duration_ms = 0;
 	struct err reason;
 
-	if (outcome >= JOB_OUTCOME_REFUSED) { /* refused or unknown */
+	if (outcome >= JOB_OUTCOME_REFUSED) { /* REFUSED, or UNKNOWN, which follows it */
 		if (outcome == JOB_OUTCOME_REFUSED)
 			call_explain_refusal(
 				&(struct call_refused){ .why = info->refusal,
@@ -163,9 +168,12 @@ void job_finish(struct live_job *j, bool reports_at_once)
 	/* A lost runner has reported no sizes, so take them from its output file. */
 	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
 		job_spool_read_progress(t->spool_fd, info);
-	if (!j->is_executor_call)
+	if (!j->is_executor_call) /* the executor counts its own calls */
 		t->outcomes[outcome_of(info)]++;
-	/* The executor logs its own calls, and direct jobs whose command it has or has had. */
+	/*
+	 * Do not log what the executor logs itself: a keyed call to this process, or a direct job
+	 * that was passed to the executor (it has a command, or the flush that follows one).
+	 */
 	if (j->command == NULL && !j->has_flush && !j->is_executor_call)
 		log_end(t, info);
 	j->command = NULL;
@@ -269,9 +277,9 @@ static void advance_job(struct live_job *j)
 	job_run_advance(j);
 	save(j);
 	if (j->phase != JOB_PHASE_ENDING || j->is_dirty)
-		return;
+		return; /* it has not ended, or its final record has not been written */
 	if (needs_durable_end(j) && !job_await_sync(j))
-		return;
+		return; /* that record is not durable yet */
 	publish_end(j);
 	/* Keep the input of an accepted job that has not succeeded, for `rpc rerun`. */
 	keeps_input = j->record.input_bytes > 0 && !j->awaits_acceptance &&
@@ -610,9 +618,11 @@ static uint64_t count_queued(const struct job_table *t)
 /*
  * Return whether one more job may be queued, and set *why if not.
  *
- * Beyond queued_max there is an overflow area of the same size, so that one caller cannot shut out
- * the others. A caller may use half of that area, but only for methods for which it has few jobs
- * queued. A caller's queued input for one method may take up half of total_max.
+ * The queue normally holds queued_max jobs. So that one caller cannot shut out the others, it may
+ * grow to twice that size, but not for a caller that already has 1.5 times queued_max jobs, or a
+ * large share of queued_max for this method.
+ *
+ * A caller's queued input for one method may take up half of total_max.
  */
 static bool has_queue_room(const struct job_table *t, const struct stored_job *stored,
 			   struct call_refused *why)
@@ -789,8 +799,13 @@ static bool accepts_job_in_doubt(const struct job_request *request, const struct
 }
 
 /*
- * Compare a request with the earlier job of its key. Return false and set *why to refuse it.
- * Otherwise set *is_duplicate to whether it gets that job, instead of running its command.
+ * Decide what happens to a request whose key belongs to an earlier job. There are three outcomes:
+ *
+ * - It is refused: return false, and set *why.
+ * - It gets the earlier job instead of a new one: return true, and set *is_duplicate.
+ * - It runs its command as a new job: return true, and clear *is_duplicate.
+ *
+ * A job is "in doubt" if it has ended, but only an operator can tell whether it took effect.
  */
 static bool check_key(struct job_table *t, const struct job_request *request,
 		      const struct stored_job *earlier, const struct stored_job *record,
@@ -799,7 +814,10 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 	const struct call_start *start = request->start;
 	enum job_key_state state = job_key_state_of(&earlier->info);
 
-	/* A rerun that never started leaves the doubt about the job that it was to repeat. */
+	/*
+	 * If `earlier` is a rerun that never started, the job that it was to repeat may still be in
+	 * doubt.
+	 */
 	if (state == JOB_KEY_UNUSED && job_is_in_doubt(earlier))
 		state = JOB_KEY_IN_DOUBT;
 	*is_duplicate = !is_key_free(state, request);
@@ -807,11 +825,12 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 		return true; /* the earlier job never started */
 	if (memcmp(earlier->digest, record->digest, sizeof(record->digest)) != 0)
 		return refusal_set(why, CALL_KEY_REUSED, ""); /* other arguments or input */
-	if (request->rerun_id != 0) {
+	if (request->rerun_id != 0) { /* `rpc rerun` */
 		/* The same request for a rerun arrives again if its reply was lost. */
 		*is_duplicate = earlier->rerun_id == request->rerun_id;
 		return *is_duplicate || may_rerun(&earlier->info, why);
 	}
+	/* `delivery` is the ID that the sender of a webhook has given to its request. */
 	if (strcmp(earlier->info.delivery, record->info.delivery) != 0)
 		return refusal_set(why, CALL_KEY_REUSED,
 				   "the body was already delivered under another ID");
@@ -820,6 +839,7 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 			return refusal_set(why, CALL_KEY_FAILED, "");
 		return true;
 	}
+	/* Only a webhook or a retried submission is given a job that is in doubt. */
 	if (state == JOB_KEY_IN_DOUBT && !accepts_job_in_doubt(request, start)) {
 		job_refuse_key(t, &earlier->info, why);
 		return false;
@@ -841,6 +861,7 @@ bool job_submit(struct job_table *t, const struct job_request *request,
 	r = job_find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
+	/* r is 0 if an earlier job has the same key. */
 	if (r == 0 && !check_key(t, request, &earlier, &record, &is_duplicate, why))
 		return false;
 	/* A lookup only asks for a stored result, and never creates a job. */

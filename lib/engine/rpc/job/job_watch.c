@@ -4,6 +4,9 @@
  *
  * Releasing a subscription only marks it, and the event loop frees it later. A callback can
  * therefore safely release any subscription.
+ *
+ * A subscription is a struct job_watch. That of a job's submitter first learns whether the job was
+ * accepted. Its member `job` is NULL once the job has ended, and `info` then holds the final state.
  */
 #include <fcntl.h>
 #include <unistd.h>
@@ -227,6 +230,7 @@ static void advance_follower(struct job_watch *w)
 		report_end(w);
 }
 
+/* Any callback may release its subscription, so each step tests is_released again. */
 bool job_watch_advance_all(struct job_table *t)
 {
 	bool has_unanswered_submitter = false;

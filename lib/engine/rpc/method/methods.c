@@ -225,14 +225,15 @@ bool method_has_operator(const struct method *m, const struct caller *caller)
 
 bool method_allows(const struct method *m, const struct caller *caller)
 {
-	/* "any" does not open the Unix socket to every local user. */
+	/* allow = any applies only to remote callers, and not to local users. */
 	bool is_remote = caller->kind == CALLER_KEY || caller->kind == CALLER_CERTIFICATE ||
 			 caller->kind == CALLER_ANONYMOUS;
 
 	if (caller->kind == CALLER_WEBHOOK)
 		return m->webhook_count > 0; /* its route has selected the method */
 	if (caller->is_admin || is_granted(m, caller, false))
-		return true;
+		return true; /* an administrator, or a caller that `allow` names */
+	/* An operator of the method may rerun its jobs, even without permission to call it. */
 	if (caller->is_rerun && method_has_operator(m, caller))
 		return true;
 	if (m->allows_any && is_remote)

@@ -380,6 +380,7 @@ static void identify(struct pending_connection *p)
 	/* For --per-peer, all loopback TCP clients keep the source 0. */
 	if (p->is_unix || !p->is_same_host)
 		p->caller.source = source;
+	/* Connections that are not admitted yet are counted by a hash of their source. */
 	p->bucket = xxh3(span_of(&source, sizeof(source)), 0) % BUCKETS;
 	a->buckets[p->bucket]++;
 	a->unadmitted++;

@@ -211,7 +211,7 @@ static bool reserve(struct job_call *call, size_t bytes)
 		upload->listed_ms = loop_now_ms(s->loop);
 		LIST_PUSH(&s->uploads, upload);
 	}
-	/* It must fit within the limit for its caller, and then within that for all callers. */
+	/* Apply the limit for this caller (true), and then that for all callers (false). */
 	if (fit_uploads(call, true, CALLER_BYTES_MAX) &&
 	    fit_uploads(call, false, COLLECTED_BYTES_MAX))
 		return true;

@@ -79,9 +79,10 @@ static struct span find_header(const void *request, const char *name)
 }
 
 /*
- * Return whether a secret of the route authenticates the request, and respond if none does. If
- * sender_out is NULL, judge only the headers, and let a request pass whose body could still be
- * valid.
+ * Return whether one of the route's secrets authenticates the request, and respond if none does.
+ *
+ * sender_out is NULL for the early check, before the body has arrived. That check judges only the
+ * headers, and passes a request whose signature may still turn out to be valid.
  */
 static bool authenticate(struct hook_listener *l, struct http_request *request,
 			 const struct hook_route *route, struct hook_sender *sender_out)
@@ -105,7 +106,7 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 			verdict = signature_verify(secret, &seen, &sender_out->delivery, &err);
 		}
 		if (verdict == SIGNATURE_VALID) {
-			request->is_anonymous = false;
+			request->is_anonymous = false; /* anonymous requests may be evicted */
 			return true;
 		}
 		if (verdict == SIGNATURE_NEEDS_BODY && sender_out == NULL)
