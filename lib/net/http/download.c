@@ -3,6 +3,10 @@
  *
  * Each transfer has a thread that writes into a pipe. A transfer is resumed only with If-Range (RFC
  * 9110, 13.1.5), so that parts of two versions of a file are never joined.
+ *
+ * The server's failures are recorded in a "mirror" (mirror.h), which delays retries, and drops a
+ * server that keeps failing. If the caller passes a `patience`, temporary failures are instead
+ * retried until a minute passes without progress.
  */
 #include "net/http/download.h"
 

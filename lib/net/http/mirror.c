@@ -38,6 +38,11 @@ static bool is_strike(const struct mirror_health *h, const struct mirror_outcome
 	return outcome->is_final || !h->is_patient;
 }
 
+/*
+ * `failures` counts consecutive failures, and sets the length of the pause. `strikes` counts those
+ * that lead to dropping the mirror. ready_ms is the end of the pause, and asked_ms the end of the
+ * part that the server has asked for. is_patient means that the caller keeps trying.
+ */
 void mirror_health_record(struct mirror_health *health, struct mirror_outcome outcome,
 			  uint64_t now_ms)
 {
@@ -57,11 +62,14 @@ void mirror_health_record(struct mirror_health *health, struct mirror_outcome ou
 			health->ready_ms = health->asked_ms;
 		return;
 	}
-	/* Count the failure only if no other one was counted since this request started. */
+	/*
+	 * `round` advances with each counted failure. Count this one only if no other was counted
+	 * since its request started.
+	 */
 	if (outcome.round == health->round) {
 		pause_ms = backoff_ms(MIRROR_PAUSE_MS, MIRROR_PAUSE_MAX_MS, health->failures);
 		health->failures++;
-		/* Strikes drop the mirror. A patient caller forgives temporary failures. */
+		/* For a patient caller, a temporary failure is no strike. */
 		health->strikes += is_strike(health, &outcome) ? 1 : 0;
 		health->round++;
 		health->failed_ms = now_ms;

@@ -22,6 +22,10 @@
  * is sent on a renewal. Each side sends SWITCH as its last frame on the old link, and reads from
  * the renewal only after it has received the other side's SWITCH, so the session's frames stay in
  * order.
+ *
+ * While a session moves, the old link is the renewal's `predecessor`, and the renewal is its
+ * `successor`. The old link is_retired once this side has sent SWITCH, and its switched_to is
+ * nonzero once the peer's SWITCH has arrived.
  */
 #include "net/peer/link.h"
 
@@ -470,6 +474,12 @@ static bool is_unexpected_tls(const struct link *l, const struct span *input)
 	       input->data[0] == TLS_FIRST_BYTE;
 }
 
+/* Return whether the link has yet to complete its handshake, and so counts as unauthenticated. */
+static bool is_in_handshake(const struct link *l)
+{
+	return l->state < LINK_UP;
+}
+
 /* Dispatch the complete frames in `in`, and move the remainder to the front. */
 static void read_frames(struct link *l)
 {
@@ -497,7 +507,7 @@ static void read_frames(struct link *l)
 		clear_buffer(&l->in);
 		return;
 	}
-	if (l->state < LINK_UP && rest.len > UNAUTHENTICATED_BYTES_MAX) {
+	if (is_in_handshake(l) && rest.len > UNAUTHENTICATED_BYTES_MAX) {
 		link_fail(l, "sent too much data before authenticating");
 		return;
 	}
@@ -511,7 +521,7 @@ static void read_frames(struct link *l)
  */
 static void read_more(struct link *l)
 {
-	size_t size = l->state < LINK_UP ? UNAUTHENTICATED_BYTES_MAX : READ_BYTES;
+	size_t size = is_in_handshake(l) ? UNAUTHENTICATED_BYTES_MAX : READ_BYTES;
 	char *room = buf_room(&l->in, size);
 	int64_t n;
 

@@ -135,8 +135,10 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
 }
 
 /*
- * Load our own certificate, and the intermediate certificates that follow it in the file. A client
- * that was given the server's certificate omits them if that lacks clientAuth (see check_usage).
+ * Load our own certificate, and the intermediate certificates that follow it in the file.
+ *
+ * A client may have been given the server's certificate, which need not be valid for clients.
+ * check_usage then sets l->omits_certificate, and nothing is loaded.
  */
 static int parse_chain(struct loader *l, BIO *input, struct err *err)
 {
@@ -342,6 +344,7 @@ static int check_authority(const struct loader *l, const X509 *authority, struct
 	char name[NAME_BYTES];
 
 	(void)lib->X509_NAME_oneline(lib->X509_get_subject_name(authority), name, sizeof(name));
+	/* The CA's issuer must be in the store too. A root CA is its own issuer. */
 	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(l->store),
 						 X509_LU_X509,
 						 lib->X509_get_issuer_name(authority)) == NULL)

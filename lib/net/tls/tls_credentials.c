@@ -496,6 +496,7 @@ static const char *recheck_key(const struct tls_binding *b, const struct tls_mat
 	return strcmp(key->name, b->key_name) == 0 ? NULL : "'s key has been renamed";
 }
 
+/* Each reload advances the `generation` of the credentials. NULL means that the peer may stay. */
 const char *tls_binding_recheck(struct tls_binding *b)
 {
 	const struct tls_material *m = &b->credentials->material;
@@ -513,6 +514,7 @@ const char *tls_binding_recheck(struct tls_binding *b)
 	return NULL;
 }
 
+/* `context` belongs to the other library, and `own` is the one that holds the credentials. */
 bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context)
 {
 	const struct tls_library *lib = credentials->lib;

@@ -42,7 +42,7 @@ static long on_io(BIO *bio, int operation, const char *bytes, size_t size, int u
 		return result; /* the write has not failed */
 	if (lib->SSL_CTX_get_ex_data(context, 0) == NULL)
 		return result; /* the connection is no longer observed */
-	*done = size;
+	*done = size; /* pretend that everything was written */
 	return 1;
 }
 
@@ -61,7 +61,7 @@ static void on_progress(const SSL *ssl, int where, int value)
 	if (tls == NULL)
 		return; /* tls_external_free has ended the observation */
 	if (tls->error != 0)
-		return;
+		return; /* keep the first failure */
 	if (where == SSL_CB_HANDSHAKE_DONE) {
 		tls->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
 		tls->overdue_expiry_s =
