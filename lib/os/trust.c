@@ -400,9 +400,10 @@ struct span trust_first_word(const char *command)
 	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[=");
 	/* Skip the closing quote. */
 	const char *end = word + size + (is_quoted && word[size] == *start);
+	/* The word is literal only if a separator follows, and not a character such as $ or *. */
 	const bool is_whole = *end == '\0' || strchr(" \t\n;|&<>", *end) != NULL;
 	const bool is_function = end[strspn(end, " \t")] == '('; /* as in "name() {" */
-	/* As in "2>file". */
+	/* A number before a redirection, as in "2>file", is a descriptor. */
 	const bool is_descriptor =
 		(*end == '<' || *end == '>') && strspn(start, "0123456789") == size;
 	const bool is_special = strchr("~#!", *start) != NULL; /* only at the start of a word */

@@ -6,6 +6,9 @@
  * The guard sleeps in its own session, out of reach of the terminal and of signals to the process
  * group of the tool that has started the supervisor. It wakes at the deadline, when that tool dies,
  * and when the command's parent exits.
+ *
+ * That tool is called the "owner". The owner and both helpers share one page of memory, which holds
+ * the deadline and the result.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -184,9 +187,12 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
 	watch(channels, children);
+	/*
+	 * After a normal end, reap the parent, unless it stays alive to protect leftover processes.
+	 */
 	if (channels->page->state != SUPERVISOR_STATE_ENDED)
 		kill_command(channels); /* the parent has died or is overdue */
-	else if (parent > 0 && !channels->page->is_sheltering) /* a shelter stays on */
+	else if (parent > 0 && !channels->page->is_sheltering) /* see process/shelter.h */
 		reap_helper(parent); /* the deadline may have passed while it was exiting */
 	_exit(0);
 }
