@@ -37,7 +37,10 @@ static void feed_byte(struct hook_output *o, char c, struct buf *rest)
 	/* Only white space may follow the answer line. */
 	if (o->has_answer && c != '\n' && c != '\r' && c != ' ' && c != '\t')
 		o->is_misplaced = true;
-	/* On a mismatch, the withheld bytes were ordinary output, and matching restarts at c. */
+	/*
+	 * On a mismatch, the withheld bytes were ordinary output. Releasing them resets o->matched
+	 * to 0, so the second test asks whether c starts a new marker.
+	 */
 	if (c != marker[o->matched])
 		release_partial_marker(o, rest);
 	if (c != marker[o->matched]) {

@@ -80,6 +80,7 @@ static const char *find_problem(const struct sql_token *token, const struct txn_
 							: "the quoted string is not closed";
 	if (last > 0 && token->type != SQL_TOKEN_DOLLAR_QUOTED)
 		return "a quoted string cannot span lines in a plan";
+	/* The token is dollar-quoted. It may span lines only as the body of a routine. */
 	if (!is_in_code(cursor, token))
 		return "a dollar-quoted string can span lines only in DO, CREATE FUNCTION and "
 		       "CREATE PROCEDURE";

@@ -159,6 +159,10 @@ static bool update_description(struct txn_table *table, struct txn_entry *t, str
 	if (bytes.len == 0)
 		return !t->is_damaged;
 	body = mem_copy(bytes.data, bytes.len);
+	/*
+	 * Keep the old description if the new one is malformed, or has another name than the old
+	 * one.
+	 */
 	if (txn_description_read(span_of(body, bytes.len), &d) < 0 ||
 	    (!t->is_damaged && !span_equal(d.gid, t->description.gid))) {
 		mem_free(body);
@@ -211,14 +215,14 @@ static bool apply_end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
 	/*
-	 * t->reason is set if an operator has decided. If that was in place of the last agent, the
-	 * agent may have committed. The coordinator then clears is_repeatable in the abort record,
-	 * so the abort is certain if that flag is still set and there is no agent.
+	 * An abort is uncertain if an operator has decided it (t->reason is set) in place of the
+	 * last agent, a branch that commits in one phase and so may have committed anyway. In that
+	 * case the abort record has is_repeatable cleared, or an agent record exists.
 	 */
-	bool is_certain =
+	bool is_abort_certain =
 		t->reason == NULL || (t->description.is_repeatable && t->agent == TXN_NO_BRANCH);
 	bool is_plain_abort =
-		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && is_certain;
+		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && is_abort_certain;
 	uint8_t flags;
 
 	t->is_ended = true;
@@ -286,6 +290,7 @@ static bool add_participant(struct txn_table *table, struct span body)
 {
 	struct tree_node *node;
 
+	/* The address that follows the first byte must be neither empty nor too long. */
 	if (body.len < 2 || body.len > TXN_PLAN_ADDRESS_BYTES + 1)
 		return false;
 	node = tree_find(&table->participants, span_from(body, 1));
