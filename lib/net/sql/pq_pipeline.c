@@ -126,6 +126,9 @@ static bool send_command(struct pq_pipeline *p, const struct sql_command *c)
 /*
  * Queue the commands that have not been sent yet. If the parameter types of a command are needed,
  * end the batch with a request for them. Return false if the connection has failed.
+ *
+ * p->type_state is about the next command. Its types go from UNKNOWN (not asked for) to RESOLVED,
+ * by way of DECLARED if the server has reported user-defined types.
  */
 static bool queue_batch(struct pq_pipeline *p)
 {
@@ -182,6 +185,7 @@ static void use_description(struct pq_pipeline *p, const PGresult *result)
 	p->type_state = PQ_TYPES_RESOLVED;
 	for (size_t i = 0; i < c->value_count; i++) {
 		p->types[i] = pq->PQparamtype(result, (int)i);
+		/* A type is unresolved if it is user-defined, and the value is not safe as text. */
 		if (is_unresolved(p, c, i) && is_second_description)
 			p->types[i] = pq->PQftype(result, column++);
 		else if (is_unresolved(p, c, i))

@@ -41,7 +41,10 @@ int sql_wait_for(const struct sql_wait *w, int fd, int events, int *stop)
 			     w->deadline_ms == UINT64_MAX ? -1 : (int)num_min(left_ms, INT32_MAX));
 		if (w->on_wait != NULL)
 			w->on_wait(w->arg, -1);
-		/* After a wake-up or the deadline, a ready socket is returned one last time. */
+		/*
+		 * Record a wake-up (fds[1]) or the deadline in *stop, which ends this and all later
+		 * waits. If the socket (fds[0]) is ready too, this wait still succeeds.
+		 */
 		if (ready > 0 && fds[1].revents != 0)
 			*stop = -EINTR;
 		else if (left_ms == 0)
