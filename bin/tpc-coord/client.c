@@ -183,14 +183,16 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 
 	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
 	code = send_request(c, &step, &bytes, &reply);
-	/* A step succeeds only if the transaction is still open afterwards. */
+	/*
+	 * The request has succeeded only if the transaction is still open. If not, print no rows.
+	 */
 	printer.out = reply.outcome == TRANSACTION_OPEN ? out : NULL;
 	if (code == EXIT_YES && !print_reports(&printer, &reply))
 		code = EXIT_IO;
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		diagnostics_locate(&printer.diagnostics, &reply.failure);
 		report_reason(request->gid, &reply);
-		/* If it ended other than by an abort, the name has already been used. */
+		/* A transaction that is neither open nor aborted has already used up the name. */
 		code = reply.outcome == TRANSACTION_ABORTED ? report_status(&reply)
 							    : EXIT_KEY_REUSED;
 	}
@@ -262,7 +264,10 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 	return code;
 }
 
-/* Read the work from `path`, or if that is NULL, join the operands after the name into a line. */
+/*
+ * Read the work from the file `path` ("-" is standard input). If path is NULL, join the WORK
+ * operands into one line instead. The caller never passes both.
+ */
 static enum exit_code read_work(const char *path, struct opt_operands operands, struct buf *work)
 {
 	struct err err;
@@ -288,7 +293,7 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct client_config *c = given;
-	/* Without --file and WORK, the work is read from standard input. */
+	/* Without --file, and with only GID and NAME, the work is read from standard input. */
 	const char *path = c->file == NULL && operands.count == 2 ? "-" : c->file;
 	/* With --file, a plan of one participant lets messages refer to the lines of that file. */
 	const struct txn_plan source = { .parts = { { .name = operands.items[1],

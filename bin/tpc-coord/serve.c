@@ -129,6 +129,10 @@ static bool is_log_stale(const struct serve_context *s)
 	       participant_pool_log_is_stale(s->coordinator->participants);
 }
 
+/*
+ * Write the daemon's metrics. The backlog counts the transactions that are in doubt or need an
+ * operator. A restored transaction is one that an earlier process left unfinished in the log.
+ */
 static void write_metrics(void *arg, struct metrics_writer *w)
 {
 	const struct serve_context *s = arg;
@@ -236,6 +240,7 @@ static enum exit_code open_listeners(struct serve_context *s, const struct serve
 	return r < 0 ? daemon_fail(r, &err) : EXIT_YES;
 }
 
+/* Open the log, the socket and the metrics server, and run until the daemon is stopped. */
 static enum exit_code serve(struct serve_context *s, const struct serve_config *c)
 {
 	const struct session_options session = session_options_of(s, c);

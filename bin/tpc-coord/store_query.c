@@ -1,6 +1,9 @@
 /*
  * Looks up, abandons and resolves transactions that are recorded in a store (--store), but that
  * this process is not running, such as those of other hosts.
+ *
+ * A transaction, or its coordinator, is "overdue" if the transaction is still unfinished at
+ * takeover_ms, the time from which other hosts may decide it.
  */
 #include "store_query.h"
 
@@ -280,16 +283,16 @@ static void roll_back(const struct store_query_name *q, const struct branch_id *
 }
 
 /*
- * Find the transaction that holds the name in the store, and read its record. Wait for its end if
- * it has the caller's plan. An abort may release the name, so look again after one.
- * name->is_claimed is false if there is nothing to report.
+ * Find the transaction that holds the name q->gid in the store, and read its record. If it has the
+ * caller's plan, wait for its end. An abort may release the name, so repeat the lookup after one.
+ * On return, name->is_claimed is false if there is nothing to report.
  */
 static enum store_result find_owner(struct store *store, const struct store_query_name *q,
 				    struct decision_name *name, struct decision_record *record,
 				    struct err *err)
 {
 	uint64_t end_ms = clock_now_ms() + q->timeout_ms;
-	char awaited[BRANCH_ID_BYTES + 1] = ""; /* the holder in the previous iteration */
+	char previous_holder[BRANCH_ID_BYTES + 1] = ""; /* its ID, in the previous iteration */
 
 	while (true) {
 		enum store_result result = decision_read_name(store, span_str(q->gid), name, err);
@@ -297,13 +300,14 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 
 		if (result != STORE_DONE)
 			return result;
-		if (!is_claimed_by_other(name, awaited))
+		if (!is_claimed_by_other(name, previous_holder))
 			return result; /* the name is free, or the same holder has kept it */
+		/* The holder is own_id, the transaction in the caller's log. */
 		if (!is_claimed_by_other(name, q->own_id) && !q->is_own_released) {
 			name->is_claimed = false; /* the caller reports its own attempt */
 			return result;
 		}
-		/* The caller's log has released the name, but the store has not heard of it. */
+		/* The holder is own_id, whose release has reached the log but not the store. */
 		if (!is_claimed_by_other(name, q->own_id))
 			result = finish_release(store, &name->id, err);
 		if (result == STORE_DONE) {
@@ -319,7 +323,7 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 		}
 		if (result != STORE_DONE || record->outcome.is_commit)
 			return result;
-		branch_id_write_transaction(&name->id, awaited);
+		branch_id_write_transaction(&name->id, previous_holder);
 	}
 }
 

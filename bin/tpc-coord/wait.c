@@ -48,13 +48,17 @@ void wait_notify(struct wait_context *w)
 		start_finishing(w);
 }
 
-/* Abort the transaction if that is allowed, and make the timeout of the wait expire at once. */
+/*
+ * Handle a signal during the wait: abort the transaction if that is allowed, and make the timer
+ * w->end fire at once. The wait may then continue for a short grace period (is_finishing), in which
+ * the rollbacks can finish.
+ */
 static void on_signal(void *arg)
 {
 	struct wait_context *w = arg;
 
 	if (w->end == NULL)
-		return; /* the session is being closed */
+		return; /* the wait is over, and the session is being closed */
 	if (w->is_interrupted) {
 		loop_stop(w->loop); /* a second signal ends even the grace period */
 		return;

@@ -37,14 +37,15 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
+/* Return the word in the "state" column for a transaction in a log. */
 static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 {
 	if (t->is_mixed)
 		return "mixed";
 	if (t->is_damaged)
-		return "damaged";
+		return "damaged"; /* its description is lost */
 	if (t->is_released)
-		return "released";
+		return "released"; /* rolled back, and its name is free again */
 	if (t->is_ended)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
 	if (is_log_in_use)
@@ -159,6 +160,7 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 		for (; t != NULL; t = txn_table_next(t)) {
 			if (t->is_ended && !t->is_mixed && !c->has_all)
 				continue;
+			/* No process has its log open, so only recovery can finish it. */
 			if (!t->is_ended && !log->is_used)
 				awaiting_recovery++;
 			write_txn(&inspection, log, t, c->is_json, out);
@@ -219,6 +221,7 @@ static void write_finished(void *arg, struct span id, struct span decision)
 {
 	const struct list_context *l = arg;
 	const struct tree_node *node = tree_find(&l->view->transactions, id);
+	/* An aborted transaction whose name is free again is shown as "released". */
 	const char *abort_state = tree_find(&l->released, id) != NULL ? "released" : "aborted";
 	struct branch_id branch;
 	struct row row;

@@ -70,7 +70,7 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 		r = log_directory_init(&directory, c->log, &err);
 	if (r < 0) {
 		code = log_directory_fail(r, &err);
-	} else if (c->every_ms == 0) {
+	} else if (c->every_ms == 0) { /* without --every: a single pass */
 		struct recover_pass pass = {
 			.config = c, .directory = &directory, .stop_fd = -1, .out = out
 		};

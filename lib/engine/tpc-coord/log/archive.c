@@ -13,6 +13,9 @@
  *
  * Checksums are seeded with the numbers of the file and the bucket, so that data in the wrong place
  * fails its checksum.
+ *
+ * The "horizon", horizon_s, is a time: a decision that expires at or before it may be missing from
+ * the archive. The "pending" entries are those in memory that are not in a file yet.
  */
 #include "engine/tpc-coord/log/archive.h"
 
@@ -103,8 +106,9 @@ static void reduce_participant(struct txn_participant *part, bool is_auditable,
 }
 
 /*
- * Encode the body of an entry. It keeps only what a lookup needs, and what an audit needs to ask a
- * PostgreSQL server whether a failover has lost the commit (the evidence).
+ * Encode the body of an entry, with a reduced copy of the description. The copy keeps what a lookup
+ * needs. For a branch that PostgreSQL has committed (is_auditable), it also keeps the "evidence",
+ * with which recovery can later ask the server whether a failover has lost the commit (an audit).
  */
 static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
@@ -385,7 +389,10 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 		return failure;
 	if (failure == -ENOENT)
 		return 0; /* no newer file was skipped */
-	/* In a search by name, the skipped file may have a later user of a released name. */
+	/*
+	 * A newer file was unreadable. In a search by name (no q->branch), that matters if the
+	 * match has released its name, because a later transaction in that file may have reused it.
+	 */
 	if (q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
 		return failure;
 	return 0;

@@ -59,7 +59,10 @@ void backlog_add_directory(struct backlog *b, const char *dir, const char *store
 				b->mixed += t->is_mixed;
 			if (t->is_ended)
 				continue;
-			/* Its process is gone, or has written a record that starts the decision. */
+			/*
+			 * It is in doubt if its process is gone, or has gone beyond the begin
+			 * record.
+			 */
 			if (!inspection.logs[i].is_used || t->last >= TXN_RECORD_AGENT)
 				add_in_doubt(b, t->description.begun_ms);
 		}

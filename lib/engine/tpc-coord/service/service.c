@@ -277,7 +277,11 @@ static bool submit_work(struct request *req, struct transaction *t)
 
 static bool resolve_after_inquiry(struct request *req, struct transaction *t);
 
-/* Submit the request's work if possible, and reply if the transaction has progressed enough. */
+/*
+ * Submit the request's work if possible, and reply if the transaction has progressed enough. A
+ * commit, an abort or a resolve (asks_to_end) waits until the transaction has ended, for a limited
+ * time. A begin or an exec waits only until its work is done or the transaction is decided.
+ */
 static void advance_request(struct request *req)
 {
 	struct transaction *t = transaction_of(req);
@@ -290,6 +294,7 @@ static void advance_request(struct request *req)
 	is_finished = transaction_is_ended(t) || req->has_timed_out;
 	/* After a retryable abort, the client needs the name to be free for its next attempt. */
 	awaits_end = asks_to_end(req) || transaction_is_retryable(t);
+	/* The begin has been aborted because another transaction has its name in the store. */
 	if (req->message.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
 		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
 		return;
@@ -528,6 +533,7 @@ static void answer_from_other_log(struct request *req, const char *gid,
 		r = session_peek_other(req->owner->session, gid, &log, &err);
 	if (r == 0)
 		r = decision_log_find(log, req->message.gid, &known, &err);
+	/* Fall back to `released`, unless another log has a later attempt, which ranks higher. */
 	if (released != NULL && !is_resolve_or_forget(req)) {
 		if (r == -ENOENT)
 			known = released; /* no other log has the name */
@@ -566,6 +572,7 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 		      bool is_running)
 {
 	struct service *s = req->owner;
+	/* An aborted transaction may have released its name for reuse. */
 	bool is_name_taken = is_running || (known != NULL && !known->is_released);
 	struct err err;
 	int lock_result = 0;
@@ -815,8 +822,8 @@ static void dispatch(struct request *req)
 	} else if (known != NULL && (known->is_ended || restored == NULL)) {
 		reply_from_log(req, known); /* there is nothing to wait for */
 	} else if (restored != NULL && !is_forget) {
-		join_restored(req, restored);
-	} else {
+		join_restored(req, restored); /* wait for its recovery */
+	} else { /* this server's log does not have it */
 		answer_from_other_log(req, gid, NULL);
 	}
 }

@@ -323,7 +323,10 @@ static void answer_query(const struct pooled_participant *p, const struct list_q
 			 enum txn_answer answer, const char *why)
 {
 	if (p->owner->log_is_stale) {
-		/* Every query fails. TXN_UNKNOWN causes a listed branch to be rolled back. */
+		/*
+		 * Every query fails. A branch that is not listed is refused. A listed one gets
+		 * TXN_UNKNOWN, so that it is rolled back.
+		 */
 		q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
 			  "the participant has branches that are missing from the log");
 	} else if (answer == TXN_REFUSED) {
@@ -407,13 +410,19 @@ void pooled_participant_verify(struct pooled_participant *p, const char *id, uin
 void pooled_participant_confirm(struct pooled_participant *p, const struct participant_call *call,
 				pooled_participant_fn *answer, void *arg)
 {
+	/* Only types that check their own prepare against the server's list have this function. */
 	bool verifies_own_vote = p->type->is_on_listed_server != NULL;
 	bool is_prepared = call->verb == TXN_PREPARE;
 	bool needs_listing;
 
+	/*
+	 * A vote needs a listing unless the participant has verified it; with a stale log, the
+	 * listing makes it fail. Work needs one if it has reached another server than the latest
+	 * listing, because the log must record that server's identity.
+	 */
 	if (is_prepared)
 		needs_listing = !verifies_own_vote || p->owner->log_is_stale;
-	else /* the work may have reached another server, whose identity the log must record */
+	else
 		needs_listing =
 			verifies_own_vote && !p->type->is_on_listed_server(p->instance, call->id);
 	if (needs_listing)

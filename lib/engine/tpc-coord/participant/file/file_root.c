@@ -141,8 +141,8 @@ int file_root_open_parent(struct file_root *root, struct span parent, struct err
 		struct span path = span_of(parent.data, parent.len - rest.len);
 
 		/*
-		 * If the caller has set root->accepted, a directory that another user may have
-		 * planted is refused, unless that set has its path.
+		 * root->accepted, if set, turns on the refusal of directories that another user
+		 * owns in a sticky directory. It has the paths that are exempt from that.
 		 */
 		if (part.len > 0)
 			descend(&root->parent_fd, arena_copy(&root->arena, part),

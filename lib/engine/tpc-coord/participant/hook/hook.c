@@ -216,7 +216,10 @@ static void on_end(void *arg, const struct child_result *result)
 	if (evaluate_exit(invocation, result, &word, &why) == 0)
 		answer = answer_of(invocation, word, &why);
 	if (h->config.prints_reasons && answer != TXN_DONE && invocation->output.size > 1) {
-		/* The output, without its final newline, is the reason for the answer. */
+		/*
+		 * This kind of hook prints the reason for an answer other than yes. Omit the final
+		 * newline.
+		 */
 		read_reason(span_of(invocation->output.data, invocation->output.size - 1), &why);
 	} else if (buf_error(&invocation->output) == 0) {
 		forward_output(invocation); /* it may explain the failure */
@@ -442,6 +445,7 @@ static void on_batch_end(void *arg, const struct child_result *result)
 	struct hook *h = invocation->owner;
 	struct span word;
 
+	/* An answer word, such as "unsupported", means that the output is no list of IDs. */
 	if (evaluate_exit(invocation, result, &word, &why) == 0 && word.len == 0)
 		read_ids(buf_span(&invocation->output), &confirmed);
 	for (next = batch; next != NULL; next = next->next)
@@ -571,7 +575,11 @@ void hook_call(void *participant, const struct participant_call *call)
 	/* If the prepare is still queued, both calls are answered without running the program. */
 	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
 		return;
-	if (call->attempt > 1) /* defer, so that recovery's calls can be batched */
+	/*
+	 * A first attempt starts at once if there is room. A repeated call, as in recovery, is
+	 * queued until start_timer fires, so that it can be batched with others.
+	 */
+	if (call->attempt > 1)
 		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 	if (h->running_count < HOOK_RUNNING_MAX && call->attempt == 1)
 		start_call(h, call, call->deadline_ms); /* may answer, which frees the call */

@@ -101,7 +101,11 @@ static enum holder_state examine_earlier_call(struct hook_lock *l, const char *p
 	return state;
 }
 
-/* Continue to terminate an overdue call. Return whether any of its processes is left. */
+/*
+ * Take the next step in terminating an overdue call, and return whether any of its processes is
+ * left. The first step sends SIGTERM and sets l->kill_at_ms, which is 0 until then. From that time
+ * on, each step sends SIGKILL.
+ */
 static bool continue_termination(struct hook_lock *l)
 {
 	int signal_number = 0; /* during the grace period, only look for the processes */
@@ -127,7 +131,7 @@ static int create(struct hook_lock *l, const char *path)
 {
 	struct hook_lock_name *name;
 
-	if (l->names != NULL) {
+	if (l->names != NULL) { /* an earlier branch of the batch has created the file */
 		if (link(l->names->path, path) < 0)
 			return -errno;
 	} else {

@@ -137,6 +137,7 @@ static void describe_branch(struct lock_wait *w, const struct branch_id *id, str
 	 */
 	bool may_be_cut = id->begun_s == 0 && strlen(b->name) == DIALECT_TAG_BYTES;
 
+	/* The blocker may be another branch of the transaction that is waiting. */
 	w->is_own_transaction = is_sibling(w, id->number, b->name);
 	buf_addf(text, "participant %" PRIu32 " of ", id->number + 1);
 	if (w->is_own_transaction) {
@@ -167,7 +168,7 @@ static void describe(struct lock_wait *w)
 	w->hint = NULL;
 	w->is_own_transaction = false;
 	w->detail = (struct err){ .text = "" };
-	if (b->is_metadata) {
+	if (b->is_metadata) { /* MariaDB; replaced below if the blocker is known too */
 		(void)err_set(&w->detail, 0, "blocked by a metadata lock");
 		w->hint = "look for LOCK TABLES or DDL in SHOW PROCESSLIST";
 	}
@@ -224,8 +225,9 @@ static void add_candidate(const struct lock_wait *w, const char *id, struct buf 
 }
 
 /*
- * Record a row of the query for the blocker. The query has several results, which differ in their
- * number of columns.
+ * Record a row of the query for the blocker. The number of columns tells which of the query's
+ * results the row belongs to: 1 for a metadata lock, 4 for a prepared branch, and 2 or 3 for the
+ * blocker itself.
  */
 static void on_blocker_row(void *arg, const char *const *values, size_t count)
 {

@@ -102,6 +102,7 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	struct sqlite_work *w = arg;
 
 	(void)schema, (void)trigger; /* the rules do not depend on these */
+	/* A DROP TABLE is about to change another table through an ON DELETE action. */
 	if (would_cascade(w, action, name))
 		return SQLITE_DENY;
 	if (action == SQLITE_PRAGMA && value != NULL) { /* the pragma is set, not read */
@@ -178,7 +179,10 @@ static int bind_number(struct sqlite_work *w, int index, const struct txn_parame
 	int64_t integer;
 	int code;
 
-	/* Count the digits, except leading zeros. The sign and the point sort before '0'. */
+	/*
+	 * Count the significant digits: 1 to 9 always count, and 0 only after one of those. The
+	 * sign and the point never count, because they sort before '0'.
+	 */
 	for (size_t i = 0; i < p->value.len; i++)
 		significant_digits += p->value.data[i] >= (significant_digits == 0 ? '1' : '0');
 	if (parse_integer(p->value, &integer)) {
