@@ -31,6 +31,10 @@ static void read_accepted_tests(struct alert_core *c, const struct alert_claims 
 					num_max(q->accepted_ms, claims->tests[i].accepted_ms);
 }
 
+/*
+ * The clock is the highest ticket that this monitor has seen. The generation floor is a counter
+ * above which new incidents start, so that they do not reuse the ID of a removed incident.
+ */
 void alert_claim_read(struct alert_core *c)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];

@@ -5,6 +5,11 @@
  * Dependencies can form a chain, in which C depends on B, and B depends on A. When A fails, each
  * call of alert_tick extends the suppression by at least one link. No alert about C escapes in the
  * meantime, because that alert is delayed while the alert about B has not been sent.
+ *
+ * An outage is an incident of a dependency. The bit sets of an incident have one bit for each
+ * receiver: its route matches (selected), a message to it has been started (attempted), it has
+ * accepted or rejected one (answered), it has only rejected them (never_accepted), or it must still
+ * learn about the ended incident (owed).
  */
 #include "core/alert/alert_dependency.h"
 
@@ -16,6 +21,9 @@
 /*
  * Return whether the outage of a dependency explains an incident. It does so while the dependency
  * is down, and for one grace period afterwards. This function also starts that grace period.
+ *
+ * Times that end in _ms are Unix times, and those that end in _at are on the core's monotonic
+ * clock. dependency->failing_until_ms is when the dependency was last failing here.
  */
 static bool is_explained(struct alert_core *c, struct alert_incident *incident,
 			 const struct alert_incident *outage)
@@ -35,18 +43,23 @@ static bool is_explained(struct alert_core *c, struct alert_incident *incident,
 			return false; /* it ended too long before the outage began */
 		return is_down || incident->ended_ms < grace_end_ms;
 	}
+	/* The incident is still open. */
 	if (is_down)
 		return true;
 	if (c->wall_ms >= grace_end_ms)
-		return false;
+		return false; /* it has outlasted the grace period */
 	/*
-	 * The grace period is running. Only the dependency's first recovery during this incident
-	 * starts one, or a flapping dependency would hide the incident forever.
+	 * The grace period is running. Fix its end (grace_at) at the dependency's first recovery
+	 * during this incident. If each recovery moved it, a flapping dependency would hide the
+	 * incident forever.
 	 */
 	if (incident->grace_at == 0 && !dependency->is_failing &&
 	    dependency->failing_until_ms > incident->started_ms)
 		incident->grace_at = c->now_at + c->grace_ms;
-	/* The core's monotonic clock limits the wait if the wall clock is set back. */
+	/*
+	 * The period ends by whichever clock is first, in case the wall clock is set back. Without
+	 * grace_at, it counts from when this monitor learned of the outage or its end.
+	 */
 	end_by_wall_clock_at = c->now_at + (grace_end_ms - c->wall_ms);
 	if (incident->grace_at != 0)
 		end_by_core_clock_at = incident->grace_at;
@@ -115,7 +128,11 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 
 			if (!is_explained(c, incident, outage))
 				continue;
-			/* The receiver knows of the outage, or of another that explains it. */
+			/*
+			 * The incident is suppressed for a receiver that has accepted the alert
+			 * about the outage. It is also suppressed if that alert is withheld (waived
+			 * or suppressed itself), because of a further dependency.
+			 */
 			accepted = outage->answered & ~outage->never_accepted;
 			suppressed_itself =
 				outage->suppressed & ~outage->attempted & outage->selected;

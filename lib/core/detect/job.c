@@ -4,6 +4,16 @@
  *
  * Every choice among runs breaks ties by start time and ID, so that it does not depend on their
  * order in the history.
+ *
+ * A run is in one of these phases:
+ *
+ * - JOB_STARTED: it was started over HTTP, and has no connection.
+ * - JOB_ATTACHED: it is connected.
+ * - JOB_DETACHED: its connection is broken, but it may still connect again.
+ * - JOB_LOST or JOB_ENDED: it is gone or has exited. Either way, it is called finished.
+ *
+ * run->phase_ms is when the run ended, or when it was last known to be running. A struct choice
+ * holds the best run so far, and keep_latest stores that run's time in its key.
  */
 #include "core/detect/job.h"
 
@@ -157,6 +167,8 @@ const struct job_run *job_history_open_anonymous(const struct job_history *h)
  * Return the run to drop from a full history: the one that has been inactive longest, or else the
  * connected or pinned run that started last. Later runs thus cannot displace the one that will hang
  * first.
+ *
+ * A pinned run was started over HTTP with an ID, and may still be running.
  */
 static const struct job_run *least_important(const struct job_history *h)
 {
@@ -360,7 +372,8 @@ static bool is_running(const struct job_history *h, const struct job_run *run, u
 static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms, struct job_state *s)
 {
-	struct choice last = { .run = NULL }, hung = last, detached = last;
+	struct choice latest_outcome = { .run = NULL }; /* all choices start empty */
+	struct choice latest_hung = latest_outcome, latest_detached = latest_outcome;
 
 	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
 		uint64_t time_ms = outcome_ms(h, rule, r);
@@ -369,31 +382,32 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 		if (has_outcome) {
 			uint64_t hang_end_ms = hangs_until_ms(rule, r, time_ms);
 
-			keep_latest(&last, r, time_ms);
+			keep_latest(&latest_outcome, r, time_ms);
 			if (hang_end_ms > now_ms) {
-				keep_latest(&hung, r, time_ms);
+				keep_latest(&latest_hung, r, time_ms);
 				s->change_ms = num_min(s->change_ms, hang_end_ms);
 			}
 		} else {
 			s->change_ms = num_min(s->change_ms, time_ms); /* when it would be hung */
 		}
 		if (r->phase == JOB_DETACHED)
-			keep_latest(&detached, r, r->phase_ms);
+			keep_latest(&latest_detached, r, r->phase_ms);
 		s->running += is_running(h, r, time_ms, now_ms) ? 1 : 0;
 	}
-	s->result = result_of(last.run);
-	s->outcome_ms = last.key;
+	s->result = result_of(latest_outcome.run);
+	s->outcome_ms = latest_outcome.key;
 	/* A run that still hangs overrides a later success. */
-	if (s->result.state == PEER_UP && hung.run != NULL) {
-		s->result = result_of(hung.run);
-		s->outcome_ms = hung.key;
+	if (s->result.state == PEER_UP && latest_hung.run != NULL) {
+		s->result = result_of(latest_hung.run);
+		s->outcome_ms = latest_hung.key;
 	}
 	/* The job is suspect if a run's connection has broken since the latest outcome. */
-	if (s->result.state == PEER_UP && detached.run != NULL && detached.key >= last.key)
+	if (s->result.state == PEER_UP && latest_detached.run != NULL &&
+	    latest_detached.key >= latest_outcome.key)
 		s->result = (struct job_result){ .state = PEER_SUSPECT,
 						 .cause = PEER_UNREACHABLE,
-						 .id = detached.run->id };
-	return last.key;
+						 .id = latest_detached.run->id };
+	return latest_outcome.key;
 }
 
 /* Fill in the due times whose grace ends after after_ms. */
@@ -453,6 +467,9 @@ static uint32_t count_hang(const struct job_rule *rule, const struct job_run *ru
 /*
  * Count the job's consecutive failures in s->failures: the failed runs and missed due times since
  * the last success, and the runs that still hang. Count the runs that have exited in s->exits too.
+ *
+ * hangs_until_ms returns the time until which a hung run overrides later successes. Lower
+ * s->change_ms to the time at which the count next grows.
  */
 static void count_failures(const struct job_history *h, const struct job_rule *rule,
 			   uint64_t now_ms, struct job_state *s)
@@ -477,7 +494,10 @@ static void count_failures(const struct job_history *h, const struct job_rule *r
 			hang_failures =
 				num_max(hang_failures, count_hang(rule, r, time_ms, now_ms, s));
 	}
-	/* So many runs have started without a success that some failures may have been trimmed. */
+	/*
+	 * A run that started after the last success has been dropped from the full history. Its
+	 * failure can no longer be counted, so assume the maximum.
+	 */
 	if (h->dropped_ms > success_ms)
 		s->failures += JOB_FALL_MAX;
 	/* Add one failure for each missed due time, until the count makes the job down. */
@@ -490,7 +510,10 @@ static void count_failures(const struct job_history *h, const struct job_rule *r
 			break;
 		}
 	}
-	/* Both counts may include the same due times, so they are not added. */
+	/*
+	 * A hung run counts the due times that have passed since it hung. s->failures may include
+	 * the same ones, so take the greater count instead of the sum.
+	 */
 	s->failures = (uint32_t)num_max(s->failures, hang_failures);
 }
 
@@ -511,7 +534,10 @@ struct job_state job_evaluate(const struct job_history *h, const struct job_rule
 		return s; /* no failure to count */
 	if (rule->fall > 1)
 		count_failures(h, rule, now_ms, &s);
-	/* The present failure always counts, even if no exact count was needed. */
+	/*
+	 * Count at least the present failure, even if count_failures was not called. s.exits counts
+	 * the failures that have an exit status.
+	 */
 	s.failures = s.failures == 0 ? 1 : s.failures;
 	min_exits = s.result.cause == PEER_EXIT ? 1 : 0;
 	s.exits = s.exits == 0 ? min_exits : s.exits;

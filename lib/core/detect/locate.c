@@ -80,20 +80,23 @@ struct locate_verdict locate(const struct locate_facts *f)
 	if (count_views(f, LOCATE_LEFT) > 0)
 		return down(PEER_LEAVE, LOCATE_NOBODY);
 	/*
-	 * This monitor has seen the connection close. The first answers may predate the death, so
-	 * an observer that hears the sender blames the link only after the whole detection time.
+	 * This monitor has seen the connection close, which suggests that the process has died. The
+	 * exception is that an observer still hears the sender after the whole detection time
+	 * (is_overdue). An earlier answer of that kind may predate the death.
 	 */
 	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count_views(f, LOCATE_HEARS) > 0))
 		return diagnose_closed(f);
 	/*
-	 * If another monitor hears the sender, the fault is in this monitor's network or the link.
+	 * Another monitor hears the sender, so the fault is in this monitor's network, or else in
+	 * the link. If this monitor's pings reach the sender (is_outbound_path_open), only the
+	 * direction from the sender is broken.
 	 */
 	if (f->is_cut_off && count_views(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_ISOLATED, LOCATE_OBSERVER);
 	if (count_views(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_UNREACHABLE,
 			       f->is_outbound_path_open ? LOCATE_LINK_FROM : LOCATE_LINK);
-	if (hung == 0)
+	if (hung == 0) /* not even its host responds */
 		return diagnose_silence(f, missing);
 	return missing < f->quorum ? suspect(PEER_HUNG, LOCATE_PROCESS)
 				   : down(PEER_HUNG, LOCATE_PROCESS);

@@ -59,10 +59,16 @@ static int64_t find(const struct schedule *s, int64_t from_s)
 		bool is_correction = shift_s >= SHIFT_MAX_S || shift_s < -SHIFT_MAX_S;
 		int64_t local_from_s, found_s;
 
-		/* A job that follows the clock ignores that times were skipped or are repeated. */
+		/*
+		 * If the job follows the clock, skipped times are not made up for, and repeated
+		 * times count again. A very large shift (a correction) makes every job do so.
+		 */
 		if (!s->cron.is_fixed_time || is_correction)
 			reached_s = local_start_s;
-		/* A job whose time was skipped runs at the end of the gap. */
+		/*
+		 * The local times from reached_s to local_start_s were skipped. If the job was due
+		 * at one of them, it runs at the end of that gap.
+		 */
 		if (start_s >= from_s &&
 		    cron_find(&s->cron, reached_s, local_start_s) < local_start_s)
 			return start_s;

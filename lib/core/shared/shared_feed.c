@@ -109,9 +109,9 @@ static size_t resend(struct shared_feed *f, const struct shared_table *t, uint64
 			has_shrunk = has_shrunk || b->record_count < old_record_count;
 		}
 		/*
-		 * An entry that has changed has moved to a later batch. Until that arrives, a
-		 * receipt for this or a following batch does not prove that the receiver is up to
-		 * date.
+		 * Normally, the receipt for a batch proves that the receiver has the whole table as
+		 * of complete_ms. If a batch has shrunk, one of its entries has moved to a later
+		 * batch, so that no longer holds for this batch or those that follow.
 		 */
 		if (has_shrunk)
 			b->complete_ms = 0;

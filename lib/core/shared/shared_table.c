@@ -228,9 +228,10 @@ const struct shared_item *shared_table_put(struct shared_table *t, const struct 
 		fresh.keep_ms = item->record.keep_ms;
 	item = store(t, &fresh, item);
 	/*
-	 * Each other monitor may hold a version with a higher stamp that this writer has lost. When
-	 * one arrives, this version gets a still higher stamp. The limit on that ends the contest
-	 * between two monitors that have the same name.
+	 * Another monitor may hold a version with a higher stamp, which this writer has lost in a
+	 * crash. If that arrives, this version is restamped: it gets a still higher stamp. Allow
+	 * that once for each monitor. Without a limit, two monitors with the same name would outbid
+	 * each other forever.
 	 */
 	item->restamps_left = SHARED_MONITORS_MAX;
 	return item;
@@ -265,6 +266,10 @@ static bool would_exceed(const struct shared_quota *quota, size_t added, size_t 
 	return added > freed && quota->bytes - freed + added > quota->bytes_max;
 }
 
+/*
+ * keep_ms is the time at which a version is removed. source is the session ID of the monitor that
+ * has sent r, to which r need not be sent back.
+ */
 enum shared_merge shared_table_merge(struct shared_table *t, const struct shared_record *r,
 				     uint64_t source, uint64_t wall_ms)
 {
@@ -280,7 +285,10 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 		t->dropped_ms = r->keep_ms > t->dropped_ms ? r->keep_ms : t->dropped_ms;
 		return SHARED_MERGE_KNOWN;
 	}
-	/* The current value stays if this process has put it (restamps_left), or r is not newer. */
+	/*
+	 * Keep the current value if r is not newer, or if this process has put that value and may
+	 * still raise its stamp above that of r (restamps_left).
+	 */
 	if (item != NULL && (item->restamps_left > 0 || compare_versions(r, &item->record) <= 0))
 		return defend(t, item, r);
 	if (has_too_many_writers || would_exceed(quota, cost_of(r), freed)) {
