@@ -196,10 +196,12 @@ static void add_event(struct report *r, const struct event *e)
 	r->last_number = e->number;
 	r->running_ms = e->time_ms; /* the monitor was evidently running then */
 	entry = find_or_add_entry(r, e);
+	/* Without a quorum, the monitor may miss changes of any subject. */
 	if (e->type == SUBJECT_QUORUM)
 		change_quorum(r, e);
 	before = entry->totals.health;
 	set_health(&entry->totals, after, e->time_ms);
+	/* Each --aggregate pattern has one group for each type of subject. */
 	for (size_t i = 0; i < r->config->groups.count; i++)
 		if (selects(r->config->groups.items[i], entry))
 			change_group(&r->groups[i][e->type], before, after, e->time_ms);

@@ -269,7 +269,7 @@ static enum exit_code prepare(struct send_context *s, struct opt_operands operan
 					  err.text),
 				 "%s", err.hint);
 	/* With --sd-notify, the monitors are not contacted until the command is ready or fails. */
-	if (s->notify == NULL)
+	if (s->notify == NULL) /* no --sd-notify */
 		open_targets(s);
 	return EXIT_YES;
 }

@@ -199,6 +199,7 @@ static enum exit_code print_summary(const struct summary *s, bool all_found, str
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	buf_addf(&line, "HBMON %s", nagios_name(state));
+	/* The first ALWAYS_SHOWN counts are shown even if they are 0. */
 	for (size_t i = 0; i < HEALTH_COUNT; i++)
 		if (i < ALWAYS_SHOWN || s->counts[summary_order[i]] > 0)
 			buf_addf(&line, "%s %zu %s", i == 0 ? " -" : ",",

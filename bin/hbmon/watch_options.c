@@ -177,6 +177,10 @@ static bool wants_client_certificates(const struct tls_credentials_config *confi
 	       config->client_auth != TLS_CLIENT_AUTH_NONE;
 }
 
+/*
+ * Credentials are kept only for the status page (--http), which config.is_server stands for.
+ * Otherwise the files are read just to validate them and to learn when they expire.
+ */
 int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct err *err)
 {
 	const struct tls_credentials_config config = {

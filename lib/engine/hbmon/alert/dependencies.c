@@ -71,7 +71,10 @@ static int check_names(const struct config_sections *all, const struct config_se
 
 	/* An inherited setting is checked in the section that contains it. */
 	while (config_section_has_key(s, "depends-on") && span_cut(&rest, ',', &name)) {
-		/* SUBJECT_PROBE is the last type, so the cursor begins by reading the name. */
+		/*
+		 * A cursor lists the declared subjects that have the names in .rest. Make one for
+		 * this name alone. SUBJECT_PROBE is the initial .type of every cursor.
+		 */
 		struct cursor single_name = { .self = s, .rest = name, .type = SUBJECT_PROBE };
 
 		name = span_trim(name);
@@ -87,6 +90,9 @@ static int check_names(const struct config_sections *all, const struct config_se
 /*
  * Refuse a dependency cycle that is reachable from section s, by a depth-first search. visits maps
  * the address of a section to VISIT_OPEN while it is on the path, and then to VISIT_DONE.
+ *
+ * path is the stack of the search. Each element is a cursor over the dependencies of one section
+ * (its .self), and s is the next dependency of the top one, or NULL.
  */
 static int check_cycles(const struct config_sections *all, const struct config_section *s,
 			struct map *visits, struct err *err)

@@ -148,9 +148,9 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 	};
 
 	/*
-	 * The subject is up again, and only flap suppression delays the end of the incident. A
-	 * subject that is pending has no result yet, and one that is degraded has not recovered
-	 * from a warning.
+	 * is_recovering means that the subject is up again, and only flap suppression delays the
+	 * end of the incident. That excludes a subject that has no result yet (pending). For the
+	 * kinds other than ALERT_DOWN, it also excludes one that is still degraded.
 	 */
 	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
 			  e->reason.kind != CAUSE_PENDING &&

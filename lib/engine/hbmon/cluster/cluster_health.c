@@ -8,6 +8,13 @@
  * The name of the monitor at each address is kept in the shared state (topic SHARED_MONITOR). A
  * monitor that starts while another is dead can therefore report the dead monitor under the name
  * that the rest of the cluster uses.
+ *
+ * A struct watched describes the monitor at one address of --observers:
+ *
+ * - link: the state of the replication with it (core/shared/shared_sync.h).
+ * - name: the last name seen at that address, even before a restart.
+ * - event_name: the name under which it is reported; empty until its first event.
+ * - verdict: what was reported after it missed its deadline (suspect or down), or NO_VERDICT.
  */
 #include "engine/hbmon/cluster/cluster_health.h"
 
@@ -204,7 +211,7 @@ static void report_overdue(const struct cluster_health *h, struct watched *watch
 		watched->cause = CAUSE_MISCONFIGURED;
 		(void)err_set_hinted(&why, 0, "it responds, but does not send its state",
 				     "check that its --observers list all monitors");
-	} else if (watched->link->left_ms != 0) {
+	} else if (watched->link->left_ms != 0) { /* it has announced its shutdown */
 		watched->cause = CAUSE_LEAVE;
 		(void)err_set(&why, 0, "it was stopped and has not returned");
 	} else if (watched->link->name[0] == '\0') {
@@ -306,7 +313,10 @@ static void check_monitor(const struct cluster_health *h, struct watched *watche
 	}
 	watched->mismatch_due_ms = 0;
 
-	/* Set the deadline if it has just lost contact. For a duplicate name, undo extensions. */
+	/*
+	 * Set the deadline if contact has just been lost (due_ms is 0). A duplicate name is
+	 * reported within confirm_ms, so it also shortens a deadline that was extended.
+	 */
 	if (watched->due_ms == 0 || (has_duplicate_name && watched->due_ms > now_ms + confirm_ms))
 		watched->due_ms = now_ms + (has_duplicate_name ? CONFIRM_DETECTS : 1) * detect_ms;
 	/* Extend it if that monitor has stopped in an orderly way, and may be restarting. */
@@ -376,8 +386,9 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 			       "%sits hook for %s failed (%s)", text[0] != '\0' ? "; " : "",
 			       faults.hook_subject, event_cause_text(faults.hook_cause, cause));
 	/*
-	 * Stop if nothing has changed. Without a fault, the canary's first response is a change
-	 * too, because it may end a degraded condition from before a restart.
+	 * Stop if the text is unchanged. If it is empty, go on all the same once the canary has had
+	 * its first success (is_canary_unproven has changed). That may end a degraded condition
+	 * from before a restart.
 	 */
 	if (strcmp(text, h->fault) == 0 &&
 	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
@@ -473,7 +484,11 @@ static void check_self(struct cluster_health *h, struct shared_view v)
 					 .address = "-" });
 		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
 	}
-	/* Report a fault that is new, or whose degraded condition has been cleared. */
+	/*
+	 * Report a fault unless the subject already shows it. is_report_current means that the
+	 * faults are unchanged since the last call, but the degraded condition may have been
+	 * cleared elsewhere.
+	 */
 	if (has_fault && !(h->is_report_current && s->suppression.is_degraded))
 		report_fault(h, s);
 	else if (!has_fault && s->suppression.is_degraded && has_fault_ended(h))
@@ -494,7 +509,10 @@ static void check_quorum(struct cluster_health *h, struct shared_view v)
 
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
 		not_overdue -= h->all[i].verdict != NO_VERDICT ? 1 : 0;
-	/* The quorum returns with enough live monitors, but is lost only with missed deadlines. */
+	/*
+	 * A lost quorum returns as soon as enough monitors are live. It is lost only when so many
+	 * have missed their deadlines that the rest (not_overdue) are too few.
+	 */
 	if (h->is_quorum_down)
 		has_changed = v.live >= v.quorum;
 	else

@@ -10,6 +10,9 @@
  *
  * A monitor that cannot tell whether a mark was meant for the current failure does not apply the
  * mark, because a needless reminder does less harm than a missing one.
+ *
+ * A mark may arrive before this monitor has seen the failure. It then waits: the map f->waiting has
+ * its key, and the time until which it may still be applied.
  */
 #include "engine/hbmon/cluster/failure_marks.h"
 
@@ -210,7 +213,7 @@ static void follow(struct failure_marks *f, struct span key)
 		return; /* already applied */
 	} else if (is_outdated(f, key, &r, &last)) {
 		withdraw(f, key); /* the failure that it was meant for is over */
-	} else if (s == NULL || !apply(s, r.mark)) {
+	} else if (s == NULL || !apply(s, r.mark)) { /* the subject has not failed here yet */
 		/* The mark waits for as long as the subject is suspect, and otherwise briefly. */
 		set_time(&f->waiting, key,
 			 last.state == PEER_SUSPECT ? UINT64_MAX
@@ -274,7 +277,11 @@ void failure_marks_prepare(struct failure_marks *f, struct subject *s, struct ev
 	bool has_failure_ended = before == PEER_DOWN && (is_up || e->state == PEER_LEFT);
 	bool has_returned = is_up && (before == PEER_LEFT || e->cause.kind == CAUSE_RESTARTED);
 	bool has_recovered = has_failure_ended || has_returned;
-	/* An existing mark must be about an earlier failure in these two cases as well. */
+	/*
+	 * A mark is also left over from an earlier failure if the subject returns after it was
+	 * forgotten, or if a sender is up at its first event. is_new means that the subject had no
+	 * state before e.
+	 */
 	bool was_forgotten = is_new && s->last != NULL;
 	bool is_new_live_sender = is_new && is_up && e->type == SUBJECT_SENDER;
 	char room[KEY_BYTES];

@@ -181,13 +181,20 @@ static void post_same_state(struct subject *s, enum peer_state previous, struct 
 	e.previous = previous;
 	e.cause = cause;
 	e.number = 0; /* the queue assigns a new one */
-	/* Keep the output only if this is the delayed announcement of the last event. */
+	/*
+	 * Repeat the last event's output only if that event was not announced and this one is, so
+	 * that the hook gets the output once.
+	 */
 	if (e.is_announced || announcement == SUPPRESSION_QUIET)
 		e.output = span_of(NULL, 0);
 	post_event(s, &e, announcement);
 }
 
-/* Fill in the fields of e that depend on the previous event, and update s->state. */
+/*
+ * Fill in the fields of e that depend on the previous event, and update s->state.
+ *
+ * s->state is still the previous state, and s->last is NULL if there is no previous event.
+ */
 static void carry_over(struct subject *s, struct event *e)
 {
 	enum peer_state state = e->state;
@@ -207,6 +214,7 @@ static void carry_over(struct subject *s, struct event *e)
 	if (state == PEER_SUSPECT)
 		e->up_since_ms = s->state == PEER_UP ? last.since_ms : last.up_since_ms;
 
+	/* The suspicion was false, so the earlier uptime continues. */
 	if (state == PEER_UP && last.up_since_ms != 0 && !has_restarted)
 		e->since_ms = last.up_since_ms;
 	/* An acknowledgment lasts until the failure is over. */
@@ -326,13 +334,14 @@ bool subject_degrade(struct subject *s, struct event_cause cause, unsigned warni
 	e.number = 0; /* the queue assigns a new one */
 	e.output = output;
 	e.warnings = warnings;
+	/* CAUSE_DUPLICATE means that several processes use the sender's name. */
 	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded) {
 		post_event(s, &e, SUPPRESSION_QUIET);
 	} else if (cause.kind == CAUSE_DUPLICATE || s->suppression.is_degraded) {
 		/*
-		 * A further warning incurs no flap penalty. Nor does a duplicate sender, or the
-		 * death of one process could start flapping, which would delay the alert for the
-		 * other.
+		 * Announce it without counting it toward flapping, which suits a further warning.
+		 * If a duplicate counted, the death of one process could start flapping, and that
+		 * would delay the alert for the other process.
 		 */
 		post_event(s, &e, suppression_warn(&s->suppression, now_ms));
 	} else {

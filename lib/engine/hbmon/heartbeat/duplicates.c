@@ -5,6 +5,10 @@
  * The overlap is measured with the send times in the additional process's replies to pings. These
  * times come from that process's own clock, and must increase. A replayed or delayed reply
  * therefore cannot make a handover look like a duplicate.
+ *
+ * An incarnation is the ID of one process of a sender, and a pong is its reply to a ping. A struct
+ * duplicate is the record of any untracked process. It is_confirmed once the process has outlasted
+ * a handover, and has_ended once the process is down or has left.
  */
 #include "engine/hbmon/heartbeat/duplicates.h"
 
@@ -208,13 +212,15 @@ static void check(void *arg)
 		}
 		if (is_obsolete(n, &process, now_us)) {
 			remove_process(n, &n->all[i - 1]);
-			n->sender->peer.changes++; /* its pongs must not be replayed */
+			/* This changes the nonce of pings, so its pongs cannot be replayed. */
+			n->sender->peer.changes++;
 		}
 	}
 	if (!has_duplicate(n))
 		report(n);
 	else if (n->sender->peer.state == PEER_UP)
 		config->notify(n->sender); /* tell the tracked process about its duplicates */
+	/* Go on while records remain, or a degraded condition that this module must clear. */
 	if (n->count > 0 || n->owns_condition) {
 		schedule(n);
 		return;
@@ -262,6 +268,7 @@ void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct 
 {
 	struct shared_name *n = find_or_add_name(d, s);
 	struct duplicate *duplicate = find_process(n, process->incarnation);
+	/* The previous record of the process. For a new process, its incarnation is 0. */
 	struct duplicate before = { .first_sent_us = process->last_sent_us };
 
 	if (duplicate != NULL)

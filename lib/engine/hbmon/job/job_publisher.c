@@ -5,6 +5,10 @@
  * A job reports a failing exit status itself. Every other failure, including every missed deadline,
  * is inferred from the absence of a report. Such a failure is posted only if a quorum of monitors
  * lacks the report, and if the report cannot still be on its way.
+ *
+ * To show a result is to post it as the job's state. The cluster is settled once the other
+ * monitors' records have had time to arrive after a start or a stall. A result's id is that of its
+ * run, or the missed due time.
  */
 #include "engine/hbmon/job/job_publisher.h"
 
@@ -194,6 +198,8 @@ static uint64_t catch_up_until_ms(const struct job_publisher *p,
  * While the canary fails, the job is shown as suspect. After its recovery, the job has the
  * detection time to report. The job gets that extra time again only after it has been up, or an
  * unreliable canary would hide its failure.
+ *
+ * p->excused_until_ms is the end of that extra time, or 0 if the job has not had it.
  */
 static bool awaits_canary(struct job_publisher *p, const struct job_view *v,
 			  const struct job_monitor_status *monitor, struct job_result r)
@@ -250,18 +256,23 @@ static void publish(struct job_publisher *p, const struct job_view *v,
 	const struct subject *shown = find_subject(p); /* NULL if the job has no state yet */
 	struct job_result r = state->result;
 	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success;
+	/* It has failed, but fewer times in a row than it takes to be down. */
 	bool is_below_fall = state->failures > 0 && state->failures < v->rule.fall;
-	bool has_enough_exits = r.cause == PEER_EXIT && state->exits >= v->rule.fall;
-	bool must_wait, is_inferred, is_confirmed_failure;
+	/* The failing exit statuses that the job has reported suffice to make it down. */
+	bool is_down_by_exits = r.cause == PEER_EXIT && state->exits >= v->rule.fall;
+	bool is_awaiting_reports, is_inferred, is_confirmed_failure;
 
-	/* Show a missed due time as such, unless a failed run explains a missed deadline. */
+	/*
+	 * A missed due time replaces the result of the last run. The exception is a job with a
+	 * deadline whose last run has failed, because that failure explains the miss.
+	 */
 	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
 		r = (struct job_result){ .state = PEER_DOWN,
 					 .cause = PEER_MISSED,
 					 .id = state->missed_ms };
 	if (r.state == PEER_UP)
 		p->excused_until_ms = 0; /* it may get extra time after the next network outage */
-	must_wait = may_reports_follow(p, monitor, &r, is_missed);
+	is_awaiting_reports = may_reports_follow(p, monitor, &r, is_missed);
 	is_inferred = is_missed || r.cause != PEER_EXIT;
 
 	/*
@@ -280,19 +291,28 @@ static void publish(struct job_publisher *p, const struct job_view *v,
 		return;
 	}
 
-	is_confirmed_failure = r.state == PEER_DOWN && !is_below_fall && !must_wait &&
+	is_confirmed_failure = r.state == PEER_DOWN && !is_below_fall && !is_awaiting_reports &&
 			       monitor->cluster.live >= monitor->cluster.quorum;
 	if (r.state == PEER_UP || is_confirmed_failure) {
 		show(p, v, &r);
-	} else if (has_enough_exits && !is_missed) {
+	} else if (is_down_by_exits && !is_missed) {
 		show(p, v, &r); /* the job has reported these failures, so they need no quorum */
-	} else if (has_enough_exits && !has_deadline && !is_shown(shown, &r)) {
-		show(p, v, &state->result); /* the miss is not certain, but the failed run is */
+	} else if (is_down_by_exits && !has_deadline && !is_shown(shown, &r)) {
+		/* The miss is not certain yet, but the failed run is, so show that instead. */
+		show(p, v, &state->result);
 	} else {
 		bool is_reported_exit = r.cause == PEER_EXIT && !is_missed;
-		/* A job that is down stays down, unless it has certainly failed too few times. */
-		bool is_suspect = is_down(shown) ? is_below_fall && !must_wait
-						 : is_reported_exit || !must_wait;
+		bool is_suspect;
+
+		/*
+		 * The failure is not certain, or not frequent enough. A job that is shown as down
+		 * stays down, unless it has certainly failed too few times. Any other job becomes
+		 * suspect if it has reported the failure, or if no report can follow.
+		 */
+		if (is_down(shown))
+			is_suspect = is_below_fall && !is_awaiting_reports;
+		else
+			is_suspect = is_reported_exit || !is_awaiting_reports;
 
 		if (is_suspect) {
 			r.state = PEER_SUSPECT;
@@ -328,10 +348,13 @@ static bool holds_failure(struct job_publisher *p, const struct job_state *state
 	if (r->id == p->reported_run)
 		return false; /* the run has reported its end to this process */
 	if (is_down(s))
-		return false;
+		return false; /* the job is shown as down already */
 	if (s != NULL && s->state == PEER_SUSPECT && r->cause == PEER_GONE)
 		return false; /* the job has already waited for this run to reconnect */
-	/* Start the wait once for each failed run, unless the run has only just failed. */
+	/*
+	 * Start the wait once for each failed run; held_run is the run that it was last started
+	 * for. A run that has only just failed needs no such wait.
+	 */
 	if (r->id != p->held_run && state->outcome_ms + RECENT_MS <= now_ms) {
 		p->held_run = r->id;
 		p->held_until_ms = clock_now_ms() + JOB_CATCH_UP_MS;

@@ -149,16 +149,17 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 	} else {
 		runner->canary.answered_us = clock_now_us();
 		/*
-		 * If the previous check failed, the outage ends now. Otherwise this keeps its
-		 * value.
+		 * cut_off_us is the end of the last outage, or UINT64_MAX during one. The minimum
+		 * thus ends a current outage now, and otherwise changes nothing.
 		 */
 		runner->canary.cut_off_us =
 			num_min(runner->canary.cut_off_us, runner->canary.answered_us);
 		runner->canary.recovered_us = runner->canary.cut_off_us;
 		runner->canary.failure = (struct err){ .text = "" };
 	}
-	if (runner->canary_failures == CANARY_FALL)
+	if (runner->canary_failures == CANARY_FALL) /* it keeps failing, so publish the reason */
 		runner->canary.failure = result->detail;
+	/* waiting_since_us is the time at which a waiting check failed, and 0 for other checks. */
 	for (struct probe *check = runner->checks; check != NULL; check = check->next) {
 		if (check->waiting_since_us > runner->canary_started_us && !has_failed) {
 			/*

@@ -254,6 +254,10 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	a->result.overdue_expires_ms = answer->is_denied ? 0 : answer->overdue_expiry_s * 1000;
 	buf_add(&a->location, answer->location);
 	buf_add(&a->cookies, answer->cookies);
+	/*
+	 * Find the first thing that went wrong. answer->status is 0 unless an HTTP status has
+	 * arrived.
+	 */
 	if (has_timed_out && has_tls && answer->outcome == HTTP_NOT_SENT)
 		time_out(a, "TLS handshake");
 	else if (has_timed_out)
@@ -264,7 +268,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 		end_unanswered(a, answer);
 	else if (is_pinned_and_expired(a, expiry_s, now_s))
 		end_attempt(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
-	else if (answer->certificate_start_s > now_s) /* it is reported only with a pin */
+	else if (answer->certificate_start_s > now_s) /* this time is set only with tls-pin */
 		end_attempt(a, PROBE_FAILED, CAUSE_TLS,
 			    "the server's certificate is not yet valid");
 	else if (is_handshake)

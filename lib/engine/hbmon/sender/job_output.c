@@ -218,7 +218,7 @@ void job_output_free(struct job_output *o)
 	(void)job_output_flush(o); /* each pipe is checked below */
 	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
 		/* A pipe that is still open has a background process as its writer. */
-		pid_t pid = p->reader < 0 ? 1 : fork(); /* 1: no relay is needed */
+		pid_t pid = p->reader < 0 ? 1 : fork(); /* if it is closed, act as the parent */
 		struct err err;
 
 		if (pid == 0)

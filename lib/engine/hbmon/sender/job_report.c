@@ -164,6 +164,7 @@ static bool read_answer(struct job_reporter *reporter, const struct heartbeat *a
 	/* An answer repeats the run's ID, and has the type of the report as its number. */
 	if (answer->incarnation != report.incarnation || answer->number != (uint64_t)report.type)
 		return false;
+	/* The flag says that the monitor's configuration has no such job. */
 	reporter->delivery.is_undeclared = (answer->flags & HEARTBEAT_UNDECLARED) != 0;
 	/* The monitor has recorded the start. Each later connection must send it again. */
 	if (report.type == HEARTBEAT_JOB_BEGIN && !reporter->delivery.is_undeclared) {

@@ -99,7 +99,12 @@ static void restart_watchdog(struct notify *n, uint64_t least_us)
 					 : loop_now_ms(n->config.loop) + limit_us / 1000 + 1);
 }
 
-/* Act on one line of an sd_notify(3) message, and return whether it was understood. */
+/*
+ * Act on one line of an sd_notify(3) message, and return whether it was understood.
+ *
+ * restart_watchdog restarts the timer that detects a hang. Its second argument is a minimum for the
+ * time limit, so 0 selects the usual limit.
+ */
 static bool read_line(struct notify *n, struct span line)
 {
 	const size_t watchdog_prefix_len = sizeof("WATCHDOG_USEC=") - 1;
@@ -116,7 +121,10 @@ static bool read_line(struct notify *n, struct span line)
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
 		n->has_watchdog = true;
 		restart_watchdog(n, 0);
-		/* This ends a hang, unless that is a late start, which only READY=1 ends. */
+		/*
+		 * This ends a hang of a command that is ready. If the command has instead taken too
+		 * long to start, it stays hung until it sends READY=1.
+		 */
 		set_hung(n, n->is_hung && !n->is_ready);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
 		set_hung(n, true);

@@ -130,8 +130,8 @@ static void answer_ping(struct target *t, struct span frame, bool is_udp)
 	struct heartbeat ping, pong;
 
 	/*
-	 * A sender whose command has failed answers only the first ping of a connection, so that a
-	 * monitor that has not heard of the failure learns of it.
+	 * If the command hangs or has failed to start, answer only the first ping on a TCP
+	 * connection, so that a monitor that has not heard of the failure learns of it.
 	 */
 	if (failure_flags != 0 && (is_udp || t->was_pinged))
 		return;

@@ -321,6 +321,7 @@ static void add_entry(const struct page *p, const struct status_entry *entry)
 	struct incident incident = {
 		.type = entry->type,
 		.name = entry->name,
+		/* reason says why the state began, and cause why the last event occurred. */
 		.cause = event_cause_text(is_degraded ? event.cause : event.reason, cause),
 		.blame = is_degraded ? NULL : event.blame,
 		.output = details.job.output.len > 0 ? details.job.output : event.output
@@ -853,14 +854,22 @@ static void add_footer(const struct page *p)
 	buf_add_str(p->out, "</html>\n");
 }
 
-/* Select the most urgent subjects of all groups, so that no healthy subject precedes them. */
+/*
+ * Fill the list of problems at the top of the page with up to PROBLEMS_MAX subjects of all groups,
+ * the most urgent first. enum health is ordered by urgency, and the values before
+ * HEALTH_MAINTENANCE are problems.
+ */
 static void select_problems(struct page *p)
 {
 	const struct status_view *v = p->view;
 
 	for (int health = 0; health < HEALTH_MAINTENANCE; health++)
 		for (size_t i = 0; i < v->entry_count && p->problem_count < PROBLEMS_MAX; i++) {
-			/* Begin with the services, whose failure puts the rest in doubt. */
+			/*
+			 * The services (monitors, the quorum and receivers) are the last entries.
+			 * Begin with them, and wrap around, because their failure puts the rest in
+			 * doubt.
+			 */
 			size_t index = (v->entry_count - v->service_count + i) % v->entry_count;
 
 			/* The page of one group lists only the services here. */

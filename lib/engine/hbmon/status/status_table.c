@@ -73,7 +73,7 @@ static void write_entry(void *arg, const struct status_entry *entry)
 		[STATUS_SEVERITY] = severity_names[entry->labels.severity],
 	};
 
-	/* The silence is shown only together with a number, such as that of the last heartbeat. */
+	/* e.number is the sequence number of the last event. It is 0 if there has been none. */
 	if (e.number != 0) {
 		silent[num_put(silent_ms(output, &e), silent)] = '\0';
 		number[num_put(e.number, number)] = '\0';
