@@ -57,11 +57,14 @@ static void fill_products(uint8_t products[256][16])
 	for (unsigned a = 0; a < 16; a++) {
 		uint32_t of_bits[4] = { a }, table[16];
 
-		/* Compute a * 2^bit by doubling, and reduce whenever the top bit overflows. */
+		/*
+		 * of_bits[bit] = a * 2^bit. Double the previous value. If its top bit (>> 3) was
+		 * set, reduce the result by the field's polynomial.
+		 */
 		for (unsigned bit = 1; bit < 4; bit++)
 			of_bits[bit] =
 				of_bits[bit - 1] << 1 ^ (of_bits[bit - 1] >> 3) * GF4_POLYNOMIAL;
-		tabulate(of_bits, table);
+		tabulate(of_bits, table); /* table[i] = the XOR of of_bits for the bits of i */
 		for (unsigned i = 0; i < 16; i++)
 			single[a][i] = (uint8_t)table[i];
 	}

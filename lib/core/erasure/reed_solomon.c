@@ -63,9 +63,9 @@ static void scale(uint16_t *row, size_t count, uint16_t factor)
 }
 
 /*
- * Perform one step of in-place Gauss-Jordan elimination: in all equations, exchange the unknown of
- * `column` with the right-hand side of `row`. `others` and `factors` are scratch arrays of at least
- * count - 1 elements.
+ * Perform one step of Gauss-Jordan elimination on a matrix that is being inverted in place: use the
+ * element at `row` and `column` to eliminate that column from all other rows. `others` and
+ * `factors` are scratch arrays of at least count - 1 elements.
  */
 static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, char **others,
 		  uint16_t *factors)
@@ -88,6 +88,7 @@ static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, cha
 	 */
 	pivot[column] = 1;
 	scale(pivot, count, inverse);
+	/* List the other rows, and the multiple of the pivot row that each needs. */
 	for (size_t r = 0; r < count; r++) {
 		uint16_t *other = matrix + r * count;
 

@@ -4,6 +4,9 @@
  * Because a CRC is linear, sliding the window by one byte takes two table lookups: one for the byte
  * that enters and one for the byte that leaves. The two ends of the window have separate readers,
  * so the window need not fit in memory.
+ *
+ * The window has the size of a slice. The slices that are wanted are in a hash table, s->buckets,
+ * by their CRC. An empty bucket is 0.
  */
 #include "engine/ckcheck/par2/block_scan.h"
 
@@ -179,7 +182,10 @@ int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint6
 	while (r == 0 && s->unfound_count > 0 && offset < end) {
 		size_t size = end - offset < PIECE_BYTES ? (size_t)(end - offset) : PIECE_BYTES;
 
-		/* Slide the window over this piece, until a match (r == 1) or an error. */
+		/*
+		 * Fill s->entering and s->leaving with the next bytes at the two ends of the
+		 * window. Then slide it byte by byte, until r is 1 (a match) or an error.
+		 */
 		r = read_pieces(s, offset, size);
 		for (size_t i = 0; i < size && r == 0; i++, offset++) {
 			if (s->buckets[window_crc % BUCKETS] != 0)

@@ -214,7 +214,10 @@ static int begin_hashes(struct write_context *w, struct err *err)
 	return r;
 }
 
-/* Write the rest of a volume: the recovery packet headers and the descriptive packets. */
+/*
+ * Write the rest of a volume: the header of each recovery packet, and the copies of w->packets, the
+ * packets that describe the set. packet_offset(w, n) is where recovery packet n starts.
+ */
 static int end_volume(struct write_context *w, const struct volume *v)
 {
 	size_t last_copy_position = w->config->has_one_volume ? 0 : v->count;
@@ -234,8 +237,8 @@ static int end_volume(struct write_context *w, const struct volume *v)
 					packet_offset(w, n));
 	}
 	/*
-	 * Write a copy of the descriptive packets after 0, 1, 2, 4, ... recovery packets, directly
-	 * before packet n. A set with a single volume has only the first copy.
+	 * Write a copy directly before the recovery packets 0, 1, 2, 4, 8 and so on. A set with a
+	 * single volume has only the first copy.
 	 */
 	for (size_t n = 0; n <= last_copy_position && r == 0; n = n == 0 ? 1 : 2 * n)
 		r = fd_write_at(v->file.fd, buf_span(&w->packets),

@@ -93,7 +93,11 @@ static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 	return r < 0 ? r : 1;
 }
 
-/* Add the recovery blocks to the sums of the surviving blocks. In GF(2^16), this subtracts. */
+/*
+ * Add bytes [at, at + size) of each chosen recovery block to its element of `sums`, which holds the
+ * contribution of the surviving blocks. In GF(2^16), adding also subtracts, so only the
+ * contribution of the lost blocks remains.
+ */
 static int add_recovery(struct reconstruction *reconstruction, uint64_t at, char *const *sums,
 			size_t size)
 {
@@ -107,7 +111,7 @@ static int add_recovery(struct reconstruction *reconstruction, uint64_t at, char
 		r = slice_read(&reconstruction->recovery_reader, v->paths[from->volume],
 			       from->offset + at, UINT64_MAX, bytes, size);
 		if (r == 0)
-			gf16_add_one(sums[i], bytes, size, 1);
+			gf16_add_one(sums[i], bytes, size, 1); /* with the factor 1 */
 	}
 	mem_free(bytes);
 	return r;

@@ -154,6 +154,7 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 	char *body;
 	int r = 0;
 
+	/* The first packet determines which set is loaded. */
 	if (!all->has_id) {
 		all->set->id = h->set;
 		set_oldest(v);
@@ -172,10 +173,11 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 		all->packet_size = h->size;
 		add_recovery(v, offset);
 	}
-	if (h->type == PAR2_CREATOR)
+	if (h->type == PAR2_CREATOR) /* it tells whether ckcheck has written the set */
 		all->is_own = is_own_creator(v, offset);
+	/* Only the types before PAR2_RECOVERY (main, file and checksums) describe the set. */
 	if (h->type >= PAR2_RECOVERY)
-		return 0; /* only the main, file and checksum packets describe the set */
+		return 0;
 	if (body_size > LIMIT_PAR2_PACKET_BYTES)
 		return 0;
 	body = mem_alloc((size_t)body_size);
@@ -311,6 +313,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	others = volumes_list(v->volume_tree, stem, &other_count, &ignored);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
+	/* The named volume comes first. It may be missing if there are others. */
 	if (r == 0) {
 		v->paths[v->count++] = mem_copy(path, strlen(path));
 	} else if (r == -ENOENT && other_count > 0) {
@@ -332,6 +335,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 		progress_expect(progress, exists ? (uint64_t)other.st_size : 0);
 	}
 	mem_free(others);
+	/* Read the packets. The first valid one sets v->has_id. */
 	for (size_t i = 0; i < v->count && r == 0; i++)
 		r = read_volume(v, i, err);
 	if (r == 0 && !v->has_id)

@@ -58,9 +58,10 @@ enum exit_code raid_set_place(struct raid_set *set, const char *path, const char
 	__attribute__((warn_unused_result));
 
 /*
- * Prefix the names with a guess of the base directory, for check -r, which has no -C. The base is
- * where the name that the set records for `path` leads to it, or else the file's own directory.
- * The set thus chooses its base, so the result must not become the root of a tree.
+ * Guess the base directory of the set, and prefix its file names with it. This is for check -r,
+ * which has no -C. The base is the directory from which the recorded name of a parity file leads
+ * to `path`, or else the directory of `path`. The guess depends on the contents of the set, so it
+ * must not become the root of a tree.
  */
 void raid_set_locate(struct raid_set *set, const char *path);
 

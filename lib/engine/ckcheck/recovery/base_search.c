@@ -6,6 +6,9 @@
  * the set are looked up among them. If the path of a match ends with the name that the set stores,
  * the start of that path is a candidate for the base directory. Files that have been assigned to a
  * set are skipped afterwards, so that several identical directories each get their own set.
+ *
+ * The files of a set are called its members. `best` holds the base directory that matches the most
+ * members so far, and counts the directories that have been tried.
  */
 #include "engine/ckcheck/recovery/base_search.h"
 
@@ -34,7 +37,7 @@ struct search {
 
 struct proposal {
 	struct span base;
-	size_t live_count; /* of the best base */
+	size_t match_count; /* of the best base */
 	unsigned tried_count;
 };
 
@@ -91,9 +94,9 @@ static void try_base(struct search *s, const struct recovery_set *set, struct sp
 			count++; /* the file is listed, and in no set yet */
 	}
 	best->tried_count++;
-	if (count > best->live_count) {
+	if (count > best->match_count) {
 		best->base = base;
-		best->live_count = count;
+		best->match_count = count;
 	}
 }
 
@@ -138,7 +141,7 @@ static void try_member(struct search *s, const struct recovery_set *set,
 		base.len -= name.len;
 		if (!member_packet_is_base(base))
 			continue;
-		if (best->live_count > 0 && span_equal(base, best->base))
+		if (best->match_count > 0 && span_equal(base, best->base))
 			continue; /* it is the best base already */
 		try_base(s, set, base, best);
 	}
@@ -147,13 +150,13 @@ static void try_member(struct search *s, const struct recovery_set *set,
 /* Move the set to the base at which most of its members are live, if there is one. */
 static void search_set(struct search *s, struct recovery_set *set)
 {
-	struct proposal best = { .live_count = 0 };
+	struct proposal best = { .match_count = 0 };
 
-	for (size_t i = 0; i < set->member_count && best.live_count < set->member_count &&
+	for (size_t i = 0; i < set->member_count && best.match_count < set->member_count &&
 			   best.tried_count < PROPOSALS_MAX;
 	     i++)
 		try_member(s, set, &set->members[i], &best);
-	if (best.live_count == 0)
+	if (best.match_count == 0)
 		return;
 	set->base = arena_copy(&s->r->arena, best.base);
 	for (size_t i = 0; i < set->member_count; i++)

@@ -51,6 +51,7 @@ static int open_entry(int dir_fd, const char *name, bool is_directory)
 	is_new = mkdirat(dir_fd, name, 0700) == 0;
 	if (!is_new && errno != EEXIST)
 		return -errno;
+	/* Make the name of the directory durable, and then open it. */
 	r = fd_sync(dir_fd);
 	fd = r == 0 ? fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0) : r;
 	/*
@@ -58,7 +59,7 @@ static int open_entry(int dir_fd, const char *name, bool is_directory)
 	 * that owner may have substituted an existing directory for it.
 	 */
 	if (fd >= 0 && is_new && is_empty(fd))
-		restore_access_hand_over(fd, dir_fd, NULL, 0);
+		restore_access_hand_over(fd, dir_fd, NULL, 0); /* it reveals no file */
 	if (fd == -ENOTDIR || fd == -ELOOP)
 		return -EEXIST; /* a file or a symbolic link has the name */
 	return fd;

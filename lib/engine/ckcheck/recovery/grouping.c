@@ -11,6 +11,9 @@
  *
  * So however the files are added over time, at most one undersized group remains for each top-level
  * prefix of the names (an "anchor": none, "/", "../" and so on).
+ *
+ * directory_size is the length of the part of a name that is its directory. A "load" is a number of
+ * files and their total size.
  */
 #include "engine/ckcheck/recovery/grouping.h"
 
@@ -133,6 +136,7 @@ static void form_groups(struct grouping *g, struct group_item *const *items, siz
 			size_t directory_size)
 {
 	struct load remaining = load_of(items, count), group = { 0 };
+	/* Share the files evenly among the fewest groups that can hold them. */
 	uint64_t groups_needed = (remaining.files + GROUP_FILES - 1) / GROUP_FILES;
 	uint64_t files_max = remaining.files / groups_needed + 1;
 	size_t start = 0;
@@ -180,14 +184,15 @@ static void settle(struct grouping *g, size_t start, size_t directory_size, bool
 	for (size_t i = 0; i < total; i++) {
 		struct group_item *item = items[i];
 
+		/* Keep the files and the undersized sets, and count them in `count`. */
 		if (!is_full_set(item))
 			items[count++] = item;
 		else if (neighbor == NULL || strcmp(item->name, items[total - 1]->name) < 0)
 			neighbor = item;
 	}
-	g->pending_count = start;
+	g->pending_count = start; /* pop the items off the stack */
 	if (count == 0)
-		return;
+		return; /* nothing is left to group */
 	if (!is_small(load_of(items, count))) {
 		form_groups(g, items, count, directory_size);
 	} else if (neighbor != NULL) {

@@ -69,7 +69,7 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 
 	if (error < 0)
 		buf_reset(&text);
-	/* The recorded owner is the file's contents without the final newline. */
+	/* The owner is the path in the file, without its newline, or "" if none is recorded. */
 	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
 	/* Reuse the buffer for the new contents. */
 	buf_reset(&text);
@@ -85,7 +85,10 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 			       "give each manifest its own directory with --recovery-dir DIR");
 		code = EXIT_USAGE;
 	} else if (!is_dry_run) {
-		/* An unused directory for an existing archive may be a bare mount point. */
+		/*
+		 * The manifest already listed files, but its separate recovery directory is unused.
+		 * That directory may be the mount point of an absent disk.
+		 */
 		if (owner[0] == '\0' && r->set_count == 0 && r->lines->loaded_count > 0 &&
 		    !is_next_to_manifest(r))
 			log_warning_hint(LOG_TEXT("%s has no recovery data yet", r->directory),

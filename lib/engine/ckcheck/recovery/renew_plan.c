@@ -8,6 +8,9 @@
  *
  * After an interrupted run, two sets may cover the same file. The set with more files is then
  * preferred.
+ *
+ * The files of a set are its members. An item is a file or a kept set that is passed to
+ * grouping_assign (grouping.h), which may merge a kept set with other items into a new group.
  */
 #include "engine/ckcheck/recovery/renew_plan.h"
 

@@ -4,6 +4,10 @@
  * Each file has a linked list of sets, and the lists take 16 bytes per file. A set may hold the
  * contents under a name that the manifest still lists, or under a former name. New list elements
  * are prepended, so that sets of the first kind come first.
+ *
+ * A file of a set (a member) is "live" if the manifest still lists it with the same digest, and
+ * "dead" otherwise. A member "stands in" for a listed file that has another name but the same
+ * digest. An offer lists the members that have one digest, and their sets.
  */
 #include "engine/ckcheck/recovery/set_links.h"
 

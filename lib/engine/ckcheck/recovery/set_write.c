@@ -5,6 +5,8 @@
  * pass computes the manifest's digest, the MD5 that PAR2 needs, and a CRC-32. The second pass
  * encodes the blocks. The combined CRCs of the encoded blocks must equal the CRC from the first
  * pass, so a file that changes or is misread between the passes never enters a set.
+ *
+ * An input is one of the files to protect, and the draft is the set that is being built from them.
  */
 #include "engine/ckcheck/recovery/set_write.h"
 
@@ -106,7 +108,10 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 	enum change_kind kind = CHANGE_EDIT;
 
 	now.access = job->hash.access;
-	/* A file that changed while it was read (HASH_UNSTABLE) counts as edited. */
+	/*
+	 * If the file was read but differs, its timestamps tell an edit from corruption. A file
+	 * that changed while it was read (HASH_UNSTABLE) counts as edited.
+	 */
 	if (job->hash.verdict == HASH_DONE)
 		kind = change_judge(&lines->tree, job->input->path, &now, &line->stamp, NULL);
 	if (job->hash.verdict == HASH_MISSING) {
@@ -118,7 +123,7 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 		line_verdict_set_failed(lines, line, &now, kind); /* corrupt or doubtful */
 	} else {
 		line->condition = CONDITION_EDITED;
-		lines->is_cache_changed = true;
+		lines->is_cache_changed = true; /* the state file must be saved */
 	}
 }
 
@@ -177,7 +182,10 @@ static void verify_inputs(struct set_writer *w)
 
 	for (size_t i = 0; i < w->count; i++)
 		w->inputs[i].is_verified = false;
-	/* on_damage may repair the damaged files, which the next round then hashes again. */
+	/*
+	 * hash_inputs lists the damaged files in w->damaged. on_damage may repair them, so hash
+	 * again while there are any, up to ATTEMPTS times in all.
+	 */
 	for (unsigned round = 0; round == 0 || (round < ATTEMPTS && w->damaged_count > 0);
 	     round++) {
 		hash_inputs(w);

@@ -138,9 +138,10 @@ static void read_stamp(struct alias_search *s, struct listed_name *item)
 }
 
 /*
- * Group the files by size and mtime and, if by_file_name is set, also by their last component. If a
- * group has a respelled path, its members may be one file. Give each of them a member with
- * different contents, if there is one, as its possible alias (`other`).
+ * Find possible aliases. Group the files by size and mtime (their stamp) and, if by_file_name is
+ * set, also by their last component. In a group with a respelled path, any two members may be one
+ * file. That matters only if they are listed with different contents, so set `other` in each member
+ * to the name of one that differs from it.
  */
 static void pair_up(struct aliases *a, bool by_file_name)
 {
@@ -150,6 +151,7 @@ static void pair_up(struct aliases *a, bool by_file_name)
 	struct map keys;
 
 	map_init(&keys, a->seed);
+	/* Form the groups. */
 	for (size_t i = 0; i < a->count; i++) {
 		const struct listed_name *item = &a->items[i];
 		struct alias_group *group;
@@ -169,6 +171,7 @@ static void pair_up(struct aliases *a, bool by_file_name)
 		group->has_respelled |=
 			by_file_name ? item->has_respelled_directory : item->has_respelled_name;
 	}
+	/* Give each member of a suspect group a partner with other contents. */
 	for (size_t i = 0; i < a->count; i++) {
 		const struct alias_group *group = &groups[first_index[i]];
 		struct listed_name *item = &a->items[i];

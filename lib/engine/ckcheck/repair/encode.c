@@ -97,6 +97,7 @@ static void ignore(void *context, void *job)
  */
 static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
+	/* Aim at SHARES jobs per thread. A strip is the same range of bytes in every sum. */
 	const size_t shares = SHARES * (size_t)thread_pool_size(pool);
 	size_t strip_size = (sums->size / shares / STRIP_ALIGNMENT + 1) * STRIP_ALIGNMENT;
 	size_t groups = 1;

@@ -85,11 +85,11 @@ void file_batch_commit(struct file_batch_item *items, size_t count)
 	const bool uses_syncfs = count > 0 && file_batch_prefers_syncfs(items[0].file->fd, count);
 	int r = uses_syncfs ? file_batch_syncfs(items[0].file->fd) : 0;
 
-	/* First make the data durable, then link the names, and then make the names durable. */
+	/* Make the data durable, or collect the errors of the syncfs that has done so. */
 	for (size_t i = 0; i < count; i++) {
 		const int fd = items[i].file->fd;
 
-		/* Before Linux 5.8, only the file's own descriptor reports a failed write. */
+		/* Before Linux 5.8, syncfs does not report a failed write, so ask each file. */
 		if (r < 0)
 			items[i].error = r;
 		else if (uses_syncfs)
@@ -97,9 +97,11 @@ void file_batch_commit(struct file_batch_item *items, size_t count)
 		else
 			items[i].error = fd_sync(fd);
 	}
+	/* Give the files their names. */
 	for (size_t i = 0; i < count; i++)
 		if (items[i].error == 0)
 			items[i].error = link_file(items[i].file);
+	/* Make the names durable. */
 	if (uses_syncfs && r == 0)
 		r = file_batch_syncfs(items[0].file->dir_fd);
 	for (size_t i = 0; i < count; i++)

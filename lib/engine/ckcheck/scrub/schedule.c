@@ -16,6 +16,9 @@
  * budget of the same size. With a time budget, they get the second half of the time that the
  * rechecks leave. An arrival that no run reaches becomes an old file once all old files have been
  * verified again.
+ *
+ * The queue holds the three groups in this order. s->unit is the unit of the budget: UNIT_BYTES,
+ * UNIT_MS, or UNIT_NONE if there is no budget. A "place" is the sort key of a file in the queue.
  */
 #include "engine/ckcheck/scrub/schedule.h"
 
@@ -218,6 +221,7 @@ static uint64_t find_arrival_time(const struct scrub *s, const struct place *pla
 static void group_unverified(const struct scrub *s, struct place *places)
 {
 	const bool has_budget = s->unit != UNIT_NONE;
+	/* An unverified file is an arrival if its ctime is later than this. */
 	const uint64_t arrival_s = has_budget ? find_arrival_time(s, places) : UINT64_MAX;
 	uint64_t seed;
 
@@ -286,8 +290,9 @@ static uint64_t spent_of(const struct scrub *s, uint64_t bytes)
 }
 
 /*
- * Return whether the budget allows the next recheck or old file. Once the rechecks have used their
- * half of the budget, this also advances the cursor past the remaining rechecks.
+ * Return whether the budget allows reading the file at c->position in the queue, as a recheck or an
+ * old file. Once the rechecks have used their half of the budget, this first advances the position
+ * past the remaining rechecks.
  */
 static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
 {
@@ -302,7 +307,7 @@ static bool allows_old(const struct scrub *s, struct schedule_cursor *c)
 		return false; /* only arrivals are left */
 	/* This is a recheck, or the first old file, which is always read so as to make progress. */
 	if (c->position <= s->recheck_count) {
-		c->recheck_spent = spent;
+		c->recheck_spent = spent; /* all that has been spent so far went to rechecks */
 		return true;
 	}
 	/* If arrivals are waiting, old files get only half of the time that the rechecks left. */

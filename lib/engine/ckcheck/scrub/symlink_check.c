@@ -24,6 +24,7 @@ static void check_one(struct scrub *s, size_t index)
 	struct err err;
 
 	s->files[index].finding = (uint8_t)reading_finding_of(symlinks_examine(edit, line, &found));
+	/* That is all without --restore, or if the link is as listed. */
 	if (s->config->restored.count == 0 || line->condition == CONDITION_GOOD)
 		return;
 	if (!edit->is_private) {
@@ -40,6 +41,7 @@ static void check_one(struct scrub *s, size_t index)
 				   &line->stamp.access, &err) < 0) {
 		log_error_cause(&err, "cannot restore %s", line->name);
 	} else if (symlinks_examine(edit, line, &found) == CONDITION_GOOD) {
+		/* The link has been recreated, and now matches. */
 		s->files[index].finding = FINDING_REPAIRED;
 		change_log_add(s->log, "REPAIRED", line->name, NULL);
 		edit->history.repaired_files++;

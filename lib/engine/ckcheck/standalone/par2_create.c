@@ -114,7 +114,7 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 	} else if (index == PAR2_SLICES_MAX) {
 		reject_file(p, path, "a set is limited to 32768 files",
 			    "create one set per subdirectory", EXIT_USAGE);
-	} else if (map_add(&p->names, span_str(name), index)) {
+	} else if (map_add(&p->names, span_str(name), index)) { /* the name is new */
 		struct par2_file *file = par2_add_file(p->set);
 
 		file->name = name;
@@ -161,7 +161,7 @@ static void add_operand(struct protect *p, const char *path)
 		reject_file(p, path, "not a regular file", "", EXIT_IO);
 	} else if (!p->config->is_recursive) {
 		reject_file(p, path, "is a directory", "use -r to include its files", EXIT_IO);
-	} else if (resolve_prefix(p, path, strlen(path))) {
+	} else if (resolve_prefix(p, path, strlen(path))) { /* a directory, with -r */
 		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports any error */
 		walk(path, &walk_config);
 		if (walk_config.links_skipped > 0)
@@ -326,8 +326,12 @@ static enum exit_code check_names_unused(const char *stem)
 		mem_free(existing[i]);
 	mem_free(existing);
 	/*
-	 * The question is settled if a volume was found, or if the listing had no error that leaves
-	 * doubt. EACCES is let through, because creating the set then fails with a precise reason.
+	 * A failure of the listing is not reported in three cases:
+	 *
+	 * - A volume was found anyway.
+	 * - The error shows that the directory is absent, so no volume is hidden (it is not
+	 *   "unknown").
+	 * - The error is EACCES. Creating the set then fails with a more precise reason.
 	 */
 	if (count > 0 || !subtree_is_unknown(list_error) || list_error == -EACCES)
 		return count > 0 ? EXIT_NO : EXIT_YES;
