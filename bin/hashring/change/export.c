@@ -331,7 +331,10 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 		return true; /* the option was not specified */
 	if (s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT)
 		return true; /* nginx can hash any expression */
-	/* For haproxy it is a balance method. All but source and uri leave BALANCE_KEY in given. */
+	/*
+	 * For haproxy, the key is a balance method, which must agree with the ring's. `given` stays
+	 * BALANCE_KEY, the default of a ring, unless the method is source or uri.
+	 */
 	(void)balance_parse(span_str(c->key), &given);
 	if (!ring_is_haproxy(s->layout))
 		log_error("--hash-key: not supported by layout %s", ring_layout_names[s->layout]);

@@ -7,6 +7,10 @@
  * "ring" places keys identically with four times the weights and a quarter of the virtual nodes per
  * unit of weight. Some other layouts depend only on the ratios of the weights. In the remaining
  * layouts, the interpolated weights are rounded to the nearest integer.
+ *
+ * The "members" are the nodes of both rings. A member's `old` or `new` is NULL if that ring lacks
+ * it. s->scaling says which of the three kinds of layout this is: SCALING_VNODES,
+ * SCALING_ANY_FACTOR or SCALING_FIXED.
  */
 #include "steps.h"
 
@@ -135,22 +139,25 @@ static double weight_scale_of(const struct steps *s, uint64_t step_count, uint64
 }
 
 /*
- * Set each member's integer weight for the step, and return the matching vnodes value. The members
- * are the nodes of both rings. s->weight_scale is set to the factor by which these weights exceed
- * those of a ring file.
+ * Set each member's integer weight for the step, and return the step's vnodes value. Also set
+ * s->weight_scale to the factor by which these weights exceed those of a ring file.
  */
 static uint32_t choose_weights(struct steps *s, uint64_t step)
 {
 	uint64_t step_count = s->config->count, divisor = 0;
 
-	/* In layout ring, use a divisor of the new ring's vnodes as the step's vnodes. */
+	/*
+	 * `divisor` will be the greatest common divisor of the weights. In layout ring, weight_at
+	 * includes the factor vnodes, and the divisor becomes the step's vnodes. Make it divide the
+	 * new ring's vnodes too.
+	 */
 	if (s->scaling == SCALING_VNODES)
 		divisor = s->new->spec.vnodes;
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		struct step_node *node = &s->members[i];
 
 		/*
-		 * weight_at includes the factor step_count. If the layout does not allow such a
+		 * weight_at returns the weight times step_count. Unless the layout accepts any
 		 * factor, divide by it and round.
 		 */
 		node->weight = weight_at(s, node, step);
@@ -198,6 +205,7 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		struct step_node *node = &s->members[i];
 		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
 
+		/* step_index is the member's index in this step's ring, if it is in it. */
 		node->step_index = PAIRS_NONE;
 		if (node->weight == 0 && (node->old == NULL || node->new == NULL))
 			continue; /* not added yet, or already removed */

@@ -69,6 +69,10 @@ void canvas_init(struct canvas *c, const struct ring_spec *old, const struct rin
 	size_t longest_rest;
 
 	*c = (struct canvas){ .svg = BUF_INIT(LIMIT_CONFIG_BYTES), .specs = { old, new } };
+	/*
+	 * Find the lengths of the prefix and the suffix that all names share. c->prefix and
+	 * c->suffix will be the numbers of bytes that each label omits.
+	 */
 	survey_names(&names, old);
 	survey_names(&names, new);
 	/*
@@ -137,8 +141,9 @@ static void add_range(struct canvas *c, struct span text, size_t start, size_t e
 }
 
 /*
- * Append text, shortened to about bytes_max characters with ellipses. The bytes just before the
- * offset needed_end, which distinguish the text from others, stay visible.
+ * Append text, shortened to about bytes_max characters with ellipses. The byte just before the
+ * offset needed_end distinguishes the text from others, and stays visible. The result is the whole
+ * text, or "START...", or "START...NEEDED...".
  */
 static void add_shortened(struct canvas *c, struct span text, size_t bytes_max, size_t needed_end)
 {

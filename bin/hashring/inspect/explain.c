@@ -156,7 +156,7 @@ static void explain_key(const struct explain_config *c, struct loaded_ring *l, s
 	if (c->replicas > 1)
 		write_field(&row, out, is_json, "replicas", buf_span(&text));
 	buf_reset(&text);
-	if (c->spread >= 0)
+	if (c->spread >= 0) /* --spread was specified */
 		add_skipped(&text, &l->spec, key, nodes, (uint32_t)c->replicas);
 	if (text.size > 0)
 		write_field(&row, out, is_json, "skipped", buf_span(&text));
@@ -175,7 +175,7 @@ static enum exit_code explain_run(const void *config, struct opt_operands operan
 
 	if (code != EXIT_YES)
 		return code;
-	if (c->spread >= 0)
+	if (c->spread >= 0) /* --spread was specified */
 		code = zones_spread(&loaded, NULL, (enum zones_rule)c->spread);
 	if (code == EXIT_YES)
 		loaded_ring_check_order(&loaded);

@@ -117,22 +117,23 @@ static struct flow_end *list_nodes(const struct flow_side *s, const struct moves
 	return nodes;
 }
 
-/* Return how many of the ordered nodes are shown individually. */
+/*
+ * Return how many nodes of a side are shown individually. `nodes` has the changed nodes first, and
+ * is then ordered by volume.
+ */
 static uint32_t count_named(const struct flow_side *s, const struct flow_end *nodes, uint32_t count)
 {
 	uint32_t changed = 0;
 
-	/*
-	 * If there are too many, show the changed nodes, which come first. Without any, show none
-	 * if the groups are a few zones, and otherwise the largest nodes.
-	 */
+	/* All nodes fit. */
 	if (count <= ENDS_MAX)
 		return count;
 	while (changed < NAMED_MAX && nodes[changed].is_changed)
 		changed++;
+	/* Show the changed nodes. If there are none, a few zones say enough, so show no node. */
 	if (changed > 0 || (s->zones.count > 1 && s->zones.count <= COMBINED_MAX))
 		return changed;
-	return NAMED_MAX;
+	return NAMED_MAX; /* the largest nodes */
 }
 
 static void add_to_group(struct flow_side *s, const struct flow_end *node)

@@ -1,6 +1,9 @@
 /*
  * `hashring lint` warns about ring settings that are valid but likely to cause problems, and gives
  * advice with each warning.
+ *
+ * The second argument of warn is the short name of the finding, and the third is the node that it
+ * concerns, or NULL.
  */
 #include <string.h>
 
@@ -131,7 +134,10 @@ static void check_counts(struct lint *l)
 
 	if (!divides_points)
 		return;
-	/* Even with equal weights, the points per node may depend on the number of nodes. */
+	/*
+	 * points_of_equals(s, n) is the number of points per node among n equal nodes. Even with
+	 * equal weights, it may change if one node is added or removed.
+	 */
 	points = points_of_equals(s, count);
 	if (!has_equal_weights(s))
 		warn(l, "weights", NULL,
@@ -142,6 +148,7 @@ static void check_counts(struct lint *l)
 		warn(l, "rounding", NULL,
 		     "adding or removing one node changes every node's number of points, which "
 		     "moves keys between unchanged nodes; see hashring plan");
+	/* Skip the last check if an address is on several lines. */
 	if (l->loaded->spec.entries != NULL)
 		return; /* the ring counts points per address, not per line */
 	/* Compare each node's points with the exact result, at four points per hash. */
@@ -303,7 +310,8 @@ static void check_points(struct lint *l)
 		uint64_t end = ring_arc_end(l->loaded->ring, i, &node);
 
 		/*
-		 * Arcs with equal ends mean a shared point. check_node reports a repeated instance.
+		 * Two arcs with the same end mean that their nodes share a point. Nodes with the
+		 * same Graphite instance share all points, which check_node reports.
 		 */
 		if (i > 0 && end == previous_end && node != previous_node &&
 		    !is_same_instance(s, node, previous_node)) {

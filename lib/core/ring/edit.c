@@ -35,8 +35,9 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 	while (span_cut(&rest, '\n', &line)) {
 		size_t start = (size_t)(line.data - text.data);
 
-		/* Like the parser, ignore the comment and trailing whitespace, including CR. */
+		/* Like the parser, ignore the comment. */
 		line = ring_spec_without_comment(line);
+		/* Drop the last byte while it is whitespace, including CR. */
 		while (line.len > 0 && span_trim(line).len < line.len &&
 		       span_trim(span_from(line, line.len - 1)).len == 0)
 			line.len--;

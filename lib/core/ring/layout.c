@@ -357,7 +357,7 @@ int layout_settle(struct ring_spec *spec, const struct layout_given *given, stru
 				       ring_layout_names[spec->layout], (int)given->hash.len,
 				       given->hash.data));
 	spec->hash = hash->hash;
-	spec->is_avalanched = hash->is_avalanched;
+	spec->is_avalanched = hash->is_avalanched; /* haproxy's extra mixing step */
 	if (check_given(spec, given, err) < 0)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < spec->node_count; i++) {

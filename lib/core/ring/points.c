@@ -63,6 +63,7 @@ static int count_points(const struct ring_spec *spec, uint32_t *counts, size_t *
 	/* In layout cassandra, the tokens are the points. Other layouts have no tokens. */
 	for (size_t i = 0; i < spec->token_count; i++)
 		counts[spec->tokens[i].node]++;
+	/* Without tokens, the number of points follows from the weight. */
 	for (uint32_t i = 0; i < spec->node_count && spec->tokens == NULL; i++) {
 		uint64_t count = spec->nodes[i].weight; /* as in layout multi-probe */
 
@@ -130,8 +131,10 @@ static void texts_begin(struct point_texts *t, const struct ring_spec *spec, uin
 }
 
 /*
- * Hash up to POINTS_BATCH points, numbered from first to at most count - 1, and return how many.
- * first must be a multiple of POINTS_BATCH.
+ * Hash the next batch of a node's `count` points, starting at number `first`, and return the size
+ * of the batch. A point is the hash of the node's label and the point's number in decimal. t->texts
+ * already holds the label once for each point of a batch. `first` must be a multiple of
+ * POINTS_BATCH, so the numbers of a batch differ only in their last digit.
  *
  * A number has at most eight digits, given LIMIT_RING_POINTS, and is stored as one word. Storing it
  * byte by byte would cause a store-forwarding stall when the hash reads it.

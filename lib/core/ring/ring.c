@@ -193,18 +193,18 @@ static uint32_t count_point_owners(const struct ring *ring, const struct ring_sp
 static int check_replicas(const struct ring *ring, const struct ring_spec *spec, struct err *err)
 {
 	uint32_t replicas = ring->replicas, active = 0;
-	bool may_lack_owners;
+	bool needs_exact_count;
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
 		active += ring->takes_keys[i] ? 1 : 0;
 	/*
 	 * In some layouts, an active node can lose all its points in collisions, and must then not
-	 * be counted. That requires building the points, so skip it if there are too few nodes
-	 * anyway, or if all nodes are active and one replica suffices, since some node keeps a
-	 * point.
+	 * be counted. Finding that out is slow, so do it only if it can change the result. It
+	 * cannot if there are too few nodes anyway, or if all nodes are active and one replica
+	 * suffices.
 	 */
-	may_lack_owners = replicas > 1 || active < ring->node_count;
-	if (may_lack_owners && active >= replicas && can_lose_all_points(ring->layout))
+	needs_exact_count = replicas > 1 || active < ring->node_count;
+	if (needs_exact_count && active >= replicas && can_lose_all_points(ring->layout))
 		active = count_point_owners(ring, spec);
 	if (ring_is_kafka(ring->layout) && replicas > 1)
 		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",
@@ -257,7 +257,7 @@ static void build_tables(struct ring *ring, const struct ring_spec *spec)
 {
 	ring->has_tables = true;
 	/* Layout jump needs no table, and has no branch here. */
-	if (ring->points > 0)
+	if (ring->points > 0) /* any layout that places points on the circle */
 		build_circle(ring, spec);
 	else if (ring->layout == RING_LAYOUT_BALANCED)
 		circle_init_equal(&ring->circle, PARTITION_BITS,
@@ -336,7 +336,7 @@ int ring_new(struct ring **out, const struct ring_spec *spec, uint32_t replicas,
 int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t *zones,
 		uint32_t zone_count)
 {
-	struct circle *c = &ring->circle;
+	struct circle *c = &ring->circle; /* c->owners has c->width nodes for each arc */
 	struct spread_zones all = { .of = zones,
 				    .node_count = ring->node_count,
 				    .zone_count = zone_count };
@@ -636,13 +636,14 @@ static void map_batch(const struct ring *ring, const struct span *keys, size_t c
 		for (size_t i = 0; i < count; i++)
 			find_by_hash(ring, hashes[i], &nodes[i * replicas]);
 	} else if (replicas == 1 && c->ends != NULL) {
-		/* Only owners are needed, and unequal arcs have a batch lookup for them. */
+		/* The arcs differ in length, so c->ends lists them. Look up all owners at once. */
 		circle_owners(c, hashes, count, nodes);
 	} else if (replicas == 1) {
 		/* All arcs are equally long, as in layout balanced. */
 		for (size_t i = 0; i < count; i++)
 			nodes[i] = c->owners[circle_find(c, hashes[i])];
 	} else {
+		/* Copy the owner and the replicas of each key's arc. */
 		for (size_t i = 0; i < count; i++)
 			memcpy(&nodes[i * replicas],
 			       &c->owners[circle_find(c, hashes[i]) * replicas],

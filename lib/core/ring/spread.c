@@ -71,6 +71,7 @@ static bool choose_round(struct lists *l, bool is_first_round, uint32_t replicas
 	for (uint32_t zone = l->zone_links[zone_list_head].after;
 	     zone != zone_list_head && *found < replicas; zone = l->zone_links[zone].after) {
 		uint32_t node_list_head = l->zones->node_count + zone;
+		/* Take the node after the one that this zone supplied last, or else its first. */
 		uint32_t previous = is_first_round ? node_list_head : l->last_chosen[zone];
 		uint32_t next = l->node_links[previous].after;
 

@@ -8,6 +8,11 @@
  *
  * A zone's weight includes its inactive nodes, so that when a node goes down, only that node's keys
  * move. A key's replicas are drawn in rounds, and each zone supplies at most one node per round.
+ *
+ * Nodes and zones are the items of a tree, and are linked by index through `parent`, `child` and
+ * `sibling`. The index ROOT also stands for no item, so an item whose `child` is ROOT is a node.
+ * active_count counts the active nodes at or below an item, and active_children those directly in a
+ * zone.
  */
 #include "core/ring/straws.h"
 
@@ -209,14 +214,17 @@ static bool can_supply(const struct straws *s, uint32_t item, const struct drawn
 
 	for (uint32_t i = 0; i < d->count; i++) {
 		uint32_t zone = s->items[s->node_items[d->nodes[i]]].parent;
-		/* Nodes directly under the root have no zone, and do not exclude each other. */
+		/*
+		 * The nodes from round_start on were selected in this round. Those directly under
+		 * the root have no zone, and do not exclude each other.
+		 */
 		bool zone_has_supplied = i >= d->round_start && zone != ROOT;
 
-		/* The item is a node, since it has no child, and that zone contains it. */
+		/* The item is a node of a zone that has already supplied one in this round. */
 		if (zone_has_supplied && it->child == ROOT && it->parent == zone)
 			return false;
 		if (!contains_node(s, item, d->nodes[i]))
-			continue;
+			continue; /* this selection does not affect the item */
 		/*
 		 * A selection in this round excludes all nodes of its zone. The zone supplied one
 		 * node in each earlier round, and those d->round nodes are counted already.
@@ -268,6 +276,7 @@ static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
 
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
 		const struct item *item = &s->items[i];
+		/* A shortcut for a key's first node, when nothing has been selected yet. */
 		bool is_trivially_unused = d->count == 0 && item->active_count > 0;
 		uint32_t used = is_trivially_unused ? 0 : count_used(s, i, d);
 		struct straw straw;

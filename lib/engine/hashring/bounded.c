@@ -112,7 +112,8 @@ static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uin
 
 /*
  * Select the node for a key's next replica: the first of the candidates that has room, or else the
- * least loaded node. The earlier replicas are on nodes[0..found).
+ * least loaded node. The candidates are the key's own b->replicas nodes, followed by the fallback
+ * nodes. The earlier replicas are on nodes[0..found).
  */
 static uint32_t choose(struct bounded *b, const uint32_t *candidates, const uint32_t *nodes,
 		       uint32_t found)
@@ -126,7 +127,7 @@ static uint32_t choose(struct bounded *b, const uint32_t *candidates, const uint
 	/* Count the replica as redirected if its node is not one of the key's own. */
 	if (!ring_is_among(candidates, b->replicas, node)) {
 		b->moved++;
-		b->spilled += i == b->candidate_count;
+		b->spilled += i == b->candidate_count; /* no candidate could take it */
 	}
 	return node;
 }

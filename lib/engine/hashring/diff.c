@@ -5,6 +5,10 @@
  * of the hash circle in which all keys have the same nodes. While the totals accumulate, a key
  * counts as 1, and an arc counts as its fraction of the circle. diff_finish converts the totals to
  * shares.
+ *
+ * A copy has a route: the node that supplies the data (from), the node that gains the replica (to),
+ * and the node that gives it up (drop). index_in_other maps a node to its index in the other ring,
+ * or to PAIRS_NONE.
  */
 #include "engine/hashring/diff.h"
 
@@ -193,6 +197,7 @@ static void add_copy(struct ring_diff *d, const struct placement *p, const struc
 static void add_placement(struct ring_diff *d, const struct placement *p)
 {
 	uint32_t added[LIMIT_RING_REPLICAS], dropped[LIMIT_RING_REPLICAS], survivor;
+	/* The added nodes hold a replica only in the new ring, the dropped only in the old. */
 	uint32_t added_count = find_exclusive_nodes(&d->new, p->new, p->old, d->replicas, added);
 	uint32_t dropped_count;
 
@@ -210,7 +215,7 @@ static void add_placement(struct ring_diff *d, const struct placement *p)
 	survivor = find_survivor(d, p->old);
 	d->totals.copied += p->weight;
 	if (survivor == PAIRS_NONE)
-		d->totals.stranded += p->weight;
+		d->totals.stranded += p->weight; /* no node is left to copy from */
 	for (uint32_t i = 0; i < added_count; i++) {
 		struct ring_route route = { .from = dropped[i],
 					    .to = added[i],
@@ -302,6 +307,7 @@ void diff_finish(struct ring_diff *d)
 		if (!num_add(totals->bytes, move->bytes, &totals->bytes))
 			totals->bytes = UINT64_MAX; /* saturate on overflow */
 	}
+	/* Turn the sums into fractions of all keys. */
 	totals->copied /= total_weight;
 	totals->reowned /= total_weight;
 	totals->stranded /= total_weight;

@@ -7,6 +7,9 @@
  *
  * The text is read twice, because a server can track one that is defined later. The first pass only
  * builds the index of servers.
+ *
+ * keywords_have("a b", word) is true if word is a or b. A span that has not been set has NULL data.
+ * sections->section is the name of the current backend, and is unset in any other kind of section.
  */
 #include "core/ring/import/haproxy_conf.h"
 
@@ -233,7 +236,10 @@ static void add_server(struct haproxy_parser *p, struct span keyword, struct spa
 	s.backend = sections->section;
 	read_server_words(p, &s, rest);
 	first_with_name = index_server(p->index, &s);
-	/* After an unsupported line such as .if, haproxy may use only one of the two servers. */
+	/*
+	 * A repeated name is an error, except after an unsupported line such as .if, where haproxy
+	 * may use only one of the two servers.
+	 */
 	if (is_duplicate(&s, first_with_name) && p->settings.unsupported.data == NULL)
 		sections_report_invalid(sections, s.name, "duplicate server name");
 	s.is_disabled = starts_disabled(p, &s);
@@ -355,8 +361,9 @@ static void set_key(struct sections *sections, struct span balance)
 		return; /* "source" or "uri", which a ring file expresses directly */
 	if (!cut_word(&rest, &method))
 		return;
+	/* Any other method hashes a value that the user must supply as the key. */
 	sections->key = balance;
-	/* balance_parse would have accepted these methods with valid options. */
+	/* balance_parse has failed, so these two methods must have an invalid option. */
 	if (keywords_have("source uri", method))
 		sections_refuse(sections, balance, "unknown balance option");
 	while (cut_word(&rest, &word))
@@ -557,6 +564,7 @@ static void begin_section(struct haproxy_parser *p, struct span kind, struct spa
 	p->settings = is_backend && p->defaults_count > 0
 			      ? p->defaults[p->defaults_count - 1]
 			      : (struct haproxy_settings){ .is_hashing = false };
+	/* The header ends with "from NAME". */
 	if (count >= 2 && keywords_have("from", words[count - 2])) {
 		const uint64_t *index = map_find(&p->defaults_by_name, words[count - 1]);
 
@@ -590,9 +598,9 @@ static void read_line(struct haproxy_parser *p, struct span keyword, struct span
 	} else if (!p->is_in_proxy) {
 		/* Ignore other sections, unless the line is a misspelled header of a proxy. */
 		(void)sections_reject_misspelling(p->sections, keyword, "backend defaults listen");
-	} else if (!keywords_have("server", keyword)) {
+	} else if (!keywords_have("server", keyword)) { /* any other line of a proxy */
 		read_setting(p, keyword, rest);
-		read_key_change(p, keyword, rest);
+		read_key_change(p, keyword, rest); /* note a line that alters what is hashed */
 	} else if (p->sections->section.data != NULL) {
 		add_server(p, keyword, rest); /* only a backend or listen section has servers */
 	}

@@ -156,6 +156,7 @@ static void read_cassandra(struct sections *sections, struct span text)
 	map_init(&owners.by_address, 0);
 	map_init(&owners.tokens, 0);
 	while (span_cut(&text, '\n', &line)) {
+		/* r is 1 for a token line, negative for a malformed one, and 0 for any other. */
 		int r = nodetool_read_line(line, &parsed);
 
 		if (r < 0)
@@ -163,7 +164,7 @@ static void read_cassandra(struct sections *sections, struct span text)
 		else if (r > 0 && !span_equal(parsed.state, SPAN_LITERAL("Joining")))
 			add_token(sections, &owners, &parsed);
 		if (r != 0)
-			continue; /* a token line, valid (1) or malformed (negative) */
+			continue; /* it is no heading */
 		if (!span_word(&line, &word) || !span_equal(word, SPAN_LITERAL("Datacenter:")))
 			continue;
 		end_datacenter(sections, &owners);
@@ -274,7 +275,10 @@ static int check_result(struct sections *sections, enum ring_import_format forma
 	struct ring_spec spec;
 	int r;
 
-	/* An error for which the peer rejects its configuration may be why no section matches. */
+	/*
+	 * Report first a mistake that the other program would reject too, because it may be why no
+	 * section matches. The `at` of an error is NULL if there is none.
+	 */
 	if (sections->peer_error.at != NULL)
 		return refuse_line(sections, sections->peer_error, err);
 	if (sections->match_count != 1)
@@ -283,6 +287,7 @@ static int check_result(struct sections *sections, enum ring_import_format forma
 		return refuse_line(sections, sections->selected_error, err);
 	if (sections->error < 0 || buf_error(sections->to) < 0)
 		return err_set(err, -EBADMSG, "too large");
+	/* Parse the result. ring_lines lets an error cite the line of the original input. */
 	r = ring_spec_parse_generated(&spec, buf_span(sections->to), sections->ring_lines.numbers,
 				      sections->ring_lines.count, err);
 	if (r < 0)

@@ -2,6 +2,9 @@
  * Reads the servers and hash settings of the upstream blocks in an nginx configuration, for
  * `hashring import`. The directives are those of ngx_http_upstream_module and
  * ngx_stream_upstream_module.
+ *
+ * keywords_have("a b", word) is true if word is a or b. In a directive, words[0] is its name, and
+ * `end` is the character that ends it.
  */
 #include "core/ring/import/nginx_upstream.h"
 

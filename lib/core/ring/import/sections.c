@@ -161,7 +161,7 @@ static void write_ring(struct sections *sections)
 		begin_setting(sections, "hash", sections->hash);
 		buf_add_str(sections->to, sections->is_avalanched ? "+avalanche" : "");
 	}
-	if (sections->balance.method != BALANCE_KEY) {
+	if (sections->balance.method != BALANCE_KEY) { /* BALANCE_KEY is the default */
 		begin_setting(sections, "balance", SPAN_LITERAL(""));
 		balance_format(&sections->balance, sections->to);
 	}

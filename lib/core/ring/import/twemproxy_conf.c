@@ -3,6 +3,9 @@
  *
  * The parser accepts the subset of YAML that pools are written in: block mappings, a block sequence
  * of servers, and scalars that fit on one line.
+ *
+ * keywords_have("a b", word) is true if word is a or b. PLACEMENT_KEYS lists the settings that
+ * affect the placement of keys, and OTHER_KEYS the other known ones.
  */
 #include "core/ring/import/twemproxy_conf.h"
 
