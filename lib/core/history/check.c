@@ -29,6 +29,15 @@
  * - The operation with the first remaining return is tried first, because it blocks all progress.
  *
  * If an operation reads a value that no operation could have written, the search is skipped.
+ *
+ * These terms are used below:
+ *
+ * - A configuration is the object's state together with the operations linearized so far.
+ * - An operation is eligible if it can be linearized next.
+ * - s->entries is the list of the remaining calls and returns, and begins and ends at SEARCH_HEAD.
+ * - s->readers[v] heads the list of the remaining completed operations that require the value v, by
+ *   return. s->writers[v] heads that of the remaining operations that write v, by call.
+ * - A pending operation expires once an operation that was called after its return is linearized.
  */
 #include "core/history/check.h"
 
@@ -89,7 +98,7 @@ static void apply_observers(struct search_state *s)
 
 		at = e->next;
 		if (!history_observes(op) || !history_step(op, &s->state, &step.after))
-			continue;
+			continue; /* it is not read-only, or does not match the state */
 		if (!history_state_equal(&step.after, &s->state))
 			continue; /* it would determine an unknown state, which is a choice */
 		if (expires_pending(s, op))
@@ -119,6 +128,7 @@ static bool next_choice(struct search_state *s, uint32_t first_return, struct se
 		s->cursor = 1 + SEARCH_HEAD;
 		return true;
 	}
+	/* Try the other completed operations that are called before the first return. */
 	while (s->cursor < classes_start) {
 		at = s->entries[s->cursor - 1].next;
 		s->cursor = s->entries[at].is_return ? classes_start : 1 + at;
@@ -129,6 +139,7 @@ static bool next_choice(struct search_state *s, uint32_t first_return, struct se
 		step->index = s->entries[at].completed;
 		return true;
 	}
+	/* Try the first unused operation of each class. */
 	step->kind = SEARCH_PENDING;
 	while (s->cursor - classes_start < s->class_count) {
 		const struct search_class *class = &s->classes[s->cursor - classes_start];
@@ -140,7 +151,7 @@ static bool next_choice(struct search_state *s, uint32_t first_return, struct se
 		if (next->op->invoked >= s->entries[first_return].position)
 			continue; /* it is called too late to come next */
 		if (s->latest_call < next->expires)
-			return true; /* no linearized operation was called after its return */
+			return true; /* it has not expired */
 	}
 	return false;
 }
@@ -180,15 +191,15 @@ static bool loses_needed_value(const struct search_state *s, const struct search
 {
 	const struct search_op *o = search_op_of(s, step->kind, step->index), *reader, *writer;
 
+	/* No known value is overwritten with a different one. */
 	if (s->current_value == SEARCH_NO_VALUE || o->written_value == SEARCH_NO_VALUE ||
 	    o->written_value == s->current_value)
 		return false;
-	/*
-	 * Compare the value's first reader to return, other than this step, with its first writer.
-	 */
+	/* Find the operation that needs the value soonest, other than this step. */
 	reader = search_op_at(s, s->readers[s->current_value].next);
 	if (reader == o)
 		reader = search_op_at(s, s->readers[s->readers[s->current_value].next].next);
+	/* The earliest operation that could restore the value must be called in time. */
 	writer = search_op_at(s, s->writers[s->current_value].next);
 	return reader != NULL && (writer == NULL || writer->op->invoked > reader->op->returned);
 }
@@ -202,6 +213,7 @@ static bool has_earlier_equivalent(const struct search_state *s, const struct se
 	const struct search_op *o = search_op_of(s, step->kind, step->index), *other;
 	uint32_t at = s->entries[SEARCH_HEAD].next;
 
+	/* Visit the eligible operations. The rule applies only to completed ones. */
 	for (; step->kind == SEARCH_COMPLETED && !s->entries[at].is_return;
 	     at = s->entries[at].next) {
 		other = &s->completed[s->entries[at].completed];

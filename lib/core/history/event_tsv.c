@@ -9,6 +9,9 @@
  * 2. If that yields no event, the tabs are assumed to have been expanded to 8-column stops, and
  *    each run of spaces is one separator. The line is rejected if a run is long enough to hide an
  *    empty field.
+ *
+ * The constants PROCESS, TYPE, OPERATION, KEY, VALUE and TIME are the indexes of the fields, and
+ * FIELDS is their number.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -80,11 +83,12 @@ static int cut_fields(struct span line, struct span fields[static FIELDS])
 
 	if (span_find(line, '\t') < line.len)
 		return cut_at_tabs(line, fields);
-	/* First take each space for a tab. If that yields no event, merge runs of spaces. */
+	/* First take each space for a tab. Accept that if it yields a type and an operation. */
 	count = cut_at_spaces(line, false, fields);
 	if (count <= FIELDS && count > OPERATION && history_event_type_of(fields[TYPE], &type) &&
 	    fields[OPERATION].len > 0)
 		return count;
+	/* Otherwise start again, and merge runs of spaces. */
 	for (size_t i = 0; i < FIELDS; i++)
 		fields[i] = SPAN_LITERAL("");
 	return cut_at_spaces(line, true, fields);
@@ -161,7 +165,7 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 				     "use tabs");
 	else if (unescape(&r->text, line.len, fields) < 0)
 		(void)err_set(why, -EBADMSG, "invalid escape: expected \\t, \\n, \\r or \\\\");
-	else if (count < KEY || count > FIELDS)
+	else if (count < KEY || count > FIELDS) /* the fields before KEY are required */
 		(void)err_set(why, -EBADMSG,
 			      "%d field%s instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
 			      count, num_plural((uint64_t)count));

@@ -417,10 +417,12 @@ static void set_pending_used(struct search_state *s, uint32_t class_index, bool 
 	const struct search_op *o;
 	uint32_t pending;
 
+	/* The operation is the first unused one of its class, or the last used one. */
 	class->taken -= is_taken ? 0 : 1;
 	pending = class->first + class->taken;
 	o = &s->pending[pending];
 	s->used[pending / WORD_BITS] ^= (uint64_t)1 << pending % WORD_BITS; /* toggle its bit */
+	/* An operation in use no longer counts among the readers or writers of a value. */
 	if (o->required_value != SEARCH_NO_VALUE)
 		s->pending_readers[o->required_value] += is_taken ? (uint32_t)-1 : 1;
 	if (o->written_value != SEARCH_NO_VALUE)
@@ -477,11 +479,17 @@ bool search_pop(struct search_state *s)
 
 struct history_key search_key(const struct search_state *s)
 {
-	/* The current value is unneeded if no remaining operation requires it. */
+	/*
+	 * The current value is unneeded if no remaining operation requires it. Its list of
+	 * completed readers is then empty, so the head points to itself.
+	 */
 	bool is_unneeded = s->current_value != SEARCH_NO_VALUE &&
 			   s->readers[s->current_value].next == s->current_value &&
 			   s->pending_readers[s->current_value] == 0;
-	/* Arbitrary constants keep these cases, and the token, apart from ordinary values. */
+	/*
+	 * Arbitrary constants give an unneeded value, an unknown state and a lock's fencing token
+	 * other hashes than ordinary values have.
+	 */
 	uint64_t known_kind = is_unneeded ? 0x756e7365656e : 0;
 	uint64_t kind = s->state.is_unknown ? 0x66726565 : known_kind;
 	struct history_key value = random_key((is_unneeded ? 0 : s->state.value) ^ kind << 16);
