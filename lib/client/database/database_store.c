@@ -125,7 +125,13 @@ static const char *lease_kind(enum store_owner owner)
 	return owner == STORE_KEYS ? "keys" : "plain";
 }
 
-/* Implement store_lease_grant. The client chooses the ID of the lease. */
+/*
+ * Implement store_lease_grant. The client chooses the ID of the lease.
+ *
+ * STORE_PROCESS and STORE_HOST leases are for acquiring a lock. During the recovery period after a
+ * failover, the server grants only leases for plain keys (STORE_KEYS) and for a lock that is
+ * already held (STORE_HOLDER).
+ */
 static enum store_result grant_lease(struct store *s, enum store_owner owner, uint64_t *ttl_s,
 				     uint64_t *lease_out, struct err *err)
 {
@@ -242,7 +248,12 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	return result;
 }
 
-/* Implement store_end_recovery, and explain each way in which the server can refuse it. */
+/*
+ * Implement store_end_recovery, and explain each way in which the server can refuse it.
+ *
+ * The period is to end in left_s seconds at the latest. `revision` is the one that the caller has
+ * seen, which keeps a late request from ending a later period.
+ */
 static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t revision,
 				      struct err *err)
 {

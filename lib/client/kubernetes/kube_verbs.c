@@ -212,7 +212,10 @@ static enum kube_verdict run(const struct kube_execution *exec)
 	uint64_t stored_revision = kube_state_revision(s), revision;
 	bool has_written;
 
-	/* A write gets a revision above exec->revision, which is derived from the clock. */
+	/*
+	 * Raise the revision in memory to exec->revision, which is derived from the clock, so that
+	 * any write gets a higher one.
+	 */
 	kube_state_raise(s, exec->revision);
 	if (kube_state_run(s, exec->call->program) != KV_OK) {
 		add_pair(exec, "error", stored_revision);
@@ -220,8 +223,8 @@ static enum kube_verdict run(const struct kube_execution *exec)
 		return KUBE_VERDICT_READ;
 	}
 	/*
-	 * Without a write, the raised revision is not stored, so report the stored one. A client
-	 * that had seen the higher one would later suspect a rollback.
+	 * Only a write takes the revision beyond both. Without one, the raised revision is never
+	 * stored, so report the stored one; otherwise the client would later suspect a rollback.
 	 */
 	has_written = s->reply.revision > num_max(stored_revision, exec->revision);
 	revision = has_written ? s->reply.revision : stored_revision;

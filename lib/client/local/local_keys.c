@@ -108,7 +108,7 @@ static int parse_past_key(struct span row_key, struct buf *out, struct err *err)
 
 		buf_add(out, span_of(rest.data, zero + kept_zeros));
 		if (next == 0 && out->size > 0 && buf_error(out) == 0)
-			return 0;
+			return 0; /* the key is complete, and neither empty nor too long */
 		if (next != UINT8_MAX)
 			break; /* an invalid escape, or an empty or overlong key */
 	}
@@ -147,8 +147,9 @@ static int find_current(struct local_scan *s, struct rows_entry *row, struct err
 	int r;
 
 	/*
-	 * A scan of current versions continues from the table's cursor, unless another access has
-	 * moved that since. In all other cases, build a row key and seek it.
+	 * A scan of the present (revision 0) can continue from the table's cursor, unless
+	 * access_count shows that another access has moved it. Otherwise, build a row key and seek
+	 * it.
 	 */
 	if (s->is_started && s->revision == 0 && s->access_count == l->access_count)
 		return local_state_next(l, LOCAL_KEY, row, err);
@@ -261,7 +262,10 @@ static int step_at_revision(struct local_scan *s, bool *is_over, struct err *err
 	struct rows_entry row;
 	int r = find_current(s, &row, err);
 	int found = 0;
-	/* Take the smaller key of the two sequences. A row key starts with its kind. */
+	/*
+	 * The next key is the smaller one of the two sequences. has_current is set if that is the
+	 * key of `row`, which follows one byte for the row's kind.
+	 */
 	bool has_current = r > 0 && (key.len == 0 || span_compare(span_from(row.key, 1), key) <= 0);
 
 	if (has_current)
@@ -280,7 +284,7 @@ static int step_at_revision(struct local_scan *s, bool *is_over, struct err *err
 		return r;
 	if (!span_equal(past_key, buf_span(&s->key)))
 		return found; /* this key has no past versions */
-	if (found == 0)
+	if (found == 0) /* there is no current version, or it is too new */
 		found = load_past(s, err);
 	if (found < 0)
 		return found;
@@ -574,7 +578,11 @@ int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 	struct local_change change;
 	int r;
 
-	/* Each iteration looks at the oldest change that is left. */
+	/*
+	 * Each iteration looks at the oldest change that is left. head->compacted is the oldest
+	 * revision that may still be read, and head->trimmed the newest one of which a change has
+	 * been deleted.
+	 */
 	while ((r = local_keys_first_change(l, 0, 0, &change, err)) > 0) {
 		bool is_excess = head->history_count > count_max ||
 				 head->history_bytes > KEPT_BYTES ||

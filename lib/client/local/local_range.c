@@ -210,7 +210,10 @@ int local_range_read(struct local_leases *leases, const struct kv_range *range,
 				   .range = range,
 				   .reply = reply,
 				   .result = kv_reply_add_result(reply, KV_OP_RANGE) };
-	/* The current versions serve if the requested revision is the present state. */
+	/*
+	 * The request is for the present if it names no revision, or names the latest one and this
+	 * program has not changed anything yet.
+	 */
 	bool is_current = range->revision == 0 ||
 			  (range->revision == l->head.revision && l->change_count == 0);
 	bool is_backward = range->order == KV_SORT_DESCEND && range->target == KV_SORT_KEY;
@@ -227,8 +230,8 @@ int local_range_read(struct local_leases *leases, const struct kv_range *range,
 		r = read_in_order(&reading, &scan, err);
 
 	/*
-	 * The caller may read the next pages at this fixed revision. Such reads do not notice
-	 * leases whose owner has terminated, so ask for a sweep of those now.
+	 * If more pages follow, the caller reads them at this revision, which does not check
+	 * whether the owners of leases are alive. Have all owners checked now (a sweep).
 	 */
 	if (!needs_sort && reading.result->has_more && range->revision == 0)
 		local_leases_request_sweep(leases);

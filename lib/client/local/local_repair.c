@@ -76,7 +76,9 @@ static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 	r = local_state_get(l, &row, err); /* 1 if the new store has the key already */
 	if (r != 0 || !read_key(s, &v, &lease))
 		return r < 0 ? r : 0; /* skipping a key is no error */
-	/* r becomes 0 if the key has a lease that the new store lacks, and otherwise 1. */
+	/*
+	 * Copy the lease too, if the key has one and the new store does not have it yet (r is 0).
+	 */
 	r = lease.id == 0 ? 1 : local_leases_find(&s->to, lease.id, &copied, err);
 	lease.is_stored = false; /* it is new in this store */
 	if (r == 0)

@@ -79,8 +79,8 @@ int local_run_choose(struct local_leases *leases, struct local_run *run, struct 
 		if (is_taken && (op->type == KV_OP_PUT || op->type == KV_OP_DELETE))
 			run->has_write = true;
 		/*
-		 * Evaluate the conditions of a transaction that runs. r stays 1 while they hold,
-		 * and becomes 0 at the first that does not.
+		 * r is 1 for an operation that runs, and otherwise 0. If it is a transaction,
+		 * evaluate its conditions; the first that does not hold sets r to 0.
 		 */
 		for (uint32_t k = 0; op->type == KV_OP_TXN && r > 0 && k < op->txn.compare_count;
 		     k++)

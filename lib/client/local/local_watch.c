@@ -188,6 +188,19 @@ static int next_body(struct local_leases *leases, void *arg, enum kv_error *erro
 	return r < 0 || w->count > 0 ? r : check_leases(leases, w, err);
 }
 
+/* Return whether w only awaits the end of a lease whose owner holds a lock in `liveness`. */
+static bool can_wait_for_owner(const struct local_store *l, const struct local_watch *w,
+			       const struct liveness_lock *liveness)
+{
+	if (!w->is_delete_only)
+		return false;
+	if (w->lease.id == 0 || w->lease.liveness == 0)
+		return false; /* the key has no lease that ends with a process */
+	if (w->lease.liveness != liveness->file)
+		return false; /* the owner's lock is in another file */
+	return local_store_find_grant(l, w->lease.id) == NULL; /* the lease is not our own */
+}
+
 /*
  * Sleep until something may have changed, and return true if the wake descriptor interrupted the
  * sleep. A watch for one key's deletion sleeps on the owner's liveness lock, so that a release
@@ -200,15 +213,11 @@ static bool wait_for_change(struct local_store *l, const struct local_watch *w, 
 
 	if (w->until_expiry_ms < timeout_ms)
 		timeout_ms = w->until_expiry_ms;
-	/*
-	 * Wait for any commit, unless the watch awaits the deletion of a key whose lease another
-	 * handle holds through the same liveness file.
-	 */
-	if (!w->is_delete_only || w->lease.id == 0 || w->lease.liveness == 0 ||
-	    w->lease.liveness != liveness->file || local_store_find_grant(l, w->lease.id) != NULL)
+	if (!can_wait_for_owner(l, w, liveness)) /* then any commit ends the sleep */
 		return rows_wait(l->state.rows, timeout_ms, l->store.wake_fd);
 	is_woken = liveness_lock_wait(liveness, w->lease.id, timeout_ms, l->store.wake_fd);
-	l->leases.swept_ms = clock_now_ms(); /* every other owner has a waiter of its own */
+	/* Postpone the next check of all owners, because each other one has a waiter of its own. */
+	l->leases.swept_ms = clock_now_ms();
 	return is_woken;
 }
 

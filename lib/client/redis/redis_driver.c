@@ -217,7 +217,7 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     span_str(d->flags),
 				     span_str(d->appendfsync) };
 	struct database_fields request = call->request;
-	/* A request starts with the highest revision seen, and the verb. */
+	/* `inspect` has two fields: the highest revision seen, and the verb. This adds a third. */
 	struct span monitored_inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
 					    SPAN_LITERAL("sentinel") };
 
