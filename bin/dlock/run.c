@@ -115,6 +115,9 @@ static void write_status(const struct run_config *c, const char *name, const cha
  * Run the command in place of this process, for --reentrant, when an enclosing dlock holds at least
  * one of the locks. Refuse if it lacks another one, or holds one in a weaker mode. This returns
  * only after a failure.
+ *
+ * in->held names a lock that the enclosing dlock holds. in->missing and in->weaker name a lock with
+ * either problem, or are NULL.
  */
 static enum exit_code run_inherited(const struct run_config *c,
 				    const struct locked_run_options *hold,
@@ -185,13 +188,16 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 
 	if (c->is_reentrant)
 		inheritance_find(hold, &inheritance);
-	/* Without the store's answer, this call could queue behind the holder that encloses it. */
+	/*
+	 * If the store could not say which locks are inherited, fail. This call might otherwise
+	 * queue behind the dlock that encloses it.
+	 */
 	if (inheritance.result != STORE_DONE)
 		result = (struct locked_run_result){ .end = LOCKED_RUN_FAILED,
 						     .store = inheritance.result,
 						     .err = inheritance.err,
 						     .is_released = true };
-	else if (inheritance.held != NULL)
+	else if (inheritance.held != NULL) /* an enclosing dlock holds one of the locks */
 		return run_inherited(c, hold, &inheritance);
 	else
 		locked_run(hold, &result);

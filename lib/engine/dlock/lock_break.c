@@ -218,8 +218,9 @@ static enum store_result wait_for_end(struct break_context *b)
 		struct lock_entry entry;
 
 		/*
-		 * A missing key proves the holder's end only in a store with a failover wait, which
-		 * would be in a recovery period if it had lost the key.
+		 * Continue after a refusal only in a store with a failover wait. Only there does a
+		 * missing key prove that the holder has ended: had the store lost the key, it would
+		 * be in a recovery period.
 		 */
 		if (result != STORE_REFUSED || !store_has_failover_wait(b->store))
 			return result;
@@ -254,9 +255,12 @@ static enum store_result break_holder(struct break_context *b)
 	if (result == STORE_REFUSED && b->reply.error != KV_OK &&
 	    b->reply.error != KV_ERR_LEASE_NOT_FOUND)
 		return result; /* the holder was not notified, as when the store is full */
-	/* Any other refusal means that the holder has just released the lock. */
+	/*
+	 * Any other refusal is for a lease that is gone, so the holder has just released the lock.
+	 */
 	if (result == STORE_DONE || result == STORE_REFUSED)
 		result = wait_for_end(b);
+	/* b->expiry_ms is the earliest time at which the lease of such a holder can expire. */
 	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS)
 		return result;
 	if (clock_now_ms() < b->expiry_ms)
@@ -272,6 +276,10 @@ static enum store_result break_holder(struct break_context *b)
  */
 static enum exit_code break_all(struct break_context *b, const char *name, uint64_t token)
 {
+	/*
+	 * find_holder sets b->token to the oldest holder from `token` to `last`, or to 0. It lowers
+	 * `last` to the newest one, which excludes successors.
+	 */
 	uint64_t last = token == 0 ? UINT64_MAX : token;
 	enum exit_code code = find_holder(b, name, token, &last);
 	bool is_any_stuck = false;
