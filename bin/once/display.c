@@ -207,7 +207,10 @@ static void show_refusal(struct display *d, const struct run_progress *p)
 		d->has_hint = true;
 }
 
-/* Show that a step starts, waits for a mark, or is refused. */
+/*
+ * Show that a step starts, waits for an operator to mark it as done (`once mark`), or is refused.
+ * The other decisions need no message.
+ */
 static void show_decision(struct display *d, const struct run_progress *p)
 {
 	const struct once_step *s = d->call->run.steps[p->decision.subject];

@@ -68,7 +68,21 @@ static const char *sign_note(struct once_run *run, const char *note)
 	return arena_join(&run->texts, user, ": ", note);
 }
 
-/* Check that the step may be marked as done, with or without --result, and store the mark. */
+/* Return whether --result is allowed. adds_value means that the step is done without a value. */
+static bool accepts_result(const struct once_step *s, bool adds_value)
+{
+	if (s->details.wants_value)
+		return true;
+	/* The script may have added --value since, unless the step is manual (no program). */
+	return adds_value && s->details.program[0] != '\0';
+}
+
+/*
+ * Check that the step may be marked as done, with or without --result, and store the mark.
+ *
+ * has_call means that the script is being executed now, and was_waiting that it has reached this
+ * manual step and waited for the mark.
+ */
 static enum exit_code mark(const struct mark_config *c, struct once_run *run, uint32_t step)
 {
 	const struct once_step *s = run->steps[step];
@@ -81,12 +95,8 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 
 	if (d.action == RUNBOOK_STOP && !adds_value)
 		return refuse(run, d);
-	/*
-	 * --result needs a step that was recorded with --value. The exception is a done step with a
-	 * command (a manual one has no program), to which the script may have added --value.
-	 */
-	if (c->result != NULL && !s->details.wants_value &&
-	    (!adds_value || s->details.program[0] == '\0')) {
+	/* Refuse a --result that the script would not read, and require one that it needs. */
+	if (c->result != NULL && !accepts_result(s, adds_value)) {
 		log_error_hint(LOG_TEXT("%s: step %s: it has no --value, so the script would "
 					"ignore --result",
 					run->key, s->path),

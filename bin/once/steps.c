@@ -74,7 +74,10 @@ static struct timeline timeline_of(const struct once_run *run, uint64_t now_ms)
 						i + 1 };
 	}
 	qsort(intervals, count, sizeof(intervals[0]), by_start);
-	/* idle_ms sums all gaps so far, including the time from 0 to the first start. */
+	/*
+	 * Move each start back by idle_ms, the total time so far in which no step ran. A gap lies
+	 * between the latest end (busy_until_ms, at first 0) and a later start.
+	 */
 	for (size_t i = 0; i < count; i++) {
 		idle_ms += num_max(intervals[i].start_ms, busy_until_ms) - busy_until_ms;
 		t.offsets_ms[intervals[i].index] = intervals[i].start_ms - idle_ms;
@@ -232,8 +235,9 @@ enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out)
 	bool has_final_value = state == STEP_DONE && details->has_value;
 
 	/*
-	 * Standard output gets the step's value or, without --value, its log. Everything else goes
-	 * to standard error: the history, the log beside a value, and an unfinished value.
+	 * Standard output gets the value of a done step with --value, or the log of a step without
+	 * --value. Standard error gets the history and, with --value, the log and any value that is
+	 * not final.
 	 */
 	add_history(&for_stderr, details);
 	if (details->wants_value)

@@ -167,7 +167,10 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 		/* A step enters at its start, for a retry, or to pass on the answer of a probe. */
 		if (!c->is_step || !(is_idle || is_probing))
 			return false;
-		/* Once the step is known, it may enter again only until it is done or has left. */
+		/*
+		 * c->step is RUNBOOK_SCRIPT until the first ENTER has identified the step. A later
+		 * ENTER is valid only while the step is active: not done, and not left.
+		 */
 		if (c->step != RUNBOOK_SCRIPT && !is_active)
 			return false;
 		return save_request(c, m, PHASE_ARRIVING);

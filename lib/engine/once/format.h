@@ -68,8 +68,10 @@ void run_header_encode(const struct run_header *h, struct buf *out);
 int run_header_decode(struct span bytes, struct run_header *out)
 	__attribute__((warn_unused_result));
 
-/* The variables of a decoded record are allocated in the arena. */
+/* Append the stored form of a step, with its history, to out. */
 void step_encode(const struct step_record *r, const struct step_details *d, struct buf *out);
+
+/* Decode the output of step_encode. The step's variables are allocated in the arena. */
 int step_decode(struct span bytes, struct arena *arena, struct step_record *record_out,
 		struct step_details *details_out) __attribute__((warn_unused_result));
 

@@ -29,8 +29,9 @@
 enum exit_code run_store_report(const struct once_run *run, enum store_result result);
 
 /*
- * Do the same for a change. Unless *is_ours, the status is EXIT_RETRY, or EXIT_UNKNOWN if a
- * response was lost, because the change may then have preceded that of the other process.
+ * Log the failure of a conditional change, if any, and return the exit status. *is_ours is false if
+ * another process has changed the record first. That gives EXIT_RETRY or, if a response was lost,
+ * EXIT_UNKNOWN, because our change may then have preceded the other.
  */
 enum exit_code run_store_report_change(const struct once_run *run, enum store_result result,
 				       const bool *is_ours);
@@ -88,6 +89,7 @@ enum store_result run_store_read_binding(struct once_run *run, uint64_t hash,
 
 /* The next three functions stop with *is_ours set to false if the run's record has changed. */
 
+/* Store the binding of the idempotency key with this hash, if the run's record is unchanged. */
 enum store_result run_store_write_binding(struct once_run *run, uint64_t hash,
 					  const struct stored_binding *b, bool *is_ours);
 

@@ -185,6 +185,7 @@ bool step_peer_receive(struct step_server *s, struct step_peer *p, struct step_m
 			p->taken = 0;
 			n = fd_read(p->fd, buf_room(&p->in, PIECE_BYTES), PIECE_BYTES);
 		}
+		/* n is now the result of that read, or the error for a malformed message. */
 		if (n == -EAGAIN)
 			break; /* no more input has arrived */
 		if (n <= 0) /* end of file, a read error or a malformed message */
