@@ -314,7 +314,7 @@ enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 	error = apply_change(auth, change);
 	if (error != KV_OK)
 		auth->revision--;
-	else
+	else /* replace the old hash in the store's sum, and update auth->bytes */
 		kv->items_hash += kv_auth_hash(auth, &auth->bytes) - old_hash;
 	return error;
 }
@@ -431,15 +431,15 @@ static void replay(struct kv_auth *auth, struct wire *w, struct kv_auth_change c
 }
 
 /* Fail unless name, which was just added, sorts last. Names must be in ascending order. */
-static void check_last(const struct tree *tree, struct span name, struct wire *w)
+static void require_sorts_last(const struct tree *tree, struct span name, struct wire *w)
 {
 	if (wire_error(w) == 0 && !span_equal(tree_key(tree_last(tree)), name))
 		wire_fail(w);
 }
 
 /* Fail unless the permission just added is new and sorts last. */
-static void check_permission(const struct kv_auth *auth, const struct kv_auth_change *change,
-			     uint32_t count, struct wire *w)
+static void require_last_permission(const struct kv_auth *auth, const struct kv_auth_change *change,
+				    uint32_t count, struct wire *w)
 {
 	const struct kv_role *role;
 
@@ -466,7 +466,7 @@ static void get_roles(struct kv_auth *auth, struct wire *w)
 
 		change.role = wire_bytes(w, LIMIT_NAME_BYTES);
 		replay(auth, w, change);
-		check_last(&auth->roles, change.role, w);
+		require_sorts_last(&auth->roles, change.role, w);
 		permission_count = wire_u32(w);
 		change.op = KV_AUTH_ROLE_GRANT;
 		for (uint32_t j = 0; j < permission_count && wire_error(w) == 0; j++) {
@@ -474,7 +474,7 @@ static void get_roles(struct kv_auth *auth, struct wire *w)
 			change.keys.key = wire_bytes(w, LIMIT_KV_KEY_BYTES);
 			change.keys.end = wire_bytes(w, LIMIT_KV_KEY_BYTES);
 			replay(auth, w, change);
-			check_permission(auth, &change, j + 1, w);
+			require_last_permission(auth, &change, /* count */ j + 1, w);
 		}
 	}
 }
@@ -497,7 +497,7 @@ static void get_users(struct kv_auth *auth, struct wire *w)
 		change.secret = wire_bytes(w, LIMIT_NAME_BYTES);
 		since = wire_u64(w);
 		replay(auth, w, change);
-		check_last(&auth->users, change.user, w);
+		require_sorts_last(&auth->users, change.user, w);
 		if (wire_error(w) < 0)
 			return;
 		user = tree_find(&auth->users, change.user)->value;
@@ -507,7 +507,7 @@ static void get_users(struct kv_auth *auth, struct wire *w)
 		for (uint32_t j = 0; j < role_count && wire_error(w) == 0; j++) {
 			change.role = wire_bytes(w, LIMIT_NAME_BYTES);
 			replay(auth, w, change);
-			check_last(&user->roles, change.role, w);
+			require_sorts_last(&user->roles, change.role, w);
 			if (user->roles.count != j + 1)
 				wire_fail(w); /* the role is listed twice */
 		}

@@ -77,6 +77,10 @@ static bool may_key(const struct kv *kv, const struct kv_user *user, enum kv_acc
 	return false;
 }
 
+/*
+ * Check the range against the user's permissions. `endless` is the end of a range that has no upper
+ * bound.
+ */
 bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_access access,
 		 const struct kv_keys *keys)
 {
@@ -116,6 +120,10 @@ static struct span last_attached(const struct kv *kv, uint64_t lease)
 	return span_from(tree_key(last), sizeof(id));
 }
 
+/*
+ * Check the caller's write access to the keys that are attached to the lease. Once a permission has
+ * allowed one key, the following keys within that permission need no check.
+ */
 bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint64_t lease)
 {
 	const struct kv_user *user = kv_auth_user(kv, caller->user);

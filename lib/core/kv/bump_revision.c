@@ -56,7 +56,10 @@ void kv_bump_revision(struct kv *kv, uint64_t bump_min, uint64_t clock_revision)
 	kv->revision += bump_of(kv, bump_min, clock_revision);
 	compaction.revision = kv->revision;
 	apply(kv, &compaction, &reply);
-	/* Any key may have had changes that the snapshot lacks. */
+	/*
+	 * No watch may resume from an earlier revision, because any key may have had changes that
+	 * the backup lacks.
+	 */
 	kv_set_watch_floor(kv, kv->revision);
 	/* Finish the compaction, so that the change queue has no gap where the revision jumped. */
 	while (kv_scrub_left(kv) > 0)

@@ -99,6 +99,7 @@ size_t kv_changes_from(const struct kv_changes *c, uint64_t revision)
 {
 	size_t low = 0, high = c->count;
 
+	/* Step back 1, 2, 4, ... changes, until one is older than revision. */
 	for (size_t back = 1; back <= c->count; back *= 2) {
 		if (kv_changes_get(c, c->count - back)->mod_revision < revision) {
 			low = c->count - back + 1;
@@ -106,6 +107,7 @@ size_t kv_changes_from(const struct kv_changes *c, uint64_t revision)
 		}
 		high = c->count - back;
 	}
+	/* The position is now between low and high. Find it by binary search. */
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 

@@ -183,6 +183,10 @@ static enum kv_error check_duplicates(const struct kv_program *p)
 	return error;
 }
 
+/*
+ * Link the program, validate each operation, and then look for keys that are written twice. ops_max
+ * is the length that each list of the top-level transaction may have.
+ */
 enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max)
 {
 	/* For each transaction, the length that the lists of its nested transactions may have. */

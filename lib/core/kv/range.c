@@ -86,7 +86,7 @@ static void add_item(const struct kv_range *range, const struct kv_record *recor
 
 	if (range->is_keys_only)
 		item.value = span_of("", 0);
-	(void)kv_work_spend(work, item.key.len + item.value.len); /* the caller checks */
+	(void)kv_work_spend(work, item.key.len + item.value.len); /* the caller checks the budget */
 	kv_reply_add_item(reply, &item);
 }
 
@@ -207,7 +207,7 @@ static void read_sorted(const struct kv *kv, struct kv_cursor *cursor, struct kv
 			node == NULL ? NULL : record_of(&cursor->range, node);
 
 		if (record != NULL) {
-			(void)kv_work_visit(work, node); /* the loop checks */
+			(void)kv_work_visit(work, node); /* the loop checks the budget */
 			add_item(&cursor->range, record, work, reply);
 		}
 		remove_sorted(cursor, sort_key);
@@ -229,7 +229,7 @@ static void read_key(struct kv_cursor *cursor, const struct tree_node *node, str
 	const struct kv_range *range = &cursor->range;
 	const struct kv_record *record = record_of(range, node);
 
-	(void)kv_work_visit(work, node); /* the caller checks */
+	(void)kv_work_visit(work, node); /* the caller checks the budget */
 	if (record == NULL)
 		return; /* the key does not exist at the range's revision */
 	cursor->count++;
@@ -294,22 +294,24 @@ static void resume_at(struct kv_cursor *cursor, const struct tree_node *node)
 static const struct tree_node *next_node(const struct tree_node **stored,
 					 const struct tree_node **copy, bool is_reverse)
 {
-	const struct tree_node **first = *copy == NULL ? stored : copy, *node;
+	/* The scan whose node comes first. If both have nodes left, their keys decide below. */
+	const struct tree_node **leading_scan = *copy == NULL ? stored : copy;
+	const struct tree_node *node;
 
 	if (*stored != NULL && *copy != NULL) {
 		int order = span_compare(tree_key(*stored), tree_key(*copy));
 		/* The lower key comes first, or the higher key in a reverse scan. */
 		bool is_stored_first = (order > 0) == is_reverse;
 
-		/* For the same key, only the copy has a version at the cursor's revision. */
+		/* For the same key, skip the stored node: the copy has the needed version. */
 		if (order == 0)
 			*stored = is_reverse ? tree_prev(*stored) : tree_next(*stored);
 		else if (is_stored_first)
-			first = stored;
+			leading_scan = stored;
 	}
-	node = *first;
+	node = *leading_scan;
 	if (node != NULL)
-		*first = is_reverse ? tree_prev(node) : tree_next(node);
+		*leading_scan = is_reverse ? tree_prev(node) : tree_next(node);
 	return node;
 }
 
@@ -390,6 +392,7 @@ static void read_keys(const struct kv *kv, struct kv_cursor *cursor, struct kv_w
 			resume_at(cursor, node);
 			break;
 		}
+		/* If no further item will be returned, count the rest through the tree. */
 		if (needs_only_count(cursor)) {
 			count_keys(kv, cursor, node, work);
 			break;
@@ -417,7 +420,10 @@ static void read_piece(const struct kv *kv, struct kv_cursor *cursor, struct kv_
 	}
 	if (cursor->is_sorting_done)
 		read_sorted(kv, cursor, work, reply);
-	/* If the same request has already changed keys, report the revision being written. */
+	/*
+	 * kv->sub counts the changes that the same request has made so far. If there are any,
+	 * report the revision that they will have.
+	 */
 	result->revision = kv->revision + (kv->sub > 0 ? 1 : 0);
 	result->count = cursor->count;
 	result->has_more = cursor->has_more;
@@ -439,6 +445,7 @@ void kv_cursor_release(struct kv_cursor *cursor)
 	tree_release(&cursor->sorted);
 }
 
+/* Validate the cursor's range, and replace the contents of reply with its next piece. */
 enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *cursor, size_t wanted,
 			     struct kv_reply *reply)
 {

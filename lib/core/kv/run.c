@@ -90,7 +90,11 @@ static void select_operations(const struct kv *kv, const struct kv_program *p,
 	for (size_t i = 0; i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
 
-		/* An operation runs if its transaction runs and takes the branch that it is in. */
+		/*
+		 * The top-level operation always runs. Any other runs if its transaction (parent)
+		 * runs and takes the operation's branch: the success list if the comparisons have
+		 * succeeded, and otherwise the failure list.
+		 */
 		selection->is_selected[i] =
 			i == 0 || (selection->is_selected[op->parent] &&
 				   selection->succeeded[op->parent] != op->in_failure);
@@ -158,7 +162,7 @@ static void add_previous(struct kv_reply *reply, const struct kv_record *record,
 {
 	struct kv_item item = kv_item_of(record);
 
-	(void)kv_work_spend(work, kv_record_cost(record)); /* the caller checks */
+	(void)kv_work_spend(work, kv_record_cost(record)); /* the caller checks the budget */
 	kv_reply_add_item(reply, &item);
 }
 
@@ -177,7 +181,7 @@ static void run_put(struct kv *kv, const struct kv_put *put, struct kv_work *wor
 	if (put->ignores_value) {
 		assert(before != NULL);
 		value = kv_record_value(before);
-		(void)kv_work_spend(work, value.len); /* the caller checks */
+		(void)kv_work_spend(work, value.len); /* the caller checks the budget */
 	}
 	if (put->ignores_lease) {
 		assert(before != NULL);

@@ -109,6 +109,7 @@ static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct k
 
 	if (watch->keys.end.len > 0)
 		return false; /* a range */
+	/* watch_floor is the revision of the last restore or requested compaction. */
 	if (watch->next_revision < kv->watch_floor)
 		return false; /* no watch continues across a restore or a requested compaction */
 	node = tree_find(&kv->keys, watch->keys.key);

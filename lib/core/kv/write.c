@@ -21,7 +21,10 @@ void kv_write_record(struct kv *kv, struct kv_record *record)
 
 	assert(before == NULL || before->mod_revision < record->mod_revision);
 	kv_history_append(record->node, record);
-	/* The tree tracks which keys are live, so update it after a creation or deletion. */
+	/*
+	 * The tree tracks which keys are live, so update it unless this is a plain overwrite. A
+	 * deletion differs from the live version in its create_revision.
+	 */
 	if (!was_live || before->create_revision != record->create_revision)
 		tree_resummarize(&kv->keys, record->node);
 	kv->items_hash += kv_hash_record(record);
@@ -85,7 +88,10 @@ void kv_write_end(struct kv *kv)
 	kv->sub = 0;
 }
 
-/* The inverse of kv_write_put or kv_write_delete, for the newest change. */
+/*
+ * Undo the newest change, which is an uncommitted put or deletion: restore the key's lease and the
+ * counters, and remove the version.
+ */
 static void undo_change(struct kv *kv)
 {
 	const struct kv_record *record = kv_changes_get(&kv->changes, kv->changes.count - 1);
