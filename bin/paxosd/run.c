@@ -75,6 +75,7 @@ static void check_certificate(const struct settings *settings, struct daemon_log
 	bool is_unlisted = c->cluster != NULL && self == NULL;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
+	/* If --cluster lacks this member, use the entry that the settings have made for it. */
 	if (self == NULL)
 		self = cluster_members_find(&settings->members, settings->self);
 	if (self == NULL)

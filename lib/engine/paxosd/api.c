@@ -220,7 +220,12 @@ static void on_late_message(struct api_request *request)
 	api_dispatch(call);
 }
 
-/* Parse one message and call the handler. An empty body yields the default message. */
+/*
+ * Parse one message and call the handler. An empty body yields the default message.
+ *
+ * As in etcd, there are two size limits, with different errors: request_bytes_max, and the slightly
+ * higher api_message_bytes_max of the gRPC layer.
+ */
 static void serve_message(struct api_call *call)
 {
 	const struct api_route *route = call->route;
@@ -243,11 +248,11 @@ static void serve_message(struct api_call *call)
 		fail_large(call, protobuf_size); /* etcd's gRPC layer would refuse it */
 	else if (error == -EMSGSIZE || protobuf_size > api->config.request_bytes_max)
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
-	else if (error == -EBADMSG)
+	else if (error == -EBADMSG) /* it cannot be parsed */
 		api_fail(call, call->request->transport->malformed_code, err.text);
 	else if (error < 0 && error != -ENODATA) /* such as an undefined enum value */
 		api_fail(call, API_INVALID_ARGUMENT, err.text);
-	else
+	else /* a valid or empty message */
 		route->handler(call, message);
 }
 

@@ -271,8 +271,11 @@ void api_fail_result(struct api_call *call, enum replica_result result)
 		assert(!"only membership changes are refused");
 		return;
 	case REPLICA_UNKNOWN:
-		/* Report a timeout: the client's if that applied, or else the server's. */
-		if (api_timeout(call) == call->request->timeout_ms)
+		/*
+		 * The call had the shorter of the client's and the server's timeouts. Report the
+		 * one that has expired.
+		 */
+		if (api_timeout(call) == call->request->timeout_ms) /* the client's */
 			api_fail(call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 		else
 			api_fail(call, API_UNAVAILABLE, "etcdserver: request timed out");
@@ -313,7 +316,10 @@ void api_write(struct api_call *call, replica_done_fn *done, void *arg)
 		if (error != KV_OK && api_retry_denied(call, error))
 			return; /* the call is handled again once this member has caught up */
 	}
-	/* From here on, a denial is final: the store checks the entry when it applies it. */
+	/*
+	 * A provisional call is one whose denial is retried, because local state may be stale. From
+	 * here on, a denial is final: the store checks the entry when it applies it.
+	 */
 	call->is_provisional = false;
 	if (error == KV_OK)
 		replica_write(call->api->replica, entry, api_timeout(call), done, arg);

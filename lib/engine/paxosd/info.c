@@ -373,19 +373,20 @@ static bool accept_method(struct http_request *request)
 }
 
 /*
- * Serve a path such as /readyz (root), which runs all checks of the route, or /readyz/CHECK, which
- * reports only the named check. Return false, without responding, for any other path.
+ * Serve base_path, such as /readyz, which reports all its checks, or base_path/CHECK, which reports
+ * only the named one. route is the IN_* flag that selects the checks of base_path. Return false,
+ * without responding, for any other path.
  */
-static bool serve_route(const struct api *api, struct http_request *request, struct span root,
+static bool serve_route(const struct api *api, struct http_request *request, struct span base_path,
 			unsigned route)
 {
 	struct check checks[CHECK_COUNT];
 	size_t first = 0, count;
 	struct span rest;
 
-	if (!span_starts(request->path, root))
+	if (!span_starts(request->path, base_path))
 		return false;
-	rest = span_from(request->path, root.len);
+	rest = span_from(request->path, base_path.len);
 	count = run_checks(api, route, request->query, checks);
 	if (rest.len > 0) {
 		/* Select the check whose name follows the slash. */

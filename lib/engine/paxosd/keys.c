@@ -27,7 +27,10 @@ static void on_written(void *arg, enum replica_result result, const struct kv_re
 
 static void delete_keys(struct api_call *call, struct kv_delete del);
 
-/* Handle the result of one batch of a range deletion: start the next batch, or respond. */
+/*
+ * Handle the result of one entry of a range deletion: delete the next part, or respond.
+ * call->range.keys is the part that remains, and has an empty key if nothing does.
+ */
 static void on_delete(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -68,12 +71,13 @@ static void delete_keys(struct api_call *call, struct kv_delete del)
 
 	call->kept = NULL;
 	/*
-	 * Shorten a range that is too large for one entry, unless the client wants the deleted
-	 * values. Splitting scans the range, so it is done only for a client that may delete it.
+	 * kv_limit_delete_range shortens del.keys, and returns true, if the range is too large for
+	 * one entry. That is not allowed if the client wants the deleted values. It scans the
+	 * range, so it is called only for a client that may delete the range.
 	 */
 	if (!del.wants_prev && kv_auth_may(kv, &call->caller, KV_ACCESS_WRITE, &del.keys) &&
 	    kv_limit_delete_range(kv, &del.keys)) {
-		remaining.key = del.keys.end;
+		remaining.key = del.keys.end; /* the new, shortened end */
 		remaining = api_keep_keys(call, &remaining);
 	}
 	call->range.keys = remaining;

@@ -264,8 +264,9 @@ static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
 }
 
 /*
- * Record the result of a renewal, and free its place in the user's share of pending renewals. Then
- * resume its stream, and the user's other streams that wait for such a place.
+ * Record the result of a renewal, and resume its stream. Each user may have only a limited number
+ * of pending renewals (its share), so also resume the user's other streams that wait for room in
+ * the share.
  */
 static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
@@ -352,8 +353,9 @@ static bool claim_time(struct api_renewals *renewals, size_t count, bool is_its_
  * Send the responses of a keepalive stream's completed renewals, in order, and start more renewals
  * while there is input and the client keeps up. Finish the stream after its last response.
  *
- * is_its_turn means that the stream has waited, for its user's share of pending renewals or for the
- * event loop. It may then start one renewal even if the loop has no time.
+ * Each renewal needs time in this turn of the event loop, and room within its user's limit on
+ * pending renewals (the share). is_its_turn means that the stream has already waited for one of
+ * these. It may then start one renewal even if the loop has no time.
  */
 static void advance_renewals(struct api_call *call, bool is_its_turn)
 {
@@ -364,6 +366,7 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 	for (size_t read_count = 0;; read_count++) {
 		int r;
 
+		/* Answer and remove the completed renewals at the head of the queue. */
 		for (; renewals->count > 0 && oldest_renewal(renewals)->is_done;
 		     remove_oldest_renewal(renewals))
 			if (!answer_renewal(call, oldest_renewal(renewals)))
@@ -390,7 +393,7 @@ static void advance_renewals(struct api_call *call, bool is_its_turn)
 			arena_reset(&call->api->arena);
 		}
 	}
-	renewals->has_share_turn = false;
+	renewals->has_share_turn = false; /* an unused turn ahead of other streams lapses */
 	if (renewals->has_input_ended && renewals->count == 0)
 		api_finish(call);
 }

@@ -264,6 +264,7 @@ static void evaluate_next(struct account *account)
 	struct api *api = account->api;
 	struct api_attempt *attempt;
 
+	/* Accept the leading attempts whose password is cached, without a hash. */
 	while (account->attempts != NULL && is_cached(account, account->attempts->digest))
 		finish_attempt(account, OUTCOME_CORRECT);
 	attempt = account->attempts;
@@ -274,7 +275,7 @@ static void evaluate_next(struct account *account)
 	/* A failure is recorded in attempt->outcome, and reported only when this timer expires. */
 	attempt->delay = loop_timer_new(api->loop, on_delay_over, attempt);
 	loop_timer_set(attempt->delay, loop_now_ms(api->loop) + FAILURE_DELAY_MS);
-	/* The user does not exist, or did not when the attempt arrived. */
+	/* The password was not kept if the user did not exist when the attempt arrived. */
 	if (user == NULL || attempt->password == NULL) {
 		attempt->outcome = OUTCOME_WRONG;
 		return;

@@ -221,7 +221,7 @@ static void change_alarm(struct api_call *call)
 		api_fail(call, API_NOT_FOUND, "etcdserver: member not found");
 	else if (is_raising)
 		set_alarm(call, call->id);
-	else if (member_to_disarm(call) != 0)
+	else if (member_to_disarm(call) != 0) /* disarming, and a member has the alarm */
 		set_alarm(call, member_to_disarm(call));
 	else /* There is nothing to disarm, so respond with an empty list. */
 		api_answer(call, &alarm_response(api)->base);

@@ -228,6 +228,7 @@ static bool keep_urls(struct api_call *call, char *const *urls, size_t count, co
 	bool is_valid = count > 0;
 
 	for (size_t i = 0; i < count; i++) {
+		/* The whole list must fit in a member's address field. */
 		is_valid = is_valid && is_url(span_str(urls[i])) &&
 			   text.size + strlen(urls[i]) + 1 <= CORE_ADDRESS_BYTES_MAX;
 		if (!is_valid)

@@ -260,11 +260,14 @@ static void set_password(struct api_call *call, enum kv_auth_op op, const char *
 	char hash[BCRYPT_HASH_BYTES];
 	size_t size = 0;
 
-	if (*password != '\0' || encoded.len == 0)
+	if (*password != '\0' || encoded.len == 0) {
 		hash_password(call, op, name, password);
-	else if (encoded.len == base64_size(sizeof(hash)) &&
-		 base64_decode(encoded, hash, &size, NULL) == 0 &&
-		 bcrypt_is_supported(span_of(hash, size)))
+		return;
+	}
+	/* The length is checked first, so that the decoded bytes fit in hash. */
+	if (encoded.len == base64_size(sizeof(hash)) &&
+	    base64_decode(encoded, hash, &size, NULL) == 0 &&
+	    bcrypt_is_supported(span_of(hash, size)))
 		store_hash(call, op, name, span_of(hash, size));
 	else
 		api_fail(call, API_INVALID_ARGUMENT,

@@ -205,8 +205,9 @@ static void stream_items(struct api_range_cursor *cursor)
 }
 
 /*
- * Send the items in api->reply during the second pass, whose total size has been announced. The
- * response ends after the last measured item, because the first pass has already counted the keys.
+ * Send the items in api->reply, during the second pass over a range whose size the first pass has
+ * measured. The response ends as soon as all measured_count items are sent; the rest of the range
+ * need not be scanned, because the first pass has counted its keys.
  */
 static void send_measured_items(struct api_range_cursor *cursor)
 {
@@ -225,7 +226,7 @@ static void send_measured_items(struct api_range_cursor *cursor)
 	if (error < 0)
 		api_drop(cursor->call);
 	else
-		send_piece(cursor, cursor->encoded_count == cursor->measured_count);
+		send_piece(cursor, /* is_last */ cursor->encoded_count == cursor->measured_count);
 }
 
 /* Buffer the items in api->reply. Respond if they are the last, or if the buffer is full. */
@@ -244,7 +245,8 @@ static void buffer_items(struct api_range_cursor *cursor)
 
 /*
  * Finish the first pass: compute the size of the whole response, start the response with that size,
- * and rewind the cursor for the second pass, which sends the items.
+ * and rewind the cursor for the second pass, which sends the items. The response consists of the
+ * header in cursor->buffered, the measured items, and the trailer.
  */
 static void end_measuring(struct api_range_cursor *cursor)
 {

@@ -12,6 +12,12 @@
  * A stream counts against the limit on long-running calls (engine/paxosd/slots.h) only while it has
  * watches, so a client without read permission cannot exhaust that limit. A stream without watches
  * is ended after a few of its requests to create a watch have been refused.
+ *
+ * Work is done in time slices. A stream with work to do is in one of two queues: `ready`, which is
+ * served as soon as log entries have been applied, or `lagging`, which a timer serves so that slow
+ * streams do not delay the others. Within a stream, `pending` lists the watches that may have
+ * something to send. The other watches are idle: watch/index.c wakes them when a key changes, and
+ * has examined all changes up to scanned_revision.
  */
 #include "engine/paxosd/watch.h"
 
@@ -130,6 +136,7 @@ static void notify_due(struct api *api)
 /*
  * After a compaction, schedule a progress notification for each watch that the next compaction may
  * overtake. Otherwise its client could be unable to resume although it missed nothing.
+ * announced_revision is the client's position: the last revision that it knows to be complete.
  */
 static void notify_compaction(struct api *api)
 {
@@ -332,13 +339,16 @@ static int send_events(struct api *api, struct api_watch *watch)
 	watch->owes_progress = false;
 	restart_interval(api, watch);
 	/* Only small gRPC responses are cached. Encode any other for this watch alone. */
-	if (call->request->transport->send_protobuf == NULL ||
+	if (call->request->transport->send_protobuf == NULL /* not gRPC */ ||
 	    !api_shared_response_can_keep(&api->events)) {
 		Api__WatchResponse *response = events_response(api, revision, watch->id);
 
 		return api_try_send(call, &response->base) ? 0 : -EMSGSIZE;
 	}
-	/* Watches with the same events share one encoding, which has no watch ID. */
+	/*
+	 * Watches with the same events share one encoding, which is made with the watch ID 0.
+	 * Replace it if it holds other events.
+	 */
 	if (!api_shared_response_matches(shared, revision, &api->events)) {
 		api_shared_response_keep(shared, &api->events, events_response(api, revision, 0));
 		arena_reset(&api->arena);
@@ -375,7 +385,10 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 	watch->cursor.changes_max = all->changes_left;
 	if (kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events) != KV_OK)
 		return end_watch(watch, "", events->compact_revision); /* it was compacted */
-	/* Charge the changes that did not match to the budget of this time slice. */
+	/*
+	 * changes_left is the number of changes that may still be scanned in this time slice
+	 * without finding an event. Subtract those of this read, but stop at 0.
+	 */
 	skipped = events->changes - events->count;
 	all->changes_left -= skipped < all->changes_left ? skipped : all->changes_left;
 	if (events->count > 0) {
@@ -475,7 +488,10 @@ static bool create(struct api_stream *stream, const struct api_watch_request *re
 	    !api_slot_acquire(stream->call, API_SLOT_STREAM))
 		return false;
 	/* Count consecutive refusals, but only while the stream has no watches. */
-	stream->refusals = refusal != NULL && stream->watches.count == 0 ? stream->refusals + 1 : 0;
+	if (refusal != NULL && stream->watches.count == 0)
+		stream->refusals++;
+	else
+		stream->refusals = 0;
 	if (stream->refusals > REFUSALS_MAX) {
 		api_log_refusal(stream->call, "too many refused watches",
 				stream->call->caller.user);
@@ -702,6 +718,7 @@ static void schedule(struct api_stream *stream)
 	struct api_request *request = stream->call->request;
 	bool has_work;
 
+	/* declared_bytes is the amount that was last reported. */
 	if (stream->declared_bytes != stream->request_bytes)
 		request->transport->keep(request, stream->request_bytes);
 	stream->declared_bytes = stream->request_bytes;
@@ -711,10 +728,15 @@ static void schedule(struct api_stream *stream)
 		return; /* on_drained resumes it when the client has read its responses */
 	has_work = !fifo_is_empty(&stream->pending) || can_execute(stream) || can_receive(stream) ||
 		   can_start_batch(stream);
-	if (has_work)
-		postpone(stream); /* until the next time slice */
-	else if (stream->owes_progress) /* the store must first reach the start of a watch */
+	if (has_work) {
+		postpone(stream); /* to the lagging queue, for the next time slice */
+	} else if (stream->owes_progress) {
+		/*
+		 * The client's progress request cannot be answered until the store reaches the
+		 * start revision of every watch. Try again when more entries have been applied.
+		 */
 		fifo_push(&stream->call->api->watches->ready, &stream->link);
+	}
 }
 
 /* Make the next batch the current one if possible. Return whether it needs a linearizable read. */
@@ -813,7 +835,11 @@ static void serve_queue(struct api *api, struct fifo *queue)
 	if (fifo_is_empty(&unserved))
 		return;
 	if (queue == &api->watches->lagging) {
-		/* Put the unserved streams back, ahead of those that have had a turn. */
+		/*
+		 * Streams that have had a turn may be back in the queue. Put the unserved ones
+		 * ahead of them. fifo_append empties its second list, so the loop below then has
+		 * nothing to do.
+		 */
 		fifo_append(&unserved, queue);
 		fifo_append(queue, &unserved);
 		set_lag_timer(api);

@@ -112,13 +112,17 @@ static int listen_at(const struct settings *settings, const char *urls, struct p
 
 	if (r == 0)
 		r = settings_validate_peers(settings, &found, err);
-	/* address_list_add skips duplicates, so the tail of merged has the unbound addresses. */
+	/*
+	 * Compute unbound as found minus *bound. address_list_add skips duplicates, so whatever it
+	 * appends to the copy of *bound is new.
+	 */
 	for (uint32_t i = 0; i < found.count; i++)
 		address_list_add(&merged, &found.all[i]);
 	for (uint32_t i = bound->count; i < merged.count; i++)
 		address_list_add(&unbound, &merged.all[i]);
 	if (r < 0 || unbound.count == 0)
 		return r;
+	/* found is reused: it now receives the addresses that have been bound. */
 	r = peer_net_listen(peers, &unbound, &found, err);
 	if (r == 0)
 		*bound = found;
@@ -153,6 +157,10 @@ static void warn_of_loopback(struct span address, const struct address_list *bou
 		   "listen-peer setting, and restart");
 }
 
+/*
+ * The recorded address is the one in the log (self), and the configured address is the one in
+ * --cluster. Each listen call fills `bound` on success.
+ */
 int addresses_listen(const struct settings *settings, struct cluster_member *self,
 		     struct peer_net *peers, const struct daemon_log *log, struct err *err)
 {

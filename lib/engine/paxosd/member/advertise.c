@@ -64,7 +64,7 @@ void advertise_urls(const struct settings *settings, const struct paxosd_config 
 		    const struct cluster_member *self, char urls[static CORE_ADDRESS_BYTES_MAX + 1])
 {
 	struct span peer = cluster_member_address(self->peer_urls),
-		    listed_client = listed_client_address(settings, self);
+		    client_in_cluster = listed_client_address(settings, self);
 	struct span no_port = span_of(NULL, 0), peer_host = peer;
 	const char *scheme = advertise_scheme(config);
 	bool is_peer_local = advertise_is_local(peer);
@@ -83,10 +83,13 @@ void advertise_urls(const struct settings *settings, const struct paxosd_config 
 		struct span listening = span_str(address_text(address, text)),
 			    port = port_of(listening);
 
-		/* A wildcard takes its host from --cluster, or else from the peer address. */
-		if (address_is_any(address) && listed_client.len > 0 &&
-		    span_ends(listed_client, port))
-			append_url(urls, scheme, listed_client, no_port);
+		/*
+		 * Replace a wildcard by this member's client address in --cluster if that has the
+		 * same port, or else by the peer address's host.
+		 */
+		if (address_is_any(address) && client_in_cluster.len > 0 &&
+		    span_ends(client_in_cluster, port))
+			append_url(urls, scheme, client_in_cluster, no_port);
 		else if (address_is_any(address))
 			append_url(urls, scheme, peer_host, port);
 		else if (!is_peer_local && address_is_loopback(address))
@@ -94,8 +97,8 @@ void advertise_urls(const struct settings *settings, const struct paxosd_config 
 		else if (span_find(listening, '%') == listening.len) /* no zone: fe80::1%eth0 */
 			append_url(urls, scheme, listening, no_port);
 	}
-	if (urls[0] == '\0' && listed_client.len > 0)
-		append_url(urls, scheme, listed_client, no_port);
+	if (urls[0] == '\0' && client_in_cluster.len > 0)
+		append_url(urls, scheme, client_in_cluster, no_port);
 }
 
 void advertise_guess_url(const struct settings *settings, const struct cluster_member *other,

@@ -4,6 +4,9 @@
  * If the directory exists, it determines the member's identity (its own ID and the cluster's ID).
  * For a new directory, the identity comes from the options, or from the cluster that the member
  * joins.
+ *
+ * The directory also stores the initial member list, which is called the roster, and is loaded into
+ * setup->first.
  */
 #include "engine/paxosd/member/data_setup.h"
 
@@ -67,7 +70,10 @@ static int choose_identity(struct data_setup *setup, const struct settings *sett
 	/* The cluster ID is the hash of --cluster, or else random. It must not be 0. */
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
-	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
+	if (settings->cluster == 0)
+		identity->cluster |= 1;
+	else
+		identity->cluster = settings->cluster;
 	return 0;
 }
 
@@ -99,6 +105,7 @@ static int recover_roster(struct data_setup *setup, const struct settings *setti
 	setup->first = settings->members;
 	if (r < 0)
 		return r;
+	/* Without such a list, the directory's member ID must be that derived from the name. */
 	if (settings->cluster == 0 && setup->directory.member != settings->self)
 		return err_set(err, -EINVAL,
 			       "data directory %s does not belong to member %s; check --name",
@@ -106,8 +113,8 @@ static int recover_roster(struct data_setup *setup, const struct settings *setti
 	if (!is_original_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0; /* a restored directory, whose snapshot has the members */
 	/*
-	 * A member that has ever known another must not assume that it is alone, because it would
-	 * elect itself. It needs the original list.
+	 * Rebuild the roster from the original list, or if this member has never known a peer. One
+	 * that has known a peer must not assume that it is alone, because it would elect itself.
 	 */
 	if (is_original_list || setup->incarnations.known.count == 0)
 		return roster_save(&setup->first, settings->data, err);
@@ -193,7 +200,11 @@ static int open_directory(struct data_setup *setup, const struct settings *setti
 	setup->directory = (struct data_directory){ .lock_fd = -1 };
 	if (r == 0)
 		r = data_directory_inspect(&setup->directory, settings->data, err);
-	/* --cluster must match an existing directory at a first start, or if the roster is lost. */
+	/*
+	 * The inspection returns 0 for an existing directory, and -ENOENT for an absent or empty
+	 * one. An existing directory must match --cluster only if the start is marked as new or the
+	 * roster is lost, because the option may be edited later.
+	 */
 	if (r == 0 && is_cluster_option_binding(settings) &&
 	    !matches_cluster_option(setup, settings)) {
 		r = reject_cluster_option(settings, err);

@@ -36,6 +36,12 @@ enum {
 	REST_MS = 500 /* delay before restarting a dead member */
 };
 
+/* The indexes of dev_member.reserved. */
+enum {
+	CLIENT_PORT,
+	PEER_PORT
+};
+
 struct dev_member {
 	char name[24];
 	char data[PATH_BYTES + 32];
@@ -92,9 +98,9 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 		client = cluster_member_address(previous->client_urls);
 		peer = cluster_member_address(previous->peer_urls);
 	}
-	r = reserve_address(client, &m->reserved[0], &m->client, err);
+	r = reserve_address(client, &m->reserved[CLIENT_PORT], &m->client, err);
 	if (r == 0)
-		r = reserve_address(peer, &m->reserved[1], &m->peer, err);
+		r = reserve_address(peer, &m->reserved[PEER_PORT], &m->peer, err);
 	if (r < 0)
 		return r;
 	/* Append NAME=PEER/CLIENT to the list that the members get as --cluster. */
@@ -271,8 +277,8 @@ static void stop_members(struct dev *d)
 
 		if (m->pid > 0)
 			(void)waitpid(m->pid, NULL, 0);
-		fd_release(m->reserved[0]);
-		fd_release(m->reserved[1]);
+		fd_release(m->reserved[CLIENT_PORT]);
+		fd_release(m->reserved[PEER_PORT]);
 	}
 	if (d->is_temporary)
 		(void)directory_remove(AT_FDCWD, d->dir); /* leftovers only waste space */
@@ -296,7 +302,7 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 			   .cluster = BUF_INIT(1 << 16) };
 	/* No sockets hold the members' ports yet. */
 	for (size_t i = 0; i < d->count; i++)
-		d->members[i].reserved[0] = d->members[i].reserved[1] = -1;
+		d->members[i].reserved[CLIENT_PORT] = d->members[i].reserved[PEER_PORT] = -1;
 	/* Block the signals for which supervise_members waits. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);

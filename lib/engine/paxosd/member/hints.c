@@ -95,6 +95,10 @@ static void hint_cannot_join(const struct settings *settings, const struct daemo
 	hint_restore(log);
 }
 
+/*
+ * setup->first is the initial member list, and incarnations.known lists the members of which this
+ * one has a record.
+ */
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
 			const struct daemon_log *log)
 {
@@ -113,6 +117,7 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 			   "data", settings->data);
 	/* The data is damaged. Without other members to copy from, only a restore helps. */
 	if (error == -EBADMSG && is_alone)
+		/* A member with the default name (RUN_NAME) is restored without --cluster. */
 		DAEMON_LOG(log, ERROR, "disk",
 			   "move the data directory aside and restore the latest snapshot, "
 			   "or that directory up to the damage",

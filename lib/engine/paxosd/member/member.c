@@ -520,7 +520,8 @@ static void check_periodically(void *arg)
 	check_directory(m);
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
-	if (status.is_removed && m->drain_until_ms == 0) { /* and not yet shutting down */
+	/* drain_until_ms is 0 until a shutdown has begun. */
+	if (status.is_removed && m->drain_until_ms == 0) {
 		DAEMON_LOG(m->log, ERROR, "cluster",
 			   "exiting because this member was removed from the cluster", "name",
 			   m->settings->name);
@@ -539,7 +540,7 @@ static void check_periodically(void *arg)
 	}
 	advance_generations(m, &status);
 	progress_report_lag(&m->next_progress_ms, &status, loop_now_ms(m->loop), m->log);
-	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
+	hints_store_full(&m->is_full, status.no_space[0] != 0 /* any NOSPACE alarm */, m->log);
 	hints_disk_stalled(&m->is_stalled, status.is_disk_stalled, m->log);
 	/* Once, shortly after the start, say which members a new member still waits for. */
 	if (m->check_count++ == CHECKS_BEFORE_HINT)

@@ -68,6 +68,7 @@ int progress_open_replica(struct replica **out, const struct replica_config *con
 void progress_report_lag(uint64_t *next_ms, const struct replica_status *status, uint64_t now_ms,
 			 const struct daemon_log *log)
 {
+	/* The member is downloading a snapshot, or has yet to apply the log up to an index. */
 	bool is_behind = status->download_size != 0 || status->catch_up_index != 0;
 	char done[NUM_TEXT_BYTES], total[NUM_TEXT_BYTES];
 

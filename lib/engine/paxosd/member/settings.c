@@ -118,8 +118,9 @@ static int choose_name(struct settings *settings, struct err *err)
 }
 
 /*
- * Derive the cluster ID from --cluster if that list describes this member, which a list for a new
- * cluster must. Otherwise discard the list of members.
+ * Derive the cluster ID from the list of --cluster (settings->members). Discard that list instead
+ * if it is outdated: it lacks this member, or gives it another peer address than its data directory
+ * has. A list for a new cluster must include this member.
  */
 static int adopt_cluster(struct settings *settings, struct err *err)
 {
@@ -296,9 +297,10 @@ int settings_resolve(struct settings *settings, const struct paxosd_config *conf
 	if (r == 0)
 		r = read_clients(settings, err);
 	/*
-	 * Take the peer address from --listen-peer, or else from this member's entry in --cluster.
-	 * That entry is resolved only for --check-config or an empty data directory, so that a
-	 * member with a log can start even if its listed address is unusable.
+	 * Take the peer address from --listen-peer, or else from this member's entry in a --cluster
+	 * of several members. That entry is used only for --check-config or an empty data directory
+	 * (identity_read fails), so that a member with a log can start even if its listed address
+	 * is unusable.
 	 */
 	if (config->listen_peer != NULL)
 		peer = span_str(config->listen_peer);

@@ -360,7 +360,7 @@ static void on_message(struct grpc_call *call, struct span message)
 		r->held = mem_copy(message.data, message.len);
 		r->input = span_of(r->held, message.len);
 		grpc_hold_input(call, message.len);
-		hold(&r->request);
+		hold(&r->request); /* pause the input */
 	}
 }
 
@@ -407,6 +407,10 @@ static void on_deadline(void *arg)
 	end_with(r, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 }
 
+/*
+ * A compressed call that needs admission starts before its message arrives, so that the client is
+ * authenticated first.
+ */
 void api_grpc_accept(struct loop *loop, struct grpc_call *call,
 		     const struct api_grpc_method *method)
 {

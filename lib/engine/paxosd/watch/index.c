@@ -128,6 +128,10 @@ static void wake_range(struct api_watches *all, struct interval *interval)
 		api_watch_wake(all, FIFO_FIRST(idle, struct api_watch, link));
 }
 
+/*
+ * wake_range removes a range from idle_ranges, so each loop that calls it runs until no matching
+ * range is left.
+ */
 void api_watch_scan(struct api_watches *all, const struct kv *kv, struct kv_events *events)
 {
 	const struct interval_tree *ranges = &all->idle_ranges;
