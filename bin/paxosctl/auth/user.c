@@ -218,6 +218,7 @@ static enum exit_code list(struct account *a)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
+	/* Each action's name, its minimum and maximum number of operands, and its function. */
 	static const struct account_action actions[] = {
 		{ "add", 1, 1, add },
 		{ "passwd", 1, 1, passwd },

@@ -36,6 +36,7 @@ void member_print(const struct paxosctl_options *o, const Api__Member *member, c
 
 	common_table_row(&row, o, out);
 	row_id(&row, "member", member->id);
+	/* In JSON, a member without any name gets null instead of an empty string. */
 	if (member->name[0] == '\0' && name[0] == '\0' && o->is_json)
 		row_nothing(&row, "name");
 	else

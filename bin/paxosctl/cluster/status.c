@@ -123,17 +123,18 @@ static const char *health_name(bool is_healthy, bool is_down)
 static void examine(struct status_output *output, size_t position, const char *url)
 {
 	struct server_health health = { .has_quorum = false };
-	bool is_healthy, is_down;
+	bool is_healthy, is_down, is_other_cluster;
 	char cluster[17] = ""; /* the ID in hexadecimal */
 	struct row row;
 
 	quorum_probe(output->common->store, url, &health);
 	if (health.has_quorum)
 		output->has_quorum = true;
-	else if (health.lacks_leader || health.member != 0) /* it responds, but has no quorum */
-		output->has_isolated = true;
+	else if (health.lacks_leader || health.member != 0) /* either shows that it responds */
+		output->has_isolated = true; /* it runs, but has no quorum */
+	/* The hint for a missing leader is meant for a client of a single server, so drop it. */
 	if (health.lacks_leader)
-		health.failure.hint[0] = '\0'; /* it is meant for a client of one server */
+		health.failure.hint[0] = '\0';
 	is_healthy = health.has_quorum && health.problem[0] == '\0';
 	is_down = !health.has_quorum && health.problem[0] == '\0';
 	if (health.cluster != 0)
@@ -154,9 +155,9 @@ static void examine(struct status_output *output, size_t position, const char *u
 	output->down += is_down;
 	output->tls_refusals += health.is_tls_refused;
 	/* Compare the server's cluster ID with the first one that was known. 0 means unknown. */
-	output->has_mixed_clusters =
-		output->has_mixed_clusters ||
-		(health.cluster != 0 && output->cluster != 0 && health.cluster != output->cluster);
+	is_other_cluster =
+		health.cluster != 0 && output->cluster != 0 && health.cluster != output->cluster;
+	output->has_mixed_clusters = output->has_mixed_clusters || is_other_cluster;
 	output->cluster = output->cluster == 0 ? health.cluster : output->cluster;
 }
 
@@ -198,7 +199,7 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 	totals.cluster = endpoints_cluster_id(cluster);
 	for (size_t i = 0; i < endpoints_count(cluster); i++)
 		examine(&totals, i, endpoints_url(cluster, i));
-	if (totals.down == endpoints_count(cluster))
+	if (totals.down == endpoints_count(cluster)) /* fail as denied or unavailable */
 		code = exit_of(&totals, /* answered */ 0, totals.down);
 	else if (c->without.count > 0)
 		code = quorum_check_without(&c->common.store, cluster, totals.healthy_ids,
@@ -218,7 +219,10 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	enum exit_code code;
 
 	(void)operands;
-	/* health_of_cluster also reports a bad configuration, and --without on another store. */
+	/*
+	 * Two errors also go to health_of_cluster, which reports them: a store configuration that
+	 * cannot be read, and --without for a store that is not a cluster.
+	 */
 	if (store_options_choose(&choice, &c->common.store, STORE_DEFAULT_SERVER, NULL) < 0 ||
 	    store_url_is_cluster(choice.url) || c->without.count > 0)
 		code = health_of_cluster(c, out);

@@ -104,6 +104,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	enum exit_code code = EXIT_USAGE;
 	struct store *s = NULL;
 
+	/*
+	 * Validate the options, and read the name and the value. code stays EXIT_USAGE after an
+	 * error, which the common_read functions print themselves.
+	 */
 	if (operands.count == 2 && c->is_input)
 		log_error("decide: --input cannot be combined with a value");
 	else if (has_misplaced_option(c, is_proposal))
@@ -117,7 +121,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	else if (operands.count == 1) /* there is no value to decode */
 		code = EXIT_YES;
 	else if (common_read(&c->common, operands.items[1], &value_bytes, &value))
-		code = EXIT_YES;
+		code = EXIT_YES; /* the value is the second operand */
 	if (code == EXIT_YES && c->wants_exit_code && value.len == 0) {
 		log_error("decide: --exit-code refuses an empty value, with which every caller "
 			  "could win");

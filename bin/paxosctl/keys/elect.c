@@ -136,7 +136,10 @@ static enum exit_code lead(const struct elect_config *c, const char *name, struc
 	return exit_as_command(locked_run_report(&hold, &result));
 }
 
-/* With only NAME, print the leader. With NAME VALUE COMMAND, stand for election. */
+/*
+ * With only NAME, print the leader. With NAME VALUE COMMAND, stand for election. read_name and
+ * common_read print their own errors, and code then stays EXIT_USAGE.
+ */
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf value_bytes = BUF_INIT(LIMIT_RECORD_BYTES);

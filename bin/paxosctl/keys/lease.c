@@ -28,6 +28,10 @@ static void print(const struct paxosctl_options *o, uint64_t lease, uint64_t ttl
 	row_close(&row);
 }
 
+/*
+ * Grant a lease for the duration in text, rounded up to seconds, and print it. The lease has no
+ * owner (STORE_NOBODY), so it ends only by expiry or revocation.
+ */
 static enum exit_code grant(const struct paxosctl_options *o, const char *text, struct out *out)
 {
 	uint64_t ttl_ms, ttl_s, lease;
@@ -70,7 +74,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 		return EXIT_IO;
 	}
 	store_wake_on(s, fd);
-	/* Other failures may be temporary, so keep trying while the lease lasts. */
+	/* A refusal or denial is final. Retry other failures while the lease lasts. */
 	while (result != STORE_REFUSED && result != STORE_DENIED && lease_left_ms(&lease) > 0) {
 		int r = clock_set_alarm(fd, lease.deadline_ms);
 

@@ -82,6 +82,7 @@ static enum exit_code run_command(const struct watch_config *c, const struct kv_
 	struct row row;
 	struct err err;
 
+	/* If fd is invalid, r keeps that error, which is reported below. */
 	out_open(&input, fd);
 	if (c->common.is_json) {
 		print(c, event, &input);

@@ -92,9 +92,9 @@ static struct load_client *remove_waiting(struct bench_load *l, uint64_t now_us)
 		if ((*at)->failures > 0 && (*at)->due_us > now_us)
 			continue; /* it is still in backoff */
 		if (found == NULL || (*at)->failures > 0)
-			found = at;
+			found = at; /* the first candidate, or one that takes precedence */
 		if ((*at)->failures > 0)
-			break;
+			break; /* a client that has failed goes first */
 	}
 	if (found == NULL)
 		return NULL;

@@ -4,6 +4,9 @@
  * The requests are encoded by the same code that other store clients use. To save time, a
  * successful response is parsed only if its contents are needed: for the recorded history of
  * operations, or for a lease.
+ *
+ * Besides gets, puts (LOAD_SET) and lease requests, there are two transactions: LOAD_SWAP is a
+ * compare-and-swap, and LOAD_PAIR is a put and a get under a condition that always holds.
  */
 #include "engine/paxosctl/bench/load_client.h"
 
@@ -48,7 +51,7 @@ static void record(const struct load_client *c, const char *type, uint64_t revis
 		   uint64_t changed)
 {
 	struct out *out = c->load->config->history;
-	/* A get has a value only once it has succeeded. */
+	/* A get has a value only once it has succeeded, and so has a revision. */
 	bool has_value = c->op != LOAD_GET || revision != 0;
 	char key[LOAD_VALUE_BYTES];
 	struct json_write j;
@@ -184,6 +187,7 @@ static struct etcd_call call_of(const struct load_client *c, struct span key)
 		[GET] = { .type = KV_OP_RANGE, .range = { .keys.key = key } },
 	};
 	struct kv_compare compare = condition(c, key);
+	/* This is a swap, of TXN and PUT. The other operations adjust it below. */
 	struct kv_program p = {
 		.ops = ops, .op_count = 2, .compares = &compare, .compare_count = 1
 	};
@@ -222,7 +226,7 @@ void load_client_send(struct load_client *c)
 	message_write(&c->body, call.request);
 	buf_reset(&c->url);
 	buf_addf(&c->url, "%s%s", endpoints_url(c->load->cluster, c->server), call.path);
-	record(c, "invoke", 0, 0);
+	record(c, "invoke", /* revision */ 0, /* changed */ 0);
 }
 
 /* --- Responses */
@@ -266,7 +270,7 @@ static bool read_answer(struct load_client *c, struct span body)
 		mod_revision = reply->item_count == 0 ? 0 : reply->items[0].mod_revision;
 	}
 	if (c->op == LOAD_SWAP && !reply->results[0].succeeded) {
-		record(c, "fail", 0, 0);
+		record(c, "fail", /* revision */ 0, /* changed */ 0);
 		return true;
 	}
 	/* The next swap of this key expects this value. */
@@ -298,8 +302,11 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 		result->unknown++;
 	else
 		result->refused++;
-	record(c, is_unknown ? "info" : "fail", 0, 0);
-	/* The operation may still take effect, so its process ID must not be used again. */
+	record(c, is_unknown ? "info" : "fail", /* revision */ 0, /* changed */ 0);
+	/*
+	 * In the history, a process has one operation at a time. This one may still take effect, so
+	 * the client continues under a new process number that no other client has.
+	 */
 	if (is_unknown)
 		c->process += c->load->config->clients;
 	c->server = (c->server + 1) % endpoints_count(c->load->cluster);

@@ -359,6 +359,7 @@ static enum exit_code await_voter(const struct store_options *o, struct endpoint
 		struct member_list list = { .count = 0 };
 		enum exit_code code =
 			store_report_answer(member_list_read(&list, cluster, &err), &err);
+		/* Look the member up by its ID once that is known, and until then by who. */
 		const Api__Member *m = member_of_id(&list, id != 0 ? id : member_find(&list, who));
 		bool is_voter = m != NULL && !m->islearner;
 		bool is_removed = m == NULL && id != 0;
@@ -373,6 +374,7 @@ static enum exit_code await_voter(const struct store_options *o, struct endpoint
 		}
 		if (id != 0)
 			result = promote_id(cluster, id, &err);
+		/* At the timeout, either no member has matched, or the learner still lags. */
 		if (clock_now_ms() >= end_ms && id == 0)
 			return report_no_match(who);
 		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)

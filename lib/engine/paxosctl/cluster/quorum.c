@@ -79,10 +79,13 @@ static void read_problem(void *arg, const struct server_response *response)
 }
 
 /*
- * Probe a server with a linearizable request, which needs a leader and a quorum, and completes only
- * when the server has caught up. Then ask for its status. The member list needs no permission, so
- * it causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is
- * also asked for a key.
+ * The callbacks record each response in h. There are up to three requests:
+ *
+ * - A linearizable request for the member list, which needs a leader, a quorum and a server that
+ *   has caught up. It needs no permission, so it causes no refusal in the audit log.
+ * - A read of a key, if the server is etcd (h->needs_read), because etcd 3.4 lists its members even
+ *   without a quorum.
+ * - The server's status, which reports its own problems.
  */
 void quorum_probe(struct store_options options, const char *url, struct server_health *h)
 {

@@ -83,7 +83,10 @@ enum exit_code lease_map_match(struct lease_map *m, uint64_t from, uint64_t to, 
 	if (pair->to == 0) { /* no lease stands for it yet */
 		uint64_t from_s = 0, to_s;
 
-		/* In this order, a pause cannot make the destination's lease look too short. */
+		/*
+		 * Compare the seconds that are left, allowing PRECISION_S for rounding. Read the
+		 * destination first, so that a pause cannot make its lease look too short.
+		 */
 		code = side_lease_left(m->to, to, &to_s);
 		if (code == EXIT_YES)
 			code = read_source(m, pair, &from_s);

@@ -94,7 +94,8 @@ static enum exit_code read_counter(struct copy_side *side, struct span counter,
 }
 
 /*
- * Set p->is_sequence_ahead if key belongs to a sequence that has a higher value in the destination.
+ * Set p->is_sequence_ahead if key belongs to a sequence (a counter of `dcount next`) that has a
+ * higher value in the destination. p->judged_counter names the counter that was examined last.
  */
 static enum exit_code judge_sequence(struct pass *p, struct span key)
 {
@@ -163,9 +164,10 @@ static enum exit_code read_record(struct copy_side *side, struct span key, struc
 }
 
 /*
- * If key belongs to a request of `once`, compare the request's records in both stores. Set
- * *is_ahead to whether the destination has progressed further, so that its key must be kept. For
- * other keys, leave *is_ahead unchanged.
+ * If key belongs to a request of `once` (its record, its output or one of its steps), compare the
+ * request's records in the source (from) and the destination (to). Set *is_ahead to whether the
+ * destination has progressed further, so that its key must be kept. For other keys, leave *is_ahead
+ * unchanged.
  */
 static enum exit_code judge_result(struct pass_context *c, struct span key, bool *is_ahead)
 {
@@ -190,9 +192,9 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	/* Only the key of a step continues after the request's name. */
 	is_step = name.data + name.len < key.data + key.len;
 	/*
-	 * If the source's run is unfinished, later attempts in the destination may have done more
-	 * steps, which are kept. If those attempts continue the same run (they have its ID), their
-	 * record and variables are kept too.
+	 * If the source's run is unfinished, the destination is also ahead if it has made more
+	 * attempts. That applies to every step. It applies to the request's other keys only if both
+	 * records describe the same run (they have the same ID).
 	 */
 	if (from.state != REQUEST_DONE && (is_step || strcmp(from.id, to.id) == 0))
 		*is_ahead = *is_ahead || to.attempt > from.attempt;
@@ -258,6 +260,10 @@ static enum exit_code report_unverified(struct pass *p, struct span key, uint64_
 static enum exit_code resolve(struct pass *p, struct span key, const struct kv_item *from,
 			      const struct kv_item *to)
 {
+	/*
+	 * With --overwrite, first find out whether the destination's key is further ahead: as a
+	 * sequence of `dcount`, or else as a result of `once`.
+	 */
 	enum exit_code code = p->context->may_overwrite ? judge_sequence(p, key) : EXIT_YES;
 	bool is_ahead = p->is_sequence_ahead;
 
@@ -306,7 +312,8 @@ static enum exit_code visit_source(struct pass *p, const struct kv_item *from,
 	if (kind != LAYOUT_DATA)
 		return EXIT_YES; /* only data is copied */
 	/*
-	 * The write pass adds and the verify pass subtracts, which reveals keys deleted in between.
+	 * Keep a balance of keys per lease: the write pass adds 1, and the verify pass subtracts 1.
+	 * A remainder reveals keys that were deleted between the passes.
 	 */
 	if (p->kind != PASS_CHECK)
 		lease_map_count(&p->context->leases, from->lease, p->kind == PASS_WRITE ? 1 : -1);

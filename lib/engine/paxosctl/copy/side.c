@@ -101,10 +101,16 @@ void side_scan_release(struct side_scan *scan)
 	buf_release(&scan->from);
 }
 
-/* Copy a page that is not empty, and derive the start and the limit of the next one from it. */
+/*
+ * Copy the scan->count items of a page, which is not empty, from reply into the scan. Then choose
+ * the next page's number of items (scan->limit) and first key (scan->from).
+ */
 static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 {
-	/* Some stores count all remaining keys for each page, and so need larger pages. */
+	/*
+	 * A count far beyond the page shows that the store counts all remaining keys for each page.
+	 * Such a store needs larger pages, of up to ITEMS_MAX_COUNTED.
+	 */
 	bool counts_all_keys = reply->results[0].count > scan->count + 1;
 	uint64_t bytes = 0, fitting_count;
 

@@ -37,7 +37,10 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 
 	if (to_revision == 0)
 		return EXIT_YES; /* the destination does not exist yet */
-	/* In one store, to_revision would lie between an earlier and a later reading. */
+	/*
+	 * The source's revision was read before to_revision, and is read again now. If both are the
+	 * same store, to_revision must lie between these two readings.
+	 */
 	if (to_revision < c->start.revision)
 		return EXIT_YES;
 	code = side_measure(&c->from, &later);

@@ -193,8 +193,8 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 		if (*code != EXIT_YES || result != STORE_DONE)
 			break;
 		/*
-		 * The wait ended without a change, and not for a retry: either --idle has expired,
-		 * or the reader of the output has gone, which also interrupts the wait.
+		 * If no change has arrived, and no retry had shortened the wait, then either --idle
+		 * has expired or the reader of the output has gone, which interrupts the wait.
 		 */
 		if (events.count == 0 && wait_ms == idle_left_ms)
 			*code = out_has_no_reader(w->config->out) ? EXIT_IO : EXIT_DEADLINE;
@@ -215,26 +215,28 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
  */
 static enum exit_code watch(struct watch_context *w)
 {
-	bool starts_now = w->config->starts_now, has_begun = false;
+	bool starts_now = w->config->starts_now; /* --now */
+	bool has_read_keys = false;
 	enum exit_code code = EXIT_YES;
 	enum store_result result;
 	struct err err;
 
 	for (;;) {
 		/*
-		 * Let a closed output pipe interrupt only the wait for changes, and not the
-		 * reading of keys.
+		 * store_wake_on sets the descriptor that interrupts the store's requests. A closed
+		 * output pipe should interrupt the wait for changes, but not the reading of keys,
+		 * so set none (-1) until those have been read.
 		 */
 		store_wake_on(w->store, -1);
 		result = starts_now ? resynchronize(w, &code, &err) : STORE_DONE;
-		has_begun = has_begun || result == STORE_DONE;
+		has_read_keys = has_read_keys || result == STORE_DONE;
 		if (w->config->needs_reader)
 			store_wake_on(w->store, out_pipe(w->config->out));
 		if (result == STORE_DONE && code == EXIT_YES && w->changes_left > 0)
 			result = follow_changes(w, &code, &err);
 		if (result == STORE_DONE)
 			break; /* the watch has ended, for the reason in code */
-		if (!starts_now || !has_begun)
+		if (!starts_now || !has_read_keys)
 			break; /* only --now resumes, and only if the keys have been read once */
 		if (result != STORE_REFUSED && result != STORE_UNAVAILABLE)
 			break; /* resynchronizing would not help */

@@ -91,7 +91,7 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 	struct store_watch *w = NULL;
 	struct store_events events = { .count = 0 };
 	uint64_t now_ms = clock_now_ms(), left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
-	/* A watch that can stall unnoticed is trusted only for a limited time. */
+	/* If the watch can stall unnoticed, wait only briefly, and then read the key again. */
 	bool reads_again = store_watch_can_stall(s) && left_ms > STORE_WATCH_CHECK_MS;
 	struct err err;
 	enum store_result result = store_watch_open(s, wanted, &w, &err);
@@ -106,8 +106,9 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 		return EXIT_RETRY;
 	}
 	code = store_report_answer(result, &err);
+	/* The watch was refused at opening. EXIT_NO would wrongly mean "no decision". */
 	if (result == STORE_REFUSED)
-		code = EXIT_UNAVAILABLE; /* status 1 would mean that there is no decision */
+		code = EXIT_UNAVAILABLE;
 	if (code == EXIT_YES && events.count == 0)
 		code = reads_again ? EXIT_RETRY : EXIT_DEADLINE;
 	else if (code == EXIT_YES)

@@ -110,6 +110,8 @@ static void on_record(void *arg, const struct wal_record *record)
  * Read the log, whose damaged records on_record reports, and then report what is missing from it.
  * Return an error only if the log cannot be read. A "forgetful" log has lost data that the member
  * needs in order to know what it has promised.
+ *
+ * Each report names the file, what is affected, a count or index, and the fault.
  */
 static int verify_log(struct damage_search *search, const char *dir,
 		      const struct data_directory *directory, struct err *err)
@@ -138,12 +140,15 @@ static int verify_log(struct damage_search *search, const char *dir,
 	if (report.repaired_copies > 0)
 		search->report(search->arg, "log", "copies", report.repaired_copies,
 			       "damaged, the other copy is whole");
-	/* The log no longer has the entries up to this index, so a snapshot must cover them. */
+	/*
+	 * The log has no entries up to the end of its deleted segments (gone_index), or up to its
+	 * last snapshot record (base_index). A snapshot must cover those entries.
+	 */
 	trimmed_index =
 		report.gone_index > report.base_index ? report.gone_index : report.base_index;
 	if (report.lost_records > 0)
 		search->report(search->arg, "log", "records", report.lost_records, "lost");
-	else if (report.is_new && report.is_forgetful)
+	else if (report.is_new && report.is_forgetful) /* it once had files, but has none */
 		search->report(search->arg, "log", "files", 0, "missing");
 	else if (trimmed_index > search->snapshot_index)
 		search->report(search->arg, "log", "entries", trimmed_index,
