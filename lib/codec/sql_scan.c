@@ -5,6 +5,10 @@
  * The directives divide the script into sections, and codec/sql_text splits each section into
  * statements. A directive applies to the last statement before it. Scanning takes time linear in
  * the size of the script.
+ *
+ * The script is either inline text or a file, which some inline text may precede. A file is taken
+ * "verbatim", without directives or references. scan->at is the offset up to which it has been
+ * read.
  */
 #include "codec/sql_scan.h"
 
@@ -118,7 +122,10 @@ static int read_directive(struct sql_scan *scan, struct sql_statement *statement
 			       err);
 	if (!is_first_on_line(scan->work, scan->end))
 		return fail_at(scan, line.data, "\\expect must be alone on its line", err);
-	/* The directive is at the start of the script, or directly follows another one. */
+	/*
+	 * Without a statement, the directive is either the first thing in the script (scan->at is
+	 * 0), or directly follows another directive.
+	 */
 	if (statement == NULL)
 		return fail_at(scan, line.data,
 			       scan->at == 0 ? "\\expect must follow the statement that it checks"
@@ -204,16 +211,16 @@ static int next_statement(struct sql_scan *scan, struct sql_statement *statement
 	int r;
 
 	while (is_in_file(scan) && scan->kind == SQL_TEXT_POSTGRES && skip_restrict(scan))
-		continue;
+		continue; /* skip the \restrict lines that pg_dump writes */
 	if (scan->at == scan->work.len)
 		return 0;
-	/* scan->end is the end of the current section: the next directive, or else the limit. */
+	/* Once a section is used up, find the end of the next one: a directive, or else `limit`. */
 	if (scan->end <= scan->at)
 		scan->end = find_directive(scan);
 	section = span_of(scan->work.data + scan->at, scan->end - scan->at);
 	if (!sql_text_next_statement(&section, scan->kind, &text)) {
 		if (scan->end == limit)
-			return 0;
+			return 0; /* neither a statement nor a directive is left */
 		return read_directive(scan, NULL, err); /* fails, since it has no statement */
 	}
 	r = read_statement(scan, text, statement_out, err);
@@ -272,7 +279,10 @@ int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, st
 			return r;
 		advance(scan, scan->work.data + scan->inline_size);
 	}
-	/* At the start of the main text, skip a byte order mark. is_verbatim means a file. */
+	/*
+	 * At the start of the main text, skip a byte order mark. In a file, also look for an
+	 * enclosing BEGIN and COMMIT, which sets scan->begin and scan->commit.
+	 */
 	if (scan->at == scan->inline_size) {
 		scan->at = scan->work.len - utf8_skip_bom(span_from(scan->work, scan->at)).len;
 		if (scan->is_verbatim)
@@ -316,6 +326,10 @@ bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_state
 			reference->name = token.text;
 			return true;
 		}
+		/*
+		 * Remember a colon that can start a reference, and whether this token keeps a
+		 * directly following colon from doing so.
+		 */
 		colon = is_symbol(&token, ':') && token.text.data != sql_colon_at ? token.text.data
 										  : NULL;
 		sql_colon_at = makes_colon_sql(&token) ? end_of(token.text) : NULL;

@@ -174,9 +174,12 @@ static size_t skip_raw_token(struct span s, size_t at, enum sql_text_kind kind)
 	case '"':
 		return skip_quoted(s, at + 1, '"', kind == SQL_TEXT_MARIADB);
 	case '`': /* quotes an identifier, except in PostgreSQL */
-		return is_postgres(kind) ? at + 1 : skip_quoted(s, at + 1, '`', false);
+		return is_postgres(kind) ? at + 1
+					 : skip_quoted(s, at + 1, '`', /* has_escapes */ false);
 	case '[': /* quotes an identifier only in SQLite */
-		return at + 1 + (kind == SQL_TEXT_SQLITE ? span_find(span_from(s, at), ']') : 0);
+		if (kind != SQL_TEXT_SQLITE)
+			return at + 1;
+		return at + 1 + span_find(span_from(s, at), ']');
 	case '$': /* may start a dollar-quoted string in PostgreSQL */
 		return is_postgres(kind) ? skip_dollars(s, at) : at + 1;
 	case '/': /* a comment that reaches this function is not closed */
@@ -384,8 +387,9 @@ static size_t skip_control_statement(struct span s, size_t start)
 		else if (sql_text_is_keyword(token, keyword) && starts_statement)
 			depth++; /* a nested statement of the same kind */
 		/*
-		 * No statement starts inside a CASE expression. The DO of a loop precedes a
-		 * statement, but a DO that itself starts a statement precedes an expression.
+		 * Decide whether the next token starts a statement. None starts inside a CASE
+		 * expression. DO is ambiguous: in WHILE ... DO it precedes a statement, but a DO
+		 * that itself starts a statement precedes an expression.
 		 */
 		starts_statement = case_expressions == 0 && precedes_statement(token) &&
 				   !(starts_statement && sql_text_is_keyword(token, "do"));

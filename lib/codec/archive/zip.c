@@ -46,9 +46,15 @@ enum {
 	END64_ENTRY_COUNT_AT = 32,
 	END64_DIRECTORY_SIZE_AT = 40,
 	END64_DIRECTORY_OFFSET_AT = 48,
+	ENTRY_FLAGS_AT = 8,
+	ENTRY_METHOD_AT = 10,
+	ENTRY_CRC_AT = 16,
+	ENTRY_COMPRESSED_AT = 20,
+	ENTRY_SIZE_AT = 24,
 	ENTRY_NAME_SIZE_AT = 28,
 	ENTRY_EXTRA_SIZE_AT = 30,
 	ENTRY_COMMENT_SIZE_AT = 32,
+	ENTRY_OFFSET_AT = 42,
 	LOCAL_METHOD_AT = 8,
 	LOCAL_CRC_AT = 14,
 	LOCAL_NAME_SIZE_AT = 26,
@@ -200,6 +206,9 @@ static void read_extra(struct span extra, struct entry *e)
 		struct span field = span_from(extra, EXTRA_HEAD_BYTES);
 
 		field.len = field.len < size ? field.len : size;
+		/*
+		 * If this is the zip64 field, take 8 bytes from it for each value that did not fit.
+		 */
 		for (size_t i = 0; little_endian_read(extra.data, 2) == EXTRA_ZIP64 && i < 3; i++) {
 			if (*numbers[i] != UINT32_MAX || field.len < 8)
 				continue;
@@ -231,12 +240,13 @@ static int read_entry(struct byte_reader *directory, struct entry *e, struct err
 	if (bytes.len < entry_size)
 		return fail(directory, err, "the central directory is truncated");
 	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name_size),
-			     .flags = (unsigned)little_endian_read(bytes.data + 8, 2),
-			     .method = (unsigned)little_endian_read(bytes.data + 10, 2),
-			     .crc = (uint32_t)little_endian_read(bytes.data + 16, 4),
-			     .compressed = little_endian_read(bytes.data + 20, 4),
-			     .size = little_endian_read(bytes.data + 24, 4),
-			     .offset = little_endian_read(bytes.data + 42, 4) };
+			     .flags = (unsigned)little_endian_read(bytes.data + ENTRY_FLAGS_AT, 2),
+			     .method =
+				     (unsigned)little_endian_read(bytes.data + ENTRY_METHOD_AT, 2),
+			     .crc = (uint32_t)little_endian_read(bytes.data + ENTRY_CRC_AT, 4),
+			     .compressed = little_endian_read(bytes.data + ENTRY_COMPRESSED_AT, 4),
+			     .size = little_endian_read(bytes.data + ENTRY_SIZE_AT, 4),
+			     .offset = little_endian_read(bytes.data + ENTRY_OFFSET_AT, 4) };
 	read_extra(span_of(bytes.data + ENTRY_BYTES + name_size, extra_size), e);
 	byte_reader_skip(directory, entry_size);
 	return 0;
@@ -403,7 +413,10 @@ int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *tr
 		return r;
 	if (z.damaged + z.untestable > 0) {
 		r = z.damaged > 0 ? -EBADMSG : -ENOTSUP;
-		/* err describes the first failed entry. If more have failed, add their number. */
+		/*
+		 * Damaged entries take precedence over untestable ones. err describes the first of
+		 * that kind. If there are others, add their total number.
+		 */
 		others = (z.damaged > 0 ? z.damaged : z.untestable) - 1;
 		if (others == 0)
 			return r;

@@ -108,6 +108,11 @@ static uint64_t write_node(struct bolt_writer *w, size_t level, struct buf *out)
 	if (out == NULL)
 		return id; /* the first pass only counts pages */
 	at = add_pages(out, id, level == 0 ? BOLT_PAGE_LEAF : BOLT_PAGE_BRANCH, node->count, pages);
+	/*
+	 * Copy the keys and values, which follow the array. Then write the elements: flags,
+	 * position, key size and value size for a leaf, and position, key size and child page for a
+	 * branch.
+	 */
 	if (node->count > 0)
 		memcpy(at + position, node->data.data, node->bytes - position);
 	for (size_t i = 0; i < node->count; i++) {

@@ -254,10 +254,10 @@ static void add_stretch(struct checksum_run *run, struct span bytes)
 		run->low ^= xor_all(bytes);
 		break;
 	case CHECKSUM_LRC: /* the plain sum of the bytes */
-		run->low += sum_all(bytes, run->position, 1);
+		run->low += sum_all(bytes, run->position, /* weight of even bytes */ 1);
 		break;
 	case CHECKSUM_INTERNET: /* the sum of big-endian 16-bit words, with carries added back */
-		run->low += sum_all(bytes, run->position, 256);
+		run->low += sum_all(bytes, run->position, /* weight of even bytes */ 256);
 		while (run->low > 0xffff)
 			run->low = (run->low & 0xffff) + (run->low >> 16);
 		break;

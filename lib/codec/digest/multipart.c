@@ -120,7 +120,10 @@ size_t multipart_guess(uint64_t size, uint64_t count, uint64_t sizes[static MULT
 		add_if_plausible(&g, common_sizes[i]);
 	if (size > INT64_MAX)
 		return g.used; /* the size is unknown, or too large for a file */
-	/* multipart_count divides, rounding up. No smaller part size gives so few parts. */
+	/*
+	 * multipart_count(a, b) is a / b, rounded up. So this is the smallest part size with which
+	 * `count` parts hold the object.
+	 */
 	smallest = multipart_count(size, count);
 	/* Try the next whole numbers of MiB from there. */
 	for (uint64_t i = 0; i < MULTIPART_GUESSES_MAX / 2; i++)

@@ -204,8 +204,10 @@ void blake3_end(struct blake3 *b, uint8_t result[static BLAKE3_BYTES])
 	/* Add the leading chunks to the tree: hashed all at once with SIMD, or else one by one. */
 	if (leading_chunks >= SIMD_INPUTS_MIN)
 		hash_all(b->kernel,
-			 (struct blake3_texts){ b->buffer, BLAKE3_CHUNK_BYTES,
-						/* are_chunks */ true, b->tree.chunks },
+			 (struct blake3_texts){ .texts = b->buffer,
+						.stride = BLAKE3_CHUNK_BYTES,
+						.are_chunks = true,
+						.counter = b->tree.chunks },
 			 leading_chunks, values);
 	for (size_t i = 0; i < leading_chunks; i++)
 		push(&b->tree,
@@ -213,8 +215,8 @@ void blake3_end(struct blake3 *b, uint8_t result[static BLAKE3_BYTES])
 			     ? values[i]
 			     : hash_chunk(span_of(b->buffer + i * BLAKE3_CHUNK_BYTES,
 						  BLAKE3_CHUNK_BYTES),
-					  b->tree.chunks, 0),
-		     1);
+					  b->tree.chunks, /* root */ 0),
+		     /* chunks */ 1);
 	/*
 	 * Join the last chunk with the stacked subtrees, from right to left. The final step, which
 	 * leaves the stack empty, yields the root.

@@ -22,7 +22,8 @@
 #define CERTUTIL_END "CertUtil: -hashfile command completed successfully."
 
 enum {
-	FIRST_GROUPS_MIN = 4 /* gpg starts a new line if fewer fit; an SFV line has one */
+	FIRST_GROUPS_MIN = 4, /* gpg starts a new line if fewer fit; an SFV line has one */
+	DIGEST_CHARS_MIN = 8 /* a shorter word is not taken for a digest */
 };
 
 void manifest_join_init(struct manifest_join *j, manifest_join_fn *fn, void *context)
@@ -77,7 +78,8 @@ static bool start_entry(struct manifest_join *j, struct span line, uint64_t numb
 	 * A line that starts with a digest, perhaps after the backslash that marks escapes, is an
 	 * ordinary entry. The colon and the groups are then part of its file name.
 	 */
-	if (colon != NULL && groups.len > 0 && span_word(&rest, &first) && first.len >= 8) {
+	if (colon != NULL && groups.len > 0 && span_word(&rest, &first) &&
+	    first.len >= DIGEST_CHARS_MIN) {
 		size_t digest_at = first.data[0] == '\\' ? 1 : 0;
 
 		if (manifest_digest_parse(span_from(first, digest_at), &entry))
@@ -107,6 +109,7 @@ static void format_entry(const struct manifest_join *j, struct buf *record)
 		buf_add(record, name);
 		return;
 	}
+	/* For CertUtil, write "TAG (NAME) = HEX". */
 	name = span_from(name, tag.len + strlen(CERTUTIL_INFIX));
 	/* The versions of CertUtil that put spaces between the bytes write "of file NAME". */
 	if (j->group_count > 1 && span_starts(name, SPAN_LITERAL("file ")))

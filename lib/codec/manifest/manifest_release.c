@@ -85,7 +85,7 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 		if (r->has_entry || r->is_hashdeep || r->is_sfv)
 			return false; /* the manifest has another format */
 		if (!starts_release(line))
-			return false;
+			return false; /* not one of the standard fields */
 	}
 	if (r->has_entry && !r->is_release)
 		return false; /* the fields were only a preamble of another format */
@@ -101,7 +101,8 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 		return true;
 	}
 	if (!is_continuation(line))
-		return false;
+		return false; /* neither a field nor a part of one */
+	/* The line continues the field r->field. */
 	id = alg_of_field(span_str(r->field)); /* DIGEST_COUNT if it names no known algorithm */
 	/* "apt-ftparchive release . >Release" lists its own incomplete output. */
 	if (r->is_release && span_ends(line, SPAN_LITERAL(" Release")))
@@ -110,8 +111,9 @@ bool manifest_release_skip(struct manifest_reader *r, struct span line)
 	if (id != DIGEST_COUNT)
 		return r->algs_only != 0 && (r->algs_only >> id & 1) == 0;
 	/*
-	 * In any other field, skip the line, unless it looks like an entry with a real digest and
-	 * the user has requested no particular algorithm.
+	 * Any other field is metadata, unless it lists files with an unknown algorithm. Assume that
+	 * only if the line parses as an entry, its digest is at least as long as MD5, and the user
+	 * has requested no particular algorithm.
 	 */
 	if (r->algs_only != 0 || !parse_entry(line, &entry) ||
 	    entry.digest_size < digest_alg(DIGEST_MD5)->size)

@@ -102,9 +102,11 @@ static void add_tagged(struct out *out, const struct manifest_line *l, bool is_e
 	add_digits(out, l);
 }
 
+/* Write the line in the given style. A leading backslash announces an escaped name. */
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
 			 const struct manifest_line *l)
 {
+	/* The first five styles below, up to "NAME HEX", use backslash escapes in names. */
 	const bool style_has_escapes = style <= MANIFEST_NAME_FIRST;
 	/* is_zero selects NUL-terminated records, whose names need no escapes. */
 	bool is_escaped = !is_zero && style_has_escapes && needs_escape(l->name, style);

@@ -205,7 +205,7 @@ int call_read_start(struct span payload, struct call_start *out)
 		wire_fail(&w); /* a lookup needs a key */
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
-	/* If bytes remain, they are the optional input hash, which is never sent as 0. */
+	/* wire_done fails if bytes remain. They are the optional input hash, which is never 0. */
 	if (wire_error(&w) == 0 && wire_done(&w) < 0) {
 		out->input_hash = wire_u64(&w);
 		if (out->input_hash == 0)

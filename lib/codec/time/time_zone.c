@@ -165,6 +165,7 @@ static bool parse_rule(struct span rest, struct rule *r)
 	return parse_change(&rest, &r->start) && parse_change(&rest, &r->end) && rest.len == 0;
 }
 
+/* Return the day on which a change to or from daylight saving time falls in this year. */
 static int64_t change_day(const struct change *c, int64_t year)
 {
 	int64_t day;
@@ -197,7 +198,7 @@ static struct time_zone_period rule_period(const struct rule *r, int64_t time_s)
 	 * A change can lie up to a week outside its year, so visit the start and the end of
 	 * daylight saving time in each of the five years around time_s.
 	 */
-	for (int i = 0; i < 10; i++) {
+	for (int i = 0; i < 10; i++) { /* i / 2 counts the years, from year - 2 to year + 2 */
 		bool is_start = i % 2 == 0;
 		const struct change *c = is_start ? &r->start : &r->end;
 		/*
