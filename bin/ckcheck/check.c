@@ -153,7 +153,10 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	struct failure_sample bad = { .count = 0 };
 	size_t lost_blocks = 0, newer_count = 0;
 
-	/* Find the directory of the set's files, and check them. */
+	/*
+	 * Find the directory of the set's files: guess it with -r, and otherwise take it from -C or
+	 * the set's path. Then check the files.
+	 */
 	if (code == EXIT_YES && config->is_recursive)
 		raid_set_locate(&raid, path);
 	else if (code == EXIT_YES)
@@ -306,7 +309,7 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 {
 	const struct check_config *options = arg;
 	const struct verify_config *config = &options->verify;
-	struct verify_config confined = *config;
+	struct verify_config found_config = *config; /* for the manifests that -r finds */
 	struct discovered found;
 	enum exit_code code;
 
@@ -335,10 +338,10 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	code = discover(&found, config, operands);
 	operands.items = found.paths;
 	operands.count = found.count;
-	confined.roots = found.roots;
-	confined.coverage = &found.coverage;
+	found_config.roots = found.roots; /* each may list only files below its root */
+	found_config.coverage = &found.coverage;
 	if (found.count > 0)
-		code = exit_worse(code, verify_all(&confined, operands, out, check_set));
+		code = exit_worse(code, verify_all(&found_config, operands, out, check_set));
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (found.count > 0 && !config->is_status && out->error == 0)
 		coverage_log(&found.coverage, found.count, config->is_quiet != 0);

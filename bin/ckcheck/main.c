@@ -94,7 +94,8 @@ static bool refuse_file_as_verb(const char *word)
 		return false;
 	log_open(tool.name);
 	/*
-	 * Suggest a verb for a directory, for a data file, or by default for a manifest or a set.
+	 * Choose the advice for a directory, or for a data file (which includes special and empty
+	 * files). A manifest or a recovery set keeps the default.
 	 */
 	if (S_ISDIR(st.st_mode))
 		advice = "to print the checksums of its files: ckcheck sum -r";

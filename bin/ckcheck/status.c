@@ -107,8 +107,8 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 		return EXIT_USAGE;
 	}
 	/*
-	 * Open the tree, so that files that no update has examined are counted with their current
-	 * sizes. If that fails, they count as empty.
+	 * Allow access to relative and absolute names, so that files that no update has examined
+	 * are counted with their current sizes. If that fails, they count as empty.
 	 */
 	subtree_init(&a->lines.tree, SUBTREE_TRUSTED_LINKS);
 	(void)subtree_add(&a->lines.tree, ".", &subtree_anywhere);

@@ -176,6 +176,7 @@ static void walk_directories(struct tree_audit *a, struct opt_operands directori
 				      .is_exhaustive = true,
 				      .follows_links = a->config->follows_links != 0 };
 
+	/* The loop runs once even if there are no directories. */
 	for (size_t i = 0; i == 0 || i < directories.count; i++) {
 		const char *directory = directories.count == 0 ? "." : directories.items[i];
 
@@ -257,7 +258,10 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 		return EXIT_NO_INPUT;
 	subtree_init(&tree, SUBTREE_NO_LINKS);
 	(void)subtree_add(&tree, ".", via); /* opening a file reports the error */
-	/* With -C, an operand must not be a link, which could lead from a copy to its original. */
+	/*
+	 * With -C, do not add the operands as roots: one could be a link that leads from a copy to
+	 * its original.
+	 */
 	for (size_t i = 0; i < directories.count && confined.directory == NULL; i++)
 		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
 	chdir_leave(&visit);
@@ -269,7 +273,8 @@ enum exit_code audit_tree(const struct verify_config *config, struct opt_operand
 	label = download_label(operands.items[0]);
 	a.code = verify_with_listener(a.config, manifest, out, &listener);
 	/*
-	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
+	 * Search for new and moved files, unless the manifest could not be read or was refused.
+	 * Every file would then be reported as new.
 	 */
 	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT && a.code != EXIT_DENIED) {
 		if (chdir_enter(&visit, a.config->directory, via)) {

@@ -188,6 +188,7 @@ static bool are_algorithms_compatible(uint32_t old, uint32_t new)
 /* Give each file its verdict. Return false, after logging, if the algorithms prevent that. */
 static bool judge_files(struct diff *d, struct opt_operands manifests)
 {
+	/* All algorithms that each manifest may use. */
 	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW];
 
 	for (size_t i = 0; i < d->count; i++) {

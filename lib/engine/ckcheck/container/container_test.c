@@ -116,7 +116,7 @@ static enum verdict test_input(struct test_job *job, struct worker *w, struct te
 	uint64_t trailing = 0;
 	int r;
 
-	if (w->inflater == NULL) {
+	if (w->inflater == NULL) { /* this is the worker's first file */
 		w->inflater = inflater_new();
 		byte_reader_open(&w->reader, &source, CONTAINER_ROOM_BYTES);
 	}
@@ -172,6 +172,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
 	}
 	verdict = test_input(job, w, &input);
+	/* The verdict on a regular file is void if the file has changed meanwhile. */
 	if (input.size != UINT64_MAX && verdict != SKIPPED && fstat(fd, &after) == 0 &&
 	    hash_source_has_changed(&before, &after, input.size)) {
 		(void)err_set(&job->err, -EAGAIN, "changed while it was being read");
@@ -305,7 +306,7 @@ static void log_summary(const struct test *t)
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
 	uint64_t files = 0;
 
-	for (unsigned v = 0; v < SKIPPED; v++) {
+	for (unsigned v = 0; v < SKIPPED; v++) { /* all verdicts but SKIPPED, which is the last */
 		files += t->counts[v];
 		if (t->counts[v] > 0)
 			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",

@@ -164,8 +164,10 @@ int backup_limit_access(const struct file_replace *file, const struct stat *old,
 		r = r < 0 ? err_set_errno(err, r) : 0;
 		copy_permissions(fd, file->fd, &st, is_beside_manifest ? 0666 : PRIVATE_MODE);
 	} else if (would_reveal_names(old, &st)) {
+		/* The owner of the old file is a third user, and the manifest is not public. */
 		r = err_set(err, -EACCES, "it belongs to another user than the manifest");
 	} else {
+		/* Inherit from the old file, and then remove what the manifest does not grant. */
 		r = permissions_inherit(file->fd, file->dir_fd, file->name, old,
 					/* allow_acl */ true, err);
 		limit_to_manifest(file, fd, st);

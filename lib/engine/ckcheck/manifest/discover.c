@@ -372,7 +372,10 @@ static void add_recognized(struct search *s, const char *path,
 	int r = subtree_stat_regular(s->tree, path, &st);
 
 	s->matches++;
-	/* What -L finds outside the operand is confined to its own directory. */
+	/*
+	 * The listed files must lie below `root`. That is the operand, unless -L has led outside
+	 * it; then it is the directory of the manifest or set itself.
+	 */
 	if (s->config->follows_links && realpath(directory, real_directory) != NULL &&
 	    subtree_root_depth(&s->operand, real_directory) < 0)
 		root = real_directory;
@@ -513,6 +516,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 		log_error_cause(&err, "%s", path);
 		return EXIT_DENIED;
 	}
+	/* Start the search of a directory. root_size is its length without trailing slashes. */
 	s->root_size = strlen(path);
 	while (s->root_size > 1 && path[s->root_size - 1] == '/')
 		s->root_size--;

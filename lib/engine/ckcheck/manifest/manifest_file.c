@@ -307,8 +307,8 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 	struct manifest_join join;
 	struct line line;
 	bool is_first_block = true;
-	int64_t n = 1;
-	int r = 0;
+	int64_t n = 1; /* of the latest read: a size, 0 at the end, or a negative errno */
+	int r = 0; /* of delivering the records, or READ_CONVERTED */
 
 	manifest_join_init(&join, handler->record, handler->context);
 	line_open(&line, *handler->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
@@ -339,6 +339,7 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 		is_first_block = false;
 		line_fed(&line, (size_t)n);
 		r = deliver_records(&line, handler, &join, /* is_end */ n == 0, err);
+		/* Tell the handler if the next read must wait for input, as from a pipe. */
 		if (n > 0 && r == 0 && handler->pause != NULL && would_block(fd))
 			handler->pause(handler->context);
 	}

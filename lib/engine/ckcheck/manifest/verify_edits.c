@@ -5,6 +5,8 @@
  * A mismatching file with a newer mtime was either edited, or is corrupt in a copy that reset all
  * mtimes. Only when there is such a file are the matching files examined again, to see whether
  * their mtimes were reset too.
+ *
+ * What a file contributes to that evidence is a set of flags, called its "marks".
  */
 #include "engine/ckcheck/manifest/verify_edits.h"
 

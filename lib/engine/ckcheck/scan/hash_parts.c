@@ -99,6 +99,7 @@ static void submit_part(struct parallel_read *r, unsigned id, const struct part 
 	while (number - r->added[id] >= AHEAD && r->result == 0)
 		pthread_cond_wait(&r->moved, &r->lock);
 	r->prepared[id][number % AHEAD] = *part;
+	/* added[id] is the number of the next part that is due. Add parts while it is queued. */
 	while (r->result == 0 &&
 	       (next = &r->prepared[id][r->added[id] % AHEAD])->digest.bytes.len > 0) {
 		if (id == CHECKSUM)

@@ -78,7 +78,7 @@ static bool ends_component(struct span name, size_t end)
 bool path_aliases_require_beneath(struct path_aliases_cache *cache, struct span name,
 				  const char *directory)
 {
-	size_t end = anchor_length(name);
+	size_t end = anchor_length(name); /* just past the last "..", or else the leading "/" */
 	char real[PATH_MAX];
 
 	if (end == 0)

@@ -237,9 +237,11 @@ void subtree_restrict_writes(const struct subtree *subtree, const char *const *o
 		struct safe_path target = { .dir_fd = -1 };
 
 		/*
-		 * An own file that is a directory needs only itself. Any other may be a link, and
-		 * needs both the directory of its name, where ckcheck keeps more files, and the
-		 * directory of its target, which is replaced there.
+		 * Fill the two slots of this file. A directory needs only itself. Any other file
+		 * may be a link, and needs:
+		 *
+		 * - the directory of its name, where ckcheck keeps more files;
+		 * - the directory of its target, which is replaced there.
 		 */
 		own[2 * i] = subtree_open(&subtree_own, own_files[i], O_PATH | O_DIRECTORY);
 		if (own[2 * i] < 0 && safe_path_resolve(&target, own_files[i], NULL) == 0)
@@ -282,7 +284,7 @@ static int open_through_inner_links(const struct subtree *subtree, const char *n
 	int fd = realpath(path != NULL ? path : name, real) == NULL ? -errno : 0;
 
 	mem_free(path);
-	if (fd == 0) {
+	if (fd == 0) { /* realpath has succeeded */
 		path = path_join(span_str(real), span_str(keeps_last ? path_name(name) : "."));
 		fd = open_without_links(subtree, keeps_last ? path : real, flags);
 		mem_free(path);

@@ -126,6 +126,7 @@ static const char *skip_reason(struct walker *w, const char *path, const struct 
 	const struct {
 		uint64_t device, inode;
 	} key = { st->st_dev, st->st_ino };
+	/* w->root is the canonical path at which the walk has started, if that is known. */
 	size_t root_len = w->root == NULL ? 0 : strlen(w->root);
 	char real[PATH_MAX];
 	struct stat link;
@@ -278,16 +279,17 @@ static bool visit(struct walker *w, const char *name)
 		 * call, which may fail or block on a mount point.
 		 */
 	} else if (w->config->needs_names_only && type_of(name) == DT_REG) {
+		/* The listing shows a regular file, and the caller needs no stat call. */
 		continues = w->config->fn(w->config->context, path, NULL);
 	} else if ((r = examine(w, path, &st)) < 0) {
-		report_unexamined(w, path, &st, r);
+		report_unexamined(w, path, &st, r); /* the stat call has failed */
 	} else if (S_ISDIR(st.st_mode) && is_excluded(w, path, &st)) {
 		/* Skip an excluded directory silently. */
 	} else if (S_ISDIR(st.st_mode) && !w->config->is_exhaustive && holds_old_versions(name)) {
 		report_skipped(w, path, "old versions from fetch --repair");
 	} else if (S_ISDIR(st.st_mode) && follows_links &&
 		   (why = skip_reason(w, path, &st)) != NULL) {
-		report_skipped(w, path, why);
+		report_skipped(w, path, why); /* a link has led to a duplicate or a cycle */
 	} else if (S_ISDIR(st.st_mode)) {
 		push_directory(w, path, &st); /* takes ownership of path */
 		return true;

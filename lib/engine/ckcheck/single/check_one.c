@@ -39,7 +39,7 @@ static const struct {
 /* Log both digests. The actual one has the most likely algorithm, and the user's encoding. */
 static void log_mismatch(const struct check_one *c, const struct hash_job *job)
 {
-	const struct manifest_entry *e = c->expected.lines;
+	const struct manifest_entry *e = c->expected.lines; /* alternatives of one algorithm */
 	const enum digest_id id = (enum digest_id)__builtin_ctz(e->algs);
 	struct manifest_line line = { .tag = digest_alg(id)->tag, .encoding = e->encoding };
 	char buffer[MANIFEST_DIGEST_TEXT_BYTES];

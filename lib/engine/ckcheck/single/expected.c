@@ -45,8 +45,9 @@ static bool read_integrity(const char *text, int alg, struct expected_digests *o
 			int id = find_algorithm(span_of(word.data, span_find(word, '-')));
 
 			/*
-			 * Skip a word with an unknown algorithm. If its prefix names an algorithm
-			 * of integrity strings, it is damaged: never fall back to a weaker one.
+			 * The word is not a valid integrity string. If its prefix names one of
+			 * their algorithms, it is damaged, so fail instead of falling back to a
+			 * weaker one. Skip any other word.
 			 */
 			if ((MANIFEST_INTEGRITY_ALGS >> id & 1) != 0)
 				return false;
@@ -54,12 +55,9 @@ static bool read_integrity(const char *text, int alg, struct expected_digests *o
 		}
 		if (alg >= 0 && e.algs != 1u << alg)
 			continue; /* -a asks for another algorithm */
-		/*
-		 * A longer digest is stronger. It replaces those so far, and a shorter one is
-		 * ignored.
-		 */
+		/* Keep only the longest digests, which are the strongest. */
 		if (count > 0 && e.digest_size > out->lines[0].digest_size)
-			count = 0;
+			count = 0; /* discard the shorter ones so far */
 		if (count < EXPECTED_MAX &&
 		    (count == 0 || e.digest_size == out->lines[0].digest_size))
 			out->lines[count++] = e;
@@ -99,7 +97,7 @@ enum exit_code expected_parse(const char *text, int alg, struct expected_digests
 	/* Split off a prefix, "ALG:" or "md5-". Without one, `name` is the whole text. */
 	if (span_starts(digits, SPAN_LITERAL("md5-")))
 		name = SPAN_LITERAL("md5");
-	if (name.len < digits.len) {
+	if (name.len < digits.len) { /* there is a prefix */
 		int id = find_algorithm(name);
 
 		if (alg >= 0 && alg != id) {
@@ -112,7 +110,7 @@ enum exit_code expected_parse(const char *text, int alg, struct expected_digests
 	}
 	if (alg >= 0)
 		reader.algs_only = 1u << alg;
-	/* alg is DIGEST_COUNT if the prefix is not a known algorithm. */
+	/* Parse the digits, unless the prefix is an unknown algorithm (DIGEST_COUNT). */
 	if (alg < DIGEST_COUNT)
 		kind = manifest_read(&reader, digits, &names, out->lines, &why);
 	buf_release(&names);
@@ -142,7 +140,8 @@ bool expected_is_digest(const char *text)
 	struct manifest_entry e;
 
 	/*
-	 * A name such as "md5-abc" may be a file, so only "ALG:" allows a digest of under 16 bytes.
+	 * The word starts with "ALG:" or "ALG-", and `end` is at that separator. A file may be
+	 * named "md5-abc", so the second form needs a digest of at least 16 bytes.
 	 */
 	if (end < word.len && find_algorithm(span_of(text, end)) < DIGEST_COUNT)
 		return manifest_digest_parse(span_from(word, end + 1), &e) &&

@@ -107,10 +107,10 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 		name = entry_name_resolve_stdin(name, s->manifest);
 	match = match_name(s, name);
 	if (match == MATCH_NONE || match < s->match)
-		return;
+		return; /* no match, or a worse one than the best so far (s->found) */
 	if (!span_equal(name, buf_span(&s->found))) {
 		/* This is another name than before. Its entries replace those collected so far. */
-		s->is_ambiguous = match == s->match;
+		s->is_ambiguous = match == s->match; /* two names match equally well */
 		s->match = match;
 		s->out->count = 0;
 		buf_reset(&s->found);
@@ -200,7 +200,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 		return code;
 	if (s.has_mac && c->hmac == NULL)
 		mac_log_unchecked(c->manifest);
-	if (!is_found && s.unsupported.text[0] != '\0') {
+	if (!is_found && s.unsupported.text[0] != '\0') { /* its algorithm is not supported */
 		log_error_cause(&s.unsupported, "cannot verify %s", name);
 		return EXIT_UNAVAILABLE;
 	}
@@ -214,9 +214,9 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 		return EXIT_USAGE;
 	}
 	/*
-	 * Without -a (c->alg < 0), the manifest's file name may hint at the algorithm, as
-	 * SHA256SUMS does. If it does not explain the only entry, try others of that digest size
-	 * too.
+	 * Without -a (c->alg < 0), the algorithm must be inferred. algs_hint has those that the
+	 * manifest's file name suggests, as SHA256SUMS does. If the file's only entry fits none of
+	 * them, also try the rarer algorithms of its digest size.
 	 */
 	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
 		out->algs_guess =

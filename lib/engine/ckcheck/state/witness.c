@@ -96,6 +96,7 @@ static void count_file(struct search *s, size_t index)
 			continue; /* another file has proved that the disk is present */
 		g->vanished += file.presence == PRESENCE_VANISHED;
 		g->moved += file.presence == PRESENCE_MOVED;
+		/* The file is a witness if it still exists and has not been replaced. */
 		g->has_witness = s->facts->is_original(s->facts->context, index);
 	}
 }

@@ -68,8 +68,9 @@ void former_load(struct update *u)
 	const int r = subtree_lstat(&subtree_own, copy, &st);
 
 	/*
-	 * Prefer the backup copy, unless it is known not to exist. is_foreign means that the state
-	 * was saved for other contents, so another program has changed the manifest.
+	 * Use the backup copy if it may exist, and otherwise MANIFEST.previous. Either is needed
+	 * only if another program has changed the manifest. That shows in a state that was saved
+	 * for other contents: the current state (is_foreign), or the backup of the state.
 	 */
 	if (r == 0 || subtree_is_unknown(r)) {
 		if (edit->is_foreign || is_other_version(edit, state_copy))
@@ -123,10 +124,10 @@ bool former_relist(struct update *u, struct span name)
 		l->stamp = old->stamp;
 		l->verified_s = old->verified_s;
 		l->birth = old->birth;
-		l->state = LINE_PENDING;
+		l->state = LINE_PENDING; /* the file must be verified against it */
 		line_birth_refresh(&u->lines, l->first);
 	}
-	u->relisted += u->lines.count > old_count;
+	u->relisted += u->lines.count > old_count; /* count the file for the summary */
 	return u->lines.count > old_count;
 }
 

@@ -24,8 +24,9 @@ void former_release(struct update *u);
 bool former_relist(struct update *u, struct span name);
 
 /*
- * If a file looks edited only because its line is out of date, and it does not match its former
- * line either, give the line the former checksum and stamp.
+ * Keep a corrupt file from passing for an edit because the manifest was replaced with an old
+ * version. Such a file is newer than its line, and has the mtime but not the checksum of its line
+ * in the former manifest. Give its line that former checksum and stamp (recorded metadata).
  */
 void former_replace_stale(struct update *u, const struct difference *d);
 

@@ -99,7 +99,10 @@ static void repair_known_damage(struct update *u, struct recovery *r)
 
 		if (l->name == NULL || l->first != i || l->state != LINE_KEPT)
 			continue; /* not the first line of an existing file */
-		/* Skip a file that is neither corrupt, nor among the failures of this update. */
+		/*
+		 * Skip a file unless it is known to be corrupt, or is in u->deferred. That map has
+		 * the files that failed in this update, whose report waits for the repair.
+		 */
 		if (l->condition != CONDITION_CORRUPT &&
 		    (u->deferred.count == 0 ||
 		     map_find(&u->deferred, path_strip_dot(l->name)) == NULL))
@@ -202,6 +205,7 @@ static void postpone_edited(struct update *u, const struct recovery *r)
 static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 {
 	struct archive_history *history = &u->lines.history;
+	/* u->was_renewing is set if the previous update did not finish its renewal. */
 	const bool was_data_lost = recovery_record_shows_loss(r, u->was_renewing);
 	const size_t old_set_count = r->set_count;
 	const enum exit_code code = renew_sets(u, r);
@@ -209,6 +213,7 @@ static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 	/* The number of repairs, in which recovery data that was lost as a whole counts once. */
 	uint64_t rewritten = was_data_lost && is_renewed ? 1 : 0;
 
+	/* Files that were written again before the renewal have no set, and are left for later. */
 	postpone_edited(u, r);
 	if (rewritten > 0)
 		report_rewritten(u, r->directory);
@@ -303,6 +308,7 @@ static void warn_if_stale(struct update *u)
 					  u->lines.name, (unsigned long long)summary.stale_sets,
 					  (unsigned long long)summary.unprotected_files),
 				 "run the update with --protect PERCENT");
+	/* Record the condition only if the state describes this recovery directory. */
 	if (is_open && recovery_record_applies(&recovery)) {
 		recovery_record_store(&recovery, /* is_renewed */ false);
 		/* The default recovery directory was removed, so forget the protection. */
