@@ -118,6 +118,7 @@ static int parse_member(struct cluster_members *out, struct span item, struct er
 {
 	struct cluster_member m = { .role = CORE_VOTER };
 	struct span name, address = item;
+	/* The name must be nonempty and end at a '='. Without one, it is the whole item. */
 	bool is_named = span_cut(&address, '=', &name) && name.len > 0 && name.len < item.len;
 	size_t slash = span_find(address, '/'); /* address.len if there is no client address */
 

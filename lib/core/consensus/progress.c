@@ -62,8 +62,8 @@ void core_progress_sent(struct core_progress *p, uint64_t last, uint32_t slots)
 	}
 	assert(last >= p->next);
 	/*
-	 * Fill one slot of the ring per unit of the message's cost. The slots are freed when the
-	 * follower acknowledges `last`.
+	 * p->inflight is a ring of flow control slots, of which a larger message occupies more.
+	 * Each slot is freed when the follower acknowledges the index in it.
 	 */
 	for (; slots > 0; slots--) {
 		uint32_t tail = p->inflight_head + p->inflight_count;
@@ -96,8 +96,9 @@ bool core_progress_matched(struct core_progress *p, uint64_t index)
 		p->next = index + 1;
 	if (p->state != CORE_PROGRESS_REPLICATE) {
 		/*
-		 * The match point is now known, so replicate from the entry after it. In the
-		 * snapshot state, an outdated response (below the known match) does not count.
+		 * The response shows where the logs match, so start to replicate from there. The
+		 * exception is an outdated response (below the known match) while a snapshot is on
+		 * its way.
 		 */
 		if (p->state == CORE_PROGRESS_PROBE || index >= p->match) {
 			p->state = CORE_PROGRESS_REPLICATE;

@@ -46,6 +46,11 @@ static bool awaits_snapshot(const struct paxos *paxos)
 	return paxos->snapshots.install_index != 0 || paxos->is_stuck;
 }
 
+/*
+ * Accept the m->count proposals of the current leader, for the slots from m->first on. m->chosen is
+ * the end of the leader's chosen prefix; learn() advances this member's prefix toward it. The
+ * response is only prepared here, in the fields of `from`, and is sent later in this step.
+ */
 void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct paxos_message *m,
 		     const struct core_entry *entries)
 {
@@ -56,7 +61,7 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 	assert(paxos->role == PAXOS_FOLLOWER);
 	/* Responses echo the leader's flow control number and its round for confirming reads. */
 	from->number = m->number;
-	/* In an ACCEPT, is_last demands a heartbeat response. So does a new round. */
+	/* Send a heartbeat response if the leader demands one (is_last), or the round is new. */
 	if (m->is_last || m->round != from->round)
 		from->owes_answer = true;
 	from->round = m->round;
@@ -64,8 +69,8 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 		learn(paxos, m->chosen);
 	if (awaits_snapshot(paxos) || last > paxos->chosen + paxos->reach) {
 		/*
-		 * Ignore the proposals, and report that in the response. The leader resends
-		 * everything afterward.
+		 * This member needs a snapshot first, or the slots are beyond its reach. Ignore the
+		 * proposals, and say so in the response. The leader resends them later.
 		 */
 		from->has_ignored = true;
 		from->owes_answer = from->owes_answer || m->count > 0;
@@ -77,8 +82,9 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 		accept_entry(paxos, &entries[i]);
 	learn(paxos, m->chosen);
 	/*
-	 * Extend the run of slots that the pending response reports, or start a new run after a
-	 * gap. Only the latest run is reported. The rest follow once the gap is filled.
+	 * The response reports one run of accepted slots, from->first to from->last. Extend the run
+	 * that waits to be reported if these slots continue it, or else start a new run. An earlier
+	 * run is reported once the gap after it is filled.
 	 */
 	if (!from->owes_accepted || from->last + 1 != m->first)
 		from->first = m->first;

@@ -4,6 +4,11 @@
  * The leader keeps two streams, called lanes, for each member: new proposals, and older log
  * positions that the member has missed. New proposals have priority, so a member that returns after
  * an outage helps to choose new values before it has caught up.
+ *
+ * For a member p, p->fresh is the next new proposal to send, or 0 if there is none yet. The missed
+ * positions (slots) are those from p->old.next up to, but excluding, p->old.end. Recent slots are
+ * in memory, in a ring buffer. Older ones are on disk, and those up to disk_floor are only in the
+ * snapshot.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -46,6 +51,10 @@ static uint32_t send_accept(struct paxos *paxos, struct core_out *out, struct pa
 	return m.count;
 }
 
+/*
+ * Get the next slot that p has missed, which has left the ring: ask the host to read it from disk,
+ * or else to send p a snapshot. is_load_out and is_snapshot_out mark that request as outstanding.
+ */
 void paxos_emit_load_or_snapshot(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
 	/* p->old.next is the first slot that the peer has missed. */
@@ -151,31 +160,37 @@ static bool may_overtake(const struct paxos *paxos, const struct paxos_peer *p, 
 }
 
 /*
- * Send new proposals first, because clients are waiting for them. Then send missed slots, using at
- * most half of the in-flight limit. The member accepts only slots within reach of its chosen
- * prefix, and `last` is a conservative estimate of that bound.
+ * Send p proposals from both lanes until its in-flight limit is reached. New proposals go first,
+ * because clients are waiting for them.
  */
 static void emit_lanes(struct paxos *paxos, struct core_out *out, struct paxos_peer *p)
 {
+	/*
+	 * The last slot to send. A member accepts only slots within `reach` of its chosen prefix,
+	 * and p->match is the end of the slots that it is known to have.
+	 */
 	uint64_t last = (p->match < paxos->chosen ? p->match : paxos->chosen) + paxos->reach;
 
 	assert(p->answered <= p->sent);
 	if (last > paxos->last)
 		last = paxos->last;
 	while (p->sent - p->answered < paxos->config.inflight_max) {
-		/* p->fresh is the next new proposal to send, or 0. p->old is the missed range. */
+		/*
+		 * Use the lane of new proposals if it has a slot to send, and either p has missed
+		 * nothing, or the values that it lacks are small enough to be overtaken.
+		 */
 		bool has_fresh = p->fresh != 0 && p->fresh <= last;
 		bool has_gap = p->old.next < p->old.end;
 		bool is_fresh = has_fresh && (!has_gap || may_overtake(paxos, p, last));
 		uint64_t *next = is_fresh ? &p->fresh : &p->old.next;
 
 		if (!is_fresh && !may_send_missed(paxos, p, last))
-			return;
+			return; /* neither lane has anything to send now */
 		if (paxos_slot(paxos, *next) != NULL) {
 			if (!send_slots(paxos, out, p, next, is_fresh ? last : p->old.end - 1))
 				return; /* out is full */
 		} else if (is_fresh) {
-			/* The next slot has left the ring. Move everything to the old lane. */
+			/* The new proposals have left the ring, so treat them as missed slots. */
 			if (p->old.next >= p->old.end)
 				p->old.next = p->fresh;
 			p->old.end = p->fresh = paxos->last + 1;

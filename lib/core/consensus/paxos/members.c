@@ -56,6 +56,7 @@ bool paxos_quorums_are_valid(const struct core_config *config, const struct core
 	       q.elect + q.commit > q.voters && has_unique_tags(members, members);
 }
 
+/* Return true if the configuration `next` may replace the current one. */
 bool paxos_may_follow(const struct paxos *paxos, const struct core_members *next)
 {
 	struct quorums before = quorums_of(&paxos->config, &paxos->members);
@@ -68,6 +69,11 @@ bool paxos_may_follow(const struct paxos *paxos, const struct core_members *next
 	for (uint32_t i = 0; i < paxos->members.count; i++)
 		all_voters += paxos->members.all[i].role == CORE_VOTER &&
 			      core_role_of(next, paxos->members.all[i].id) != CORE_VOTER;
+	/*
+	 * No two members may share a tag, the part of an ID that makes ballots unique. Each quorum
+	 * for elections must also intersect each quorum for commits of the other configuration,
+	 * which holds if together they exceed all voters.
+	 */
 	return paxos_quorums_are_valid(&paxos->config, next) &&
 	       has_unique_tags(&paxos->members, next) && before.elect + after.commit > all_voters &&
 	       after.elect + before.commit > all_voters;

@@ -66,7 +66,10 @@ static bool read_entries(struct wire *w, const struct paxos_message *m, struct c
 		e->kind = (enum core_kind)wire_u8(w);
 		if (is_promise)
 			e->epoch = wire_u64(w);
-		/* Only a PROMISE may report an entry as lost, the kind below CORE_DATA. */
+		/*
+		 * The valid kinds range from CORE_DATA to CORE_CONFIG. A PROMISE may also use
+		 * PAXOS_LOST, which is just below that range, for a corrupt entry.
+		 */
 		if (e->kind < (is_promise ? PAXOS_LOST : CORE_DATA) || e->kind > CORE_CONFIG)
 			return false;
 		if (e->epoch > m->ballot || e->epoch == 0)

@@ -104,6 +104,10 @@ static void become_candidate(struct raft *r)
 		raft_lead(r);
 }
 
+/*
+ * Start an election, unless this member may not lead or is installing a snapshot. is_transfer means
+ * that the leader has asked for the election, which then needs no pre-vote.
+ */
 void raft_campaign(struct raft *r, bool is_transfer)
 {
 	assert(r->is_started);
@@ -112,8 +116,8 @@ void raft_campaign(struct raft *r, bool is_transfer)
 	if (!raft_may_lead(r) || r->snapshots.install_index != 0)
 		return;
 	/*
-	 * A leader must be able to send every entry, so a member that has lost the body of an entry
-	 * must fetch that body before it campaigns.
+	 * log.damaged is the first entry whose payload (body) is corrupt on disk, if any. A leader
+	 * must be able to send every entry, so fetch that body before campaigning.
 	 */
 	if (r->log.damaged != UINT64_MAX) {
 		if (r->leader != 0) /* forget the leader, which is gone or is handing over */

@@ -235,6 +235,11 @@ static bool is_rejection_current(const struct core_progress *p, const struct raf
 	return p->state != CORE_PROGRESS_REPLICATE || m->commit < p->next;
 }
 
+/*
+ * Handle a follower's reply to an append. An acknowledgement (is_ok) says that its log matches up
+ * to m->index. A rejection asks for earlier entries, or for a snapshot that reaches m->index.
+ * p->match is the highest index known to match, and p->next is the next index to send.
+ */
 void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
 	struct core_progress *p = &from->progress;
@@ -257,13 +262,16 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 				from->owes_heartbeat = true;
 			raft_advance_commit(r);
 		}
-		/* Hand over the leadership once the target of a transfer has caught up. */
+		/*
+		 * Hand over the leadership once the target of a transfer has caught up. The commit
+		 * above may have ended the leadership, by removing this member.
+		 */
 		if (r->role == RAFT_LEADER && r->transfer_to == from->id && p->match == r->log.last)
 			from->owes_timeout_now = true;
 		return;
 	}
 	if (!is_rejection_current(p, m))
-		return;
+		return; /* the rejection is outdated */
 	if (m->needs_snapshot && m->index > r->snapshot_index) {
 		/*
 		 * The latest snapshot does not cover the follower's lost entries. Ask the host for
@@ -274,7 +282,7 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 		return;
 	}
 	if (m->needs_snapshot) {
-		/* Stop the appends in flight, and send the latest snapshot instead. */
+		/* Stop the appends in flight, go back to index 1, and send the snapshot. */
 		core_progress_rejected(p, 1);
 		p->wants_snapshot = true;
 		return;

@@ -91,6 +91,10 @@ void raft_members_restored(struct raft *r, uint64_t index, const struct core_mem
 	assert(r->members.before_index <= r->members.index);
 }
 
+/*
+ * Return true if predicate holds for a majority of the voters. It is called with each voter's entry
+ * in the peer table, or with NULL for this member, which has no entry.
+ */
 bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t arg)
 {
 	uint32_t count = 0;

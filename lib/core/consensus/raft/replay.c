@@ -21,8 +21,8 @@ static void replay_state(struct raft *r, const struct core_record *record)
 	r->term = term;
 	r->vote = vote;
 	/*
-	 * cut is the last index to keep, or UINT64_MAX. Apply it if it removes entries, and all of
-	 * them are in the ring.
+	 * cut is the last index to keep, or UINT64_MAX. Truncate if there are later entries, and
+	 * all of them are in memory (from log.first on) and after the snapshot (base_index).
 	 */
 	if (cut < r->log.last && cut + 1 >= r->log.first && cut >= r->log.base_index) {
 		log_truncate(&r->log, cut + 1);

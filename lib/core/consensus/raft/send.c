@@ -133,6 +133,10 @@ static void emit_load(struct raft *r, struct core_out *out, struct raft_peer *p)
 	p->progress.is_load_out = effects_load(out, p->id, knows_before ? next : next - 1);
 }
 
+/*
+ * Send the entries that the host has just read from disk (r->loaded) to the follower that needs
+ * them (r->loaded_for). progress.next is the next index that this follower lacks.
+ */
 void raft_emit_loaded(struct raft *r, struct core_out *out)
 {
 	struct raft_peer *p = raft_peer(r, r->loaded_for);
@@ -158,7 +162,7 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 	} else if (!log_epoch(&r->log, p->progress.next - 1, &before_epoch)) {
 		count = 0; /* the predecessor is neither on disk nor in memory */
 	}
-	/* Use only the entries before the first lost body. */
+	/* Stop before the first entry whose payload was corrupt on disk. */
 	for (uint32_t i = 0; i < count; i++)
 		if (entries[i].blob == NULL)
 			count = i;
@@ -289,13 +293,16 @@ static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *
 
 		if (!log_epoch(&r->log, m.index, &m.epoch)) {
 			/*
-			 * The entry has left the ring. Ask for a snapshot that covers all such
-			 * losses.
+			 * The entry is no longer in memory. Ask for a snapshot that reaches
+			 * log.lost, the last damaged entry for which that is so.
 			 */
 			m.needs_snapshot = true;
 			m.index = r->log.lost;
 		}
-		/* Drop the request if all damage has been repaired meanwhile. */
+		/*
+		 * Drop the request if all damage has been repaired meanwhile. Otherwise send it,
+		 * without waiting for any record (0).
+		 */
 		if (r->log.damaged == UINT64_MAX || send(r, out, p, 0, &m, NULL))
 			p->owes_want = false;
 	}

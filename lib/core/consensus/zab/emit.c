@@ -6,6 +6,10 @@
  *
  * A message with a promise or an acknowledgement carries the sequence number of the record that
  * stores it, and the host sends the message only when that record is durable.
+ *
+ * A follower's phase is ZAB_MATCHING while the leader searches for the point where their logs
+ * match, ZAB_STREAMING while it is sent entries, and ZAB_BEHIND if it needs a snapshot. Its
+ * progress.next is the next index to send. The entries before z->log.first are not in memory.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -19,6 +23,7 @@ enum {
 	HEAD_ROOM = 1024
 };
 
+/* Append a message to the peer's queue (to->owed). It replaces any queued message of its type. */
 void zab_queue_message(struct zab *z, struct zab_peer *to, struct zab_head head)
 {
 	uint32_t kept = 0;
@@ -30,9 +35,9 @@ void zab_queue_message(struct zab *z, struct zab_peer *to, struct zab_head head)
 		const struct zab_head *older = &to->owed[i];
 
 		/*
-		 * Keep messages of other types. If the replaced message is an ACKEPOCH with a first
-		 * promise (is_new) for the same attempt and epoch, the new one inherits that
-		 * promise.
+		 * Keep the messages of other types. A replaced ACKEPOCH passes on is_new, which
+		 * makes its promise count, if both are for the same attempt to synchronize (sync)
+		 * and the same epoch.
 		 */
 		if (older->type != head.type)
 			to->owed[kept++] = *older;
@@ -146,7 +151,10 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 
 	assert(p->phase == ZAB_STREAMING);
 	assert(core_progress_may_send(&p->progress));
-	/* z->start is the index of NEWLEADER. A DIFF must end before that entry. */
+	/*
+	 * z->start is the index of NEWLEADER, the first entry of this epoch. Limit the count, so
+	 * that a DIFF ends before that entry, and NEWLEADER is sent alone.
+	 */
 	if (p->progress.next <= z->start) {
 		head.type = p->progress.next < z->start ? ZAB_DIFF : ZAB_NEWLEADER;
 		if (count > z->start - p->progress.next)
@@ -187,7 +195,11 @@ static void use_loaded(struct zab *z, struct core_out *out)
 	if (p != NULL) {
 		p->progress.is_load_out = false;
 		if (p->phase == ZAB_MATCHING && p->load_index != 0) {
-			/* Resume the search for the point where the histories match. */
+			/*
+			 * The search for the point where the logs match has waited for the entry at
+			 * load_index. zab_match_from resumes it, and sets load_index again if it
+			 * still needs an entry from disk.
+			 */
 			zab_match_from(z, p, p->load_index);
 			if (p->load_index != 0 && z->loaded_count == 0)
 				zab_mark_behind(p, p->load_index); /* not on disk either */

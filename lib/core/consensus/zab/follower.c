@@ -5,6 +5,9 @@
  * The follower numbers each attempt to synchronize with a leader. All messages of the attempt carry
  * that number, and arrive in order over one connection. If a message is inconsistent, the follower
  * abandons the attempt and starts a new election.
+ *
+ * z->promised is the latest epoch that this member has promised. In a message, `promised` is the
+ * sender's epoch, and `sync` is the number of the attempt. Zab calls a member's log its history.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -37,7 +40,10 @@ void zab_follow(struct zab *z, uint64_t leader)
 		return;
 	}
 	reads_refuse(&z->reads);
-	/* Forget the progress of any followers of this member, except for requests to join. */
+	/*
+	 * Forget the progress of this member's own followers, which is any phase after their
+	 * request to join (ZAB_JOINED).
+	 */
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase > ZAB_JOINED)
 			z->peers[i].phase = ZAB_ABSENT;
@@ -94,6 +100,7 @@ static void report_position(struct zab *z, uint64_t index, bool is_new)
  */
 static void on_leaderinfo(struct zab *z, const struct zab_head *head)
 {
+	/* The positions (epoch and index) at which the two histories end. */
 	struct zab_vote own_end = zab_end(z),
 			leader_end = { .epoch = head->epoch, .index = head->index };
 	bool is_new = head->promised > z->promised && !zab_is_newer(&own_end, &leader_end);

@@ -1,6 +1,15 @@
 /*
  * Implements the leader's side of Zab: it establishes a new epoch (discovery), brings the
  * followers' logs up to date (synchronization), and commits entries (Zab paper, algorithms 1 to 3).
+ *
+ * The leader has a role, and each of its followers has a phase. In ascending order, these are:
+ *
+ * - roles: ZAB_DISCOVERY (waits for a quorum to join), ZAB_PROMISE (has proposed an epoch, and
+ *   waits for promises), ZAB_SYNC and ZAB_BROADCAST (sends entries);
+ * - phases: ZAB_ABSENT, ZAB_JOINED (has asked to follow), ZAB_ASKED (must report where its log
+ *   ends), ZAB_MATCHING, ZAB_BEHIND (needs a snapshot) and ZAB_STREAMING (receives entries).
+ *
+ * z->promised is this member's epoch, and head->promised is that of a message's sender.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -192,8 +201,12 @@ static void send_commit(struct zab *z, struct zab_peer *p)
 }
 
 /*
- * p->end is the position that the follower has reported. Two histories with the same epoch at the
- * same index are identical up to that index.
+ * Search backward from `position` for the point where a follower's log (history) matches this one,
+ * and set the follower's phase accordingly. Two histories with the same epoch at the same index are
+ * identical up to that index.
+ *
+ * p->end is the position that the follower has reported. p->is_end says that its history ends
+ * there.
  */
 void zab_match_from(struct zab *z, struct zab_peer *p, uint64_t position)
 {
@@ -324,6 +337,7 @@ static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *
 		zab_leave(z, from->id);
 }
 
+/* Handle a message from a follower: FOLLOWERINFO, ACKEPOCH, ACK or PONG. */
 void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head *head)
 {
 	assert(head->from == from->id);
@@ -375,8 +389,8 @@ void zab_tick_leader(struct zab *z)
 		z->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (z->now_ms >= z->heartbeat_deadline_ms) {
 		/*
-		 * Ping the followers that have been sent the epoch, or during discovery, all that
-		 * have joined.
+		 * During discovery, ping the followers from phase ZAB_JOINED on. Later, ping only
+		 * those that have been sent the epoch, from ZAB_ASKED on.
 		 */
 		owe_all(z, z->role == ZAB_DISCOVERY ? ZAB_JOINED : ZAB_ASKED,
 			(struct zab_head){ .type = ZAB_PING, .round = z->reads.sent });
