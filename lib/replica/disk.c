@@ -31,7 +31,10 @@ static void time_syncs(struct replica_disk *disk, uint64_t now_ms)
 	uint64_t elapsed_ms = now_ms - disk->since_ms;
 	bool has_sync_ended = disk->sync_count != disk->log->sync_count;
 
-	/* A stall lasts until a sync ends in time, so that a very slow disk does not flap. */
+	/*
+	 * A sync makes the disk late after one election timeout, and stalled after STALL_MS. Only a
+	 * sync that ends before STALL_MS makes it OK again, so that a very slow disk does not flap.
+	 */
 	if (disk->is_syncing && elapsed_ms >= STALL_MS)
 		node->disk = REPLICA_DISK_STALLED;
 	else if (has_sync_ended)

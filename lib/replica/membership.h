@@ -75,8 +75,13 @@ bool replica_membership_is_pending(const struct replica_membership *membership);
 void replica_membership_notify_removed(struct replica_membership *membership, uint64_t peer,
 				       uint64_t session);
 
-/* Handle REPLICA_FRAME_MEMBERS and REPLICA_FRAME_REMOVED, respectively. */
+/*
+ * Handle a member's request for a new configuration (REPLICA_FRAME_MEMBERS). If this member leads,
+ * it proposes that configuration. Any request may be dropped, because its sender retries.
+ */
 void replica_membership_on_proposal(struct replica_membership *membership, struct span payload);
+
+/* Handle a peer's notice that this member is not in its configuration (REPLICA_FRAME_REMOVED). */
 void replica_membership_on_removed(struct replica_membership *membership, uint64_t peer,
 				   struct span payload);
 

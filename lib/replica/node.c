@@ -54,7 +54,7 @@ bool replica_node_set_link(struct replica_node *node, uint64_t peer, uint64_t se
 	uint64_t old = 0;
 
 	assert(peer != 0);
-	/* Find the peer's slot, or else the first free one. */
+	/* Find the peer's slot, or else the first free one. A search that fails ends at `none`. */
 	for (at = 0; at < REPLICA_LINKS_MAX && node->links[at].peer != peer; at++)
 		if (node->links[at].peer == 0 && first_free == none)
 			first_free = at;

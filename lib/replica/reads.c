@@ -105,6 +105,7 @@ void replica_reads_submit(struct replica_reads *reads)
 	struct replica_round **end = &reads->rounds;
 	uint32_t in_flight = 0;
 
+	/* This member counts as caught up once its first read has completed. */
 	if (!reads->has_caught_up && reads->node->leader != 0 && !replica_reads_are_pending(reads))
 		replica_reads_add(reads, FIRST_READ_MS, replica_ignore_result, NULL);
 	/* Find the end of the list, and count the rounds that still wait for their index. */

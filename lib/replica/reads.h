@@ -72,9 +72,14 @@ uint64_t replica_reads_pending_count(const struct replica_reads *reads);
 void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index);
 void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie);
 
-/* Handle REPLICA_FRAME_READ and REPLICA_FRAME_READ_OK, respectively. */
+/*
+ * Handle another member's request for the read index (REPLICA_FRAME_READ), if this member leads.
+ * The request is kept in reads->remote until a quorum has confirmed the leadership.
+ */
 void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64_t session,
 			      struct span payload);
+
+/* Handle the leader's response with the read index (REPLICA_FRAME_READ_OK). */
 void replica_reads_on_response(struct replica_reads *reads, struct span payload);
 
 #endif

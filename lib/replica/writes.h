@@ -65,15 +65,25 @@ void replica_writes_init(struct replica_writes *writes, struct replica_node *nod
 /* Complete all pending writes with REPLICA_UNKNOWN and free them. */
 void replica_writes_release(struct replica_writes *writes);
 
-/* See replica_write, replica_set_alarm and replica_cancel. */
+/*
+ * Append a write to the open batch, or call done at once with the reason for rejecting it. See
+ * replica_write.
+ */
 void replica_writes_add(struct replica_writes *writes, const struct kv_entry *entry,
 			uint64_t timeout_ms, replica_done_fn *done, void *arg);
+
+/*
+ * Append an item that raises or clears a member's alarm to the open batch, or call done at once
+ * with the reason for rejecting it. See replica_set_alarm.
+ */
 void replica_writes_add_alarm(struct replica_writes *writes, enum replica_alarm alarm,
 			      uint64_t member, bool is_on, uint64_t timeout_ms,
 			      replica_done_fn *done, void *arg);
+
+/* See replica_cancel. */
 void replica_writes_cancel(struct replica_writes *writes, const void *arg);
 
-/* Handle REPLICA_FRAME_BATCH. */
+/* Queue a batch that another member has forwarded (REPLICA_FRAME_BATCH), to propose it later. */
 void replica_writes_on_forwarded(struct replica_writes *writes, struct span payload);
 
 /* Return the loop time from which the open batch may be sealed, or UINT64_MAX if it is empty. */
