@@ -128,7 +128,7 @@ int replacement_lock(struct replacement *replacement, const char *path, uint64_t
 	r = commit_mark_read_or_unset(replacement->marker.fd, &mark, NULL);
 	if (r < 0)
 		return err_set_errno(err, r);
-	replacement->floor = mark.floor;
+	replacement->floor = mark.floor; /* a number that must outlive the old file */
 	replacement->is_begun = replacement_is_pending(&mark);
 	replacement->is_built = mark.identity == RENAMING;
 	replacement->new_path = shared_file_sibling_path(path, "-repair");

@@ -125,7 +125,9 @@ struct wal_report {
  */
 int wal_open(struct wal **out, const struct wal_config *config, struct wal_report *report,
 	     struct err *err) __attribute__((warn_unused_result));
-void wal_close(struct wal *w); /* NULL is accepted; unsynced records may be lost */
+
+/* Close the log and free it. w may be NULL. Records that were not synced may be lost. */
+void wal_close(struct wal *w);
 
 /* Append records in order. They are not durable until a sync has ended. */
 int wal_append(struct wal *w, const struct wal_record *records, size_t count)

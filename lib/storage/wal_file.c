@@ -224,18 +224,23 @@ static uint32_t zeros_due(const struct wal *w)
 	return due < w->spare_size ? (uint32_t)due : w->spare_size;
 }
 
+/*
+ * Describe in *m the next piece of background work, and return false if there is none. That work is
+ * to delete trimmed segments, and to zero the spare file, which will become the next segment, step
+ * by step.
+ */
 bool wal_maintenance_start(struct wal *w, struct wal_maintenance *m)
 {
 	uint32_t zeroed_target;
 
 	if (w->is_maintenance_running)
 		return false;
-	/* Plan the spare file, which is zeroed in advance to become the next segment. */
+	/* If there is no spare file yet, choose its size. */
 	if (w->spare == SPARE_NONE) {
 		w->spare_size = next_size(w, 0);
 		w->spare_zeroed_bytes = 0;
 	}
-	zeroed_target = zeros_due(w);
+	zeroed_target = zeros_due(w); /* how much of it should be zeroed by now */
 	if (zeroed_target <= w->spare_zeroed_bytes && !w->has_trimmed)
 		return false; /* nothing to zero, and nothing to delete */
 	*m = (struct wal_maintenance){ .wal = w,
@@ -338,6 +343,10 @@ static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 	return s->fd;
 }
 
+/*
+ * Start a new segment, with room for a body of at least `wanted` bytes, and append to it from now
+ * on.
+ */
 int wal_roll(struct wal *w, uint64_t wanted)
 {
 	struct wal_segment s = { .first = w->next_number, .needs_sync = true };
@@ -349,7 +358,10 @@ int wal_roll(struct wal *w, uint64_t wanted)
 		return r;
 	r = write_heads(w, &s);
 	(void)wal_segment_add(w, &s);
-	/* The previous segment's mark does not yet show that this segment exists. */
+	/*
+	 * The previous segment's mark, which says how far the log is durable, does not yet show
+	 * that this segment exists.
+	 */
 	w->is_previous_mark_updated = false;
 	w->end_offset = WAL_HEADER_BYTES; /* the records start after the head */
 	w->copy_count = 0;

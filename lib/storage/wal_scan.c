@@ -2,6 +2,11 @@
  * Examines one segment (file) of the write-ahead log while the log is being opened. It loads the
  * segment into memory, repairs data that is stored twice from whichever copy is intact, and
  * determines up to which record the log was durable.
+ *
+ * A segment has a header of its own, the head, at both ends. Records fill it from the front, and a
+ * copy of each record's header fills it from the back, followed by a mark. Each of these has a
+ * field `durable`: the number of the last record that was durable when it was written.
+ * replay->bytes holds the loaded segment, and replay->number is the record that is being examined.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +20,7 @@
 
 #include "base/banned.h"
 
+/* Make the `size` bytes at offset `to` equal to their intact copy at offset `from`, in memory. */
 void wal_repair_copy(struct wal_replay *replay, uint32_t from, uint32_t to, uint32_t size)
 {
 	if (memcmp(replay->bytes + from, replay->bytes + to, size) == 0)
@@ -59,6 +65,10 @@ void wal_free_repairs(struct wal_replay *replay)
 	mem_free(replay->repairs);
 }
 
+/*
+ * Read the segment with this number into replay, and leave its file open. Return 0 or a negative
+ * errno. If the file is not a valid segment, the result is 0, and *is_valid is false.
+ */
 int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 {
 	char *path = wal_segment_path(replay->w, number);
@@ -111,6 +121,7 @@ int wal_load_segment(struct wal_replay *replay, uint64_t number, bool *is_valid)
 	return 0;
 }
 
+/* Return the highest `durable` in the segment's head, header copies, mark and record headers. */
 uint64_t wal_find_durable(const struct wal_replay *replay)
 {
 	uint64_t durable = replay->head.durable;
@@ -119,7 +130,8 @@ uint64_t wal_find_durable(const struct wal_replay *replay)
 
 	/*
 	 * Scan the header copies and the mark from the back, until many in a row are invalid or the
-	 * next would overlap the head. Each end of the segment has a head, hence n + 3.
+	 * segment has no room for more. Copy n needs room for n + 3 headers: n + 1 copies and the
+	 * two heads.
 	 */
 	for (uint32_t n = 0;
 	     invalid_run < WAL_INVALID_COPIES_MAX && (n + 3) * WAL_HEADER_BYTES <= size; n++) {
@@ -132,8 +144,8 @@ uint64_t wal_find_durable(const struct wal_replay *replay)
 			durable = h.durable;
 	}
 	/*
-	 * Follow the records. If they fill the segment, the copies of the headers and of the head
-	 * come next. The head has a valid checksum too, but must not be decoded as a header.
+	 * Scan the records from the front. Stop before the copy of the head at the end of the
+	 * segment, which has a valid checksum too, but is not a record's header.
 	 */
 	while (at < wal_copy_at(size, 0) &&
 	       wal_header_decode(replay->bytes + at, replay->w->seed, &h) && h.size <= size) {
