@@ -248,14 +248,15 @@ static struct redacted hide_before_at(struct span address)
 	if (span_starts(span_from(before_at, colon), SPAN_LITERAL("://")))
 		colon += 3 + span_find(span_from(before_at, colon + 3), ':');
 	/*
-	 * The user of an HTTP URL is often a token, and so may be the apparent host of an ambiguous
-	 * URL. Hide it here, because truncation to r.text could remove the '@' of a long one.
+	 * Hide everything before the '@' if it may be a token: the user of an HTTP URL, or the
+	 * start of an ambiguous URL such as https://TO/KEN@HOST. This cannot be left for later,
+	 * because truncation to r.text could remove the '@' after a long token.
 	 */
 	if (at != NULL &&
 	    ((url_scheme_is_http(url.scheme) && url.user.len > 0) || redact_is_ambiguous(address)))
 		(void)snprintf(r.text, sizeof(r.text), "%s***%.*s", url_scheme_prefix(url.scheme),
 			       (int)(address.len - before_at.len), at);
-	else if (colon + 1 >= before_at.len) /* there is no password */
+	else if (colon + 1 >= before_at.len) /* no colon, or nothing after it: no password */
 		(void)snprintf(r.text, sizeof(r.text), "%.*s", (int)address.len,
 			       address.len == 0 ? "" : address.data);
 	else

@@ -98,6 +98,7 @@ static void add_character(struct buf *b, uint32_t code)
 void utf8_add_utf16(struct buf *b, struct span text)
 {
 	const uint8_t *at = (const uint8_t *)text.data;
+	/* The byte order mark is FF FE in little-endian order, and FE FF in big-endian order. */
 	bool has_mark = text.len > 1 &&
 			((at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff));
 	/* Without a mark, the zero byte of the first (ASCII) character reveals the byte order. */
@@ -109,7 +110,10 @@ void utf8_add_utf16(struct buf *b, struct span text)
 		uint32_t unit = (uint32_t)at[i + high_byte_at] << 8 | at[i + 1 - high_byte_at];
 		bool is_lead = (unit & 0xfc00) == 0xd800, is_trail = (unit & 0xfc00) == 0xdc00;
 
-		/* A lead and a trail surrogate form one character. Either one alone is invalid. */
+		/*
+		 * A lead and a trail surrogate form one character, with ten bits from each. A
+		 * previous lead without a trail, or a trail without a lead, becomes U+FFFD.
+		 */
 		if (lead != 0 && is_trail)
 			add_character(b, 0x10000 + ((lead & 0x3ff) << 10 | (unit & 0x3ff)));
 		else if (lead != 0 || is_trail)

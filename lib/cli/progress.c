@@ -81,12 +81,13 @@ static void draw(struct progress *p, uint64_t now_ms)
 	uint64_t bytes = p->bytes, total = p->bytes_total, files = p->files;
 	uint64_t rate = find_rate(p->drawer, bytes, now_ms);
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	bool has_total = total > bytes && total <= INT64_MAX; /* progress_skip may wrap it */
+	/* The total is unusable if it has been reached, or a subtraction has made it wrap. */
+	bool has_total = total > bytes && total <= INT64_MAX;
 	char text[NUM_TEXT_BYTES];
 
 	/*
-	 * If files_total is set, the total covers only the files that have begun. It is therefore
-	 * complete only during the last file.
+	 * If the number of files is known (files_total), the total of bytes covers only the files
+	 * that have begun. Show it only during the last file.
 	 */
 	if (files + 1 < p->files_total)
 		has_total = false;

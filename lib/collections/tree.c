@@ -287,10 +287,10 @@ void tree_remove(struct tree *t, struct tree_node *node)
 		replace_by_next(t, node);
 	} else {
 		struct tree_node *up = node->up;
-		int side = up != NULL && up->child[LARGER] == node; /* on which node hangs */
+		int side = up != NULL && up->child[LARGER] == node ? LARGER : SMALLER;
 
 		/* The node's only child, or NULL, takes its place. */
-		replace(t, node, node->child[node->child[SMALLER] == NULL]);
+		replace(t, node, node->child[node->child[SMALLER] == NULL ? LARGER : SMALLER]);
 		recompute_path(t, up); /* update the summaries */
 		repair_removed(t, up, side); /* rebalance */
 	}

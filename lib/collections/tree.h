@@ -106,7 +106,9 @@ static inline struct span tree_key(const struct tree_node *node)
 	return span_of(node->key, node->key_size);
 }
 
-/* For tests: check every node, and return a description of a violated invariant or NULL. */
+/*
+ * For tests: check every node. Return NULL, or the text of the first invariant that does not hold.
+ */
 const char *tree_validate(const struct tree *t);
 
 #endif

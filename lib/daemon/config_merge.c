@@ -145,6 +145,7 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 		return err_set(err, -EINVAL, "%s is already set on line %zu", o->name,
 			       a->earlier_line[m->scope]);
 	a->earlier_line[m->scope] = entry->line;
+	/* Forget the earlier values and their origins, unless this line adds to a list. */
 	if (o->kind != OPT_KIND_TEXTS || entry->value[0] == '\0') {
 		a->texts.count = 0;
 		a->origins = NULL;
@@ -154,7 +155,10 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 	if (o->kind == OPT_KIND_FLAG && is_no(entry->value))
 		return 0; /* like an empty value, "no" leaves a flag unset */
 	text = arena_copy(&m->result->memory, span_str(entry->value));
-	/* check_value appends to the scratch list, so fill that first to enforce its length. */
+	/*
+	 * check_value stores the value in a scratch copy of the settings. Put the list's earlier
+	 * values there first, so that it notices a list that becomes too long.
+	 */
 	if (o->kind == OPT_KIND_TEXTS)
 		memcpy((char *)m->scratch + o->offset, &a->texts, sizeof(a->texts));
 	if (check_value(m, o, text, err) < 0)

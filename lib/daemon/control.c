@@ -133,6 +133,7 @@ static void read_request(void *arg)
 {
 	struct control_connection *c = arg;
 	const struct control_server_config *config = &c->server->config;
+	/* -EAGAIN means that the request is not complete yet. */
 	int r = read_to_end(socket_read, c->fd, &c->request);
 	struct err why;
 

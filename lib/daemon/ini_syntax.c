@@ -69,30 +69,30 @@ static bool is_disabled_header(struct span line)
 }
 
 /*
- * Refuse a key that follows a commented-out header, such as "#[job a]", because the key would join
- * the previous section. This is called for every line, and keeps the number of such a header's line
- * in p->disabled_header_line (0: none).
+ * Refuse a key that follows a commented-out (disabled) header, such as "#[job a]", because the key
+ * would silently join the previous section. This is called for every line, and tracks:
+ *
+ * - p->disabled_header_line: the line of the disabled header that is in effect, or 0;
+ * - p->has_disabled_body: whether other comments, such as its keys, have followed that header.
  */
 static int check_disabled_header(struct parser *p, struct span line)
 {
 	if (line.len == 0) {
-		/*
-		 * If further comments have followed the header, the whole section was commented
-		 * out, and it ends at this empty line.
-		 */
+		/* An empty line ends a section that was commented out together with its keys. */
 		if (p->has_disabled_body)
 			p->disabled_header_line = 0;
 	} else if (line.data[0] == '[') {
 		p->disabled_header_line = 0; /* a real header starts a new section */
 	} else if (line.data[0] == '#' || line.data[0] == ';') {
 		/*
-		 * This comment is either such a header or a line below one. A header before the
-		 * first section is ignored.
+		 * A comment. If it is a disabled header, remember its line, unless no section has
+		 * begun yet (p->section is empty).
 		 */
 		p->has_disabled_body = !is_disabled_header(line);
 		if (!p->has_disabled_body && p->section[0] != '\0')
 			p->disabled_header_line = p->line;
 	} else if (p->disabled_header_line != 0) {
+		/* Any other line is a key. */
 		return err_set_hinted(
 			p->err, -EINVAL,
 			ERR_TEXT("the header on line %zu is commented out, so this key "
