@@ -37,7 +37,8 @@
  * - s->entries is the list of the remaining calls and returns, and begins and ends at SEARCH_HEAD.
  * - s->readers[v] heads the list of the remaining completed operations that require the value v, by
  *   return. s->writers[v] heads that of the remaining operations that write v, by call.
- * - A pending operation expires once an operation that was called after its return is linearized.
+ * - A pending operation that has a return expires once an operation that was called after that
+ *   return is linearized. One without a return never expires.
  */
 #include "core/history/check.h"
 

@@ -9,7 +9,7 @@
  * builds the index of servers.
  *
  * keywords_have("a b", word) is true if word is a or b. A span that has not been set has NULL data.
- * sections->section is the name of the current backend, and is unset in any other kind of section.
+ * sections->section is the name of the current backend or listen section, and is unset in others.
  */
 #include "core/ring/import/haproxy_conf.h"
 

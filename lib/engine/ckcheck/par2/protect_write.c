@@ -237,8 +237,8 @@ static int end_volume(struct write_context *w, const struct volume *v)
 					packet_offset(w, n));
 	}
 	/*
-	 * Write a copy directly before the recovery packets 0, 1, 2, 4, 8 and so on. A set with a
-	 * single volume has only the first copy.
+	 * Write a copy directly before the recovery packets 0, 1, 2, 4, 8 and so on, where the
+	 * number v->count stands for the end. A set with a single volume has only the first copy.
 	 */
 	for (size_t n = 0; n <= last_copy_position && r == 0; n = n == 0 ? 1 : 2 * n)
 		r = fd_write_at(v->file.fd, buf_span(&w->packets),
