@@ -60,8 +60,8 @@ void backlog_add_directory(struct backlog *b, const char *dir, const char *store
 			if (t->is_ended)
 				continue;
 			/*
-			 * It is in doubt if its process is gone, or has gone beyond the begin
-			 * record.
+			 * The transaction is in doubt if no process has its log open, or if the log
+			 * has its agent, commit or abort record.
 			 */
 			if (!inspection.logs[i].is_used || t->last >= TXN_RECORD_AGENT)
 				add_in_doubt(b, t->description.begun_ms);

@@ -280,7 +280,8 @@ static bool resolve_after_inquiry(struct request *req, struct transaction *t);
 /*
  * Submit the request's work if possible, and reply if the transaction has progressed enough. A
  * commit, an abort or a resolve (asks_to_end) waits until the transaction has ended, for a limited
- * time. A begin or an exec waits only until its work is done or the transaction is decided.
+ * time. So does any request after a retryable abort. Otherwise, a begin or an exec waits only until
+ * its work is done or the transaction is decided.
  */
 static void advance_request(struct request *req)
 {
