@@ -31,7 +31,7 @@ void store_ttl_explain(const struct store *s, const struct store_info *info,
 		err_hint(err, 0, "%s", excess.remedy);
 		return;
 	}
-	/* Only such a Redis server sets ttl_max_s, which a longer failover wait does not raise. */
+	/* Only a Redis store sets ttl_max_s, which a longer failover wait does not raise. */
 	if (info->ttl_max_s > 0 && excess.ttl_s > info->ttl_max_s) {
 		err_set(err, 0,
 			"%s is %" PRIu64 "s, but a Redis server that can forget or evict its data "

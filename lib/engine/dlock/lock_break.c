@@ -260,7 +260,7 @@ static enum store_result break_holder(struct break_context *b)
 	 */
 	if (result == STORE_DONE || result == STORE_REFUSED)
 		result = wait_for_end(b);
-	/* b->expiry_ms is the earliest time at which the lease of such a holder can expire. */
+	/* With --keep-running, b->expiry_ms is the earliest time at which the lease can expire. */
 	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS)
 		return result;
 	if (clock_now_ms() < b->expiry_ms)

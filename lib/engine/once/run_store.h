@@ -30,7 +30,7 @@ enum exit_code run_store_report(const struct once_run *run, enum store_result re
 
 /*
  * Log the failure of a conditional change, if any, and return the exit status. *is_ours is false if
- * another process has changed the record first. That gives EXIT_RETRY or, if a response was lost,
+ * another process has changed the record. That gives EXIT_RETRY or, if a response was lost,
  * EXIT_UNKNOWN, because our change may then have preceded the other.
  */
 enum exit_code run_store_report_change(const struct once_run *run, enum store_result result,

@@ -514,7 +514,7 @@ const char *tls_binding_recheck(struct tls_binding *b)
 	return NULL;
 }
 
-/* `context` belongs to the other library, and `own` is the one that holds the credentials. */
+/* Copy from `own`, the context that holds the credentials, to the other library's `context`. */
 bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context)
 {
 	const struct tls_library *lib = credentials->lib;

@@ -225,7 +225,7 @@ bool method_has_operator(const struct method *m, const struct caller *caller)
 
 bool method_allows(const struct method *m, const struct caller *caller)
 {
-	/* allow = any applies only to remote callers, and not to local users. */
+	/* allow = any covers TCP clients, even on this host, but not users of the Unix socket. */
 	bool is_remote = caller->kind == CALLER_KEY || caller->kind == CALLER_CERTIFICATE ||
 			 caller->kind == CALLER_ANONYMOUS;
 
