@@ -299,7 +299,7 @@ finish_copy()
 	paxosctl put holdfast/tpc/begun/x description
 	run -75 paxosctl copy "$a" "$b"
 	assert_output_has 'the source is in use'
-	assert_no_output contents "$b"
+	assert_no_output -1 contents "$b"
 }
 
 @test "copy: a change to either store during the copy gives status 75" {
@@ -510,7 +510,7 @@ copy_with()
 	once -s "$a" job -- echo result
 	run -1 paxosctl copy "$a" "$store_url"
 	assert_output_has 'etcdutl snapshot restore --mark-compacted --bump-revision'
-	assert_no_output contents "$store_url"
+	assert_no_output -1 contents "$store_url"
 	run -0 paxosctl copy --allow-lower-tokens "$a" "$store_url"
 	assert_output_has 'fencing tokens go back'
 	for _ in 1 2 3 4; do paxosctl put -s "$store_url" -t 1m other 1; done

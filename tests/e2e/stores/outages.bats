@@ -166,7 +166,7 @@ lapse_run()
 	finish_job "$runner"
 
 	lapse_run taken
-	assert_no_output once --store-timeout 60s --on-crash 'ask:true' taken -- "${job[@]}"
+	assert_no_output -74 once --store-timeout 60s --on-crash 'ask:true' taken -- "${job[@]}"
 	kill -CONT "$runner"
 	wait_until 60 grep -q 'claim on this run was lost' once.err
 	echo >wake
