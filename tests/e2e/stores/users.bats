@@ -166,7 +166,7 @@ check_forgotten_users()
 	run -64 paxosctl -s redis://db health
 	[[ $output = *'as in: paxosctl health -s'* ]]
 	run ! paxosctl status -s postgres://db/app
-	[[ $output = *"'paxosctl health'"* ]]
+	assert_output_has 'run: paxosctl health -s'
 }
 
 # replicate sync|async
