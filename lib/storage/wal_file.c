@@ -343,10 +343,6 @@ static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 	return s->fd;
 }
 
-/*
- * Start a new segment, with room for a body of at least `wanted` bytes, and append to it from now
- * on.
- */
 int wal_roll(struct wal *w, uint64_t wanted)
 {
 	struct wal_segment s = { .first = w->next_number, .needs_sync = true };

@@ -83,8 +83,8 @@ void paxos_on_accept(struct paxos *paxos, struct paxos_peer *from, const struct 
 	learn(paxos, m->chosen);
 	/*
 	 * The response reports one run of accepted slots, from->first to from->last. Extend the run
-	 * that waits to be reported if these slots continue it, or else start a new run. An earlier
-	 * run is reported once the gap after it is filled.
+	 * that waits to be reported if these slots continue it, or else start a new run. The slots
+	 * of a dropped run are reported as part of the accepted prefix, once no hole precedes them.
 	 */
 	if (!from->owes_accepted || from->last + 1 != m->first)
 		from->first = m->first;

@@ -5,9 +5,10 @@
  * The leader has a role, and each of its followers has a phase. In ascending order, these are:
  *
  * - roles: ZAB_DISCOVERY (waits for a quorum to join), ZAB_PROMISE (has proposed an epoch, and
- *   waits for promises), ZAB_SYNC and ZAB_BROADCAST (sends entries);
- * - phases: ZAB_ABSENT, ZAB_JOINED (has asked to follow), ZAB_ASKED (must report where its log
- *   ends), ZAB_MATCHING, ZAB_BEHIND (needs a snapshot) and ZAB_STREAMING (receives entries).
+ *   waits for promises), ZAB_SYNC (waits for a quorum to acknowledge NEWLEADER) and ZAB_BROADCAST
+ *   (accepts proposals);
+ * - phases: ZAB_ABSENT, ZAB_JOINED (has asked to follow), ZAB_ASKED (must report a position in its
+ *   log), ZAB_MATCHING, ZAB_BEHIND (needs a snapshot) and ZAB_STREAMING (receives entries).
  *
  * z->promised is this member's epoch, and head->promised is that of a message's sender.
  */

@@ -51,7 +51,7 @@ static void record(const struct load_client *c, const char *type, uint64_t revis
 		   uint64_t changed)
 {
 	struct out *out = c->load->config->history;
-	/* A get has a value only once it has succeeded, and so has a revision. */
+	/* A get has a value only once it has succeeded, which a nonzero revision shows. */
 	bool has_value = c->op != LOAD_GET || revision != 0;
 	char key[LOAD_VALUE_BYTES];
 	struct json_write j;

@@ -106,7 +106,7 @@ static enum exit_code wait_for_decision(const struct write_once *once, struct st
 		return EXIT_RETRY;
 	}
 	code = store_report_answer(result, &err);
-	/* The watch was refused at opening. EXIT_NO would wrongly mean "no decision". */
+	/* If opening the watch was refused, EXIT_NO would wrongly mean "no decision". */
 	if (result == STORE_REFUSED)
 		code = EXIT_UNAVAILABLE;
 	if (code == EXIT_YES && events.count == 0)

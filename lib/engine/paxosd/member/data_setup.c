@@ -105,7 +105,7 @@ static int recover_roster(struct data_setup *setup, const struct settings *setti
 	setup->first = settings->members;
 	if (r < 0)
 		return r;
-	/* Without such a list, the directory's member ID must be that derived from the name. */
+	/* Without a usable --cluster, the directory's member ID must match the name. */
 	if (settings->cluster == 0 && setup->directory.member != settings->self)
 		return err_set(err, -EINVAL,
 			       "data directory %s does not belong to member %s; check --name",
@@ -201,8 +201,8 @@ static int open_directory(struct data_setup *setup, const struct settings *setti
 	if (r == 0)
 		r = data_directory_inspect(&setup->directory, settings->data, err);
 	/*
-	 * The inspection returns 0 for an existing directory, and -ENOENT for an absent or empty
-	 * one. An existing directory must match --cluster only if the start is marked as new or the
+	 * The inspection returns 0 for an existing data directory, and -ENOENT if there is none
+	 * yet. An existing one must match --cluster only if the start is marked as new or the
 	 * roster is lost, because the option may be edited later.
 	 */
 	if (r == 0 && is_cluster_option_binding(settings) &&
