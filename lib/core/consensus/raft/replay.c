@@ -55,8 +55,10 @@ static void replay_entry(struct raft *r, const struct core_entry *entry)
 		log_truncate(&r->log, entry->index);
 		raft_members_truncated(r, entry->index);
 	}
-	if (entry->index != r->log.last + 1 || entry->epoch < log_last_epoch(&r->log))
-		return; /* it does not continue the log */
+	if (entry->index != r->log.last + 1)
+		return; /* it is too old to be in the ring, so log_at has found nothing */
+	if (entry->epoch < log_last_epoch(&r->log))
+		return; /* terms never decrease along the log */
 	log_append(&r->log, entry);
 	if (entry->kind == CORE_CONFIG)
 		raft_members_appended(r, entry);
