@@ -66,6 +66,8 @@ pause_and_finish()
 	tool=$!
 	wait_until 60 test -s begun
 	read -r command parent <begun
+	# The guard may set its name only after the command has started.
+	wait_until 60 pgrep -P "$tool" -x lease-guard
 	processes=("$tool" "$(pgrep -P "$tool" -x lease-guard)" "$parent")
 	kill -STOP "${processes[@]}"
 	echo >go
@@ -81,7 +83,9 @@ finish_after_expiry()
 {
 	# shellcheck disable=SC2317 # called by pause_and_finish
 	meanwhile() { dlock job -- true; }
-	pause_and_finish "$1" dlock --ttl 3s job
+	# The lease must not expire early, and dlock must not be stopped in the middle of a renewal,
+	# which would keep the store locked.
+	hold_clock_until go pause_and_finish "$1" dlock --ttl 3s job
 	assert_job_status "$tool" 121
 	grep 'the lock was lost, and the command may have finished without it' err
 }
