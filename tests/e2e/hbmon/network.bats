@@ -193,7 +193,10 @@ set_nat_ports()
 	exec_on mon hbmon watch -l '[::]:7788' --insecure 2>mon.log 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 30 grep -qw ready mon.log
-	on mon socat -u - "UDP6:[$address%$interface]:7788,sourceport=65535" <<<'not a heartbeat'
-	wait_until 30 grep -e malformed -e assertion mon.log
+	# The kernel activates a new IPv6 address in the background, so a datagram may be lost.
+	echo 'not a heartbeat' >datagram
+	wait_until 30 on mon sh -c "
+		socat -u - 'UDP6:[$address%$interface]:7788,sourceport=65535' <datagram
+		grep -e malformed -e assertion mon.log"
 	grep -F "[$address%$interface]:65535" mon.log
 }
