@@ -148,12 +148,21 @@ static enum store_result read_expiry(struct break_context *b)
 	return result;
 }
 
+/* Check that the store still has the revision at which the holder was read. A restore drops it. */
+static enum store_result check_history(struct break_context *b)
+{
+	struct kv_op look = { .type = KV_OP_RANGE,
+			      .range = { .keys.key = buf_span(&b->key), .revision = b->revision } };
+
+	return store_run_op(b->store, look, &b->reply, &b->err);
+}
+
 /*
  * Read the holder's key while its watch is idle. A watch waits for its server indefinitely, so this
  * checks that the store is still reachable, and finds what a stalled watch has missed.
  *
- * A restore of the store also removes the key, and only the watch can tell the difference. A
- * missing key therefore counts only at the second read, after the watch has had time to reconnect.
+ * A restore of the store also removes the key, so a missing key counts only if the history is
+ * intact. A compaction looks like a restore, so the watch first gets time to report the deletion.
  */
 static enum store_result check_idle_watch(struct break_context *b, bool *is_gone)
 {
@@ -167,7 +176,7 @@ static enum store_result check_idle_watch(struct break_context *b, bool *is_gone
 	b->was_missing = b->reply.item_count == 0;
 	if (!b->was_missing && lock_entry_parse(&b->reply.items[0], &entry))
 		note_if_stuck(b, &entry);
-	return STORE_DONE;
+	return *is_gone ? check_history(b) : STORE_DONE;
 }
 
 /*

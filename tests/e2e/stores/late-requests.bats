@@ -70,7 +70,7 @@ teardown()
 @test "late requests: dlock break does not take a restore for the end of the holder" {
 	paxosctl snapshot backup
 	mkfifo never
-	dlock --ttl 1h job -- sh -c 'touch held; cat never' 3>&- 4>&- &
+	dlock --keep-running --ttl 1h job -- sh -c 'touch held; cat never' 3>&- 4>&- &
 	holder=$!
 	wait_until 60 test -e held
 	kill -STOP "$holder"
@@ -79,12 +79,17 @@ teardown()
 	breaker=$!
 	wait_until 60 grep -q '^refuse ' "$late_log"
 
+	# The watch never reconnects, so it cannot report the restore.
+	late_rule refuse /watch 0 1000000
 	stop_store "$store_pid"
 	paxosctl restore backup restored
 	paxosd -d restored -l "${store_url#http://}" >paxosd.log 2>&1 3>&- 4>&- &
 	store_pid=$!
 	wait_until 60 paxosctl health -t 1s
+	kill -STOP "$breaker"
 	late_reset
+	late_rule refuse /watch 0 1000000
+	kill -CONT "$breaker"
 	status=0
 	wait "$breaker" || status=$?
 	kill -CONT "$holder"
