@@ -28,13 +28,13 @@ teardown()
 }
 
 # start_balancer MODE [SETTING...]: make HAProxy the store, with n1 as its only active server. The
-# action lua.delay holds a request for three seconds.
+# action lua.delay holds a request for five seconds.
 start_balancer()
 {
 	local port
 
 	port=$(free_port)
-	echo 'core.register_action("delay", { "http-req" }, function() core.sleep(3) end)' \
+	echo 'core.register_action("delay", { "http-req" }, function() core.sleep(5) end)' \
 		>delay.lua
 	cat >haproxy.cfg <<-END
 		global
@@ -120,18 +120,18 @@ has_renewed_or_exited()
 
 @test "balancer: a renewal may take longer than the interval between its copies" {
 	start_balancer http 'http-request lua.delay if { path_end /keepalive }'
-	token=$(dlock acquire -s "$healthy" --ttl 1h job)
-	dlock renew --store-timeout 8s job "$token"
+	token=$(dlock acquire -s "$healthy" --store-timeout 60s --ttl 1h job)
+	dlock renew --store-timeout 14s job "$token"
 }
 
-# A renewal takes three seconds, and the balancer refuses any other that arrives meanwhile.
+# A renewal takes five seconds, and the balancer refuses any other that arrives meanwhile.
 @test "balancer: the refusal of a copy does not cancel a slow renewal" {
 	start_balancer http 'stick-table type integer size 1 store conn_cur' \
 		'http-request track-sc0 int(1) if { path_end /keepalive }' \
 		'http-request deny deny_status 503 if { sc0_conn_cur gt 1 }' \
 		'http-request lua.delay if { path_end /keepalive }'
-	token=$(dlock acquire -s "$healthy" --ttl 1h job)
-	dlock renew --store-timeout 8s job "$token"
+	token=$(dlock acquire -s "$healthy" --store-timeout 60s --ttl 1h job)
+	dlock renew --store-timeout 14s job "$token"
 }
 
 # The first renewal goes to the frozen member, and the balancer refuses the next three.
@@ -144,14 +144,14 @@ has_renewed_or_exited()
 	signal_member STOP n1
 	wait_until 120 paxosctl put ready again
 	token=$(dlock acquire --store-timeout 60s --ttl 1h job)
-	dlock renew --store-timeout 9s job "$token"
+	dlock renew --store-timeout 15s job "$token"
 }
 
 @test "balancer: behind an HTTP balancer, every kind of watch sees the next change" {
 	local pids=()
 
 	start_balancer http
-	token=$(dlock acquire -s "$healthy" --ttl 1h job)
+	token=$(dlock acquire -s "$healthy" --store-timeout 60s --ttl 1h job)
 	paxosctl watch key >changes 3>&- &
 	dcount watch --until 'ge 1' counter >/dev/null 3>&- &
 	pids+=($!)
