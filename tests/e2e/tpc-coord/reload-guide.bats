@@ -40,13 +40,19 @@ serves()
 	assert_equal "$(curl -s "http://127.0.0.1:$port/")" "$1"
 }
 
-# reloads_to MESSAGE: the script succeeds with a reload, and nginx then serves this message.
+has_one_worker()
+{
+	assert_equal "$(pgrep -c -P "$nginx_pid")" 1
+}
+
+# reloads_to MESSAGE: the script succeeds with a reload, and nginx then serves only this message.
 reloads_to()
 {
 	echo "$1" >message.txt
 	run -0 ./update-site
 	assert_output_has reloaded
 	wait_until 60 serves "$1"
+	wait_until 60 has_one_worker # an old worker may still answer with the old message
 }
 
 # on_nginx OPTION CODE: run shell code whenever nginx is called with this option, before nginx.
