@@ -64,7 +64,8 @@ commit_through_serve()
 # Run the plan three times through serve, and once through run.
 run_four_times()
 {
-	start_serve --log log
+	# The server would otherwise wait only two seconds for the second phase.
+	hold_clock_until never start_serve --log log
 	for _ in 1 2 3; do
 		commit_through_serve
 	done

@@ -36,7 +36,8 @@ keeps_locks()
 	for file in app/db app/db-shm; do
 		[[ $1 == delete && $file == *-shm ]] || printf '\tput %s %s\n' "${file#*/}" $file
 	done >>copying
-	start_serve --log log
+	# The server would otherwise wait only two seconds for the second phase.
+	hold_clock_until never start_serve --log log
 	for reader in validating copying; do
 		tpc-coord begin --log log --id $reader --timeout 10m plan
 		tpc-coord begin --log log --id reader-$reader --timeout 10m $reader

@@ -294,7 +294,8 @@ commit_long_ago()
 	needs_strace
 	commit_long_ago
 	mv db away
-	start_serve --log log 2>serve.log
+	# The server would otherwise wait only two seconds for the second phase.
+	hold_clock_until never start_serve --log log 2>serve.log
 	wait_until 60 grep -q 'inquire failed' serve.log
 	mv away db
 	run_tool tpc-coord resolve --log log --reason lost -t 10m x abort

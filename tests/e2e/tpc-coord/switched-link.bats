@@ -12,7 +12,8 @@ setup()
 	mkdir old new
 	ln -s old current
 	echo hello >source
-	start_serve --log log
+	# The server would otherwise wait only two seconds for the second phase.
+	hold_clock_until never start_serve --log log
 }
 
 teardown()
