@@ -345,7 +345,7 @@ lines()
 		echo '}'
 		lines 1000 '/* x */'
 	} >lib/base/a.c
-	{ printf '#!/bin/sh\nf() {\n'; lines 68 $'\t# x\n\n:'; echo '}'; } >tests/e2e/a.bash
+	{ printf '# x\nf() {\n'; lines 68 $'\t# x\n\n:'; echo '}'; } >tests/e2e/a.bash
 	accepts dev/check/tidy lib/base/a.c tests/e2e/a.bash
 }
 
