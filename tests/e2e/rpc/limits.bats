@@ -56,7 +56,8 @@ serve_many_methods()
 		    link.sendall(requests)
 		signal.pause()
 	END
-	log_has 'unread answers and incomplete requests use too much memory'
+	# The server must first fill the kernel's buffers, which takes thousands of calls.
+	wait_until 240 grep -q 'unread answers and incomplete requests use too much memory' log
 	assert_equal "$(rpc call --no-input unix:socket hello)" hello
 }
 
