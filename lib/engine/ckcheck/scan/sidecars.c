@@ -180,9 +180,15 @@ int sidecars_check_state(const char *path, const char *head)
 	}
 	if (n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head)))
 		return 0; /* it is missing, refused or empty, or is a state file */
-	log_error_hint(LOG_TEXT("cannot use %s: it exists and is not a state file", path),
-		       SIDECARS_NOT_STATE_HINT);
+	sidecars_log_not_state(path);
 	return -EEXIST;
+}
+
+void sidecars_log_not_state(const char *path)
+{
+	log_error_hint(LOG_TEXT("cannot use %s: it exists and is not a state file", path),
+		       "choose another location with --state FILE; if it is a state file that was "
+		       "destroyed, remove it");
 }
 
 /*

@@ -84,6 +84,9 @@ bool sidecars_has(const struct sidecars *sidecars, const struct stat *st);
  */
 int sidecars_check_state(const char *path, const char *head);
 
+/* Log that the state cannot be kept at path, because that file holds something else. */
+void sidecars_log_not_state(const char *path);
+
 /*
  * Return `path` with `end` appended, made absolute so that it stays valid after -C. Its directory
  * is made canonical only if subtree_own can open it; otherwise opening the result reports the
@@ -93,9 +96,5 @@ char *sidecars_path(const char *path, const char *end);
 
 /* Return whether two paths name the same file, or would once it is created. */
 bool sidecars_are_same(const char *a, const char *b);
-
-#define SIDECARS_NOT_STATE_HINT \
-	"choose another location with --state FILE; if it is a state file that was destroyed, " \
-	"remove it"
 
 #endif
