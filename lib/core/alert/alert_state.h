@@ -220,7 +220,10 @@ void alert_state_mark_dirty(struct alert_core *c, struct alert_incident *inciden
 /* Merge the records of an incident. Return false if it has none left. */
 bool alert_state_merge(struct alert_core *c, struct alert_incident *incident);
 
-/* Free an incident. */
+/* Free the memory of an incident, without unlinking it. */
+void alert_state_free_incident(struct alert_incident *incident);
+
+/* Unlink an incident, and free it. */
 void alert_state_remove(struct alert_core *c, struct alert_incident *incident);
 
 /* Free an incident, and remove its records from this monitor's replica. */
