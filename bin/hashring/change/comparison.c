@@ -302,7 +302,7 @@ enum exit_code comparison_check_estimate(const struct comparison *config,
 					 const struct diff_totals *totals)
 {
 	diff_warn_if_unreliable(totals);
-	if (totals->sampling_problem == NULL || config->max_move == COMPARISON_ALL)
+	if (totals->estimate_problem == NULL || config->max_move == COMPARISON_ALL)
 		return EXIT_YES;
 	log_error("--max-move: only hashring plan --keys can check the limit for these rings");
 	return EXIT_USAGE;

@@ -345,9 +345,12 @@ static enum exit_code print_summaries(const struct steps *s)
 	enum exit_code code = EXIT_YES;
 
 	(void)row_flush(s->out); /* write errors are reported at exit */
-	/* All steps hash keys in the same way, so the first step stands for the others. */
-	if (s->reported > 0)
-		code = comparison_check_estimate(&s->config->comparison, &s->totals[0]);
+	/* All steps hash keys in the same way, so one unreliable step stands for the others. */
+	for (uint32_t i = 0; i < s->reported; i++)
+		if (s->totals[i].estimate_problem != NULL) {
+			code = comparison_check_estimate(&s->config->comparison, &s->totals[i]);
+			break;
+		}
 	if (code != EXIT_YES)
 		return code;
 	for (uint32_t i = 0; i < s->reported; i++) {

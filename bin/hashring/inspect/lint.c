@@ -551,6 +551,7 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	fair_shares = shares_wanted(&loaded.spec);
 	shares = mem_zalloc(loaded.spec.node_count, sizeof(*shares));
 	(void)shares_measure(loaded.ring, loaded.spec.node_count, shares);
+	shares_warn_if_unreliable(loaded.ring);
 	check_counts(&l);
 	check_layout(&l);
 	check_clients(&l);

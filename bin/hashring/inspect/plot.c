@@ -194,6 +194,7 @@ static void draw_change(struct canvas *c, const struct ring_loads *old,
 
 static void draw_ring(struct canvas *c, const struct ring_loads *l)
 {
+	shares_warn_if_unreliable(l->loaded->ring);
 	canvas_text_begin(c, CANVAS_LEFT, HEADLINE_Y, TEXT_HEADLINE);
 	buf_addf(&c->svg, "The busiest node has %.2f times its fair share",
 		 l->of_node[l->busiest_node]);

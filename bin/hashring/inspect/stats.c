@@ -309,6 +309,9 @@ static enum exit_code report(const struct stats_config *c, const struct loaded_r
 			print_row(s, i, out);
 		(void)row_flush(out); /* rows precede the summary; errors are reported at exit */
 		print_sums(s);
+		/* The loads after a loss are estimated even with --keys. */
+		if (!c->reads_keys || c->has_losses)
+			shares_warn_if_unreliable(loaded->ring);
 	}
 	zones_release(&s->zones);
 	mem_free(s->of_node);

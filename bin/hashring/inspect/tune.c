@@ -19,16 +19,17 @@
 #include "base/banned.h"
 
 enum {
-	VNODES_MIN = 16
+	VNODES_MIN = 16,
+	DEFAULT_PERCENT = 10
 };
 
 struct tune_config {
 	struct ring_choice ring;
-	uint64_t percent;
+	uint64_t percent; /* 0 if --above was not specified */
 	int is_json;
 };
 
-static struct tune_config config = { .ring = { .layout = -1 }, .percent = 10 };
+static struct tune_config config = { .ring = { .layout = -1 } };
 
 /*
  * Return the highest load and store the total number of points. Both are 0 if the ring would have
@@ -98,6 +99,7 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 {
 	bool has_vnodes = spec->layout == RING_LAYOUT_RING, is_even_enough = false;
 	double *wanted = shares_wanted(spec);
+	uint64_t percent = c->percent > 0 ? c->percent : DEFAULT_PERCENT;
 	uint64_t factor = 1; /* by which the weights have been multiplied */
 
 	if (has_vnodes)
@@ -110,7 +112,7 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 			break; /* the ring would have too many points */
 		write_row(c, has_vnodes ? "vnodes" : "factor", has_vnodes ? spec->vnodes : factor,
 			  load, points, out);
-		is_even_enough = load * 100 <= (double)(100 + c->percent);
+		is_even_enough = load * 100 <= (double)(100 + percent);
 		factor *= 2;
 	} while (!is_even_enough && add_points(spec));
 	mem_free(wanted);
@@ -119,6 +121,16 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 	log_error_hint("cannot reach the target with any number of points",
 		       "raise --above, or use layout balanced");
 	return EXIT_NO;
+}
+
+/* Warn if the loads are an unreliable estimate, which cannot satisfy a limit set with --above. */
+static enum exit_code check_estimate(const struct tune_config *c, const struct ring *ring)
+{
+	shares_warn_if_unreliable(ring);
+	if (ring_estimate_problem(ring) == NULL || c->percent == 0)
+		return EXIT_YES;
+	log_error("--above: only hashring stats --keys can check the limit for this ring");
+	return EXIT_USAGE;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -133,6 +145,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return code;
 	if (shares_can_have_more_points(loaded.spec.layout)) {
 		code = tune(c, &loaded.spec, out);
+		(void)row_flush(out); /* rows precede the warning; errors are reported at exit */
+		code = exit_worse(code, check_estimate(c, loaded.ring));
 	} else {
 		bool is_even =
 			!ring_has_points(loaded.ring) || loaded.spec.layout == RING_LAYOUT_BALANCED;

@@ -4,6 +4,7 @@
  */
 #include "core/ring/key_hash.h"
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/splitmix.h"
 #include "codec/crc/crc.h"
@@ -395,6 +396,37 @@ unsigned key_hash_bits(enum ring_hash hash)
 bool key_hash_has_seed(enum ring_hash hash)
 {
 	return hash == RING_HASH_XXH3 || hash == RING_HASH_XXH64 || hash == RING_HASH_MURMUR3;
+}
+
+/*
+ * A hash that is not listed here is distrusted. List a hash only if it ends with a step that mixes
+ * all its bits, and passes test_ring_estimate. Plain CRC and FNV hashes have no such step.
+ */
+bool key_hash_mixes_well(enum ring_hash hash, uint64_t seed, bool is_avalanched)
+{
+	static const struct {
+		enum ring_hash hash;
+		bool is_avalanched;
+	} trusted[] = {
+		{ RING_HASH_XXH3, false },          { RING_HASH_XXH64, false },
+		{ RING_HASH_MURMUR3, false },       { RING_HASH_MD5_64, false },
+		{ RING_HASH_SHA1_64, false },       { RING_HASH_CRC32_MIXED, false },
+		{ RING_HASH_FNV1A_MIXED, false },   { RING_HASH_TOKEN, false },
+		{ RING_HASH_MD5, false },           { RING_HASH_MD5_16, false },
+		{ RING_HASH_ONE_AT_A_TIME, false }, { RING_HASH_MURMUR, false },
+		{ RING_HASH_KAFKA, false },         { RING_HASH_JENKINS, false },
+		{ RING_HASH_SCORE, false },         { RING_HASH_SDBM, true },
+		{ RING_HASH_DJB2, true },           { RING_HASH_WT6, true },
+		{ RING_HASH_CRC32, true },
+	};
+
+	/* If a key has at most eight bytes, and its length equals the seed, bit 0 is always 0. */
+	if (hash == RING_HASH_MURMUR3 && seed >= 1 && seed <= 8)
+		return false;
+	for (size_t i = 0; i < ARRAY_COUNT(trusted); i++)
+		if (trusted[i].hash == hash && trusted[i].is_avalanched == is_avalanched)
+			return true;
+	return false;
 }
 
 uint32_t key_hash32(enum ring_hash hash, struct span key)

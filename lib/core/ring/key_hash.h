@@ -65,6 +65,12 @@ uint32_t key_hash32(enum ring_hash hash, struct span key);
 bool key_hash_has_seed(enum ring_hash hash);
 
 /*
+ * Return true if the hash is known to spread any set of keys as random numbers would, however
+ * similar the keys are. is_avalanched says that key_hash_avalanche is applied to the result.
+ */
+bool key_hash_mixes_well(enum ring_hash hash, uint64_t seed, bool is_avalanched);
+
+/*
  * Store the hash of keys[i] in hashes[i], shifted left so that its top bit is bit 63. seed must be
  * 0 for a hash that has no seed.
  */

@@ -528,29 +528,21 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b)
 	       balance_equal(&a->balance, &b->balance);
 }
 
-const char *ring_sampling_problem(const struct ring *a, const struct ring *b)
+static bool hashes_whole_key(const struct ring *ring)
 {
-	if (a->tag_open != b->tag_open || a->tag_close != b->tag_close)
-		return "the rings have different tags";
-	if (!balance_equal(&a->balance, &b->balance))
-		return "the rings have different balance settings";
-	if (a->balance.is_path_only)
-		return "balance uri path-only hashes only the path of a URI";
-	if (a->hash == RING_HASH_NUMBER || b->hash == RING_HASH_NUMBER)
-		return "hash none needs keys that are numbers";
-	return NULL;
+	const struct balance whole_uri = { .method = BALANCE_URI, .is_whole = true };
+
+	if (ring->tag_open != '\0')
+		return false;
+	return ring->balance.method == BALANCE_KEY || balance_equal(&ring->balance, &whole_uri);
 }
 
-const char *ring_arcs_problem(const struct ring *ring)
+const char *ring_estimate_problem(const struct ring *ring)
 {
-	if (ring->hash == RING_HASH_NUMBER && !ring->is_avalanched)
-		return "hash none puts similar numbers on the same node";
-	if (ring->hash == RING_HASH_DJB2 && !ring->is_avalanched)
-		return "hash djb2 puts similar keys on the same node";
-	if (ring->hash == RING_HASH_SDBM && !ring->is_avalanched)
-		return "hash sdbm puts similar keys on the same node";
-	if (ring->hash == RING_HASH_FNV1_64)
-		return "hash fnv1_64 puts similar keys on the same node";
+	if (!key_hash_mixes_well(ring->hash, ring->seed, ring->is_avalanched))
+		return "the hash function may spread similar keys unevenly";
+	if (!hashes_whole_key(ring))
+		return "only a part of each key is hashed";
 	return NULL;
 }
 

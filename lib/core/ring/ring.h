@@ -138,13 +138,11 @@ uint64_t ring_point_at(const struct ring *ring, uint64_t hash);
 bool ring_hash_alike(const struct ring *a, const struct ring *b);
 
 /*
- * Return the reason why keys of random bytes cannot show how many real keys move between two rings,
- * or NULL if they can. Such keys rarely contain a tag, a path, an address or a number.
+ * Return NULL if the ring spreads any keys evenly, because it hashes the whole key with a function
+ * that mixes well. Only then do its arcs, or random keys, predict where real keys go. Otherwise,
+ * return the reason why such an estimate is unreliable.
  */
-const char *ring_sampling_problem(const struct ring *a, const struct ring *b);
-
-/* Return the reason why the length of an arc does not show its share of real keys, or NULL. */
-const char *ring_arcs_problem(const struct ring *ring);
+const char *ring_estimate_problem(const struct ring *ring);
 
 /*
  * Format a hash or point in decimal as the peer does, which for Cassandra tokens is signed. Return

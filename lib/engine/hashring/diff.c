@@ -263,15 +263,18 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
 
 void diff_add_all(struct ring_diff *d)
 {
+	const struct ring *old = d->old.loaded->ring, *new = d->new.loaded->ring;
+
 	assert(d->listener == NULL);
-	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0) {
-		d->totals.sampling_problem = ring_arcs_problem(d->new.loaded->ring);
-		return;
+	if (ring_compare(old, new, add_arc, d) < 0) {
+		d->totals.is_estimate = true;
+		keys_draw(add_random_keys, d);
+	} else if (d->moves.count == 0) {
+		return; /* every arc keeps its nodes, so no key can move, whatever its hash is */
 	}
-	d->totals.is_estimate = true;
-	d->totals.sampling_problem =
-		ring_sampling_problem(d->old.loaded->ring, d->new.loaded->ring);
-	keys_draw(add_random_keys, d);
+	d->totals.estimate_problem = ring_estimate_problem(old);
+	if (d->totals.estimate_problem == NULL)
+		d->totals.estimate_problem = ring_estimate_problem(new);
 }
 
 static double ideal_share(const struct ring_diff *d)
@@ -316,10 +319,11 @@ void diff_finish(struct ring_diff *d)
 
 void diff_warn_if_unreliable(const struct diff_totals *totals)
 {
-	if (totals->sampling_problem == NULL)
+	if (totals->estimate_problem == NULL)
 		return;
-	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", totals->sampling_problem),
-			 "count your own keys with hashring plan --keys OLD NEW");
+	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", totals->estimate_problem),
+			 "list your keys in a file, one per line, and run hashring plan --keys OLD "
+			 "NEW <KEYS");
 }
 
 bool diff_is_needless(const struct ring_diff *d, const struct ring_route *route)

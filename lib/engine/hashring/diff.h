@@ -36,7 +36,7 @@ struct diff_totals {
 	uint64_t keys; /* number of keys counted; 0 if arcs were compared */
 	uint64_t bytes; /* total size of the copies; saturates */
 	bool is_estimate; /* random keys were counted */
-	const char *sampling_problem; /* why random keys or arcs misrepresent real keys, or NULL */
+	const char *estimate_problem; /* why random keys or arcs misrepresent real keys, or NULL */
 };
 
 /* A callback for each copy that diff_add_keys finds. key is an index into its batch. */
@@ -78,7 +78,7 @@ void diff_add_all(struct ring_diff *d);
 /* Compute the shares and totals. Nothing can be added afterwards. */
 void diff_finish(struct ring_diff *d);
 
-/* Log a warning if the totals have a sampling_problem. */
+/* Log a warning if the totals have an estimate_problem. */
 void diff_warn_if_unreliable(const struct diff_totals *totals);
 
 /* Return true if a replica on this route leaves one unchanged node for another. */

@@ -12,6 +12,7 @@
 #include "core/ring/slots.h"
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -74,6 +75,17 @@ bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares
 	keys_draw(add_keys, &m);
 	mem_free(m.nodes);
 	return false;
+}
+
+void shares_warn_if_unreliable(const struct ring *ring)
+{
+	const char *problem = ring_estimate_problem(ring);
+
+	if (problem == NULL)
+		return;
+	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", problem),
+			 "to measure the balance, list your keys in a file, one per line, and run "
+			 "hashring stats --keys --ring RING <KEYS");
 }
 
 double shares_load(double share, double wanted)

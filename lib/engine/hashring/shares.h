@@ -32,6 +32,9 @@ double *shares_wanted(const struct ring_spec *spec);
  */
 bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares);
 
+/* Log a warning if the result of shares_measure may not hold for real keys. */
+void shares_warn_if_unreliable(const struct ring *ring);
+
 /* Return share divided by wanted, the fair share, or 0 if that is 0. */
 double shares_load(double share, double wanted);
 

@@ -70,7 +70,8 @@ setup() {
 		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$a" "$b" >old
 		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$other_a" \
 			"$other_b" >new
-		run -1 hashring plan --max-move 1 old new </dev/null
+		run -0 hashring plan old new </dev/null
+		[[ $output != *': 0.00 % of the keys move'* ]]
 		assert_output_has '; 0.00 % move between unchanged nodes'
 	done <<-END
 		cassandra tokens=0 tokens=5 tokens=0 tokens=4611686018427387904
@@ -124,49 +125,80 @@ write_ring() {
 	END
 }
 
-@test "hashring plan and node: --max-move is refused if random keys would hash alike" {
-	for setting in 'hash none' 'balance uri path-only'; do
-		write_ring haproxy-map-based "$setting" | tee ring >old
-		cat old - <<<'node d' >new
-		run -64 hashring plan --max-move 50 old new </dev/null
-		run -64 hashring node --ring ring --max-move 50 add d
+@test "hashring plan and node: --max-move needs real keys unless any keys spread evenly" {
+	while IFS=, read -r layout setting; do
+		write_ring "$layout" "$setting" | tee ring >old
+		sed '/node b/d' old >new
+		run -64 hashring plan --max-move 99 old new </dev/null
+		assert_output_has 'hashring plan --keys'
+		run -64 hashring node --ring ring --max-move 99 rm b
 		cmp ring old
-	done
+	done <<-END
+		twemproxy,
+		twemproxy-modula,
+		nginx-consistent,
+		haproxy,hash sdbm
+		haproxy,hash none+avalanche
+		haproxy,balance uri depth 1
+		haproxy,balance source
+		ring,tag {}
+	END
 }
 
-@test "hashring plan: an unchanged tag does not make an estimate unreliable" {
-	write_ring jump 'tag {}' >old
-	cat old - <<<'node d' >new
-	run -0 hashring plan --max-move 30 old new </dev/null
+@test "hashring plan: murmur3 is not trusted with a seed that can equal a short key's length" {
+	write_ring modulo 'hash murmur3' 'seed 5' >old
+	run -64 hashring plan --max-move 99 old <(sed '/node c/d' old) </dev/null
+}
+
+@test "hashring plan: an estimate satisfies --max-move if any keys spread evenly" {
+	while IFS=, read -r layout setting; do
+		write_ring "$layout" "$setting" >old
+		sed '/node c/d' old >new
+		run -0 hashring plan --max-move 60 old new </dev/null
+		[[ $output != *unreliable* ]]
+	done <<-END
+		jump,
+		twemproxy,hash md5
+		haproxy,balance uri whole
+	END
+}
+
+@test "hashring plan: --max-move needs real keys if either ring needs them" {
+	write_ring twemproxy >weak
+	write_ring twemproxy 'hash md5' >strong
+	run -64 hashring plan --max-move 99 weak strong </dev/null
+	run -64 hashring plan --max-move 99 strong weak </dev/null
+}
+
+@test "hashring plan: --max-move needs no keys if no arc changes its node" {
+	write_ring twemproxy >old
+	run -0 hashring plan --max-move 0 old old </dev/null
 	[[ $output != *unreliable* ]]
+	# Random keys prove nothing: with this hash, nearly all of them go to the first node.
+	write_ring haproxy-map-based 'hash none' >old
+	run -64 hashring plan --max-move 0 old <(cat old - <<<'node d') </dev/null
 }
 
-@test "hashring plan: --max-move does not trust the arcs of a ring with hash none" {
-	write_ring haproxy 'hash none' >old
-	sed '/node c/d' old >new
-	run -1 hashring plan --keys --max-move 60 old new < <(seq 99)
-	run -64 hashring plan --max-move 60 old new </dev/null
-	sed -i 's/none/none+avalanche/' old new
-	run -0 hashring plan --max-move 60 old new </dev/null
+@test "hashring plan --steps: a first step that moves nothing does not excuse the others" {
+	write_ring nginx-consistent >old
+	cat old - <<<'node d' >new
+	run -0 hashring plan --steps 4 old new
+	assert_output_has 'step 1: 0.00 %'
+	run -64 hashring plan --steps 4 --max-move 99 old new
 }
 
-@test "hashring plan: --max-move does not trust the arcs of a ring with hash djb2" {
-	write_ring haproxy 'hash djb2' >old
-	sed '/node b/d' old >new
-	run -1 hashring plan --keys --max-move 60 old new < <(seq -f /user/%g 9999)
-	run -64 hashring plan --max-move 60 old new </dev/null
-	sed -i 's/djb2/djb2+avalanche/' old new
-	run -0 hashring plan --max-move 60 old new </dev/null
-}
-
-@test "hashring plan: --max-move does not trust the arcs of hash sdbm or fnv1_64" {
-	write_ring haproxy 'hash sdbm' >sdbm
-	write_ring twemproxy 'hash fnv1_64' >fnv
-	seq -f /img/%g 999 >sdbm.keys
-	seq -f /u/%g 999 >fnv.keys
-	for ring in sdbm fnv; do
-		sed '/node b/d' $ring >new
-		run -1 hashring plan --keys --max-move 60 $ring new <$ring.keys
-		run -64 hashring plan --max-move 60 $ring new </dev/null
+@test "hashring stats, lint, plot and tune: an unreliable estimate of the balance is marked" {
+	write_ring haproxy 'hash sdbm' >ring
+	for verb in stats lint plot tune; do
+		run hashring "$verb" --ring ring </dev/null
+		assert_output_has 'estimate is unreliable'
+		run hashring "$verb" -N a,b,c </dev/null
+		[[ $output != *unreliable* ]]
 	done
+	run -64 hashring tune --ring ring --above 50
+	assert_output_has 'hashring stats --keys'
+	run -0 hashring stats --keys --ring ring < <(seq 9)
+	[[ $output != *unreliable* ]]
+	run -0 hashring stats --keys --loss --ring ring < <(seq 9)
+	assert_output_has 'estimate is unreliable'
 }

@@ -402,12 +402,12 @@ hashring: modulo would move 75.00 %" ]
 	run -1 hashring lint -l ketama --ring servers
 	assert_equal "$(cut -f 1,2 <<<"$output")" $'weights\t-\nport\t10.0.0.1:11211'
 	printf 'hashring 1\nlayout twemproxy\nhash crc32\nnode a\nnode b\n' >ring
-	run -1 hashring lint --ring ring
+	run -1 --separate-stderr hashring lint --ring ring
 	[[ "$output" == $'crc32\t'*$'busy\t'* ]]
 	printf 'hashring 1\nlayout haproxy\nhash djb2\nnode a id=1\nnode b zone=x\n' >ring
-	run -1 hashring lint --ring ring
+	run -1 --separate-stderr hashring lint --ring ring
 	[[ "$output" == $'suffixes\t-\t'*$'id\tb\t'*$'zone\ta\t'* ]]
-	run -1 hashring lint --json -l nginx -N a,b
+	run -1 --separate-stderr hashring lint --json -l nginx -N a,b
 	[[ "$output" == '{"trap":"remainder","node":null,"text":"'* ]]
 	every_option_works hashring lint -N a
 }

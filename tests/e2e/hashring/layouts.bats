@@ -146,7 +146,7 @@ ring_of() {
 
 @test "hashring lint: names the consistent alternative to a remainder, and nothing irrelevant" {
 	while read -r layout traps advice; do
-		run -1 hashring lint -l "$layout" -N 10.0.0.1,10.0.0.2
+		run -1 --separate-stderr hashring lint -l "$layout" -N 10.0.0.1,10.0.0.2
 		assert_equal "$(cut -f 1 <<<"$output" | paste -s -d ,)" "$traps"
 		assert_output_has "$advice"
 	done <<-END
@@ -160,7 +160,7 @@ ring_of() {
 	assert_output_has 'use a layout that supports --spread'
 	run -1 hashring lint -l ketama -N a,b,a,c
 	[[ $output != *float* ]]
-	run -1 hashring lint -l nginx-ip-hash -N a.example,10.0.0.1
+	run -1 --separate-stderr hashring lint -l nginx-ip-hash -N a.example,10.0.0.1
 	assert_output_has 'several addresses'
 }
 

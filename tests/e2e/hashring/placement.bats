@@ -158,16 +158,16 @@ hint: use layout ring or balanced" ]
 @test "hashring lint: reports client quirks, host names and point collisions" {
 	run -1 hashring lint -l ketama -N 172.31.1.125,172.31.1.202
 	[[ $output == $'collision\t172.31.1.'* ]]
-	run -1 hashring lint -l nginx-consistent -N a.example:80:1
+	run -1 --separate-stderr hashring lint -l nginx-consistent -N a.example:80:1
 	assert_equal "$(cut -f 1,2 <<<"$output")" $'name\ta.example:80'
-	run -1 hashring lint -l twemproxy -N 10.0.0.1:80:1
+	run -1 --separate-stderr hashring lint -l twemproxy -N 10.0.0.1:80:1
 	assert_equal "$(cut -f 1 <<<"$output")" $'suffixes\nsigned'
 	run -1 hashring lint -l envoy -N a:1000,b:1000,c:1000,d:1000,e:1000,f:1
 	[[ $output == *$'grpc\t'* ]]
 	[[ $output == *$'name\ta\t'* ]]
-	run -1 hashring lint -l dalli -N a:1:2,b:1:1
+	run -1 --separate-stderr hashring lint -l dalli -N a:1:2,b:1:1
 	[[ $output == $'weights\t'* ]]
-	run -1 hashring lint -l dalli -N a
+	run -1 --separate-stderr hashring lint -l dalli -N a
 	assert_equal "$(cut -f 1,2 <<<"$output")" $'port\ta'
 	run -1 hashring lint -l libmemcached-spy -N 10.0.0.1:11211:1
 	assert_equal "$(cut -f 1,2 <<<"$output")" $'slash\t-'
