@@ -3,7 +3,7 @@
 # store, postgres and redis.
 #
 #	any_store_start KIND   start a durable store and export HOLDFAST_STORE. KIND is local,
-#	                       paxosd, etcd, postgres, pgbouncer or redis
+#	                       paxosd, etcd, postgres, pgbouncer or redis. Settings may follow postgres
 #	any_store_crash        kill -9 its server, if it has one, and start it again. The recovery
 #	                       period of Redis is cut short, because the server has lost nothing
 #	any_store_signal NAME  send a signal, such as STOP, to all processes of its server
@@ -19,7 +19,7 @@ any_store_start()
 	case $1 in
 	local) HOLDFAST_STORE=local:$PWD/store.db ;;
 	paxosd | etcd) start_store "$1" && HOLDFAST_STORE=$store_url ;;
-	postgres) postgres_start && HOLDFAST_STORE=$STORE ;;
+	postgres) postgres_start "${@:2}" && HOLDFAST_STORE=$STORE ;;
 	pgbouncer) postgres_start && postgres_add_pgbouncer && HOLDFAST_STORE=$PGBOUNCER_STORE ;;
 	redis) redis_start && HOLDFAST_STORE=$STORE ;;
 	*) fail "unknown kind of store: $1" ;;

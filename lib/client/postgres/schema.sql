@@ -68,13 +68,15 @@ CREATE TABLE holdfast.head (
     standby_seen_at timestamptz -- when a standby was last seen, to within an hour
 );
 CREATE UNIQUE INDEX head_is_single ON holdfast.head ((true));
--- A dump adds a NOT VALID constraint only after it has loaded the rows; see is_copy.
-ALTER TABLE holdfast.head ADD CONSTRAINT head_is_loaded CHECK (true) NOT VALID;
 INSERT INTO holdfast.head DEFAULT VALUES;
 
 -- A copy of head.started_at. An unlogged table survives a clean restart, but it is empty after a
 -- crash, on a standby and in a base backup.
 CREATE UNLOGGED TABLE holdfast.marker (started_at timestamptz NOT NULL);
+
+-- Two rows that show whether the store has been loaded from a dump. What matters is xmin, the ID of
+-- the transaction that wrote a row; see replace_witnesses.
+CREATE TABLE holdfast.witnesses (number integer NOT NULL);
 
 CREATE TABLE holdfast.keys (
     key             bytea NOT NULL,
@@ -124,6 +126,7 @@ ALTER TABLE holdfast.leases SET (autovacuum_vacuum_scale_factor = 0,
 
 -- Without this, a publication FOR ALL TABLES would forbid updates of tables without a primary key.
 ALTER TABLE holdfast.head REPLICA IDENTITY FULL;
+ALTER TABLE holdfast.witnesses REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.keys REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.changes REPLICA IDENTITY FULL;
 
@@ -844,39 +847,41 @@ EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported
     RETURN NULL;
 END $$;
 
--- Return the directory of the database and the OID of the head table. One of them changes when the
--- store is restored or copied within a cluster, and neither changes with VACUUM FULL.
-CREATE FUNCTION holdfast.location() RETURNS text
-LANGUAGE sql STABLE AS $$
-    SELECT concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
-                  'holdfast.head'::regclass::oid)
-$$;
-
--- Return whether the store has been restored or copied since the last write.
---
--- A new cluster that is set up like the old one assigns the same OIDs, so the location is not
--- enough. A restore is also recognized by the order of its transactions. It creates the table and
--- then loads the row, whereas pg_upgrade keeps a row that is older than the table.
-CREATE FUNCTION holdfast.is_copy(h holdfast.head) RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
-DECLARE
-    row_age integer := (SELECT age(xmin) FROM holdfast.head);
-    table_age integer := (SELECT age(xmin) FROM pg_attribute
-                          WHERE attrelid = 'holdfast.head'::regclass AND attname = 'revision');
+-- Write the witnesses so that the first row has a later transaction ID than the second. No restore
+-- can reproduce these IDs, not even by coincidence: COPY gives both rows the same ID, and separate
+-- INSERT statements give them ascending IDs. Physical replication, pg_upgrade and every kind of
+-- VACUUM keep the IDs, because freezing a row only sets a flag.
+CREATE FUNCTION holdfast.replace_witnesses() RETURNS void
+LANGUAGE plpgsql AS $$
 BEGIN
-    IF h.location IS NULL THEN
-        RETURN false; -- a new store
-    ELSIF h.location <> holdfast.location() THEN
-        RETURN true;
-    ELSIF split_part(h.timeline, '/', 1) <> split_part(holdfast.timeline(), '/', 1) THEN
-        RETURN row_age BETWEEN 0 AND table_age; -- the row describes another cluster
-    END IF;
-    -- Servers that start from one image have the same cluster identifier. A restore loads the row
-    -- before it adds the constraint, and a request writes it afterward. Validating the constraint
-    -- makes it look newer.
-    RETURN EXISTS (SELECT FROM pg_constraint
-                   WHERE conrelid = 'holdfast.head'::regclass AND conname = 'head_is_loaded'
-                     AND NOT convalidated AND row_age BETWEEN age(xmin) AND table_age);
+    DELETE FROM holdfast.witnesses;
+    -- The handler makes this block a subtransaction, which gets a later ID than its parent.
+    BEGIN
+        INSERT INTO holdfast.witnesses VALUES (1);
+    EXCEPTION WHEN OTHERS THEN
+        RAISE;
+    END;
+    INSERT INTO holdfast.witnesses VALUES (2);
+END $$;
+
+-- A load may omit the witnesses, but it must first make room for its row of head.
+CREATE FUNCTION holdfast.delete_witnesses() RETURNS trigger
+LANGUAGE plpgsql AS $$
+BEGIN
+    DELETE FROM holdfast.witnesses;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER head_is_emptied AFTER DELETE OR TRUNCATE ON holdfast.head
+EXECUTE FUNCTION holdfast.delete_witnesses();
+
+-- Return the directory of the database, the OID of the head table, and the transaction IDs of the
+-- witnesses. The result differs from head.location if the store has been restored or copied.
+CREATE FUNCTION holdfast.location() RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
+                  'holdfast.head'::regclass::oid,
+                  ARRAY(SELECT xmin FROM holdfast.witnesses ORDER BY number));
 END $$;
 
 -- Return "CLUSTER/TIMELINE", or null. Every promotion starts a new timeline.
@@ -918,7 +923,7 @@ END $$;
 CREATE FUNCTION holdfast.is_intact(h holdfast.head) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    IF holdfast.is_copy(h) OR h.timeline <> holdfast.timeline()
+    IF h.location <> holdfast.location() OR h.timeline <> holdfast.timeline()
        OR NOT h.has_synced OR NOT current_setting('fsync')::boolean THEN
         RETURN false;
     ELSIF EXISTS (SELECT FROM holdfast.marker WHERE started_at = h.started_at) THEN
@@ -950,12 +955,10 @@ BEGIN
     IF h.superseded_by IS NOT NULL THEN
         RAISE SQLSTATE 'HF002' USING
             MESSAGE = format('this server is a former primary, superseded by %s', h.superseded_by);
-    -- A restore creates the indexes and head_is_loaded after it has loaded the rows, in any order.
+    -- A restore creates the indexes of a table after it has loaded the rows.
     ELSIF num_nulls(to_regclass('holdfast.head_is_single'), to_regclass('holdfast.keys_by_prefix'),
                     to_regclass('holdfast.changes_by_revision'),
-                    to_regclass('holdfast.leases_by_deadline')) > 0
-          OR NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = 'holdfast.head'::regclass
-                         AND conname = 'head_is_loaded') THEN
+                    to_regclass('holdfast.leases_by_deadline')) > 0 THEN
         RAISE no_data_found USING MESSAGE = 'the store is incomplete';
     ELSIF must_probe THEN
         RAISE SQLSTATE 'HF001' USING
@@ -1003,7 +1006,8 @@ BEGIN
         PERFORM holdfast.resume_locks(h, clock);
     END IF;
     h.started_at := pg_postmaster_start_time();
-    h.is_restored := h.is_restored OR holdfast.is_copy(h);
+    h.is_restored := h.is_restored OR (h.location <> holdfast.location()) IS TRUE;
+    PERFORM holdfast.replace_witnesses();
     h.location := holdfast.location();
     h.timeline := holdfast.timeline();
     h.has_synced := true;

@@ -72,57 +72,72 @@ stops_until_accepted()
 	stops_until_accepted 'restored'
 }
 
-# bats test_tags=ci
-@test "loss: a restore is noticed on a new server that assigns the same OIDs" {
-	local location
-
-	any_store_start postgres
-	dcount next -t 60s invoice
-	location=$(postgres_sql 'SELECT holdfast.location()')
-	"$POSTGRES_BIN/pg_dump" -d "$STORE" >dump
-	postgres_stop
-	any_store_start postgres
-	postgres_psql "$STORE" -f dump
-	assert_equal "$(postgres_sql 'SELECT holdfast.location()')" "$location"
+# notices_restore: check that the store has stopped, and accept the loss.
+notices_restore()
+{
 	run -69 dcount next -t 60s invoice
 	is_unwell lost restored
-	postgres_is_true '(SELECT recovery_end > started_at FROM holdfast.head)'
-
-	# Maintenance also rewrites the catalogs, but is no restore.
+	postgres_is_true 'recovery_end > started_at FROM holdfast.head'
 	paxosctl accept-loss -t 60s
-	postgres_sql 'REINDEX SCHEMA CONCURRENTLY holdfast'
-	postgres_sql 'VACUUM (FULL, FREEZE) holdfast.head'
-	postgres_restart
-	assert_equal "$(dcount next -t 60s invoice)" 2
+	dcount next -t 60s other
+}
+
+# skip_to_transaction ID: use up transaction IDs, until the next one is ID.
+skip_to_transaction()
+{
+	postgres_sql "DO 'BEGIN
+		WHILE pg_current_xact_id()::text::bigint < $1 - 1 LOOP COMMIT; END LOOP;
+	END'"
 }
 
 # bats test_tags=ci
-@test "loss: a restore is noticed if it loads the data separately, or is still running" {
+@test "loss: a restore is noticed on a server with the same identifier, OIDs and transaction IDs" {
+	local identity="SELECT system_identifier, tableoid, head.xmin
+		FROM pg_control_system(), holdfast.head"
+	local original
+
+	any_store_start postgres autovacuum=off # it would use transaction IDs
+	skip_to_transaction 2000
+	dcount next -t 60s invoice
+	original=$(postgres_sql "$identity")
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" --format=custom >dump
+	postgres_stop
+
+	any_store_start postgres autovacuum=off
+	"$POSTGRES_BIN/pg_restore" -d "$STORE" --schema-only dump
+	skip_to_transaction "${original##*|}"
+	"$POSTGRES_BIN/pg_restore" -d "$STORE" --data-only --single-transaction dump
+	assert_equal "$(postgres_sql "$identity")" "$original"
+	notices_restore
+}
+
+# bats test_tags=ci
+@test "loss: a load into the existing tables is noticed, even if it omits some of them" {
 	local option
 
 	any_store_start postgres
 	dcount next -t 60s invoice
-	"$POSTGRES_BIN/pg_dump" -d "$STORE" --format=custom >dump
-	postgres_stop
-	# Without the run's copy of a data directory, the cluster gets another identifier.
-	BATS_RUN_TMPDIR='' any_store_start postgres
-	for option in --schema-only --data-only; do
-		"$POSTGRES_BIN/pg_restore" -d "$STORE" "$option" dump
+	for option in --data-only --inserts --exclude-table=holdfast.witnesses; do
+		"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only "$option" >dump
+		dcount next -t 60s invoice
+		postgres_sql 'TRUNCATE holdfast.head, holdfast.keys, holdfast.changes'
+		postgres_psql "$STORE" -f dump
+		notices_restore
 	done
-	run -69 dcount next -t 60s invoice
-	is_unwell lost restored
-
-	# A parallel restore may create the indexes before the constraint.
-	postgres_reset
-	"$POSTGRES_BIN/pg_restore" --list dump | grep -v head_is_loaded >items
-	"$POSTGRES_BIN/pg_restore" -d "$STORE" --use-list items dump
-	run ! postgres_request inspect
-	[[ $output == *incomplete* ]]
 }
 
-@test "loss: neither the validation of constraints nor pg_upgrade is taken for a restore" {
+@test "loss: neither maintenance, a subtransaction nor pg_upgrade is taken for a restore" {
 	any_store_start postgres
 	dcount next -t 60s invoice
+	postgres_restart
+	postgres_psql "$STORE" -c "BEGIN; SAVEPOINT outer_request;
+		SELECT holdfast.request_v1('{0,inspect}'); COMMIT"
+	postgres_sql 'VACUUM FREEZE'
+	postgres_sql 'VACUUM FULL holdfast.head, holdfast.witnesses'
+	postgres_sql 'CLUSTER holdfast.head USING head_is_single'
+	postgres_sql 'REINDEX SCHEMA CONCURRENTLY holdfast'
+	assert_equal "$(dcount next -t 60s invoice)" 2
+
 	postgres_shut_down
 	mv "$POSTGRES_DIR/primary" "$POSTGRES_DIR/old"
 	(postgres_exec "$POSTGRES_BIN/initdb" -D "$POSTGRES_DIR/primary" -U postgres -A trust \
@@ -131,11 +146,22 @@ stops_until_accepted()
 		-d old -D primary -U postgres)
 	cp "$POSTGRES_DIR/old/postgresql.conf" "$POSTGRES_DIR/primary"
 	postgres_resume
-	assert_equal "$(dcount next -t 60s invoice)" 2
-
-	postgres_sql 'ALTER TABLE holdfast.head VALIDATE CONSTRAINT head_is_loaded'
-	postgres_restart
 	assert_equal "$(dcount next -t 60s invoice)" 3
+}
+
+@test "loss: a store without witnesses is refused until its data is loaded into a new one" {
+	any_store_start postgres
+	dcount next -t 60s invoice
+	postgres_sql 'DROP TABLE IF EXISTS holdfast.witnesses'
+	run -69 dcount next -t 60s invoice
+	assert_output_has 'Upgrading from rc.8'
+
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only --schema=holdfast >dump
+	paxosctl schema | grep -vx -e 'BEGIN;' -e 'COMMIT;' >schema.sql
+	postgres_psql "$STORE" --single-transaction -c 'DROP SCHEMA holdfast CASCADE' \
+		-f schema.sql -c 'DELETE FROM holdfast.head' -f dump
+	notices_restore
+	assert_equal "$(dcount next -t 60s invoice)" 2
 }
 
 @test "loss: a request that was sent before FLUSHDB does not accept that loss" {
