@@ -279,12 +279,6 @@ static enum store_result end_recovery(struct store *s, uint64_t left_s, uint64_t
 				 "command ran",
 				 c->driver->name),
 			"check the locks again, and then repeat the command");
-	else if (c->reply.error == KV_ERR_MALFORMED) /* the verb is unknown */
-		err_set_hinted(err, 0,
-			       ERR_TEXT("store %s: cannot end the recovery period: the store's "
-					"functions are from a release without end-recovery",
-					c->driver->name),
-			       "wait until the recovery period ends");
 	return result;
 }
 

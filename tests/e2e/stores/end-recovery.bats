@@ -238,16 +238,11 @@ frees_other_leases()
 	assert_recovering
 }
 
-@test "end-recovery: creates no store, and explains that older functions lack the verb" {
+@test "end-recovery: creates no store" {
 	postgres_start
 	run -0 paxosctl end-recovery -s "$STORE" -t 60s 1s
 	assert_output_has 'not in a recovery period'
 	postgres_is_true "to_regnamespace('holdfast') IS NULL"
-
-	paxosctl schema | sed "s/verb = 'end-recovery'/false/" >older.sql
-	postgres_psql "$STORE" -f older.sql
-	run -1 paxosctl end-recovery -s "$STORE" -t 60s 1s
-	assert_output_has 'functions are from a release without end-recovery'
 }
 
 @test "end-recovery: refuses other stores, a namespace and a time of 0" {
