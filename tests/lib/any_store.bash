@@ -3,7 +3,8 @@
 # store, postgres and redis.
 #
 #	any_store_start KIND   start a durable store and export HOLDFAST_STORE. KIND is local,
-#	                       paxosd, etcd, postgres, pgbouncer or redis. Settings may follow postgres
+#	                       paxosd, etcd, postgres, pgbouncer or redis. After postgres, further
+#	                       arguments are settings of the server
 #	any_store_crash        kill -9 its server, if it has one, and start it again. The recovery
 #	                       period of Redis is cut short, because the server has lost nothing
 #	any_store_signal NAME  send a signal, such as STOP, to all processes of its server
