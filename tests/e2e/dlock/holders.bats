@@ -142,10 +142,10 @@ version()
 	paxosctl get --long --prefix "holdfast/lock/$k"$'\t' | cut -f 5
 }
 
-# is_told [VERSION]: succeed if a break has raised the version above VERSION.
+# Succeed if a break has written its request.
 is_told()
 {
-	assert_compare "$(version)" -gt "${1:-1}"
+	assert_compare "$(version)" -gt 1
 }
 
 # bats test_tags=slow
@@ -165,9 +165,13 @@ is_told()
 	echo 'all goes on' >&5
 	exec 5>&-
 	paxosctl put behind 'what was sent before'
-	before=$(version)
+	kill -KILL "$holder"
+	rm wake held
+	k=$k-next
+	hold
+	kill -STOP "$holder"
 	hold_clock_until stopped timeout 60 dlock break --timeout 1s "$k" 2>printed &
-	wait_until 60 is_told "$before"
+	wait_until 60 is_told
 	kill -STOP "$store_pid"
 	touch stopped
 	status=0

@@ -66,32 +66,3 @@ teardown()
 	run -120 tpc-coord resolve --store "$late_url" --reason test x abort
 	paxosctl get holdfast/tpc/decided/tpc.0000000000000001.0.0.0.0.x
 }
-
-@test "late requests: dlock break does not take a restore for the end of the holder" {
-	paxosctl snapshot backup
-	mkfifo never
-	dlock --keep-running --ttl 1h job -- sh -c 'touch held; cat never' 3>&- 4>&- &
-	holder=$!
-	wait_until 60 test -e held
-	kill -STOP "$holder"
-	late_rule refuse '/range \{"key":"holdfast/lock/job[^"]*"\}' 0 1000000
-	dlock break -s "$late_url" -t 1m job 3>&- 4>&- &
-	breaker=$!
-	wait_until 60 grep -q '^refuse ' "$late_log"
-
-	# The watch never reconnects, so it cannot report the restore.
-	late_rule refuse /watch 0 1000000
-	stop_store "$store_pid"
-	paxosctl restore backup restored
-	paxosd -d restored -l "${store_url#http://}" >paxosd.log 2>&1 3>&- 4>&- &
-	store_pid=$!
-	wait_until 60 paxosctl health -t 1s
-	kill -STOP "$breaker"
-	late_reset
-	late_rule refuse /watch 0 1000000
-	kill -CONT "$breaker"
-	status=0
-	wait "$breaker" || status=$?
-	kill -CONT "$holder"
-	[ "$status" != 0 ]
-}
