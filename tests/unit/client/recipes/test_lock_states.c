@@ -297,6 +297,100 @@ static void test_lock_states__a_broken_lock_is_reclaimed_only_on_request(void **
 	end();
 }
 
+/* Run a program, unless it reads the history. */
+static enum store_result run_without_history(struct store *s, const struct kv_program *program,
+					     struct kv_reply *reply, struct err *err)
+{
+	if (program->ops[0].type != KV_OP_RANGE || program->ops[0].range.revision == 0)
+		return world.real->run(s, program, reply, err);
+	err_set(err, 0, "injected");
+	return STORE_UNAVAILABLE;
+}
+
+/* Make a revision that does not concern any lock. */
+static void write_other_key(void)
+{
+	run_op((struct kv_op){ .type = KV_OP_PUT, .put.key = SPAN_LITERAL("other") });
+}
+
+static void test_lock_states__a_reclaim_waits_until_the_history_can_be_read(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	set_kind(&l, LOCK_OUTLASTS);
+	revoke_lease(&l);
+	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+	world.watch_result = STORE_UNAVAILABLE;
+	world.faulty.run = run_without_history;
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_UNAVAILABLE);
+	world.faulty.run = faulty_run;
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
+	assert_int_equal(l.state, LOCK_ENDED);
+	leave(&l);
+	end();
+}
+
+static void test_lock_states__a_break_that_was_read_prevents_a_reclaim(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	set_kind(&l, LOCK_OUTLASTS);
+	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+	revoke_lease(&l);
+	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
+	assert_int_equal(l.state, LOCK_ENDED);
+	leave(&l);
+	end();
+}
+
+static void test_lock_states__one_revision_with_the_request_prevents_a_reclaim(void **state)
+{
+	(void)state;
+	for (unsigned writes = 0; writes < 8; writes++) {
+		struct lock l;
+
+		begin();
+		assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+		set_kind(&l, LOCK_OUTLASTS);
+		for (unsigned i = 0; i < writes; i++)
+			write_other_key();
+		revoke_lease(&l);
+		for (unsigned i = 0; i < 5; i++)
+			write_other_key();
+		assert_int_equal(store_compact(world.store, l.token + 1 + writes, NULL),
+				 STORE_DONE);
+		assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+		assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
+		assert_int_equal(l.state, LOCK_ENDED);
+		leave(&l);
+		end();
+	}
+}
+
+static void test_lock_states__a_lock_is_reclaimed_if_its_history_is_discarded(void **state)
+{
+	struct lock l;
+
+	(void)state;
+	begin();
+	assert_int_equal(enter(&l, &exclusive), LOCK_HELD);
+	revoke_lease(&l);
+	write_other_key();
+	assert_int_equal(store_compact(world.store, l.token + 2, NULL), STORE_DONE);
+	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
+	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_DONE);
+	assert_int_equal(l.state, LOCK_HELD);
+	leave(&l);
+	end();
+}
+
 static void test_lock_states__only_a_held_lock_can_be_detached(void **state)
 {
 	struct lock l;
