@@ -25,6 +25,7 @@ struct counter_rule {
 	uint64_t ttl_s; /* time to live; 0: unchanged. An addition keeps an existing expiry. */
 	bool is_sequence; /* the counter issues unique numbers, so a restore must raise it */
 	bool is_temporary; /* ttl_s applies only to this change, which gets its own key */
+	uint64_t timeout_ms; /* the store's timeout for each request */
 };
 
 /* The counter's value before and after a change. */

@@ -42,7 +42,8 @@ static enum exit_code reserve_block(const struct sequence_options *options, cons
 				     .is_sequence = true,
 				     .amount = (int64_t)size,
 				     .call = options->call,
-				     .kept_s = options->kept_s };
+				     .kept_s = options->kept_s,
+				     .timeout_ms = options->store->timeout_ms };
 	struct counter_change change = { 0 };
 	struct store *s = NULL;
 	enum exit_code code = counter_open_store(options->store, name, &s);

@@ -97,7 +97,9 @@ teardown()
 	wait_until 60 test -s url
 	start_late_proxy "$(<url)"
 	late_rule lose /txn
-	run -120 timeout 40 dcount incr -s "$late_url" -t 1m visits
+	start=$SECONDS
+	run -120 timeout 90 dcount incr -s "$late_url" -t 20s visits
+	assert_compare $((SECONDS - start)) -ge 19 # the watch gets the whole timeout
 	[ -e watches ]
 	assert_equal "$(dcount get visits)" 1
 }
