@@ -160,6 +160,8 @@ has_no_hashes()
 	DB=b run -122 once --no-sync r -c "$text"
 	assert_output_has 'an earlier run crashed'
 	DB=a run -122 once --no-sync r -- act other
+	assert_output_has 'an earlier run crashed'
+	assert_output_has 'once forget r --if-process'
 	DB=a run -0 once --no-sync r -c "$text"
 	effects_are pay pay pay pay
 }
