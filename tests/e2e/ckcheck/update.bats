@@ -405,6 +405,8 @@ hint: choose another location with --state FILE"
 		run -64 ckcheck $verb vm
 		cmp vm.state memory
 	done
+	run -64 ckcheck status vm
+	assert_output_has 'it exists and is not a state file'
 	run -64 ckcheck scrub --state vm.state vm
 	assert_output_has 'destroyed, remove it'
 	ckcheck scrub --state other vm

@@ -44,7 +44,8 @@ static void load(struct update *u, const char *manifest, const char *state)
 	const struct manifest_edit_options options = { .manifest = manifest,
 						       .state = state,
 						       .recovery = u->lines.recovery,
-						       .mode = EDIT_NOTHING };
+						       .mode = EDIT_NOTHING,
+						       .is_former = true };
 	struct stat st;
 	const int r = subtree_stat(&subtree_own, manifest, &st);
 
