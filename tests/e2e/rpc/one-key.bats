@@ -173,15 +173,23 @@ start_blocked()
 	assert_run_count 2
 }
 
+# bats test_tags=slow,ci
 @test "rpc jobs: a list that lacks a damaged record is not a success" {
 	start
 	use job first a /dev/null
 	use job second a /dev/null
 	stop_server
+	job=$(sqlite3 state/jobs.db 'SELECT id FROM jobs WHERE seq = 2')
 	sqlite3 state/jobs.db "UPDATE jobs SET record = x'0000000000' WHERE seq = 2"
 	start_server --listen "$server" --insecure --config server0.conf
 	run_tool rpc jobs "$server"
 	assert_status 74
 	assert_output_has exited
 	assert_stderr_has 'the server cannot read some of their records'
+	wait_until 30 grep -q "cannot read the record.*$job" log
+	# Status 66 would tell a script that the job has never existed.
+	for verb in jobs rerun; do
+		run -69 rpc $verb "$server" "$job"
+		assert_output_has 'the server cannot read the record of the job'
+	done
 }

@@ -376,7 +376,10 @@ static bool is_visible(const struct job_table *t, const struct job_info *info,
 	       (m != NULL && method_allows(m, caller) && strcmp(info->owner, caller->name) == 0);
 }
 
-/* Read a job, and return its position in the database, or 0 if the caller has no such job. */
+/*
+ * Read a job, and return its position in the database, -ENOENT if the caller has no such job, or
+ * -EIO if its record cannot be read.
+ */
 static int64_t find_job(struct job_table *t, const struct caller *caller, struct span id,
 			struct stored_job *out)
 {
@@ -385,10 +388,20 @@ static int64_t find_job(struct job_table *t, const struct caller *caller, struct
 	int r = copy_text(text, sizeof(text), id) ? job_store_read(t, text, &row, out) : -ENOENT;
 
 	buf_release(&row.bytes);
-	if (r < 0 || !is_visible(t, &out->info, caller))
-		return 0;
+	if (r < 0)
+		return r == -ENOENT ? -ENOENT : -EIO;
+	if (!is_visible(t, &out->info, caller))
+		return -ENOENT;
 	refresh_record(t, out);
 	return row.number;
+}
+
+/* Set *why for an error of find_job, and return false. */
+static bool refuse_lookup(int64_t error, struct call_refused *why)
+{
+	if (error == -ENOENT)
+		return refusal_set(why, CALL_NO_JOB, "");
+	return refusal_set(why, CALL_NO_STORE, "the server cannot read the record of the job");
 }
 
 bool job_table_is_available(struct job_table *t, struct call_refused *why)
@@ -401,14 +414,27 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why)
 }
 
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
-		    struct job_info *out)
+		    struct job_info *out, struct call_refused *why)
 {
 	struct stored_job record;
+	int64_t position = find_job(t, caller, id, &record);
 
-	if (find_job(t, caller, id, &record) == 0)
-		return false;
+	if (position < 0)
+		return refuse_lookup(position, why);
 	*out = record.info;
 	return true;
+}
+
+/* Log the ID of the job at this position in the database, whose record is damaged. */
+static void log_unreadable_job(struct job_table *t, int64_t position)
+{
+	struct job_row row = { 0 };
+	char id[JOB_ID_BYTES + 1];
+
+	if (job_db_run(t->db, &row, "SELECT seq, id FROM jobs WHERE seq = ?", "n", position) == 0 &&
+	    copy_text(id, sizeof(id), buf_span(&row.bytes)))
+		DAEMON_LOG(t->config.log, ERROR, "job", "cannot read the record", "id", id);
+	buf_release(&row.bytes);
 }
 
 int job_table_list(struct job_table *t, const struct caller *caller, struct span after,
@@ -418,20 +444,22 @@ int job_table_list(struct job_table *t, const struct caller *caller, struct span
 	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
 			   "ORDER BY seq DESC";
 	struct stored_job record;
-	/* row.number is the seq before which the listing continues; 0 if `after` is unknown. */
+	/* row.number is the seq before which the listing continues, or find_job's error. */
 	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
 						       : INT64_MAX };
 	bool is_operator = caller->is_admin; /* of at least one method */
 	bool has_unreadable_record = false;
 	int r;
 
-	if (row.number == 0)
-		return -ENOENT;
+	if (row.number < 0)
+		return (int)row.number;
 	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
 		is_operator = is_operator || method_has_operator(m, caller);
 	while ((r = job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
 			       caller->name)) == 0) {
 		if (job_store_decode(t, 0, &row, &record) < 0) {
+			if (!has_unreadable_record) /* a request must not flood the log */
+				log_unreadable_job(t, row.number);
 			has_unreadable_record = true;
 			continue;
 		}
@@ -708,14 +736,14 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 {
 	const struct caller admin = { .is_admin = true }; /* sees the jobs of all callers */
 	uint8_t id[JOB_ID_BYTES / 2];
-	struct job_info other;
+	struct stored_job other;
 	struct live_job *j;
 
 	do {
 		random_fill(id, sizeof(id));
 		hex_encode(span_of(id, sizeof(id)), stored->info.id);
 	} while (job_find_live(t, stored->info.id) != NULL ||
-		 job_table_find(t, &admin, span_str(stored->info.id), &other));
+		 find_job(t, &admin, span_str(stored->info.id), &other) >= 0);
 	j = job_new(t, stored);
 	j->caller = *request->caller;
 	j->awaits_acceptance = j->is_dirty = true;
@@ -933,10 +961,11 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 				     .rerun_id = request->bytes | 1 };
 	char key[CALL_KEY_BYTES_MAX + 1];
 	struct stored_job original;
+	int64_t position = find_job(t, caller, request->id, &original);
 	bool is_ok;
 
-	if (find_job(t, caller, request->id, &original) == 0)
-		return refusal_set(why, CALL_NO_JOB, "");
+	if (position < 0)
+		return refuse_lookup(position, why);
 	/* A job without a key gets one for its reruns, so that they recognize each other. */
 	(void)snprintf(key, sizeof(key), "rerun-%s", original.info.id);
 	start.key = span_str(original.info.key[0] != '\0' ? original.info.key : key);

@@ -413,8 +413,8 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 		list(call, request->id);
 	} else if (request->action == CALL_JOB_RERUN) {
 		rerun(call, request);
-	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job)) {
-		refuse_with(call, CALL_NO_JOB, "");
+	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job, &why)) {
+		refuse(call, &why);
 	} else if (request->action == CALL_JOB_ATTACH) {
 		follow(call, &job, bytes, wants_output); /* skip the first `bytes` */
 	} else if (request->action == CALL_JOB_TAIL) {
@@ -514,12 +514,14 @@ void job_calls_resume(struct job_calls *all)
 
 void job_calls_end_revoked(struct job_calls *all)
 {
+	struct call_refused why;
 	struct job_info job;
 
 	for (struct job_call *next, *call = all->first; call != NULL; call = next) {
 		next = call->next;
 		if (call->followed[0] != '\0' &&
-		    !job_table_find(all->server->jobs, all->caller, span_str(call->followed), &job))
+		    !job_table_find(all->server->jobs, all->caller, span_str(call->followed), &job,
+				    &why))
 			refuse_with(
 				call, CALL_DENIED,
 				"access to the job has been withdrawn; it may still be running");
