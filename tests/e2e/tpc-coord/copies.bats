@@ -122,6 +122,17 @@ use_directory()
 	assert_file_is copy/page new
 }
 
+@test "tpc-coord: resolve explains that an applied change counts as missing in a copy" {
+	use_directory
+	crash_before_directory
+	mv original/.tpc-*.new original/page # as the interrupted commit would have done next
+	cp -a original copy
+	branch=$(ls copy/.tpc)
+	run -120 tpc-coord resolve --log log --reason moved --at file:copy "$branch" commit
+	grep '^hint: .* in a copy of the directory' <<<"$output"
+	assert_file_is copy/page new
+}
+
 # Commit transaction x through file-hook, and run this command just before the hook's commit.
 run_before_remote_commit()
 {

@@ -31,7 +31,15 @@ struct manual_resolution {
 	enum presence presence; /* before the call */
 	enum txn_answer answer;
 	struct err why, list_failure;
+	struct err advice; /* its text is the participant's hint for the answer to the call */
 };
+
+static void on_hint(void *arg, const char *hint)
+{
+	struct manual_resolution *resolution = arg;
+
+	(void)err_set(&resolution->advice, 0, "%s", hint);
+}
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
 {
@@ -93,7 +101,7 @@ static void call_branch(const struct participant_host *host, const char *address
 
 	if (participant == NULL) {
 		on_answer(resolution, TXN_UNKNOWN, err.text);
-		resolution->why = err; /* on_answer has copied only the text, not the hint */
+		on_hint(resolution, err.hint);
 		child_loop_free(host->children);
 		return;
 	}
@@ -123,7 +131,7 @@ static enum exit_code report(const struct manual_resolution *resolution, const c
 		log_error_hint(LOG_TEXT("%s: %s %s: %s %s", address, txn_verb_names[verb],
 					resolution->id, txn_answer_names[resolution->answer],
 					resolution->why.text),
-			       "%s", resolution->why.hint);
+			       "%s", resolution->advice.text);
 		return EXIT_UNKNOWN;
 	}
 	if (resolution->presence == PRESENCE_LIST_FAILED) {
@@ -155,6 +163,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 					 .attempt = 1,
 					 .is_manual = true,
 					 .on_answer = on_answer,
+					 .on_hint = on_hint,
 					 .arg = &resolution };
 	struct buf redacted = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 	struct branch_id branch;
