@@ -19,17 +19,16 @@
 #include "base/banned.h"
 
 enum {
-	VNODES_MIN = 16,
-	DEFAULT_PERCENT = 10
+	VNODES_MIN = 16
 };
 
 struct tune_config {
 	struct ring_choice ring;
-	uint64_t percent; /* 0 if --above was not specified */
+	uint64_t percent;
 	int is_json;
 };
 
-static struct tune_config config = { .ring = { .layout = -1 } };
+static struct tune_config config = { .ring = { .layout = -1 }, .percent = 10 };
 
 /*
  * Return the highest load and store the total number of points. Both are 0 if the ring would have
@@ -99,7 +98,6 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 {
 	bool has_vnodes = spec->layout == RING_LAYOUT_RING, is_even_enough = false;
 	double *wanted = shares_wanted(spec);
-	uint64_t percent = c->percent > 0 ? c->percent : DEFAULT_PERCENT;
 	uint64_t factor = 1; /* by which the weights have been multiplied */
 
 	if (has_vnodes)
@@ -112,7 +110,7 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 			break; /* the ring would have too many points */
 		write_row(c, has_vnodes ? "vnodes" : "factor", has_vnodes ? spec->vnodes : factor,
 			  load, points, out);
-		is_even_enough = load * 100 <= (double)(100 + percent);
+		is_even_enough = load * 100 <= (double)(100 + c->percent);
 		factor *= 2;
 	} while (!is_even_enough && add_points(spec));
 	mem_free(wanted);
@@ -123,13 +121,17 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 	return EXIT_NO;
 }
 
-/* Warn if the loads are an unreliable estimate, which cannot satisfy a limit set with --above. */
-static enum exit_code check_estimate(const struct tune_config *c, const struct ring *ring)
+/* Log an error and return EXIT_USAGE if the loads are an estimate that cannot satisfy a limit. */
+static enum exit_code check_estimate(const struct ring *ring)
 {
-	shares_warn_if_unreliable(ring);
-	if (ring_estimate_problem(ring) == NULL || c->percent == 0)
+	const char *problem = ring_estimate_problem(ring);
+
+	if (problem == NULL)
 		return EXIT_YES;
-	log_error("--above: only hashring stats --keys can check the limit for this ring");
+	log_error_hint(
+		LOG_TEXT("the estimate is unreliable: %s", problem),
+		"apply the last setting to a copy of the ring, and run hashring stats --keys "
+		"on that copy with your own keys");
 	return EXIT_USAGE;
 }
 
@@ -145,8 +147,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return code;
 	if (shares_can_have_more_points(loaded.spec.layout)) {
 		code = tune(c, &loaded.spec, out);
-		(void)row_flush(out); /* rows precede the warning; errors are reported at exit */
-		code = exit_worse(code, check_estimate(c, loaded.ring));
+		(void)row_flush(out); /* rows precede the message; errors are reported at exit */
+		code = exit_worse(code, check_estimate(loaded.ring));
 	} else {
 		bool is_even =
 			!ring_has_points(loaded.ring) || loaded.spec.layout == RING_LAYOUT_BALANCED;

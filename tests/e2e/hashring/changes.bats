@@ -196,6 +196,7 @@ write_ring() {
 		[[ $output != *unreliable* ]]
 	done
 	run -64 hashring tune --ring ring --above 50
+	run -64 hashring tune --ring ring
 	assert_output_has 'hashring stats --keys'
 	run -0 hashring stats --keys --ring ring < <(seq 9)
 	[[ $output != *unreliable* ]]
