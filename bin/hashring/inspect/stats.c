@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "cli/row.h"
@@ -21,7 +22,8 @@
 #include "base/banned.h"
 
 enum {
-	BAR_MAX = 60
+	BAR_MAX = 60,
+	LIMIT_HELD_BYTES = 1 << 30 /* limit on keys buffered for --loss */
 };
 
 struct stats_config {
@@ -43,6 +45,7 @@ struct stats {
 	struct zones zones;
 	struct holding *of_node, *of_zone;
 	uint64_t total; /* replicas counted with --keys */
+	struct buf held; /* with --keys and --loss: the keys, each preceded by its length */
 	bool has_bytes, is_exact;
 	struct span names[INPUT_BATCH];
 	uint64_t sizes[INPUT_BATCH];
@@ -58,6 +61,40 @@ static void add_bytes(struct holding *h, uint64_t bytes)
 {
 	if (!num_add(h->bytes, bytes, &h->bytes))
 		h->bytes = UINT64_MAX;
+}
+
+/* Keep the first count keys of s->names, so that they can be placed again after each loss. */
+static enum exit_code hold_keys(struct stats *s, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		buf_add(&s->held, span_of(&s->names[i].len, sizeof(s->names[i].len)));
+		buf_add(&s->held, s->names[i]);
+	}
+	if (buf_error(&s->held) == 0)
+		return EXIT_YES;
+	log_error_hint("--loss: cannot buffer more than 1 GiB of keys",
+		       "pass a random sample of the keys");
+	return EXIT_MALFORMED;
+}
+
+/* Add to shares each node's share of the replicas of the held keys in this ring. */
+static void measure_held_keys(const struct stats *s, const struct ring *ring, double *shares)
+{
+	struct span keys[INPUT_BATCH];
+	size_t at = 0;
+
+	while (at < s->held.size) {
+		size_t count = 0, len;
+
+		while (count < INPUT_BATCH && at < s->held.size) {
+			memcpy(&len, s->held.data + at, sizeof(len));
+			keys[count++] = span_of(s->held.data + at + sizeof(len), len);
+			at += sizeof(len) + len;
+		}
+		ring_map(ring, keys, count, s->nodes);
+		for (size_t i = 0; i < count * ring_replicas(ring); i++)
+			shares[s->nodes[i]] += 1 / (double)s->total;
+	}
 }
 
 /*
@@ -86,7 +123,7 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 			h->keys++;
 			add_bytes(h, s->sizes[i]);
 		}
-	return EXIT_YES;
+	return s->config->has_losses ? hold_keys(s, count) : EXIT_YES;
 }
 
 /*
@@ -110,8 +147,12 @@ static double load_without(const struct stats *s, uint32_t node, uint32_t zone)
 	/* If the ring cannot be built, or spread as --spread requires, all shares remain 0. */
 	if (ring_new(&survivors.ring, &survivors.spec, (uint32_t)replicas->count, NULL) == 0 &&
 	    (replicas->spread < 0 ||
-	     zones_try_spread(&survivors, (enum zones_rule)replicas->spread, NULL) >= 0))
-		(void)shares_measure(survivors.ring, count, shares);
+	     zones_try_spread(&survivors, (enum zones_rule)replicas->spread, NULL) >= 0)) {
+		if (s->config->reads_keys)
+			measure_held_keys(s, survivors.ring, shares);
+		else
+			(void)shares_measure(survivors.ring, count, shares);
+	}
 	for (uint32_t i = 0; i < count; i++)
 		highest_load = fmax(highest_load, shares_load(shares[i], s->of_node[i].wanted));
 	ring_free(survivors.ring);
@@ -299,6 +340,7 @@ static enum exit_code report(const struct stats_config *c, const struct loaded_r
 
 	s->config = c;
 	s->loaded = loaded;
+	buf_init(&s->held, LIMIT_HELD_BYTES);
 	zones_init(&s->zones, &loaded->spec);
 	s->of_node = mem_zalloc(count, sizeof(s->of_node[0]));
 	s->of_zone = mem_zalloc(count, sizeof(s->of_zone[0]));
@@ -309,10 +351,10 @@ static enum exit_code report(const struct stats_config *c, const struct loaded_r
 			print_row(s, i, out);
 		(void)row_flush(out); /* rows precede the summary; errors are reported at exit */
 		print_sums(s);
-		/* The loads after a loss are estimated even with --keys. */
-		if (!c->reads_keys || c->has_losses)
+		if (!c->reads_keys)
 			shares_warn_if_unreliable(loaded->ring);
 	}
+	buf_release(&s->held);
 	zones_release(&s->zones);
 	mem_free(s->of_node);
 	mem_free(s->of_zone);

@@ -198,8 +198,21 @@ write_ring() {
 	run -64 hashring tune --ring ring --above 50
 	run -64 hashring tune --ring ring
 	assert_output_has 'hashring stats --keys'
-	run -0 hashring stats --keys --ring ring < <(seq 9)
-	[[ $output != *unreliable* ]]
 	run -0 hashring stats --keys --loss --ring ring < <(seq 9)
-	assert_output_has 'estimate is unreliable'
+	[[ $output != *unreliable* ]]
+}
+
+@test "hashring stats --keys --loss: agrees with the keys of a ring in which the node is down" {
+	write_ring haproxy 'hash sdbm' >ring
+	seq -f /img/%g 2500 >keys
+	for replicas in 1 2; do
+		hashring stats --keys --loss -R $replicas --ring ring <keys >losses
+		for node in a b c; do
+			sed "/node $node/s/$/ state=down/" ring >failed
+			hashring stats --keys -R $replicas --ring failed <keys >counts
+			most=$(cut -f 4 counts | sort -n | tail -n 1)
+			assert_equal "$(grep "^$node" losses | cut -f 5)" \
+				"$(awk "BEGIN { printf \"%.3f\", $most * 3 / 2500 / $replicas }")"
+		done
+	done
 }
