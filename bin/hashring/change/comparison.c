@@ -318,6 +318,13 @@ enum exit_code comparison_check_limit(const struct comparison *config, double mo
 
 enum exit_code comparison_check_loss(const struct diff_totals *totals, uint32_t replicas)
 {
+	if (totals->stranded <= 0 && totals->may_miss_loss && replicas > 1) {
+		log_error_hint("random keys cannot show whether some key has all its replicas "
+			       "on nodes that are down",
+			       "list all your keys in a file, one per line, and run hashring plan "
+			       "--keys OLD NEW <KEYS with the same -l, -R and --spread");
+		return EXIT_USAGE;
+	}
 	if (totals->stranded <= 0)
 		return EXIT_YES;
 	if (replicas == 1) {

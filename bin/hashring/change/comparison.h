@@ -31,7 +31,7 @@ struct comparison {
 /*
  * Compare two rings that have the same number of replicas. Print the moves to out, and a summary to
  * standard error. If the moves exceed max_move, list no individual keys and return EXIT_NO. If
- * comparison_check_loss fails, print all moves and return EXIT_NO. With reads_keys, empty or
+ * comparison_check_loss fails, print all moves and return its code. With reads_keys, empty or
  * invalid input gives EXIT_MALFORMED. If comparison_check_estimate fails, print no moves and
  * return EXIT_USAGE. All failures are logged.
  */
@@ -51,6 +51,7 @@ enum exit_code comparison_check_limit(const struct comparison *config, double mo
 /*
  * Report the keys that have no surviving replica, and return EXIT_NO if there are any. With one
  * replica, only warn: such a ring is usually a cache, which loses keys whenever a node fails.
+ * Log an error and return EXIT_USAGE if random keys may have missed such a key.
  */
 enum exit_code comparison_check_loss(const struct diff_totals *totals, uint32_t replicas);
 

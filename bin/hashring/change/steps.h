@@ -27,9 +27,9 @@ struct steps_config {
  * Print the changed weights and the share that moves for each step, and write its ring if output is
  * set. The last step is the new ring. A node that is down in the new ring is up in no step.
  *
- * Return EXIT_NO if any step exceeds comparison.max_move or fails comparison_check_loss; all steps
- * are still printed and written. Return EXIT_USAGE if the change cannot be split. Failures are
- * logged.
+ * Return EXIT_NO if any step exceeds comparison.max_move, or the code of comparison_check_loss if
+ * that fails; all steps are still printed and written. Return EXIT_USAGE if the change cannot be
+ * split. Failures are logged.
  */
 enum exit_code steps_print(const struct steps_config *config, const struct loaded_ring *old,
 			   const struct loaded_ring *new, struct out *out);

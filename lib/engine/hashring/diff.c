@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/map.h"
 #include "engine/hashring/attainable.h"
 #include "engine/hashring/input.h"
 #include "engine/hashring/keys.h"
@@ -261,6 +262,55 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
 	diff_add_keys(arg, keys, NULL, count);
 }
 
+/*
+ * Return true if every key has a replica in a zone without failed nodes. The old ring must spread
+ * its replicas over as many zones as possible. If is_outermost, eu/r1 and eu/r2 count as one zone.
+ */
+static bool has_intact_zone(const struct ring_diff *d, bool is_outermost)
+{
+	struct map active, damaged;
+	bool is_intact;
+
+	map_init(&active, 0);
+	map_init(&damaged, 0);
+	for (uint32_t i = 0; i < d->old.loaded->spec.node_count; i++) {
+		const struct ring_node *node = node_of(&d->old, i);
+		/* In layout tree, a node without a zone acts as a zone of its own. */
+		struct span zone = span_str(node->zone != NULL ? node->zone : node->address);
+
+		if (!loaded_ring_is_active(d->old.loaded, i))
+			continue;
+		if (is_outermost && node->zone != NULL)
+			zone.len = span_find(zone, '/');
+		(void)map_add(&active, zone, 0); /* may be known */
+		if (has_failed(d, i))
+			(void)map_add(&damaged, zone, 0);
+	}
+	is_intact = damaged.count < d->replicas && damaged.count < active.count;
+	map_release(&active);
+	map_release(&damaged);
+	return is_intact;
+}
+
+/* Return true if the failed nodes are too few, or in too few zones, to hold a key's replicas. */
+static bool must_have_survivor(const struct ring_diff *d)
+{
+	const struct loaded_ring *old = d->old.loaded;
+	uint32_t failed_count = 0;
+
+	for (uint32_t i = 0; i < old->spec.node_count; i++)
+		if (loaded_ring_is_active(old, i) && has_failed(d, i))
+			failed_count++;
+	if (failed_count < d->replicas)
+		return true;
+	if (!ring_is_spread(old->ring))
+		return false;
+	/* Layout tree spreads the replicas over the outermost zones too. */
+	if (old->spec.layout == RING_LAYOUT_TREE && has_intact_zone(d, true))
+		return true;
+	return has_intact_zone(d, false);
+}
+
 void diff_add_all(struct ring_diff *d)
 {
 	const struct ring *old = d->old.loaded->ring, *new = d->new.loaded->ring;
@@ -269,6 +319,7 @@ void diff_add_all(struct ring_diff *d)
 	if (ring_compare(old, new, add_arc, d) < 0) {
 		d->totals.is_estimate = true;
 		keys_draw(add_random_keys, d);
+		d->totals.may_miss_loss = !must_have_survivor(d);
 	} else if (d->moves.count == 0) {
 		return; /* every arc keeps its nodes, so no key can move, whatever its hash is */
 	}

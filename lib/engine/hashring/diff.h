@@ -36,6 +36,7 @@ struct diff_totals {
 	uint64_t keys; /* number of keys counted; 0 if arcs were compared */
 	uint64_t bytes; /* total size of the copies; saturates */
 	bool is_estimate; /* random keys were counted */
+	bool may_miss_loss; /* real keys may be stranded even if no random key was */
 	const char *estimate_problem; /* why random keys or arcs misrepresent real keys, or NULL */
 };
 

@@ -240,3 +240,25 @@ model() {
 	echo 'node b' >>ring
 	run -0 hashring map --ring ring <<<key
 }
+
+@test "hashring plan: random keys do not prove that no key is lost" {
+	{
+		printf 'hashring 1\nlayout jump\n'
+		seq -f 'node n%g' 250
+	} >old
+	sed '/node n[789]$/s/$/ state=down/' old >new
+	run -64 hashring plan -R 3 old new </dev/null
+	assert_output_has 'hashring plan --keys'
+	run -1 hashring plan -R 3 --keys old new <<<639865
+	run -0 hashring plan -R 3 --keys old new <<<1
+	run -0 hashring plan -R 3 old <(sed '/node n[78]$/s/$/ state=down/' old) </dev/null
+}
+
+# bats test_tags=slow
+@test "hashring plan: needs no keys to see that replicas in other zones survive" {
+	zones 2 2 2 | sed '1a layout rendezvous' >old
+	run -0 hashring plan -R 2 --spread zone old <(sed '/z1/s/$/ state=down/' old) </dev/null
+	zones 2 2 2 | sed -e '1a layout tree' -e 's,z[12],eu/&,' >old
+	run -0 hashring plan -R 2 old <(sed '/eu/s/$/ state=down/' old) </dev/null
+	run -1 hashring plan -R 2 old <(sed '/n[13]a/s/$/ state=down/' old) </dev/null
+}

@@ -126,9 +126,10 @@ class Round:
         totals = rows(hashring(*plan, '--keys', '--json', text=self.input, statuses=status))
         assert {(r['from'], r['to'], r['drop']): (r['keys'], r['bytes']) for r in totals} == {
             route: (counts[route], sizes[route]) for route in counts}
-        result = hashring(*plan, '--json', statuses=(0, 1))
+        result = hashring(*plan, '--json', statuses=(0, 1, 64))
         whole = {(r['from'], r['to'], r['drop']): r['percent'] for r in rows(result)}
-        assert result.returncode == any(self.is_down(route[0]) for route in whole), result.stderr
+        assert (result.returncode == 1) == any(self.is_down(route[0]) for route in whole)
+        assert result.returncode != 0 or not is_stranded, result.stderr
         for route in {*whole, *counts}:
             assert_near(whole.get(route, 0), counts[route], KEYS * self.replicas)
         assert_near(sum(whole.values()), sum(counts.values()), KEYS * self.replicas)
