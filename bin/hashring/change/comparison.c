@@ -304,7 +304,10 @@ enum exit_code comparison_check_estimate(const struct comparison *config,
 	diff_warn_if_unreliable(totals);
 	if (totals->estimate_problem == NULL || config->max_move == COMPARISON_ALL)
 		return EXIT_YES;
-	log_error("--max-move: only hashring plan --keys can check the limit for these rings");
+	log_error_hint("--max-move: only hashring plan --keys can check the limit for these rings",
+		       "add --max-move %g to that command; if you have no file NEW yet, "
+		       "change a copy of the ring without the limit",
+		       (double)config->max_move / 1000);
 	return EXIT_USAGE;
 }
 

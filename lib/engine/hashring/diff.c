@@ -374,7 +374,7 @@ void diff_warn_if_unreliable(const struct diff_totals *totals)
 		return;
 	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", totals->estimate_problem),
 			 "list your keys in a file, one per line, and run hashring plan --keys OLD "
-			 "NEW <KEYS");
+			 "NEW <KEYS with the same -l, -R and --spread");
 }
 
 bool diff_is_needless(const struct ring_diff *d, const struct ring_route *route)

@@ -84,8 +84,8 @@ void shares_warn_if_unreliable(const struct ring *ring)
 	if (problem == NULL)
 		return;
 	log_warning_hint(LOG_TEXT("the estimate is unreliable: %s", problem),
-			 "to measure the balance, list your keys in a file, one per line, and run "
-			 "hashring stats --keys --ring RING <KEYS");
+			 "to measure the balance, pipe your keys, one per line, to hashring "
+			 "stats --keys with the same ring and options");
 }
 
 double shares_load(double share, double wanted)

@@ -131,6 +131,7 @@ write_ring() {
 		sed '/node b/d' old >new
 		run -64 hashring plan --max-move 99 old new </dev/null
 		assert_output_has 'hashring plan --keys'
+		assert_output_has 'add --max-move 99'
 		run -64 hashring node --ring ring --max-move 99 rm b
 		cmp ring old
 	done <<-END
