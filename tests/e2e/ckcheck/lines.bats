@@ -256,3 +256,13 @@ make_collision()
 	[ -e vm.state ]
 	assert_stderr_has 'cannot read vm.state'
 }
+
+@test "ckcheck sum: -o keeps a FIFO or a dangling link with the name of the state" {
+	put a a
+	mkfifo fifo.state
+	ln -s absent link.state
+	ckcheck sum -o fifo a
+	ckcheck sum -o link a
+	[ -p fifo.state ]
+	[ -L link.state ]
+}
