@@ -216,7 +216,29 @@ has_open()
 	for verb in update scrub status; do
 		run -77 "${host[@]}" ckcheck $verb S
 	done
+	run -64 "${host[@]}" ckcheck protect -C p -o set a
 	"${host[@]}" ckcheck sum -r -o S p
 	[ ! -e S.state ]
 	diff -r ../host ../before
+}
+
+# shellcheck disable=SC2016 # the inner shell expands $@
+@test "ckcheck check: in a container's directory, the container's state is used" {
+	unshare -m mount --bind . . 2>/dev/null || skip_denied mounts
+	local host=(unshare -m sh -c 'mount --bind ../host . && env -C "$@"'
+		sh "/proc/$BASHPID/cwd")
+	for place in host guest; do
+		mkdir -p $place/p
+		echo $place >$place/p/a
+		env -C $place ckcheck update S p
+	done
+	cd guest
+	# The host's state records this mtime for other contents, which would mean corruption.
+	touch -r ../host/S S
+	"${host[@]}" ckcheck check S
+	ckcheck update S p
+	cp -p S saved
+	echo '# rot' >>S
+	touch -r saved S
+	run -65 "${host[@]}" ckcheck check S
 }

@@ -207,13 +207,20 @@ static bool resolve_directory(const char *dir, char real[static PATH_MAX])
 	return is_resolved;
 }
 
+static bool resolve_working_directory(char real[static PATH_MAX])
+{
+	struct err err;
+
+	return !subtree_is_in_container(".", &err) && realpath(".", real) != NULL;
+}
+
 char *sidecars_path(const char *path, const char *end)
 {
 	struct buf whole = BUF_INIT(2 * PATH_MAX);
 	char *dir = path_dir(path), real[PATH_MAX];
 	const bool is_resolved = resolve_directory(dir, real);
 
-	if (is_resolved || (path[0] != '/' && realpath(".", real) != NULL))
+	if (is_resolved || (path[0] != '/' && resolve_working_directory(real)))
 		buf_addf(&whole, "%s/", strcmp(real, "/") == 0 ? "" : real);
 	buf_add_str(&whole, is_resolved ? path_name(path) : path);
 	buf_add_str(&whole, end);

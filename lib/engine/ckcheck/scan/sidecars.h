@@ -91,6 +91,9 @@ void sidecars_log_not_state(const char *path);
  * Return `path` with `end` appended, made absolute so that it stays valid after -C. Its directory
  * is made canonical only if subtree_own can open it; otherwise opening the result reports the
  * error. The caller frees the result with mem_free.
+ *
+ * In a container's directory (subtree_is_in_container), a relative path stays relative, because its
+ * absolute form would name a file of the host.
  */
 char *sidecars_path(const char *path, const char *end);
 

@@ -360,7 +360,7 @@ static enum exit_code protect_operands(struct protect *p, struct opt_operands op
 
 /*
  * Return the output path without ".par2", made absolute if -C is used. The caller frees it. Return
- * NULL, after logging, if -o is required but missing.
+ * NULL, after logging, if -o is required but missing, or the path has no absolute form.
  */
 static char *choose_stem(const struct protect_config *c, struct opt_operands operands)
 {
@@ -382,7 +382,12 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 		return stem;
 	absolute = sidecars_path(stem, ""); /* with no suffix, this makes it absolute */
 	mem_free(stem);
-	return absolute;
+	if (absolute[0] == '/')
+		return absolute;
+	log_error_hint(LOG_TEXT("cannot find the absolute path of %s, which -C requires", output),
+		       "run the command in the directory of the files, without -C");
+	mem_free(absolute);
+	return NULL;
 }
 
 /* Return false, after logging, if the base directory cannot be opened. */
