@@ -103,6 +103,15 @@ assert_replaced()
 	ckcheck check M
 }
 
+@test "ckcheck update: a file that gives EIO and stays in place does not suspend --delete" {
+	echo other >dst/b
+	ckcheck update M dst
+	run -74 rotten ckcheck scrub M
+	rm dst/b
+	run -74 rotten ckcheck update --delete M dst
+	assert_output_has $'REMOVED\tdst/b'
+}
+
 @test "ckcheck update: a file that was moved into an unreadable directory keeps its checksum" {
 	local plain=()
 	((EUID != 0)) || plain=(setpriv --bounding-set=-all --inh-caps=-all)

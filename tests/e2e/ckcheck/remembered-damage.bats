@@ -160,6 +160,7 @@ assert_remembered()
 	run -1 update
 	mv p/2 p/1
 	run -1 ckcheck scrub -q S
+	cp -a backup/2 p
 	assert_remembered 1
 }
 
@@ -172,6 +173,70 @@ assert_remembered()
 	ckcheck scrub -q --restore p/1 --restore p/2 S
 	cmp p/1 backup/1
 	cmp p/2 backup/2
+}
+
+# move_over_failed: rename p/2 over p/1, after an update has reported p/1 as FAILED.
+move_over_failed()
+{
+	tamper p/1
+	run -1 update
+	mv p/2 p/1
+}
+
+# assert_kept STATUS: updates with this exit status keep the checksum of p/2.
+assert_kept()
+{
+	for _ in 1 2; do
+		run "-$1" update
+		grep -q 'p/2$' S
+	done
+}
+
+@test "ckcheck update: a file that was renamed over a FAILED one and edited keeps its checksum" {
+	move_over_failed
+	echo more >>p/1
+	assert_kept 1
+	cp -a backup/1 p/1
+	assert_kept 1
+}
+
+@test "ckcheck update: a scrub does not hide that a file was renamed over a FAILED one" {
+	move_over_failed
+	run -1 ckcheck scrub -q S
+	assert_kept 1
+}
+
+@test "ckcheck update: a restore does not hide that a file was renamed over a FAILED one" {
+	move_over_failed
+	run -1 ckcheck scrub -q S
+	ckcheck scrub -q --restore p/1 S
+	assert_kept 1
+}
+
+@test "ckcheck update: a FAILED name with a new file suspends --delete until nothing is missing" {
+	move_over_failed
+	sed -i s/2/edited/ p/1 # this creates another inode
+	run -1 ckcheck scrub -q S
+	assert_kept 1
+	run -1 update --accept p/2
+	rm p/3
+	run -1 update
+	run -1 grep 'p/[23]$' S
+}
+
+@test "ckcheck update: a FAILED file may be any missing file that has never been read" {
+	ckcheck sum -r -o S p
+	mv p/2 p/1
+	assert_kept 1
+}
+
+@test "ckcheck update: a FAILED file that stays in place does not suspend --delete" {
+	tamper p/1
+	for i in 2 3; do
+		rm "p/$i"
+		run -1 update
+		run -1 grep "p/$i\$" S
+	done
 }
 
 @test "ckcheck update: rotating the names of several FAILED files releases none" {

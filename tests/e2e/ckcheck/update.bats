@@ -453,3 +453,17 @@ only if all files are intact, recreate the manifest with 'ckcheck sum'"
 	sha256sum d/a >sha3-sources.sums # here sha3 names the content, not the algorithm
 	run -0 ckcheck update sha3-sources.sums d
 }
+
+@test "ckcheck update: a file keeps its checksum if the manifest cannot represent its new name" {
+	mkdir tree
+	echo one >tree/one
+	echo two >tree/two
+	ckcheck sum -r --format sfv -o tree.sfv tree
+	ckcheck update tree.sfv tree
+	mv tree/one 'tree/one '
+	run -74 ckcheck update --delete tree.sfv tree
+	assert_output_has $'MISSING\ttree/one'
+	mv 'tree/one ' tree/three
+	run -0 ckcheck update --delete tree.sfv tree
+	assert_output_has MOVED
+}

@@ -387,7 +387,6 @@ static struct file *check_update(const char *accepted)
 	(void)fclose(in);
 	for (const char *c = manifest; *c != '\0'; c++)
 		lines += *c == '\n';
-	REQUIRE(lines == m.count, "%zu lines for %zu files", lines, m.count);
 	for (struct file *f = m.files; f < m.files + m.count; f++) {
 		if (f->is_recorded) {
 			REQUIRE(is_listed(manifest, f, &f->good), "%s lost its checksum",
@@ -404,6 +403,9 @@ static struct file *check_update(const char *accepted)
 			doubted = f;
 		}
 	}
+	/* An edit that was not accepted could be a deleted file, whose entry then stays. */
+	REQUIRE(lines == m.count || (lines > m.count && doubted != NULL), "%zu lines for %zu files",
+		lines, m.count);
 	REQUIRE(status == (corrupt > 0 || doubted != NULL), "status %d with %zu corrupt files",
 		status, corrupt);
 	note_failures();

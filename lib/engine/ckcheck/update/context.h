@@ -27,7 +27,7 @@ struct update_config {
 	struct verify_config check;
 	int is_deleting; /* remove the entries of missing files */
 	int is_dry_run; /* write nothing */
-	int is_forced; /* disable the guard, and delete entries even after read errors */
+	int is_forced; /* disable the guard, and delete entries of possibly moved files */
 	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *accepted_list; /* a file with the names of more such files, or NULL */
@@ -66,6 +66,11 @@ struct update {
 		uint64_t key, since_s; /* the file that the previous update tracked */
 		uint64_t rank; /* of the file that is tracked now */
 	} postponed; /* see postpone.h */
+	struct {
+		struct map inodes; /* of those with a listed name -> their first line */
+		bool has_unknown; /* at least one could be any missing file */
+		bool may_hide_move; /* at least one could be a file in `missing` */
+	} unrecorded; /* the files whose contents this run could not record (missing.h) */
 	struct buf unlisted; /* the paths that the walk has found, each terminated by NUL */
 	struct map symlinks; /* see symlinks.h: name without "./" -> its line, if it is listed */
 	struct buf new_symlinks; /* like `unlisted` */
@@ -79,7 +84,6 @@ struct update {
 	bool has_kept_previous;
 	bool has_refused_accept; /* a file below an accepted directory stays FAILED */
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
-	bool is_incomplete; /* a file or directory could not be read */
 	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
 	uint64_t waited_ms; /* for racy timestamps */

@@ -122,6 +122,7 @@ static void add_new(struct update *u, struct move_detect *missing, const char *p
 	if (r < 0 && !subtree_is_missing(&u->lines.tree, r)) {
 		subtree_log_error(name, r);
 		update_report_unreadable(u, name);
+		u->unrecorded.has_unknown = true;
 	}
 	if (r < 0)
 		return;
