@@ -794,6 +794,26 @@ static void test_alert__an_outage_of_months_is_one_incident(void **state)
 	world_release(&w);
 }
 
+static void test_alert__an_open_incident_outlasts_months_of_frequent_restarts(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	for (int i = 0; i < 5 * 35; i++) {
+		world_run(&w, 5 * SECOND);
+		node_crash(&w.nodes[0], false);
+		w.now_ms += day_ms / 5;
+		node_start(&w.nodes[0]);
+		observe_all(&w, down(1), failing);
+	}
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
+
 static void test_alert__monitors_with_other_names_choose_other_ids(void **state)
 {
 	uint64_t ids[2];
