@@ -156,6 +156,19 @@ transitions()
 	done
 }
 
+@test "hbmon: a restart skips at least 1000 event numbers, which may have been printed" {
+	mkdir state
+	for name in first second; do
+		rm -f ready
+		watch --state state --hook 'echo "$HBMON_NUMBER" >"$HBMON_NAME.$HBMON_STATE"'
+		send $name
+		wait_until 60 test -s $name.up
+		kill -KILL "$watcher" "$sender"
+		wait "$watcher" || :
+	done
+	assert_compare "$(($(<second.up) - $(<first.up)))" -gt 1000
+}
+
 @test "hbmon: no hook is lost when the monitor is killed, and repeats are marked as such" {
 	local count=${HBMON_SENDERS:-40}
 
