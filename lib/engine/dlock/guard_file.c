@@ -55,16 +55,12 @@ static int read_token(int fd, uint64_t *out)
 	return r == 0 && memcmp(line, expected, LINE_BYTES) != 0 ? -EBADMSG : r;
 }
 
-static int write_token(int fd, uint64_t token, const char *path, bool is_new)
+static int write_token(int fd, uint64_t token)
 {
 	char line[LINE_BYTES + 1];
-	int r;
 
 	write_line(token, line);
-	r = fd_write_at(fd, span_of(line, LINE_BYTES), 0);
-	if (r == 0)
-		r = fd_sync(fd);
-	return r == 0 && is_new ? file_sync_parent(path) : r;
+	return fd_write_at(fd, span_of(line, LINE_BYTES), 0);
 }
 
 /*
@@ -100,8 +96,13 @@ enum exit_code guard_file_admit(const char *path, uint64_t token, int *lock_fd)
 			  path, token, highest);
 		return EXIT_LOST;
 	}
+	/* Sync the name before the first token, so that a token shows that the name is durable. */
+	if (r == 0 && highest == 0 && token > 0)
+		r = file_sync_parent(path);
 	if (r == 0 && token > highest)
-		r = write_token(fd, token, path, /* is_new */ highest == 0);
+		r = write_token(fd, token);
+	if (r == 0)
+		r = fd_sync(fd); /* also for an equal token, whose writer may have been killed */
 	if (r < 0)
 		return refuse(path, r);
 	*lock_fd = fd;

@@ -172,6 +172,14 @@ roll_out()
 	run -64 tpc-coord file-hook --unchecked={1..65} a list
 }
 
+@test "tpc-coord: a repeated prepare syncs the list that it finds" {
+	needs_strace
+	capture 'put conf source'
+	tpc-coord file-hook a prepare $ID <bundle
+	strace -y -o calls -e trace=fsync tpc-coord file-hook a prepare $ID <bundle
+	grep -q '/a/.tpc>' calls
+}
+
 @test "tpc-coord: only a prepare or file-hook's rollback creates .tpc" {
 	echo 'a file:a' >plan
 	tpc-coord run --log log plan

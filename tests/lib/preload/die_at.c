@@ -11,8 +11,11 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -81,9 +84,23 @@ int fdatasync(int fd)
 	return (int)syscall(SYS_fdatasync, fd);
 }
 
+/* Return whether fd is a directory above the working directory. */
+static bool is_ancestor(int fd)
+{
+	char link[32], path[PATH_MAX], cwd[PATH_MAX];
+	ssize_t size;
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	size = readlink(link, path, sizeof(path));
+	if (size <= 0 || getcwd(cwd, sizeof(cwd)) == NULL)
+		return false;
+	return strncmp(cwd, path, (size_t)size) == 0 && (size == 1 || cwd[size] == '/');
+}
+
 int fsync(int fd)
 {
-	count_call();
+	if (!is_ancestor(fd)) /* the count must not depend on where the test runs */
+		count_call();
 	return (int)syscall(SYS_fsync, fd);
 }
 

@@ -9,6 +9,7 @@
 #include "engine/ckcheck/recovery/recovery_renew.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +21,10 @@
 #include "engine/ckcheck/recovery/set_links.h"
 #include "engine/ckcheck/recovery/set_write.h"
 #include "engine/ckcheck/scan/hash_file.h"
+#include "engine/ckcheck/scan/subtree.h"
 #include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -200,6 +204,18 @@ static void write_groups(struct renewal *renewal)
 	set_writer_free(writer);
 }
 
+/* Make the directory durable before it gets its first set. Return false after logging an error. */
+static bool sync_directory_path(const struct recovery *r)
+{
+	const int fd = subtree_open(&subtree_own, r->directory, O_RDONLY | O_DIRECTORY);
+	const int error = fd < 0 ? fd : file_sync_ancestors(fd);
+
+	fd_release(fd);
+	if (error < 0)
+		subtree_log_error(r->directory, error);
+	return error == 0;
+}
+
 enum exit_code recovery_renew(struct recovery *r, const struct recovery_renew_options *options,
 			      struct recovery_renew_result *result_out)
 {
@@ -211,6 +227,8 @@ enum exit_code recovery_renew(struct recovery *r, const struct recovery_renew_op
 	renewal.code = recovery_owner_claim(r, options->is_dry_run);
 	if (renewal.code != EXIT_YES)
 		return renewal.code;
+	if (r->set_count == 0 && !options->is_dry_run && !sync_directory_path(r))
+		return EXIT_IO;
 	renew_plan_make(&renewal.plan, r, options->redundancy);
 	if (options->is_dry_run) {
 		result_out->sets_written = renewal.plan.group_count;

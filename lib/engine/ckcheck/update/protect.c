@@ -116,19 +116,6 @@ static void repair_known_damage(struct update *u, struct recovery *r)
 	map_release(&u->deferred);
 }
 
-static int make_directory(const char *path)
-{
-	char *parent = path_dir(path);
-	int r = subtree_make_directory(&subtree_own, path, 0700);
-	int fd = r < 0 ? r : subtree_open(&subtree_own, parent, O_RDONLY | O_DIRECTORY);
-
-	r = fd < 0 ? fd : fd_sync(fd);
-
-	fd_release(fd);
-	mem_free(parent);
-	return r;
-}
-
 /*
  * Create the recovery directory if it is missing. For an existing manifest, a missing
  * --recovery-dir probably means that its disk is not mounted, and creating it would fill the wrong
@@ -147,7 +134,8 @@ static enum exit_code prepare_directory(const struct update *u, const struct rec
 			       "check that its disk is mounted, or create it with 'mkdir -m 700'");
 		return EXIT_NO_INPUT;
 	}
-	error = u->config->is_dry_run ? 0 : make_directory(r->directory);
+	error = u->config->is_dry_run ? 0
+				      : subtree_make_directory(&subtree_own, r->directory, 0700);
 	if (error == 0)
 		return EXIT_YES;
 	(void)err_set_errno(&err, error);

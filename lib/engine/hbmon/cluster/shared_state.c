@@ -22,6 +22,7 @@
 #include "engine/hbmon/journal/event_log.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
 
@@ -142,17 +143,14 @@ static void on_progress(void *arg)
 	}
 }
 
-/* Create the subdirectory durably, unless it exists. */
+/* Create the subdirectory unless it exists, and make its path durable in either case. */
 static int make_directory(const char *parent)
 {
 	int fd = fd_open(parent, O_RDONLY | O_DIRECTORY, 0), r;
 
 	if (fd < 0)
 		return fd;
-	if (mkdirat(fd, "shared", 0700) == 0)
-		r = fd_sync(fd);
-	else
-		r = errno == EEXIST ? 0 : -errno;
+	r = mkdirat(fd, "shared", 0700) < 0 && errno != EEXIST ? -errno : file_sync_ancestors(fd);
 	fd_release(fd); /* it was only synced */
 	return r;
 }

@@ -25,6 +25,7 @@
 #include "engine/tpc-coord/participant/identity.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/file_lock.h"
 #include "os/log.h"
 
@@ -87,7 +88,12 @@ static int open_records(struct call_records *records, const struct file_hook *ho
 	if (mkdirat(records->lists_fd, CALLS, 0700) < 0 && errno != EEXIST)
 		return report_calls_error(records, -errno, err);
 	records->calls_fd = file_tree_open(records->lists_fd, CALLS);
-	return records->calls_fd < 0 ? report_calls_error(records, records->calls_fd, err) : 0;
+	if (records->calls_fd < 0)
+		return report_calls_error(records, records->calls_fd, err);
+	if (faccessat(records->calls_fd, PRUNED, F_OK, 0) == 0)
+		return 0; /* the first prepare creates that file after the following sync */
+	r = file_sync_ancestors(records->calls_fd);
+	return r < 0 ? report_calls_error(records, r, err) : 0;
 }
 
 static void close_records(struct call_records *records)
@@ -314,8 +320,14 @@ static enum txn_answer prepare_locked(struct call_records *records,
 			state.is_committed ? "committed" : "rolled back");
 		return state.is_prepared ? TXN_UNKNOWN : TXN_REFUSED;
 	}
-	if (state.is_prepared)
-		return TXN_DONE; /* the call was delivered twice */
+	if (state.is_prepared) {
+		/* The call was delivered twice. The first may have died before its last sync. */
+		int r = fd_sync(records->lists_fd);
+
+		if (r < 0)
+			err_set_errno(err, r);
+		return r < 0 ? TXN_UNKNOWN : TXN_DONE;
+	}
 	prune(records);
 	if (record_identity(records, err) < 0)
 		return TXN_REFUSED;

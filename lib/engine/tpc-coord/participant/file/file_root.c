@@ -15,7 +15,6 @@
 #include "engine/tpc-coord/participant/file/file_check.h"
 #include "engine/tpc-coord/participant/identity.h"
 #include "os/fd.h"
-#include "os/file.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
 #include "os/trust.h"
@@ -69,21 +68,17 @@ int file_root_check_lists(const struct file_root *root, struct err *err)
 	return -EACCES;
 }
 
-/* Create and open DIR/.tpc. Return 0, -ENOENT if it is still missing, or a failed sync's error. */
+/* Create and open DIR/.tpc. Return 0, or -ENOENT with the reason why it is still missing. */
 static int create_lists(struct file_root *root, struct err *err)
 {
-	int r;
-
 	if (mkdirat(root->fd, FILE_ROOT_LISTS, 0700) < 0 && errno != EEXIST) {
-		r = -errno;
+		int r = -errno;
+
 		/* Prefer a specific reason, such as an immutable directory, to the errno. */
 		if (file_check_directory(root->fd, err) == 0)
 			err_set_errno(err, r);
 		return err_wrap(err, -ENOENT, "cannot create %s/" FILE_ROOT_LISTS, root->path);
 	}
-	r = file_sync_path(root->path);
-	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "cannot sync %s", root->path);
 	open_lists(root);
 	return 0;
 }

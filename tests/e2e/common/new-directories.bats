@@ -1,0 +1,128 @@
+#!/usr/bin/env bats
+# A directory that exists may not be durable, because its creator may have been killed. Each tool
+# syncs the path of its state before the first use, whoever has created the directories.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+ID=tpc.0123456789abcdef.1.1.1.0.x
+
+setup()
+{
+	setup_directory
+	needs_strace
+	mkdir -p top/dir
+	echo new >source
+}
+
+# traced COMMAND...: run COMMAND, and record its syncs in the file `calls`.
+traced()
+{
+	strace -f -y -o calls -e trace=fsync,fdatasync,syncfs "$@"
+}
+
+# synced DIRECTORY...: assert that the last traced command has synced these directories.
+synced()
+{
+	for directory; do
+		grep -qF "<$(realpath "$directory")>" calls || fail "$directory was not synced"
+	done
+}
+
+# not_synced DIRECTORY
+not_synced()
+{
+	! grep -F "<$(realpath "$1")>" calls
+}
+
+# unsyncable DIRECTORY COMMAND...: run COMMAND, and fail each sync of DIRECTORY.
+unsyncable()
+{
+	strace -f -o calls -P "$(realpath "$1")" -e inject=fsync:error=EIO "${@:2}"
+}
+
+@test "tpc-coord: no transaction commits until .tpc is durable, and later ones do not sync it" {
+	mkdir top/dir/sub
+	printf '%s\n' 'files file:top/dir' ' put sub/page source' >plan
+	run -1 unsyncable top/dir tpc-coord run --log log -t 10m plan
+	run -1 unsyncable top/dir tpc-coord run --log log -t 10m plan
+	traced tpc-coord run --log log -t 10m plan
+	synced top/dir
+	traced tpc-coord run --log log -t 10m plan
+	not_synced top/dir
+}
+
+@test "tpc-coord: .tpc is made durable in a directory that cannot be read" {
+	local unprivileged=()
+
+	((EUID != 0)) || unprivileged=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	"${unprivileged[@]}" true || skip_denied 'dropping capabilities'
+	mkdir top/dir/sub
+	printf '%s\n' 'files file:top/dir' ' put sub/page source' >plan
+	chmod 300 top/dir
+	run traced "${unprivileged[@]}" tpc-coord run --log log -t 10m plan
+	chmod 700 top/dir
+	cmp source top/dir/sub/page
+	grep -q 'syncfs(' calls
+}
+
+@test "tpc-coord: file-hook makes the record of a rollback durable" {
+	mkdir -m 700 top/dir/.tpc top/dir/.tpc/.calls
+	traced tpc-coord file-hook top/dir rollback $ID
+	synced top/dir top/dir/.tpc top/dir/.tpc/.calls
+}
+
+@test "tpc-coord: the path of a new log is durable" {
+	mkdir files
+	printf '%s\n' 'files file:files' ' put page source' >plan
+	traced tpc-coord run --log top/dir/log -t 10m plan
+	synced top top/dir top/dir/log
+}
+
+@test "dcount: the path of a new local store is durable" {
+	run ! unsyncable top dcount incr -s local:top/dir/store.db n
+	traced dcount incr -s local:top/dir/store.db n
+	synced top top/dir
+	traced dcount incr -s local:top/dir/store.db n
+	not_synced top
+}
+
+@test "dlock: guard runs no command until its file is durable" {
+	run ! unsyncable top/dir dlock guard top/dir/seen 5 -- touch ran
+	run ! unsyncable top/dir dlock guard top/dir/seen 6 -- touch ran
+	run ! unsyncable top/dir/seen dlock guard top/dir/seen 7 -- touch ran
+	run ! unsyncable top/dir/seen dlock guard top/dir/seen 7 -- touch ran
+	[ ! -e ran ]
+}
+
+@test "paxosd: a member does not start until the path of its data is durable" {
+	run -74 unsyncable top/dir timeout 60 paxosd --new -l 127.0.0.1:0 --data top/dir/data
+}
+
+@test "hbmon: the path of a spooled report is durable" {
+	traced hbmon run -n job --to "127.0.0.1:$(free_port)" --spool top/dir/spool \
+		--retry-for 0 -- true
+	synced top/dir top/dir/spool
+}
+
+@test "hbmon: a monitor does not start until the directory of its shared state is durable" {
+	mkdir -m 700 top/dir/shared
+	run -74 unsyncable top timeout 60 hbmon watch -l 127.0.0.1:0 --state top/dir
+}
+
+@test "ckcheck: the path of the first recovery set is durable" {
+	mkdir tree
+	cp source tree
+	traced ckcheck update --protect 5 --recovery-dir top/dir SUMS tree
+	synced top top/dir
+}
+
+@test "ckcheck: a file is not replaced until the directory for its old version is durable" {
+	mkdir -p a b/.holdfast-replaced
+	echo new >a/file
+	echo old >b/file
+	ckcheck sum -C a -o SUMS file
+	run -1 unsyncable b ckcheck fetch --repair -C b SUMS a
+	assert_file_is b/file old
+	ckcheck fetch --repair -C b SUMS a
+}
