@@ -39,6 +39,7 @@ plan_two_files()
 		# The call lasts for its whole timeout, but a slow host needs a long one to decide.
 		for timeout in 1 10 60; do
 			tpc-coord recover --log log
+			rm -f "site/$lock"* # an aborted attempt cannot remove an unreadable lock
 			run_failing "$call" "$lock" tpc-coord run -t "$timeout" --log log plan || :
 			[[ $output != *committed* ]] || break
 		done
