@@ -161,3 +161,15 @@ compact_all()
 	run -120 dlock break -t 60s job
 	assert_output_has 'is recovering'
 }
+
+@test "break: a database that has lost the holder and its history proves nothing" {
+	any_store_start redis
+	hold_stopped
+	start_break --if-token "$(entries create_revision)"
+	kill -STOP "$breaker"
+	redis_cli primary flushall
+	paxosctl put -t 60s other 1
+	kill -CONT "$breaker"
+	assert_job_status "$breaker" 120
+	grep -q 'has just been restored' break.err
+}
