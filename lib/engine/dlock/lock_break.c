@@ -82,10 +82,12 @@ static enum store_result read_entry(struct break_context *b, const struct holder
  * - Its lease expires. It has terminated its command by then, unless it has --keep-running.
  * - The store loses the entry in a restore or a failover, which proves nothing. The store then no
  *   longer has the revision at which the entry was last seen, or has other contents there.
+ *
+ * An entry that is deleted by hand passes for a released one.
  */
 static enum store_result confirm_end(struct break_context *b, const struct holder *holder)
 {
-	/* After a loss, such a store is in a recovery period until all holders have stopped. */
+	/* After a loss, a store with a failover wait recovers until all holders have stopped. */
 	bool is_loss_excluded =
 		store_has_failover_wait(b->store) && store_recovery_ms(b->store) == 0;
 	enum store_result result;

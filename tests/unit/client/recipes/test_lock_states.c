@@ -323,7 +323,6 @@ static void test_lock_states__a_reclaim_waits_until_the_history_can_be_read(void
 	set_kind(&l, LOCK_OUTLASTS);
 	revoke_lease(&l);
 	assert_int_equal(lock_refresh(&l, NULL), STORE_DONE);
-	world.watch_result = STORE_UNAVAILABLE;
 	world.faulty.run = run_without_history;
 	assert_int_equal(lock_reclaim(&l, LOCK_UNLESS_BROKEN, NULL), STORE_UNAVAILABLE);
 	world.faulty.run = faulty_run;
