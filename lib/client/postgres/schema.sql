@@ -864,7 +864,8 @@ BEGIN
     INSERT INTO holdfast.witnesses VALUES (2);
 END $$;
 
--- A load may omit the witnesses, but it must first make room for its row of head.
+-- Make a restore into the existing tables noticeable even if it omits the witnesses. It must empty
+-- head first, because that table can have only one row.
 CREATE FUNCTION holdfast.delete_witnesses() RETURNS trigger
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -960,6 +961,10 @@ BEGIN
                     to_regclass('holdfast.changes_by_revision'),
                     to_regclass('holdfast.leases_by_deadline')) > 0 THEN
         RAISE no_data_found USING MESSAGE = 'the store is incomplete';
+    -- A dump was loaded into a new store, which already had a row in head.
+    ELSIF h.location IS NULL AND EXISTS (SELECT FROM holdfast.keys) THEN
+        RAISE no_data_found USING
+            MESSAGE = 'the store is incomplete: its keys were restored without holdfast.head';
     ELSIF must_probe THEN
         RAISE SQLSTATE 'HF001' USING
             MESSAGE = 'the store is new on this server or was restarted; checking for another primary';

@@ -126,6 +126,18 @@ skip_to_transaction()
 	done
 }
 
+@test "loss: a new store is refused if it has received the keys of a dump, but not its head" {
+	any_store_start postgres
+	dcount next -t 60s invoice
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only >dump
+	postgres_reset
+	paxosctl schema | postgres_psql "$STORE"
+	# The new store already has a row in head. By default, psql ignores that error.
+	"$POSTGRES_BIN/psql" -X -d "$STORE" -f dump
+	run -69 dcount next -t 60s invoice
+	assert_output_has 'the store is incomplete'
+}
+
 @test "loss: neither maintenance, a subtransaction nor pg_upgrade is taken for a restore" {
 	any_store_start postgres
 	dcount next -t 60s invoice
