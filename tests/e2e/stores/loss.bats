@@ -168,10 +168,9 @@ skip_to_transaction()
 	run -69 dcount next -t 60s invoice
 	assert_output_has 'Upgrading from rc.8'
 
-	"$POSTGRES_BIN/pg_dump" -d "$STORE" --data-only --schema=holdfast >dump
-	paxosctl schema | grep -vx -e 'BEGIN;' -e 'COMMIT;' >schema.sql
-	postgres_psql "$STORE" --single-transaction -c 'DROP SCHEMA holdfast CASCADE' \
-		-f schema.sql -c 'DELETE FROM holdfast.head' -f dump
+	# The store may come from a backup, so the conversion must not accept a loss.
+	sed -n '/^  pg_dump /,/```/p' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -v '```' >convert
+	PATH=$POSTGRES_BIN:$PATH URL=$STORE sh convert
 	notices_restore
 	assert_equal "$(dcount next -t 60s invoice)" 2
 }
