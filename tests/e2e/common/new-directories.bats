@@ -103,6 +103,25 @@ unsyncable()
 	traced hbmon run -n job --to "127.0.0.1:$(free_port)" --spool top/dir/spool \
 		--retry-for 0 -- true
 	synced top/dir top/dir/spool
+	traced hbmon run -n job --to "127.0.0.1:$(free_port)" --spool top/dir/spool \
+		--retry-for 0 -- true
+	not_synced top/dir
+}
+
+@test "hbmon: a report is kept even if the path of the spool cannot be synced" {
+	run -0 unsyncable top hbmon run -n job --to "127.0.0.1:$(free_port)" \
+		--spool top/dir/spool --retry-for 0 -- true
+	[[ $output = *--spool:* && $output != *'is lost'* ]]
+	[ -s top/dir/spool/job ]
+}
+
+@test "dcount: an ancestor that has no sync, or that a policy hides, does not prevent a store" {
+	strace -f -o calls -P "$(realpath top)" -e inject=fsync:error=EINVAL \
+		dcount incr -s local:top/dir/first.db n
+	grep -q INJECTED calls
+	strace -f -o calls -P .. -e inject=openat:error=EPERM \
+		dcount incr -s local:top/dir/second.db n
+	grep -q INJECTED calls
 }
 
 @test "hbmon: a monitor does not start until the directory of its shared state is durable" {
