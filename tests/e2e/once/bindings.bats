@@ -72,6 +72,15 @@ is_refused()
 	[ ! -e site/file ]
 }
 
+@test "bindings: a log's identity is synced even if an earlier run has written it" {
+	needs_strace
+	install_plan
+	keyed 'tpc-coord run --log tpc --id "$ONCE_ID.a" plan
+		strace -f -y -o calls -e trace=fsync tpc-coord run --log tpc --id "$ONCE_ID.b" plan'
+	call 0
+	grep -q '/tpc/identity>' calls
+}
+
 @test "bindings: the hinted command releases the key" {
 	install_plan
 	keyed 'tpc-coord run --log "$LOG" --id "$ONCE_ID" plan'
