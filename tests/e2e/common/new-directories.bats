@@ -145,3 +145,18 @@ unsyncable()
 	assert_file_is b/file old
 	ckcheck fetch --repair -C b SUMS a
 }
+
+@test "ckcheck: no file is fetched or restored until the path of its directory is durable" {
+	mkdir -p a/p/d
+	cp source a/p/d/file
+	ckcheck sum -r -C a -o SUMS p
+	for copy in 'fetch -C b SUMS a' 'scrub --restore p --from a -C b SUMS'; do
+		read -ra words <<<"$copy"
+		rm -rf b
+		mkdir -p b/p/d
+		run ! unsyncable b ckcheck "${words[@]}"
+		[ ! -e b/p/d/file ]
+		traced ckcheck "${words[@]}"
+		synced b b/p b/p/d
+	done
+}

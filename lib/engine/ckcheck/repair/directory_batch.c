@@ -1,26 +1,26 @@
 /*
- * Creates directories for fetched or restored files, and makes them durable with few syncs.
+ * Makes the paths of the directories that receive fetched or restored files durable with few syncs.
  *
- * For the first few new directories, the parent is synced at once. When there are enough for
- * syncfs(2) to be worthwhile (file_batch.c decides), the rest are left to one syncfs at the end.
+ * The paths of the first few directories are synced at once. When there are enough for syncfs(2) to
+ * be worthwhile (file_batch.c decides), the rest are left to one syncfs at the end.
  * Syncs are deferred on only one file system, because a tree rarely spans several.
  */
 #include "engine/ckcheck/repair/directory_batch.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 
 #include "base/mem.h"
-#include "base/path.h"
+#include "collections/map.h"
 #include "engine/ckcheck/repair/file_batch.h"
 #include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
 struct directory_batch {
 	pthread_mutex_t lock;
-	size_t count; /* of the directories that were created */
+	struct map synced; /* the device and inode numbers of the directories with a durable path */
 	int fd; /* a directory on the file system that needs a sync, or -1 */
 	dev_t device; /* of fd */
 };
@@ -30,6 +30,7 @@ struct directory_batch *directory_batch_new(void)
 	struct directory_batch *b = mem_zalloc(1, sizeof(*b));
 
 	pthread_mutex_init(&b->lock, NULL);
+	map_init(&b->synced, 0);
 	b->fd = -1;
 	return b;
 }
@@ -39,50 +40,56 @@ void directory_batch_free(struct directory_batch *b)
 	if (b == NULL)
 		return;
 	fd_release(b->fd);
+	map_release(&b->synced);
 	pthread_mutex_destroy(&b->lock);
 	mem_free(b);
 }
 
 /*
- * Count a new subdirectory of the directory `fd`. Return true if the final syncfs of
- * directory_batch_sync will make it durable, or false if the caller must sync `fd` now.
+ * Return true if the final syncfs of directory_batch_sync will make the path of the directory `fd`
+ * durable, or false if the caller must sync it now. The caller holds the lock.
  */
-static bool defer_sync(struct directory_batch *b, int fd)
+static bool defer_sync(struct directory_batch *b, int fd, dev_t device)
 {
-	struct stat st;
-	bool is_deferred;
-
-	if (b == NULL || fd_stat(fd, &st) < 0)
-		return false;
-	pthread_mutex_lock(&b->lock);
-	b->count++;
-	if (b->fd < 0 && file_batch_prefers_syncfs(fd, b->count)) {
+	if (b->fd < 0 && file_batch_prefers_syncfs(fd, b->synced.count + 1)) {
 		/*
 		 * Defer the syncs on this file system from now on. Keep this descriptor, because
 		 * syncfs reports only the errors since its descriptor was opened.
 		 */
 		b->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-		b->device = st.st_dev;
+		b->device = device;
 	}
-	is_deferred = b->fd >= 0 && b->device == st.st_dev;
-	pthread_mutex_unlock(&b->lock);
-	return is_deferred;
+	return b->fd >= 0 && b->device == device;
 }
 
-int directory_batch_create(struct directory_batch *b, const struct subtree *tree, const char *path,
-			   mode_t mode)
+static int add_examined(struct directory_batch *b, int fd, const struct stat *st)
 {
-	const int path_fd = subtree_open_parent(tree, path);
-	const int fd = path_fd < 0 ? path_fd : fd_open_at(path_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-	int r = fd;
+	const uint64_t numbers[] = { st->st_dev, st->st_ino };
+	const struct span key = span_of(numbers, sizeof(numbers));
+	bool is_covered;
+	int r;
 
-	if (fd >= 0)
-		r = mkdirat(fd, path_name(path), mode) < 0 ? -errno : 0;
-	if (r == 0 && !defer_sync(b, fd))
-		r = fd_sync(fd);
-	fd_release(fd);
-	fd_release(path_fd);
-	return r;
+	pthread_mutex_lock(&b->lock);
+	is_covered = map_find(&b->synced, key) != NULL || defer_sync(b, fd, st->st_dev);
+	pthread_mutex_unlock(&b->lock);
+	if (is_covered)
+		return 0;
+	r = file_sync_ancestors(fd);
+	if (r < 0)
+		return r;
+	pthread_mutex_lock(&b->lock);
+	(void)map_add(&b->synced, key, 0); /* another thread may have added it */
+	pthread_mutex_unlock(&b->lock);
+	return 0;
+}
+
+int directory_batch_add(struct directory_batch *b, int fd)
+{
+	struct stat st;
+
+	if (b == NULL || fd_stat(fd, &st) < 0)
+		return file_sync_ancestors(fd);
+	return add_examined(b, fd, &st);
 }
 
 int directory_batch_sync(struct directory_batch *b)

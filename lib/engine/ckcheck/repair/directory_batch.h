@@ -1,16 +1,12 @@
 /*
- * Creates directories for fetched or restored files, and makes many new directories durable with a
- * single sync.
+ * Makes the paths of the directories that receive fetched or restored files durable, many of them
+ * with a single sync.
  *
- * The caller must not report a file in a new directory as durable until directory_batch_sync has
+ * The caller must not report a file in such a directory as durable until directory_batch_sync has
  * succeeded.
  */
 #ifndef ENGINE_CKCHECK_REPAIR_DIRECTORY_BATCH_H
 #define ENGINE_CKCHECK_REPAIR_DIRECTORY_BATCH_H
-
-#include <sys/stat.h>
-
-#include "engine/ckcheck/scan/subtree.h"
 
 struct directory_batch;
 
@@ -18,14 +14,13 @@ struct directory_batch *directory_batch_new(void);
 void directory_batch_free(struct directory_batch *b); /* accepts NULL; does not sync */
 
 /*
- * Create a directory, and return as subtree_make_directory does, or the error of a sync. If `b` is
- * NULL, the name is made durable at once. Thread-safe.
+ * Add a directory that is open for reading, even if it existed: a killed run may have created it.
+ * If `b` is NULL, its path is made durable at once. Return 0 or a negative errno. Thread-safe.
  */
-int directory_batch_create(struct directory_batch *b, const struct subtree *tree, const char *path,
-			   mode_t mode) __attribute__((warn_unused_result));
+int directory_batch_add(struct directory_batch *b, int fd) __attribute__((warn_unused_result));
 
 /*
- * Make the names of all directories durable, while no thread creates one. Return 0 or a negative
+ * Make the paths of all directories durable, while no thread adds one. Return 0 or a negative
  * errno. Do not retry after an error.
  */
 int directory_batch_sync(struct directory_batch *b) __attribute__((warn_unused_result));

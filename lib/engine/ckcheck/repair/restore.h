@@ -52,7 +52,7 @@ struct restore_target {
 	const char *path;
 	const struct stat *seen; /* the file when it was verified; zeros if it was missing */
 	struct timespec set_time; /* mtime of the set */
-	struct directory_batch *directories; /* for new ones; NULL: sync each at once */
+	struct directory_batch *directories; /* of missing files; NULL: sync each at once */
 	/* For a file that will join a batch: the latest file of that batch, or NULL. */
 	const struct restore *previous;
 	bool is_quiet; /* do not warn of new directories */
