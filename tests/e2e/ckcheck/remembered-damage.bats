@@ -213,6 +213,33 @@ assert_kept()
 	assert_kept 1
 }
 
+@test "ckcheck update: a chain of renames that ends at a FAILED file loses no checksum" {
+	cp S before
+	move_over_failed
+	mv p/3 p/2
+	mv p/4 p/3
+	assert_kept 1
+	cmp S before
+	ckcheck scrub -q --restore p S
+	diff -r p backup
+}
+
+@test "ckcheck update: neither a scrub nor a restore hides a chain of renames" {
+	cp S before
+	move_over_failed
+	mv p/3 p/2
+	run -1 ckcheck scrub -q S
+	assert_kept 1
+	cmp S before
+	tamper p/5
+	run -1 update
+	mv p/6 p/5
+	echo new >p/6
+	ckcheck scrub -q --restore p/5 S
+	assert_kept 1
+	cmp S before
+}
+
 @test "ckcheck update: a FAILED name with a new file suspends --delete until nothing is missing" {
 	move_over_failed
 	sed -i s/2/edited/ p/1 # this creates another inode
