@@ -266,6 +266,19 @@ assert_kept()
 	done
 }
 
+@test "ckcheck update: a FAILED file with a newer mtime keeps its checksum when it is renamed" {
+	tamper p/1
+	run -1 update
+	touch p/1
+	run -1 update
+	mv p/1 p/renamed
+	run -1 update
+	assert_output_has $'FAILED\tp/renamed'
+	ckcheck scrub -q --restore p/renamed S
+	cmp p/renamed backup/1
+	update
+}
+
 @test "ckcheck update: rotating the names of several FAILED files releases none" {
 	for i in 1 2 3 4; do
 		touch -d "2020-02-0$i 12:00:00.123456789" "p/$i"
