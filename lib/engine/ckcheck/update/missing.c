@@ -76,8 +76,8 @@ static void fail_if_displaced(struct update *u, const struct manifest_edit_line 
 
 	if (index == NULL || line->is_excluded)
 		return;
+	/* The returned name is not needed, because keep_entry reports it. */
 	if (line_verdict_has_failed(&u->lines, &u->lines.items[*index]))
-		/* The name is not needed, because keep_entry reports it. */
 		(void)line_verdict_set_displaced(&u->lines, &u->lines.items[*index]);
 }
 
