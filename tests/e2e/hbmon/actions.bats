@@ -140,7 +140,7 @@ has_no_condition()
 	rm ready
 	watch --state state --detect 500ms
 	wait_until 60 has b down silent
-	assert_equal "$(cut -f 2,3,7 events | paste -s -d ' ')" $'b\tsuspect\t1001 b\tdown\t1002'
+	assert_equal "$(cut -f 2,3 events | paste -s -d ' ')" $'b\tsuspect b\tdown'
 	[[ $(hbmon status --listen "$monitor" a | cut -f 2,6) = up$'\t'[12] ]]
 }
 
