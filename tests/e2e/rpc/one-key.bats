@@ -179,6 +179,8 @@ start_blocked()
 	use job first a /dev/null
 	use job second a /dev/null
 	stop_server
+	# A short ID shows whether the log reads beyond its end.
+	sqlite3 state/jobs.db 'UPDATE jobs SET id = substr(id, 1, 1) WHERE seq = 2'
 	job=$(sqlite3 state/jobs.db 'SELECT id FROM jobs WHERE seq = 2')
 	sqlite3 state/jobs.db "UPDATE jobs SET record = x'0000000000' WHERE seq = 2"
 	start_server --listen "$server" --insecure --config server0.conf
@@ -186,7 +188,7 @@ start_blocked()
 	assert_status 74
 	assert_output_has exited
 	assert_stderr_has 'the server cannot read some of their records'
-	wait_until 30 grep -q "cannot read the record.*$job" log
+	wait_until 30 grep -q "cannot read the record.* id=$job\$" log
 	# Status 66 would tell a script that the job has never existed.
 	for verb in jobs rerun; do
 		run -69 rpc $verb "$server" "$job"

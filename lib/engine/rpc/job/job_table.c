@@ -333,13 +333,16 @@ void job_table_advance(void *table)
 
 /* --- Finding jobs. */
 
+/* Copy text, and terminate it. Return false if it does not fit, or contains a NUL. */
 static bool copy_text(char *out, size_t size, struct span text)
 {
+	out[0] = '\0';
 	if (text.len == 0)
 		return true;
 	if (text.len >= size || memchr(text.data, '\0', text.len) != NULL)
 		return false;
 	memcpy(out, text.data, text.len);
+	out[text.len] = '\0';
 	return true;
 }
 
@@ -383,7 +386,7 @@ static bool is_visible(const struct job_table *t, const struct job_info *info,
 static int64_t find_job(struct job_table *t, const struct caller *caller, struct span id,
 			struct stored_job *out)
 {
-	char text[JOB_ID_BYTES + 1] = "";
+	char text[JOB_ID_BYTES + 1];
 	struct job_row row = { 0 };
 	int r = copy_text(text, sizeof(text), id) ? job_store_read(t, text, &row, out) : -ENOENT;
 
