@@ -85,6 +85,8 @@ unsyncable()
 	synced top top/dir
 	traced dcount incr -s local:top/dir/store.db n
 	not_synced top
+	rm top/dir/store.db
+	run ! unsyncable top/dir dcount list --new-store -s local:top/dir/store.db
 }
 
 @test "dlock: guard runs no command until its file is durable" {
@@ -115,7 +117,10 @@ unsyncable()
 	[ -s top/dir/spool/job ]
 }
 
-@test "dcount: an ancestor that has no sync, or that a policy hides, does not prevent a store" {
+@test "dcount: a directory that has no sync, or that a policy hides, does not prevent a store" {
+	strace -f -o calls -P "$(realpath top/dir)" -e inject=fsync:error=EINVAL \
+		dcount incr -s local:top/dir/store.db n
+	grep -q INJECTED calls
 	strace -f -o calls -P "$(realpath top)" -e inject=fsync:error=EINVAL \
 		dcount incr -s local:top/dir/first.db n
 	grep -q INJECTED calls
