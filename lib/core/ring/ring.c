@@ -369,6 +369,12 @@ bool ring_is_spread(const struct ring *ring)
 	return ring->replicas > 1 && (ring->is_spread || ring->layout == RING_LAYOUT_TREE);
 }
 
+bool ring_tree_must_have_survivor(const struct ring *ring, const bool *has_failed)
+{
+	assert(ring->layout == RING_LAYOUT_TREE);
+	return straws_must_have_survivor(ring->straws, has_failed, ring->replicas);
+}
+
 bool ring_has_failover_order(const struct ring *ring)
 {
 	enum ring_layout layout = ring->layout;

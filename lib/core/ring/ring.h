@@ -90,6 +90,12 @@ uint32_t ring_replicas(const struct ring *ring);
 bool ring_is_spread(const struct ring *ring);
 
 /*
+ * Return true if the zones of a ring in layout tree give every key a node that has not failed.
+ * has_failed has an entry for each node. False means only that a loss cannot be ruled out.
+ */
+bool ring_tree_must_have_survivor(const struct ring *ring, const bool *has_failed);
+
+/*
  * Return true if a key's nodes are in failover order: while its first nodes are down, the next one
  * is its owner. This is false if replicas are spread, and in the layouts that rearrange the other
  * nodes when one is down.

@@ -310,3 +310,65 @@ void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_
 		nodes[d.count] = s->items[item].node;
 	}
 }
+
+/*
+ * What an item can supply in the first round, as long as only failed nodes are selected. A node is
+ * "spare" if it is active, and neither it nor an active sibling node has failed. Directly under the
+ * root, siblings do not count. The first round cannot exclude a spare node, nor end without one.
+ */
+struct exposure {
+	uint32_t failed_max; /* upper bound for the number of nodes that the item supplies */
+	bool has_spare; /* the item is a spare node, or contains one */
+	bool has_failed_child; /* never set for the root */
+};
+
+/* Compute the exposure of a zone, or of the root, from those of its children. */
+static void expose_zone(const struct straws *s, uint32_t zone, struct exposure *exposures)
+{
+	uint32_t child_max = UINT32_MAX;
+
+	/*
+	 * A child with a spare node can always supply a node. draw_item prefers the least used
+	 * child, so no sibling gets more than one node ahead of such a child.
+	 */
+	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling)
+		if (exposures[i].has_spare && exposures[i].failed_max < child_max)
+			child_max = exposures[i].failed_max + 1;
+	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
+		uint32_t failed_max = exposures[i].failed_max;
+
+		exposures[zone].failed_max += failed_max < child_max ? failed_max : child_max;
+		exposures[zone].has_spare |= exposures[i].has_spare;
+	}
+}
+
+bool straws_must_have_survivor(const struct straws *s, const bool *has_failed, uint32_t count)
+{
+	struct exposure *exposures = mem_zalloc(s->count, sizeof(exposures[0]));
+	bool has_survivor;
+
+	/* In one round, a zone supplies only one of its own nodes, so count only its first. */
+	for (uint32_t i = ROOT + 1; i < s->count; i++) {
+		const struct item *item = &s->items[i];
+		bool is_active_node = item->child == ROOT && item->active_count > 0;
+
+		if (is_active_node && has_failed[item->node] &&
+		    !exposures[item->parent].has_failed_child) {
+			exposures[i].failed_max = 1;
+			exposures[item->parent].has_failed_child = item->parent != ROOT;
+		}
+	}
+	/* Children have higher indexes than their parent, and so are visited first. */
+	for (uint32_t i = (uint32_t)s->count - 1; i != ROOT; i--) {
+		const struct item *item = &s->items[i];
+
+		if (item->child != ROOT)
+			expose_zone(s, i, exposures);
+		else if (item->active_count > 0 && !has_failed[item->node])
+			exposures[i].has_spare = !exposures[item->parent].has_failed_child;
+	}
+	expose_zone(s, ROOT, exposures);
+	has_survivor = exposures[ROOT].has_spare && exposures[ROOT].failed_max < count;
+	mem_free(exposures);
+	return has_survivor;
+}

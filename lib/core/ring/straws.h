@@ -34,4 +34,10 @@ void straws_spread(struct straws *s, const uint32_t *zones, uint32_t node_count)
  */
 void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_t *nodes);
 
+/*
+ * In layout tree, return true if the count nodes of every hash include one that has not failed.
+ * has_failed has an entry for each node. False means only that a loss cannot be ruled out.
+ */
+bool straws_must_have_survivor(const struct straws *s, const bool *has_failed, uint32_t count);
+
 #endif

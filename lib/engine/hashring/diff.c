@@ -264,9 +264,9 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
 
 /*
  * Return true if every key has a replica in a zone without failed nodes. The old ring must spread
- * its replicas over as many zones as possible. If is_outermost, eu/r1 and eu/r2 count as one zone.
+ * its replicas with ring_spread, over as many zones as possible.
  */
-static bool has_intact_zone(const struct ring_diff *d, bool is_outermost)
+static bool has_intact_zone(const struct ring_diff *d)
 {
 	struct map active, damaged;
 	bool is_intact;
@@ -274,14 +274,11 @@ static bool has_intact_zone(const struct ring_diff *d, bool is_outermost)
 	map_init(&active, 0);
 	map_init(&damaged, 0);
 	for (uint32_t i = 0; i < d->old.loaded->spec.node_count; i++) {
-		const struct ring_node *node = node_of(&d->old, i);
-		/* In layout tree, a node without a zone acts as a zone of its own. */
-		struct span zone = span_str(node->zone != NULL ? node->zone : node->address);
+		struct span zone;
 
 		if (!loaded_ring_is_active(d->old.loaded, i))
-			continue;
-		if (is_outermost && node->zone != NULL)
-			zone.len = span_find(zone, '/');
+			continue; /* only such a node can lack a zone */
+		zone = span_str(node_of(&d->old, i)->zone);
 		(void)map_add(&active, zone, 0); /* may be known */
 		if (has_failed(d, i))
 			(void)map_add(&damaged, zone, 0);
@@ -290,6 +287,20 @@ static bool has_intact_zone(const struct ring_diff *d, bool is_outermost)
 	map_release(&active);
 	map_release(&damaged);
 	return is_intact;
+}
+
+/* Return true if the old ring, which has layout tree, gives every key a surviving node. */
+static bool has_survivor_in_tree(const struct ring_diff *d)
+{
+	const struct loaded_ring *old = d->old.loaded;
+	bool *failures = mem_zalloc(old->spec.node_count, sizeof(failures[0]));
+	bool has_survivor;
+
+	for (uint32_t i = 0; i < old->spec.node_count; i++)
+		failures[i] = has_failed(d, i);
+	has_survivor = ring_tree_must_have_survivor(old->ring, failures);
+	mem_free(failures);
+	return has_survivor;
 }
 
 /* Return true if the failed nodes are too few, or in too few zones, to hold a key's replicas. */
@@ -303,12 +314,9 @@ static bool must_have_survivor(const struct ring_diff *d)
 			failed_count++;
 	if (failed_count < d->replicas)
 		return true;
-	if (!ring_is_spread(old->ring))
-		return false;
-	/* Layout tree spreads the replicas over the outermost zones too. */
-	if (old->spec.layout == RING_LAYOUT_TREE && has_intact_zone(d, true))
-		return true;
-	return has_intact_zone(d, false);
+	if (old->spec.layout == RING_LAYOUT_TREE)
+		return has_survivor_in_tree(d);
+	return ring_is_spread(old->ring) && has_intact_zone(d);
 }
 
 void diff_add_all(struct ring_diff *d)

@@ -262,3 +262,15 @@ model() {
 	run -0 hashring plan -R 2 old <(sed '/eu/s/$/ state=down/' old) </dev/null
 	run -1 hashring plan -R 2 old <(sed '/n[13]a/s/$/ state=down/' old) </dev/null
 }
+
+# bats test_tags=slow
+@test "hashring plan: sees that replicas survive at any level of a tree" {
+	{
+		printf 'hashring 1\nlayout tree\n'
+		printf 'node %s zone=eu/%s\n' a d1/r1 b d1/r2 c d2/r1 d d2/r2
+	} >old
+	run -0 hashring plan -R 2 old <(sed '/d1/s/$/ state=down/' old) </dev/null
+	printf 'node %s zone=us/%s\n' e d1/r1 f d1/r2 g d2/r1 h d2/r2 >>old
+	run -0 hashring plan -R 3 old <(sed '/d1/s/$/ state=down/' old) </dev/null
+	run -1 hashring plan -R 2 old <(sed '/d1/s/$/ state=down/' old) </dev/null
+}

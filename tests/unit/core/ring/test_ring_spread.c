@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "base/buf.h"
 #include "unit/rings.h"
 #include "unit/unit.h"
 
@@ -198,4 +199,69 @@ static void test_ring_spread__arcs_agree_with_lookups(void **state)
 	free(nodes);
 	rings_keys_release(&keys);
 	ring_free(ring);
+}
+
+enum {
+	TREE_NODES = 12,
+	TREE_KEYS = 300
+};
+
+/* Build a tree with zones of up to three levels. Its first NODES nodes are active. */
+static struct ring *random_tree(uint64_t *seed, uint32_t replicas)
+{
+	struct buf file = BUF_INIT(4096);
+	struct ring *ring;
+
+	buf_add_str(&file, "hashring 1\nlayout tree\n");
+	for (size_t i = 0; i < TREE_NODES; i++) {
+		size_t depth = unit_below(seed, 2) == 0 ? 3 : unit_below(seed, 3);
+
+		buf_addf(&file, "node n%zu", i);
+		for (size_t level = 0; level < depth; level++)
+			buf_addf(&file, "%s%zu", level == 0 ? " zone=z" : "/z",
+				 unit_below(seed, 2));
+		if (i >= NODES && unit_below(seed, 3) == 0)
+			buf_add_str(&file, " state=down");
+		buf_add_char(&file, '\n');
+	}
+	ring = rings_parse(file.data, RING_LAYOUT_RING, replicas);
+	buf_release(&file);
+	return ring;
+}
+
+/* Try every set of failed nodes. A set is a mask with one bit for each node. */
+static void expect_promises_kept(const struct ring *ring, const struct rings_keys *keys)
+{
+	uint32_t replicas = ring_replicas(ring), *nodes = rings_map(ring, keys, replicas);
+	uint32_t holders[TREE_KEYS] = { 0 };
+
+	for (size_t i = 0; i < TREE_KEYS * replicas; i++)
+		holders[i / replicas] |= 1U << nodes[i];
+	for (uint32_t failed = 0; failed < 1U << TREE_NODES; failed++) {
+		bool has_failed[TREE_NODES], is_lost = false;
+
+		for (size_t i = 0; i < TREE_NODES; i++)
+			has_failed[i] = (failed & 1U << i) != 0;
+		if (!ring_tree_must_have_survivor(ring, has_failed))
+			continue;
+		for (size_t k = 0; k < TREE_KEYS; k++)
+			is_lost |= (holders[k] & ~failed) == 0;
+		assert_false(is_lost);
+	}
+	free(nodes);
+}
+
+static void test_ring_spread__a_tree_never_promises_a_survivor_for_a_lost_key(void **state)
+{
+	struct rings_keys keys = rings_keys_make(TREE_KEYS);
+	uint64_t seed = unit_seed(1);
+
+	(void)state;
+	for (uint32_t round = 0; round < 70; round++) {
+		struct ring *ring = random_tree(&seed, 1 + round % NODES);
+
+		expect_promises_kept(ring, &keys);
+		ring_free(ring);
+	}
+	rings_keys_release(&keys);
 }
