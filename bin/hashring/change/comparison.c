@@ -301,13 +301,25 @@ enum exit_code comparison_print(const struct comparison *config, const struct lo
 enum exit_code comparison_check_estimate(const struct comparison *config,
 					 const struct diff_totals *totals)
 {
+	const char *problem =
+		"--max-move: only hashring plan --keys can check the limit for these rings";
+	double percent = (double)config->max_move / 1000;
+
 	diff_warn_if_unreliable(totals);
 	if (totals->estimate_problem == NULL || config->max_move == COMPARISON_ALL)
 		return EXIT_YES;
-	log_error_hint("--max-move: only hashring plan --keys can check the limit for these rings",
-		       "add --max-move %g to that command; if you have no file NEW yet, "
-		       "change a copy of the ring without the limit",
-		       (double)config->max_move / 1000);
+	if (config->has_steps)
+		log_error_hint(problem,
+			       "if OLD and NEW are server lists, rewrite them as ring files, and "
+			       "omit -l; write the steps with -o step-%%n; then run that command "
+			       "with --max-move %g and without --steps for each step: OLD step-1, "
+			       "step-1 step-2, and so on",
+			       percent);
+	else
+		log_error_hint(problem,
+			       "add --max-move %g to that command; if you have no file NEW yet, "
+			       "change a copy of the ring without the limit",
+			       percent);
 	return EXIT_USAGE;
 }
 

@@ -5,6 +5,7 @@
 #ifndef HASHRING_CHANGE_COMPARISON_H
 #define HASHRING_CHANGE_COMPARISON_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "cli/opt.h"
@@ -25,6 +26,7 @@ struct comparison {
 	int is_json;
 	struct record_choice records;
 	uint64_t max_move; /* share of the data allowed to move, in thousandths of a percent */
+	bool has_steps; /* max_move applies to each step of `plan --steps` */
 	uint64_t rate; /* bytes per second, to estimate the transfer time; 0: no estimate */
 };
 

@@ -65,6 +65,7 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	}
 	comparison.records = c->records;
 	comparison.reads_keys |= comparison.lists_keys; /* --moves implies --keys */
+	comparison.has_steps = c->steps > 0;
 	choice.path = operands.items[0];
 	code = loaded_ring_open_replicated(&old, &choice, comparison.reads_keys, &c->replicas);
 	if (code != EXIT_YES)

@@ -188,6 +188,22 @@ write_ring() {
 	run -64 hashring plan --steps 4 --max-move 99 old new
 }
 
+@test "hashring plan --steps: the hint for an unreliable estimate checks each step" {
+	write_ring ring 'tag {}' >old
+	cat old - <<<'node d' >new
+	seq -f 'user:%g:name' 2000 >keys
+	run -64 hashring plan --steps 4 --max-move 12 old new
+	assert_output_has '-o step-%n'
+	assert_output_has 'with --max-move 12 and without --steps'
+	run -64 hashring plan --steps 4 --max-move 12 -o step-%n old new
+	before=old
+	for after in step-{1..4}; do
+		hashring plan --keys --max-move 12 "$before" "$after" <keys
+		before=$after
+	done
+	run -1 hashring plan --keys --max-move 12 old new <keys
+}
+
 @test "hashring stats, lint, plot and tune: an unreliable estimate of the balance is marked" {
 	write_ring haproxy 'hash sdbm' >ring
 	for verb in stats lint plot tune; do
