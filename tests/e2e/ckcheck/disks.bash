@@ -86,7 +86,7 @@ format()
 
 	truncate -s "${sizes[$TYPE]}" "$1.img"
 	case $TYPE in
-	ext4) mkfs.ext4 -q -I 256 "$1.img" ;; # smaller inodes have no birth time
+	ext4) mkfs.ext4 -q -I "${EXT4_INODE_BYTES:-256}" "$1.img" ;; # 128 leaves out the birth time
 	*) "mkfs.$TYPE" "$1.img" >/dev/null ;;
 	esac
 	case $TYPE in

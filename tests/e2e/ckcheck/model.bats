@@ -1,6 +1,6 @@
-# Random histories of an archive, checked against archive_model.c, nightly_model.py and
-# restic_model.py in tests/lib/models. For a longer search, set SEED (the first seed), MODEL_SEEDS
-# (how many) and MODEL_NIGHTS.
+# Random histories of an archive, checked against archive_model.c, nightly_model.py,
+# rename_model.py and restic_model.py in tests/lib/models. For a longer search, set SEED (the first
+# seed), MODEL_SEEDS (how many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -30,6 +30,12 @@ run_on_tmpfs()
 
 @test "ckcheck update: no random history gets a corrupt file recorded" {
 	run_model update 25
+}
+
+@test "ckcheck update: no renames and links around a FAILED file lose a checksum" {
+	run "$HOLDFAST_SOURCE/tests/lib/models/rename_model.py" "${SEED:-1}" "${MODEL_SEEDS:-20}"
+	[ "$status" -ne 77 ] || skip "$output"
+	[ "$status" -eq 0 ] || fail "$output"
 }
 
 @test "ckcheck repair: no random history loses an edit or a repairable file (PAR2)" {

@@ -20,6 +20,11 @@ setup()
 	cp -a p backup
 }
 
+teardown()
+{
+	[ -z "${tmpfs:-}" ] || rm -rf "$tmpfs"
+}
+
 update()
 {
 	ckcheck update -q --delete --protect 50% "$@" S p
@@ -240,6 +245,76 @@ assert_kept()
 	cmp S before
 }
 
+@test "ckcheck update: a chain of renames loses no checksum if a file was also edited" {
+	cp S before
+	move_over_failed
+	echo more >>p/1
+	mv p/3 p/2
+	run -1 update
+	ckcheck scrub -q --restore p/1 S
+	assert_kept 1
+	cmp S before
+}
+
+@test "ckcheck update: a scrub does not hide the old name of an edited file in such a chain" {
+	cp S before
+	move_over_failed
+	echo more >>p/1
+	mv p/3 p/2
+	run -1 ckcheck scrub -q S
+	ckcheck scrub -q --restore p/1 S
+	assert_kept 1
+	cmp S before
+}
+
+@test "ckcheck update: a chain of renames loses no checksum if its end fails only now" {
+	cp S before
+	tamper p/2
+	mv p/2 p/1
+	mv p/3 p/2
+	assert_kept 1
+	cmp S before
+}
+
+@test "ckcheck scrub --restore: a file that was moved into a restored directory stays listed" {
+	mkdir p/d
+	mv p/1 p/d
+	update
+	mv p/2 p/d/1
+	run -0 ckcheck scrub --restore p/d S
+	assert_output_has 'p/2 was moved over p/d/1'
+	assert_kept 1
+}
+
+@test "ckcheck update: a cycle of renames behind a FAILED file is followed only once" {
+	needs_strace
+	tamper p/1
+	run -1 update
+	mv p/2 t
+	mv p/3 p/2
+	mv t p/3
+	ln -f p/3 p/1
+	seq -f '# %g' 1000 >>S
+	run -1 strace -f -o trace ckcheck update -q S p
+	(($(grep -c '"\(p/\)\?2"' trace) < 100))
+}
+
+# The limit is far above the normal CPU time, but too low to search all entries at each step.
+# bats test_tags=slow
+@test "ckcheck update: a long chain of renames onto a FAILED file takes linear time" {
+	tmpfs=$(mktemp -d /dev/shm/holdfast-chain-XXXXXX) || skip '/dev/shm is not writable'
+	cd "$tmpfs"
+	mkdir q
+	seq 60000 | split -l 1 -a 5 -d - q/
+	ckcheck update -q Q q
+	cp Q before
+	tamper q/59999 0
+	run -1 ckcheck update -q Q q
+	perl -e 'rename sprintf("q/%05d", $_), sprintf("q/%05d", $_ + 1) for reverse 0 .. 59998'
+	run -1 prlimit --cpu=20 sh -c 'ckcheck update -q Q q >rows'
+	cmp Q before
+}
+
 @test "ckcheck update: a FAILED name with a new file suspends --delete until nothing is missing" {
 	move_over_failed
 	sed -i s/2/edited/ p/1 # this creates another inode
@@ -272,6 +347,23 @@ assert_kept()
 	touch p/1
 	run -1 update
 	mv p/1 p/renamed
+	run -1 update
+	assert_output_has $'FAILED\tp/renamed'
+	ckcheck scrub -q --restore p/renamed S
+	cmp p/renamed backup/1
+	update
+}
+
+@test "ckcheck update: a FAILED file stays FAILED if it is edited and renamed over another" {
+	tamper p/1
+	run -1 update
+	touch p/1
+	run -1 update
+	mv p/1 p/2
+	run -1 update
+	assert_output_has $'FAILED\tp/2'
+	echo more >>p/2
+	mv p/2 p/renamed
 	run -1 update
 	assert_output_has $'FAILED\tp/renamed'
 	ckcheck scrub -q --restore p/renamed S

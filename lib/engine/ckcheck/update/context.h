@@ -67,7 +67,7 @@ struct update {
 		uint64_t rank; /* of the file that is tracked now */
 	} postponed; /* see postpone.h */
 	struct {
-		struct map inodes; /* inode of a listed one -> index of its first line */
+		struct map inodes; /* the inodes of the listed ones, as keys */
 		bool has_unknown; /* at least one could be any missing file */
 		bool may_hide_move; /* at least one could be a file in `missing` */
 	} unrecorded; /* the files whose contents this run could not record (missing.h) */

@@ -28,6 +28,8 @@ struct difference {
 	const char *path;
 	size_t line; /* index of the mismatching line, or NO_LINE */
 	struct stamp stamp;
+	/* The entry that this file must take along, because its name may get another checksum. */
+	const struct origin *origin;
 	bool is_racy; /* as in struct update_job */
 	bool is_accepted; /* classified, and waiting to replace the checksum of its line */
 	uint8_t marks; /* of an unlisted file: its evidence of a copy */

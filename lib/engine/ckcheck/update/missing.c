@@ -43,16 +43,9 @@ static void collect_listed(struct update *u)
 			continue;
 		}
 		inode = st.st_ino;
-		/* Of several hard links, the first stays. */
-		(void)map_add(&u->unrecorded.inodes, span_of(&inode, sizeof(inode)), i);
+		/* Hard links have the same inode, so the key may exist. */
+		(void)map_add(&u->unrecorded.inodes, span_of(&inode, sizeof(inode)), 0);
 	}
-}
-
-/* Return the line index of the unrecorded file that has this entry's inode, or NULL. */
-static const uint64_t *find_by_inode(const struct update *u, const struct manifest_edit_line *line)
-{
-	return map_find(&u->unrecorded.inodes,
-			span_of(&line->stamp.inode, sizeof(line->stamp.inode)));
 }
 
 static bool may_be_unrecorded(const struct update *u, const struct manifest_edit_line *line)
@@ -63,22 +56,8 @@ static bool may_be_unrecorded(const struct update *u, const struct manifest_edit
 		return false; /* the other unrecorded files are regular files */
 	if (stamp_is_none(&line->stamp))
 		return u->unrecorded.inodes.count > 0; /* its inode was never recorded */
-	return find_by_inode(u, line) != NULL;
-}
-
-/*
- * Fail a missing file that was renamed over a failed one. A restore of that name will overwrite
- * the file, and the entry must outlast that.
- */
-static void fail_if_displaced(struct update *u, const struct manifest_edit_line *line)
-{
-	const uint64_t *index = find_by_inode(u, line);
-
-	if (index == NULL || line->is_excluded)
-		return;
-	/* The returned name is not needed, because keep_entry reports it. */
-	if (line_verdict_has_failed(&u->lines, &u->lines.items[*index]))
-		(void)line_verdict_set_displaced(&u->lines, &u->lines.items[*index]);
+	return map_find(&u->unrecorded.inodes,
+			span_of(&line->stamp.inode, sizeof(line->stamp.inode))) != NULL;
 }
 
 /* Return whether the entry of a missing file can be removed. */
@@ -114,7 +93,6 @@ void missing_resolve(struct update *u)
 
 		if (l->state != LINE_MISSING || l->first != i)
 			continue; /* not the first line of a missing file */
-		fail_if_displaced(u, l);
 		if (may_remove(u, l)) {
 			l->state = LINE_REMOVED;
 			u->lines.is_changed = true;

@@ -1,0 +1,65 @@
+/*
+ * Recognizes the file of a manifest entry under another name.
+ *
+ * The index of inodes is a hash table with one bucket for each line. Several entries can have the
+ * same inode, for example as hard links, so each bucket is a linked list. A link is the index of a
+ * line plus 1, and 0 ends a list.
+ */
+#include "engine/ckcheck/manifest/line_identity.h"
+
+#include "base/mem.h"
+#include "base/splitmix.h"
+#include "engine/ckcheck/manifest/line_birth.h"
+
+#include "base/banned.h"
+
+enum line_identity line_identity_compare(const struct subtree *tree, const char *path,
+					 const struct stamp *now, const struct stamp *then)
+{
+	uint32_t birth;
+
+	if (stamp_is_none(then) || now->inode != then->inode)
+		return IDENTITY_OTHER;
+	if (now->size == then->size && stamp_age(now, then) == STAMP_SAME)
+		return IDENTITY_SAME;
+	birth = line_birth_of_path(tree, path);
+	if (birth == 0 || then->birth == 0)
+		return IDENTITY_UNKNOWN;
+	return birth == then->birth ? IDENTITY_SAME : IDENTITY_OTHER;
+}
+
+static uint32_t *bucket_of(const struct manifest_edit *edit, uint64_t inode)
+{
+	return &edit->inodes.buckets[splitmix_of(inode) % edit->inodes.count];
+}
+
+static void build_index(struct manifest_edit *edit)
+{
+	edit->inodes.count = edit->count;
+	edit->inodes.buckets = mem_zalloc(edit->count, sizeof(edit->inodes.buckets[0]));
+	edit->inodes.next = mem_zalloc(edit->count, sizeof(edit->inodes.next[0]));
+	for (uint32_t i = 0; i < edit->count; i++) {
+		const struct manifest_edit_line *line = &edit->items[i];
+		uint32_t *bucket = bucket_of(edit, line->stamp.inode);
+
+		if (line->first != i || stamp_is_none(&line->stamp))
+			continue;
+		edit->inodes.next[i] = *bucket;
+		*bucket = i + 1;
+	}
+}
+
+struct manifest_edit_line *line_identity_next(struct manifest_edit *edit, uint64_t inode,
+					      const struct manifest_edit_line *previous)
+{
+	uint32_t link;
+
+	if (edit->count == 0)
+		return NULL;
+	if (edit->inodes.count == 0)
+		build_index(edit);
+	link = previous == NULL ? *bucket_of(edit, inode) : edit->inodes.next[previous->first];
+	while (link != 0 && edit->items[link - 1].stamp.inode != inode)
+		link = edit->inodes.next[link - 1];
+	return link == 0 ? NULL : &edit->items[link - 1];
+}
