@@ -371,6 +371,17 @@ assert_kept()
 	update
 }
 
+@test "ckcheck update: a scrub of its old name does not hide that a FAILED file was renamed" {
+	tamper p/1
+	run -1 update
+	touch p/1
+	mv p/1 p/renamed
+	echo new >p/1
+	run -1 ckcheck scrub -q S
+	run -1 update
+	assert_output_has $'FAILED\tp/renamed'
+}
+
 @test "ckcheck update: rotating the names of several FAILED files releases none" {
 	for i in 1 2 3 4; do
 		touch -d "2020-02-0$i 12:00:00.123456789" "p/$i"

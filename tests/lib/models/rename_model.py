@@ -116,10 +116,6 @@ class History:
         for name, listed in read_manifest().items():
             if name in self.files and checksum(self.files[name].data) == listed:
                 self.owed.discard(listed)
-        # A failed entry takes on the inode of any file that the scrub finds under its name.
-        for name, file in self.files.items():
-            if self.listed.get(name) is not file:
-                self.listed.get(name, file).has_failed = False
 
     def restore(self, name, _):
         wanted = read_manifest().get(name)
@@ -133,16 +129,16 @@ class History:
         require(result.returncode == 0, result.stderr)
         for link in [n for n in NAMES if n == name or self.files.get(n) is old is not None]:
             if Path(link).read_bytes() == self.versions[wanted]:
-                self.files[link] = self.listed[link] = File(self.versions[wanted])
+                self.files[link] = File(self.versions[wanted])
                 self.files[link].recorded = wanted
         Path(name + ".damaged").unlink(missing_ok=True)
         if old and old not in self.files.values() and old.recorded in read_manifest().values():
             self.owed.add(old.recorded)
         self.owed.discard(wanted)
+        # The entry belongs to the restored file now.
         for file in self.files.values():
-            if file.recorded == wanted or file is old:
-                file.recorded = wanted if checksum(file.data) == wanted else None
-                file.has_failed = False
+            if file is not self.files[name] and (file.recorded == wanted or file is old):
+                file.recorded, file.has_failed = None, False
 
     def update(self, *_):
         result = self.ckcheck("update", "--max-changes=100%", "-amd5", "S", "p", *self.options)
@@ -162,11 +158,10 @@ class History:
         self.owed -= intact
         self.note_failures(result)
         for name, file in self.files.items():
-            if tree[name] in intact:
+            if manifest[name] == tree[name]:
                 file.recorded, file.is_edited = tree[name], False
             elif manifest[name] == file.recorded and os.stat(name).st_nlink == 1:
                 file.has_failed = True
-        self.listed = dict(self.files)
         return result.returncode
 
     def note_failures(self, result):
