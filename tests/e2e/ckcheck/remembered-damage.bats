@@ -382,6 +382,77 @@ assert_kept()
 	assert_output_has $'FAILED\tp/renamed'
 }
 
+@test "ckcheck update: a scrub does not give a FAILED entry the file of a similar entry" {
+	tamper p/1
+	run -1 update
+	mv p/1 p/renamed
+	mv p/2 p/1
+	run -1 ckcheck scrub -q S
+	run -1 update
+	assert_output_has $'FAILED\tp/renamed'
+}
+
+@test "ckcheck update: a FAILED file stays FAILED if it is renamed on a new disk" {
+	touch -d '2020-02-01 12:00:00' p/1
+	update
+	tamper p/1
+	run -1 ckcheck scrub -q S
+	mkdir disk
+	cp -a p S* disk
+	cd disk
+	run -1 ckcheck scrub -q S
+	mv p/1 p/renamed
+	run -1 update
+	assert_output_has $'FAILED\tp/renamed'
+}
+
+@test "ckcheck update: damage to a file does not fail the entry of its former name" {
+	mv p/1 p/renamed
+	echo more >>p/renamed
+	run ckcheck update -q --protect 50% S p
+	tamper p/renamed
+	run -1 ckcheck update -q --protect 50% S p
+	run -1 ckcheck update -q --protect 50% S p
+	update --accept p/renamed
+}
+
+@test "ckcheck scrub --restore: a file that was moved back to its former name stays listed" {
+	mv p/2 p/renamed
+	echo more >>p/renamed
+	run ckcheck update -q --protect 50% S p
+	mv p/renamed p/2
+	ckcheck scrub -q --restore p/2 S
+	run -1 update
+	grep -q p/renamed S
+}
+
+@test "ckcheck scrub --restore: an intact file with the inode of another entry fails nothing" {
+	# Exchange the inodes of two files, as the extraction of a backup can.
+	mv p/1 t
+	mv p/2 p/1
+	mv t p/2
+	cp -p backup/1 backup/2 p
+	run -0 ckcheck scrub -q --restore p/1 S
+	[[ $output != *'moved over'* ]]
+	run ckcheck status --exit-code S
+	((status < 2))
+}
+
+# The limit is far above the normal CPU time, but too low to search all links for each one.
+# bats test_tags=slow
+@test "ckcheck scrub --restore: many hard links take linear time" {
+	tmpfs=$(mktemp -d /dev/shm/holdfast-links-XXXXXX) || skip '/dev/shm is not writable'
+	cd "$tmpfs"
+	mkdir q
+	echo data >q/0
+	perl -e 'link "q/0", "q/$_" or die for 1 .. 60000'
+	ckcheck update -q Q q
+	chmod 600 q/0
+	prlimit --cpu=10 ckcheck scrub -q --restore q Q
+	tamper q/0 0
+	run -1 prlimit --cpu=10 sh -c 'ckcheck scrub -q --restore q Q >rows 2>&1'
+}
+
 @test "ckcheck update: rotating the names of several FAILED files releases none" {
 	for i in 1 2 3 4; do
 		touch -d "2020-02-0$i 12:00:00.123456789" "p/$i"

@@ -3,7 +3,8 @@
  *
  * The index of inodes is a hash table with one bucket for each line. Several entries can have the
  * same inode, for example as hard links, so each bucket is a linked list. A link is the index of a
- * line plus 1, and 0 ends a list.
+ * line plus 1, and 0 ends a list. `next_distinct` leads past the following entries with the same
+ * checksum, so that a search does not visit each hard link of a file.
  */
 #include "engine/ckcheck/manifest/line_identity.h"
 
@@ -38,6 +39,7 @@ static void build_index(struct manifest_edit *edit)
 	edit->inodes.count = edit->count;
 	edit->inodes.buckets = mem_zalloc(edit->count, sizeof(edit->inodes.buckets[0]));
 	edit->inodes.next = mem_zalloc(edit->count, sizeof(edit->inodes.next[0]));
+	edit->inodes.next_distinct = mem_zalloc(edit->count, sizeof(edit->inodes.next[0]));
 	for (uint32_t i = 0; i < edit->count; i++) {
 		const struct manifest_edit_line *line = &edit->items[i];
 		uint32_t *bucket = bucket_of(edit, line->stamp.inode);
@@ -45,11 +47,16 @@ static void build_index(struct manifest_edit *edit)
 		if (line->first != i || stamp_is_none(&line->stamp))
 			continue;
 		edit->inodes.next[i] = *bucket;
+		if (*bucket != 0 && span_equal(edit->items[*bucket - 1].digest, line->digest))
+			edit->inodes.next_distinct[i] = edit->inodes.next_distinct[*bucket - 1];
+		else
+			edit->inodes.next_distinct[i] = *bucket;
 		*bucket = i + 1;
 	}
 }
 
 struct manifest_edit_line *line_identity_next(struct manifest_edit *edit, uint64_t inode,
+					      struct span digest,
 					      const struct manifest_edit_line *previous)
 {
 	uint32_t link;
@@ -59,7 +66,15 @@ struct manifest_edit_line *line_identity_next(struct manifest_edit *edit, uint64
 	if (edit->inodes.count == 0)
 		build_index(edit);
 	link = previous == NULL ? *bucket_of(edit, inode) : edit->inodes.next[previous->first];
-	while (link != 0 && edit->items[link - 1].stamp.inode != inode)
-		link = edit->inodes.next[link - 1];
-	return link == 0 ? NULL : &edit->items[link - 1];
+	while (link != 0) {
+		struct manifest_edit_line *line = &edit->items[link - 1];
+
+		if (span_equal(line->digest, digest))
+			link = edit->inodes.next_distinct[link - 1];
+		else if (line->stamp.inode != inode)
+			link = edit->inodes.next[link - 1];
+		else
+			return line;
+	}
+	return NULL;
 }

@@ -22,11 +22,12 @@ enum line_identity line_identity_compare(const struct subtree *tree, const char 
 					 const struct stamp *now, const struct stamp *then);
 
 /*
- * Return the first line of the next entry whose stamp has this inode, or NULL if there are no more.
- * `previous` is the last result, or NULL to begin. The first call builds the index, so an inode
- * that is recorded later is not found.
+ * Return the first line of the next entry that has this inode and a checksum other than `digest`,
+ * or NULL if there are no more. `previous` is the last result, or NULL to begin. The first call
+ * builds the index, so an inode that is recorded later is not found.
  */
 struct manifest_edit_line *line_identity_next(struct manifest_edit *edit, uint64_t inode,
+					      struct span digest,
 					      const struct manifest_edit_line *previous);
 
 #endif
