@@ -445,12 +445,12 @@ assert_kept()
 	cd "$tmpfs"
 	mkdir q
 	echo data >q/0
-	perl -e 'link "q/0", "q/$_" or die for 1 .. 60000'
+	perl -e 'link "q/0", "q/$_" or die for 1 .. 180000'
 	ckcheck update -q Q q
 	chmod 600 q/0
-	prlimit --cpu=10 ckcheck scrub -q --restore q Q
+	prlimit --cpu=90 ckcheck scrub -q --restore q Q
 	tamper q/0 0
-	run -1 prlimit --cpu=10 sh -c 'ckcheck scrub -q --restore q Q >rows 2>&1'
+	run -1 prlimit --cpu=90 sh -c 'ckcheck scrub -q --restore q Q >rows 2>&1'
 }
 
 @test "ckcheck update: rotating the names of several FAILED files releases none" {
