@@ -118,9 +118,11 @@ assert_newer_token_waits()
 	local newer
 
 	wait_until 60 test -s begun
-	dlock guard seen 6 -- sh -c 'echo new >>log' 3>&- &
+	dlock guard seen 6 -- sh -c 'echo new >>log' 2>warning 3>&- &
 	newer=$!
-	wait_until 60 eval "has_exited $newer || grep -q -- '-> FLOCK .* $newer ' /proc/locks"
+	# In a PID namespace, /proc/locks omits a lock that was taken by a process that has died.
+	wait_until 60 eval "has_exited $newer || grep -q 'waiting for another process' warning ||
+		grep -q -- '-> FLOCK .* $newer ' /proc/locks"
 	echo >go
 	assert_job_status "$newer" 0
 	wait_until 60 grep -q old log
