@@ -496,6 +496,50 @@ static void test_alert__an_open_incident_is_kept_and_an_ended_one_expires(void *
 	world_release(&w);
 }
 
+static void test_alert__the_id_of_an_expired_incident_is_not_reused(void **state)
+{
+	(void)state;
+	for (int is_restored = 0; is_restored <= 1; is_restored++) {
+		struct world w = { .count = 3, .receiver_count = 1 };
+		struct alert_observation again = failing;
+
+		world_start(&w);
+		/* A monitor that was off may date the second outage from the start of the first. */
+		again.is_restored = is_restored;
+		again.since_ms = is_restored ? time_of(&w.nodes[0]).wall_ms : 0;
+		observe_all(&w, down(1), failing);
+		observe_all(&w, down(1), healthy);
+		for (int day = 0; day < 32; day++) {
+			world_run(&w, 5 * SECOND);
+			w.now_ms += day_ms - 5 * SECOND;
+		}
+		world_run(&w, 5 * SECOND);
+		observe_all(&w, down(1), again);
+		world_run(&w, 30 * SECOND);
+		assert_messages(&w, 0, "F1 R1 F1");
+		assert_true(w.notices[0].id != w.notices[2].id);
+		world_release(&w);
+	}
+}
+
+static void test_alert__both_ids_of_a_failure_at_midnight_are_resolved(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].group_wait_ms = 2000 };
+
+	(void)state;
+	world_start(&w);
+	w.now_ms += day_ms - time_of(&w.nodes[0]).wall_ms % day_ms - 10 * SECOND;
+	world_run(&w, 9 * SECOND);
+	node_observe(&w.nodes[0], down(1), failing);
+	w.now_ms += SECOND;
+	observe_all(&w, down(1), failing);
+	world_run(&w, 30 * SECOND);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 30 * SECOND);
+	assert_messages(&w, 0, "F2 R2");
+	world_release(&w);
+}
+
 static void test_alert__many_incidents_take_linear_work_and_few_messages(void **state)
 {
 	struct world w = { .count = 3, .receiver_count = 1, .routes[0].group_wait_ms = 2000 };
