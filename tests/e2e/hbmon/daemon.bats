@@ -138,15 +138,83 @@ start_tls_receiver()
 	run -1 grep -q '^{' events
 }
 
-@test "hbmon: a reload that removes the hook ends its retries" {
-	start 'hook = exit 75' 'hook-timeout = 1h'
+# stop: stop the monitor, which first waits for the hooks that are running or ready.
+stop()
+{
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+}
+
+# start_paused: start a monitor whose hook for the sender db awaits the end of maintenance.
+start_paused()
+{
+	mkdir state
+	start 'state = state' 'hook = exit 75'
 	hbmon send -n db "$monitor" -- false || :
 	wait_until 60 has db down exit:1
+	hbmon set -l "$monitor" db maintenance=on
 	wait_until 60 exports 'actions_left 2'
-	reload '# no hook'
+}
+
+@test "hbmon: a reload that removes the hook discards its events" {
+	start_paused
+	reload 'state = state'
 	wait_until 60 exports 'actions_left 0'
-	wait_until 60 grep -q $'db\thook\tdown' events
-	assert_equal "$(grep -c $'db\thook\tdown' events)" 1
+	hbmon set -l "$monitor" db maintenance=off
+	stop
+	watch --state state --hook 'touch ran'
+	stop
+	run -1 grep -q $'db\thook\tdown' events
+	[ ! -e ran ]
+}
+
+@test "hbmon: a restart that removes the hook discards its events" {
+	start_paused
+	stop
+	watch --state state
+	stop
+	watch --state state --hook 'touch ran'
+	hbmon set -l "$monitor" db maintenance=off
+	stop
+	[ ! -e ran ]
+}
+
+@test "hbmon: forgetting a subject discards its paused hooks, also for the next start" {
+	start_paused
+	hbmon forget -l "$monitor" db
+	wait_until 60 exports 'actions_left 0'
+	stop
+	watch --state state --hook 'touch ran'
+	stop
+	run -1 grep -q $'db\thook\tdown' events
+	[ ! -e ran ]
+}
+
+@test "hbmon: no retry of a hook starts after its subject's section has been deleted" {
+	local hook='hook = echo "$HBMON_ATTEMPT" >>attempts; exit 75' section
+
+	for section in $'[job a]\nevery = 1h' $'[probe a]\ntarget = exec:true'; do
+		mkdir state
+		start 'state = state' "$hook" "$section"
+		wait_until 60 test -s attempts
+		reloads=0 # the log is new
+		reload 'state = state' 'hook = touch ran; exit 75'
+		wait_until 60 exports 'actions_left 0'
+		stop
+		[ ! -e ran ]
+		rm -r state attempts
+
+		mkdir state
+		start 'state = state' "$hook" "$section"
+		wait_until 60 test -s attempts
+		stop
+		start 'state = state' 'hook = touch ran; exit 75'
+		wait_until 60 exports 'actions_left 0'
+		stop
+		[ ! -e ran ]
+		rm -r state attempts
+	done
 }
 
 # pad_journal ROOM: append a corrupt line that leaves about ROOM bytes until the next rotation.

@@ -13,6 +13,10 @@
  *
  * No attempt starts while a subject is in maintenance; its actions stay queued.
  *
+ * Removing the hook discards all actions. Removing a subject discards those that wait for a retry
+ * or for the end of maintenance; its other actions get one attempt, unless the monitor restarts
+ * first. In both cases, a running attempt continues, but is not retried and cannot count as failed.
+ *
  * The result of each attempt is posted as an event, and a subject's next action starts only when
  * that event is durable. After a restart, the unfinished actions run again. Only the first of them
  * for each subject can have run before, so it starts with the attempt number 2. These guarantees
@@ -49,6 +53,7 @@ struct action_slot {
 	uint64_t last_completed; /* number of the last event whose action has completed */
 	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
 	uint64_t started_us; /* start of the current attempt */
+	bool is_running; /* an attempt has started, and action_finish has not been called */
 	bool is_completing; /* the result is not durable yet */
 	bool is_in_maintenance; /* according to the last event that the journal has delivered */
 	bool is_suspended; /* an attempt is due, and waits for the end of maintenance */
@@ -63,14 +68,14 @@ typedef int action_start_fn(void *arg, struct action_slot *a);
 /* The counters of a queue. They must start zeroed. */
 struct action_stats {
 	uint64_t done, failed; /* successful and failed attempts */
-	uint64_t dropped; /* events discarded to make room for newer ones */
+	uint64_t dropped; /* events discarded for newer ones, or after a removal */
 	struct metrics_histogram durations; /* of attempts */
 };
 
 /* The settings of a queue that can change while it runs. */
 struct action_policy {
 	uint64_t block_ms; /* how long the retries of an event may hold up newer ones */
-	bool is_retired; /* ignore announced events, and do not retry the remaining actions */
+	bool is_retired; /* there is no hook: discard all actions, and ignore new events */
 };
 
 struct action_queue_config {
@@ -78,7 +83,9 @@ struct action_queue_config {
 	struct event_queue *events; /* receives the results */
 	struct journal *journal; /* the queue subscribes to it */
 	action_start_fn *start;
-	void *start_arg;
+	/* Required. Return whether the subject exists now, even if its events are not durable. */
+	bool (*has_subject)(void *arg, const struct event *e);
+	void *start_arg; /* for start and has_subject */
 	struct action_policy policy;
 	struct action_stats *stats; /* required */
 	loop_fn *on_idle; /* required; called when action_queue_is_idle becomes true */
@@ -99,7 +106,7 @@ void action_queue_set_policy(struct action_queue *queue, const struct action_pol
 
 /*
  * Record that e and the earlier events of its subject need no action, so that a restart does not
- * queue them. Do nothing if the subject has pending actions.
+ * queue them. If e has not been delivered yet, it is not queued either.
  */
 void action_queue_skip(struct action_queue *queue, const struct event *e);
 

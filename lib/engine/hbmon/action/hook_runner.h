@@ -42,8 +42,7 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
 
 /*
  * Adopt a config that hook_runner_check has accepted. Running attempts continue, and queued events
- * get the new command. If the hook was removed, each of its queued events gets one more attempt
- * with the old command.
+ * get the new command. If the hook was removed, the queued events are discarded.
  */
 void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *config);
 

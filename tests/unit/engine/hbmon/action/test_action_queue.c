@@ -17,6 +17,7 @@ struct world {
 	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
 	size_t running_count;
 	uint64_t ends; /* number of completion events */
+	bool is_subject_removed;
 };
 
 static int start_action(void *arg, struct action_slot *a)
@@ -27,6 +28,14 @@ static int start_action(void *arg, struct action_slot *a)
 	w->running[w->running_count++] = a;
 	loop_stop(w->loop);
 	return 0;
+}
+
+static bool has_subject(void *arg, const struct event *e)
+{
+	const struct world *w = arg;
+
+	(void)e;
+	return !w->is_subject_removed;
 }
 
 static void on_idle(void *arg)
@@ -52,6 +61,7 @@ static void begin(struct world *w)
 								     .events = w->events,
 								     .journal = w->journal,
 								     .start = start_action,
+								     .has_subject = has_subject,
 								     .start_arg = w,
 								     .stats = &w->stats,
 								     .on_idle = on_idle,
@@ -162,6 +172,65 @@ static void test_action_queue__a_forgotten_name_is_dropped_after_its_last_action
 		assert_int_equal(w.running[0]->last_completed, i == 2 ? 3 : 0);
 		assert_int_equal(end_next(&w), i + 4);
 	}
+	end(&w);
+}
+
+/* Queue the events 1 and 2 of the sender "a", and start the first. Retries may block forever. */
+static void begin_running(struct world *w)
+{
+	begin(w);
+	action_queue_set_policy(w->actions, &(struct action_policy){ .block_ms = UINT64_MAX });
+	announce(w, "a", 1);
+	announce(w, "a", 2);
+	while (w->running_count == 0)
+		(void)loop_run(w->loop);
+}
+
+static void test_action_queue__a_returning_subject_does_not_revive_old_retries(void **state)
+{
+	struct event_cause cause;
+	struct world w;
+
+	(void)state;
+	begin_running(&w);
+	forget(&w, "a", SUBJECT_SENDER);
+	announce(&w, "a", 9);
+	event_queue_flush(w.events);
+	assert_int_equal(end_first(&w, true), 1);
+	assert_null(action_queue_last_failure(w.actions, &cause));
+	assert_int_equal(end_next(&w), 9);
+	end(&w);
+}
+
+static void test_action_queue__a_new_hook_does_not_run_for_old_events(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin_running(&w);
+	action_queue_set_policy(w.actions, &(struct action_policy){ .is_retired = true });
+	announce(&w, "a", 3); /* it is delivered only after the hook has been added */
+	action_queue_set_policy(w.actions, &(struct action_policy){ .block_ms = UINT64_MAX });
+	action_queue_skip(w.actions, &(struct event){ .name = "a", .number = 3 });
+	assert_int_equal(end_first(&w, true), 1);
+	announce(&w, "a", 4);
+	assert_int_equal(end_next(&w), 4);
+	end(&w);
+}
+
+static void test_action_queue__no_retry_starts_before_a_removal_is_durable(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin_running(&w);
+	assert_int_equal(end_first(&w, true), 1);
+	w.is_subject_removed = true;
+	action_queue_set_policy(w.actions, &(struct action_policy){ .block_ms = UINT64_MAX });
+	while (w.running_count == 0 && action_queue_pending_count(w.actions) > 0)
+		(void)loop_run(w.loop);
+	assert_int_equal(w.running_count, 0);
+	assert_true(action_queue_is_idle(w.actions));
 	end(&w);
 }
 
