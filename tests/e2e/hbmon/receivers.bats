@@ -176,6 +176,27 @@ backup()
 	assert_equal "$(tail -n 1 job | jq -r '.headers["webhook-signature"]')" "v1,$(cat expected)"
 }
 
+@test "hbmon: a whsec_ key is decoded, as Standard Webhooks requires" {
+	local hex=00ff0a0d000102030405060708090a0b0c0d0e0f10110d0a
+
+	(umask 077 && echo whsec_AP8KDQABAgMEBQYHCAkKCwwNDg8QEQ0K >key)
+	start_server
+	configure '[receiver r]' 'type = webhook' "url = $url" 'key-file = key'
+	hbmon test-alert --config conf
+	wait_until 60 test -s requests
+	head -n 1 requests >request
+	jq -j '.headers as $h | $h["webhook-id"], ".", $h["webhook-timestamp"], ".", .body' request |
+		openssl dgst -sha256 -mac HMAC -macopt "hexkey:$hex" -binary | base64 >expected
+	assert_equal "$(jq -r '.headers["webhook-signature"]' request)" "v1,$(cat expected)"
+
+	echo 'whsec_this is not base64' >key
+	run -64 hbmon test-alert --config conf
+	[[ $output == *'key-file'*'not a key in base64'* ]]
+	echo whsec_AAECAwQFBgcICQoLDA0O >key
+	run -64 hbmon test-alert --config conf
+	[[ $output == *'key-file'*'has 15 bytes'* ]]
+}
+
 # bats test_tags=ci
 @test "hbmon: a rejected message does not block newer ones" {
 	start_server

@@ -288,3 +288,21 @@ push_body()
 	github push b '{"another":1}'
 	assert_reply 202 accepted
 }
+
+@test "webhooks: the scheme standard accepts the alerts of hbmon, with either form of key" {
+	local key
+
+	for key in whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw 0123456789abcdef0123456789abcdef; do
+		(umask 077 && echo "$key" >key)
+		printf '%s\n' 'hook-listen = 127.0.0.1:0' '[method deploy]' \
+			'command = sh -c "cat >>alerts"' 'webhook = standard key' >rpc.conf
+		start_hooks
+		printf '%s\n' '[receiver r]' 'type = webhook' "url = $hooks/hooks/deploy" \
+			'key-file = key' >hbmon.conf
+		hbmon test-alert --config hbmon.conf
+		wait_until 60 grep -qs incidents alerts
+		kill "$served"
+		wait "$served"
+		rm -r alerts state
+	done
+}

@@ -15,7 +15,7 @@
 #include "base/num.h"
 #include "codec/base64.h"
 #include "codec/digest/hmac.h"
-#include "engine/hbmon/key_files.h"
+#include "codec/protocol/webhook_key.h"
 #include "engine/hbmon/notify/receiver_settings.h"
 #include "engine/hbmon/notify/template.h"
 #include "os/clock.h"
@@ -82,6 +82,24 @@ static int read_body(struct webhook *w, const struct receiver_settings *settings
 	return r < 0 ? r : template_check(w->body, w->syntax, NULL, err);
 }
 
+static int read_key(struct webhook *w, const char *path, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct hmac_key key;
+	int r = key_file_check_exists(path, err);
+
+	if (r == 0)
+		r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
+	if (r == 0)
+		r = webhook_key_prepare(buf_span(&text), KEY_FILE_BYTES_MIN, &key, err);
+	if (r == 0) {
+		w->key = hmac_new(SPAN_LITERAL(""));
+		hmac_use(w->key, &key);
+	}
+	buf_release(&text);
+	return r;
+}
+
 /* Read the method, content type, body template and signing key of a [receiver] section into w. */
 static int configure(struct webhook *w, const struct config_section *section, struct err *err)
 {
@@ -108,9 +126,7 @@ static int configure(struct webhook *w, const struct config_section *section, st
 	if (w->body.data == NULL && w->syntax != TEMPLATE_JSON)
 		return config_section_error(section, "content-type", err,
 					    "this content-type requires body or body-file");
-	if (settings->key_file != NULL &&
-	    (key_file_check_exists(settings->key_file, err) < 0 ||
-	     key_files_open_monitor(settings->key_file, &w->key, err) < 0))
+	if (settings->key_file != NULL && read_key(w, settings->key_file, err) < 0)
 		return config_section_wrap(section, "key-file", "key-file", err);
 	return 0;
 }

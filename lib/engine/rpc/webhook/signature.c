@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "codec/base64.h"
 #include "codec/hex.h"
+#include "codec/protocol/webhook_key.h"
 
 #include "base/banned.h"
 
@@ -92,25 +93,10 @@ const char *signature_scheme_name(enum signature_scheme scheme)
 	return scheme_names[scheme];
 }
 
-static int prepare_base64_key(struct span text, struct hmac_key *out, struct err *err)
-{
-	uint8_t key[SIGNATURE_SECRET_BYTES_MAX];
-	size_t size = 0;
-	int r = 0;
-
-	if (base64_decode(text, key, &size, NULL) < 0 || size == 0)
-		r = err_set(err, -EINVAL, "the text after whsec_ is not a key in base64");
-	else
-		hmac_prepare(span_of(key, size), out);
-	explicit_bzero(key, sizeof(key));
-	return r;
-}
-
 int signature_secret_init(struct signature_secret *secret, enum signature_scheme scheme,
 			  struct span text, struct err *err)
 {
-	const struct span prefix = SPAN_LITERAL("whsec_"),
-			  label = SPAN_LITERAL("holdfast secret ID");
+	const struct span label = SPAN_LITERAL("holdfast secret ID");
 	uint8_t sum[HMAC_BYTES];
 
 	while (span_ends(text, SPAN_LITERAL("\n")) || span_ends(text, SPAN_LITERAL("\r")))
@@ -127,10 +113,10 @@ int signature_secret_init(struct signature_secret *secret, enum signature_scheme
 	hex_encode(span_of(sum, sizeof(secret->id) / 2), secret->id);
 	/* is_standard: requests are signed as in the Standard Webhooks specification. */
 	secret->is_standard = scheme == SIGNATURE_STANDARD ||
-			      (scheme == SIGNATURE_GITLAB && span_starts(text, prefix));
-	if (secret->is_standard && span_starts(text, prefix))
-		return prepare_base64_key(span_from(text, prefix.len), &secret->key, err);
-	if (secret->is_standard || scheme == SIGNATURE_GITHUB)
+			      (scheme == SIGNATURE_GITLAB && webhook_key_is_encoded(text));
+	if (secret->is_standard)
+		return webhook_key_prepare(text, /* size_min */ 1, &secret->key, err);
+	if (scheme == SIGNATURE_GITHUB)
 		return 0; /* the text itself is the signing key */
 	/* Any other secret is a token, which the sender puts into a header. */
 	if (!is_printable(text) || span_trim(text).len != text.len)
