@@ -45,8 +45,8 @@ static const char *validate_http_url(const char *text)
 }
 
 const struct opt watch_options[] = {
-	OPT_TEXT("name", 'n', watch_config, input.name, "NAME",
-		 "name of this monitor in events (default: the host name)"),
+	OPT_TEXT("name", 'n', watch_config, name, "NAME",
+		 "name of this monitor (default: the name stored in --state, or the host name)"),
 	OPT_TEXT("listen", 'l', watch_config, input.listen, "ADDRESS",
 		 "UDP and TCP address to listen on (default: 127.0.0.1:7788)",
 		 .access = OPT_ACCESS_ADDRESS),

@@ -14,6 +14,7 @@
 #include "net/tls/tls_credentials.h"
 
 struct watch_config {
+	const char *name; /* NULL: see stored_name_choose */
 	struct input_config input;
 	struct ping_server_settings ping; /* except for listen, set by watch_config_complete */
 	const char *state, *http; /* state directory and address of the status page; NULL: none */

@@ -125,7 +125,7 @@ complete -c hbmon -n '__hbmon_types probe -ge 0' -l tls-key -r -F -d 'private ke
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l help -d 'show this help'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types watch -ge 0' -s n -l name -x -d 'name of this monitor in events (default: the host name)'
+complete -c hbmon -n '__hbmon_types watch -ge 0' -s n -l name -x -d 'name of this monitor (default: the name stored in --state, or the host name)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -s l -l listen -x -d 'UDP and TCP address to listen on (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -s k -l key-file -r -F -d 'the monitor\'s key, from which sender keys are derived'
 complete -c hbmon -n '__hbmon_types watch -ge 0' -l old-key-file -r -F -d 'also accept keys derived from this previous key'

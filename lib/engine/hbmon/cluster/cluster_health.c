@@ -206,7 +206,8 @@ static void report_overdue(const struct cluster_health *h, struct watched *watch
 			&why, 0,
 			ERR_TEXT("it is not counted, because its name %s is already in use",
 				 watched->link->name),
-			"give each monitor its own --name, and list it only once");
+			"list each monitor only once, and give it its own --name; "
+			"a cloned state directory keeps the original's name until --name is set");
 	} else if (shared_sync_is_heard(h->sync, watched->link, now_ms)) {
 		watched->cause = CAUSE_MISCONFIGURED;
 		(void)err_set_hinted(&why, 0, "it responds, but does not send its state",
