@@ -138,3 +138,22 @@ shows()
 	start 2 second --name second
 	wait_until 60 shows 1 second up
 }
+
+# bats test_tags=slow,ci
+@test "hbmon: a monitor that returns at a new address is found before it is reported" {
+	local port=${address[2]##*:}
+
+	# Names are also resolved every 30 seconds, which would be too late for this test.
+	printf '%s\n' "observers = ${address[1]},peer.test:$port" 'detect = 3s' >hbmon.conf
+	echo '127.0.0.1 peer.test' >hosts
+	start 2 second
+	start 1 first
+	wait_until 60 shows 1 second up
+	stop 2
+	echo '127.0.0.2 peer.test' >hosts
+	address[2]=127.0.0.2:$port
+	# A new name shows that the contact is with the new process.
+	start 2 moved --name moved
+	wait_until 20 shows 1 moved up
+	run ! grep -w down events1
+}
