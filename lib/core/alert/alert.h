@@ -30,6 +30,7 @@ enum {
 	ALERT_RETRY_MS = 200, /* the first backoff */
 	ALERT_RETRY_MS_MAX = 30000,
 	ALERT_BATCH_MAX = 1000, /* incidents in one message */
+	ALERT_LABELS_MAX = 8, /* sets of labels that are remembered for one incident */
 	ALERT_GROUP_DELAY_MS_MAX = 15000 /* by which later incidents can extend a group wait */
 };
 
@@ -61,6 +62,7 @@ struct alert_view {
 struct alert_routing {
 	uint32_t receivers; /* a bit for each receiver that selects it */
 	uint64_t group; /* only incidents with the same value share a message */
+	struct span labels; /* the incident's labels, which the core only copies and compares */
 	/*
 	 * The subjects that its subject depends on, each as one byte of length and the name. They
 	 * must not form a cycle. The core copies them.
@@ -75,6 +77,9 @@ struct alert_routing {
 struct alert_summary {
 	uint64_t id;
 	struct span details; /* from the observation that opened or last updated it */
+	/* The other alert_routing.labels that it has had since this monitor started. */
+	const struct span *former_labels;
+	size_t former_count;
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
 	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
@@ -106,7 +111,13 @@ struct alert_host {
 	bool (*is_replicated)(void *arg);
 	struct alert_view (*view)(void *arg);
 	struct alert_routing (*route)(void *arg, struct span details);
-	/* This monitor has opened an incident that no receiver selects. */
+	/*
+	 * Return the details with the labels that this monitor's configuration gives the subject,
+	 * either in room or unchanged. If this is NULL, labels never change.
+	 */
+	struct span (*relabel)(void *arg, struct span details,
+			       char room[static ALERT_DETAILS_BYTES]);
+	/* This monitor has opened or relabeled an incident that no receiver selects. */
 	void (*on_unrouted)(void *arg, struct span details);
 	/* Start an attempt, and call alert_sent later. m is valid during the call. */
 	void (*send)(void *arg, size_t receiver, const struct alert_message *m);
@@ -128,7 +139,8 @@ struct alert_route {
 /*
  * Replace the receivers, of which there are at most ALERT_RECEIVERS_MAX. A receiver whose key
  * remains keeps its running attempt. Do not call alert_sent for an attempt of a removed receiver.
- * Open incidents that were rejected are sent again.
+ * Open incidents that were rejected are sent again, and those that this monitor observes get the
+ * labels of its configuration.
  */
 void alert_set_receivers(struct alert_core *c, const struct alert_route *routes, size_t count);
 

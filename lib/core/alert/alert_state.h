@@ -66,6 +66,9 @@ struct alert_incident {
 	uint64_t group, dependency_wait_ms; /* see struct alert_routing */
 	char *dependencies; /* may be NULL */
 	size_t dependencies_size;
+	struct span *labels; /* copies of its current labels, and then of the former ones */
+	size_t label_count;
+	uint64_t updated_ms; /* when its details were last replaced, or 0 */
 	uint64_t started_ms, ended_ms;
 	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
@@ -98,6 +101,9 @@ struct alert_incident {
 	bool is_local, is_fact_unique, is_acknowledged, is_paused, is_warning;
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
+	bool is_author, is_author_live; /* about the monitor whose record supplies the details */
+	bool are_labels_checked; /* against the configuration, since the last merge */
+	bool has_relabeled; /* this monitor has replaced its labels since the view last changed */
 	bool is_id_reused; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */
@@ -170,6 +176,7 @@ struct alert_core {
 	uint64_t clock; /* see alert_claims.clock */
 	uint32_t generation_floor; /* see alert_claims.generation_floor */
 	bool have_claims_changed, is_stopped;
+	bool is_reconfigured; /* the open incidents have yet to get a new configuration's labels */
 };
 
 /* Return whether reminders and escalation are suspended. */

@@ -384,3 +384,67 @@ count_ids()
 	rm "$state/rest"
 	wait_until 60 got ops 'resolved mon1 degraded'
 }
+
+# reload NAME...: make monitors load hbmon.conf, and wait until they have done so.
+reload()
+{
+	local name count
+
+	for name; do
+		count=$(grep -c reloaded "$name.log" || :)
+		kill -HUP "${pid[$name]}"
+		wait_until 60 awk -v old="$count" '/reloaded/ { n++ } END { exit n <= old }' \
+			"$name.log"
+	done
+}
+
+# fail_job NAME
+fail_job()
+{
+	hbmon run -n "$1" --to "$targets" --spool . -- false || :
+}
+
+# bats test_tags=slow
+@test "hbmon: an open incident follows the labels of its subject, after a reload or restart" {
+	printf '%s\n' '[job backup]' 'every = 1h' 'group = wbe' 'severity = warning' >>hbmon.conf
+	receiver web 'groups = web'
+	receiver pager 'groups = shop' 'severities = critical' 'after = 1ms' 'repeat = 1s'
+	start mon1
+	fail_job backup
+	wait_until 60 grep -q 'no receiver matches it (group wbe' mon1.log
+	sed -i 's/^group = wbe/group = web/' hbmon.conf
+	reload mon1
+	wait_until 20 got web 'firing backup down'
+	stop mon1 TERM
+	sed -i 's/^group = web/group = shop/; /^severity = /d' hbmon.conf
+	start mon1
+	wait_until 60 got pager 'firing backup down' 2
+	has_metric mon1 'hbmon_incidents_open{severity="critical"} 1'
+	hbmon run -n backup --to "$targets" --spool . -- true
+	wait_until 60 got pager 'resolved backup down'
+	wait_until 60 got web 'resolved backup down'
+	assert_messages web backup 'firing down' 'resolved down'
+	assert_equal "$(count_ids <(cat web pager) backup)" 1
+}
+
+# bats test_tags=slow
+@test "hbmon: all monitors use the labels that were loaded last" {
+	local name
+
+	printf '%s\n' '[job backup]' 'every = 1h' 'severity = warning' >>hbmon.conf
+	receiver pager 'severities = critical'
+	start_all
+	fail_job backup
+	for name in mon1 mon2 mon3; do
+		wait_until 60 has_metric "$name" 'hbmon_incidents_open{severity="warning"} 1'
+	done
+	sed -i 's/^severity = warning/severity = critical/' hbmon.conf
+	reload mon2
+	wait_until 20 got pager 'firing backup down'
+	for name in mon1 mon2 mon3; do
+		wait_until 20 has_metric "$name" 'hbmon_incidents_open{severity="critical"} 1'
+	done
+	hbmon run -n backup --to "$targets" --spool . -- true
+	wait_until 60 got pager 'resolved backup down'
+	assert_messages pager backup 'firing down' 'resolved down'
+}

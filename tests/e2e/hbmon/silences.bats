@@ -172,3 +172,34 @@ copy_silence()
 	wait_until 60 has_alerts ''
 	wait_until 60 silences "map(select(.matchers[0].name == \"incident\").id) == [\"$id\"]"
 }
+
+# has_groups 'GROUP...': compare the groups of the alerts that fire for the job a.
+has_groups()
+{
+	assert_equal "$(curl -sf "http://$address/api/v2/alerts" |
+		jq -r 'map(.labels | select(.name == "a") | .group // "-") | join(" ")')" "$1"
+}
+
+@test "silences: new labels end the old alert, also after a restart or if they do not match" {
+	mkdir -m 700 state
+	start --state state
+	sed -i 's/^\[job a\]/&\ngroup = one/' hbmon.conf
+	echo 'groups = -,one,two' >>hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 20 has_groups one
+	wait_until 60 has_notices a resolved 1
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	sed -i 's/^group = one/group = two/' hbmon.conf
+	watch --config hbmon.conf --flap-half-life 0 --state state
+	wait_until 20 has_groups two
+	sed -i 's/^group = two/group = other/' hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 20 has_groups ''
+	sed -i 's/^group = other/group = one/' hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 20 has_groups one
+	report a true
+	wait_until 60 has_alerts b:active
+}

@@ -93,13 +93,23 @@ static bool is_report(const struct event *e, enum alert_kind kind)
 	return e->cause.kind == e->reason.kind && (e->is_announced || e->output.len > 0);
 }
 
-/* A monitor whose canary fails reports no other failures, which is as serious as being down. */
-static bool is_outage(const struct event *e, enum alert_kind kind)
+static bool has_cause(const struct incident *i, enum event_cause_kind kind)
 {
-	enum event_cause_kind cause = cause_of(e, kind).kind;
+	char text[EVENT_CAUSE_TEXT_BYTES];
 
-	return kind == ALERT_DOWN || (e->type == SUBJECT_MONITOR &&
-				      (cause == CAUSE_NO_RESPONSE || cause == CAUSE_ISOLATED));
+	return strcmp(i->cause, event_cause_text((struct event_cause){ .kind = kind }, text)) == 0;
+}
+
+void subject_health_apply_labels(struct incident *i, const struct subject_labels *labels)
+{
+	/* A monitor whose canary fails reports no other failures, which is like being down. */
+	bool is_blind = i->type == SUBJECT_MONITOR &&
+			(has_cause(i, CAUSE_NO_RESPONSE) || has_cause(i, CAUSE_ISOLATED));
+	bool is_outage = strcmp(i->state, "down") == 0 || is_blind;
+
+	i->group = labels->group;
+	i->zone = labels->zone;
+	i->severity = is_outage ? (enum severity)labels->severity : SEVERITY_WARNING;
 }
 
 /* Fill in failure f, whose kind is set, from an event. The encoded details are stored in room. */
@@ -114,14 +124,11 @@ static void describe_failure(const struct subject *s, const struct event *e,
 	struct incident i = { .type = e->type,
 			      .name = e->name,
 			      .state = states[f->kind],
-			      .group = labels.group,
-			      .zone = labels.zone,
-			      .severity = is_outage(e, f->kind) ? (enum severity)labels.severity
-								: SEVERITY_WARNING,
 			      .cause = event_cause_text(cause_of(e, f->kind), cause),
 			      .blame = e->blame == NULL ? "-" : e->blame,
 			      .output = e->output };
 
+	subject_health_apply_labels(&i, &labels);
 	f->details = incident_details_encode(&i, room);
 	/* The incarnation identifies a process or a job's run at all monitors, or is 0. */
 	f->fact = e->incarnation;

@@ -7,6 +7,7 @@
 #define ENGINE_HBMON_ALERT_SUBJECT_HEALTH_H
 
 #include "core/alert/alert.h"
+#include "engine/hbmon/event/incident.h"
 #include "engine/hbmon/event/subject_table.h"
 
 /* The strings of an observation. */
@@ -23,5 +24,8 @@ struct subject_health_room {
 struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,
 						enum alert_kind kind,
 						struct subject_health_room *room);
+
+/* Give an incident the group, zone and severity that follow from its subject's labels. */
+void subject_health_apply_labels(struct incident *i, const struct subject_labels *labels);
 
 #endif

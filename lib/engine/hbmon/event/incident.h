@@ -29,6 +29,7 @@ struct incident {
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it lasts */
 	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
+	bool is_withdrawn; /* Alertmanager must end the alert with these labels, even if it lasts */
 };
 
 /* The incident is valid during the call. */

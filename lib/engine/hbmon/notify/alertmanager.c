@@ -2,7 +2,9 @@
  * Formats a notification as alerts for the API of Prometheus Alertmanager.
  *
  * Alertmanager identifies an alert by its labels. The labels therefore contain nothing that differs
- * between monitors or changes during an incident; such values go into annotations.
+ * between monitors or changes with the subject's state; such values go into annotations. If the
+ * configuration changes an incident's labels, the alert with the old labels is withdrawn. Its end
+ * is then its start, which is the same in each repetition and on each monitor.
  *
  * A firing alert is sent without an end time (endsAt), so Alertmanager expires it after its
  * resolve_timeout. If the firing alert had an explicit endsAt, Alertmanager would ignore a later
@@ -73,7 +75,9 @@ static void add_alert(struct json_write *j, const struct notification *n)
 	json_end_object(j);
 	add_member(j, "generatorURL", message.fields[MESSAGE_URL]);
 	add_member(j, "startsAt", message.fields[MESSAGE_STARTED]);
-	if (n->is_resolved) /* an end before the start would be refused */
+	if (n->incidents->is_withdrawn)
+		add_member(j, "endsAt", message.fields[MESSAGE_STARTED]);
+	else if (n->is_resolved) /* an end before the start would be refused */
 		add_member(j, "endsAt",
 			   clock_text(totals.ended_ms > totals.started_ms ? totals.ended_ms
 									  : totals.started_ms,

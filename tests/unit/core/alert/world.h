@@ -79,6 +79,7 @@ struct node {
 	struct nodes queues[MONITORS + 1];
 	uint64_t booted_ms, skew_ms, current_ms[MONITORS];
 	bool is_live[MONITORS], is_settled, is_isolated;
+	uint32_t receivers; /* unless 0, its configuration gives all incidents these receivers */
 	struct attempt attempts[RECEIVERS];
 	enum fault faults[RECEIVERS];
 };
@@ -333,6 +334,20 @@ static inline struct alert_routing host_route(void *arg, struct span details)
 				       .dependency_wait_ms = size == 0 ? 0 : DEPENDENCY_WAIT_MS };
 }
 
+static inline struct span host_relabel(void *arg, struct span details,
+				       char room[static ALERT_DETAILS_BYTES])
+{
+	const struct node *n = arg;
+	struct tag tag;
+
+	if (n->receivers == 0)
+		return details;
+	tag = tag_of(details);
+	tag.receivers = n->receivers;
+	memcpy(room, &tag, sizeof(tag));
+	return span_of(room, sizeof(tag));
+}
+
 static inline void host_on_unrouted(void *arg, struct span details)
 {
 	const struct node *n = arg;
@@ -414,6 +429,7 @@ static inline void node_start(struct node *n)
 						  .is_replicated = host_is_replicated,
 						  .view = host_view,
 						  .route = host_route,
+						  .relabel = host_relabel,
 						  .on_unrouted = host_on_unrouted,
 						  .send = host_send });
 	n->booted_ms = w->now_ms;
