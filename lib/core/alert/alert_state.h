@@ -99,6 +99,7 @@ struct alert_incident {
 	uint8_t other_witness_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_acknowledged, is_paused, is_warning;
+	bool was_acknowledged, was_paused; /* at a monitor, when it ceased to be a witness */
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
 	bool is_author, is_author_live; /* about the monitor whose record supplies the details */
@@ -179,9 +180,19 @@ struct alert_core {
 	bool is_reconfigured; /* the open incidents have yet to get a new configuration's labels */
 };
 
-/* Return whether reminders and escalation are suspended. */
+/*
+ * Return whether reminders and escalation are suspended.
+ *
+ * The removal of a subject also removes its maintenance and acknowledgement. They remain in force
+ * for its incident, unless a monitor still observes the failure.
+ */
 static inline bool alert_incident_is_muted(const struct alert_incident *incident)
 {
+	bool is_unobserved =
+		incident->subject->health == ALERT_HEALTHY && incident->other_witness_count == 0;
+
+	if (is_unobserved && (incident->was_acknowledged || incident->was_paused))
+		return true;
 	return incident->is_acknowledged || incident->is_paused || incident->is_recovering ||
 	       incident->subject->is_acknowledged || incident->subject->is_paused;
 }

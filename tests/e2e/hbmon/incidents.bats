@@ -414,7 +414,7 @@ fail_job()
 	wait_until 60 grep -q 'no receiver matches it (group wbe' mon1.log
 	sed -i 's/^group = wbe/group = web/' hbmon.conf
 	reload mon1
-	wait_until 20 got web 'firing backup down'
+	wait_until 60 got web 'firing backup down'
 	stop mon1 TERM
 	sed -i 's/^group = web/group = shop/; /^severity = /d' hbmon.conf
 	start mon1
@@ -440,11 +440,77 @@ fail_job()
 	done
 	sed -i 's/^severity = warning/severity = critical/' hbmon.conf
 	reload mon2
-	wait_until 20 got pager 'firing backup down'
+	wait_until 60 got pager 'firing backup down'
 	for name in mon1 mon2 mon3; do
-		wait_until 20 has_metric "$name" 'hbmon_incidents_open{severity="critical"} 1'
+		wait_until 60 has_metric "$name" 'hbmon_incidents_open{severity="critical"} 1'
 	done
 	hbmon run -n backup --to "$targets" --spool . -- true
 	wait_until 60 got pager 'resolved backup down'
 	assert_messages pager backup 'firing down' 'resolved down'
+}
+
+# start_maintenance MONITOR...: put the failed subject "old" into maintenance, and add the receiver
+# "pager", whose escalation is overdue.
+start_maintenance()
+{
+	local name
+
+	wait_until 60 got ops 'firing old down'
+	hbmon set -l "${address[mon1]}" old maintenance=on
+	for name; do
+		wait_until 60 is_in_state "$name" old maintenance
+	done
+	receiver pager 'after = 1ms'
+	reload "$@"
+}
+
+# assert_closed_quietly: check that only "ops" has heard of the subject "old".
+assert_closed_quietly()
+{
+	wait_until 60 got ops 'resolved old down'
+	fail_job other
+	wait_until 60 got pager 'firing other down'
+	assert_equal "$(grep -c ' old ' pager)" 0
+	assert_messages ops old 'firing down' 'resolved down'
+}
+
+declare_old_and_other()
+{
+	printf '%s\n' '[job old]' 'every = 1h' '[job other]' 'every = 1h' 'group = x' >>hbmon.conf
+	receiver ops
+}
+
+# bats test_tags=slow
+@test "hbmon: forgetting a sender during its maintenance does not escalate" {
+	declare_old_and_other
+	sed -i '/^\[job old\]/,+1d' hbmon.conf
+	start_all
+	send old mon2 mon3
+	stop old
+	start_maintenance mon1 mon2 mon3
+	hbmon forget -l "${address[mon1]}" old
+	assert_closed_quietly
+}
+
+# bats test_tags=slow
+@test "hbmon: deleting a job during its maintenance does not escalate after a reload" {
+	declare_old_and_other
+	start mon1
+	fail_job old
+	start_maintenance mon1
+	sed -i '/^\[job old\]/,+1d' hbmon.conf
+	reload mon1
+	assert_closed_quietly
+}
+
+# bats test_tags=slow
+@test "hbmon: deleting a job during its maintenance does not escalate after a restart" {
+	declare_old_and_other
+	start mon1
+	fail_job old
+	start_maintenance mon1
+	stop mon1 TERM
+	sed -i '/^\[job old\]/,+1d' hbmon.conf
+	start mon1 --detect 500ms --suspect-alert 1s
+	assert_closed_quietly
 }

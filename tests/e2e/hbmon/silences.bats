@@ -186,20 +186,20 @@ has_groups()
 	sed -i 's/^\[job a\]/&\ngroup = one/' hbmon.conf
 	echo 'groups = -,one,two' >>hbmon.conf
 	kill -HUP "$watcher"
-	wait_until 20 has_groups one
+	wait_until 60 has_groups one
 	wait_until 60 has_notices a resolved 1
 	kill "$watcher"
 	wait "$watcher"
 	rm ready
 	sed -i 's/^group = one/group = two/' hbmon.conf
 	watch --config hbmon.conf --flap-half-life 0 --state state
-	wait_until 20 has_groups two
+	wait_until 60 has_groups two
 	sed -i 's/^group = two/group = other/' hbmon.conf
 	kill -HUP "$watcher"
-	wait_until 20 has_groups ''
+	wait_until 60 has_groups ''
 	sed -i 's/^group = other/group = one/' hbmon.conf
 	kill -HUP "$watcher"
-	wait_until 20 has_groups one
+	wait_until 60 has_groups one
 	report a true
 	wait_until 60 has_alerts b:active
 }

@@ -1,5 +1,5 @@
 /*
- * Tests for recoveries that flap suppression delays.
+ * Tests for recoveries that flap suppression delays, and for maintenance.
  */
 #include "core/alert/alert.h"
 
@@ -44,4 +44,33 @@ static void test_alert__a_failure_during_a_delayed_recovery_escalates(void **sta
 	world_run(&w, 10 * SECOND);
 	assert_messages(&w, 0, "F1");
 	world_release(&w);
+}
+
+static void test_alert__a_removal_during_maintenance_alerts_no_further_receiver(void **state)
+{
+	(void)state;
+	for (size_t count = 1; count <= MONITORS; count++) {
+		struct world w = { .count = count,
+				   .receiver_count = 2,
+				   .routes = { { .group_wait_ms = 60 * SECOND },
+					       { .after_ms = 20 * SECOND } } };
+
+		world_start(&w);
+		observe_all(&w, down(1), failing);
+		world_run(&w, 10 * SECOND);
+		observe_all(
+			&w, down(1),
+			(struct alert_observation){ .health = ALERT_UNDECIDED, .is_paused = true });
+		world_run(&w, 20 * SECOND);
+		for (size_t i = 0; i < count; i++) {
+			node_observe(&w.nodes[i], down(1),
+				     (struct alert_observation){ .health = ALERT_HEALTHY,
+								 .is_retired = true });
+			world_run(&w, 5 * SECOND);
+		}
+		world_run(&w, 100 * SECOND);
+		assert_messages(&w, 0, "");
+		assert_messages(&w, 1, "");
+		world_release(&w);
+	}
 }
