@@ -277,6 +277,76 @@ stores()
 	done
 }
 
+# Start the monitors and the sender worker1, 360 days before the call of return_after_a_year.
+start_a_year_ago()
+{
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	compile_preload old_clock
+	touch behind
+	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
+	a_year_ago start_all
+	send worker1
+	wait_until 60 all shows worker1 up
+}
+
+a_year_ago()
+{
+	OLD_CLOCK=$PWD/behind OLD_CLOCK_SECONDS=$((360 * 86400)) LD_PRELOAD=$PWD/old_clock.so "$@"
+}
+
+# Start mon3, which still has worker1 as up. It must learn that the sender was forgotten.
+return_after_a_year()
+{
+	rm behind
+	: >mon3
+	start mon3
+	wait_until 20 has mon3 worker1 unknown forgotten
+	run -1 grep $'\tworker1\tdown\t' mon1 mon3
+}
+
+@test "hbmon: a monitor that was away for a year forgets a sender that has left" {
+	start_a_year_ago
+	stop mon3 TERM
+	wait_until 60 counts mon1 2
+	stop worker1 TERM
+	wait_until 90 has mon1 worker1 unknown forgotten
+	wait_until 90 has mon2 worker1 unknown forgotten
+	return_after_a_year
+}
+
+@test "hbmon: a monitor forgets a sender that left before its crash was noticed" {
+	start_a_year_ago
+	stop mon3 TERM
+	a_year_ago start mon3 # the sender is now certainly in its state directory
+	wait_until 60 all counts 3
+	stop mon3
+	stop worker1 TERM
+	wait_until 90 has mon1 worker1 unknown forgotten
+	stop mon2
+	stop mon1 TERM
+	detect=500ms a_year_ago start mon1
+	wait_until 60 has mon1 mon1 down isolated
+	stop mon1 TERM
+	start mon1
+	return_after_a_year
+}
+
+@test "hbmon: a monitor that stops just after a sender was forgotten is told again" {
+	start_a_year_ago
+	stop mon3 TERM
+	cp -a mon3.state before
+	a_year_ago start mon3
+	wait_until 60 all counts 3
+	stop worker1 TERM
+	wait_until 90 all has worker1 unknown forgotten
+	stop mon3 TERM
+	rm -r mon3.state
+	mv before mon3.state # as if mon3 had not acted on the note yet
+	wait_until 60 counts mon1 2
+	wait_until 60 counts mon2 2
+	return_after_a_year
+}
+
 @test "hbmon: a sender that no other monitor knows goes down, and can be forgotten" {
 	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
 	start mon1
