@@ -105,6 +105,7 @@ struct alert_incident {
 	bool is_author, is_author_live; /* about the monitor whose record supplies the details */
 	bool are_labels_checked; /* against the configuration, since the last merge */
 	bool has_relabeled; /* this monitor has replaced its labels since the view last changed */
+	bool has_many_writers; /* so many that records of absent ones may soon be evicted */
 	bool is_id_reused; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */

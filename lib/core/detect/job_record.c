@@ -124,6 +124,31 @@ void job_record_merge(struct job_record *all, const struct job_record *one, bool
 	}
 }
 
+static uint64_t last_start_ms(const struct job_record *r)
+{
+	uint64_t start_ms = 0;
+
+	for (size_t i = 0; i < r->history.count; i++)
+		raise_to(&start_ms, r->history.runs[i].start_ms);
+	return start_ms;
+}
+
+void job_record_inherit(struct job_record *own, const struct job_record *former)
+{
+	const struct job_run *last;
+
+	if (last_start_ms(former) > last_start_ms(own)) {
+		own->host = former->host;
+		own->host_since_ms = former->host_since_ms;
+	}
+	job_record_merge(own, former, false);
+	last = job_history_last_ended(&own->history);
+	if (last != NULL && last->id == former->output_run && last->id != own->output_run) {
+		own->output_run = last->id;
+		own->output = former->output;
+	}
+}
+
 /*
  * A monitor that has missed the end of a run keeps it as unfinished. Trimming the merged history
  * removes such a run when the monitors that saw its end have trimmed it. They keep the end

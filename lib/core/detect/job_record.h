@@ -45,6 +45,12 @@ void job_record_set_host(struct job_record *r, uint64_t run, struct span host);
  */
 void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live);
 
+/*
+ * Add the record of a former monitor to own, except for its declaration. Its connections count as
+ * broken. own may then borrow the output and host of former, and its history must be trimmed.
+ */
+void job_record_inherit(struct job_record *own, const struct job_record *former);
+
 /* Drop the old runs. Call this after the last job_record_merge. */
 void job_record_finish(struct job_record *all);
 

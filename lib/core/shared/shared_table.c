@@ -180,19 +180,64 @@ static struct shared_item *first_item(const struct shared_table *t, uint8_t topi
 	return node == NULL ? NULL : node->value;
 }
 
-/* Return the current version of r's entry, or NULL. *others_out counts the key's other writers. */
-static struct shared_item *find_version(const struct shared_table *t, const struct shared_record *r,
-					size_t *others_out)
+/* Return the current version of r's entry, or NULL. */
+static struct shared_item *find_version(const struct shared_table *t, const struct shared_record *r)
 {
-	struct shared_item *found = NULL;
+	struct shared_item *item = first_item(t, r->topic, r->key);
 
-	*others_out = 0;
-	for (struct shared_item *i = first_item(t, r->topic, r->key); i != NULL; i = i->next)
+	while (item != NULL && !span_equal(item->record.writer, r->writer))
+		item = item->next;
+	return item;
+}
+
+/* --- Eviction. */
+
+void shared_table_evict(struct shared_table *t, const struct shared_record *r)
+{
+	struct shared_item *item = find_version(t, r);
+	struct tree_node *node;
+
+	(void)tree_add(&t->evicted_writers, r->writer);
+	if (item == NULL)
+		return;
+	node = item->key_node;
+	remove_item(t, item);
+	if (node->value == NULL)
+		tree_remove(&t->keys, node);
+}
+
+/* Return whether a is evicted before b. Copies that know the same members agree on this order. */
+static bool is_evicted_before(const struct shared_table *t, const struct shared_record *a,
+			      const struct shared_record *b)
+{
+	bool is_a_member = t->is_member != NULL && t->is_member(t->member_arg, a->writer);
+	bool is_b_member = t->is_member != NULL && t->is_member(t->member_arg, b->writer);
+
+	if (is_a_member != is_b_member)
+		return is_b_member;
+	if (a->stamp != b->stamp)
+		return a->stamp < b->stamp;
+	return span_compare(a->writer, b->writer) < 0;
+}
+
+/* Return the entry that must be evicted before r can be stored, or NULL if the key has room. */
+static const struct shared_record *find_victim(const struct shared_table *t,
+					       const struct shared_record *r)
+{
+	const struct shared_record *victim = NULL;
+	size_t count = 0;
+
+	if (t->topics[r->topic].has_unlimited_writers)
+		return NULL;
+	for (const struct shared_item *i = first_item(t, r->topic, r->key); i != NULL;
+	     i = i->next) {
 		if (span_equal(i->record.writer, r->writer))
-			found = i;
-		else
-			++*others_out;
-	return found;
+			return NULL; /* r takes the place of this version */
+		if (victim == NULL || is_evicted_before(t, &i->record, victim))
+			victim = &i->record;
+		count++;
+	}
+	return count < SHARED_MONITORS_MAX ? NULL : victim;
 }
 
 /* --- The table. */
@@ -203,6 +248,7 @@ void shared_table_release(struct shared_table *t)
 		mem_free(n->value);
 	tree_release(&t->changes);
 	tree_release(&t->keys);
+	tree_release(&t->evicted_writers);
 	timer_heap_release(&t->removals);
 	for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
 		t->topics[i].bytes = 0;
@@ -212,8 +258,8 @@ const struct shared_item *shared_table_put(struct shared_table *t, const struct 
 					   uint64_t wall_ms)
 {
 	struct shared_record fresh = *r;
-	size_t other_writers;
-	struct shared_item *item = find_version(t, r, &other_writers);
+	struct shared_item *item = find_version(t, r);
+	const struct shared_record *victim = find_victim(t, r);
 
 	assert(r->topic < SHARED_TOPICS_MAX);
 	assert(r->value.len <= SHARED_VALUE_BYTES);
@@ -221,12 +267,16 @@ const struct shared_item *shared_table_put(struct shared_table *t, const struct 
 	fresh.stamp = wall_ms;
 	/* Keep it for at least KEEP_MS, to replace an earlier version that the writer has lost. */
 	fresh.keep_ms = r->expires_ms > wall_ms + KEEP_MS ? r->expires_ms : wall_ms + KEEP_MS;
-	/* It must win over the current version, whatever the clock says, and must outlive it. */
-	if (item != NULL && item->record.stamp >= fresh.stamp)
-		fresh.stamp = next_stamp(item->record.stamp);
+	/* It must follow all entries of the key, whatever the clock says. */
+	for (const struct shared_item *i = first_item(t, r->topic, r->key); i != NULL; i = i->next)
+		if (i->record.stamp >= fresh.stamp)
+			fresh.stamp = next_stamp(i->record.stamp);
+	/* It must outlive the current version. */
 	if (item != NULL && item->record.keep_ms > fresh.keep_ms)
 		fresh.keep_ms = item->record.keep_ms;
 	item = store(t, &fresh, item);
+	if (victim != NULL)
+		shared_table_evict(t, victim);
 	/*
 	 * Another monitor may hold a version with a higher stamp, which this writer has lost in a
 	 * crash. If that arrives, this version is restamped: it gets a still higher stamp. Allow
@@ -275,10 +325,9 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 {
 	struct shared_record adopted = *r;
 	struct shared_quota *quota = &t->topics[r->topic];
-	size_t other_writers;
-	struct shared_item *item = find_version(t, r, &other_writers);
-	size_t freed = item == NULL ? 0 : cost_of(&item->record);
-	bool has_too_many_writers = item == NULL && other_writers >= SHARED_MONITORS_MAX;
+	struct shared_item *item = find_version(t, r);
+	const struct shared_record *victim = find_victim(t, r);
+	const struct shared_record *replaced = item == NULL ? victim : &item->record;
 
 	if (item == NULL && r->keep_ms <= wall_ms) {
 		/* It is too old to store. Note its time, in case this clock is ahead. */
@@ -291,10 +340,16 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 	 */
 	if (item != NULL && (item->restamps_left > 0 || compare_versions(r, &item->record) <= 0))
 		return defend(t, item, r);
-	if (has_too_many_writers || would_exceed(quota, cost_of(r), freed)) {
+	if (victim != NULL && is_evicted_before(t, r, victim)) {
+		shared_table_evict(t, r); /* only notes its writer */
+		return SHARED_MERGE_KNOWN;
+	}
+	if (would_exceed(quota, cost_of(r), replaced == NULL ? 0 : cost_of(replaced))) {
 		quota->refused_count++;
 		return SHARED_MERGE_REFUSED;
 	}
+	if (victim != NULL)
+		shared_table_evict(t, victim);
 	/* The new version must outlive the one that it replaces. */
 	if (item != NULL && item->record.keep_ms > r->keep_ms) {
 		adopted.keep_ms = item->record.keep_ms;

@@ -11,6 +11,10 @@
  * replaced has expired too. Otherwise a monitor that returns after an absence could revive one of
  * those older versions.
  *
+ * Monitors are replaced over time, but a key has room for only SHARED_MONITORS_MAX writers. A
+ * further writer evicts the entry that was written first, among those of former monitors. A new
+ * version gets a higher stamp than all entries of its key, so that order does not depend on clocks.
+ *
  * Each copy numbers its changes consecutively, so a reader can ask for the changes after a given
  * number. All times are Unix times in milliseconds.
  */
@@ -72,6 +76,7 @@ struct shared_quota {
 	size_t bytes_max; /* shared_table_merge does not grow the topic beyond this */
 	size_t bytes; /* approximate memory in use */
 	uint64_t refused_count; /* results of SHARED_MERGE_REFUSED */
+	bool has_unlimited_writers; /* only shared_table_evict evicts entries of this topic */
 };
 
 /* Zero the struct and set the limits of the topics to initialize it. */
@@ -79,6 +84,11 @@ struct shared_table {
 	struct shared_quota topics[SHARED_TOPICS_MAX];
 	uint64_t last_number; /* of the latest change */
 	uint64_t dropped_ms; /* the highest keep_ms of the records that were dropped as too old */
+	/* Return whether a writer is one of the current monitors. If it is NULL, no writer is. */
+	bool (*is_member)(const void *arg, struct span writer);
+	const void *member_arg;
+	struct tree
+		evicted_writers; /* the names whose entries were evicted; the caller may clear it */
 	struct tree keys, changes; /* private, except that changes.count is the number of entries */
 	struct timer_heap removals; /* private */
 };
@@ -94,7 +104,7 @@ enum shared_merge {
 	SHARED_MERGE_KNOWN, /* nothing has changed */
 	SHARED_MERGE_ADOPTED, /* the record is now the current version */
 	SHARED_MERGE_AMENDED, /* the current value stays, with a new stamp or keep_ms */
-	SHARED_MERGE_REFUSED /* the topic is full, or the key has too many writers */
+	SHARED_MERGE_REFUSED /* the topic is full */
 };
 
 /*
@@ -110,6 +120,9 @@ void shared_table_expire(struct shared_table *t, uint64_t wall_ms);
 
 /* Remove all writers' entries for the key from this copy only. A merge can bring them back. */
 void shared_table_forget(struct shared_table *t, uint8_t topic, struct span key);
+
+/* Remove the entry with r's topic, key and writer, if any, from this copy. r may point into it. */
+void shared_table_evict(struct shared_table *t, const struct shared_record *r);
 
 /* Return the first writer's entry for the key, or NULL. Expired entries are included. */
 const struct shared_item *shared_table_find(const struct shared_table *t, uint8_t topic,

@@ -91,11 +91,15 @@ static void recall_name(const struct cluster_health *h, struct watched *watched)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
 	size_t count = shared_state_get(h->config.shared, SHARED_MONITOR, watched->key, entries);
+	uint64_t latest = 0;
 
-	for (size_t i = 0; i < count; i++)
-		if ((watched->name[0] == '\0' || entries[i].is_own) &&
-		    heartbeat_name_is_valid(entries[i].value))
-			copy_name(watched->name, entries[i].value);
+	/* The address may have had several monitors, so the latest entry counts. */
+	for (size_t i = 0; i < count; i++) {
+		if (entries[i].stamp < latest || !heartbeat_name_is_valid(entries[i].value))
+			continue;
+		latest = entries[i].stamp;
+		copy_name(watched->name, entries[i].value);
+	}
 }
 
 static void update_name(const struct cluster_health *h, struct watched *watched)

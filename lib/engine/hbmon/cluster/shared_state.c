@@ -6,6 +6,8 @@
  * (journal/event_log.h) in the subdirectory "shared" of the state directory. A checkpoint of that
  * log contains the whole table. A change is sent to the other monitors before it is on disk: if
  * this monitor loses the change in a crash, the others send it back.
+ *
+ * An eviction is logged as a record whose times and stamp are 0, which loses against any version.
  */
 #include "engine/hbmon/cluster/shared_state.h"
 
@@ -93,18 +95,21 @@ static struct shared_time time_now(void)
 
 /* --- The disk. */
 
-static uint64_t save(struct shared_state *s, const struct shared_item *item)
+static uint64_t append(struct shared_state *s, const struct shared_record *r)
 {
 	uint8_t bytes[SHARED_RECORD_BYTES];
 	char line[LINE_BYTES];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
 
-	if (s->log == NULL)
-		return item->number;
-	shared_record_write(&item->record, &w);
+	shared_record_write(r, &w);
 	assert(wire_end(&w) == 0);
 	base64_encode(span_of(bytes, w.used), line);
 	return event_log_append(s->log, span_of(line, base64_size(w.used)));
+}
+
+static uint64_t save(struct shared_state *s, const struct shared_item *item)
+{
+	return s->log == NULL ? item->number : append(s, &item->record);
 }
 
 static void load(void *arg, struct span line)
@@ -118,7 +123,11 @@ static void load(void *arg, struct span line)
 	if (line.len > LINE_BYTES || base64_decode(line, bytes, &size, NULL) < 0)
 		return;
 	w = wire_reader(span_of(bytes, size));
-	if (shared_record_read(&w, &r))
+	if (!shared_record_read(&w, &r))
+		return;
+	if (r.keep_ms == 0)
+		shared_table_evict(&s->sync.table, &r);
+	else
 		(void)shared_table_merge(&s->sync.table, &r, 0, clock_wall_ms());
 }
 
@@ -204,6 +213,8 @@ static struct shared_entry entry_of(const struct shared_state *s, const struct s
 {
 	struct shared_entry e = { .monitor = writer, .key = r->key, .value = r->value };
 
+	e.stamp = r->stamp;
+	e.is_former = !shared_sync_is_member(&s->sync, r->writer);
 	e.is_live = e.is_own = strcmp(writer, s->name) == 0;
 	for (uint32_t i = 0; i < s->sync.link_count && !e.is_live; i++)
 		e.is_live = strcmp(s->sync.links[i].name, writer) == 0 &&
@@ -227,15 +238,35 @@ void shared_state_forget(struct shared_state *s, enum shared_topic topic, struct
 	shared_table_forget(&s->sync.table, (uint8_t)topic, key);
 }
 
+void shared_state_evict(struct shared_state *s, enum shared_topic topic,
+			const struct shared_entry *e)
+{
+	struct shared_record r = { .topic = (uint8_t)topic,
+				   .key = e->key,
+				   .writer = span_str(e->monitor) };
+
+	assert(e->is_former);
+	if (s->log != NULL)
+		(void)append(s, &r); /* nothing waits for it */
+	shared_table_evict(&s->sync.table, &r);
+}
+
 size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
 			struct shared_entry out[static SHARED_MONITORS_MAX])
 {
+	const struct shared_item *first = shared_table_find(&s->sync.table, (uint8_t)topic, key),
+				 *i;
+	uint64_t wall_ms = clock_wall_ms();
 	size_t count = 0;
 
-	for (const struct shared_item *i = shared_table_find(&s->sync.table, (uint8_t)topic, key);
-	     i != NULL && count < SHARED_MONITORS_MAX; i = i->next)
-		if (i->record.expires_ms > clock_wall_ms())
-			out[count++] = entry_of(s, &i->record, i->record.writer.data);
+	for (int pass = 0; pass < 2; pass++) {
+		bool wants_members = pass == 0;
+
+		for (i = first; i != NULL && count < SHARED_MONITORS_MAX; i = i->next)
+			if (i->record.expires_ms > wall_ms &&
+			    shared_sync_is_member(&s->sync, i->record.writer) == wants_members)
+				out[count++] = entry_of(s, &i->record, i->record.writer.data);
+	}
 	return count;
 }
 
@@ -317,6 +348,27 @@ const struct shared_sync *shared_state_sync(const struct shared_state *s)
 	return &s->sync;
 }
 
+/*
+ * Evict the probe results and the monitor names that former monitors have written. Call this only
+ * while all monitors are live, because each of them then writes such entries itself.
+ */
+static void evict_obsolete(struct shared_state *s)
+{
+	const struct shared_item *item;
+
+	for (uint64_t number = 0; (item = shared_table_after(&s->sync.table, number)) != NULL;) {
+		enum shared_topic topic = (enum shared_topic)item->record.topic;
+		struct shared_entry e;
+
+		number = item->number;
+		if (topic != SHARED_PROBE && topic != SHARED_MONITOR)
+			continue;
+		e = entry_of(s, &item->record, item->record.writer.data);
+		if (e.is_former)
+			shared_state_evict(s, topic, &e);
+	}
+}
+
 /* Call the subscribers if the view of the monitors has changed since they were last called. */
 static void announce_view(struct shared_state *s, uint64_t now_ms)
 {
@@ -336,6 +388,8 @@ static void announce_view(struct shared_state *s, uint64_t now_ms)
 	s->announced_view = v;
 	s->announced_live = live;
 	s->announced_stall_ms = s->sync.unsettled_ms;
+	if (v.is_settled && v.live == v.count)
+		evict_obsolete(s);
 	for (size_t i = 0; i < s->subscription_count; i++) {
 		const struct shared_subscriber *to = &s->subscriptions[i].subscriber;
 
@@ -444,6 +498,8 @@ int shared_state_open(struct shared_state **out, const struct shared_state_confi
 	s->timer = loop_timer_new(s->loop, tick, s);
 	random_fill(&sync.seed, sizeof(sync.seed));
 	shared_sync_init(&s->sync, &sync);
+	/* A job's record may hold the only copy of a run, until job_store_inherit has copied it. */
+	s->sync.table.topics[SHARED_JOB].has_unlimited_writers = true;
 	/*
 	 * Add a link for each observer. If there are too many, observers_check_list reports that.
 	 */

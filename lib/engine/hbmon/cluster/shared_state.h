@@ -52,6 +52,10 @@ struct shared_entry {
 	bool is_own;
 	/* The writer is this monitor, or is heard (directly or relayed) and up to date. */
 	bool is_live;
+	/* No monitor in the list is known to have the writer's name; see shared_sync_is_member. */
+	bool is_former;
+	uint64_t
+		stamp; /* higher than that of each entry for the key that the writer had received */
 	struct span key, value; /* valid until control returns to the loop, or the next put */
 };
 
@@ -103,6 +107,13 @@ uint64_t shared_state_put(struct shared_state *s, enum shared_topic topic, struc
  */
 void shared_state_forget(struct shared_state *s, enum shared_topic topic, struct span key);
 
+/*
+ * Remove one entry of a former monitor, at this monitor only. It returns if another monitor sends
+ * it again. The removal becomes durable after all earlier puts. The spans of e become invalid.
+ */
+void shared_state_evict(struct shared_state *s, enum shared_topic topic,
+			const struct shared_entry *e);
+
 /* Return whether the put at this position would survive a crash. Always true without --state. */
 bool shared_state_is_durable(const struct shared_state *s, uint64_t position);
 
@@ -118,13 +129,16 @@ bool shared_state_is_disk_full(const struct shared_state *s);
 /* Return whether no write is pending. */
 bool shared_state_is_idle(const struct shared_state *s);
 
-/* Store each monitor's entry for the key in out, and return their number. */
+/*
+ * Store each monitor's entry for the key in out, and return their number. Those of former monitors
+ * come last. Only a job can have more entries than fit, until job_store_inherit has evicted them.
+ */
 size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
 			struct shared_entry out[static SHARED_MONITORS_MAX]);
 
 /*
  * Call each for every entry of the topic, ordered by key. The callback may call shared_state_put,
- * and may then see the new entry too.
+ * and may then see the new entry too. It may evict an entry unless that is the last one of its key.
  */
 void shared_state_each(const struct shared_state *s, enum shared_topic topic, shared_entry_fn *each,
 		       void *arg);

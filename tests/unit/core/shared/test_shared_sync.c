@@ -630,3 +630,89 @@ static void test_shared_sync__a_forgotten_key_leaves_nothing_behind(void **state
 	assert_int_equal(w->nodes[1].sync->table.changes.count, 2);
 	world_free(w);
 }
+
+static bool has_writer(const struct node *n, uint64_t key, const char *writer)
+{
+	const struct shared_item *i =
+		shared_table_find(&n->sync->table, 0, span_of(&key, sizeof(key)));
+
+	while (i != NULL && strcmp(i->record.writer.data, writer) != 0)
+		i = i->next;
+	return i != NULL;
+}
+
+/* Add the entries of 20 former monitors to a node's table. Their stamps are in the future. */
+static void add_former_writers(struct node *n, uint64_t key)
+{
+	for (unsigned i = 0; i < 20; i++) {
+		char name[16];
+		struct shared_record r = { .key = span_of(&key, sizeof(key)),
+					   .stamp = epoch_ms + HOUR_MS + i,
+					   .expires_ms = UINT64_MAX,
+					   .keep_ms = UINT64_MAX };
+
+		r.writer = span_of(name, (size_t)snprintf(name, sizeof(name), "old%u", i));
+		assert_int_equal(shared_table_merge(&n->sync->table, &r, 0, time_of(n).wall_ms),
+				 SHARED_MERGE_ADOPTED);
+	}
+}
+
+static void test_shared_sync__a_full_key_evicts_the_earliest_former_writer(void **state)
+{
+	struct world *w = world_new(3, 1);
+
+	(void)state;
+	start_all(w);
+	(void)put(&w->nodes[0], 7, 8, UINT64_MAX);
+	run(w, DETECT_MS);
+	add_former_writers(&w->nodes[1], 7);
+	assert_true(has_writer(&w->nodes[1], 7, w->nodes[0].name));
+	run(w, DETECT_MS);
+	(void)put(&w->nodes[2], 7, 8, UINT64_MAX);
+	run(w, DETECT_MS);
+	for (const struct node *n = w->nodes; n < w->nodes + w->count; n++) {
+		assert_int_equal(n->sync->table.changes.count, SHARED_MONITORS_MAX);
+		assert_true(has_writer(n, 7, w->nodes[0].name) &&
+			    has_writer(n, 7, w->nodes[2].name));
+		assert_true(has_writer(n, 7, "old6") && !has_writer(n, 7, "old5"));
+	}
+	world_free(w);
+}
+
+static void test_shared_sync__the_latest_entry_stays_although_its_clock_was_behind(void **state)
+{
+	struct world *w = world_new(2, 1);
+	const uint64_t key = 7;
+	struct shared_record r = { .key = span_of(&key, sizeof(key)),
+				   .writer = SPAN_LITERAL("behind"),
+				   .expires_ms = UINT64_MAX };
+
+	(void)state;
+	start_all(w);
+	add_former_writers(&w->nodes[0], key);
+	(void)shared_table_put(&w->nodes[0].sync->table, &r, epoch_ms);
+	run(w, DETECT_MS);
+	(void)put(&w->nodes[1], key, 8, UINT64_MAX);
+	assert_true(has_writer(&w->nodes[1], key, "behind"));
+	world_free(w);
+}
+
+static void test_shared_sync__evicted_entries_of_a_current_monitor_return(void **state)
+{
+	struct world *w = world_new(2, 1);
+	const uint64_t key = 7;
+	struct shared_table *t;
+
+	(void)state;
+	start_all(w);
+	t = &w->nodes[0].sync->table;
+	(void)put(&w->nodes[1], key, 8, UINT64_MAX);
+	run(w, DETECT_MS);
+	t->is_member = NULL; /* as before the link has a name */
+	add_former_writers(&w->nodes[0], key);
+	assert_false(has_writer(&w->nodes[0], key, w->nodes[1].name));
+	t->is_member = w->nodes[1].sync->table.is_member;
+	run(w, 2 * DETECT_MS);
+	assert_true(has_writer(&w->nodes[0], key, w->nodes[1].name));
+	world_free(w);
+}
