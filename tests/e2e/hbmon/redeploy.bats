@@ -157,3 +157,110 @@ shows()
 	wait_until 20 shows 1 moved up
 	run ! grep -w down events1
 }
+
+# --- Twenty replacements.
+
+# report JOB COMMAND: run the job, and report it to the monitors.
+report()
+{
+	hbmon run -n "$1" --to "$monitors" --spool . -- "$2" || [ "$2" = false ]
+}
+
+# due_times I: print when the next run of each job is due.
+due_times()
+{
+	curl -sf "http://${metrics[$1]}/metrics" | grep '^hbmon_job_next_due_timestamp' | sort
+}
+
+# is_unchanged I: succeed if the monitor has the verdicts and due times from before the replacements.
+is_unchanged()
+{
+	shows "$1" failed down && shows "$1" passed up heard && shows "$1" idle up pending &&
+		shows "$1" paused maintenance && [ "$(due_times "$1")" = "$due" ]
+}
+
+# agree I...: store the first monitor's due times in $due, and succeed if all the monitors have them.
+agree()
+{
+	local i
+
+	due=$(due_times "$1")
+	(($(wc -l <<<"$due") == 4)) || return
+	for i; do is_unchanged "$i" || return; done
+}
+
+is_resumed()
+{
+	shows "$1" paused && ! shows "$1" paused maintenance
+}
+
+# replace_monitors COUNT PREPARE: start COUNT monitors, and replace them in turn, 20 times in all.
+# `PREPARE I` changes the state directory while monitor I is stopped.
+replace_monitors()
+{
+	local all i round due monitors='' metrics=()
+
+	mapfile -t all < <(seq "$1")
+	for i in "${all[@]}"; do
+		monitors+=${monitors:+,}${address[$i]}
+		metrics[i]=127.0.0.1:$(free_port)
+	done
+	{
+		(($1 == 1)) || echo "observers = $monitors"
+		printf '%s\n' 'detect = 500ms' 'flap-half-life = 0s' '[receiver ops]' 'type = command' \
+			'group-wait = 0' 'command = echo "$HBMON_STATUS $HBMON_NAME" >>alerts'
+		printf '[job %s]\nevery = 7d\n' failed passed idle paused
+	} >hbmon.conf
+	for i in "${all[@]}"; do start "$i" "host$i" --metrics "${metrics[i]}"; done
+	report passed true
+	report failed false
+	hbmon set -l "${address[1]}" paused maintenance=on
+	wait_until 60 grep -x 'firing failed' alerts
+	wait_until 60 agree "${all[@]}"
+
+	for round in {1..20}; do
+		i=$((round % $1 + 1))
+		stop "$i"
+		"$2" "$i"
+		start "$i" "pod$((round * 7 % 23))" --metrics "${metrics[i]}" # in no sorted order
+		wait_until 60 is_unchanged "$i"
+	done
+	run ! grep -Ex 'resolved failed|firing (passed|idle|paused)' alerts
+
+	report failed true
+	report passed false
+	hbmon set -l "${address[1]}" paused maintenance=off
+	for i in "${all[@]}"; do
+		wait_until 60 shows "$i" failed up
+		wait_until 60 shows "$i" passed down
+		wait_until 60 is_resumed "$i"
+	done
+	wait_until 60 grep -x 'resolved failed' alerts
+	wait_until 60 grep -x 'firing passed' alerts
+}
+
+lose_name()
+{
+	rm -f "state$1/name"
+}
+
+lose_state()
+{
+	rm -r "state$1"/*
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: 20 replacements of a monitor that keeps its state change no verdict" {
+	replace_monitors 1 true
+	wait_until 60 is_named 1 host1
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: 20 replacements of a monitor that keeps all but its name change no verdict" {
+	replace_monitors 1 lose_name
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: 20 replacements among three monitors that lose their state change no verdict" {
+	replace_monitors 3 lose_state
+}
