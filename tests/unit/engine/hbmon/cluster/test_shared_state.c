@@ -148,3 +148,44 @@ static void test_shared_state__a_large_file_is_compacted(void **state)
 	assert_string_equal(get(&f, SHARED_JOB, "b"), value);
 	tear_down(&f);
 }
+
+static void send_to_self(void *arg, uint32_t link, struct span message)
+{
+	(void)link;
+	shared_state_receive(arg, SPAN_LITERAL("mon2"), message);
+}
+
+static void stop_loop(void *arg)
+{
+	loop_stop(arg);
+}
+
+static void test_shared_state__only_votes_and_names_of_former_monitors_are_obsolete(void **state)
+{
+	struct fixture f;
+	struct shared_state_config config = { .name = "mon2",
+					      .directory = f.directory,
+					      .observers = "mon2:7788" };
+
+	(void)state;
+	set_up(&f);
+	for (enum shared_topic topic = 0; topic < SHARED_TOPICS; topic++)
+		(void)shared_state_put(f.state, topic, SPAN_LITERAL("a"), SPAN_LITERAL("old"),
+				       UINT64_MAX);
+	close_state(&f);
+	config.loop = f.loop = loop_new();
+	assert_int_equal(shared_state_open(&f.state, &config, NULL), 0);
+	shared_state_subscribe(f.state, SHARED_JOB,
+			       &(struct shared_subscriber){ .on_view = stop_loop,
+							    .on_durable = stop_loop,
+							    .arg = f.loop });
+	shared_state_connect(f.state, send_to_self, f.state);
+	while (!shared_state_view(f.state).is_settled || !shared_state_is_idle(f.state))
+		(void)loop_run(f.loop);
+	for (enum shared_topic topic = 0; topic < SHARED_TOPICS; topic++) {
+		bool is_obsolete = topic == SHARED_PROBE || topic == SHARED_MONITOR;
+
+		assert_string_equal(get(&f, topic, "a"), is_obsolete ? "(none)" : "old");
+	}
+	tear_down(&f);
+}

@@ -20,6 +20,7 @@ static const char weekly[] = "[job backup]\nevery = 7d\n";
 struct fixture {
 	struct unit_dir directory;
 	unsigned generation;
+	const char *observers; /* NULL for a monitor that runs alone */
 	struct loop *loop;
 	struct event_queue *events;
 	struct subject_table *subjects;
@@ -44,6 +45,7 @@ static void open_state(struct fixture *f)
 	struct shared_state_config config = { .name = name, .directory = f->directory.path };
 
 	(void)snprintf(name, sizeof(name), "mon%03u", ++f->generation * 37 % 101);
+	config.observers = f->observers;
 	config.loop = f->loop = loop_new();
 	assert_int_equal(shared_state_open(&f->shared, &config, NULL), 0);
 	shared_state_subscribe(f->shared, SHARED_JOB,
@@ -52,7 +54,7 @@ static void open_state(struct fixture *f)
 
 static void flush(struct fixture *f)
 {
-	if (!shared_state_is_idle(f->shared))
+	while (!shared_state_is_idle(f->shared))
 		(void)loop_run(f->loop);
 	assert_false(shared_state_has_failed(f->shared));
 }
@@ -214,6 +216,52 @@ static void test_job_tracker__the_run_of_the_first_of_many_writers_is_inherited(
 	start(&f, weekly);
 	assert_int_equal(details_of(&f, "backup").last_status, 1);
 	assert_span(job_store_host(f.shared, SPAN_LITERAL("backup"), JOB_RUNS_KEPT), "db1");
+	tear_down(&f);
+}
+
+static void discard(void *arg, uint32_t link, struct span message)
+{
+	(void)arg;
+	(void)link;
+	(void)message;
+}
+
+static void stop_loop(void *arg)
+{
+	loop_stop(arg);
+}
+
+static void test_job_tracker__a_connected_run_waits_for_an_absent_monitor(void **state)
+{
+	struct fixture f = { .directory = unit_dir_make_fast() };
+	struct job_store_query query = { .name = SPAN_LITERAL("backup"),
+					 .now_ms = clock_wall_ms() };
+	struct job_record r = { .history = { .count = 1,
+					     .runs[0] = { .id = 1, .phase = JOB_ATTACHED } } };
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	bool is_first = false;
+
+	(void)state;
+	open_state(&f);
+	write_record(&f, "backup", &r);
+	close_state(&f);
+	f.observers = "absent:7788";
+	open_state(&f);
+	shared_state_subscribe(f.shared, SHARED_JOB,
+			       &(struct shared_subscriber){ .on_view = stop_loop, .arg = f.loop });
+	shared_state_connect(f.shared, discard, NULL);
+	while (!shared_state_view(f.shared).is_settled)
+		(void)loop_run(f.loop);
+	assert_true(job_store_inherit(f.shared, &query, &is_first));
+	assert_false(job_store_inherit(f.shared, &query, &is_first));
+	job_store_read_own(f.shared, query.name, &r);
+	assert_int_equal(r.history.count, 0);
+	assert_int_equal(shared_state_get(f.shared, SHARED_JOB, query.name, entries), 2);
+	close_state(&f);
+	f.observers = NULL;
+	start(&f, weekly);
+	assert_int_equal(details_of(&f, "backup").runs[0].run.phase, JOB_DETACHED);
+	assert_int_equal(shared_state_get(f.shared, SHARED_JOB, query.name, entries), 1);
 	tear_down(&f);
 }
 
