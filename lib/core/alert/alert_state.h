@@ -99,13 +99,14 @@ struct alert_incident {
 	uint8_t other_witness_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_acknowledged, is_paused, is_warning;
-	bool was_acknowledged, was_paused; /* at a monitor, when it ceased to be a witness */
+	bool was_acknowledged, was_paused; /* in the record of a former witness */
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
-	bool is_author, is_author_live; /* about the monitor whose record supplies the details */
+	bool is_author; /* this monitor's record supplies the details */
+	bool is_author_live; /* the monitor that supplies the details is live, and a witness */
 	bool are_labels_checked; /* against the configuration, since the last merge */
 	bool has_relabeled; /* this monitor has replaced its labels since the view last changed */
-	bool has_many_writers; /* so many that records of absent ones may soon be evicted */
+	bool has_many_writers; /* the records of absent monitors may soon be evicted */
 	bool is_id_reused; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */

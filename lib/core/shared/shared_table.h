@@ -87,8 +87,8 @@ struct shared_table {
 	/* Return whether a writer is one of the current monitors. If it is NULL, no writer is. */
 	bool (*is_member)(const void *arg, struct span writer);
 	const void *member_arg;
-	struct tree
-		evicted_writers; /* the names whose entries were evicted; the caller may clear it */
+	/* The names of the writers whose entries were evicted. The caller may clear it. */
+	struct tree evicted_writers;
 	struct tree keys, changes; /* private, except that changes.count is the number of entries */
 	struct timer_heap removals; /* private */
 };

@@ -7,7 +7,8 @@
  * log contains the whole table. A change is sent to the other monitors before it is on disk: if
  * this monitor loses the change in a crash, the others send it back.
  *
- * An eviction is logged as a record whose times and stamp are 0, which loses against any version.
+ * An eviction is logged as a record whose times and stamp are 0. A release that does not evict
+ * ignores such a record, because it has expired.
  */
 #include "engine/hbmon/cluster/shared_state.h"
 
@@ -254,15 +255,15 @@ void shared_state_evict(struct shared_state *s, enum shared_topic topic,
 size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
 			struct shared_entry out[static SHARED_MONITORS_MAX])
 {
-	const struct shared_item *first = shared_table_find(&s->sync.table, (uint8_t)topic, key),
-				 *i;
+	const struct shared_item *first = shared_table_find(&s->sync.table, (uint8_t)topic, key);
 	uint64_t wall_ms = clock_wall_ms();
 	size_t count = 0;
 
 	for (int pass = 0; pass < 2; pass++) {
 		bool wants_members = pass == 0;
 
-		for (i = first; i != NULL && count < SHARED_MONITORS_MAX; i = i->next)
+		for (const struct shared_item *i = first; i != NULL && count < SHARED_MONITORS_MAX;
+		     i = i->next)
 			if (i->record.expires_ms > wall_ms &&
 			    shared_sync_is_member(&s->sync, i->record.writer) == wants_members)
 				out[count++] = entry_of(s, &i->record, i->record.writer.data);

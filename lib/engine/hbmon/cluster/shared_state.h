@@ -54,8 +54,8 @@ struct shared_entry {
 	bool is_live;
 	/* No monitor in the list is known to have the writer's name; see shared_sync_is_member. */
 	bool is_former;
-	uint64_t
-		stamp; /* higher than that of each entry for the key that the writer had received */
+	/* Higher than the stamps of all entries for the key that the writer had received. */
+	uint64_t stamp;
 	struct span key, value; /* valid until control returns to the loop, or the next put */
 };
 
