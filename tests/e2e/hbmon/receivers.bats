@@ -185,7 +185,7 @@ backup()
 	hbmon test-alert --config conf
 	wait_until 60 test -s requests
 	head -n 1 requests >request
-	jq -j '.headers as $h | $h["webhook-id"], ".", $h["webhook-timestamp"], ".", .body' request |
+	jq -j '(.headers | .["webhook-id"], ".", .["webhook-timestamp"], "."), .body' request |
 		openssl dgst -sha256 -mac HMAC -macopt "hexkey:$hex" -binary | base64 >expected
 	assert_equal "$(jq -r '.headers["webhook-signature"]' request)" "v1,$(cat expected)"
 

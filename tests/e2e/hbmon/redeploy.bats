@@ -172,14 +172,14 @@ due_times()
 	curl -sf "http://${metrics[$1]}/metrics" | grep '^hbmon_job_next_due_timestamp' | sort
 }
 
-# is_unchanged I: succeed if the monitor has the verdicts and due times from before the replacements.
+# is_unchanged I: succeed if the monitor still has the original verdicts and due times.
 is_unchanged()
 {
 	shows "$1" failed down && shows "$1" passed up heard && shows "$1" idle up pending &&
 		shows "$1" paused maintenance && [ "$(due_times "$1")" = "$due" ]
 }
 
-# agree I...: store the first monitor's due times in $due, and succeed if all the monitors have them.
+# agree I...: store the first monitor's due times in $due, and succeed if all monitors have them.
 agree()
 {
 	local i
@@ -207,8 +207,9 @@ replace_monitors()
 	done
 	{
 		(($1 == 1)) || echo "observers = $monitors"
-		printf '%s\n' 'detect = 500ms' 'flap-half-life = 0s' '[receiver ops]' 'type = command' \
-			'group-wait = 0' 'command = echo "$HBMON_STATUS $HBMON_NAME" >>alerts'
+		printf '%s\n' 'detect = 500ms' 'flap-half-life = 0s' '[receiver ops]' \
+			'type = command' 'group-wait = 0' \
+			'command = echo "$HBMON_STATUS $HBMON_NAME" >>alerts'
 		printf '[job %s]\nevery = 7d\n' failed passed idle paused
 	} >hbmon.conf
 	for i in "${all[@]}"; do start "$i" "host$i" --metrics "${metrics[i]}"; done

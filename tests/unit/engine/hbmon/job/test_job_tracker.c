@@ -172,7 +172,7 @@ static void test_job_tracker__each_new_monitor_records_runs(void **state)
 	start(&f, weekly);
 	for (ping.status = 1; ping.status <= REPLACEMENTS; ping.status++) {
 		/* Runs that end in the same millisecond have no order. */
-		for (uint64_t until_ms = clock_now_ms() + 4; clock_now_ms() < until_ms;)
+		for (uint64_t until_ms = clock_wall_ms() + 4; clock_wall_ms() < until_ms;)
 			continue;
 		assert_true(job_tracker_add_ping(f.tracker, &ping, &position));
 		stop(&f);
