@@ -209,6 +209,24 @@ static void test_decision__ended_transactions_are_retained_under_a_shared_lease(
 	close_world(&w);
 }
 
+static void test_decision__a_participant_outlives_the_latest_transaction(void **state)
+{
+	struct world w = open_world();
+	size_t participants = 0;
+	struct example a;
+
+	(void)state;
+	describe(&a, 1, "a", "");
+	end(&w, &a, (struct decision_outcome){ .is_commit = false });
+	/* An earlier transaction with a longer retention period may still need the participant. */
+	assert_int_equal(store_lease_revoke(w.store, lease_of(&w, "holdfast/tpc/name/a"), NULL),
+			 STORE_DONE);
+	assert_int_equal(decision_list_participants(w.store, count, &participants, NULL),
+			 STORE_DONE);
+	assert_int_equal(participants, 1);
+	close_world(&w);
+}
+
 static size_t mixed(struct world *w)
 {
 	size_t found = 0;
