@@ -11,6 +11,8 @@ load ../../lib/store
 load ../../lib/databases
 load ../../lib/coordinator
 load ../../lib/tls
+load ../../lib/late_proxy
+load ../../lib/redis
 
 setup_file()
 {
@@ -42,6 +44,8 @@ teardown()
 {
 	[ -z "${server:-}" ] || kill "$server"
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
+	[ -z "${late_url:-}" ] || end_jobs
+	[ -z "${redis_dir:-}" ] || redis_stop
 }
 
 # coordinator OPTION...
@@ -272,6 +276,44 @@ is_stopped()
 	assert_status 0
 	has_no_unfinished
 	has 999 1001
+}
+
+@test "tpc-coord --store: recover fails if it cannot record the end of a transaction" {
+	local log
+
+	start_late_proxy "$store_url"
+	for log in log other; do
+		store_url=$late_url DIE_BEFORE='COMMIT PREPARED' coordinator
+		assert_status 137
+		late_rule refuse 'request_?[dD]elete' 0 1000
+		store_url=$late_url on "$log" recover
+		assert_stderr_has 'cannot record its completion'
+		assert_status 75
+		late_reset
+		store_url=$late_url on "$log" recover
+		assert_status 0
+		has_no_unfinished
+	done
+	has 998 1002
+}
+
+@test "tpc-coord --store: a transaction ends although the shared lease is full" {
+	local lease
+
+	redis_start
+	store_url=$STORE
+	unset STORE
+	on log run --id first plan
+	assert_status 0
+	# Fill the lease's index directly, which is much faster than 5,000 transactions.
+	lease=$(redis_cli primary zrange '{holdfast}:attached' 0 -1 | grep -a name/first)
+	redis_cli primary eval \
+		'for i = 1, 10000 do redis.call("ZADD", KEYS[1], 0, ARGV[1] .. ":" .. i) end' \
+		1 '{holdfast}:attached' "${lease%%:*}"
+	on log run --id second plan
+	assert_status 0
+	assert_stderr_is ''
+	has_no_unfinished
 }
 
 @test "tpc-coord --store: forget --unfinished ends the transaction in the store too" {
