@@ -158,6 +158,30 @@ shows()
 	run ! grep -w down events1
 }
 
+# counts I MONITORS LIVE: succeed if the monitor has these numbers of configured and live monitors.
+counts()
+{
+	[ "$(curl -sf "http://${metrics[$1]}/metrics" |
+		awk '/^hbmon_monitors(_live)? / { printf "%s ", $2 }')" = "$2 $3 " ]
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: a monitor that has taken the former address of another finds that monitor" {
+	local port=${address[1]##*:} metrics=([1]="127.0.0.1:$(free_port)")
+
+	printf '%s\n' "observers = one.test:$port,two.test:$port" 'detect = 500ms' >hbmon.conf
+	# The names still have their old addresses, so the other monitor's name leads to this one.
+	printf '%s\n' '127.0.0.3 one.test' '127.0.0.1 two.test' >hosts
+	start 1 first --metrics "${metrics[1]}"
+	wait_until 60 counts 1 2 1
+	printf '%s\n' '127.0.0.1 one.test' '127.0.0.2 two.test' >hosts
+	wait_until 60 shows 1 "two.test:$port" suspect
+	address[2]=127.0.0.2:$port
+	start 2 second
+	wait_until 60 shows 1 second up
+	wait_until 60 counts 1 2 2
+}
+
 # --- Twenty replacements.
 
 # report JOB COMMAND: run the job, and report it to the monitors.
