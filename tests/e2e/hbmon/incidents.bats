@@ -514,3 +514,26 @@ declare_old_and_other()
 	start mon1 --detect 500ms --suspect-alert 1s
 	assert_closed_quietly
 }
+
+# bats test_tags=slow
+@test "hbmon: deleting an acknowledged job does not escalate, but its next failure does" {
+	declare_old_and_other
+	start mon1
+	fail_job old
+	wait_until 60 got ops 'firing old down'
+	hbmon ack -l "${address[mon1]}" old
+	receiver pager 'after = 1ms'
+	reload mon1
+	stop mon1 TERM
+	sed -i '/^\[job old\]/,+1d' hbmon.conf
+	start mon1 --detect 500ms --suspect-alert 1s
+	wait_until 60 got ops 'resolved old down'
+	fail_job other
+	wait_until 60 got pager 'firing other down'
+	run ! got pager 'firing old down'
+	stop mon1 TERM
+	printf '%s\n' '[job old]' 'every = 1h' >>hbmon.conf
+	start mon1
+	fail_job old
+	wait_until 60 got pager 'firing old down'
+}

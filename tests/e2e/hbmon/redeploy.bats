@@ -289,3 +289,69 @@ lose_state()
 @test "hbmon: 20 replacements among three monitors that lose their state change no verdict" {
 	replace_monitors 3 lose_state
 }
+
+is_acknowledged()
+{
+	hbmon status -l "${address[$1]}" --json "$2" | grep -E '"acknowledged": ?true'
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: the latest maintenance and acknowledgment count after 20 monitors have set them" {
+	local monitors=${address[1]} round
+
+	printf '[job %s]\nevery = 7d\n' failed paused >hbmon.conf
+	for round in {1..20}; do
+		start 1 host --name "pod$((round * 7 % 23))"
+		if ((round % 2 == 0)); then
+			wait_until 60 shows 1 paused maintenance
+			wait_until 60 is_acknowledged 1 failed
+			hbmon set -l "$monitors" paused maintenance=off
+			report failed true
+			wait_until 60 shows 1 failed up
+		else
+			wait_until 60 is_resumed 1
+			report failed false
+			wait_until 60 shows 1 failed down
+			run ! is_acknowledged 1 failed
+			hbmon set -l "$monitors" paused maintenance=on
+			hbmon ack -l "$monitors" failed
+		fi
+		stop 1
+	done
+}
+
+# bats test_tags=slow,ci
+@test "hbmon: a monitor that was off, or has an old copy of its state, changes no verdict" {
+	local i due monitors=${address[1]},${address[2]},${address[3]} metrics=()
+
+	printf '%s\n' "observers = $monitors" 'detect = 500ms' 'flap-half-life = 0s' >hbmon.conf
+	printf '[job %s]\nevery = 7d\n' failed passed idle paused >>hbmon.conf
+	for i in 1 2 3; do
+		metrics[i]=127.0.0.1:$(free_port)
+		start "$i" "host$i" --metrics "${metrics[i]}"
+	done
+	report passed false
+	report failed true
+	wait_until 60 shows 3 passed down
+	stop 3
+	cp -a state3 copy
+	start 3 host3 --metrics "${metrics[3]}"
+	monitors=${address[3]} report passed true
+	monitors=${address[3]} report failed false
+	hbmon set -l "${address[3]}" paused maintenance=on
+	wait_until 60 agree 1 2 3
+	# After a restart, the others cannot tell the absent monitor from a former one.
+	for i in 3 1 2; do stop "$i"; done
+	for i in 1 2; do start "$i" "host$i" --metrics "${metrics[i]}"; done
+	for i in 1 2; do
+		wait_until 60 shows "$i" host3 down
+		wait_until 60 is_unchanged "$i"
+	done
+	rm -r state3
+	mv copy state3
+	start 3 host3 --metrics "${metrics[3]}"
+	for i in 3 1 2; do
+		wait_until 60 counts "$i" 3 3
+		wait_until 60 is_unchanged "$i"
+	done
+}
