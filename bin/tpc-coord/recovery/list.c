@@ -46,6 +46,8 @@ static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 		return "damaged"; /* its description is lost */
 	if (t->is_released)
 		return "released"; /* rolled back, and its name is free again */
+	if (txn_entry_is_outcome_unknown(t))
+		return "unknown";
 	if (t->is_ended)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
 	if (is_log_in_use)

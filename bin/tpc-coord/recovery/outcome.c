@@ -56,7 +56,7 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 
 	if (t->description.store.len == 0 && t->is_released)
 		log_warning("%s: the last attempt was rolled back, and the name is free", gid);
-	if (t->description.store.len == 0 || t->is_mixed)
+	if (t->description.store.len == 0 || t->is_mixed || txn_entry_is_outcome_unknown(t))
 		return report_logged(t, c->is_json, out);
 	url = mem_copy(t->description.store.data, t->description.store.len);
 	code = report_from_store(c, url, gid, out);

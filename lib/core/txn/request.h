@@ -58,7 +58,8 @@ struct txn_reply {
 	bool is_retryable; /* aborted, but another attempt may succeed */
 	bool has_passed; /* a dry run without a failure; never sent by a server */
 	/* Participants that have not finished yet, and those that contradict the decision. */
-	struct span pending, mixed; /* comma-separated participant names */
+	/* Comma-separated participant names. If the decision has expired, `mixed` names all. */
+	struct span pending, mixed;
 	struct span why;
 	/* The details of `why`. Without a participant, only the hint may be set. */
 	struct txn_failure failure;

@@ -112,6 +112,11 @@ bool txn_entry_is_complete(const struct txn_entry *t)
 	return t->is_ended && !t->is_mixed && !t->is_abandoned;
 }
 
+bool txn_entry_is_outcome_unknown(const struct txn_entry *t)
+{
+	return t->is_ended && t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
+}
+
 uint64_t txn_entry_rank(const struct txn_entry *t)
 {
 	if (t->is_released)

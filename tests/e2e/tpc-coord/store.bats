@@ -365,6 +365,14 @@ is_stopped()
 	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
 	assert_status 120
 	tpc-coord forget --unfinished --log log old
+	on log run --id old plan
+	assert_output_is $'old\tunknown\t-'
+	assert_status 123
+	run -123 tpc-coord outcome --log log old
+	run_tool tpc-coord list --all --log log
+	assert_output_has unknown
+	on log recover
+	assert_status 0
 }
 
 @test "tpc-coord --store: a hook in the log does not inherit the store password" {

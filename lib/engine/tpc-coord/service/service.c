@@ -503,7 +503,8 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 		return;
 	}
 	/* The operator asks for the opposite of the logged decision. */
-	if (req->message.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(req)) {
+	if (req->message.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(req) &&
+	    !txn_entry_is_outcome_unknown(known)) {
 		refuse_decided(req, known->last == TXN_RECORD_COMMIT ? TRANSACTION_COMMITTED
 								     : TRANSACTION_ABORTED);
 		return;

@@ -45,6 +45,8 @@ static enum transaction_outcome outcome_of(const struct txn_entry *t)
 		return TRANSACTION_MIXED;
 	if (t->last == TXN_RECORD_COMMIT)
 		return TRANSACTION_COMMITTED;
+	if (txn_entry_is_outcome_unknown(t))
+		return TRANSACTION_UNKNOWN;
 	return t->is_ended || t->last == TXN_RECORD_ABORT ? TRANSACTION_ABORTED : TRANSACTION_OPEN;
 }
 
@@ -59,16 +61,18 @@ static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 	return !t->is_ended && !part->is_out && (part->capabilities & TXN_CAN_PREPARE) != 0;
 }
 
-/* Return whether a reply names this branch: as one with a heuristic outcome, or else as pending. */
+/* Return whether a reply names this branch: as one that an operator must check, or as pending. */
 static bool is_mixed_or_pending(const struct txn_entry *t, uint32_t branch)
 {
 	if (t->is_mixed)
 		return t->answers[branch] >= TXN_HEURISTIC_COMMIT;
-	return may_be_pending(t, branch);
+	return txn_entry_is_outcome_unknown(t) || may_be_pending(t, branch);
 }
 
 void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names)
 {
+	bool needs_operator = t->is_mixed || txn_entry_is_outcome_unknown(t);
+
 	for (uint32_t i = 0; i < t->description.count; i++) {
 		if (!is_mixed_or_pending(t, i))
 			continue;
@@ -81,7 +85,7 @@ void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, st
 				     .is_late = t->is_late,
 				     .is_retryable = t->description.is_retryable &&
 						     (!t->is_ended || t->is_released),
-				     .pending = t->is_mixed ? span_str("") : buf_span(names),
-				     .mixed = t->is_mixed ? buf_span(names) : span_str(""),
+				     .pending = needs_operator ? span_str("") : buf_span(names),
+				     .mixed = needs_operator ? buf_span(names) : span_str(""),
 				     .why = span_str(t->is_late ? "the deadline has passed" : "") };
 }

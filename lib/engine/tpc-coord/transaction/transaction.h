@@ -126,7 +126,7 @@ enum transaction_outcome {
 	TRANSACTION_COMMITTED,
 	TRANSACTION_ABORTED,
 	TRANSACTION_MIXED, /* decided, but a participant has a conflicting heuristic outcome */
-	TRANSACTION_UNKNOWN /* the log failed while the decision was being written */
+	TRANSACTION_UNKNOWN /* the log failed while writing the decision, or the decision expired */
 };
 extern const char *const transaction_outcome_names[];
 
