@@ -72,6 +72,58 @@ teardown()
 	assert_equal "$(dcount get visits)" 1
 }
 
+# lose_response_and_key ARG...: start dcount with the idempotency key k, and let that key expire
+# after the response to the change has been lost. The retries are refused until late_reset.
+lose_response_and_key()
+{
+	late_rule lose /txn
+	late_rule refuse /txn 0 1000000
+	dcount "$@" -s "$late_url" -t 1h --id k >printed 3>&- 4>&- &
+	wait_until 60 dcount_has_key
+	paxosctl lease revoke "$(<lease)"
+}
+
+dcount_has_key()
+{
+	paxosctl get --json --prefix holdfast/count | jq -r '.lease | values' >lease
+	test -s lease
+}
+
+@test "dcount: a change counts once if its key expires while its response is lost" {
+	for change in 'incr c' 'next c' 'limit c 1'; do
+		# shellcheck disable=SC2086
+		lose_response_and_key $change
+		late_reset
+		assert_job_status $! 0
+		assert_file_is printed 1
+		assert_equal "$(dcount get c)" 1
+		dcount del c
+	done
+}
+
+@test "dcount incr: if the response, the key and the history are all lost, the status is 120" {
+	lose_response_and_key incr c
+	dcount incr c
+	paxosctl compact "$(paxosctl get --json holdfast/count/c | jq -r .mod_revision)"
+	late_reset
+	assert_job_status $! 120
+	assert_equal "$(dcount get c)" 2
+}
+
+@test "dcount incr: a key that cannot have expired needs no history" {
+	late_rule hold /txn
+	late_rule refuse /txn 0 1000000
+	dcount incr -s "$late_url" -t 1h --id k c 3>&- 4>&- &
+	wait_until 60 grep -q '^refuse ' "$late_log"
+	dcount incr c
+	dcount incr c
+	paxosctl compact "$(paxosctl get --json holdfast/count/c | jq -r .mod_revision)"
+	late_reset
+	assert_job_status $! 0
+	late_deliver
+	assert_equal "$(dcount get c)" 3
+}
+
 @test "dcount watch: a previous value that was compacted does not count as 0" {
 	dcount set ready 3
 	late_rule refuse /watch 0 1000000
