@@ -2,7 +2,8 @@
  * Defines how the counters of dcount are laid out in a store, and reads and deletes them.
  *
  * The key holdfast/count/NAME holds "VALUE MARK", where MARK is a random ID of the call that wrote
- * it. A sequence (dcount next) holds "VALUE next MARK".
+ * it. A sequence holds "VALUE next MARK". A counter becomes a sequence with its first
+ * `dcount next`, and stays one through every change, until it is deleted or expires.
  *
  * A counter may also have additional keys, called shards, and its value is the sum of all its keys.
  * A shard's key is the counter's key, a NUL and a shard number. Names cannot contain a NUL, so one

@@ -125,6 +125,29 @@ start_with_users()
 	assert_equal "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" 1002
 }
 
+@test "paxosctl restore: --raise advances a sequence that other verbs have changed since" {
+	local names=(set incr decr cas limit window reset) name
+
+	start --data old
+	for name in "${names[@]}"; do
+		dcount next "$name"
+	done
+	dcount set set 50
+	dcount incr incr
+	dcount decr decr
+	dcount cas cas 1 7
+	dcount limit limit 5
+	dcount limit --per 1h window 5
+	dcount reset reset
+	dcount set unused 50
+	paxosctl snapshot saved
+	finish
+	paxosctl restore --raise 100 saved new
+	start --data new
+	assert_equal "$(printf '%s\n' "${names[@]}" unused | xargs -n 1 dcount get | xargs)" \
+		'150 102 100 107 102 102 100 50'
+}
+
 @test "paxosctl restore: --raise continues after a key of the maximum size" {
 	start --data old
 	dcount next invoice
