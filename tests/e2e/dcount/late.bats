@@ -142,6 +142,11 @@ dcount_has_key()
 	python3 "$HOLDFAST_SOURCE/tests/lib/models/counter_model.py" "$store_url" "${SEED:-1}" 120
 }
 
+# bats test_tags=slow,ci
+@test "dcount: in random histories, nothing counts twice as days pass and leases run out" {
+	python3 "$HOLDFAST_SOURCE/tests/lib/models/counter_model.py" "$store_url" "${SEED:-1}" 80 3
+}
+
 # bats test_tags=slow
 @test "dcount incr: after a lost response, a silent watch ends the call with status 120" {
 	python3 "$HOLDFAST_SOURCE/tests/lib/servers/silent_watch_proxy.py" "$store_url" \
