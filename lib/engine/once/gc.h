@@ -7,6 +7,11 @@
 
 #include "engine/once/run.h"
 
+enum {
+	GC_AGE_S =
+		30 * 86400 /* by default, a result without a lifetime is kept at least this long */
+};
+
 struct gc_policy {
 	uint64_t older_ms; /* minimum age of the records to delete; UINT64_MAX: not set */
 	int takes_crashed; /* also delete crashed runs and unfinished runbooks */

@@ -210,6 +210,18 @@ is_refused()
 	assert_equal "$(dcount get n)" 1
 }
 
+@test "bindings: a result without --keep-for is replayed until once gc deletes it, then refused" {
+	local later=$(($(date +%s) + 31 * 86400))
+
+	keyed 'once "pay-$ONCE_ID" -- act pay'
+	fail_after
+	FIXED_CLOCK=$later with_clock fixed_clock fail_after
+	FIXED_CLOCK=$later with_clock fixed_clock once gc | grep ^pay-
+	FIXED_CLOCK=$later with_clock fixed_clock call 122
+	assert_stderr_has 'may have expired'
+	effects_are pay
+}
+
 @test "bindings: each key of a step has its own place" {
 	keyed 'dcount incr -s local:$A --id $ONCE_ID-1 n; dcount next -s local:$B --id $ONCE_ID-2 n'
 	A=a B=b fail_after

@@ -80,6 +80,15 @@ age()
 	assert_no_output -1 paxosctl get --prefix holdfast/once
 }
 
+@test "once: gc waits for 30 full days, although a record's time is rounded down" {
+	local now
+
+	now=$(date +%s)
+	FIXED_CLOCK=$now with_clock fixed_clock once plain -- true
+	FIXED_CLOCK=$((now + 30 * 86400)) assert_no_output with_clock fixed_clock once gc
+	assert_equal "$(FIXED_CLOCK=$((now + 30 * 86400 + 1)) with_clock fixed_clock once gc)" plain
+}
+
 @test "once: the hint that resumes a slot keeps the lifetime of its result" {
 	runbook <<<'once step a -- act a'
 	for case in '25 --slot day' '24 --slot=1h' '745 --slot month --keep-for 1h' \
