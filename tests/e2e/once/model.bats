@@ -2,7 +2,7 @@
 # Random runbooks inside random wrappers, while commands, wrappers and servers are killed and
 # stopped. The effects are recorded outside the tools; see tests/lib/models/runbook_model.py.
 # tests/lib/models/runbook_resume.py interrupts ordinary scripts, and compares them with a plain
-# run.
+# run. tests/lib/models/runbook_days.py resumes a runbook after its records may have expired.
 #
 # For a longer search, set SEED, MODEL_RUNBOOKS (how many for each store) and
 # MODEL_SEARCH=complete, or use `make test-long TOOL=once`.
@@ -78,6 +78,13 @@ resumes_like_plain_script()
 
 @test "once: random runbooks survive faults, on Redis" {
 	agrees_with_model redis
+}
+
+@test "once: a runbook that is resumed after days or months repeats no work" {
+	with_clock fixed_clock /usr/bin/python3 -B \
+		"$HOLDFAST_SOURCE/tests/lib/models/runbook_days.py" "${SEED:-1}" \
+		"${MODEL_SEARCH:-sample}" 2>log 3>&- 4>&- || fail "$(tail -n 200 log | tac)"
+	echo "# $(tail -n 1 log)" >&3
 }
 
 @test "once: a resumed runbook has the effects of the plain script, in dash" {
