@@ -129,6 +129,24 @@ leave_snapshot()
 	[ ! -e new ]
 }
 
+@test "recovery: restore refuses a directory without a log, unless it has a snapshot" {
+	leave_snapshot
+	rm first.paxosd/log/*
+	run -65 paxosctl restore first.paxosd new
+	assert_output_has 'found no snapshot and no first log entry'
+	rmdir first.paxosd/log
+	run ! paxosctl restore first.paxosd new
+	[ ! -e new ]
+
+	rm old/log/*
+	run -0 paxosctl restore old unstarted
+	assert_output_has 'a log entry is missing or damaged'
+	# This member has never run, so its directory does not record that it had a log.
+	rm unstarted/snapshot.*
+	run -65 paxosctl restore unstarted new
+	[ ! -e new ]
+}
+
 @test "recovery: a member logs each snapshot that it rejects, whether or not it can start" {
 	leave_snapshot
 	intact=$(echo old/snapshot.*)

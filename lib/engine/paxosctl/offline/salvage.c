@@ -95,11 +95,11 @@ static int check_recovered(const char *dir, uint64_t applied, bool is_log_whole,
 
 	if (applied < snapshot_find(dir, UINT64_MAX))
 		return err_set_hinted(err, -EBADMSG, "cannot read the newest snapshot", "%s", hint);
-	if (is_log_whole)
-		return 0;
-	if (applied == 0)
+	if (applied == 0) /* a log that has lost all its files looks like a new, intact one */
 		return err_set_hinted(err, -EBADMSG, "found no snapshot and no first log entry",
 				      "%s", hint);
+	if (is_log_whole)
+		return 0;
 	log_warning("%s: a log entry is missing or damaged; recovered the entries up to %llu", dir,
 		    (unsigned long long)applied);
 	return 0;

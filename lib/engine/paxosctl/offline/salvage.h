@@ -19,7 +19,7 @@
  *
  * If the log is damaged, use the entries before the damage and print a warning. Return 0 or a
  * negative errno, which is -EBUSY if the member is running, and -EBADMSG if the log cannot make up
- * for an unreadable or missing snapshot.
+ * for an unreadable or missing snapshot, or if dir has neither a snapshot nor a log entry.
  */
 int salvage(const char *dir, struct kv_restore *to,
 	    char protocol_out[static DATA_DIRECTORY_PROTOCOL_BYTES], struct err *err)
