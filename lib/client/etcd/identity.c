@@ -21,6 +21,7 @@ enum {
 
 struct server_probe {
 	struct http_exchange *exchange; /* NULL: finished */
+	bool must_report_cluster; /* a response without a cluster ID counts as none */
 	bool has_answered, is_connected, is_denied, is_leader;
 	uint64_t cluster; /* 0: not reported */
 	bool is_untrusted;
@@ -55,6 +56,12 @@ static void on_done(void *arg, const struct http_answer *answer)
 		s->cluster = header->cluster_id;
 		s->is_leader = s->cluster != 0 &&
 			       header->member_id == ((const Api__StatusResponse *)message)->leader;
+	}
+	if (s->has_answered && s->cluster == 0 && s->must_report_cluster) {
+		/* For example, a proxy has sent its error page. That is not another cluster. */
+		s->has_answered = false;
+		err_set(&s->reason, 0, "the response has no cluster ID (HTTP status %d)",
+			(int)answer->status);
 	}
 	arena_release(&arena);
 }
@@ -217,11 +224,6 @@ static enum identity_result evaluate_responses(const struct discovery *d, struct
 	/* Ignore servers of other clusters if a majority or the required ID settles the choice. */
 	if (in_other_clusters > 0 && !is_decided(d))
 		return refuse(d, cluster, out);
-	if (required != 0 && count_of(d, required) == 0) {
-		err_set(&out->reason, 0, "no server reports the required cluster ID %016llx",
-			(unsigned long long)required);
-		return IDENTITY_MISMATCH;
-	}
 	out->is_majority = cluster != 0 && count_of(d, cluster) > d->question->count / 2;
 	choose(d, out);
 	return IDENTITY_FOUND;
@@ -237,6 +239,7 @@ enum identity_result identity_discover(const struct identity_query *question, st
 	for (size_t i = 0; i < question->count; i++) {
 		buf_reset(&url);
 		buf_addf(&url, "%s/v3/maintenance/status", question->urls[i]);
+		discovery.servers[i].must_report_cluster = question->cluster != 0;
 		discovery.servers[i].exchange = http_client_start(
 			question->http, &(struct http_call){ .url = url.data,
 							     .body = SPAN_LITERAL("{}"),

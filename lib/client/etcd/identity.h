@@ -27,7 +27,7 @@ struct identity_query {
 enum identity_result {
 	IDENTITY_FOUND,
 	IDENTITY_MISMATCH, /* not the required cluster, or several clusters */
-	IDENTITY_NO_RESPONSE, /* no server responded */
+	IDENTITY_NO_RESPONSE, /* no server responded, or none with an ID if one is required */
 	IDENTITY_INTERRUPTED /* the wake descriptor became readable */
 };
 
@@ -44,9 +44,10 @@ struct identity {
 };
 
 /*
- * Find the cluster ID. If one is required, a single server that reports it is enough. Otherwise, a
- * majority decides, and without a majority all responding servers must agree. After the first
- * response, slower servers get at most 250 ms more.
+ * Find the cluster ID. If one is required, a single server that reports it is enough, and a
+ * response without an ID counts as no response. Otherwise, a majority decides, and without a
+ * majority all responding servers must agree. After the first response, slower servers get at most
+ * 250 ms more.
  */
 enum identity_result identity_discover(const struct identity_query *question, struct identity *out);
 

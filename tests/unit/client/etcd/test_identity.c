@@ -120,6 +120,33 @@ static uint64_t renew(struct store *s)
 	return store_lease_renew(s, 1, &ttl_s, &err) == STORE_DONE ? ttl_s : 0;
 }
 
+static void test_identity__an_error_page_is_retried_if_a_cluster_is_required(void **state)
+{
+	static const char page[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
+				   "Content-Length: 4\r\n\r\nbusy";
+	static const char answer[] = "HTTP/1.1 200 OK\r\nConnection: close\r\n"
+				     "Content-Length: 39\r\n\r\n"
+				     "{\"header\":{\"cluster_id\":\"7\"},\"TTL\":\"5\"}";
+	static const char *texts[] = { page, page, answer, answer };
+
+	(void)state;
+	for (uint64_t required = 7; required <= 8; required++) {
+		struct http_server_child proxy;
+		struct store_settings settings = { .url = proxy.url,
+						   .timeout_ms = TIMEOUT_MS,
+						   .cluster = required };
+		struct store *s;
+
+		server_texts = texts;
+		proxy = server_start("tttt");
+		assert_int_equal(store_open_with(&s, settings, NULL), 0);
+		assert_int_equal(renew(s), required == 7 ? 5 : 0);
+		store_free(s);
+		assert_int_equal(kill(proxy.pid, SIGKILL), 0);
+		(void)server_end(&proxy);
+	}
+}
+
 /* This is what a lock holder sees while its cluster is being restored. */
 static void test_identity__a_new_cluster_id_is_accepted_from_a_majority(void **state)
 {
