@@ -875,13 +875,13 @@ END $$;
 CREATE TRIGGER head_is_emptied AFTER DELETE OR TRUNCATE ON holdfast.head
 EXECUTE FUNCTION holdfast.delete_witnesses();
 
--- Return the directory of the database, the OID of the head table, and the transaction IDs of the
--- witnesses. The result differs from head.location if the store has been restored or copied.
+-- Return the OID of the database and the transaction IDs of the witnesses. The result differs from
+-- head.location if the store has been restored, which changes the IDs, or copied from a template
+-- database, which changes the OID. Moving the files to another tablespace changes neither.
 CREATE FUNCTION holdfast.location() RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-    RETURN concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
-                  'holdfast.head'::regclass::oid,
+    RETURN concat((SELECT oid FROM pg_database WHERE datname = current_database()),
                   ARRAY(SELECT xmin FROM holdfast.witnesses ORDER BY number));
 END $$;
 

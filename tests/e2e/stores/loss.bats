@@ -161,16 +161,109 @@ skip_to_transaction()
 	assert_equal "$(dcount next -t 60s invoice)" 3
 }
 
-@test "loss: a store without witnesses is refused until its data is loaded into a new one" {
+@test "loss: the guide's statement makes a store notice a restored disk snapshot" {
+	local guide=$HOLDFAST_SOURCE/docs/guide/howto/use-your-database.md
+
 	any_store_start postgres
 	dcount next -t 60s invoice
-	postgres_sql 'DROP TABLE IF EXISTS holdfast.witnesses'
-	run -69 dcount next -t 60s invoice
-	assert_output_has 'Upgrading from rc.8'
+	postgres_shut_down
+	cp -a "$POSTGRES_DIR/primary" "$POSTGRES_DIR/snapshot"
+	postgres_resume
+	dcount next -t 60s invoice
+	postgres_shut_down
+	rm -r "$POSTGRES_DIR/primary"
+	mv "$POSTGRES_DIR/snapshot" "$POSTGRES_DIR/primary"
+	postgres_resume
+	paxosctl health -t 60s
+	grep '^DELETE FROM holdfast' "$guide" | postgres_psql "$STORE"
+	notices_restore
+}
 
+# move_to_tablespace: move the whole database to a new tablespace.
+move_to_tablespace()
+{
+	(postgres_exec mkdir "$POSTGRES_DIR/space")
+	postgres_sql "CREATE TABLESPACE space LOCATION '$POSTGRES_DIR/space'"
+	postgres_psql "$STORE" -c '\connect postgres postgres' \
+		-c 'ALTER DATABASE app SET TABLESPACE space'
+}
+
+@test "loss: a move to another tablespace is not taken for a restore, but a copy is" {
+	any_store_start postgres
+	dcount next -t 60s invoice
+	move_to_tablespace
+	assert_equal "$(dcount next -t 60s invoice)" 2
+	postgres_sql 'ALTER TABLE holdfast.head SET TABLESPACE pg_default'
+	assert_equal "$(dcount next -t 60s invoice)" 3
+	postgres_is_true "recovery_end = '-infinity' FROM holdfast.head"
+
+	postgres_psql "$STORE" -c '\connect postgres postgres' \
+		-c 'CREATE DATABASE copy TEMPLATE app OWNER app'
+	HOLDFAST_STORE=${STORE%/app}/copy is_unwell lost restored
+}
+
+# convert URL: run the commands of the guide that convert a store.
+convert()
+{
+	sed -n '/^paxosctl schema /,/```/p' "$HOLDFAST_SOURCE/docs/guide/howto/use-your-database.md" |
+		grep -v '```' >convert
+	PATH=$POSTGRES_BIN:$PATH URL=$1 sh convert
+}
+
+@test "loss: a store of rc.9 works before and after its conversion" {
+	any_store_start postgres
+	paxosctl schema | postgres_psql "$STORE"
+	postgres_sql "CREATE OR REPLACE FUNCTION holdfast.location() RETURNS text
+		LANGUAGE sql STABLE AS \$\$
+		SELECT concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
+			'holdfast.head'::regclass::oid,
+			ARRAY(SELECT xmin FROM holdfast.witnesses ORDER BY number)) \$\$"
+	dcount next -t 60s invoice
+	assert_equal "$(dcount next -t 60s invoice)" 2
+	convert "$STORE"
+	notices_restore
+	move_to_tablespace
+	assert_equal "$(dcount next -t 60s invoice)" 3
+}
+
+# pooled_state: print the settings of the sessions in PgBouncer's pool, which take turns.
+pooled_state()
+{
+	for _ in 1 2 3; do
+		postgres_psql "$PGBOUNCER_STORE" -c 'SELECT name, setting FROM pg_settings'
+	done | sort -u
+}
+
+# store_rows: print the rows that a conversion must keep.
+store_rows()
+{
+	postgres_psql "$STORE" -c 'TABLE holdfast.head' -c 'TABLE holdfast.keys' \
+		-c 'TABLE holdfast.changes' -c 'TABLE holdfast.leases' | sort
+}
+
+@test "loss: a store of rc.8 is refused until its conversion, which is safe through PgBouncer" {
+	local settings rows
+
+	any_store_start pgbouncer
+	dcount next -t 60s invoice
+	once --store-timeout 60s --keep-for 1d job -- echo result
+	postgres_sql 'DROP TABLE holdfast.witnesses'
+	run -69 dcount next -t 60s invoice
+	assert_output_has 'Convert an older store'
+	settings=$(pooled_state)
+	rows=$(store_rows)
+
+	# A conversion that fails after it has renamed the schema changes nothing.
+	postgres_sql 'CREATE PUBLICATION shop FOR ALL TABLES'
+	run ! convert "$PGBOUNCER_STORE"
+	assert_output_has 'the publication shop'
+	postgres_sql 'DROP PUBLICATION shop'
+	assert_equal "$(store_rows)" "$rows"
+
+	convert "$PGBOUNCER_STORE"
+	assert_equal "$(pooled_state)" "$settings"
+	assert_equal "$(store_rows)" "$rows"
 	# The store may come from a backup, so the conversion must not accept a loss.
-	sed -n '/^  pg_dump /,/```/p' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -v '```' >convert
-	PATH=$POSTGRES_BIN:$PATH URL=$STORE sh convert
 	notices_restore
 	assert_equal "$(dcount next -t 60s invoice)" 2
 }
