@@ -35,8 +35,8 @@ start()
 	rm -f ready
 	mkfifo ready
 	hbmon watch --config hbmon.conf -n "${name_override:-$1}" -l "${address[$1]}" \
-		-k "${key:-master}" --observers "$observers" --detect "$detect" --state "$1.state" \
-		--metrics "${metrics[$1]}" --ready-fd 9 "${@:2}" \
+		-k "${key:-master}" ${observers:+--observers "$observers"} --detect "$detect" \
+		--state "$1.state" --metrics "${metrics[$1]}" --ready-fd 9 "${@:2}" \
 		9>ready >>"$1" 2>>"$1.log" 3>&- 4>&- &
 	pid[$1]=$!
 	pids+=("$!")
@@ -116,6 +116,19 @@ is_acknowledged()
 	awk -F '\t' -v name="$2" -v wanted="$3" '
 		{ for (i = 1; i <= 3; i++) if ($i == name && $3 != "hook") last = $20 }
 		END { exit last != wanted }' "$1.state/events"
+}
+
+# has_note MONITOR SENDER STATE: succeed if a note with this state is stored (1: alive, 3: left).
+has_note()
+{
+	tail -n +2 "$1.state/shared/events" | cut -c 9- | base64 -d |
+		LC_ALL=C grep -aP "${2}mon.\\x0$3" >/dev/null
+}
+
+# has_heartbeats MONITOR: succeed if the monitor has accepted at least ten messages from senders.
+has_heartbeats()
+{
+	curl -s "http://${metrics[$1]}/metrics" | grep -q '^hbmon_heartbeats_total [0-9][0-9]'
 }
 
 # stores MONITOR TEXT: succeed if the monitor's copy of the shared state contains the text.
@@ -345,6 +358,30 @@ return_after_a_year()
 	wait_until 60 counts mon1 2
 	wait_until 60 counts mon2 2
 	return_after_a_year
+}
+
+@test "hbmon: a sender that left while a monitor ran alone stays forgotten in the cluster" {
+	start_all
+	send worker1
+	wait_until 60 all shows worker1 up
+	stop worker1 TERM
+	wait_until 60 all shows worker1 left
+	wait_until 60 has_note mon1 worker1 3
+	send worker1
+	wait_until 60 all shows worker1 up
+	wait_until 60 has_note mon1 worker1 1
+	stop mon3 TERM
+	stop mon2 TERM
+	stop mon1 TERM
+	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
+	observers='' start mon1
+	wait_until 60 has_heartbeats mon1
+	stop worker1 TERM
+	wait_until 60 has mon1 worker1 unknown forgotten
+	stop mon1 TERM
+	: >mon2
+	start_all
+	wait_until 20 has mon2 worker1 unknown forgotten
 }
 
 @test "hbmon: a sender that no other monitor knows goes down, and can be forgotten" {
