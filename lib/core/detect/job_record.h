@@ -21,6 +21,7 @@ enum {
 struct job_record {
 	uint64_t declaration; /* identifies the declared schedule; 0 if the job is not declared */
 	uint64_t declared_ms; /* when that schedule was first seen */
+	bool is_renewed; /* in a merged record: earlier declarations have ended; not stored */
 	uint64_t success_ms; /* the end of the last successful run */
 	uint64_t output_run; /* the ID of the run that wrote the output */
 	struct span output; /* borrowed */

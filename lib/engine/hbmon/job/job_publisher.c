@@ -370,6 +370,8 @@ static bool accounts_for(const struct job_view *v, const struct event *failure)
 
 	if (v->all.success_ms >= failure->since_ms)
 		return true;
+	if (v->all.is_renewed && v->all.declared_ms > failure->since_ms)
+		return true; /* the failure belongs to a declaration that has ended */
 	if (failure->reason.kind == CAUSE_MISSED)
 		return v->state.last_start_ms + early_ms >= failure->incarnation;
 	return run != NULL && (run->phase == JOB_ENDED || failure->reason.kind != CAUSE_EXIT);
