@@ -50,6 +50,19 @@ groups:
           summary: 'The queue of {{ $labels.instance }} is nearly full.'
           description: 'Look for commands that hang, or raise --slots and send SIGHUP.'
 
+      - alert: RpcJobStoreNearlyFull
+        expr: |
+          rpc_retained_jobs / rpc_retained_jobs_limit > 0.8
+            or rpc_job_disk_required_bytes / rpc_job_disk_limit_bytes > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has little room for more jobs.'
+          description: >-
+            At the limit, jobs and calls with a key are refused. Lower --keep-for, or raise
+            --job-disk-max if rpc_job_disk_required_bytes is near it, and send SIGHUP.
+
       - alert: RpcCallsRefused
         expr: sum without (method, outcome) (rate(rpc_calls_total{outcome="busy"}[5m])) > 0
         for: 10m

@@ -91,6 +91,40 @@ tests:
               summary: 'The queue of a is nearly full.'
               description: 'Look for commands that hang, or raise --slots and send SIGHUP.'
 
+  - name: too many jobs or too large records, but not output that can be deleted
+    interval: 1m
+    input_series:
+      - series: rpc_retained_jobs{job="rpc", instance="a"}
+        values: 900000x20
+      - series: rpc_retained_jobs_limit{job="rpc", instance="a"}
+        values: 1000000x20
+      - series: rpc_job_disk_required_bytes{job="rpc", instance="b"}
+        values: 900x20
+      - series: rpc_job_disk_limit_bytes{job="rpc", instance="b"}
+        values: 1000x20
+      - series: rpc_job_disk_bytes{job="rpc", instance="c"}
+        values: 1000x20
+      - series: rpc_job_disk_required_bytes{job="rpc", instance="c"}
+        values: 100x20
+      - series: rpc_job_disk_limit_bytes{job="rpc", instance="c"}
+        values: 1000x20
+    alert_rule_test:
+      - alertname: RpcJobStoreNearlyFull
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: rpc, instance: a}
+            exp_annotations:
+              summary: 'a has little room for more jobs.'
+              description: >-
+                At the limit, jobs and calls with a key are refused. Lower --keep-for, or raise
+                --job-disk-max if rpc_job_disk_required_bytes is near it, and send SIGHUP.
+          - exp_labels: {severity: warning, job: rpc, instance: b}
+            exp_annotations:
+              summary: 'b has little room for more jobs.'
+              description: >-
+                At the limit, jobs and calls with a key are refused. Lower --keep-for, or raise
+                --job-disk-max if rpc_job_disk_required_bytes is near it, and send SIGHUP.
+
   - name: continued refusals, but not a burst
     interval: 1m
     input_series:

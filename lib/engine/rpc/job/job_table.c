@@ -1067,8 +1067,13 @@ void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w
 	metrics_gauge(w, "queued_jobs_limit", "The value of --job-queue.",
 		      t->config.limits.queued_max);
 	metrics_gauge(w, "retained_jobs", "Jobs in the database.", t->record_count);
+	metrics_gauge(w, "retained_jobs_limit", "Maximum number of jobs in the database.",
+		      JOBS_MAX);
 	metrics_gauge(w, "job_disk_bytes", "Size of the records, input and output of jobs.",
 		      t->record_bytes + t->spool_bytes);
+	metrics_gauge(w, "job_disk_required_bytes",
+		      "Size of the records and input that cannot be deleted.",
+		      job_store_required_bytes(t));
 	metrics_gauge(w, "job_disk_limit_bytes", "The value of --job-disk-max.",
 		      t->config.limits.total_max);
 	metrics_histogram(w, "job_sync_seconds", "Time taken to sync the database of jobs.",
