@@ -1,6 +1,7 @@
 """A model test of rpc, run by tests/e2e/rpc/model.bats in an empty directory.
 
     python3 -B tests/lib/models/rpc_model SEED STEPS
+    python3 -B tests/lib/models/rpc_model SEED retention
 
 Concurrent clients make random requests to real servers, while clients, servers and job runners are
 killed, connections are cut and credentials are revoked. The seed fixes the choices of each client,
@@ -11,6 +12,7 @@ but not their timing, so a failure is reported with the lines of the history tha
     hosts.py        servers, proxies and faults
     clients.py      makes requests, and translates each response into a claim
     invariants.py   compares the claims with the runs
+    retention.py    the second form: days pass, and a server fills up
 """
 
 import collections
@@ -29,6 +31,7 @@ import background
 import clients
 import hosts
 import invariants
+import retention
 from history import Claim, History, Request, Revocation
 
 HOST_NAMES = "abcd"
@@ -36,11 +39,11 @@ CLIENT_COUNT = 4
 
 
 class World:
-    def __init__(self):
+    def __init__(self, host_names):
         hosts.write_private("key", os.urandom(32).hex())
         hosts.write_private("webhook.secret", hosts.WEBHOOK_SECRET)
         self.history = History()
-        self.hosts = {name: hosts.Host(name, self.history) for name in HOST_NAMES}
+        self.hosts = {name: hosts.Host(name, self.history) for name in host_names}
         self.revocation_kinds = itertools.cycle(["reload", "restart"])
         self.is_over = threading.Event()
 
@@ -257,7 +260,16 @@ def play(world, seed, step_count):
     with concurrent.futures.ThreadPoolExecutor(CLIENT_COUNT) as pool:
         list(pool.map(lambda actor: actor.play(step_count // CLIENT_COUNT), actors))
     audit_jobs(world)
-    # Let the commands whose clients are gone end too: they might be second runs.
+
+
+def play_retention(world, seed):
+    actor = Actor(world, seed, "t", fault_rate=0)
+    retention.passing_days(actor)
+    retention.full_store(actor)
+
+
+def drain(world):
+    """Let the commands whose clients are gone end too: they might be second runs."""
     for host in world.hosts.values():
         host.check_alive()
         host.server.terminate()
@@ -299,17 +311,21 @@ def kill_descendants():
             hosts.kill(pid)
 
 
-def main(seed, step_count):
+def main(seed, steps):
     print(f"seed {seed}", flush=True)
     hosts.adopt_orphans()
     signal.signal(signal.SIGTERM, lambda *_: (kill_descendants(), os._exit(1)))
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(kill_descendants)
-        world = World()
+        world = World("" if steps == "retention" else HOST_NAMES)
         cleanup.callback(world.is_over.set)
-        play(world, seed, step_count)
+        if steps == "retention":
+            play_retention(world, seed)
+        else:
+            play(world, seed, int(steps))
+        drain(world)
     return report(world.history, seed)
 
 
 if __name__ == "__main__":
-    background.run_main(main, int(sys.argv[1]), int(sys.argv[2]))
+    background.run_main(main, int(sys.argv[1]), sys.argv[2])

@@ -11,11 +11,10 @@ import re
 import subprocess
 
 import background
-from history import FAILURE_STATUS, NOT_RETRIED_REASON, Claim, FleetRun
+from history import FAILURE_STATUS, NOT_RETRIED_REASON, TRUNCATED_STATUS, Claim, FleetRun
 from hosts import PATIENCE_SECONDS, WEBHOOK_SECRET
 
 KEY_REUSED_STATUS = 122
-TRUNCATED_STATUS = 74  # the command succeeded, but its output was not kept
 CLAIM_OF_STATUS = {
     0: Claim.COMPLETED, FAILURE_STATUS: Claim.COMPLETED, TRUNCATED_STATUS: Claim.COMPLETED,
     69: Claim.NOT_RUN, 75: Claim.NOT_RUN,
@@ -32,15 +31,15 @@ CLAIM_OF_FLEET_STATE = {
 }
 
 # strike runs while the client does, and is followed by the signal to the client.
-Disturbance = collections.namedtuple("Disturbance", "strike signal timeout",
-                                     defaults=[lambda: None, None, None])
+Disturbance = collections.namedtuple("Disturbance", "strike signal timeout options",
+                                     defaults=[lambda: None, None, None, ()])
 Result = collections.namedtuple("Result", "status output errors")
 
 
 def run_rpc(verb, operands, disturbance=Disturbance(), stdin=b"", timeout_option="--timeout",
             key_file=None):
     """Run a client. The status is None if the disturbance interrupted it."""
-    command = ["rpc", verb, "--key-file", key_file or "key"]
+    command = ["rpc", verb, "--key-file", key_file or "key", *disturbance.options]
     if disturbance.timeout:
         command += [timeout_option, disturbance.timeout]
     process = subprocess.Popen(command + operands, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -172,6 +171,7 @@ class Client:
             claim = Claim.WITHDRAWN
         self.history.end(attempt, claim, (attempt.job, job["state"], attempt.status,
                                           job.get("reason") or result.errors))
+        return attempt
 
     def fleet(self, request, hosts, is_keyed, number, disturbance, window=0, batch=0,
               max_failures=0, is_resumed=False):
@@ -239,7 +239,7 @@ class Client:
             response = exchange.result()
         if not response:
             self.history.end(attempt, Claim.NOTHING, None)
-            return
+            return attempt
         status, headers, text, is_complete = response
         attempt.job = headers["Rpc-Job"]
         if not is_complete:
@@ -257,3 +257,4 @@ class Client:
         else:
             claim = {202: Claim.ACCEPTED, 503: Claim.NOT_RUN}.get(status, Claim.INVALID)
         self.history.end(attempt, claim, (status, attempt.job, text[-200:]))
+        return attempt

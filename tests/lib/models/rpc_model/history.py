@@ -12,6 +12,7 @@ import os
 import threading
 
 FAILURE_STATUS = 3
+TRUNCATED_STATUS = 74  # the command succeeded, but its output was not kept
 # A resumed fleet reports this for a failed host if --max-failures prevents another attempt.
 NOT_RETRIED_REASON = "the earlier call with this key did not succeed"
 
@@ -40,6 +41,7 @@ class Request:
     failing_hosts: str
     key: str
     secret_file: str = None  # a credential that will be revoked, instead of the permanent ones
+    may_lose_output: bool = False  # the server has no room for it
 
     @property
     def argument(self):
@@ -98,7 +100,7 @@ class FleetRun:
 
 @dataclasses.dataclass
 class Fault:
-    kind: str  # server, runner, command or connection
+    kind: str  # server, runner, command, connection or capacity
     host: str
     victim: str  # the name of the only request that it can affect, or None
     begin: int
@@ -130,6 +132,7 @@ class History:
         self.numbers = itertools.count(1)
         self.attempts, self.faults, self.fleets = [], [], []
         self.revocations = []
+        self.violations = []  # that a scenario has found itself: the request's name and a sentence
         self.known_runs, self.latest_runs, self.read_size = [], {}, 0
 
     def note(self, text):

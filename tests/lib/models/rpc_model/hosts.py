@@ -31,7 +31,7 @@ key-file = {directory}/{name}.secret
 slots = 32
 queue = 1000
 per-peer = 1000
-"""
+{settings}"""
 METHOD = """\
 [method {method}]
 command = "{record}" {name}
@@ -158,13 +158,14 @@ class Proxy:
 
 
 class Host:
-    def __init__(self, name, history):
+    def __init__(self, name, history, settings="", variables=None):
         self.name, self.history = name, history
+        self.variables = variables or {}  # added to the environment of the next server
         self.lock = threading.RLock()  # excludes faults that kill the server or a runner
         self.server = None
         self.secret_file = f"{name}.secret"
         self.replace_secret()
-        values = {"name": name, "directory": os.getcwd(), "record": RECORD,
+        values = {"name": name, "directory": os.getcwd(), "record": RECORD, "settings": settings,
                   "port": free_port(), "hook_port": free_port()}
         write_private(f"{name}.conf", CONFIG.format(**values) + "".join(
             METHOD.format(method=method, setting=setting, **values)
@@ -180,7 +181,8 @@ class Host:
         with open(f"{self.name}.log", "ab") as log, open(reader, "rb") as ready:
             self.server = subprocess.Popen(
                 ["rpc", "serve", "--config", f"{self.name}.conf", "--ready-fd", str(writer)],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[writer])
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[writer],
+                env=os.environ | self.variables)
             os.close(writer)
             if not select.select([ready], [], [], PATIENCE_SECONDS)[0] or not ready.readline():
                 raise RuntimeError(f"server {self.name} did not start: see {self.name}.log")
@@ -217,7 +219,7 @@ class Host:
         self.server.send_signal(signal.SIGHUP)
         wait_until(lambda: self.reload_count() > count, f"server {self.name} has reloaded")
 
-    def kill_runner(self, run, rng):
+    def kill_runner(self, run, rng, is_outermost=False):
         """Kill the runner of a run. Without a run, kill any child of the server."""
         with self.lock:
             if run:
@@ -225,7 +227,7 @@ class Host:
             else:
                 runners = [pid for pid in descendants() if lineage(pid)[1:] == [self.server.pid]]
             if runners:
-                pid = rng.choice(runners)
+                pid = runners[-1] if is_outermost else rng.choice(runners)
                 with self.fault("runner", request_of(pid)):
                     kill(pid)
 

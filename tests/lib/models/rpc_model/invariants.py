@@ -2,7 +2,7 @@
 
 import collections
 
-from history import NOT_RETRIED_REASON, Claim
+from history import NOT_RETRIED_REASON, TRUNCATED_STATUS, Claim
 
 # With these verbs, the command's streams depend on the server or on the client's connection.
 ATTACHED_VERBS = {"call", "fleet", "webhook-output"}
@@ -95,8 +95,8 @@ class Case:
                 self.possible_starters(run) == [attempt])
 
     def keeps_output(self):
-        """The output of a waiting webhook is not kept."""
-        return self.request.method != "stream"
+        """The output of a waiting webhook is not kept, and a full server deletes output."""
+        return self.request.method != "stream" and not self.request.may_lose_output
 
     def completion_violations(self, attempt):
         run = next((run for run in self.runs if run.finished and run.finished < attempt.end), None)
@@ -135,7 +135,10 @@ def fleet_violations(fleet, runs_by_case):
     omitted = ("succeeded",) if fleet.is_keyed else ("succeeded", "unknown")
     if fleet.retry != [host for host in hosts if states[host] not in omitted]:
         yield f"the retry list is {fleet.retry}, but the states are {states}"
-    if (fleet.status == 0) != (succeeded == hosts):
+    is_truncated = any(result["truncated"] for result in fleet.results.values())
+    success_status = TRUNCATED_STATUS if is_truncated else 0
+    is_right = fleet.status == success_status if succeeded == hosts else fleet.status != 0
+    if not is_right:
         yield f"the exit status is {fleet.status}, and of {hosts}, {succeeded} succeeded"
     if fleet.summary != collections.Counter(states.values()):
         yield f"the summary is {fleet.summary}, but the states are {states}"
@@ -190,6 +193,7 @@ def serial_violations(cases):
 
 def violations(history):
     """Yield the name of a request and a sentence for each broken promise."""
+    yield from history.violations
     attempts, runs = collections.defaultdict(list), collections.defaultdict(list)
     cases = collections.defaultdict(list)
     revocations = {request.name: revocation for revocation in history.revocations
