@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "unit/client/recipes/late_store.h"
+#include "unit/client/recipes/lossy_store.h"
 #include "unit/open_store.h"
 #include "unit/unit.h"
 
@@ -318,5 +319,30 @@ static void test_decision__a_late_explanation_keeps_the_reason_of_a_mixed_outcom
 	late_deliver(&late);
 	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
 	assert_true(span_equal(buf_span(&w.record.reason), a.txn.reason));
+	close_world(&w);
+}
+
+/* Refuse leases for plain keys, as paxosd does when only its reserve is left. */
+static enum store_result grant_from_reserve(struct store *s, enum store_owner owner,
+					    uint64_t *ttl_s, uint64_t *lease_out, struct err *err)
+{
+	return owner == STORE_KEYS ? STORE_REFUSED : lossy_grant(s, owner, ttl_s, lease_out, err);
+}
+
+static void test_decision__a_transaction_ends_when_only_reserved_leases_are_left(void **state)
+{
+	const struct decision_outcome commit = { .is_commit = true };
+	struct world w = open_world();
+	struct store_backend backend = lossy_backend;
+	struct lossy full = { .store.backend = &backend, .file = w.store };
+	struct example a;
+
+	(void)state;
+	backend.lease_grant = grant_from_reserve;
+	describe(&a, 1, "a", "");
+	assert_true(begin(&w, &a));
+	assert_true(decide(&w, &a, true));
+	assert_int_equal(decision_end(&full.store, &a.txn, &commit, NULL), STORE_DONE);
+	assert_int_equal(unfinished(&w), 0);
 	close_world(&w);
 }
