@@ -99,6 +99,18 @@ groups:
             The store on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
           description: 'Delete keys or raise --quota before writes are refused.'
 
+      - alert: PaxosdLeasesNearlyExhausted
+        expr: |
+          max without (instance) (paxosd_store_lease_usage{job=~"paxosd.*"}
+            / paxosd_store_lease_usage_limit{job=~"paxosd.*"}) > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The cluster {{ $labels.job }} uses {{ $value | humanizePercentage }} of its leases.
+          description: 'Shorten --keep-for of once and dcount. See "Leases" in paxosd-api(7).'
+
       - alert: PaxosdAlarm
         expr: max without (instance) (paxosd_alarm_active{job=~"paxosd.*"}) == 1
         labels:

@@ -146,6 +146,30 @@ tests:
               summary: 'The store on a uses 90% of its quota.'
               description: 'Delete keys or raise --quota before writes are refused.'
 
+  - name: one alert for a cluster at 90% of its leases, but none for a cluster at 70%
+    interval: 1m
+    input_series:
+      - series: paxosd_store_lease_usage{job="paxosd", instance="a"}
+        values: 900x15
+      - series: paxosd_store_lease_usage{job="paxosd", instance="b"}
+        values: 900x15
+      - series: paxosd_store_lease_usage{job="paxosd-test", instance="c"}
+        values: 700x15
+      - series: paxosd_store_lease_usage_limit{job="paxosd", instance="a"}
+        values: 1000x15
+      - series: paxosd_store_lease_usage_limit{job="paxosd", instance="b"}
+        values: 1000x15
+      - series: paxosd_store_lease_usage_limit{job="paxosd-test", instance="c"}
+        values: 1000x15
+    alert_rule_test:
+      - alertname: PaxosdLeasesNearlyExhausted
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paxosd}
+            exp_annotations:
+              summary: 'The cluster paxosd uses 90% of its leases.'
+              description: 'Shorten --keep-for of once and dcount. See "Leases" in paxosd-api(7).'
+
   - name: one alert for an alarm that all members report
     interval: 1m
     input_series:

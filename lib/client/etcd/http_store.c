@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "core/kv/lease.h"
 
 #include "base/banned.h"
 
@@ -63,7 +64,8 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 	const ProtobufCMessage *answer;
 	enum store_result result;
 
-	(void)owner; /* a cluster treats all leases alike */
+	/* paxosd reserves its last leases for locks. A short lease gets one without asking. */
+	request.use_reserve = *ttl_s > KV_TICK_S && owner != STORE_KEYS && owner != STORE_NOBODY;
 	request.ttl = (int64_t)*ttl_s;
 	result = send_request(s, call, &answer, err);
 	if (result == STORE_DONE) {

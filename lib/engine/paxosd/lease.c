@@ -106,6 +106,23 @@ static void on_granted(void *arg, enum replica_result result, const struct kv_re
 	api_answer(call, &response->base);
 }
 
+/*
+ * Return whether the store has room for the lease that call requests. A long lease must leave the
+ * reserve free, so that records which expire after days cannot prevent locks.
+ *
+ * This is decided before the grant is proposed, because members of every version must apply a
+ * logged grant alike. Grants that are still in flight may therefore take a little of the reserve.
+ */
+static bool has_lease_left(struct api_call *call, bool may_use_reserve)
+{
+	const struct kv_entry *entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
+	uint64_t usage = kv_lease_usage(replica_kv(call->api->replica), &entry->caller);
+
+	if (may_use_reserve || call->ttl_s <= KV_TICK_S)
+		return usage < LIMIT_KV_LEASES;
+	return usage < KV_LONG_LEASE_USAGE_MAX;
+}
+
 void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__LeaseGrantRequest *request = (const Api__LeaseGrantRequest *)message;
@@ -117,6 +134,11 @@ void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
 	call->id = (uint64_t)request->id;
 	call->is_id_chosen_by_server = request->id == 0;
 	call->ttl_s = request->ttl < TTL_MIN_S ? TTL_MIN_S : (uint64_t)request->ttl;
+	if (!has_lease_left(call, request->use_reserve)) {
+		api_fail(call, (enum api_code)kv_error_code(KV_ERR_TOO_MANY_LEASES),
+			 "holdfast: the store has too many leases");
+		return;
+	}
 	grant(call);
 }
 

@@ -3,6 +3,7 @@
 # stopped. The effects are recorded outside the tools; see tests/lib/models/runbook_model.py.
 # tests/lib/models/runbook_resume.py interrupts ordinary scripts, and compares them with a plain
 # run. tests/lib/models/runbook_days.py resumes a runbook after its records may have expired.
+# tests/lib/models/lease_model.py stores more results than the store has leases.
 #
 # For a longer search, set SEED, MODEL_RUNBOOKS (how many for each store) and
 # MODEL_SEARCH=complete, or use `make test-long TOOL=once`.
@@ -93,4 +94,11 @@ resumes_like_plain_script()
 
 @test "once: a resumed runbook has the effects of the plain script, in bash" {
 	resumes_like_plain_script bash
+}
+
+@test "once: results and locks work when paxosd runs out of leases" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
+	needs_program faketime
+	any_store_start paxosd
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" "${SEED:-1}" 3>&- 4>&-
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "core/kv/lease.h"
 
 #include "base/banned.h"
 
@@ -157,6 +158,11 @@ static void write_store(const struct replica *replica, const struct replica_stat
 	metrics_gauge(w, "store_keys", "Number of keys.", kv.key_count);
 	metrics_gauge(w, "store_versions", "Versions of all keys.", kv.version_count);
 	metrics_gauge(w, "store_leases", "Number of active leases.", kv.lease_count);
+	metrics_gauge(w, "store_lease_usage",
+		      "Number of leases, counting those of the user with the most leases twice.",
+		      kv_lease_usage(replica_kv(replica), NULL));
+	metrics_gauge(w, "store_lease_usage_limit", "Usage at which long leases are refused.",
+		      KV_LONG_LEASE_USAGE_MAX);
 	metrics_begin(w, "alarm_active", METRICS_GAUGE, "Whether any member has this alarm.");
 	/* Each array lists the members with that alarm. Unused elements are 0. */
 	metrics_sample(w, &(struct metrics_label){ "alarm", "NOSPACE" }, 1, s->no_space[0] != 0);

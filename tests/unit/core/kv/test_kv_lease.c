@@ -208,6 +208,11 @@ static void test_kv_lease__a_user_can_take_only_half_of_the_remaining_leases(voi
 	}
 	assert_int_equal(s.reply.error, KV_ERR_TOO_MANY_LEASES);
 	assert_int_equal(own, 150);
+	assert_int_equal(kv_lease_usage(s.kv, NULL), LIMIT_KV_LEASES);
+	assert_int_equal(kv_lease_usage(s.kv, &(struct kv_caller){ .user = SPAN_LITERAL("eve") }),
+			 LIMIT_KV_LEASES);
+	assert_int_equal(kv_lease_usage(s.kv, &(struct kv_caller){ .user = SPAN_LITERAL("bob") }),
+			 LIMIT_KV_LEASES - own);
 	assert_int_equal(grant_to(&s, "bob", id++), KV_OK);
 	assert_int_equal(grant_to(&s, "root", id++), KV_OK);
 	assert_null(kv_check_invariants(s.kv));
