@@ -205,8 +205,7 @@ move_to_tablespace()
 # convert URL: run the commands of the guide that convert a store.
 convert()
 {
-	sed -n '/^paxosctl schema /,/```/p' "$HOLDFAST_SOURCE/docs/guide/howto/use-your-database.md" |
-		grep -v '```' >convert
+	doc_block use-your-database 'holdfast_old' >convert
 	PATH=$POSTGRES_BIN:$PATH URL=$1 sh convert
 }
 
