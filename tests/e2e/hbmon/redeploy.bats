@@ -161,8 +161,8 @@ shows()
 # counts I MONITORS LIVE: succeed if the monitor has these numbers of configured and live monitors.
 counts()
 {
-	[ "$(curl -sf "http://${metrics[$1]}/metrics" |
-		awk '/^hbmon_monitors(_live)? / { printf "%s ", $2 }')" = "$2 $3 " ]
+	assert_equal "$(curl -sf "http://${metrics[$1]}/metrics" |
+		awk '/^hbmon_monitors(_live)? / { printf "%s ", $2 }')" "$2 $3 "
 }
 
 # bats test_tags=slow,ci

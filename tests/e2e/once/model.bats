@@ -100,5 +100,6 @@ resumes_like_plain_script()
 	[ "$HOLDFAST_MODE" = release ] || skip 'needs a release build'
 	needs_program faketime
 	any_store_start paxosd
-	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" "${SEED:-1}" 3>&- 4>&-
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/models/lease_model.py" "${SEED:-1}" \
+		3>&- 4>&-
 }
