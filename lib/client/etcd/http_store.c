@@ -64,7 +64,7 @@ static enum store_result grant_lease(struct store *s, enum store_owner owner, ui
 	const ProtobufCMessage *answer;
 	enum store_result result;
 
-	/* paxosd reserves its last leases for locks. A short lease gets one without asking. */
+	/* paxosd reserves its last leases for locks. Short leases may always use them. */
 	request.use_reserve = *ttl_s > KV_TICK_S && owner != STORE_KEYS && owner != STORE_NOBODY;
 	request.ttl = (int64_t)*ttl_s;
 	result = send_request(s, call, &answer, err);

@@ -21,7 +21,7 @@ enum {
 
 struct server_probe {
 	struct http_exchange *exchange; /* NULL: finished */
-	bool must_report_cluster; /* a response without a cluster ID counts as none */
+	bool must_report_cluster; /* ignore a response without a cluster ID */
 	bool has_answered, is_connected, is_denied, is_leader;
 	uint64_t cluster; /* 0: not reported */
 	bool is_untrusted;

@@ -57,8 +57,10 @@ struct txn_reply {
 	bool is_late; /* aborted because the deadline passed */
 	bool is_retryable; /* aborted, but another attempt may succeed */
 	bool has_passed; /* a dry run without a failure; never sent by a server */
-	/* Participants that have not finished yet, and those that contradict the decision. */
-	/* Comma-separated participant names. If the decision has expired, `mixed` names all. */
+	/*
+	 * The comma-separated names of the participants that have not finished yet, and of those
+	 * that contradict the decision. If the decision has expired, `mixed` names all of them.
+	 */
 	struct span pending, mixed;
 	struct span why;
 	/* The details of `why`. Without a participant, only the hint may be set. */

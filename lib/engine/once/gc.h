@@ -8,8 +8,8 @@
 #include "engine/once/run.h"
 
 enum {
-	GC_AGE_S =
-		30 * 86400 /* by default, a result without a lifetime is kept at least this long */
+	/* By default, a result without a lifetime is kept at least this long. */
+	GC_AGE_S = 30 * 86400
 };
 
 struct gc_policy {
