@@ -53,7 +53,7 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 int step_main(const struct opt_tool *tool, int argc, char **argv)
 {
 	step_link_open(&run_link);
-	leave.code = (uint8_t)opt_main(tool, argc, argv);
+	leave.code = (uint8_t)opt_main_run(tool, argc, argv);
 	if (leave.code == EXIT_YES)
 		leave.flags = STEP_IS_DONE;
 	(void)step_link_send(&run_link, &leave); /* a run that is gone has not succeeded */

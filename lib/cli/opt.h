@@ -294,9 +294,12 @@ struct opt_tool {
 
 /*
  * Serve as the body of main: select the verb, parse its arguments, run it, and check that the
- * output was written. Return the exit status.
+ * output was written. Return the exit status, or die of SIGINT as cancel_exit describes.
  */
 int opt_main(const struct opt_tool *tool, int argc, char **argv);
+
+/* Like opt_main, for a caller that has more to do after the verb and calls cancel_exit itself. */
+enum exit_code opt_main_run(const struct opt_tool *tool, int argc, char **argv);
 
 /*
  * Parse one verb's arguments into verb->config. argv[0] is the first argument after the verb's

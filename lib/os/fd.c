@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/resource.h>
@@ -151,10 +152,39 @@ int64_t fd_read_full(int fd, void *bytes, size_t size)
 	return (int64_t)done;
 }
 
+/* Call write, or pwritev2 if there are flags. */
+static ssize_t write_with_flags(int fd, struct span bytes, int flags)
+{
+	struct iovec piece = { (char *)(uintptr_t)bytes.data, bytes.len };
+
+	return flags == 0 ? write(fd, bytes.data, bytes.len) : pwritev2(fd, &piece, 1, -1, flags);
+}
+
+/* Make one write. If standard error has no reader, fail with EPIPE without raising SIGPIPE. */
+static ssize_t write_once(int fd, struct span bytes, int flags)
+{
+	sigset_t blocked, before;
+	ssize_t n;
+	int error;
+
+	if (fd != STDERR_FILENO)
+		return write_with_flags(fd, bytes, flags);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGPIPE);
+	pthread_sigmask(SIG_BLOCK, &blocked, &before);
+	n = write_with_flags(fd, bytes, flags);
+	error = errno;
+	if (n != (ssize_t)bytes.len) /* a reader that leaves during the write also raises it */
+		(void)sigtimedwait(&blocked, NULL, &(struct timespec){ 0 });
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	errno = error;
+	return n;
+}
+
 int fd_write(int fd, struct span bytes)
 {
 	while (bytes.len > 0) {
-		ssize_t n = write(fd, bytes.data, bytes.len);
+		ssize_t n = write_once(fd, bytes, 0);
 
 		if (n >= 0)
 			bytes = span_from(bytes, (size_t)n);
@@ -168,8 +198,7 @@ int fd_write(int fd, struct span bytes)
 
 size_t fd_write_nowait(int fd, struct span bytes)
 {
-	struct iovec piece = { (char *)(uintptr_t)bytes.data, bytes.len };
-	ssize_t n = pwritev2(fd, &piece, 1, -1, RWF_NOWAIT);
+	ssize_t n = write_once(fd, bytes, RWF_NOWAIT);
 
 	return n < 0 ? 0 : (size_t)n;
 }
@@ -178,7 +207,7 @@ int64_t fd_write_some(int fd, struct span bytes)
 {
 	ssize_t n;
 
-	while ((n = write(fd, bytes.data, bytes.len)) < 0 && errno == EINTR)
+	while ((n = write_once(fd, bytes, 0)) < 0 && errno == EINTR)
 		;
 	if (n >= 0)
 		return n;

@@ -56,7 +56,12 @@ int64_t fd_read(int fd, void *bytes, size_t size) __attribute__((warn_unused_res
 /* Read until size bytes have arrived or the input ends. Return the number of bytes read. */
 int64_t fd_read_full(int fd, void *bytes, size_t size) __attribute__((warn_unused_result));
 
-/* Write all bytes. Wait for a slow reader even if the descriptor is non-blocking. */
+/*
+ * Write all bytes. Wait for a slow reader even if the descriptor is non-blocking.
+ *
+ * This function, fd_write_nowait and fd_write_some never raise SIGPIPE for STDERR_FILENO, so that a
+ * message without a reader cannot kill the tool. The error is then -EPIPE.
+ */
 int fd_write(int fd, struct span bytes) __attribute__((warn_unused_result));
 
 /* Write as much as a non-blocking descriptor accepts now. Return the count, which may be 0. */
