@@ -4,6 +4,7 @@
  * relevant crash point by trying each N in turn.
  *
  * It is also killed before it sends the text $DIE_BEFORE, and stopped before it sends $STOP_BEFORE.
+ * It is killed after it has sent the text $DIE_AFTER to a store.
  *
  * If $DIE_OF is set, only the program with that name is killed, not the programs that it starts.
  * If $DIE_ARMED is set, calls count only while that file exists.
@@ -36,7 +37,7 @@ static void count_call(void)
 		(void)kill(getpid(), SIGKILL);
 }
 
-static void signal_before(const char *variable, int number, const void *bytes, size_t size)
+static void signal_if_found(const char *variable, int number, const void *bytes, size_t size)
 {
 	const char *text = getenv(variable);
 
@@ -46,16 +47,22 @@ static void signal_before(const char *variable, int number, const void *bytes, s
 
 ssize_t send(int fd, const void *bytes, size_t size, int flags)
 {
-	signal_before("DIE_BEFORE", SIGKILL, bytes, size);
-	signal_before("STOP_BEFORE", SIGSTOP, bytes, size);
+	signal_if_found("DIE_BEFORE", SIGKILL, bytes, size);
+	signal_if_found("STOP_BEFORE", SIGSTOP, bytes, size);
 	count_call();
 	return sendto(fd, bytes, size, flags, NULL, 0);
 }
 
 ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
 {
+	ssize_t sent;
+
 	count_call();
-	return syscall(SYS_sendmsg, fd, message, flags);
+	sent = syscall(SYS_sendmsg, fd, message, flags);
+	for (size_t i = 0; sent > 0 && i < message->msg_iovlen; i++)
+		signal_if_found("DIE_AFTER", SIGKILL, message->msg_iov[i].iov_base,
+				message->msg_iov[i].iov_len);
+	return sent;
 }
 
 ssize_t pwrite(int fd, const void *bytes, size_t size, off_t offset)
