@@ -59,7 +59,7 @@ void shelter_stay(void)
 	sigaddset(&child, SIGCHLD);
 	(void)sigprocmask(SIG_BLOCK, &child, NULL);
 	while (has_child() && (descendants_may_have_ancestor(SUPERVISOR_PARENT_NAME) ||
-			       descendants_may_have_ancestor(SUPERVISOR_GUARD_NAME)))
+			       descendants_may_have_ancestor(DESCENDANTS_GUARD_NAME)))
 		(void)sigtimedwait(&child, NULL, &interval);
 	_exit(0);
 }

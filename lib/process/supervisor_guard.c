@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -144,15 +145,36 @@ static void watch(const struct supervisor_channels *channels, int children)
 static void kill_command(const struct supervisor_channels *channels)
 {
 	struct pollfd owner = { .fd = channels->control[0] };
+	const char *consequence =
+		channels->config.keeps_lock
+			? "other calls must wait"
+			: "nothing renews the lease, so another call may run at the same time";
 
 	while (!supervisor_kill(channels))
 		if (poll(&owner, 1, SUPERVISOR_SURVIVORS_MS) > 0) {
-			log_error(
-				"cannot terminate %s: Operation not permitted; nothing renews the "
-				"lease, so another call may run at the same time",
-				channels->page->names);
+			log_error("cannot terminate %s: Operation not permitted; %s",
+				  channels->page->names, consequence);
 			owner.fd = -1;
 		}
+}
+
+/*
+ * Mark this process as a guard, and as a lock keeper if required (process/descendants.h), and only
+ * then fork. The child gets its RLIMIT_RSS back. Return like fork.
+ */
+static pid_t fork_parent(const struct supervisor_channels *channels)
+{
+	struct rlimit limit;
+	bool is_marked = channels->config.keeps_lock && getrlimit(RLIMIT_RSS, &limit) == 0;
+	pid_t pid;
+
+	(void)prctl(PR_SET_NAME, DESCENDANTS_GUARD_NAME);
+	if (is_marked)
+		(void)setrlimit(RLIMIT_RSS, &(struct rlimit){ .rlim_max = limit.rlim_max });
+	pid = fork();
+	if (pid == 0 && is_marked)
+		(void)setrlimit(RLIMIT_RSS, &limit);
+	return pid;
 }
 
 /* Fork the command's parent, and watch it. If it fails to end the command, kill all descendants. */
@@ -170,14 +192,13 @@ void supervisor_guard(const struct supervisor_channels *channels)
 	fd_release(channels->control[1]);
 	/* A child inherits no pending signal, so pass a SIGINT on through the shared page. */
 	supervisor_note_interrupt(channels->page);
-	parent = fork();
+	parent = fork_parent(channels);
 	if (parent == 0)
 		supervisor_parent(channels); /* does not return */
 	if (parent < 0) {
 		channels->page->error = errno;
 		channels->page->state = SUPERVISOR_STATE_ENDED;
 	}
-	(void)prctl(PR_SET_NAME, SUPERVISOR_GUARD_NAME);
 	supervisor_hide_argv(environ[0]); /* so that `pkill -f COMMAND` spares the guard */
 	(void)setsid(); /* cannot fail: this process is not a group leader */
 	/* Let the command alone close its input and output. kill_command needs standard error. */

@@ -78,6 +78,20 @@ is_renewed()
 	wait_until 60 grep "sh ($(cat pid)).*another call may run" log
 }
 
+@test "dlock: a guard under a lost lock keeps its file locked for a process that survives" {
+	# shellcheck disable=SC2016 # the command expands it
+	"${AS_USER[@]}" dlock --ttl 60 --grace 0 L \
+		-c 'dlock guard seen "$DLOCK_TOKEN" -- ./job' 2>log 3>&- &
+	holder=$!
+	wait_until 60 test -s pid
+	run -77 dlock break L
+	run -1 flock -n seen true
+	run ! grep 'another call may run' log
+	echo >&8
+	assert_job_status "$holder" 121
+	flock -n seen true
+}
+
 # bats test_tags=slow,ci
 @test "once: a process that cannot be terminated is named, and keeps its key" {
 	touch_when late test -s pid

@@ -172,6 +172,27 @@ signal_guard()
 	assert_newer_token_waits
 }
 
+@test "dlock: a lost lock kills a process that only has the name of a guard" {
+	ln -s "$(command -v bash)" lease-guard
+	dlock --ttl 60 --grace 0 job -- \
+		./lease-guard -c 'trap "" TERM; echo >begun; while [ ! -e ended ]; do bash await never; done' 3>&- &
+	holder=$!
+	wait_until 60 test -s begun
+	timeout 60 dlock break job
+	assert_job_status "$holder" 121
+}
+
+@test "dlock: a lost lock ends a guard whose processes are stopped" {
+	dlock --ttl 60 --grace 0 job -- dlock guard seen 5 -- \
+		sh -c 'trap "" TERM; echo $PPID >parent; exec bash await never' 3>&- &
+	holder=$!
+	wait_until 60 test -s parent
+	kill -STOP "$(ps -o ppid= -p "$(<parent)")" "$(<parent)"
+	timeout 60 dlock break job
+	assert_job_status "$holder" 121
+	flock -n seen true
+}
+
 @test "dlock: a daemon of a guarded command does not block later guards" {
 	dlock guard seen 5 -- sh -c 'setsid bash await never & echo $! >pid' 2>err 3>&-
 	timeout 20 dlock guard seen 6 -- true
