@@ -39,10 +39,10 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 		code = store_view_find(&view, gid, &t);
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
+	else if (code == EXIT_NO_INPUT)
+		log_error("%s; the name is free, or its record has expired", view.err.text);
 	else
-		log_error_hint(LOG_TEXT("%s%s", view.err.text,
-					code == EXIT_NO_INPUT ? "; the name is free" : ""),
-			       "%s", view.err.hint);
+		log_error_hint(view.err.text, "%s", view.err.hint);
 	store_view_release(&view);
 	return code;
 }

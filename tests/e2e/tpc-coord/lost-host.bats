@@ -97,7 +97,7 @@ check_undecided()
 	assert_output_is $'half\taborted\t-'
 	expect 66 resolve --reason test half commit
 	expect 66 outcome half
-	assert_stderr_has 'the name is free'
+	assert_stderr_has 'the name is free, or its record has expired'
 	has 1000 1000
 }
 
