@@ -117,6 +117,15 @@ bool txn_entry_is_outcome_unknown(const struct txn_entry *t)
 	return t->is_ended && t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
 }
 
+bool txn_entry_may_have_expired(const struct txn_entry *t, uint64_t now_ms)
+{
+	const struct txn_description *d = &t->description;
+
+	if (t->is_ended || t->last != TXN_RECORD_BEGIN || d->store.len == 0)
+		return false;
+	return now_ms / 1000 > (d->begun_ms + d->retain_ms) / 1000;
+}
+
 uint64_t txn_entry_rank(const struct txn_entry *t)
 {
 	if (t->is_released)

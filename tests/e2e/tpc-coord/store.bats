@@ -364,6 +364,13 @@ is_stopped()
 	paxosctl del -s "$store_url" --prefix holdfast/tpc/
 	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
 	assert_status 120
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so \
+		start_serve --log log --store "$store_url"
+	run_tool tpc-coord forget --unfinished --log log old
+	assert_status 1
+	assert_stderr_has 'stop tpc-coord serve'
+	stop_serve
+	server=
 	tpc-coord forget --unfinished --log log old
 	on log run --id old plan
 	assert_output_is $'old\tunknown\t-'

@@ -711,8 +711,13 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 	else /* its log entry has neither a commit nor an abort record */
 		is_undecided = !known->is_ended && known->last < TXN_RECORD_COMMIT;
 	if (is_undecided) {
-		refuse_with_hint(req, EXIT_NO, "the transaction is undecided",
-				 "abort or resolve it first");
+		const char *hint = "abort or resolve it first";
+
+		/* A server only abandons decided transactions, and this one may never be decided. */
+		if (txn_entry_may_have_expired(known, clock_wall_ms()))
+			hint = "if its decision has expired from the store, stop tpc-coord serve, "
+			       "and repeat this command";
+		refuse_with_hint(req, EXIT_NO, "the transaction is undecided", hint);
 		return;
 	}
 	audit_forget(req);
