@@ -382,6 +382,22 @@ is_stopped()
 	assert_status 0
 }
 
+@test "tpc-coord --store: recover and orphans tell how to retire a database that is gone" {
+	on log run --id last plan
+	assert_status 0
+	rm "$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
+	allow_participants "$my_address"
+	on other recover
+	assert_status 75
+	assert_stderr_has 'forget --participant --store'
+	run_tool tpc-coord orphans --store "$store_url"
+	assert_stderr_has 'forget --participant --store'
+	tpc-coord forget --participant --store "$store_url" "$pg_address"
+	on other recover
+	assert_status 0
+	assert_stderr_is ''
+}
+
 @test "tpc-coord --store: a hook in the log does not inherit the store password" {
 	cat >hook <<-'END'
 		#!/bin/sh

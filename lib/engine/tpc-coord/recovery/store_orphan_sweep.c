@@ -68,7 +68,7 @@ static enum exit_code resolve_ended(const struct store_view *v, const struct tre
 	struct inspection s;
 
 	inspect_participants(&s, addresses, &v->allowed, timeout_ms);
-	inspection_warn_unreachable(&s);
+	store_view_warn_unreachable(&s);
 	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
 		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
 
@@ -101,7 +101,7 @@ enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint6
 			code = EXIT_RETRY;
 		store_status = find_ended(&view, &inspection, &ended);
 		if (ended.count == 0) /* otherwise resolve_ended lists again, and warns */
-			inspection_warn_unreachable(&inspection);
+			store_view_warn_unreachable(&inspection);
 		inspection_release(&inspection);
 	}
 	if (ended.count > 0)

@@ -10,6 +10,7 @@
 #include "client/open/store_open.h"
 #include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/participant/participant.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -170,6 +171,14 @@ enum exit_code store_view_add_retained_addresses(struct store_view *v, struct tr
 {
 	return store_view_status(
 		v, decision_list_participants(v->store, add_address, addresses, &v->err));
+}
+
+void store_view_warn_unreachable(const struct inspection *inspection)
+{
+	inspection_warn_unreachable(inspection);
+	if (inspection->unreachable.count > 0)
+		log_hint("if a participant no longer exists, retire it with tpc-coord forget "
+			 "--participant --store URL ADDRESS");
 }
 
 bool stored_transaction_is_pending(const struct stored_transaction *t)

@@ -62,8 +62,11 @@ enum exit_code store_view_find(struct store_view *v, const char *gid,
  */
 void store_view_add_addresses(const struct store_view *v, struct tree *addresses);
 
-/* Like store_view_add_addresses, for the participants of all retained transactions. */
+/* Like store_view_add_addresses, for all participants that the store lists. */
 enum exit_code store_view_add_retained_addresses(struct store_view *v, struct tree *addresses);
+
+/* Warn about each participant of a store that has not answered, and explain how to retire it. */
+void store_view_warn_unreachable(const struct inspection *inspection);
 
 /* Return whether t is unfinished, or has a heuristic outcome that is not forgotten. */
 bool stored_transaction_is_pending(const struct stored_transaction *t);
