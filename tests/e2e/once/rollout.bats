@@ -18,7 +18,7 @@ setup()
 	ssh-keygen -q -t ed25519 -N '' -f host_key
 	ssh-keygen -q -t ed25519 -N '' -f key
 	echo "cd '$PWD'/\$HOST && exec sh -c \"\$SSH_ORIGINAL_COMMAND\"" >login
-	echo "restrict,command=\"exec sh $PWD/login\" $(cat key.pub)" >keys
+	echo "restrict,port-forwarding,command=\"exec sh $PWD/login\" $(cat key.pub)" >keys
 	"$HOLDFAST_SOURCE/tests/lib/sshd.sh" -D -e -f /dev/null -p "$port" -h "$PWD/host_key" \
 		-o ListenAddress=127.0.0.1 -o PidFile=none -o StrictModes=no -o UsePAM=no \
 		-o AcceptEnv=HOST -o "SetEnv=HOME=$PWD" -o "AuthorizedKeysFile=$PWD/keys" \
@@ -41,6 +41,7 @@ setup()
 teardown()
 {
 	touch resume
+	[ ! -S master ] || ssh -O exit web1 || true
 	end_jobs
 }
 
@@ -75,6 +76,17 @@ RECORD='echo $HOST >>../ran'
 	done
 	assert_compare "$(grep -c web1 ran)" -eq 2
 	run ! grep web3 ran
+}
+
+@test "rollout: a failure ends the call although a connection through jump hosts persists" {
+	printf '%s\n' 'Host web1' 'ProxyJump web5,web6' 'ControlMaster auto' 'ControlPersist 10m' \
+		"ControlPath $PWD/master" >>config
+	echo web1 >hosts
+	status=0
+	timeout -k 5 60 rollout.sh 1 1 hosts "$RECORD; false" >output 2>&1 3>&- || status=$?
+	assert_status 1
+	assert_ran web1
+	ssh -O check web1
 }
 
 @test "rollout: an empty, missing or changed list and a bad argument run nothing" {
