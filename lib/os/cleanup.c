@@ -18,7 +18,7 @@
 #include "base/banned.h"
 
 enum {
-	FILES_MAX = 32
+	FILES_MAX = 48 /* a PAR2 set has up to 21 files, each with a temporary and a final name */
 };
 
 static char cleanup_paths[FILES_MAX][PATH_MAX];

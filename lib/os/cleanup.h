@@ -9,7 +9,7 @@
  * before they terminate the process as usual. A signal that is ignored or has a handler is left
  * alone, so that a daemon still reloads and drains. path is copied.
  *
- * The call has no effect if path does not fit in PATH_MAX bytes or 32 paths are already registered.
+ * The call has no effect if path does not fit in PATH_MAX bytes or 48 paths are already registered.
  * It is not thread-safe.
  */
 void cleanup_set(const char *path);

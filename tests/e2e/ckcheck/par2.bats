@@ -517,3 +517,17 @@ harm()
 		cmp "$file" "old/$file"
 	done
 }
+
+@test "ckcheck protect: a signal leaves no part of the set, so the call can be repeated" {
+	local calls='?rename,?renameat,renameat2' number
+
+	needs_strace
+	mkdir canceled
+	seq 10000 >canceled/data
+	for number in 1 3; do
+		run -143 strace -o trace -e "inject=$calls,linkat:signal=TERM:when=$number" \
+			ckcheck protect --redundancy 50 canceled/data
+		assert_equal "$(ls -A canceled)" data
+	done
+	ckcheck protect --redundancy 50 canceled/data
+}

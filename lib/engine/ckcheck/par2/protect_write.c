@@ -22,6 +22,7 @@
 #include "engine/ckcheck/repair/encode.h"
 #include "engine/ckcheck/repair/restore_access.h"
 #include "engine/ckcheck/repair/slices.h"
+#include "os/cleanup.h"
 #include "os/fd.h"
 #include "os/file.h"
 
@@ -375,6 +376,11 @@ static int commit(struct write_context *w, struct err *err)
 	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
 		r = fd_sync(w->volumes[i].file.fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
+	}
+	if (r == 0 && w->config->is_undone_by_signal) {
+		for (size_t i = 0; i < w->volume_count; i++)
+			cleanup_set(w->volumes[i].name);
+		cleanup_set(name.data);
 	}
 	if (r == 0)
 		r = name_files(w, &index, err);

@@ -26,6 +26,8 @@ struct protect_write {
 	size_t recovery_count; /* total number of recovery blocks */
 	bool has_one_volume; /* which holds the checksums only once, at its start */
 	bool is_private; /* the new files get mode 0600, and root hands them over */
+	/* A signal that terminates the process, even after protect_write, removes the new files. */
+	bool is_undone_by_signal;
 	struct span first_packet; /* written before each copy of the checksums; may be empty */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* counts the bytes read; may be NULL */

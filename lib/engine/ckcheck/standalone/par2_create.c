@@ -276,6 +276,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 					      .tree = &p->tree,
 					      .stats = p->stats,
 					      .stem = stem,
+					      .is_undone_by_signal = true,
 					      .jobs = p->config->jobs,
 					      .progress = &progress,
 					      .json = p->config->is_json ? p->out : NULL,
