@@ -361,3 +361,13 @@ flip()
 	assert_output_has '"operation":"put","key":"b","value":"2"'
 	run -66 paxosctl dump gone
 }
+
+@test "paxosctl restore: a signal leaves no partial directory" {
+	needs_strace
+	start --data d
+	paxosctl snapshot backup
+	mkdir new
+	run -143 strace -o trace -e inject=fsync:signal=TERM:when=2 paxosctl restore backup new/data
+	assert_no_output ls -A new
+	paxosctl restore backup new/data
+}
