@@ -7,6 +7,7 @@
 #include "step.h"
 
 #include "command_options.h"
+#include "os/cancel.h"
 #include "refusal.h"
 
 #include "base/banned.h"
@@ -58,7 +59,7 @@ int step_main(const struct opt_tool *tool, int argc, char **argv)
 		leave.flags = STEP_IS_DONE;
 	(void)step_link_send(&run_link, &leave); /* a run that is gone has not succeeded */
 	step_link_close(&run_link);
-	return (int)command_exit(leave.code);
+	return (int)exit_as_command(cancel_exit(leave.code));
 }
 
 static struct step_config config = { .command = COMMAND_OPTIONS_DEFAULTS };

@@ -175,7 +175,10 @@ static bool dispatch(struct step_connection *c, const struct step_message *m)
 			return false;
 		return save_request(c, m, PHASE_ARRIVING);
 	case STEP_LOG:
-		step_connection_store_log(c, m->log);
+		if ((m->flags & STEP_IS_CANCELED) == 0)
+			step_connection_store_log(c, m->log);
+		else if (c->phase == PHASE_RUNNING)
+			runbook_cancel(&c->script->run->rules, c->step, m->code);
 		return true;
 	case STEP_END:
 		return c->phase == PHASE_RUNNING && save_request(c, m, PHASE_ENDING);

@@ -2,6 +2,7 @@
  * One call: the shell that runs the script, the processes of its steps, and their commands. An
  * event takes one process to its next phase, so concurrent steps interleave in every order.
  */
+#include <signal.h>
 #include <string.h>
 
 #include "world.h"
@@ -98,6 +99,19 @@ static void maybe_abandon(unsigned step)
 	}
 }
 
+/* Send a termination signal to the run, or to one of the steps that enclose a step. */
+static void maybe_cancel(unsigned step)
+{
+	while (step != RUNBOOK_SCRIPT) {
+		step = script.steps[step].outer;
+		if (!processes[step].is_canceled && fault(step, "is canceled")) {
+			processes[step].is_canceled = true;
+			runbook_cancel(rules, step, 128 + SIGTERM);
+			return;
+		}
+	}
+}
+
 /* --- Commands. */
 
 /* Bind the key of a command, if it has one. Return false if that is refused. */
@@ -154,7 +168,7 @@ static enum step_outcome run_command(unsigned step)
 
 static enum step_outcome end_shell(unsigned step)
 {
-	if (fault(step, "its shell is cut short"))
+	if (processes[step].is_canceled || fault(step, "its shell is cut short"))
 		return STEP_CUT_SHORT;
 	return processes[step].has_quit || fault(step, "its last line fails")
 		       ? STEP_REPORTED_FAILURE
@@ -175,9 +189,33 @@ static void start(unsigned step, enum phase phase)
 	processes[step].phase = phase;
 }
 
+/* Fail a step instead of carrying out its START, PROBE or WAIT. */
+static void withdraw(unsigned step, struct runbook_decision d, uint8_t code)
+{
+	trace(step, "is interrupted before its start");
+	if (d.action != RUNBOOK_PROBE)
+		effects_admit(step);
+	if (d.action == RUNBOOK_START) {
+		runbook_exit(rules, step, false);
+		d = runbook_end(rules, step, STEP_NOT_STARTED, code);
+		require(d.reason != RUNBOOK_IN_DOUBT || rules->steps[step].attempt.follows_crash,
+			step, "NEEDLESS: a step that has not started is in doubt");
+		store_write_result(rules, step);
+	}
+	return_failure(step);
+}
+
 static void carry_out(unsigned step, struct runbook_decision d)
 {
 	store_write_all(rules);
+	/* An earlier signal makes no difference until this moment. */
+	if (d.action != RUNBOOK_PROCEED && d.action != RUNBOOK_STOP) {
+		maybe_cancel(step);
+		if (runbook_cancel_code(rules, step) != 0) {
+			withdraw(step, d, runbook_cancel_code(rules, step));
+			return;
+		}
+	}
 	switch (d.action) {
 	case RUNBOOK_START:
 		start(step, PHASE_RUNNING);
@@ -186,6 +224,7 @@ static void carry_out(unsigned step, struct runbook_decision d)
 		start(step, PHASE_WAITING);
 		break;
 	case RUNBOOK_PROBE:
+		effects_probe(step);
 		processes[step].phase = PHASE_PROBING;
 		break;
 	case RUNBOOK_PROCEED:
@@ -217,7 +256,10 @@ static void end_attempt(unsigned step)
 	}
 	if (d.reason != RUNBOOK_IN_DOUBT) /* the next arrival decides about that */
 		operator_notice(d);
-	if (!attempt->was_refused_key && processes[step].may_retry && happens(step, "will retry"))
+	if (processes[step].is_canceled || runbook_cancel_code(rules, step) != 0)
+		return_failure(step);
+	else if (!attempt->was_refused_key && processes[step].may_retry &&
+		 happens(step, "will retry"))
 		processes[step].phase = PHASE_PAUSING;
 	else
 		return_failure(step);
@@ -240,7 +282,8 @@ static void end_probe(unsigned step)
 
 static void end_wait(unsigned step)
 {
-	if (runbook_poll(rules, step).action == RUNBOOK_STOP || fault(step, "waits in vain")) {
+	if (runbook_poll(rules, step).action == RUNBOOK_STOP ||
+	    runbook_cancel_code(rules, step) != 0 || fault(step, "waits in vain")) {
 		return_failure(step);
 		return;
 	}
@@ -306,7 +349,8 @@ void call_advance(void)
 		if (can_advance(i))
 			ready[count++] = i;
 	if (count == 0) {
-		finish(!processes[RUNBOOK_SCRIPT].has_quit);
+		finish(!processes[RUNBOOK_SCRIPT].has_quit &&
+		       !processes[RUNBOOK_SCRIPT].is_canceled);
 		return;
 	}
 	step = ready[choose(count)];

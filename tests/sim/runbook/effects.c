@@ -5,6 +5,7 @@
  *	ONCE		No step in effect runs again, unless its ID protects it.
  *	ORDER		A step starts only after its predecessors outside its group are in effect.
  *	SAME		A step's attempts and the script that relies on it use one input.
+ *	CANCEL		No command, probe or wait starts inside a canceled script or step.
  *	NEEDLESS	A stable script meets no difference (operator.c).
  *	LIVE		Once faults stop, following the hints finishes the run (search.c).
  *
@@ -44,7 +45,25 @@ static bool has_input(unsigned step, unsigned input)
 	return input == 0 || input_of(step) == 0 || input == input_of(step);
 }
 
+static void require_not_canceled(unsigned step)
+{
+	for (unsigned i = step; i != RUNBOOK_SCRIPT; i = script.steps[i].outer)
+		require(!world.call.processes[script.steps[i].outer].is_canceled, step,
+			"CANCEL: a step starts after a termination signal");
+}
+
+void effects_probe(unsigned step)
+{
+	require_not_canceled(step);
+}
+
 void effects_start(unsigned step)
+{
+	require_not_canceled(step);
+	effects_admit(step);
+}
+
+void effects_admit(unsigned step)
 {
 	struct effect *e = &world.effects[step];
 

@@ -63,12 +63,13 @@ static inline void pack_process(uint64_t *word, unsigned step)
 	pack(word, s->is_reached, 1);
 	pack(word, s->is_active, 1);
 	if (step != RUNBOOK_SCRIPT && !s->is_active) {
-		pack(word, 0, 5);
+		pack(word, 0, 6);
 		return;
 	}
 	pack(word, p->may_retry, 1);
 	pack(word, p->has_quit, 1);
 	pack(word, p->has_exited, 1);
+	pack(word, p->is_canceled, 1);
 	pack(word, s->attempt.follows_crash, 1);
 	pack(word, s->attempt.is_stopped, 1);
 }

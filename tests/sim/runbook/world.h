@@ -62,6 +62,7 @@ struct process {
 	bool may_retry; /* a fault has struck its attempt; this keeps retries finite */
 	bool has_quit; /* its shell reaches no more steps, and will report a failure */
 	bool has_exited; /* its shell has not waited for a step */
+	bool is_canceled; /* it has received a termination signal, which its shell survives */
 };
 
 struct world {
@@ -170,6 +171,8 @@ void store_write_late_result(void);
 /* --- effects.c. Each function reports an event, and checks the invariants that concern it. */
 
 void effects_start(unsigned step);
+void effects_admit(unsigned step); /* it is recorded as started, even if a signal prevents that */
+void effects_probe(unsigned step);
 void effects_apply(unsigned step);
 void effects_apply_by_hand(unsigned step);
 void effects_remove(unsigned step);
