@@ -4,10 +4,13 @@
  */
 #include "common.h"
 
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/num.h"
 #include "os/log.h"
+#include "os/terminal.h"
 #include "hint.h"
 
 #include "base/banned.h"
@@ -68,6 +71,13 @@ enum exit_code once_find_step(struct once_run *run, const char *path, uint32_t *
 	log_error_hint(LOG_TEXT("%s: step %s: no such step", run->key, path), "%s",
 		       hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
 	return EXIT_NO;
+}
+
+bool once_forward_errors(struct span text)
+{
+	int error = terminal_forward(STDERR_FILENO, text);
+
+	return error == 0 || error == -EPIPE;
 }
 
 int once_host_length(const char *where)

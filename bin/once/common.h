@@ -34,6 +34,9 @@ enum exit_code once_load(struct once_run *run);
 /* Do the same, and select one step. Return EXIT_NO for a missing step. */
 enum exit_code once_find_step(struct once_run *run, const char *path, uint32_t *out);
 
+/* Write stored text to standard error. Return false on an error, unless the reader has left. */
+bool once_forward_errors(struct span text);
+
 /* Return the length of the host name in HOST:PID. */
 int once_host_length(const char *where);
 

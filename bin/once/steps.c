@@ -6,14 +6,12 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/printable.h"
 #include "engine/once/calendar.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "os/terminal.h"
 
 #include "base/banned.h"
 
@@ -246,7 +244,7 @@ enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out)
 		buf_add(&for_stderr, buf_span(&value));
 	else
 		out_add(out, buf_span(details->wants_value ? &value : &log));
-	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&for_stderr)) < 0)
+	if (code == EXIT_YES && !once_forward_errors(buf_span(&for_stderr)))
 		code = EXIT_IO;
 	if (code == EXIT_YES && details->wants_value && !has_final_value) {
 		log_error("%s: step %s: it has no value (state: %s)", run->key,

@@ -211,3 +211,18 @@ is_refused()
 	run ! once r -- ./runbook
 	[[ $(once steps r | cut -f 2) =~ failed|crashed ]]
 }
+
+@test "once: a standard error without a reader does not change the status" {
+	timeout 60 /usr/bin/python3 - <<-'END'
+		import os, subprocess
+		reader, writer = os.pipe()
+		os.close(reader)
+		noisy = ["k", "--", "sh", "-c", "echo warning >&2"]
+		for status, words in ((0, noisy), (0, noisy), (0, ["show", "k"]), (1, ["status", "none"]),
+		                      (0, ["r", "--", "once", "step", "a", "--", "true"]),
+		                      (0, ["show", "r", "a"]), (0, ["forget", "k"]),
+		                      (1, ["try", "--retries", "1", "--retry-delay", "1ms", "--", "false"])):
+		    found = subprocess.run(["once", *words], stderr=writer).returncode
+		    assert found == status, (words, found)
+	END
+}
