@@ -2,14 +2,24 @@
  * Implements `dlock acquire`, `dlock renew` and `dlock release`, with which a script holds a lock
  * across several commands.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/num.h"
 #include "engine/dlock/detached.h"
+#include "os/cancel.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_run.h"
 #include "common.h"
 
 #include "base/banned.h"
@@ -50,6 +60,58 @@ static const struct opt plain_options[] = {
 	{ .name = NULL },
 };
 
+/* Print the token, and return false if that fails, or if a termination signal arrives first. */
+static bool print_token(uint64_t token, int signal_fd, struct out *out)
+{
+	struct pollfd fds[] = { { .fd = STDOUT_FILENO, .events = POLLOUT },
+				{ .fd = signal_fd, .events = POLLIN } };
+	char text[NUM_TEXT_BYTES];
+
+	/* A write to a full pipe could not be canceled. A read-only descriptor fails at once. */
+	if ((fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) != O_RDONLY)
+		(void)poll(fds, ARRAY_COUNT(fds), -1);
+	if (cancel_signal() != 0)
+		return false;
+	/* A closed pipe must cause a write error, and not kill this process. */
+	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
+	(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", token);
+	out_add(out, span_str(text));
+	return out_flush(out) == 0;
+}
+
+/*
+ * Acquire the lock and print its token. The caller cannot release a lock without its token, so
+ * release the lock here if the token is not printed. Termination signals stay blocked and pending.
+ */
+static enum exit_code acquire_and_print(struct lock_attempt *attempt, struct out *out)
+{
+	sigset_t signals = child_termination_signals();
+	int signal_fd = signalfd(-1, &signals, SFD_CLOEXEC);
+	const char *name = attempt->options.name;
+	uint64_t token = 0;
+	enum exit_code code;
+	struct err err;
+
+	if (signal_fd < 0) {
+		err_set_errno(&err, -errno);
+		log_error_cause(&err, "cannot acquire %s", name);
+		return EXIT_UNAVAILABLE;
+	}
+	child_block_signals();
+	store_wake_on(attempt->store, signal_fd);
+	code = detached_acquire(attempt, &token);
+	if (code == EXIT_YES && !print_token(token, signal_fd, out)) {
+		if (!detached_abandon(attempt->store, name, token)) {
+			log_error("cannot release %s, which may stay held until it expires", name);
+			code = EXIT_UNKNOWN;
+		} else if (cancel_signal() != 0) {
+			code = (enum exit_code)(128 + cancel_signal());
+		} /* otherwise, opt_main reports the write error */
+	}
+	fd_release(signal_fd);
+	return code;
+}
+
 /*
  * Run `dlock acquire`: take a lock that stays held after this process exits, and print its token.
  */
@@ -70,9 +132,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.kept_s = c->ttl_ms == 0 ? DEFAULT_TTL_S
 								 : (c->ttl_ms + 999) / 1000,
 					.is_kept_default = c->ttl_ms == 0 };
-	char text[NUM_TEXT_BYTES];
 	struct store *s = NULL;
-	uint64_t token = 0;
 	enum exit_code code;
 
 	if (!common_check_names(options.name, &c->also))
@@ -80,19 +140,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	attempt.store = s;
 	if (code == EXIT_YES)
-		code = detached_acquire(&attempt, &token);
-	if (code == EXIT_YES) {
-		/* A closed pipe must cause a write error, and not kill this process. */
-		(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
-		(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", token);
-		out_add(out, span_str(text));
-		/*
-		 * If the token cannot be printed, the caller cannot release the lock, so release it
-		 * here.
-		 */
-		if (out_flush(out) < 0)
-			detached_abandon(s, options.name, token);
-	}
+		code = acquire_and_print(&attempt, out);
 	store_free(s);
 	return code;
 }

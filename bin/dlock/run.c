@@ -3,6 +3,8 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
 #include <stddef.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include "client/recipes/lock_queue.h"
 #include "client/recipes/locked_run.h"
 #include "engine/dlock/inheritance.h"
+#include "os/cancel.h"
 #include "os/log.h"
 #include "os/trace.h"
 #include "process/child_run.h"
@@ -151,6 +154,16 @@ static enum exit_code run_inherited(const struct run_config *c,
 	return locked_run_report(hold, &result);
 }
 
+/* Consume the pending termination signals, which child_run would forward to a hook at once. */
+static void note_pending_signals(void)
+{
+	sigset_t signals = child_termination_signals();
+	int number;
+
+	while ((number = sigtimedwait(&signals, NULL, &(struct timespec){ 0 })) > 0)
+		cancel_note(number);
+}
+
 /* Run the --on-lost hook. Its output goes to stderr, because stdout was the main command's. */
 static void run_on_lost(const char *command, const char *name, uint64_t token)
 {
@@ -161,18 +174,26 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	struct child_run run = { .command = { .shell = command,
 					      .variables = variables,
 					      .streams = { [STDOUT_FILENO] = STDERR_FILENO } } };
+	struct pollfd errors = { .fd = STDERR_FILENO }; /* reports only POLLERR and POLLHUP */
 	struct child_result result;
 	struct err err;
 	int r;
 
 	number[num_put(token, number)] = '\0';
+	/* If standard error has no reader, the hook would die of SIGPIPE at its first message. */
+	if (poll(&errors, 1, 0) > 0)
+		run.command.streams[STDOUT_FILENO] = run.command.streams[STDERR_FILENO] =
+			CHILD_DEV_NULL;
+	note_pending_signals();
 	r = child_run(&run, &result);
 	if (r < 0) {
 		child_explain(NULL, r, &err);
 		log_warning_cause(&err, "--on-lost: cannot run the command");
-	} else if (result.code != 0) {
-		log_warning("--on-lost: the command exited with status %u", result.code);
+		return;
 	}
+	cancel_note(result.end_signal);
+	if (result.code != 0)
+		log_warning("--on-lost: the command exited with status %u", result.code);
 }
 
 /*

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "client/open/options.h"
+#include "os/cancel.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -20,10 +21,14 @@ static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l
 
 	do
 		outcome = lock_attempt_step(attempt, l, &err);
-	while (outcome == LOCK_ATTEMPT_PENDING);
-	if (outcome == LOCK_ATTEMPT_HELD)
+	while (outcome == LOCK_ATTEMPT_PENDING && cancel_signal() == 0);
+	/* An interrupted lock_detach could leave the lock held under an unknown lease. */
+	store_wake_on(attempt->store, -1);
+	if (outcome == LOCK_ATTEMPT_HELD && cancel_signal() == 0)
 		return EXIT_YES;
 	(void)lock_leave(l, NULL); /* on failure, the lease expires */
+	if (cancel_signal() != 0)
+		return (enum exit_code)(128 + cancel_signal());
 	if (outcome == LOCK_ATTEMPT_FAILED)
 		return store_report(attempt->result, &err);
 	if (outcome != LOCK_ATTEMPT_TTL_TOO_LONG)
@@ -123,10 +128,12 @@ enum exit_code detached_release(struct store *s, const char *name, uint64_t toke
 	return EXIT_UNKNOWN;
 }
 
-void detached_abandon(struct store *s, const char *name, uint64_t token)
+bool detached_abandon(struct store *s, const char *name, uint64_t token)
 {
 	struct holder holder = { 0 };
+	enum exit_code code = find_holder(s, name, token, &holder);
 
-	if (find_holder(s, name, token, &holder) == EXIT_YES)
-		(void)store_lease_revoke(s, holder.lease, NULL); /* or it expires */
+	if (code == EXIT_YES)
+		return store_lease_revoke(s, holder.lease, NULL) == STORE_DONE;
+	return code == EXIT_NO;
 }

@@ -17,6 +17,9 @@
 /*
  * Acquire a lock, and leave it held for attempt->kept_s. *token_out is valid after EXIT_YES. Return
  * EXIT_RETRY if the lock stays busy. Errors are logged.
+ *
+ * If cancel_signal reports a signal during the wait, leave the queue, and return 128 plus its
+ * number. The store's store_wake_on descriptor interrupts that wait, and is turned off afterwards.
  */
 enum exit_code detached_acquire(struct lock_attempt *attempt, uint64_t *token_out);
 
@@ -29,8 +32,8 @@ enum exit_code detached_renew(struct store *s, const char *name, uint64_t token)
  */
 enum exit_code detached_release(struct store *s, const char *name, uint64_t token);
 
-/* Like detached_release, but silently leave the lock to expire if it cannot be revoked. */
-void detached_abandon(struct store *s, const char *name, uint64_t token);
+/* Release a lock whose token was not reported. Return false if it may stay held until it expires. */
+bool detached_abandon(struct store *s, const char *name, uint64_t token);
 
 /*
  * Confirm that a holder's lease is valid, and renew it if renews is set. Return EXIT_NO if it is

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/store
 
 setup()
 {
@@ -206,4 +207,109 @@ signal_guard()
 		{ cat && echo >output-closed; } 3>&- &
 	wait_until 60 test -e input-closed -a -e output-closed
 	echo >go
+}
+
+# signal_at CALL WHEN SIGNAL COMMAND...: run a command, which gets a signal at a system call. Write
+# how it has ended to `end`: its status, or the negative number of the signal that has killed it.
+signal_at()
+{
+	needs_strace
+	python3 -c 'import signal, subprocess, sys
+signal.signal(signal.SIGINT, signal.SIG_DFL)
+print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
+		strace -o trace -e trace="$1" -e inject="$1:signal=$3:when=$2" "${@:4}"
+}
+
+@test "dlock: --on-lost runs and can print although standard error has no reader" {
+	mkfifo errors
+	dlock --ttl 60 --status-fd 5 --on-lost 'echo out; echo error >&2; echo >hooked' job -- \
+		sh -c 'echo >begun; exec bash await never' 5>status 2>errors 3>&- &
+	holder=$!
+	: <errors
+	wait_until 60 test -s begun
+	dlock break job
+	assert_job_status "$holder" 121
+	[ -e hooked ]
+	assert_equal "$(jq -r .result status)" lost
+}
+
+# dlock calls prctl for the second time when it frees its supervisor, after the release.
+@test "dlock: a signal after the command's exit does not suppress --status-fd" {
+	for case in TERM:7 USR1:7 INT:-2; do
+		signal_at prctl 2 "${case%:*}" dlock --status-fd 5 job -- sh -c 'exit 7' 5>status
+		grep -q 'SUBREAPER, 0' trace
+		assert_equal "$(jq -r '"\(.result) \(.code)"' status)" 'ran 7'
+		assert_equal "$(<end)" "${case#*:}"
+	done
+}
+
+@test "dlock: a signal during the release of a lost lock does not prevent --on-lost" {
+	needs_strace
+	signal_at prctl 2 TERM dlock --ttl 60 --on-lost 'env echo >hooked' job -- \
+		sh -c 'echo >begun; exec bash await never' 3>&- &
+	wait_until 60 test -s begun
+	dlock break job
+	wait $!
+	assert_equal "$(<end)" 121
+	[ -s hooked ]
+}
+
+@test "dlock: a command that handles SIGINT determines the status, unless it had already exited" {
+	local tool
+
+	for tool in 'dlock job' 'dlock guard seen 5'; do
+		# shellcheck disable=SC2086 # several words
+		run -7 env --default-signal=INT sh -c 'export tool=$$; exec "$@"' sh $tool -- \
+			sh -c 'trap "exit 7" INT; kill -INT $tool; while :; do sleep 0.01; done'
+		# shellcheck disable=SC2086
+		env --default-signal=INT $tool -- sh -c 'bash await never &' 2>err 3>&- &
+		wait_until 60 grep 'waiting for processes' err
+		kill -INT $!
+		assert_job_status $! 130
+		rm err
+	done
+}
+
+@test "dlock: guard does not start its command after a termination signal" {
+	# The command inherits the blocked signal, so a forwarded signal would not stop it.
+	signal_at signalfd4 1 TERM env --block-signal=TERM dlock guard seen 5 -- touch ran
+	[ ! -e ran ]
+	assert_equal "$(<end)" 143
+}
+
+@test "dlock: a canceled acquire gives up its place in the queue" {
+	start_store paxosd # a local store would notice the exit by itself
+	export HOLDFAST_STORE=$store_url
+	dlock acquire --ttl 1h job
+	for case in TERM:143 HUP:129 INT:130; do
+		env --default-signal=INT dlock acquire job 3>&- &
+		wait_until 60 eval 'dlock list job | grep -q waits'
+		kill -"${case%:*}" $!
+		assert_job_status $! "${case#*:}"
+		assert_equal "$(dlock list job | wc -l)" 1
+	done
+}
+
+# bats test_tags=slow,ci
+@test "dlock: a canceled acquire leaves no lock whose token it has not printed" {
+	needs_strace
+	dlock job -- true
+	strace -o trace -e trace=pwrite64 dlock acquire other
+	writes=$(grep -c ^pwrite64 trace)
+	for ((when = 1; when <= writes; when += 3)); do
+		signal_at pwrite64 "$when" TERM dlock acquire --ttl 1h job >token
+		[ ! -s token ] || dlock release job "$(<token)"
+		assert_equal "$(dlock list job || :)" ''
+	done
+}
+
+@test "dlock: an acquire that cannot print its token yet can be canceled" {
+	mkfifo full
+	exec 8<>full
+	dd if=/dev/zero of=full bs=4096 oflag=nonblock || :
+	dlock acquire --ttl 1h job >full 3>&- &
+	wait_until 60 dlock who job
+	kill $!
+	assert_job_status $! 143
+	run -1 dlock who job
 }
