@@ -32,7 +32,7 @@ enum exit_code detached_renew(struct store *s, const char *name, uint64_t token)
  */
 enum exit_code detached_release(struct store *s, const char *name, uint64_t token);
 
-/* Release a lock whose token was not reported. Return false if it may stay held until it expires. */
+/* Release a lock whose token was not reported. Return false if the lock may still be held. */
 bool detached_abandon(struct store *s, const char *name, uint64_t token);
 
 /*
