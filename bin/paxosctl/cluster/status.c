@@ -39,8 +39,10 @@ struct status_output {
 	const struct paxosctl_options *common;
 	struct out *out;
 	size_t tls_refusals;
-	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
+	uint64_t required_cluster; /* the setting "cluster"; 0: any */
+	uint64_t cluster; /* the first cluster ID that a server has reported; 0: none yet */
 	bool has_mixed_clusters;
+	bool has_wrong_cluster; /* some server does not belong to required_cluster */
 	bool has_quorum; /* some server has one */
 	bool has_isolated; /* some server responds, but has no quorum */
 	size_t down, healthy;
@@ -135,6 +137,14 @@ static void examine(struct status_output *output, size_t position, const char *u
 	/* The hint for a missing leader is meant for a client of a single server, so drop it. */
 	if (health.lacks_leader)
 		health.failure.hint[0] = '\0';
+	if (health.cluster != 0 && output->required_cluster != 0 &&
+	    health.cluster != output->required_cluster) {
+		(void)snprintf(health.problem, sizeof(health.problem),
+			       "belongs to cluster %016" PRIx64
+			       ", but the setting 'cluster' requires %016" PRIx64,
+			       health.cluster, output->required_cluster);
+		output->has_wrong_cluster = true;
+	}
 	is_healthy = health.has_quorum && health.problem[0] == '\0';
 	is_down = !health.has_quorum && health.problem[0] == '\0';
 	if (health.cluster != 0)
@@ -172,6 +182,9 @@ static void advise(const struct status_output *output)
 			"health: these servers belong to different clusters",
 			"check the store URL and the data directories: a member may have kept its "
 			"directory from before a restore, or have created a new cluster");
+	} else if (output->has_wrong_cluster) {
+		log_hint("check the store URL; if the cluster was restored, update the setting "
+			 "'cluster' in the configuration file");
 	} else if (output->has_isolated && output->has_quorum) {
 		log_hint("the cluster has a quorum; see the failing member's log for why it cannot "
 			 "take part");
@@ -196,7 +209,7 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 
 	if (code != EXIT_YES)
 		return code;
-	totals.cluster = endpoints_cluster_id(cluster);
+	totals.required_cluster = endpoints_cluster_id(cluster);
 	for (size_t i = 0; i < endpoints_count(cluster); i++)
 		examine(&totals, i, endpoints_url(cluster, i));
 	if (totals.down == endpoints_count(cluster)) /* fail as denied or unavailable */
@@ -208,7 +221,9 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 		code = totals.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);
 	advise(&totals);
-	return totals.has_mixed_clusters && code == EXIT_YES ? EXIT_NO : code;
+	if (code == EXIT_YES && (totals.has_mixed_clusters || totals.has_wrong_cluster))
+		return EXIT_NO;
+	return code;
 }
 
 /* Check a cluster server by server, and any other kind of store as a whole. */

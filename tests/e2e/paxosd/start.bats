@@ -153,6 +153,8 @@ cluster_of()
 	assert_stderr_has 'is required'
 	run_tool paxosctl health
 	assert_status 1
+	assert_stderr_has "the setting 'cluster' requires $cluster"
+	assert_equal "$(cut -f 2 <<<"$output")" unhealthy
 	assert_equal "$(paxosctl get -s "$first" color)" red
 }
 
