@@ -60,8 +60,10 @@ static void on_done(void *arg, const struct http_answer *answer)
 	if (s->has_answered && s->cluster == 0 && s->must_report_cluster) {
 		/* For example, a proxy has sent its error page. That is not another cluster. */
 		s->has_answered = false;
-		err_set(&s->reason, 0, "the response has no cluster ID (HTTP status %d)",
-			(int)answer->status);
+		if (answer->status == 200)
+			err_set(&s->reason, 0, "the response has no cluster ID");
+		else
+			err_set(&s->reason, 0, "HTTP status %d", (int)answer->status);
 	}
 	arena_release(&arena);
 }
