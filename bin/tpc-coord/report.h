@@ -37,6 +37,9 @@ enum exit_code report_end(enum exit_code code, struct out *out);
  */
 enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out *out);
 
+/* Like report_logged, for an undecided transaction whose decision has expired from its store. */
+enum exit_code report_expired(const struct txn_entry *t, bool is_json, struct out *out);
+
 /* Return the exit status for the outcome in a reply. */
 enum exit_code report_status(const struct txn_reply *reply);
 

@@ -42,9 +42,11 @@ void wait_notify(struct wait_context *w)
 
 	if (w->end == NULL)
 		return;
-	if (transaction_is_ended(t) && !session_is_busy(w->session))
+	if (!transaction_is_ended(t) && !transaction_has_expired(t))
+		return;
+	if (!session_is_busy(w->session))
 		loop_stop(w->loop);
-	else if (!w->is_finishing && transaction_is_ended(t))
+	else if (!w->is_finishing)
 		start_finishing(w);
 }
 

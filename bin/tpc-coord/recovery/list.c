@@ -50,6 +50,8 @@ static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 		return "unknown";
 	if (t->is_ended)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
+	if (txn_entry_may_have_expired(t, clock_wall_ms()))
+		return "unknown";
 	if (is_log_in_use)
 		return "running";
 	/* Its process is gone, so the state is what recovery will do. */
@@ -57,6 +59,8 @@ static const char *state_of(const struct txn_entry *t, bool is_log_in_use)
 		return "committing";
 	if (t->last == TXN_RECORD_AGENT)
 		return "asking"; /* whether the participant that cannot prepare has committed */
+	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
+		return "asking"; /* the store, which may have a commit */
 	return "aborting";
 }
 

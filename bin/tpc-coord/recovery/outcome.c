@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/transaction/gid.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "bin/tpc-coord/report.h"
 #include "bin/tpc-coord/store_query.h"
@@ -28,9 +29,14 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
+/* `logged` is the log's entry for the name, or NULL. It may outlive the record in the store. */
 static enum exit_code report_from_store(const struct outcome_config *c, const char *url,
-					const char *gid, struct out *out)
+					const char *gid, const struct txn_entry *logged,
+					struct out *out)
 {
+	bool is_committed = logged != NULL && logged->last == TXN_RECORD_COMMIT;
+	bool may_have_expired =
+		logged != NULL && txn_entry_may_have_expired(logged, clock_wall_ms());
 	struct stored_transaction *t;
 	struct store_view view;
 	enum exit_code code = store_view_open(&view, url, c->tls);
@@ -39,6 +45,10 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 		code = store_view_find(&view, gid, &t);
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
+	else if (code == EXIT_NO_INPUT && is_committed)
+		code = report_logged(logged, c->is_json, out);
+	else if (code == EXIT_NO_INPUT && may_have_expired)
+		code = report_expired(logged, c->is_json, out);
 	else if (code == EXIT_NO_INPUT)
 		log_error("%s; the name is free, or its record has expired", view.err.text);
 	else
@@ -59,7 +69,7 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 	if (t->description.store.len == 0 || t->is_mixed || txn_entry_is_outcome_unknown(t))
 		return report_logged(t, c->is_json, out);
 	url = mem_copy(t->description.store.data, t->description.store.len);
-	code = report_from_store(c, url, gid, out);
+	code = report_from_store(c, url, gid, t, out);
 	mem_free(url);
 	return code;
 }
@@ -95,7 +105,7 @@ static enum exit_code outcome(const void *given, struct opt_operands operands, s
 	if (!gid_validate(gid) || !store_query_check_source(c->store, c->log))
 		return EXIT_USAGE;
 	report_set_source(c->log, c->store);
-	code = c->store != NULL ? report_from_store(c, c->store, gid, out)
+	code = c->store != NULL ? report_from_store(c, c->store, gid, NULL, out)
 				: report_from_log(c, gid, out);
 	/* A script should need only one status to recognize an abort that is not retryable. */
 	return code == EXIT_DEADLINE ? EXIT_NO : code;

@@ -356,14 +356,49 @@ is_stopped()
 	[ ! -e ran ]
 }
 
+# later VERB ARGUMENT...: run a verb on the log, after the default retention period.
+later()
+{
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so \
+		run_tool tpc-coord "$1" --log log "${@:2}"
+}
+
+@test "tpc-coord --store: the log reports a commit that has expired from the store" {
+	coordinator --id old
+	assert_status 0
+	paxosctl del -s "$store_url" --prefix holdfast/tpc/
+	run_tool tpc-coord outcome --log log old
+	assert_status 0
+	assert_output_has committed
+}
+
 @test "tpc-coord --store: an expired decision is not presumed aborted" {
+	local decision hint="tpc-coord forget --unfinished --log $PWD/log old"
+
 	compile_preload fixed_clock
 	printf 'ledger %s\n\tselect 1\n' "$pg_address" >plan
 	DIE_BEFORE='RESET ROLE' coordinator --id old
 	assert_status 137
 	paxosctl del -s "$store_url" --prefix holdfast/tpc/
-	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
-	assert_status 120
+	run_tool tpc-coord list --log log
+	assert_output_has asking
+	later outcome old
+	assert_status 123
+	assert_output_has $'old\tunknown'
+	assert_stderr_has "$hint"
+	later list
+	assert_output_has unknown
+	for decision in commit abort; do
+		later resolve --reason test old "$decision"
+		assert_status 1
+		assert_stderr_has "$hint"
+	done
+	later recover
+	assert_status 123
+	assert_stderr_has "$hint"
+	later run --store "$store_url" --timeout 1h --id old plan
+	assert_status 123
+	assert_stderr_has "$hint"
 	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so \
 		start_serve --log log --store "$store_url"
 	run_tool tpc-coord forget --unfinished --log log old

@@ -285,7 +285,9 @@ static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
 	struct queued_request *queued = s->first;
+	bool has_expired = queued->answer == DECISION_IS_UNKNOWN && !queued->has_failed;
 	const struct decision_reply reply = { .answer = queued->answer,
+					      .has_expired = has_expired,
 					      .why = queued->why.text,
 					      .hint = queued->has_failed ? queued->why.hint : "",
 					      .description =

@@ -37,6 +37,15 @@ void reply_collect(const struct transaction *t, struct txn_reply *reply, struct 
 				    .why = span_str(transaction_abort_reason(t)),
 				    .failure = transaction_failure(t),
 				    .failures = collect_text(t, texts, transaction_list_failures) };
+	if (transaction_has_expired(t))
+		reply_mark_expired(reply);
+}
+
+void reply_mark_expired(struct txn_reply *reply)
+{
+	*reply = (struct txn_reply){ .outcome = TRANSACTION_UNKNOWN,
+				     .pending = reply->pending,
+				     .mixed = reply->pending };
 }
 
 static enum transaction_outcome outcome_of(const struct txn_entry *t)

@@ -15,4 +15,10 @@ void reply_collect(const struct transaction *t, struct txn_reply *reply, struct 
 /* Fill in a reply from a log entry. Its strings point into `names`. */
 void reply_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
 
+/*
+ * Change the reply for an undecided transaction to say that its decision has expired from the
+ * store: the outcome is unknown, and an operator must check every pending participant.
+ */
+void reply_mark_expired(struct txn_reply *reply);
+
 #endif

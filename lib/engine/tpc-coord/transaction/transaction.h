@@ -161,6 +161,9 @@ uint64_t transaction_begun_ms(const struct transaction *t);
 /* Return whether it is in a log of this process, rather than taken over from a store. */
 bool transaction_has_log(const struct transaction *t);
 
+/* Return whether its decision has expired from the store, so that recovery cannot finish it. */
+bool transaction_has_expired(const struct transaction *t);
+
 /* Return whether it has ended, but the request to record that in its store has failed. */
 bool transaction_is_end_unrecorded(const struct transaction *t);
 
