@@ -52,7 +52,10 @@ int loop_run(struct loop *loop);
 /* Make loop_run return after the current iteration. */
 void loop_stop(struct loop *loop);
 
-/* Return CLOCK_BOOTTIME in milliseconds. It is read once per iteration. */
+/*
+ * Return CLOCK_BOOTTIME in milliseconds. Inside loop_run, the clock is read once per iteration.
+ * Outside, every call reads it, so that time spent in a blocking call shortens no later timeout.
+ */
 uint64_t loop_now_ms(const struct loop *loop);
 
 /* Add or remove one of at most LOOP_HOOKS_MAX hooks. Do not remove a hook from inside a hook. */
@@ -126,6 +129,12 @@ enum {
 	LOOP_SIGNALS_MAX = 8
 };
 void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
+
+/*
+ * Like loop_signal, for a termination signal that cancels the tool. cancel_note is called as soon as
+ * the signal arrives, so it counts even if the loop is blocked or never runs again.
+ */
+void loop_cancel_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
 
 /* Stop the signal callbacks that receive arg. Their signals are still caught, and discarded. */
 void loop_signal_discard(struct loop *loop, const void *arg);

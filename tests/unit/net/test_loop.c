@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <sys/socket.h>
 
+#include "os/clock.h"
+
 #include "unit/unit.h"
 
 enum {
@@ -344,4 +346,15 @@ static void test_loop__signals_arrive_on_the_loop(void **state)
 	loop_run(s.loop);
 	assert_string_equal(s.said, "as");
 	loop_free(s.loop);
+}
+
+static void test_loop__the_time_advances_while_the_loop_is_not_running(void **state)
+{
+	struct loop *loop = loop_new();
+	uint64_t before_ms = loop_now_ms(loop);
+
+	(void)state;
+	clock_pause(5);
+	assert_true(loop_now_ms(loop) >= before_ms + 4);
+	loop_free(loop);
 }
