@@ -15,6 +15,7 @@
 #include "engine/tpc-coord/log/decision_store.h"
 #include "engine/tpc-coord/recovery/resolve_in_doubt.h"
 #include "engine/tpc-coord/recovery/store_repair.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "report.h"
@@ -111,7 +112,7 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 			buf_release(&copy);
 			return result;
 		}
-		if (clock_now_ms() >= end_ms)
+		if (clock_now_ms() >= end_ms || cancel_signal() != 0)
 			return result;
 		clock_pause(POLL_MS);
 	}

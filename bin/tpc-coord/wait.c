@@ -81,7 +81,7 @@ void wait_catch_signals(struct wait_context *w)
 	w->is_catching_signals = true;
 	for (int number = 1; number < NSIG; number++)
 		if (sigismember(&signals, number) == 1)
-			loop_signal(w->loop, number, on_signal, w);
+			loop_cancel_signal(w->loop, number, on_signal, w);
 }
 
 static void add_counts(const struct txn *txn, struct buf *text)

@@ -44,7 +44,7 @@ teardown()
 {
 	[ -z "${server:-}" ] || kill "$server"
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
-	[ -z "${late_url:-}" ] || end_jobs
+	[ -z "${late_url:-}${early:-}" ] || end_jobs
 	[ -z "${redis_dir:-}" ] || redis_stop
 }
 
@@ -462,4 +462,37 @@ later()
 	start_serve --store "$store_url" --log log
 	run -65 tpc-coord begin --log log --id x refused
 	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/
+}
+
+# is_sleeping: succeed if a session of PostgreSQL is in pg_sleep.
+is_sleeping()
+{
+	[ -n "$(pg "select 1 from pg_stat_activity where wait_event = 'PgSleep'")" ]
+}
+
+@test "tpc-coord --store: a signal ends the wait for a host that has claimed the name first" {
+	local call=(tpc-coord run --store "$store_url" --id x --retries 2 --timeout 2m plan)
+	local postmaster late
+
+	printf 'ledger %s\n\tselect pg_sleep(100)\n' "$pg_address" >plan
+	# The late host finds the name free, but cannot claim it before PostgreSQL has answered.
+	postmaster=$(pg "select pg_read_file('postmaster.pid')" | sed -n 1p)
+	kill -STOP "$postmaster"
+	HOLDFAST_TRACE=1 "${call[@]}" --log late 2>trace 3>&- &
+	late=$!
+	wait_until 60 grep -qs tpc/name/x trace || :
+	kill -STOP "$late" || :
+	kill -CONT "$postmaster"
+	"${call[@]}" --log early 3>&- &
+	early=$!
+	wait_until 60 is_sleeping
+	kill -CONT "$late"
+	# shellcheck disable=SC2016 # a program for awk
+	wait_until 60 awk '/store-request/ { n++ } END { exit n < 20 }' trace
+
+	kill -TERM "$late"
+	wait_until 30 grep -q 'another host is running' trace
+	assert_job_status "$late" 75
+	kill -TERM "$early"
+	assert_job_status "$early" 1
 }
