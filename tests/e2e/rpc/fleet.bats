@@ -260,7 +260,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_until 60 grep -q succeeded out
 	kill -INT "$fleet"
 	wait_for_fleet
-	assert_status 130
+	assert_status 120
 	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
 	assert_equal "$(grep -v '^#' retry | cut -d ' ' -f 1 | xargs)" 'unix:b unix:c'
 

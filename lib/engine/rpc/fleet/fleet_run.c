@@ -449,8 +449,8 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	r.progress_timer = loop_timer_new(config->loop, show_progress, &r);
 	if (config->shows_progress)
 		loop_timer_set(r.progress_timer, loop_now_ms(config->loop) + PROGRESS_DELAY_MS);
-	loop_signal(config->loop, SIGINT, on_interrupt, &r);
-	loop_signal(config->loop, SIGTERM, on_terminate, &r);
+	loop_cancel_signal(config->loop, SIGINT, on_interrupt, &r);
+	loop_cancel_signal(config->loop, SIGTERM, on_terminate, &r);
 	schedule_advance(&r);
 	(void)loop_run(config->loop);
 	log_progress_end();
