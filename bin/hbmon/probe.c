@@ -18,6 +18,7 @@
 #include "core/detect/streak.h"
 #include "engine/hbmon/probe/probe.h"
 #include "engine/hbmon/probe/probe_command_line.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -218,13 +219,15 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		sigset_t termination = child_termination_signals();
 
 		reap_adopt_orphans();
-		loop_signal(p.loop, SIGTERM, on_signal, &p);
-		loop_signal(p.loop, SIGINT, on_signal, &p);
+		loop_cancel_signal(p.loop, SIGTERM, on_signal, &p);
+		loop_cancel_signal(p.loop, SIGINT, on_signal, &p);
 		if (sigismember(&termination, SIGHUP) == 1) /* it stays ignored under nohup */
-			loop_signal(p.loop, SIGHUP, on_signal, &p);
+			loop_cancel_signal(p.loop, SIGHUP, on_signal, &p);
 		p.due_ms = loop_now_ms(p.loop);
 		loop_timer_set(p.timer, p.due_ms);
 		(void)loop_run(p.loop);
+		if (!p.config->is_once) /* a signal is the normal way to stop */
+			cancel_mark_handled();
 	}
 	probe_runner_free(p.runner);
 	reap_exited();

@@ -19,6 +19,7 @@
 #include "engine/hbmon/sender/notify.h"
 #include "engine/hbmon/sender/signal_forward.h"
 #include "engine/hbmon/sender/target.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -155,6 +156,7 @@ static bool was_stopped(const struct send_context *s)
 /* Record the command's exit status, and allow time to connect to the monitors and report it. */
 static void finish_command(struct send_context *s, enum exit_code code, bool was_ready)
 {
+	cancel_mark_handled(); /* the command's status is passed on */
 	s->signals.command = NULL;
 	s->code = code;
 	s->final_message = HEARTBEAT_EXIT;
@@ -183,9 +185,13 @@ static void start_command(struct send_context *s, char *const *argv)
 	struct err err;
 	int r;
 
+	s->commands = child_loop_new(s->sender.loop);
+	if (cancel_signal() != 0) {
+		finish_command(s, (enum exit_code)(128 + cancel_signal()), /* was_ready */ false);
+		return;
+	}
 	if (s->notify != NULL)
 		command.variables = notify_variables(s->notify);
-	s->commands = child_loop_new(s->sender.loop);
 	r = child_loop_start(s->commands, &command, &calls, &s->signals.command);
 	if (r < 0) {
 		(void)child_explain(argv[0], r, &err);
@@ -361,8 +367,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		send_until_end(s, argv);
 		code = s->code;
 	}
-	if (loop_has_background(s->sender.loop))
-		_exit((int)code); /* do not wait for a blocked name lookup */
+	if (argv[0] == NULL) /* a sender without a command is a daemon */
+		cancel_mark_handled();
+	if (loop_has_background(s->sender.loop)) /* do not wait for a blocked name lookup */
+		_exit((int)cancel_exit(exit_as_command(code)));
 	for (size_t i = 0; i < s->sender.target_count; i++)
 		target_free(s->sender.targets[i]);
 	loop_free(s->sender.loop);

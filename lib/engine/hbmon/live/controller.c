@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -151,6 +152,8 @@ static enum exit_code alternate(struct controller *c, struct live_schedule *sche
 		has_changed = live_names_log_changes(session->names);
 		if (!live_schedule_add_round(schedule, has_changed, clock_now_ms()))
 			continue; /* no run is due */
+		if (cancel_signal() != 0)
+			continue; /* the next round reads the signal */
 		r = run_command(c);
 		if (r < 0) {
 			(void)child_explain(c->argv[0], r, &err);

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "engine/paxosctl/bench/load_client.h"
 #include "engine/paxosctl/bench/load_watch.h"
+#include "os/cancel.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -209,7 +210,7 @@ static void release(struct bench_load *l)
 
 static void on_interrupt(int number)
 {
-	(void)number;
+	cancel_note(number);
 	is_interrupted = true;
 }
 

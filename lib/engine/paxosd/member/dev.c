@@ -326,6 +326,8 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 		log_failure(&err);
 		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
+	/* A daemon exits normally, even if another SIGINT arrives while it stops. */
+	(void)sigaction(SIGINT, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 	stop_members(d);
 	mem_free(d);
 	return code;
