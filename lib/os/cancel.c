@@ -39,12 +39,19 @@ static bool is_pending(int number)
 	       sigaction(number, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
 }
 
-int cancel_signal(void)
+int cancel_pending_signal(void)
 {
-	for (size_t i = 0; i < ARRAY_COUNT(termination_signals) && first_signal == 0; i++)
+	for (size_t i = 0; i < ARRAY_COUNT(termination_signals); i++)
 		if (is_pending(termination_signals[i]))
 			return termination_signals[i];
-	return first_signal;
+	return 0;
+}
+
+int cancel_signal(void)
+{
+	int pending = first_signal == 0 ? cancel_pending_signal() : 0;
+
+	return pending != 0 ? pending : first_signal;
 }
 
 void cancel_mark_handled(void)

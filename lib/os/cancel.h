@@ -14,9 +14,12 @@
 void cancel_note(int number);
 
 /*
- * Return the first termination signal that was noted, or else one that is blocked and pending, or
- * else 0. A pending signal stays pending, and does not count if the process ignores it.
+ * Return a termination signal that is blocked, pending and not ignored, or 0. It stays pending.
+ * This suits a wait that is also needed to clean up after a signal that has already been read.
  */
+int cancel_pending_signal(void);
+
+/* Return the first termination signal that was noted, or else cancel_pending_signal(). */
 int cancel_signal(void);
 
 /*
