@@ -61,7 +61,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 		return EXIT_USAGE;
 	}
 	c.argv = operands.items;
-	return exit_as_command(until_run(&c));
+	return until_run(&c);
 }
 
 const struct opt_verb until_verb = {
