@@ -131,8 +131,8 @@ enum {
 void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
 
 /*
- * Like loop_signal, for a termination signal that cancels the tool. cancel_note is called as soon as
- * the signal arrives, so it counts even if the loop is blocked or never runs again.
+ * Like loop_signal, for a termination signal that cancels the tool. cancel_note is called as soon
+ * as the signal arrives, so it counts even if the loop is blocked or never runs again.
  */
 void loop_cancel_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
 
