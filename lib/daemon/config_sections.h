@@ -37,8 +37,9 @@ enum {
 struct config_section_type {
 	const char *name; /* the first word of the header, such as "job" */
 	/*
-	 * The keys. Offsets are relative to the values, and a flag that is set to "no" stores 0. A
-	 * key resets each key of an earlier pattern that it conflicts with.
+	 * The keys. Offsets are relative to the values. A flag that is set to "no" stores 0, unless
+	 * another flag that shares its member is set. A key resets each key of an earlier pattern
+	 * that it conflicts with.
 	 */
 	const struct opt *options;
 	const void *defaults; /* the initial values; NULL: all zero */

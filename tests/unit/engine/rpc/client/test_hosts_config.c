@@ -113,3 +113,30 @@ static void test_hosts_config__a_credential_overrides_plain_text(void **state)
 	assert_int_equal(resolve(&c, "d").credentials.transport, HOST_NO_TLS);
 	hosts_config_release(&c);
 }
+
+static void test_hosts_config__clearing_a_flag_leaves_the_opposite_flag(void **state)
+{
+	static const struct {
+		const char *text;
+		int transport;
+	} rows[] = {
+		{ "[host a]\ntls = yes\nno-tls = no", HOST_TLS },
+		{ "[host a]\ntls = yes\nno-tls =", HOST_TLS },
+		{ "[host *]\ntls = yes\n[host a]\nno-tls = false", HOST_TLS },
+		{ "[host *]\nno-tls = yes\n[host a]\ntls = no", HOST_NO_TLS },
+		{ "[host *]\nno-tls = yes\n[host a]\ntls =", HOST_NO_TLS },
+		{ "[host *]\ntls = yes\n[host a]\ntls = no", HOST_AUTO },
+		{ "[host *]\nno-tls = yes\n[host a]\nno-tls =", HOST_AUTO },
+		/* tls-ca clears no-tls, with which it conflicts. */
+		{ "[host *]\ntls = yes\ntls-ca = ca\n[host a]\ntls-ca =", HOST_TLS },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+		struct hosts_config c = { .count = 0 };
+
+		assert_int_equal(add(&c, "f", rows[i].text), 0);
+		assert_int_equal(resolve(&c, "a").credentials.transport, rows[i].transport);
+		hosts_config_release(&c);
+	}
+}
