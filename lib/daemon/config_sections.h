@@ -8,6 +8,9 @@
  * is declared. Matching patterns apply in file order, and the keys in the job's own section apply
  * last. The same holds for the other types.
  *
+ * A list (OPT_TEXTS) comes from one section. If a matching pattern has set a list, a section that
+ * applies later must clear it with "KEY =" before adding to it, or the configuration is invalid.
+ *
  * By convention, a component X that is configured by sections provides:
  *
  *	X_section   its struct config_section_type
@@ -76,6 +79,9 @@ const struct config_section *config_sections_find(const struct config_sections *
 /*
  * Copy the settings of any name to values, which has type->size bytes: those of its section, or
  * else the defaults and those of the matching patterns. Strings are borrowed. all may be NULL.
+ *
+ * Lists are validated only for declared names. If two patterns set a list for an undeclared name,
+ * the values are incomplete, so a type whose undeclared names take effect must have no list.
  */
 void config_sections_resolve(const struct config_sections *all,
 			     const struct config_section_type *type, struct span name,

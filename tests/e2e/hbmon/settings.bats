@@ -42,6 +42,24 @@ refuses()
 	refuses 'ping-post-only requires ping-listen' '[job a]' 'every = 1d' 'ping-post-only = yes'
 }
 
+@test "hbmon: a section must clear a pattern's list before it sets its own" {
+	local type required key value
+	while IFS='|' read -r type required key value; do
+		printf '%s\n' "[$type *]" "$key = $value" "[$type a]" "$required" \
+			"$key = $value" >conf
+		run_tool hbmon watch --config conf --check-config
+		assert_status 64
+		assert_stderr_has \
+			"conf:5: [$type a]: $key is already set for a by [$type *] at conf:2"
+		sed -i "5i $key =" conf
+		hbmon watch --config conf --check-config
+	done <<-'END'
+		probe|target = http://a/|header|X-Team: a
+		probe|target = http://a/|body-match|ok
+		receiver|type = webhook|url|http://a/
+	END
+}
+
 @test "hbmon: inherited, reset and disabled keys need not apply" {
 	printf '%s\n' 'allow-plaintext = no' 'canary = tcp://127.0.0.1:1' \
 		'[probe *]' 'certificate-warning = 1d' 'redirects = 1' \

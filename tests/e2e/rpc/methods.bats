@@ -206,6 +206,29 @@ check_config()
 	check_config 77 'other users can write to'
 }
 
+@test "methods: a method must clear a pattern's list before it sets its own" {
+	local key
+	for key in allow operator argument env webhook match webhook-event; do
+		printf '%s\n' '[method *]' "$key = s3cret" '[method wipe]' 'command = true' \
+			"$key = s3cret" >rpc.conf
+		check_config 64 \
+			"$key is already set for wipe by [method *] at rpc.conf:2"
+		[[ $stderr != *s3cret* ]]
+	done
+	configure <<-'END'
+		[method *]
+		command = true
+		allow = any
+		[method open]
+		[method wipe]
+		allow =
+		allow = uid:0
+	END
+	serve_from_file
+	rpc call --no-input "$server" open
+	run -77 rpc call --no-input "$server" wipe
+}
+
 @test "methods: a command changes its user before it enters its directory" {
 	needs_root
 	mkdir -m 700 private

@@ -70,12 +70,12 @@ static void test_config_sections__patterns_apply_in_order_before_the_own_keys(vo
 	(void)state;
 	assert_int_equal(load(&merge,
 			      "[task *]\nslots = 1\nhook = h\nmethod = a=1\n"
-			      "[task w1]\nmethod = b=2\nevery = 1s\n"
+			      "[task w1]\nevery = 1s\n"
 			      "[task w2]\nmethod =\nslots =\n",
 			      "[task w?]\nslots = 2\n", NULL),
 			 0);
 	assert_int_equal(task_of(&merge, "w1").slots, 2);
-	assert_int_equal(task_of(&merge, "w1").methods.count, 2);
+	assert_int_equal(task_of(&merge, "w1").methods.count, 1);
 	assert_null(task_of(&merge, "w1").hook); /* it conflicts with every */
 	assert_int_equal(task_of(&merge, "w2").slots, 8);
 	assert_int_equal(task_of(&merge, "w2").methods.count, 0);
@@ -84,12 +84,54 @@ static void test_config_sections__patterns_apply_in_order_before_the_own_keys(vo
 	assert_null(config_sections_find(merge.sections, &demo_task_section, span_str("w3")));
 	s = config_sections_find(merge.sections, &demo_task_section, span_str("w1"));
 	assert_int_equal(config_section_error(s, "every", &err, "no %d", 1), -EINVAL);
-	assert_string_equal(error_lines(&err), "f:7: [task w1]: no 1");
+	assert_string_equal(error_lines(&err), "f:6: [task w1]: no 1");
 	(void)config_section_error(s, "slots", &err, "%s", "no");
 	assert_string_equal(error_lines(&err), "g:2: [task w1]: no");
 	(void)config_section_error(s, "loud", &err, "%s", err.text);
 	assert_string_equal(error_lines(&err), "f:5: [task w1]: g:2: [task w1]: no");
 	config_merge_release(&merge);
+}
+
+static void test_config_sections__a_list_cannot_come_from_two_sections(void **state)
+{
+	static const char *const rows[][3] = {
+		{ "[task *]\nmethod = a=", "[task b]\nslots = 1\nmethod = b=",
+		  "g:3: [task b]: method is already set for b by [task *] at f:2" },
+		{ "[task b]\nmethod = b=", "[task *]\nmethod = a=\n[task x*]\nmethod = x=",
+		  "f:2: [task b]: method is already set for b by [task *] at g:2" },
+		{ "[task *]\nmethod = a=\n[task b]", "[task ?]\nmethod = b=\n[task b*]\nmethod =",
+		  "g:2: [task ?]: method is already set for b by [task *] at f:2" },
+		{ "[task *]\nmethod = a=\n[task ?]\nmethod =\nmethod = c=", "[task b]\nmethod = b=",
+		  "g:2: [task b]: method is already set for b by [task ?] at f:5" },
+	};
+	struct config_merge merge;
+	struct err err;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+		assert_int_equal(load(&merge, rows[i][0], rows[i][1], &err), -EINVAL);
+		assert_string_equal(err.text, rows[i][2]);
+		assert_non_null(strstr(err.hint, "\"method =\""));
+		config_merge_release(&merge);
+	}
+}
+
+static void test_config_sections__a_cleared_list_can_be_set_again(void **state)
+{
+	static const char *const fragments[] = {
+		"[task b]\nmethod =\nmethod = b=\nmethod = c=",
+		"[task b]\n[task ?]\nmethod =\nmethod = b=\nmethod = c=",
+		"[task b]\nmethod = b=\nmethod = c=\n[task ?]\nmethod =",
+	};
+	struct config_merge merge;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_COUNT(fragments); i++) {
+		assert_int_equal(load(&merge, "[task *]\nmethod = a=", fragments[i], NULL), 0);
+		assert_int_equal(task_of(&merge, "b").methods.count, 2);
+		assert_string_equal(task_of(&merge, "b").methods.items[0], "b=");
+		config_merge_release(&merge);
+	}
 }
 
 static void test_config_sections__an_error_names_its_file_and_line(void **state)
@@ -109,8 +151,8 @@ static void test_config_sections__an_error_names_its_file_and_line(void **state)
 		{ "[task b]\nslots = 1\nslots = 1", "g:3: slots is already set on line 2" },
 		{ "[task b]\nevery = 1s\nhook = h",
 		  "g:3: hook cannot be used with every (line 2)" },
-		{ "[task *]\nmethod = a=\nmethod = b=",
-		  "f:2: method: the option is repeated too often (at most 2 times)" },
+		{ "[task b]\nmethod = a=\nmethod = b=\nmethod = c=",
+		  "g:4: method = c=: the option is repeated too often (at most 2 times)" },
 	};
 	struct config_merge merge;
 	struct err err;
