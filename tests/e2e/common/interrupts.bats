@@ -73,5 +73,5 @@ ends_with()
 		"${job[@]}" touch ran
 	[ -e ran ]
 	ends_with 'status 3' "${job[@]}" sh -c '
-		trap "exit 3" INT; kill -INT "$(cat pid)"; while :; do sleep 0.05; done'
+		trap "exit 3" INT; kill -INT "$(cat pid)"; while :; do :; done'
 }

@@ -175,8 +175,8 @@ signal_guard()
 
 @test "dlock: a lost lock kills a process that only has the name of a guard" {
 	ln -s "$(command -v bash)" lease-guard
-	dlock --ttl 60 --grace 0 job -- \
-		./lease-guard -c 'trap "" TERM; echo >begun; while [ ! -e ended ]; do bash await never; done' 3>&- &
+	dlock --ttl 60 --grace 0 job -- ./lease-guard -c 'trap "" TERM; echo >begun
+		while [ ! -e ended ]; do bash await never; done' 3>&- &
 	holder=$!
 	wait_until 60 test -s begun
 	timeout 60 dlock break job
@@ -260,7 +260,7 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 	for tool in 'dlock job' 'dlock guard seen 5'; do
 		# shellcheck disable=SC2086 # several words
 		run -7 env --default-signal=INT sh -c 'export tool=$$; exec "$@"' sh $tool -- \
-			sh -c 'trap "exit 7" INT; kill -INT $tool; while :; do sleep 0.01; done'
+			sh -c 'trap "exit 7" INT; kill -INT $tool; while :; do :; done'
 		# shellcheck disable=SC2086
 		env --default-signal=INT $tool -- sh -c 'bash await never &' 2>err 3>&- &
 		wait_until 60 grep 'waiting for processes' err

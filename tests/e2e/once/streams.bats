@@ -218,10 +218,11 @@ is_refused()
 		reader, writer = os.pipe()
 		os.close(reader)
 		noisy = ["k", "--", "sh", "-c", "echo warning >&2"]
-		for status, words in ((0, noisy), (0, noisy), (0, ["show", "k"]), (1, ["status", "none"]),
-		                      (0, ["r", "--", "once", "step", "a", "--", "true"]),
-		                      (0, ["show", "r", "a"]), (0, ["forget", "k"]),
-		                      (1, ["try", "--retries", "1", "--retry-delay", "1ms", "--", "false"])):
+		cases = ((0, noisy), (0, noisy), (0, ["show", "k"]), (1, ["status", "none"]),
+		         (0, ["r", "--", "once", "step", "a", "--", "true"]),
+		         (0, ["show", "r", "a"]), (0, ["forget", "k"]),
+		         (1, ["try", "--retries", "1", "--retry-delay", "1ms", "--", "false"]))
+		for status, words in cases:
 		    found = subprocess.run(["once", *words], stderr=writer).returncode
 		    assert found == status, (words, found)
 	END

@@ -713,7 +713,7 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 	if (is_undecided) {
 		const char *hint = "abort or resolve it first";
 
-		/* A server only abandons decided transactions, and this one may never be decided. */
+		/* A server abandons only decided transactions; this one may never be decided. */
 		if (txn_entry_may_have_expired(known, clock_wall_ms()))
 			hint = "if its decision has expired from the store, stop tpc-coord serve, "
 			       "and repeat this command";
