@@ -75,3 +75,24 @@ ends_with()
 	ends_with 'status 3' "${job[@]}" sh -c '
 		trap "exit 3" INT; kill -INT "$(cat pid)"; while :; do :; done'
 }
+
+@test "interrupts: a Ctrl-C just after the exit of a command that has left a process is not lost" {
+	cat >leaves <<-'END'
+		(while kill -0 $$ 2>/dev/null; do sleep 0.01; done
+		 kill -INT "$tool"; exec sleep 600) &
+		exit 3
+	END
+	for tool in 'once try --time-limit 1m' 'dlock job' 'dlock guard seen 5'; do
+		# shellcheck disable=SC2086 # several words
+		run -130 env --default-signal=INT sh -c 'export tool=$$; exec "$@"' sh \
+			$tool -- sh leaves
+	done
+}
+
+@test "interrupts: a command that handles a SIGINT to its process group determines the status" {
+	for tool in 'once try --time-limit 1m' 'dlock job' 'dlock guard seen 5'; do
+		# shellcheck disable=SC2086 # several words
+		run -7 setsid -w env --default-signal=INT $tool -- \
+			sh -c 'trap "exit 7" INT; kill -INT 0'
+	done
+}
