@@ -33,9 +33,9 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 	char name[16] = "";
 
 	(void)prctl(PR_GET_NAME, name);
-	if (strcmp(name, SUPERVISOR_GUARD_NAME) == 0 && guard_hangs)
+	if (strcmp(name, DESCENDANTS_GUARD_NAME) == 0 && guard_hangs)
 		pause();
-	if (strcmp(name, SUPERVISOR_GUARD_NAME) == 0 && count > 1)
+	if (strcmp(name, DESCENDANTS_GUARD_NAME) == 0 && count > 1)
 		shared->guard_timeout_ms = timeout_ms;
 	if (strcmp(name, SUPERVISOR_PARENT_NAME) == 0) {
 		shared->parent_timeout_ms = timeout_ms;
