@@ -121,6 +121,74 @@ has_exited()
 	assert_runs 'a b b'
 }
 
+# interrupt_dump FIRST_LINE COMMAND...: run a client of the idempotent method `dump`, and kill the
+# runner once the client has printed FIRST_LINE, in which $n is the number of the run. If $reboots
+# is yes, also kill and restart the server. Set $status.
+interrupt_dump()
+{
+	local client children pid
+
+	rm -f runner out
+	echo "$1" >first-line
+	"${@:2}" >out 2>err </dev/null 3>&- &
+	client=$!
+	touch go
+	wait_until 60 test -s out -a -s runner
+	[ "$reboots" != yes ] || crash
+	children=$(pgrep -P "$(cat runner)") # the command and its watchdog
+	kill -9 "$(cat runner)"
+	for pid in $children; do
+		wait_until 60 has_exited "$pid"
+	done
+	[ "$reboots" != yes ] || serve_from_file
+	status=0
+	wait "$client" || status=$?
+}
+
+serve_dump()
+{
+	cat >dump <<-'END'
+		until [ -e go ]; do sleep 0.01; done
+		[ -e runner ] && n=2 || n=1
+		eval "echo $(cat first-line)"
+		[ "$n" = 2 ] || { echo "$PPID" >runner; exec sleep 300; }
+		echo end
+	END
+	server=unix:socket
+	printf '%s\n' "listen = $server" '[method dump]' 'command = sh dump' 'idempotent = yes' \
+		'allow = any' 'sync = no' >rpc.conf
+	serve_from_file
+}
+
+@test "rpc: a call that runs again succeeds only if its output is that of one run" {
+	serve_dump
+	reboots=yes
+	echo "$server" >hosts
+	for client in "call $server" "call --via unix:missing,$server" 'fleet hosts'; do
+		read -r verb operands <<<"$client"
+		# shellcheck disable=SC2086 # several words
+		for case in '74 run-$n' '74 $(seq $((n == 1 ? 99 : 1)))' '0 same'; do
+			interrupt_dump "${case#* }" rpc "$verb" -r 50 -i "k$((++key))" $operands dump
+			assert_equal "$client $status" "$client ${case%% *}"
+			[ "$status" = 0 ] || grep -q 'several runs' err
+		done
+	done
+}
+
+@test "jobs: attach succeeds only with the output of one run, and later prints the last run" {
+	serve_dump
+	for case in 'no 74 run-$n run-2' 'no 0 same same' 'yes 74 run-$n run-2' 'yes 0 same same'; do
+		read -r reboots expected line last <<<"$case"
+		rm -f go runner
+		job=$(rpc call --detach --no-input "$server" dump)
+		interrupt_dump "$line" rpc attach "$server" "$job"
+		assert_equal "$status" "$expected"
+		[ "$status" != 0 ] || assert_equal "$(cat out)" $'same\nend'
+		run -0 --separate-stderr rpc attach "$server" "$job"
+		assert_equal "$output" "$last"$'\nend'
+	done
+}
+
 # shut_down KEY: signal a job's runner and its command together, as systemd does at a shutdown.
 shut_down()
 {

@@ -2,9 +2,9 @@
  * Sends one request about jobs, such as list or attach, to an rpc server, and resumes the request
  * after a lost connection.
  *
- * As the response arrives, the saved request is updated to ask only for what is still missing: the
- * output after the last byte received, or the jobs after the last one listed. After a reconnection,
- * the saved request can therefore be sent again as it is.
+ * As the response arrives, the saved request is updated so that it can be sent again as it is. A
+ * list continues after the last job listed. Output is requested again from the original offset,
+ * because the job may have run again, and replaced the output that was already passed on.
  */
 #include "engine/rpc/client/job_query.h"
 
@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "engine/rpc/client/resumed_output.h"
 #include "engine/rpc/refusal.h"
 
 #include "base/banned.h"
@@ -29,6 +30,7 @@ struct job_query {
 	struct job_query_events events;
 	struct call_job_request request;
 	char id[CALL_JOB_ID_BYTES_MAX]; /* storage for request.id */
+	struct resumed_output output;
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
 	uint64_t described_count; /* JOB frames in the current response */
@@ -48,12 +50,13 @@ static void stop(struct job_query *q)
 static void finish(struct job_query *q, enum exit_code code)
 {
 	stop(q);
-	q->events.on_end(q->events.arg,
-			 &(struct job_query_result){ .code = code,
-						     .was_sent = q->was_sent,
-						     .was_lost = q->was_lost,
-						     .why = q->failures > 0 ? q->why.text : "",
-						     .hint = q->failures > 0 ? q->why.hint : "" });
+	q->events.on_end(q->events.arg, &(struct job_query_result){
+						.code = code,
+						.was_sent = q->was_sent,
+						.was_lost = q->was_lost,
+						.is_mixed = resumed_output_is_mixed(&q->output),
+						.why = q->failures > 0 ? q->why.text : "",
+						.hint = q->failures > 0 ? q->why.hint : "" });
 }
 
 static void finish_incomplete(struct job_query *q)
@@ -93,8 +96,9 @@ static void on_output(void *arg, int stream, struct span piece)
 {
 	struct job_query *q = arg;
 
-	q->request.bytes += piece.len;
-	q->events.on_output(q->events.arg, stream, piece);
+	piece = resumed_output_add(&q->output, stream, piece);
+	if (piece.len > 0)
+		q->events.on_output(q->events.arg, stream, piece);
 }
 
 /*
@@ -157,6 +161,7 @@ static void send_request(void *arg)
 
 	q->was_sent = true;
 	q->described_count = 0;
+	resumed_output_rewind(&q->output);
 	call_client_send_job_request(q->config.client, &q->request);
 }
 

@@ -50,6 +50,7 @@ struct retry_result {
 	enum exit_code code; /* the command's status, or the status for a failed call */
 	/* The result is the stored one of an earlier call with the same key. */
 	bool is_replayed;
+	bool is_mixed; /* the standard output that was passed on comes from several runs */
 	bool is_completed; /* the server has reported the end of the command, in `end` */
 	struct call_end end;
 	/*

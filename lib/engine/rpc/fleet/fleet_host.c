@@ -41,7 +41,8 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 	/* A command that was stopped for its deadline or excess input has no status of its own. */
 	h->has_exited = result->is_completed && !end->is_late && !end->is_flooded;
 	h->is_replayed = end->is_replayed;
-	h->is_truncated = end->is_cut;
+	h->is_mixed = result->is_mixed;
+	h->is_truncated = end->is_cut || result->is_mixed;
 	h->is_key_reused = result->refusal == CALL_KEY_REUSED;
 	h->code = h->has_exited ? (enum exit_code)end->code : result->code;
 	memcpy(h->unknown_job, result->unknown_job, sizeof(h->unknown_job));

@@ -29,7 +29,8 @@ struct fleet_host {
 	bool has_exited; /* code is the command's own status */
 	bool is_replayed; /* the result was stored by an earlier call */
 	bool was_called; /* this run has gone beyond looking up a stored result */
-	bool is_truncated; /* the server stored only the first part of the output */
+	bool is_truncated; /* the server stored only a part of the output, or is_mixed is set */
+	bool is_mixed; /* the standard output comes from several runs */
 	bool is_held; /* not called, because the hosts file records an unknown outcome */
 	bool is_duplicate; /* not called, because another name has the same server ID */
 	bool is_key_reused; /* the key belongs to a call with other arguments or input */

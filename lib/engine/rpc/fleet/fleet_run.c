@@ -14,6 +14,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -44,6 +45,7 @@ struct task {
 	struct retry *retry; /* NULL unless the host is running */
 	uint64_t due_ms;
 	size_t input_sent;
+	bool has_lookup_output; /* a lookup has replayed standard output of an earlier run */
 	struct call_binding binding;
 	bool keeps_binding; /* its command may have taken effect in this run */
 	bool has_server; /* the host has an entry in run->servers */
@@ -150,8 +152,10 @@ static void send_input(void *arg)
 
 static void on_output(void *arg, int stream, struct span piece)
 {
-	const struct task *t = arg;
+	struct task *t = arg;
 
+	if (t->phase == PHASE_LOOKUP && stream == STDOUT_FILENO)
+		t->has_lookup_output = true;
 	fleet_output_add(t->run->config->output, t->index, stream, piece);
 }
 
@@ -224,6 +228,9 @@ static void on_end(void *arg, const struct retry_result *result)
 	if (defer_host(t, result))
 		return;
 	fleet_host_set_result(h, result);
+	/* A lookup was cut off during its replay, and the command has then run again. */
+	if (t->has_lookup_output && t->phase != PHASE_LOOKUP && result->is_completed)
+		h->is_mixed = h->is_truncated = true;
 	/* If `approve` has refused to send the call, report its reason instead. */
 	if (t->duplicate_of != NULL) {
 		h->state = FLEET_FAILED;

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/mem.h"
 #include "codec/wire.h"
 #include "os/fd.h"
 
@@ -182,14 +181,19 @@ size_t job_spool_read_piece(int fd, struct job_cursor *at, int *stream, char *ro
 	return size;
 }
 
-struct job_cursor job_spool_find_end(int fd)
+int job_spool_discard_output(int spool_fd, const char *id)
 {
-	char *room = mem_alloc(JOB_OUTPUT_PIECE_BYTES);
-	struct job_cursor at = { 0, 0 };
-	int stream;
+	static const char no_progress[JOB_OUTPUT_HEAD_BYTES - JOB_RESULT_BYTES];
+	int fd, r;
 
-	while (job_spool_read_piece(fd, &at, &stream, room) > 0)
-		continue;
-	mem_free(room);
-	return at;
+	if (job_spool_size(spool_fd, id, JOB_FILE_OUTPUT) < JOB_OUTPUT_HEAD_BYTES)
+		return 0; /* extending a damaged file would make the job appear unstarted */
+	fd = job_spool_open(spool_fd, id, JOB_FILE_OUTPUT, O_WRONLY);
+	if (fd < 0)
+		return fd;
+	r = ftruncate(fd, JOB_OUTPUT_HEAD_BYTES) < 0 ? -errno : 0;
+	if (r == 0)
+		r = fd_write_at(fd, span_of(no_progress, sizeof(no_progress)), JOB_RESULT_BYTES);
+	fd_release(fd);
+	return r;
 }

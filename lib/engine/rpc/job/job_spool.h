@@ -84,7 +84,7 @@ int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span
  */
 size_t job_spool_read_piece(int fd, struct job_cursor *at, int *stream, char *room);
 
-/* Return the position after the last complete piece. This reads the whole file. */
-struct job_cursor job_spool_find_end(int fd);
+/* Remove the output of a job that has no runner, but keep its result. This does not sync. */
+int job_spool_discard_output(int spool_fd, const char *id) __attribute__((warn_unused_result));
 
 #endif

@@ -34,6 +34,7 @@ struct job_watch {
 	struct job_cursor at;
 	uint64_t start_offset; /* output before this offset is not delivered */
 	bool awaits_acceptance, is_duplicate, is_rejected, is_paused, is_released;
+	bool is_stale; /* the output that it was following has been discarded */
 	bool was_direct_submitter; /* it has received the output of a direct job */
 };
 
@@ -97,6 +98,16 @@ void job_watch_settle_all(struct live_job *j)
 		w->job = NULL;
 	}
 	j->submitter = NULL;
+}
+
+void job_watch_restart_all(struct live_job *j)
+{
+	for (struct job_watch *w = j->table->watches; w != NULL; w = w->next) {
+		if (w->job != j || w->at.bytes == 0)
+			continue;
+		w->at = (struct job_cursor){ 0, 0 };
+		w->is_stale = w->calls.on_restart != NULL;
+	}
 }
 
 void job_watch_resume(struct job_watch *w)
@@ -243,6 +254,10 @@ bool job_watch_advance_all(struct job_table *t)
 			w->is_released = true;
 			w->calls.on_refused(w->calls.arg,
 					    &(struct call_refused){ .why = CALL_LEAVING });
+		}
+		if (!w->is_released && w->is_stale) {
+			w->is_released = true;
+			w->calls.on_restart(w->calls.arg);
 		}
 		if (!w->is_released && !w->awaits_acceptance && !w->is_paused)
 			advance_follower(w);

@@ -336,11 +336,21 @@ static void on_job_end(void *arg, const struct job_info *job)
 	end_with(call, EXIT_YES);
 }
 
+/* End the request with a temporary refusal, so that the client asks for the new run's output. */
+static void on_restart(void *arg)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	refuse_with(call, CALL_BUSY, "the job was interrupted, and runs again");
+}
+
 static void follow(struct job_call *call, const struct job_info *job, uint64_t offset,
 		   bool wants_output)
 {
 	const struct job_callbacks calls = { .on_output = wants_output ? on_output : NULL,
 					     .on_end = on_job_end,
+					     .on_restart = on_restart,
 					     .arg = call };
 
 	send_description(call, job, offset);

@@ -36,6 +36,7 @@ from history import Claim, History, Request, Revocation
 
 HOST_NAMES = "abcd"
 CLIENT_COUNT = 4
+RERUN_VERBS = ["call", "fleet", "attach"]
 
 
 class World:
@@ -232,13 +233,43 @@ class Actor:
                 host.restart(server_signal, lambda: ends_while_down and (
                     host.server.wait(), gate.close(), self.pause()))
 
+    def interrupted_run(self):
+        """Kill the runner of an idempotent command that has begun its output, so that it reruns."""
+        history, client, host = self.world.history, self.client, self.any_host()
+        request, verb = self.new_request("idempotent"), self.rng.choice(RERUN_VERBS)
+        request.failing_hosts, request.on_sigterm = "", "die"
+
+        def kill_run(run):
+            host.kill_runner(run, self.rng, is_outermost=True)
+            hosts.wait_until(lambda: not hosts.lineage(run.pid), f"{request.name} is killed")
+
+        def strike():
+            if run := self.wait_for_run(request, host):
+                self.pause()
+                # A call is retried only if it also loses its connection, as at a reboot.
+                if verb != "attach" or self.rng.random() < 0.5:
+                    host.restart(signal.SIGKILL, lambda: (host.server.wait(), kill_run(run)))
+                else:
+                    kill_run(run)
+            gate.close()
+
+        disturbance = clients.Disturbance(
+            strike, options=() if verb == "attach" else ("--retries", "20"))
+        with host.lock, hosts.close_gate(request) as gate:
+            if verb == "call":
+                client.call(request, host, True, disturbance)
+            elif verb == "fleet":
+                client.fleet(request, [host], True, next(history.numbers), disturbance)
+            elif (submission := client.detach(request, host, True, clients.Disturbance())).job:
+                client.attach(submission, host, disturbance)
+
     def scenarios(self):
         return [self.plain_call, self.detached_call, self.shared_key, self.webhook_deliveries,
-                self.fleet_runs, self.revocation]
+                self.fleet_runs, self.revocation, self.interrupted_run]
 
     def play(self, step_count):
         for _ in range(step_count):
-            self.rng.choices(self.scenarios(), weights=[2, 2, 4, 3, 2, 1])[0]()
+            self.rng.choices(self.scenarios(), weights=[2, 2, 4, 3, 2, 1, 2])[0]()
 
 
 def audit_jobs(world):
@@ -253,7 +284,7 @@ def audit_jobs(world):
 
 def play(world, seed, step_count):
     background.start(world.release_blocked_commands)
-    # Without faults nothing may fail, so this prelude shows that every scenario can succeed.
+    # Without random faults nothing may fail, so this prelude shows that every scenario can succeed.
     for scenario in Actor(world, seed, "p", fault_rate=0).scenarios():
         scenario()
     actors = [Actor(world, seed, f"r{i}.", fault_rate=0.3) for i in range(CLIENT_COUNT)]

@@ -92,7 +92,7 @@ class Client:
     def end_with_streams(self, attempt, claim, result):
         attempt.status = 0 if result.status == TRUNCATED_STATUS else result.status
         attempt.is_truncated = result.status != 0 and bool(
-            re.search(rb"(?m)^rpc: .*(truncated|not kept|not stored)", result.errors))
+            re.search(rb"(?m)^rpc: .*(truncated|not kept|not stored|several runs)", result.errors))
         attempt.output = result.output
         attempt.errors = without_warnings(result.errors)
         self.history.end(attempt, claim, (result.status, result.errors))

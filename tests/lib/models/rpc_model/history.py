@@ -12,7 +12,7 @@ import os
 import threading
 
 FAILURE_STATUS = 3
-TRUNCATED_STATUS = 74  # the command succeeded, but its output was not kept
+TRUNCATED_STATUS = 74  # the command succeeded, but its output is incomplete or mixed
 # A resumed fleet reports this for a failed host if --max-failures prevents another attempt.
 NOT_RETRIED_REASON = "the earlier call with this key did not succeed"
 
@@ -31,7 +31,7 @@ class Claim(enum.Enum):
 
 @dataclasses.dataclass(eq=False)
 class Request:
-    """A piece of work that must run at most once on each host, however often it is attempted."""
+    """A piece of work. Unless its method is idempotent, it must run at most once on each host."""
     name: str
     method: str
     seconds: float
@@ -52,10 +52,11 @@ class Request:
         return (f'{{"attempt": {attempt} ,\n"request": "{self.argument}", '
                 f'"padding": "{"x" * self.padding}"}}\n').encode()
 
-    def output(self, host, attempt):
+    def output(self, run):
+        """Return the standard output of a run. It begins and ends with the run's process ID."""
         numbers = "".join(f"{number + 1}\n" for number in range(self.lines))
-        return (f"{host} {self.name} {attempt}\n".encode() +
-                self.input(attempt).partition(b"\n")[2] + numbers.encode())
+        return (f"{run.host} {self.name} {run.attempt} {run.pid}\n".encode() +
+                self.input(run.attempt).partition(b"\n")[2] + f"{numbers}end {run.pid}\n".encode())
 
     def errors(self, host):
         return f"{host} {self.name}\n".encode()
@@ -79,7 +80,7 @@ class Attempt:
     status: int = None
     output: bytes = None
     errors: bytes = None
-    is_truncated: bool = False  # the client said that the output is incomplete
+    is_truncated: bool = False  # the client said that the output is incomplete or mixed
     job: str = None
 
 

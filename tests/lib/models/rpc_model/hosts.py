@@ -45,7 +45,7 @@ webhook = bearer {directory}/{name}.secret
 {setting}
 """
 METHODS = {"work": "", "serial": "concurrency = 1", "stream": "webhook-reply = output",
-           "gated": "concurrency = 1"}
+           "gated": "concurrency = 1", "idempotent": "idempotent = yes"}
 
 
 def free_port():

@@ -39,6 +39,8 @@ class Case:
 
     def run_limit(self):
         """Only a new call after a definite failure may run again. A timeout is not definite."""
+        if self.request.method == "idempotent":
+            return 1 + len(self.faults)
         calls = [a for a in self.attempts if a.verb in ("call", "fleet", "detach")]
         if self.request.status(self.host) != 0:
             return max(1, len(calls))
@@ -99,14 +101,17 @@ class Case:
         return self.request.method != "stream" and not self.request.may_lose_output
 
     def completion_violations(self, attempt):
-        run = next((run for run in self.runs if run.finished and run.finished < attempt.end), None)
-        if not run:
+        outputs = [self.request.output(run) for run in self.runs
+                   if run.finished and run.finished < attempt.end]
+        if not outputs:
             yield "the command had not finished on this host"
             return
         expected = {"status": self.request.status(self.host),
-                    "output": self.request.output(self.host, run.attempt),
+                    "output": attempt.output if attempt.output in outputs else outputs[-1],
                     "errors": self.request.errors(self.host)}
-        if attempt.is_truncated and not self.keeps_output():
+        # A client that saw an interrupted run may report that its output is mixed.
+        saw_rerun = any(attempt.begin < run.started for run in self.runs[1:])
+        if attempt.is_truncated and (saw_rerun or not self.keeps_output()):
             del expected["output"], expected["errors"]
         for field, value in expected.items():
             if (actual := getattr(attempt, field)) not in (None, value):

@@ -47,10 +47,13 @@ static void try_result(struct span bytes)
 static void try_output(struct span bytes)
 {
 	int fd = memfd_create("output", MFD_CLOEXEC);
-	struct job_cursor end;
+	static char room[JOB_OUTPUT_PIECE_BYTES];
+	struct job_cursor end = { 0, 0 };
+	int stream;
 
 	fuzz_require(fd >= 0 && fd_write_at(fd, bytes, JOB_OUTPUT_HEAD_BYTES) == 0);
-	end = job_spool_find_end(fd);
+	while (job_spool_read_piece(fd, &end, &stream, room) > 0)
+		continue;
 	fuzz_require(job_cursor_offset(&end) <= JOB_OUTPUT_HEAD_BYTES + bytes.len);
 	fd_release(fd);
 }
