@@ -76,6 +76,13 @@ def claim_of(status):
     return Claim.NOTHING if status is None else CLAIM_OF_STATUS.get(status, Claim.INVALID)
 
 
+def claim_of_call(result):
+    """A call that was never sent promises nothing about another call with the same key."""
+    if result.status == 124 and b"before the call was sent" in result.errors:
+        return Claim.NOT_RUN
+    return claim_of(result.status)
+
+
 def without_warnings(errors):
     return re.sub(rb"(?m)^(rpc|hint): .*\n", b"", errors)
 
@@ -107,12 +114,12 @@ class Client:
     def call(self, request, host, is_keyed, disturbance, number=None):
         attempt = self.begin("call", request, host, disturbance, number)
         result = self.submit(attempt, [], host, is_keyed, disturbance)
-        return self.end_with_streams(attempt, claim_of(result.status), result)
+        return self.end_with_streams(attempt, claim_of_call(result), result)
 
     def detach(self, request, host, is_keyed, disturbance, number=None):
         attempt = self.begin("detach", request, host, disturbance, number)
         result = self.submit(attempt, ["--detach"], host, is_keyed, disturbance)
-        claim = claim_of(result.status)
+        claim = claim_of_call(result)
         if re.fullmatch(rb"\w+\n", result.output):
             attempt.job, claim = result.output.decode().strip(), Claim.ACCEPTED
         elif claim == Claim.COMPLETED:
