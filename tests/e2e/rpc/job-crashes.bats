@@ -406,6 +406,24 @@ start_dying()
 	assert_runs b
 }
 
+@test "jobs: a submission that is retried after a failed sync runs its command" {
+	compile_preload bad_disk
+	BAD_DISK=$PWD/bad LD_PRELOAD=$PWD/bad_disk.so serve -m 'mark=touch ran' -m first=true
+	rpc attach "$server" "$(rpc call --no-input --detach "$server" first)"
+	stop_server
+	BAD_DISK=$PWD/bad LD_PRELOAD=$PWD/bad_disk.so serve -m 'mark=touch ran'
+	mkfifo bad
+	rpc call --no-input --detach -r 100 "$server" mark >id 3>&- &
+	client=$!
+	exec 7>bad # returns once the sync has begun
+	rm bad
+	exec 7>&- # the sync fails
+	wait "$client"
+	log_has 'cannot sync the database'
+	rpc attach "$server" "$(<id)"
+	[ -e ran ]
+}
+
 @test "jobs: a full disk truncates output and refuses jobs, until there is space again" {
 	unshare -m true 2>/dev/null || skip_denied mounts
 	configure

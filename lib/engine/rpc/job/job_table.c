@@ -809,13 +809,13 @@ static bool is_key_free(enum job_key_state state, const struct job_request *requ
 {
 	const struct call_start *start = request->start;
 
+	if (state == JOB_KEY_UNUSED)
+		return true; /* the earlier job has ended without starting, and will never run */
 	if (start->is_key_generated)
 		return false;
 	if (state == JOB_KEY_FAILED)
 		return !start->is_repeated && !request->is_webhook;
-	if (state == JOB_KEY_IN_DOUBT)
-		return request->method->is_idempotent;
-	return state == JOB_KEY_UNUSED;
+	return state == JOB_KEY_IN_DOUBT && request->method->is_idempotent;
 }
 
 /*
