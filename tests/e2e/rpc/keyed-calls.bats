@@ -199,3 +199,46 @@ assert_runs()
 	assert_output_is 'deployed v17'
 	assert_equal "$(cat runs)" v17
 }
+
+@test "rpc: a busy server answers a call whose key it knows" {
+	mkfifo finish
+	echo 'touch started; read -r _ <finish' >block
+	start B
+	start A --per-peer 1 -m 'block=sh block'
+	rpc call --no-input -i k unix:A pay
+	rpc call --no-input unix:A block 3>&- &
+	pids+=($!)
+	wait_until 60 test -e started
+	run -0 --separate-stderr rpc call --no-input -i k --via unix:A,unix:B pay
+	assert_output_is 'paid on A'
+	assert_equal "$(rpc call --no-input -i new --via unix:A,unix:B pay)" 'paid on B'
+	echo >finish
+	assert_runs 'A B'
+}
+
+@test "rpc: a keyed command that awaits its first input is terminated if the server is killed" {
+	echo 'echo $$ >pid; cat; touch completed' >pay
+	serve -m 'pay=sh pay'
+	mkfifo endless
+	rpc call -i auto "$server" pay <>endless 3>&- &
+	pids+=($!)
+	wait_until 60 test -s pid
+	kill -9 "$served"
+	wait_until 20 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"' ||
+		{ kill "$(<pid)" && false; }
+	[ ! -e completed ]
+}
+
+# bats test_tags=slow
+@test "rpc: a keyed call whose client stops reading does not block its method" {
+	echo '[ -e started ] || { touch started; exec yes; }' >dump
+	offer dump 'sh dump' 'concurrency = 1' 'timeout = 2s'
+	serve
+	mkfifo unread
+	rpc call --no-input -i k "$server" dump 1<>unread 3>&- &
+	client=$!
+	wait_until 60 test -e started
+	run rpc call --no-input -t 20s "$server" dump
+	kill -9 "$client"
+	assert_status 0
+}

@@ -26,6 +26,7 @@ struct key_claim {
 	const struct method *method;
 	const struct call_start *start;
 	const struct caller *caller;
+	bool lacks_room; /* refuse with CALL_BUSY if the call would start its command */
 	bool is_taken; /* output: the call starts nothing, and gets an earlier call's result */
 };
 

@@ -697,6 +697,8 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *s
 static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *stored, struct call_refused *why)
 {
+	if (request->lacks_room)
+		return refusal_set(why, CALL_BUSY, "");
 	if (job_store_is_deleted(t))
 		return refusal_set(why, CALL_NO_STORE,
 				   "the state directory or its database has been deleted");

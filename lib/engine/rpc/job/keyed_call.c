@@ -133,7 +133,8 @@ static struct keyed_call *open_call(void *table, struct key_claim *claim, struct
 	const struct job_request request = { .method = claim->method,
 					     .start = claim->start,
 					     .caller = claim->caller,
-					     .is_keyed_call = true };
+					     .is_keyed_call = true,
+					     .lacks_room = claim->lacks_room };
 	const struct job_callbacks calls = {
 		.on_accepted = on_accepted, .on_refused = on_refused, .on_end = on_end, .arg = k
 	};
