@@ -242,3 +242,40 @@ assert_runs()
 	kill -9 "$client"
 	assert_status 0
 }
+
+@test "rpc: a call is not retried on a server that has lost its keys" {
+	for lost in state-A 'state-A/jobs.db*'; do
+		rm -f runs
+		start A
+		touch crash
+		sed -i '1a kill -STOP "$(cat client.pid)"' pay # until the next server is ready
+		sh -c 'echo $$ >client.pid; exec rpc call --no-input -r 1 -i "$1" unix:A pay' \
+			sh "$lost" 2>errors 3>&- &
+		client=$!
+		wait "$served" || :
+		# shellcheck disable=SC2086 # a pattern
+		mv $lost "$(mktemp -d -p .)"
+		start A
+		kill -CONT "$client"
+		wait "$client" && fail 'the call has succeeded'
+		grep 'would not recognize the key' errors
+		assert_runs A
+		stop_server
+	done
+}
+
+@test "rpc: a step is not resumed on a server that has lost its keys" {
+	echo 'once step pay -- sh -c '\''rpc call --no-input -i "$ONCE_ID" unix:A pay; exit $(($? + 1))'\' >script
+	start A
+	for _ in 1 2; do
+		run -1 once run k -- sh script
+		stop_server
+		start A
+	done
+	stop_server
+	rm -r state-A
+	start A
+	run_tool once run k -- sh script
+	assert_runs A
+	assert_stderr_has 'host name or state directory'
+}

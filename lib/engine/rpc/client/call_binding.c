@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "os/log.h"
+
 #include "base/banned.h"
 
 enum exit_code call_binding_bind(struct call_binding *b, const struct call_client *client)
@@ -40,6 +42,9 @@ enum exit_code call_binding_bind(struct call_binding *b, const struct call_clien
 	if (code == EXIT_YES && b->hosts != NULL &&
 	    key_binding_init(&b->by_hosts, b->key, "rpc %s via %s", b->method, b->hosts))
 		code = key_binding_bind(&b->by_hosts, place);
+	if (code == EXIT_KEY_REUSED)
+		log_hint("an rpc server also counts as a different server after a change of its "
+			 "host name or state directory, and after an upgrade from 1.0.0-rc.9");
 	if (code == EXIT_YES)
 		memcpy(b->scope, place.identity.data, sizeof(b->scope));
 	return code;

@@ -997,6 +997,7 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 int job_table_open(struct job_table **out, const struct job_table_config *config, struct err *err)
 {
 	struct job_table *t = mem_alloc(sizeof(*t));
+	uint8_t id[JOB_STATE_ID_BYTES / 2];
 	bool is_created_later;
 	int r;
 
@@ -1010,6 +1011,8 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .lock_fd = -1,
 				 .spool_fd = -1,
 				 .sync_at_ms = UINT64_MAX };
+	random_fill(id, sizeof(id));
+	hex_encode(span_of(id, sizeof(id)), t->unused_id);
 	r = job_store_open(t, config->is_required, &t->refusal);
 	is_created_later = r == -ENOENT && !config->is_required; /* by the first job */
 	if (r == -EBUSY && config->waits_for_lock) { /* another server has the directory */

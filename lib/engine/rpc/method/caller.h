@@ -9,7 +9,6 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "engine/rpc/method/key_scope.h"
 #include "net/address.h"
 #include "net/tls/tls_credentials.h"
 
@@ -31,7 +30,6 @@ enum caller_kind {
 struct caller {
 	enum caller_kind kind;
 	char name[CALLER_NAME_BYTES]; /* includes the kind, so names of two kinds never collide */
-	struct key_scope key_scope; /* of its idempotency keys on this server */
 	char credential[TLS_PEER_ID_BYTES]; /* identifies its key, certificate or webhook secret */
 	char key_file[96]; /* for the log; empty unless a shared key has been presented */
 	uint32_t uid; /* only for CALLER_USER */

@@ -2,8 +2,8 @@
  * Authenticates the client on a new connection to `rpc serve`: by its user ID on a Unix socket, by
  * its shared key or certificate in TLS, or as anonymous if the server allows that.
  *
- * On success, each function fills in a struct caller with the client's kind, name, privileges and
- * scope for idempotency keys. On failure, the kind stays CALLER_UNKNOWN. Whether a caller may use a
+ * On success, each function fills in a struct caller with the client's kind, name and privileges.
+ * On failure, the kind stays CALLER_UNKNOWN. Whether a caller may use a
  * particular method is decided separately, by method_allows.
  */
 #ifndef ENGINE_RPC_SERVER_AUTHENTICATE_H
