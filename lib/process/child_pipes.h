@@ -6,6 +6,11 @@
  * chooses to wait a little longer. If a descendant then still holds a pipe, the read end is passed
  * to a detached cat(1), which discards the remaining output, so that the descendant does not die of
  * SIGPIPE.
+ *
+ * That wait is called lingering. Its time does not run while a pipe holds unread output, because a
+ * filter such as tee(1) may then be blocked by this process's own slow reader. A descendant that
+ * never stops writing would prolong the wait forever, so the exemption ends after
+ * CHILD_LINGER_BYTES.
  */
 #ifndef PROCESS_CHILD_PIPES_H
 #define PROCESS_CHILD_PIPES_H
@@ -23,6 +28,7 @@ enum {
 
 enum {
 	CHILD_LINGER_MS = 1000, /* how long the output of descendants is waited for */
+	CHILD_LINGER_BYTES = 16 << 20, /* late output after which a slow reader gets no more time */
 	CHILD_LINGER_POLL_MS = 5 /* the interval at which to call child_pipes_linger */
 };
 
@@ -37,6 +43,9 @@ struct child_pipes {
 	int child_fds[3]; /* the command's ends */
 	/* private */
 	bool has_ended, is_lingering;
+	uint64_t linger_left_ms,
+		linger_checked_ms; /* the remaining time, and when it was updated */
+	uint64_t late_bytes; /* read while lingering */
 	size_t unread[3]; /* bytes that are left to read once has_ended is set */
 };
 
@@ -56,10 +65,13 @@ int child_pipes_connect(const struct child_pipes *p, const int streams[static 3]
 /* Give up the read end of the input pipe, which the child has inherited. */
 void child_pipes_started(struct child_pipes *p);
 
-/* Announce that the command has exited. With lingers, call child_pipes_linger until it is false. */
-void child_pipes_end(struct child_pipes *p, bool lingers);
+/*
+ * Announce that the command has exited, and allow its descendants linger_ms for more output. Unless
+ * linger_ms is 0, keep reading, and call child_pipes_linger until it returns false.
+ */
+void child_pipes_end(struct child_pipes *p, uint64_t linger_ms);
 
-/* Return true while descendants can still write output, and may_wait is set. */
+/* Return true while descendants can still write output, time is left, and may_wait is set. */
 bool child_pipes_linger(struct child_pipes *p, bool may_wait);
 
 /* Read from stream 1 or 2. Return the byte count, 0 at the end, or -EAGAIN if none is available. */

@@ -216,6 +216,15 @@ needs_root()
 	[ "$EUID" -eq 0 ] || skip 'needs root'
 }
 
+# read_late FILE: act as a slow reader. Once FILE exists, stall for longer than the tools wait for
+# the output of background processes, and then copy the input to the output.
+read_late()
+{
+	wait_until 60 test -e "$1"
+	sleep 2
+	cat
+}
+
 # skip_denied FEATURE: skip the test because a privileged operation has failed. For an ordinary user
 # the cause is always the same; for root it is a restriction of the host, as in a container.
 skip_denied()

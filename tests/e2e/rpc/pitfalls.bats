@@ -100,3 +100,23 @@ rejects()
 	rpc call --no-input --detach "$server" m >id
 	rpc attach "$server" "$(cat id)" 2>&1 | grep -E '^last$|still holds'
 }
+
+# bats test_tags=slow
+@test "pitfalls: a slow client gets all that a filter writes after the exit" {
+	local server=unix:socket mode callers=()
+
+	printf '%s\n' '#!/bin/bash' 'exec > >(tac)' 'seq 400000' 'touch "exited$1"' >filtered
+	chmod 755 filtered
+	printf '%s\n' "listen = $server" '[method m]' 'command = ./filtered' 'argument = n any' \
+		>rpc.conf
+	serve_from_file
+	for mode in '' k; do
+		rpc call --no-input ${mode:+--id "$mode"} "$server" m "_$mode" 2>>err |
+			read_late "exited_$mode" >"out_$mode" &
+		callers+=($!)
+	done
+	wait "${callers[@]}"
+	seq 400000 | tac | tee expected | cmp - out_
+	cmp expected out_k
+	[ ! -s err ]
+}
