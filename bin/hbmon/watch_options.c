@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/url.h"
+#include "client/open/config_search.h"
 #include "engine/hbmon/action/hook_runner.h"
 #include "engine/hbmon/control.h"
 #include "engine/hbmon/job/job_section.h"
@@ -208,6 +209,8 @@ int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct e
 	if (r < 0)
 		return r;
 	out->expiry = tls_credentials_expiry(credentials);
+	if (config.is_server)
+		config_search_warn_of_unused_crl(config.files, config.client_auth);
 	if (config.is_server)
 		out->server = credentials;
 	else

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "client/open/config_search.h"
 #include "engine/rpc/call_link.h"
 #include "engine/rpc/method/method_section.h"
 #include "engine/rpc/server/shared_keys.h"
@@ -83,20 +84,26 @@ static bool has_tcp(const struct serve_config *c)
 	return false;
 }
 
-/*
- * A shell may export its TLS files for other tools. They apply only to a server that would
- * otherwise need them: one that listens on TCP, without a key or --insecure.
- */
-static struct tls_options choose_files(const struct serve_config *c, bool has_key)
-{
-	if (!has_tcp(c) || has_key || c->is_insecure)
-		return c->tls;
-	return tls_options_with_environment(c->tls);
-}
-
 static bool asks_for_certificates(const struct serve_config *c, const struct tls_options *files)
 {
 	return files->cert != NULL && files->ca != NULL && c->client_auth != TLS_CLIENT_AUTH_NONE;
+}
+
+/*
+ * A shell may export its TLS files for other tools. They apply only to a server that would
+ * otherwise need them: one that listens on TCP, without a key or --insecure. The revocation list
+ * can only restrict access, so it applies to every server that verifies certificates.
+ */
+static struct tls_options choose_files(const struct serve_config *c, bool has_key)
+{
+	const struct tls_options with_environment = tls_options_with_environment(c->tls);
+	struct tls_options files = c->tls;
+
+	if (has_tcp(c) && !has_key && !c->is_insecure)
+		return with_environment;
+	if (asks_for_certificates(c, &files))
+		files.crl = with_environment.crl;
+	return files;
 }
 
 /* Return whether any TLS option other than --tls-cert is specified. */
@@ -203,6 +210,7 @@ static int load_credentials(struct serve_resources *out, const struct serve_conf
 		return err_set(err, -EINVAL, "allow=key:NAME requires a [key NAME] section");
 	for (const struct method *m = out->methods.first; m != NULL; m = m->next)
 		warn_of_missing_keys(m, keys);
+	config_search_warn_of_unused_crl(tls.files, tls.client_auth);
 	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
 }
 

@@ -18,7 +18,8 @@ setup_file()
 	make_restricted_certificate ca client client clientAuth
 	make_certificate ca renewed renewed
 	make_certificate next modern modern
-	make_crl ca
+	make_certificate ca revoked revoked
+	make_crl ca revoked
 }
 
 setup()
@@ -90,6 +91,33 @@ get_as()
 			'TLS connection failed address=127.*the client does not use TLS'; do
 			wait_until 60 grep -q "audit: $text\" kind=auth_failure" "$log"
 		done
+	done
+}
+
+@test "tls daemons: a server warns if it leaves the revocation list of holdfast.conf unused" {
+	export XDG_CONFIG_HOME=$PWD
+	echo "tls-crl = $PWD/ca.crl" >holdfast.conf
+	for name in paxosd rpc hbmon; do
+		choose "$name"
+		run -0 "${daemon[@]}" --check-config
+		assert_output_has "warning: this server accepts the certificates that $PWD/ca.crl"
+		run -0 "${daemon[@]}" --check-config --tls-crl ca.crl
+		[ "$output" = '' ]
+		HOLDFAST_TLS_CRL=ca.crl run -0 "${daemon[@]}" --check-config
+		[ "$output" = '' ]
+		[ "$name" != rpc ] || daemon+=(--insecure)
+		run -0 "${daemon[@]}" --check-config --tls-client-auth none
+		[[ $output != *ca.crl* ]]
+	done
+}
+
+@test "tls daemons: HOLDFAST_TLS_CRL applies also if client certificates are optional" {
+	for name in paxosd rpc hbmon; do
+		choose "$name"
+		[ "$name" != rpc ] || daemon+=(--insecure)
+		HOLDFAST_TLS_CRL=ca.crl launch --tls-client-auth optional
+		get_as client
+		run ! get_as revoked
 	done
 }
 
