@@ -177,7 +177,8 @@ check_config()
 		64|missing closing parenthesis|argument = v matches (
 		64|v... must be the last argument|argument = v... any|argument = w any
 		64|rpc.conf:5: [method a]: env must be|env = A = b
-		64|rpc.conf:5: [method a]: no local user|allow = no-such-user
+		64|rpc.conf:5: [method a]: invalid caller kee:ci|allow = kee:ci
+		0|there is no local user no-such-user|allow = no-such-user
 		64|requires webhook|match = ref is main
 		66|cannot use the working directory|directory = absent
 		64|rpc.conf:5: [method b]: command is required|[method b]

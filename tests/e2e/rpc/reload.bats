@@ -271,3 +271,39 @@ connection_count()
 	reload
 	rpc call --no-input --tls-ca ca.pem "$server" a
 }
+
+@test "reload: a deleted account grants nothing, and does not keep a removed key working" {
+	make_key alice.key
+	make_key bob.key
+	configure 'key-file = alice.key' 'key-file = bob.key' "$(method a true)"
+	serve_from_file
+	rpc call --no-input -k alice.key "$server" a
+	configure 'key-file = bob.key' "$(method a true)" "$(method b true user:deleted-1)
+allow = deleted-2
+operator = user:deleted-3"
+	reload
+	run -77 rpc call --no-input -k alice.key "$server" a
+	for n in 1 2 3; do
+		log_has "method b: there is no local user deleted-$n"
+	done
+	stop_server
+	serve_from_file
+	rpc call --no-input -k bob.key "$server" a
+	run -77 rpc call --no-input -k bob.key "$server" b
+}
+
+@test "reload: a method whose user was deleted is refused, and the other methods work" {
+	needs_root
+	configure 'insecure = yes' "$(method a true)" "$(method b 'touch ran')
+user = deleted" "$(method c /home/deleted/run)
+user = deleted
+directory = /home/deleted"
+	serve_from_file
+	log_has 'method b: there is no local user deleted'
+	rpc call --no-input "$server" a
+	for name in b c; do
+		run -126 rpc call --no-input "$server" "$name"
+		assert_output_has 'user does not exist'
+	done
+	[ ! -e ran ]
+}

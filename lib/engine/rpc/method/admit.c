@@ -31,6 +31,8 @@ bool admit_call(const struct method *method, const struct call_start *start,
 		return refusal_set(why, CALL_DENIED, reason->text);
 	if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		return refusal_set(why, CALL_NOT_REPEATABLE, "");
+	if (method->is_user_missing)
+		return refusal_set(why, CALL_NOT_RUNNABLE, "the method's user does not exist");
 	r = trust_check_program_path(method->words[0], method->uid, reason);
 	if (r == 0)
 		return true;

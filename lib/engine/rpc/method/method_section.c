@@ -177,7 +177,9 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 	m->skips_sync = v->skips_sync != 0;
 	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
 		return fail_at(s, "user", -EINVAL, err);
-	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)
+	/* The directory and the program may have been deleted together with the user. */
+	if (v->directory != NULL && !m->is_user_missing &&
+	    read_directory(m, v->directory, a, err) < 0)
 		return fail_at(s, "directory", -ENOENT, err);
 	if (read_environment(m, &v->env, a, err) < 0)
 		return fail_at(s, "env", -EINVAL, err);
@@ -241,7 +243,7 @@ static int read_command(struct method *m, const char *command, struct arena *a, 
 			       METHOD_WORDS_MAX);
 	for (; m->count < words.count; m->count++)
 		m->words[m->count] = words.items[m->count];
-	return method_resolve_program(m, a, err);
+	return m->is_user_missing ? 0 : method_resolve_program(m, a, err);
 }
 
 static bool looks_like_shell_syntax(const char *word)

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "codec/protocol/call.h"
+#include "os/log.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
@@ -32,16 +33,41 @@ static bool is_valid_name(struct span name)
 	return true;
 }
 
+/*
+ * Look up a user's ID. Return 1, 0 if there is no such user, or -EINVAL if the lookup has failed.
+ *
+ * Callers only warn about a missing user. An error would make every reload fail after an account
+ * was deleted, including the reload that revokes the same person's key.
+ */
+static int find_user(const char *name, uint32_t *uid, struct err *err)
+{
+	const struct passwd *entry;
+
+	errno = 0;
+	entry = getpwnam(name);
+	if (entry != NULL) {
+		*uid = entry->pw_uid;
+		return 1;
+	}
+	if (errno == 0 || errno == ENOENT || errno == ESRCH)
+		return 0;
+	(void)err_set_errno(err, -errno);
+	return err_wrap(err, -EINVAL, "cannot look up the user %s", name);
+}
+
 int method_set_user(struct method *m, const char *user, struct err *err)
 {
-	const struct passwd *entry = getpwnam(user);
+	int r = find_user(user, &m->uid, err);
 
-	if (entry == NULL)
-		return err_set(err, -EINVAL, "no such user: %s", user);
-	if (geteuid() != 0 && geteuid() != entry->pw_uid)
-		return err_set(err, -EINVAL, "user = %s requires a server that runs as root", user);
+	if (r < 0)
+		return r;
 	m->user = user;
-	m->uid = entry->pw_uid;
+	m->is_user_missing = r == 0;
+	if (geteuid() != 0 && (m->is_user_missing || geteuid() != m->uid))
+		return err_set(err, -EINVAL, "user = %s requires a server that runs as root", user);
+	if (m->is_user_missing)
+		log_warning("method %s: there is no local user %s, so its calls are refused",
+			    m->name, user);
 	return 0;
 }
 
@@ -76,14 +102,20 @@ int method_add_grant(struct method *m, const char *who, bool is_operator, struct
 	} else {
 		const char *name =
 			span_starts(s, SPAN_LITERAL("user:")) ? who + strlen("user:") : who;
-		const struct passwd *entry = getpwnam(name);
+		int r;
 
-		if (entry == NULL)
-			return err_set(
-				err, -EINVAL,
-				"no local user %s (for a remote caller, use key:NAME or cert:NAME)",
-				name);
-		grant.uid = entry->pw_uid;
+		if (name[0] == '\0' || strchr(name, ':') != NULL)
+			return err_set_hinted(err, -EINVAL, ERR_TEXT("invalid caller %s", who),
+					      "use key:NAME, cert:NAME, user:NAME or uid:N");
+		r = find_user(name, &grant.uid, err);
+		if (r == 0)
+			log_warning_hint(
+				LOG_TEXT("method %s: there is no local user %s, so the name "
+					 "grants nothing",
+					 m->name, name),
+				"remove it; for a remote caller, use key:NAME or cert:NAME");
+		if (r <= 0)
+			return r;
 	}
 	grant.is_operator = is_operator;
 	m->grants[m->grant_count++] = grant;

@@ -41,6 +41,7 @@ struct method {
 	struct method *next;
 	const char *user; /* NULL: the user of the server */
 	uint32_t uid; /* of user, or 0 */
+	bool is_user_missing; /* user has no account, so every call is refused */
 	char variables[METHOD_VARIABLES_BYTES]; /* the names to pass, each followed by a comma */
 	const char *settings; /* lines of NAME=VALUE for the environment; NULL: none */
 	const char *directory; /* the working directory; NULL: the server's, or the home of user */
@@ -112,13 +113,13 @@ bool methods_allow_user(const struct methods *m, uint32_t uid);
 
 /* --- Building, for method_section. Each function returns 0, or sets err and a negative errno. */
 
-/* Set the user of the command. The name is borrowed. */
+/* Set the user of the command. The name is borrowed. A missing user causes only a warning. */
 int method_set_user(struct method *m, const char *user, struct err *err);
 
 /* Pass a variable of the server to the command. */
 int method_add_variable(struct method *m, const char *name, struct err *err);
 
-/* Authorize a caller. The text is borrowed. */
+/* Authorize a caller. The text is borrowed. A missing user gets nothing, and causes a warning. */
 int method_add_grant(struct method *m, const char *who, bool is_operator, struct err *err);
 
 /* Replace the first word with the path of the program, and check it (os/trust.h). */
