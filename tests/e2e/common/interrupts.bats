@@ -50,6 +50,10 @@ ends_with()
 @test "interrupts: an unfinished commit gives 120, and recover dies of SIGINT" {
 	echo "$interrupt" >on-commit
 	ends_with 'status 120' tpc-coord run --log log plan
+	# Recovery is safe to repeat, and the participant is not known to be lost.
+	ends_with 'signal 2' tpc-coord recover --log log 2>err
+	grep 'hint: run tpc-coord recover' err
+	run ! grep forget err
 	rm on-commit
 	tpc-coord recover --log log
 
