@@ -137,6 +137,18 @@ load ../../lib/tls
 	wait "$!" || [ "$?" = 143 ]
 }
 
+@test "rpc: an interrupted call reports that its command may have taken effect" {
+	echo 'echo >begun; exec tail -f /dev/null' >slow
+	offer slow 'sh slow'
+	serve
+	env --default-signal=INT rpc call --no-input --id z "$server" slow 2>err 3>&- &
+	wait_until 60 test -s begun
+	kill -INT $!
+	assert_job_status $! 130
+	grep 'slow: interrupted; .* may have taken effect' err
+	run -120 rpc call --no-input --id z "$server" slow
+}
+
 @test "rpc: a keyed command runs once, even if its client is killed" {
 	cat >job <<-'END'
 		echo run >>runs
