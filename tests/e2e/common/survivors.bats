@@ -64,7 +64,7 @@ is_renewed()
 	"${AS_USER[@]}" dlock --shared --ttl 60 L -c 'echo $DLOCK_LEASE >lease; ./job' 2>log 3>&- &
 	wait_until 60 test -s pid
 	curl -fsS "$HOLDFAST_STORE/v3/lease/revoke" -d "{\"ID\":\"$(cat lease)\"}"
-	wait_until 60 grep 'held again' log
+	wait_until 60 grep "held again, but only until sh ($(cat pid))" log
 	dlock --shared --ttl 60 L -c 'touch second; exec tail -f /dev/null' 3>&- &
 	wait_until 60 test -e second
 	run -77 dlock break L
