@@ -1,6 +1,6 @@
 /*
  * Writes a daemon's log to standard error without blocking, even if the process that reads the log
- * is slow or has stopped reading.
+ * is slow or has stopped reading. Once the queue is open, the messages of os/log.h use it too.
  *
  * A line that standard error does not accept immediately is queued, and a thread writes the queued
  * lines in order. When the queue is full, lines are dropped, and a later line in the log says how

@@ -233,6 +233,34 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 	assert_equal "$(jq -r .result status)" lost
 }
 
+# bats test_tags=slow
+@test "dlock: a full standard error holds up neither --on-lost nor the exit" {
+	mkfifo errors
+	exec 8<>errors
+	run ! dd if=/dev/zero of=errors bs=4096 oflag=nonblock
+	dlock --ttl 60 --on-lost 'seq 100000 && echo >hooked' job -- \
+		sh -c 'echo >begun; exec bash await never' 2>errors 3>&- 8>&- &
+	holder=$!
+	wait_until 60 test -s begun
+	dlock break job
+	wait_until 20 test -s hooked
+	assert_job_status "$holder" 121
+}
+
+@test "dlock: --on-lost survives the loss of the reader of standard error" {
+	mkfifo errors
+	dlock --ttl 60 --on-lost 'echo first; bash await gone; echo second; echo >hooked' job -- \
+		sh -c 'echo >begun; exec bash await never' 2>errors 3>&- &
+	holder=$!
+	grep -qx first <errors 3>&- &
+	wait_until 60 test -s begun
+	dlock break job
+	wait $!
+	echo >gone
+	assert_job_status "$holder" 121
+	[ -s hooked ]
+}
+
 # dlock calls prctl for the second time when it frees its supervisor, after the release.
 @test "dlock: a signal after the command's exit does not suppress --status-fd" {
 	for case in TERM:7 USR1:7 INT:-2; do
