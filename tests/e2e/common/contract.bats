@@ -445,12 +445,16 @@ check_deadline()
 }
 
 @test "contract: a control signal to the tool does not kill a hook" {
-	for place in on-lost watch; do
-		signal_tool USR2
-		finish
-		touch go
-		wait_until 60 test -e completed
-	done
+	place=on-lost
+	signal_tool USR2
+	touch go
+	assert_job_status "$tool" 121 # dlock ignores the signal, and still reports the loss
+	[ -e completed ]
+	place=watch
+	signal_tool USR2
+	finish
+	touch go
+	wait_until 60 test -e completed
 }
 
 @test "contract: SIGQUIT leaves no validator, tpc-coord hook or job behind" {
