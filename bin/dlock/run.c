@@ -2,14 +2,11 @@
  * Implements dlock run, which runs a command under a lock and reports the outcome.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -21,12 +18,11 @@
 #include "client/recipes/locked_run.h"
 #include "engine/dlock/inheritance.h"
 #include "os/cancel.h"
-#include "os/clock.h"
-#include "os/fd.h"
 #include "os/log.h"
 #include "os/log_queue.h"
 #include "os/trace.h"
 #include "process/child_run.h"
+#include "process/log_relay.h"
 #include "process/shell.h"
 #include "common.h"
 
@@ -176,51 +172,6 @@ static void add_drop_notice(struct buf *line, uint64_t dropped)
 		 dropped);
 }
 
-/*
- * If standard error is a pipe or a socket, its reader could block a hook by stalling, or kill it by
- * leaving. Start a process that copies from a new pipe to the log queue. It exits after the last
- * writer, which may be a background process of the hook. Return its ID, with the pipe's write end
- * in *fd_out, or -1 if no relay is needed or none can be started.
- */
-static pid_t start_relay(int *fd_out)
-{
-	char bytes[PIPE_BUF];
-	struct stat st;
-	ssize_t size;
-	int ends[2];
-	pid_t pid;
-
-	if (fd_stat(STDERR_FILENO, &st) < 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)))
-		return -1;
-	if (pipe2(ends, O_CLOEXEC) < 0)
-		return -1;
-	pid = fork();
-	if (pid == 0) { /* termination signals stay blocked, so the hook can report them */
-		fd_release(ends[1]);
-		fd_release(STDOUT_FILENO);
-		while ((size = fd_read(ends[0], bytes, sizeof(bytes))) > 0)
-			(void)!log_queue_write(span_of(bytes, (size_t)size), /* is_urgent */ false);
-		log_queue_flush();
-		_exit(0);
-	}
-	fd_release(ends[0]);
-	if (pid < 0)
-		fd_release(ends[1]);
-	else
-		*fd_out = ends[1];
-	return pid;
-}
-
-/* Close the relay's pipe, and give the relay a limited time to write the rest of the output. */
-static void finish_relay(pid_t pid, int fd)
-{
-	uint64_t end_ms = clock_now_ms() + LOG_QUEUE_STALL_MS;
-
-	fd_release(fd);
-	while (waitpid(pid, NULL, WNOHANG) == 0 && clock_now_ms() < end_ms)
-		(void)poll(NULL, 0, 1); /* only a delay */
-}
-
 /* Run the --on-lost hook. Its output goes to stderr, because stdout was the main command's. */
 static void run_on_lost(const char *command, const char *name, uint64_t token)
 {
@@ -231,20 +182,21 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	struct child_run run = { .command = { .shell = command,
 					      .variables = variables,
 					      .streams = { [STDOUT_FILENO] = STDERR_FILENO } } };
+	int *streams = run.command.streams;
 	struct pollfd errors = { .fd = STDERR_FILENO }; /* reports only POLLERR and POLLHUP */
 	struct child_result result;
 	struct err err;
-	int output = CHILD_DEV_NULL, r;
-	pid_t relay = start_relay(&output);
+	struct log_relay relay;
+	int r;
 
 	number[num_put(token, number)] = '\0';
-	/* Without a relay, discard the output if writing it would fail, as on a closed terminal. */
-	if (relay > 0 || poll(&errors, 1, 0) > 0)
-		run.command.streams[STDOUT_FILENO] = run.command.streams[STDERR_FILENO] = output;
+	if (log_relay_start(&relay))
+		streams[STDOUT_FILENO] = streams[STDERR_FILENO] = relay.fd;
+	else if (poll(&errors, 1, 0) > 0) /* writing would fail, as on a closed terminal */
+		streams[STDOUT_FILENO] = streams[STDERR_FILENO] = CHILD_DEV_NULL;
 	note_pending_signals();
 	r = child_run(&run, &result);
-	if (relay > 0)
-		finish_relay(relay, output);
+	log_relay_finish(&relay);
 	if (r < 0) {
 		child_explain(NULL, r, &err);
 		log_warning_cause(&err, "--on-lost: cannot run the command");
