@@ -209,12 +209,12 @@ int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct e
 	if (r < 0)
 		return r;
 	out->expiry = tls_credentials_expiry(credentials);
-	if (config.is_server)
+	if (config.is_server) {
 		config_search_warn_of_unused_crl(config.files, config.client_auth);
-	if (config.is_server)
 		out->server = credentials;
-	else
+	} else {
 		tls_credentials_free(credentials); /* HTTP clients read the files themselves */
+	}
 	return 0;
 }
 

@@ -43,8 +43,8 @@ struct child_pipes {
 	int child_fds[3]; /* the command's ends */
 	/* private */
 	bool has_ended, is_lingering;
-	uint64_t linger_left_ms,
-		linger_checked_ms; /* the remaining time, and when it was updated */
+	uint64_t linger_left_ms;
+	uint64_t linger_checked_ms; /* when linger_left_ms was last updated */
 	uint64_t late_bytes; /* read while lingering */
 	size_t unread[3]; /* bytes that are left to read once has_ended is set */
 };

@@ -27,7 +27,7 @@ struct job_query_result {
 	enum exit_code code;
 	bool was_sent; /* the server may have received the request */
 	bool was_lost; /* a connection failed after that, so a later refusal proves nothing */
-	bool is_mixed; /* with EXIT_YES: the standard output passed on is not that of the last run */
+	bool is_mixed; /* with EXIT_YES: the standard output passed on is not the last run's */
 	const char *why; /* the failure; for a deadline, why there is no connection, or "" */
 	const char *hint; /* its remedy, or "" */
 };

@@ -1012,7 +1012,7 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .spool_fd = -1,
 				 .sync_at_ms = UINT64_MAX };
 	random_fill(id, sizeof(id));
-	hex_encode(span_of(id, sizeof(id)), t->unused_id);
+	hex_encode(span_of(id, sizeof(id)), t->new_state_id);
 	r = job_store_open(t, config->is_required, &t->refusal);
 	is_created_later = r == -ENOENT && !config->is_required; /* by the first job */
 	if (r == -EBUSY && config->waits_for_lock) { /* another server has the directory */

@@ -3,8 +3,8 @@
  * its shared key or certificate in TLS, or as anonymous if the server allows that.
  *
  * On success, each function fills in a struct caller with the client's kind, name and privileges.
- * On failure, the kind stays CALLER_UNKNOWN. Whether a caller may use a
- * particular method is decided separately, by method_allows.
+ * On failure, the kind stays CALLER_UNKNOWN. Whether a caller may use a particular method is
+ * decided separately, by method_allows.
  */
 #ifndef ENGINE_RPC_SERVER_AUTHENTICATE_H
 #define ENGINE_RPC_SERVER_AUTHENTICATE_H
