@@ -256,8 +256,8 @@ class LostLock(Locked):
 
     def check_cleanup(self, call, result):
         super().check_cleanup(call, result)
-        # A signal or a lost reader may end a hook that is already starting. That is not yet so
-        # while dlock talks to the store.
+        # A signal may end a hook that is already starting. The hook cannot be starting yet while
+        # dlock talks to the store.
         is_before_hook = not call.has_fired or re.match("connect|send|receive", call.points[-1])
         if result.returncode == self.status and is_before_hook:
             assert os.path.exists("hook"), "the hook did not run"

@@ -195,11 +195,6 @@ moment()
 	wait_until 10 is_past $((${EPOCHREALTIME/./} + RANDOM % 1000 * (RANDOM % 1000)))
 }
 
-is_past()
-{
-	((${EPOCHREALTIME/./} >= $1))
-}
-
 # strike N: inject the Nth fault, cycling through the kinds, and allow some time to recover.
 strike()
 {

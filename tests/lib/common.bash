@@ -221,7 +221,7 @@ needs_root()
 read_late()
 {
 	wait_until 60 test -e "$1"
-	sleep 2
+	wait_until 60 is_past $((${EPOCHREALTIME/./} + 2000000))
 	cat
 }
 
@@ -286,6 +286,25 @@ wait_until()
 		((SECONDS < deadline)) || fail "waited too long for: $text" || return 1
 		sleep 0.02
 	done
+}
+
+# is_past MICROSECONDS: succeed if the wall clock has reached this time. Wait for this only if the
+# passing of time is itself what the test is about.
+is_past()
+{
+	((${EPOCHREALTIME/./} >= $1))
+}
+
+# write_await: write a script for the commands that a test runs. `bash await FILE` returns once FILE
+# is not empty, the file "ended" exists, or the test's directory is gone. A bash script whose traps
+# must run during the wait uses `. ./await FILE` instead.
+write_await()
+{
+	{
+		declare -f fail wait_until
+		# shellcheck disable=SC2016 # expanded by the script
+		echo 'wait_until 600 test -s "$1" -o -e ended -o ! -e await'
+	} >await
 }
 
 # timeout_is_ready PID: succeed if this timeout(1), whose child has started, forwards signals.

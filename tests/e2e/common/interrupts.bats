@@ -76,20 +76,22 @@ ends_with()
 	ends_with 'signal 2' strace -o /dev/null -e inject=fsync,fdatasync:signal=INT \
 		"${job[@]}" touch ran
 	[ -e ran ]
-	ends_with 'status 3' "${job[@]}" sh -c '
-		trap "exit 3" INT; kill -INT "$(cat pid)"; while :; do :; done'
+	write_await
+	ends_with 'status 3' "${job[@]}" bash -c '
+		trap "exit 3" INT; kill -INT "$(cat pid)"; . ./await never'
 }
 
 @test "interrupts: a Ctrl-C just after the exit of a command that has left a process is not lost" {
-	cat >leaves <<-'END'
-		(while kill -0 $$ 2>/dev/null; do sleep 0.01; done
-		 kill -INT "$tool"; exec sleep 600) &
+	write_await
+	declare -f fail wait_until >leaves
+	cat >>leaves <<-'END'
+		(wait_until 60 test ! -e /proc/$$; kill -INT "$tool"; exec bash await never) &
 		exit 3
 	END
 	for tool in 'once try --time-limit 1m' 'dlock job' 'dlock guard seen 5'; do
 		# shellcheck disable=SC2086 # several words
 		run -130 env --default-signal=INT sh -c 'export tool=$$; exec "$@"' sh \
-			$tool -- sh leaves
+			$tool -- bash leaves
 	done
 }
 

@@ -10,11 +10,7 @@ setup()
 {
 	setup_directory
 	export HOLDFAST_STORE=local:$PWD/store.db
-	# `bash await FILE` returns once FILE is not empty, or the test has ended.
-	{
-		declare -f fail wait_until
-		echo 'wait_until 600 test -s "$1" -o -e ended -o ! -e await'
-	} >await
+	write_await
 }
 
 teardown()
@@ -288,7 +284,7 @@ print(subprocess.call(sys.argv[1:], close_fds=False), file=open("end", "w"))' \
 	for tool in 'dlock job' 'dlock guard seen 5'; do
 		# shellcheck disable=SC2086 # several words
 		run -7 env --default-signal=INT sh -c 'export tool=$$; exec "$@"' sh $tool -- \
-			sh -c 'trap "exit 7" INT; kill -INT $tool; while :; do :; done'
+			bash -c 'trap "exit 7" INT; kill -INT $tool; . ./await never'
 		# shellcheck disable=SC2086
 		env --default-signal=INT $tool -- sh -c 'bash await never &' 2>err 3>&- &
 		wait_until 60 grep 'waiting for processes' err

@@ -81,11 +81,6 @@ has_ups()
 	assert_compare "$(grep -cw up "$2")" -ge "$1"
 }
 
-is_later()
-{
-	((SECONDS >= $1))
-}
-
 # sees MONITOR NAME STATE CAUSE BLAME: succeed if the monitor has written this event.
 sees()
 {
@@ -211,7 +206,7 @@ all_see()
 	wait_until 30 has_ups 300 events
 	wait_until 30 has_ups 300 hooks
 	kill -STOP "$watcher"
-	wait_until 30 is_later "$((SECONDS + 3))"
+	wait_until 30 is_past $((${EPOCHREALTIME/./} + 3000000))
 	kill -CONT "$watcher"
 	kill -USR1 "${pids[1]}"
 	wait_until 30 grep -q $'\ts1\tdown\t' events

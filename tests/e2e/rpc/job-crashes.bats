@@ -132,7 +132,7 @@ interrupt_dump()
 	echo "$1" >first-line
 	"${@:2}" >out 2>err </dev/null 3>&- &
 	client=$!
-	touch go
+	echo >go
 	wait_until 60 test -s out -a -s runner
 	[ "$reboots" != yes ] || crash
 	children=$(pgrep -P "$(cat runner)") # the command and its watchdog
@@ -147,11 +147,12 @@ interrupt_dump()
 
 serve_dump()
 {
+	write_await
 	cat >dump <<-'END'
-		until [ -e go ]; do sleep 0.01; done
+		bash await go
 		[ -e runner ] && n=2 || n=1
 		eval "echo $(cat first-line)"
-		[ "$n" = 2 ] || { echo "$PPID" >runner; exec sleep 300; }
+		[ "$n" = 2 ] || { echo "$PPID" >runner; exec bash await never; }
 		echo end
 	END
 	server=unix:socket
@@ -168,7 +169,8 @@ serve_dump()
 		read -r verb operands <<<"$client"
 		# shellcheck disable=SC2086 # several words
 		for case in '74 run-$n' '74 $(seq $((n == 1 ? 99 : 1)))' '0 same'; do
-			interrupt_dump "${case#* }" rpc "$verb" -r 50 -i "k$((++key))" $operands dump
+			interrupt_dump "${case#* }" rpc "$verb" -r 50 -i "k$((++key))" \
+				$operands dump
 			assert_equal "$client $status" "$client ${case%% *}"
 			[ "$status" = 0 ] || grep -q 'several runs' err
 		done
@@ -177,7 +179,8 @@ serve_dump()
 
 @test "jobs: attach succeeds only with the output of one run, and later prints the last run" {
 	serve_dump
-	for case in 'no 74 run-$n run-2' 'no 0 same same' 'yes 74 run-$n run-2' 'yes 0 same same'; do
+	for case in 'no 74 run-$n run-2' 'no 0 same same' \
+		'yes 74 run-$n run-2' 'yes 0 same same'; do
 		read -r reboots expected line last <<<"$case"
 		rm -f go runner
 		job=$(rpc call --detach --no-input "$server" dump)

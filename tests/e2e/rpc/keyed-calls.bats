@@ -265,7 +265,10 @@ assert_runs()
 }
 
 @test "rpc: a step is not resumed on a server that has lost its keys" {
-	echo 'once step pay -- sh -c '\''rpc call --no-input -i "$ONCE_ID" unix:A pay; exit $(($? + 1))'\' >script
+	cat >script <<-'END'
+		once step pay -- sh -c 'rpc call --no-input -i "$ONCE_ID" unix:A pay
+			exit $(($? + 1))'
+	END
 	start A
 	for _ in 1 2; do
 		run -1 once run k -- sh script
