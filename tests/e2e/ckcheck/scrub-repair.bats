@@ -312,3 +312,50 @@ smash()
 	run -0 --separate-stderr ckcheck update -q --delete --protect 15% S p
 	assert_output_is $'REPAIRED\tp/1'
 }
+
+# make_equal_files DIRECTORY: protect 3000 different files of 4 KiB, which need several sets.
+make_equal_files()
+{
+	mkdir -p "$1"
+	head -c $((3000 * 4096)) /dev/urandom | split -d -a 4 -b 4096 - "$1/f"
+	touch -d '2020-01-01 00:00:00.5' "$1"/f*
+	ckcheck update -q --protect 5% S "$1"
+	[ "$(grep -c '\.par2' S.recovery/index.tsv)" -ge 3 ]
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck scrub: --restore does not read the unchanged files of other sets" {
+	for directory in p .; do
+		mkdir "$BATS_TEST_TMPDIR/in-$directory"
+		cd "$BATS_TEST_TMPDIR/in-$directory"
+		make_equal_files "$directory"
+		rm "$directory/f0500"
+		# A process inherits the counts of the children that it has waited for.
+		run -0 sh -c 'ckcheck scrub -q --restore "$1/f0500" S >/dev/null &&
+			grep rchar /proc/$$/io' sh "$directory"
+		[ "${output#rchar: }" -le $((3000 * 4096)) ] || fail "$directory: $output"
+		ckcheck check -q S
+	done
+}
+
+@test "ckcheck scrub: --restore lists a directory once for all files that a set lacks" {
+	needs_program strace
+	make_archive 100%
+	rm p/a
+	strace -f -y -o one -e trace=getdents64 ckcheck scrub -q --restore p/a S
+	rm p/[abc]
+	strace -f -y -o three -e trace=getdents64 \
+		ckcheck scrub -q --restore p/a --restore p/b --restore p/c S
+	assert_equal "$(grep -c '/p>.* = 0$' three)" "$(grep -c '/p>.* = 0$' one)"
+	diff -r good p
+}
+
+@test "ckcheck scrub: an unchanged file supplies blocks if the recovery blocks are too few" {
+	make_archive
+	cp p/a p/edited
+	smash p/edited
+	ckcheck update -q S p
+	rm p/a
+	run -0 ckcheck scrub -q --restore p/a S
+	cmp good/a p/a
+}

@@ -40,6 +40,8 @@ struct blocks {
  * Verify all files of the set with `jobs` threads (0: one per processor). If slices are missing,
  * search for them in the FILE_DAMAGED files, in the files named by `others`, and in the files that
  * have the size and directory of a missing file. A slice with one wrong byte counts as found.
+ * Of the last group, the files that volumes->known reports as unchanged are searched only if the
+ * set has too few recovery blocks otherwise.
  *
  * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
  * is logged and recorded in b->states. `volumes` must outlive `b`.

@@ -26,6 +26,13 @@ struct recovery_block {
 	uint64_t offset;
 };
 
+/* Identifies files outside a set that are unlikely to be one of its files under a new name. */
+struct known_files {
+	/* Return whether the file, with lstat(2) result `st`, is as it was recorded. May be NULL. */
+	bool (*is_unchanged)(const void *context, const char *path, const struct stat *st);
+	const void *context;
+};
+
 struct volumes {
 	struct par2_set *set;
 	char *directory; /* base directory of the file names */
@@ -37,6 +44,7 @@ struct volumes {
 	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* counts all reads for this set; may be NULL */
 	const struct subtree *tree, *volume_tree; /* as in struct volumes_config */
+	struct known_files known; /* initially none; the caller may set it for blocks_find */
 	uint64_t packet_size; /* private: size of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
 	bool is_in_archive; /* private */
