@@ -165,3 +165,20 @@ unsyncable()
 		synced b b/p b/p/d
 	done
 }
+
+@test "ckcheck fetch --repair: the ancestors of many files are synced only once" {
+	mkdir -p a/p/q/{1,2} b/p/q/{1,2}
+	echo new | tee a/p/q/{1,2}/{x,y,z}
+	echo old | tee b/p/q/{1,2}/{x,y,z}
+	ckcheck sum -r -C a -o SUMS p
+	traced ckcheck fetch --repair -j 1 -C b SUMS a
+	diff -r a/p b/p
+	saved=$(echo b/.holdfast-replaced/*)
+	for directory in . b/p "${saved%/*}" "$saved" "$saved/p"; do
+		assert_compare "$(grep -cF "<$(realpath "$directory")>" calls)" -eq 1
+	done
+	# The directory of each file is synced after the file has got its name.
+	for directory in b/p/q/{1,2} "$saved"/p/q/{1,2}; do
+		assert_compare "$(grep -cF "<$(realpath "$directory")>" calls)" -eq 3
+	done
+}

@@ -18,9 +18,14 @@
 
 #include "base/banned.h"
 
+struct directory_id {
+	uint64_t device, inode;
+};
+
 struct directory_batch {
 	pthread_mutex_t lock;
-	struct map synced; /* the device and inode numbers of the directories with a durable path */
+	struct map synced; /* the directory_id of each directory whose whole path is durable */
+	size_t added; /* how many directories were added that were not in `synced` */
 	int fd; /* a directory on the file system that needs a sync, or -1 */
 	dev_t device; /* of fd */
 };
@@ -51,7 +56,7 @@ void directory_batch_free(struct directory_batch *b)
  */
 static bool defer_sync(struct directory_batch *b, int fd, dev_t device)
 {
-	if (b->fd < 0 && file_batch_prefers_syncfs(fd, b->synced.count + 1)) {
+	if (b->fd < 0 && file_batch_prefers_syncfs(fd, b->added)) {
 		/*
 		 * Defer the syncs on this file system from now on. Keep this descriptor, because
 		 * syncfs reports only the errors since its descriptor was opened.
@@ -62,34 +67,68 @@ static bool defer_sync(struct directory_batch *b, int fd, dev_t device)
 	return b->fd >= 0 && b->device == device;
 }
 
-static int add_examined(struct directory_batch *b, int fd, const struct stat *st)
+/* Return whether the path of a directory is known to be durable. */
+static bool is_synced(struct directory_batch *b, const struct directory_id *id)
 {
-	const uint64_t numbers[] = { st->st_dev, st->st_ino };
-	const struct span key = span_of(numbers, sizeof(numbers));
-	bool is_covered;
-	int r;
+	bool is_found;
 
 	pthread_mutex_lock(&b->lock);
-	is_covered = map_find(&b->synced, key) != NULL || defer_sync(b, fd, st->st_dev);
+	is_found = map_find(&b->synced, span_of(id, sizeof(*id))) != NULL;
 	pthread_mutex_unlock(&b->lock);
-	if (is_covered)
-		return 0;
-	r = file_sync_ancestors(fd);
-	if (r < 0)
-		return r;
+	return is_found;
+}
+
+static int identify(int fd, struct directory_id *id)
+{
+	struct stat st;
+	const int r = fd_stat(fd, &st);
+
+	if (r == 0)
+		*id = (struct directory_id){ .device = st.st_dev, .inode = st.st_ino };
+	return r;
+}
+
+int directory_batch_sync_path(struct directory_batch *b, int dir_fd)
+{
+	struct directory_id *visited = mem_zalloc(FILE_ANCESTORS_MAX, sizeof(visited[0]));
+	size_t count = 0;
+	int fd = fd_open_at(dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	int r = fd < 0 ? fd : 0;
+
+	while (r == 0 && fd >= 0 && count < FILE_ANCESTORS_MAX) {
+		const int child_fd = fd;
+
+		r = identify(child_fd, &visited[count]);
+		if (r < 0 || is_synced(b, &visited[count]))
+			break;
+		count++;
+		r = file_sync_directory_name(child_fd, &fd);
+		fd_release(child_fd);
+	}
+	fd_release(fd);
+	/* Record the directories only now, because another thread stops at a recorded one. */
 	pthread_mutex_lock(&b->lock);
-	(void)map_add(&b->synced, key, 0); /* another thread may have added it */
+	for (size_t i = 0; r == 0 && i < count; i++)
+		(void)map_add(&b->synced, span_of(&visited[i], sizeof(visited[i])), 0);
 	pthread_mutex_unlock(&b->lock);
-	return 0;
+	mem_free(visited);
+	return r;
 }
 
 int directory_batch_add(struct directory_batch *b, int fd)
 {
-	struct stat st;
+	struct directory_id id;
+	bool is_deferred;
 
-	if (b == NULL || fd_stat(fd, &st) < 0)
+	if (b == NULL || identify(fd, &id) < 0)
 		return file_sync_ancestors(fd);
-	return add_examined(b, fd, &st);
+	if (is_synced(b, &id))
+		return 0;
+	pthread_mutex_lock(&b->lock);
+	b->added++;
+	is_deferred = defer_sync(b, fd, (dev_t)id.device);
+	pthread_mutex_unlock(&b->lock);
+	return is_deferred ? 0 : directory_batch_sync_path(b, fd);
 }
 
 int directory_batch_sync(struct directory_batch *b)

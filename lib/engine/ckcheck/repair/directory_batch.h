@@ -20,6 +20,14 @@ void directory_batch_free(struct directory_batch *b); /* accepts NULL; does not 
 int directory_batch_add(struct directory_batch *b, int fd) __attribute__((warn_unused_result));
 
 /*
+ * Make the path of a directory durable at once, but not its contents. This syncs the parent of each
+ * directory on the path, unless `b` has done so before. dir_fd may have O_PATH. Return 0 or a
+ * negative errno. Thread-safe.
+ */
+int directory_batch_sync_path(struct directory_batch *b, int dir_fd)
+	__attribute__((warn_unused_result));
+
+/*
  * Make the paths of all directories durable, while no thread adds one. Return 0 or a negative
  * errno. Do not retry after an error.
  */
