@@ -30,15 +30,23 @@ struct watchdog_entry {
 	 */
 	volatile bool has_partial_input;
 	bool is_used, holds_input; /* private */
+	int input_fd; /* private: the daemon's duplicate, for a replacement watchdog, or -1 */
 	struct watchdog *owner; /* private */
 };
 
 /*
  * Start a watchdog for at most `capacity` commands at a time. grace_ms is the time from SIGTERM to
- * SIGKILL. Call it before any signal handlers or threads exist. Return 0 or a negative errno.
+ * SIGKILL. Call it early, because the watchdog keeps a copy of the caller's memory.
+ * Return 0 or a negative errno.
  */
 int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
 	__attribute__((warn_unused_result));
+
+/*
+ * If the watchdog has been killed, reap it, and start another for the same entries and inputs. Call
+ * this on SIGCHLD. Return 0 if a watchdog is running, or a negative errno; if so, retry later.
+ */
+int watchdog_revive(struct watchdog *w) __attribute__((warn_unused_result));
 
 /*
  * Release the watchdog, which is a child of the caller, and reap it. If entries remain, it keeps

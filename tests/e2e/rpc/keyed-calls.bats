@@ -282,3 +282,39 @@ assert_runs()
 	assert_runs A
 	assert_stderr_has 'host name or state directory'
 }
+
+# bats test_tags=slow
+@test "rpc: a keyed command never sees a false end of input after the watchdog was killed" {
+	local guard
+
+	echo 'trap "" TERM; echo $$ >pid; cat; touch completed' >pay
+	serve -m 'pay=sh pay'
+	mkfifo endless
+	rpc call -i auto "$server" pay <>endless 3>&- &
+	pids+=($!)
+	wait_until 60 test -s pid
+	for _ in 1 2; do
+		guard=$(pgrep -x -P "$served" holdfast-guard)
+		kill -9 "$guard"
+		wait_until 20 eval '[ ! -e "/proc/$guard" ]'
+		rpc ping "$server" # the server has dealt with the watchdog's exit
+	done
+	kill -9 "$served"
+	wait_until 60 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"'
+	[ ! -e completed ]
+}
+
+@test "rpc: no success is stored if the server and its watchdog are killed during the input" {
+	echo 'echo A >>runs; cat' >pay
+	serve -m 'pay=sh pay'
+	mkfifo endless
+	rpc call -i auto -r 0 "$server" pay <>endless 3>&- &
+	pids+=($!)
+	wait_until 60 test -s runs
+	kill -STOP "$served"
+	kill -9 "$(pgrep -x -P "$served" holdfast-guard)" "$served"
+	wait "$served" || :
+	serve -m 'pay=sh pay'
+	wait_until 60 eval 'rpc jobs "$server" >list && ! grep -q running list'
+	grep -q unknown list || fail "$(cat list)"
+}

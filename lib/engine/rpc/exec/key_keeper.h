@@ -42,6 +42,11 @@ struct key_keeper {
 	int (*prepare)(struct keyed_call *k, struct child_config *child, struct arena *a);
 	/* Learn whether the process has started. This directly follows every call of prepare. */
 	void (*on_spawn)(struct keyed_call *k, int error);
+	/*
+	 * Learn that the process has been given all of its input, just before the pipe is closed. It
+	 * must record no result if the pipe was closed without this call.
+	 */
+	void (*on_input_complete)(struct keyed_call *k);
 	/* Resume a replay that command_replay has paused. */
 	void (*resume)(struct keyed_call *k);
 	/* Free k. A key whose command has not started is released. */

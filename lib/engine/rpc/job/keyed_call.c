@@ -17,6 +17,7 @@
 #include "engine/rpc/job/job_private.h"
 #include "engine/rpc/job/job_runner.h"
 #include "engine/rpc/refusal.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -25,7 +26,7 @@ struct keyed_call {
 	struct command *command;
 	struct job_watch *watch; /* NULL after its last callback */
 	char own_id[JOB_ID_BYTES + 1]; /* of the job that this call has created, or empty */
-	bool skips_sync;
+	bool skips_sync, has_input_pipe;
 	struct job_runner_files files; /* between prepare and on_spawn */
 };
 
@@ -178,7 +179,8 @@ static int prepare(struct keyed_call *k, struct child_config *child, struct aren
 
 	assert(j != NULL);
 	/* A call's input is not stored, so the job cannot be rerun if it may have had any. */
-	j->record.lacks_input = child->streams[STDIN_FILENO] != CHILD_DEV_NULL;
+	k->has_input_pipe = child->streams[STDIN_FILENO] != CHILD_DEV_NULL;
+	j->record.lacks_input = k->has_input_pipe;
 	child->argv = k->files.argv;
 	child->is_own_program = true;
 	child->timeout_ms = 0; /* the runner enforces it */
@@ -191,6 +193,15 @@ static void on_spawn(struct keyed_call *k, int error)
 
 	if (events_fd >= 0)
 		job_run_watch(unstarted_job(k), events_fd, "started");
+}
+
+static void on_input_complete(struct keyed_call *k)
+{
+	if (!k->has_input_pipe || k->watch == NULL)
+		return; /* there is no pipe, or the job has already ended */
+	/* If this fails, the runner stores no result, and the outcome is reported as unknown. */
+	if (job_runner_ask(k->table->spool_fd, k->own_id, JOB_RUNNER_INPUT_COMPLETE) < 0)
+		log_warning("job %s: cannot confirm the end of its input to its runner", k->own_id);
 }
 
 static void resume(struct keyed_call *k)
@@ -213,5 +224,6 @@ const struct key_keeper job_key_keeper = { .claim = open_call,
 					   .may_start = may_start,
 					   .prepare = prepare,
 					   .on_spawn = on_spawn,
+					   .on_input_complete = on_input_complete,
 					   .resume = resume,
 					   .release = close_call };

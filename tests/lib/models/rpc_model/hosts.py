@@ -220,17 +220,12 @@ class Host:
         wait_until(lambda: self.reload_count() > count, f"server {self.name} has reloaded")
 
     def kill_runner(self, run, rng, is_outermost=False):
-        """Kill the runner of a run. Without a run, kill any child of the server with a request.
-
-        That spares the watchdog. If the server is then killed too, a command may see the end of its
-        input early; see CAVEATS in rpc-serve(1).
-        """
+        """Kill the runner of a run. Without a run, kill any child of the server."""
         with self.lock:
             if run:
                 runners = [pid for pid in lineage(run.pid)[1:] if pid != self.server.pid]
             else:
-                runners = [pid for pid in descendants()
-                           if lineage(pid)[1:] == [self.server.pid] and request_of(pid)]
+                runners = [pid for pid in descendants() if lineage(pid)[1:] == [self.server.pid]]
             if runners:
                 pid = runners[-1] if is_outermost else rng.choice(runners)
                 with self.fault("runner", request_of(pid)):
