@@ -122,6 +122,8 @@ static void poll_task(void *arg)
 		LIST_PUSH(&t->owner->reported, t); /* free_finished frees it later */
 		t->is_reported = true;
 		t->calls.on_end(t->calls.arg, &t->child.result);
+	} else if (t->calls.on_end_delayed != NULL) {
+		t->calls.on_end_delayed(t->calls.arg);
 	}
 }
 

@@ -28,6 +28,8 @@ struct child_callbacks {
 	 */
 	bool (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* standard input is writable again; may be NULL */
+	/* The command is over, but paused output delays on_end. May repeat; may be NULL. */
+	void (*on_end_delayed)(void *arg);
 	/* The last callback, after all output. After a timeout, paused output is discarded. */
 	void (*on_end)(void *arg, const struct child_result *result);
 	void *arg; /* passed to all callbacks */

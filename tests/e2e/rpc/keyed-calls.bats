@@ -318,3 +318,22 @@ assert_runs()
 	wait_until 60 eval 'rpc jobs "$server" >list && ! grep -q running list'
 	grep -q unknown list || fail "$(cat list)"
 }
+
+# bats test_tags=slow
+@test "rpc: a call without a key does not block its method after its command has ended" {
+	# The first run writes until every buffer is full, and then exits.
+	cat >dump <<-'END'
+		[ ! -e started ] || exit 0
+		touch started
+		timeout 2 yes
+	END
+	offer dump 'sh dump' 'concurrency = 1'
+	serve
+	mkfifo unread
+	rpc call --no-input "$server" dump 1<>unread 3>&- &
+	client=$!
+	wait_until 60 test -e started
+	run rpc call --no-input -t 20s "$server" dump
+	kill -9 "$client"
+	assert_status 0
+}
