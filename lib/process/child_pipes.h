@@ -41,11 +41,11 @@ struct child_pipes {
 	int fds[3]; /* this process's non-blocking ends; -1: none, or closed */
 	bool is_held; /* a descendant still had an output pipe open when the lingering ended */
 	int child_fds[3]; /* the command's ends */
+	uint64_t late_bytes; /* read while lingering */
 	/* private */
 	bool has_ended, is_lingering;
 	uint64_t linger_left_ms;
 	uint64_t linger_checked_ms; /* when linger_left_ms was last updated */
-	uint64_t late_bytes; /* read while lingering */
 	size_t unread[3]; /* bytes that are left to read once has_ended is set */
 };
 

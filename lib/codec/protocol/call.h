@@ -175,7 +175,7 @@ struct call_end {
 	uint8_t code; /* exit status as in a shell: 128 + N if killed by signal N */
 	bool is_late; /* the deadline expired */
 	bool is_replayed; /* this is the stored result of an earlier call with the same key */
-	bool is_cut; /* the stored output was truncated */
+	bool is_cut; /* the output was truncated */
 	bool is_flooded; /* the command was stopped because its input exceeded the server's limit */
 };
 

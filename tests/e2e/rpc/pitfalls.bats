@@ -120,3 +120,19 @@ rejects()
 	cmp expected out_k
 	[ ! -s err ]
 }
+
+# bats test_tags=slow
+@test "pitfalls: a call fails if output is cut off while it is still flowing" {
+	local server=unix:socket mode
+
+	printf '%s\n' '#!/bin/sh' 'yes &' 'echo $! >pid' >flood
+	chmod 755 flood
+	printf '%s\n' "listen = $server" '[method m]' 'command = ./flood' >rpc.conf
+	serve_from_file
+	for mode in '' k; do
+		run bash -o pipefail -c '"$@" | wc -c' - \
+			rpc call --no-input ${mode:+--id "$mode"} "$server" m
+		kill "$(cat pid)"
+		assert_status 74
+	done
+}

@@ -19,6 +19,10 @@ enum {
 	KEY_KEEPER_STOP_SIGNAL = SIGUSR1
 };
 
+enum {
+	KEY_KEEPER_EXIT_CUT = 1 /* the process could not pass on all of the command's output */
+};
+
 struct keyed_call;
 
 struct key_claim {
